@@ -1,16 +1,16 @@
-/** Puts together what runs requests on keys: `routing/`, `executor/`, `collections/`, and the adapter in `compat/`. */
+/** Wires up the request path for keys: `routing/`, `executor/`, `collections/`, and the adapter in `compat/`. */
 
-import { within } from './background/deadline.js';
-import { answerSummaries } from './collections/answer-summaries.js';
+import { withTimeout } from './background/deadline.js';
 import { LargeCollections } from './collections/large-collections.js';
 import { ONE_ROW_CACHE_SHARE } from './collections/limits.js';
 import type { CollectionOptions } from './collections/many-rows.js';
 import { OneRowCache } from './collections/one-row.js';
+import { collectionQueryHandler } from './collections/sync-handler.js';
 import { Grants } from './compat/grants.js';
-import { answerRows } from './compat/leader-rows.js';
-import { WRITTEN_MS_MAX } from './compat/limits.js';
+import { rowsQueryHandler } from './compat/leader-rows.js';
+import { COMMIT_WAIT_MS_MAX } from './compat/limits.js';
 import { LockClient } from './compat/lock-client.js';
-import { answerLocks } from './compat/lock-service.js';
+import { lockQueryHandler } from './compat/lock-service.js';
 import type { BatchDependencies } from './executor/batch.js';
 import { Executor } from './executor/executor.js';
 import { KeyReader } from './executor/key-reader.js';
@@ -21,16 +21,16 @@ import { BatchReplica } from './quorum/batches/batch-replica.js';
 import { BatchSender } from './quorum/batches/batch-sender.js';
 import { Receipts } from './quorum/batches/receipts.js';
 import type { QuorumDependencies } from './quorum/dependencies.js';
-import type { Leading } from './quorum/eligibility/hand-over.js';
+import type { LeaderWork } from './quorum/eligibility/leadership-transfer.js';
 import type { Databases } from './replicated-config/databases/databases.js';
 import type { NodeId } from './ring/ring.js';
+import { DeferredReplies } from './routing/deferred-replies.js';
 import type { Forwarding } from './routing/dependencies.js';
 import { forwardPrograms } from './routing/forward-programs.js';
 import { InboundRequests } from './routing/inbound-requests.js';
-import { LongAnswers } from './routing/long-answers.js';
 import { OpenRequests } from './routing/open-requests.js';
 import { RequestBatcher } from './routing/request-batcher.js';
-import { answerPrograms, type ProgramDecoder } from './routing/serve-programs.js';
+import { type ProgramDecoder, servePrograms } from './routing/serve-programs.js';
 import type { SessionDependencies } from './routing/session.js';
 import { Session } from './routing/session.js';
 import { Preloader } from './services/preloading/preloader.js';
@@ -52,22 +52,25 @@ export class Core<S extends StrictKeys = StrictKeys> {
   readonly strict: S;
   readonly large: LargeCollections<Preloader>;
   readonly routing: SessionDependencies;
-  readonly leading: Leading;
+  readonly leading: LeaderWork;
   decodeProgram: ProgramDecoder | undefined;
-  readonly #around: BatchDependencies;
+  readonly #deps: BatchDependencies;
   readonly #grants: Grants;
   readonly #batchReplica: BatchReplica;
 
-  /** Strict keyspaces and the executor call each other, so `makeStrict` must not use its argument at once. */
+  /**
+   * Strict keyspaces and the executor depend on each other, so `makeStrict` must not call into its argument during
+   * construction.
+   */
   constructor(quorum: QuorumDependencies, options: CoreOptions, makeStrict: (base: StrictBase) => S) {
     const { self, peers, databases, forwarding, valueBytesMax, isCache } = options;
     const table = new LockTable(quorum.world);
     const large = new LargeCollections(quorum, options, (target) => new Preloader(quorum, target));
-    const longAnswers = new LongAnswers(quorum.world.timers, self);
+    const deferredReplies = new DeferredReplies(quorum.world.timers, self);
     const strict = makeStrict({
       table,
       large,
-      longAnswers,
+      longAnswers: deferredReplies,
       grants: () => this.#grants,
       openSession: () => this.openSession(),
     });
@@ -79,20 +82,22 @@ export class Core<S extends StrictKeys = StrictKeys> {
     const receipts = new Receipts(quorum);
     const openRequests = new OpenRequests(quorum, batches, receipts, peers);
     this.#batchReplica = new BatchReplica(quorum, receipts);
-    this.#around = { ...locking, batches, receipts, oneRows, remote, databases, valueBytesMax, isCache };
-    const executor = new Executor(this.#around, (leader, jobs) => forwardPrograms(this.routing, leader, jobs));
-    const routing = { quorum, executor, table, forwarding, longAnswers, receipts, openRequests };
+    this.#deps = { ...locking, batches, receipts, oneRows, remote, databases, valueBytesMax, isCache };
+    const executor = new Executor(this.#deps, (leader, jobs) => forwardPrograms(this.routing, leader, jobs));
+    const routing = { quorum, executor, table, forwarding, deferredReplies, receipts, openRequests };
     this.#grants = grants;
     this.strict = strict;
     this.large = large;
     this.routing = { ...routing, batcher: new RequestBatcher(routing), strict, databases };
     this.leading = {
       writes: quorum.writes,
-      revoke: (isMeant) => table.revoke(isMeant),
-      whenUnlocked: (isMeant, done) => table.whenUnlocked(isMeant, done),
+      revoke: (matches) => table.revoke(matches),
+      whenUnlocked: (matches, done) => table.whenUnlocked(matches, done),
       whenCommitted: () => {
         const writes = [...grants.completeCommits(), ...this.#batchReplica.completeTails()];
-        return writes.length === 0 ? undefined : within(quorum.world.timers, WRITTEN_MS_MAX, Promise.all(writes));
+        return writes.length === 0
+          ? undefined
+          : withTimeout(quorum.world.timers, COMMIT_WAIT_MS_MAX, Promise.all(writes));
       },
     };
   }
@@ -101,40 +106,41 @@ export class Core<S extends StrictKeys = StrictKeys> {
     return new Session(this.routing);
   }
 
-  /** Registers the core's queries, and returns the handler of all requests of peers. */
+  /** Registers the core's query handlers, and returns the handler for all requests from peers. */
   serve(queries: Queries): InboundRequests {
-    const { quorum, large, strict, valueBytesMax } = this.#around;
-    const { longAnswers } = this.routing;
+    const { quorum, large, strict, valueBytesMax } = this.#deps;
+    const { deferredReplies } = this.routing;
     queries.on(
       QUERY_KIND.transaction,
-      answerLocks({ quorum, strict, grants: this.#grants, longAnswers, valueBytesMax }),
+      lockQueryHandler({ quorum, strict, grants: this.#grants, deferredReplies, valueBytesMax }),
     );
     queries.on(QUERY_KIND.batch, this.#batchReplica.answer);
     queries.on(QUERY_KIND.outcome, this.routing.receipts.answer);
     queries.on(
       QUERY_KIND.programs,
-      answerPrograms(this.routing, (request) => this.decodeProgram?.(request)),
+      servePrograms(this.routing, (request) => this.decodeProgram?.(request)),
     );
-    queries.on(QUERY_KIND.rows, answerRows(this.#around));
+    queries.on(QUERY_KIND.rows, rowsQueryHandler(this.#deps));
     queries.on(
       QUERY_KIND.collection,
-      answerSummaries(quorum, large.preloader, (id, from) => longAnswers.piece(id, from)),
+      collectionQueryHandler(quorum, large.preloader, (id, from) => deferredReplies.chunk(id, from)),
     );
-    // Nodes of protocol 11 offer scripts. One that is declined runs at its origin.
-    queries.on(QUERY_KIND.operations, (_from, _body, answer) => answer(Buffer.alloc(0)));
+    // Protocol 11 nodes may ask this node to run a script. The empty response declines, so the script runs on its
+    // origin node.
+    queries.on(QUERY_KIND.operations, (_from, _body, respond) => respond(Buffer.alloc(0)));
     return new InboundRequests({ ...this.routing, valueBytesMax }, queries);
   }
 
-  /** About the most memory that decoded collections have taken since the last call. */
+  /** Returns the approximate peak memory of decoded collections since the last call. */
   takeDecodedBytes(): number {
-    return this.large.cache.takePeakBytes() + this.#around.oneRows.bytes;
+    return this.large.cache.takePeakBytes() + this.#deps.oneRows.bytes;
   }
 
   stop(): void {
-    this.#around.table.stop();
+    this.#deps.table.stop();
     this.#grants.stop();
-    this.#around.batches.stop();
-    this.#around.receipts.stop();
+    this.#deps.batches.stop();
+    this.#deps.receipts.stop();
     this.#batchReplica.stop();
   }
 }

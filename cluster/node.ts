@@ -1,20 +1,20 @@
-import { ForegroundGovernor, type GovernorFigures } from './background/foreground-governor.js';
-import type { Governor } from './background/governor.js';
+import { AdaptiveThrottle, type ThrottleStats } from './background/adaptive-throttle.js';
 import type { BackgroundTask } from './background/task.js';
+import type { Throttle } from './background/throttle.js';
 import { SMALL_ELEMENTS_MAX } from './collections/limits.js';
 import type { CoreOptions } from './core.js';
 import { Core } from './core.js';
 import { Counters } from './counters.js';
 import type { Failure } from './failure.js';
-import { PortBook } from './membership/client-ports.js';
-import { tellingTime } from './membership/clocks/clock-message.js';
-import { ClockRounds } from './membership/clocks/clock-rounds.js';
-import { FIRST_ANSWERS_MS } from './membership/clocks/limits.js';
+import { PortRegistry } from './membership/client-ports.js';
+import { clockHandshake } from './membership/clocks/clock-message.js';
+import { ClockSync } from './membership/clocks/clock-sync.js';
+import { STARTUP_TIMEOUT_MS } from './membership/clocks/limits.js';
 import type { WallClock } from './membership/clocks/wall-clock.js';
 import { GossipMembership } from './membership/gossip-membership.js';
 import { gossipLinks } from './membership/links.js';
 import { isElastic, type Membership } from './membership/membership.js';
-import { answerStrain, PeerStrains } from './membership/peer-strains.js';
+import { loadQueryHandler, PeerLoads } from './membership/peer-loads.js';
 import { Peers } from './membership/peers.js';
 import { type NodeOptions, wireOf } from './options.js';
 import { KeyspaceAgreement } from './placement/keyspaces/keyspace-agreement.js';
@@ -23,177 +23,177 @@ import { Routes } from './placement/routes.js';
 import type { Store } from './ports/store.js';
 import type { World } from './ports/world.js';
 import type { QuorumDependencies } from './quorum/dependencies.js';
-import { Leads } from './quorum/eligibility/leads.js';
+import { LeaderSelection } from './quorum/eligibility/leader-selection.js';
 import { CLAIM } from './quorum/eligibility/limits.js';
-import { answerOnBehalf, answerRelay, askAnyway } from './quorum/eligibility/relay.js';
+import { queryOrRelay, serveOnBehalf, serveRelay } from './quorum/eligibility/relay.js';
 import { HedgeQueue } from './quorum/hedge.js';
 import { placementOf } from './quorum/key-placement.js';
-import { answerSameVersions } from './quorum/same-versions.js';
+import { serveSameVersions } from './quorum/same-versions.js';
 import { WritesInFlight } from './quorum/writes-in-flight.js';
 import { AntiEntropy } from './repair/anti-entropy/anti-entropy.js';
 import { CatchUp } from './repair/anti-entropy/catch-up.js';
 import type { HandoffNode } from './repair/handoff/handoff-node.js';
-import { Hints } from './repair/handoff/hints.js';
+import { HintedHandoff } from './repair/handoff/hinted-handoff.js';
 import { OrphanSweep } from './repair/handoff/orphan-sweep.js';
-import { answerPull } from './repair/pull.js';
+import { servePull } from './repair/pull.js';
 import type { TransferProgress } from './repair/rebalance/progress.js';
-import { Transfer } from './repair/rebalance/transfer.js';
-import { reapingAgeMs } from './repair/tombstones/age.js';
+import { Rebalancer } from './repair/rebalance/rebalancer.js';
+import { DiskHeartbeat } from './repair/tombstones/disk-heartbeat.js';
 import { EarlyReaper } from './repair/tombstones/early-reaper.js';
 import { ElementSweep } from './repair/tombstones/element-sweep.js';
-import { ExpiredKeys } from './repair/tombstones/expired-keys.js';
+import { ExpiryNotifier } from './repair/tombstones/expiry-notifier.js';
 import { ExpirySweep } from './repair/tombstones/expiry-sweep.js';
-import { Forgotten } from './repair/tombstones/forgotten.js';
-import { areInReach } from './repair/tombstones/in-reach.js';
 import { LocalReaping } from './repair/tombstones/local-reaping.js';
-import { answerNodeState } from './repair/tombstones/node-state.js';
-import { Reaper } from './repair/tombstones/reaper.js';
-import { ReapingRounds } from './repair/tombstones/rounds.js';
-import { Settling } from './repair/tombstones/settling.js';
-import { SignOfLife } from './repair/tombstones/sign-of-life.js';
-import { ConfiguredTexts } from './replicated-config/configured-texts.js';
+import { serveNodeState } from './repair/tombstones/node-state.js';
+import { PartitionValidator } from './repair/tombstones/partition-validator.js';
+import { ReapTimes } from './repair/tombstones/reap-times.js';
+import { reapingAgeMs } from './repair/tombstones/reapable.js';
+import { ReapingRounds } from './repair/tombstones/reaping-rounds.js';
+import { areLinksStable } from './repair/tombstones/stable-links.js';
+import { TombstoneReaper } from './repair/tombstones/tombstone-reaper.js';
 import { Databases } from './replicated-config/databases/databases.js';
 import { FlushSweep } from './replicated-config/databases/flush-sweep.js';
-import { ScriptBook } from './replicated-config/script-book.js';
-import { FOLLOWING, LIBRARIES, SharedTexts, STRICT_RULES, USERS } from './replicated-config/shared-texts.js';
+import { LocalConfig } from './replicated-config/local-config.js';
+import { FOLLOWING, LIBRARIES, ReplicatedConfig, STRICT_RULES, USERS } from './replicated-config/replicated-config.js';
+import { ScriptRegistry } from './replicated-config/script-registry.js';
 import type { Address } from './ring/address.js';
 import type { NodeId } from './ring/ring.js';
 import type { Partition } from './ring/slots.js';
 import type { ProgramDecoder } from './routing/serve-programs.js';
 import type { Session } from './routing/session.js';
-import { Waiting } from './services/blocking/waiting.js';
+import { Backfill } from './services/backfill.js';
+import { BlockedClients } from './services/blocking/blocked-clients.js';
 import { Evictor } from './services/eviction/evictor.js';
-import { GapFilling } from './services/fill-gaps.js';
-import { type HeldWait, heldWrites } from './services/held-writes.js';
-import { type Copy, inspectReplicas } from './services/inspect-replicas.js';
-import { Messages } from './services/pubsub/messages.js';
-import { SafeCopies } from './services/safe-copies.js';
-import { answerKeyCount, countKeys } from './services/scan/key-count.js';
+import { inspectReplicas, type ReplicaState } from './services/inspect-replicas.js';
+import { ClusterPubSub } from './services/pubsub/cluster-pubsub.js';
+import { ReplicaFsync } from './services/replica-fsync.js';
+import { countKeys, keyCountHandler } from './services/scan/key-count.js';
 import { KeyspaceWalk } from './services/scan/keyspace-walk.js';
 import { Leadership } from './services/scan/leadership.js';
-import { hashOfCluster } from './services/scan/place.js';
-import { ScanAnswers } from './services/scan/scan-answers.js';
+import { hashOfCluster } from './services/scan/scan-position.js';
+import { ScanResponder } from './services/scan/scan-responder.js';
 import { KeyWindows } from './services/scan/windows.js';
 import { Tracking } from './services/tracking/tracking.js';
-import { type Recalled, recall } from './startup.js';
-import type { HeldBackStore } from './storage/disk/held-back-store.js';
+import { type WaitOptions, waitForReplicas } from './services/wait-for-replicas.js';
+import { loadStartupState, type StartupState } from './startup.js';
+import type { GatedStore } from './storage/disk/gated-store.js';
 import type { Identity } from './storage/disk/identity.js';
 import { sharedSync, syncStore } from './storage/disk/sync-store.js';
 import { Replica } from './storage/replica/replica.js';
 import { Strict } from './strict/strict.js';
 import type { StrictBase } from './strict/strict-node.js';
 import type { Upgrade } from './upgrade/upgrade.js';
-import { type ActorId, lifeOf } from './versioning/actor.js';
+import { type ActorId, incarnationOf } from './versioning/actor.js';
 import { ContextTokens } from './versioning/context-token.js';
 import type { HybridClock } from './versioning/hybrid-clock.js';
-import { answerStamp, greetWithStamp, Lateness } from './wire/forward-stamp.js';
-import { LinkWatch } from './wire/link-watch.js';
+import { DeadlineTracker, sendStamp, stampHandler } from './wire/forward-stamp.js';
+import { LinkMonitor } from './wire/link-monitor.js';
 import { Peer } from './wire/peer.js';
 import { PeerService } from './wire/peer-service.js';
 import { QUERY_KIND, Queries } from './wire/queries.js';
 import { StampRounds } from './wire/stamp-rounds.js';
 import { VERSION_FORMAT_9 } from './wire/versions.js';
 
-const OBJECTS_A_FRAME = 4;
+const OBJECTS_PER_FRAME = 4;
 
-/** A Dynamo node: puts the parts together. */
+/** A Dynamo node. Constructs and connects all components. */
 export class ClusterNode {
   readonly membership: Membership;
   readonly keyspaces: Keyspaces;
-  /** Which nodes have other keyspaces than this one. */
+  /** Detects nodes whose keyspace configuration differs from this node's. */
   readonly keyspaceAgreement: KeyspaceAgreement;
-  /** What was flushed and swapped; which stored database clients mean by a number. */
+  /** Tracks flushes and swaps, and maps clients' database numbers to stored databases. */
   readonly databases: Databases;
-  /** Gives back the space of what was flushed. */
+  /** Reclaims the disk space of flushed keys. */
   readonly flushSweep: FlushSweep;
-  /** On which ports the nodes serve clients. */
-  readonly portBook: PortBook;
-  /** Who serves what now. */
+  /** The client ports of all nodes. */
+  readonly portRegistry: PortRegistry;
+  /** Maps each partition to the nodes that currently serve it. */
   readonly routes: Routes;
   readonly tokens: ContextTokens;
   readonly counters: Counters;
-  /** The time of day that this node goes by: of expiry, and all that clients are told. */
+  /** The wall clock used for expiry and for all times reported to clients. */
   readonly clock: WallClock;
-  /** The time by which nodes tell what is newer, and how old something is. */
+  /** The clock used to order versions and to measure their age. */
   readonly hybridClock: HybridClock;
   readonly replica: Replica;
-  /** Whether further writes of clients should wait. */
+  /** Tracks writes in flight, to apply backpressure to clients. */
   readonly writes: WritesInFlight;
-  /** What this node holds for nodes that could not be reached. */
-  readonly hints: Hints;
-  readonly reaper: Reaper;
-  /** Deletes keys where the node holds too much. */
+  /** Hinted handoff: writes held for unreachable nodes. */
+  readonly hints: HintedHandoff;
+  readonly reaper: TombstoneReaper;
+  /** Evicts keys when the node exceeds its memory limit. */
   readonly evictor: Evictor;
-  readonly settling: Settling;
-  /** Moves partitions when the members change; undefined: they never do. */
-  readonly transfer: Transfer | undefined;
+  readonly validator: PartitionValidator;
+  /** Moves partitions when the membership changes. Undefined if the membership is static. */
+  readonly rebalancer: Rebalancer | undefined;
   /** Compares this node's replicas with those of others, and repairs what differs. */
   readonly antiEntropy: AntiEntropy;
   readonly peers: Peers;
-  /** Writes what is copied from elsewhere into an empty database. */
-  readonly gaps: GapFilling;
-  /** Goes through all keys of the cluster. */
+  /** Writes imported data into an empty database. */
+  readonly gaps: Backfill;
+  /** Iterates over all keys in the cluster. */
   readonly walk: KeyspaceWalk;
-  /** Who waits for something in its keys, here and where this node leads them. */
-  readonly waiting: Waiting;
-  /** Which keys are written, for clients that cache them. */
+  /** Clients blocked on keys: this node's clients, and those waiting on keys that this node leads. */
+  readonly blockedClients: BlockedClients;
+  /** Tracks written keys for client-side caching. */
   readonly tracking: Tracking;
-  /** Publish and subscribe. */
-  readonly messages: Messages;
+  readonly pubSub: ClusterPubSub;
   /** The scripts that clients have sent. */
-  readonly scripts: ScriptBook;
-  /** The libraries of functions. */
-  readonly libraries: SharedTexts;
-  /** The rules of the users that somebody has changed while the cluster ran. */
-  readonly users: SharedTexts;
-  /** Those in the configuration of this node. */
-  readonly configuredUsers: ConfiguredTexts;
-  /** Which server of another kind the cluster copies, and how far it is. */
-  readonly following: SharedTexts;
+  readonly scripts: ScriptRegistry;
+  /** Function libraries (`FUNCTION LOAD`). */
+  readonly libraries: ReplicatedConfig;
+  /** ACL users that were changed at runtime. */
+  readonly users: ReplicatedConfig;
+  /** ACL users from this node's configuration. */
+  readonly configuredUsers: LocalConfig;
+  /** The source and progress of replication from an external Redis server. */
+  readonly following: ReplicatedConfig;
   readonly strict: Strict;
-  /** Which of them are this node's where a client asks every node. */
+  /** The partitions that this node reports as its own when a client queries every node. */
   readonly leadership: Leadership;
-  /** What other nodes can ask this one. */
+  /** Handlers for queries from other nodes. */
   readonly queries = new Queries();
   readonly #world: World;
-  readonly #hasMet: boolean;
+  readonly #hasReachedPeers: boolean;
   readonly #upgrade: Upgrade;
   readonly #store: Store;
-  readonly #heldBack: HeldBackStore | undefined;
+  readonly #heldBack: GatedStore | undefined;
   readonly #quorum: QuorumDependencies;
   readonly #core: Core<Strict>;
-  readonly #leads: Leads;
+  readonly #leaders: LeaderSelection;
   readonly #service: PeerService;
   readonly #identity: Identity;
-  readonly #safeCopies: SafeCopies;
-  readonly #governor: ForegroundGovernor;
+  readonly #replicaFsync: ReplicaFsync;
+  readonly #throttle: AdaptiveThrottle;
   readonly #windows: KeyWindows;
-  readonly #expiredKeys: ExpiredKeys;
+  readonly #expiredKeys: ExpiryNotifier;
   readonly #tasks: readonly BackgroundTask[];
 
   /**
-   * Opens the node on `store`, listens for peers and begins to dial them; `replica.start` is left to the caller. A node that joins a
-   * cluster waits for its history first. Rejects with `StoreError` when the store can't be used, or when the peer address can't be bound.
+   * Opens the node on `store`, listens for peers and starts dialing them. The caller must call `replica.start`. A
+   * joining node first waits for the membership log. Rejects if the store is unusable (`StoreError`) or the peer
+   * address can't be bound.
    */
   static async open(machine: World, store: Store, options: NodeOptions): Promise<ClusterNode> {
-    const node = new ClusterNode(await recall(machine, store, options), store, options);
-    await node.replica.recallCounts();
+    const node = new ClusterNode(await loadStartupState(machine, store, options), store, options);
+    await node.replica.restoreCounts();
     const { preloader } = node.#core.large;
     await preloader.recover(store);
-    await node.settling.prepare();
-    await node.transfer?.prepare();
+    await node.validator.prepare();
+    await node.rebalancer?.prepare();
     if (options.listen !== undefined) await node.#service.listen(options.listen);
-    node.#leads.start(() => preloader.isRecovering);
+    node.#leaders.start(() => preloader.isRecovering);
     node.#upgrade.watch(node.peers);
     node.peers.start();
     for (const task of node.#tasks) task.start();
     return node;
   }
 
-  private constructor(recalled: Recalled, store: Store, options: NodeOptions) {
-    const { world, hybridClock, membership, identity, keyspaces, forest, recovered, kept, upgrade, heldBack } =
-      recalled;
-    this.#hasMet = recalled.hasMet;
+  private constructor(startup: StartupState, store: Store, options: NodeOptions) {
+    const { world, hybridClock, membership, identity, keyspaces, forest, recovered, stored, upgrade, heldBack } =
+      startup;
+    this.#hasReachedPeers = startup.hasReachedPeers;
     const { partitionCount } = membership.ring();
     const wire = {
       ...wireOf(
@@ -203,20 +203,21 @@ export class ClusterNode {
         () => identity.actor,
         () => upgrade.versionMin,
       ),
-      // A folder that is younger than the last sign of life is taken for one that knows nothing of the time before.
-      news: tellingTime(hybridClock, () => identity.markAlive()),
+      // Record a heartbeat on every handshake: a peer whose data directory is newer than our last heartbeat is assumed
+      // to know nothing of earlier data.
+      extension: clockHandshake(hybridClock, () => identity.markAlive()),
     };
     this.membership = membership;
     this.#upgrade = upgrade;
     this.#identity = identity;
-    const watch = new LinkWatch(world, options.requestTimeoutMs);
+    const watch = new LinkMonitor(world, options.requestTimeoutMs);
     this.peers = new Peers(
       membership,
       ({ id, host, peerPort }) => new Peer(world, wire, id, { host, port: peerPort }, watch),
     );
     this.keyspaces = keyspaces;
     this.keyspaceAgreement = new KeyspaceAgreement(world.log, options.keyspaces);
-    this.portBook = new PortBook(membership.self, options.clientPorts);
+    this.portRegistry = new PortRegistry(membership.self, options.clientPorts);
     this.#store = store;
     this.#world = world;
     this.tokens = new ContextTokens(options.secret);
@@ -228,8 +229,8 @@ export class ClusterNode {
       memoryBytesMax: options.memoryBytesMax,
       flushPeriodMs: options.flushPeriodMs,
       secret: options.secret,
-      expiryClock: world.clock.sure,
-      isHeldBack: (partition: Partition) => heldBack?.isHeld(partition) === true,
+      expiryClock: world.clock.confirmed,
+      isGated: (partition: Partition) => heldBack?.isHeld(partition) === true,
     };
     this.#heldBack = heldBack;
     this.replica = new Replica(world, heldBack ?? store, identity, replicaOptions, recovered, forest);
@@ -244,16 +245,16 @@ export class ClusterNode {
         counters: this.counters,
         self: membership.self.id,
       },
-      kept.databases,
+      stored.databases,
     );
     this.databases = databases;
-    this.scripts = new ScriptBook(this.peers);
+    this.scripts = new ScriptRegistry(this.peers);
     const shared = { world, store, peers: this.peers, hybridClock, self: membership.self.id, log: world.log };
-    this.libraries = new SharedTexts(LIBRARIES, shared, kept.libraries);
-    this.users = new SharedTexts(USERS, shared, kept.users);
-    this.configuredUsers = new ConfiguredTexts(shared, kept.configuredUsers);
-    this.following = new SharedTexts(FOLLOWING, shared, kept.following);
-    // Before all others that use a link: the first thing that goes over it is what this node knows of the databases.
+    this.libraries = new ReplicatedConfig(LIBRARIES, shared, stored.libraries);
+    this.users = new ReplicatedConfig(USERS, shared, stored.users);
+    this.configuredUsers = new LocalConfig(shared, stored.configuredUsers);
+    this.following = new ReplicatedConfig(FOLLOWING, shared, stored.following);
+    // Registered before all other link listeners, so that the database state is the first message on each link.
     this.peers.onAdded((peer) => {
       peer.onReachableChange((reachable) => {
         if (reachable) databases.greet(peer);
@@ -264,7 +265,7 @@ export class ClusterNode {
     const routes = new Routes(membership, this.peers);
     this.routes = routes;
     const members = membership instanceof GossipMembership ? membership : undefined;
-    this.#leads = new Leads(
+    this.#leaders = new LeaderSelection(
       {
         world,
         self: membership.self.id,
@@ -275,12 +276,12 @@ export class ClusterNode {
         placementOf: (address) => routes.placement(address.partition, keyspaces.ofRow(address).n),
         keyspaces,
         counters: this.counters,
-        isUpgraded: () => upgrade.isOver,
+        isUpgraded: () => upgrade.isFinalized,
         strict: () => this.strict,
         writersMin: Math.min(...keyspaces.rows().map(({ w }) => w)),
         memberCount: () => membership.members().length,
         evicts: () => this.evictor.policy !== 'noeviction',
-        owedTo: (id) => this.hints.owedTo(id),
+        hintCountFor: (id) => this.hints.hintCountFor(id),
         hasHeavyKeys: (prefix) => {
           const { elements } = this.replica;
           const isHeavy = (owner: Address): boolean =>
@@ -290,12 +291,12 @@ export class ClusterNode {
       },
       () => this.#core.leading,
     );
-    membership.onChange(() => this.#leads.membersChanged());
-    this.#governor = new ForegroundGovernor(
+    membership.onChange(() => this.#leaders.membersChanged());
+    this.#throttle = new AdaptiveThrottle(
       world,
       options.background,
       options.requestTimeoutMs,
-      new PeerStrains(world.clock, this.peers),
+      new PeerLoads(world.clock, this.peers),
       () => this.replica.stats().dirtyBytes / this.replica.memoryBytesMax,
     );
     const handoff: HandoffNode = {
@@ -307,9 +308,9 @@ export class ClusterNode {
       routes,
       keyspaces: this.keyspaces,
       counters: this.counters,
-      governor: this.#governor,
+      throttle: this.#throttle,
     };
-    this.hints = new Hints(handoff, { bytesMax: options.hintBytesMax, windowMs: options.hintWindowMs });
+    this.hints = new HintedHandoff(handoff, { bytesMax: options.hintBytesMax, windowMs: options.hintWindowMs });
     const quorum: QuorumDependencies = {
       world,
       replica: this.replica,
@@ -321,68 +322,68 @@ export class ClusterNode {
       hints: this.hints,
       strayCopyMaxMs: options.tombstoneGraceMs,
       hedges: new HedgeQueue(world.timers, world.clock, () => this.peers.values(), options.requestTimeoutMs),
-      leads: this.#leads,
+      leaders: this.#leaders,
       writes: this.writes,
       clockEntriesMax: options.clockEntriesMax,
-      // Merges may bring together what several nodes have let in, and that must still fit a frame.
-      objectBytesMax: wire.frameBytesMax / OBJECTS_A_FRAME,
-      getLatency: this.#governor.watching(world.latencies.recorder('coordinator get')),
-      putLatency: this.#governor.watching(world.latencies.recorder('coordinator put')),
+      // A merge may combine siblings accepted by several nodes, and the result must still fit in a frame.
+      objectBytesMax: wire.frameBytesMax / OBJECTS_PER_FRAME,
+      getLatency: this.#throttle.wrapRecorder(world.latencies.recorder('coordinator get')),
+      putLatency: this.#throttle.wrapRecorder(world.latencies.recorder('coordinator put')),
       isMember: (actor) => this.#isMember(actor),
     };
     this.#quorum = quorum;
     const forwarding = {
       process: world.random.bytes(4).readUInt32LE(0),
       withinMs: Math.floor(options.requestTimeoutMs / 2),
-      lateness: new Lateness(world.clock),
+      lateness: new DeadlineTracker(world.clock),
     };
     const isEvicting = (): boolean => this.evictor.policy !== 'noeviction';
     const shares = { self: membership.self.id, peers: this.peers, databases };
-    const strictRules = new SharedTexts(STRICT_RULES, shared, kept.strictRules);
+    const strictRules = new ReplicatedConfig(STRICT_RULES, shared, stored.strictRules);
     const makeStrict = (base: StrictBase): Strict =>
       new Strict(
         {
-          node: { ...quorum, ...base, ...shares, forest, governor: this.#governor, membership },
+          node: { ...quorum, ...base, ...shares, forest, throttle: this.#throttle, membership },
           store,
-          texts: strictRules,
+          replicatedConfig: strictRules,
           evicts: isEvicting,
           hasNoHints: () => this.hints.loaded && this.hints.count === 0,
           compare: (peer) => this.antiEntropy.compareAll(peer),
         },
-        kept.strict,
+        stored.strict,
       );
     const coreOptions: CoreOptions = {
       ...shares,
       forwarding,
       commands: options.commands,
       oneRowElementsMax: options.smallElementsMax ?? SMALL_ELEMENTS_MAX,
-      loadedElementsMax: options.openElementsMax ?? Number.POSITIVE_INFINITY,
+      loadedElementsMax: options.loadedElementsMax ?? Number.POSITIVE_INFINITY,
       valueBytesMax: options.valueBytesMax,
       isCache: isEvicting,
-      isUpgraded: () => upgrade.isOver,
+      isUpgraded: () => upgrade.isFinalized,
       mayWriteFormat9: () => upgrade.versionMin >= VERSION_FORMAT_9,
     };
     const core = new Core(quorum, coreOptions, makeStrict);
     this.#core = core;
     this.strict = core.strict;
-    this.gaps = new GapFilling(core.routing, this.#governor, world.latencies.recorder('coordinator copy'));
+    this.gaps = new Backfill(core.routing, this.#throttle, world.latencies.recorder('coordinator copy'));
     const { tombstoneGraceMs, clockDriftMaxMs } = options;
     const ageMs = reapingAgeMs(tombstoneGraceMs, clockDriftMaxMs);
-    const forgotten = new Forgotten(store, hybridClock, tombstoneGraceMs);
+    const reapTimes = new ReapTimes(store, hybridClock, tombstoneGraceMs);
     const sync = sharedSync(store, () => world.clock.nowMs());
-    this.#safeCopies = new SafeCopies(this.replica, sync);
+    this.#replicaFsync = new ReplicaFsync(this.replica, sync);
     const local = new LocalReaping(
-      world.clock.sure,
+      world.clock.confirmed,
       hybridClock,
       this.replica,
       routes,
       keyspaces,
       this.counters,
-      forgotten,
+      reapTimes,
       ageMs,
       {
-        isInReach: () => areInReach(this.peers.values()),
-        isHandedOver: (address) => orphanSweep.isHandingOver(address),
+        areLinksStable: () => areLinksStable(this.peers.values()),
+        isHandingOff: (address) => orphanSweep.isHandingOff(address),
         sync,
       },
     );
@@ -392,13 +393,13 @@ export class ClusterNode {
       { ...quorum, databases, strict: this.strict, openSession: () => core.openSession() },
       options.evictionPolicy,
     );
-    this.reaper = new Reaper(
-      { world, hybridClock, replica, routes, keyspaces, governor: this.#governor, rounds },
+    this.reaper = new TombstoneReaper(
+      { world, hybridClock, replica, routes, keyspaces, throttle: this.#throttle, rounds },
       tombstoneGraceMs,
       ageMs,
     );
     this.antiEntropy = new AntiEntropy({ ...handoff, world, forest }, options.exchangePeriodMs);
-    this.settling = new Settling(
+    this.validator = new PartitionValidator(
       {
         world,
         hybridClock,
@@ -408,97 +409,101 @@ export class ClusterNode {
         replica,
         routes,
         keyspaces,
-        governor: this.#governor,
-        forgotten,
+        throttle: this.#throttle,
+        reapTimes,
       },
       tombstoneGraceMs,
     );
     const { retireAfterMs } = options;
     const { votesOn } = this.strict;
     const isReadyFor = (partition: Partition): boolean => core.large.preloader.isReadyFor(partition);
-    this.transfer = isElastic(membership)
-      ? new Transfer({ ...handoff, world, forest, membership, votesOn, isReadyFor }, this.hints, {
+    this.rebalancer = isElastic(membership)
+      ? new Rebalancer({ ...handoff, world, forest, membership, votesOn, isReadyFor }, this.hints, {
           retireAfterMs,
           graceMs: tombstoneGraceMs,
-          takesOver: (partition) => forgotten.note(partition),
+          beforeTakeover: (partition) => reapTimes.record(partition),
         })
       : undefined;
-    const orphanSweep = new OrphanSweep(handoff, this.hints, tombstoneGraceMs, this.transfer?.clears);
-    const sweepParts = { world, replica, governor: this.#governor, counters: this.counters, partitionCount };
+    const orphanSweep = new OrphanSweep(handoff, this.hints, tombstoneGraceMs, this.rebalancer?.isCleaningUp);
+    const sweepParts = { world, replica, throttle: this.#throttle, counters: this.counters, partitionCount };
     this.flushSweep = new FlushSweep(sweepParts, databases);
     this.leadership = new Leadership(world, routes, keyspaces.of('').n);
     const gossip = membership instanceof GossipMembership ? membership : undefined;
-    const clockRounds = new ClockRounds(world, this.clock, hybridClock, this.peers);
+    const clockRounds = new ClockSync(world, this.clock, hybridClock, this.peers);
     this.#tasks = [
       clockRounds,
       this.hints,
       orphanSweep,
       this.flushSweep,
-      new ExpirySweep({ ...world, clock: world.clock.sure }, replica, this.#governor),
+      new ExpirySweep({ ...world, clock: world.clock.confirmed }, replica, this.#throttle),
       this.evictor,
-      new EarlyReaper(world, replica, keyspaces, rounds, this.#governor, isEvicting),
+      new EarlyReaper(world, replica, keyspaces, rounds, this.#throttle, isEvicting),
       this.reaper,
-      this.settling,
+      this.validator,
       this.antiEntropy,
       this.leadership,
       this.strict,
-      // Without commands there are no collections, and rows of elements are rows like others.
-      ...(options.commands === undefined ? [] : [new ElementSweep(quorum, core.large, core.routing, this.#governor)]),
+      // Without a command set there are no collections, so element rows need no special sweep.
+      ...(options.commands === undefined ? [] : [new ElementSweep(quorum, core.large, core.routing, this.#throttle)]),
       new CatchUp({
         timers: world.timers,
-        leads: this.#leads,
+        leaders: this.#leaders,
         others: this.peers,
         memberCount: () => membership.members().length,
         writersMin: Math.min(...keyspaces.rows().flatMap(({ w }) => (w > 1 ? w : []))),
         compare: (peer) => this.antiEntropy.compareAll(peer),
       }),
-      new SignOfLife(world.timers, identity, tombstoneGraceMs),
+      new DiskHeartbeat(world.timers, identity, tombstoneGraceMs),
       new StampRounds(world, this.peers, forwarding),
-      ...(this.transfer === undefined ? [] : [this.transfer]),
+      ...(this.rebalancer === undefined ? [] : [this.rebalancer]),
       ...(gossip
-        ? [gossip.over(gossipLinks(this.peers, () => identity.actor, askAnyway.bind(undefined, this.#leads)))]
+        ? [
+            gossip.gossipTask(
+              gossipLinks(this.peers, () => identity.actor, queryOrRelay.bind(undefined, this.#leaders)),
+            ),
+          ]
         : []),
     ];
     this.#windows = new KeyWindows(world, replica, hashOfCluster(options.secret));
-    const scanAnswers = new ScanAnswers(world, replica, keyspaces, partitionCount, this.#windows);
-    this.walk = new KeyspaceWalk(quorum, scanAnswers, core.openSession());
+    const scanResponder = new ScanResponder(world, replica, keyspaces, partitionCount, this.#windows);
+    this.walk = new KeyspaceWalk(quorum, scanResponder, core.openSession());
     const { queries } = this;
-    queries.on(QUERY_KIND.scan, scanAnswers.answer);
-    if (gossip) queries.on(QUERY_KIND.gossip, gossip.answer);
+    queries.on(QUERY_KIND.scan, scanResponder.answer);
+    if (gossip) queries.on(QUERY_KIND.gossip, gossip.respond);
     queries.on(QUERY_KIND.reap, local.answer);
-    queries.on(QUERY_KIND.makeSafe, this.#safeCopies.answer);
-    queries.on(QUERY_KIND.nodeState, answerNodeState(partitionCount, this.settling.stateOf));
-    queries.on(QUERY_KIND.pull, answerPull(replica, keyspaces, partitionCount, this.transfer?.gave));
-    queries.on(QUERY_KIND.sameVersions, answerSameVersions(replica, partitionCount));
-    this.#expiredKeys = new ExpiredKeys(world, this.peers, routes, keyspaces, membership.self.id);
+    queries.on(QUERY_KIND.makeSafe, this.#replicaFsync.answer);
+    queries.on(QUERY_KIND.nodeState, serveNodeState(partitionCount, this.validator.stateOf));
+    queries.on(QUERY_KIND.pull, servePull(replica, keyspaces, partitionCount, this.rebalancer?.pageSent));
+    queries.on(QUERY_KIND.sameVersions, serveSameVersions(replica, partitionCount));
+    this.#expiredKeys = new ExpiryNotifier(world, this.peers, routes, keyspaces, membership.self.id);
     queries.on(QUERY_KIND.expired, this.#expiredKeys.answer);
-    queries.on(QUERY_KIND.leads, this.#leads.answer);
-    queries.on(QUERY_KIND.onBehalf, answerOnBehalf(queries));
+    queries.on(QUERY_KIND.leaders, this.#leaders.answer);
+    queries.on(QUERY_KIND.onBehalf, serveOnBehalf(queries));
     const { process } = forwarding;
     queries.on(
       QUERY_KIND.relay,
-      answerRelay(this.peers, (withinMs) => ({ process, withinMs, sentUs: world.clock.monotonicUs() })),
+      serveRelay(this.peers, (withinMs) => ({ process, withinMs, sentUs: world.clock.monotonicUs() })),
     );
-    queries.on(QUERY_KIND.stamp, answerStamp(forwarding.lateness));
+    queries.on(QUERY_KIND.stamp, stampHandler(forwarding.lateness));
     this.peers.onAdded((peer) => {
       peer.onReachableChange((reachable) => {
         if (!reachable) return;
-        greetWithStamp(peer, world.clock, forwarding);
-        gossip?.linkStands();
+        sendStamp(peer, world.clock, forwarding);
+        gossip?.onLinkUp();
         void this.keyspaceAgreement.compare(peer);
-        void this.portBook.learn(peer);
-        void this.libraries.hear(peer);
-        void this.users.hear(peer);
-        void this.following.hear(peer);
-        void strictRules.hear(peer);
+        void this.portRegistry.fetchPorts(peer);
+        void this.libraries.syncFrom(peer);
+        void this.users.syncFrom(peer);
+        void this.following.syncFrom(peer);
+        void strictRules.syncFrom(peer);
       });
     });
     queries.on(QUERY_KIND.databases, databases.answer);
-    queries.on(QUERY_KIND.clock, clockRounds.answer);
-    this.waiting = new Waiting(quorum, this.peers, membership.self.id, () => upgrade.isOver);
-    queries.on(QUERY_KIND.waiting, this.waiting.answer);
-    this.messages = new Messages(world.timers, this.peers, forwarding.process);
-    queries.on(QUERY_KIND.messages, this.messages.answer);
+    queries.on(QUERY_KIND.clock, clockRounds.respond);
+    this.blockedClients = new BlockedClients(quorum, this.peers, membership.self.id, () => upgrade.isFinalized);
+    queries.on(QUERY_KIND.waiting, this.blockedClients.answer);
+    this.pubSub = new ClusterPubSub(world.timers, this.peers, forwarding.process);
+    queries.on(QUERY_KIND.messages, this.pubSub.answer);
     queries.on(QUERY_KIND.written, this.tracking.answer);
     queries.on(QUERY_KIND.scripts, this.scripts.answer);
     queries.on(QUERY_KIND.libraries, this.libraries.answer);
@@ -506,29 +511,32 @@ export class ClusterNode {
     queries.on(QUERY_KIND.following, this.following.answer);
     queries.on(QUERY_KIND.strictRules, strictRules.answer);
     queries.on(QUERY_KIND.strict, this.strict.answer);
-    queries.on(QUERY_KIND.clientPorts, this.portBook.answer);
-    queries.on(QUERY_KIND.keyspaces, this.keyspaceAgreement.answer);
-    queries.on(QUERY_KIND.countKeys, answerKeyCount(this.replica));
+    queries.on(QUERY_KIND.clientPorts, this.portRegistry.respond);
+    queries.on(QUERY_KIND.keyspaces, this.keyspaceAgreement.respond);
+    queries.on(QUERY_KIND.countKeys, keyCountHandler(this.replica));
     queries.on(
-      QUERY_KIND.strain,
-      answerStrain(() => this.#governor.strain()),
+      QUERY_KIND.load,
+      loadQueryHandler(() => this.#throttle.load()),
     );
-    this.antiEntropy.answerOn(queries);
+    this.antiEntropy.registerQueries(queries);
     const requests = core.serve(queries);
     this.#service = new PeerService(world, wire, requests, (id) => this.peers.get(id)?.dialSoon());
   }
 
-  /** Resolves when another node has told which users were changed while this one was away, if any can be reached. */
-  async usersHeard(): Promise<void> {
-    if (this.#hasMet) await this.users.firstHeard(FIRST_ANSWERS_MS);
+  /**
+   * Resolves once a peer has sent the ACL changes made while this node was down. Does not wait if no peer was reachable
+   * at startup.
+   */
+  async whenUsersSynced(): Promise<void> {
+    if (this.#hasReachedPeers) await this.users.whenSynced(STARTUP_TIMEOUT_MS);
   }
 
-  /** What one client connection talks to. */
+  /** Opens the session for one client connection. */
   openSession(): Session {
     return this.#core.openSession();
   }
 
-  /** From now on this node runs the programs that others forward. */
+  /** Enables this node to run programs (scripts) forwarded by other nodes. */
   receivePrograms(decode: ProgramDecoder): void {
     this.#core.decodeProgram = decode;
   }
@@ -536,7 +544,7 @@ export class ClusterNode {
   /** Whether a command on the key runs at a leader, and its outcome can be recovered if the reply is lost. */
   hasReceipts(address: Address): boolean {
     return (
-      this.#upgrade.isOver &&
+      this.#upgrade.isFinalized &&
       !this.strict.covers(address) &&
       placementOf(this.#core.routing.quorum, address).written > 1
     );
@@ -547,20 +555,22 @@ export class ClusterNode {
     this.#core.routing.executor.commitNow();
   }
 
-  /** The time of day at which a counter was given out, in ms, as far as this node knows. */
+  /** Estimates the wall-clock time, in ms, at which a hybrid clock counter was issued. */
   timeOf(counter: number): number {
     return Math.round(this.clock.nowMs() - this.hybridClock.ageMs(counter));
   }
 
-  /** Whether this node can talk to that node now. */
   isReachable(id: NodeId): boolean {
     return id === this.membership.self.id || this.peers.get(id)?.reachable() === true;
   }
 
-  /** Has `heard` told of keys that have expired, within a second, each at one node. Undefined: nobody is told. */
-  onExpired(heard: ((address: Address) => void) | undefined): void {
-    this.#expiredKeys.hear(heard);
-    this.replica.expiry.heard = heard && this.#expiredKeys.left;
+  /**
+   * Sets the listener for expired keys. Each expiry is reported on one node, within a second. Pass undefined to remove
+   * the listener.
+   */
+  onExpired(listener: ((address: Address) => void) | undefined): void {
+    this.#expiredKeys.setListener(listener);
+    this.replica.expiry.onExpired = listener && this.#expiredKeys.keyExpired;
   }
 
   /** Live keys of database `db` in the whole cluster; `missing`: partitions that no reachable node holds. */
@@ -568,81 +578,92 @@ export class ClusterNode {
     countKeys(this.#quorum, db, done);
   }
 
-  /** Live keys of database `db` that are this node's where a client asks every node. */
+  /**
+   * Counts the live keys of `db` in the partitions that this node reports as its own when a client queries every node.
+   */
   countLedKeys(db: number): number {
     return this.replica.counts.live(db, this.leadership.led());
   }
 
-  /** How many replicas hold what a session wrote last; see `heldWrites`. `isSafe`: on their disks. Never rejects. */
-  heldWrites(session: Session, wait: Omit<HeldWait, 'makeSafe'>, isSafe: boolean): Promise<number | Failure> {
-    return heldWrites(this.#quorum, session, { ...wait, makeSafe: isSafe ? this.#safeCopies.make : undefined });
+  /**
+   * Counts the replicas that hold the session's latest writes; see `heldWrites`. With `needsFsync`, the writes must be
+   * synced to disk. Never rejects.
+   */
+  heldWrites(session: Session, wait: Omit<WaitOptions, 'makeDurable'>, needsFsync: boolean): Promise<number | Failure> {
+    return waitForReplicas(this.#quorum, session, {
+      ...wait,
+      makeDurable: needsFsync ? this.#replicaFsync.makeDurable : undefined,
+    });
   }
 
-  /** Whether this node was away, and may still lack writes that it missed. */
+  /** Whether this node may still lack writes that it missed while it was down. */
   get isCatchingUp(): boolean {
-    return !this.#leads.isWhole;
+    return !this.#leaders.isCaughtUp;
   }
 
-  /** Gives background work its share. */
-  get governor(): Governor {
-    return this.#governor;
+  /** Rate-limits background work. */
+  get throttle(): Throttle {
+    return this.#throttle;
   }
 
-  /** What background work is allowed now, and why. */
-  background(): GovernorFigures {
-    return this.#governor.figures();
+  /** The current rate limit for background work, and the measurements behind it. */
+  background(): ThrottleStats {
+    return this.#throttle.stats();
   }
 
-  /** The partitions that are moving to or from this node, by the other side. */
+  /** Progress of the partitions moving to or from this node, per peer. */
   transfers(): readonly TransferProgress[] {
-    return this.transfer?.transfers() ?? [];
+    return this.rebalancer?.transfers() ?? [];
   }
 
-  /** What each node of the key's preference list holds. Never rejects. */
-  inspectReplicas(address: Address): Promise<Copy[]> {
+  /** Returns the key's state on each node of its preference list. Never rejects. */
+  inspectReplicas(address: Address): Promise<ReplicaState[]> {
     return inspectReplicas(this.#quorum, address);
   }
 
-  /** Resolves when all that was acknowledged until now is safe from a loss of power. Rejects with `StoreError`. */
+  /** Resolves once all writes acknowledged so far would survive a power loss. Rejects with `StoreError`. */
   async persist(): Promise<void> {
     await this.replica.flush();
     await syncStore(this.#store, this.#world.clock.nowMs());
   }
 
-  /** What records take in memory, and about the most that open collections have taken since the last call. */
+  /**
+   * Returns the memory used by records, plus the approximate peak memory of decoded collections since the last call.
+   */
   takeHeldBytes(): number {
     return this.replica.stats().bytes + this.#core.takeDecodedBytes();
   }
 
   /** Stops, after everything that was acknowledged is in the store. The store itself stays open. */
   async close(): Promise<void> {
-    // First: who has forwarded something here is to find this node gone and run it elsewhere, not to hear that it failed.
+    // Close the peer service first, so that nodes with forwarded requests see this node as down and retry elsewhere
+    // instead of getting an error.
     await this.#service.close();
     this.#heldBack?.stop();
-    // Together: background work that may not go on sees its peers go.
+    // Stop these in the same tick, so that background work is cancelled at the moment its peer links close.
     this.#quorum.hedges.stop();
     this.#core.stop();
-    this.#leads.stop();
-    this.#governor.stop();
+    this.#leaders.stop();
+    this.#throttle.stop();
     this.#windows.stop();
-    this.waiting.stop();
-    this.messages.stop();
+    this.blockedClients.stop();
+    this.pubSub.stop();
     this.tracking.stop();
     this.peers.stop();
     const texts = [this.libraries, this.users, this.configuredUsers, this.following];
     await Promise.all([this.replica, ...texts, ...this.#tasks].map((part) => part.stop()));
-    const saveOpen = await this.#core.large.preloader.stop();
+    const saveLoaded = await this.#core.large.preloader.stop();
     await this.replica.close();
-    await this.#identity.close(this.hybridClock.furthest, this.replica.keptCounts());
-    await saveOpen();
+    await this.#identity.close(this.hybridClock.highWatermark, this.replica.countsToSave());
+    await saveLoaded();
   }
 
   #isMember(actor: ActorId): boolean {
-    const life = lifeOf(actor);
-    if (life === lifeOf(this.#identity.actor)) return true;
+    const incarnation = incarnationOf(actor);
+    if (incarnation === incarnationOf(this.#identity.actor)) return true;
     for (const peer of this.peers.values()) {
       const other = peer.actor();
-      if (other !== undefined && lifeOf(other) === life) return true;
+      if (other !== undefined && incarnationOf(other) === incarnation) return true;
     }
     return false;
   }

@@ -1,4 +1,4 @@
-import type { PaceOptions } from './background/pace.js';
+import type { RateOptions } from './background/rate-controller.js';
 import type { CommandSet } from './collections/key-command.js';
 import type { ClientPorts } from './membership/client-ports.js';
 import type { Membership } from './membership/membership.js';
@@ -11,54 +11,60 @@ import type { ActorId } from './versioning/actor.js';
 import { frameBytesMax, SILENT_MAX_MS } from './wire/limits.js';
 import type { WireOptions } from './wire/wire-options.js';
 
-/** What a node is told when it is opened. */
+/** Options for opening a node. */
 export interface NodeOptions {
-  /** A fixed list; or what the configuration says of a cluster whose nodes come and go. */
+  /** A fixed member list, or the configuration of a cluster that nodes can join and leave. */
   readonly membership: Membership | MembershipPlan;
   readonly clusterName: string;
   /** Shared by all nodes: signs context tokens, and peers must prove that they know it. */
   readonly secret: string;
-  /** Where peers reach this node; undefined: nowhere (a node that stands alone). */
+  /** The address on which to listen for peers. Undefined for a standalone node. */
   readonly listen: PeerAddress | undefined;
-  /** Where clients reach this node; not given: on the port that its membership names, without TLS. */
+  /** This node's client ports. Defaults to the port in its membership entry, without TLS. */
   readonly clientPorts?: ClientPorts;
-  /** One row each, the default keyspace (prefix '') among them. */
+  /** One entry per keyspace, including the default keyspace (prefix ''). */
   readonly keyspaces: readonly KeyspaceRow[];
   /** The longest value that clients may write, in bytes. */
   readonly valueBytesMax: number;
   readonly requestTimeoutMs: number;
-  /** For how long a peer may be silent. Not given: `SILENT_MAX_MS`, which is also the least. */
+  /** How long a peer may be silent before it counts as down. The default and minimum is `SILENT_MAX_MS`. */
   readonly peerTimeoutMs?: number;
   /** The highest version of the peer protocol to speak. */
   readonly protocolVersionMax: number;
   readonly clockDriftMaxMs: number;
   readonly clockEntriesMax: number;
-  /** For the object cache and the object buffer together. */
+  /** Memory limit shared by the object cache and the write buffer. */
   readonly memoryBytesMax: number;
-  /** Which keys go when the node holds more than `memoryBytesMax`; `noeviction`: none, and the disk holds more. */
+  /**
+   * Which keys to evict when the data exceeds `memoryBytesMax`. With `noeviction` none are evicted, and the excess
+   * stays on disk.
+   */
   readonly evictionPolicy: EvictionPolicy;
   readonly flushPeriodMs: number;
-  /** Memory for hints. */
+  /** Memory limit for hints. */
   readonly hintBytesMax: number;
-  /** Older hints are dropped. */
+  /** Hints older than this are dropped. */
   readonly hintWindowMs: number;
-  /** How often this node exchanges with another one; 0: never by itself. */
+  /** Interval between anti-entropy exchanges. 0 disables periodic exchanges. */
   readonly exchangePeriodMs: number;
-  /** Tombstones and expired values that are older may be reaped; a node that was away longer starts over. */
+  /**
+   * Tombstones and expired values older than this may be reaped. A node that was down for longer can no longer trust
+   * its data.
+   */
   readonly tombstoneGraceMs: number;
-  /** For so long all that are to hold a partition must hold it before another node gives its copy up. */
+  /** How long all new owners must have held a partition before a former owner releases its replica. */
   readonly retireAfterMs: number;
-  /** Opens keys for the server's commands, at the node that coordinates them. */
+  /** The server's commands and data types, used to run commands on the node that coordinates a key. */
   readonly commands?: CommandSet;
-  /** A collection with more elements gets a row for each. Not given: the usual number. */
+  /** A collection with more elements than this is stored as one row per element. Defaults to `SMALL_ELEMENTS_MAX`. */
   readonly smallElementsMax?: number;
-  /** How many elements of large collections fit in memory while they are open. Not given: all. */
-  readonly openElementsMax?: number;
-  /** How fast background work may go. */
-  readonly background: PaceOptions;
+  /** Maximum elements of large collections loaded in memory. Unlimited by default. */
+  readonly loadedElementsMax?: number;
+  /** Rate limits for background work. */
+  readonly background: RateOptions;
 }
 
-/** What all links of the node have in common. */
+/** Builds the wire options shared by all of the node's peer links. */
 export function wireOf(
   options: NodeOptions,
   partitionCount: number,

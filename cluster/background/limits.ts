@@ -1,74 +1,70 @@
 import assert from 'node:assert/strict';
 
-/** How often the governor adapts the rate, which is also the length of one slice of the measurements. */
+/** Interval at which the throttle adjusts its rate. Also the length of one histogram slice. */
 export const TICK_MS = 250;
-/** The fast signal covers this many ticks (3 s). The slow one covers this many times as much (a minute). */
+/** Ticks in the short latency window (3 s), and short windows in the long one (a minute). */
 export const RECENT_TICKS = 12;
-export const MINUTE_STRETCHES = 20;
+export const WINDOWS_PER_MINUTE = 20;
 
-/**
- * With fewer samples than the first figure a single one would decide the p99, so the p90 is used; that needs at least
- * the second figure.
- */
+/** Minimum samples for the p99, and for the p90 that replaces it when a single sample would decide the p99. */
 export const SAMPLES_MIN = 100;
 export const FEW_SAMPLES_MIN = 20;
-/** With fewer gets and puts in the recent window, there are no clients to protect. */
+/** With fewer gets and puts than this in the short window, the node counts as having no client traffic. */
 export const QUIET_OPERATIONS = 10;
 
-/** The target, if none is set: this factor times the p99 without background work, within these limits. */
+/** The default latency target is this factor times the p99 without background work, clamped to these bounds. */
 export const TARGET_FACTOR = 1.5;
 export const TARGET_US_MIN = 5_000;
 export const TARGET_US_MAX = 100_000;
 
 /** The p99 without background work is taken over this many ticks. */
-export const ALONE_TICKS = 24;
+export const BASELINE_TICKS = 24;
 /**
- * If background work never rests, it runs at the lowest rate for this many ticks out of this many. That shows how fast
- * clients are without it. (BBR looks for the least round trip in this way, Cardwell et al. 2016.)
+ * Continuous background work drops to the minimum rate for `PROBE_TICKS` after every `PROBE_PERIOD_TICKS`, to measure
+ * baseline client latency. BBR probes the minimum round-trip time in the same way (Cardwell et al. 2016).
  */
-export const LOOK_TICKS = 5;
-export const LOOK_PERIOD_TICKS = 60;
+export const PROBE_TICKS = 5;
+export const PROBE_PERIOD_TICKS = 60;
 
-/** The rate shrinks above the first share of the target, and grows only below the second. */
-export const NEAR = 0.9;
-export const EASY = 0.75;
-/** One step reduces the rate at most to this share. */
-export const SHRINK_MOST = 0.3;
-/** After a step down the rate stays for this many ticks, until the measurements show its effect. */
-export const SETTLE_TICKS = 4;
-/** Growth for each tick: a tenth a second with clients, doubling without. */
+/** Fractions of the target. The rate shrinks above the high threshold, and grows only below the low one. */
+export const PRESSURE_HIGH = 0.9;
+export const PRESSURE_LOW = 0.75;
+/** A single decrease never multiplies the rate by less than this. */
+export const SHRINK_FACTOR_MIN = 0.3;
+/** After a decrease, the rate is held for this many ticks so that the measurements can show the effect. */
+export const COOLDOWN_TICKS = 4;
+/** Rate growth factors per tick: 10 % per second with client traffic, doubling without. */
 export const GROWTH = 1.1 ** (TICK_MS / 1000);
 export const QUIET_GROWTH = 2;
 /** The rate grows only if at least this share of it is used. An unused rate has not been tested. */
 export const USED_SHARE_MIN = 0.5;
 
-/** Unwritten bytes at this share of `maxmemory` count as pressure 1. Writers have to wait only much later. */
+/**
+ * Unflushed bytes at this fraction of `maxmemory` count as pressure 1. Writers are blocked only at a much higher level.
+ */
 export const DIRTY_SHARE_TARGET = 0.25;
 
-/**
- * While background work runs, peers are asked for their load once in this many ticks. An answer counts for the second
- * figure.
- */
-export const STRAIN_PERIOD_TICKS = 4;
-export const STRAIN_GOOD_US = 3_000_000;
-/**
- * If there are more peers, only this many are asked each time, in turn. Otherwise all nodes of a large cluster would
- * ask all others.
- */
-export const STRAIN_ASKED_MAX = 16;
+/** How often peers are polled for their load while background work runs, and how long a report stays valid. */
+export const LOAD_POLL_TICKS = 4;
+export const LOAD_TTL_US = 3_000_000;
+/** Maximum peers per poll, chosen round-robin. Avoids all-to-all polling in a large cluster. */
+export const LOAD_POLL_PEERS_MAX = 16;
 
-/** Unused rate is saved for at most this long, so that no flood follows a stall. */
+/** Unused tokens accumulate for at most this long, which prevents a burst after a stall. */
 export const BURST_MS = 4;
 
-/** A page of a pulled partition ends with the row that exceeds either figure, or after this many rows were read. */
+/**
+ * Limits on one page of a partition pull: rows returned, bytes returned and rows scanned. The row that exceeds a limit
+ * ends the page.
+ */
 export const PULL_ROWS_MAX = 512;
 export const PULL_BYTES_MAX = 1024 * 1024;
-export const PULL_LOOKED_MAX = 8_192;
+export const PULL_SCANNED_MAX = 8_192;
 
-assert(PULL_ROWS_MAX < PULL_LOOKED_MAX);
-assert(EASY < NEAR && NEAR < 1);
-assert(SHRINK_MOST < NEAR);
+assert(PULL_ROWS_MAX < PULL_SCANNED_MAX);
+assert(PRESSURE_LOW < PRESSURE_HIGH && PRESSURE_HIGH < 1);
+assert(SHRINK_FACTOR_MIN < PRESSURE_HIGH);
 assert(FEW_SAMPLES_MIN < SAMPLES_MIN);
-assert(LOOK_TICKS * 4 < LOOK_PERIOD_TICKS);
-assert(SETTLE_TICKS < RECENT_TICKS);
+assert(PROBE_TICKS * 4 < PROBE_PERIOD_TICKS);
+assert(COOLDOWN_TICKS < RECENT_TICKS);
 assert(TARGET_US_MIN < TARGET_US_MAX);

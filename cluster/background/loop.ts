@@ -2,9 +2,9 @@ import type { Timers } from '../ports/timers.js';
 import { Pause } from './pause.js';
 import type { BackgroundTask } from './task.js';
 
-/** Background work in a loop, with pauses. */
+/** Base class for background tasks that run in a loop and sleep between iterations. */
 export abstract class BackgroundLoop implements BackgroundTask {
-  /** All sleeps of the loop; they end when it is to stop. */
+  /** The loop must sleep through this object, so that `stop` can interrupt it. */
   protected readonly pause: Pause;
   #running: Promise<void> = Promise.resolve();
 
@@ -21,6 +21,6 @@ export abstract class BackgroundLoop implements BackgroundTask {
     return this.#running;
   }
 
-  /** Returns soon after `pause` was stopped. */
+  /** Must return soon after `pause` is stopped. */
   protected abstract run(): Promise<void>;
 }

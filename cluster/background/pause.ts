@@ -5,7 +5,7 @@ interface Sleep {
   readonly wake: () => void;
 }
 
-/** Sleeps of a background task. Stopping the task ends them. */
+/** Interruptible sleeps for a background task. Stopping the task wakes them all. */
 export class Pause {
   readonly #sleeping = new Set<Sleep>();
   readonly #ends: (() => void)[] = [];
@@ -32,7 +32,7 @@ export class Pause {
     return !this.#stopped;
   }
 
-  /** Resolves so long after the task was stopped. */
+  /** Resolves `ms` after the task is stopped. */
   whenStoppedFor(ms: number): Promise<void> {
     return new Promise((resolve) => {
       const end = (): void => void this.timers.after(ms, resolve);

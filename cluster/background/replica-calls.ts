@@ -1,11 +1,14 @@
-/** Reads and merges at the local replica, as promises. None rejects. */
+/** Promise wrappers for reads and merges on the local replica. They never reject. */
 
 import type { Address } from '../ring/address.js';
 import { type Durability, type Replica, STORED } from '../storage/replica/replica.js';
 import type { ObjectBytes } from '../versioning/codec.js';
 
-/** What this node holds of a key, from memory or from the store. The note may follow the object. */
-export function readHeld(replica: Replica, address: Address): Promise<ObjectBytes | null | 'unreadable'> {
+/**
+ * Reads a key's local object from memory or the store. The buffer may have the replica's local metadata after the
+ * object.
+ */
+export function readLocal(replica: Replica, address: Address): Promise<ObjectBytes | null | 'unreadable'> {
   const known = replica.peek(address);
   if (known !== undefined) return Promise.resolve(known);
   return new Promise((resolve) => {

@@ -1,22 +1,21 @@
-import { BACKGROUND_WORKS, type BackgroundWork } from './governor.js';
+import { BACKGROUND_WORKS, type BackgroundWork } from './throttle.js';
 
-/** A slice that waits to run. */
+/** A slice of background work that is waiting to run. */
 export interface WaitingSlice {
   readonly work: BackgroundWork;
-  /** Keys. */
+  /** The number of keys that the slice handles. */
   readonly units: number;
-  readonly resolve: (go: boolean) => void;
+  readonly resolve: (mayRun: boolean) => void;
 }
 
 /**
- * Waiting slices of several kinds of work. Within a kind, first come, first served. Between kinds, the one that has had
- * the fewest keys goes first (start-time fair queueing, Goyal et al. 1996). A kind that was idle starts level with the
- * others, so it can't save up.
+ * A fair queue of background work. Slices of one kind run in FIFO order. Across kinds, the one that has handled the
+ * fewest keys goes first (start-time fair queueing, Goyal et al. 1996). An idle kind accumulates no credit.
  */
 export class SliceQueue {
   readonly #waiting = new Map<BackgroundWork, WaitingSlice[]>(BACKGROUND_WORKS.map((work) => [work, []]));
   readonly #served = new Map<BackgroundWork, number>();
-  #level = 0;
+  #virtualTime = 0;
   #size = 0;
 
   get isEmpty(): boolean {
@@ -25,7 +24,7 @@ export class SliceQueue {
 
   add(slice: WaitingSlice): void {
     const queue = this.#waiting.get(slice.work) ?? [];
-    if (queue.length === 0) this.#served.set(slice.work, Math.max(this.#level, this.#servedOf(slice.work)));
+    if (queue.length === 0) this.#served.set(slice.work, Math.max(this.#virtualTime, this.#servedOf(slice.work)));
     queue.push(slice);
     this.#size++;
   }
@@ -41,8 +40,8 @@ export class SliceQueue {
     const slice = this.#waiting.get(least)?.shift();
     if (slice === undefined) return undefined;
     this.#size--;
-    this.#level = this.#servedOf(least);
-    this.#served.set(least, this.#level + slice.units);
+    this.#virtualTime = this.#servedOf(least);
+    this.#served.set(least, this.#virtualTime + slice.units);
     return slice;
   }
 

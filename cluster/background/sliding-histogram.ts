@@ -14,12 +14,12 @@ const BUCKETS = 32 * SUB_BUCKETS;
 const US_MAX = 2 ** 31 - 1;
 
 export class SlidingHistogram implements LatencyRecorder {
-  /** Durations in the closed slices. */
+  /** The number of samples in all closed slices. */
   count = 0;
-  /** Durations in the slice that was closed last. */
+  /** The number of samples in the most recently closed slice. */
   closedCount = 0;
   readonly #slices: readonly Uint32Array[];
-  /** Durations in each of the slices. */
+  /** The number of samples in each slice. */
   readonly #counts: number[];
   readonly #sum = new Uint32Array(BUCKETS);
   #open: Uint32Array;
@@ -53,21 +53,20 @@ export class SlidingHistogram implements LatencyRecorder {
     this.closedCount = this.#counts[this.#openAt] ?? 0;
     this.#openAt = (this.#openAt + 1) % this.#slices.length;
     this.#open = this.#slices[this.#openAt] ?? closed;
-    const goneCount = this.#counts[this.#openAt] ?? 0;
+    const droppedCount = this.#counts[this.#openAt] ?? 0;
     // On an idle node most slices are empty, and several are rotated each second.
-    if (this.closedCount === 0 && goneCount === 0) return closed;
-    this.count += this.closedCount - goneCount;
+    if (this.closedCount === 0 && droppedCount === 0) return closed;
+    this.count += this.closedCount - droppedCount;
     for (let bucket = 0; bucket < BUCKETS; bucket++) {
-      const come = closed[bucket] ?? 0;
-      const gone = this.#open[bucket] ?? 0;
-      this.#sum[bucket] = (this.#sum[bucket] ?? 0) + come - gone;
+      const added = closed[bucket] ?? 0;
+      const dropped = this.#open[bucket] ?? 0;
+      this.#sum[bucket] = (this.#sum[bucket] ?? 0) + added - dropped;
     }
     this.#open.fill(0);
     this.#counts[this.#openAt] = 0;
     return closed;
   }
 
-  /** Forgets everything. */
   clear(): void {
     for (const slice of this.#slices) slice.fill(0);
     this.#counts.fill(0);
@@ -76,8 +75,8 @@ export class SlidingHistogram implements LatencyRecorder {
   }
 
   /**
-   * The duration in µs that `share` of all durations do not exceed. Up to an eighth too high. Undefined if there are
-   * fewer than `countMin`.
+   * Returns the quantile `share` in µs, overestimated by at most one eighth. Returns undefined with fewer than
+   * `countMin` samples.
    */
   quantileUs(share: number, countMin: number): number | undefined {
     if (this.count < Math.max(1, countMin)) return undefined;
@@ -91,9 +90,9 @@ export class SlidingHistogram implements LatencyRecorder {
 }
 
 function bucketOf(us: number): number {
-  const whole = us >= SUB_BUCKETS ? (us < US_MAX ? Math.trunc(us) : US_MAX) : SUB_BUCKETS;
-  const power = 31 - Math.clz32(whole);
-  return power * SUB_BUCKETS + ((whole >>> (power - SUB_BUCKET_BITS)) & (SUB_BUCKETS - 1));
+  const clampedUs = us >= SUB_BUCKETS ? (us < US_MAX ? Math.trunc(us) : US_MAX) : SUB_BUCKETS;
+  const power = 31 - Math.clz32(clampedUs);
+  return power * SUB_BUCKETS + ((clampedUs >>> (power - SUB_BUCKET_BITS)) & (SUB_BUCKETS - 1));
 }
 
 function bucketEndUs(bucket: number): number {

@@ -1,10 +1,10 @@
 /** Work that runs in the background, from a node's start to its stop. */
 export interface BackgroundTask {
-  /** Starts the work. Called once, when the node listens and dials. */
+  /** Called once, after the node has started listening for peers and dialing them. */
   start(): void;
   /**
-   * Stops the work. Resolves when nothing of it runs any more. The replica is still open then, the links to peers are
-   * not.
+   * Resolves when the task has fully stopped. During this call the replica is still open, but the peer links are
+   * closed.
    */
   stop(): Promise<void>;
 }

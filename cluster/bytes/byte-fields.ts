@@ -7,7 +7,10 @@ export class FieldWriter {
   #bytes: Buffer;
   #length = 0;
 
-  /** How many bytes are expected; or memory for them, if what is written is not needed after the next writer has it. */
+  /**
+   * `expected` is the expected size in bytes, or a scratch buffer. With a scratch buffer, the output is valid only
+   * until the buffer is reused.
+   */
   constructor(expected: number | Buffer = 256) {
     this.#bytes = typeof expected === 'number' ? allocBytes(expected) : expected;
   }
@@ -17,8 +20,8 @@ export class FieldWriter {
     return this.#length;
   }
 
-  /** Has the u32 before `at` say how many bytes were written since. */
-  lengthBefore(at: number): void {
+  /** Sets the u32 just before `at` to the number of bytes written since `at`. */
+  patchLength(at: number): void {
     writeU32(this.#bytes, at - 4, this.#length - at);
   }
 
@@ -61,14 +64,14 @@ export class FieldWriter {
     return this.u32(value.length).raw(value);
   }
 
-  /** Only the bytes, for a known length. */
+  /** Writes the bytes without a length prefix. */
   raw(value: Uint8Array): this {
     this.#reserve(value.length);
     this.#length = copyBytes(value, 0, value.length, this.#bytes, this.#length);
     return this;
   }
 
-  /** The bytes of `count` pairs of hex digits, without a length. */
+  /** Writes a hex string as `count` bytes, without a length prefix. */
   hex(value: string, count: number): this {
     this.#reserve(count);
     this.#bytes.write(value, this.#length, count, 'hex');
@@ -76,7 +79,7 @@ export class FieldWriter {
     return this;
   }
 
-  /** A binary string, written as `bytes`. */
+  /** Writes a binary string with a u32 length prefix. */
   text(value: string): this {
     this.u32(value.length);
     this.#reserve(value.length);
@@ -102,12 +105,15 @@ export class FieldWriter {
   }
 }
 
-/** The bytes are invalid. `FieldReader` throws this, and it is caught where the message arrived. */
+/** Thrown by `FieldReader` on invalid input, and caught by the code that received the message. */
 export class MalformedFields extends Error {
   override readonly name = 'MalformedFields';
 }
 
-/** Reads the fields of a `FieldWriter`. Throws `MalformedFields` if they are cut off, or are no safe integers. */
+/**
+ * Reads fields written by a `FieldWriter`. Throws `MalformedFields` if a field is truncated or a u64 is not a safe
+ * integer.
+ */
 export class FieldReader {
   readonly #bytes: Buffer;
   readonly #end: number;
@@ -144,19 +150,19 @@ export class FieldReader {
     return partOf(this.#bytes, start, start + length);
   }
 
-  /** As `bytes`, for what has fields itself. */
+  /** Like `bytes`, but returns a reader for the nested fields. */
   part(): FieldReader {
     const start = this.#take(this.u32());
     return new FieldReader(this.#bytes, start, this.#at);
   }
 
-  /** A slice with this many bytes. */
+  /** Returns the next `count` bytes as a slice of the input. */
   raw(count: number): Buffer {
     const start = this.#take(count);
     return this.#bytes.subarray(start, start + count);
   }
 
-  /** This many bytes as hex digits. */
+  /** Returns the next `count` bytes as a hex string. */
   hex(count: number): string {
     const start = this.#take(count);
     return this.#bytes.toString('hex', start, start + count);
@@ -172,7 +178,7 @@ export class FieldReader {
     return this.u8() === 0 ? undefined : this.bytes();
   }
 
-  /** What is left, without the last `count` bytes. */
+  /** Returns the remaining input, except its last `count` bytes. */
   upTo(count: number): Buffer {
     return this.raw(Math.max(0, this.#end - this.#at - count));
   }
@@ -194,8 +200,8 @@ export class FieldReader {
   }
 }
 
-/** The result of `read`. Undefined: the bytes were malformed. */
-export function readable<T>(read: () => T): T | undefined {
+/** Returns the result of `read`, or undefined if it throws `MalformedFields`. */
+export function tryDecode<T>(read: () => T): T | undefined {
   try {
     return read();
   } catch (error) {
@@ -204,14 +210,17 @@ export function readable<T>(read: () => T): T | undefined {
   }
 }
 
-/** Reads a count, and then that many items. A count that is too high ends with the bytes. */
+/**
+ * Reads a count and then that many items. An excessive count is harmless, because the reader throws at the end of the
+ * input.
+ */
 export function readEach<T>(reader: FieldReader, read: () => T, count = reader.u32()): T[] {
   const items: T[] = [];
   for (let left = count; left > 0; left--) items.push(read());
   return items;
 }
 
-/** What `read` makes of the first fields of `bytes`. Undefined: they are malformed. */
+/** Decodes the leading fields of `bytes` with `read`. Returns undefined if they are malformed. */
 export function readFields<T>(bytes: Buffer, read: (reader: FieldReader) => T): T | undefined {
-  return readable(() => read(new FieldReader(bytes)));
+  return tryDecode(() => read(new FieldReader(bytes)));
 }

@@ -1,8 +1,10 @@
-/** Bytes that follow from the shape of a value: its fields one after the other, little-endian. A list has a u32 count before its items. */
+/**
+ * Composable binary codecs. Fields are written in sequence, little-endian. A list is a u32 count followed by its items.
+ */
 import type { NodeId } from '../ring/ring.js';
 import { FieldReader, FieldWriter, MalformedFields, readEach } from './byte-fields.js';
 
-/** `read` throws `MalformedFields`. What it gives may be a slice of the input. */
+/** `read` throws `MalformedFields`. Its result may be a slice of the input. */
 export interface Codec<T> {
   write(to: FieldWriter, value: T): void;
   read(from: FieldReader): T;
@@ -29,7 +31,7 @@ export const U16: Codec<number> = { write: (to, value) => to.u16(value), read: (
 export const U32: Codec<number> = { write: (to, value) => to.u32(value), read: (from) => from.u32() };
 export const U64: Codec<number> = { write: (to, value) => to.u64(value), read: (from) => from.u64() };
 export const FLAG: Codec<boolean> = { write: (to, value) => to.u8(Number(value)), read: (from) => from.u8() !== 0 };
-/** A binary string, behind its length. */
+/** A length-prefixed binary string. */
 export const TEXT: Codec<string> = { write: (to, value) => to.text(value), read: (from) => from.text() };
 export const UTF8: Codec<string> = {
   write: (to, value) => to.bytes(Buffer.from(value)),
@@ -53,7 +55,7 @@ export function enumOf<const T>(values: readonly T[]): Codec<T> {
   return { write: (to, value) => to.u8(values.indexOf(value)), read: (from) => values[index.read(from)] };
 }
 
-/** Rejects values that are read and fail the test. */
+/** Adds validation to a codec: `read` throws `MalformedFields` if `isValid` fails. */
 export function where<T>(codec: Codec<T>, isValid: (value: T) => boolean, reason: string): Codec<T> {
   return {
     write: codec.write,
@@ -65,7 +67,7 @@ export function where<T>(codec: Codec<T>, isValid: (value: T) => boolean, reason
   };
 }
 
-/** The value after a constant u8, such as a format or a status. */
+/** Prefixes the value with a constant u8, such as a format version or a status. */
 export function prefixed<T>(first: number, codec: Codec<T>): Codec<T> {
   return {
     write: (to, value) => codec.write(to.u8(first), value),
@@ -126,7 +128,7 @@ export function maybe<T>(codec: Codec<T>): Codec<T | undefined> {
   };
 }
 
-/** The fields, in the order in which they stand here. */
+/** A struct whose fields are encoded in the order in which `codecs` lists them. */
 export function fieldsOf<T>(codecs: { readonly [K in keyof T]-?: Codec<T[K]> }): Codec<T> {
   const names = Object.keys(codecs) as (keyof T)[];
   return {

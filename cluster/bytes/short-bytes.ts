@@ -5,12 +5,12 @@
 import { BufferView } from './buffer-view.js';
 
 const LOOP_BYTES_MAX = 64;
-/** As in Node's own pool: a buffer that is kept retains this much memory. */
+/** The same size as Node's Buffer pool. Any live slice keeps this much memory allocated. */
 const POOL_BYTES = 8 * 1024;
 let pool = new ArrayBuffer(0);
 let poolUsed = POOL_BYTES;
 
-/** As `Buffer.allocUnsafe`, without alignment. */
+/** Like `Buffer.allocUnsafe`, but without alignment. */
 export function allocBytes(length: number): Buffer {
   if (poolUsed + length >= POOL_BYTES) {
     if (length >= POOL_BYTES / 2) return Buffer.allocUnsafeSlow(length);
@@ -35,7 +35,7 @@ export function copyOf(from: Uint8Array, start = 0, end = from.length): Buffer {
   return bytes;
 }
 
-/** As `from.subarray(start, end)`, within the bounds of `from`. */
+/** Like `from.subarray(start, end)`. The range must lie within `from`. */
 export function partOf(from: Uint8Array, start: number, end: number): Buffer {
   return new BufferView(from.buffer, from.byteOffset + start, end - start);
 }
@@ -48,20 +48,22 @@ export function hasSameBytes(bytes: Buffer, from: Uint8Array, start = 0, end = f
   return true;
 }
 
-/** What `Buffer.toString` calls for this encoding, after checks that take longer than the conversion. */
+/**
+ * The method behind `Buffer.toString('latin1')`. Calling it directly skips checks that cost more than the conversion.
+ */
 const { latin1Slice } = Buffer.prototype as { latin1Slice(this: Uint8Array, start: number, end: number): string };
 
-/** As `bytes.toString('latin1', start, end)`, within the bounds of `bytes`. */
+/** Like `bytes.toString('latin1', start, end)`. The range must lie within `bytes`. */
 export function textOf(bytes: Uint8Array, start = 0, end = bytes.length): string {
   return latin1Slice.call(bytes, start, end);
 }
 
-/** Recent texts and copies, by `hashOfShort`. Each copy retains its pool. */
+/** Caches of recent strings and copies, indexed by `hashOfShort`. Each cached copy keeps its pool allocated. */
 const RECENT = 512;
 const texts: string[] = Array.from({ length: RECENT }, () => '');
 const copies: Buffer[] = Array.from({ length: RECENT }, () => Buffer.alloc(0));
 
-/** As `textOf`, for bytes that recur, such as options and field names. Maps then hash the string only once. */
+/** A cached `textOf` for recurring bytes, such as options and field names. Maps then hash the string only once. */
 export function binaryText(bytes: Buffer, start = 0, end = bytes.length): string {
   if (end - start > LOOP_BYTES_MAX) return textOf(bytes, start, end);
   const index = hashOfShort(bytes, start, end) & (RECENT - 1);
@@ -69,7 +71,7 @@ export function binaryText(bytes: Buffer, start = 0, end = bytes.length): string
   return texts[index];
 }
 
-/** As `copyOf`, for bytes that recur. The copy is shared, and must not be changed. */
+/** A cached `copyOf` for recurring bytes. The result is shared and must not be modified. */
 export function sharedCopyOf(from: Uint8Array, start: number, end: number): Buffer {
   if (end - start > LOOP_BYTES_MAX) return copyOf(from, start, end);
   const index = hashOfShort(from, start, end) & (RECENT - 1);

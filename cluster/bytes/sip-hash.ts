@@ -1,8 +1,8 @@
 import { readWord } from './words.js';
 
 /**
- * HOT PATH. SipHash-2-4 (Aumasson and Bernstein, 2012): a keyed hash that is fast for short inputs. Returns the low 39 of its 64
- * bits, because a cursor has no room for more (../services/scan/place.ts).
+ * HOT PATH. SipHash-2-4 (Aumasson and Bernstein, 2012), a keyed hash that is fast for short inputs. Returns the low 39
+ * of its 64 bits, because no more fit in a scan cursor (../services/scan/scan-position.ts).
  */
 const WORD_BYTES = 8;
 const TWO_TO_32 = 2 ** 32;
@@ -12,7 +12,7 @@ const FINAL_ROUNDS = 4;
 
 /** The low 39 bits of the hash of a binary string, with a key of 16 bytes. */
 export function sipHash39(key: Buffer, text: string): number {
-  // The state v0 to v3, each as its low and its high word. In variables of one function it stays in registers.
+  // The state v0 to v3, split into low and high words. Local variables keep it in registers.
   let low0 = readWord(key, 0) ^ 0x70736575;
   let high0 = readWord(key, 4) ^ 0x736f6d65;
   let low1 = readWord(key, 8) ^ 0x6e646f6d;
@@ -23,7 +23,7 @@ export function sipHash39(key: Buffer, text: string): number {
   let high3 = readWord(key, 12) ^ 0x74656462;
   const { length } = text;
   const lastAt = length - (length % WORD_BYTES);
-  // Behind the last word comes the end, which is as a word of zeros with more rounds.
+  // One extra iteration performs the finalization, which works like a zero word with more rounds.
   for (let at = 0; at <= lastAt + WORD_BYTES; at += WORD_BYTES) {
     const low = word(text, at);
     // The last word has the remaining bytes, and the length in its highest byte.
@@ -63,19 +63,19 @@ export function sipHash39(key: Buffer, text: string): number {
   return ((high0 ^ high1 ^ high2 ^ high3) & HIGH_MASK) * TWO_TO_32 + ((low0 ^ low1 ^ low2 ^ low3) >>> 0);
 }
 
-/** Four bytes from `at` on, with zeros after the end. */
+/** Reads four bytes at `at`, zero-padded past the end of the text. */
 function word(text: string, at: number): number {
   let value = 0;
   for (let i = Math.min(text.length, at + 4) - 1; i >= at; i--) value = (value << 8) | text.charCodeAt(i);
   return value;
 }
 
-/** Of the sum of two low words. */
+/** The carry bit from adding two low words. */
 function carry(a: number, b: number): number {
   return ((a & b) | ((a | b) & ~((a + b) | 0))) >>> 31;
 }
 
-/** One word of 64 bits that are rotated to the left. */
+/** One 32-bit half of a 64-bit left rotation. `other` is the opposite half. */
 function rotated(own: number, other: number, bits: number): number {
   return (own << bits) | (other >>> (32 - bits));
 }

@@ -1,6 +1,6 @@
 /**
- * HOT PATH. Little-endian words at any offset of a Buffer. Node's own accessors check their argument at each call.
- * These rely on the bounds of the array; callers only read what `objectFault` has checked.
+ * HOT PATH. Reads and writes little-endian words at any offset of a Buffer. Unlike Node's accessors, these do not check
+ * their arguments, so callers read only bytes that `objectError` has validated.
  */
 const TWO_TO_32 = 2 ** 32;
 

@@ -1,4 +1,4 @@
-/** When elements of an open collection expire by themselves: the first of a million is found at once. */
+/** A min-heap of per-element expiry times for a loaded collection, so that finding the next expiry needs no scan. */
 import type { Element } from '../versioning/collection.js';
 
 interface Due {
@@ -7,34 +7,37 @@ interface Due {
 }
 
 export class ElementExpiries {
-  /** A binary heap: the first is at 0, and what follows one at n is at 2n + 1 and 2n + 2. */
+  /** A binary heap. The children of index n are at 2n + 1 and 2n + 2. */
   readonly #heap: Due[] = [];
-  /** When each is looked at, by name. It may stay for longer by then. */
-  readonly #lookMs = new Map<string, number>();
+  /** When each element is next checked, by name. Its expiry may have been extended by then. */
+  readonly #checkAtMs = new Map<string, number>();
 
-  /** Infinite: none expires. */
+  /** The earliest expiry, or infinity if no element expires. */
   get firstMs(): number {
     return this.#heap[0]?.ms ?? Number.POSITIVE_INFINITY;
   }
 
-  /** Takes note of elements that are there now. */
+  /** Tracks those of the given elements that have an expiry. */
   add(elements: Iterable<Element | undefined>): void {
     for (const element of elements) {
       if (element === undefined || element.expiryMs === 0) continue;
       const { name, expiryMs } = element;
-      // A field that is given more time again and again has one place.
-      if ((this.#lookMs.get(name) ?? Number.POSITIVE_INFINITY) <= expiryMs) continue;
-      this.#lookMs.set(name, expiryMs);
+      // A field whose expiry is extended repeatedly keeps a single heap entry.
+      if ((this.#checkAtMs.get(name) ?? Number.POSITIVE_INFINITY) <= expiryMs) continue;
+      this.#checkAtMs.set(name, expiryMs);
       this.#push({ ms: expiryMs, name });
     }
   }
 
-  /** The names of those that may have expired by now. Whoever gets them has to look, and to `add` those that stay. */
-  *over(nowMs: number): Generator<string, void> {
+  /**
+   * Yields the names of elements that may have expired. The caller must check each one, and `add` it again if it is
+   * still live.
+   */
+  *popDue(nowMs: number): Generator<string, void> {
     while (this.firstMs <= nowMs) {
       const { ms, name } = this.#pop();
-      if (this.#lookMs.get(name) !== ms) continue;
-      this.#lookMs.delete(name);
+      if (this.#checkAtMs.get(name) !== ms) continue;
+      this.#checkAtMs.delete(name);
       yield name;
     }
   }
@@ -42,24 +45,24 @@ export class ElementExpiries {
   #push(due: Due): void {
     const heap = this.#heap;
     let at = heap.length;
-    for (let above = (at - 1) >> 1; at > 0 && heap[above].ms > due.ms; above = (at - 1) >> 1) {
-      heap[at] = heap[above];
-      at = above;
+    for (let parent = (at - 1) >> 1; at > 0 && heap[parent].ms > due.ms; parent = (at - 1) >> 1) {
+      heap[at] = heap[parent];
+      at = parent;
     }
     heap[at] = due;
   }
 
-  /** There must be one. */
+  /** The heap must not be empty. */
   #pop(): Due {
     const heap = this.#heap;
     const [first] = heap;
     const last = heap.pop() as Due;
     let at = 0;
-    for (let below = 1; below < heap.length; below = 2 * at + 1) {
-      if (below + 1 < heap.length && heap[below + 1].ms < heap[below].ms) below++;
-      if (heap[below].ms >= last.ms) break;
-      heap[at] = heap[below];
-      at = below;
+    for (let child = 1; child < heap.length; child = 2 * at + 1) {
+      if (child + 1 < heap.length && heap[child + 1].ms < heap[child].ms) child++;
+      if (heap[child].ms >= last.ms) break;
+      heap[at] = heap[child];
+      at = child;
     }
     if (heap.length > 0) heap[at] = last;
     return first;

@@ -3,27 +3,30 @@
 import assert from 'node:assert/strict';
 import type { CollectionType } from '../versioning/collection.js';
 import type { DataType, Side } from './data-type.js';
-import type { DotSource } from './element-log.js';
 import type { LiveValue } from './live-value.js';
+import type { DotSource } from './rollback-log.js';
 
-/** Cursors of scans by name are at least this, and below twice as much. */
+/** Cursors of name-ordered scans lie in [NAME_CURSOR_MIN, 2 * NAME_CURSOR_MIN). */
 export const NAME_CURSOR_MIN = 2 ** 48;
 
-export interface ScanAsked {
+export interface ScanRequest {
   readonly cursor: number;
   readonly count: number;
 }
 
 /** Which part of a many-row collection must be in memory. */
 export type Need =
-  /** No element, but the clock of all rows. */
+  /** Only the combined clock of all rows, and no elements. */
   | { readonly kind: 'clock' }
-  /** These elements; with no names, the count. `isLookup`: it neither writes nor depends on the count. */
+  /**
+   * The named elements, or only the count if `names` is empty. `isLookup`: the command neither writes nor depends on
+   * the count.
+   */
   | { readonly kind: 'names'; readonly names: readonly string[]; readonly isLookup: boolean }
-  | ({ readonly kind: 'scan' } & ScanAsked)
+  | ({ readonly kind: 'scan' } & ScanRequest)
   /** A few elements, and an estimate of the count. */
   | { readonly kind: 'sample' }
-  /** Any element. A list or a stream may have a gap. */
+  /** The command may access any element. A list or stream may still have an unloaded middle (the gap). */
   | { readonly kind: 'any' }
   /** More elements at one side of the gap. */
   | { readonly kind: 'gap'; readonly side: Side }
@@ -33,7 +36,7 @@ export type Need =
 export type Work<T> = Generator<undefined, T, undefined>;
 
 /** Runs work to its end without pausing. */
-export function workNow<T>(work: Work<T>): T {
+export function runToCompletion<T>(work: Work<T>): T {
   for (;;) {
     const { done, value } = work.next();
     if (done === true) return value;
@@ -42,21 +45,26 @@ export function workNow<T>(work: Work<T>): T {
 
 export interface KeyContext extends DotSource {
   readonly nowMs: number;
-  /** The position of the key's leader in the preference list. The leaders on two sides of a network partition differ in it. */
-  readonly place: number;
+  /**
+   * The position of the key's leader in the preference list. Leaders on different sides of a network partition have
+   * different positions.
+   */
+  readonly position: number;
   /** Whether the key holds a many-row collection. */
   readonly isManyRows: boolean;
 }
 
 export interface KeyCommand {
-  /** The form in which it is forwarded. */
+  /** The command, encoded for forwarding. */
   readonly bytes: Buffer;
   readonly argumentCount: number;
-  /** Undefined: it takes whichever collection the key holds. */
+  /** Undefined if the command accepts any collection type. */
   readonly type: DataType | undefined;
-  /** Whether it only adds elements. It then merges with any state, and runs even without a read quorum. */
+  /**
+   * Whether the command only adds elements. Such a write merges with any state, so it runs even without a read quorum.
+   */
   readonly merges: boolean;
-  /** Whether it may visit every element. */
+  /** Whether the command may visit every element. */
   readonly visitsAll: boolean;
   need(): Need;
   /** Returns the reply. A command that fails rolls back its writes. `live` is undefined if the key holds another type. */

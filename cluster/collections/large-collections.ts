@@ -1,4 +1,4 @@
-/** Gives batches the many-row collections of their keys: from the cache, or loaded as far as their commands need them. */
+/** Provides many-row collections to batches, either from the cache or by loading the parts that their commands need. */
 
 import assert from 'node:assert/strict';
 import type { Failure } from '../failure.js';
@@ -9,31 +9,31 @@ import type { ChangedRows } from '../storage/counts/changed-rows.js';
 import type { Summary } from '../storage/counts/tally.js';
 import type { ObjectBytes } from '../versioning/codec.js';
 import { collectionTypeOf } from '../versioning/collection.js';
-import { decodeHead } from '../versioning/large-collection.js';
+import { decodeHeader } from '../versioning/large-collection.js';
 import type { Peer } from '../wire/peer.js';
-import { Agreement, isSameSummary } from './agreement.js';
-import type { Preloading } from './background-work.js';
-import type { KeyHeld } from './data-type.js';
-import type { DotSource } from './element-log.js';
-import { NO_DOTS } from './element-log.js';
+import type { KeyState } from './data-type.js';
 import type { Need } from './key-command.js';
 import { dataTypeOf } from './key-command.js';
-import { hideUnder } from './key-held.js';
+import { hideByHeader } from './key-state.js';
 import {
-  AGREE_TRIES_MAX,
+  APPLIED_PER_STEP,
+  BY_NAME_FACTOR,
   CHEAP_ELEMENTS_MAX,
   FULL_SHARE,
-  GIVEN_AT_ONCE,
   GROWN_KEPT_MAX,
   HUGE_SHARE,
-  NAMED_TIMES,
   SAMPLE_ROWS,
-  SCANNED_WHOLE_MAX,
+  SINGLE_SCAN_MAX,
+  SYNC_TRIES_MAX,
 } from './limits.js';
 import type { CollectionOptions } from './many-rows.js';
 import { ManyRows } from './many-rows.js';
 import { ManyRowsCache } from './many-rows-cache.js';
 import { OneRow } from './one-row.js';
+import type { Preloading } from './preloading.js';
+import { isSameSummary, ReplicaSync } from './replica-sync.js';
+import type { DotSource } from './rollback-log.js';
+import { NO_DOTS } from './rollback-log.js';
 import type { LoaderOptions } from './row-loader.js';
 import { isCounted, TOO_MANY } from './row-loader.js';
 import type { RowSource } from './row-source.js';
@@ -46,26 +46,31 @@ export const KEEPS_CHANGING: Failure = { code: 'Overloaded', reason: 'a collecti
 /** A locked key that holds a many-row collection. */
 export interface LargeKey {
   readonly address: Address;
-  /** Its newest value is the header. */
-  readonly held: KeyHeld;
+  /** The key's state, whose newest value is the collection header. */
+  readonly held: KeyState;
   /** The leader, if that is another node. */
   readonly remoteLeader: Peer | undefined;
-  /** The leader's rows, if this node is no replica. */
+  /** Reads rows from the leader. Set if this node is not a replica of the key. */
   readonly leaderRows: RowSource | undefined;
-  /** The count and checksum that the leader has verified. Undefined: this node is the leader, and has not done so yet. */
+  /**
+   * The count and checksum verified by the leader. Undefined if this node is the leader and has not verified them yet.
+   */
   summary: Summary | undefined;
 }
 
 export class LargeCollections<P extends Preloading = Preloading> {
   readonly options: CollectionOptions;
-  readonly agreement: Agreement;
+  readonly sync: ReplicaSync;
   readonly cache: ManyRowsCache;
   readonly preloader: P;
   /** Deleted collections whose rows the sweep removes first, by address name and oldest first. */
-  readonly remains = new Map<string, Address>();
+  readonly pendingSweeps = new Map<string, Address>();
   readonly #quorum: QuorumDependencies;
   readonly #scans: ScansByName;
-  /** The row names of collections that have just grown. Loading them by name skips the rows that deleted ones have left. */
+  /**
+   * Row names of collections that were just converted to many rows. Loading by name avoids scanning rows left by
+   * deleted collections.
+   */
   readonly #grown = new Map<string, readonly string[]>();
   /** Huge collections are loaded one after the other, because together they might not fit in memory. */
   #hugeLoads: Promise<unknown> = Promise.resolve();
@@ -74,7 +79,7 @@ export class LargeCollections<P extends Preloading = Preloading> {
     const { replica, world } = quorum;
     this.#quorum = quorum;
     this.options = options;
-    this.agreement = new Agreement(quorum);
+    this.sync = new ReplicaSync(quorum);
     this.cache = new ManyRowsCache(replica, world.clock, options.loadedElementsMax);
     this.preloader = makePreloader(this);
     this.#scans = new ScansByName(replica, world.random);
@@ -92,12 +97,12 @@ export class LargeCollections<P extends Preloading = Preloading> {
   ): ManyRows {
     const { commands, loadedElementsMax: elementsMax } = this.options;
     assert(commands !== undefined && held.newest !== undefined, 'a collection cannot be loaded');
-    const type = dataTypeOf(commands, decodeHead(held.newest.value).type);
+    const type = dataTypeOf(commands, decodeHeader(held.newest.value).type);
     return new ManyRows(type, address, held, leaderRows ?? this.localRows(address), { elementsMax, pause }, changed);
   }
 
   /** Decodes a one-row collection. */
-  decode(held: KeyHeld, dots: DotSource): OneRow {
+  decode(held: KeyState, dots: DotSource): OneRow {
     const { commands } = this.options;
     const live =
       commands && held.newest && OneRow.open(dataTypeOf(commands, collectionTypeOf(held.newest.value)), held, dots);
@@ -105,20 +110,22 @@ export class LargeCollections<P extends Preloading = Preloading> {
     return live;
   }
 
-  /** Whether the clock of the rows is complete. A node that is not the leader must have the leader's rows for that. */
+  /**
+   * Whether the local clock of the element rows is complete. On a non-leader, the local rows must match the leader's.
+   */
   isCounted(key: LargeKey): boolean {
     if (key.remoteLeader !== undefined) return this.verifiedSummary(key) !== undefined;
     return this.#quorum.replica.elements.knownSummary(key.address) !== undefined;
   }
 
-  /** Makes `isCounted` true. */
+  /** Counts or syncs the rows, so that `isCounted` becomes true. */
   async count(key: LargeKey): Promise<Failure | undefined> {
     const { elements } = this.#quorum.replica;
     const summary = await (key.remoteLeader ? this.verify(key) : elements.summary(key.address).catch(storeFailure));
     return 'code' in summary ? summary : undefined;
   }
 
-  noteGrown({ name }: Address, rowNames: readonly string[]): void {
+  recordGrown({ name }: Address, rowNames: readonly string[]): void {
     if (this.#grown.size >= GROWN_KEPT_MAX) this.#grown.clear();
     this.#grown.set(name, rowNames);
   }
@@ -126,16 +133,19 @@ export class LargeCollections<P extends Preloading = Preloading> {
   /** Other nodes may have written rows that this one lacks. The collection is compared again before its next use. */
   invalidate(address: Address): void {
     this.cache.remove(address);
-    this.agreement.forget(address);
+    this.sync.invalidate(address);
   }
 
   /** Called periodically. */
-  tidy(): void {
-    this.cache.tidy();
+  prune(): void {
+    this.cache.prune();
     this.preloader.note();
   }
 
-  /** HOT PATH. Checks out the collection if that needs no I/O. It may not cover the command at hand. */
+  /**
+   * HOT PATH. Checks out the collection if that needs no I/O. The result may still lack elements that the command
+   * needs.
+   */
   checkOut(key: LargeKey & DotSource): ManyRows | undefined {
     const { address, held } = key;
     const { elements } = this.#quorum.replica;
@@ -148,16 +158,19 @@ export class LargeCollections<P extends Preloading = Preloading> {
     }
     const summary = this.verifiedSummary(key);
     if (summary === undefined || this.preloader.isRestoring(address)) return undefined;
-    const rows = this.#follow(this.create(key));
-    return this.#takeGrown(rows, summary) || rows.loader.beginByName(summary.count) ? this.#use(key, rows) : undefined;
+    const rows = this.#trackChanges(this.create(key));
+    return this.#loadGrown(rows, summary) || rows.loader.beginByName(summary.count) ? this.#use(key, rows) : undefined;
   }
 
-  /** Ends a batch's use. `isIntact`: its log is empty, and every row that it assumes written is written or marked as changed. */
+  /**
+   * Returns a collection after a batch. `isIntact`: its rollback log is empty, and every row that it assumes to be
+   * written is either stored or marked as changed.
+   */
   checkIn(rows: ManyRows, isIntact: boolean): void {
     const { address } = rows;
     rows.isInUse = false;
     rows.log.source = NO_DOTS;
-    // Beyond that size, only the elements that commands name are loaded.
+    // A collection over the limit is not cached. Commands then load only the elements that they name.
     const fits = (rows.runs?.size ?? rows.size) <= this.options.loadedElementsMax;
     if (isIntact && fits && rows.isCacheable && this.#quorum.replica.elements.isFollowed(address, rows.changed)) {
       this.cache.put(rows);
@@ -169,26 +182,26 @@ export class LargeCollections<P extends Preloading = Preloading> {
   verifiedSummary(key: LargeKey): Summary | undefined {
     if (key.leaderRows !== undefined) return key.summary;
     const { elements } = this.#quorum.replica;
-    hideUnder(elements, key.address, key.held);
+    hideByHeader(elements, key.address, key.held);
     return this.#isVerified(key) ? elements.knownSummary(key.address) : undefined;
   }
 
   #isVerified({ address, summary }: LargeKey): boolean {
-    if (summary === undefined) return this.agreement.isCurrent(address);
+    if (summary === undefined) return this.sync.isCurrent(address);
     return isSameSummary(summary, this.#quorum.replica.elements.knownSummary(address));
   }
 
-  /** Counts the local rows, and compares them with the leader's, or at the leader with the other replicas'. */
+  /** Counts the local rows and syncs them with the leader or, on the leader, with the other replicas. */
   async verify(key: LargeKey): Promise<Summary | Failure> {
     const { address, remoteLeader } = key;
     const known = this.verifiedSummary(key);
     if (known !== undefined) return known;
     try {
       const isAgreed = await (remoteLeader
-        ? this.agreement.withPeer(address, remoteLeader)
-        : this.agreement.withReplicas(address));
+        ? this.sync.syncWithPeer(address, remoteLeader)
+        : this.sync.syncWithReplicas(address));
       if (!isAgreed) return KEEPS_CHANGING;
-      hideUnder(this.#quorum.replica.elements, address, key.held);
+      hideByHeader(this.#quorum.replica.elements, address, key.held);
       const own = await this.#quorum.replica.elements.summary(address);
       if (key.summary !== undefined) key.summary = own;
       return own;
@@ -198,8 +211,9 @@ export class LargeCollections<P extends Preloading = Preloading> {
   }
 
   /**
-   * Loads what commands have missed. `current` is what the batch has checked out. Resolves to the collection that the batch uses from now
-   * on, which is `current` if that has uncommitted writes. After a failure other than `TOO_MANY`, `current` must be discarded.
+   * Loads the elements in `needs`. `current` is the collection that the batch has checked out. Resolves to the
+   * collection to use from now on, which is `current` if that has uncommitted writes. After any failure except
+   * `TOO_MANY`, `current` must be discarded.
    */
   async load(
     key: LargeKey & DotSource,
@@ -223,19 +237,19 @@ export class LargeCollections<P extends Preloading = Preloading> {
     const own = this.#quorum.replica.elements.knownSummary(address);
     if (own === undefined && !needs.every((need) => need.kind === 'names' && need.isLookup)) return undefined;
     const rows = this.create(key);
-    if (own !== undefined && (own.count < rows.source.wholeBelow || (await this.agreement.confirm(address))))
+    if (own !== undefined && (own.count < rows.source.fullLoadBelow || (await this.sync.confirm(address))))
       return undefined;
     if (!rows.loader.beginByName(own?.count ?? Number.MAX_SAFE_INTEGER)) return undefined;
     rows.onlyServes = own === undefined ? 'lookups' : 'names';
     const failure = await this.#loadNamed(rows, namesIn(needs));
-    return failure === KEEPS_CHANGING ? undefined : (failure ?? this.#follow(rows));
+    return failure === KEEPS_CHANGING ? undefined : (failure ?? this.#trackChanges(rows));
   }
 
   async #loadVerified(key: LargeKey, needs: readonly Need[]): Promise<ManyRows | Failure> {
     const { address, held } = key;
     const summary = await this.verify(key);
     if ('code' in summary) return summary;
-    const isPartial = needs.every((need) => need.kind === 'sample' || this.#goesByName(address, need, summary));
+    const isPartial = needs.every((need) => need.kind === 'sample' || this.#canLoadByName(address, need, summary));
     if (!isPartial) await this.preloader.whenLoaded(address);
     const cached = key.leaderRows === undefined ? this.cache.get(address) : undefined;
     if (cached !== undefined && !cached.isInUse) {
@@ -243,10 +257,10 @@ export class LargeCollections<P extends Preloading = Preloading> {
       if ((await this.catchUp(cached, held)) === true) return this.#extended(key, cached, needs);
       this.cache.remove(address);
     }
-    const rows = this.#follow(this.create(key));
+    const rows = this.#trackChanges(this.create(key));
     const { loader } = rows;
-    if (this.#takeGrown(rows, summary)) return rows;
-    // Near its limits `OBJECT ENCODING` needs the exact count.
+    if (this.#loadGrown(rows, summary)) return rows;
+    // Small collections are not sampled, because `OBJECT ENCODING` needs the exact count near its thresholds.
     const isSampled = summary.count > Math.max(2 * this.options.oneRowElementsMax, SAMPLE_ROWS);
     if (isSampled && needs.every(({ kind }) => kind === 'sample')) {
       const hasSample = await loader.loadSample(summary.count);
@@ -260,9 +274,9 @@ export class LargeCollections<P extends Preloading = Preloading> {
     return (await this.catchUp(rows, held)) === true ? rows : KEEPS_CHANGING;
   }
 
-  #goesByName(address: Address, need: Need, { count }: Summary): boolean {
-    if (need.kind === 'scan') return count > SCANNED_WHOLE_MAX && this.#scans.takes(address, need);
-    return need.kind === 'names' && need.names.length * NAMED_TIMES < count;
+  #canLoadByName(address: Address, need: Need, { count }: Summary): boolean {
+    if (need.kind === 'scan') return count > SINGLE_SCAN_MAX && this.#scans.canServe(address, need);
+    return need.kind === 'names' && need.names.length * BY_NAME_FACTOR < count;
   }
 
   async #extended(key: LargeKey, rows: ManyRows, needs: readonly Need[]): Promise<ManyRows | Failure> {
@@ -279,7 +293,7 @@ export class LargeCollections<P extends Preloading = Preloading> {
     const summary = { count: loader.unloadedCount, sum: 0 };
     const isByName = (need: Need): boolean =>
       rows.onlyServes === undefined
-        ? this.#goesByName(address, need, summary) && (need.kind === 'names' || source.isLocal)
+        ? this.#canLoadByName(address, need, summary) && (need.kind === 'names' || source.isLocal)
         : need.kind === 'names' && need.names.length > 0;
     if (needs.every(isByName)) {
       const scans = needs.filter((need) => need.kind === 'scan');
@@ -289,7 +303,7 @@ export class LargeCollections<P extends Preloading = Preloading> {
       if (scanned !== undefined) return this.#loadNamed(rows, [...namesIn(needs), ...scanned.names]);
     }
     if (rows.onlyServes === undefined) return this.#loadAll(rows, loader.unloadedCount);
-    // The comparison changes the count that the batch has built on.
+    // Syncing may change the count that the batch relied on, so the batch must be retried.
     const verified = await this.verify(key);
     return 'code' in verified ? verified : KEEPS_CHANGING;
   }
@@ -297,19 +311,19 @@ export class LargeCollections<P extends Preloading = Preloading> {
   async #loadNamed(rows: ManyRows, names: readonly string[]): Promise<Failure | undefined> {
     const { address, loader, source } = rows;
     const addresses = names.map((name) => address.element(name));
-    if (rows.onlyServes !== undefined && !(await this.agreement.onRows(address, addresses))) return KEEPS_CHANGING;
+    if (rows.onlyServes !== undefined && !(await this.sync.syncRows(address, addresses))) return KEEPS_CHANGING;
     const failure = await source.load(addresses);
-    if (failure === undefined) loader.takeNamed(names);
+    if (failure === undefined) loader.loadNamed(names);
     return failure;
   }
 
   async #narrowGap(rows: ManyRows, needs: readonly Need[]): Promise<Failure | undefined> {
     const { address, changed, loader, source } = rows;
-    const wasUnloaded = loader.unloadedTest();
+    const wasUnloaded = loader.unloadedPredicate();
     for (const need of needs) {
       if (need.kind !== 'gap' && need.kind !== 'all') continue;
       const count = need.kind === 'all' ? Number.POSITIVE_INFINITY : rows.nextGapLoad();
-      if (count >= CHEAP_ELEMENTS_MAX) this.cache.makeRoom(Math.min(count, loader.unloadedCount));
+      if (count >= CHEAP_ELEMENTS_MAX) this.cache.evictFor(Math.min(count, loader.unloadedCount));
       const failure = await loader.loadMore(need.kind === 'all' ? 'front' : need.side, count);
       if (failure !== undefined) return failure;
     }
@@ -322,7 +336,7 @@ export class LargeCollections<P extends Preloading = Preloading> {
     const { loadedElementsMax } = this.options;
     if (count > loadedElementsMax) return TOO_MANY;
     const load = (): Promise<Failure | undefined> => {
-      this.cache.makeRoom(count);
+      this.cache.evictFor(count);
       return rows.loader.loadAll();
     };
     if (count <= loadedElementsMax * HUGE_SHARE) return load();
@@ -332,17 +346,18 @@ export class LargeCollections<P extends Preloading = Preloading> {
   }
 
   /**
-   * Takes over all changed rows, and lets other requests run in between. False: the collection must be discarded. `later`: `mayChange`
-   * has stopped it, or rows change faster than they are taken over.
+   * Applies all changed rows to a loaded collection, yielding to other requests between steps. Resolves to false if the
+   * collection must be discarded, or to 'later' if `mayChange` returned false or rows change faster than they are
+   * applied.
    */
-  async catchUp(rows: ManyRows, held: KeyHeld, mayChange: () => boolean = () => true): Promise<boolean | 'later'> {
+  async catchUp(rows: ManyRows, held: KeyState, mayChange: () => boolean = () => true): Promise<boolean | 'later'> {
     const { replica } = this.#quorum;
     let loaded: Address[] = [];
-    for (let steps = rows.changed.size / GIVEN_AT_ONCE + AGREE_TRIES_MAX; steps > 0 && mayChange(); steps--) {
+    for (let steps = rows.changed.size / APPLIED_PER_STEP + SYNC_TRIES_MAX; steps > 0 && mayChange(); steps--) {
       const state = rows.belongsTo(held, replica.elements) ? rows.refresh(held.nowMs) : 'lost';
-      replica.lots.letGo(loaded);
+      replica.bulk.uncache(loaded);
       if (state !== 'more') return state === 'current';
-      if (rows.changed.size >= GIVEN_AT_ONCE) await endOfTick(this.#quorum.world.timers);
+      if (rows.changed.size >= APPLIED_PER_STEP) await endOfTick(this.#quorum.world.timers);
       loaded = rows
         .nextChanged()
         .map((name) => rows.address.element(name))
@@ -353,22 +368,22 @@ export class LargeCollections<P extends Preloading = Preloading> {
   }
 
   /** Loads a collection that has just grown from the replica's memory, if no other row has appeared since. */
-  #takeGrown(rows: ManyRows, { count }: Summary): boolean {
-    const { address, head, loader, source } = rows;
+  #loadGrown(rows: ManyRows, { count }: Summary): boolean {
+    const { address, header, loader, source } = rows;
     const names = this.#grown.get(address.name);
     if (names === undefined) return false;
     this.#grown.delete(address.name);
     const objects: [string, ObjectBytes][] = [];
     for (const name of names) {
       const object = source.peek(address.element(name));
-      if (object && isCounted(object, head)) objects.push([name, Buffer.from(object)]);
+      if (object && isCounted(object, header)) objects.push([name, Buffer.from(object)]);
     }
     if (objects.length !== count) return false;
     loader.add(objects.sort(([a], [b]) => (a < b ? -1 : 1)));
     return true;
   }
 
-  #follow(rows: ManyRows): ManyRows {
+  #trackChanges(rows: ManyRows): ManyRows {
     if (rows.source.isLocal) this.#quorum.replica.elements.follow(rows.address, rows.changed);
     return rows;
   }
@@ -382,7 +397,10 @@ export class LargeCollections<P extends Preloading = Preloading> {
   }
 }
 
-/** Uncommitted writes must stay. Otherwise a new load may find the collection cached, or verify it first. */
+/**
+ * Whether to load more into this collection instead of starting over. That is required if it has uncommitted writes.
+ * Otherwise a fresh load may be better, because it can use the cache or verify the rows first.
+ */
 function isWorthExtending({ log, onlyServes, runs }: ManyRows, needs: readonly Need[]): boolean {
   const isServed = (need: Need): boolean =>
     need.kind === 'names' && need.names.length > 0 && (need.isLookup || onlyServes !== 'lookups');

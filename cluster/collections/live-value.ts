@@ -2,21 +2,21 @@
 
 import type { Element } from '../versioning/collection.js';
 import type { DataType, ScanStep } from './data-type.js';
-import type { ElementChanges, ElementLog } from './element-log.js';
+import type { ElementChanges, RollbackLog } from './rollback-log.js';
 
 export abstract class LiveValue {
   /** Whether a list, a stream or an array is too large for this node's memory to grow further. */
   isFull = false;
-  /** The steps of scans by name, by cursor. */
+  /** Preloaded steps of name-ordered scans, keyed by cursor. */
   scans: ReadonlyMap<number, ScanStep> | undefined;
   /** Set if only a sample of the elements is loaded. */
   estimatedSize: number | undefined;
 
   constructor(
     readonly type: DataType,
-    /** The object of the data type, on which commands work. */
+    /** The type-specific object that commands operate on. */
     readonly value: unknown,
-    readonly log: ElementLog,
+    readonly log: RollbackLog,
   ) {}
 
   get isMissing(): boolean {
@@ -33,12 +33,12 @@ export abstract class LiveValue {
   }
 
   /** Sets elements without logging them. */
-  take(changes: ElementChanges): void {
-    this.type.take?.(this.value, changes);
+  applyChanges(changes: ElementChanges): void {
+    this.type.applyChanges?.(this.value, changes);
   }
 
-  /** Undoes the writes after the first `length` of the log. */
+  /** Undoes all but the first `length` writes in the log. */
   rollback(length: number): void {
-    this.take(this.log.rollback(length));
+    this.applyChanges(this.log.rollback(length));
   }
 }

@@ -1,11 +1,11 @@
-/** The many-row collections that stay in memory between batches, and which of them go when memory is short. */
+/** An LRU cache of the many-row collections that stay loaded between batches. */
 
 import type { Clock } from '../ports/clock.js';
 import type { Address } from '../ring/address.js';
 import type { Replica } from '../storage/replica/replica.js';
 import { newestKind } from '../versioning/encoded.js';
 import { LARGE } from '../versioning/kinds.js';
-import { CHEAP_ELEMENTS_MAX, OPEN_ELEMENT_BYTES, OPEN_IDLE_MS, OPEN_SHARE_MAX } from './limits.js';
+import { CHEAP_ELEMENTS_MAX, LOADED_ELEMENT_BYTES, LOADED_IDLE_MS, LOADED_SHARE_MAX } from './limits.js';
 import type { ManyRows } from './many-rows.js';
 
 export class ManyRowsCache {
@@ -25,18 +25,18 @@ export class ManyRowsCache {
     return this.#elements;
   }
 
-  /** About the most memory that the collections have taken since the last call. */
+  /** Returns the approximate peak memory of the cached collections since the last call. */
   takePeakBytes(): number {
     const peak = this.#peakElements;
     this.#peakElements = this.#elements;
-    return peak * OPEN_ELEMENT_BYTES;
+    return peak * LOADED_ELEMENT_BYTES;
   }
 
   get({ name }: Address): ManyRows | undefined {
     return this.#entries.get(name);
   }
 
-  /** Adds a collection, or updates the charge for one that is cached. */
+  /** Adds a collection, or updates its accounted size if it is already cached. */
   put(rows: ManyRows): void {
     const { address } = rows;
     if (this.get(address) !== rows || rows.idleSinceMs !== undefined) {
@@ -63,28 +63,30 @@ export class ManyRowsCache {
   }
 
   /** Drops the least recently used collections until `count` more elements fit. */
-  makeRoom(count: number): void {
-    const idleMax = (this.replica.memoryBytesMax * OPEN_SHARE_MAX) / OPEN_ELEMENT_BYTES;
+  evictFor(count: number): void {
+    const idleMax = (this.replica.memoryBytesMax * LOADED_SHARE_MAX) / LOADED_ELEMENT_BYTES;
     if (this.#elements + count <= Math.min(idleMax, this.elementsMax)) return;
     const nowMs = this.clock.nowMs();
     for (const rows of this.#entries.values()) {
       if (this.#elements + count <= Math.min(idleMax, this.elementsMax)) break;
-      // Dropping a long collection that is in use would only have it loaded again.
-      const isCheap = nowMs - (rows.idleSinceMs ?? nowMs) > OPEN_IDLE_MS || rows.charged < CHEAP_ELEMENTS_MAX;
+      // Avoid evicting a large, recently used collection, which would only be reloaded.
+      const isCheap = nowMs - (rows.idleSinceMs ?? nowMs) > LOADED_IDLE_MS || rows.charged < CHEAP_ELEMENTS_MAX;
       if (isCheap || this.#elements + count > this.elementsMax) this.remove(rows.address);
     }
   }
 
-  /** Drops collections whose keys are gone, and notes which are unused. Called periodically. */
-  tidy(): void {
+  /**
+   * Evicts collections whose keys were deleted, and marks the others as idle until their next use. Called periodically.
+   */
+  prune(): void {
     const replica = this.replica;
     for (const rows of this.#entries.values()) {
       const { address } = rows;
-      const head = replica.peek(address);
-      const isGone = head === null || (head !== undefined && newestKind(head) !== LARGE);
+      const header = replica.peek(address);
+      const isGone = header === null || (header !== undefined && newestKind(header) !== LARGE);
       if (isGone || replica.elements.knownSummary(address)?.count === 0) this.remove(address);
       rows.idleSinceMs ??= this.clock.nowMs();
     }
-    this.makeRoom(0);
+    this.evictFor(0);
   }
 }

@@ -1,6 +1,6 @@
 /**
- * HOT PATH. A collection that is stored as a header and element rows, with the part of it that is in memory. It follows the writes
- * that others make to the local replica, and turns its own log into rows.
+ * HOT PATH. The in-memory part of a collection that is stored as a header plus element rows. It tracks other writers'
+ * changes to the local replica, and turns its own logged writes into rows.
  */
 
 import assert from 'node:assert/strict';
@@ -10,17 +10,17 @@ import { ChangedRows } from '../storage/counts/changed-rows.js';
 import type { Elements } from '../storage/replica/elements.js';
 import type { Element } from '../versioning/collection.js';
 import type { Written } from '../versioning/encoded.js';
-import type { LargeHead } from '../versioning/large-collection.js';
-import { decodeHead } from '../versioning/large-collection.js';
-import type { DataType, Gap, KeyHeld } from './data-type.js';
+import type { LargeHeader } from '../versioning/large-collection.js';
+import { decodeHeader } from '../versioning/large-collection.js';
+import type { DataType, Gap, KeyState } from './data-type.js';
 import { ElementExpiries } from './element-expiries.js';
-import type { ElementChanges } from './element-log.js';
-import { ElementLog, NO_DOTS } from './element-log.js';
-import { elementsIn, writtenAlone } from './element-rows.js';
+import { elementsIn, writtenSingle } from './element-rows.js';
 import { ElementRuns } from './element-runs.js';
 import type { CommandSet, Need } from './key-command.js';
-import { GIVEN_AT_ONCE, MORE_TIMES, NAMED_TIMES } from './limits.js';
+import { APPLIED_PER_STEP, BY_NAME_FACTOR, GAP_LOAD_FACTOR } from './limits.js';
 import { LiveValue } from './live-value.js';
+import type { ElementChanges } from './rollback-log.js';
+import { NO_DOTS, RollbackLog } from './rollback-log.js';
 import type { LoaderOptions } from './row-loader.js';
 import { RowLoader } from './row-loader.js';
 import type { RowSource } from './row-source.js';
@@ -38,62 +38,62 @@ export interface DirtyRow {
 
 export class ManyRows extends LiveValue {
   /** The value of the header, and its decoded form. */
-  readonly headValue: Buffer;
-  readonly head: LargeHead;
+  readonly headerValue: Buffer;
+  readonly header: LargeHeader;
   readonly flushedUpTo: number;
   readonly loader: RowLoader;
   /** Set for a list or a stream. */
   readonly runs: ElementRuns | undefined;
   readonly expiries = new ElementExpiries();
   /**
-   * Set if other replicas were only compared on the elements that are loaded by name. With `lookups` the local rows are not counted
-   * either.
+   * Set if only the elements loaded by name were synced with other replicas. With 'lookups', the local rows have not
+   * been counted either.
    */
   onlyServes: 'names' | 'lookups' | undefined;
-  /** Whether a batch has checked it out. */
+  /** Whether a batch has the collection checked out. */
   isInUse = false;
-  /** Whether it is worth preloading: a command has visited all elements, or another node has. */
-  isUsedWhole = false;
-  /** When the cache first found it unused. */
+  /** Whether a command, on this node or another, has visited all elements. The collection is then worth preloading. */
+  isFullyUsed = false;
+  /** When the cache first saw the collection idle. */
   idleSinceMs: number | undefined;
-  /** The number of elements that the cache has charged for it. */
+  /** The element count that the cache has accounted for this collection. */
   charged = 0;
   #gapLoads = 0;
 
   constructor(
     type: DataType,
     readonly address: Address,
-    held: KeyHeld,
+    held: KeyState,
     readonly source: RowSource,
     options: Pick<LoaderOptions, 'elementsMax' | 'pause'>,
     /** The rows that have changed at the local replica since they were loaded. */
     readonly changed = new ChangedRows(),
   ) {
-    const log = new ElementLog(NO_DOTS, true);
+    const log = new RollbackLog(NO_DOTS, true);
     super(type, type.open(held, log), log);
     assert(held.newest !== undefined, 'a collection has no header');
-    this.headValue = Buffer.from(held.newest.value);
-    this.head = decodeHead(this.headValue);
+    this.headerValue = Buffer.from(held.newest.value);
+    this.header = decodeHeader(this.headerValue);
     this.flushedUpTo = held.flushedUpTo;
-    this.runs = ElementRuns.of(this.head.type);
+    this.runs = ElementRuns.of(this.header.type);
     this.loader = new RowLoader(this, { ...options, nowMs: held.nowMs, flushedUpTo: held.flushedUpTo });
   }
 
-  /** Whether every need is covered. */
+  /** Whether all elements are loaded. */
   get isComplete(): boolean {
     return this.loader.isComplete && this.estimatedSize === undefined;
   }
 
-  /** Whether it may stay in memory after its batch. */
+  /** Whether the collection may stay in memory after its batch. */
   get isCacheable(): boolean {
     return this.source.isLocal && !this.loader.isByName && this.estimatedSize === undefined;
   }
 
   setGap(gap: Gap | undefined): void {
-    this.type.lacks?.(this.value, gap);
+    this.type.setGap?.(this.value, gap);
   }
 
-  /** Whether what a command needs is in memory. Loads named rows that the source has at hand. */
+  /** Whether the elements that a command needs are loaded. Also loads any named rows that are available without I/O. */
   covers(need: Need): Coverage {
     const { loader } = this;
     if (this.estimatedSize !== undefined) return need.kind === 'sample' ? 'yes' : 'no';
@@ -102,57 +102,58 @@ export class ManyRows extends LiveValue {
     if (need.kind !== 'names') return 'no';
     const { names, isLookup } = need;
     if (this.onlyServes === undefined) {
-      if (names.length * NAMED_TIMES >= loader.unloadedCount) return 'no';
-      return loader.takeNamed(names).length === 0 ? 'yes' : 'guess';
+      if (names.length * BY_NAME_FACTOR >= loader.unloadedCount) return 'no';
+      return loader.loadNamed(names).length === 0 ? 'yes' : 'guess';
     }
     if (names.length === 0 || (this.onlyServes === 'lookups' && !isLookup)) return 'no';
     return names.every((name) => loader.hasNamed(name)) ? 'yes' : 'guess';
   }
 
-  /** How many elements the next load at the gap brings. Repeated misses quadruple it. */
+  /** Returns how many elements to load next from the gap. The number quadruples with each miss. */
   nextGapLoad(): number {
-    return Math.max(1, this.source.atEachEnd) * MORE_TIMES ** ++this.#gapLoads;
+    return Math.max(1, this.source.elementsPerEnd) * GAP_LOAD_FACTOR ** ++this.#gapLoads;
   }
 
-  /** Whether it was loaded under this header, and the replica still reports every change of its rows. */
-  belongsTo({ newest, flushedUpTo }: KeyHeld, elements: Elements): boolean {
-    if (flushedUpTo !== this.flushedUpTo || newest === undefined || !hasSameBytes(newest.value, this.headValue))
+  /** Whether the collection was loaded under this header, and the replica still reports all changes to its rows. */
+  belongsTo({ newest, flushedUpTo }: KeyState, elements: Elements): boolean {
+    if (flushedUpTo !== this.flushedUpTo || newest === undefined || !hasSameBytes(newest.value, this.headerValue))
       return false;
     return elements.isFollowed(this.address, this.changed);
   }
 
   /**
-   * Takes over up to `GIVEN_AT_ONCE` changed or expired rows. `more`: rows are left, and `nextChanged` must be loaded. `lost`: a row in
-   * the gap has changed, so the count is unknown and the value must be discarded.
+   * Applies up to `APPLIED_PER_STEP` changed or expired rows. Returns 'more' if rows remain, and the caller must then
+   * load `nextChanged`. Returns 'lost' if an unloaded row changed: the count is then unknown, and the value must be
+   * discarded.
    */
   refresh(nowMs: number): 'current' | 'more' | 'lost' {
-    const { address, changed, expiries, head, runs, source } = this;
+    const { address, changed, expiries, header, runs, source } = this;
     this.#gapLoads = 0;
-    if (expiries.firstMs <= nowMs) for (const name of expiries.over(nowMs)) changed.add(name);
+    if (expiries.firstMs <= nowMs) for (const name of expiries.popDue(nowMs)) changed.add(name);
     if (changed.size === 0) return 'current';
     const names = this.nextChanged();
-    if (changed.size > changed.most || names.some(this.loader.unloadedTest())) return 'lost';
+    if (changed.size > changed.limit || names.some(this.loader.unloadedPredicate())) return 'lost';
     const changes = new Map<string, Element | undefined>();
     for (const name of names) {
       const object = source.peek(address.element(name));
       if (object === undefined) continue;
       changed.names.delete(name);
-      const read = object === null ? { elements: [] } : elementsIn(name, Buffer.from(object), head, nowMs);
+      const read = object === null ? { elements: [] } : elementsIn(name, Buffer.from(object), header, nowMs);
       if (runs === undefined) changes.set(name, read.elements[0]);
-      else for (const [each, element] of runs.change(name, read)) changes.set(each, element);
+      else for (const [each, element] of runs.applyRow(name, read)) changes.set(each, element);
     }
     expiries.add(changes.values());
-    if (changes.size > 0) this.take(changes);
+    if (changes.size > 0) this.applyChanges(changes);
     return changed.size === 0 ? 'current' : 'more';
   }
 
   nextChanged(): string[] {
     const names: string[] = [];
-    for (const name of this.changed.names) if (names.push(name) === GIVEN_AT_ONCE) break;
+    for (const name of this.changed.names) if (names.push(name) === APPLIED_PER_STEP) break;
     return names;
   }
 
-  /** The rows that these changes alter. From now on the value assumes that they are written. */
+  /** Returns the rows to write for these changes. The collection then assumes that they are written. */
   dirtyRows(changes: ElementChanges): DirtyRow[] {
     const { address, runs } = this;
     if (this.log.hasExpiries) this.expiries.add(changes.values());
@@ -160,17 +161,17 @@ export class ManyRows extends LiveValue {
     const add = (name: string, written: Written, element?: Element): void => {
       rows.push({ address: address.element(name), name, written, counter: element?.dot.counter });
     };
-    const addAlone = (element: Element | undefined, name: string): void => add(name, writtenAlone(element), element);
-    if (runs === undefined) changes.forEach(addAlone);
-    else runs.changed(changes, addAlone, add);
+    const addSingle = (element: Element | undefined, name: string): void => add(name, writtenSingle(element), element);
+    if (runs === undefined) changes.forEach(addSingle);
+    else runs.writeChanges(changes, addSingle, add);
     return rows;
   }
 }
 
 export interface CollectionOptions {
-  /** Undefined: this node runs no commands on collections. */
+  /** Undefined if this node runs no collection commands. */
   readonly commands: CommandSet | undefined;
-  /** A collection with more elements gets a row for each. */
+  /** A collection with more elements than this is stored as one row per element. */
   readonly oneRowElementsMax: number;
   /** How many elements of many-row collections fit in memory. */
   readonly loadedElementsMax: number;

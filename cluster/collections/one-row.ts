@@ -1,6 +1,6 @@
 /** HOT PATH. A value that is stored in the key's own row, and the cache that keeps such values decoded between batches. */
 
-import { inParts } from '../bytes/in-parts.js';
+import { chunksOf } from '../bytes/chunks.js';
 import { hasSameBytes } from '../bytes/short-bytes.js';
 import type { Address } from '../ring/address.js';
 import type { ObjectBytes } from '../versioning/codec.js';
@@ -8,34 +8,34 @@ import type { Element } from '../versioning/collection.js';
 import type { Written } from '../versioning/encoded.js';
 import { siblingCount } from '../versioning/encoded.js';
 import type { Dot } from '../versioning/object.js';
-import type { DataType, KeyHeld } from './data-type.js';
-import type { DotSource } from './element-log.js';
-import { ElementLog, NO_DOTS } from './element-log.js';
+import type { DataType, KeyState } from './data-type.js';
 import {
   CACHE_TRIMMED_SHARE,
   CACHED_ROW_COMMITS_MAX,
   CACHED_ROW_OVERHEAD_BYTES,
-  OPEN_ELEMENT_BYTES,
-  OPENED_AT_ONCE,
+  LOAD_BATCH_SIZE,
+  LOADED_ELEMENT_BYTES,
 } from './limits.js';
 import { LiveValue } from './live-value.js';
+import type { DotSource } from './rollback-log.js';
+import { NO_DOTS, RollbackLog } from './rollback-log.js';
 
 export class OneRow extends LiveValue {
-  /** The stored state that the log builds on. */
-  held: KeyHeld;
-  /** Elements that belong to the collection, but are only copied into it if a command looks at it before the commit. */
+  /** The stored state to which the logged writes apply. */
+  held: KeyState;
+  /** Added elements that are copied into the decoded value only if a command accesses it before the commit. */
   deferred: Iterable<Element> | undefined;
-  /** How many commits have changed it since it was decoded. */
+  /** The number of commits that changed the value since it was decoded. */
   commits = 0;
 
-  private constructor(type: DataType, value: unknown, log: ElementLog, held: KeyHeld) {
+  private constructor(type: DataType, value: unknown, log: RollbackLog, held: KeyState) {
     super(type, value, log);
     this.held = held;
   }
 
-  /** Undefined: the key holds another type. `isCached`: the value may stay decoded after its batch. */
-  static open(type: DataType, held: KeyHeld, dots: DotSource, isCached = false): OneRow | undefined {
-    const log = new ElementLog(dots, isCached);
+  /** Returns undefined if the key holds another type. With `isCached`, the value may stay decoded after its batch. */
+  static open(type: DataType, held: KeyState, dots: DotSource, isCached = false): OneRow | undefined {
+    const log = new RollbackLog(dots, isCached);
     const value = type.open(held, log);
     if (value === undefined) return undefined;
     const live = new OneRow(type, value, log, held);
@@ -47,7 +47,7 @@ export class OneRow extends LiveValue {
     return this.log.length > 0;
   }
 
-  /** Only for a changed value. */
+  /** The dot of the latest write. Valid only if `isChanged`. */
   get lastDot(): Dot {
     return this.log.lastDot ?? this.log.dot;
   }
@@ -67,7 +67,7 @@ export class OneRow extends LiveValue {
     if (deferred === undefined) return;
     this.deferred = undefined;
     this.log.beginCommand();
-    for (const some of inParts(deferred, OPENED_AT_ONCE)) this.type.copy?.(this.value, some);
+    for (const chunk of chunksOf(deferred, LOAD_BATCH_SIZE)) this.type.copy?.(this.value, chunk);
   }
 }
 
@@ -81,7 +81,7 @@ interface CachedRow {
 
 /** An entry is used only if the key's object is still the same, so other writes to the replica need not invalidate it. */
 export class OneRowCache {
-  /** By address name, the oldest first. A hot entry that is evicted is only decoded once more. */
+  /** Keyed by address name, oldest first. FIFO is enough, because evicting a hot entry costs only one decode. */
   readonly #entries = new Map<string, CachedRow>();
   #bytes = 0;
 
@@ -91,8 +91,8 @@ export class OneRowCache {
     return this.#bytes;
   }
 
-  /** Takes the value out of its entry, and returns it if that is still what `object` decodes to. */
-  checkOut({ name }: Address, object: ObjectBytes, held: KeyHeld, dots: DotSource): OneRow | undefined {
+  /** Removes the decoded value from its entry, and returns it if it still matches `object`. */
+  checkOut({ name }: Address, object: ObjectBytes, held: KeyState, dots: DotSource): OneRow | undefined {
     const entry = this.#entries.get(name);
     if (entry?.live === undefined) return undefined;
     const { live } = entry;
@@ -108,12 +108,12 @@ export class OneRowCache {
   checkIn({ name }: Address, object: ObjectBytes, live: OneRow): void {
     const { log } = live;
     if (live.isChanged) live.commits++;
-    // Written values are scattered over shared buffers. Decoding again from time to time releases those.
+    // Written values keep shared buffers alive. Dropping the entry after a number of commits releases them.
     if (!log.copiesValues || log.hasExpiries || live.commits > CACHED_ROW_COMMITS_MAX) return;
     if (siblingCount(object) !== 1) return;
     if (live.isChanged) log.clear();
     log.source = NO_DOTS;
-    const bytes = CACHED_ROW_OVERHEAD_BYTES + 3 * object.length + live.size * OPEN_ELEMENT_BYTES;
+    const bytes = CACHED_ROW_OVERHEAD_BYTES + 3 * object.length + live.size * LOADED_ELEMENT_BYTES;
     const entry = this.#entries.get(name);
     this.#bytes += bytes - (entry?.bytes ?? 0);
     if (entry === undefined) this.#entries.set(name, { live, object, bytes });

@@ -1,4 +1,4 @@
-/** Where the element rows of a collection are read and written: at the local replica, or at the leader if this node is no replica. */
+/** Access to a collection's element rows: on the local replica, or through the leader if this node is not a replica. */
 
 import type { Failure } from '../failure.js';
 import { StoreError } from '../ports/store.js';
@@ -6,44 +6,44 @@ import type { WriteDependencies } from '../quorum/dependencies.js';
 import { replicate } from '../quorum/replicate.js';
 import type { Policy, RowPut, RowsToWrite } from '../quorum/row-put.js';
 import type { Address } from '../ring/address.js';
-import type { Extent } from '../storage/counts/collections.js';
+import type { Extent } from '../storage/counts/collection-counts.js';
 import type { ElementRange, Element as StoredRow } from '../storage/replica/elements.js';
 import type { Replica } from '../storage/replica/replica.js';
 import { whenKnown } from '../storage/replica/when-known.js';
 import type { ObjectBytes } from '../versioning/codec.js';
 import type { VersionVector } from '../versioning/object.js';
-import { END_SHARE, MANY_TIMES_SMALL } from './limits.js';
+import { END_SHARE, PARTIAL_LOAD_FACTOR } from './limits.js';
 
-/** No method rejects. */
+/** Methods return failures and never reject. */
 export interface RowSource extends RowsToWrite {
   /** Only rows of the local replica may stay loaded after a batch. */
   readonly isLocal: boolean;
-  /** A collection with fewer elements is loaded whole. */
-  readonly wholeBelow: number;
+  /** A collection with fewer elements than this is loaded completely. */
+  readonly fullLoadBelow: number;
   /** How many elements are loaded first at each end of a longer list or stream. */
-  readonly atEachEnd: number;
+  readonly elementsPerEnd: number;
   read(range: ElementRange): Promise<StoredRow[] | Failure>;
-  /** As `Replica.peek`. */
+  /** Same contract as `Replica.peek`. */
   peek(row: Address): ObjectBytes | null | undefined;
-  /** Afterwards `peek` knows these rows. */
+  /** Loads the rows, so that `peek` can return them. */
   load(rows: readonly Address[]): Promise<Failure | undefined>;
-  /** As in `Elements`. */
+  /** Same contract as the corresponding methods of `Elements`. */
   extent(flushedUpTo: number): Extent | undefined;
   clock(): VersionVector;
 }
 
 export class LocalRows implements RowSource {
   readonly isLocal = true;
-  readonly wholeBelow: number;
-  readonly atEachEnd: number;
+  readonly fullLoadBelow: number;
+  readonly elementsPerEnd: number;
   readonly #quorum: WriteDependencies;
   readonly #owner: Address;
 
   constructor(quorum: WriteDependencies, owner: Address, oneRowElementsMax: number) {
     this.#quorum = quorum;
     this.#owner = owner;
-    this.wholeBelow = oneRowElementsMax * MANY_TIMES_SMALL;
-    this.atEachEnd = oneRowElementsMax * END_SHARE;
+    this.fullLoadBelow = oneRowElementsMax * PARTIAL_LOAD_FACTOR;
+    this.elementsPerEnd = oneRowElementsMax * END_SHARE;
   }
 
   read(range: ElementRange): Promise<StoredRow[] | Failure> {
@@ -70,8 +70,8 @@ export class LocalRows implements RowSource {
     return this.#quorum.replica.elements.summary(this.#owner).then(() => this.clock(), storeFailure);
   }
 
-  put(rows: readonly RowPut[], loose: Policy['loose']): Promise<Failure | undefined> {
-    const policy = loose === undefined ? {} : { loose, merges: true };
+  put(rows: readonly RowPut[], bulkDurability: Policy['bulkDurability']): Promise<Failure | undefined> {
+    const policy = bulkDurability === undefined ? {} : { bulkDurability, merges: true };
     return new Promise((resolve) => replicate(this.#quorum, rows, policy, resolve));
   }
 }

@@ -1,15 +1,18 @@
 /**
- * How the lead of a large collection asks other replicas whether they have the same elements. The bodies of `QUERY_KIND.collection`, and
- * of the answers. Little-endian; append-only.
+ * Requests and responses of `QUERY_KIND.collection`, with which the leader of a large collection compares its elements
+ * with other replicas. Little-endian; append-only.
  *
  * ```
- *   summary   u8 1 | owner                         answer: count u32 | sum u32
- *   names     u8 2 | owner | from                  answer: count × (name | fingerprint u32), in order; the last page is short
- *   rest      u8 3 | id u64 | from u64              answer: some bytes of an answer that is kept here (`long-answers.ts`)
- *   missed    u8 4 | owner | from u32               answer: next u32 | rows, of whose writes the asker has missed some; next: 0 after the last ones
- *                                                   row: name | length u32 | object
- *   ahead     u8 5 | owner                         answer: nothing. The receiver would lead the key next, and preloads it (`preloader.ts`)
- *   owner     db u8 | slot u16 | key               name, from, key: length u32 and that many bytes
+ *             request                     response
+ *   summary   u8 1 | owner                count u32 | checksum u32
+ *   names     u8 2 | owner | from         count × (name | fingerprint u32), in order; the last page is short
+ *   rest      u8 3 | id u64 | from u64    the next part of a large response (`deferred-replies.ts`)
+ *   missed    u8 4 | owner | from u32     next u32 (0 on the last page) | rows whose writes the requester missed
+ *   ahead     u8 5 | owner                empty. The receiver would be the key's next leader, and preloads it (`preloader.ts`)
+ *
+ *   owner            db u8 | slot u16 | key
+ *   row              name | length u32 | object
+ *   name, from, key  length u32 | bytes
  * ```
  */
 
@@ -31,7 +34,7 @@ import type { Routes } from '../placement/routes.js';
 import { DB_COUNT } from '../ring/address.js';
 import type { Summary } from '../storage/counts/tally.js';
 import type { Peer } from '../wire/peer.js';
-import { ask, type CallFault } from '../wire/peer-calls.js';
+import { type CallError, queryPeer } from '../wire/peer-calls.js';
 import { QUERY_KIND } from '../wire/queries.js';
 import { OBJECT, withAddresses } from '../wire/row-fields.js';
 
@@ -62,7 +65,7 @@ export async function queryCollection<T>(
   { partitionCount }: Routes,
   query: CollectionQuery,
   response: Codec<T>,
-): Promise<T | CallFault> {
-  const answer = await ask(peer, QUERY_KIND.collection, encode(collectionQuery(partitionCount), query));
-  return typeof answer === 'string' ? answer : (readFields(answer, response.read) ?? 'refused');
+): Promise<T | CallError> {
+  const reply = await queryPeer(peer, QUERY_KIND.collection, encode(collectionQuery(partitionCount), query));
+  return typeof reply === 'string' ? reply : (readFields(reply, response.read) ?? 'refused');
 }

@@ -1,16 +1,16 @@
 /**
- * The commit of a batch whose keys all have the same reachable replicas, as on three nodes. The rows need not go through the leaders: every
- * replica, and so every leader, gets all of them in one step.
+ * Commits a batch whose keys all have the same reachable replicas, as in a three-node cluster. The rows need not go
+ * through the leaders: every replica, and thus every leader, gets all rows in one message.
  *
  * ```
- *   node of the batch                           the other replicas
- *   commit, all rows ─────────────────────────> merge them, and unlock the keys that they lead
- *   merges them too   <──────────────────────── W - 1 have them
- *   let go ───────────────────────────────────> a little later, for many batches at once
+ *   origin node                                 other replicas
+ *   commit, all rows ─────────────────────────> merge the rows, and unlock the keys that they lead
+ *   merges the rows   <──────────────────────── W - 1 acknowledgements
+ *   release ──────────────────────────────────> sent shortly afterwards, for many batches at once
  * ```
  */
 
-import { readable } from '../bytes/byte-fields.js';
+import { tryDecode } from '../bytes/byte-fields.js';
 import type { CommitPart } from '../executor/remote-leaders.js';
 import type { Failure } from '../failure.js';
 import { isReachable } from '../placement/target.js';
@@ -18,25 +18,28 @@ import type { QuorumDependencies } from '../quorum/dependencies.js';
 import { type DurabilityPlan, durabilityPlan } from '../quorum/durability.js';
 import { placementOf } from '../quorum/key-placement.js';
 import { GROUP_ROWS_MAX } from '../quorum/limits.js';
-import { beforeWriting, isNothingDone } from '../quorum/outcome.js';
+import { beforeWriting, isRetryable } from '../quorum/outcome.js';
 import { QUORUM_MET, QUORUM_PENDING, Tally } from '../quorum/tally.js';
 import type { FinalRow } from '../quorum/write-all.js';
 import type { Peer } from '../wire/peer.js';
-import { ask } from '../wire/peer-calls.js';
+import { queryPeer } from '../wire/peer-calls.js';
 import { QUERY_KIND } from '../wire/queries.js';
 import type { Grants } from './grants.js';
-import { encodeQuestion, failureIn } from './lock-messages.js';
+import { encodeLockQuery, failureIn } from './lock-messages.js';
 
-/** What it uses of `LockClient`. */
+/** The part of `LockClient` that a direct commit uses. */
 interface Participants {
   readonly quorum: QuorumDependencies;
   readonly grants: Grants;
   write(rows: readonly FinalRow[], scope: 'part'): Promise<Failure | undefined>;
   unlock(peer: Peer | undefined, id: number, mayLackRows: boolean): void;
-  forgetLater(peer: Peer, id: number): void;
+  releaseLater(peer: Peer, id: number): void;
 }
 
-/** Writes the rows and releases all locks. Undefined: the keys have no such replicas, and nothing was done. Never rejects. */
+/**
+ * Writes the rows and releases all locks. Returns undefined, having done nothing, unless the keys share the same
+ * reachable replicas. Never rejects.
+ */
 export function commitDirectly(
   client: Participants,
   id: number,
@@ -51,8 +54,10 @@ export function commitDirectly(
     return undefined;
   const { w, sloppy, durability } = keyspace;
   const isShared = ({ address }: FinalRow): boolean => {
-    const its = keyspaces.ofRow(address);
-    const isSame = its === keyspace || (its.w === w && its.sloppy === sloppy && its.durability === durability);
+    const rowKeyspace = keyspaces.ofRow(address);
+    const isSame =
+      rowKeyspace === keyspace ||
+      (rowKeyspace.w === w && rowKeyspace.sloppy === sloppy && rowKeyspace.durability === durability);
     return isSame && placementOf(client.quorum, address).group === group;
   };
   if (!rows.every(isShared) || !parts.every(({ leader }) => primaries.some((target) => target.id === leader.id)))
@@ -78,38 +83,42 @@ async function commitAt(
   quorum.counters.coordinated_puts += rows.length;
   quorum.writes.begin(bytes);
   let mayPeerHave = false;
-  const answers = peers.map(async (peer) => {
+  const responses = peers.map(async (peer) => {
     const own = partOf(peer);
     const changed = ownFirst(own, parts);
-    const question = { kind: 'commit', id, own: own.rows.length, changed, durability: plan.remote } as const;
-    const answer = await ask(peer, QUERY_KIND.transaction, encodeQuestion(question, quorum.routes.partitionCount));
-    const refusal = typeof answer === 'string' ? undefined : readable(() => failureIn(answer));
-    mayPeerHave ||= refusal === undefined || !isNothingDone(beforeWriting(refusal));
-    return typeof answer !== 'string' && answer[0] === 0;
+    const query = { kind: 'commit', id, own: own.rows.length, changed, durability: plan.remote } as const;
+    const response = await queryPeer(
+      peer,
+      QUERY_KIND.transaction,
+      encodeLockQuery(query, quorum.routes.partitionCount),
+    );
+    const refusal = typeof response === 'string' ? undefined : tryDecode(() => failureIn(response));
+    mayPeerHave ||= refusal === undefined || !isRetryable(beforeWriting(refusal));
+    return typeof response !== 'string' && response[0] === 0;
   });
-  // This node comes last: if it fails on the way, others know the commit.
-  const areSafe = await areEnough(answers, needed);
+  // Write locally last, so that other nodes know the commit if this node crashes midway.
+  const hasQuorum = await reachesQuorum(responses, needed);
   const own = partOf(undefined);
   const failure = await new Promise<Failure | undefined>((resolve) => {
     grants.commit(grants.self, id, ownFirst(own, parts), own.rows.length, resolve, plan.local);
   });
-  const isRefused = Promise.all(answers).then(() => !mayPeerHave && failure !== undefined && isNothingDone(failure));
+  const isRefused = Promise.all(responses).then(() => !mayPeerHave && failure !== undefined && isRetryable(failure));
   const finish = async (): Promise<Failure | undefined> => {
-    if (areSafe && failure === undefined) return undefined;
-    // If only this node has no room, the others are enough.
-    if (areSafe && !plan.localRequired && (await areEnough(answers, needed + 1))) return undefined;
-    if (failure !== undefined && isNothingDone(failure) && (await isRefused)) return failure;
-    // Once any of it is written, all of it must be.
+    if (hasQuorum && failure === undefined) return undefined;
+    // If only the local write failed, for example on a full disk, the peers can form the quorum alone.
+    if (hasQuorum && !plan.localRequired && (await reachesQuorum(responses, needed + 1))) return undefined;
+    if (failure !== undefined && isRetryable(failure) && (await isRefused)) return failure;
+    // Once any row of the batch is written, all rows must be.
     return client.write(rows, 'part');
   };
   const finished = finish();
-  // A leader that has missed the commit keeps its locks until others have it.
-  void Promise.all([finished, isRefused, ...answers]).then(([, isNothing, ...acknowledged]) => {
+  // A leader that missed the commit keeps its locks until other replicas have the rows.
+  void Promise.all([finished, isRefused, ...responses]).then(([, wroteNothing, ...acknowledged]) => {
     quorum.writes.end(bytes);
-    client.unlock(undefined, id, own.rows.length > 0 && !isNothing);
+    client.unlock(undefined, id, own.rows.length > 0 && !wroteNothing);
     for (const [at, peer] of peers.entries()) {
-      if (acknowledged[at] === true) client.forgetLater(peer, id);
-      else client.unlock(peer, id, partOf(peer).rows.length > 0 && !isNothing);
+      if (acknowledged[at] === true) client.releaseLater(peer, id);
+      else client.unlock(peer, id, partOf(peer).rows.length > 0 && !wroteNothing);
       if (acknowledged[at] !== true && !peer.reachable())
         for (const { address } of rows) quorum.hints.note(peer.id, address);
     }
@@ -117,18 +126,18 @@ async function commitAt(
   return finished;
 }
 
-/** All rows, starting with those of one leader. */
+/** Returns all rows, with those of `own` first. */
 export function ownFirst(own: Pick<CommitPart, 'rows'>, parts: readonly CommitPart[]): FinalRow[] {
   return own.rows.concat(...parts.filter((part) => part !== own).map(({ rows }) => rows));
 }
 
-/** Resolves as soon as it is known whether `needed` answers are true. */
-function areEnough(answers: readonly Promise<boolean>[], needed: number): Promise<boolean> {
+/** Resolves as soon as it is known whether `needed` responses are true. */
+function reachesQuorum(responses: readonly Promise<boolean>[], needed: number): Promise<boolean> {
   return new Promise((resolve) => {
     const tally = new Tally(false);
-    tally.expect(answers.length);
-    for (const answer of answers) {
-      void answer.then((isYes) => {
+    tally.expect(responses.length);
+    for (const response of responses) {
+      void response.then((isYes) => {
         if (isYes) tally.count();
         else tally.discard();
         const verdict = tally.verdict(needed);

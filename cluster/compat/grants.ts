@@ -1,11 +1,12 @@
 /**
- * The locks that this node, as leader, has granted to batches with several participants, and the commits that it knows of.
+ * The locks that this node has granted, as leader, to batches that span several nodes, and the commits that it has
+ * received.
  *
- * The node of a batch may fail. The leader then asks the other nodes for the commit. Whoever knows it has all of its rows. If nobody does,
- * nothing was written, and the locks are released.
+ * If a batch's origin node fails, the leader queries the other nodes for the commit. Any node that has the commit has
+ * all of its rows. If no node has it, nothing was written, and the locks are released.
  */
 
-import { readable } from '../bytes/byte-fields.js';
+import { tryDecode } from '../bytes/byte-fields.js';
 import { decode, encode } from '../bytes/codecs.js';
 import { KEEPS_CHANGING } from '../collections/large-collections.js';
 import { type LockDependencies, LockSet } from '../executor/lock-set.js';
@@ -18,10 +19,10 @@ import { mayHaveWritten } from '../quorum/outcome.js';
 import { type FinalRow, type WriteProgress, writeAll } from '../quorum/write-all.js';
 import type { NodeId } from '../ring/ring.js';
 import type { Durability } from '../storage/cache/waiters.js';
-import { lifeOf } from '../versioning/actor.js';
-import { ask } from '../wire/peer-calls.js';
+import { incarnationOf } from '../versioning/actor.js';
+import { queryPeer } from '../wire/peer-calls.js';
 import { QUERY_KIND } from '../wire/queries.js';
-import { CHECKS_GONE, COMMIT_LATE_MS, GRANT_MS_MAX, GRANTS_CHECK_MS } from './limits.js';
+import { COMMIT_LATE_MS, FAILED_CHECKS_MAX, GRANT_MS_MAX, GRANTS_CHECK_MS } from './limits.js';
 import { lockMessages } from './lock-messages.js';
 
 /** The leader had revoked the locks, and has written nothing. Other nodes compare the reason as a string. */
@@ -30,32 +31,32 @@ export const REVOKED = {
   reason: 'the transaction took too long, and its keys were given to others',
 } as const satisfies Failure;
 
-/** A batch, and when its node was last heard of (monotonic). `life` is the incarnation of that node. */
-interface Owned {
+/** Identifies a batch, with its origin node's incarnation and the monotonic time of the last contact. */
+interface BatchRef {
   readonly owner: NodeId;
   readonly id: number;
-  readonly life: string | undefined;
-  heardUs: number;
+  readonly incarnation: string | undefined;
+  lastSeenUs: number;
 }
 
-interface Grant extends Owned {
+interface Grant extends BatchRef {
   readonly locks: LockSet;
   /** The result of the latest request for locks. */
   granted?: Promise<Granted | Failure>;
   isGranting: boolean;
-  /** How many checks in a row have found its node gone. */
-  checksGone: number;
+  /** Consecutive checks that found the origin node down. */
+  failedChecks: number;
 }
 
-/** A commit with rows of other leaders. It is kept until all of them have it. */
-interface KnownCommit extends Owned {
+/** A commit that includes other leaders' rows. It is kept until all leaders have it. */
+interface KnownCommit extends BatchRef {
   readonly rows: readonly FinalRow[];
   /** Set once this node writes all rows itself. */
   writing?: Promise<unknown>;
 }
 
 export class Grants {
-  /** Both by `nameOf`. */
+  /** Both maps are keyed by `nameOf`. */
   readonly #grants = new Map<string, Grant>();
   readonly #commits = new Map<string, KnownCommit>();
   /** The commits of this node's own batches that are in flight. */
@@ -63,7 +64,7 @@ export class Grants {
   #timer: Timer | undefined;
 
   constructor(
-    private readonly around: LockDependencies,
+    private readonly deps: LockDependencies,
     private readonly peers: Pick<Peers, 'get' | 'values'>,
     readonly self: NodeId,
   ) {}
@@ -73,8 +74,8 @@ export class Grants {
   }
 
   /**
-   * `take` waits for the locks, and keeps its place if it is repeated. `add` and `more` only lock free keys, the latter for a batch that
-   * still holds some here. Undefined: nothing was locked.
+   * 'take' waits for the locks, and keeps its queue position if it is resent. 'add' and 'more' lock only free keys, and
+   * 'more' also requires that the batch still holds locks here. Resolves to undefined if nothing was locked.
    */
   async lock(
     kind: 'take' | 'add' | 'more',
@@ -84,10 +85,10 @@ export class Grants {
   ): Promise<Granted | Failure | undefined> {
     const known = this.#grants.get(nameOf(owner, id));
     if (kind !== 'take' || known?.granted === undefined) {
-      const isFree = wanted.every(({ address }) => this.around.table.isFree(address.name));
+      const isFree = wanted.every(({ address }) => this.deps.table.isFree(address.name));
       if (kind === 'more' ? known?.isGranting !== false || !isFree : kind === 'add' && !isFree) return undefined;
     }
-    const grant = known ?? this.register(owner, id, new LockSet(this.around));
+    const grant = known ?? this.register(owner, id, new LockSet(this.deps));
     if (kind !== 'take' || grant.granted === undefined) grant.granted = grant.locks.lock(wanted);
     grant.isGranting = true;
     const granted = await grant.granted;
@@ -97,9 +98,9 @@ export class Grants {
     return granted.keys.find(({ readFailure }) => readFailure !== undefined)?.readFailure ?? granted;
   }
 
-  /** Also for the local locks of this node's own batches. */
+  /** Registers a grant. Also used for the local locks of this node's own batches. */
   register(owner: NodeId, id: number, locks: LockSet): Grant {
-    const grant = { ...this.#owned(owner, id), locks, isGranting: false, checksGone: 0 };
+    const grant = { ...this.#batchRef(owner, id), locks, isGranting: false, failedChecks: 0 };
     this.#grants.set(nameOf(owner, id), grant);
     this.#watch();
     return grant;
@@ -107,19 +108,20 @@ export class Grants {
 
   /** Renews a batch's locks, and resolves to whether it still holds them. */
   async renew(owner: NodeId, id: number): Promise<boolean> {
-    const { leads, world } = this.around.quorum;
-    await leads.whenBack();
+    const { leaders, world } = this.deps.quorum;
+    await leaders.whenReconfirmed();
     const grant = this.#held(owner, id);
     if (grant === undefined) return false;
-    grant.checksGone = 0;
-    grant.heardUs = world.clock.monotonicUs();
+    grant.failedChecks = 0;
+    grant.lastSeenUs = world.clock.monotonicUs();
     return true;
   }
 
   /**
-   * Writes a batch's rows and unlocks its keys. The first `own` rows are of this leader. If there are others, the rows are written even
-   * without locks, because other leaders may have written theirs. With `durability`, all rows are only merged here, and the batch's node
-   * sends them to the other replicas. Without rows: the batch was written without this node.
+   * Writes a batch's rows and unlocks its keys. The first `own` rows belong to this leader. If there are further rows,
+   * the write proceeds even without locks, because other leaders may have written their part. With `durability`, all
+   * rows are only merged locally, and the origin node replicates them. Empty `rows` means that the batch was written
+   * without this node.
    */
   commit(
     owner: NodeId,
@@ -129,9 +131,9 @@ export class Grants {
     done: (failure: Failure | undefined) => void,
     durability?: Durability,
   ): void {
-    const { quorum } = this.around;
+    const { quorum } = this.deps;
     const name = nameOf(owner, id);
-    quorum.leads.look();
+    quorum.leaders.checkStall();
     const grant = this.#held(owner, id);
     if (rows.length === 0) {
       this.#commits.delete(name);
@@ -140,7 +142,7 @@ export class Grants {
       return;
     }
     if (own < rows.length) {
-      this.#commits.set(name, { ...this.#owned(owner, id), rows });
+      this.#commits.set(name, { ...this.#batchRef(owner, id), rows });
       this.#watch();
     } else if (grant === undefined) {
       this.unlock(owner, id);
@@ -149,7 +151,7 @@ export class Grants {
     }
     const ownRows = rows.slice(0, own);
     const progressed = (progress: WriteProgress): void => {
-      // The batch's node has other replicas write the rows, or aborts, and then unlocks.
+      // Keep the locks. The origin node unlocks after it has written the rows to other replicas or aborted.
       if (progress === 'nowhere') return;
       if (this.#grants.get(name) === grant) this.#grants.delete(name);
       grant?.locks.unlockAfter(ownRows, progress);
@@ -157,21 +159,21 @@ export class Grants {
     if (durability !== undefined)
       mergeLocally(quorum, rows, { durability, isWhole: true }, () => progressed('local'), done);
     else {
-      const answer = (failure: Failure | undefined): void => {
+      const reply = (failure: Failure | undefined): void => {
         if (failure !== undefined && !mayHaveWritten(failure) && failure.code !== 'StoreFailed') this.unlock(owner, id);
         done(failure);
       };
-      writeAll(quorum, ownRows, own < rows.length ? 'part' : 'led', answer, progressed);
+      writeAll(quorum, ownRows, own < rows.length ? 'part' : 'led', reply, progressed);
     }
   }
 
-  /** The batch has not written the keys that it holds here, or this node has all of its rows. */
+  /** Only valid if the batch did not write the keys locked here, or this node has all of its rows. */
   unlock(owner: NodeId, id: number): void {
     const name = nameOf(owner, id);
     const grant = this.#grants.get(name);
     this.#commits.delete(name);
     this.#grants.delete(name);
-    // An abandoned set unlocks itself, once this node has a new actor.
+    // An abandoned lock set unlocks itself once this node has switched to a new actor.
     if (grant?.locks.isEnded === false) grant.locks.unlock();
   }
 
@@ -180,14 +182,14 @@ export class Grants {
     return this.#commits.get(nameOf(owner, id))?.rows ?? [];
   }
 
-  /** Notes that a batch of this node has started to write. */
+  /** Tracks an in-flight commit of one of this node's batches. */
   track<T>(writing: Promise<T>): Promise<T> {
     this.#writing.add(writing);
     void writing.then(() => this.#writing.delete(writing));
     return writing;
   }
 
-  /** Writes the commits that this node knows of, because their nodes may have failed. */
+  /** Writes all commits known to this node, in case their origin nodes have failed. */
   completeCommits(): Promise<unknown>[] {
     return [...this.#writing, ...Array.from(this.#commits.values(), (commit) => this.#complete(commit))];
   }
@@ -201,30 +203,36 @@ export class Grants {
     return grant?.locks.isEnded === false ? grant : undefined;
   }
 
-  #owned(owner: NodeId, id: number): Owned {
-    return { owner, id, life: this.#lifeOf(owner), heardUs: this.around.quorum.world.clock.monotonicUs() };
+  #batchRef(owner: NodeId, id: number): BatchRef {
+    return {
+      owner,
+      id,
+      incarnation: this.#incarnationOf(owner),
+      lastSeenUs: this.deps.quorum.world.clock.monotonicUs(),
+    };
   }
 
-  /** Writes all rows of a commit in place of its node, once. */
+  /** Writes all rows of a commit on behalf of its origin node, at most once. */
   #complete(commit: KnownCommit): Promise<unknown> {
-    commit.writing ??= new Promise((resolve) => writeAll(this.around.quorum, commit.rows, 'part', resolve));
+    commit.writing ??= new Promise((resolve) => writeAll(this.deps.quorum, commit.rows, 'part', resolve));
     return commit.writing;
   }
 
   #watch(): void {
-    const { leads, world } = this.around.quorum;
-    if (!leads.isStopped) this.#timer ??= world.timers.every(GRANTS_CHECK_MS, () => this.#check());
+    const { leaders, world } = this.deps.quorum;
+    if (!leaders.isStopped) this.#timer ??= world.timers.every(GRANTS_CHECK_MS, () => this.#check());
   }
 
   #check(): void {
     for (const [name, grant] of this.#grants) {
       if (grant.locks.isEnded) this.#grants.delete(name);
-      else if (!this.#isGone(grant)) grant.checksGone = 0;
-      // Not at the first check: its commit may still be in the sockets of other nodes.
-      else if (++grant.checksGone >= CHECKS_GONE) void this.#resolve(grant);
+      else if (!this.#isGone(grant)) grant.failedChecks = 0;
+      // Wait for a second check, because the commit may still be in other nodes' socket buffers.
+      else if (++grant.failedChecks >= FAILED_CHECKS_MAX) void this.#resolve(grant);
     }
     for (const [name, commit] of this.#commits) {
-      // Another leader may have missed it, or may have stalled. Its successor must find the rows.
+      // Complete overdue commits: another leader may have missed the commit or stalled, and its successor must find the
+      // rows.
       if (!this.#isGone(commit) && this.#ageMs(commit) < COMMIT_LATE_MS) continue;
       void this.#complete(commit);
       if (this.#ageMs(commit) > 2 * GRANT_MS_MAX) this.#commits.delete(name);
@@ -234,42 +242,43 @@ export class Grants {
     this.#timer = undefined;
   }
 
-  #isGone(batch: Owned): boolean {
-    const { owner, life } = batch;
+  #isGone(batch: BatchRef): boolean {
+    const { owner, incarnation } = batch;
     const isReachable =
-      this.peers.get(owner)?.reachable() === true || this.around.quorum.leads.via(owner) !== undefined;
+      this.peers.get(owner)?.reachable() === true || this.deps.quorum.leaders.via(owner) !== undefined;
     // A node that has restarted knows nothing of its batches.
-    const isThere = owner === this.self || (isReachable && this.#lifeOf(owner) === life);
-    return !isThere || this.#ageMs(batch) > GRANT_MS_MAX;
+    const isAlive = owner === this.self || (isReachable && this.#incarnationOf(owner) === incarnation);
+    return !isAlive || this.#ageMs(batch) > GRANT_MS_MAX;
   }
 
-  #lifeOf(owner: NodeId): string | undefined {
+  #incarnationOf(owner: NodeId): string | undefined {
     const actor = this.peers.get(owner)?.actor();
-    return actor && lifeOf(actor);
+    return actor && incarnationOf(actor);
   }
 
-  #ageMs({ heardUs }: Owned): number {
-    return (this.around.quorum.world.clock.monotonicUs() - heardUs) / 1000;
+  #ageMs({ lastSeenUs }: BatchRef): number {
+    return (this.deps.quorum.world.clock.monotonicUs() - lastSeenUs) / 1000;
   }
 
-  /** Finds out whether a batch whose node has gone has committed. */
+  /** Determines whether a batch committed before its origin node failed. */
   async #resolve(grant: Grant): Promise<void> {
     const { owner, id, locks } = grant;
-    const { quorum } = this.around;
+    const { quorum } = this.deps;
     const messages = lockMessages(quorum.routes.partitionCount);
-    const question = encode(messages.question, { kind: 'ask', owner, id });
-    const answers = await Promise.all(
-      [...this.peers.values()].map((peer) => ask(peer, QUERY_KIND.transaction, question)),
+    const query = encode(messages.query, { kind: 'ask', owner, id });
+    const responses = await Promise.all(
+      [...this.peers.values()].map((peer) => queryPeer(peer, QUERY_KIND.transaction, query)),
     );
-    const rows = answers
-      .map((answer) => (typeof answer === 'string' ? undefined : readable(() => decode(messages.knownRows, answer))))
+    const rows = responses
+      .map((reply) => (typeof reply === 'string' ? undefined : tryDecode(() => decode(messages.knownRows, reply))))
       .find((known) => known !== undefined && known.length > 0);
-    // It has ended meanwhile, or its node is back. And a stalled node may know the commit, so it is asked again.
-    if (this.#held(owner, id) !== grant || grant.checksGone < CHECKS_GONE) return;
-    if (rows === undefined && answers.includes('timeout')) return;
+    // Stop if the batch has ended or its origin is back. After a timeout, retry at the next check, because a stalled
+    // node may have the commit.
+    if (this.#held(owner, id) !== grant || grant.failedChecks < FAILED_CHECKS_MAX) return;
+    if (rows === undefined && responses.includes('timeout')) return;
     quorum.counters.transactions_resolved++;
     this.#grants.delete(nameOf(owner, id));
-    // Its node may only be partitioned away, and may still write under this leader's actors.
+    // The origin may only be cut off by a network partition, and may still write with this leader's actors.
     if (rows === undefined) return locks.abandon();
     const names = new Set(locks.names);
     const own = rows.filter(({ address }) => names.has(address.owner.name));

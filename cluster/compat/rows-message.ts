@@ -15,29 +15,40 @@ import { ELEMENT_ROW, SUMMARY } from '../collections/summary-message.js';
 import type { ElementRange } from '../storage/replica/elements.js';
 import { CLOCK, OBJECT, withAddresses } from '../wire/row-fields.js';
 
-const IS_BACK = 1;
-const IS_SHOWN = 2;
+const IS_REVERSE = 1;
+const VISIBLE_ONLY = 2;
 const HAS_END = 4;
 
 export const WRITTEN = Buffer.of(0);
 export const CHANGED = Buffer.alloc(0);
 
 const RANGE: Codec<ElementRange> = {
-  write(writer, { from = '', to, isBack, isShown, most }) {
-    writer.u8((isBack ? IS_BACK : 0) + (isShown ? IS_SHOWN : 0) + (to === undefined ? 0 : HAS_END)).text(from);
+  write(writer, { from = '', to, isReverse, visibleOnly, limit }) {
+    writer
+      .u8((isReverse ? IS_REVERSE : 0) + (visibleOnly ? VISIBLE_ONLY : 0) + (to === undefined ? 0 : HAS_END))
+      .text(from);
     if (to !== undefined) writer.text(to);
-    writer.u32(most);
+    writer.u32(limit);
   },
   read(reader) {
     const [flags, from] = [reader.u8(), reader.text()];
     const end = (flags & HAS_END) === 0 ? {} : { to: reader.text() };
-    return { from, ...end, isBack: (flags & IS_BACK) !== 0, isShown: (flags & IS_SHOWN) !== 0, most: reader.u32() };
+    return {
+      from,
+      ...end,
+      isReverse: (flags & IS_REVERSE) !== 0,
+      visibleOnly: (flags & VISIBLE_ONLY) !== 0,
+      limit: reader.u32(),
+    };
   },
 };
 
 export const rowsQuery = withAddresses((owner) =>
   oneOf('kind', {
-    range: [1, { owner, summary: SUMMARY, range: where(RANGE, ({ most }) => most > 0, 'no row is asked for') }],
+    range: [
+      1,
+      { owner, summary: SUMMARY, range: where(RANGE, ({ limit }) => limit > 0, 'the request has a row limit of 0') },
+    ],
     named: [2, { owner, summary: SUMMARY, names: listOf(TEXT) }],
     seen: [3, { owner }],
     put: [4, { owner, loose: enumOf([undefined, 'log', 'fsync']), rows: listOf(ELEMENT_ROW) }],
@@ -47,5 +58,9 @@ export const rowsQuery = withAddresses((owner) =>
 export type RowsQuery = ValueOf<ReturnType<typeof rowsQuery>>;
 
 export const RANGE_ROWS = prefixed(0, fieldsOf({ hasMore: FLAG, rows: listOf(ELEMENT_ROW) }));
-export const NAMED_ROWS = where(prefixed(0, listOf(maybe(OBJECT))), ({ length }) => length > 0, 'no row is answered');
+export const NAMED_ROWS = where(
+  prefixed(0, listOf(maybe(OBJECT))),
+  ({ length }) => length > 0,
+  'the response has no rows',
+);
 export const ROWS_CLOCK = prefixed(0, CLOCK);

@@ -1,30 +1,31 @@
 /**
- * What a batch assumes of keys that it has not locked: the leader holds what this node holds, or nothing if this node does not know. If
- * the leader then grants the same object and actor, the writes made on the assumption stand, and the job need not run again.
+ * Speculative state for keys that a batch has not locked yet. The leader is assumed to hold the same object as the
+ * local replica, or none if the key is unknown locally. If the lock grant confirms the object and actor, the
+ * speculative writes are valid and the job need not run again.
  */
 
-import { mayHaveRows } from '../collections/key-held.js';
+import { mayHaveRows } from '../collections/key-state.js';
 import type { Target } from '../placement/target.js';
 import type { QuorumDependencies } from '../quorum/dependencies.js';
 import { leaderOf } from '../quorum/key-placement.js';
 import type { Address } from '../ring/address.js';
 import type { NodeId } from '../ring/ring.js';
-import { actorBytes, lifeOf, readActor } from '../versioning/actor.js';
+import { actorBytes, incarnationOf, readActor } from '../versioning/actor.js';
 import type { ObjectBytes } from '../versioning/codec.js';
 import { epochOfFlush } from '../versioning/counter.js';
-import { highestCounter, newestDot, objectAlone, siblingCount } from '../versioning/encoded.js';
+import { highestCounter, newestDot, siblingCount, withoutTrailer } from '../versioning/encoded.js';
 import type { LockedKey } from './locked-key.js';
 import { Slot } from './slot.js';
 
 export class Assumptions {
-  /** By address name. */
+  /** Keyed by address name. */
   readonly #slots = new Map<string, Slot>();
-  /** The actors that leaders have granted for missing keys. */
+  /** The actor that each leader last granted for a nonexistent key. */
   readonly #actors = new Map<NodeId, Buffer>();
 
   constructor(private readonly quorum: QuorumDependencies) {}
 
-  /** Undefined: nothing can be assumed. */
+  /** Returns a speculative slot, or undefined if the key's state cannot be guessed. */
   assume(address: Address): Slot | undefined {
     const known = this.#slots.get(address.name);
     if (known !== undefined) return known;
@@ -34,7 +35,7 @@ export class Assumptions {
     const actor = leader && this.#probableActor(leader, held);
     // Element rows must be compared with the leader's first.
     if (leader === undefined || actor === undefined || (held !== null && mayHaveRows(held))) return undefined;
-    const object = held && Buffer.from(objectAlone(held));
+    const object = held && Buffer.from(withoutTrailer(held));
     if (object !== null) hybridClock.observe(highestCounter(object));
     const absentEpoch = epochOfFlush(replica.flushedUpTo(address.db));
     const slot = new Slot(this.quorum, { address, object, actor, absentEpoch }, leader, true);
@@ -43,7 +44,7 @@ export class Assumptions {
     return slot;
   }
 
-  /** The assumed slot of a key that is locked now, if the assumption was right. */
+  /** Returns the speculative slot of a newly locked key if it matches the lock grant. */
   confirm({ address, object, actor, absentEpoch, readFailure }: LockedKey, leader: Target): Slot | undefined {
     const slot = this.#slots.get(address.name);
     if (slot === undefined || slot.leader.id !== leader.id || readFailure !== undefined) return undefined;
@@ -55,21 +56,21 @@ export class Assumptions {
     return isSame && isSameEpoch && actor.equals(assumed.actor) ? slot : undefined;
   }
 
-  noteActor({ id }: Target, actor: Buffer): void {
+  recordActor({ id }: Target, actor: Buffer): void {
     this.#actors.set(id, actor);
   }
 
-  forget(): void {
+  clear(): void {
     this.#slots.clear();
   }
 
   #probableActor({ id, peer }: Target, held: ObjectBytes | null): Buffer | undefined {
     if (peer === undefined) return Buffer.from(this.quorum.replica.mintingActor(held));
-    const greeted = peer.actor();
-    const present = this.#actors.get(id) ?? (greeted && actorBytes(greeted));
-    if (present === undefined || held === null || siblingCount(held) === 0) return present;
+    const handshakeActor = peer.actor();
+    const current = this.#actors.get(id) ?? (handshakeActor && actorBytes(handshakeActor));
+    if (current === undefined || held === null || siblingCount(held) === 0) return current;
     // A leader keeps the actor with which it first wrote the key.
     const { actor } = newestDot(held);
-    return lifeOf(actor) === lifeOf(readActor(present, 0)) ? actorBytes(actor) : present;
+    return incarnationOf(actor) === incarnationOf(readActor(current, 0)) ? actorBytes(actor) : current;
   }
 }

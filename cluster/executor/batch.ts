@@ -1,6 +1,6 @@
 /**
- * HOT PATH. Jobs that run one after the other on the same locked keys, and commit together. The batch holds the slots, the locks at every
- * leader, and the undo log.
+ * HOT PATH. A batch is a group of jobs that run in sequence on the same locked keys and commit together. It holds the
+ * state of each key (its slot), the locks at every leader, and the undo log for rollback.
  */
 
 import type { Need } from '../collections/key-command.js';
@@ -14,10 +14,10 @@ import type { Placement } from '../placement/placement.js';
 import type { Target } from '../placement/target.js';
 import type { BatchSender } from '../quorum/batches/batch-sender.js';
 import type { Receipts } from '../quorum/batches/receipts.js';
-import { HELD_MS } from '../quorum/eligibility/limits.js';
+import { LOCK_LEASE_MS } from '../quorum/eligibility/limits.js';
 import { isPrimary, leaderOf, noQuorum, placementOf } from '../quorum/key-placement.js';
 import { beforeWriting } from '../quorum/outcome.js';
-import { counterDatedBack } from '../quorum/successor.js';
+import { backdatedCounter } from '../quorum/successor.js';
 import type { Databases } from '../replicated-config/databases/databases.js';
 import type { Address } from '../ring/address.js';
 import type { NodeId } from '../ring/ring.js';
@@ -35,7 +35,7 @@ import { Slot } from './slot.js';
 import type { StrictTransaction } from './strict-keys.js';
 
 /** Another batch holds or awaits one of the keys. */
-export const LOCKS_TAKEN: Failure = { code: 'Overloaded', reason: 'other transactions have its keys' };
+export const LOCKS_TAKEN: Failure = { code: 'Overloaded', reason: 'its keys are locked by other transactions' };
 
 export interface BatchDependencies extends LockDependencies {
   readonly oneRows: OneRowCache;
@@ -64,74 +64,80 @@ interface LeaderPart {
 }
 
 export class Batch {
-  /** By address name. */
+  /** Keyed by address name. */
   readonly slots = new Map<string, Slot>();
   /** The slots that were filled from the local replica alone. Another replica must confirm them before the batch takes effect. */
-  readonly unread: Slot[] = [];
-  /** The keyspace and the replica set of these. */
+  readonly unverified: Slot[] = [];
+  /** The keyspace and replica set shared by all unverified slots. */
   #checked: { readonly keyspace: KeyspaceRow; readonly group: number } | undefined;
   #locks: LockSet | undefined;
   /** Set once other nodes take part, as leaders or as voters on strict keys. */
   remote: RemoteLocks | undefined;
   strict: StrictTransaction | undefined;
-  /** Every leader that was asked for locks, unless `remote` is undefined. */
+  /** The leaders from which locks were requested. Complete only if `remote` is set. */
   readonly leaders = new Map<NodeId, Target>();
   readonly #undo: Undo[] = [];
   #assumptions: Assumptions | undefined;
   /** The keyspace of the first key that was locked without waiting. */
   #keyspace: KeyspaceRow | undefined;
   readonly #startedUs: number;
-  /** When the leaders were last asked whether the locks hold, and when all had last confirmed it. */
+  /** When a lock renewal was last requested, and when all leaders last confirmed one. */
   #renewedUs: number;
   #confirmedUs: number;
 
   constructor(
-    readonly around: BatchDependencies,
-    /** `tick`: the batch of the running tick. `checked`: it may skip quorum reads. */
+    readonly deps: BatchDependencies,
+    /**
+     * 'tick': the batch shared by the jobs of the current event loop tick. 'checked': it may skip quorum reads, because
+     * a replica verifies the versions at commit.
+     */
     private readonly kind?: 'tick' | 'checked',
   ) {
-    if (kind === 'tick') around.table.tick = { keys: this.slots, adopt: (address) => this.locks.adopt(address) };
-    this.#startedUs = this.#renewedUs = this.#confirmedUs = around.quorum.world.clock.monotonicUs();
+    if (kind === 'tick') deps.table.tick = { keys: this.slots, adopt: (address) => this.locks.adopt(address) };
+    this.#startedUs = this.#renewedUs = this.#confirmedUs = deps.quorum.world.clock.monotonicUs();
   }
 
-  /** The locks in this node's table. The batch of a tick rarely has any. */
+  /** The batch's locks in the local lock table. Created lazily, because a tick batch rarely needs them. */
   get locks(): LockSet {
-    this.#locks ??= new LockSet(this.around);
+    this.#locks ??= new LockSet(this.deps);
     return this.#locks;
   }
 
-  /** Whether it is the batch of the running tick, and its locks are not in the table yet. */
+  /** Whether this is the current tick's batch, whose locks are not in the lock table yet. */
   get isInTick(): boolean {
-    return this.around.table.tick?.keys === this.slots;
+    return this.deps.table.tick?.keys === this.slots;
   }
 
-  /** To be called before the batch of a tick waits for anything. */
+  /** Moves a tick batch's locks into the lock table. Must be called before the batch waits for anything. */
   outlastTick(): void {
-    if (this.isInTick) this.around.table.listTick();
+    if (this.isInTick) this.deps.table.listTick();
   }
 
-  /** Releases the local locks of a batch that has written nothing that this replica lacks. */
+  /** Releases the local locks. The local replica must already have everything that the batch wrote. */
   unlock(): void {
-    if (this.isInTick) this.around.table.tick = undefined;
+    if (this.isInTick) this.deps.table.tick = undefined;
     (this.kind === 'tick' ? this.#locks : this.locks)?.unlock();
   }
 
   /** Locks a key without waiting, if this node has it in memory and need not read other replicas first. */
   lockNow(address: Address): Slot | undefined {
-    const { reader, table } = this.around;
+    const { reader, table } = this.deps;
     const placement = this.#placementToLock(address);
     const key = placement && reader.readNow(address);
     if (placement === undefined || key === undefined) return undefined;
     if (!(this.isInTick ? table.isUnlisted(address.name) : table.tryLock(address.name))) return undefined;
     if (!this.isInTick) this.locks.adopt(address);
-    const slot = this.#addSlot(key, placement.targets[placement.ownPlace], true);
-    if (placement.written > 1) this.unread.push(slot);
+    const slot = this.#addSlot(key, placement.targets[placement.ownPosition], true);
+    if (placement.written > 1) this.unverified.push(slot);
     return slot;
   }
 
-  /** Undefined unless this node leads the key, is its only replica or can have it checked, and the batch is not full. */
+  /**
+   * Returns the placement if the key can be locked without a quorum read: this node leads it, the batch is not full,
+   * and either there is no other replica or one can verify the key at commit.
+   */
   #placementToLock(address: Address): Placement | undefined {
-    const { quorum, strict } = this.around;
+    const { quorum, strict } = this.deps;
     const keyspace = quorum.keyspaces.ofRow(address);
     const placement = quorum.routes.placement(address.partition, keyspace.n);
     if (!placement.isPrimary || this.slots.size >= TRANSACTION_KEYS_MAX) return undefined;
@@ -141,17 +147,18 @@ export class Batch {
     this.#keyspace ??= keyspace;
     if (this.kind === 'tick' && keyspace.durability !== this.#keyspace.durability) return undefined;
     if (placement.written > 1 && this.kind !== 'checked') return undefined;
-    if (!quorum.leads.leads(placement, address)) return undefined;
+    if (!quorum.leaders.canLead(placement, address)) return undefined;
     if (placement.written === 1) return placement;
     const { group } = placement;
-    if (this.#checked === undefined && this.around.batches.canCheck(keyspace, placement))
+    if (this.#checked === undefined && this.deps.batches.canCheck(keyspace, placement))
       this.#checked = { keyspace, group };
     return this.#checked?.keyspace === keyspace && this.#checked.group === group ? placement : undefined;
   }
 
   /**
-   * Locks keys at their leaders. `wait` queues at one leader after the other, in an order that all batches share, and is only for a batch
-   * that holds nothing yet. `try` asks all at once, and fails with `LOCKS_TAKEN` instead of waiting. Never rejects.
+   * Locks keys at their leaders. 'wait' queues at one leader at a time in a global order, and requires that the batch
+   * holds no locks yet. 'try' contacts all leaders in parallel, and fails with `LOCKS_TAKEN` instead of waiting. Never
+   * rejects.
    */
   async lock(wanted: readonly WantedKey[], mode: 'wait' | 'try', waitMs?: number): Promise<Failure | undefined> {
     const mayLockNow = mode === 'try' || wanted.length === 1;
@@ -165,19 +172,22 @@ export class Batch {
     return undefined;
   }
 
-  /** A slot for a key that is not locked, as its leader probably holds it. */
+  /** Returns a speculative slot for a key that is not locked yet. */
   assume(address: Address): Slot | undefined {
-    this.#assumptions ??= new Assumptions(this.around.quorum);
+    this.#assumptions ??= new Assumptions(this.deps.quorum);
     return this.#assumptions.assume(address);
   }
 
-  forgetAssumptions(): void {
-    this.#assumptions?.forget();
+  clearAssumptions(): void {
+    this.#assumptions?.clear();
   }
 
-  /** Loads the parts of many-row collections that runs have missed. No job may have built on their absence. Never rejects. */
+  /**
+   * Loads the parts of many-row collections that jobs found missing. Jobs that ran without those parts must be rolled
+   * back first. Never rejects.
+   */
   async load(needs: ReadonlyMap<Slot, readonly Need[]>): Promise<Failure | undefined> {
-    const { large, quorum } = this.around;
+    const { large, quorum } = this.deps;
     const renewing = quorum.world.timers.every(RENEW_MS, () => this.keepAlive());
     try {
       for (const [slot, all] of needs) {
@@ -209,13 +219,16 @@ export class Batch {
     }
   }
 
-  /** To be called before a slot changes, or after a command has extended the log of `live` beyond `length`. */
+  /**
+   * Adds an undo entry. Call it before changing a slot, or after a command has extended the log of `live` beyond
+   * `length`.
+   */
   logWrite(slot: Slot, live?: LiveValue, length = 0): void {
     this.#undo.push({ slot, object: slot.object, oneRow: slot.oneRow, live, length });
   }
 
-  /** Moves the writes of a one-row value into the slot's object. */
-  settle(slot: Slot): Failure | undefined {
+  /** Encodes the pending writes of a decoded one-row value into the slot's object. */
+  materialize(slot: Slot): Failure | undefined {
     if (slot.oneRow === undefined) return undefined;
     const object = slot.current();
     if (object !== null && 'code' in object) return object;
@@ -223,30 +236,31 @@ export class Batch {
     return undefined;
   }
 
-  /** A put within the batch. `datedBackUs`: as in `ChangeOutcome`. */
+  /** Applies a put within the batch. See `UpdateOutcome` for `datedBackUs`. */
   write(
     slot: Slot,
     context: VersionVector | undefined,
     written: readonly Written[],
     datedBackUs?: number,
   ): Failure | undefined {
-    const unsettled = this.settle(slot);
-    if (unsettled !== undefined) return unsettled;
-    const { quorum } = this.around;
+    const failure = this.materialize(slot);
+    if (failure !== undefined) return failure;
+    const { quorum } = this.deps;
     const { address, object: before } = slot;
-    // The age of a fallback's objects decides whether they are handed off, and that of a strict key's whether it is read again.
-    const isDatedBack =
-      datedBackUs !== undefined && this.strict === undefined && slot.place < placementOf(quorum, address).n;
+    // Never backdate on a fallback, where an object's age decides whether it is handed off, or for a strict key, where
+    // it decides whether the key is reread.
+    const isBackdated =
+      datedBackUs !== undefined && this.strict === undefined && slot.position < placementOf(quorum, address).n;
     const object = slot.successor(
       before,
       context,
       written,
-      isDatedBack ? counterDatedBack(quorum, address, before, datedBackUs) : undefined,
+      isBackdated ? backdatedCounter(quorum, address, before, datedBackUs) : undefined,
     );
     return 'code' in object ? object : this.#setObject(slot, object);
   }
 
-  /** Replaces the object and the live value by one value. */
+  /** Overwrites the key with a single value, and discards its decoded one-row value. */
   replace(slot: Slot, written: Written, counter?: number): Failure | undefined {
     const object = slot.successor(slot.object, undefined, [written], counter);
     return 'code' in object ? object : this.#setObject(slot, object);
@@ -259,46 +273,51 @@ export class Batch {
     return undefined;
   }
 
-  /** A strict key has one value, and expires through a deletion that is committed like any write. */
-  tidyStrict(slot: Slot): Failure | undefined {
-    const written = this.strict?.tidied(slot);
+  /** Resolves a strict key's siblings, or deletes it if it has expired. Either change commits like a normal write. */
+  normalizeStrict(slot: Slot): Failure | undefined {
+    const written = this.strict?.normalizingWrite(slot);
     return written && this.replace(slot, written);
   }
 
-  /** To be called again and again by a job that takes long, so that other leaders keep its locks. */
+  /** A long-running job must call this regularly to renew its locks at other leaders. */
   keepAlive(): void {
-    const nowUs = this.around.quorum.world.clock.monotonicUs();
+    const nowUs = this.deps.quorum.world.clock.monotonicUs();
     const isDue = nowUs - this.#renewedUs >= RENEW_MS * 1000 && nowUs - this.#startedUs <= WORK_MS_MAX * 1000;
     if (isDue) void this.#renew();
   }
 
-  /** Whether the locks were confirmed so recently that the batch may write without asking. */
+  /** Whether the locks were confirmed recently enough to commit without renewing them. */
   get isFresh(): boolean {
-    return this.#silentMs <= HELD_MS && this.#hasSameLeaders();
+    return this.#unconfirmedMs <= LOCK_LEASE_MS && this.#hasSameLeaders();
   }
 
-  /** Whether other leaders may be about to revoke its locks. A retry would take as long. */
+  /** Whether other leaders may be about to revoke the locks. A retry is pointless, because it would be just as slow. */
   get isTooSlow(): boolean {
-    return this.remote !== undefined && this.#silentMs > COMMIT_MS_MAX;
+    return this.remote !== undefined && this.#unconfirmedMs > COMMIT_MS_MAX;
   }
 
-  /** Whether all leaders still grant the locks. One that has lost sight of this node for a moment has given them to others. */
+  /**
+   * Whether all leaders still grant the locks. A leader that briefly lost contact with this node may have revoked them.
+   */
   async holdsLocks(): Promise<boolean> {
-    while (this.#silentMs > HELD_MS) {
+    while (this.#unconfirmedMs > LOCK_LEASE_MS) {
       if (this.isTooSlow || !(await this.#renew())) return false;
     }
     return this.#hasSameLeaders();
   }
 
-  /** Lets other nodes take part from now on. */
-  involveOthers(): RemoteLocks {
-    this.remote ??= this.around.remote.begin(this.locks);
+  /** Registers the batch as spanning several nodes. */
+  beginRemote(): RemoteLocks {
+    this.remote ??= this.deps.remote.begin(this.locks);
     const own = [...this.slots.values()].find(({ leader }) => leader.peer === undefined);
     if (own !== undefined) this.leaders.set(own.leader.id, own.leader);
     return this.remote;
   }
 
-  /** Ends the batch without writing. `discards`: its many-row collections are in a state that the undo log does not cover. */
+  /**
+   * Ends the batch without writing. Pass `discards` to drop the decoded collections if the undo log cannot restore
+   * them.
+   */
   abort(discards = false): void {
     if (!discards) this.rollback(0);
     else for (const slot of this.slots.values()) slot.oneRow = undefined;
@@ -309,7 +328,7 @@ export class Batch {
 
   /** Returns the live values to the caches. */
   checkIn(isIntact: (slot: Slot, rows: ManyRows) => boolean): void {
-    const { large, oneRows } = this.around;
+    const { large, oneRows } = this.deps;
     for (const slot of this.slots.values()) {
       const { address, object, oneRow, manyRows } = slot;
       if (oneRow !== undefined && object !== null) oneRows.checkIn(address, object, oneRow);
@@ -318,8 +337,8 @@ export class Batch {
     }
   }
 
-  get #silentMs(): number {
-    return (this.around.quorum.world.clock.monotonicUs() - this.#confirmedUs) / 1000;
+  get #unconfirmedMs(): number {
+    return (this.deps.quorum.world.clock.monotonicUs() - this.#confirmedUs) / 1000;
   }
 
   #hasSameLeaders(): boolean {
@@ -327,30 +346,30 @@ export class Batch {
     // The only replica of a key is always its leader.
     if (this.kind === 'tick') return true;
     for (const { address, leader } of this.slots.values()) {
-      if (leaderOf(this.around.quorum, address)?.id !== leader.id) return false;
+      if (leaderOf(this.deps.quorum, address)?.id !== leader.id) return false;
     }
     return true;
   }
 
   async #renew(): Promise<boolean> {
-    const { leads, world } = this.around.quorum;
-    const askedUs = world.clock.monotonicUs();
-    this.#renewedUs = askedUs;
-    await leads.whenBack();
+    const { leaders, world } = this.deps.quorum;
+    const sentUs = world.clock.monotonicUs();
+    this.#renewedUs = sentUs;
+    await leaders.whenReconfirmed();
     if (this.#locks?.isEnded === true || (await this.remote?.areHeld()) === false) return false;
-    this.#confirmedUs = Math.max(this.#confirmedUs, this.remote === undefined ? world.clock.monotonicUs() : askedUs);
+    this.#confirmedUs = Math.max(this.#confirmedUs, this.remote === undefined ? world.clock.monotonicUs() : sentUs);
     return true;
   }
 
   #byLeader(wanted: readonly WantedKey[]): LeaderPart[] | Failure {
-    const { quorum, strict } = this.around;
+    const { quorum, strict } = this.deps;
     const parts = new Map<NodeId, LeaderPart>();
     for (const { address, reads } of wanted) {
       const leader = leaderOf(quorum, address);
       if (leader === undefined) return noQuorum(quorum, address, false);
       const isStrict = strict.covers(address);
       if (isStrict && this.strict === undefined && this.slots.size === 0 && parts.size === 0) this.#beginStrict();
-      if (isStrict !== (this.strict !== undefined) || (isStrict && strict.hindrance(address))) return LOCKS_TAKEN;
+      if (isStrict !== (this.strict !== undefined) || (isStrict && strict.blocker(address))) return LOCKS_TAKEN;
       const isLocal = leader.peer === undefined;
       const rows = isLocal && !isStrict ? undefined : isLocal || isPrimary(quorum, address) ? 'own' : 'asked';
       const part = parts.get(leader.id) ?? { leader, wanted: [] };
@@ -361,34 +380,34 @@ export class Batch {
   }
 
   #beginStrict(): void {
-    const remote = this.involveOthers();
-    this.strict = this.around.strict.begin(remote.id, (leader, isUnsure) => remote.unlock(leader, isUnsure));
+    const remote = this.beginRemote();
+    this.strict = this.deps.strict.begin(remote.id, (leader, isUnsure) => remote.unlock(leader, isUnsure));
   }
 
   async #lockAt({ leader, wanted }: LeaderPart, mode: 'wait' | 'try', waitMs?: number): Promise<Failure | undefined> {
     const { peer } = leader;
-    const remote = peer && this.involveOthers();
+    const remote = peer && this.beginRemote();
     if (peer === undefined && mode === 'try' && !this.locks.areFree(wanted)) return LOCKS_TAKEN;
     this.leaders.set(leader.id, leader);
     const granted = await (remote && peer ? remote.lock(peer, wanted, mode) : this.locks.lock(wanted, waitMs));
     if (granted === undefined) return mode === 'try' ? LOCKS_TAKEN : LEADER_GONE;
     if ('code' in granted) return granted;
-    if (this.strict?.took(leader, granted.terms) === false) return LEADER_GONE;
+    if (this.strict?.addGrant(leader, granted.epochConfig) === false) return LEADER_GONE;
     for (const [at, key] of granted.keys.entries()) {
       const slot = this.#addSlot(key, leader, wanted[at].reads);
       if (peer !== undefined && wanted[at].rows === 'asked') slot.leaderRows = remote?.rowsAt(peer, key);
-      const failure = slot.isAssumed ? undefined : this.tidyStrict(slot);
+      const failure = slot.isAssumed ? undefined : this.normalizeStrict(slot);
       if (failure !== undefined) return failure;
     }
     return undefined;
   }
 
   #addSlot(key: LockedKey, leader: Target, isRead: boolean): Slot {
-    const slot = this.#assumptions?.confirm(key, leader) ?? new Slot(this.around.quorum, key, leader, isRead);
+    const slot = this.#assumptions?.confirm(key, leader) ?? new Slot(this.deps.quorum, key, leader, isRead);
     this.slots.set(key.address.name, slot);
     if (key.object === null && leader.peer !== undefined) {
-      this.#assumptions ??= new Assumptions(this.around.quorum);
-      this.#assumptions.noteActor(leader, key.actor);
+      this.#assumptions ??= new Assumptions(this.deps.quorum);
+      this.#assumptions.recordActor(leader, key.actor);
     }
     return slot;
   }

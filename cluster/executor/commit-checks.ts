@@ -29,36 +29,39 @@ export class CommitChecks {
 
   /** Whether another node must confirm something before the batch may write ordinary puts. */
   get arePending(): boolean {
-    return this.batch.unread.length > 0 || (this.#tracked.length > 0 && !this.#isAnnounced);
+    return this.batch.unverified.length > 0 || (this.#tracked.length > 0 && !this.#isAnnounced);
   }
 
-  /** Whether all origins would ask this node for receipts. They may not know one that has just joined. */
+  /**
+   * Whether every origin node would query this peer for receipts after a lost reply. An origin may not know a peer that
+   * has just joined.
+   */
   isWitness({ id }: Peer): boolean {
-    const { leads } = this.batch.around.quorum;
-    return !this.#tracked.some(({ peersKnown }) => leads.isNewerPeer(id, peersKnown));
+    const { leaders } = this.batch.deps.quorum;
+    return !this.#tracked.some(({ peersKnown }) => leaders.isNewerPeer(id, peersKnown));
   }
 
   contentWith(rows: readonly FinalRow[], storage: BatchContent['storage']): BatchContent {
-    const { unread } = this.batch;
+    const { unverified } = this.batch;
     const reads: ReadKey[] = [];
-    // A written row carries the clock that it was built on.
-    for (const { key, object, isFlushed } of unread)
+    // Written keys need no entry, because their rows carry the clock that they were based on.
+    for (const { key, object, isFlushed } of unverified)
       if (object === key.object || isFlushed || rows.length === 0) reads.push(key);
     if (rows.length > 0) this.#receipts = encodeReceipts(this.#tracked);
-    return { rows, reads, receipts: this.#receipts ?? [], isChecked: unread.length > 0, storage };
+    return { rows, reads, receipts: this.#receipts ?? [], isChecked: unverified.length > 0, storage };
   }
 
-  /** Checks the unread keys in a round of their own. */
+  /** Has a replica verify, in a separate round trip, the keys that were read only locally. */
   async verify(): Promise<Failure | undefined> {
-    const { around, unread } = this.batch;
-    if (unread.length === 0) return undefined;
-    const content = { ...EMPTY_BATCH, reads: unread.splice(0).map(({ key }) => key), isChecked: true };
-    return this.failureOf(await confirmAtReplica(around.batches, around.batches.routeOf(content), content));
+    const { deps, unverified } = this.batch;
+    if (unverified.length === 0) return undefined;
+    const content = { ...EMPTY_BATCH, reads: unverified.splice(0).map(({ key }) => key), isChecked: true };
+    return this.failureOf(await confirmAtReplica(deps.batches, deps.batches.routeOf(content), content));
   }
 
   /** Ordinary puts carry no receipts. So another node must first know that these requests may take effect, or their origins could repeat them. */
   async announce(): Promise<Failure | undefined> {
-    const { batches, quorum } = this.batch.around;
+    const { batches, quorum } = this.batch.deps;
     const isDue = !this.#isAnnounced && this.#tracked.length > 0;
     this.#isAnnounced = true;
     if (!isDue) return undefined;
@@ -78,19 +81,20 @@ export class CommitChecks {
     );
   }
 
-  /** For a batch that no replica has applied. */
+  /** Maps a refusal to a failure. Only valid if no replica has applied the batch. */
   failureOf(refusal: BatchRefusal | undefined): Failure | undefined {
     return refusal && (refusal === 'ineligible' ? LEADER_GONE : refusal === 'fenced' ? FENCED : NOT_ACCEPTED);
   }
 
-  /** Keeps the leader's own receipts, and returns the failure for the jobs that are still open. */
+  /** Stores the leader's own receipts, and returns the failure to report to the unfinished jobs. */
   end(failure: Failure | undefined): Failure | undefined {
-    const { batches, receipts } = this.batch.around;
+    const { batches, receipts } = this.batch.deps;
     if (failure === undefined || mayHaveWritten(failure)) {
       for (const list of this.#receipts ?? []) receipts.keep(batches.self, list, failure === undefined);
     }
     if (failure !== FENCED) return failure;
-    // The replica does not say which request it has fenced. The origins send the others again.
+    // The replica does not report which request is fenced, so fail all forwarded jobs. Their origins resend those still
+    // wanted.
     for (const job of this.jobs) if (job.request !== undefined) job.end(NOT_LEADER);
     return NOT_ACCEPTED;
   }

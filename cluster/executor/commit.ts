@@ -1,5 +1,6 @@
 /**
- * HOT PATH. The end of a batch: each changed row is encoded once, as a final object under its leader's actor, and written.
+ * HOT PATH. Commits a batch: each changed row is encoded once, as a final object under its leader's actor, and then
+ * written.
  *
  * ```
  *   this node leads all keys    one `BatchWrite` if they have the same replicas, otherwise ordinary puts
@@ -7,18 +8,19 @@
  *   strict keys                 `StrictTransaction.commit`: prepare, decide, apply
  * ```
  *
- * Within the call if all rows are in memory and no other node takes part. Growth, row loads and very large changes make it asynchronous.
+ * The write starts synchronously if all rows are in memory and no other node takes part. Converting a collection to
+ * many rows, loading rows, or a very large change makes it asynchronous.
  */
 
 import assert from 'node:assert/strict';
-import { inParts } from '../bytes/in-parts.js';
+import { chunksOf } from '../bytes/chunks.js';
 import { clockAfter } from '../collections/data-type.js';
 import { hiddenBy } from '../collections/element-rows.js';
 import type { Growing } from '../collections/growth.js';
 import { Growth } from '../collections/growth.js';
-import { keyHeld } from '../collections/key-held.js';
+import { keyStateOf } from '../collections/key-state.js';
 import { KEEPS_CHANGING } from '../collections/large-collections.js';
-import { HEAD_AGAIN_MS, ROWS_WRITTEN_AT_ONCE, SMALL_BYTES_MAX } from '../collections/limits.js';
+import { HEADER_REFRESH_MS, SMALL_BYTES_MAX, WRITE_ROWS_PER_STEP } from '../collections/limits.js';
 import type { DirtyRow, ManyRows } from '../collections/many-rows.js';
 import type { Failure } from '../failure.js';
 import { sleep } from '../ports/timers.js';
@@ -31,12 +33,12 @@ import {
 } from '../quorum/batches/batch-write.js';
 import { isPrimary, placementOf, unreachableQuorum } from '../quorum/key-placement.js';
 import { GROUP_ROWS_MAX } from '../quorum/limits.js';
-import { beforeWriting, mayHaveWritten, SharedOutcome } from '../quorum/outcome.js';
-import { durabilityAlone, storeAlone } from '../quorum/put-alone.js';
+import { localOnlyDurability, storeLocally } from '../quorum/local-put.js';
+import { beforeWriting, CombinedOutcome, mayHaveWritten } from '../quorum/outcome.js';
 import type { FinalRow, WriteProgress } from '../quorum/write-all.js';
 import { writeAll } from '../quorum/write-all.js';
 import type { Durability } from '../storage/cache/waiters.js';
-import { LOT_ROWS_MIN } from '../storage/replica/limits.js';
+import { BULK_ROWS_MIN } from '../storage/replica/limits.js';
 import { clockIn } from '../versioning/codec.js';
 import { collectionClock, elementCount } from '../versioning/collection.js';
 import { clockCounter, newestKind, siblingCount, siblingsOffset, storedValue } from '../versioning/encoded.js';
@@ -59,16 +61,18 @@ const UNDECIDED: Failure = { code: 'OutcomeUnknown', reason: 'the replicas becam
 
 export class Commit implements BatchListener {
   readonly #checks: CommitChecks;
-  /** Whether a replica may have applied the batch although none has said so. */
+  /** Whether a replica may have applied the batch without acknowledging it. */
   #mayBeApplied = false;
-  /** Whether no rows need to be written together: every job has one key, and no header depends on rows of the batch. */
+  /**
+   * Whether the rows need not be written atomically: every job has one key, and no header depends on rows of the batch.
+   */
   #isSeparable: boolean;
   readonly #commandCount: number;
   /** The final rows, each with the leader of its key. */
   readonly #rows: (FinalRow & Pick<Slot, 'leader'>)[] = [];
-  /** The element rows that many-row collections assume written. */
+  /** The changed element rows of each many-row collection, which already treats them as written. */
   readonly #dirty = new Map<Slot, readonly DirtyRow[]>();
-  /** Whether more rows have changed than can be followed one by one, so that the collections must be loaded again. */
+  /** Whether too many rows changed to track individually, so that the collections must be reloaded. */
   #isTooLarge = false;
 
   /**
@@ -88,10 +92,10 @@ export class Commit implements BatchListener {
 
   start(): void {
     const batch = this.batch;
-    const { quorum } = batch.around;
+    const { quorum } = batch.deps;
     const slow: Slot[] = [];
     for (const slot of batch.slots.values()) {
-      const result = batch.tidyStrict(slot) ?? this.#encode(slot);
+      const result = batch.normalizeStrict(slot) ?? this.#encode(slot);
       if (result === 'slow') slow.push(slot);
       else if (result !== undefined) {
         this.#abort(result);
@@ -99,9 +103,9 @@ export class Commit implements BatchListener {
       }
     }
     // A leader without disk space keeps its locks while the other replicas store the rows.
-    const lacksRoom =
+    const isDiskFull =
       quorum.replica.isDiskShort && [...batch.slots.values()].some(({ address }) => placementOf(quorum, address).n > 1);
-    if (lacksRoom) batch.involveOthers();
+    if (isDiskFull) batch.beginRemote();
     if (slow.length === 0 && batch.remote === undefined && batch.isFresh) {
       this.#write();
       return;
@@ -112,8 +116,9 @@ export class Commit implements BatchListener {
 
   async #finish(slow: readonly Slot[]): Promise<void> {
     const batch = this.batch;
-    // Growth and other leaders write without checks. Loading rows writes nothing.
-    if (batch.unread.length > 0 && (batch.remote !== undefined || slow.some((slot) => !this.#dirty.has(slot)))) {
+    // Verify first, because conversions to many rows and commits at other leaders carry no version checks. Merely
+    // loading rows writes nothing.
+    if (batch.unverified.length > 0 && (batch.remote !== undefined || slow.some((slot) => !this.#dirty.has(slot)))) {
       const stale = await this.#checks.verify();
       if (stale !== undefined) return this.#abort(stale);
     }
@@ -132,7 +137,7 @@ export class Commit implements BatchListener {
       const unannounced = await this.#checks.announce();
       if (unannounced !== undefined) return this.#abort(unannounced);
     }
-    // A batch that has only read must know that too: its reads may be outdated by now.
+    // A read-only batch must confirm its locks too, because its reads could otherwise be stale.
     if (batch.strict === undefined && !(await batch.holdsLocks())) return this.#abort(LEADER_GONE);
     const { remote, strict } = batch;
     if (remote === undefined) return this.#write();
@@ -149,12 +154,12 @@ export class Commit implements BatchListener {
     this.done(await remote.commit(parts));
   }
 
-  /** For a batch whose keys this node leads. */
+  /** Writes a batch whose keys are all led by this node. */
   #write(): void {
     const batch = this.batch;
-    const { batches, quorum } = batch.around;
-    const first = this.#rows.at(0) ?? batch.unread.at(0);
-    const isReplicated = first !== undefined && batches.isOn() && hasWitness(quorum, first.address);
+    const { batches, quorum } = batch.deps;
+    const first = this.#rows.at(0) ?? batch.unverified.at(0);
+    const isReplicated = first !== undefined && batches.isEnabled() && hasWitness(quorum, first.address);
     const storage = this.#isBulk ? 'bulk' : this.#isSeparable ? 'separable' : 'whole';
     const content = isReplicated ? this.#checks.contentWith(this.#rows, storage) : undefined;
     const route = content && batches.routeOf(content);
@@ -170,9 +175,9 @@ export class Commit implements BatchListener {
 
   refused(refusal: BatchRefusal, mayBeApplied: boolean): void {
     this.#mayBeApplied = mayBeApplied;
-    // It cannot be rolled back, and no primary is left to check it.
-    if (mayBeApplied) this.batch.unread.length = 0;
-    if (refusal === 'declined' && this.batch.unread.length === 0) void this.#putAfterChecks();
+    // The batch can no longer be rolled back, and no primary is left to verify it.
+    if (mayBeApplied) this.batch.unverified.length = 0;
+    if (refusal === 'declined' && this.batch.unverified.length === 0) void this.#putAfterChecks();
     else this.#abort(this.#checks.failureOf(refusal));
   }
 
@@ -190,14 +195,15 @@ export class Commit implements BatchListener {
 
   readonly done: Done = (failure) => {
     const isUndecided = this.#mayBeApplied && failure !== undefined;
-    // The end of this epoch makes each replica complete the batch, or refuse it permanently, before any node leads its keys again.
-    if (isUndecided) this.batch.around.quorum.leads.stepBack();
+    // End this leadership epoch. Each replica then completes or permanently rejects the batch before any node leads its
+    // keys again.
+    if (isUndecided) this.batch.deps.quorum.leaders.stepDown();
     this.ended(this.#checks.end(isUndecided && !mayHaveWritten(failure) ? UNDECIDED : failure));
   };
 
-  /** The many rows of one command should not push other keys out of memory. */
+  /** Whether to use a bulk write, so that one command's many rows do not push other keys out of memory. */
   get #isBulk(): boolean {
-    return this.#isSeparable && this.#rows.length >= this.#commandCount * LOT_ROWS_MIN;
+    return this.#isSeparable && this.#rows.length >= this.#commandCount * BULK_ROWS_MIN;
   }
 
   async #putAfterChecks(): Promise<void> {
@@ -208,21 +214,21 @@ export class Commit implements BatchListener {
     else this.#abort(failure ?? LEADER_GONE);
   }
 
-  /** Writes the local replica first. */
+  /** Writes the rows as ordinary puts, starting with the local replica. */
   #put(): void {
-    const { around } = this.batch;
+    const { deps } = this.batch;
     const rows = this.#rows;
-    const alone = this.#isBulk ? undefined : durabilityAlone(around.quorum, this.batch.slots.values());
+    const alone = this.#isBulk ? undefined : localOnlyDurability(deps.quorum, this.batch.slots.values());
     const refusal = this.#refusal(!this.#isSeparable && alone === undefined);
     if (refusal !== undefined || rows.length === 0) {
       this.#abort(refusal);
       return;
     }
-    if (alone !== undefined && this.#storeAlone(alone)) return;
+    if (alone !== undefined && this.#storeUnreplicated(alone)) return;
     const quiet = [...this.#dirty.keys()].every(({ manyRows }) => manyRows?.changed.size === 0);
     this.batch.outlastTick();
     let isWithinCall = true;
-    writeAll(around.quorum, rows, this.#isSeparable ? 'key' : 'led', this.done, (progress) =>
+    writeAll(deps.quorum, rows, this.#isSeparable ? 'key' : 'led', this.done, (progress) =>
       this.progressed(progress, isWithinCall && quiet),
     );
     isWithinCall = false;
@@ -234,11 +240,11 @@ export class Commit implements BatchListener {
     this.unlocked();
   }
 
-  /** False: nothing was written. */
-  #storeAlone(durability: Durability): boolean {
+  /** Stores the rows when this node is their only replica. Returns false if nothing was written. */
+  #storeUnreplicated(durability: Durability): boolean {
     const stored = (): void => this.#stored();
     this.#mute(true);
-    if (storeAlone(this.batch.around.quorum, this.#rows, !this.#isSeparable, durability, stored, this.done))
+    if (storeLocally(this.batch.deps.quorum, this.#rows, !this.#isSeparable, durability, stored, this.done))
       return true;
     this.#mute(false);
     return false;
@@ -254,18 +260,21 @@ export class Commit implements BatchListener {
     return isQuiet;
   }
 
-  /** For one command that has changed very many elements. Once the first step is written, the others follow whatever happens. */
+  /**
+   * Writes the changes of one very large command in chunks. Once the first chunk is written, the command can no longer
+   * be aborted.
+   */
   async #writeInSteps(slot: Slot, rows: ManyRows): Promise<void> {
     const batch = this.batch;
-    const { quorum } = batch.around;
+    const { quorum } = batch.deps;
     const unannounced = await this.#checks.announce();
     if (unannounced !== undefined || !(await batch.holdsLocks())) return this.#abort(unannounced ?? LEADER_GONE);
-    const outcome = new SharedOutcome();
+    const outcome = new CombinedOutcome();
     const writes: Promise<void>[] = [];
     let failure = this.#encodeHeader(slot);
     let [isIntact, isStored] = [true, true];
-    for (const some of inParts(rows.log.drain(), ROWS_WRITTEN_AT_ONCE)) {
-      const dirty = rows.dirtyRows(new Map(some));
+    for (const chunk of chunksOf(rows.log.drain(), WRITE_ROWS_PER_STEP)) {
+      const dirty = rows.dirtyRows(new Map(chunk));
       failure ??= await this.#encodeLoaded(slot, rows, dirty, writes.length === 0);
       if (failure !== undefined) break;
       const step = this.#rows.splice(0);
@@ -288,7 +297,7 @@ export class Commit implements BatchListener {
     this.done(outcome.failure);
   }
 
-  /** Adds the rows of a slot. `slow`: that needs I/O or takes long. */
+  /** Encodes a slot's rows and adds them to the commit. Returns 'slow' if that needs I/O or would take long. */
   #encode(slot: Slot): Failure | 'slow' | undefined {
     const { key, manyRows } = slot;
     // The jobs that have used the slot ran before the flush, so their writes are flushed too.
@@ -296,7 +305,7 @@ export class Commit implements BatchListener {
       slot.oneRow = undefined;
       return undefined;
     }
-    const { commands, oneRowElementsMax } = this.batch.around.large.options;
+    const { commands, oneRowElementsMax } = this.batch.deps.large.options;
     if (slot.commitsSlowly(oneRowElementsMax)) return 'slow';
     if (manyRows !== undefined && manyRows.log.length > 0 && slot.isManyRows) {
       const dirty = manyRows.dirtyRows(manyRows.log.drain());
@@ -317,7 +326,10 @@ export class Commit implements BatchListener {
     return undefined;
   }
 
-  /** `checks`: fails if another node has written one of the rows since the job saw it. `slow`: a row must be loaded, and none was added. */
+  /**
+   * With `checks`, fails if another node has written one of the rows since the job read it. Returns 'slow', without
+   * adding any row, if a row must be loaded first.
+   */
   #encodeRows(slot: Slot, rows: ManyRows, dirty: readonly DirtyRow[], checks: boolean): Failure | 'slow' | undefined {
     const { changed, source } = rows;
     if (checks && changed.size > 0 && dirty.some(({ name }) => changed.has(name))) return KEEPS_CHANGING;
@@ -339,9 +351,9 @@ export class Commit implements BatchListener {
   }
 
   #prefetch(dirty: readonly DirtyRow[]): void {
-    const { ahead } = this.batch.around.quorum.replica;
-    for (const { address } of dirty) ahead.expectRow(address);
-    ahead.fetch();
+    const { prefetcher } = this.batch.deps.quorum.replica;
+    for (const { address } of dirty) prefetcher.expectRow(address);
+    prefetcher.fetch();
   }
 
   async #encodeLoaded(
@@ -362,11 +374,11 @@ export class Commit implements BatchListener {
     const drained = this.#dirty.get(slot);
     if (drained !== undefined) return (await this.#encodeLoaded(slot, rows, drained, true)) ?? this.#encodeHeader(slot);
     this.#isTooLarge = true;
-    for (const some of inParts(rows.log.drain(), ROWS_WRITTEN_AT_ONCE)) {
-      const failure = await this.#encodeLoaded(slot, rows, rows.dirtyRows(new Map(some)), true);
+    for (const chunk of chunksOf(rows.log.drain(), WRITE_ROWS_PER_STEP)) {
+      const failure = await this.#encodeLoaded(slot, rows, rows.dirtyRows(new Map(chunk)), true);
       if (failure !== undefined) return failure;
       this.batch.keepAlive();
-      await sleep(this.batch.around.quorum.world.timers, 0);
+      await sleep(this.batch.deps.quorum.world.timers, 0);
     }
     return this.#encodeHeader(slot);
   }
@@ -379,7 +391,7 @@ export class Commit implements BatchListener {
     const { object, held } = slot;
     assert(object !== null && held.newest !== undefined, 'rows are written without a header');
     const sinceCounter = slot.nextDot().counter - clockCounter(object, slot.key.actor);
-    if (sinceCounter > HEAD_AGAIN_MS * COUNTERS_PER_MS) {
+    if (sinceCounter > HEADER_REFRESH_MS * COUNTERS_PER_MS) {
       const { expiryMs, value } = held.newest;
       const failure = this.batch.replace(slot, { tombstone: false, kind: LARGE, expiryMs, value });
       if (failure !== undefined) return failure;
@@ -393,19 +405,19 @@ export class Commit implements BatchListener {
   /** Writes the rows of a collection that has outgrown one row, and adds its header. */
   async #grow(slot: Slot): Promise<Failure | undefined> {
     const batch = this.batch;
-    const { large, quorum, reader } = batch.around;
+    const { large, quorum, reader } = batch.deps;
     const { address, key, object } = slot;
     const unreachable = batch.strict === undefined ? unreachableQuorum(quorum, address) : undefined;
     if (unreachable !== undefined || !(await batch.holdsLocks())) return unreachable ?? LEADER_GONE;
     const live = slot.oneRow ?? large.decode(slot.held, slot);
     const { held, type } = live;
-    assert(type.name !== undefined, 'a string grows');
-    const before = keyHeld(quorum, address, key.object, slot.nowMs).newest;
-    // Replicas of strict keys store only what is decided, and have no concurrent writes to merge.
+    assert(type.name !== undefined, 'only collections can be converted to many rows');
+    const before = keyStateOf(quorum, address, key.object, slot.nowMs).newest;
+    // Strict keys get new dots: their replicas store only committed values, and have no concurrent writes to merge.
     const keepsDots = batch.strict === undefined && before?.kind === COLLECTION;
     const source = slot.leaderRows ?? large.localRows(address);
-    const growth = new Growth(quorum, source, batch.strict?.rowsAhead(address) ?? source, () => batch.keepAlive());
-    const isOneStep = batch.remote === undefined && isPrimary(quorum, address) && hasWitness(quorum, address);
+    const growth = new Growth(quorum, source, batch.strict?.stagedRows(address) ?? source, () => batch.keepAlive());
+    const isAtomic = batch.remote === undefined && isPrimary(quorum, address) && hasWitness(quorum, address);
     const growing: Growing = {
       address,
       type: type.name,
@@ -415,7 +427,7 @@ export class Commit implements BatchListener {
       hiddenBefore: hiddenBy(key.object, slot.nowMs) ?? new Map(),
       elements: () => live.each(),
       deferred: live.deferred ?? [],
-      rowsWithHeaderMax: isOneStep ? GROUP_ROWS_MAX - this.#rows.length - 1 : 0,
+      rowsWithHeaderMax: isAtomic ? GROUP_ROWS_MAX - this.#rows.length - 1 : 0,
     };
     const grown = await growth.grow(growing, slot.nextDot());
     if ('code' in grown || slot.isFlushed) return 'code' in grown ? grown : undefined;
@@ -424,42 +436,45 @@ export class Commit implements BatchListener {
       tombstone: false,
       kind: LARGE,
       expiryMs,
-      value: reader.encodeHeader(grown.head),
+      value: reader.encodeHeader(grown.header),
     });
     if (failure !== undefined || slot.object === null) return failure;
-    if (grown.rowNames !== undefined && source.isLocal) large.noteGrown(address, grown.rowNames);
-    if (slot.remoteLeader === undefined) large.agreement.note(address);
-    if (isOneStep && grown.rows.length > 0) this.#isSeparable = false;
+    if (grown.rowNames !== undefined && source.isLocal) large.recordGrown(address, grown.rowNames);
+    if (slot.remoteLeader === undefined) large.sync.markSynced(address);
+    if (isAtomic && grown.rows.length > 0) this.#isSeparable = false;
     for (const row of grown.rows) this.#rows.push({ ...row, leader: slot.leader });
     this.#rows.push({ address, object: slot.object, leader: slot.leader });
     return undefined;
   }
 
-  /** Why the batch must not start to write. `checksReach`: a part that cannot be written would leave the batch half done. */
-  #refusal(checksReach: boolean): Failure | undefined {
-    const { quorum, valueBytesMax } = this.batch.around;
+  /**
+   * Returns the reason why the batch must not start writing, if any. `checksQuorum` requires a reachable quorum for
+   * every row, to avoid a partial commit.
+   */
+  #refusal(checksQuorum: boolean): Failure | undefined {
+    const { quorum, valueBytesMax } = this.batch.deps;
     const bytesMax = frameBytesMax(valueBytesMax) - FRAME_OVERHEAD_BYTES_MAX;
     for (const { address, object } of this.#rows) {
       if (address.key.length + object.length > bytesMax) {
         const reason = `it would write ${object.length} bytes in place of another value, and ${bytesMax} are possible: delete that first`;
         return { code: 'Refused', reason };
       }
-      const unreachable = checksReach ? unreachableQuorum(quorum, address) : undefined;
+      const unreachable = checksQuorum ? unreachableQuorum(quorum, address) : undefined;
       if (unreachable !== undefined) return unreachable;
     }
     return undefined;
   }
 
-  /** `isStored`: the local replica has just taken the rows, and no other write has come between. */
+  /** `isStored`: the local replica has just stored the rows, with no other write in between. */
   #checkIn(isStored: boolean): void {
-    const { large } = this.batch.around;
+    const { large } = this.batch.deps;
     for (const { address, key, object } of this.batch.slots.values()) {
       if (key.object === null || key.object === object || newestKind(key.object) !== LARGE) continue;
-      if (object !== null && newestKind(object) !== LARGE) large.remains.set(address.name, address);
+      if (object !== null && newestKind(object) !== LARGE) large.pendingSweeps.set(address.name, address);
     }
     this.batch.checkIn((slot, rows) => {
       const dirty = this.#dirty.get(slot);
-      // Unless they are stored, the next batch reads them again.
+      // Mark rows that were not stored as changed, so that the next batch rereads them.
       if (!isStored) for (const { name } of dirty ?? []) rows.changed.add(name);
       else if (dirty !== undefined && rows.changed.size > 0) rows.changed.clear();
       return !this.#isTooLarge;

@@ -25,7 +25,7 @@ import { BatchRunner } from './run-batches.js';
 import { whenEnded } from './run-jobs.js';
 import { Tx } from './tx.js';
 
-/** Where a program is queued: after all programs at lower positions of the same chain. */
+/** A program's position in a chain of groups. It runs after all programs at lower positions in that chain. */
 export interface QueuePosition {
   readonly chain: object;
   readonly at: number;
@@ -34,9 +34,12 @@ export interface QueuePosition {
 /** Programs that will share a batch. */
 class ProgramGroup implements QueuePosition {
   readonly jobs: Job[] = [];
-  /** The address names of their keys. */
+  /** The address names of the programs' keys. */
   readonly names: string[] = [];
-  /** If it were the first group, a busy chain would keep all groups in memory. */
+  /**
+   * State shared by the chain. It is a separate object, because referencing the first group would keep all groups of a
+   * busy chain in memory.
+   */
   readonly chain: { isForwarding: boolean; lastReceivedAt: number };
   readonly at: number;
   state: 'open' | 'running' | 'ended' = 'open';
@@ -47,7 +50,7 @@ class ProgramGroup implements QueuePosition {
     this.at = previous === undefined ? 0 : previous.at + 1;
   }
 
-  get takesMore(): boolean {
+  get hasCapacity(): boolean {
     return this.state === 'open' && this.jobs.length < PROGRAM_JOBS_MAX;
   }
 }
@@ -62,30 +65,34 @@ export class Executor {
   #tick: TickBatch | undefined;
   #isCommitDue = false;
   readonly #keyQueues: KeyQueues;
-  /** By address name: the last group of programs that wants the key. */
+  /** For each address name, the last queued group that needs the key. */
   readonly #lastGroups = new Map<string, ProgramGroup>();
-  /** The programs of this tick that wait for no other. They are grouped by leader, so that a stalled leader delays no others. */
+  /**
+   * Programs that arrived in this tick and depend on no earlier one. They are grouped by leader, so that a stalled
+   * leader delays only its own group.
+   */
   readonly #arriving = new Map<string, ProgramGroup>();
 
   constructor(
-    private readonly around: BatchDependencies,
+    private readonly deps: BatchDependencies,
     private readonly forward: (leader: Peer, jobs: readonly ProgramJob[]) => Promise<void>,
   ) {
-    this.#keyQueues = new KeyQueues(around);
+    this.#keyQueues = new KeyQueues(deps);
   }
 
-  /** Whether the tick's batch has the key's collection decoded. Reads are then fastest as jobs. */
+  /** Whether the current tick's batch has the key's collection decoded. If so, a read is fastest when run as a job. */
   hasDecoded(address: Address): boolean {
     return this.#tick?.batch.slots.get(address.name)?.oneRow !== undefined;
   }
 
   /**
-   * Runs the job in the tick's batch, if its keys need no wait. `first` is one of them. `no`: it has had no effect, and must be submitted.
-   * `paused`: it goes on by itself, and later jobs of its client must wait for its end.
+   * Runs the job in the current tick's batch if its keys, including `first`, can be locked immediately. Returns 'no' if
+   * the job had no effect and must be submitted. Returns 'paused' if it continues asynchronously; the client's later
+   * jobs must then wait for it.
    */
   runNow(job: Job, first: Address | undefined): 'run' | 'paused' | 'no' {
-    const { quorum } = this.around;
-    if (this.#tick === undefined && (!quorum.replica.takesAtOnce || (first && placementOf(quorum, first).written > 1)))
+    const { quorum } = this.deps;
+    if (this.#tick === undefined && (!quorum.replica.canBuffer || (first && placementOf(quorum, first).written > 1)))
       return 'no';
     const tick = this.#tick ?? this.#beginTick();
     const { batch, jobs } = tick;
@@ -97,7 +104,7 @@ export class Executor {
     const tx = new Tx(batch, job, jobs.length === 0 && job.address === undefined);
     tx.lastSlot = slot;
     job.run(tx);
-    if (tx.hasEnded) return this.#keeps(tick, job, tx, savepoint) ? 'run' : 'no';
+    if (tx.hasEnded) return this.#keepOrRollBack(tick, job, tx, savepoint) ? 'run' : 'no';
     this.#tick = undefined;
     batch.outlastTick();
     void this.#resume(tick, job, tx, savepoint);
@@ -118,12 +125,12 @@ export class Executor {
 
   /** Queues a program. `after` is the position of an earlier program of its client with some of the same keys. */
   submitProgram(job: Job, after: QueuePosition | undefined): QueuePosition {
-    if (job.request === undefined) this.around.quorum.counters.transactions++;
-    this.around.quorum.leads.noteProgram(job.keys);
+    if (job.request === undefined) this.deps.quorum.counters.transactions++;
+    this.deps.quorum.leaders.noteProgram(job.keys);
     if (job.keys.length === 1 || job.request !== undefined)
-      this.around.quorum.leads.noteJob(job.keys[0].address, job.request !== undefined);
+      this.deps.quorum.leaders.noteJob(job.keys[0].address, job.request !== undefined);
     let group = after instanceof ProgramGroup ? after : this.#groupFor(job);
-    while (!group.takesMore) {
+    while (!group.hasCapacity) {
       if (group.state === 'ended') group = group.next ?? this.#groupFor(job);
       else group = group.next ??= new ProgramGroup(group);
     }
@@ -139,38 +146,38 @@ export class Executor {
 
   /** The node that leads all these keys, if it can commit them in one batch with receipts. */
   soleLeader(keys: readonly WantedKey[]): Target | undefined {
-    const { batches, quorum, strict } = this.around;
+    const { batches, quorum, strict } = this.deps;
     const first = keys.at(0)?.address;
-    if (first === undefined || !batches.isOn() || !hasWitness(quorum, first)) return undefined;
+    if (first === undefined || !batches.isEnabled() || !hasWitness(quorum, first)) return undefined;
     const keyspace = quorum.keyspaces.ofRow(first);
     const home = quorum.routes.placement(first.partition, keyspace.n);
-    const leader = quorum.leads.leadOf(home, first);
+    const leader = quorum.leaders.leaderOf(home, first);
     for (const { address } of keys) {
       const placement = quorum.routes.placement(address.partition, keyspace.n);
       if (quorum.keyspaces.ofRow(address) !== keyspace || (strict.isOn && strict.covers(address))) return undefined;
-      if (placement.group !== home.group || quorum.leads.leadOf(placement, address)?.id !== leader?.id)
+      if (placement.group !== home.group || quorum.leaders.leaderOf(placement, address)?.id !== leader?.id)
         return undefined;
     }
     return leader;
   }
 
   #beginTick(): TickBatch {
-    const { leads, world } = this.around.quorum;
-    leads.look();
-    this.#tick = { batch: new Batch(this.around, 'tick'), jobs: [], hasPrograms: false };
-    if (!this.#isCommitDue) world.timers.endOfTurn(this.#endTick);
+    const { leaders, world } = this.deps.quorum;
+    leaders.checkStall();
+    this.#tick = { batch: new Batch(this.deps, 'tick'), jobs: [], hasPrograms: false };
+    if (!this.#isCommitDue) world.timers.endOfTick(this.#endTick);
     this.#isCommitDue = true;
     return this.#tick;
   }
 
   /** Adds a job that has run to its batch, or rolls it back. */
-  #keeps(tick: TickBatch, job: Job, tx: Tx, savepoint: number): boolean {
-    const { counters } = this.around.quorum;
+  #keepOrRollBack(tick: TickBatch, job: Job, tx: Tx, savepoint: number): boolean {
+    const { counters } = this.deps.quorum;
     if (!tx.isClean) {
       tick.batch.rollback(savepoint);
-      tick.batch.forgetAssumptions();
+      tick.batch.clearAssumptions();
       job.addKeys(tx.missing);
-      job.isLong = tx.isToBeAlone;
+      job.isLong = tx.needsOwnBatch;
       return false;
     }
     tick.jobs.push(job);
@@ -183,7 +190,7 @@ export class Executor {
 
   async #resume(tick: TickBatch, job: Job, tx: Tx, savepoint: number): Promise<void> {
     await whenEnded(tx);
-    const isKept = this.#keeps(tick, job, tx, savepoint);
+    const isKept = this.#keepOrRollBack(tick, job, tx, savepoint);
     this.#commit(tick);
     if (!isKept && job instanceof ProgramJob) this.submitProgram(job, undefined);
   }
@@ -204,11 +211,11 @@ export class Executor {
   }
 
   #laneOf(job: Job): string {
-    const { quorum } = this.around;
-    const { isStrict, portable } = job instanceof ProgramJob ? job : {};
+    const { quorum } = this.deps;
+    const { isStrict, forwardable } = job instanceof ProgramJob ? job : {};
     if (isStrict) return `by ${[...new Set(job.keys.map(({ address }) => leaderOf(quorum, address)?.id))].sort()}`;
     const leader = this.soleLeader(job.keys);
-    if (leader === undefined || (leader.peer !== undefined && portable === undefined)) return '';
+    if (leader === undefined || (leader.peer !== undefined && forwardable === undefined)) return '';
     const { address } = job.keys[0];
     return `${placementOf(quorum, address).group} ${leader.peer?.id ?? ''} ${quorum.keyspaces.ofRow(address).prefix}`;
   }
@@ -216,38 +223,39 @@ export class Executor {
   #groupFor(job: Job): ProgramGroup {
     for (const { address } of job.keys) {
       const last = this.#lastGroups.get(address.name);
-      // A received job never waits for a forwarded one, or two nodes could wait for each other.
+      // A job received from another node never waits for a job that this node has forwarded, or two nodes could
+      // deadlock.
       if (last !== undefined && !(last.chain.isForwarding && job.request !== undefined)) return last;
     }
-    const { quorum } = this.around;
+    const { quorum } = this.deps;
     const lane = this.#laneOf(job);
     const arriving = this.#arriving.get(lane);
-    if (arriving?.takesMore === true) return arriving;
+    if (arriving?.hasCapacity === true) return arriving;
     const group = new ProgramGroup();
     this.#arriving.set(lane, group);
-    quorum.world.timers.endOfTurn(() => {
+    quorum.world.timers.endOfTick(() => {
       if (this.#arriving.get(lane) === group) this.#arriving.delete(lane);
       void this.#runGroups(group);
     });
     return group;
   }
 
-  #runHere(jobs: readonly Job[]): Promise<void> {
-    return new BatchRunner(this.around).run(jobs.filter(({ state }) => state !== 'ended'));
+  #runLocally(jobs: readonly Job[]): Promise<void> {
+    return new BatchRunner(this.deps).run(jobs.filter(({ state }) => state !== 'ended'));
   }
 
   /** A client's jobs are forwarded only if all go to the same leader, which keeps their order. */
   #runAtLeaders(jobs: readonly Job[]): Promise<unknown> {
     const leaders = new Map<Job['client'], Peer | undefined>();
     for (const job of jobs) {
-      const peer = isPortable(job) ? leaderOf(this.around.quorum, job.keys[0].address)?.peer : undefined;
+      const peer = isForwardable(job) ? leaderOf(this.deps.quorum, job.keys[0].address)?.peer : undefined;
       leaders.set(job.client, !leaders.has(job.client) || leaders.get(job.client) === peer ? peer : undefined);
     }
     const parts = new Map<Peer | undefined, Job[]>();
     for (const job of jobs) addTo(parts, leaders.get(job.client), job);
     const running = [...parts].map(async ([leader, part]) => {
-      if (leader?.reachable()) await this.forward(leader, part.filter(isPortable));
-      await this.#runHere(part);
+      if (leader?.reachable()) await this.forward(leader, part.filter(isForwardable));
+      await this.#runLocally(part);
     });
     return Promise.all(running);
   }
@@ -257,14 +265,14 @@ export class Executor {
       group.state = 'running';
       const jobs = group.jobs.splice(0);
 
-      group.chain.isForwarding = group.chain.lastReceivedAt <= group.at && jobs.some(isPortable);
-      await (group.chain.isForwarding ? this.#runAtLeaders(jobs) : this.#runHere(jobs));
+      group.chain.isForwarding = group.chain.lastReceivedAt <= group.at && jobs.some(isForwardable);
+      await (group.chain.isForwarding ? this.#runAtLeaders(jobs) : this.#runLocally(jobs));
       group.state = 'ended';
       for (const name of group.names) if (this.#lastGroups.get(name) === group) this.#lastGroups.delete(name);
     }
   }
 }
 
-function isPortable(job: Job): job is ProgramJob {
-  return job instanceof ProgramJob && job.portable !== undefined;
+function isForwardable(job: Job): job is ProgramJob {
+  return job instanceof ProgramJob && job.forwardable !== undefined;
 }

@@ -7,7 +7,7 @@ type Grouped = Pick<Job, 'client' | 'mayNeedMore' | 'keys'>;
 
 /** Groups that share no key. The jobs of one client that may use undeclared keys are in one group. */
 export function byKeys<T extends Grouped>(jobs: readonly T[]): T[][] {
-  /** A union-find forest: for each job an earlier one of its group, or itself. */
+  /** A union-find forest. Each job's parent is an earlier job of its group, or the job itself. */
   const parents = jobs.map((_, at) => at);
   const rootOf = (at: number): number => {
     let root = at;
@@ -27,7 +27,7 @@ export function byKeys<T extends Grouped>(jobs: readonly T[]): T[][] {
   return groupBy(jobs, (_, at) => rootOf(at));
 }
 
-/** The jobs whose order matters: those of one client that share keys. */
+/** Groups the jobs that must stay in order: those of one client that share keys. */
 export function byClientAndKeys<T extends Grouped>(jobs: readonly T[]): T[][] {
   return groupBy(jobs, ({ client }) => client).flatMap((ofClient) => byKeys(ofClient));
 }

@@ -1,4 +1,4 @@
-/** A job is what runs as one step: an update, commands on one key, an `EXEC` or a script. */
+/** A job is the unit of atomic execution: an update, commands on one key, an `EXEC` or a script. */
 
 import type { Failure } from '../failure.js';
 import type { TrackedRequest } from '../quorum/batches/receipts.js';
@@ -6,55 +6,61 @@ import type { Address } from '../ring/address.js';
 import { NEVER_US } from '../wire/forward-stamp.js';
 import type { Batch } from './batch.js';
 import type { WantedKey } from './locked-key.js';
-import { eachOnce, toRead } from './locked-key.js';
+import { dedupeKeys, toRead } from './locked-key.js';
 import type { Tx } from './tx.js';
 
-/** Whose jobs these are. The jobs of one client take effect in order on each key. */
+/** The client that submits jobs. A client's jobs take effect in order on each key. */
 export interface JobClient {
-  /** How many of its jobs have run in a tick's batch that has not ended. */
+  /** The number of this client's jobs that ran in a tick batch whose commit has not finished. */
   uncommittedJobs: number;
 }
 
 const NO_KEYS: readonly WantedKey[] = [];
 
 export abstract class Job {
-  /** The key of a job that must run at that key's leader. Undefined for a program, which locks its keys wherever they are led. */
+  /**
+   * The key of a single-key job, which must run on that key's leader. Undefined for a program (a multi-key job), which
+   * can lock keys at any leader.
+   */
   abstract readonly address: Address | undefined;
-  /** The keys to lock first, with those that earlier runs have missed. */
+  /** The keys to lock before running, including undeclared keys found by earlier runs. */
   keys = NO_KEYS;
   client: JobClient | undefined;
-  /** Set if another node has forwarded it, and may ask for its outcome. */
+  /** Set if another node forwarded the job and may query its outcome. */
   request: TrackedRequest | undefined;
-  /** Whether it may use undeclared keys. It then runs after all earlier such jobs of its client. */
+  /** Whether the job may use undeclared keys. If so, it runs after all earlier such jobs of its client. */
   mayNeedMore = false;
-  /** It must not start after this time on the monotonic clock, because its origin may have sent it elsewhere. */
+  /** Monotonic deadline for starting the job. After it, the origin may have resent the job elsewhere. */
   notAfterUs = NEVER_US;
-  /** Whether it takes so long that no other job should share its batch. */
+  /** Whether the job is slow enough to need a batch of its own. */
   isLong = false;
-  /** `run`: it has run, and its batch has not rolled it back. */
+  /** 'run' means that the job has run and has not been rolled back. */
   state: 'waiting' | 'run' | 'ended' = 'waiting';
   runs = 0;
   misses = 0;
   retries = 0;
-  /** When another leader first refused it for lack of a quorum (monotonic). */
+  /** Monotonic time at which another leader first rejected the job for lack of a quorum. */
   refusedUs: number | undefined;
 
-  /** How many commands of a single-key job there are. */
+  /** The number of commands in a single-key job. */
   get commandCount(): number {
     return 1;
   }
 
-  /** Must call `tx.end()`, at once or after a pause. It may be rolled back and run again; only the last run counts. */
+  /** Must call `tx.end()`, synchronously or later. The job may be rolled back and rerun; only the last run counts. */
   abstract run(tx: Tx): void;
 
-  /** Of a forwarded program, after each run. True: the run is rolled back, and the program returns to its origin. */
+  /**
+   * Called after each run of a forwarded program. If it returns true, the run is rolled back and the program is sent
+   * back to its origin.
+   */
   declines?(tx: Tx, batch: Batch): boolean;
 
-  /** Is called once: after the commit, or with the reason why the job has not run or may not have taken effect. */
+  /** Called once: after the commit, or with the reason why the job did not run or may not have taken effect. */
   protected abstract ended(failure: Failure | undefined): void;
 
-  /** It has run, and will not end soon. */
-  takesLong(): void {
+  /** Called if the job has started but will not finish soon. Clears its deadline. */
+  markSlow(): void {
     this.notAfterUs = NEVER_US;
   }
 
@@ -66,6 +72,6 @@ export abstract class Job {
   }
 
   addKeys(addresses: readonly Address[]): void {
-    if (addresses.length > 0) this.keys = eachOnce([...this.keys, ...addresses.map(toRead)]);
+    if (addresses.length > 0) this.keys = dedupeKeys([...this.keys, ...addresses.map(toRead)]);
   }
 }

@@ -4,27 +4,27 @@ import type { CommandRequest, Work } from '../collections/key-command.js';
 import type { Failure } from '../failure.js';
 import type { Address } from '../ring/address.js';
 import type { NodeId } from '../ring/ring.js';
-import type { Change } from '../updates/change.js';
-import type { ChangeOutcome } from '../updates/held.js';
+import type { Update } from '../updates/update.js';
+import type { UpdateOutcome } from '../updates/update-kind.js';
 import type { ObjectBytes } from '../versioning/codec.js';
 import { Job } from './job.js';
-import type { Keys, ModifyDone, RunWithin } from './keys.js';
+import type { Keys, ModifyDone, TransactionBody } from './keys.js';
 import type { WantedKey } from './locked-key.js';
 import type { Slot } from './slot.js';
 import type { Tx } from './tx.js';
 
 /** An update of one key, such as `SET NX` or `INCR`. */
 export class UpdateJob<T> extends Job {
-  /** Set if an earlier leader may have applied it, with a counter above this one. */
+  /** Set on a retry: an earlier leader may already have applied the update, with a counter greater than this. */
   ranSince: number | undefined;
-  #outcome: ChangeOutcome | undefined;
+  #outcome: UpdateOutcome | undefined;
   #refusal: Failure | undefined;
   #object: ObjectBytes | undefined;
 
   constructor(
     readonly address: Address,
-    private readonly change: Change,
-    private readonly given: T,
+    private readonly change: Update,
+    private readonly callerState: T,
     private readonly done: ModifyDone<T>,
   ) {
     super();
@@ -46,25 +46,25 @@ export class UpdateJob<T> extends Job {
   }
 
   protected ended(failure: Failure | undefined): void {
-    this.report(this.given, this.done, failure);
+    this.report(this.callerState, this.done, failure);
   }
 }
 
 /** `object` is what the key holds after the commit. */
 export type CommandsDone = (
   failure: Failure | undefined,
-  answers: readonly Buffer[],
+  replies: readonly Buffer[],
   object: ObjectBytes | undefined,
 ) => void;
 
-const NO_ANSWERS: readonly Buffer[] = [];
+const NO_REPLIES: readonly Buffer[] = [];
 
-/** Commands on one key, in order. A long one pauses between its steps. */
+/** Runs commands on one key in order. A long-running command yields between its steps. */
 export class CommandsJob extends Job {
-  /** Is called at most once, if the answers will take long. */
+  /** Called at most once, if the replies will be delayed. */
   onSlow: (() => void) | undefined;
-  /** Of the latest run. */
-  answers: Buffer[] = [];
+  /** The replies from the latest run. */
+  replies: Buffer[] = [];
   #slot: Slot | undefined;
 
   constructor(
@@ -76,65 +76,65 @@ export class CommandsJob extends Job {
   }
 
   run(tx: Tx): void {
-    if (this.answers.length > 0) this.answers = [];
-    this.#goOn(tx);
+    if (this.replies.length > 0) this.replies = [];
+    this.#resume(tx);
   }
 
   override get commandCount(): number {
     return this.requests.length;
   }
 
-  #goOn(tx: Tx): void {
-    while (this.answers.length < this.requests.length && !tx.isStuck) {
-      const answer = tx.execute(this.address, this.requests[this.answers.length]);
-      if (Buffer.isBuffer(answer)) this.answers.push(answer);
-      else if (answer !== undefined && !this.#finishes(tx, answer)) return;
+  #resume(tx: Tx): void {
+    while (this.replies.length < this.requests.length && !tx.isStuck) {
+      const reply = tx.execute(this.address, this.requests[this.replies.length]);
+      if (Buffer.isBuffer(reply)) this.replies.push(reply);
+      else if (reply !== undefined && !this.#step(tx, reply)) return;
     }
     this.#slot = tx.lastSlot;
     tx.end();
   }
 
-  /** Runs one step of a command. False: it has paused. */
-  #finishes(tx: Tx, work: Work<Buffer | undefined>): boolean {
+  /** Runs one step of a command. Returns false if the command has yielded and will resume later. */
+  #step(tx: Tx, work: Work<Buffer | undefined>): boolean {
     const { done, value } = work.next();
-    if (done === true && value !== undefined) this.answers.push(value);
-    if (done === true || !tx.runsAlone()) return true;
-    tx.afterPause(() => this.#finishes(tx, work) && this.#goOn(tx));
+    if (done === true && value !== undefined) this.replies.push(value);
+    if (done === true || !tx.requireOwnBatch()) return true;
+    tx.afterPause(() => this.#step(tx, work) && this.#resume(tx));
     return false;
   }
 
-  override takesLong(): void {
+  override markSlow(): void {
     const { onSlow } = this;
-    super.takesLong();
+    super.markSlow();
     this.onSlow = undefined;
     onSlow?.();
   }
 
   protected ended(failure: Failure | undefined): void {
-    if (failure === undefined) this.done(undefined, this.answers, this.#slot?.object ?? undefined);
-    else this.done(failure, NO_ANSWERS, undefined);
+    if (failure === undefined) this.done(undefined, this.replies, this.#slot?.object ?? undefined);
+    else this.done(failure, NO_REPLIES, undefined);
   }
 }
 
-/** A program that the leader of its keys can run. */
-export interface PortableProgram {
+/** A program that can be forwarded to the leader of its keys. */
+export interface ForwardableProgram {
   encode(leader: NodeId): Buffer;
-  /** Takes the reply and the effects of the committed run. False: they are malformed. */
-  takesReply(reply: Buffer): boolean;
-  wasUnsuited(): void;
+  /** Receives the reply and side effects of the committed run. Returns false if they are malformed. */
+  acceptReply(reply: Buffer): boolean;
+  markUnsuitable(): void;
 }
 
 /** A function on several keys: an `EXEC`, a script, or a command such as `RENAME`. */
 export class ProgramJob extends Job {
   readonly address = undefined;
-  /** Whether it declares strict keys. */
+  /** Whether the program declares strict keys. */
   isStrict = false;
-  portable: PortableProgram | undefined;
+  forwardable: ForwardableProgram | undefined;
 
-  /** `unlocked` gives the keys on which it runs if it declares too many to lock. */
+  /** `unlocked` returns the non-transactional `Keys` to use if the program declares too many keys to lock. */
   constructor(
     keys: readonly WantedKey[],
-    private readonly program: RunWithin,
+    private readonly program: TransactionBody,
     private readonly unlocked: () => Keys,
     private readonly done: (failure: Failure | undefined) => void,
   ) {

@@ -1,107 +1,104 @@
 /** The operations that wait for one key. */
-interface Line {
+interface WaitQueue {
   readonly waiting: (() => void)[];
   /** The index of the first waiting operation. */
   head: number;
   held: boolean;
-  /** Whether the operation that was let go last has not called `waits` again yet. */
-  letsGo: boolean;
+  /** True from when an operation is dequeued until it calls `waits` again. */
+  isResuming: boolean;
   draining: boolean;
 }
 
-/** Replaces operations that were let go, so that they can be freed. */
-const GONE = (): void => undefined;
+/** Overwrites dequeued callbacks, so that they can be garbage collected. */
+const NOOP = (): void => undefined;
 const COMPACT_FROM = 1024;
 
 /**
- * HOT PATH (`isEmpty`). Keeps the order of operations on each key. Some operations hold back all later ones until they
- * have ended. The waiting ones are let go one by one, in order and without recursion.
+ * HOT PATH (`isEmpty`). Orders operations per key. An operation can hold a key, which blocks later operations until it
+ * is released. Waiters then resume one at a time, in order and without recursion.
  */
 export class KeyOrder {
-  readonly #lines = new Map<string, Line>();
+  readonly #queues = new Map<string, WaitQueue>();
 
-  /** Whether no key is held back. */
+  /** Whether no key is held. */
   get isEmpty(): boolean {
-    return this.#lines.size === 0;
+    return this.#queues.size === 0;
   }
 
-  /** Whether nobody holds the key back or waits for it. */
+  /** Whether the key has no holder and no waiter. */
   isFree(key: string): boolean {
-    return !this.#lines.has(key);
+    return !this.#queues.has(key);
   }
 
   isHeld(key: string): boolean {
-    return this.#lines.get(key)?.held === true;
+    return this.#queues.get(key)?.held === true;
   }
 
   heldKeys(): string[] {
-    return [...this.#lines.keys()];
+    return [...this.#queues.keys()];
   }
 
   /** Whether anything waits for the key. */
   isAwaited(key: string): boolean {
-    const line = this.#lines.get(key);
-    return line !== undefined && line.head < line.waiting.length;
+    const queue = this.#queues.get(key);
+    return queue !== undefined && queue.head < queue.waiting.length;
   }
 
   /**
-   * Whether the key is held back. If so, `again` is called when it is this operation's turn. It must then call `waits`
-   * once more.
+   * Returns true if the operation must wait. `retry` is then called when it reaches the front of the queue, and must
+   * call `waits` again.
    */
-  waits(key: string, again: () => void): boolean {
-    const line = this.#lines.get(key);
-    if (line === undefined) return false;
-    if (line.letsGo) {
-      line.letsGo = false;
+  waits(key: string, retry: () => void): boolean {
+    const queue = this.#queues.get(key);
+    if (queue === undefined) return false;
+    if (queue.isResuming) {
+      queue.isResuming = false;
       return false;
     }
-    line.waiting.push(again);
+    queue.waiting.push(retry);
     return true;
   }
 
-  /** Holds the key back. Only for an operation that did not have to wait, or was let go. */
+  /** Holds the key. Only for an operation for which `waits` returned false. */
   hold(key: string): void {
-    const line = this.#lines.get(key);
-    if (line === undefined) {
-      this.#lines.set(key, { waiting: [], head: 0, held: true, letsGo: false, draining: false });
+    const queue = this.#queues.get(key);
+    if (queue === undefined) {
+      this.#queues.set(key, { waiting: [], head: 0, held: true, isResuming: false, draining: false });
     } else {
-      line.held = true;
+      queue.held = true;
     }
   }
 
-  /**
-   * Holds the key back, and puts `first` in front of all waiting operations. Only for an operation that did not have to
-   * wait, or was let go.
-   */
+  /** Like `hold`, and also puts `first` at the front of the queue. */
   holdWith(key: string, first: () => void): void {
     this.hold(key);
-    const line = this.#lines.get(key);
-    // An operation that was let go has left a free place at the front.
-    if (line === undefined || line.head === 0) line?.waiting.unshift(first);
-    else line.waiting[--line.head] = first;
+    const queue = this.#queues.get(key);
+    // Reuse the array entry freed by a dequeued operation, if there is one.
+    if (queue === undefined || queue.head === 0) queue?.waiting.unshift(first);
+    else queue.waiting[--queue.head] = first;
   }
 
-  /** Ends the hold. Lets waiting operations go, up to the next one that holds the key. */
+  /** Releases the key, and resumes waiting operations until one of them holds it. */
   release(key: string): void {
-    const line = this.#lines.get(key);
-    if (line === undefined) return;
-    line.held = false;
-    // Called from within `again`: the caller of `again` goes on.
-    if (line.draining) return;
-    line.draining = true;
-    while (!line.held && line.head < line.waiting.length) {
-      const again = line.waiting[line.head] ?? GONE;
-      line.waiting[line.head++] = GONE;
-      line.letsGo = true;
-      again();
-      line.letsGo = false;
+    const queue = this.#queues.get(key);
+    if (queue === undefined) return;
+    queue.held = false;
+    // A reentrant call from `retry`. The outer call continues draining.
+    if (queue.draining) return;
+    queue.draining = true;
+    while (!queue.held && queue.head < queue.waiting.length) {
+      const retry = queue.waiting[queue.head] ?? NOOP;
+      queue.waiting[queue.head++] = NOOP;
+      queue.isResuming = true;
+      retry();
+      queue.isResuming = false;
     }
-    line.draining = false;
-    if (!line.held) {
-      this.#lines.delete(key);
-    } else if (line.head >= COMPACT_FROM && line.head * 2 >= line.waiting.length) {
-      line.waiting.splice(0, line.head);
-      line.head = 0;
+    queue.draining = false;
+    if (!queue.held) {
+      this.#queues.delete(key);
+    } else if (queue.head >= COMPACT_FROM && queue.head * 2 >= queue.waiting.length) {
+      queue.waiting.splice(0, queue.head);
+      queue.head = 0;
     }
   }
 }

@@ -1,6 +1,7 @@
 /**
- * HOT PATH. The single-key jobs at this leader. All that arrive while their key is in use run together next. Keys with the same replicas share one
- * checked batch per tick. A key that needs a load, a lock or a quorum read gets a batch of its own, so that it delays no other.
+ * HOT PATH. Per-key queues of single-key jobs on this leader. Jobs that arrive while their key is in use run together
+ * in the next batch. Keys with the same replicas share one batch per tick, which a replica verifies at commit. A key
+ * that must wait for a load, a lock or a quorum read gets its own batch, so that it delays no other key.
  */
 
 import type { Failure } from '../failure.js';
@@ -35,22 +36,22 @@ interface SharedBatch {
 const NO_JOBS: readonly Job[] = [];
 
 export class KeyQueues {
-  /** By address name. */
+  /** Keyed by address name. */
   readonly #queues = new Map<string, KeyQueue>();
-  /** Those that run at the end of this tick. */
+  /** The queues to run at the end of this tick. */
   readonly #ready: KeyQueue[] = [];
 
-  constructor(private readonly around: BatchDependencies) {
-    around.table.onBusy = (name) => this.#turnAway(name);
+  constructor(private readonly deps: BatchDependencies) {
+    deps.table.onBusy = (name) => this.#rejectForwarded(name);
   }
 
   submit(job: Job, address: Address): void {
     const { name } = address;
-    if (job.notAfterUs !== NEVER_US && this.around.table.isBusy(name)) {
+    if (job.notAfterUs !== NEVER_US && this.deps.table.isBusy(name)) {
       job.end(KEY_BUSY);
       return;
     }
-    this.around.quorum.counters.coordinated_modifies++;
+    this.deps.quorum.counters.coordinated_modifies++;
     const known = this.#queues.get(name);
     if (known !== undefined) known.waiting.push(job);
     else {
@@ -61,46 +62,46 @@ export class KeyQueues {
   }
 
   #advance(queue: KeyQueue): void {
-    const { batches, quorum } = this.around;
+    const { batches, quorum } = this.deps;
     queue.running = NO_JOBS;
     if (queue.waiting.length === 0) this.#queues.delete(queue.address.name);
-    else if (!batches.isOn() || placementOf(quorum, queue.address).n === 1)
+    else if (!batches.isEnabled() || placementOf(quorum, queue.address).n === 1)
       this.#runAlone(queue, queue.waiting.splice(0, KEY_JOBS_MAX));
-    else if (this.#ready.push(queue) === 1) quorum.world.timers.endOfTurn(this.#runReady);
+    else if (this.#ready.push(queue) === 1) quorum.world.timers.endOfTick(this.#runReady);
   }
 
   #runAlone(queue: KeyQueue, jobs: readonly Job[]): void {
     for (const job of jobs) if (job.state === 'run') job.state = 'waiting';
     queue.running = jobs.filter(({ state }) => state !== 'ended');
-    let isOver = false;
+    let isDone = false;
     const next = (): void => {
-      if (!isOver) this.#advance(queue);
-      isOver = true;
+      if (!isDone) this.#advance(queue);
+      isDone = true;
     };
-    void new BatchRunner(this.around, next).run(queue.running).then(next);
+    void new BatchRunner(this.deps, next).run(queue.running).then(next);
   }
 
   readonly #runReady = (): void => {
-    const { keyspaces, leads, routes, world } = this.around.quorum;
+    const { keyspaces, leaders, routes, world } = this.deps.quorum;
     const open: SharedBatch[] = [];
     const nowUs = world.clock.monotonicUs();
-    leads.look();
+    leaders.checkStall();
     for (const queue of this.#ready.splice(0)) {
       const keyspace = keyspaces.ofRow(queue.address);
       const { group } = routes.placement(queue.address.partition, keyspace.n);
       let shared = open.findLast((each) => each.keyspace === keyspace && each.group === group);
       if (shared === undefined || shared.batch.savepoint >= SHARED_WRITES_MAX) {
-        shared = { batch: new Batch(this.around, 'checked'), keyspace, group, queues: [], jobs: [] };
+        shared = { batch: new Batch(this.deps, 'checked'), keyspace, group, queues: [], jobs: [] };
         open.push(shared);
       }
       queue.running = queue.waiting.splice(0, KEY_JOBS_MAX);
-      if (!this.#runsIn(shared, queue, nowUs)) this.#runAlone(queue, queue.running);
+      if (!this.#tryRunIn(shared, queue, nowUs)) this.#runAlone(queue, queue.running);
     }
     for (const shared of open) this.#commit(shared);
   };
 
-  /** False: the jobs have had no effect. */
-  #runsIn({ batch, queues, jobs }: SharedBatch, queue: KeyQueue, nowUs: number): boolean {
+  /** Runs a queue's jobs in the shared batch. Returns false if they did not run or were rolled back. */
+  #tryRunIn({ batch, queues, jobs }: SharedBatch, queue: KeyQueue, nowUs: number): boolean {
     const { savepoint } = batch;
     const slot =
       queue.running.every((job) => job.notAfterUs > nowUs && job.state === 'waiting') && batch.lockNow(queue.address);
@@ -110,7 +111,7 @@ export class KeyQueues {
       tx.lastSlot = slot;
       job.state = 'run';
       job.run(tx);
-      if (tx.isClean && !slot.commitsSlowly(this.around.large.options.oneRowElementsMax)) continue;
+      if (tx.isClean && !slot.commitsSlowly(this.deps.large.options.oneRowElementsMax)) continue;
       batch.rollback(savepoint);
       return false;
     }
@@ -135,12 +136,12 @@ export class KeyQueues {
     else new Commit(batch, jobs, done, unlocked).start();
   }
 
-  /** The key has been locked for long. Forwarded jobs must not wait until their origins time out. */
-  #turnAway(name: string): void {
+  /** Called when a key has been locked for too long. Rejects waiting forwarded jobs before their origins time out. */
+  #rejectForwarded(name: string): void {
     const { running = [], waiting = [] } = this.#queues.get(name) ?? {};
     for (const job of [...running, ...waiting]) {
       if (job.notAfterUs === NEVER_US) continue;
-      if (job.state === 'run') job.takesLong();
+      if (job.state === 'run') job.markSlow();
       else job.end(KEY_BUSY);
     }
   }

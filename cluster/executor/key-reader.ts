@@ -1,10 +1,10 @@
 /** Reads keys that this node has locked as their leader, and turns what the replicas hold into the state on which jobs run. */
 
-import { inParts } from '../bytes/in-parts.js';
+import { chunksOf } from '../bytes/chunks.js';
 import { copyOf } from '../bytes/short-bytes.js';
 import { oneRowSibling } from '../collections/conversion.js';
 import { Growth } from '../collections/growth.js';
-import { hideUnder, keyHeld, mayHaveRows } from '../collections/key-held.js';
+import { hideByHeader, keyStateOf, mayHaveRows } from '../collections/key-state.js';
 import { KEEPS_CHANGING, type LargeCollections } from '../collections/large-collections.js';
 import { loadRows, storeFailure } from '../collections/row-source.js';
 import type { Failure } from '../failure.js';
@@ -12,12 +12,12 @@ import { firstReachable } from '../placement/target.js';
 import type { QuorumDependencies } from '../quorum/dependencies.js';
 import type { ReadDone } from '../quorum/get.js';
 import { GetOperation } from '../quorum/get.js';
-import { GetsTogether } from '../quorum/get-together.js';
 import { placementOf } from '../quorum/key-placement.js';
+import { MultiGet } from '../quorum/multi-get.js';
 import { beforeWriting } from '../quorum/outcome.js';
 import { TOO_MANY_ACTORS } from '../quorum/put-refusals.js';
-import { madeRow } from '../quorum/row-put.js';
-import { counterDatedBack, successorOf } from '../quorum/successor.js';
+import { finalRow } from '../quorum/row-put.js';
+import { backdatedCounter, successorOf } from '../quorum/successor.js';
 import type { Address } from '../ring/address.js';
 import type { ObjectBytes } from '../versioning/codec.js';
 import { epochOfFlush } from '../versioning/counter.js';
@@ -25,14 +25,14 @@ import {
   highestCounter,
   joinBytes,
   newestKind,
-  objectAlone,
   objectLength,
   siblingCount,
+  withoutTrailer,
 } from '../versioning/encoded.js';
 import { LARGE } from '../versioning/kinds.js';
-import type { LargeHead } from '../versioning/large-collection.js';
-import { decodeHead, encodeHead } from '../versioning/large-collection.js';
-import { KEYS_READ_AT_ONCE } from './limits.js';
+import type { LargeHeader } from '../versioning/large-collection.js';
+import { decodeHeader, encodeHeader } from '../versioning/large-collection.js';
+import { READ_BATCH_SIZE } from './limits.js';
 import type { LockedKey, LockRequest } from './locked-key.js';
 
 /** Both are undefined if the key is missing, or was not read. */
@@ -50,7 +50,10 @@ export class KeyReader {
     private readonly mayWriteFormat9: () => boolean,
   ) {}
 
-  /** HOT PATH. The key at the local replica alone. Undefined: it must be loaded, or has siblings to resolve. */
+  /**
+   * HOT PATH. Reads the key from the local replica only. Returns undefined if it is not in memory or has siblings to
+   * resolve.
+   */
   readNow(address: Address): LockedKey | undefined {
     const { replica } = this.quorum;
     const local = replica.serves(address.partition) ? replica.peek(address) : undefined;
@@ -60,44 +63,44 @@ export class KeyReader {
 
   async readQuorums(wanted: readonly LockRequest[]): Promise<QuorumRead[]> {
     const reads: QuorumRead[] = [];
-    for (const some of inParts(wanted, KEYS_READ_AT_ONCE)) reads.push(...(await this.#readSome(some)));
+    for (const chunk of chunksOf(wanted, READ_BATCH_SIZE)) reads.push(...(await this.#readChunk(chunk)));
     return reads;
   }
 
-  #readSome(wanted: readonly LockRequest[]): Promise<QuorumRead[]> {
+  #readChunk(wanted: readonly LockRequest[]): Promise<QuorumRead[]> {
     const quorum = this.quorum;
     const reads = wanted.map(() => NOT_READ);
     return new Promise((resolve) => {
       let missing = 1;
       const done: ReadDone<number> = (at, failure, object) => {
-        if (at >= 0) reads[at] = { failure, object: object && Buffer.from(objectAlone(object)) };
+        if (at >= 0) reads[at] = { failure, object: object && Buffer.from(withoutTrailer(object)) };
         if (--missing === 0) resolve(reads);
       };
-      const together = wanted.length > 1 ? new GetsTogether(quorum, done) : undefined;
+      const multiGet = wanted.length > 1 ? new MultiGet(quorum, done) : undefined;
       for (const [at, { address, reads: isRead, isStrict }] of wanted.entries()) {
         // The leader of a strict key has read a majority already.
         if (!isRead || isStrict === true) continue;
         missing++;
         const keyspace = quorum.keyspaces.ofRow(address);
-        if (together?.takes(address, keyspace, placementOf(quorum, address), at) === true) continue;
+        if (multiGet?.tryAdd(address, keyspace, placementOf(quorum, address), at) === true) continue;
         new GetOperation(quorum, address, at, done, keyspace).start();
       }
-      together?.start();
+      multiGet?.start();
       done(-1, undefined, undefined);
     });
   }
 
-  /** Joins the reads with the local replica. */
+  /** Merges the quorum reads with the local replica's objects. */
   async resolve(wanted: readonly LockRequest[], reads: readonly QuorumRead[]): Promise<LockedKey[] | Failure> {
-    const { replica, leads } = this.quorum;
+    const { replica, leaders } = this.quorum;
     const keys: LockedKey[] = [];
     for (const [at, request] of wanted.entries()) {
       const { address } = request;
       let local = replica.peek(address);
       if (local === undefined) {
-        const next = wanted.slice(at, at + KEYS_READ_AT_ONCE).map((each) => each.address);
+        const next = wanted.slice(at, at + READ_BATCH_SIZE).map((each) => each.address);
         const failure = await loadRows(replica, next);
-        if (failure?.code === 'StoreFailed') leads.stepBack();
+        if (failure?.code === 'StoreFailed') leaders.stepDown();
         if (failure !== undefined) return beforeWriting(failure);
         local = replica.peek(address);
       }
@@ -115,9 +118,9 @@ export class KeyReader {
     return keys;
   }
 
-  /** A header that the upgrade allows. Nodes of protocol 11 reject the second clock. */
-  encodeHeader(head: LargeHead): Buffer {
-    return encodeHead(this.mayWriteFormat9() ? head : { ...head, grownFrom: new Map() });
+  /** Encodes a header, omitting `grownFrom` during a rolling upgrade because protocol 11 nodes reject it. */
+  encodeHeader(header: LargeHeader): Buffer {
+    return encodeHeader(this.mayWriteFormat9() ? header : { ...header, grownFrom: new Map() });
   }
 
   #locked(address: Address, local: ObjectBytes | null, { failure, object: read }: QuorumRead): LockedKey {
@@ -127,7 +130,7 @@ export class KeyReader {
     const joined = local === null || survivors === undefined ? (local ?? survivors) : joinBytes(local, survivors);
     // The actor must also be valid for element rows, and only the current one is.
     const minting = replica.mintingActor(joined !== undefined && mayHaveRows(joined) ? null : local);
-    // Later writes reuse the replica's memory.
+    // Copy the bytes, because later writes reuse the replica's memory.
     const actor = minting === identity.actorBytes ? minting : Buffer.from(minting);
     const object = joined === undefined ? null : copyOf(joined, 0, objectLength(joined));
     if (object !== null) hybridClock.observe(highestCounter(object));
@@ -141,19 +144,19 @@ export class KeyReader {
     return !isPrimary && firstReachable(targets, n) === undefined;
   }
 
-  /** Absorbs a one-row sibling into a many-row collection, and adds what the request wants to know of the rows. */
+  /** Merges a one-row sibling into a many-row collection, and adds the row metadata that the lock request asks for. */
   async #resolveRows(
     { address, isStrict, rows }: LockRequest,
     key: LockedKey,
     object: ObjectBytes,
   ): Promise<LockedKey | Failure> {
     const quorum = this.quorum;
-    const held = keyHeld(quorum, address, object, quorum.world.clock.nowMs());
+    const held = keyStateOf(quorum, address, object, quorum.world.clock.nowMs());
     const sibling = oneRowSibling(object, held);
     if (held.newest?.kind !== LARGE || (sibling === undefined && rows === undefined)) return key;
     const { elements } = quorum.replica;
-    hideUnder(elements, address, held);
-    // The sibling shows that the rows were written elsewhere.
+    hideByHeader(elements, address, held);
+    // A one-row sibling means that another node wrote the collection, so the cached state is stale.
     if (sibling !== undefined) this.large.invalidate(address);
     const own = isStrict === true ? await elements.summary(address).catch(storeFailure) : undefined;
     const summary =
@@ -162,17 +165,23 @@ export class KeyReader {
     if ('code' in summary) return summary;
     const source = this.large.localRows(address);
     if (sibling === undefined) {
-      const atLead = rows === 'asked' ? { clock: source.clock(), extent: source.extent(held.flushedUpTo) } : undefined;
-      return { ...key, summary, atLead };
+      const atLeader =
+        rows === 'asked' ? { clock: source.clock(), extent: source.extent(held.flushedUpTo) } : undefined;
+      return { ...key, summary, atLeader };
     }
-    const head = await new Growth(quorum, source, source).absorb(address, decodeHead(held.newest.value), sibling);
-    if ('code' in head) return head;
-    const header = { tombstone: false, kind: LARGE, expiryMs: held.newest.expiryMs, value: this.encodeHeader(head) };
-    // Absorbing is not a write of a client, so a concurrent one stays newer.
-    const counter = counterDatedBack(quorum, address, object, Number.POSITIVE_INFINITY);
-    const absorbed = successorOf(quorum, object, undefined, [header], key.actor, undefined, counter);
+    const header = await new Growth(quorum, source, source).absorb(address, decodeHeader(held.newest.value), sibling);
+    if ('code' in header) return header;
+    const headerWrite = {
+      tombstone: false,
+      kind: LARGE,
+      expiryMs: held.newest.expiryMs,
+      value: this.encodeHeader(header),
+    };
+    // Backdate the merge: it is not a client write, so a concurrent client write must remain newer.
+    const counter = backdatedCounter(quorum, address, object, Number.POSITIVE_INFINITY);
+    const absorbed = successorOf(quorum, object, undefined, [headerWrite], key.actor, undefined, counter);
     if (absorbed === undefined) return TOO_MANY_ACTORS;
-    const failure = await source.put([madeRow(address, absorbed)], undefined);
+    const failure = await source.put([finalRow(address, absorbed)], undefined);
     if (failure !== undefined)
       return { code: 'Overloaded', reason: 'the two forms of a collection could not be merged' };
     return this.#resolveRows({ address, reads: true, rows }, { ...key, object: absorbed }, absorbed);

@@ -3,12 +3,12 @@ import type { LiveValue } from '../collections/live-value.js';
 import type { Failure } from '../failure.js';
 import type { ReadDone } from '../quorum/get.js';
 import type { Address } from '../ring/address.js';
-import type { Change } from '../updates/change.js';
+import type { Update } from '../updates/update.js';
 import type { ObjectBytes } from '../versioning/codec.js';
 import type { CollectionType, Element } from '../versioning/collection.js';
 import type { Written } from '../versioning/encoded.js';
 import type { VersionVector } from '../versioning/object.js';
-import type { KeysExpected } from '../wire/messages.js';
+import type { KeyPrefetcher } from '../wire/messages.js';
 import type { WantedKey } from './locked-key.js';
 
 /**
@@ -17,17 +17,17 @@ import type { WantedKey } from './locked-key.js';
  */
 export type WriteDone<T> = (state: T, failure: Failure | undefined, object: ObjectBytes | undefined) => void;
 
-/** One of the rows that a client writes together. */
+/** One row of a multi-key write. */
 export interface ClientPut {
   readonly address: Address;
-  /** As for `Keys.put`. */
+  /** See `Keys.put`. */
   readonly context: VersionVector | undefined;
   readonly written: Written;
 }
 
 /**
- * The result of a change: whether it took effect, the newest value before it (or the answer of a change that computes), and what the key holds
- * afterwards.
+ * Receives the result of an update: whether it was applied, the previous value (or the computed result, for updates
+ * that compute one), and the key's new object.
  */
 export type ModifyDone<T> = (
   state: T,
@@ -39,96 +39,114 @@ export type ModifyDone<T> = (
 
 export type PutsDone = (failure: Failure | undefined) => void;
 
-/** For a command that only reads. It runs again if its lead goes away. Its answer may be long, and should hold up no others. */
-export interface LongRead {
-  /** It goes on with a read that is just being answered, and so comes before all that was asked since. */
-  readonly isNext: boolean;
-  /** Whether clients that ask in the same words may get one answer. */
+/**
+ * Options for a read-only command, which is retried if its leader fails. Its reply may be large and should not delay
+ * other replies.
+ */
+export interface LargeRead {
+  /** Whether this continues a read whose reply is in progress. If so, it goes ahead of all later requests. */
+  readonly isContinuation: boolean;
+  /** Whether identical requests from several clients may share one reply. */
   readonly isShared: boolean;
 }
 
-/** `answer` is valid during the call. */
-export type CommandDone = (failure: Failure | undefined, answer: Buffer | undefined) => void;
+/** `reply` is valid only during the call. */
+export type CommandDone = (failure: Failure | undefined, reply: Buffer | undefined) => void;
 
 /** A collection that a job has opened, for commands on several keys. */
 export interface OpenKey {
   readonly live: LiveValue;
   /** When the key expires, in ms since 1970; 0: never. */
   readonly expiryMs: number;
-  /** Writes elements of another collection of the same type as new ones. Only for a collection that the job has just created. */
+  /**
+   * Adds elements from another collection of the same type as new writes. Only for a collection that the job has just
+   * created.
+   */
   copy(elements: readonly Element[]): void;
-  /** As `copy`, for elements with new names. They go straight to their rows, so their source must not change until the commit. */
+  /**
+   * Like `copy`, for names that are not in the collection yet. The elements are written straight to rows at commit, so
+   * their source must not change until then.
+   */
   copyLater(elements: Iterable<Element>): void;
 }
 
-export type RunWithin = (within: Keys, end: () => void) => void;
+export type TransactionBody = (tx: Keys, end: () => void) => void;
 
 /**
- * What commands ask of keys. A `Session` asks the cluster. A `Tx` has the keys of a transaction, answers at once, and
- * keeps all changes to itself until the transaction ends. So the same command works in both.
+ * The interface through which commands access keys. `Session` implements it with cluster requests. `Tx` implements it
+ * synchronously on a transaction's locked keys, and buffers writes until the commit. The same command code works with
+ * both.
  */
 export interface Keys {
   /**
-   * In a transaction: the keys that it was asked for and has not taken. It goes on with assumptions for them, and runs again if one is wrong.
-   * Undefined: this asks the cluster for any key.
+   * The keys that a transaction has accessed without a lock. It continues with assumed values, and reruns if one was
+   * wrong. Undefined outside a transaction.
    */
   readonly missing: readonly Address[] | undefined;
-  /** In a transaction: whether it was asked for a key of which it can assume nothing. What runs here should end now, and runs again. */
+  /**
+   * Whether a transaction has accessed a key whose value cannot be assumed. The caller should stop now, and will be
+   * rerun.
+   */
   readonly isStuck: boolean;
   /** In a transaction: whether it has used an undeclared key that was locked at once, and so is not `missing`. */
   readonly usesUndeclared?: boolean;
-  /** Only where keys are `missing`: what runs here ends early, and has to run again when they are taken. */
-  givesUp(): void;
+  /** Ends this run early, so that it is rerun once the `missing` keys are locked. Only valid if keys are missing. */
+  abortRun(): void;
   /**
-   * Whether nobody else waits for what runs here. If not, it should end at once: what it has done is undone, and it runs again alone. To be
-   * asked by what takes long.
+   * Long-running work must call this. Returns true if no other job waits for it. Otherwise the caller should stop
+   * immediately: it is rolled back and rerun in a batch of its own.
    */
-  runsAlone(): boolean;
-  /** In a transaction: returns what undoes all changes from now on. Undefined for whoever asks the cluster. */
+  requireOwnBatch(): boolean;
+  /** Returns a function that rolls back all later changes. Returns undefined outside a transaction. */
   savepoint(): (() => void) | undefined;
-  /** Is told the keys of several requests that arrived together. */
-  readonly ahead: KeysExpected;
-  /** The stored database that clients mean by `number` now. All operations use stored databases. */
+  /** Prefetches the keys of requests that arrived together. */
+  readonly prefetcher: KeyPrefetcher;
+  /** Maps a client's database number to the current stored database. All other methods take stored databases. */
   storedDatabase(number: number): number;
-  /** The address of a key, whose bytes these are, in a stored database. */
+  /** Returns the address of `key` in the stored database `db`. */
   addressOf(db: number, key: Buffer): Address;
-  /** Reads a key. `done` gets `state` back. It may be called during this call. */
+  /** Reads a key. `done` receives `state`, and may be called synchronously. */
   get<T>(address: Address, state: T, done: ReadDone<T>): void;
-  /** Reads several keys, as `get` does one. `done` gets the index of each, in any order. */
-  getTogether(addresses: readonly Address[], done: ReadDone<number>): void;
+  /** Like `get` for several keys. `done` is called with each key's index, in any order. */
+  getMany(addresses: readonly Address[], done: ReadDone<number>): void;
   /**
-   * Writes a value (or a tombstone). `context`: what the writer has seen, so that it is superseded; undefined: all that
-   * the coordinator has. `written.value` is copied before the call returns or must not change until `done`.
+   * Writes a value or a tombstone. The write supersedes the versions in `context` or, if that is undefined, all
+   * versions on the coordinator. `written.value` is either copied before the call returns or must not change until
+   * `done`.
    */
   put<T>(address: Address, context: VersionVector | undefined, written: Written, state: T, done: WriteDone<T>): void;
-  /** Writes several rows, as `put` does one. `done` is called once all are written, with the first failure. */
-  putTogether(rows: readonly ClientPut[], done: PutsDone): void;
-  /** Reads a key and changes it, one change of a key at a time. */
-  modify<T>(address: Address, change: Change, state: T, done: ModifyDone<T>): void;
-  /** The newest writes of the elements of a large collection, by actor, as far as this node knows. A transaction knows all of its keys. */
-  elementsSeen(address: Address): VersionVector;
+  /** Like `put` for several rows. `done` is called once, after all writes, with the first failure. */
+  putMany(rows: readonly ClientPut[], done: PutsDone): void;
+  /** Runs a read-modify-write. Updates of the same key are serialized. */
+  modify<T>(address: Address, change: Update, state: T, done: ModifyDone<T>): void;
+  /**
+   * Returns the clock of a large collection's element rows, as far as this node knows it. In a transaction it is
+   * complete.
+   */
+  elementsClock(address: Address): VersionVector;
   /** In a transaction: the type of the key's collection, if that is decoded and cannot expire. Otherwise the caller must read the key. */
   liveType?(address: Address): CollectionType | undefined;
-  /** Whether the elements of the collection under the key are open somewhere. Commands that only read then run there too, by `command`. */
+  /**
+   * Whether the key's collection is already decoded or is stored in many rows. If so, read-only commands should use
+   * `command` instead of `get`.
+   */
   isOpen(address: Address): boolean;
   /**
-   * In a transaction: the collection under a key, if it is open here. `names`: the
-   * caller looks only at these elements, and at how many there are. Undefined for whoever asks the cluster.
+   * Returns the key's collection if the transaction has it loaded. With `names`, the caller may use only those elements
+   * and the size. Returns undefined outside a transaction.
    */
   openKey(address: Address, names?: readonly string[]): OpenKey | undefined;
+  /** Runs a server command on a key. The request and reply bytes are opaque to the cluster layer. */
+  command(address: Address, request: CommandRequest, done: CommandDone, read?: LargeRead): void;
   /**
-   * Runs a command of the server on a key. The request and the answer are bytes of the server's own.
-   */
-  command(address: Address, request: CommandRequest, done: CommandDone, read?: LongRead): void;
-  /**
-   * Runs an operation on several keys as one step: earlier changes of them by anybody have ended, and later ones wait.
-   * `run` asks `within` for the keys, and calls `end`. What it has written then takes effect together. `done` hears why it
-   * could not run, or why what it wrote may not have taken effect. `mayNeedMore`: it may use other keys too. Those of one client then run
-   * one after the other.
+   * Runs a multi-key operation atomically: earlier updates of the keys finish first, and later ones wait. `run`
+   * accesses the keys through `tx` and then calls `end`, after which its writes commit together. `done` receives a
+   * failure if the operation could not run or may not have taken effect. `mayNeedMore` allows undeclared keys; a
+   * client's operations with this flag run in sequence.
    */
   transact(
     wanted: readonly WantedKey[],
-    run: RunWithin,
+    run: TransactionBody,
     done: (failure: Failure | undefined) => void,
     mayNeedMore?: boolean,
   ): void;

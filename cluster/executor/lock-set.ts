@@ -16,11 +16,11 @@ import type { KeyReader, QuorumRead } from './key-reader.js';
 import type { LockHolder, LockTable } from './lock-table.js';
 import type { Granted, LockRequest, WantedKey } from './locked-key.js';
 import { LEADER_GONE, NOT_LEADER } from './locked-key.js';
-import type { KeysGiven, StrictKeys } from './strict-keys.js';
+import type { StrictGrant, StrictKeys } from './strict-keys.js';
 
 export const LOCK_TIMEOUT: Failure = {
   code: 'Overloaded',
-  reason: 'other transactions have had its keys for too long',
+  reason: 'its keys were locked by other transactions for too long',
 };
 
 export interface LockDependencies {
@@ -38,23 +38,23 @@ export class LockSet implements LockHolder {
   /** Once true, the holder must not start to write. */
   isEnded = false;
   #wanted: readonly LockRequest[] = [];
-  #strictKeys: KeysGiven[] | undefined;
+  #strictKeys: StrictGrant[] | undefined;
   /** Ends the wait for a lock. */
   #interrupt: (() => void) | undefined;
   #isUnlocked = false;
 
-  constructor(private readonly around: LockDependencies) {
-    this.workingSinceUs = around.quorum.world.clock.monotonicUs();
-    around.table.register(this);
+  constructor(private readonly deps: LockDependencies) {
+    this.workingSinceUs = deps.quorum.world.clock.monotonicUs();
+    deps.table.register(this);
   }
 
   areFree(wanted: readonly WantedKey[]): boolean {
-    return wanted.every(({ address }) => this.around.table.isFree(address.name));
+    return wanted.every(({ address }) => this.deps.table.isFree(address.name));
   }
 
   /** Locks in the order of the names, so that no two batches deadlock. Free keys are locked during this call. Never rejects. */
   async lock(wanted: readonly LockRequest[], waitMs?: number): Promise<Granted | Failure> {
-    const { quorum, reader, strict, table } = this.around;
+    const { quorum, reader, strict, table } = this.deps;
     const { clock } = quorum.world;
     this.#wanted = wanted;
     this.workingSinceUs = undefined;
@@ -64,15 +64,16 @@ export class LockSet implements LockHolder {
       else if (!(await this.#queueFor(address, waitMs))) return this.isEnded ? LEADER_GONE : LOCK_TIMEOUT;
     }
     let reads: QuorumRead[] = [];
-    let given: KeysGiven | Failure | undefined;
-    // After a slow read another node may have led the key in between. Batches with several keys check that before their commit.
+    let strictGrant: StrictGrant | Failure | undefined;
+    // Repeat a slow read, because another node may have led the key in the meantime. Multi-key batches check this
+    // before their commit instead.
     for (let tries = wanted.length === 1 ? READ_TRIES_MAX : 1; tries > 0; tries--) {
       for (const { address } of wanted)
-        if (!this.#leadsNow(address) && !(await this.#leads(address))) return NOT_LEADER;
-      if (wanted[0]?.isStrict === true && given === undefined) {
-        given = (await strict.give(wanted.map(({ address }) => address))) ?? LEADER_GONE;
-        if ('code' in given) return given;
-        if (!this.isEnded) this.#strictKeys = [...(this.#strictKeys ?? []), given];
+        if (!this.#isLeaderNow(address) && !(await this.#confirmLeadership(address))) return NOT_LEADER;
+      if (wanted[0]?.isStrict === true && strictGrant === undefined) {
+        strictGrant = (await strict.grant(wanted.map(({ address }) => address))) ?? LEADER_GONE;
+        if ('code' in strictGrant) return strictGrant;
+        if (!this.isEnded) this.#strictKeys = [...(this.#strictKeys ?? []), strictGrant];
       }
       const startedUs = clock.monotonicUs();
       reads = await reader.readQuorums(wanted);
@@ -82,25 +83,33 @@ export class LockSet implements LockHolder {
     this.workingSinceUs = clock.monotonicUs();
     const keys = await reader.resolve(wanted, reads);
     if ('code' in keys) return keys;
-    if (this.isEnded || (given !== undefined && !('code' in given) && given.isFlushed())) return LEADER_GONE;
-    return { counter: quorum.hybridClock.next(), keys, terms: given && 'terms' in given ? given.terms : undefined };
+    if (this.isEnded || (strictGrant !== undefined && !('code' in strictGrant) && strictGrant.isFlushed()))
+      return LEADER_GONE;
+    return {
+      counter: quorum.hybridClock.next(),
+      keys,
+      epochConfig: strictGrant && 'epochConfig' in strictGrant ? strictGrant.epochConfig : undefined,
+    };
   }
 
-  /** `isSettled`: this replica has all that the batch has written or will write. Otherwise the epochs of strict keys end. */
-  unlock(isSettled = true): void {
+  /**
+   * `hasAllWrites`: the local replica has everything that the batch wrote or will write. If not, the epochs of its
+   * strict keys end.
+   */
+  unlock(hasAllWrites = true): void {
     if (this.#isUnlocked) return;
     this.#isUnlocked = true;
     this.isEnded = true;
     this.#interrupt?.();
-    const { table } = this.around;
+    const { table } = this.deps;
     table.unregister(this);
-    if (!isSettled) for (const given of this.#strictKeys ?? []) given.isLost();
+    if (!hasAllWrites) for (const strictGrant of this.#strictKeys ?? []) strictGrant.markLost();
     for (const name of this.names) table.unlock(name);
   }
 
   /** Unlocks after `rows` were written. This replica may lack them while others have them. */
   unlockAfter(rows: readonly FinalRow[], progress: WriteProgress): void {
-    const { replica } = this.around.quorum;
+    const { replica } = this.deps.quorum;
     const isMissing = ({ address, object }: FinalRow): boolean => {
       const held = replica.peek(address);
       return !held || joinBytes(held, object) !== held;
@@ -111,38 +120,39 @@ export class LockSet implements LockHolder {
   }
 
   /**
-   * Unlocks although the holder may still write, or has written what this replica lacks. This node switches to a new actor first. Its next
-   * writes then become siblings of those, instead of replacing them unseen.
+   * Unlocks although the holder may still write, or has written rows that the local replica lacks. This node first
+   * switches to a new actor, so that its next writes become siblings of those rows instead of silently superseding
+   * them.
    */
   async abandon(missed: readonly Address[] = []): Promise<void> {
     if (this.isEnded) return;
     this.isEnded = true;
-    const { large, quorum } = this.around;
+    const { large, quorum } = this.deps;
     const addresses = [...this.addresses, ...missed];
     if (addresses.some((address) => quorum.replica.peek(address) === undefined))
       await loadRows(quorum.replica, addresses);
-    if (addresses.length > 0) quorum.replica.mintAnew(addresses);
+    if (addresses.length > 0) quorum.replica.renewActor(addresses);
     for (const { owner } of addresses) large.invalidate(owner);
     this.unlock(false);
   }
 
-  wants(isMeant: (name: string) => boolean): boolean {
-    return this.names.some(isMeant) || this.#wanted.some(({ address }) => isMeant(address.name));
+  wants(matches: (name: string) => boolean): boolean {
+    return this.names.some(matches) || this.#wanted.some(({ address }) => matches(address.name));
   }
 
   revoke(): void {
     void this.abandon();
   }
 
-  /** Takes over a lock that was acquired for it. */
+  /** Adds an already acquired lock to this set. */
   adopt(address: Address): void {
     this.names.push(address.name);
     this.addresses.push(address);
   }
 
-  /** Resolves to whether it has got the lock. */
+  /** Waits for a lock, and resolves to whether it was acquired. */
   #queueFor(address: Address, waitMs: number | undefined): Promise<boolean> {
-    const { quorum, table } = this.around;
+    const { quorum, table } = this.deps;
     return new Promise((resolve) => {
       let isWaiting = true;
       const end = (hasLock: boolean): void => {
@@ -160,16 +170,16 @@ export class LockSet implements LockHolder {
     });
   }
 
-  #leadsNow(address: Address): boolean {
-    const { quorum } = this.around;
-    quorum.leads.look();
-    return quorum.leads.leads(placementOf(quorum, address), address);
+  #isLeaderNow(address: Address): boolean {
+    const { quorum } = this.deps;
+    quorum.leaders.checkStall();
+    return quorum.leaders.canLead(placementOf(quorum, address), address);
   }
 
-  #leads(address: Address): Promise<boolean> {
-    const { leads } = this.around.quorum;
+  #confirmLeadership(address: Address): Promise<boolean> {
+    const { leaders } = this.deps.quorum;
     return new Promise((resolve) =>
-      leads.begin({ address, begin: () => resolve(true), goesElsewhere: () => resolve(false) }),
+      leaders.begin({ address, begin: () => resolve(true), redirect: () => resolve(false) }),
     );
   }
 }

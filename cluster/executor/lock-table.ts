@@ -1,4 +1,6 @@
-/** HOT PATH. The locks on the keys that this node leads, each with a first-come queue. Keys are given by their address names. */
+/**
+ * HOT PATH. The locks on keys that this node leads, each with a FIFO wait queue. Keys are identified by address name.
+ */
 
 import type { Timer } from '../ports/timers.js';
 import type { World } from '../ports/world.js';
@@ -7,19 +9,22 @@ import { NEVER_US } from '../wire/forward-stamp.js';
 import { KeyOrder } from './key-order.js';
 import { BUSY_CHECK_MS, BUSY_MS } from './limits.js';
 
-/** Whoever holds locks or waits for them. */
+/** A batch that holds or waits for locks. */
 export interface LockHolder {
   readonly names: readonly string[];
-  /** Since when it has held its locks without waiting for other nodes (monotonic). Undefined: it waits for a lock or a quorum. */
+  /**
+   * Monotonic time since which the holder has been working with its locks. Undefined while it waits for a lock or a
+   * quorum.
+   */
   readonly workingSinceUs: number | undefined;
-  wants(isMeant: (name: string) => boolean): boolean;
+  wants(matches: (name: string) => boolean): boolean;
   revoke(): void;
 }
 
-/** The locks of the tick's batch. Most end before anything else wants them, so they only enter the table when something does. */
+/** The locks of the current tick's batch. Most are never contended, so they are added to the table only on demand. */
 export interface TickLocks {
   readonly keys: ReadonlyMap<string, { readonly address: Address }>;
-  /** From now on the batch holds this lock in the table. */
+  /** Called when one of the batch's locks is added to the table. */
   adopt(address: Address): void;
 }
 
@@ -44,7 +49,7 @@ export class LockTable {
     return this.isUnlisted(name) && this.tick?.keys.has(name) !== true;
   }
 
-  /** As `isFree`, for the tick's batch itself. */
+  /** Like `isFree`, but ignores tick locks that are not in the table. Used by the tick's batch itself. */
   isUnlisted(name: string): boolean {
     return this.#order.isEmpty || this.#order.isFree(name);
   }
@@ -81,26 +86,26 @@ export class LockTable {
   }
 
   /**
-   * Whether the key is locked. If so, `again` is called in queue order, and must act at once. A plain write that this node coordinates has
-   * to wait, because it would use the actor of the lock's holder.
+   * Returns whether the key is locked. If so, `retry` is called in queue order and must act synchronously. A plain
+   * write coordinated by this node has to wait, because it would use the same actor as the lock holder.
    */
-  waits({ name }: Address, again: () => void): boolean {
+  waits({ name }: Address, retry: () => void): boolean {
     this.#list(name);
-    return this.#order.isHeld(name) && this.#order.waits(name, again);
+    return this.#order.isHeld(name) && this.#order.waits(name, retry);
   }
 
-  /** Calls `done` once all present holders and waiters of these keys have unlocked them. */
-  whenUnlocked(isMeant: (name: string) => boolean, done: () => void): void {
+  /** Calls `done` once all current holders and waiters of the matching keys have unlocked them. */
+  whenUnlocked(matches: (name: string) => boolean, done: () => void): void {
     this.listTick();
     let left = 1;
     const ended = (): void => {
       if (--left === 0) done();
     };
-    for (const name of this.#order.heldKeys()) if (isMeant(name) && this.#order.waits(name, ended)) left++;
+    for (const name of this.#order.heldKeys()) if (matches(name) && this.#order.waits(name, ended)) left++;
     ended();
   }
 
-  /** Enters all locks of the tick's batch, which will outlast its tick. */
+  /** Adds all locks of the tick's batch to the table, because the batch will outlast its tick. */
   listTick(): void {
     for (const name of this.tick?.keys.keys() ?? []) this.#list(name);
     this.tick = undefined;
@@ -113,8 +118,8 @@ export class LockTable {
     this.tick?.adopt(key.address);
   }
 
-  revoke(isMeant: (name: string) => boolean): void {
-    for (const holder of [...this.#holders]) if (holder.wants(isMeant)) holder.revoke();
+  revoke(matches: (name: string) => boolean): void {
+    for (const holder of [...this.#holders]) if (holder.wants(matches)) holder.revoke();
   }
 
   register(holder: LockHolder): void {

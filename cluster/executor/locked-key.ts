@@ -1,8 +1,8 @@
-/** What is asked of a key's leader, what the leader grants, and why it may not. */
+/** Lock requests to a key's leader, the leader's grants, and the failures that it may return. */
 
 import type { Failure } from '../failure.js';
 import type { Address } from '../ring/address.js';
-import type { Extent } from '../storage/counts/collections.js';
+import type { Extent } from '../storage/counts/collection-counts.js';
 import type { Summary } from '../storage/counts/tally.js';
 import type { ObjectBytes } from '../versioning/codec.js';
 import type { Dot, VersionVector } from '../versioning/object.js';
@@ -10,26 +10,26 @@ import type { Dot, VersionVector } from '../versioning/object.js';
 /** A key that a job wants locked. */
 export interface WantedKey {
   readonly address: Address;
-  /** False: it is only overwritten, so no quorum is read. */
+  /** False if the key is only overwritten, which needs no quorum read. */
   readonly reads: boolean;
-  /** The job does not declare it, and may not need it. It is only locked if it is free. */
+  /** The key is predicted rather than declared, so the job may not need it. It is locked only if it is free. */
   readonly isGuess?: boolean;
 }
 
-/** Each key once. It is read if any entry reads it. */
-export function eachOnce(wanted: readonly WantedKey[]): readonly WantedKey[] {
+/** Removes duplicate keys. A key is read if any of its entries reads it. */
+export function dedupeKeys(wanted: readonly WantedKey[]): readonly WantedKey[] {
   if (wanted.length < 2) return wanted;
   const each = new Map<string, WantedKey>();
   for (const one of wanted) if (one.reads || !each.has(one.address.name)) each.set(one.address.name, one);
   return each.size === wanted.length ? wanted : [...each.values()];
 }
 
-/** As `eachOnce`, for the keys of all these jobs. */
+/** Returns the distinct keys of all these jobs. */
 export function keysOf(jobs: readonly { readonly keys: readonly WantedKey[] }[]): readonly WantedKey[] {
   const all: WantedKey[] = [];
   // `flatMap` is many times slower.
   for (const { keys } of jobs) for (const key of keys) all.push(key);
-  return eachOnce(all);
+  return dedupeKeys(all);
 }
 
 export function toRead(address: Address): WantedKey {
@@ -41,13 +41,13 @@ export const NOT_LEADER = { code: 'Overloaded', reason: 'another node leads the 
 
 // Other nodes compare the next two reasons as strings.
 
-/** A leader has gone before anything was written, so the batch can be retried. */
+/** A leader failed or changed before anything was written, so the batch can be retried. */
 export const LEADER_GONE = {
   code: 'Overloaded',
   reason: 'the nodes that lead its keys keep going away',
 } as const satisfies Failure;
 
-/** The key has been locked for long. The job has not run, and its origin sends it again. */
+/** The key has been locked for too long. The job did not run, and its origin resends it. */
 export const KEY_BUSY = { code: 'Overloaded', reason: 'a large collection is being read' } as const satisfies Failure;
 
 export function hasReason(failure: Failure | undefined, { reason }: { readonly reason: string }): boolean {
@@ -57,7 +57,10 @@ export function hasReason(failure: Failure | undefined, { reason }: { readonly r
 /** A key to lock at its leader. */
 export interface LockRequest extends WantedKey {
   readonly isStrict?: boolean;
-  /** Asks for the summary of a many-row collection. With `asked`, the batch's node is no replica, and also needs its clock and extent. */
+  /**
+   * Requests the summary of a many-row collection. With 'asked', the origin node is not a replica, and also needs the
+   * clock and extent of the rows.
+   */
   readonly rows?: 'own' | 'asked' | undefined;
 }
 
@@ -69,10 +72,10 @@ export interface LockedKey {
   readonly actor: Buffer;
   /** The epoch of a missing key. Undefined if the leader cannot know that the key is missing. */
   readonly absentEpoch: Dot | undefined;
-  /** The quorum read has failed, and `object` is only what the leader holds. */
+  /** Set if the quorum read failed. `object` is then only the leader's local version. */
   readonly readFailure?: Failure | undefined;
   readonly summary?: Summary | undefined;
-  readonly atLead?: RowsAtLeader | undefined;
+  readonly atLeader?: RowsAtLeader | undefined;
 }
 
 export interface RowsAtLeader {
@@ -80,9 +83,12 @@ export interface RowsAtLeader {
   readonly extent: Extent | undefined;
 }
 
-/** All dots that the leader has minted for these keys are below `counter`. `terms` is set for strict keys: see `KeysGiven`. */
+/**
+ * All dots that the leader has issued for these keys are below `counter`. `epochConfig` is set for strict keys; see
+ * `StrictGrant`.
+ */
 export interface Granted {
   readonly counter: number;
   readonly keys: readonly LockedKey[];
-  readonly terms?: Buffer | undefined;
+  readonly epochConfig?: Buffer | undefined;
 }

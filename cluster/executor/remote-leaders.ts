@@ -9,28 +9,28 @@ import type { LockSet } from './lock-set.js';
 import type { Granted, LockedKey, LockRequest } from './locked-key.js';
 
 export interface RemoteLeaders {
-  /** `local` holds the batch's locks at this node. From now on they are released through the result. */
+  /** `local` holds the batch's locks on this node. From now on they must be released through the returned object. */
   begin(local: LockSet): RemoteLocks;
 }
 
-/** The rows that a batch has written of one leader's keys. */
+/** The rows that a batch writes to one leader's keys. */
 export interface CommitPart {
   readonly leader: Target;
   readonly rows: FinalRow[];
 }
 
 export interface RemoteLocks {
-  /** No other batch of this node has it, even after a restart. */
+  /** The batch id. Unique on this node, even across restarts. */
   readonly id: number;
-  /** Undefined: the node is not the leader of all these keys, or, with `try`, they are not free. */
+  /** Resolves to undefined if the peer does not lead all these keys or, with 'try', if they are not free. */
   lock(leader: Peer, wanted: readonly LockRequest[], mode: 'wait' | 'try'): Promise<Granted | Failure | undefined>;
-  /** The element rows of a locked key of which this node is no replica. */
+  /** Returns access to the element rows of a locked key that this node does not replicate. */
   rowsAt(leader: Peer, key: LockedKey): RowSource;
   /** Renews all locks, and resolves to whether they are still granted. */
   areHeld(): Promise<boolean>;
   /** Writes the rows and releases all locks. `parts` has every leader, also those without rows. */
   commit(parts: readonly CommitPart[]): Promise<Failure | undefined>;
-  /** `mayLackRows`: the keys were written, and that leader may have missed it. */
+  /** `mayLackRows`: the keys were written, and this leader may have missed the write. */
   unlock(leader: Target, mayLackRows: boolean): void;
   /** Releases all locks of a batch that has written nothing. */
   abort(leaders: readonly Target[]): void;

@@ -1,12 +1,12 @@
-/** Takes jobs to their end: lock, run, commit, and retry in a new batch whatever could not be done in this one. */
+/** Drives jobs to completion: locks, runs and commits a batch, and retries the unfinished jobs in a new one. */
 
-import { within } from '../background/deadline.js';
+import { withTimeout } from '../background/deadline.js';
 import { KEEPS_CHANGING } from '../collections/large-collections.js';
-import { AGREE_PAUSE_MS } from '../collections/limits.js';
+import { SYNC_RETRY_MS } from '../collections/limits.js';
 import type { Failure } from '../failure.js';
 import { endOfTick, sleep } from '../ports/timers.js';
 import { isLeader, isTransientRefusal, leaderOf } from '../quorum/key-placement.js';
-import { beforeWriting, lacksRoom, mayHaveWritten } from '../quorum/outcome.js';
+import { beforeWriting, isDiskFull, mayHaveWritten } from '../quorum/outcome.js';
 import type { Address } from '../ring/address.js';
 import type { BatchDependencies } from './batch.js';
 import { Batch, LOCKS_TAKEN } from './batch.js';
@@ -24,50 +24,53 @@ import {
   TRANSACTION_RUNS_MAX,
   TRY_LOCK_MS_MAX,
 } from './limits.js';
-import { eachOnce, hasReason, keysOf, LEADER_GONE, NOT_LEADER, toRead, type WantedKey } from './locked-key.js';
+import { dedupeKeys, hasReason, keysOf, LEADER_GONE, NOT_LEADER, toRead, type WantedKey } from './locked-key.js';
 import { runJobs } from './run-jobs.js';
 import type { StrictKeys } from './strict-keys.js';
 import { IS_STRICT } from './strict-keys.js';
 
 const TOO_MANY_RUNS: Failure = {
   code: 'Refused',
-  reason: `it has needed keys that it does not name ${TRANSACTION_RUNS_MAX} times, one after the other`,
+  reason: `it was rerun ${TRANSACTION_RUNS_MAX} times in a row because it used undeclared keys`,
 };
-const BOTH_KINDS: Failure = {
+const MIXED_STRICT_KEYS: Failure = {
   code: 'Refused',
-  reason: 'strict keys and others can not be in one transaction: those need a majority, these go on without',
+  reason: 'strict keys and others can not be in one transaction: only strict keys require a majority',
 };
-const TOO_MANY_STRICT: Failure = { code: 'Refused', reason: `one step may have ${TRANSACTION_KEYS_MAX} strict keys` };
+const TOO_MANY_STRICT: Failure = {
+  code: 'Refused',
+  reason: `a transaction may have at most ${TRANSACTION_KEYS_MAX} strict keys`,
+};
 
 export class BatchRunner {
   readonly #sinceUs: number;
 
   constructor(
-    private readonly around: BatchDependencies,
+    private readonly deps: BatchDependencies,
     /** Is called if the next jobs on these keys may start before these have ended. */
     private readonly unlocked?: () => void,
   ) {
-    this.#sinceUs = around.quorum.world.clock.monotonicUs();
+    this.#sinceUs = deps.quorum.world.clock.monotonicUs();
   }
 
   /** The jobs are all programs, or all on the same key. Resolves when they have ended. Never rejects. */
   async run(jobs: readonly Job[]): Promise<void> {
     for (let left = jobs; left.length > 0; ) {
-      const back = left[0].address === undefined ? this.around.quorum.leads.whenBack() : undefined;
+      const back = left[0].address === undefined ? this.deps.quorum.leaders.whenReconfirmed() : undefined;
       if (back !== undefined) await back;
       left = (
         await (left[0].address === undefined ? this.#runPrograms(left) : this.#runOnKey(left[0].address, left))
-      ).filter(isOpen);
+      ).filter(isPending);
     }
   }
 
-  // These return the jobs that need another batch.
+  // This method and those below return the jobs that need another batch.
 
   async #runOnKey(address: Address, jobs: readonly Job[]): Promise<readonly Job[]> {
-    const { quorum, strict } = this.around;
+    const { quorum, strict } = this.deps;
     if (!isLeader(quorum, address) || strict.covers(address))
       return this.#end(jobs, strict.covers(address) ? IS_STRICT : NOT_LEADER);
-    const batch = new Batch(this.around);
+    const batch = new Batch(this.deps);
     const failure = await batch.lock([toRead(address)], 'wait');
     if (failure === undefined) return this.#runLocked(batch, jobs);
     batch.abort();
@@ -75,32 +78,34 @@ export class BatchRunner {
   }
 
   async #runPrograms(jobs: readonly Job[]): Promise<readonly Job[]> {
-    const { quorum, strict } = this.around;
+    const { quorum, strict } = this.deps;
     const [first] = jobs;
     if (jobs.length > 1 && first.isLong) {
-      const line = byClientAndKeys(jobs).find((each) => each.includes(first)) ?? [];
-      const others = jobs.filter((job) => !line.includes(job));
-      await Promise.all([this.#apart([first]).then(() => this.#apart(line.slice(1))), this.#apart(others)]);
+      const sequence = byClientAndKeys(jobs).find((each) => each.includes(first)) ?? [];
+      const others = jobs.filter((job) => !sequence.includes(job));
+      await Promise.all([
+        this.#runSeparately([first]).then(() => this.#runSeparately(sequence.slice(1))),
+        this.#runSeparately(others),
+      ]);
       return [];
     }
     if (strict.isOn) for (const job of jobs) job.keys = withoutOtherGuesses(strict, job.keys);
     const wanted = keysOf(jobs);
-    const hindered = strict.isOn ? strictHindrance(strict, wanted) : undefined;
-    if (jobs.length > 1 && (hindered !== undefined || wanted.length > TRANSACTION_KEYS_MAX))
-      return this.#oneByOne(jobs);
-    if (hindered !== undefined) {
-      const mayEnd = hindered.address !== undefined && (await strict.waits(hindered.address, this.#sinceUs));
-      return mayEnd ? jobs : this.#fail(jobs, hindered.failure);
+    const blocked = strict.isOn ? strictBlocker(strict, wanted) : undefined;
+    if (jobs.length > 1 && (blocked !== undefined || wanted.length > TRANSACTION_KEYS_MAX)) return this.#oneByOne(jobs);
+    if (blocked !== undefined) {
+      const mayEnd = blocked.address !== undefined && (await strict.waits(blocked.address, this.#sinceUs));
+      return mayEnd ? jobs : this.#fail(jobs, blocked.failure);
     }
     if (wanted.length > TRANSACTION_KEYS_MAX && first instanceof ProgramJob) {
       // Locking this many keys would block all other clients.
       await first.runUnlocked();
       return this.#end(jobs, undefined);
     }
-    const mayCheck = wanted.length > 0 && this.around.batches.isOn() && jobs.every(({ retries }) => retries === 0);
+    const mayCheck = wanted.length > 0 && this.deps.batches.isEnabled() && jobs.every(({ retries }) => retries === 0);
     const kind = mayCheck && wanted.every(({ address }) => isLeader(quorum, address)) ? 'checked' : undefined;
     if (kind === 'checked') {
-      const batch = new Batch(this.around, kind);
+      const batch = new Batch(this.deps, kind);
       if (wanted.every(({ address }) => batch.lockNow(address))) return this.#runLocked(batch, jobs);
       batch.abort();
     }
@@ -112,19 +117,19 @@ export class BatchRunner {
     wanted: readonly WantedKey[],
     kind: 'checked' | undefined,
   ): Promise<readonly Job[]> {
-    const { quorum } = this.around;
-    const needed = eachOnce(jobs.flatMap(({ keys }) => keys.filter(({ isGuess }) => isGuess !== true)));
+    const { quorum } = this.deps;
+    const needed = dedupeKeys(jobs.flatMap(({ keys }) => keys.filter(({ isGuess }) => isGuess !== true)));
     if (jobs.length > 1 || needed.length < wanted.length || !this.#haveOneLeader(wanted)) {
-      const batch = new Batch(this.around, kind);
-      const failure = await within(quorum.world.timers, TRY_LOCK_MS_MAX, batch.lock(wanted, 'try'));
+      const batch = new Batch(this.deps, kind);
+      const failure = await withTimeout(quorum.world.timers, TRY_LOCK_MS_MAX, batch.lock(wanted, 'try'));
       if (failure === undefined) return this.#runLocked(batch, jobs);
       batch.abort();
-      // No job waits for a key that it does not need.
+      // Split the batch, so that no job waits for a key that it does not need.
       const groups = byKeys(jobs);
-      if (groups.length > 1) return Promise.all(groups.map((group) => this.#apart(group))).then(() => []);
+      if (groups.length > 1) return Promise.all(groups.map((group) => this.#runSeparately(group))).then(() => []);
     }
-    // Guessed keys are left out: whoever holds the declared ones may need them.
-    const batch = new Batch(this.around, kind);
+    // Leave out the predicted keys, because the current holder of the declared keys may need them.
+    const batch = new Batch(this.deps, kind);
     const failure = await batch.lock(needed, 'wait', LOCK_WAIT_MS_MAX);
     if (failure === undefined) return this.#runLocked(batch, jobs);
     batch.abort();
@@ -132,35 +137,37 @@ export class BatchRunner {
   }
 
   #haveOneLeader(wanted: readonly WantedKey[]): boolean {
-    return new Set(wanted.map(({ address }) => leaderOf(this.around.quorum, address)?.id)).size <= 1;
+    return new Set(wanted.map(({ address }) => leaderOf(this.deps.quorum, address)?.id)).size <= 1;
   }
 
   async #runLocked(batch: Batch, jobs: readonly Job[]): Promise<readonly Job[]> {
-    const { count, isLate, failure: unloaded } = await runJobs(batch, jobs);
+    const { count, isLate, failure: loadFailure } = await runJobs(batch, jobs);
     const [ran, rest] = [jobs.slice(0, count), jobs.slice(count)];
-    if (unloaded !== undefined || count === 0) {
-      batch.abort(unloaded !== undefined);
+    if (loadFailure !== undefined || count === 0) {
+      batch.abort(loadFailure !== undefined);
       for (const job of ran) if (job.state === 'run') job.state = 'waiting';
-      if (unloaded === undefined)
+      if (loadFailure === undefined)
         return rest[0].misses < TRANSACTION_RUNS_MAX
           ? jobs
           : [...this.#end([rest[0]], TOO_MANY_RUNS), ...rest.slice(1)];
-      // The load may have been for only one of the jobs.
-      return jobs.length > 1 && unloaded !== KEEPS_CHANGING ? this.#oneByOne(jobs) : this.#fail(jobs, unloaded, batch);
+      // The failed load may concern only one job, so retry the jobs individually.
+      return jobs.length > 1 && loadFailure !== KEEPS_CHANGING
+        ? this.#oneByOne(jobs)
+        : this.#fail(jobs, loadFailure, batch);
     }
     const failure = await new Promise<Failure | undefined>((resolve) => {
       new Commit(batch, ran, resolve, rest.length === 0 ? this.unlocked : undefined).start();
     });
-    if (isLate) await endOfTick(this.around.quorum.world.timers);
+    if (isLate) await endOfTick(this.deps.quorum.world.timers);
     if (failure === undefined || mayHaveWritten(failure)) return [...this.#end(ran, failure), ...rest];
     for (const job of ran) if (job.state === 'run') job.state = 'waiting';
     return [...(await this.#fail(ran, failure, batch)), ...rest];
   }
 
-  /** Nothing was written. */
+  /** Retries or fails the jobs of a batch that wrote nothing. */
   async #fail(jobs: readonly Job[], failure: Failure, batch?: Batch): Promise<readonly Job[]> {
     if (batch?.remote !== undefined && batch.strict === undefined && this.#mayWaitOut(jobs, failure)) {
-      await sleep(this.around.quorum.world.timers, RETRY_MS);
+      await sleep(this.deps.quorum.world.timers, RETRY_MS);
       return jobs;
     }
     if (
@@ -170,19 +177,22 @@ export class BatchRunner {
       failure === NOT_ACCEPTED
     ) {
       if (failure !== NOT_ACCEPTED || jobs[0].retries > 0)
-        await sleep(this.around.quorum.world.timers, failure === KEEPS_CHANGING ? AGREE_PAUSE_MS : RETRY_MS);
+        await sleep(this.deps.quorum.world.timers, failure === KEEPS_CHANGING ? SYNC_RETRY_MS : RETRY_MS);
       const exhausted = jobs.filter((job) => ++job.retries > RETRIES_MAX);
       this.#end(exhausted, failure === KEEPS_CHANGING ? failure : LEADER_GONE);
       return jobs;
     }
     // The failure may concern only one job's keys or writes.
-    const isOfOne = jobs[0].address === undefined || failure.code === 'Refused' || lacksRoom(failure);
-    return jobs.length > 1 && isOfOne ? this.#oneByOne(jobs) : this.#end(jobs, beforeWriting(failure));
+    const mayBeJobSpecific = jobs[0].address === undefined || failure.code === 'Refused' || isDiskFull(failure);
+    return jobs.length > 1 && mayBeJobSpecific ? this.#oneByOne(jobs) : this.#end(jobs, beforeWriting(failure));
   }
 
-  /** Only for programs at their origin. Other jobs are retried by the request that has brought them. */
+  /**
+   * Whether to retry after a transient quorum failure. Applies only to programs on their origin node; other jobs are
+   * retried by the request that submitted them.
+   */
   #mayWaitOut(jobs: readonly Job[], failure: Failure): boolean {
-    const { quorum } = this.around;
+    const { quorum } = this.deps;
     const nowUs = quorum.world.clock.monotonicUs();
     return jobs.every((job) => {
       if (!(job instanceof ProgramJob) || !('needed' in failure)) return false;
@@ -193,19 +203,19 @@ export class BatchRunner {
   }
 
   async #oneByOne(jobs: readonly Job[]): Promise<readonly Job[]> {
-    const runInOrder = async (line: readonly Job[]): Promise<void> => {
-      for (const job of line) await this.#apart([job]);
+    const runInOrder = async (sequence: readonly Job[]): Promise<void> => {
+      for (const job of sequence) await this.#runSeparately([job]);
     };
     await Promise.all((jobs[0].address === undefined ? byClientAndKeys(jobs) : [jobs]).map(runInOrder));
     return [];
   }
 
-  #apart(jobs: readonly Job[]): Promise<void> {
-    return new BatchRunner(this.around).run(jobs.filter(isOpen));
+  #runSeparately(jobs: readonly Job[]): Promise<void> {
+    return new BatchRunner(this.deps).run(jobs.filter(isPending));
   }
 
   #end(jobs: readonly Job[], failure: Failure | undefined): readonly Job[] {
-    const { counters } = this.around.quorum;
+    const { counters } = this.deps.quorum;
     for (const job of jobs) {
       if (job.address === undefined && failure?.code === 'Overloaded') counters.transactions_given_up++;
       if (failure?.code === 'Unavailable') counters.write_quorum_failures++;
@@ -215,28 +225,31 @@ export class BatchRunner {
   }
 }
 
-function isOpen({ state }: Job): boolean {
+function isPending({ state }: Job): boolean {
   return state !== 'ended';
 }
 
-/** A guess must not be the reason why a job is refused for mixing strict keys and others. */
+/** Drops predicted keys that would get a job rejected for mixing strict and non-strict keys. */
 function withoutOtherGuesses(strict: StrictKeys, keys: readonly WantedKey[]): readonly WantedKey[] {
   if (!keys.some(({ isGuess }) => isGuess)) return keys;
   const isStrict = keys.some(({ address, isGuess }) => isGuess !== true && strict.covers(address));
   return keys.filter(({ address, isGuess }) => isGuess !== true || strict.covers(address) === isStrict);
 }
 
-/** Why one batch cannot have these keys now. `address` is a key for which it may wait. */
-function strictHindrance(
+/**
+ * Returns the reason why strict mode prevents locking these keys in one batch, if any. If `address` is set, waiting for
+ * that key may help.
+ */
+function strictBlocker(
   strict: StrictKeys,
   wanted: readonly WantedKey[],
 ): { failure: Failure; address?: Address } | undefined {
   const covered = wanted.filter(({ address }) => strict.covers(address));
   if (covered.length === 0) return undefined;
-  if (covered.length < wanted.length) return { failure: BOTH_KINDS };
+  if (covered.length < wanted.length) return { failure: MIXED_STRICT_KEYS };
   if (covered.length > TRANSACTION_KEYS_MAX) return { failure: TOO_MANY_STRICT };
   for (const { address } of covered) {
-    const failure = strict.hindrance(address);
+    const failure = strict.blocker(address);
     if (failure !== undefined) return { failure, address };
   }
   return undefined;

@@ -1,8 +1,11 @@
-/** HOT PATH. A locked key within a batch: its object, and its live value once a command has needed that. */
+/**
+ * HOT PATH. The state of one locked key within a batch (unrelated to hash slots): its object and, once a command needs
+ * it, its decoded value.
+ */
 
-import type { KeyHeld } from '../collections/data-type.js';
+import type { KeyState } from '../collections/data-type.js';
 import type { KeyContext } from '../collections/key-command.js';
-import { keyHeld } from '../collections/key-held.js';
+import { keyStateOf } from '../collections/key-state.js';
 import type { LargeKey } from '../collections/large-collections.js';
 import type { ManyRows } from '../collections/many-rows.js';
 import type { OneRow } from '../collections/one-row.js';
@@ -15,7 +18,7 @@ import { TOO_MANY_ACTORS } from '../quorum/put-refusals.js';
 import { highestSeen, siblingsRefusal, successorOf } from '../quorum/successor.js';
 import type { Address } from '../ring/address.js';
 import type { Summary } from '../storage/counts/tally.js';
-import type { Applying } from '../updates/held.js';
+import type { UpdateEnv } from '../updates/update-kind.js';
 import type { ActorId } from '../versioning/actor.js';
 import { readActor } from '../versioning/actor.js';
 import type { ObjectBytes } from '../versioning/codec.js';
@@ -24,28 +27,31 @@ import { newestKind, siblingCount } from '../versioning/encoded.js';
 import { LARGE } from '../versioning/kinds.js';
 import type { Dot, VersionVector } from '../versioning/object.js';
 import type { Peer } from '../wire/peer.js';
-import { ENCODED_AT_ONCE_MAX } from './limits.js';
+import { SYNC_ENCODE_MAX } from './limits.js';
 import type { LockedKey } from './locked-key.js';
 
 export class Slot implements KeyContext, LargeKey {
   readonly address: Address;
   readonly flushedUpTo: number;
-  /** The locked object with the writes of the batch, except those in the log of a live value. */
+  /** The key's object, including the batch's writes except those still in a decoded value's log. */
   object: ObjectBytes | null;
   /** The decoded form of `object`. Never an empty collection. */
   oneRow: OneRow | undefined;
-  /** The collection under the locked header. It is the key's value only while `isManyRows`. */
+  /**
+   * The many-row collection that the key held when it was locked. It is the key's value only while `isManyRows` is
+   * true.
+   */
   manyRows: ManyRows | undefined;
   summary: Summary | undefined;
   leaderRows: RowSource | undefined;
-  /** Whether jobs ran on it before it was locked. */
+  /** Whether jobs ran on this slot speculatively, before the key was locked. */
   isAssumed = false;
   isUndeclared = false;
-  /** The time of the job that uses it. */
+  /** The wall-clock time of the job that is using the slot. */
   nowMs = 0;
   #actorId: ActorId | undefined;
-  #place = -1;
-  #held: KeyHeld | undefined;
+  #position = -1;
+  #held: KeyState | undefined;
   #heldOf: ObjectBytes | null = null;
   /** The last result of `current`. */
   #encoded: { readonly live: OneRow; readonly version: number; readonly object: ObjectBytes } | undefined;
@@ -54,7 +60,7 @@ export class Slot implements KeyContext, LargeKey {
     private readonly quorum: QuorumDependencies,
     readonly key: LockedKey,
     readonly leader: Target,
-    /** False: the key was locked only to be overwritten. */
+    /** False if the key was locked only to be overwritten. */
     readonly isRead: boolean,
   ) {
     this.address = key.address;
@@ -72,26 +78,26 @@ export class Slot implements KeyContext, LargeKey {
     return this.#actorId;
   }
 
-  get place(): number {
-    if (this.#place < 0) {
+  get position(): number {
+    if (this.#position < 0) {
       const { targets } = placementOf(this.quorum, this.address);
-      this.#place = Math.max(
+      this.#position = Math.max(
         0,
         targets.findIndex(({ id }) => id === this.leader.id),
       );
     }
-    return this.#place;
+    return this.#position;
   }
 
-  /** Whether its database was flushed since it was locked. What is built on it must not be written. */
+  /** Whether the key's database was flushed after the key was locked. If so, the slot's writes must be dropped. */
   get isFlushed(): boolean {
     return this.flushedUpTo !== this.quorum.replica.flushedUpTo(this.address.db);
   }
 
-  /** What `object` means, as of the first job that asked. */
-  get held(): KeyHeld {
+  /** The decoded state of `object`. It is cached, so expiry is evaluated at the time of first access. */
+  get held(): KeyState {
     if (this.#held === undefined || this.#heldOf !== this.object) {
-      this.#held = keyHeld(this.quorum, this.address, this.object, this.nowMs);
+      this.#held = keyStateOf(this.quorum, this.address, this.object, this.nowMs);
       this.#heldOf = this.object;
     }
     return this.#held;
@@ -108,19 +114,19 @@ export class Slot implements KeyContext, LargeKey {
     return this.leaderRows?.clock() ?? this.quorum.replica.elements.clock(this.address);
   }
 
-  /** Whether its collection must grow, or has too many changes to encode at once. */
+  /** Whether the collection must be converted to many rows, or has too many changes to encode synchronously. */
   commitsSlowly(oneRowElementsMax: number): boolean {
     const { manyRows, oneRow } = this;
     if (oneRow !== undefined)
       return oneRow.deferred !== undefined || (oneRow.isChanged && oneRow.size > oneRowElementsMax);
-    return manyRows !== undefined && manyRows.log.length > ENCODED_AT_ONCE_MAX && this.isManyRows;
+    return manyRows !== undefined && manyRows.log.length > SYNC_ENCODE_MAX && this.isManyRows;
   }
 
   nextDot(): Dot {
     return { actor: this.actorId, counter: this.quorum.hybridClock.next() };
   }
 
-  /** The object with all writes of the batch. The live value stays as it is. */
+  /** Returns the object with all of the batch's writes applied. The decoded value is kept. */
   current(): ObjectBytes | null | Failure {
     const live = this.oneRow;
     live?.copyDeferred();
@@ -132,7 +138,10 @@ export class Slot implements KeyContext, LargeKey {
     return object;
   }
 
-  /** The object after a write under the leader's actor. `counter` is for a single value; the default is a new one. */
+  /**
+   * Returns the object that results from a write under the leader's actor. `counter` may be given for a single value,
+   * and defaults to a new counter.
+   */
   successor(
     before: ObjectBytes | null,
     context: VersionVector | undefined,
@@ -145,8 +154,7 @@ export class Slot implements KeyContext, LargeKey {
     return object === undefined ? TOO_MANY_ACTORS : (siblingsRefusal(object, before, quorum.objectBytesMax) ?? object);
   }
 
-  /** What an update needs to know of this node. */
-  applying(): Applying {
+  updateContext(): UpdateEnv {
     const { keyspaces } = this.quorum;
     return {
       nowMs: this.nowMs,

@@ -1,4 +1,7 @@
-/** What requests need of [strict keyspaces](../strict/README.md). All that is asked of a strict key is a transaction, but for some reads. */
+/**
+ * The request path's interface to [strict keyspaces](../strict/README.md). Every operation on a strict key runs as a
+ * transaction, except for some reads.
+ */
 import type { Failure } from '../failure.js';
 import type { Target } from '../placement/target.js';
 import type { RowsToWrite } from '../quorum/row-put.js';
@@ -8,50 +11,65 @@ import type { ObjectBytes } from '../versioning/codec.js';
 import type { Written } from '../versioning/encoded.js';
 import type { Slot } from './slot.js';
 
-/** null: nothing is there. Undefined: it has to be read by a transaction. */
-export type QuickDone = (object: ObjectBytes | null | undefined) => void;
+/** `object` is null if the key is missing, or undefined if it must be read in a transaction. */
+export type FastReadDone = (object: ObjectBytes | null | undefined) => void;
 
-/** Strict keys that a lead gives to a transaction. */
-export interface KeysGiven {
-  /** For `StrictTransaction.took`. */
-  readonly terms: Buffer;
-  /** Whether databases were flushed or swapped since. */
+/** A leader's grant of strict keys to a transaction. */
+export interface StrictGrant {
+  /** The encoded epoch configuration, for `StrictTransaction.addGrant`. */
+  readonly epochConfig: Buffer;
+  /** Whether a database was flushed or swapped after the grant. */
   isFlushed(): boolean;
-  /** The lead lets the keys go without knowing what the transaction has written, or may yet write. */
-  isLost(): void;
+  /** Called when the leader unlocks the keys without knowing what the transaction wrote or may still write. */
+  markLost(): void;
 }
 
 export interface StrictTransaction {
-  /** A lead has given keys. False: they do not go with those before, and it has to begin anew. */
-  took(lead: Target, terms: Buffer | undefined): boolean;
-  /** The write that resolves the key's siblings, or deletes it after its expiry. Undefined: none is needed. */
-  tidied(slot: Slot): Written | undefined;
-  /** For a large collection that it puts under this key. */
-  rowsAhead(owner: Address): RowsToWrite;
-  /** Has the rows decided, and gives the keys back. Unless the failure says so, nothing was written. Never rejects. */
-  commit(leads: readonly Target[], rows: readonly FinalRow[]): Promise<Failure | undefined>;
+  /**
+   * Records a leader's grant. Returns false if it conflicts with earlier grants, in which case the transaction must
+   * restart.
+   */
+  addGrant(leader: Target, epochConfig: Buffer | undefined): boolean;
+  /** Returns the write that resolves the key's siblings or deletes it after expiry, or undefined if none is needed. */
+  normalizingWrite(slot: Slot): Written | undefined;
+  /** Returns a writer for the rows of a large collection that the transaction creates under this key. */
+  stagedRows(owner: Address): RowsToWrite;
+  /**
+   * Commits the rows by majority vote and unlocks the keys. After a failure nothing was written, unless the failure
+   * says otherwise. Never rejects.
+   */
+  commit(leaders: readonly Target[], rows: readonly FinalRow[]): Promise<Failure | undefined>;
 }
 
 export interface StrictKeys {
   /** HOT PATH. Whether any key is strict. */
   readonly isOn: boolean;
-  /** HOT PATH. Whether the row is of a strict key, or of one that is becoming so. */
+  /** HOT PATH. Whether the row belongs to a key that is strict or becoming strict. */
   covers(address: Address): boolean;
-  /** Why a transaction can't have a key now. */
-  hindrance(address: Address): Failure | undefined;
-  /** Waits a moment for a hindrance to end. False: it has waited long enough since then (monotonic). */
+  /** Returns the reason why a transaction can't lock the key now, if any. */
+  blocker(address: Address): Failure | undefined;
+  /**
+   * Waits briefly for the key to become available. Resolves to false once the wait that began at `sinceUs` (monotonic)
+   * has timed out.
+   */
   waits(address: Address, sinceUs: number): Promise<boolean>;
-  /** Reads a key at the end of this turn, if it can. Until then `withdraw` ends that, and returns true. `done` is called later. */
-  read(address: Address, done: QuickDone): { withdraw(): boolean } | undefined;
-  /** For the transaction of this node with that id. `unlock` releases its locks at a leader. */
-  begin(id: number, unlock: (lead: Target, isUnsure: boolean) => void): StrictTransaction;
-  /** At the lead, which has their turns: has the own replica hold all that is decided of these keys. Undefined: it is not the lead. */
-  give(addresses: readonly Address[]): Promise<KeysGiven | Failure | undefined>;
-  /** Runs a transaction on the key that changes nothing. Resolves to whether it has ended well. */
+  /**
+   * Schedules a read for the end of this tick, if possible. Until then, `withdraw` cancels it and returns true. `done`
+   * is never called synchronously.
+   */
+  read(address: Address, done: FastReadDone): { withdraw(): boolean } | undefined;
+  /** Starts the strict part of this node's transaction `id`. `unlock` releases its locks at a leader. */
+  begin(id: number, unlock: (leader: Target, mayLackRows: boolean) => void): StrictTransaction;
+  /**
+   * Called on the leader with the keys locked. Ensures that the local replica has all their committed writes. Resolves
+   * to undefined if this node is not the leader.
+   */
+  grant(addresses: readonly Address[]): Promise<StrictGrant | Failure | undefined>;
+  /** Runs a no-op transaction on the key. Resolves to whether it succeeded. */
   touch(address: Address): Promise<boolean>;
-  /** Whether this node has an epoch for the key, and no earlier vote on it is open. */
-  leads(address: Address): boolean;
+  /** Whether this node holds an epoch for the key, and no earlier prepared write on it is unresolved. */
+  isLeader(address: Address): boolean;
 }
 
-/** A node that has not heard yet that a key is strict has asked for it the other way. */
+/** The requester does not know yet that the key is strict, and sent a non-strict request. */
 export const IS_STRICT: Failure = { code: 'Overloaded', reason: 'the keyspace has just become strict' };

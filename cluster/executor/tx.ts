@@ -1,15 +1,17 @@
 /**
- * HOT PATH. One run of a job: its only way to reach data. Every call returns at once, and its writes stay in the batch until the commit.
+ * HOT PATH. One run of a job, and the job's only access to data. All calls are synchronous, and writes stay in the
+ * batch until the commit.
  *
- * A key that is not locked is a *miss*. The job goes on with an assumption about it, so that one run finds all missing keys. Where nothing
- * can be assumed the run is *stuck*: the job should end, and runs again when the batch has what it has missed.
+ * Accessing an unlocked key is a *miss*. The job continues with an assumed value, so that one run finds all missing
+ * keys. If no value can be assumed, the run is *stuck*: the job should stop, and is rerun once the batch has the
+ * missing data.
  */
 
 import assert from 'node:assert/strict';
 import type { DataType } from '../collections/data-type.js';
-import { NotRead } from '../collections/data-type.js';
+import { NotLoaded } from '../collections/data-type.js';
 import type { CommandRequest, KeyCommand, Need, Work } from '../collections/key-command.js';
-import { workNow } from '../collections/key-command.js';
+import { runToCompletion } from '../collections/key-command.js';
 import { KEEPS_CHANGING } from '../collections/large-collections.js';
 import { CACHED_ROW_BYTES_MIN } from '../collections/limits.js';
 import type { LiveValue } from '../collections/live-value.js';
@@ -20,44 +22,53 @@ import type { ReadDone } from '../quorum/get.js';
 import { placementOf } from '../quorum/key-placement.js';
 import { beforeWriting } from '../quorum/outcome.js';
 import { Address } from '../ring/address.js';
-import type { Change } from '../updates/change.js';
-import { applyAgain, applyChange } from '../updates/change.js';
-import type { ChangeOutcome } from '../updates/held.js';
-import { seenOfRows } from '../updates/held.js';
-import { incrementQuickly } from '../updates/increment.js';
+import { tryFastIncrement } from '../updates/increment.js';
+import type { Update } from '../updates/update.js';
+import { applyRetry, applyUpdate } from '../updates/update.js';
+import type { UpdateOutcome } from '../updates/update-kind.js';
+import { deletionClock } from '../updates/update-kind.js';
 import { type CollectionType, collectionTypeOf, encodeSeen } from '../versioning/collection.js';
 import type { Written } from '../versioning/encoded.js';
 import { keyExpiryMs } from '../versioning/key-expiry.js';
 import { COLLECTION } from '../versioning/kinds.js';
 import type { VersionVector } from '../versioning/object.js';
-import type { KeysExpected } from '../wire/messages.js';
+import type { KeyPrefetcher } from '../wire/messages.js';
 import type { Batch } from './batch.js';
-import type { ClientPut, CommandDone, Keys, ModifyDone, OpenKey, PutsDone, RunWithin, WriteDone } from './keys.js';
+import type {
+  ClientPut,
+  CommandDone,
+  Keys,
+  ModifyDone,
+  OpenKey,
+  PutsDone,
+  TransactionBody,
+  WriteDone,
+} from './keys.js';
 import type { WantedKey } from './locked-key.js';
 import type { Slot } from './slot.js';
 
 /** No client sees this, because the job runs again. */
-const STUCK: Failure = { code: 'Refused', reason: 'the transaction has not taken this key' };
+const STUCK: Failure = { code: 'Refused', reason: 'the transaction has not locked this key' };
 const NO_COMMANDS: Failure = { code: 'Refused', reason: 'this node runs no commands on keys' };
 const PREVIOUS_UNKNOWN: Failure = {
   code: 'OutcomeUnknown',
-  reason: 'the coordinator became unreachable, and what it changed can not be told from what was there',
+  reason: 'the coordinator became unreachable, and its update can not be distinguished from the previous value',
 };
 const NEEDS_CLOCK: Need = { kind: 'clock' };
 const NEEDS_ALL: Need = { kind: 'all' };
 const NO_KEYS: readonly Address[] = [];
 
 export class Tx implements Keys {
-  /** The keys that it has used without a lock, or of which it needs more elements. */
+  /** The keys that this run used without a lock, or for which it needs more elements. */
   missing = NO_KEYS;
-  /** What it needs of many-row collections. */
+  /** The parts of many-row collections that must be loaded for a rerun. */
   needs: Map<Slot, Need[]> | undefined;
   isStuck = false;
   usesUndeclared = false;
   /** Why the job cannot run in this batch. */
   failure: Failure | undefined;
   /** Whether the job takes long, and must run again in a batch of its own. */
-  isToBeAlone = false;
+  needsOwnBatch = false;
   hasEnded = false;
   onEnd: (() => void) | undefined;
   /** The slot of the latest call. */
@@ -73,10 +84,10 @@ export class Tx implements Keys {
     this.#batch = batch;
     this.#isSingleKey = job.address !== undefined;
     this.#isAlone = isAlone;
-    this.#nowMs = batch.around.quorum.world.clock.nowMs();
+    this.#nowMs = batch.deps.quorum.world.clock.nowMs();
   }
 
-  /** Whether the run stands without anything further. */
+  /** Whether the run is valid without further locks or loads. */
   get isClean(): boolean {
     return this.missing.length === 0 && !this.isStuck;
   }
@@ -86,19 +97,19 @@ export class Tx implements Keys {
     this.onEnd?.();
   }
 
-  givesUp(): void {
+  abortRun(): void {
     this.isStuck = true;
   }
 
-  runsAlone(): boolean {
+  requireOwnBatch(): boolean {
     if (this.#isAlone) this.#batch.keepAlive();
-    else this.isStuck = this.isToBeAlone = true;
+    else this.isStuck = this.needsOwnBatch = true;
     return this.#isAlone;
   }
 
-  /** Calls `goOn` after other requests have run. */
-  afterPause(goOn: () => void): void {
-    this.#batch.around.quorum.world.timers.endOfTurn(goOn);
+  /** Calls `resume` after other requests have run. */
+  afterPause(resume: () => void): void {
+    this.#batch.deps.quorum.world.timers.endOfTick(resume);
   }
 
   savepoint(): () => void {
@@ -106,16 +117,16 @@ export class Tx implements Keys {
     return () => this.#batch.rollback(savepoint);
   }
 
-  get ahead(): KeysExpected {
-    return this.#batch.around.quorum.replica.ahead;
+  get prefetcher(): KeyPrefetcher {
+    return this.#batch.deps.quorum.replica.prefetcher;
   }
 
   storedDatabase(number: number): number {
-    return this.#batch.around.databases.stored(number);
+    return this.#batch.deps.databases.stored(number);
   }
 
   addressOf(db: number, key: Buffer): Address {
-    return Address.ofUsual(db, key, this.#batch.around.quorum.routes.partitionCount);
+    return Address.intern(db, key, this.#batch.deps.quorum.routes.partitionCount);
   }
 
   get<T>(address: Address, state: T, done: ReadDone<T>): void {
@@ -125,7 +136,7 @@ export class Tx implements Keys {
     else done(state, undefined, object ?? undefined);
   }
 
-  getTogether(addresses: readonly Address[], done: ReadDone<number>): void {
+  getMany(addresses: readonly Address[], done: ReadDone<number>): void {
     for (const [index, address] of addresses.entries()) this.get(address, index, done);
   }
 
@@ -135,7 +146,7 @@ export class Tx implements Keys {
     done(state, failure, failure === undefined ? (slot?.object ?? undefined) : undefined);
   }
 
-  putTogether(rows: readonly ClientPut[], done: PutsDone): void {
+  putMany(rows: readonly ClientPut[], done: PutsDone): void {
     let failed: Failure | undefined;
     for (const { address, context, written } of rows) {
       this.put(address, context, written, undefined, (_state, failure) => {
@@ -145,31 +156,31 @@ export class Tx implements Keys {
     done(failed);
   }
 
-  modify<T>(address: Address, change: Change, state: T, done: ModifyDone<T>): void {
+  modify<T>(address: Address, change: Update, state: T, done: ModifyDone<T>): void {
     const result = this.update(address, change, undefined);
     if ('code' in result) done(state, result, false, undefined, undefined);
     else done(state, undefined, result.applied, result.previous, this.lastSlot?.object ?? undefined);
   }
 
-  /** Applies an update. `ranSince`: as in `UpdateJob`. */
-  update(address: Address, change: Change, ranSince: number | undefined): ChangeOutcome | Failure {
+  /** Applies an update. See `UpdateJob.ranSince` for `ranSince`. */
+  update(address: Address, change: Update, ranSince: number | undefined): UpdateOutcome | Failure {
     const slot = this.#slot(address, change);
     if (slot === undefined || (change.kind !== 'increment' && !this.#isCounted(slot))) return STUCK;
-    const unsettled = this.#batch.settle(slot);
-    if (unsettled !== undefined) return unsettled;
+    const failure = this.#batch.materialize(slot);
+    if (failure !== undefined) return failure;
     const { object } = slot;
-    let outcome: ChangeOutcome | undefined;
-    if (ranSince !== undefined) outcome = applyAgain(object, change, slot.applying(), ranSince);
+    let outcome: UpdateOutcome | undefined;
+    if (ranSince !== undefined) outcome = applyRetry(object, change, slot.updateContext(), ranSince);
     else if (change.kind === 'increment')
-      outcome = incrementQuickly(object, change, slot.key.actor, this.#nowMs, slot.key.absentEpoch);
-    if (ranSince === undefined) outcome ??= applyChange(object, change, slot.applying());
+      outcome = tryFastIncrement(object, change, slot.key.actor, this.#nowMs, slot.key.absentEpoch);
+    if (ranSince === undefined) outcome ??= applyUpdate(object, change, slot.updateContext());
     if (outcome === undefined) return PREVIOUS_UNKNOWN;
-    const { refusal, written, context, datedBackUs } = outcome;
+    const { refusal, written, context, backdateUs } = outcome;
     if (refusal !== undefined) return { code: 'NotApplicable', reason: refusal };
-    return (written && this.#batch.write(slot, context, written, datedBackUs)) ?? outcome;
+    return (written && this.#batch.write(slot, context, written, backdateUs)) ?? outcome;
   }
 
-  elementsSeen(address: Address): VersionVector {
+  elementsClock(address: Address): VersionVector {
     const slot = this.#slot(address);
     return slot !== undefined && this.#isCounted(slot) ? slot.rowClock : new Map();
   }
@@ -192,7 +203,7 @@ export class Tx implements Keys {
     const live = slot && (slot.isManyRows ? this.#manyRows(slot, need) : this.#oneRow(slot, undefined));
     if (slot === undefined || live === undefined || live.isMissing) return undefined;
     if (live instanceof OneRow) slot.oneRow = live;
-    else live.isUsedWhole ||= names === undefined;
+    else live.isFullyUsed ||= names === undefined;
     const add = (write: (target: OneRow) => void): void => {
       assert(live instanceof OneRow, 'elements are copied into a many-row collection');
       this.#batch.logWrite(slot, live, live.log.length);
@@ -209,13 +220,13 @@ export class Tx implements Keys {
 
   command(address: Address, request: CommandRequest, done: CommandDone): void {
     const running = this.execute(address, request);
-    const answer = running === undefined || Buffer.isBuffer(running) ? running : workNow(running);
-    done(answer === undefined ? STUCK : undefined, answer);
+    const reply = running === undefined || Buffer.isBuffer(running) ? running : runToCompletion(running);
+    done(reply === undefined ? STUCK : undefined, reply);
   }
 
-  /** Runs a command. Undefined, also as the result of the work: the run is stuck. */
+  /** Runs a command. The result, whether immediate or from the returned `Work`, is undefined if the run is stuck. */
   execute(address: Address, request: CommandRequest): Buffer | Work<Buffer | undefined> | undefined {
-    const { commands } = this.#batch.around.large.options;
+    const { commands } = this.#batch.deps.large.options;
     if (commands === undefined) return this.#fail(NO_COMMANDS);
     const command = Buffer.isBuffer(request) ? commands.decode(request) : request;
     const slot = this.#slot(address, command);
@@ -225,39 +236,42 @@ export class Tx implements Keys {
     const length = live?.log.length ?? 0;
     live?.log.beginCommand();
     try {
-      const answer = command.run(live, slot);
-      return Buffer.isBuffer(answer)
-        ? this.#ran(slot, live, length, answer)
-        : this.#runInSteps(slot, live, length, answer);
+      const reply = command.run(live, slot);
+      return Buffer.isBuffer(reply)
+        ? this.#finishCommand(slot, live, length, reply)
+        : this.#runInSteps(slot, live, length, reply);
     } catch (thrown) {
-      return this.#metGap(slot, live, length, thrown);
+      return this.#handleGap(slot, live, length, thrown);
     }
   }
 
-  /** The keys are locked already, or will be missed. */
-  transact(_wanted: readonly WantedKey[], run: RunWithin, done: (failure: Failure | undefined) => void): void {
+  /** A nested transaction runs inline. Its keys are either locked already or recorded as misses. */
+  transact(_wanted: readonly WantedKey[], run: TransactionBody, done: (failure: Failure | undefined) => void): void {
     run(this, () => done(undefined));
   }
 
   *#runInSteps(slot: Slot, live: LiveValue | undefined, length: number, work: Work<Buffer>): Work<Buffer | undefined> {
-    // The job may be abandoned at any pause.
+    // Add the undo entry first, because the job may be abandoned at any yield.
     if (live !== undefined) this.#batch.logWrite(slot, live, length);
     try {
-      return this.#ran(slot, live, length, yield* work);
+      return this.#finishCommand(slot, live, length, yield* work);
     } catch (thrown) {
-      return this.#metGap(slot, live, length, thrown);
+      return this.#handleGap(slot, live, length, thrown);
     }
   }
 
-  #metGap(slot: Slot, live: LiveValue | undefined, length: number, thrown: unknown): undefined {
-    if (!(thrown instanceof NotRead)) throw thrown;
+  #handleGap(slot: Slot, live: LiveValue | undefined, length: number, thrown: unknown): undefined {
+    if (!(thrown instanceof NotLoaded)) throw thrown;
     live?.rollback(length);
-    return this.#lacks(slot, { kind: 'gap', side: thrown.side }, true);
+    return this.#recordNeed(slot, { kind: 'gap', side: thrown.side }, true);
   }
 
-  /** Keeps a collection decoded, and moves any other result into the slot's object. `length` is that of the log before the command. */
-  #ran(slot: Slot, live: LiveValue | undefined, length: number, answer: Buffer): Buffer | undefined {
-    if (live === undefined) return answer;
+  /**
+   * Keeps a collection decoded, and encodes any other result into the slot's object. `length` is the log's length
+   * before the command.
+   */
+  #finishCommand(slot: Slot, live: LiveValue | undefined, length: number, reply: Buffer): Buffer | undefined {
+    if (live === undefined) return reply;
     const batch = this.#batch;
     const staysLive = live.type.name !== undefined && !live.isMissing;
     if (live.log.length > length) batch.logWrite(slot, live, length);
@@ -266,52 +280,54 @@ export class Tx implements Keys {
       if (staysLive) slot.oneRow = live;
       else if (live.isChanged) failure = batch.replace(slot, live.encode(), live.lastDot.counter);
     } else if (!staysLive && live instanceof ManyRows) {
-      if (batch.strict === undefined && batch.around.large.agreement.mayLackRows(slot.address)) return answer;
-      // Also after a read, if all elements have expired or a concurrent deletion has hidden them.
+      if (batch.strict === undefined && batch.deps.large.sync.mayLackRows(slot.address)) return reply;
+      // Delete the empty collection. This can also follow a read, if all elements have expired or a concurrent deletion
+      // has hidden them.
       failure = batch.replace(slot, {
         tombstone: true,
         expiryMs: 0,
-        value: encodeSeen(seenOfRows(live.head, slot.rowClock)),
+        value: encodeSeen(deletionClock(live.header, slot.rowClock)),
       });
     }
-    return failure === undefined ? answer : this.#fail(failure);
+    return failure === undefined ? reply : this.#fail(failure);
   }
 
-  /** The live value for a command. Undefined: the key holds another type, or the run is stuck. */
+  /** Returns the decoded value for a command, or undefined if the key holds another type or the run is stuck. */
   #open(slot: Slot, command: KeyCommand): LiveValue | undefined {
     const { type } = command;
     if (type?.replaces === true) {
-      const failure = this.#batch.settle(slot);
+      const failure = this.#batch.materialize(slot);
       return failure === undefined ? OneRow.open(type, slot.held, slot) : this.#fail(failure);
     }
     if (!slot.isManyRows) return this.#oneRow(slot, type);
     const { manyRows, held } = slot;
-    const stored = manyRows?.head.type ?? (held.newest && collectionTypeOf(held.newest.value));
+    const stored = manyRows?.header.type ?? (held.newest && collectionTypeOf(held.newest.value));
     if (type !== undefined && type.name !== stored) return undefined;
     const rows = this.#manyRows(slot, command);
-    if (rows !== undefined && command.visitsAll) rows.isUsedWhole = true;
+    if (rows !== undefined && command.visitsAll) rows.isFullyUsed = true;
     return rows;
   }
 
-  /** `type` undefined: whichever collection the key holds. */
+  /** An undefined `type` accepts any collection type. */
   #oneRow(slot: Slot, type: DataType | undefined): OneRow | undefined {
     const { address, object, oneRow } = slot;
     if (oneRow !== undefined) {
       oneRow.copyDeferred();
       return type === undefined || type === oneRow.type ? oneRow : undefined;
     }
-    const { large, oneRows, isCache } = this.#batch.around;
+    const { large, oneRows, isCache } = this.#batch.deps;
     const { held } = slot;
     const { newest } = held;
     if (object === null) {
-      // A cache reaps tombstones early. Rows of an evicted collection may still be there, and must stay hidden.
+      // With eviction enabled, tombstones are reaped early. Rows of an evicted collection may remain, and must stay
+      // hidden.
       const seen = type?.name !== undefined && isCache() ? new Map(slot.rowClock) : held.seen;
       return type && OneRow.open(type, seen === held.seen ? held : { ...held, seen }, slot);
     }
     if (newest?.kind !== COLLECTION) return type && OneRow.open(type, held, slot);
     const stored = large.options.commands?.types.get(collectionTypeOf(newest.value));
     if (stored === undefined || (type !== undefined && type !== stored)) return undefined;
-    // Programs use the same few keys again and again.
+    // Always cache for programs, which tend to reuse the same few keys.
     const isCached = !this.#isSingleKey || newest.value.length >= CACHED_ROW_BYTES_MIN;
     return (
       (isCached ? oneRows.checkOut(address, object, held, slot) : undefined) ??
@@ -320,31 +336,34 @@ export class Tx implements Keys {
   }
 
   #manyRows(slot: Slot, wanted: KeyCommand | Need): ManyRows | undefined {
-    slot.manyRows ??= this.#batch.around.large.checkOut(slot);
+    slot.manyRows ??= this.#batch.deps.large.checkOut(slot);
     const rows = slot.manyRows;
     if (rows?.isComplete === true) return rows;
     const need = 'kind' in wanted ? wanted : wanted.need();
     if (need.kind === 'clock') return undefined;
     const coverage = rows?.covers(need) ?? 'no';
-    if (coverage !== 'yes') this.#lacks(slot, need, coverage === 'no');
+    if (coverage !== 'yes') this.#recordNeed(slot, need, coverage === 'no');
     return coverage === 'no' ? undefined : rows;
   }
 
   /** Whether the clock of the element rows is complete, which a deletion needs. If not, the run is stuck. */
   #isCounted(slot: Slot): boolean {
-    if (!slot.isManyRows || this.#batch.around.large.isCounted(slot)) return true;
-    this.#lacks(slot, NEEDS_CLOCK, true);
+    if (!slot.isManyRows || this.#batch.deps.large.isCounted(slot)) return true;
+    this.#recordNeed(slot, NEEDS_CLOCK, true);
     return false;
   }
 
-  /** `use` decides whether the key may be used without a quorum read. Undefined: the run is stuck. */
-  #slot(address: Address, use?: Change | KeyCommand | 'overwrites'): Slot | undefined {
+  /**
+   * Returns the key's slot, or undefined if the run is stuck. `use` decides whether the key may be used without a
+   * quorum read.
+   */
+  #slot(address: Address, use?: Update | KeyCommand | 'overwrites'): Slot | undefined {
     const batch = this.#batch;
     let slot = this.lastSlot;
     if (slot?.address !== address) slot = batch.slots.get(address.name);
     if (slot === undefined) {
       slot = batch.lockNow(address);
-      // Only the batch of a tick locks declared keys this late.
+      // Only a tick batch locks declared keys lazily. In any other batch, this key must be undeclared.
       if (slot !== undefined) slot.isUndeclared = !batch.isInTick;
     }
     if (slot === undefined) {
@@ -367,14 +386,14 @@ export class Tx implements Keys {
   }
 
   /** Whether a single command only adds something, which merges with whatever the unreachable replicas hold. */
-  #merges(address: Address, { code }: Failure, use: Change | KeyCommand | 'overwrites' | undefined): boolean {
+  #merges(address: Address, { code }: Failure, use: Update | KeyCommand | 'overwrites' | undefined): boolean {
     if (code !== 'ReadQuorumNotMet' || !this.#isSingleKey || typeof use !== 'object') return false;
     if ('merges' in use) return use.merges;
-    // Others may have deleted the number, so only a primary that is caught up adds to it.
-    const { quorum } = this.#batch.around;
-    const { isPrimary, ownPlace, targets } = placementOf(quorum, address);
+    // The key may have been deleted on other replicas, so only a caught-up primary may increment it.
+    const { quorum } = this.#batch.deps;
+    const { isPrimary, ownPosition, targets } = placementOf(quorum, address);
     const { w } = quorum.keyspaces.ofRow(address);
-    return use.kind === 'increment' && isPrimary && quorum.leads.readersOf([targets[ownPlace]], w) === 0;
+    return use.kind === 'increment' && isPrimary && quorum.leaders.readersNeeded([targets[ownPosition]], w) === 0;
   }
 
   #miss(address: Address): void {
@@ -385,12 +404,12 @@ export class Tx implements Keys {
     (this.missing as Address[]).push(address);
   }
 
-  #lacks(slot: Slot, need: Need, isStuck: boolean): undefined {
+  #recordNeed(slot: Slot, need: Need, isStuck: boolean): undefined {
     this.#miss(slot.address);
     this.needs ??= new Map();
     const needs = this.needs.get(slot);
     if (needs === undefined) this.needs.set(slot, [need]);
-    // What a stuck run does next follows from a failure, and says nothing about what the job needs.
+    // Once a run is stuck, its later accesses result from the failure and do not show what the job really needs.
     else if (!this.isStuck || need.kind === 'names') needs.push(need);
     this.isStuck ||= isStuck;
     return undefined;

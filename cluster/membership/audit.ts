@@ -1,4 +1,4 @@
-/** Writes log lines about changes of the membership and about refusals, with the field `audit`. */
+/** Logs membership changes and rejections, marked with the field `audit`. */
 import type { Clock } from '../ports/clock.js';
 import { audit, type Log } from '../ports/log.js';
 import type { NodeId } from '../ring/ring.js';
@@ -11,7 +11,7 @@ const REFUSALS_REMEMBERED_MAX = 1_000;
 /** The value of `from` if this node itself, or its operator, was the cause. */
 export const THIS_NODE = 'this node';
 
-const WORDS: Record<EventKind, string> = {
+const MESSAGES: Record<EventKind, string> = {
   found: 'a node has founded the cluster',
   join: 'a node joins the cluster',
   leave: 'a node leaves the cluster',
@@ -21,7 +21,7 @@ const WORDS: Record<EventKind, string> = {
   update: 'a node has changed',
 };
 
-/** What can be refused. */
+/** The kinds of input or request that can be rejected. */
 export type Refused = 'gossip' | 'event' | 'holding' | 'history' | 'forget' | 'meet' | 'join';
 
 export class Audit {
@@ -33,8 +33,8 @@ export class Audit {
     private readonly clock: Clock,
   ) {}
 
-  /** Logs an event that is new here. `from`: the address of the node that told it, or `THIS_NODE`. */
-  happened({ by, dot, content }: MembershipEvent, member: Member | undefined, from: string): void {
+  /** Logs a newly learned event. `from` is the sender's address, or `THIS_NODE`. */
+  logEvent({ by, dot, content }: MembershipEvent, member: Member | undefined, from: string): void {
     const replaced = content?.kind === 'replace' ? content.replaced : undefined;
     const at = member && `${member.host}:${member.peerPort}`;
     const fields = {
@@ -43,16 +43,16 @@ export class Audit {
       zone: member?.zone,
       replaced,
     };
-    const words = content === undefined ? 'an event that only a newer version knows' : WORDS[content.kind];
-    this.log.info({ ...fields, by, counter: dot.counter }, words);
+    const message = content === undefined ? 'an event that only a newer version knows' : MESSAGES[content.kind];
+    this.log.info({ ...fields, by, counter: dot.counter }, message);
   }
 
-  /** Logs another change that concerns this node, `who`. */
-  note(what: string, who: NodeId, from: string, message: string): void {
+  /** Logs a change that affects node `who` but is not a membership event. */
+  logChange(what: string, who: NodeId, from: string, message: string): void {
     this.log.warn(audit(who, from, what), message);
   }
 
-  /** Logs a refusal. The same one for the same node is logged again only after a while. */
+  /** Logs a rejection. Identical rejections are logged at most once per `REFUSAL_LOG_PERIOD_MS`. */
   refused(refused: Refused, who: NodeId | undefined, from: string, reason: string): void {
     const nowUs = this.clock.monotonicUs();
     const name = `${refused} ${who} ${from} ${reason}`;

@@ -1,19 +1,19 @@
 /**
- * Finds out on which ports the other nodes serve clients. The history of the members has one port for each node. If
- * clients can use TLS there are two, and each client must be told the one for its own protocol.
+ * Discovers the client ports of other nodes. The membership log has one client port per node. With TLS there are two,
+ * and each client needs the port for its own protocol.
  *
- * Only a node that serves clients over TLS asks this, on each new link. If the peer is restarted, its link is new too.
+ * Only nodes that serve TLS clients send this query. They send it on every new link, which also covers peer restarts.
  *
  * ```
- *   question   nothing
- *   answer     u16 port for plaintext | u16 port for TLS; 0: none. Little-endian; later versions may append
+ *   request    empty
+ *   response   plaintext port u16 | TLS port u16; 0 if disabled. Little-endian; later versions may append fields
  * ```
  */
 
 import type { NodeId } from '../ring/ring.js';
 import type { Peer } from '../wire/peer.js';
-import { ask } from '../wire/peer-calls.js';
-import { type AnswerQuery, QUERY_KIND } from '../wire/queries.js';
+import { queryPeer } from '../wire/peer-calls.js';
+import { QUERY_KIND, type QueryResponder } from '../wire/queries.js';
 import type { Member } from './membership.js';
 
 /** The ports on which a node serves clients. 0: none. */
@@ -22,43 +22,46 @@ export interface ClientPorts {
   readonly tls: number;
 }
 
-const ANSWER_BYTES = 4;
+const RESPONSE_BYTES = 4;
 const PORT_MAX = 65_535;
-const NOTHING = Buffer.alloc(0);
+const EMPTY = Buffer.alloc(0);
 
-export class PortBook {
+export class PortRegistry {
   readonly #own: ClientPorts;
   readonly #self: Member;
-  readonly #heard = new Map<NodeId, ClientPorts>();
+  readonly #reported = new Map<NodeId, ClientPorts>();
 
-  /** Without `own` this node serves clients on the port that the members know, and without TLS. */
+  /** `own` defaults to the port in this node's membership entry, without TLS. */
   constructor(self: Member, own: ClientPorts | undefined) {
     this.#self = self;
     this.#own = own ?? { plain: self.port, tls: 0 };
   }
 
-  /** Answers `QUERY_KIND.clientPorts`. */
-  readonly answer: AnswerQuery = (_from, _body, answer) => {
-    const reply = Buffer.alloc(ANSWER_BYTES);
-    reply.writeUInt16LE(this.#own.plain, 0);
-    reply.writeUInt16LE(this.#own.tls, 2);
-    answer(reply);
+  /** Handles `QUERY_KIND.clientPorts`. */
+  readonly respond: QueryResponder = (_from, _body, reply) => {
+    const encoded = Buffer.alloc(RESPONSE_BYTES);
+    encoded.writeUInt16LE(this.#own.plain, 0);
+    encoded.writeUInt16LE(this.#own.tls, 2);
+    reply(encoded);
   };
 
   /** Asks a peer on a new link for its ports, if clients of this node need them. Never rejects. */
-  async learn(peer: Peer): Promise<void> {
+  async fetchPorts(peer: Peer): Promise<void> {
     if (this.#own.tls === 0) return;
-    let answer: Buffer | string = 'timeout';
-    while (answer === 'timeout') answer = await ask(peer, QUERY_KIND.clientPorts, NOTHING);
-    if (typeof answer === 'string' || answer.length < ANSWER_BYTES) return;
-    this.#heard.set(peer.id, { plain: answer.readUInt16LE(0), tls: answer.readUInt16LE(2) });
+    let reply: Buffer | string = 'timeout';
+    while (reply === 'timeout') reply = await queryPeer(peer, QUERY_KIND.clientPorts, EMPTY);
+    if (typeof reply === 'string' || reply.length < RESPONSE_BYTES) return;
+    this.#reported.set(peer.id, { plain: reply.readUInt16LE(0), tls: reply.readUInt16LE(2) });
   }
 
-  /** The ports of that node for clients. Until it has told them, this node assumes that they are like its own. */
+  /**
+   * Returns a member's client ports. Until the member reports them, they are assumed to follow the same layout as this
+   * node's.
+   */
   portsOf(member: Member): ClientPorts {
     if (member.id === this.#self.id) return this.#own;
-    const heard = this.#heard.get(member.id);
-    if (heard !== undefined) return heard;
+    const reported = this.#reported.get(member.id);
+    if (reported !== undefined) return reported;
     if (this.#own.tls === 0) return { plain: member.port, tls: 0 };
     if (this.#own.plain === 0) return { plain: 0, tls: member.port };
     const guess = member.port + this.#own.tls - this.#own.plain;

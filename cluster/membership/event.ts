@@ -1,21 +1,20 @@
 /**
- * An event in the history of the members, as bytes. They are the same in messages and on disk, and never change.
+ * The encoding of a membership event. It is the same on the wire and on disk, and an event's bytes never change.
  * Little-endian.
  *
  * ```
- *   0        1      2          8             16        36
- *   +--------+------+----------+-------------+---------+---------+----------------
- *   | format | kind | life (6) | counter u64 | by (20) | node 20 | by kind
- *   +--------+------+----------+-------------+---------+---------+----------------
- *     1               \_________ dot _______/   who       about
- *                                              says it    whom
+ *   0        1      2                 8             16        36
+ *   +--------+------+-----------------+-------------+---------+-----------+----------------
+ *   | format | kind | incarnation (6) | counter u64 | by (20) | node (20) | depends on kind
+ *   +--------+------+-----------------+-------------+---------+-----------+----------------
+ *     1              \____________ dot ____________/  author    subject
  *
  *   found, join, update   56: port u16 | peer port u16 | weight u16 | host bytes u8 | host | zone bytes u8 | zone
  *   replace               the same, then the replaced node's id (20)
  *   leave, forget, gone   nothing
  * ```
  *
- * Events with an unknown format or kind are kept and passed on unchanged.
+ * Events of an unknown format or kind are stored and forwarded unchanged.
  */
 
 import { readU64, writeU64 } from '../bytes/words.js';
@@ -28,15 +27,14 @@ export const EVENT_KIND = { found: 1, join: 2, leave: 3, forget: 4, gone: 5, rep
 
 export type EventKind = keyof typeof EVENT_KIND;
 
-/** The identity of an event. Events are ordered by counter, then by life. */
+/** Identifies an event. Events are ordered by counter, then by incarnation. */
 export interface EventId {
   /** µs since 1970, by a hybrid clock. 0 for the founders of the cluster. */
   readonly counter: number;
   /** 12 hex digits that identify the process which made the event. For a founder: the beginning of its id. */
-  readonly life: string;
+  readonly incarnation: string;
 }
 
-/** What an event says. */
 export type EventContent =
   | { readonly kind: 'found' | 'join' | 'update'; readonly node: NodeId; readonly member: Member }
   | { readonly kind: 'replace'; readonly node: NodeId; readonly member: Member; readonly replaced: NodeId }
@@ -54,7 +52,7 @@ export interface MembershipEvent {
 export const DOT_BYTES = 14;
 export const ID_BYTES = 20;
 const FORMAT = 1;
-export const LIFE_BYTES = 6;
+export const INCARNATION_BYTES = 6;
 const DOT_AT = 2;
 const BY_AT = DOT_AT + DOT_BYTES;
 const NODE_AT = BY_AT + ID_BYTES;
@@ -67,38 +65,41 @@ const kindNames = new Map<number, EventKind>(
 
 export function compareDots(a: EventId, b: EventId): number {
   if (a.counter !== b.counter) return a.counter - b.counter;
-  return a.life < b.life ? -1 : a.life > b.life ? 1 : 0;
+  return a.incarnation < b.incarnation ? -1 : a.incarnation > b.incarnation ? 1 : 0;
 }
 
-/** A dot as a key of maps. */
-export function dotText({ counter, life }: EventId): string {
-  return `${counter}.${life}`;
+/** Formats a dot for use as a map key. */
+export function dotText({ counter, incarnation }: EventId): string {
+  return `${counter}.${incarnation}`;
 }
 
-export function writeDot(bytes: Buffer, at: number, { life, counter }: EventId): void {
-  bytes.write(life, at, LIFE_BYTES, 'hex');
-  writeU64(bytes, at + LIFE_BYTES, counter);
+export function writeDot(bytes: Buffer, at: number, { incarnation, counter }: EventId): void {
+  bytes.write(incarnation, at, INCARNATION_BYTES, 'hex');
+  writeU64(bytes, at + INCARNATION_BYTES, counter);
 }
 
 function readDot(bytes: Buffer, at: number): EventId {
-  return { life: bytes.toString('hex', at, at + LIFE_BYTES), counter: readU64(bytes, at + LIFE_BYTES) };
+  return {
+    incarnation: bytes.toString('hex', at, at + INCARNATION_BYTES),
+    counter: readU64(bytes, at + INCARNATION_BYTES),
+  };
 }
 
-/** Makes an event, its bytes included. */
+/** Creates and encodes an event. */
 export function makeEvent(dot: EventId, by: NodeId, content: EventContent): MembershipEvent {
-  const head = Buffer.alloc(BODY_AT);
-  head[0] = FORMAT;
-  head[1] = EVENT_KIND[content.kind];
-  writeDot(head, DOT_AT, dot);
-  head.write(by, BY_AT, ID_BYTES, 'hex');
-  head.write(content.node, NODE_AT, ID_BYTES, 'hex');
-  const parts: Buffer[] = [head];
+  const header = Buffer.alloc(BODY_AT);
+  header[0] = FORMAT;
+  header[1] = EVENT_KIND[content.kind];
+  writeDot(header, DOT_AT, dot);
+  header.write(by, BY_AT, ID_BYTES, 'hex');
+  header.write(content.node, NODE_AT, ID_BYTES, 'hex');
+  const parts: Buffer[] = [header];
   if ('member' in content) parts.push(memberBytes(content.member));
   if ('replaced' in content) parts.push(Buffer.from(content.replaced, 'hex'));
   return { dot, by, content, bytes: Buffer.concat(parts) };
 }
 
-/** Reads an event (a copy), or returns the reason why it is invalid. */
+/** Decodes an event from a copy of `source`, or returns an error message. */
 export function readEvent(source: Buffer): MembershipEvent | string {
   if (source.length < BODY_AT) return 'an event is cut off';
   const bytes = Buffer.from(source);

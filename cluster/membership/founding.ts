@@ -1,8 +1,8 @@
-/** The first history of a node whose configuration names the founders of the cluster. */
+/** Builds the initial membership log from the founders listed in the configuration. */
 import type { NodeId } from '../ring/ring.js';
 import { type MembershipEvent, makeEvent } from './event.js';
-import { foundersOf, foundingDot } from './history.js';
 import type { Member } from './membership.js';
+import { foundersOf, foundingDot } from './membership-log.js';
 
 /** One event for each founder. All nodes make the same events. */
 export function foundingEvents(founders: readonly Member[]): MembershipEvent[] {
@@ -12,10 +12,10 @@ export function foundingEvents(founders: readonly Member[]): MembershipEvent[] {
 }
 
 /**
- * Whether the list in the configuration replaces the founders in the history. It does if nothing has happened yet and
- * the list only adds nodes or leaves some out. If it names other nodes instead of some, those have moved.
+ * Whether the configured list replaces the founders in the log. It does if the log has only founding events, and the
+ * list only adds or only removes nodes. A list that does both is taken to mean that nodes have changed address.
  */
-export function isListedAnew(events: readonly MembershipEvent[], listed: readonly Member[]): boolean {
+export function replacesFounders(events: readonly MembershipEvent[], listed: readonly Member[]): boolean {
   const founders = foundersOf(events);
   const [fewer, more] = founders.length < listed.length ? [founders, listed] : [listed, founders];
   const ids = new Set(more.map(({ id }) => id));
@@ -23,7 +23,7 @@ export function isListedAnew(events: readonly MembershipEvent[], listed: readonl
   return isAsFounded && fewer.length > 0 && fewer.every(({ id }) => ids.has(id));
 }
 
-/** Whether no other node was ever in this history. */
+/** Whether the log mentions no node other than `self`. */
 export function isAlone(events: readonly MembershipEvent[], self: NodeId): boolean {
   return events.every(({ content }) => content?.node === self);
 }

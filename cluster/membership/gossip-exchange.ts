@@ -1,24 +1,30 @@
-/**
- * One exchange between two nodes, without input or output: makes the messages of each side from what it knows. See
- * `gossip-message.ts`.
- */
+/** Builds the messages of a gossip exchange from each side's cluster view. Does no I/O. See `gossip-message.ts`. */
 import type { NodeId } from '../ring/ring.js';
+import type { ClusterView } from './cluster-view.js';
 import { compareDots, type EventId, type MembershipEvent } from './event.js';
-import { encodeGossip, type GossipMessage, type Introduction, type Marked, type Parcel } from './gossip-message.js';
-import { encodeHolding, markOf } from './holding.js';
-import type { Knowledge } from './knowledge.js';
+import {
+  encodeGossip,
+  type GossipDelta,
+  type GossipMessage,
+  type Introduction,
+  type NodeOwnershipVersion,
+} from './gossip-message.js';
 import { GOSSIP_BYTES_MAX } from './limits.js';
+import { encodeOwnership, versionOf } from './ownership.js';
 
 /** One side of an exchange. */
 export interface Side {
   readonly id: NodeId;
   readonly isFresh: boolean;
-  readonly knowledge: Knowledge;
+  readonly view: ClusterView;
 }
 
 const SAME = encodeGossip({ step: 'same' });
 
-/** The lists that were sent last, and their source. A history only grows, so they can be reused. */
+/**
+ * The last encoded LISTS message and the state that it was built from. The log only grows, so an unchanged event count
+ * means an unchanged log.
+ */
 interface LastLists {
   readonly isFresh: boolean;
   readonly events: number;
@@ -26,17 +32,20 @@ interface LastLists {
   readonly bytes: Buffer;
 }
 
-const lastLists = new WeakMap<Knowledge, LastLists>();
+const lastLists = new WeakMap<ClusterView, LastLists>();
 
-/** The relation of two nodes: the same cluster; one takes over the history of the other; or different clusters. */
-export type Kinship = 'same' | 'adopts' | 'is adopted' | 'foreign';
+/**
+ * How two nodes relate: they are in the same cluster, one adopts the other's membership log, or they are in different
+ * clusters.
+ */
+export type ClusterRelation = 'same' | 'adopts' | 'is adopted' | 'foreign';
 
-/** From the view of this side: it `adopts` the other's history, or it `is adopted`. */
-export function kinshipOf(own: Side, otherId: NodeId, other: Introduction): Kinship {
-  const { foundersId } = own.knowledge.history;
+/** 'adopts' means that `own` adopts the other node's log, and 'is adopted' means the reverse. */
+export function relationOf(own: Side, otherId: NodeId, other: Introduction): ClusterRelation {
+  const { foundersId } = own.view.history;
   if (foundersId.equals(other.founders)) return 'same';
-  if (isNobody(foundersId)) return 'adopts';
-  if (isNobody(other.founders)) return 'is adopted';
+  if (hasNoFounders(foundersId)) return 'adopts';
+  if (hasNoFounders(other.founders)) return 'is adopted';
   if (own.isFresh && other.isFresh) return otherId < own.id ? 'adopts' : 'is adopted';
   if (own.isFresh) return 'adopts';
   return other.isFresh ? 'is adopted' : 'foreign';
@@ -44,69 +53,71 @@ export function kinshipOf(own: Side, otherId: NodeId, other: Introduction): Kins
 
 /** The first message of an exchange. */
 export function digestOf(own: Side): Buffer {
-  const { history, holdings } = own.knowledge;
+  const { history, ownerships } = own.view;
   return encodeGossip({
     step: 'digest',
     ...introductionOf(own),
     history: history.digest,
     events: history.events.length,
-    holdings: holdings.digest,
+    ownerships: ownerships.digest,
   });
 }
 
-/** The answer to a digest, unless the node belongs to another cluster. */
-export function answerDigest(own: Side, digest: GossipMessage & { step: 'digest' }): Buffer {
-  const { history, holdings } = own.knowledge;
+/** Builds the response to a digest. Not for nodes of a foreign cluster. */
+export function respondToDigest(own: Side, digest: GossipMessage & { step: 'digest' }): Buffer {
+  const { history, ownerships } = own.view;
   const isSame =
     history.foundersId.equals(digest.founders) &&
     history.digest.equals(digest.history) &&
     history.events.length === digest.events &&
-    holdings.digest.equals(digest.holdings);
+    ownerships.digest.equals(digest.ownerships);
   return isSame ? SAME : listsOf(own);
 }
 
-/** The lists are kept, because many nodes get the same ones before anything changes. */
+/** The result is cached, because many nodes request the same lists between changes. */
 function listsOf(own: Side): Buffer {
-  const { history, holdings } = own.knowledge;
-  const last = lastLists.get(own.knowledge);
+  const { history, ownerships } = own.view;
+  const last = lastLists.get(own.view);
   const events = history.events.length;
-  const { revision } = holdings;
+  const { revision } = ownerships;
   if (last?.isFresh === own.isFresh && last.events === events && last.revision === revision) return last.bytes;
-  const marks: Marked[] = [];
-  for (const holding of holdings.all()) marks.push({ node: holding.node, ...markOf(holding) });
+  const marks: NodeOwnershipVersion[] = [];
+  for (const ownership of ownerships.all()) marks.push({ node: ownership.node, ...versionOf(ownership) });
   const dots = history.events.map(({ dot }) => dot);
   const bytes = encodeGossip({ step: 'lists', ...introductionOf(own), dots, marks });
-  lastLists.set(own.knowledge, { isFresh: own.isFresh, events, revision, bytes });
+  lastLists.set(own.view, { isFresh: own.isFresh, events, revision, bytes });
   return bytes;
 }
 
 /**
- * What the asker sends after it has the other's lists: what the other lacks, and a request for what it lacks itself.
+ * Builds the initiator's reply to LISTS: the entries that the responder lacks, and a request for those that the
+ * initiator lacks.
  */
-export function giveOf(own: Side, kinship: Kinship, lists: GossipMessage & { step: 'lists' }): Buffer {
-  const { history, holdings } = own.knowledge;
-  const adopts = kinship === 'adopts';
-  const isAdopted = kinship === 'is adopted';
-  const { lacking, unknown } = apart(history.events, isAdopted ? [] : lists.dots);
-  const marks = new Map(isAdopted ? [] : lists.marks.map((mark) => [mark.node, mark]));
-  const untold: NodeId[] = [];
-  if (!adopts) for (const { node } of holdings.all()) if (holdings.knowsMore(node, marks.get(node))) untold.push(node);
+export function buildGive(own: Side, relation: ClusterRelation, lists: GossipMessage & { step: 'lists' }): Buffer {
+  const { history, ownerships } = own.view;
+  const adopts = relation === 'adopts';
+  const isAdopted = relation === 'is adopted';
+  const { lacking, unknown } = diffEvents(history.events, isAdopted ? [] : lists.dots);
+  const marks = new Map(isAdopted ? [] : lists.marks.map((version) => [version.node, version]));
+  const toSend: NodeId[] = [];
+  if (!adopts)
+    for (const { node } of ownerships.all()) if (ownerships.isAheadOf(node, marks.get(node))) toSend.push(node);
   return encodeGossip({
     step: 'give',
     ...introductionOf(own),
-    ...parcelOf(own.knowledge, adopts ? [] : lacking, untold),
+    ...deltaOf(own.view, adopts ? [] : lacking, toSend),
     dots: adopts ? lists.dots : unknown,
     nodes: isAdopted
       ? []
-      : lists.marks.filter((mark) => adopts || holdings.knowsLess(mark.node, mark)).map(({ node }) => node),
+      : lists.marks.filter((version) => adopts || ownerships.isBehind(version.node, version)).map(({ node }) => node),
   });
 }
 
 /**
- * The events that are not among the dots, and the dots without an event. Both must be in order; dots nearly always are,
- * and are sorted otherwise.
+ * Returns the events missing from `dots`, and the dots missing from `events`. `events` must be sorted; `dots` is sorted
+ * here if necessary.
  */
-function apart(
+function diffEvents(
   events: readonly MembershipEvent[],
   dots: readonly EventId[],
 ): { readonly lacking: MembershipEvent[]; readonly unknown: EventId[] } {
@@ -128,33 +139,37 @@ function apart(
   return { lacking, unknown };
 }
 
-/** The answer to a `give`, after its content was taken: what the asker wants. */
-export function answerGive(own: Side, give: GossipMessage & { step: 'give' }): Buffer {
-  const events = give.dots.flatMap((dot) => own.knowledge.history.get(dot) ?? []);
-  return encodeGossip({ step: 'parcel', ...parcelOf(own.knowledge, events, give.nodes) });
+/**
+ * Builds the response to a GIVE, with the entries that the initiator requested. Call it after merging the GIVE's
+ * content.
+ */
+export function respondToGive(own: Side, give: GossipMessage & { step: 'give' }): Buffer {
+  const events = give.dots.flatMap((dot) => own.view.history.get(dot) ?? []);
+  return encodeGossip({ step: 'parcel', ...deltaOf(own.view, events, give.nodes) });
 }
 
 /**
- * Takes events in their order up to the limit, so that all founders come first. The rest waits for another exchange.
+ * Includes events in order up to the size limit, so that the founders come first. The rest is left for a later
+ * exchange.
  */
-function parcelOf(knowledge: Knowledge, wanted: readonly MembershipEvent[], nodes: readonly NodeId[]): Parcel {
+function deltaOf(view: ClusterView, wanted: readonly MembershipEvent[], nodes: readonly NodeId[]): GossipDelta {
   let bytes = 0;
   const fits = (part: Buffer): boolean => {
     bytes += part.length;
     return bytes <= GOSSIP_BYTES_MAX;
   };
   const events = wanted.map((event) => event.bytes).filter(fits);
-  const holdings = nodes
-    .flatMap((node) => knowledge.holdings.get(node) ?? [])
-    .map((holding) => encodeHolding(holding, knowledge.partitionCount))
+  const ownerships = nodes
+    .flatMap((node) => view.ownerships.get(node) ?? [])
+    .map((ownership) => encodeOwnership(ownership, view.partitionCount))
     .filter(fits);
-  return { events, holdings };
+  return { events, ownerships };
 }
 
-function introductionOf({ isFresh, knowledge }: Side): Introduction {
-  return { isFresh, founders: knowledge.history.foundersId };
+function introductionOf({ isFresh, view }: Side): Introduction {
+  return { isFresh, founders: view.history.foundersId };
 }
 
-function isNobody(founders: Buffer): boolean {
+function hasNoFounders(founders: Buffer): boolean {
   return founders.every((byte) => byte === 0);
 }

@@ -1,64 +1,67 @@
 /**
- * A membership that changes while nodes run: what this node knows (`knowledge.ts`), kept on its disk (`membership-rows.ts`),
- * made equal with what others know (`gossip.ts`).
+ * Dynamic membership: this node's cluster view (`cluster-view.ts`), persisted on disk (`membership-rows.ts`) and
+ * synchronized by gossip (`gossip.ts`).
  */
 import type { BackgroundTask } from '../background/task.js';
 import type { PeerAddress } from '../ports/transport.js';
 import type { NodeId, Ring } from '../ring/ring.js';
 import type { Partition } from '../ring/slots.js';
-import type { AnswerQuery } from '../wire/queries.js';
+import type { QueryResponder } from '../wire/queries.js';
 import { THIS_NODE } from './audit.js';
 import type { EventContent, MembershipEvent } from './event.js';
-import { type AskGossip, answerGossip, exchange, GossipRounds, Partners, type Speaker } from './gossip.js';
-import { FAREWELLS, LONELY_SEED_ROUNDS, SEED_ROUNDS } from './limits.js';
+import { exchange, type GossipPeer, GossipRounds, handleGossip, Partners, type SendGossip } from './gossip.js';
+import { DEGRADED_SEED_ROUNDS, LEAVE_NOTIFY_COUNT, SEED_ROUNDS } from './limits.js';
 import type { Contact, GossipLinks } from './links.js';
+import { processAt } from './local-id.js';
+import type { LocalMembership } from './local-membership.js';
 import {
   type ElasticMembership,
-  type GossipFigures,
-  type HoldingChange,
-  isSamePlace,
+  type GossipStats,
+  isSameAddress,
   type Member,
   type MemberAddress,
   type MemberState,
+  type OwnershipChange,
 } from './membership.js';
-import { processAt } from './own-id.js';
-import type { OwnMembership } from './own-membership.js';
 import type { MembershipPlan } from './plan.js';
 
 const NO_LINKS: GossipLinks = {
   isReachable: () => false,
   isElsewhere: () => false,
-  isOwn: () => false,
-  ask: async () => 'unreachable',
+  isSelf: () => false,
+  send: async () => 'unreachable',
 };
 
-const COPY =
-  'another process runs as this node, on a copy of its folder, and the others talk to that one: this one stops, and keeps its folder';
+const DUPLICATE_NODE =
+  'another process runs as this node on a copy of its data directory, and the cluster uses that process: stopping, and keeping the directory';
 
 export class GossipMembership implements ElasticMembership {
   readonly #rounds: GossipRounds;
   readonly #partners: Partners;
-  /** Where the configuration says that other nodes may be. */
-  readonly #hints: readonly PeerAddress[];
-  /** Who has answered there, as it was known then: a hint may name a node in another way than the node itself does. */
-  readonly #answered = new Map<string, Member>();
-  #copyFound: () => void = () => undefined;
+  /** Configured addresses of seeds and founders, at which other nodes may be found. */
+  readonly #seeds: readonly PeerAddress[];
+  /**
+   * The member that last responded at each seed address. A seed address may differ from the address that the node
+   * advertises.
+   */
+  readonly #memberAtSeed = new Map<string, Member>();
+  #onDuplicate: () => void = () => undefined;
   #links: GossipLinks = NO_LINKS;
   #roundCount = 0;
   #lastUs: number | undefined;
 
   constructor(
-    private readonly own: OwnMembership,
+    private readonly own: LocalMembership,
     private readonly plan: MembershipPlan,
     private readonly contact: Contact,
   ) {
     this.#rounds = new GossipRounds(own.world, () => this.#round());
     this.#partners = new Partners(own.world.random);
     const listed = plan.founders.map(({ host, peerPort }) => ({ host, port: peerPort }));
-    this.#hints = [...plan.seeds, ...listed].filter(
-      ({ host, port }) => !isSamePlace({ host, peerPort: port }, plan.self),
+    this.#seeds = [...plan.seeds, ...listed].filter(
+      ({ host, port }) => !isSameAddress({ host, peerPort: port }, plan.self),
     );
-    own.onNews(() => this.#rounds.soon());
+    own.onUpdate(() => this.#rounds.scheduleSoon());
   }
 
   get self(): Member {
@@ -66,19 +69,19 @@ export class GossipMembership implements ElasticMembership {
   }
 
   members(): readonly Member[] {
-    return this.own.knowledge.members();
+    return this.own.view.members();
   }
 
   nodes(): readonly Member[] {
-    return this.own.knowledge.nodes();
+    return this.own.view.nodes();
   }
 
   ring(): Ring {
-    return this.own.knowledge.ring();
+    return this.own.view.ring();
   }
 
   holds(id: NodeId, partition: Partition, n: number): boolean {
-    return this.own.knowledge.holds(id, partition, n);
+    return this.own.view.holds(id, partition, n);
   }
 
   onChange(callback: () => void): void {
@@ -93,12 +96,12 @@ export class GossipMembership implements ElasticMembership {
     return this.own.changedUs;
   }
 
-  declare(changes: readonly HoldingChange[]): Promise<void> {
+  declare(changes: readonly OwnershipChange[]): Promise<void> {
     return this.own.declare(changes);
   }
 
-  /** Gossip over these links: from its start on this node talks to others, and enters the cluster if it has to. */
-  over(links: GossipLinks): BackgroundTask {
+  /** Returns the background task that gossips over these links and, if necessary, joins the cluster. */
+  gossipTask(links: GossipLinks): BackgroundTask {
     return {
       start: () => {
         this.#links = links;
@@ -106,212 +109,219 @@ export class GossipMembership implements ElasticMembership {
       },
       stop: async () => {
         await this.#rounds.stop();
-        await this.own.settled();
+        await this.own.whenIdle();
       },
     };
   }
 
-  /** A link stands: it may be to one who knows news, or who waits for some. */
-  linkStands(): void {
-    this.#rounds.soon();
+  /** Gossips soon after a link connects, because either side may have updates. */
+  onLinkUp(): void {
+    this.#rounds.scheduleSoon();
   }
 
-  /** Answers `QUERY_KIND.gossip`. */
-  readonly answer: AnswerQuery = (from, body, answer, address = from) => {
-    answerGossip(this.own, { id: from, address }, Buffer.from(body)).then(answer, (error: unknown) => {
-      this.own.failed(error, 'gossip could not be answered');
-      answer(Buffer.alloc(0));
+  /** Handles `QUERY_KIND.gossip`. */
+  readonly respond: QueryResponder = (from, body, reply, address = from) => {
+    handleGossip(this.own, { id: from, address }, Buffer.from(body)).then(reply, (error: unknown) => {
+      this.own.logStoreError(error, 'gossip could not be answered');
+      reply(Buffer.alloc(0));
     });
   };
 
-  /** Equal where two nodes know the same of the members, and of who holds what. */
+  /** Equal on two nodes if they have the same membership log and partition ownership. */
   digest(): Buffer {
-    const { history, holdings } = this.own.knowledge;
-    return Buffer.concat([history.digest, holdings.digest]);
+    const { history, ownerships } = this.own.view;
+    return Buffer.concat([history.digest, ownerships.digest]);
   }
 
-  /** Has both nodes know what either does. Returns the reason if that fails. */
+  /** Runs a gossip exchange with the node. Resolves to an error message on failure. */
   compareWith(id: NodeId): Promise<string | undefined> {
-    return this.#talkTo(id);
+    return this.#gossipWith(id);
   }
 
   async leave(): Promise<string | undefined> {
     if (this.state() === 'leaving' || this.state() === 'gone') return undefined;
-    if (this.state() !== 'member') return 'this node is no member';
+    if (this.state() !== 'member') return 'this node is not a member';
     if (this.members().length === 1) return 'the last member can not leave';
-    await this.own.say({ kind: 'leave', node: this.self.id });
+    await this.own.announce({ kind: 'leave', node: this.self.id });
     return undefined;
   }
 
   async forget(id: NodeId): Promise<string | undefined> {
-    const state = this.own.knowledge.stateOf(id);
-    const fault = this.#forgetFault(id, state);
-    if (fault !== undefined) this.own.audit.refused('forget', id, THIS_NODE, fault);
-    else if (state !== 'gone' && state !== 'forgotten') await this.own.say({ kind: 'forget', node: id });
-    return fault;
+    const state = this.own.view.stateOf(id);
+    const error = this.#forgetError(id, state);
+    if (error !== undefined) this.own.audit.refused('forget', id, THIS_NODE, error);
+    else if (state !== 'gone' && state !== 'forgotten') await this.own.announce({ kind: 'forget', node: id });
+    return error;
   }
 
-  onCopy(callback: () => void): void {
-    this.#copyFound = callback;
+  onDuplicate(callback: () => void): void {
+    this.#onDuplicate = callback;
   }
 
   async meet(address: MemberAddress): Promise<string | undefined> {
-    const fault = this.#meetFault(address) ?? (await this.#meet(address));
-    if (fault !== undefined) {
-      this.own.audit.refused('meet', undefined, `${address.host}:${address.peerPort}`, fault);
+    const error = this.#meetError(address) ?? (await this.#meet(address));
+    if (error !== undefined) {
+      this.own.audit.refused('meet', undefined, `${address.host}:${address.peerPort}`, error);
     }
-    return fault;
+    return error;
   }
 
   async gone(): Promise<boolean> {
-    // One that leaves itself may be gone before it has told anybody.
-    const told = this.members()
+    // Notify only full members: a node that is also leaving may exit before it passes the event on.
+    const notified = this.members()
       .filter(({ id }) => this.#links.isReachable(id))
-      .slice(0, FAREWELLS);
-    if (told.length === 0) return false;
-    if (this.state() === 'leaving') this.own.end();
-    const faults = await Promise.all(told.map(({ id }) => this.#talkTo(id)));
+      .slice(0, LEAVE_NOTIFY_COUNT);
+    if (notified.length === 0) return false;
+    if (this.state() === 'leaving') this.own.announceGone();
+    const errors = await Promise.all(notified.map(({ id }) => this.#gossipWith(id)));
     const members = new Set(this.members().map(({ id }) => id));
-    const isHeard = told.every(({ id }, at) => faults[at] === undefined && members.has(id));
-    if (!isHeard || this.state() !== 'gone') return false;
-    await this.own.keepEnd();
+    const hasReachedPeer = notified.every(({ id }, at) => errors[at] === undefined && members.has(id));
+    if (!hasReachedPeer || this.state() !== 'gone') return false;
+    await this.own.persistGone();
     return true;
   }
 
-  /** The history of the members, oldest first. */
+  /** The membership log, oldest event first. */
   events(): readonly MembershipEvent[] {
-    return this.own.knowledge.history.events;
+    return this.own.view.history.events;
   }
 
-  figures(): GossipFigures {
-    const { history, holdings } = this.own.knowledge;
+  stats(): GossipStats {
+    const { history, ownerships } = this.own.view;
     return {
       events: history.events.length,
       historyDigest: history.digest.toString('hex'),
-      holdingsDigest: holdings.digest.toString('hex'),
+      ownershipDigest: ownerships.digest.toString('hex'),
       lastGossipMsAgo: this.#lastUs && Math.round((this.own.world.clock.monotonicUs() - this.#lastUs) / 1000),
     };
   }
 
   async #round(): Promise<void> {
     try {
-      await this.#enter();
+      await this.#announce();
       this.#roundCount++;
       const partner = this.#partners.choose(this.self, this.nodes(), this.#links.isReachable);
-      if (partner !== undefined) await this.#talkTo(partner);
+      if (partner !== undefined) await this.#gossipWith(partner);
       const isDown = ({ id }: Member) => id !== this.self.id && !this.#links.isReachable(id);
-      await this.#explore(partner === undefined || this.nodes().some(isDown));
+      await this.#probeSeeds(partner === undefined || this.nodes().some(isDown));
     } catch (error) {
-      this.own.failed(error, 'a round of gossip has failed');
+      this.own.logStoreError(error, 'a round of gossip has failed');
     }
   }
 
-  /** Says that this node joins, once it can tell another one; and what has changed about it since it ran last. */
-  async #enter(): Promise<void> {
+  /**
+   * Announces this node's join once a peer is reachable. For an existing member, announces configuration changes since
+   * its last run.
+   */
+  async #announce(): Promise<void> {
     const state = this.state();
-    if (state === 'member' || state === 'leaving') return this.#sayChanges();
+    if (state === 'member' || state === 'leaving') return this.#announceChanges();
     if (state !== 'joining') return;
-    const isHeard = this.nodes().some(({ id }) => id !== this.self.id && this.#links.isReachable(id));
-    const fault = this.#replaceFault();
-    if (fault !== undefined) this.own.audit.refused('join', this.self.id, THIS_NODE, fault);
-    else if (isHeard) await this.own.enter(this.#entrance());
+    const hasReachedPeer = this.nodes().some(({ id }) => id !== this.self.id && this.#links.isReachable(id));
+    const error = this.#replaceError();
+    if (error !== undefined) this.own.audit.refused('join', this.self.id, THIS_NODE, error);
+    else if (hasReachedPeer) await this.own.announceJoin(this.#joinEvent());
   }
 
-  /** Another process may have said last where this node is: one of an earlier copy of its folder, or one that runs now. */
-  async #sayChanges(): Promise<void> {
+  /**
+   * The address in the log may come from another process with this node's id: an earlier copy of the data directory, or
+   * a duplicate that is still running.
+   */
+  async #announceChanges(): Promise<void> {
     const known = this.self;
-    const isMoved = this.#roundCount > 0 && !isSamePlace(known, this.plan.self);
+    const isMoved = this.#roundCount > 0 && !isSameAddress(known, this.plan.self);
     const other = isMoved ? await processAt(this.contact, this.own.world.random, known) : undefined;
-    if (other === undefined || this.#links.isOwn(other)) return this.own.sayChanges();
-    this.own.audit.note('copy', known.id, `${known.host}:${known.peerPort}`, COPY);
-    this.#copyFound();
+    if (other === undefined || this.#links.isSelf(other)) return this.own.announceChanges();
+    this.own.audit.logChange('copy', known.id, `${known.host}:${known.peerPort}`, DUPLICATE_NODE);
+    this.#onDuplicate();
   }
 
-  #entrance(): EventContent {
+  #joinEvent(): EventContent {
     const { self, replace } = this.plan;
     const replaced = replace === self.id ? undefined : replace;
     if (replaced === undefined) return { kind: 'join', node: self.id, member: self };
     return { kind: 'replace', node: self.id, member: self, replaced };
   }
 
-  #replaceFault(): string | undefined {
+  #replaceError(): string | undefined {
     const { replace, self } = this.plan;
     if (replace === undefined || replace === self.id) return undefined;
-    if (this.own.knowledge.find(replace) === undefined) return `the cluster knows no node ${replace} to replace`;
+    if (this.own.view.find(replace) === undefined) return `the cluster knows no node ${replace} to replace`;
     return this.#links.isReachable(replace) ? `the node to replace is up: ${replace}` : undefined;
   }
 
-  #forgetFault(id: NodeId, state: MemberState): string | undefined {
+  #forgetError(id: NodeId, state: MemberState): string | undefined {
     if (id === this.self.id) return 'a node can not forget itself';
     if (state === 'joining') return 'the cluster knows no such node';
-    if (this.#links.isReachable(id)) return 'the node is up: let it leave (DYNAMO LEAVE, asked of itself)';
+    if (this.#links.isReachable(id)) return 'the node is up: run DYNAMO LEAVE on it instead';
     const isLast = state === 'member' && this.members().length === 1;
     return isLast ? 'it is the last member' : undefined;
   }
 
-  #meetFault(address: MemberAddress): string | undefined {
-    if (isSamePlace(address, this.self)) return 'this is the node itself';
+  #meetError(address: MemberAddress): string | undefined {
+    if (isSameAddress(address, this.self)) return 'this is the node itself';
     const state = this.state();
-    const isOver = state === 'gone' || state === 'forgotten';
-    return isOver ? 'this node is no member any more: it joins again on an empty folder' : undefined;
+    const hasLeft = state === 'gone' || state === 'forgotten';
+    return hasLeft ? 'this node is no longer a member: to rejoin, start it with an empty data directory' : undefined;
   }
 
   async #meet(address: MemberAddress): Promise<string | undefined> {
-    const id = this.nodes().find((node) => isSamePlace(node, address))?.id;
+    const id = this.nodes().find((node) => isSameAddress(node, address))?.id;
     if (id !== undefined && !this.#links.isElsewhere(id)) {
-      return this.#links.isReachable(id) ? this.#talkTo(id) : 'the node is known, and can not be reached';
+      return this.#links.isReachable(id) ? this.#gossipWith(id) : 'the node is known, and can not be reached';
     }
-    return this.#visit({ host: address.host, port: address.peerPort });
+    return this.#gossipAt({ host: address.host, port: address.peerPort });
   }
 
   /**
-   * Looks who is at the hints where no node is known to be: nodes that have moved, or half of a cluster that knows nothing of this
-   * one. At all of them as it starts and while it misses somebody, else at one now and then.
+   * Contacts seed addresses with no known node, to find nodes that have moved or a disconnected half of the cluster.
+   * Probes all of them at startup and while a peer is down, and otherwise one occasionally.
    */
-  async #explore(misses: boolean): Promise<void> {
+  async #probeSeeds(isPeerDown: boolean): Promise<void> {
     const isFirst = this.#roundCount === 1;
-    const everyRounds = misses ? LONELY_SEED_ROUNDS : SEED_ROUNDS;
+    const everyRounds = isPeerDown ? DEGRADED_SEED_ROUNDS : SEED_ROUNDS;
     if (!isFirst && this.#roundCount % everyRounds !== 0) return;
-    const open = this.#hints.filter((hint) => this.#isOpen(hint));
+    const open = this.#seeds.filter((hint) => this.#isUnidentified(hint));
     const one = open[this.own.world.random.below(Math.max(1, open.length))];
-    const chosen = isFirst || misses || one === undefined ? open : [one];
+    const chosen = isFirst || isPeerDown || one === undefined ? open : [one];
     await Promise.all(
       chosen.map(async (hint) => {
-        const reason = await this.#visit(hint);
-        if (reason !== undefined) this.own.world.log.debug({ hint: `${hint.host}:${hint.port}`, reason }, 'nobody new');
+        const reason = await this.#gossipAt(hint);
+        if (reason !== undefined)
+          this.own.world.log.debug({ hint: `${hint.host}:${hint.port}`, reason }, 'no new node found at seed address');
       }),
     );
   }
 
-  #isOpen({ host, port }: PeerAddress): boolean {
-    const { knowledge } = this.own;
-    const answered = this.#answered.get(`${host}:${port}`);
-    if (answered !== undefined && knowledge.find(answered.id) === answered) return false;
-    const there = knowledge.at({ host, peerPort: port });
+  #isUnidentified({ host, port }: PeerAddress): boolean {
+    const { view } = this.own;
+    const responder = this.#memberAtSeed.get(`${host}:${port}`);
+    if (responder !== undefined && view.find(responder.id) === responder) return false;
+    const there = view.at({ host, peerPort: port });
     return there === undefined || this.#links.isElsewhere(there.id);
   }
 
-  async #visit(address: PeerAddress): Promise<string | undefined> {
+  async #gossipAt(address: PeerAddress): Promise<string | undefined> {
     const node = await this.contact(address, this.self.id);
     if (typeof node === 'string') return node;
     const name = `${address.host}:${address.port}`;
     try {
-      return await this.#exchange({ id: node.id, address: name }, (body) => node.ask(body));
+      return await this.#exchange({ id: node.id, address: name }, (body) => node.send(body));
     } finally {
       node.close();
-      const known = this.own.knowledge.find(node.id);
-      if (known !== undefined) this.#answered.set(name, known);
+      const known = this.own.view.find(node.id);
+      if (known !== undefined) this.#memberAtSeed.set(name, known);
     }
   }
 
-  #talkTo(id: NodeId): Promise<string | undefined> {
-    const member = this.own.knowledge.find(id);
+  #gossipWith(id: NodeId): Promise<string | undefined> {
+    const member = this.own.view.find(id);
     const address = member === undefined ? id : `${member.host}:${member.peerPort}`;
-    return this.#exchange({ id, address }, (body) => this.#links.ask(id, body));
+    return this.#exchange({ id, address }, (body) => this.#links.send(id, body));
   }
 
-  #exchange(other: Speaker, ask: AskGossip): Promise<string | undefined> {
+  #exchange(other: GossipPeer, send: SendGossip): Promise<string | undefined> {
     this.#lastUs = this.own.world.clock.monotonicUs();
-    return exchange(this.own, other, ask);
+    return exchange(this.own, other, send);
   }
 }

@@ -1,22 +1,21 @@
 /**
- * The messages of gossip between two nodes (`QUERY_KIND.gossip`). Little-endian; each begins with a format (1) and a
- * step.
+ * Gossip messages (`QUERY_KIND.gossip`). Little-endian; each starts with a format byte (1) and a step byte.
  *
  * ```
- *   asker                                             answerer
+ *   initiator                                         responder
  *     | -- DIGEST flags, founders, digests ------------> |
- *     | <------------------------------------- SAME ---- |   nothing to say: so it is nearly always
- *     | <-- LISTS flags, founders, dots, marks --------- |   or: this is what I know
- *     | -- GIVE flags, founders, parcel, wanted -------> |   what you lack, and what I lack
- *     | <----------------------------------- PARCEL ---- |
- *     | <----------------------------- REFUSED text ---- |   or, in place of any answer
+ *     | <------------------------------------- SAME ---- |   the digests match (the common case)
+ *     | <-- LISTS flags, founders, dots, marks --------- |   otherwise: the responder's event ids and ownership versions
+ *     | -- GIVE flags, founders, delta, wanted --------> |   entries that the responder lacks, and a request for others
+ *     | <----------------------------- PARCEL delta ---- |   the requested entries
+ *     | <----------------------------- REFUSED text ---- |   may replace any response
  *
- *   flags     u8: 1, fresh: the sender stands alone and holds no key, so that it may take over the other's history
- *   founders  20 bytes: who founded the sender's cluster
- *   DIGEST    history 8 | events u32 | holdings 8
- *   LISTS     count u32, dots (14) | count u32, marks (node 20, version u64, folder 6)
- *   parcel    count u32, events (length u32, bytes) | count u32, holdings (length u32, bytes)
- *   GIVE      parcel | count u32, dots | count u32, node ids
+ *   flags     u8: 1, fresh: the sender is a single node without keys, so it may adopt the other's log
+ *   founders  20 bytes: hash of the founders of the sender's cluster
+ *   DIGEST    log digest 8 | events u32 | ownership digest 8
+ *   LISTS     count u32, dots (14) | count u32, marks (node 20, version u64, directory id 6)
+ *   delta     count u32, events (length u32, bytes) | count u32, ownership records (length u32, bytes)
+ *   GIVE      delta | count u32, dots | count u32, node ids
  * ```
  */
 
@@ -40,24 +39,24 @@ import {
   type ValueOf,
 } from '../bytes/codecs.js';
 import type { NodeId } from '../ring/ring.js';
-import { type EventId, LIFE_BYTES } from './event.js';
-import { DIGEST_BYTES, FOUNDERS_ID_BYTES } from './history.js';
-import { FOLDER_BYTES, type HoldingMark } from './holding.js';
+import { type EventId, INCARNATION_BYTES } from './event.js';
+import { DIGEST_BYTES, FOUNDERS_ID_BYTES } from './membership-log.js';
+import { DIR_ID_BYTES, type OwnershipVersion } from './ownership.js';
 
-/** How a node describes its cluster before anything else. */
+/** The leading fields of a message, which identify the sender's cluster. */
 export interface Introduction {
   readonly isFresh: boolean;
   readonly founders: Buffer;
 }
 
-export interface Marked extends HoldingMark {
+export interface NodeOwnershipVersion extends OwnershipVersion {
   readonly node: NodeId;
 }
 
-/** Encoded events and holdings to be sent. */
-export interface Parcel {
+/** Encoded events and ownership records to send. */
+export interface GossipDelta {
   readonly events: readonly Buffer[];
-  readonly holdings: readonly Buffer[];
+  readonly ownerships: readonly Buffer[];
 }
 
 const FORMAT = 1;
@@ -65,17 +64,17 @@ const FLAG_FRESH = 1;
 
 const isFresh: Codec<boolean> = { write: FLAG.write, read: (from) => (from.u8() & FLAG_FRESH) !== 0 };
 const introduction = { isFresh, founders: rawOf(FOUNDERS_ID_BYTES) };
-const parcel = { events: listOf(BYTES), holdings: listOf(BYTES) };
-const dots = listOf(fieldsOf<EventId>({ life: hexOf(LIFE_BYTES), counter: U64 }));
-const marks = listOf(fieldsOf<Marked>({ node: NODE_ID, version: U64, folder: hexOf(FOLDER_BYTES) }));
+const delta = { events: listOf(BYTES), ownerships: listOf(BYTES) };
+const dots = listOf(fieldsOf<EventId>({ incarnation: hexOf(INCARNATION_BYTES), counter: U64 }));
+const marks = listOf(fieldsOf<NodeOwnershipVersion>({ node: NODE_ID, version: U64, dirId: hexOf(DIR_ID_BYTES) }));
 
 /** Append-only: a number never gets another meaning. */
 const STEPS = oneOf('step', {
-  digest: [1, { ...introduction, history: rawOf(DIGEST_BYTES), events: U32, holdings: rawOf(DIGEST_BYTES) }],
+  digest: [1, { ...introduction, history: rawOf(DIGEST_BYTES), events: U32, ownerships: rawOf(DIGEST_BYTES) }],
   same: [2, {}],
   lists: [3, { ...introduction, dots, marks }],
-  give: [4, { ...introduction, ...parcel, dots, nodes: listOf(NODE_ID) }],
-  parcel: [5, parcel],
+  give: [4, { ...introduction, ...delta, dots, nodes: listOf(NODE_ID) }],
+  parcel: [5, delta],
   refused: [6, { text: UTF8 }],
 });
 const MESSAGE = prefixed(FORMAT, STEPS);

@@ -1,108 +1,108 @@
 /**
- * Gossip (Dynamo §4.8.1). Every second a node compares digests with another one, and each takes what it lacks. While
- * nothing changes, that is a hundred bytes, however many nodes there are. News is passed on at once, so several times a
- * second twice as many nodes know it.
+ * Gossip (Dynamo §4.8.1). Every second a node compares digests with one peer, and both fetch the entries that they
+ * lack. Without changes this costs about 100 bytes at any cluster size. Updates trigger extra rounds, so the number of
+ * informed nodes doubles several times per second.
  */
 
 import type { Timer } from '../ports/timers.js';
 import type { World } from '../ports/world.js';
 import type { NodeId } from '../ring/ring.js';
-import type { CallFault } from '../wire/peer-calls.js';
-import { answerDigest, answerGive, digestOf, giveOf, kinshipOf, type Side } from './gossip-exchange.js';
-import { decodeGossip, encodeGossip, type GossipMessage, type Parcel } from './gossip-message.js';
-import type { Knowledge } from './knowledge.js';
-import { GOSSIP_PERIOD_MS, NEWS_DELAY_MS, OWN_ZONE_PERCENT } from './limits.js';
+import type { CallError } from '../wire/peer-calls.js';
+import type { ClusterView } from './cluster-view.js';
+import { buildGive, digestOf, relationOf, respondToDigest, respondToGive, type Side } from './gossip-exchange.js';
+import { decodeGossip, encodeGossip, type GossipDelta, type GossipMessage } from './gossip-message.js';
+import { GOSSIP_PERIOD_MS, OWN_ZONE_PERCENT, UPDATE_DELAY_MS } from './limits.js';
 import type { Member } from './membership.js';
 
-/** Sends a message to the other node. A text instead of a Buffer is the reason why there is no answer. */
-export type AskGossip = (body: Buffer) => Promise<Buffer | CallFault>;
+/** Sends a message to the peer. Resolves to the response, or to an error string. */
+export type SendGossip = (body: Buffer) => Promise<Buffer | CallError>;
 
 /** The other node of an exchange. */
-export interface Speaker {
+export interface GossipPeer {
   readonly id: NodeId;
-  /** Its address: host:port. */
+  /** The peer's address, as host:port. */
   readonly address: string;
 }
 
-/** A side of an exchange: what it knows, and what it does with news. */
+/** The local participant in an exchange. It provides its cluster view and applies updates. */
 export interface GossipParty {
   side(): Promise<Side>;
-  /** Takes what another node of the same cluster knows. */
-  learn(parcel: Parcel, from: Speaker): void;
+  /** Merges updates from a node of the same cluster. */
+  merge(delta: GossipDelta, from: GossipPeer): void;
   /**
-   * Another node wants to take over this side's history. This side then stays with its cluster for a while. Returns a
-   * reason if that is not possible.
+   * Called when another node wants to adopt this node's log. This node then joins no other cluster for a while. Returns
+   * an error message if the log can't be offered.
    */
-  lend(knowledge: Knowledge): string | undefined;
-  /** Replaces the own history by that of another cluster. Resolves with the reason if that fails. */
-  adopt(parcel: Parcel, founders: Buffer, from: Speaker): Promise<string | undefined>;
+  offerHistory(view: ClusterView): string | undefined;
+  /** Replaces the local membership log with another cluster's. Resolves to an error message on failure. */
+  adopt(delta: GossipDelta, founders: Buffer, from: GossipPeer): Promise<string | undefined>;
   /** Called when either side has refused the exchange. */
-  refused(from: Speaker, reason: string): void;
+  refused(from: GossipPeer, reason: string): void;
 }
 
 const FOREIGN = 'the nodes are of different clusters: they were founded by other nodes, and neither is new and empty';
 
 /** Starts an exchange with another node. Resolves with the reason if it fails. */
-export async function exchange(party: GossipParty, other: Speaker, ask: AskGossip): Promise<string | undefined> {
-  const answer = readAnswer(await ask(digestOf(await party.side())));
-  if (typeof answer === 'string') return answer;
-  if (answer.step === 'same') return undefined;
-  if (answer.step === 'refused') {
-    party.refused(other, answer.text);
-    return answer.text;
+export async function exchange(party: GossipParty, other: GossipPeer, send: SendGossip): Promise<string | undefined> {
+  const response = decodeResponse(await send(digestOf(await party.side())));
+  if (typeof response === 'string') return response;
+  if (response.step === 'same') return undefined;
+  if (response.step === 'refused') {
+    party.refused(other, response.text);
+    return response.text;
   }
-  if (answer.step !== 'lists') return `a digest was answered by '${answer.step}'`;
+  if (response.step !== 'lists') return `a digest was answered by '${response.step}'`;
   const own = await party.side();
-  const kinship = kinshipOf(own, other.id, answer);
-  if (kinship === 'foreign') {
+  const relation = relationOf(own, other.id, response);
+  if (relation === 'foreign') {
     party.refused(other, FOREIGN);
     return FOREIGN;
   }
-  const fault = kinship === 'is adopted' ? party.lend(own.knowledge) : undefined;
-  if (fault !== undefined) return fault;
-  const reply = readAnswer(await ask(giveOf(own, kinship, answer)));
+  const error = relation === 'is adopted' ? party.offerHistory(own.view) : undefined;
+  if (error !== undefined) return error;
+  const reply = decodeResponse(await send(buildGive(own, relation, response)));
   if (typeof reply === 'string') return reply;
   if (reply.step === 'refused') {
     party.refused(other, reply.text);
     return reply.text;
   }
   if (reply.step !== 'parcel') return `a parcel was answered by '${reply.step}'`;
-  if (kinship === 'adopts') return party.adopt(reply, Buffer.from(answer.founders), other);
-  if (kinship === 'same') party.learn(reply, other);
+  if (relation === 'adopts') return party.adopt(reply, Buffer.from(response.founders), other);
+  if (relation === 'same') party.merge(reply, other);
   return undefined;
 }
 
-/** Answers the exchange of another node. */
-export async function answerGossip(party: GossipParty, from: Speaker, body: Buffer): Promise<Buffer> {
+/** Handles a gossip request from another node. */
+export async function handleGossip(party: GossipParty, from: GossipPeer, body: Buffer): Promise<Buffer> {
   const message = decodeGossip(body);
   if (typeof message === 'string') return encodeGossip({ step: 'refused', text: message });
   if (message.step !== 'digest' && message.step !== 'give') {
-    return encodeGossip({ step: 'refused', text: `'${message.step}' is no question` });
+    return encodeGossip({ step: 'refused', text: `'${message.step}' is not a request` });
   }
   const own = await party.side();
-  const kinship = kinshipOf(own, from.id, message);
-  if (kinship === 'foreign') {
+  const relation = relationOf(own, from.id, message);
+  if (relation === 'foreign') {
     party.refused(from, FOREIGN);
     return encodeGossip({ step: 'refused', text: FOREIGN });
   }
-  if (message.step === 'digest') return answerDigest(own, message);
-  if (kinship === 'same') party.learn(message, from);
-  const fault =
-    kinship === 'adopts'
+  if (message.step === 'digest') return respondToDigest(own, message);
+  if (relation === 'same') party.merge(message, from);
+  const error =
+    relation === 'adopts'
       ? await party.adopt(message, message.founders, from)
-      : kinship === 'is adopted'
-        ? party.lend(own.knowledge)
+      : relation === 'is adopted'
+        ? party.offerHistory(own.view)
         : undefined;
-  if (fault !== undefined) return encodeGossip({ step: 'refused', text: fault });
-  return answerGive(await party.side(), message);
+  if (error !== undefined) return encodeGossip({ step: 'refused', text: error });
+  return respondToGive(await party.side(), message);
 }
 
-function readAnswer(bytes: Buffer | CallFault): GossipMessage | string {
+function decodeResponse(bytes: Buffer | CallError): GossipMessage | string {
   if (typeof bytes === 'string') return bytes;
   return bytes.length === 0 ? 'the other node gave no answer' : decodeGossip(bytes);
 }
 
-/** Chooses whom to talk to: a random reachable node, mostly of the own zone. */
+/** Chooses gossip partners: a random reachable node, usually in the local zone. */
 export class Partners {
   /** The nodes for which the following fields were computed, including this one. */
   #nodes: readonly Member[] = [];
@@ -114,13 +114,13 @@ export class Partners {
 
   /** Chooses one of `nodes`. Undefined if no other one is `reachable`. */
   choose(self: Member, nodes: readonly Member[], reachable: (id: NodeId) => boolean): NodeId | undefined {
-    if (nodes !== this.#nodes || self !== this.#self) this.#divide(self, nodes);
+    if (nodes !== this.#nodes || self !== this.#self) this.#splitByZone(self, nodes);
     const staysNear = this.#far.length === 0 || this.random.below(100) < OWN_ZONE_PERCENT;
     const [first, second] = staysNear ? [this.#near, this.#far] : [this.#far, this.#near];
     return this.#oneOf(first, reachable) ?? this.#oneOf(second, reachable);
   }
 
-  #divide(self: Member, nodes: readonly Member[]): void {
+  #splitByZone(self: Member, nodes: readonly Member[]): void {
     this.#nodes = nodes;
     this.#self = self;
     const others = nodes.filter(({ id }) => id !== self.id);
@@ -130,7 +130,7 @@ export class Partners {
 
   #oneOf(members: readonly Member[], reachable: (id: NodeId) => boolean): NodeId | undefined {
     if (members.length === 0) return undefined;
-    // The first choice can nearly always be reached.
+    // Try one random node before filtering the list, since it is nearly always reachable.
     const drawn = members[this.random.below(members.length)];
     if (drawn !== undefined && reachable(drawn.id)) return drawn.id;
     const among = members.filter(({ id }) => reachable(id));
@@ -138,14 +138,14 @@ export class Partners {
   }
 }
 
-/** When to gossip: once in a period, and soon after news. */
+/** Schedules gossip rounds: periodically, and soon after an update. */
 export class GossipRounds {
   #timer: Timer | undefined;
-  #hasNews = false;
+  #hasUpdates = false;
   #isStopped = false;
-  /** News is sent only at times that are whole multiples of its delay after this one. */
-  #beatUs = 0;
-  #talking: Promise<void> = Promise.resolve();
+  /** Rounds triggered by updates start at multiples of `UPDATE_DELAY_MS` after this time. */
+  #roundStartUs = 0;
+  #running: Promise<void> = Promise.resolve();
 
   constructor(
     private readonly world: Pick<World, 'timers' | 'random' | 'clock'>,
@@ -153,38 +153,38 @@ export class GossipRounds {
   ) {}
 
   start(): void {
-    this.#beatUs = this.world.clock.monotonicUs();
-    const beats = GOSSIP_PERIOD_MS / NEWS_DELAY_MS;
-    this.#wait(this.#hasNews ? NEWS_DELAY_MS : (1 + this.world.random.below(beats)) * NEWS_DELAY_MS);
+    this.#roundStartUs = this.world.clock.monotonicUs();
+    const beats = GOSSIP_PERIOD_MS / UPDATE_DELAY_MS;
+    this.#wait(this.#hasUpdates ? UPDATE_DELAY_MS : (1 + this.world.random.below(beats)) * UPDATE_DELAY_MS);
   }
 
-  /** There is news, so the next round comes soon. */
-  soon(): void {
-    if (this.#hasNews) return;
-    this.#hasNews = true;
+  /** Brings the next round forward because there is an update to spread. */
+  scheduleSoon(): void {
+    if (this.#hasUpdates) return;
+    this.#hasUpdates = true;
     if (this.#timer === undefined) return;
     this.#timer.stop();
-    const sinceMs = (this.world.clock.monotonicUs() - this.#beatUs) / 1000;
-    this.#wait(NEWS_DELAY_MS - (sinceMs % NEWS_DELAY_MS));
+    const sinceMs = (this.world.clock.monotonicUs() - this.#roundStartUs) / 1000;
+    this.#wait(UPDATE_DELAY_MS - (sinceMs % UPDATE_DELAY_MS));
   }
 
   async stop(): Promise<void> {
     this.#isStopped = true;
     this.#timer?.stop();
-    await this.#talking;
+    await this.#running;
   }
 
   #wait(delayMs: number): void {
     this.#timer = this.world.timers.after(delayMs, () => {
       this.#timer = undefined;
-      this.#talking = this.#talk();
+      this.#running = this.#runRound();
     });
   }
 
-  async #talk(): Promise<void> {
-    this.#hasNews = false;
-    this.#beatUs = this.world.clock.monotonicUs();
+  async #runRound(): Promise<void> {
+    this.#hasUpdates = false;
+    this.#roundStartUs = this.world.clock.monotonicUs();
     await this.round();
-    if (!this.#isStopped) this.#wait(this.#hasNews ? NEWS_DELAY_MS : GOSSIP_PERIOD_MS);
+    if (!this.#isStopped) this.#wait(this.#hasUpdates ? UPDATE_DELAY_MS : GOSSIP_PERIOD_MS);
   }
 }

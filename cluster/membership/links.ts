@@ -1,71 +1,71 @@
-/** How the membership reaches other nodes: over links that this node keeps, and at addresses without a known node. */
+/** The transport for gossip: persistent links to known nodes, and temporary connections to arbitrary addresses. */
 
 import type { PeerAddress } from '../ports/transport.js';
 import type { World } from '../ports/world.js';
 import type { NodeId } from '../ring/ring.js';
-import { type ActorId, lifeOf } from '../versioning/actor.js';
+import { type ActorId, incarnationOf } from '../versioning/actor.js';
 import type { Peer } from '../wire/peer.js';
-import type { CallFault } from '../wire/peer-calls.js';
+import type { CallError } from '../wire/peer-calls.js';
 import { QUERY_KIND } from '../wire/queries.js';
-import { QuietLog } from '../wire/quiet-log.js';
+import { RateLimitedLog } from '../wire/rate-limited-log.js';
 import { SeedPeer } from '../wire/seed-peer.js';
 import type { WireOptions } from '../wire/wire-options.js';
 import { WAITING_LOG_PERIOD_MS } from './limits.js';
 
-/** The nodes that this node keeps a link to. */
+/** The persistent links to known nodes. */
 export interface GossipLinks {
   isReachable(id: NodeId): boolean;
-  /** Another node answers at its address. */
+  /** Whether a different node responds at the address of node `id`. */
   isElsewhere(id: NodeId): boolean;
-  /** This process itself has answered. */
-  isOwn(node: ContactedNode): boolean;
-  ask(id: NodeId, body: Buffer): Promise<Buffer | CallFault>;
+  /** Whether the contacted node is this very process. */
+  isSelf(node: ContactedNode): boolean;
+  send(id: NodeId, body: Buffer): Promise<Buffer | CallError>;
 }
 
-/** A node at an address, while a question to it is under way. */
+/** A temporary connection to a node. */
 export interface ContactedNode {
   readonly id: NodeId;
-  /** Of the process that has answered. */
+  /** The actor of the process that responded. */
   readonly actor: ActorId;
-  ask(body: Buffer): Promise<Buffer | CallFault>;
+  send(body: Buffer): Promise<Buffer | CallError>;
   close(): void;
 }
 
 /**
- * Finds out which node is at an address, and tells it that this node is `as`. Returns a reason if there is none. Never
- * rejects.
+ * Connects to the node at `address`, identifying this node by the id `as`. Resolves to an error message on failure.
+ * Never rejects.
  */
 export type Contact = (address: PeerAddress, as: NodeId) => Promise<ContactedNode | string>;
 
 /**
- * `ask` goes through a third node where need be. Who is to lead a partition first compares the members with the old lead, also if the two can't
- * see each other: else both would lead.
+ * `send` relays through a third node if necessary. A partition's new leader must first sync membership with the old
+ * leader, even without a direct link, or both would act as leader.
  */
 export function gossipLinks(
   peers: { get(id: NodeId): Peer | undefined },
   ownActor: () => ActorId,
-  ask: (peer: Peer, kind: number, body: Buffer) => Promise<Buffer | CallFault>,
+  send: (peer: Peer, kind: number, body: Buffer) => Promise<Buffer | CallError>,
 ): GossipLinks {
   return {
     isReachable: (id) => peers.get(id)?.reachable() === true,
-    isElsewhere: (id) => peers.get(id)?.isElsewhere === true,
-    isOwn: ({ actor }) => lifeOf(actor) === lifeOf(ownActor()),
-    ask: async (id, body) => {
+    isElsewhere: (id) => peers.get(id)?.reachedWrongNode === true,
+    isSelf: ({ actor }) => incarnationOf(actor) === incarnationOf(ownActor()),
+    send: async (id, body) => {
       const peer = peers.get(id);
-      return peer === undefined ? 'unreachable' : ask(peer, QUERY_KIND.gossip, body);
+      return peer === undefined ? 'unreachable' : send(peer, QUERY_KIND.gossip, body);
     },
   };
 }
 
 export function contactBy(world: World, wire: Omit<WireOptions, 'nodeId'>): Contact {
-  const quietLog = new QuietLog(world.clock, world.log, WAITING_LOG_PERIOD_MS);
+  const quietLog = new RateLimitedLog(world.clock, world.log, WAITING_LOG_PERIOD_MS);
   return async (address, as) => {
     const seed = await SeedPeer.dial(world, { ...wire, nodeId: as }, address, quietLog);
     if (typeof seed === 'string') return seed;
     return {
       id: seed.identity.nodeId,
       actor: seed.identity.actor,
-      ask: (body) => seed.ask(QUERY_KIND.gossip, body),
+      send: (body) => seed.query(QUERY_KIND.gossip, body),
       close: () => seed.close(),
     };
   };

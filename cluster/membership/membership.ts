@@ -4,14 +4,14 @@ import type { Partition } from '../ring/slots.js';
 /** A node of the cluster, as all nodes know it. */
 export interface Member {
   readonly id: NodeId;
-  /** Where it can be reached, for clients and for peers: a name or an address without brackets. */
+  /** Host name or IP address, without brackets. Used by both clients and peers. */
   readonly host: string;
-  /** For clients (RESP). */
+  /** The client (RESP) port. */
   readonly port: number;
   readonly peerPort: number;
-  /** Nodes that may fail together, such as those of a rack or a data centre. '' if the operator names none. */
+  /** The failure domain, such as a rack or data centre. '' if none is configured. */
   readonly zone: string;
-  /** Its share of the partitions, relative to other nodes. */
+  /** The node's relative share of the partitions. */
   readonly weight: number;
 }
 
@@ -24,26 +24,24 @@ export interface Membership {
   members(): readonly Member[];
   /** The members, then the leaving nodes, which may still hold partitions. This node keeps a link to all of them. */
   nodes(): readonly Member[];
-  /** HOT PATH. It is the same object until the members change. */
+  /** HOT PATH. Returns the same object until the members change. */
   ring(): Ring;
   /**
-   * Whether the node holds every key of the partition for keyspaces with N = `n`, as far as this node knows. This is
-   * about data, not about the ring: only the node itself declares it.
+   * Whether the node is known to hold all keys of the partition, for keyspaces with N = `n`. This reflects the data
+   * that the node itself has declared, not its assignment on the ring.
    */
   holds(id: NodeId, partition: Partition, n: number): boolean;
-  /** Calls `callback` after changes of the nodes, the ring or the holdings, at most once in a turn. */
+  /** Calls `callback` after the nodes, the ring or partition ownership change, at most once per tick. */
   onChange(callback: () => void): void;
 }
 
-/**
- * The state of this node: not on the ring yet; on the ring; handing over after it has left; finished; declared dead.
- */
+/** In order: not on the ring yet; on the ring; off the ring and handing off data; finished leaving; declared dead. */
 export type MemberState = 'joining' | 'member' | 'leaving' | 'gone' | 'forgotten';
 
 /** A declaration that a node holds partitions, or no longer does. */
-export interface HoldingChange {
+export interface OwnershipChange {
   readonly partition: Partition;
-  /** The N of the keyspaces. */
+  /** The replication factor of the affected keyspaces. */
   readonly n: number;
   readonly holds: boolean;
 }
@@ -51,7 +49,7 @@ export interface HoldingChange {
 /** Where a node can be reached. */
 export interface MemberAddress {
   readonly host: string;
-  /** For clients (RESP). */
+  /** The client (RESP) port. */
   readonly port: number;
   readonly peerPort: number;
 }
@@ -59,46 +57,46 @@ export interface MemberAddress {
 /** A membership that changes while nodes run. */
 export interface ElasticMembership extends Membership {
   /**
-   * Declares what this node holds. Resolves when that is safe from a loss of power in the store. Then the others are
-   * told.
+   * Declares which partitions this node holds. Resolves once the declaration is synced to disk. It is gossiped only
+   * after that.
    */
-  declare(changes: readonly HoldingChange[]): Promise<void>;
-  /** This node leaves the ring and hands over what it holds. Resolves with the reason if that is not possible. */
+  declare(changes: readonly OwnershipChange[]): Promise<void>;
+  /** Takes this node off the ring, so that it hands off its data. Resolves to an error message if it can't leave. */
   leave(): Promise<string | undefined>;
   /**
-   * Declares that node dead, so that nobody waits for it or hands anything to it. Resolves with the reason if that is
-   * not possible.
+   * Declares a node dead, so that no node waits for it or hands off data to it. Resolves to an error message on
+   * failure.
    */
   forget(id: NodeId): Promise<string | undefined>;
   /** Joins the cluster of the node at that address. Resolves with the reason if that is not possible. */
   meet(address: MemberAddress): Promise<string | undefined>;
-  /** Calls `callback` when this node finds another process that is the same node, and to which the others talk. */
-  onCopy(callback: () => void): void;
+  /** Calls `callback` if another process runs with this node's id and the cluster is using that process. */
+  onDuplicate(callback: () => void): void;
   /**
-   * This node has left and handed everything over. The others close their links to it. Resolves with whether members have
-   * heard of it: before that the process must not end, and asks again. Rejects with `StoreError`; then the same holds.
+   * Announces that this node has finished leaving, so that peers close their links to it. Resolves to whether members
+   * received the announcement. After false, or a rejection with `StoreError`, the process must keep running and retry.
    */
   gone(): Promise<boolean>;
-  /** Since when (monotonic µs) nodes, ring and holdings have not changed, as far as this node knows. */
+  /** Monotonic time of the last known change to the nodes, the ring or partition ownership. */
   unchangedSinceUs(): number;
   state(): MemberState;
-  figures(): GossipFigures;
+  stats(): GossipStats;
 }
 
-/** A summary for operators. Nodes with equal digests know the same. */
-export interface GossipFigures {
-  /** Of the history of the members. */
+/** Gossip state for operators. Nodes with equal digests have the same view. */
+export interface GossipStats {
+  /** The number of events in the membership log. */
   readonly events: number;
-  /** Hex digits. */
+  /** Digest of the membership log, in hex. */
   readonly historyDigest: string;
-  /** Hex digits. */
-  readonly holdingsDigest: string;
-  /** When this node last compared its knowledge with another one. Undefined: not yet. */
+  /** Digest of the ownership records, in hex. */
+  readonly ownershipDigest: string;
+  /** Time since this node last started a gossip exchange. Undefined before the first one. */
   readonly lastGossipMsAgo: number | undefined;
 }
 
-/** Whether peers reach both at the same address. */
-export function isSamePlace(a: Omit<MemberAddress, 'port'>, b: Omit<MemberAddress, 'port'>): boolean {
+/** Whether both have the same host and peer port. */
+export function isSameAddress(a: Omit<MemberAddress, 'port'>, b: Omit<MemberAddress, 'port'>): boolean {
   return a.host === b.host && a.peerPort === b.peerPort;
 }
 

@@ -1,13 +1,10 @@
 import { createHash } from 'node:crypto';
 import type { NodeId } from '../ring/ring.js';
-import { normalHost } from './peer-text.js';
+import { normalizeHost } from './parse-peer.js';
 
-/**
- * The id of a node that is known only by its address. Every node computes the same. SHA-1, because Redis's ids have 40
- * digits.
- */
+/** Derives a node id deterministically from an address. Uses SHA-1 because Redis node ids have 40 hex digits. */
 export function nodeIdOf(host: string, peerPort: number): NodeId {
   return createHash('sha1')
-    .update(`${normalHost(host)}:${peerPort}`)
+    .update(`${normalizeHost(host)}:${peerPort}`)
     .digest('hex') as NodeId;
 }

@@ -1,166 +1,171 @@
 /**
- * What a node knows of its cluster before it opens: from its disk, else from its configuration if it founds the cluster, else
- * from a seed.
+ * Loads the membership at startup: from disk if present, otherwise from the configuration (for a founder) or from a
+ * seed.
  */
 import { audit, type Log } from '../ports/log.js';
 import { type Store, StoreError } from '../ports/store.js';
 import type { World } from '../ports/world.js';
 import { THIS_NODE } from './audit.js';
+import { type BootstrapResult, bootstrapFromFounders, bootstrapFromSeeds } from './bootstrap.js';
+import { ClusterView } from './cluster-view.js';
 import type { MembershipEvent } from './event.js';
-import { foundingEvents, isListedAnew } from './founding.js';
+import { foundingEvents, replacesFounders } from './founding.js';
 import { GossipMembership } from './gossip-membership.js';
-import { foundersIdOf } from './history.js';
-import { FOLDER_BYTES, type Holding, nothingHeld } from './holding.js';
-import { Knowledge } from './knowledge.js';
 import type { Contact } from './links.js';
-import { isSamePlace, type Member } from './membership.js';
+import { processAt } from './local-id.js';
+import { LocalMembership } from './local-membership.js';
+import { isSameAddress, type Member } from './membership.js';
+import { foundersIdOf } from './membership-log.js';
 import { MembershipRows, type StoredMembership } from './membership-rows.js';
-import { processAt } from './own-id.js';
-import { OwnMembership } from './own-membership.js';
+import { DIR_ID_BYTES, emptyBitmaps, type Ownership } from './ownership.js';
 import type { MembershipPlan } from './plan.js';
-import { historyFromFounders, historyFromSeeds, type Learned } from './seed-history.js';
 
-/** What is known, which of the nodes this one is, and whether it has yet to join. */
-interface Known extends Learned {
-  readonly isEntering: boolean;
+/** The cluster view, this node's id, and whether it still has to join. */
+interface InitialState extends BootstrapResult {
+  readonly isJoining: boolean;
 }
 
-export interface MembershipMeans {
-  /** N of each keyspace of this node. */
+export interface MembershipDependencies {
+  /** The replication factor N of each configured keyspace. */
   readonly classes: readonly number[];
   readonly contact: Contact;
 }
 
 /**
- * Opens the membership on `store`. A node with seeds and an empty folder waits here until a seed answers. Rejects with
- * `StoreError`: where the store fails or was written by a later version, where the folder holds the keys of a node that was
- * no member, where its node runs elsewhere, has left the cluster or was forgotten, and where the seeds know nobody that could be replaced.
+ * Opens the membership on `store`. A node with seeds and an empty data directory waits here until a seed responds.
+ * Rejects with `StoreError` if:
+ * - the store fails or was written by a later version;
+ * - the directory holds keys but belongs to no cluster;
+ * - its node is running elsewhere, has left or was forgotten;
+ * - the seeds do not know the node to be replaced.
  */
 export async function openMembership(
   world: World,
   store: Store,
   plan: MembershipPlan,
-  means: MembershipMeans,
+  deps: MembershipDependencies,
 ): Promise<GossipMembership> {
   const rows = new MembershipRows(store, plan.partitionCount);
   const stored = await rows.load(world.log);
-  const { knowledge, isEntering, id } = await learnFirst(world, rows, stored, plan, means);
-  const state = knowledge.stateOf(id);
-  if (!isEntering && (state === 'gone' || state === 'forgotten')) {
-    const words = state === 'gone' ? 'has left its cluster' : 'was forgotten, or replaced, by its cluster';
+  const { view, isJoining, id } = await loadInitialState(world, rows, stored, plan, deps);
+  const state = view.stateOf(id);
+  if (!isJoining && (state === 'gone' || state === 'forgotten')) {
+    const reason = state === 'gone' ? 'has left its cluster' : 'was forgotten, or replaced, by its cluster';
     throw new StoreError(
-      `the node of this data folder ${words}; to join again, start it with seeds, on an empty folder`,
+      `the node of this data directory ${reason}; to join again, start it with seeds and an empty directory`,
     );
   }
   const self = { ...plan.self, id };
-  const { classes, contact } = means;
-  await refuseCopy(world, contact, knowledge.find(id), self);
+  const { classes, contact } = deps;
+  await rejectDuplicate(world, contact, view.find(id), self);
   if (stored.node !== id) await rows.write({ node: id }, true);
-  const own = new OwnMembership(world, rows, { self, knowledge, isEntering, classes });
+  const own = new LocalMembership(world, rows, { self, view, isJoining, classes });
   return new GossipMembership(own, { ...plan, self }, contact);
 }
 
-/** A folder under another address than before has moved, or was copied while its node goes on. */
-async function refuseCopy(world: World, contact: Contact, known: Member | undefined, self: Member): Promise<void> {
-  if (known === undefined || isSamePlace(known, self)) return;
+/**
+ * A changed address means that the data directory was moved or copied. Rejects if the original node is still running.
+ */
+async function rejectDuplicate(world: World, contact: Contact, known: Member | undefined, self: Member): Promise<void> {
+  if (known === undefined || isSameAddress(known, self)) return;
   const before = `${known.host}:${known.peerPort}`;
   if ((await processAt(contact, world.random, known)) !== undefined) {
     throw new StoreError(
-      `the node of this data folder runs already, at ${before}: the folder is a copy of its own. Stop that node first; ` +
-        "a further node is started on an empty folder with 'seeds', and a copy of the whole cluster needs a 'cluster-name' of its own",
+      `the node of this data directory is already running at ${before}: this directory is a copy. Stop that node first; ` +
+        "to add a node, start it with an empty directory and 'seeds'; a copy of the whole cluster needs a 'cluster-name' of its own",
     );
   }
   world.log.info({ node: self.id, before, now: `${self.host}:${self.peerPort}` }, 'this node has moved');
 }
 
 /**
- * Rejects with `StoreError` where the folder is that of a node that was in a cluster with others: one that stands alone would
- * take itself for all of it.
+ * Rejects with `StoreError` if the data directory belongs to a multi-node cluster. A standalone node would mistake its
+ * share for the entire data set.
  */
-export async function refuseAlone(log: Log, store: Store, partitionCount: number): Promise<void> {
-  const { events, isEntering } = await new MembershipRows(store, partitionCount).load(log);
+export async function checkStandalone(log: Log, store: Store, partitionCount: number): Promise<void> {
+  const { events, isJoining } = await new MembershipRows(store, partitionCount).load(log);
   const ids = new Set(events.flatMap(({ content }) => content?.node ?? []));
-  if (ids.size <= 1 && !isEntering) return;
+  if (ids.size <= 1 && !isJoining) return;
   throw new StoreError(
-    `the data folder belongs to a cluster that ${ids.size} nodes have been part of, and this node is started without a ` +
-      "cluster secret, to stand alone: start it with the secret of that cluster ('cluster-secret-file'), or with an empty folder",
+    `the data directory belongs to a cluster that ${ids.size} nodes have been part of, but this node was started without a ` +
+      "cluster secret, as a standalone node: start it with the secret of that cluster ('cluster-secret-file'), or with an empty directory",
   );
 }
 
-async function learnFirst(
+async function loadInitialState(
   world: World,
   rows: MembershipRows,
   stored: StoredMembership,
   plan: MembershipPlan,
-  means: MembershipMeans,
-): Promise<Known> {
-  const folder = stored.folder ?? world.random.bytes(FOLDER_BYTES).toString('hex');
+  deps: MembershipDependencies,
+): Promise<InitialState> {
+  const dirId = stored.dirId ?? world.random.bytes(DIR_ID_BYTES).toString('hex');
   if (stored.events.length === 0 && plan.seeds.length > 0) {
     if (await rows.holdsKeys()) {
       throw new StoreError(
-        'the data folder holds keys and belongs to no cluster; a node joins with an empty folder ' +
-          '(a node that runs alone lets others join it: start them with this one as seed)',
+        'the data directory holds keys and belongs to no cluster; a node must join with an empty directory ' +
+          '(to grow a single node into a cluster, start the other nodes with this one as their seed)',
       );
     }
-    return join(world, rows, folder, plan, means, await historyFromSeeds(world, plan, means.contact));
+    return join(world, rows, dirId, plan, deps, await bootstrapFromSeeds(world, plan, deps.contact));
   }
   if (stored.events.length === 0 && !(await rows.holdsKeys())) {
-    const learned = await historyFromFounders(world, plan, means.contact);
-    if (learned !== undefined) return join(world, rows, folder, plan, means, learned);
+    const learned = await bootstrapFromFounders(world, plan, deps.contact);
+    if (learned !== undefined) return join(world, rows, dirId, plan, deps, learned);
   }
-  const events = firstEvents(world, stored, plan);
+  const events = initialEvents(world, stored, plan);
   const id = events === stored.events ? (stored.node ?? plan.self.id) : plan.self.id;
-  const knowledge = new Knowledge(plan.partitionCount, events);
-  for (const holding of stored.holdings) knowledge.holdings.merge(holding);
-  if (stored.events.length > 0 && events === stored.events) return { knowledge, id, isEntering: stored.isEntering };
-  const presumed: Holding = { node: id, kind: 'presumed', folder };
-  const isNews = knowledge.holdings.get(id) === undefined;
-  if (isNews) knowledge.holdings.merge(presumed);
-  await rows.write({ removed: stored.events, folder, events, holdings: isNews ? [presumed] : [] }, true);
-  return { knowledge, id, isEntering: false };
+  const view = new ClusterView(plan.partitionCount, events);
+  for (const ownership of stored.ownerships) view.ownerships.merge(ownership);
+  if (stored.events.length > 0 && events === stored.events) return { view, id, isJoining: stored.isJoining };
+  const presumed: Ownership = { node: id, kind: 'presumed', dirId };
+  const isNew = view.ownerships.get(id) === undefined;
+  if (isNew) view.ownerships.merge(presumed);
+  await rows.write({ removed: stored.events, dirId, events, ownerships: isNew ? [presumed] : [] }, true);
+  return { view, id, isJoining: false };
 }
 
-/** What the disk says, unless nothing has happened yet and the configuration names more founders, or fewer. */
-function firstEvents(world: World, stored: StoredMembership, plan: MembershipPlan): readonly MembershipEvent[] {
+/** Returns the stored events, unless they are only founding events and the configuration adds or removes founders. */
+function initialEvents(world: World, stored: StoredMembership, plan: MembershipPlan): readonly MembershipEvent[] {
   const planned = foundingEvents(plan.founders);
   if (stored.events.length === 0) return planned;
   const isAsPlanned = foundersIdOf(stored.events).equals(foundersIdOf(planned));
-  // Who names nobody else does not mean that the others are no more.
+  // A configuration that lists no peers does not remove the other founders.
   const namesOthers = plan.founders.length > 1 && plan.seeds.length === 0;
-  const isThis = plan.founders.some(({ id }) => id === stored.node) || stored.node === undefined;
-  if (isAsPlanned || !namesOthers || !isThis || stored.isEntering) return stored.events;
-  if (!isListedAnew(stored.events, plan.founders)) return stored.events;
+  const listsSelf = plan.founders.some(({ id }) => id === stored.node) || stored.node === undefined;
+  if (isAsPlanned || !namesOthers || !listsSelf || stored.isJoining) return stored.events;
+  if (!replacesFounders(stored.events, plan.founders)) return stored.events;
   world.log.warn(
     audit(plan.self.id, THIS_NODE, 'founders'),
-    'the configuration names other founders than the data folder: it wins',
+    'the configuration names other founders than the data directory: using the configuration',
   );
   return planned;
 }
 
-/** Becomes part of a cluster on an empty folder. */
+/** Initializes an empty data directory from an existing cluster's view. */
 async function join(
   world: World,
   rows: MembershipRows,
-  folder: string,
+  dirId: string,
   plan: MembershipPlan,
-  means: MembershipMeans,
-  { knowledge, id }: Learned,
-): Promise<Known> {
-  const state = knowledge.stateOf(id);
-  const isEntering = state !== 'member' && state !== 'leaving';
-  if (!isEntering) {
-    // It is one of them already, and its disk is empty.
-    const own = knowledge.holdings.get(id);
-    const seen = Math.max(own?.kind === 'declared' ? own.version : 0, knowledge.history.last);
+  deps: MembershipDependencies,
+  { view, id }: BootstrapResult,
+): Promise<InitialState> {
+  const state = view.stateOf(id);
+  const isJoining = state !== 'member' && state !== 'leaving';
+  if (!isJoining) {
+    // This node is already a member but has lost its disk, so declare that it holds nothing.
+    const own = view.ownerships.get(id);
+    const seen = Math.max(own?.kind === 'declared' ? own.version : 0, view.history.lastCounter);
     const version = Math.max(seen + 1, world.clock.nowMs() * 1000);
-    const classes = nothingHeld(plan.partitionCount, means.classes);
-    knowledge.holdings.merge({ node: id, kind: 'declared', version, classes });
+    const classes = emptyBitmaps(plan.partitionCount, deps.classes);
+    view.ownerships.merge({ node: id, kind: 'declared', version, classes });
     world.log.warn(
       audit(id, THIS_NODE, 'disk lost'),
       'this node is a member already: it fetches all of its data again',
     );
   }
-  const { events } = knowledge.history;
-  await rows.write({ folder, node: id, isEntering, events, holdings: [...knowledge.holdings.all()] }, true);
-  return { knowledge, id, isEntering };
+  const { events } = view.history;
+  await rows.write({ dirId, node: id, isJoining, events, ownerships: [...view.ownerships.all()] }, true);
+  return { view, id, isJoining };
 }

@@ -6,9 +6,9 @@ import type { Member, Membership } from './membership.js';
 export interface PeerSet {
   get(id: NodeId): Peer | undefined;
   values(): Iterable<Peer>;
-  /** Calls `callback` for each present link, and for each new one before it is dialled. */
+  /** Calls `callback` for each existing link, and for each new link before it is dialled. */
   onAdded(callback: (peer: Peer) => void): void;
-  /** Calls `callback` for each link that is given up. By then `get` returns nothing for its node, or the new link. */
+  /** Calls `callback` for each removed link. By then, `get` returns undefined or the replacement link for that node. */
   onRemoved(callback: (peer: Peer) => void): void;
 }
 
@@ -22,14 +22,13 @@ export class Peers implements PeerSet {
   #started = false;
 
   /**
-   * Must be made before everything that asks for links when the membership changes. `make` makes a link that is not
-   * dialled yet.
+   * Must be constructed before any membership listener that looks up links. `make` creates a link without dialling it.
    */
   constructor(membership: Membership, make: (member: Member) => Peer) {
     this.#membership = membership;
     this.#make = make;
-    membership.onChange(() => this.#follow());
-    this.#follow();
+    membership.onChange(() => this.#syncLinks());
+    this.#syncLinks();
   }
 
   get(id: NodeId): Peer | undefined {
@@ -61,25 +60,25 @@ export class Peers implements PeerSet {
     for (const peer of this.#byId.values()) peer.stop();
   }
 
-  #follow(): void {
+  #syncLinks(): void {
     const members = this.#membership.nodes().filter(({ id }) => id !== this.#membership.self.id);
     const memberOf = new Map(members.map((member) => [member.id, member]));
-    const gone = [...this.#byId.values()].filter((peer) => !isAt(peer, memberOf.get(peer.id)));
-    for (const { id } of gone) this.#byId.delete(id);
-    const come = members.filter(({ id }) => !this.#byId.has(id)).map((member) => this.#make(member));
-    for (const peer of come) this.#byId.set(peer.id, peer);
-    for (const peer of gone) {
+    const removed = [...this.#byId.values()].filter((peer) => !isAt(peer, memberOf.get(peer.id)));
+    for (const { id } of removed) this.#byId.delete(id);
+    const added = members.filter(({ id }) => !this.#byId.has(id)).map((member) => this.#make(member));
+    for (const peer of added) this.#byId.set(peer.id, peer);
+    for (const peer of removed) {
       peer.stop();
       for (const callback of this.#removed) callback(peer);
     }
-    for (const peer of come) {
+    for (const peer of added) {
       for (const callback of this.#added) callback(peer);
       if (this.#started) peer.start();
     }
   }
 }
 
-/** Whether the link still leads to the address of the node. */
+/** Whether the link still points to the member's address. */
 function isAt({ address }: Peer, member: Member | undefined): boolean {
   return member !== undefined && address.host === member.host && address.port === member.peerPort;
 }

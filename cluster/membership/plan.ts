@@ -3,23 +3,26 @@ import type { NodeId } from '../ring/ring.js';
 import type { Member } from './membership.js';
 import { type ListedNode, StaticMembership } from './static-membership.js';
 
-/** What the configuration says of a node's cluster. What the node's disk says comes first. */
+/** The cluster as described by a node's configuration. Membership stored on disk takes precedence. */
 export interface MembershipPlan {
-  /** The id is that of a new node at this address. */
+  /** This node, with the id that a new node at its address would get. */
   readonly self: Member;
   /**
-   * All that found the cluster, `self` among them; the same on each of them. For a node that has seeds, or a cluster already, they
-   * are places where other nodes may be.
+   * The founding members, including `self`. Must be the same on every founder. For a node that has seeds or is already
+   * in a cluster, these are only addresses to probe.
    */
   readonly founders: readonly Member[];
-  /** Where to ask for the cluster that this node joins, or is part of. */
+  /** Addresses to contact in order to join or rediscover the cluster. */
   readonly seeds: readonly PeerAddress[];
-  /** The node joins in the place of this one, which is dead. */
+  /** The id of a dead node that this node replaces. */
   readonly replace: NodeId | undefined;
   readonly partitionCount: number;
 }
 
-/** The plan of a node that founds a cluster with `peers` (none: alone), or joins that of `seeds`. Throws where `peerListFault` has a reason. */
+/**
+ * Builds the plan for a node that founds a cluster with `peers` (alone if empty) or joins through `seeds`. Throws if
+ * `peerListError` reports an error.
+ */
 export function planOf(
   self: ListedNode & { readonly weight: number },
   peers: readonly ListedNode[],

@@ -5,26 +5,26 @@ import { type NodeId, Ring } from '../ring/ring.js';
 import type { Partition } from '../ring/slots.js';
 import type { Member, Membership } from './membership.js';
 import { nodeIdOf } from './node-id.js';
-import { normalHost } from './peer-text.js';
+import { normalizeHost } from './parse-peer.js';
 import { isPresumedToHold } from './presumed.js';
 
 export { nodeIdOf } from './node-id.js';
-export { type PeerText, parsePeer } from './peer-text.js';
+export { type ParsedPeer, parsePeer } from './parse-peer.js';
 
 /** A node in a fixed list. */
 export interface ListedNode {
   readonly host: string;
-  /** For clients (RESP). */
+  /** The client (RESP) port. */
   readonly port: number;
   readonly peerPort: number;
   readonly zone?: string;
 }
 
 /**
- * Why these nodes can't form a cluster. Undefined if they can. Zones shape the ring, so all nodes must agree on them:
- * if there are zones, each node must be in every list, with the same zone.
+ * Returns the reason why these nodes can't form a cluster, if any. Zones affect the ring, so with zones every list must
+ * include every node, with the same zone.
  */
-export function peerListFault(self: ListedNode, peers: readonly ListedNode[]): string | undefined {
+export function peerListError(self: ListedNode, peers: readonly ListedNode[]): string | undefined {
   const ports = new Map<string, number>([[addressOf(self), self.port]]);
   for (const peer of peers) {
     const other = ports.get(addressOf(peer));
@@ -32,10 +32,10 @@ export function peerListFault(self: ListedNode, peers: readonly ListedNode[]): s
       return `${addressOf(peer)} is named with the ports ${other} and ${peer.port}`;
     ports.set(addressOf(peer), peer.port);
   }
-  return peers.length === 0 ? undefined : zoneFault(self, peers);
+  return peers.length === 0 ? undefined : zoneError(self, peers);
 }
 
-function zoneFault(self: ListedNode, peers: readonly ListedNode[]): string | undefined {
+function zoneError(self: ListedNode, peers: readonly ListedNode[]): string | undefined {
   const zones = new Map<string, string>();
   for (const peer of peers) {
     const zone = peer.zone ?? '';
@@ -53,7 +53,7 @@ function zoneFault(self: ListedNode, peers: readonly ListedNode[]): string | und
 }
 
 function addressOf({ host, peerPort }: ListedNode): string {
-  return `${normalHost(host)}:${peerPort}`;
+  return `${normalizeHost(host)}:${peerPort}`;
 }
 
 export class StaticMembership implements Membership {
@@ -62,14 +62,14 @@ export class StaticMembership implements Membership {
   readonly #ring: Ring;
 
   /**
-   * @param peers all nodes, in any order; `self` may be among them. Throws where `peerListFault` has a reason.
-   * @param partitionCount the same on every node: a power of two
+   * `peers` lists all nodes in any order, and may include `self`. `partitionCount` must be the same power of two on
+   * every node. Throws if `peerListError` reports an error.
    */
   constructor(self: ListedNode, peers: readonly ListedNode[], partitionCount: number) {
-    const fault = peerListFault(self, peers);
-    assert(fault === undefined, fault);
+    const error = peerListError(self, peers);
+    assert(error === undefined, error);
     const byId = new Map<NodeId, Member>();
-    // This node's own entry comes last, because it may have the zone.
+    // This node's entry in `peers` overrides `self`, because it may carry the zone.
     for (const listed of [self, ...peers]) {
       const member = memberOf(listed);
       byId.set(member.id, member);
@@ -91,7 +91,7 @@ export class StaticMembership implements Membership {
     return this.#ring;
   }
 
-  /** Each node is presumed to hold the partitions of which the ring makes it a primary. */
+  /** Each node is presumed to hold the partitions for which it is a primary. */
   holds(id: NodeId, partition: Partition, n: number): boolean {
     return isPresumedToHold(this.#ring, id, partition, n);
   }
@@ -102,7 +102,7 @@ export class StaticMembership implements Membership {
 }
 
 function memberOf(listed: ListedNode): Member {
-  const host = normalHost(listed.host);
+  const host = normalizeHost(listed.host);
   return {
     id: nodeIdOf(host, listed.peerPort),
     host,

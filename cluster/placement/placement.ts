@@ -1,56 +1,59 @@
 /**
- * Which nodes serve the keys of a partition. This follows from the ring, which says which nodes should hold them, and
- * from what the nodes say that they do hold.
+ * Determines which nodes serve a partition, from the ring (which nodes should hold it) and the ownership declarations
+ * (which nodes do).
  *
  * ```
  *   preference list, N = 3:   A  B  C | D  E        A has just joined and holds nothing yet; D was a primary before
  *
  *   wanted                    A  B  C               the first N of the list
- *   holders                      B  C   D           in the order of the list
+ *   holders                      B  C   D           nodes that have the data, in list order
  *   ------------------------------------------------------------------------------------------------
- *   primaries                 B  C  D               the first N holders: they are read, and W of them acknowledge
- *   receivers                 A                     wanted, and no holder yet: it is sent every put
+ *   primaries                 B  C  D               the first N holders: they serve reads, and W of them acknowledge writes
+ *   receivers                 A                     wanted but not a holder yet: receives every put
  *   fallbacks                 E                     replace unreachable primaries
  *
- *   A holds it too:  primaries A B C, retiring D, fallbacks E
+ *   once A has the data:  primaries A B C, retiring D, fallbacks E
  * ```
  *
- * A holder that should no longer hold the partition is *retiring* once there are N others. It is sent every put until
- * it says that it no longer holds the partition. So all nodes write to the same nodes while the news of a change
- * spreads. A put waits for W acknowledgements, and one more for each receiver and each retiring holder. So whichever N
- * of these nodes a reader asks, W of them have the write.
+ * A holder that is no longer wanted is *retiring* once there are N other holders. It receives every put until it
+ * declares that it has released the partition, so all nodes write to the same set while a change propagates. A put
+ * waits for W acknowledgements, plus one per receiver and retiring holder. Any N of these nodes therefore include W
+ * that have the write.
  */
 import type { NodeId } from '../ring/ring.js';
 import type { Target } from './target.js';
 
 /**
- * Which nodes serve the keys of a partition in keyspaces with N = n. It is the same object until the ring or the
- * holdings change.
+ * The nodes that serve a partition, for keyspaces with a given N. The object is reused until the ring or partition
+ * ownership changes.
  */
 export interface Placement {
   /** The primaries, then the receivers, the retiring holders, and the fallbacks. */
   readonly targets: readonly Target[];
-  /** How many are primaries. */
+  /** The number of primaries. */
   readonly n: number;
-  /** How many receivers follow them. */
+  /** The number of receivers. */
   readonly receivers: number;
-  /** How many retiring holders follow them. */
+  /** The number of retiring holders. */
   readonly retiring: number;
-  /** How many nodes a put is sent to: all before the fallbacks. */
+  /** The number of nodes that receive each put: all targets except the fallbacks. */
   readonly written: number;
   /** The index of this node in `targets`; -1 if it is not there. */
-  readonly ownPlace: number;
+  readonly ownPosition: number;
   readonly isPrimary: boolean;
   /** Whether this node is a primary or a receiver, or still holds the keys. */
   readonly isOwn: boolean;
   /**
-   * Whether the partition is moving: the nodes that hold it are not those that should. Then nothing is reaped or
-   * dropped.
+   * Whether the partition is being rebalanced, so that its holders differ from the ring's assignment. Nothing is reaped
+   * or dropped in that time.
    */
-  readonly inMotion: boolean;
+  readonly isMoving: boolean;
   /** Placements with the same number have the same nodes in the same roles. Their fallbacks may be in another order. */
   readonly group: number;
-  /** Kept by `quorum/eligibility/leads.ts`: at which of its stamps this node was found to lead any of these keys, and since when it has done so (monotonic). */
+  /**
+   * Maintained by `cluster/quorum/eligibility/leader-selection.ts`: the version of its state at which this node was last found to lead any
+   * of these keys, and the monotonic time since which it has led them.
+   */
   ledAt: number;
   ledSinceUs: number;
 }
@@ -59,25 +62,25 @@ export interface Placement {
 export type Role = 'primary' | 'receiver' | 'retiring' | 'fallback';
 
 /** The role of the node at this index of `targets`. */
-export function roleAt({ n, receivers, written }: Placement, place: number): Role {
-  if (place < n) return 'primary';
-  if (place < n + receivers) return 'receiver';
-  return place < written ? 'retiring' : 'fallback';
+export function roleAt({ n, receivers, written }: Placement, position: number): Role {
+  if (position < n) return 'primary';
+  if (position < n + receivers) return 'receiver';
+  return position < written ? 'retiring' : 'fallback';
 }
 
 /** Whether the node at this index of `targets` was a holder when the placement was made. */
-export function isHolder({ n, receivers, retiring, written, inMotion }: Placement, place: number): boolean {
-  const noneHolds = inMotion && receivers === 0 && retiring === 0;
-  return !noneHolds && place < written && (place < n || place >= n + receivers);
+export function isHolder({ n, receivers, retiring, written, isMoving }: Placement, position: number): boolean {
+  const noneHolds = isMoving && receivers === 0 && retiring === 0;
+  return !noneHolds && position < written && (position < n || position >= n + receivers);
 }
 
 /** The nodes of a preference list by their role, each in the order of the list. */
-export interface Places {
+export interface NodesByRole {
   readonly primaries: readonly NodeId[];
   readonly receivers: readonly NodeId[];
   readonly retiring: readonly NodeId[];
   readonly fallbacks: readonly NodeId[];
-  readonly inMotion: boolean;
+  readonly isMoving: boolean;
 }
 
 /**
@@ -87,16 +90,21 @@ export interface Places {
  * @param n the N of the keyspaces
  * @param holds whether a node holds all keys of the partition in keyspaces with this N
  */
-export function placesOf(list: readonly NodeId[], members: number, n: number, holds: (id: NodeId) => boolean): Places {
+export function assignRoles(
+  list: readonly NodeId[],
+  members: number,
+  n: number,
+  holds: (id: NodeId) => boolean,
+): NodesByRole {
   const count = Math.min(n, members);
   const wanted = list.slice(0, count);
   const holders = list.filter(holds);
-  // If all copies are lost, the nodes that should hold the partition start empty.
+  // If all replicas are lost, the nodes that should hold the partition start empty.
   const primaries = holders.length === 0 ? wanted : holders.slice(0, count);
   const receivers = wanted.filter((id) => !primaries.includes(id));
   const retiring = holders.slice(count);
   const placed = [...primaries, ...receivers, ...retiring];
   const fallbacks = list.filter((id) => !placed.includes(id));
-  const inMotion = holders.length === 0 || receivers.length > 0 || retiring.length > 0;
-  return { primaries, receivers, retiring, fallbacks, inMotion };
+  const isMoving = holders.length === 0 || receivers.length > 0 || retiring.length > 0;
+  return { primaries, receivers, retiring, fallbacks, isMoving };
 }

@@ -2,13 +2,13 @@ import type { Membership } from '../membership/membership.js';
 import type { PeerSet } from '../membership/peers.js';
 import type { NodeId, Ring } from '../ring/ring.js';
 import type { Partition } from '../ring/slots.js';
-import { isHolder, type Placement, placesOf } from './placement.js';
+import { assignRoles, isHolder, type Placement } from './placement.js';
 import type { Target } from './target.js';
 
-/** The partitions that a node serves, and a table with a 1 for each of them. */
-interface Own {
+/** The partitions that this node serves, as a list and as a lookup table of 0 or 1 per partition. */
+interface OwnedPartitions {
   readonly partitions: readonly Partition[];
-  readonly marks: Uint8Array;
+  readonly flags: Uint8Array;
 }
 
 /**
@@ -21,13 +21,13 @@ export class Routes {
   readonly #selfId: NodeId;
   readonly #peers: Pick<PeerSet, 'get'>;
   readonly #targets = new Map<NodeId, Target>();
-  /** By N, then by partition. Only placements that were asked for since the last change. */
+  /** Cache indexed by N and partition. Filled lazily, and cleared on each membership change. */
   #placements: ((Placement | undefined)[] | undefined)[] = [];
-  /** The placements from before that change, if since then only holdings have changed. */
-  #before: ((Placement | undefined)[] | undefined)[] = [];
-  /** By N. */
-  #own: (Own | undefined)[] = [];
-  /** By the nodes in each role: `Placement.group`. */
+  /** Earlier placements, kept for reuse as long as only ownership has changed. */
+  #previous: ((Placement | undefined)[] | undefined)[] = [];
+  /** Indexed by N. */
+  #own: (OwnedPartitions | undefined)[] = [];
+  /** Maps each assignment of nodes to roles to its `Placement.group` number. */
   readonly #groups = new Map<string, number>();
   #ring: Ring;
   /** Nodes that can be targets: this one, and those with a link. */
@@ -50,7 +50,7 @@ export class Routes {
 
   /** Which nodes serve the keys of the partition in keyspaces with N = `n`. */
   placement(partition: Partition, n: number): Placement {
-    return this.#placements[n]?.[partition] ?? this.#place(partition, n);
+    return this.#placements[n]?.[partition] ?? this.#cachePlacement(partition, n);
   }
 
   /**
@@ -62,17 +62,20 @@ export class Routes {
 
   /** Whether the partition is among `own(n)`. With many nodes this is far cheaper than its placement. */
   isOwn(partition: Partition, n: number): boolean {
-    return (this.#own[n] ?? this.#findOwn(n)).marks[partition] === 1;
+    return (this.#own[n] ?? this.#findOwn(n)).flags[partition] === 1;
   }
 
-  /** Whether this node leads the partition once it holds it and is in. */
+  /**
+   * Whether this node is first in the preference list, and so leads the partition once it holds the data and is
+   * eligible.
+   */
   isFirst(partition: Partition): boolean {
     return this.#ring.firstOf(partition, 1)[0] === this.#selfId;
   }
 
   /** Whether the partition is moving, for any of these N. */
-  inMotion(partition: Partition, ns: readonly number[]): boolean {
-    return ns.some((n) => this.placement(partition, n).inMotion);
+  isMoving(partition: Partition, ns: readonly number[]): boolean {
+    return ns.some((n) => this.placement(partition, n).isMoving);
   }
 
   #changed(): void {
@@ -89,35 +92,35 @@ export class Routes {
     this.#known = known;
     this.#leaving = known.filter((id) => !members.has(id)).sort();
     this.#knowsRing = ring.preferenceList(0 as Partition).every((id) => known.includes(id));
-    // Most changes are changes of holdings, and concern few partitions.
-    if (isSame) this.#keep();
-    else this.#before = [];
+    // Most changes affect only the ownership of a few partitions, so most placements can be reused.
+    if (isSame) this.#savePlacements();
+    else this.#previous = [];
     this.#placements = [];
     this.#own = [];
   }
 
-  #keep(): void {
+  #savePlacements(): void {
     for (const [n, placements] of this.#placements.entries()) {
       if (placements === undefined) continue;
-      const before = this.#before[n] ?? [];
-      this.#before[n] = Object.assign(before, placements);
+      const before = this.#previous[n] ?? [];
+      this.#previous[n] = Object.assign(before, placements);
     }
   }
 
-  #findOwn(n: number): Own {
+  #findOwn(n: number): OwnedPartitions {
     const partitions: Partition[] = [];
-    const marks = new Uint8Array(this.partitionCount);
+    const flags = new Uint8Array(this.partitionCount);
     for (let partition = 0 as Partition; partition < this.partitionCount; partition++) {
       if (!this.#isOwn(partition, n)) continue;
       partitions.push(partition);
-      marks[partition] = 1;
+      flags[partition] = 1;
     }
-    const own = { partitions, marks };
+    const own = { partitions, flags };
     this.#own[n] = own;
     return own;
   }
 
-  /** The same as in the placement: a node that should hold the keys, or does, is never a fallback. */
+  /** Equivalent to `Placement.isOwn`, because a node that holds or should hold the partition is never a fallback. */
   #isOwn(partition: Partition, n: number): boolean {
     if (!this.#knowsRing) return this.placement(partition, n).isOwn;
     if (!this.#known.includes(this.#selfId)) return false;
@@ -129,11 +132,11 @@ export class Routes {
     return id === this.#selfId || this.#peers.get(id) !== undefined;
   }
 
-  #place(partition: Partition, n: number): Placement {
+  #cachePlacement(partition: Partition, n: number): Placement {
     if (!(partition < this.partitionCount)) throw new RangeError(`there is no partition ${partition}`);
-    const before = this.#before[n]?.[partition];
-    const isStill = before !== undefined && this.#areHolders(before, partition, n);
-    const placement = isStill ? before : this.#placeAnew(partition, n);
+    const before = this.#previous[n]?.[partition];
+    const isUnchanged = before !== undefined && this.#hasSameHolders(before, partition, n);
+    const placement = isUnchanged ? before : this.#buildPlacement(partition, n);
     const placements = this.#placements[n] ?? [];
     placements[partition] = placement;
     this.#placements[n] = placements;
@@ -141,30 +144,30 @@ export class Routes {
   }
 
   /** Whether the same nodes hold the partition as when the placement was made. */
-  #areHolders(placement: Placement, partition: Partition, n: number): boolean {
+  #hasSameHolders(placement: Placement, partition: Partition, n: number): boolean {
     return placement.targets.every(
-      ({ id }, place) => this.#membership.holds(id, partition, n) === isHolder(placement, place),
+      ({ id }, position) => this.#membership.holds(id, partition, n) === isHolder(placement, position),
     );
   }
 
-  #placeAnew(partition: Partition, n: number): Placement {
+  #buildPlacement(partition: Partition, n: number): Placement {
     const onRing = this.#ring.preferenceList(partition).filter((id) => this.#isKnown(id));
     const list = [...onRing, ...this.#leaving];
     const holds = (id: NodeId) => this.#membership.holds(id, partition, n);
-    const { primaries, receivers, retiring, fallbacks, inMotion } = placesOf(list, onRing.length, n, holds);
+    const { primaries, receivers, retiring, fallbacks, isMoving } = assignRoles(list, onRing.length, n, holds);
     const ids = [...primaries, ...receivers, ...retiring, ...fallbacks];
     const written = ids.length - fallbacks.length;
-    const ownPlace = ids.indexOf(this.#selfId);
+    const ownPosition = ids.indexOf(this.#selfId);
     return {
       targets: ids.map((id) => this.#target(id)),
       n: primaries.length,
       receivers: receivers.length,
       retiring: retiring.length,
       written,
-      ownPlace,
-      isPrimary: ownPlace >= 0 && ownPlace < primaries.length,
-      isOwn: ownPlace >= 0 && ownPlace < written,
-      inMotion,
+      ownPosition,
+      isPrimary: ownPosition >= 0 && ownPosition < primaries.length,
+      isOwn: ownPosition >= 0 && ownPosition < written,
+      isMoving,
       group: this.#groupOf(primaries, receivers, retiring),
       ledAt: 0,
       ledSinceUs: 0,

@@ -2,7 +2,8 @@ import type { NodeId } from '../ring/ring.js';
 import type { Peer } from '../wire/peer.js';
 
 /**
- * A node in a preference list. Without `peer` it is this node. It is the same object while the connection is the same.
+ * A node in a preference list. `peer` is undefined for the local node. The object is reused as long as the link is
+ * unchanged.
  */
 export interface Target {
   readonly id: NodeId;
@@ -14,24 +15,24 @@ export function isReachable(target: Target): boolean {
   return target.peer === undefined || target.peer.reachable();
 }
 
-/** How many targets with an index from `from` to before `to` can be reached. */
+/** Counts the reachable targets with an index in [from, to). */
 export function countReachable(targets: readonly Target[], from: number, to: number): number {
   let reachable = 0;
-  for (let place = from; place < to && place < targets.length; place++) {
-    const target = targets[place];
+  for (let position = from; position < to && position < targets.length; position++) {
+    const target = targets[position];
     if (target !== undefined && isReachable(target)) reachable++;
   }
   return reachable;
 }
 
-/** The first reachable one of the first `count` targets that is not in `tried`. Undefined: there is none. */
+/** Returns the first reachable target among the first `count` that is not in `tried`, if any. */
 export function firstReachable(
   targets: readonly Target[],
   count: number,
   tried?: readonly Target[],
 ): Target | undefined {
-  for (let place = 0; place < count && place < targets.length; place++) {
-    const target = targets[place];
+  for (let position = 0; position < count && position < targets.length; position++) {
+    const target = targets[position];
     if (target !== undefined && isReachable(target) && !tried?.includes(target)) return target;
   }
   return undefined;

@@ -1,10 +1,10 @@
-/** The fields of a log line, besides its fixed sentence. */
+/** The structured fields that accompany a log message. */
 export type LogFields = Readonly<Record<string, string | number | boolean | undefined>>;
 
 /**
- * The fields of an audit line: each change of the membership and each refusal is one. `who`: the id of the node in
- * question ('unknown' if it has not told its id yet). `from`: the address where this came from. `what`: one of a few
- * fixed phrases.
+ * Builds the fields of an audit log line, written for each membership change and rejection. `who` is the affected
+ * node's id ('unknown' if it has not identified itself), `from` is the source address, and `what` is one of a few fixed
+ * event names.
  */
 export function audit(who: string | undefined, from: string, what: string): LogFields {
   return { audit: true, who: who ?? 'unknown', from, what };

@@ -1,8 +1,8 @@
 /**
- * HOT PATH. Node's event loop. A turn runs in three stages: read all sockets that are ready, work on what arrived,
- * send the results. Each stage repeats the same code on similar data, so both stay in the caches. Handling each
- * socket's bytes right after reading costs a tenth more CPU time for each request. Journal writes, replies and frames
- * to peers come last, in up to three rounds, so that a write is acknowledged in the tick in which it arrived.
+ * HOT PATH. Timers on Node's event loop. Each tick has three stages: read all ready sockets, process the input, and
+ * send the results. A stage runs the same code on similar data, which keeps the CPU caches warm; processing each socket
+ * right after its read costs 10 % more CPU per request. Journal writes, replies and peer frames go last, in up to three
+ * rounds, so that a write is acknowledged in the tick in which it arrived.
  */
 import type { Timer, Timers } from './timers.js';
 
@@ -32,45 +32,45 @@ class Stage {
   }
 }
 
-/** A commit is followed by the journal write, its completion and the replies. */
+/** Three rounds follow a commit: the journal write, its completion, and the replies. */
 const LAST_ROUNDS_MAX = 3;
 
 const readsDone = new Stage();
-const turnDone = new Stage();
+const tickDone = new Stage();
 const last = new Stage();
-let isComing = false;
+let isScheduled = false;
 let isEnding = false;
 
-function expect(): void {
-  if (isComing) return;
-  isComing = true;
+function schedule(): void {
+  if (isScheduled) return;
+  isScheduled = true;
   // In the check phase all readable sockets have been read.
   setImmediate(run);
 }
 
 function run(): void {
   readsDone.run();
-  isComing = false;
+  isScheduled = false;
   isEnding = true;
-  turnDone.run();
+  tickDone.run();
   for (let round = 0; round < LAST_ROUNDS_MAX && !last.isEmpty; round++) last.run();
   isEnding = false;
-  if (!last.isEmpty) expect();
+  if (!last.isEmpty) schedule();
 }
 
-/** Runs `work` after all sockets that are ready in this turn have been read. To be called during these reads. */
+/** Runs `work` after all ready sockets have been read in this tick. Must be called from a socket read handler. */
 export function afterReads(work: Work): void {
   readsDone.add(work);
-  expect();
+  schedule();
 }
 
 /**
- * Runs `work` at the end of this turn, or of the next one if this one is ending. `isLast`: behind all other work,
- * still in this turn if that is ending. Allocates nothing once its lists have grown.
+ * Runs `work` at the end of this tick, or of the next tick if this one is already ending. With `isLast`, it runs after
+ * all other work, and in this tick even if that is ending. Does not allocate in steady state.
  */
-export function atEndOfTurn(work: Work, isLast = false): void {
-  (isLast ? last : turnDone).add(work);
-  if (!isLast || !isEnding) expect();
+export function atEndOfTick(work: Work, isLast = false): void {
+  (isLast ? last : tickDone).add(work);
+  if (!isLast || !isEnding) schedule();
 }
 
 export class NodeTimers implements Timers {
@@ -84,7 +84,7 @@ export class NodeTimers implements Timers {
     return { stop: () => clearInterval(interval) };
   }
 
-  endOfTurn(callback: () => void, isLast?: boolean): void {
-    atEndOfTurn(callback, isLast);
+  endOfTick(callback: () => void, isLast?: boolean): void {
+    atEndOfTick(callback, isLast);
   }
 }

@@ -10,7 +10,7 @@ export interface StoreRow {
   readonly value: Buffer;
 }
 
-/** Reads rows in the order of their keys, or from the last one back, from a snapshot made when the scan was opened. Later writes are not seen. */
+/** Iterates over rows in key order, or in reverse, from a snapshot taken when the scan was opened. */
 export interface StoreScan {
   /** Returns up to `count` further rows. Fewer than `count` means that this was the end. Rejects with `StoreError`. */
   next(count: number): Promise<StoreRow[]>;
@@ -22,30 +22,31 @@ export interface StoreScan {
 export class StoreError extends Error {
   override readonly name = 'StoreError';
 
-  /** Whether what was to be read is damaged: it can't be read later either. */
-  get isDamage(): boolean {
+  /** Whether the data is corrupt, so that retrying the read will not help. */
+  get isCorruption(): boolean {
     return /\bCorruption: /.test(this.message);
   }
 }
 
-export interface Room {
-  /** HOT PATH. Whether the disk has only the room left that is kept for deletions. */
-  readonly isShort: boolean;
+export interface DiskSpace {
+  /** HOT PATH. Whether free disk space is down to the reserve kept for deletions. */
+  readonly isLow: boolean;
 }
 
 /** An ordered map from bytes to bytes on a disk (or, in tests, in memory). */
 export interface Store {
-  /** Of its disk. A store around another one has the same. */
-  readonly room: Room;
+  /** The free space state of the disk. A wrapping store shares it with the store that it wraps. */
+  readonly diskSpace: DiskSpace;
   /** Reads one key. `value` is undefined if it does not exist. The buffer belongs to the caller. */
   get(key: Buffer, done: (error: StoreError | undefined, value: Buffer | undefined) => void): void;
   /**
-   * Applies all writes or none, but journal rows apart from the others: a crash may leave either part. Without `sync` the batch survives the death of the process, with `sync` also a loss of
-   * power. Batches take effect in the order of the calls. Keys and values are copied during the call.
+   * Applies the writes atomically, except that journal rows and other rows form separate atomic parts, so a crash may
+   * keep only one part. The batch survives a process crash, and with `sync` also a power loss. Batches apply in call
+   * order. Keys and values are copied during the call.
    */
   write(writes: readonly StoreWrite[], sync: boolean, done: (error: StoreError | undefined) => void): void;
-  /** Opens a scan of all keys k with `from` <= k < `to`. `isBack`: the last comes first; then it ends at damage, with an error. */
-  scan(from: Buffer, to: Buffer, isBack?: boolean): StoreScan;
+  /** Opens a scan of the keys in [from, to). A reverse scan stops with an error at corrupt data. */
+  scan(from: Buffer, to: Buffer, isReverse?: boolean): StoreScan;
   /** Waits for running writes, then closes the store. */
   close(): Promise<void>;
 }

@@ -1,4 +1,4 @@
-/** A running timer. Stopping it twice, or after it has run, does no harm. */
+/** A running timer. It is safe to stop it twice, or after it has fired. */
 export interface Timer {
   stop(): void;
 }
@@ -10,11 +10,11 @@ export interface Timers {
   /** Runs `callback` every `periodMs` until stopped. */
   every(periodMs: number, callback: () => void): Timer;
   /**
-   * Runs `callback` once at the end of this turn of the event loop, when all present input has been handled. The node
-   * then sends what the turn has gathered: frames, store batches, replies. `isLast`: after the other callbacks, and
-   * within this tick even if one of them schedules it.
+   * Runs `callback` once at the end of this event loop tick, after all available input is handled. This is when the
+   * node flushes its frames, store batches and replies. With `isLast`, it runs after the other callbacks, and within
+   * this tick even if one of them schedules it.
    */
-  endOfTurn(callback: () => void, isLast?: boolean): void;
+  endOfTick(callback: () => void, isLast?: boolean): void;
 }
 
 export function sleep(timers: Timers, ms: number): Promise<void> {
@@ -23,5 +23,5 @@ export function sleep(timers: Timers, ms: number): Promise<void> {
 
 /** Resolves at the end of this tick, after other requests have run. */
 export function endOfTick(timers: Timers): Promise<undefined> {
-  return new Promise((resolve) => timers.endOfTurn(() => resolve(undefined)));
+  return new Promise((resolve) => timers.endOfTick(() => resolve(undefined)));
 }

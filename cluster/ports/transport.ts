@@ -4,7 +4,7 @@ export interface PeerAddress {
   readonly port: number;
 }
 
-/** The events of one end of a connection. The transport never calls them during a call of the user. */
+/** Callbacks for one end of a connection. They are never invoked synchronously from a call into the transport. */
 export interface LinkEvents {
   /** The connection is open. For an accepted link, this is called right after `accept`. */
   opened(): void;
@@ -18,13 +18,13 @@ export interface LinkEvents {
 export interface Link {
   readonly remoteAddress: string;
   /**
-   * Sends `bytes`. True: the caller may overwrite the buffer now. False: the transport keeps the buffer until it is
-   * sent, and the caller must take a new one.
+   * Sends `bytes`. Returns true if the caller may reuse the buffer now, or false if the transport keeps it until it is
+   * sent.
    */
   write(bytes: Buffer): boolean;
   /** Bytes passed to `write` that were not sent yet. */
   queuedBytes(): number;
-  /** Stops `received`, and resumes it: back-pressure on the sender. */
+  /** Pause and resume `received` events, to apply backpressure to the sender. */
   pause(): void;
   resume(): void;
   /** Closes the stream at once; `closed` follows with this reason. */

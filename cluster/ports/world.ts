@@ -6,7 +6,8 @@ import type { Timers } from './timers.js';
 import type { Transport } from './transport.js';
 
 /**
- * Everything outside a node that it uses, except its store. A process has one world; each simulated node has its own.
+ * A node's injected environment: all external dependencies except its store. A process has one world; each simulated
+ * node has its own.
  */
 export interface World {
   readonly clock: Clock;

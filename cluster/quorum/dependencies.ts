@@ -1,4 +1,6 @@
-/** What quorum reads and writes use of their node. The layers above implement `HintKeeper` and `KnowsLeads`. */
+/**
+ * The parts of a node that quorum reads and writes depend on. Higher layers implement `HintKeeper` and `LeaderView`.
+ */
 
 import type { Counters } from '../counters.js';
 import type { Keyspaces } from '../placement/keyspaces/keyspaces.js';
@@ -8,36 +10,36 @@ import type { World } from '../ports/world.js';
 import type { Address } from '../ring/address.js';
 import type { NodeId } from '../ring/ring.js';
 import type { Identity } from '../storage/disk/identity.js';
-import type { Durability, Replica, StoreAnswer, WriteWaiter } from '../storage/replica/replica.js';
+import type { Durability, Replica, StoreResult, WriteWaiter } from '../storage/replica/replica.js';
 import type { ActorId } from '../versioning/actor.js';
 import type { HybridClock } from '../versioning/hybrid-clock.js';
-import type { KnowsLeads } from './eligibility/knows-leads.js';
+import type { LeaderView } from './eligibility/leader-view.js';
 import type { HedgeQueue } from './hedge.js';
 import type { WritesInFlight } from './writes-in-flight.js';
 
 /** Records which nodes have missed writes of which keys, for hinted handoff. */
 export interface HintKeeper {
-  /** `target` has missed an object that this node holds. The caller does not wait for the hint to be stored. */
+  /** Records that `target` missed a write of this key. Does not wait for the hint to be stored. */
   note(target: NodeId, address: Address): void;
   /**
    * As `note`, for a fallback of `target`. Returns STORED if the hint is already as durable as requested; otherwise `waiter` is called
    * when it is. A hint beyond the limits is dropped and counted, but the result is the same, because the object itself stays.
    */
-  keep(target: NodeId, address: Address, durability: Durability, waiter: WriteWaiter): StoreAnswer;
-  /** The elements of a collection of which `target` has missed writes. */
+  keep(target: NodeId, address: Address, durability: Durability, waiter: WriteWaiter): StoreResult;
+  /** Returns the elements of the collection `owner` that have hints for `target`. */
   missedElements(target: NodeId, owner: Address): readonly Address[];
   /** Whether this node knows of any node that has missed writes of the key. */
   isHinted(address: Address): boolean;
 }
 
-/** For finding the replicas of a key. */
+/** Dependencies for locating the replicas of a key. */
 export interface PlacementDependencies {
   readonly replica: Replica;
   readonly routes: Routes;
   readonly keyspaces: Keyspaces;
 }
 
-/** For building the object that a put leaves. */
+/** Dependencies for building the new version of an object. */
 export interface VersioningDependencies {
   readonly replica: Replica;
   readonly identity: Identity;
@@ -56,7 +58,7 @@ export interface ReadDependencies extends PlacementDependencies {
   readonly counters: Counters;
   readonly hints: HintKeeper;
   readonly hedges: HedgeQueue;
-  readonly leads: KnowsLeads;
+  readonly leaders: LeaderView;
   readonly getLatency: LatencyRecorder;
   /** A fallback's objects that are older than this are not passed to primaries (see `mayBeReaped`). At most the tombstone grace period. */
   readonly strayCopyMaxMs: number;
@@ -66,7 +68,7 @@ export interface WriteDependencies extends PlacementDependencies, VersioningDepe
   readonly world: World;
   readonly hints: HintKeeper;
   readonly writes: WritesInFlight;
-  readonly leads: KnowsLeads;
+  readonly leaders: LeaderView;
   readonly putLatency: LatencyRecorder;
 }
 

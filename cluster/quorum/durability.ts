@@ -18,7 +18,7 @@ const PLANS: Readonly<Record<KeyspaceRow['durability'], DurabilityPlan>> = {
   fsync: { local: FSYNC, remote: FSYNC, localRequired: false },
 };
 
-/** The plan of a keyspace. `least`: the minimum for this write, whatever the keyspace requires. */
-export function durabilityPlan({ durability }: KeyspaceRow, least?: 'log' | 'fsync'): DurabilityPlan {
-  return PLANS[least === 'fsync' || (least === 'log' && durability === 'buffer') ? least : durability];
+/** Returns the keyspace's plan, raised to the `minimum` durability if one is given. */
+export function durabilityPlan({ durability }: KeyspaceRow, minimum?: 'log' | 'fsync'): DurabilityPlan {
+  return PLANS[minimum === 'fsync' || (minimum === 'log' && durability === 'buffer') ? minimum : durability];
 }

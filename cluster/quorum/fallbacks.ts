@@ -9,8 +9,8 @@ import type { ReadDependencies } from './dependencies.js';
 /** Assigns fallbacks to the primaries that they replace in one put (Dynamo §4.6). Each fallback is used once. */
 export class Fallbacks {
   readonly #targets: readonly Target[];
-  /** By fallback: the primary that it replaces. */
-  readonly meantFor = new Map<NodeId, NodeId>();
+  /** Maps each fallback to the primary that it replaces. */
+  readonly primaryOf = new Map<NodeId, NodeId>();
   #next: number;
 
   constructor({ targets, written }: Placement) {
@@ -18,21 +18,19 @@ export class Fallbacks {
     this.#next = written;
   }
 
-  /** The next reachable fallback, which then replaces `primary`. Undefined: none is left. */
+  /** Assigns the next reachable fallback to `primary`. Returns undefined if none is left. */
   take(primary: NodeId): Peer | undefined {
     while (this.#next < this.#targets.length) {
       const peer = this.#targets[this.#next++]?.peer;
       if (peer === undefined || !peer.reachable()) continue;
-      this.meantFor.set(peer.id, primary);
+      this.primaryOf.set(peer.id, primary);
       return peer;
     }
     return undefined;
   }
 }
 
-/**
- * The primary that this node keeps an object for, if it is not a primary itself: the first one that is unreachable.
- */
+/** The primary for which this node acts as a fallback: the first unreachable one, or else the first. */
 export function primaryCoveredLocally(targets: readonly Target[], n: number): NodeId | undefined {
   const primaries = targets.slice(0, n);
   return (primaries.find(({ peer }) => peer?.reachable() === false) ?? primaries.at(0))?.id;
@@ -43,14 +41,14 @@ export function primaryCoveredLocally(targets: readonly Target[], n: number): No
  * fallback for an unreachable primary. Otherwise the request was misrouted, and the replica lacks recent writes.
  */
 export function localReplicaCounts(placement: Placement): boolean {
-  const { isPrimary, isOwn, n, ownPlace, targets } = placement;
-  if (isPrimary || (isOwn && roleAt(placement, ownPlace) === 'retiring')) return true;
+  const { isPrimary, isOwn, n, ownPosition, targets } = placement;
+  if (isPrimary || (isOwn && roleAt(placement, ownPosition) === 'retiring')) return true;
   return countReachable(targets, 0, n) < n;
 }
 
 /**
- * Whether the primaries may have deleted the key, and reaped its tombstone, since a fallback got this object. Passing it on would
- * resurrect the key. If they lack it for another reason, the orphan sweep finds out.
+ * Whether a fallback's object is so old that the primaries may since have deleted the key and reaped its tombstone.
+ * Sending it to them would resurrect the key. The orphan sweep handles objects that they lack for other reasons.
  */
 export function mayBeReaped(node: ReadDependencies, copy: ObjectBytes): boolean {
   return node.hybridClock.ageMs(highestCounter(copy)) > node.strayCopyMaxMs;

@@ -18,27 +18,29 @@ import {
 } from '../versioning/encoded.js';
 import { IGNORE_RESULT } from '../wire/ignore-result.js';
 import type { GetHandler, Peer } from '../wire/peer.js';
+import { rejectsCounter } from './counter-overflow.js';
 import type { ReadDependencies } from './dependencies.js';
 import { localReplicaCounts, mayBeReaped, primaryCoveredLocally } from './fallbacks.js';
 import type { Hedgeable } from './hedge.js';
-import { refusesTime } from './impossible-time.js';
-import { nextPrimary, primaryToTry } from './replica-choice.js';
+import { nextPrimary, primaryToProbe } from './replica-choice.js';
 import { QUORUM_FAILED, QUORUM_MET, Tally } from './tally.js';
 
-/** The result of a get. `object` is undefined if no replica holds the key. Bytes may follow it. */
+/**
+ * Receives the result of a get. `object` is undefined if no replica holds the key. Its buffer may have trailing bytes.
+ */
 export type ReadDone<T> = (state: T, failure: Failure | undefined, object: ObjectBytes | undefined) => void;
 
 /**
- * The result of a get if the local replica is enough and has the key in memory (null: it holds nothing of it). Undefined:
- * a `GetOperation` is needed. This takes less than a microsecond, and is recorded as such.
+ * Fast path for a get that needs only the local replica. Returns null if the key is missing, and undefined if a
+ * `GetOperation` is needed. Takes under a microsecond, so the latency is recorded as 0.
  */
-export function readAlone(node: ReadDependencies, address: Address): ObjectBytes | null | undefined {
+export function readLocally(node: ReadDependencies, address: Address): ObjectBytes | null | undefined {
   const { counters, getLatency, replica } = node;
   if (!replica.serves(address.partition)) return undefined;
   const object = replica.peek(address);
   if (object === undefined) return undefined;
   counters.coordinated_gets++;
-  counters.sawVersions(object === null ? 0 : siblingCount(object));
+  counters.recordVersions(object === null ? 0 : siblingCount(object));
   getLatency.record(0);
   return object;
 }
@@ -47,10 +49,13 @@ export class GetOperation<T> implements GetHandler, LoadWaiter, Hedgeable {
   readonly #startedUs: number;
   readonly #r: number;
   readonly #tally: Tally;
-  #best: ObjectBytes | null = null;
+  #merged: ObjectBytes | null = null;
   #fingerprint = 0;
-  /** Bit i of each: the primary at index i was sent a request; has responded or failed; has the local version. */
-  #askedMask = 0;
+  /**
+   * Bit masks by position in the preference list: replicas that were queried, that responded or failed, and that match
+   * the local version.
+   */
+  #queriedMask = 0;
   #endedMask = 0;
   #sameMask = 0;
   /** Fallbacks with a lower index were sent a request, or are unreachable. */
@@ -58,9 +63,9 @@ export class GetOperation<T> implements GetHandler, LoadWaiter, Hedgeable {
   /** By index: a primary's version if it differed from ours. Most gets never need it. */
   #different: (ObjectBytes | null | undefined)[] | undefined;
   #localFailure: Failure | undefined;
-  /** What the local replica holds of the result, as far as this get knows. */
-  #held: ObjectBytes | null = null;
-  #asking = false;
+  /** The version that this get last read from, or merged into, the local replica. */
+  #localVersion: ObjectBytes | null = null;
+  #sending = false;
   #finished = false;
 
   constructor(
@@ -98,33 +103,33 @@ export class GetOperation<T> implements GetHandler, LoadWaiter, Hedgeable {
   }
 
   late(peer: Peer): void {
-    if (this.#finished || (this.#endedMask & bitOf(this.#placeOf(peer))) !== 0) return;
+    if (this.#finished || (this.#endedMask & bitOf(this.#positionOf(peer))) !== 0) return;
     // Fallbacks only replace primaries: N nodes in all.
     if (this.#tally.attainable >= this.placement.n) return;
-    if (this.#askNext(this.node.world.clock.monotonicUs())) this.node.counters.hedged_reads++;
+    if (this.#queryNext(this.node.world.clock.monotonicUs())) this.node.counters.hedged_reads++;
     this.#advance();
   }
 
   getReplied(peer: Peer, same: boolean, object: Buffer | undefined): void {
-    if (object !== undefined && refusesTime(this.node, highestCounter(object), peer.id)) {
+    if (object !== undefined && rejectsCounter(this.node, highestCounter(object), peer.id)) {
       this.failed(peer);
       return;
     }
-    const place = this.#placeOf(peer);
-    this.#endedMask |= bitOf(place);
+    const position = this.#positionOf(peer);
+    this.#endedMask |= bitOf(position);
     this.#tally.count();
-    if (place >= this.placement.n) this.#takeFallback(object);
-    else if (same) this.#sameMask |= 1 << place;
-    else this.#takeDifferent(place, object);
+    if (position >= this.placement.n) this.#mergeFallback(object);
+    else if (same) this.#sameMask |= 1 << position;
+    else this.#mergeDifferent(position, object);
     this.#advance();
   }
 
   failed(peer: Peer): void {
-    this.#endedMask |= bitOf(this.#placeOf(peer));
+    this.#endedMask |= bitOf(this.#positionOf(peer));
     this.#tally.discard();
-    // A request can fail within the loop that sends them, which then continues by itself.
-    if (this.#asking) return;
-    if (!this.#finished) this.#askUntilEnough(this.node.world.clock.monotonicUs());
+    // A request can fail synchronously inside the send loop. That loop then tries the next replica.
+    if (this.#sending) return;
+    if (!this.#finished) this.#queryUntilQuorum(this.node.world.clock.monotonicUs());
     this.#advance();
   }
 
@@ -133,12 +138,12 @@ export class GetOperation<T> implements GetHandler, LoadWaiter, Hedgeable {
       this.#tally.expect(1);
       this.#tally.count();
     }
-    this.#best = local;
-    this.#held = local;
+    this.#merged = local;
+    this.#localVersion = local;
     if (this.#tally.successes < this.#r) {
       this.#fingerprint = local === null ? 0 : this.node.replica.fingerprint(this.address, local);
-      this.#askUntilEnough(nowUs);
-      this.#tryAgain(nowUs);
+      this.#queryUntilQuorum(nowUs);
+      this.#probeSlowReplica(nowUs);
     }
     this.#advance();
   }
@@ -150,78 +155,81 @@ export class GetOperation<T> implements GetHandler, LoadWaiter, Hedgeable {
 
   /** How many responses are needed if no primary that has responded is caught up. Otherwise 0. */
   #readersNeeded(): number {
-    const { leads } = this.node;
+    const { leaders } = this.node;
     const { r, sloppy, w, n: nodes } = this.keyspace;
-    const { isPrimary, n, ownPlace, targets } = this.placement;
+    const { isPrimary, n, ownPosition, targets } = this.placement;
     // Without fallbacks, any R replicas include one of the W. With R + W <= N, stale reads are allowed.
-    if (!sloppy || r + w <= nodes || (isPrimary && leads.areAllWhole)) return 0;
-    const primaries = targets.filter((_target, place) => {
-      if (place >= n) return false;
-      if (place === ownPlace) return this.#isLocalReadable();
-      return (this.#sameMask & bitOf(place)) !== 0 || this.#different?.[place] !== undefined;
+    if (!sloppy || r + w <= nodes || (isPrimary && leaders.areAllCaughtUp)) return 0;
+    const primaries = targets.filter((_target, position) => {
+      if (position >= n) return false;
+      if (position === ownPosition) return this.#isLocalReadable();
+      return (this.#sameMask & bitOf(position)) !== 0 || this.#different?.[position] !== undefined;
     });
-    return leads.readersOf(primaries, Math.min(w, n));
+    return leaders.readersNeeded(primaries, Math.min(w, n));
   }
 
-  #askUntilEnough(nowUs: number): void {
-    let asked = true;
-    while (asked && this.#tally.attainable < this.#r) asked = this.#askNext(nowUs);
+  #queryUntilQuorum(nowUs: number): void {
+    let sent = true;
+    while (sent && this.#tally.attainable < this.#r) sent = this.#queryNext(nowUs);
   }
 
   /** Reads one more reachable replica, the one expected to respond first. Returns whether there was one. */
-  #askNext(nowUs: number): boolean {
-    let place = nextPrimary(this.placement, this.#askedMask, nowUs);
-    if (place < 0) place = this.#nextFallbackToAsk();
-    const peer = this.placement.targets[place]?.peer;
+  #queryNext(nowUs: number): boolean {
+    let position = nextPrimary(this.placement, this.#queriedMask, nowUs);
+    if (position < 0) position = this.#takeNextFallback();
+    const peer = this.placement.targets[position]?.peer;
     if (peer === undefined) return false;
-    this.#ask(place, peer);
+    this.#query(position, peer);
     this.node.hedges.add(this, peer, nowUs);
     return true;
   }
 
-  #ask(place: number, peer: Peer): void {
-    this.#askedMask |= bitOf(place);
+  #query(position: number, peer: Peer): void {
+    this.#queriedMask |= bitOf(position);
     this.#tally.expect(1);
-    this.#asking = true;
+    this.#sending = true;
     peer.get(this, this.address, this.#fingerprint);
-    this.#asking = false;
+    this.#sending = false;
   }
 
   /** Occasionally a get also probes a replica that is usually skipped as slow, without waiting for it. */
-  #tryAgain(nowUs: number): void {
-    const place = primaryToTry(this.placement, this.#askedMask, nowUs);
-    const peer = this.placement.targets[place]?.peer;
-    if (peer !== undefined) this.#ask(place, peer);
+  #probeSlowReplica(nowUs: number): void {
+    const position = primaryToProbe(this.placement, this.#queriedMask, nowUs);
+    const peer = this.placement.targets[position]?.peer;
+    if (peer !== undefined) this.#query(position, peer);
   }
 
-  #nextFallbackToAsk(): number {
+  #takeNextFallback(): number {
     if (!this.keyspace.sloppy) return -1;
     const { targets } = this.placement;
     while (this.#nextFallback < targets.length) {
-      const place = this.#nextFallback++;
-      if (targets[place]?.peer?.reachable() === true) return place;
+      const position = this.#nextFallback++;
+      if (targets[position]?.peer?.reachable() === true) return position;
     }
     return -1;
   }
 
-  #placeOf(peer: Peer): number {
+  #positionOf(peer: Peer): number {
     const { targets } = this.placement;
-    let place = 0;
-    while (targets[place]?.peer !== peer) place++;
-    return place;
+    let position = 0;
+    while (targets[position]?.peer !== peer) position++;
+    return position;
   }
 
-  #takeDifferent(place: number, object: Buffer | undefined): void {
+  #mergeDifferent(position: number, object: Buffer | undefined): void {
     const theirs = object === undefined ? null : Buffer.from(object);
     this.#different ??= [];
-    this.#different[place] = theirs;
-    if (theirs !== null) this.#best = this.#best === null ? theirs : joinBytes(this.#best, theirs);
+    this.#different[position] = theirs;
+    if (theirs !== null) this.#merged = this.#merged === null ? theirs : joinBytes(this.#merged, theirs);
   }
 
-  /** What a fallback holds is given to the primaries. The fallback itself is not repaired. */
-  #takeFallback(object: Buffer | undefined): void {
+  /**
+   * Merges a fallback's object into the result, so that read repair sends it to the primaries. Fallbacks are not
+   * repaired.
+   */
+  #mergeFallback(object: Buffer | undefined): void {
     if (object === undefined || mayBeReaped(this.node, object)) return;
-    this.#best = this.#best === null ? Buffer.from(object) : joinBytes(this.#best, Buffer.from(object));
+    this.#merged = this.#merged === null ? Buffer.from(object) : joinBytes(this.#merged, Buffer.from(object));
     this.#different ??= [];
   }
 
@@ -239,7 +247,7 @@ export class GetOperation<T> implements GetHandler, LoadWaiter, Hedgeable {
     if (verdict !== QUORUM_MET) return;
     const needed = this.#readersNeeded();
     if (tally.verdict(needed) === QUORUM_MET) this.#finish(undefined);
-    else if (tally.outstanding === 0 && !this.#askNext(this.node.world.clock.monotonicUs())) {
+    else if (tally.outstanding === 0 && !this.#queryNext(this.node.world.clock.monotonicUs())) {
       this.#finish({ code: 'ReadQuorumNotMet', answered: tally.successes, needed });
     }
   }
@@ -249,55 +257,55 @@ export class GetOperation<T> implements GetHandler, LoadWaiter, Hedgeable {
     const { counters, getLatency, world } = this.node;
     if (failure?.code === 'ReadQuorumNotMet') counters.read_quorum_failures++;
     if (failure === undefined) {
-      this.#best = this.#unflushed(this.#best);
-      counters.sawVersions(this.#best === null ? 0 : siblingCount(this.#best));
-      // Before the client gets the answer, because its next SET must replace what was read.
-      this.#holdBest();
+      this.#merged = this.#unflushed(this.#merged);
+      counters.recordVersions(this.#merged === null ? 0 : siblingCount(this.#merged));
+      // Repair the local replica before replying, because the client's next SET must supersede what it read.
+      this.#repairLocally();
     }
     getLatency.record(world.clock.monotonicUs() - this.#startedUs);
-    this.done(this.state, failure, failure === undefined ? (this.#best ?? undefined) : undefined);
+    this.done(this.state, failure, failure === undefined ? (this.#merged ?? undefined) : undefined);
   }
 
   /** Merges the result into the local replica, if that lacks any of it. */
-  #holdBest(): void {
+  #repairLocally(): void {
     const { counters, replica } = this.node;
-    const best = this.#best;
-    if (best === null || best === this.#held) return;
-    this.#held = best;
+    const merged = this.#merged;
+    if (merged === null || merged === this.#localVersion) return;
+    this.#localVersion = merged;
     counters.read_repairs++;
-    const object = best.subarray(0, objectLength(best));
+    const object = merged.subarray(0, objectLength(merged));
     const { isPrimary, targets, n } = this.placement;
     if (!isPrimary) {
-      // The replica keeps the object beyond this tick.
+      // This node is a fallback and will keep the object, so it needs a hint.
       const primary = primaryCoveredLocally(targets, n);
       if (primary !== undefined) this.node.hints.note(primary, this.address);
     }
     replica.merge(this.address, object, this.#repairDurability(), IGNORE_RESULT);
   }
 
-  /** Sends the join to every replica that returned something else (Dynamo §5). */
+  /** Read repair: sends the merged object to every primary that returned a different version (Dynamo §5). */
   #repair(different: readonly (ObjectBytes | null | undefined)[]): void {
     this.#different = undefined;
-    this.#best = this.#unflushed(this.#best);
-    this.#holdBest();
-    const best = this.#best;
-    if (best === null) return;
+    this.#merged = this.#unflushed(this.#merged);
+    this.#repairLocally();
+    const merged = this.#merged;
+    if (merged === null) return;
     const { counters } = this.node;
     const durability = this.#repairDurability();
-    const length = objectLength(best);
+    const length = objectLength(merged);
     const { n, targets } = this.placement;
-    for (let place = 0; place < n; place++) {
-      if (!this.#lacks(place, best, different[place])) continue;
+    for (let position = 0; position < n; position++) {
+      if (!this.#lacks(position, merged, different[position])) continue;
       counters.read_repairs++;
-      targets[place]?.peer?.put(IGNORE_RESULT, this.address, durability, best, length);
+      targets[position]?.peer?.put(IGNORE_RESULT, this.address, durability, merged, length);
     }
   }
 
-  /** Whether the node at that index has returned something other than `best`. */
-  #lacks(place: number, best: ObjectBytes, answered: ObjectBytes | null | undefined): boolean {
+  /** Whether the replica at `position` returned a version other than `merged`. */
+  #lacks(position: number, merged: ObjectBytes, answered: ObjectBytes | null | undefined): boolean {
     // The local replica may have changed since the requests were sent. The fingerprint is that of its earlier version.
-    if ((this.#sameMask & (1 << place)) !== 0) return versionFingerprint(best) !== this.#fingerprint;
-    return answered === null || (answered !== undefined && !sameObject(answered, best));
+    if ((this.#sameMask & (1 << position)) !== 0) return versionFingerprint(merged) !== this.#fingerprint;
+    return answered === null || (answered !== undefined && !sameObject(answered, merged));
   }
 
   /**
@@ -314,6 +322,6 @@ export class GetOperation<T> implements GetHandler, LoadWaiter, Hedgeable {
 }
 
 /** The bit for an index in the masks. None for higher indexes, which only fallbacks have. */
-function bitOf(place: number): number {
-  return place < 31 ? 1 << place : 0;
+function bitOf(position: number): number {
+  return position < 31 ? 1 << position : 0;
 }

@@ -17,7 +17,7 @@ const TICK_MS = 5;
 const TICK_US = TICK_MS * 1000;
 /** How early a timer may fire. */
 const TIMER_EARLY_US = 1000;
-/** A power of two. A deadline beyond the wheel's range fires after one revolution. */
+/** Must be a power of two. A deadline beyond the wheel's range fires after one revolution. */
 const SLOTS = 128;
 /** The shortest deadline: garbage collection or a disk can delay any peer by this much. */
 export const LATE_MIN_US = 10_000;
@@ -47,7 +47,7 @@ export class HedgeQueue {
   #limitedUs = Number.NEGATIVE_INFINITY;
   #timer: Timer | undefined;
 
-  /** `peers`: all that may be read. `requestTimeoutMs`: a replica is late after a quarter of it at the latest. */
+  /** `peers` lists all peers that reads may query. The hedging delay is capped at a quarter of `requestTimeoutMs`. */
   constructor(
     private readonly timers: Timers,
     private readonly clock: Clock,
@@ -64,7 +64,7 @@ export class HedgeQueue {
    */
   add(operation: Hedgeable, peer: Peer, nowUs: number, graceUs = 0): void {
     if (this.#timer === undefined) this.#start(nowUs);
-    const dueUs = nowUs + graceUs + this.#patienceUs(peer);
+    const dueUs = nowUs + graceUs + this.#delayUs(peer);
     const tick = Math.ceil((dueUs - this.#originUs) / TICK_US);
     const slot = this.#slots[Math.min(Math.max(tick, this.#tick + 1), this.#tick + SLOTS - 1) & (SLOTS - 1)];
     slot?.operations.push(operation);
@@ -73,12 +73,12 @@ export class HedgeQueue {
   }
 
   /** How long after a request sent at `nowUs` (monotonic) the peer is late. */
-  patienceUs(peer: Peer, nowUs: number): number {
-    this.#limit(nowUs);
-    return this.#patienceUs(peer);
+  delayUs(peer: Peer, nowUs: number): number {
+    this.#updateLimit(nowUs);
+    return this.#delayUs(peer);
   }
 
-  #patienceUs(peer: Peer): number {
+  #delayUs(peer: Peer): number {
     return Math.min(Math.max(peer.p99Us(), LATE_MIN_US), this.#limitUs);
   }
 
@@ -92,7 +92,7 @@ export class HedgeQueue {
     this.#originUs = nowUs;
     this.#lastTickUs = nowUs;
     this.#timer = this.timers.every(TICK_MS, () => this.#advance());
-    this.#limit(nowUs);
+    this.#updateLimit(nowUs);
   }
 
   #advance(): void {
@@ -102,7 +102,7 @@ export class HedgeQueue {
     // After a stall, responses that have arrived meanwhile are read before any peer counts as late.
     this.#hasStalled = late && !this.#hasStalled;
     if (this.#hasStalled) return;
-    this.#limit(nowUs);
+    this.#updateLimit(nowUs);
     const now = Math.floor((nowUs - this.#originUs + TIMER_EARLY_US) / TICK_US);
     while (this.#tick < now && this.#waiting > 0) this.#notify(++this.#tick);
     if (this.#waiting === 0) this.stop();
@@ -123,7 +123,7 @@ export class HedgeQueue {
   }
 
   /** Caps deadlines, so that a peer that is always slow does not earn a longer one. */
-  #limit(nowUs: number): void {
+  #updateLimit(nowUs: number): void {
     if (nowUs - this.#limitedUs < LIMIT_PERIOD_US) return;
     this.#limitedUs = nowUs;
     let fastestUs = Number.POSITIVE_INFINITY;

@@ -5,38 +5,38 @@ import type { Placement } from '../placement/placement.js';
 import { countReachable, firstReachable, type Target } from '../placement/target.js';
 import type { Address } from '../ring/address.js';
 import type { PlacementDependencies, QuorumDependencies } from './dependencies.js';
-import { isNothingDone, lacksRoom } from './outcome.js';
+import { isDiskFull, isRetryable } from './outcome.js';
 
-type Placing = Pick<PlacementDependencies, 'keyspaces' | 'routes'>;
-type Leading = Pick<QuorumDependencies, 'keyspaces' | 'routes' | 'leads'>;
+type PlacementNode = Pick<PlacementDependencies, 'keyspaces' | 'routes'>;
+type LeaderNode = Pick<QuorumDependencies, 'keyspaces' | 'routes' | 'leaders'>;
 
-export function placementOf({ keyspaces, routes }: Placing, address: Address): Placement {
+export function placementOf({ keyspaces, routes }: PlacementNode, address: Address): Placement {
   return routes.placement(address.partition, keyspaces.ofRow(address).n);
 }
 
-export function isPrimary(node: Placing, address: Address): boolean {
+export function isPrimary(node: PlacementNode, address: Address): boolean {
   return placementOf(node, address).isPrimary;
 }
 
 /** The first reachable primary that is not among `tried`; in a sloppy keyspace, otherwise the first such fallback. */
-export function coordinatorOf(node: Placing, address: Address, tried: readonly Target[]): Target | undefined {
+export function coordinatorOf(node: PlacementNode, address: Address, tried: readonly Target[]): Target | undefined {
   const { targets, n } = placementOf(node, address);
   return firstReachable(targets, node.keyspaces.ofRow(address).sloppy ? targets.length : n, tried);
 }
 
 /** The claimant of the key's prefix, or else the first eligible primary. If there is none, the first reachable node leads, and can run the commands that merge. */
-export function leaderOf(node: Leading, address: Address): Target | undefined {
-  return node.leads.leadOf(placementOf(node, address), address) ?? coordinatorOf(node, address, []);
+export function leaderOf(node: LeaderNode, address: Address): Target | undefined {
+  return node.leaders.leaderOf(placementOf(node, address), address) ?? coordinatorOf(node, address, []);
 }
 
 /** Whether this node is the key's leader, as far as it knows. */
-export function isLeader(node: Leading, address: Address): boolean {
+export function isLeader(node: LeaderNode, address: Address): boolean {
   const leader = leaderOf(node, address);
   return leader !== undefined && leader.peer === undefined;
 }
 
-/** Why a write of the key would be refused now for lack of reachable replicas. */
-export function unreachableQuorum(node: Placing, address: Address): Failure | undefined {
+/** Returns a quorum failure if too few replicas are reachable to write the key now. */
+export function unreachableQuorum(node: PlacementNode, address: Address): Failure | undefined {
   const { w, sloppy } = node.keyspaces.ofRow(address);
   const { targets, n } = placementOf(node, address);
   const needed = Math.min(w, n);
@@ -44,16 +44,19 @@ export function unreachableQuorum(node: Placing, address: Address): Failure | un
   return answered < needed ? { code: 'WriteQuorumNotMet', answered, needed, attempted: false } : undefined;
 }
 
-/** Whether another node has written nothing for lack of a quorum that this node reaches. It will probably reconnect, or be replaced. */
-export function isTransientRefusal(node: Placing, address: Address, failure: Failure): boolean {
-  if (!('needed' in failure) || !isNothingDone(failure) || lacksRoom(failure)) return false;
+/**
+ * Whether another node failed, without writing, for lack of a quorum that this node can reach. That node will probably
+ * reconnect or be replaced soon.
+ */
+export function isTransientRefusal(node: PlacementNode, address: Address, failure: Failure): boolean {
+  if (!('needed' in failure) || !isRetryable(failure) || isDiskFull(failure)) return false;
   const { targets, n } = placementOf(node, address);
   const candidates = node.keyspaces.ofRow(address).sloppy ? targets.length : n;
   return countReachable(targets, 0, candidates) >= Math.min(failure.needed, candidates);
 }
 
-/** The failure of a request that no node has taken. */
-export function noQuorum(node: Placing, address: Address, onlyReads: boolean): Failure {
+/** The failure to report when no node accepted the request. */
+export function noQuorum(node: PlacementNode, address: Address, onlyReads: boolean): Failure {
   const { r, w } = node.keyspaces.ofRow(address);
   const { n } = placementOf(node, address);
   if (onlyReads) return { code: 'ReadQuorumNotMet', answered: 0, needed: Math.min(r, n) };

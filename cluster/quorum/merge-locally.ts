@@ -1,6 +1,6 @@
 import type { Failure } from '../failure.js';
 import { type Durability, REFUSED, STORED } from '../storage/cache/waiters.js';
-import { NO_ROOM, whenKnown } from '../storage/replica/when-known.js';
+import { KEYS_DO_NOT_FIT, whenKnown } from '../storage/replica/when-known.js';
 import { highestCounter } from '../versioning/encoded.js';
 import type { WriteDependencies } from './dependencies.js';
 import type { FinalRow } from './write-all.js';
@@ -9,7 +9,7 @@ import type { FinalRow } from './write-all.js';
 export function mergeLocally(
   { replica, hybridClock }: Pick<WriteDependencies, 'replica' | 'hybridClock'>,
   rows: readonly FinalRow[],
-  { durability, isWhole }: { readonly durability: Durability; readonly isWhole: boolean },
+  { durability, isWhole: isAtomic }: { readonly durability: Durability; readonly isWhole: boolean },
   merged: () => void,
   done: (failure: Failure | undefined) => void,
 ): void {
@@ -17,16 +17,16 @@ export function mergeLocally(
   const objects = rows.map(({ object }) => object);
   for (const { address, object } of rows) {
     hybridClock.observe(highestCounter(object));
-    replica.ahead.expectRow(address);
+    replica.prefetcher.expectRow(address);
   }
-  replica.ahead.fetch();
+  replica.prefetcher.fetch();
   whenKnown(replica, addresses, (unknown) => {
-    replica.ahead.again();
-    const answer = unknown
+    replica.prefetcher.rewind();
+    const result = unknown
       ? undefined
-      : replica.writeTogether({ addresses, objects, isWhole }, true, durability, { stored: done });
-    if (answer === undefined) return done(unknown ?? NO_ROOM);
-    if (answer !== REFUSED) merged();
-    if (answer === STORED) done(undefined);
+      : replica.writeTogether({ addresses, objects, isAtomic }, true, durability, { stored: done });
+    if (result === undefined) return done(unknown ?? KEYS_DO_NOT_FIT);
+    if (result !== REFUSED) merged();
+    if (result === STORED) done(undefined);
   });
 }

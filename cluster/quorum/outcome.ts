@@ -19,29 +19,32 @@ export function mayHaveWritten(failure: Failure): boolean {
   }
 }
 
-/** Whether no node has written anything for the request, and another one may do better. */
-export function isNothingDone(failure: Failure): boolean {
+/** Whether the request wrote nothing and may succeed at another node. */
+export function isRetryable(failure: Failure): boolean {
   if (failure.code === 'StoreFailed') return failure.wroteNothing === true;
   return failure.code === 'ReadQuorumNotMet' || (failure.code === 'WriteQuorumNotMet' && !failure.attempted);
 }
 
 /** Whether a node has refused a write because its disk is nearly full. On the wire that is a failed quorum with `needed` 0. */
-export function lacksRoom(failure: Failure): boolean {
-  if (failure.code === 'StoreFailed') return failure.lacksRoom === true && isNothingDone(failure);
+export function isDiskFull(failure: Failure): boolean {
+  if (failure.code === 'StoreFailed') return failure.isDiskFull === true && isRetryable(failure);
   return failure.code === 'WriteQuorumNotMet' && failure.needed === 0;
 }
 
-export function tooFewRead({ answered, needed }: Extract<Failure, { readonly code: 'ReadQuorumNotMet' }>): string {
+export function readQuorumMessage({
+  answered,
+  needed,
+}: Extract<Failure, { readonly code: 'ReadQuorumNotMet' }>): string {
   return `${answered} of ${needed} required replicas answered the read`;
 }
 
-/** The failure of something that came before the first write. */
+/** Marks a failure as having occurred before anything was written. */
 export function beforeWriting(failure: Failure): Failure {
   return failure.code === 'StoreFailed' ? { ...failure, wroteNothing: true } : failure;
 }
 
-/** The failure of a part, where another part may have been written. */
-export function ofPart(failure: Failure): Failure {
+/** Converts the failure of one part of a request to show that other parts may have been written. */
+export function asPartialWrite(failure: Failure): Failure {
   if (mayHaveWritten(failure)) return failure;
   switch (failure.code) {
     case 'WriteQuorumNotMet':
@@ -49,7 +52,7 @@ export function ofPart(failure: Failure): Failure {
     case 'StoreFailed':
       return { ...failure, wroteNothing: false };
     case 'ReadQuorumNotMet':
-      return { code: 'OutcomeUnknown', reason: tooFewRead(failure) };
+      return { code: 'OutcomeUnknown', reason: readQuorumMessage(failure) };
     case 'Refused':
     case 'Unavailable':
     case 'Overloaded':
@@ -60,14 +63,14 @@ export function ofPart(failure: Failure): Failure {
 }
 
 /** Chooses which of two failures to report: one that may have written, or else one that names what is wrong with a store. */
-export function moreTelling(first: Failure, second: Failure): Failure {
+export function moreInformative(first: Failure, second: Failure): Failure {
   const weight = (failure: Failure): number => (mayHaveWritten(failure) ? 2 : failure.code === 'StoreFailed' ? 1 : 0);
   return weight(second) > weight(first) ? second : first;
 }
 
 /** Returns the callback for each of `count` writes. After the last one, `done` gets their combined outcome. */
 export function afterAll(count: number, done: (failure: Failure | undefined) => void): typeof done {
-  const outcome = new SharedOutcome();
+  const outcome = new CombinedOutcome();
   let missing = count;
   return (failure) => {
     outcome.add(failure);
@@ -76,7 +79,7 @@ export function afterAll(count: number, done: (failure: Failure | undefined) => 
 }
 
 /** The combined outcome of several writes. */
-export class SharedOutcome {
+export class CombinedOutcome {
   #failed: Failure | undefined;
   #hasWritten = false;
 
@@ -87,6 +90,6 @@ export class SharedOutcome {
 
   /** The first failure. */
   get failure(): Failure | undefined {
-    return this.#failed !== undefined && this.#hasWritten ? ofPart(this.#failed) : this.#failed;
+    return this.#failed !== undefined && this.#hasWritten ? asPartialWrite(this.#failed) : this.#failed;
   }
 }

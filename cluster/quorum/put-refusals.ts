@@ -9,7 +9,7 @@ export const TOO_MANY_SIBLINGS: Failure = {
 };
 export const TOO_MANY_ACTORS: Failure = {
   code: 'Refused',
-  reason: `the key has concurrent values of too many lives of nodes: ${MERGE_FIRST}`,
+  reason: `the key has concurrent values from too many node incarnations: ${MERGE_FIRST}`,
 };
 export const TOO_LARGE: Failure = {
   code: 'Refused',

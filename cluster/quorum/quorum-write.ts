@@ -19,20 +19,20 @@ import {
   type LoadWaiter,
   REFUSED,
   STORED,
-  type StoreAnswer,
+  type StoreResult,
   type WriteWaiter,
 } from '../storage/replica/replica.js';
 import { isPast } from '../wire/forward-stamp.js';
-import { AS_LEAD } from '../wire/limits.js';
+import { AS_LEADER } from '../wire/limits.js';
 import type { Peer, PutHandler } from '../wire/peer.js';
 import type { WriteDependencies } from './dependencies.js';
 import { type DurabilityPlan, durabilityPlan } from './durability.js';
 import { Fallbacks, primaryCoveredLocally } from './fallbacks.js';
-import { beforeWriting, ofPart } from './outcome.js';
+import { asPartialWrite, beforeWriting } from './outcome.js';
 import { PUT_LEADER_INELIGIBLE, PUT_STORE_FAILED, PUT_STORED } from './put-status.js';
 import type { Policy, ReplicateDone, RowPut } from './row-put.js';
 import { QUORUM_FAILED, QUORUM_MET, Tally } from './tally.js';
-import type { WriteAge } from './writes-in-flight.js';
+import type { WriteGeneration } from './writes-in-flight.js';
 import { FLUSHED, NOT_IN_MEMORY, WrittenObjects } from './written-objects.js';
 
 export class QuorumWrite implements PutHandler, WriteWaiter, LoadWaiter {
@@ -47,13 +47,13 @@ export class QuorumWrite implements PutHandler, WriteWaiter, LoadWaiter {
   /** Outstanding parts of the local acknowledgement: the objects, and the hints if this node is a fallback. */
   #localWaits = 1;
   /** Whether the synced write that `fsync-one` requires is done, locally or at another replica. */
-  #requiredSafe = false;
+  #isSynced = false;
   #localFailure: Failure | undefined;
   /** The primary for which this node keeps the objects, if it is not a primary itself. */
   #coveredPrimary: NodeId | undefined;
   #allReachable = false;
   /** Set from when the objects are sent until the write ends. */
-  #age: WriteAge | undefined;
+  #generation: WriteGeneration | undefined;
   /** Whether this node is not a primary, and a primary is unreachable. */
   #isFallback = false;
   /** Created when the first primary fails. */
@@ -69,18 +69,21 @@ export class QuorumWrite implements PutHandler, WriteWaiter, LoadWaiter {
     private readonly policy: Policy,
     private readonly done: ReplicateDone,
   ) {
-    this.#plan = durabilityPlan(keyspace, policy.loose);
+    this.#plan = durabilityPlan(keyspace, policy.bulkDurability);
     this.#objects = new WrittenObjects(node, rows, policy);
     this.#tally = new Tally(keyspace.sloppy);
     this.#startedUs = node.world.clock.monotonicUs();
   }
 
-  /** Returns false if nothing has happened, because a key is not in memory. */
+  /** Returns false, without side effects, if a key is not in memory. */
   start(): boolean {
     return this.#write(undefined);
   }
 
-  /** For one row, after `start` has returned false. Writes that wait for the same key keep their order. */
+  /**
+   * Loads the key of a single-row write after `start` returned false, then writes. Writes that wait for the same key
+   * keep their order.
+   */
   startWhenLoaded(): void {
     this.#enterFlight();
     this.node.replica.load(this.rows[0].address, this);
@@ -101,7 +104,7 @@ export class QuorumWrite implements PutHandler, WriteWaiter, LoadWaiter {
       this.#localFailure = failure;
       this.#failedLocally(failure);
     } else if (--this.#localWaits === 0) {
-      this.#requiredSafe = true;
+      this.#isSynced = true;
       this.#countLocal();
     }
   }
@@ -114,38 +117,38 @@ export class QuorumWrite implements PutHandler, WriteWaiter, LoadWaiter {
   }
 
   failed(peer: Peer, reason: 'unreachable' | 'timeout' | 'refused'): void {
-    this.#objects.mayBeInFlight();
+    this.#objects.disableReuse();
     this.#missed(peer.id, reason !== 'refused');
   }
 
-  /** As `start`. `unknown`: what a key that is not in memory counts as. */
+  /** Implements `start`. If `unknown` is null, a key that is not in memory is treated as missing. */
   #write(unknown: null | undefined): boolean {
     if (!this.#mayWrite()) return true;
-    const obstacle = this.#objects.make(unknown);
+    const obstacle = this.#objects.build(unknown);
     if (obstacle === NOT_IN_MEMORY) return false;
     if (obstacle !== undefined) {
       this.#finish(obstacle === FLUSHED ? undefined : obstacle);
       return true;
     }
-    const answer = this.#objects.writeLocally(this.#plan.local, this);
-    if (answer === undefined) return false;
+    const result = this.#objects.writeLocally(this.#plan.local, this);
+    if (result === undefined) return false;
     this.#enterFlight();
-    this.#wroteLocally(answer);
+    this.#wroteLocally(result);
     return true;
   }
 
   /** A put without a context replaces a damaged row that has no other replica. Otherwise the key could never be written again. */
   #replacesDamage(failure: Failure): boolean {
-    const isDamage = failure.code === 'StoreFailed' && failure.isDamage === true;
+    const isDamage = failure.code === 'StoreFailed' && failure.isCorruption === true;
     const replaces = isDamage && this.rows[0].context === undefined && this.placement.targets.length === 1;
     // The lost row may have had dots of this actor.
-    if (replaces) this.node.identity.objectsLeave();
+    if (replaces) this.node.identity.requireNewEpoch();
     return replaces;
   }
 
   /** One rejection fails the write: the new leader may already have read the keys. */
   #rejectedAsLeader(): void {
-    this.node.leads.wasRefused();
+    this.node.leaders.writeRejected();
     this.#tally.discard();
     this.#leaveFlight();
     const answered = this.#tally.successes;
@@ -155,9 +158,9 @@ export class QuorumWrite implements PutHandler, WriteWaiter, LoadWaiter {
   }
 
   /** The durability byte of the request, with the flag that marks a leader's write. */
-  get #safety(): number {
+  get #durabilityByte(): number {
     const { remote } = this.#plan;
-    return this.policy.asLeader === true ? remote | AS_LEAD : remote;
+    return this.policy.asLeader === true ? remote | AS_LEADER : remote;
   }
 
   #enterFlight(): void {
@@ -193,11 +196,11 @@ export class QuorumWrite implements PutHandler, WriteWaiter, LoadWaiter {
   }
 
   /** Sends the objects to the other replicas, unless the local replica has rejected them. */
-  #wroteLocally(status: StoreAnswer): void {
+  #wroteLocally(status: StoreResult): void {
     this.#tally.expect(1);
     // If the local replica has rejected the objects, no other node may have them. This actor's next dot for the key would
     // claim to have seen this one, and merges would drop it.
-    if (status !== REFUSED || this.policy.isDue === true) {
+    if (status !== REFUSED || this.policy.mustReplicate === true) {
       // The local replica counts once the hints are as durable as the objects.
       if (this.#coveredPrimary !== undefined)
         this.#localWaits += this.#objects.keepHints(this.#coveredPrimary, this.#plan.local, this);
@@ -209,38 +212,38 @@ export class QuorumWrite implements PutHandler, WriteWaiter, LoadWaiter {
 
   #finish(failure: Failure | undefined): void {
     this.#finished = true;
-    // A write that is rejected before it begins counts too.
+    // Also count writes that were rejected before they started.
     if (!this.#isInFlight) this.node.counters.coordinated_puts += this.rows.length;
-    if (this.#age !== undefined) this.node.writes.isAnswered(this.#age);
-    this.#age = undefined;
+    if (this.#generation !== undefined) this.node.writes.complete(this.#generation);
+    this.#generation = undefined;
     const nowUs = this.node.world.clock.monotonicUs();
     const us = nowUs - this.#startedUs;
-    this.node.writes.took(us, nowUs);
+    this.node.writes.recordLatency(us, nowUs);
     this.#leaveFlight();
-    if (failure?.code === 'StoreFailed' && !this.#sent && this.policy.elsewhere !== undefined) {
-      this.policy.elsewhere(this.rows, failure, this.done);
+    if (failure?.code === 'StoreFailed' && !this.#sent && this.policy.onStoreFailure !== undefined) {
+      this.policy.onStoreFailure(this.rows, failure, this.done);
       return;
     }
     if (failure?.code === 'WriteQuorumNotMet') this.node.counters.write_quorum_failures++;
     this.node.putLatency.record(us);
-    if (this.#sent) this.done(failure && ofPart(failure), this.#objects.all);
+    if (this.#sent) this.done(failure && asPartialWrite(failure), this.#objects.all);
     else this.done(failure && beforeWriting(failure), []);
     this.#releaseIfIdle();
   }
 
   #send(): void {
     this.#sent = true;
-    this.#age = this.node.writes.awaits();
+    this.#generation = this.node.writes.track();
     const { targets, n, written, isOwn } = this.placement;
     // The local replica's response is expected already.
     this.#tally.expect(isOwn ? written - 1 : written);
     if (written > n) this.#tally.awaitTransitional(countReachable(targets, n, written));
-    for (let place = 0; place < written; place++) {
-      const target = targets[place];
+    for (let position = 0; position < written; position++) {
+      const target = targets[position];
       if (target?.peer === undefined) continue;
       const { id, peer } = target;
-      if (!((place < n && this.#allReachable) || peer.reachable())) this.#missed(id, true);
-      else this.#objects.send(peer, this, this.#safety);
+      if (!((position < n && this.#allReachable) || peer.reachable())) this.#missed(id, true);
+      else this.#objects.send(peer, this, this.#durabilityByte);
     }
   }
 
@@ -249,16 +252,16 @@ export class QuorumWrite implements PutHandler, WriteWaiter, LoadWaiter {
    * request, for example under load; a fallback is then used only if W cannot be reached without it.
    */
   #missed(id: NodeId, failed: boolean): void {
-    const primary = this.#fallbacks?.meantFor.get(id) ?? id;
+    const primary = this.#fallbacks?.primaryOf.get(id) ?? id;
     const { targets } = this.placement;
-    const place = targets.findIndex((target) => target.id === primary);
-    const role = roleAt(this.placement, place);
+    const position = targets.findIndex((target) => target.id === primary);
+    const role = roleAt(this.placement, position);
     if (primary !== this.#coveredPrimary && role !== 'receiver') {
       const needed = role !== 'retiring' && (failed || this.#tally.attainable - 1 < this.#w);
       if (needed && !this.#finished && this.keyspace.sloppy && this.#sendToFallback(primary)) return;
       // Hints are only for nodes that are down; anti-entropy repairs a slow node. A retiring holder gets them because it becomes a
       // primary again at once if the ring changes back. A receiver needs none: it fetches the whole partition.
-      if (!isReachable(targets[place])) for (const { address } of this.rows) this.node.hints.note(primary, address);
+      if (!isReachable(targets[position])) for (const { address } of this.rows) this.node.hints.note(primary, address);
     }
     this.#count(false);
   }
@@ -268,14 +271,14 @@ export class QuorumWrite implements PutHandler, WriteWaiter, LoadWaiter {
     const peer = this.#fallbacks.take(primary);
     if (peer === undefined) return false;
     this.node.counters.stand_ins++;
-    this.#objects.send(peer, this, this.#safety, primary);
+    this.#objects.send(peer, this, this.#durabilityByte, primary);
     return true;
   }
 
   /** Whether the node is a receiver or a retiring holder. */
   #isTransitional(id: NodeId): boolean {
     const { targets, n, written } = this.placement;
-    for (let place = n; place < written; place++) if (targets[place]?.id === id) return true;
+    for (let position = n; position < written; position++) if (targets[position]?.id === id) return true;
     return false;
   }
 
@@ -286,8 +289,8 @@ export class QuorumWrite implements PutHandler, WriteWaiter, LoadWaiter {
       return;
     }
     if (this.#plan.localRequired && !this.#finished) this.#syncElsewhere(failure);
-    const { targets, ownPlace } = this.placement;
-    const own = targets[ownPlace];
+    const { targets, ownPosition } = this.placement;
+    const own = targets[ownPosition];
     if (own === undefined || this.#coveredPrimary !== undefined) this.#count(false);
     else this.#missed(own.id, true);
   }
@@ -295,14 +298,14 @@ export class QuorumWrite implements PutHandler, WriteWaiter, LoadWaiter {
   /** For `fsync-one`: sends the objects again to one replica after the other, until one has synced them. */
   #syncElsewhere(failure: Failure): void {
     const { targets, written } = this.placement;
-    const holders = targets.flatMap(({ id, peer }, place) =>
-      peer?.reachable() === true && (place < written || this.#fallbacks?.meantFor.has(id)) ? [peer] : [],
+    const holders = targets.flatMap(({ id, peer }, position) =>
+      peer?.reachable() === true && (position < written || this.#fallbacks?.primaryOf.has(id)) ? [peer] : [],
     );
     // The write waits for this response, which does not count towards W.
     this.#tally.expect(1);
-    this.#objects.mayBeInFlight();
+    this.#objects.disableReuse();
     const end = (synced: boolean): void => {
-      this.#requiredSafe = synced;
+      this.#isSynced = synced;
       if (!synced && !this.#finished) this.#finish(failure);
       this.#count(false);
     };
@@ -351,7 +354,7 @@ export class QuorumWrite implements PutHandler, WriteWaiter, LoadWaiter {
     if (this.policy.merges === true && this.#localWaits > 0 && this.#localFailure === undefined) return;
     const w = this.#w;
     const verdict = this.#tally.verdict(w);
-    if (verdict === QUORUM_MET && (this.#requiredSafe || !this.#plan.localRequired)) this.#finish(undefined);
+    if (verdict === QUORUM_MET && (this.#isSynced || !this.#plan.localRequired)) this.#finish(undefined);
     else if (verdict === QUORUM_FAILED || this.#tally.outstanding === 0) {
       const answered = this.#tally.successes;
       // A local store failure is more informative than the number of acknowledgements.

@@ -7,14 +7,14 @@
 import type { Placement } from '../placement/placement.js';
 import type { Peer } from '../wire/peer.js';
 
-/** Faster responses count as equally fast, so that the shorter queue decides. */
+/** Response times below this count as equal, so that queue length decides. */
 const EQUAL_UNDER_US = 1000;
 /** Higher than any rank. */
 const HIGHEST = Number.POSITIVE_INFINITY;
 /** A replica that is skipped is probed again after this time, because it may have become fast. */
-export const TRY_AGAIN_US = 500_000;
+export const PROBE_INTERVAL_US = 500_000;
 /** A replica that is this many times slower than the chosen one counts as slow. */
-const SLOWER_TIMES = 4;
+const SLOW_FACTOR = 4;
 
 /**
  * Replicas with a lower rank are read first. `expectedUs`: the expected response time; `outstanding`: requests in flight.
@@ -26,19 +26,19 @@ export function rankOf(expectedUs: number, outstanding: number): number {
 }
 
 /**
- * The index of the reachable primary to ask next. `askedMask` has a bit for each index that was asked. -1: none is
- * left.
+ * Returns the position of the next reachable primary to query, or -1 if none is left. `queriedMask` has a bit for each
+ * position already queried.
  */
-export function nextPrimary({ n, targets }: Placement, askedMask: number, nowUs: number): number {
+export function nextPrimary({ n, targets }: Placement, queriedMask: number, nowUs: number): number {
   let best = -1;
   let lowest = HIGHEST;
-  for (let place = 0; place < n; place++) {
-    const peer = targets[place]?.peer;
-    if (peer === undefined || (askedMask & (1 << place)) !== 0 || !peer.reachable()) continue;
+  for (let position = 0; position < n; position++) {
+    const peer = targets[position]?.peer;
+    if (peer === undefined || (queriedMask & (1 << position)) !== 0 || !peer.reachable()) continue;
     const rank = rankOf(peer.expectedUs(nowUs), peer.queueAhead());
     if (rank < lowest) {
       lowest = rank;
-      best = place;
+      best = position;
     }
   }
   return best;
@@ -60,17 +60,17 @@ export function anyPrimary(placement: Placement, nowUs: number): number {
  * The index of a primary that has been skipped as slow and is due for a probe. It is read in addition to the quorum, so the get
  * does not wait for it. -1: none.
  */
-export function primaryToTry({ n, targets }: Placement, askedMask: number, nowUs: number): number {
-  let askedUs = 0;
+export function primaryToProbe({ n, targets }: Placement, queriedMask: number, nowUs: number): number {
+  let queriedUs = 0;
   let tried = -1;
-  for (let place = 0; place < n; place++) {
-    const peer = targets[place]?.peer;
+  for (let position = 0; position < n; position++) {
+    const peer = targets[position]?.peer;
     if (peer === undefined) continue;
-    if ((askedMask & (1 << place)) !== 0) askedUs = Math.max(askedUs, peer.recentGetUs());
-    else if (nowUs - peer.askedUs() > TRY_AGAIN_US && peer.reachable() && isSlow(peer)) tried = place;
+    if ((queriedMask & (1 << position)) !== 0) queriedUs = Math.max(queriedUs, peer.recentGetUs());
+    else if (nowUs - peer.lastGetSentUs() > PROBE_INTERVAL_US && peer.reachable() && isSlow(peer)) tried = position;
   }
   const peer = targets[tried]?.peer;
-  return peer !== undefined && peer.recentGetUs() > SLOWER_TIMES * askedUs ? tried : -1;
+  return peer !== undefined && peer.recentGetUs() > SLOW_FACTOR * queriedUs ? tried : -1;
 }
 
 function isSlow(peer: Peer): boolean {

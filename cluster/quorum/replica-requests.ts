@@ -8,10 +8,10 @@ import { mergeTogether } from '../storage/replica/when-known.js';
 import type { ObjectBytes } from '../versioning/codec.js';
 import { highestCounter, objectLength, sameObject, versionFingerprint } from '../versioning/encoded.js';
 import type { RowGroup } from '../versioning/row-group.js';
-import type { KeysExpected } from '../wire/messages.js';
+import type { KeyPrefetcher } from '../wire/messages.js';
 import type { Inbound, PeerRequests } from '../wire/peer-service.js';
+import { rejectsCounter } from './counter-overflow.js';
 import type { QuorumDependencies } from './dependencies.js';
-import { refusesTime } from './impossible-time.js';
 import {
   PUT_CLOCK_DRIFT,
   PUT_LEADER_INELIGIBLE,
@@ -28,12 +28,12 @@ export class ReplicaRequests implements Omit<PeerRequests, 'forward' | 'forwardT
     this.#node = node;
   }
 
-  get ahead(): KeysExpected {
-    return this.#node.replica.ahead;
+  get ahead(): KeyPrefetcher {
+    return this.#node.replica.prefetcher;
   }
 
-  refusesLead(from: Inbound, requestId: number): boolean {
-    if (!this.#node.leads.isOut(from.peerId)) return false;
+  rejectsLeader(from: Inbound, requestId: number): boolean {
+    if (!this.#node.leaders.isIneligible(from.peerId)) return false;
     from.replyPut(requestId, PUT_LEADER_INELIGIBLE);
     return true;
   }
@@ -49,13 +49,13 @@ export class ReplicaRequests implements Omit<PeerRequests, 'forward' | 'forwardT
     if (this.#refuses(from, requestId, object)) return;
     const waiter = new InboundPut(from, requestId, 1);
     const { replica } = this.#node;
-    const answer = replica.merge(address, object, durability, waiter);
-    if (compares && answer !== REFUSED) {
+    const result = replica.merge(address, object, durability, waiter);
+    if (compares && result !== REFUSED) {
       // A key that has to be loaded first counts as different.
       const held = replica.peek(address);
       if (held === undefined || held === null || !sameObject(held, object)) waiter.success = PUT_STORED_WITH_MORE;
     }
-    if (answer === STORED) from.replyPut(requestId, waiter.success);
+    if (result === STORED) from.replyPut(requestId, waiter.success);
   }
 
   putHinted(
@@ -69,8 +69,8 @@ export class ReplicaRequests implements Omit<PeerRequests, 'forward' | 'forwardT
     if (this.#refuses(from, requestId, object)) return;
     const { hints, replica } = this.#node;
     const waiter = new InboundPut(from, requestId, 2);
-    // Two batches in any order. Nothing is acknowledged before both are stored, and one without the other does no harm:
-    // a hint without an object is dropped, and the orphan sweep finds an object without a hint.
+    // The object and the hint are stored separately, in any order, and acknowledged once both are. Either is harmless
+    // alone: a hint without an object is dropped, and the orphan sweep finds an object without a hint.
     if (replica.merge(address, object, durability, waiter) === STORED) waiter.stored(undefined);
     if (hints.keep(target, address, durability, waiter) === STORED) waiter.stored(undefined);
   }
@@ -107,10 +107,10 @@ export class ReplicaRequests implements Omit<PeerRequests, 'forward' | 'forwardT
     }
   }
 
-  /** Whether the object comes from the future, and the asker was told so. */
+  /** Replies with PUT_CLOCK_DRIFT and returns true if the object's counter is impossibly high. */
   #refuses(from: Inbound, requestId: number, object: Buffer): boolean {
     const counter = highestCounter(object);
-    if (refusesTime(this.#node, counter, from.peerId)) {
+    if (rejectsCounter(this.#node, counter, from.peerId)) {
       from.replyPut(requestId, PUT_CLOCK_DRIFT);
       return true;
     }
@@ -121,11 +121,11 @@ export class ReplicaRequests implements Omit<PeerRequests, 'forward' | 'forwardT
 
 /** Waits until objects and hints are stored. */
 class InboundPut implements WriteWaiter {
-  /** The status if all goes well. */
+  /** The status to send on success. */
   success = PUT_STORED;
   #failure: Failure | undefined;
 
-  /** `awaited`: how often `stored` will be called. */
+  /** `awaited` is the number of `stored` calls to expect. */
   constructor(
     private readonly from: Inbound,
     private readonly requestId: number,
@@ -139,18 +139,24 @@ class InboundPut implements WriteWaiter {
   }
 }
 
-function replyWhenLoaded(from: Inbound, requestId: number, asked: number): LoadWaiter {
+function replyWhenLoaded(from: Inbound, requestId: number, requested: number): LoadWaiter {
   return {
     loaded(failure, object) {
       if (failure !== undefined) from.decline(requestId);
-      else replyWith(from, requestId, asked, object ?? null, object === undefined ? 0 : versionFingerprint(object));
+      else replyWith(from, requestId, requested, object ?? null, object === undefined ? 0 : versionFingerprint(object));
     },
   };
 }
 
-/** `asked` and `held` are fingerprints. 0: no object. */
-function replyWith(from: Inbound, requestId: number, asked: number, object: ObjectBytes | null, held: number): void {
-  if (asked === held) from.replyGet(requestId, true, undefined, 0);
+/** `requested` and `held` are the fingerprints of the requester's and the local version; 0 means no object. */
+function replyWith(
+  from: Inbound,
+  requestId: number,
+  requested: number,
+  object: ObjectBytes | null,
+  held: number,
+): void {
+  if (requested === held) from.replyGet(requestId, true, undefined, 0);
   else if (object === null) from.replyGet(requestId, false, undefined, 0);
   else from.replyGet(requestId, false, object, objectLength(object));
 }

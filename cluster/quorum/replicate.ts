@@ -29,7 +29,7 @@ export function replicate(node: WriteDependencies, rows: readonly RowPut[], poli
   } else if (!replicateLoaded(node, rows, policy, done)) replicateWhenLoaded(node, rows, policy, done);
 }
 
-/** As `replicate`, if all keys are in memory. Returns false if not; then nothing has happened. */
+/** Like `replicate`, but returns false without side effects unless all keys are in memory. */
 export function replicateLoaded(
   node: WriteDependencies,
   rows: readonly RowPut[],
@@ -37,11 +37,11 @@ export function replicateLoaded(
   done: ReplicateDone,
 ): boolean {
   const groups = groupsOf(node, rows);
-  if (rows.length === 1 || (groups.length === 1 && groups[0].isOneStep)) return groups[0].start(node, policy, done);
+  if (rows.length === 1 || (groups.length === 1 && groups[0].isOneWrite)) return groups[0].start(node, policy, done);
   if (rows.some(({ address }) => node.replica.peek(address) === undefined)) return false;
   const ended = afterAll(groups.length, (failure) => done(failure, []));
   for (const group of groups) {
-    if (!group.isOneStep || !group.start(node, policy, ended)) replicateSeparately(node, group.rows, policy, ended);
+    if (!group.isOneWrite || !group.start(node, policy, ended)) replicateSeparately(node, group.rows, policy, ended);
   }
   if (rows.length === 0) done(undefined, []);
   return true;
@@ -59,9 +59,9 @@ export function replicateSeparately(
 }
 
 /** Whether the rows would be written in one step. */
-export function areOneStep(node: WriteDependencies, rows: readonly RowPut[]): boolean {
+export function formOneWrite(node: WriteDependencies, rows: readonly RowPut[]): boolean {
   const [group, ...others] = groupsOf(node, rows);
-  return others.length === 0 && (rows.length === 1 || group?.isOneStep === true);
+  return others.length === 0 && (rows.length === 1 || group?.isOneWrite === true);
 }
 
 function replicateWhenLoaded(
@@ -85,7 +85,7 @@ function bytesOf(row: RowPut): number {
   return addValueBytes(row.address.key.length, row);
 }
 
-/** Rows that are one write. */
+/** Rows that are replicated together in one quorum write. */
 class Group {
   readonly rows: RowPut[] = [];
   #bytes = 0;
@@ -101,36 +101,35 @@ class Group {
   }
 
   /** Whether a row with this many bytes may be added. */
-  takes({ w, sloppy, durability }: KeyspaceRow, { group }: Placement, bytes: number): boolean {
+  accepts({ w, sloppy, durability }: KeyspaceRow, { group }: Placement, bytes: number): boolean {
     const { keyspace, placement } = this;
     if (group !== placement.group || this.rows.length >= GROUP_ROWS_MAX) return false;
     if (this.#bytes + bytes > GROUP_BYTES_MAX) return false;
     return w === keyspace.w && sloppy === keyspace.sloppy && durability === keyspace.durability;
   }
 
-  get isOneStep(): boolean {
+  get isOneWrite(): boolean {
     return this.placement.isPrimary && this.rows.length > 1;
   }
 
-  /** As `QuorumWrite.start`. */
   start(node: WriteDependencies, policy: Policy, done: ReplicateDone): boolean {
     return new QuorumWrite(node, this.rows, this.keyspace, this.placement, policy, done).start();
   }
 }
 
-/** Finds the groups. Rows of one address are written apart, one after the other. */
+/** Splits rows into groups. If any address occurs twice, each row is written separately, in order. */
 function groupsOf(node: WriteDependencies, rows: readonly RowPut[]): Group[] {
   const groups: Group[] = [];
-  const isApart = hasTwice(rows);
+  const isUngrouped = hasDuplicates(rows);
   let group: Group | undefined;
   for (const row of rows) {
     const keyspace = node.keyspaces.ofRow(row.address);
     const placement = node.routes.placement(row.address.partition, keyspace.n);
     const bytes = bytesOf(row);
-    // Mostly that of the row before.
-    if (isApart) group = undefined;
-    else if (group?.takes(keyspace, placement, bytes) !== true) {
-      group = groups.find((each) => each.takes(keyspace, placement, bytes));
+    // A row usually belongs to the same group as the previous row.
+    if (isUngrouped) group = undefined;
+    else if (group?.accepts(keyspace, placement, bytes) !== true) {
+      group = groups.find((each) => each.accepts(keyspace, placement, bytes));
     }
     if (group === undefined) {
       group = new Group(keyspace, placement);
@@ -144,9 +143,9 @@ function groupsOf(node: WriteDependencies, rows: readonly RowPut[]): Group[] {
 /** Up to this many rows are compared pairwise, which is faster than a set. */
 const COMPARED_ROWS_MAX = 16;
 
-function hasTwice(rows: readonly RowPut[]): boolean {
+function hasDuplicates(rows: readonly RowPut[]): boolean {
   if (rows.length > COMPARED_ROWS_MAX) {
-    // Names have to be made, and most rows differ in their keys.
+    // Compare keys first: they usually differ, and `name` has to build a string.
     if (new Set(rows.map(({ address }) => address.key)).size === rows.length) return false;
     return new Set(rows.map(({ address }) => address.name)).size < rows.length;
   }

@@ -8,57 +8,67 @@ import type { VersionVector } from '../versioning/object.js';
 /** One row of a write. */
 export interface RowPut {
   readonly address: Address;
-  /** What the writer has seen. Undefined: all that the coordinator has. */
+  /**
+   * The causal context: the versions that this write supersedes. If undefined, it supersedes all versions at the
+   * coordinator.
+   */
   readonly context: VersionVector | undefined;
   /** One value, or several that become siblings. */
   readonly written: readonly Written[];
-  /** If given, no new value is written, but this object, which is final, is merged into what the replicas hold. */
-  readonly made?: ObjectBytes | undefined;
+  /** An already versioned object. If set, replicas merge it and no new version is created. */
+  readonly final?: ObjectBytes | undefined;
 }
 
 /** How rows are written, in addition to the settings of their keyspaces. */
 export interface Policy {
   /** This node writes as the leader of the keys. A replica that knows it to be ineligible rejects them. */
   readonly asLeader?: boolean;
-  /** Other replicas get the `made` objects even if the local store is full. The caller must then switch this node to a new actor. */
-  readonly isDue?: boolean;
+  /**
+   * Send the `final` objects to other replicas even if the local store is full. The caller must then switch this node
+   * to a new actor.
+   */
+  readonly mustReplicate?: boolean;
   /** Only with `merges`: the minimum durability of a bulk write. */
-  readonly loose?: 'log' | 'fsync';
-  /** All rows are `made`, and go to the others as they are. The local replica merges them too, and the write waits for it. */
+  readonly bulkDurability?: 'log' | 'fsync';
+  /**
+   * All rows have `final` objects, which are sent unchanged. The local replica merges them too, and the write waits for
+   * it.
+   */
   readonly merges?: boolean;
-  /** The `made` objects may reach the store one by one, so that a crash can leave only some of them. */
+  /** The `final` objects may be stored one by one, so a crash can leave only some of them. */
   readonly isSeparable?: boolean;
-  /** Is called when the local replica has taken `count` of the rows, which is before the write is acknowledged. */
+  /** Called when the local replica has accepted `count` rows, before the write is acknowledged. */
   readonly storedLocally?: (count: number) => void;
   /** No write may begin after this time on the monotonic clock. */
   readonly notAfterUs?: number;
-  /** `done` reads the objects only during its call. So the memory of a long one is used again. */
+  /** `done` does not retain the objects, so the buffer of a large object can be reused. */
   readonly reusesMemory?: boolean;
-  /** Takes over rows if the local store has failed before anything was sent. Without it, that is the failure of the write. */
-  readonly elsewhere?: (rows: readonly RowPut[], storeFailure: Failure, done: ReplicateDone) => void;
+  /** Takes over the rows if the local store fails before anything was sent. If unset, the write fails. */
+  readonly onStoreFailure?: (rows: readonly RowPut[], storeFailure: Failure, done: ReplicateDone) => void;
 }
 
 /**
- * `objects`: what the coordinator holds now of each row, in their order. Empty if nothing was sent, or if the rows took several writes.
+ * `objects` holds the coordinator's new version of each row, in row order. It is empty if nothing was sent or the rows
+ * needed several writes.
  */
 export type ReplicateDone = (failure: Failure | undefined, objects: readonly ObjectBytes[]) => void;
 
-/** A row that merges `made`, which is final, into what the replicas hold. */
-export function madeRow(address: Address, made: ObjectBytes): RowPut {
-  return { address, context: undefined, written: [], made };
+/** Creates a row that merges an already versioned object into the replicas. */
+export function finalRow(address: Address, final: ObjectBytes): RowPut {
+  return { address, context: undefined, written: [], final };
 }
 
 /** `sum` plus the bytes that the row writes. */
-export function addValueBytes(sum: number, { written, made }: RowPut): number {
-  let bytes = sum + (made?.length ?? 0);
+export function addValueBytes(sum: number, { written, final }: RowPut): number {
+  let bytes = sum + (final?.length ?? 0);
   for (const { value } of written) bytes += value.length;
   return bytes;
 }
 
-/** For the rows of a new collection. Nothing rejects. */
+/** Writes the rows of a new collection. The promises resolve with failures and never reject. */
 export interface RowsToWrite {
-  /** All writes of the rows that are under the key, also of those that a deleted collection has left. */
+  /** Returns a version vector that covers all rows under the key, including leftovers of a deleted collection. */
   seen(): Promise<VersionVector | Failure>;
-  /** `rows` are made. */
-  put(rows: readonly RowPut[], loose: Policy['loose']): Promise<Failure | undefined>;
+  /** Every row must have a `final` object. */
+  put(rows: readonly RowPut[], bulkDurability: Policy['bulkDurability']): Promise<Failure | undefined>;
 }

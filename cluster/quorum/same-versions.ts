@@ -12,19 +12,19 @@ import { readU16, readU32, writeU16, writeU32 } from '../bytes/words.js';
 import { Address } from '../ring/address.js';
 import type { Partition } from '../ring/slots.js';
 import type { Replica } from '../storage/replica/replica.js';
-import { addressFault, writeKey } from '../wire/messages.js';
-import { type AnswerQuery, QUERY_KIND } from '../wire/queries.js';
+import { addressError, writeKey } from '../wire/messages.js';
+import { QUERY_KIND, type QueryResponder } from '../wire/queries.js';
 
 const ROW_FIELDS_BYTES = 11;
 
 export interface HeldVersion {
   readonly address: Address;
-  /** Of the requester's version; 0: nothing. */
+  /** Fingerprint of the requester's version, or 0 if it has none. */
   readonly fingerprint: number;
 }
 
 /** The request, including its kind byte. */
-export function encodeSameQuestion(rows: readonly HeldVersion[]): Buffer {
+export function encodeSameVersions(rows: readonly HeldVersion[]): Buffer {
   let length = 1 + ROW_FIELDS_BYTES * rows.length;
   for (const { address } of rows) length += address.key.length;
   const bytes = Buffer.allocUnsafe(length);
@@ -48,14 +48,14 @@ export function isSame(answer: Buffer, index: number): boolean {
 }
 
 /** Serves `QUERY_KIND.sameVersions`. A truncated request gets an empty response. */
-export function answerSameVersions(replica: Replica, partitionCount: number): AnswerQuery {
+export function serveSameVersions(replica: Replica, partitionCount: number): QueryResponder {
   return (_from, body, answer) => {
     const bounds = rowBounds(body);
     const same = Buffer.alloc(bounds.length - 1);
     for (let i = 0; i < same.length; i++) {
-      replica.ahead.expect(body[bounds[i] + 2], body, bounds[i] + ROW_FIELDS_BYTES, bounds[i + 1]);
+      replica.prefetcher.expect(body[bounds[i] + 2], body, bounds[i] + ROW_FIELDS_BYTES, bounds[i + 1]);
     }
-    replica.ahead.fetchToRead();
+    replica.prefetcher.fetchToRead();
     for (let i = 0; i < same.length; i++) {
       if (holdsRow(replica, partitionCount, body, bounds[i], bounds[i + 1])) same[i] = 1;
     }
@@ -63,7 +63,7 @@ export function answerSameVersions(replica: Replica, partitionCount: number): An
   };
 }
 
-/** 0, and then the end of each row. A truncated request has no rows. */
+/** Returns 0 followed by the end offset of each row. A truncated request yields no rows. */
 function rowBounds(body: Buffer): number[] {
   const bounds = [0];
   for (let at = 0; at < body.length; ) {
@@ -79,7 +79,7 @@ function holdsRow(replica: Replica, partitionCount: number, body: Buffer, start:
   const partition = readU16(body, start) as Partition;
   const db = body[start + 2];
   const keyStart = start + ROW_FIELDS_BYTES;
-  if (addressFault(partition, partitionCount, db, end - keyStart) !== undefined) return false;
+  if (addressError(partition, partitionCount, db, end - keyStart) !== undefined) return false;
   if (!replica.serves(partition)) return false;
   const address = new Address(partition, db, body.toString('latin1', keyStart, end));
   const object = replica.peek(address);

@@ -1,4 +1,4 @@
-/** The object that a put leaves, and whether it may stay. */
+/** Builds the object that results from a put, and checks it against the sibling and clock limits. */
 
 import type { Failure } from '../failure.js';
 import type { Address } from '../ring/address.js';
@@ -16,12 +16,12 @@ import {
 } from '../versioning/encoded.js';
 import { put, truncateClock, type VersionedObject, type VersionVector } from '../versioning/object.js';
 import type { VersioningDependencies } from './dependencies.js';
-import { CLOCK_ENTRIES_LEFT_MAX, SIBLINGS_MAX } from './limits.js';
+import { PUT_CLOCK_ENTRIES_MAX, SIBLINGS_MAX } from './limits.js';
 import { TOO_LARGE, TOO_MANY_SIBLINGS } from './put-refusals.js';
 
-const SEEN_NOTHING: VersionVector = new Map();
+const EMPTY_CONTEXT: VersionVector = new Map();
 
-/** Whether `encodeReplacing` can replace everything seen by one value. It can if no clock has to be truncated. */
+/** Whether the fast path `encodeReplacing` applies, which requires that the vector clock needs no truncation. */
 export function isPlainReplacement(current: ObjectBytes | null, actor: Buffer, clockEntriesMax: number): boolean {
   if (current === null) return true;
   const entries = clockEntryCount(current);
@@ -30,10 +30,10 @@ export function isPlainReplacement(current: ObjectBytes | null, actor: Buffer, c
 }
 
 /**
- * HOT PATH. The record after a put on `current`, with dots from this node's clock. Undefined: the put must be refused.
- * Siblings that `context` has seen are removed (undefined: all). The clock is truncated to `clockEntriesMax` (Dynamo §4.4).
- * `memory`, if given, is large enough for the case that the first value replaces everything; the record may then be in it. `counter`: that of the
- * only value that is written, if it is not to be the next one.
+ * HOT PATH. Returns the record that results from a put on `current`, or undefined if the put must be rejected. Removes
+ * the siblings covered by `context` (all, if undefined), and truncates the clock to `clockEntriesMax` (Dynamo §4.4).
+ * @param memory optional buffer for the result, large enough for the case that the first value replaces all siblings
+ * @param counter for a single value: used instead of the hybrid clock's next counter
  */
 export function successorOf(
   node: VersioningDependencies,
@@ -55,19 +55,19 @@ export function successorOf(
     const dot = { actor: actorId, counter: counter ?? hybridClock.next() };
     object = put(object, seen, { ...one, dot, value: Buffer.from(one.value) });
     // Further values are added as siblings of the first.
-    seen = SEEN_NOTHING;
+    seen = EMPTY_CONTEXT;
   }
   if (object === undefined) throw new Error('a put must write something');
   const capped = truncateClock(object, clockEntriesMax, node.isMember.bind(node));
   const entries = capped.clock.size;
   const entriesBefore = current === null ? 0 : clockEntryCount(current);
-  if (entries > CLOCK_ENTRIES_LEFT_MAX && entries > entriesBefore) return undefined;
+  if (entries > PUT_CLOCK_ENTRIES_MAX && entries > entriesBefore) return undefined;
   if (entries < object.clock.size) node.counters.clock_truncations++;
   return encodeObject(capped);
 }
 
 /** The counter of a value that counts as written `us` µs ago, but after `current`. Only primaries backdate. */
-export function counterDatedBack(
+export function backdatedCounter(
   { hybridClock, replica }: VersioningDependencies,
   { db }: Address,
   current: ObjectBytes | null,
@@ -85,24 +85,24 @@ export function highestSeen(context: VersionVector): number {
   return highest;
 }
 
-/** What is held, merged with an object that is final. Undefined: the object was flushed since it was made. */
-export function joinMade(
+/** Merges an already versioned object into `current`. Returns undefined if a flush has since removed that object. */
+export function joinFinal(
   { replica, hybridClock }: VersioningDependencies,
   address: Address,
   current: ObjectBytes | null,
-  made: ObjectBytes,
+  final: ObjectBytes,
 ): ObjectBytes | undefined {
-  const left = replica.survivorsOf(address.db, made);
+  const left = replica.survivorsOf(address.db, final);
   if (left === undefined) return undefined;
   hybridClock.observe(highestCounter(left));
   const joined = current === null ? left : joinBytes(current, left);
-  // What is held may be overwritten, and is followed by its note.
+  // Copy `current`: its buffer may be overwritten, and has trailing metadata.
   return joined === current ? Buffer.from(joined.subarray(0, objectLength(joined))) : joined;
 }
 
 /**
- * Why a put must not leave the siblings in `record` in place of `current`. A put that does not increase their number is
- * always allowed. `objectBytesMax`: the limit for several siblings together.
+ * Returns a failure if `record` has too many siblings, or their total size exceeds `objectBytesMax`. A put that does
+ * not increase the sibling count is always allowed.
  */
 export function siblingsRefusal(
   record: Buffer,

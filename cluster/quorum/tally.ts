@@ -1,7 +1,7 @@
 /** HOT PATH. Counts the responses to one quorum read or write. It sends nothing, and does not know what is read or written. */
 
 export const QUORUM_MET = 0;
-/** The responses that are still outstanding decide. */
+/** The outcome depends on responses that are still outstanding. */
 export const QUORUM_PENDING = 1;
 /** The quorum cannot be met, even if every outstanding response succeeds. */
 export const QUORUM_FAILED = 2;

@@ -9,12 +9,12 @@ import type { ObjectBytes } from '../versioning/codec.js';
 import { newestLiveSibling } from '../versioning/encoded.js';
 import type { QuorumDependencies } from './dependencies.js';
 import { isPrimary } from './key-placement.js';
-import { ANSWER_WITHIN_MS, WRITE_AGAIN_MS, WRITE_MS_MAX } from './limits.js';
-import { mayHaveWritten, ofPart } from './outcome.js';
-import { areOneStep, replicate } from './replicate.js';
-import { madeRow, type Policy, type RowPut } from './row-put.js';
+import { IN_DOUBT_AFTER_MS, WRITE_MS_MAX, WRITE_RETRY_MS } from './limits.js';
+import { asPartialWrite, mayHaveWritten } from './outcome.js';
+import { formOneWrite, replicate } from './replicate.js';
+import { finalRow, type Policy, type RowPut } from './row-put.js';
 
-/** A final object for a row. */
+/** A row and its already versioned object, ready to be merged into replicas. */
 export interface FinalRow {
   readonly address: Address;
   readonly object: ObjectBytes;
@@ -43,11 +43,11 @@ export function writeAll(
 ): void {
   const { clock, timers } = node.world;
   const startedUs = clock.monotonicUs();
-  const puts = rows.map(({ address, object }) => madeRow(address, object));
-  const isHere = scope === 'key' || puts.every(({ address }) => isPrimary(node, address));
-  const steps = scope === 'key' || (isHere && areOneStep(node, puts)) ? [puts] : deletionsLast(puts);
+  const puts = rows.map(({ address, object }) => finalRow(address, object));
+  const isLocalPrimary = scope === 'key' || puts.every(({ address }) => isPrimary(node, address));
+  const steps = scope === 'key' || (isLocalPrimary && formOneWrite(node, puts)) ? [puts] : deletionsLast(puts);
   let [isAnswered, hasProgressed, storedCount] = [false, false, 0];
-  const answer: Done = (failure) => {
+  const respond: Done = (failure) => {
     if (!isAnswered) done(failure);
     isAnswered = true;
   };
@@ -57,34 +57,34 @@ export function writeAll(
     progressed(state);
   };
   const policy: Policy = {
-    isDue: scope === 'part',
-    asLeader: isHere && (scope === 'key' || scope === 'led'),
+    mustReplicate: scope === 'part',
+    asLeader: isLocalPrimary && (scope === 'key' || scope === 'led'),
     isSeparable: scope === 'key',
   };
   const storedLocally = (count: number): void => {
     storedCount += count;
-    if (isHere && storedCount === puts.length) progress('local');
+    if (isLocalPrimary && storedCount === puts.length) progress('local');
   };
   const write = (at: number, isFirstTry: boolean): void => {
     const step = steps[at];
     if (step === undefined) {
       progress('elsewhere');
-      answer(undefined);
+      respond(undefined);
       return;
     }
     replicate(node, step, isFirstTry ? { ...policy, storedLocally } : policy, (failure) => {
       if (failure === undefined) return write(at + 1, true);
-      const isOneWrite = scope === 'key' || step.length === 1 || areOneStep(node, step);
-      const isNothing = scope !== 'part' && at === 0 && isFirstTry && isOneWrite && !mayHaveWritten(failure);
+      const isOneWrite = scope === 'key' || step.length === 1 || formOneWrite(node, step);
+      const wroteNothing = scope !== 'part' && at === 0 && isFirstTry && isOneWrite && !mayHaveWritten(failure);
       const isFinal =
-        isNothing || scope === 'key' || (failure.code === 'WriteQuorumNotMet' && failure.isLedElsewhere === true);
+        wroteNothing || scope === 'key' || (failure.code === 'WriteQuorumNotMet' && failure.isLedElsewhere === true);
       const elapsedMs = (clock.monotonicUs() - startedUs) / 1000;
-      if (isFinal || elapsedMs > ANSWER_WITHIN_MS || node.leads.isStopped) {
-        progress(isNothing ? 'nowhere' : 'elsewhere');
-        answer(isNothing ? failure : ofPart(failure));
+      if (isFinal || elapsedMs > IN_DOUBT_AFTER_MS || node.leaders.isStopped) {
+        progress(wroteNothing ? 'nowhere' : 'elsewhere');
+        respond(wroteNothing ? failure : asPartialWrite(failure));
       }
-      if (!isFinal && elapsedMs < WRITE_MS_MAX && !node.leads.isStopped)
-        timers.after(WRITE_AGAIN_MS, () => write(at, false));
+      if (!isFinal && elapsedMs < WRITE_MS_MAX && !node.leaders.isStopped)
+        timers.after(WRITE_RETRY_MS, () => write(at, false));
     });
   };
   write(0, true);
@@ -92,6 +92,6 @@ export function writeAll(
 
 /** Deletions are written only after everything else, so that a value that moves to another key is never lost. */
 function deletionsLast(rows: readonly RowPut[]): (readonly RowPut[])[] {
-  const isDeletion = ({ made }: RowPut): boolean => made !== undefined && newestLiveSibling(made, 0) < 0;
+  const isDeletion = ({ final }: RowPut): boolean => final !== undefined && newestLiveSibling(final, 0) < 0;
   return [rows.filter((row) => !isDeletion(row)), rows.filter(isDeletion)].filter(({ length }) => length > 0);
 }

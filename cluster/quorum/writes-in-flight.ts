@@ -10,8 +10,8 @@ import type { Replica } from '../storage/replica/replica.js';
 import {
   WRITE_BYTES_IN_FLIGHT_MAX,
   WRITE_BYTES_IN_FLIGHT_MIN,
+  WRITE_LIMIT_BACKOFF,
   WRITE_LIMIT_GROWTH,
-  WRITE_LIMIT_SHRINKS_TO,
   WRITE_OVERHEAD_BYTES,
   WRITE_SHARE_MAX,
   WRITE_TIMEOUT_SHARE,
@@ -19,18 +19,18 @@ import {
   WRITES_IN_FLIGHT_MIN,
 } from './limits.js';
 
-/** Writes that have begun between two calls of `whenAnswered`. */
-export interface WriteAge {
-  unanswered: number;
+/** The writes that started between two calls of `whenCompleted`. */
+export interface WriteGeneration {
+  pending: number;
   readonly listeners: (() => void)[];
 }
 
 export class WritesInFlight {
-  /** Bytes of the values, plus an amount for each write. */
+  /** Value bytes in flight, plus a fixed overhead per write. */
   bytes = 0;
-  readonly #tookMaxUs: number;
-  readonly #replica: Pick<Replica, 'isBehind' | 'memoryBytesMax'>;
-  #roomBytes = WRITE_BYTES_IN_FLIGHT_MAX;
+  readonly #latencyMaxUs: number;
+  readonly #replica: Pick<Replica, 'isBacklogged' | 'memoryBytesMax'>;
+  #limitBytes = WRITE_BYTES_IN_FLIGHT_MAX;
   /** When the byte limit last shrank. */
   #shrankUs = 0;
   /** The number of writes is limited too, because small writes also take time on a busy machine. */
@@ -38,55 +38,57 @@ export class WritesInFlight {
   #countMax = 2 * WRITES_IN_FLIGHT_MIN;
   #countShrankUs = 0;
   #isAwaited = false;
-  #age: WriteAge = { unanswered: 0, listeners: [] };
-  /** The current one comes last. */
-  #ages: readonly WriteAge[] = [this.#age];
-  #cameRoom: () => void = () => undefined;
+  #generation: WriteGeneration = { pending: 0, listeners: [] };
+  /** Oldest first; the last is the current generation. */
+  #generations: readonly WriteGeneration[] = [this.#generation];
+  #onCapacity: () => void = () => undefined;
 
-  /** `replica`: the local one. Peers have the same memory, and receive writes from several coordinators. */
-  constructor(replica: Pick<Replica, 'isBehind' | 'memoryBytesMax'>, requestTimeoutMs: number) {
+  /**
+   * `replica` is the local replica. Peers are assumed to have the same memory limit, shared among several coordinators.
+   */
+  constructor(replica: Pick<Replica, 'isBacklogged' | 'memoryBytesMax'>, requestTimeoutMs: number) {
     this.#replica = replica;
-    this.#tookMaxUs = requestTimeoutMs * 1000 * WRITE_TIMEOUT_SHARE;
+    this.#latencyMaxUs = requestTimeoutMs * 1000 * WRITE_TIMEOUT_SHARE;
   }
 
   /** How many bytes may be in flight now. */
-  get roomBytes(): number {
-    return Math.min(this.#roomBytes, this.#replica.memoryBytesMax * WRITE_SHARE_MAX);
+  get limitBytes(): number {
+    return Math.min(this.#limitBytes, this.#replica.memoryBytesMax * WRITE_SHARE_MAX);
   }
 
   /** Calls `done` once every write that has begun so far has been acknowledged or has failed. */
-  whenAnswered(done: () => void): void {
+  whenCompleted(done: () => void): void {
     let left = 1;
     const answered = (): void => {
       if (--left === 0) done();
     };
-    for (const age of this.#ages) {
-      if (age.unanswered === 0) continue;
+    for (const generation of this.#generations) {
+      if (generation.pending === 0) continue;
       left++;
-      age.listeners.push(answered);
+      generation.listeners.push(answered);
     }
-    this.#age = { unanswered: 0, listeners: [] };
-    this.#ages = [...this.#ages.filter(({ unanswered }) => unanswered > 0), this.#age];
+    this.#generation = { pending: 0, listeners: [] };
+    this.#generations = [...this.#generations.filter(({ pending }) => pending > 0), this.#generation];
     answered();
   }
 
-  /** A write begins to wait for its acknowledgements. Pass the result to `isAnswered`. */
-  awaits(): WriteAge {
-    this.#age.unanswered++;
-    return this.#age;
+  /** Registers a write that awaits acknowledgements. Pass the result to `complete`. */
+  track(): WriteGeneration {
+    this.#generation.pending++;
+    return this.#generation;
   }
 
-  isAnswered(age: WriteAge): void {
-    if (--age.unanswered > 0) return;
-    for (const listeners of age.listeners.splice(0)) listeners();
+  complete(generation: WriteGeneration): void {
+    if (--generation.pending > 0) return;
+    for (const listeners of generation.listeners.splice(0)) listeners();
   }
 
-  /** Whether further writes should wait. A write that begins anyway is taken if the replicas can. */
+  /** Whether new writes should wait. This is advisory: a write that starts anyway is not rejected here. */
   get isFull(): boolean {
-    return this.bytes >= this.roomBytes || this.#count >= this.#countMax || this.#replica.isBehind;
+    return this.bytes >= this.limitBytes || this.#count >= this.#countMax || this.#replica.isBacklogged;
   }
 
-  /** A write begins, with a value of this length. `end` must follow with the same number. */
+  /** Counts a write as in flight. Must be paired with an `end` call with the same size. */
   begin(valueBytes: number): void {
     this.#count++;
     this.bytes += valueBytes + WRITE_OVERHEAD_BYTES;
@@ -97,35 +99,35 @@ export class WritesInFlight {
     this.bytes -= valueBytes + WRITE_OVERHEAD_BYTES;
     if (!this.#isAwaited || this.isFull) return;
     this.#isAwaited = false;
-    this.#cameRoom();
+    this.#onCapacity();
   }
 
-  /** A write was acknowledged or failed at `nowUs` (monotonic), `us` after it began. */
-  took(us: number, nowUs: number): void {
-    if (us <= this.#tookMaxUs) {
+  /** Adapts the limits to a write that ended at `nowUs` (monotonic) with a latency of `us`. */
+  recordLatency(us: number, nowUs: number): void {
+    if (us <= this.#latencyMaxUs) {
       if (this.#countMax < WRITES_IN_FLIGHT_MAX && this.#count * 2 >= this.#countMax) this.#countMax++;
     } else if (nowUs - us >= this.#countShrankUs) {
       this.#countShrankUs = nowUs;
-      const fewer = Math.min(this.#count, this.#countMax) * WRITE_LIMIT_SHRINKS_TO;
+      const fewer = Math.min(this.#count, this.#countMax) * WRITE_LIMIT_BACKOFF;
       this.#countMax = Math.max(WRITES_IN_FLIGHT_MIN, Math.floor(fewer));
     }
-    if (this.bytes * 2 < this.roomBytes) return;
-    if (us <= this.#tookMaxUs) {
-      this.#roomBytes = Math.min(WRITE_BYTES_IN_FLIGHT_MAX, this.#roomBytes + WRITE_LIMIT_GROWTH);
+    if (this.bytes * 2 < this.limitBytes) return;
+    if (us <= this.#latencyMaxUs) {
+      this.#limitBytes = Math.min(WRITE_BYTES_IN_FLIGHT_MAX, this.#limitBytes + WRITE_LIMIT_GROWTH);
     } else if (nowUs - us >= this.#shrankUs) {
       // Writes that began before the limit shrank say nothing about the current limit.
       this.#shrankUs = nowUs;
-      this.#roomBytes = Math.max(WRITE_BYTES_IN_FLIGHT_MIN, this.roomBytes * WRITE_LIMIT_SHRINKS_TO);
+      this.#limitBytes = Math.max(WRITE_BYTES_IN_FLIGHT_MIN, this.limitBytes * WRITE_LIMIT_BACKOFF);
     }
   }
 
-  /** Calls `cameRoom` once for each `awaitRoom`, during the `end` of a write that frees capacity. */
-  onRoom(cameRoom: () => void): void {
-    this.#cameRoom = cameRoom;
+  /** Sets the listener that is called once after each `awaitCapacity`, when a write ends and frees capacity. */
+  onCapacity(listener: () => void): void {
+    this.#onCapacity = listener;
   }
 
   /** Registers a waiting write. A lagging local replica can catch up without a callback, so the caller must also poll. */
-  awaitRoom(): void {
+  awaitCapacity(): void {
     this.#isAwaited = true;
   }
 }

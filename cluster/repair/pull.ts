@@ -1,32 +1,33 @@
 /**
- * A partition of another node, page by page, in the order of (db, key). Little-endian.
+ * Fetches a partition from another node, page by page, in (db, key) order. Little-endian.
  *
  * ```
- *   question:  partition u16 | begin u8: 0, at the first key; 1, behind: db u8 | key | N u8, or nothing: keys of every N
- *   answer:    more u8 | rows until the end: db u8 | key | object     (empty: the node can't tell)
- *              more: 0, that was the end; 1, ask on behind the last row; 2, behind: db u8 | key, before the rows
+ *   request:   partition u16 | start u8 (0: first key; 1: after the cursor that follows) | optional N u8 (default: all keys)
+ *   response:  more u8 | rows until the end: db u8 | key | object     (empty: the node cannot serve the request)
+ *              more: 0, last page; 1, continue after the last row; 2, continue after the cursor that precedes the rows
+ *   cursor:    db u8 | key
  *   key, object: length u32, then that many bytes
  * ```
  */
 
-import { PULL_BYTES_MAX, PULL_LOOKED_MAX, PULL_ROWS_MAX } from '../background/limits.js';
+import { PULL_BYTES_MAX, PULL_ROWS_MAX, PULL_SCANNED_MAX } from '../background/limits.js';
 import { FieldWriter, readFields } from '../bytes/byte-fields.js';
 import type { Keyspaces } from '../placement/keyspaces/keyspaces.js';
 import { StoreError } from '../ports/store.js';
-import { Address, type KeyMark } from '../ring/address.js';
+import { Address, type KeyCursor } from '../ring/address.js';
 import type { NodeId } from '../ring/ring.js';
 import type { Partition } from '../ring/slots.js';
 import type { Replica } from '../storage/replica/replica.js';
-import { objectFault } from '../versioning/codec.js';
+import { objectError } from '../versioning/codec.js';
 import { objectLength } from '../versioning/encoded.js';
 import type { Peer } from '../wire/peer.js';
-import { ask } from '../wire/peer-calls.js';
-import { type AnswerQuery, QUERY_KIND } from '../wire/queries.js';
-import { MARK } from '../wire/row-fields.js';
+import { queryPeer } from '../wire/peer-calls.js';
+import { QUERY_KIND, type QueryResponder } from '../wire/queries.js';
+import { SCAN_CURSOR } from '../wire/row-fields.js';
 
 const END = 0;
-const BEHIND_LAST_ROW = 1;
-const BEHIND_MARK = 2;
+const AFTER_LAST_ROW = 1;
+const AFTER_CURSOR = 2;
 
 export interface PulledRow {
   readonly address: Address;
@@ -36,43 +37,41 @@ export interface PulledRow {
 export interface PulledPage {
   readonly rows: readonly PulledRow[];
   /** The next page begins after this. Undefined if this was the last one. */
-  readonly next: KeyMark | undefined;
+  readonly next: KeyCursor | undefined;
 }
 
-/** A page that a peer has received. */
-export interface GivenPage {
+/** Statistics of a page sent to a peer. */
+export interface SentPage {
   readonly partition: Partition;
-  /** Undefined: keys of every N. */
+  /** The replication factor of the requested keys, or undefined for all keys. */
   readonly n: number | undefined;
   readonly rows: number;
   readonly bytes: number;
   readonly isLast: boolean;
 }
 
-interface PullQuestion {
+interface PullRequest {
   readonly partition: Partition;
-  readonly after: KeyMark | undefined;
+  readonly after: KeyCursor | undefined;
   readonly n: number | undefined;
 }
 
-/**
- * Answers `QUERY_KIND.pull` from a replica that serves the partition. `gave` is called for every page.
- */
-export function answerPull(
+/** Serves `QUERY_KIND.pull` if the replica serves the partition. Calls `onSent` for every page. */
+export function servePull(
   replica: Replica,
   keyspaces: Keyspaces,
   partitionCount: number,
-  gave?: (to: NodeId, page: GivenPage) => void,
-): AnswerQuery {
+  onSent?: (to: NodeId, page: SentPage) => void,
+): QueryResponder {
   return (from, body, answer) => {
-    const asked = readQuestion(body, partitionCount);
-    if (asked === undefined || !replica.serves(asked.partition)) {
+    const request = readRequest(body, partitionCount);
+    if (request === undefined || !replica.serves(request.partition)) {
       answer(Buffer.alloc(0));
       return;
     }
-    readPage(replica, keyspaces, asked).then(
+    readPage(replica, keyspaces, request).then(
       ({ page, rows, isLast }) => {
-        gave?.(from, { partition: asked.partition, n: asked.n, rows, bytes: page.length, isLast });
+        onSent?.(from, { partition: request.partition, n: request.n, rows, bytes: page.length, isLast });
         answer(page);
       },
       (error: unknown) => {
@@ -84,29 +83,29 @@ export function answerPull(
 }
 
 /**
- * The page after `after` of the peer's copy, with the keys of N = `n`, or with all. Undefined if the peer can't answer
- * now. Never rejects.
+ * Fetches the page that follows `after`, optionally only keys with N = `n`. Returns undefined if the peer cannot serve
+ * it now. Never rejects.
  */
 export async function pullPage(
   peer: Peer,
   partition: Partition,
-  after: KeyMark | undefined,
+  after: KeyCursor | undefined,
   n?: number,
 ): Promise<PulledPage | undefined> {
-  const answer = await ask(peer, QUERY_KIND.pull, question(partition, after, n));
-  return typeof answer === 'string' ? undefined : readAnswer(answer, partition);
+  const answer = await queryPeer(peer, QUERY_KIND.pull, encodeRequest(partition, after, n));
+  return typeof answer === 'string' ? undefined : readResponse(answer, partition);
 }
 
-/** Passes every row of the peer's copy to `take`, a page at a time. Returns whether all rows came. */
+/** Passes all of the peer's rows of the partition to `onRows`, page by page. Returns whether the pull completed. */
 export async function pullPartition(
   peer: Peer,
   partition: Partition,
-  take: (rows: readonly PulledRow[]) => Promise<boolean>,
+  onRows: (rows: readonly PulledRow[]) => Promise<boolean>,
 ): Promise<boolean> {
-  let after: KeyMark | undefined;
+  let after: KeyCursor | undefined;
   for (;;) {
     const page = await pullPage(peer, partition, after);
-    if (page === undefined || !(await take(page.rows))) return false;
+    if (page === undefined || !(await onRows(page.rows))) return false;
     after = page.next;
     if (after === undefined) return true;
   }
@@ -115,13 +114,13 @@ export async function pullPartition(
 async function readPage(
   replica: Replica,
   keyspaces: Keyspaces,
-  { partition, after, n }: PullQuestion,
+  { partition, after, n }: PullRequest,
 ): Promise<{ page: Buffer; rows: number; isLast: boolean }> {
   const writer = new FieldWriter();
   let rows = 0;
   let bytes = 0;
-  let looked = 0;
-  let end: KeyMark | undefined;
+  let scannedCount = 0;
+  let end: KeyCursor | undefined;
   await replica.scans.scanPartition(
     partition,
     (scanned) => {
@@ -133,8 +132,8 @@ async function readPage(
           rows++;
           bytes += key.length + length;
         }
-        looked++;
-        if (rows < PULL_ROWS_MAX && bytes < PULL_BYTES_MAX && looked < PULL_LOOKED_MAX) continue;
+        scannedCount++;
+        if (rows < PULL_ROWS_MAX && bytes < PULL_BYTES_MAX && scannedCount < PULL_SCANNED_MAX) continue;
         end = address;
         return false;
       }
@@ -146,41 +145,41 @@ async function readPage(
 }
 
 /**
- * Where the next page begins. An asker without an N knows no marks and needs none, because its pages contain every row
- * that was read.
+ * Encodes where the next page starts. A request without N needs no explicit cursor, because its pages contain every
+ * scanned row.
  */
-function headerOf(end: KeyMark | undefined, n: number | undefined): Buffer {
+function headerOf(end: KeyCursor | undefined, n: number | undefined): Buffer {
   if (end === undefined) return Buffer.of(END);
-  if (n === undefined) return Buffer.of(BEHIND_LAST_ROW);
-  return new FieldWriter().u8(BEHIND_MARK).u8(end.db).text(end.key).finish();
+  if (n === undefined) return Buffer.of(AFTER_LAST_ROW);
+  return new FieldWriter().u8(AFTER_CURSOR).u8(end.db).text(end.key).finish();
 }
 
-function question(partition: Partition, after: KeyMark | undefined, n: number | undefined): Buffer {
+function encodeRequest(partition: Partition, after: KeyCursor | undefined, n: number | undefined): Buffer {
   const writer = new FieldWriter().u16(partition);
-  MARK.write(writer, after);
+  SCAN_CURSOR.write(writer, after);
   return (n === undefined ? writer : writer.u8(n)).finish();
 }
 
-function readQuestion(body: Buffer, partitionCount: number): PullQuestion | undefined {
+function readRequest(body: Buffer, partitionCount: number): PullRequest | undefined {
   return readFields(body, (reader) => {
     const partition = reader.u16() as Partition;
-    const after = MARK.read(reader);
+    const after = SCAN_CURSOR.read(reader);
     const n = reader.isAtEnd() ? undefined : reader.u8();
     reader.end();
     return partition < partitionCount ? { partition, after, n } : undefined;
   });
 }
 
-function readAnswer(answer: Buffer, partition: Partition): PulledPage | undefined {
+function readResponse(answer: Buffer, partition: Partition): PulledPage | undefined {
   return readFields(answer, (reader) => {
     const more = reader.u8();
-    const mark = more === BEHIND_MARK ? { db: reader.u8(), key: reader.text() } : undefined;
+    const cursor = more === AFTER_CURSOR ? { db: reader.u8(), key: reader.text() } : undefined;
     const rows: PulledRow[] = [];
     while (!reader.isAtEnd()) {
       const row = { address: new Address(partition, reader.u8(), reader.text()), object: reader.bytes() };
-      if (objectFault(row.object) !== undefined) return undefined;
+      if (objectError(row.object) !== undefined) return undefined;
       rows.push(row);
     }
-    return { rows, next: more === BEHIND_LAST_ROW ? rows.at(-1)?.address : mark };
+    return { rows, next: more === AFTER_LAST_ROW ? rows.at(-1)?.address : cursor };
   });
 }

@@ -1,10 +1,11 @@
-/** Most bytes of all libraries together, or of all users, with their names. What one change tells has to fit a frame, and so has an answer. */
-export const TEXT_BYTES_MAX = 8 * 1024 * 1024;
-
 /**
- * So many deletions are remembered, the latest. A node that was away for more of them may bring an old text back.
+ * Maximum total size of all function libraries, or of all users, including names. An update or a response must fit in
+ * one frame.
  */
+export const CONFIG_BYTES_MAX = 8 * 1024 * 1024;
+
+/** Maximum deletions remembered. A node that misses more than this while down may resurrect a deleted entry. */
 export const DELETIONS_MAX = 10_000;
 
-/** How often a failed write of the row is repeated. */
+/** Retry interval for a failed write of the state. */
 export const RETRY_MS = 1_000;

@@ -1,8 +1,8 @@
 /**
- * HOT PATH. Where a row is: whatever is stored, sent, hinted or compared has an address. It is made once, where a
- * request begins or where bytes are read, and handed on as it is.
+ * HOT PATH. An address identifies a row by partition, database and key. It is created once, when a request starts or
+ * bytes are decoded, and then passed around.
  *
- * A string is one row. So is the head of a large collection, whose elements have a row each:
+ * A string is one row. A large collection has a header row (the *owner*) and one row per element:
  *
  * ```
  *            db                                    key
@@ -10,31 +10,30 @@
  *   element  that of its owner + 128               length of the owner's key u24 | the owner's key | the element's name
  * ```
  *
- * An element lies in the partition and the keyspace of its owner. So the elements of an owner follow each other in the
- * order of a partition's rows, by their names.
+ * Elements share their owner's partition and keyspace, so they are contiguous in storage order, sorted by name.
  */
 import { hashOfShort, isTextOf, textOf } from '../bytes/short-bytes.js';
 import { type Partition, partitionOf, slotOf } from './slots.js';
 
-/** Stored databases: `db` of an owner is below that. */
+/** The number of stored databases. Higher `db` values denote element rows. */
 export const DB_COUNT = 128;
 const OWNER_LENGTH_BYTES = 3;
-const USUAL_BYTES_MAX = 128;
-const USUAL_COUNT = 1024;
-/** See `Address.ofUsual`. By a hash of the key. */
-const usual = new Array<Address | undefined>(USUAL_COUNT).fill(undefined);
-let usualPartitionCount = 0;
+const INTERNED_BYTES_MAX = 128;
+const INTERNED_COUNT = 1024;
+/** The cache of `Address.intern`, indexed by key hash. */
+const interned = new Array<Address | undefined>(INTERNED_COUNT).fill(undefined);
+let internedPartitionCount = 0;
 /** Starts every name that is not just the key. */
 const ESCAPE = '\0';
 
 export class Address {
   readonly partition: Partition;
-  /** The stored database, or the elements of one. */
+  /** The stored database, plus `DB_COUNT` for an element row. */
   readonly db: number;
   /** Binary string. */
   readonly key: string;
   #name: string | undefined;
-  /** For `ObjectCache`: the result of its last lookup, and the stamp of the cache for which that holds. */
+  /** The result of the last `ObjectCache` lookup, valid while `cacheStamp` matches the cache. */
   entryId = 0;
   entryHash = 0;
   cacheStamp = 0;
@@ -45,21 +44,23 @@ export class Address {
     this.key = key;
   }
 
-  /** The address of a key that came as bytes. */
   static of(db: number, key: Buffer, partitionCount: number): Address {
     return new Address(partitionOf(slotOf(key), partitionCount), db, textOf(key));
   }
 
-  /** The same, for keys that come again and again, as those of scripts do. They share one object, so each is hashed only once. */
-  static ofUsual(db: number, key: Buffer, partitionCount: number): Address {
-    if (key.length > USUAL_BYTES_MAX) return Address.of(db, key, partitionCount);
-    if (partitionCount !== usualPartitionCount) usual.fill(undefined);
-    usualPartitionCount = partitionCount;
-    const index = hashOfShort(key, 0, key.length) & (USUAL_COUNT - 1);
-    const known = usual[index];
+  /**
+   * Like `of`, but cached for frequently repeated keys, such as those of scripts. Sharing the object avoids rehashing
+   * the key.
+   */
+  static intern(db: number, key: Buffer, partitionCount: number): Address {
+    if (key.length > INTERNED_BYTES_MAX) return Address.of(db, key, partitionCount);
+    if (partitionCount !== internedPartitionCount) interned.fill(undefined);
+    internedPartitionCount = partitionCount;
+    const index = hashOfShort(key, 0, key.length) & (INTERNED_COUNT - 1);
+    const known = interned[index];
     if (known !== undefined && known.db === db && isTextOf(known.key, key, 0, key.length)) return known;
-    usual[index] = Address.of(db, key, partitionCount);
-    return usual[index];
+    interned[index] = Address.of(db, key, partitionCount);
+    return interned[index];
   }
 
   /** The same key in another database. */
@@ -67,20 +68,20 @@ export class Address {
     return db === this.db ? this : new Address(this.partition, db, this.key);
   }
 
-  /** The address of an element of the collection that has its head here. `name`: a binary string. */
+  /** The address of an element of this collection. `name` is a binary string. */
   element(name: string): Address {
     return new Address(this.partition, elementsOf(this.db), elementKey(this.key, name));
   }
 
-  /** Where the collection of this element has its head. Any other row is its own owner. */
+  /** The address of this element's collection header. Any other row is its own owner. */
   get owner(): Address {
     if (!isElement(this)) return this;
     const { db, key } = ownerOf(this);
     return new Address(this.partition, db, key);
   }
 
-  /** A place behind all elements of the collection that has its head here, and before those of any other. */
-  behindElements(): Address {
+  /** An exclusive upper bound for this collection's elements, which sorts before those of the next collection. */
+  afterElements(): Address {
     const { db, key } = this.element('');
     let end = key.length;
     while (key.charCodeAt(end - 1) === 0xff) end--;
@@ -88,7 +89,7 @@ export class Address {
     return new Address(this.partition, db, next);
   }
 
-  /** A text that no other address has, for maps and sets. */
+  /** A unique string for use as a map or set key. */
   get name(): string {
     this.#name ??= addressName(this.db, this.key);
     return this.#name;
@@ -100,25 +101,25 @@ export function addressName(db: number, key: string): string {
   return db === 0 && key !== '' && key[0] !== ESCAPE ? key : ESCAPE + String.fromCharCode(db) + key;
 }
 
-export function parseAddressName(name: string): KeyMark {
+export function parseAddressName(name: string): KeyCursor {
   return name[0] === ESCAPE ? { db: name.charCodeAt(1), key: name.slice(2) } : { db: 0, key: name };
 }
 
-/** Stands where a request is for no row, or none has come yet. */
+/** A placeholder for a request that has no row, or none yet. */
 export const NO_ADDRESS = new Address(0 as Partition, 0, '');
 
-/** A place in the order of the rows of a partition. */
-export type KeyMark = Pick<Address, 'db' | 'key'>;
+/** A position in the sort order of a partition's rows. */
+export type KeyCursor = Pick<Address, 'db' | 'key'>;
 
-/** A place in the order of all rows: by partition first. */
-export type RowMark = KeyMark & Pick<Address, 'partition'>;
+/** A position in the sort order of all rows, by partition first. */
+export type RowCursor = KeyCursor & Pick<Address, 'partition'>;
 
 /** Negative if a comes first. This is the order of storage keys: by database, then by key. */
-export function compareMarks(a: KeyMark, b: KeyMark): number {
+export function compareCursors(a: KeyCursor, b: KeyCursor): number {
   return a.db - b.db || (a.key < b.key ? -1 : a.key > b.key ? 1 : 0);
 }
 
-/** `db` of the elements of a stored database. */
+/** The `db` value for the element rows of a stored database. */
 export function elementsOf(db: number): number {
   return db + DB_COUNT;
 }
@@ -128,17 +129,17 @@ export function isElement({ db }: Pick<Address, 'db'>): boolean {
 }
 
 /** The client's key to which the row belongs. */
-export function ownerKey({ db, key }: KeyMark): string {
+export function ownerKey({ db, key }: KeyCursor): string {
   return db < DB_COUNT ? key : key.slice(OWNER_LENGTH_BYTES, nameAt(key));
 }
 
-/** Where the collection of an element has its head. */
-export function ownerOf(element: KeyMark): KeyMark {
+/** The database and key of an element's collection header. */
+export function ownerOf(element: KeyCursor): KeyCursor {
   return { db: element.db - DB_COUNT, key: ownerKey(element) };
 }
 
-/** As `ownerOf`, and a comparison, without making a string. */
-export function isElementOf({ db, key }: KeyMark, owner: KeyMark): boolean {
+/** Whether the row is an element of `owner`. Does not allocate. */
+export function isElementOf({ db, key }: KeyCursor, owner: KeyCursor): boolean {
   const { length } = owner.key;
   if (db !== elementsOf(owner.db) || nameAt(key) !== OWNER_LENGTH_BYTES + length) return false;
   for (let at = 0; at < length; at++)
@@ -146,8 +147,7 @@ export function isElementOf({ db, key }: KeyMark, owner: KeyMark): boolean {
   return true;
 }
 
-/** The name of an element. */
-export function elementName({ key }: KeyMark): string {
+export function elementName({ key }: KeyCursor): string {
   return key.slice(nameAt(key));
 }
 

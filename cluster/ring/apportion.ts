@@ -3,44 +3,41 @@ import type { RingNode } from './ring.js';
 import { FREE } from './spacing.js';
 
 /**
- * Divides the tokens among the nodes by weight with Webster's method: one token after another goes to the node whose
- * quotient (tokens + ½) / weight is least. In the end the tokens are weight × λ, rounded, for one common λ. So no two
- * nodes' tokens per unit of weight differ by more than ½ / weight of the one + ½ / weight of the other: at most one for
- * weights from 1, and no token can be given from one node to another without making their difference greater or leaving
- * it as it is.
+ * Divides tokens among nodes by weight, using Webster's method: each token goes to the node with the lowest quotient
+ * (tokens + ½) / weight. Every node ends up with weight × λ tokens, rounded, for a common λ. Tokens per unit of weight
+ * then differ between nodes a and b by at most ½ / weight(a) + ½ / weight(b), which is at most 1 for weights ≥ 1, and
+ * moving a token cannot reduce the difference.
  *
- * All quotients below that of the last token are served, in whatever order; only the nodes whose quotient is equal to it
- * have to be chosen among.
- *
- * @param held tokens of each node until now; where quotients are equal the node that holds most goes first, so that
- *   fewer tokens move, and then one of the zone that has least, so that zones can alternate on the ring
- * @returns tokens due to each node; their sum is `tokenCount`
+ * All quotients below the last token's get a token, so only ties with that quotient need a choice.
+ * @param held each node's current tokens. Ties go to the node with the largest surplus, so that fewer tokens move, then
+ * to the zone with the fewest, so that zones can alternate on the ring
+ * @returns each node's token quota; the sum is `tokenCount`
  */
 export function apportion(tokenCount: number, nodes: readonly RingNode[], held: readonly number[]): number[] {
   const last = lastQuotient(tokenCount, nodes);
   const due = nodes.map(({ weight }) => {
     let tokens = Math.max(0, Math.ceil(weight * last - 0.5));
-    // The product may be rounded, but equal quotients are exactly equal.
+    // Correct floating-point error in the product by comparing quotients, for which ties are exact.
     while (tokens > 0 && quotient(tokens - 1, weight) >= last) tokens--;
     while (quotient(tokens, weight) < last) tokens++;
     return tokens;
   });
-  const equal = [...nodes.keys()].filter((k) => quotient(due[k] ?? 0, nodes[k]?.weight ?? 1) === last);
+  const tied = [...nodes.keys()].filter((k) => quotient(due[k] ?? 0, nodes[k]?.weight ?? 1) === last);
   const left = tokenCount - due.reduce((sum, tokens) => sum + tokens, 0);
-  assert(left >= 0 && left <= equal.length, 'tokens do not add up');
-  for (const next of inTurn(nodes, due, held, equal).slice(0, left)) due[next] = (due[next] ?? 0) + 1;
+  assert(left >= 0 && left <= tied.length, 'tokens do not add up');
+  for (const next of breakTies(nodes, due, held, tied).slice(0, left)) due[next] = (due[next] ?? 0) + 1;
   return due;
 }
 
-/** Orders the nodes of `equal`: first those that would have to give most away, and among these the zones in turn. */
-function inTurn(
+/** Orders the tied nodes by largest token surplus, then alternating between zones. */
+function breakTies(
   nodes: readonly RingNode[],
   due: readonly number[],
   held: readonly number[],
-  equal: readonly number[],
+  tied: readonly number[],
 ): number[] {
   const surplus = (number: number) => (held[number] ?? 0) - (due[number] ?? 0);
-  const sorted = [...equal].sort((a, b) => surplus(b) - surplus(a) || a - b);
+  const sorted = [...tied].sort((a, b) => surplus(b) - surplus(a) || a - b);
   const zones = new Map<string, ZoneQueue>();
   for (const [number, { zone, weight }] of nodes.entries()) {
     const queue = zones.get(zone) ?? { weight: 0, tokens: 0, numbers: [], next: 0 };
@@ -89,14 +86,14 @@ function quotient(tokens: number, weight: number): number {
 function lastQuotient(tokenCount: number, nodes: readonly RingNode[]): number {
   const totalWeight = nodes.reduce((sum, node) => sum + node.weight, 0);
   // Rounding changes the tokens of each node by at most ½, so λ is between these.
-  const least = (tokenCount - nodes.length / 2) / totalWeight;
-  const most = (tokenCount + nodes.length / 2) / totalWeight;
+  const min = (tokenCount - nodes.length / 2) / totalWeight;
+  const max = (tokenCount + nodes.length / 2) / totalWeight;
   const quotients: number[] = [];
   let given = 0;
   for (const { weight } of nodes) {
-    const sure = Math.max(0, Math.ceil(weight * least - 0.5));
+    const sure = Math.max(0, Math.ceil(weight * min - 0.5));
     given += sure;
-    for (let tokens = sure; tokens <= weight * most; tokens++) quotients.push(quotient(tokens, weight));
+    for (let tokens = sure; tokens <= weight * max; tokens++) quotients.push(quotient(tokens, weight));
   }
   quotients.sort((a, b) => a - b);
   const last = quotients[Math.max(0, tokenCount - given - 1)];

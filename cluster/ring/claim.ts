@@ -1,32 +1,32 @@
 /**
- * Who holds which token: Dynamo's strategy 3 (§6.2), Q equal partitions and Q/S tokens for each of S nodes. A pure
- * function: the same nodes, in any order, and the same layout before give the same layout on every node.
+ * Assigns tokens to nodes with Dynamo's strategy 3 (§6.2): Q equal partitions, and Q/S tokens for each of S nodes.
+ * Deterministic: every node computes the same layout from the same members, in any order, and the same previous layout.
  */
 import assert from 'node:assert';
 import { apportion } from './apportion.js';
-import { improve } from './improve.js';
-import { layOut } from './lay-out.js';
+import { improveLayout } from './improve-layout.js';
+import { initialLayout } from './initial-layout.js';
 import type { NodeId, RingNode } from './ring.js';
-import { partitionCountFault } from './slots.js';
+import { partitionCountError } from './slots.js';
 import { FREE, Spacing } from './spacing.js';
 
-/** A better layout may cost this share of the necessary moves in addition. */
+/** Extra token moves allowed for improving the layout, as a fraction of the necessary moves. */
 const EXTRA_MOVES_SHARE = 0.1;
 
 /**
  * @param partitionCount a power of two
- * @param nodes at least one, each once, in any order
- * @param previous the layout until now, as this function gave it; as few tokens as possible move, plus at most a tenth
- * @returns the node that holds the token of each partition. Tokens per unit of weight differ by at most one; any three in
- *   a row are of distinct nodes, hosts and zones as far as that can be
+ * @param nodes non-empty, without duplicates, in any order
+ * @param previous this function's previous result. At most 10 % more tokens move than necessary
+ * @returns the token owner of each partition. Tokens per unit of weight differ by at most one, and any three
+ * consecutive tokens are on distinct nodes, hosts and zones where possible
  */
 export function claim(partitionCount: number, nodes: readonly RingNode[], previous?: readonly NodeId[]): NodeId[] {
-  assert(partitionCountFault(partitionCount) === undefined, partitionCountFault(partitionCount));
+  assert(partitionCountError(partitionCount) === undefined, partitionCountError(partitionCount));
   assert(nodes.length > 0, 'a ring needs a node');
   assert(previous === undefined || previous.length === partitionCount, 'the number of partitions never changes');
   const sorted = [...nodes].sort((a, b) => (a.id < b.id ? -1 : 1));
   const numbers = new Map(sorted.map((node, number) => [node.id, number]));
-  assert(numbers.size === sorted.length, 'a node is claimed for twice');
+  assert(numbers.size === sorted.length, 'a node is listed twice');
 
   const before = Int32Array.from({ length: partitionCount }, (_, partition) => {
     const holder = previous?.[partition];
@@ -39,13 +39,13 @@ export function claim(partitionCount: number, nodes: readonly RingNode[], previo
   let ring: Int32Array;
   let extraMovesMax = 0;
   if (held.every((tokens) => tokens === 0)) {
-    ring = layOut(partitionCount, sorted, due, spacing);
+    ring = initialLayout(partitionCount, sorted, due, spacing);
   } else {
     ring = Int32Array.from(before);
-    const leastMoves = handOver(ring, due, held, spacing);
+    const leastMoves = reassign(ring, due, held, spacing);
     extraMovesMax = Math.floor(leastMoves * EXTRA_MOVES_SHARE);
   }
-  improve(ring, before, extraMovesMax, spacing);
+  improveLayout(ring, before, extraMovesMax, spacing);
   return Array.from(ring, (number) => {
     const node = sorted[number];
     assert(node !== undefined, 'a token without a holder');
@@ -60,11 +60,10 @@ function countTokens(ring: Int32Array, nodeCount: number): number[] {
 }
 
 /**
- * Gives the free tokens, then those that nodes hold beyond their due, to nodes that hold too few.
- *
- * @returns how many tokens changed hands: the least that it takes
+ * Assigns free tokens, then surplus tokens, to the nodes that are below their quota.
+ * @returns the number of tokens moved, which is the minimum possible
  */
-function handOver(ring: Int32Array, due: readonly number[], held: readonly number[], spacing: Spacing): number {
+function reassign(ring: Int32Array, due: readonly number[], held: readonly number[], spacing: Spacing): number {
   const lacking = due.map((tokens, node) => tokens - (held[node] ?? 0));
   let moves = 0;
   for (const [partition, holder] of ring.entries()) {
@@ -81,8 +80,8 @@ function handOver(ring: Int32Array, due: readonly number[], held: readonly numbe
       const ideal = (offset + Math.floor((k * ring.length) / wanted)) % ring.length;
       const reach = 2 * Math.ceil(ring.length / wanted);
       const partition =
-        bestGift(ring, ideal, reach, taker, lacking, spacing) ??
-        bestGift(ring, ideal, ring.length, taker, lacking, spacing);
+        bestTokenFor(ring, ideal, reach, taker, lacking, spacing) ??
+        bestTokenFor(ring, ideal, ring.length, taker, lacking, spacing);
       assert(partition !== undefined, 'tokens are missing');
       const giver = ring[partition] ?? FREE;
       lacking[giver] = (lacking[giver] ?? 0) + 1;
@@ -96,14 +95,14 @@ function handOver(ring: Int32Array, due: readonly number[], held: readonly numbe
 /** Of the nodes that lack tokens, the one that fits best at the partition. If several do, the one that lacks most. */
 function bestTaker(ring: Int32Array, partition: number, lacking: readonly number[], spacing: Spacing): number {
   let best = FREE;
-  let bestFaults = Number.POSITIVE_INFINITY;
+  let bestPenalty = Number.POSITIVE_INFINITY;
   let bestLack = 0;
   for (const [node, lack] of lacking.entries()) {
     if (lack <= 0) continue;
-    const faults = spacing.faultsAt(ring, partition, node);
-    if (faults < bestFaults || (faults === bestFaults && lack > bestLack)) {
+    const penalty = spacing.penaltyAt(ring, partition, node);
+    if (penalty < bestPenalty || (penalty === bestPenalty && lack > bestLack)) {
       best = node;
-      bestFaults = faults;
+      bestPenalty = penalty;
       bestLack = lack;
     }
   }
@@ -112,10 +111,10 @@ function bestTaker(ring: Int32Array, partition: number, lacking: readonly number
 }
 
 /**
- * The best token for `taker`, from a node with too many, within `reach` places from `from` on. The best is the one that
- * improves the layout most; then one of the node that has most to give; then the first.
+ * Chooses a surplus token for `taker` within `reach` positions after `from`. Prefers the greatest layout improvement,
+ * then the owner with the largest surplus, then the first.
  */
-function bestGift(
+function bestTokenFor(
   ring: Int32Array,
   from: number,
   reach: number,
@@ -131,7 +130,7 @@ function bestGift(
     const giver = ring[partition] ?? FREE;
     const spare = -(lacking[giver] ?? 0);
     if (spare <= 0) continue;
-    const gain = spacing.faultsAt(ring, partition, giver) - spacing.faultsAt(ring, partition, taker);
+    const gain = spacing.penaltyAt(ring, partition, giver) - spacing.penaltyAt(ring, partition, taker);
     if (gain > bestGain || (gain === bestGain && spare > bestSpare)) {
       best = partition;
       bestGain = gain;

@@ -1,11 +1,10 @@
 /**
- * Which node serves which partition, and in what order. Each partition has one token on the ring; the node that holds
- * it comes first in the partition's preference list. The others follow in the order in which a walk from there meets
- * their tokens.
+ * The consistent hashing ring and its preference lists. Each partition has one token, whose owner is first in the
+ * partition's preference list. The other nodes follow in the order in which a walk along the ring reaches their tokens.
  */
 import assert from 'node:assert';
 import type { Partition } from './slots.js';
-import { type Site, Spread } from './spread.js';
+import { type Site, ZoneSpread } from './zone-spread.js';
 
 /** 40 hex digits, as in Redis. */
 export type NodeId = string & { readonly brand: 'NodeId' };
@@ -13,12 +12,12 @@ export type NodeId = string & { readonly brand: 'NodeId' };
 /** What the ring needs to know about a node. */
 export interface RingNode extends Site {
   readonly id: NodeId;
-  /** Its share of the partitions, relative to other nodes. A whole number of at least 1. */
+  /** The node's relative share of the partitions. An integer of at least 1. */
   readonly weight: number;
 }
 
-/** The first nodes of a list are usually found within this many times as many nodes of the walk. */
-const HEAD_WALK = 8;
+/** To find the first k nodes of a preference list, visiting k times this many nodes is usually enough. */
+const PREFIX_WALK_FACTOR = 8;
 
 export class Ring {
   readonly partitionCount: number;
@@ -30,14 +29,14 @@ export class Ring {
   readonly #holderCount: number;
   /** Numbers of the nodes without a token, in the order of their ids. */
   readonly #tokenless: readonly number[];
-  readonly #spread: Spread;
+  readonly #spread: ZoneSpread;
   readonly #lists: (readonly NodeId[] | undefined)[];
-  /** The beginnings of lists, as far as they were asked for. */
-  readonly #heads: (readonly NodeId[] | undefined)[];
+  /** Cached results of `firstOf`, by partition. */
+  readonly #prefixes: (readonly NodeId[] | undefined)[];
 
   /**
-   * @param owners the token of each partition, as `claim` gives it: only nodes of `nodes`
-   * @param nodes all nodes, in any order; those without a token serve as the last fallbacks
+   * @param owners each partition's token owner, as returned by `claim`; all must be in `nodes`
+   * @param nodes all nodes, in any order; those without a token are the last fallbacks
    */
   constructor(owners: readonly NodeId[], nodes: readonly RingNode[]) {
     const sorted = [...nodes].sort((a, b) => (a.id < b.id ? -1 : 1));
@@ -54,16 +53,16 @@ export class Ring {
     const holding = new Set(this.#holders);
     this.#holderCount = holding.size;
     this.#tokenless = [...sorted.keys()].filter((number) => !holding.has(number));
-    this.#spread = new Spread(sorted);
+    this.#spread = new ZoneSpread(sorted);
     this.#lists = new Array(owners.length).fill(undefined);
-    this.#heads = new Array(owners.length).fill(undefined);
+    this.#prefixes = new Array(owners.length).fill(undefined);
   }
 
   /** HOT PATH. All nodes in the order in which they serve the partition. Always returns the same array. */
   preferenceList(partition: Partition): readonly NodeId[] {
     const known = this.#lists[partition];
     if (known !== undefined) return known;
-    const list = this.#named(this.#spread.order(this.#walk(partition)));
+    const list = this.#idsOf(this.#spread.order(this.#walk(partition)));
     this.#lists[partition] = list;
     return list;
   }
@@ -74,20 +73,21 @@ export class Ring {
    * of the ring.
    */
   firstOf(partition: Partition, count: number): readonly NodeId[] {
-    const known = this.#heads[partition];
+    const known = this.#prefixes[partition];
     if (known?.length === Math.min(count, this.#ids.length)) return known;
-    const head = this.#lists[partition]?.slice(0, count) ?? this.#headOf(partition, count);
-    this.#heads[partition] = head;
-    return head;
+    const prefix = this.#lists[partition]?.slice(0, count) ?? this.#prefixOf(partition, count);
+    this.#prefixes[partition] = prefix;
+    return prefix;
   }
 
-  #headOf(partition: Partition, count: number): readonly NodeId[] {
-    const metMax = HEAD_WALK * count;
-    const first = metMax < this.#holderCount ? this.#spread.firstOf(this.#begin(partition, metMax), count) : undefined;
-    return first === undefined ? this.preferenceList(partition).slice(0, count) : this.#named(first);
+  #prefixOf(partition: Partition, count: number): readonly NodeId[] {
+    const visitedMax = PREFIX_WALK_FACTOR * count;
+    const first =
+      visitedMax < this.#holderCount ? this.#spread.firstOf(this.#walkPrefix(partition, visitedMax), count) : undefined;
+    return first === undefined ? this.preferenceList(partition).slice(0, count) : this.#idsOf(first);
   }
 
-  #named(numbers: readonly number[]): NodeId[] {
+  #idsOf(numbers: readonly number[]): NodeId[] {
     const names: NodeId[] = [];
     for (const number of numbers) {
       const id = this.#ids[number];
@@ -97,30 +97,30 @@ export class Ring {
   }
 
   /**
-   * The nodes in the order in which a walk from the partition meets them. Even partitions walk clockwise, odd ones the
-   * other way, so that the first places of a lost node fall to both of its neighbours. Where any N tokens in a row are
-   * of distinct nodes, a token still lies within exactly N walks of N steps: those that start an even distance away on
-   * one side and an odd distance on the other.
+   * Returns all nodes in ring order, starting at the partition. Even partitions walk clockwise and odd ones
+   * counterclockwise, so that both neighbours of a failed node share its role as first primary. If any N consecutive
+   * tokens have distinct owners, each token is still in exactly N walks of N steps: those that start an even distance
+   * away on one side, or an odd distance on the other.
    */
   #walk(partition: Partition): number[] {
-    const met = this.#begin(partition, this.#holderCount);
-    // Nodes without a token take turns as the first of the remaining fallbacks.
-    const turn = this.#tokenless.length === 0 ? 0 : partition % this.#tokenless.length;
-    return [...met, ...this.#tokenless.slice(turn), ...this.#tokenless.slice(0, turn)];
+    const visited = this.#walkPrefix(partition, this.#holderCount);
+    // Rotate the nodes without a token, to spread the fallback load among them.
+    const rotation = this.#tokenless.length === 0 ? 0 : partition % this.#tokenless.length;
+    return [...visited, ...this.#tokenless.slice(rotation), ...this.#tokenless.slice(0, rotation)];
   }
 
   /** The first `count` nodes that the walk meets. */
-  #begin(partition: Partition, count: number): number[] {
-    const met: number[] = [];
+  #walkPrefix(partition: Partition, count: number): number[] {
+    const visited: number[] = [];
     const seen = new Uint8Array(this.#ids.length);
     const step = partition % 2 === 0 ? 1 : this.partitionCount - 1;
     let at: number = partition;
-    for (let left = this.partitionCount; left > 0 && met.length < count; left--) {
+    for (let left = this.partitionCount; left > 0 && visited.length < count; left--) {
       const holder = this.#holders[at] ?? 0;
-      if (seen[holder] === 0) met.push(holder);
+      if (seen[holder] === 0) visited.push(holder);
       seen[holder] = 1;
       at = (at + step) % this.partitionCount;
     }
-    return met;
+    return visited;
   }
 }

@@ -1,9 +1,11 @@
 /**
- * Slots and partitions. A slot is Redis Cluster's: CRC16 of the key, or of its hash tag, modulo 16384. A partition is
- * one of Q equal runs of slots, Q a power of two, so that it is the slot's leading bits:
+ * Slots and partitions. As in Redis Cluster, a slot is the CRC16 of the key or its hash tag, modulo 16384. A partition
+ * is one of Q equal slot ranges. Q is a power of two, so the partition is the slot's leading bits:
  *
+ * ```
  *   slot       b13 b12 … b6 | b5 … b0
  *   partition  ^^^^^^^^^^^^            (Q = 256: eight bits)
+ * ```
  */
 export type Slot = number & { readonly brand: 'Slot' };
 export type Partition = number & { readonly brand: 'Partition' };
@@ -13,10 +15,7 @@ export const SLOT_COUNT = 16384;
 const OPENING_BRACE = 0x7b;
 const CLOSING_BRACE = 0x7d;
 
-/**
- * For each byte, its effect on a CRC-16/XMODEM (polynomial 0x1021, initial value 0), as in the Redis Cluster
- * specification.
- */
+/** Lookup table for CRC-16/XMODEM (polynomial 0x1021, initial value 0), as in the Redis Cluster specification. */
 const CRC_OF_BYTE = Uint16Array.from({ length: 256 }, (_, byte) => {
   let crc = byte << 8;
   for (let bit = 0; bit < 8; bit++) crc = (crc << 1) ^ (crc & 0x8000 ? 0x1021 : 0);
@@ -51,8 +50,8 @@ function crcWith(crc: number, byte: number): number {
   return ((crc << 8) & 0xffff) ^ CRC_OF_BYTE[(crc >>> 8) ^ byte];
 }
 
-/** Why a cluster can't have this number of partitions. Undefined if it can. */
-export function partitionCountFault(partitionCount: number): string | undefined {
+/** Returns an error message if the partition count is invalid. */
+export function partitionCountError(partitionCount: number): string | undefined {
   if (!Number.isInteger(partitionCount) || partitionCount < 1 || partitionCount > SLOT_COUNT)
     return `must be a whole number from 1 to ${SLOT_COUNT}`;
   if ((partitionCount & (partitionCount - 1)) !== 0) return 'must be a power of two';

@@ -1,7 +1,6 @@
 /**
- * How far apart tokens should lie: the N nodes that a walk meets first should be N nodes, on N hosts, in N zones. A
- * layout where any N tokens in a row are of different nodes needs no skipping on the walk, and so every node is a primary
- * of exactly N partitions for each of its tokens.
+ * Scores token spacing: any N consecutive tokens should be on N distinct nodes, hosts and zones. With distinct nodes a
+ * ring walk skips nothing, so each token makes its node a primary of exactly N partitions.
  */
 import { numbered } from './numbered.js';
 import type { RingNode } from './ring.js';
@@ -12,8 +11,8 @@ import type { RingNode } from './ring.js';
 const PRIMARIES = 3;
 
 /**
- * Weights of faults. Faults of one kind never outweigh one of the kind above, because a token has at most four close
- * neighbours.
+ * Penalties for nearby tokens that share a zone, host or node. A token has at most four close neighbours, so lesser
+ * penalties never add up to a greater one.
  */
 const SAME_ZONE = 1;
 const SAME_HOST = 8;
@@ -22,7 +21,7 @@ const SAME_NODE = 64;
 /** Marks a free token in a layout. */
 export const FREE = -1;
 
-/** A reach is the least distance at which two tokens of one node, host or zone are no longer a fault. */
+/** A *reach* is the minimum distance at which two tokens of the same node, host or zone incur no penalty. */
 export class Spacing {
   readonly #hosts: Int32Array;
   readonly #zones: Int32Array;
@@ -38,24 +37,24 @@ export class Spacing {
     this.#zoneReach = Math.min(PRIMARIES, new Set(this.#zones).size);
   }
 
-  /** How badly `node` would fit at `at`, between its neighbours on the ring (node numbers or FREE). 0: no fault. */
-  faultsAt(ring: Int32Array, at: number, node: number): number {
+  /** The penalty for placing `node` at position `at`; 0 is ideal. `ring` holds node indexes or FREE. */
+  penaltyAt(ring: Int32Array, at: number, node: number): number {
     const size = ring.length;
-    let faults = 0;
+    let penalty = 0;
     for (let distance = 1; distance < this.#nodeReach && distance < size; distance++) {
       const ahead = at + distance;
       const behind = at - distance;
-      faults += this.#fault(distance, node, ring[ahead < size ? ahead : ahead - size] ?? FREE);
-      faults += this.#fault(distance, node, ring[behind < 0 ? behind + size : behind] ?? FREE);
+      penalty += this.#pairPenalty(distance, node, ring[ahead < size ? ahead : ahead - size] ?? FREE);
+      penalty += this.#pairPenalty(distance, node, ring[behind < 0 ? behind + size : behind] ?? FREE);
     }
-    return faults;
+    return penalty;
   }
 
-  #fault(distance: number, one: number, other: number): number {
+  #pairPenalty(distance: number, one: number, other: number): number {
     if (other === FREE) return 0;
-    let fault = one === other ? SAME_NODE : 0;
-    if (distance < this.#hostReach && this.#hosts[one] === this.#hosts[other]) fault += SAME_HOST;
-    if (distance < this.#zoneReach && this.#zones[one] === this.#zones[other]) fault += SAME_ZONE;
-    return fault;
+    let penalty = one === other ? SAME_NODE : 0;
+    if (distance < this.#hostReach && this.#hosts[one] === this.#hosts[other]) penalty += SAME_HOST;
+    if (distance < this.#zoneReach && this.#zones[one] === this.#zones[other]) penalty += SAME_ZONE;
+    return penalty;
   }
 }

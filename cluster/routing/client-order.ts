@@ -1,6 +1,6 @@
 /**
- * HOT PATH. The order of what one client asks of each key. A write waits for the gets of its key that are under way: by another node, or when
- * one more replica is asked because the first is late, it could reach a replica before they do.
+ * HOT PATH. Preserves the order of one client's requests per key. A write also waits for in-flight gets of its key,
+ * because it could otherwise overtake a forwarded or hedged read.
  */
 
 import type { QueuePosition } from '../executor/executor.js';
@@ -8,68 +8,72 @@ import { KeyOrder } from '../executor/key-order.js';
 import type { WantedKey } from '../executor/locked-key.js';
 import type { Address } from '../ring/address.js';
 
-/** A get that asks other nodes, in the list of those of its client. */
-export class ReadUnderWay {
-  before: ReadUnderWay | undefined;
-  after: ReadUnderWay | undefined;
+/** An in-flight get that queries other nodes; an entry in its client's linked list. */
+export class PendingRead {
+  before: PendingRead | undefined;
+  after: PendingRead | undefined;
 
   constructor(readonly held: string) {}
 }
 
-/** Held by transactions that may use any key, so that they come one after the other. */
+/** A pseudo-key that serializes transactions that may use undeclared keys. */
 const ANY_KEY = '\0any';
 
-/** The transactions of this client that have a key, or are to have it. */
-interface ItsTransactions {
-  /** Of the last one. */
-  place: QueuePosition | undefined;
+/** This client's running and queued transactions on one key. */
+interface KeyTransactions {
+  /** The queue position of the latest transaction. */
+  position: QueuePosition | undefined;
   count: number;
 }
 
-/** Keys are named by `heldKey`. `Last`: the last operation that waits for a key, if later ones may join it. */
+/**
+ * Keys are identified by `orderingKey`. `Last` is the type of a queued operation with which later ones can be combined.
+ */
 export class ClientOrder<Last> extends KeyOrder {
-  readonly lastInLine = new Map<string, Last>();
-  #lastRead: ReadUnderWay | undefined;
-  /** The keys that a write holds back until the gets under way have ended. */
+  readonly lastQueued = new Map<string, Last>();
+  #lastRead: PendingRead | undefined;
+  /** Keys on which a write is waiting for in-flight gets. */
   readonly #awaitsReads = new Set<string>();
-  readonly #turns = new Map<string, ItsTransactions>();
+  readonly #transactions = new Map<string, KeyTransactions>();
 
   get isIdle(): boolean {
     return this.isEmpty && this.#lastRead === undefined;
   }
 
-  /** Whether a write of the key would not wait. */
+  /** Whether a write of the key can start immediately. */
   isWritable(held: string): boolean {
     return this.isFree(held) && !this.#isRead(held);
   }
 
-  override waits(held: string, again: () => void): boolean {
-    if (!super.waits(held, again)) return false;
-    this.lastInLine.delete(held);
+  override waits(held: string, retry: () => void): boolean {
+    if (!super.waits(held, retry)) return false;
+    this.lastQueued.delete(held);
     return true;
   }
 
-  /** As `waits`. A write also waits for gets of the key that are under way. */
-  waitsToWrite(held: string, again: () => void): boolean {
-    if (this.waits(held, again)) return true;
+  /** Like `waits`, but also waits for in-flight gets of the key. */
+  waitsToWrite(held: string, retry: () => void): boolean {
+    if (this.waits(held, retry)) return true;
     if (!this.#isRead(held)) return false;
-    this.holdWith(held, again);
+    this.holdWith(held, retry);
     this.#awaitsReads.add(held);
     return true;
   }
 
-  /** Lets `next` have its turn before all that waits for the key. Only for an operation that has had its own. */
-  goOnWith(held: string, next: () => void): void {
-    // Otherwise whoever holds it lets go.
+  /** Puts `next` at the front of the key's queue. Only for continuing an operation that has already started. */
+  runNext(held: string, next: () => void): void {
+    // If the key is already held, its holder will release it.
     const isHeld = this.isHeld(held);
     this.holdWith(held, next);
     if (!isHeld) this.release(held);
   }
 
-  /** Resolves when earlier operations on these keys have ended. Later ones wait. `all`: see `heldKeys`. */
+  /**
+   * Resolves when earlier operations on these keys have ended, and blocks later ones. `all` comes from `orderingKeys`.
+   */
   holdAll(all: readonly string[]): Promise<void> {
     return new Promise((resolve) => {
-      // Two keys may be held as one, which would wait for itself.
+      // Deduplicate, or a repeated ordering key would wait for itself.
       const each = new Set(all);
       let missing = each.size;
       if (missing === 0) resolve();
@@ -82,14 +86,14 @@ export class ClientOrder<Last> extends KeyOrder {
     });
   }
 
-  readBegins(read: ReadUnderWay): void {
+  beginRead(read: PendingRead): void {
     const last = this.#lastRead;
     if (last !== undefined) last.after = read;
     read.before = last;
     this.#lastRead = read;
   }
 
-  readEnded(read: ReadUnderWay): void {
+  endRead(read: PendingRead): void {
     const { before, after, held } = read;
     if (before !== undefined) before.after = after;
     if (after === undefined) this.#lastRead = before;
@@ -99,63 +103,66 @@ export class ClientOrder<Last> extends KeyOrder {
     this.release(held);
   }
 
-  /** Whether a get of the key is under way. There are only few, because a connection has few requests under way. */
+  /**
+   * Whether a get of the key is in flight. A linear search is fine, because a connection has few requests in flight.
+   */
   #isRead(held: string): boolean {
     for (let read = this.#lastRead; read !== undefined; read = read.before) if (read.held === held) return true;
     return false;
   }
 
   /**
-   * Where a transaction on these keys has to stand, so that it comes after all that this client has asked of them. 'anywhere': nothing is under
-   * way. Undefined: it has to wait for what is. `all`: see `heldKeys`.
+   * Returns the queue position that a transaction must follow to run after this client's earlier requests on its keys.
+   * Returns 'anywhere' if there are none, and undefined if it must wait for them to end. `all` comes from
+   * `orderingKeys`.
    */
-  placeAfter(all: readonly string[]): QueuePosition | 'anywhere' | undefined {
+  positionAfter(all: readonly string[]): QueuePosition | 'anywhere' | undefined {
     let last: QueuePosition | undefined;
     for (const held of all) {
       if (this.isWritable(held)) continue;
-      const place = this.#turns.get(held)?.place;
-      if (place === undefined || this.isAwaited(held)) return undefined;
-      if (last !== undefined && place.chain !== last.chain) return undefined;
-      if (last === undefined || place.at > last.at) last = place;
+      const position = this.#transactions.get(held)?.position;
+      if (position === undefined || this.isAwaited(held)) return undefined;
+      if (last !== undefined && position.chain !== last.chain) return undefined;
+      if (last === undefined || position.at > last.at) last = position;
     }
     return last ?? 'anywhere';
   }
 
-  /** A transaction stands at `place`. Its keys are held until it has ended. */
-  turnBegins(all: readonly string[], place: QueuePosition | undefined): void {
+  /** Registers a transaction queued at `position`, and holds its keys until `endTransaction`. */
+  beginTransaction(all: readonly string[], position: QueuePosition | undefined): void {
     for (const held of all) {
-      const turns = this.#turns.get(held);
-      if (turns === undefined) {
-        this.#turns.set(held, { place, count: 1 });
+      const transactions = this.#transactions.get(held);
+      if (transactions === undefined) {
+        this.#transactions.set(held, { position, count: 1 });
         this.hold(held);
       } else {
-        turns.place = place;
-        turns.count++;
+        transactions.position = position;
+        transactions.count++;
       }
     }
   }
 
-  turnEnded(all: readonly string[]): void {
+  endTransaction(all: readonly string[]): void {
     for (const held of all) {
-      const turns = this.#turns.get(held);
-      if (turns === undefined || --turns.count > 0) continue;
-      this.#turns.delete(held);
+      const transactions = this.#transactions.get(held);
+      if (transactions === undefined || --transactions.count > 0) continue;
+      this.#transactions.delete(held);
       this.release(held);
     }
   }
 }
 
 /**
- * What a transaction on these keys holds back. `mayNeedMore`: it may use other keys too, and so comes after all others of this client of which
- * that is true.
+ * The ordering keys of a transaction. With `mayNeedMore` it may use undeclared keys, and is ordered after the client's
+ * other such transactions.
  */
-export function heldKeys(keys: readonly WantedKey[], mayNeedMore: boolean): readonly string[] {
-  const held = keys.map(({ address }) => heldKey(address));
+export function orderingKeys(keys: readonly WantedKey[], mayNeedMore: boolean): readonly string[] {
+  const held = keys.map(({ address }) => orderingKey(address));
   if (mayNeedMore) held.push(ANY_KEY);
   return held;
 }
 
-/** Two keys in different databases may give the same string. One then waits for the other without need. */
-export function heldKey({ db, key }: Address): string {
+/** Keys in different databases may collide, which only causes an unnecessary wait. */
+export function orderingKey({ db, key }: Address): string {
   return db === 0 ? key : String.fromCharCode(db) + key;
 }

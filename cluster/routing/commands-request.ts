@@ -1,7 +1,7 @@
-/** HOT PATH. Commands on one key that travel to its leader together. Each gets its own answer. */
+/** HOT PATH. Commands on one key that are sent to its leader together. Each gets its own reply. */
 
 import assert from 'node:assert/strict';
-import { readable } from '../bytes/byte-fields.js';
+import { tryDecode } from '../bytes/byte-fields.js';
 import type { CommandRequest } from '../collections/key-command.js';
 import { CommandsJob } from '../executor/jobs.js';
 import type { CommandDone } from '../executor/keys.js';
@@ -10,16 +10,19 @@ import type { Failure } from '../failure.js';
 import { isTransientRefusal, noQuorum } from '../quorum/key-placement.js';
 import { mayHaveWritten } from '../quorum/outcome.js';
 import type { Address } from '../ring/address.js';
-import type { Operate } from '../updates/operation.js';
+import type { OperationUpdate } from '../updates/operation.js';
 import type { Peer } from '../wire/peer.js';
-import { commandChange, decodeAnswers } from './command-list.js';
-import { bareReply, decodeReply, type ForwardedReply } from './forwarded.js';
-import { type Carrier, LeaderRequest } from './leader-request.js';
-import { COMMANDS_A_REQUEST_MAX } from './limits.js';
-import { areElsewhere, comeLater, fetchAnswers } from './long-answers.js';
+import { commandChange, decodeReplies } from './command-list.js';
+import { fetchReplies, isPendingHandle, isReplyHandle } from './deferred-replies.js';
+import { bareReply, decodeReply, type ForwardedReply } from './forward-message.js';
+import { LeaderRequest, type Transport } from './leader-request.js';
+import { COMMANDS_PER_REQUEST_MAX } from './limits.js';
 
-const ANSWER_LOST: Failure = { code: 'OutcomeUnknown', reason: 'the coordinator went away with its answer' };
-const NO_ANSWERS: readonly Buffer[] = [];
+const REPLY_LOST: Failure = {
+  code: 'OutcomeUnknown',
+  reason: 'the coordinator became unreachable before its reply was fetched',
+};
+const NO_REPLIES: readonly Buffer[] = [];
 
 /** A command that a client waits for. */
 export interface ClientCommand {
@@ -33,33 +36,33 @@ export class CommandsRequest extends LeaderRequest {
   readonly #onEnd: (() => void) | undefined;
   /** For a single read: the commands of other clients that get the same answer. */
   #sharers: ClientCommand[] | undefined;
-  #change: Operate | undefined;
-  /** Of a run at this node. */
-  #answers = NO_ANSWERS;
+  #change: OperationUpdate | undefined;
+  /** The replies, if the commands ran on this node. */
+  #replies = NO_REPLIES;
 
-  constructor(carrier: Carrier, address: Address, commands: readonly ClientCommand[], onEnd?: () => void) {
+  constructor(carrier: Transport, address: Address, commands: readonly ClientCommand[], onEnd?: () => void) {
     super(carrier, address);
     this.#commands = commands;
     this.#onEnd = onEnd;
   }
 
-  /** False: they would be too many. */
-  takes(commands: readonly ClientCommand[]): boolean {
-    assert(this.asked === 0, 'commands join a request that was sent');
-    if (this.#commands.length + commands.length > COMMANDS_A_REQUEST_MAX) return false;
+  /** Returns false if the request would exceed the command limit. */
+  tryAdd(commands: readonly ClientCommand[]): boolean {
+    assert(this.acceptedAt === 0, 'commands join a request that was sent');
+    if (this.#commands.length + commands.length > COMMANDS_PER_REQUEST_MAX) return false;
     this.#commands = this.#commands.concat(commands);
     return true;
   }
 
-  /** These commands are the same read as its only one. */
+  /** Adds identical reads that share the reply of this request's single command. */
   share(commands: readonly ClientCommand[]): void {
-    assert(this.asked === 0, 'a read shares an answer that was requested before it');
+    assert(this.acceptedAt === 0, 'a read shares an answer that was requested before it');
     this.#sharers ??= [];
     this.#sharers.push(...commands);
   }
 
-  /** Only another node needs the bytes. */
-  get change(): Operate {
+  /** Encoded lazily, because a local run does not need the bytes. */
+  get change(): OperationUpdate {
     this.#change ??= commandChange(this.#commands.map(({ request }) => request));
     return this.#change;
   }
@@ -69,64 +72,64 @@ export class CommandsRequest extends LeaderRequest {
   }
 
   protected override runHere(): void {
-    if (this.again) {
+    if (this.isRetry) {
       super.runHere();
       return;
     }
     const requests = this.#commands.map(({ request }) => request);
-    const job = new CommandsJob(this.address, requests, (failure, answers) => {
-      this.#answers = answers;
+    const job = new CommandsJob(this.address, requests, (failure, replies) => {
+      this.#replies = replies;
       this.answered(bareReply(failure), true);
     });
     this.node.executor.submit(job, this.address);
   }
 
   protected ended({ failure, previous: encoded }: Pick<ForwardedReply, 'failure' | 'previous'>): void {
-    if (hasReason(failure, KEY_BUSY) && this.#resends(this.#commands)) return;
-    if (encoded === undefined) this.#answer(failure, this.#answers);
-    else if (this.repliedBy !== undefined && areElsewhere(encoded)) void this.#fetch(encoded, this.repliedBy);
+    if (hasReason(failure, KEY_BUSY) && this.#tryResend(this.#commands)) return;
+    if (encoded === undefined) this.#reply(failure, this.#replies);
+    else if (this.repliedBy !== undefined && isReplyHandle(encoded)) void this.#fetch(encoded, this.repliedBy);
     else {
-      const { counter, answers } = decodeAnswers(encoded);
+      const { counter, answers: replies } = decodeReplies(encoded);
       // This node's later writes must be newer than those of the commands.
       this.node.quorum.hybridClock.observe(counter);
-      this.#answer(failure, answers);
+      this.#reply(failure, replies);
     }
   }
 
-  /** Gets answers that are long or slow. `where` is valid until the first wait. */
-  async #fetch(where: Buffer, leader: Peer): Promise<void> {
-    const isWholeReply = comeLater(where);
-    const bytes = await fetchAnswers(where, leader, this.node.quorum);
+  /** Fetches large or slow replies from the leader. `handle` is valid only until the first `await`. */
+  async #fetch(handle: Buffer, leader: Peer): Promise<void> {
+    const isFullReply = isPendingHandle(handle);
+    const bytes = await fetchReplies(handle, leader, this.node.quorum);
     const reply =
-      bytes && (isWholeReply ? readable(() => decodeReply(bytes)) : { failure: undefined, previous: bytes });
+      bytes && (isFullReply ? tryDecode(() => decodeReply(bytes)) : { failure: undefined, previous: bytes });
     if (reply === undefined || (reply.failure && mayHaveWritten(reply.failure)))
-      return this.recover(() => this.ended(reply ?? bareReply(ANSWER_LOST)));
+      return this.recover(() => this.ended(reply ?? bareReply(REPLY_LOST)));
     this.closeTicket();
     if (reply.failure && isTransientRefusal(this.node.quorum, this.address, reply.failure)) this.declined();
     else this.ended(reply);
   }
 
-  /** Reads do not share the fate of a failed write. They are sent again. */
-  #answer(failure: Failure | undefined, answers: readonly Buffer[]): void {
+  /** Delivers the replies. Reads that were batched with a failed write are resent rather than failed. */
+  #reply(failure: Failure | undefined, replies: readonly Buffer[]): void {
     if (failure?.code !== 'OutcomeUnknown' && failure?.code !== 'WriteQuorumNotMet') {
-      this.#tell(this.#commands, failure, answers);
+      this.#deliver(this.#commands, failure, replies);
       return;
     }
     const reads = this.#commands.filter(({ onlyReads }) => onlyReads);
     for (const command of this.#commands) if (!command.onlyReads) command.answered(failure, undefined);
-    if (reads.length > 0 && this.#resends(reads)) return;
-    this.#tell(reads, noQuorum(this.node.quorum, this.address, true), NO_ANSWERS);
+    if (reads.length > 0 && this.#tryResend(reads)) return;
+    this.#deliver(reads, noQuorum(this.node.quorum, this.address, true), NO_REPLIES);
   }
 
-  #tell(commands: readonly ClientCommand[], failure: Failure | undefined, answers: readonly Buffer[]): void {
-    for (let at = 0; at < commands.length; at++) commands[at].answered(failure, answers[at]);
-    if (this.#sharers !== undefined) for (const sharer of this.#sharers) sharer.answered(failure, answers[0]);
+  #deliver(commands: readonly ClientCommand[], failure: Failure | undefined, replies: readonly Buffer[]): void {
+    for (let at = 0; at < commands.length; at++) commands[at].answered(failure, replies[at]);
+    if (this.#sharers !== undefined) for (const sharer of this.#sharers) sharer.answered(failure, replies[0]);
     this.#onEnd?.();
   }
 
-  #resends(commands: readonly ClientCommand[]): boolean {
-    const next = new CommandsRequest(this.carrier, this.address, commands, this.#onEnd);
+  #tryResend(commands: readonly ClientCommand[]): boolean {
+    const next = new CommandsRequest(this.transport, this.address, commands, this.#onEnd);
     next.#sharers = this.#sharers;
-    return this.resends(next);
+    return this.tryResend(next);
   }
 }

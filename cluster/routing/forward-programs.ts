@@ -1,26 +1,26 @@
 /** HOT PATH. Sends programs to the leader of their keys, in one message. */
 
-import { FieldWriter, readable } from '../bytes/byte-fields.js';
+import { FieldWriter, tryDecode } from '../bytes/byte-fields.js';
 import { decode } from '../bytes/codecs.js';
 import { byClientAndKeys } from '../executor/job-groups.js';
 import type { ProgramJob } from '../executor/jobs.js';
 import { LEADER_GONE } from '../executor/locked-key.js';
 import type { Failure } from '../failure.js';
-import { refusesTime } from '../quorum/impossible-time.js';
+import { rejectsCounter } from '../quorum/counter-overflow.js';
 import { isPrimary } from '../quorum/key-placement.js';
 import { BUFFER } from '../storage/cache/waiters.js';
 import { encodeStamp } from '../wire/forward-stamp.js';
 import { IGNORE_RESULT } from '../wire/ignore-result.js';
 import type { Peer } from '../wire/peer.js';
-import { askWith } from '../wire/peer-calls.js';
+import { callPeer } from '../wire/peer-calls.js';
 import { QUERY_KIND } from '../wire/queries.js';
 import type { RoutingDependencies } from './dependencies.js';
-import { ANSWERS_MEMORY_BYTES, PROGRAM_OFFERS_MAX } from './limits.js';
+import { PROGRAM_OFFERS_MAX, REPLY_BUFFER_BYTES } from './limits.js';
 import type { RequestOutcome } from './open-requests.js';
 import { NO_REPLY, PROGRAMS, type ProgramResult, programResults } from './program-message.js';
 
 const UNKNOWN: Failure = { code: 'OutcomeUnknown', reason: 'the leader of its keys has not confirmed the commit' };
-const MEMORY = Buffer.allocUnsafeSlow(ANSWERS_MEMORY_BYTES);
+const MEMORY = Buffer.allocUnsafeSlow(REPLY_BUFFER_BYTES);
 
 /** Ends the jobs, except those that have had no effect and may run at this node. Never rejects. */
 export async function forwardPrograms(
@@ -34,19 +34,19 @@ export async function forwardPrograms(
   const tickets = jobs.map(({ keys }) => openRequests.open(leader, keys[0].address, sentUs));
   if (!tickets.every((ticket) => ticket !== undefined)) return;
   const clients = jobs.map(({ client }) => client);
-  const programs = jobs.map(({ client, mayNeedMore, portable }, at) => {
-    const request = portable?.encode(leader.id) ?? NO_REPLY;
+  const programs = jobs.map(({ client, mayNeedMore, forwardable }, at) => {
+    const request = forwardable?.encode(leader.id) ?? NO_REPLY;
     return { id: tickets[at].id, client: clients.indexOf(client), mayNeedMore, request };
   });
   const writer = new FieldWriter(MEMORY)
     .u8(QUERY_KIND.programs)
     .raw(encodeStamp({ process: forwarding.process, withinMs: forwarding.withinMs, sentUs }));
   PROGRAMS.write(writer, { counter: quorum.hybridClock.next(), confirmed: tickets[0].confirmed, programs });
-  const response = await askWith(leader, 'query', writer.finish());
+  const response = await callPeer(leader, 'query', writer.finish());
   const results = typeof response === 'string' ? [] : readResults(node, response);
   let outcomes = jobs.map((job, at): RequestOutcome => {
     const { status, reply } = results.at(at) ?? { status: 'unknown' };
-    if (status === 'unsuited') job.portable?.wasUnsuited();
+    if (status === 'unsuited') job.forwardable?.markUnsuitable();
     return status === 'committed' ? reply : status === 'unknown' ? status : 'not run';
   });
   if (outcomes.includes('unknown')) {
@@ -55,14 +55,14 @@ export async function forwardPrograms(
     );
     // A batch without writes leaves no receipts. Its jobs must not run again after later jobs of their client.
     const isRun = (job: ProgramJob): boolean => outcomes[jobs.indexOf(job)] !== 'not run';
-    for (const line of byClientAndKeys(jobs))
-      for (const job of line.slice(0, line.findLastIndex(isRun) + 1)) if (!isRun(job)) job.end(LEADER_GONE);
+    for (const sequence of byClientAndKeys(jobs))
+      for (const job of sequence.slice(0, sequence.findLastIndex(isRun) + 1)) if (!isRun(job)) job.end(LEADER_GONE);
   }
   for (const [at, outcome] of outcomes.entries()) {
     tickets[at].isClosed = true;
     if (outcome === 'not run') continue;
     quorum.counters.transactions_sent++;
-    jobs[at].end(outcome !== 'unknown' && jobs[at].portable?.takesReply(outcome) ? undefined : UNKNOWN);
+    jobs[at].end(outcome !== 'unknown' && jobs[at].forwardable?.acceptReply(outcome) ? undefined : UNKNOWN);
   }
   // Running them here takes remote locks, which would make a slow leader decline even more.
   const left = jobs.filter(({ state }) => state !== 'ended');
@@ -71,8 +71,8 @@ export async function forwardPrograms(
 }
 
 function readResults({ quorum }: RoutingDependencies, body: Buffer): readonly ProgramResult[] {
-  const response = readable(() => decode(programResults(quorum.routes.partitionCount), body));
-  if (response !== undefined && !refusesTime(quorum, response.counter, 'a forwarded script')) {
+  const response = tryDecode(() => decode(programResults(quorum.routes.partitionCount), body));
+  if (response !== undefined && !rejectsCounter(quorum, response.counter, 'a forwarded script')) {
     quorum.hybridClock.observe(response.counter);
     // The batch may reach this replica later, and the client's next plain put must replace what it has written.
     for (const { address, object } of response.rows)

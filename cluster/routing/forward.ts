@@ -1,11 +1,11 @@
 /**
- * A get or a put that another node may have to coordinate (Dynamo §4.5): the first reachable of the key's preference list that
- * can. Where that one goes away, or can't do it, the next one is asked; a node that was asked hands it to nobody else.
+ * Forwards a get or put to a coordinator (Dynamo §4.5): the first reachable node of the key's preference list. If that
+ * node fails or declines, the next is tried. A receiver never forwards the request again.
  *
- * An operation that runs again may have taken effect before. What only reads does no harm. A put writes the same value once
- * more, beside or over itself.
+ * A retried operation may already have taken effect. That is harmless for a get. A put writes the same value again,
+ * either replacing the first write or becoming its sibling.
  *
- * A get may have two coordinators at once.
+ * A hedged get has two coordinators at once.
  */
 
 import type { Failure } from '../failure.js';
@@ -17,9 +17,9 @@ import { nextPrimary } from '../quorum/replica-choice.js';
 import type { Address } from '../ring/address.js';
 import { encodeStamp } from '../wire/forward-stamp.js';
 import type { Peer } from '../wire/peer.js';
-import type { CallFault } from '../wire/peer-calls.js';
+import type { CallError } from '../wire/peer-calls.js';
 import type { RoutingDependencies } from './dependencies.js';
-import { encodeRequest, type ForwardedReply, type GetOrPut } from './forwarded.js';
+import { encodeRequest, type ForwardedReply, type GetOrPut } from './forward-message.js';
 import { PUT_DEADLINE_MS_MIN, ROUNDS_MAX } from './limits.js';
 import { RoutedRequest } from './routed-request.js';
 import { coordinate } from './serve.js';
@@ -32,7 +32,7 @@ export class ForwardOperation extends RoutedRequest implements Hedgeable {
   /** Coordinators that have not answered yet. There are two if the first was late with a get. */
   #inFlight = 0;
   #isEnded = false;
-  /** How often all coordinators were asked. */
+  /** The number of passes over the list of coordinators. */
   #rounds = 1;
 
   constructor(node: RoutingDependencies, request: GetOrPut, done: (reply: ForwardedReply) => void) {
@@ -52,10 +52,10 @@ export class ForwardOperation extends RoutedRequest implements Hedgeable {
     else this.#runAt(target);
   }
 
-  /** As `start`, if this node's own store has failed the operation before anything was written. */
+  /** Like `start`, but skips this node, whose store failed before anything was written. */
   startElsewhere(storeFailure: Failure): void {
-    const { targets, ownPlace } = placementOf(this.node.quorum, this.address);
-    const own = targets[ownPlace];
+    const { targets, ownPosition } = placementOf(this.node.quorum, this.address);
+    const own = targets[ownPosition];
     if (own !== undefined) this.#tried.push(own);
     this.failure = storeFailure;
     this.node.quorum.counters.run_again++;
@@ -65,7 +65,7 @@ export class ForwardOperation extends RoutedRequest implements Hedgeable {
   /** If the coordinator is late with a get, another primary runs it too, and the first answer counts. */
   late(peer: Peer): void {
     if (this.#isEnded || this.#inFlight !== 1) return;
-    // The first one has declined or failed meanwhile, and another was asked, with its own time.
+    // The late peer has already declined or failed, and its replacement has its own deadline.
     if (this.#tried.at(-1)?.peer !== peer) return;
     const { targets, n } = placementOf(this.node.quorum, this.address);
     const target = firstReachable(targets, n, this.#tried);
@@ -80,7 +80,7 @@ export class ForwardOperation extends RoutedRequest implements Hedgeable {
     if (!this.#isEnded) this.answered(this.readReply(peer, Buffer.from(body)), false);
   }
 
-  override failed(peer: Peer, reason: CallFault): void {
+  override failed(peer: Peer, reason: CallError): void {
     if (--this.#inFlight === 0 && !this.#isEnded) super.failed(peer, reason);
   }
 
@@ -122,15 +122,14 @@ export class ForwardOperation extends RoutedRequest implements Hedgeable {
     this.sentUs = nowUs;
     if (mayHedge && !this.onlyReads) {
       // With a short deadline, another primary can soon take the put if this one dies.
-      const patienceMs = Math.ceil(hedges.patienceUs(peer, nowUs) / 1000);
-      this.withinMs = Math.min(Math.max(patienceMs, PUT_DEADLINE_MS_MIN), forwarding.withinMs);
+      const delayMs = Math.ceil(hedges.delayUs(peer, nowUs) / 1000);
+      this.withinMs = Math.min(Math.max(delayMs, PUT_DEADLINE_MS_MIN), forwarding.withinMs);
     }
     const stamp = encodeStamp({ process: forwarding.process, sentUs: nowUs, withinMs: this.withinMs });
     this.#inFlight++;
     peer.forward(this, encodeRequest(this.#request, routes.partitionCount, stamp));
-    // The coordinator waits for a replica itself, so its time is longer.
-    if (mayHedge && this.onlyReads && this.#inFlight === 1)
-      hedges.add(this, peer, nowUs, hedges.patienceUs(peer, nowUs));
+    // Allow twice the hedging delay, because the coordinator must itself wait for a replica.
+    if (mayHedge && this.onlyReads && this.#inFlight === 1) hedges.add(this, peer, nowUs, hedges.delayUs(peer, nowUs));
   }
 }
 

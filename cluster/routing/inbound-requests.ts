@@ -5,20 +5,20 @@ import { NOT_LEADER } from '../executor/locked-key.js';
 import { IS_STRICT, type StrictKeys } from '../executor/strict-keys.js';
 import type { Failure } from '../failure.js';
 import { isLeader } from '../quorum/key-placement.js';
-import { isNothingDone, lacksRoom } from '../quorum/outcome.js';
+import { isDiskFull, isRetryable } from '../quorum/outcome.js';
 import { ReplicaRequests } from '../quorum/replica-requests.js';
 import { decodeStamp, STAMP_BYTES } from '../wire/forward-stamp.js';
 import type { Inbound, PeerRequests } from '../wire/inbound-link.js';
 import type { Queries } from '../wire/queries.js';
-import { QuietLog } from '../wire/quiet-log.js';
+import { RateLimitedLog } from '../wire/rate-limited-log.js';
 import type { RoutingDependencies } from './dependencies.js';
-import type { ForwardedReply, ForwardedRequest } from './forwarded.js';
-import { bareReply, boundsFault, decodeRequest, decodeRequests, encodeReply } from './forwarded.js';
-import { ANSWERS_MEMORY_BYTES } from './limits.js';
+import type { ForwardedReply, ForwardedRequest } from './forward-message.js';
+import { bareReply, boundsError, decodeRequest, decodeRequests, encodeReply } from './forward-message.js';
+import { REPLY_BUFFER_BYTES } from './limits.js';
 import { acceptsForwarded, coordinate, runAtLeader } from './serve.js';
 
-/** Replies are copied when they are sent. */
-const REPLY_MEMORY = Buffer.allocUnsafeSlow(ANSWERS_MEMORY_BYTES);
+/** One buffer can be shared, because replies are copied when they are sent. */
+const REPLY_MEMORY = Buffer.allocUnsafeSlow(REPLY_BUFFER_BYTES);
 
 type Decode = (rest: Buffer, partitionCount: number) => ForwardedRequest[];
 
@@ -31,45 +31,45 @@ export class InboundRequests extends ReplicaRequests implements PeerRequests {
   readonly #node: InboundDependencies;
   readonly #queries: Queries;
   /** A broken peer must not fill the disk with log lines. */
-  readonly #quietLog: QuietLog;
+  readonly #quietLog: RateLimitedLog;
 
   constructor(node: InboundDependencies, queries: Queries) {
     super(node.quorum);
     this.#node = node;
     this.#queries = queries;
-    this.#quietLog = new QuietLog(node.quorum.world.clock, node.quorum.world.log);
+    this.#quietLog = new RateLimitedLog(node.quorum.world.clock, node.quorum.world.log);
   }
 
   forward(from: Inbound, requestId: number, body: Buffer): void {
-    this.#take(from, requestId, 1, body, (rest, partitionCount) => [decodeRequest(rest, partitionCount)]);
+    this.#receive(from, requestId, 1, body, (rest, partitionCount) => [decodeRequest(rest, partitionCount)]);
   }
 
   forwardTogether(from: Inbound, firstId: number, count: number, body: Buffer): void {
-    this.#take(from, firstId, count, body, (rest, partitionCount) => decodeRequests(rest, count, partitionCount));
+    this.#receive(from, firstId, count, body, (rest, partitionCount) => decodeRequests(rest, count, partitionCount));
   }
 
   query(from: Inbound, requestId: number, body: Buffer): void {
-    this.#queries.answer(from.peerId, body, (reply) => from.replyForward(requestId, reply), from.remoteAddress);
+    this.#queries.dispatch(from.peerId, body, (reply) => from.replyForward(requestId, reply), from.remoteAddress);
   }
 
   /** Starts the `count` requests that follow the stamp of `body`. Each is answered by itself, so none waits for another. */
-  #take(from: Inbound, firstId: number, count: number, body: Buffer, decode: Decode): void {
+  #receive(from: Inbound, firstId: number, count: number, body: Buffer, decode: Decode): void {
     const { replica, routes, world } = this.#node.quorum;
     const stamp = decodeStamp(body);
     let requests: ForwardedRequest[];
     try {
-      if (stamp === undefined) throw new MalformedFields('it is without its stamp');
+      if (stamp === undefined) throw new MalformedFields('the request has no stamp');
       requests = decode(body.subarray(STAMP_BYTES), routes.partitionCount);
     } catch (error) {
       if (!(error instanceof MalformedFields)) throw error;
       for (let at = 0; at < count; at++) this.#refuse(from, (firstId + at) >>> 0, error.message);
       return;
     }
-    const leftUs = this.#node.forwarding.lateness.leftUs(from.peerId, stamp);
+    const leftUs = this.#node.forwarding.lateness.remainingUs(from.peerId, stamp);
     const notAfterUs = world.clock.monotonicUs() + leftUs;
     if (count > 1) {
-      for (const { address } of requests) replica.ahead.expectRow(address);
-      replica.ahead.fetch();
+      for (const { address } of requests) replica.prefetcher.expectRow(address);
+      replica.prefetcher.fetch();
     }
     for (let at = 0; at < count; at++) this.#start(from, (firstId + at) >>> 0, requests[at], notAfterUs, leftUs < 0);
   }
@@ -78,27 +78,28 @@ export class InboundRequests extends ReplicaRequests implements PeerRequests {
     const node = this.#node;
     const { quorum } = node;
     const { address, kind } = request;
-    const fault = boundsFault(request, node.valueBytesMax);
+    const fault = boundsError(request, node.valueBytesMax);
     if (fault !== undefined) {
       this.#refuse(from, requestId, fault);
       return;
     }
-    const answer = (reply: ForwardedReply): void => {
+    const respond = (reply: ForwardedReply): void => {
       if (reply.failure === NOT_LEADER) {
         from.decline(requestId);
         return;
       }
-      const failure = kind === 'modify' && reply.failure && onTheWire(reply.failure, quorum.keyspaces.ofRow(address).w);
+      const failure =
+        kind === 'modify' && reply.failure && toWireFailure(reply.failure, quorum.keyspaces.ofRow(address).w);
       from.replyForward(requestId, encodeReply(failure ? bareReply(failure) : reply, REPLY_MEMORY));
     };
     if (isLate && kind !== 'get') {
       quorum.counters.late_forwards++;
       from.decline(requestId);
-    } else if (node.strict.covers(address)) answer(bareReply(IS_STRICT));
+    } else if (node.strict.covers(address)) respond(bareReply(IS_STRICT));
     else if (kind === 'modify' ? isLeader(quorum, address) : acceptsForwarded(quorum, address)) {
       quorum.counters.forwarded_here++;
-      if (kind === 'modify') runAtLeader(node, request, answer, notAfterUs, from.peerId);
-      else coordinate(node, request, answer, notAfterUs);
+      if (kind === 'modify') runAtLeader(node, request, respond, notAfterUs, from.peerId);
+      else coordinate(node, request, respond, notAfterUs);
     } else {
       // The two nodes disagree about the ring or about who is reachable, and the sender tries again.
       from.decline(requestId);
@@ -112,7 +113,7 @@ export class InboundRequests extends ReplicaRequests implements PeerRequests {
 }
 
 /** In a reply, a store failure means that something may be written. One that has written nothing becomes a failed quorum. */
-function onTheWire(failure: Failure, w: number): Failure {
-  if (failure.code !== 'StoreFailed' || !isNothingDone(failure)) return failure;
-  return { code: 'WriteQuorumNotMet', answered: 0, needed: lacksRoom(failure) ? 0 : w, attempted: false };
+function toWireFailure(failure: Failure, w: number): Failure {
+  if (failure.code !== 'StoreFailed' || !isRetryable(failure)) return failure;
+  return { code: 'WriteQuorumNotMet', answered: 0, needed: isDiskFull(failure) ? 0 : w, attempted: false };
 }

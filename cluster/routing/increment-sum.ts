@@ -1,7 +1,6 @@
 /**
- * Adds up increments of one key that a client sends while another change of the key is under way. One after the other,
- * each would take two round trips. As one change they take two together, and each gets the value that it would have
- * got.
+ * Combines the increments that a client pipelines behind an in-flight update of the same key. They then take two round
+ * trips in total instead of two each, and each still gets the reply that it would have got alone.
  */
 import type { Failure } from '../failure.js';
 import type { Address } from '../ring/address.js';
@@ -10,7 +9,7 @@ import type { ObjectBytes } from '../versioning/codec.js';
 import { INCREMENTS_SUMMED_MAX } from './limits.js';
 
 /** Receives the new value, and the object after all increments of the sum. */
-export type IncrementAnswer = (
+export type IncrementDone = (
   failure: Failure | undefined,
   applied: boolean,
   value: Buffer | undefined,
@@ -23,12 +22,12 @@ const SUM_MAX = BigInt(Number.MAX_SAFE_INTEGER);
 export class IncrementSum {
   /** All increments as one change. */
   change: Increment;
-  readonly #parts: { readonly change: Increment; readonly answer: IncrementAnswer }[];
+  readonly #parts: { readonly change: Increment; readonly answer: IncrementDone }[];
 
   constructor(
     readonly address: Address,
     change: Increment,
-    answer: IncrementAnswer,
+    answer: IncrementDone,
   ) {
     this.change = change;
     this.#parts = [{ change, answer }];
@@ -38,7 +37,7 @@ export class IncrementSum {
    * Adds an increment if possible. Only integers with the same sign are combined: then no value in between can overflow
    * unless the first or the last does.
    */
-  takes(change: Increment, answer: IncrementAnswer): boolean {
+  tryAdd(change: Increment, answer: IncrementDone): boolean {
     const { by, isFloat } = this.change;
     const units = by.units + change.by.units;
     if (isFloat || change.isFloat || this.#parts.length === INCREMENTS_SUMMED_MAX) return false;
@@ -49,8 +48,8 @@ export class IncrementSum {
   }
 
   /**
-   * Reports the result to each increment. If the number does not allow the whole sum, it returns the increments
-   * instead, to be tried one by one: the first ones may still fit.
+   * Replies to each increment. If the sum could not be applied, returns the increments for individual retries instead,
+   * because the first ones may not overflow.
    */
   ended(failure: Failure | undefined, value: Buffer | undefined, object: ObjectBytes | undefined): IncrementSum[] {
     const [only] = this.#parts;

@@ -15,7 +15,7 @@ export class LastWrites {
     this.#next = at + 1 < LAST_WRITES_MAX ? at + 1 : 0;
   }
 
-  /** Each key once. */
+  /** Returns the keys without duplicates. */
   all(): readonly Address[] {
     const each = new Map(this.#addresses.map((address) => [address.name, address]));
     return [...each.values()];

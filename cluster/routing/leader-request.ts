@@ -1,73 +1,73 @@
 /**
- * HOT PATH. A single-key job on its way to the key's leader, which may be this node, and its reply on the way back.
+ * HOT PATH. Sends a single-key job to the key's leader, which may be this node, and handles the reply.
  *
  * ```
  *   sent to the leader
- *      ├─ answered ───────────────────────────────────────────> done
- *      ├─ declined, or too late: nothing was done ────────────> the leader again, whoever that is by then
- *      ├─ refused for lack of a quorum that this node reaches > as declined
- *      └─ link lost, or timeout: ask for the outcome
- *            ├─ committed, or not run ────────────────────────> as answered, or as declined
- *            └─ unknown ──────────────────────────────────────> the next leader, marked `again`; three runs at most
+ *      ├─ replied ────────────────────────────────────────────> done
+ *      ├─ declined, or too late: nothing was written ─────────> retry at the current leader
+ *      ├─ rejected for lack of a quorum this node reaches ────> as declined
+ *      └─ link lost, or timeout: query the outcome
+ *            ├─ committed, or not run ────────────────────────> as replied, or as declined
+ *            └─ unknown ──────────────────────────────────────> the next leader, marked as a retry; three runs at most
  * ```
  *
- * A repeated update finds out whether it has taken effect: see `applyAgain`.
+ * A retried update checks whether it has already taken effect: see `applyAgain`.
  */
 
 import { copyOf } from '../bytes/short-bytes.js';
-import { OBJECT_ANSWERED_MAX, RETRY_MS } from '../executor/limits.js';
+import { REPLY_OBJECT_BYTES_MAX, RETRY_MS } from '../executor/limits.js';
 import { hasReason, KEY_BUSY, NOT_LEADER } from '../executor/locked-key.js';
 import type { Failure } from '../failure.js';
 import { isReachable } from '../placement/target.js';
-import { refusesTime } from '../quorum/impossible-time.js';
+import { rejectsCounter } from '../quorum/counter-overflow.js';
 import { isLeader, isPrimary, isTransientRefusal, leaderOf, unreachableQuorum } from '../quorum/key-placement.js';
-import { lacksRoom, mayHaveWritten } from '../quorum/outcome.js';
+import { isDiskFull, mayHaveWritten } from '../quorum/outcome.js';
 import type { Address } from '../ring/address.js';
 import { BUFFER } from '../storage/cache/waiters.js';
 import { DISK_FULL } from '../storage/replica/replica.js';
-import type { Change } from '../updates/change.js';
+import type { Update } from '../updates/update.js';
 import { highestCounter } from '../versioning/encoded.js';
 import { IGNORE_RESULT } from '../wire/ignore-result.js';
 import type { Peer } from '../wire/peer.js';
-import type { CallFault } from '../wire/peer-calls.js';
+import type { CallError } from '../wire/peer-calls.js';
 import { isCommand } from './command-list.js';
+import { isReplyHandle } from './deferred-replies.js';
 import type { RoutingDependencies } from './dependencies.js';
-import { bareReply, changeBytes, type ForwardedReply, type Modification } from './forwarded.js';
-import { HOPELESS_MS, LEADER_CHECK_MS, LEADER_WAIT_MS_MAX, RESEND_MS, RESEND_MS_MAX } from './limits.js';
-import { areElsewhere } from './long-answers.js';
+import { bareReply, changeBytes, type ForwardedReply, type Modification } from './forward-message.js';
+import { LEADER_CHECK_MS, LEADER_WAIT_MS_MAX, NO_QUORUM_WAIT_MS, RESEND_MS, RESEND_MS_MAX } from './limits.js';
 import type { OpenTicket } from './open-requests.js';
 import { RoutedRequest } from './routed-request.js';
 import { runAtLeader } from './serve.js';
 
-/** What takes requests to other nodes. */
-export interface Carrier {
+/** Sends requests to other nodes. */
+export interface Transport {
   readonly node: RoutingDependencies;
-  /** `via` is the node that relays it. */
-  carry(request: LeaderRequest, leader: Peer, via: Peer | undefined): void;
+  /** `via` is the relay, if one is needed. */
+  send(request: LeaderRequest, leader: Peer, via: Peer | undefined): void;
 }
 
 export abstract class LeaderRequest extends RoutedRequest implements Modification {
   readonly kind = 'modify';
-  abstract readonly change: Change;
-  /** 0 until it is first sent. */
-  asked = 0;
-  /** Of the transmission that is in flight. */
+  abstract readonly change: Update;
+  /** 0 until the request first starts. */
+  acceptedAt = 0;
+  /** The ticket of the attempt in flight. */
   ticket: OpenTicket | undefined;
-  protected readonly carrier: Carrier;
+  protected readonly transport: Transport;
   protected repliedBy: Peer | undefined;
-  /** Since when it has looked for a leader that takes it (monotonic). */
+  /** Monotonic time at which the request began waiting for a leader to accept it. */
   #searchingSinceUs: number | undefined;
-  /** Until when new requests are sent in its place (monotonic). */
+  /** Monotonic deadline for resending. */
   #resentUntilUs: number | undefined;
 
-  constructor(carrier: Carrier, address: Address) {
-    super(carrier.node, address);
-    this.carrier = carrier;
+  constructor(transport: Transport, address: Address) {
+    super(transport.node, address);
+    this.transport = transport;
   }
 
-  /** To be called before it is sent. */
+  /** Opens a ticket, so that a lost reply can be recovered. Call before sending. */
   track(leader: Peer, sentUs: number): void {
-    if (!this.again && !this.onlyReads) this.ticket = this.node.openRequests.open(leader, this.address, sentUs);
+    if (!this.isRetry && !this.onlyReads) this.ticket = this.node.openRequests.open(leader, this.address, sentUs);
   }
 
   protected closeTicket(): void {
@@ -88,7 +88,7 @@ export abstract class LeaderRequest extends RoutedRequest implements Modificatio
       });
   }
 
-  override failed(peer: Peer, reason: CallFault): void {
+  override failed(peer: Peer, reason: CallError): void {
     if (reason === 'refused') this.declined();
     else this.recover(() => super.failed(peer, reason));
   }
@@ -98,35 +98,40 @@ export abstract class LeaderRequest extends RoutedRequest implements Modificatio
     const { quorum } = this.node;
     const leader = leaderOf(quorum, address);
     const isHere = leader !== undefined && leader.peer === undefined;
-    if (this.asked === 0 && !isHere && quorum.replica.peek(address) === undefined && isPrimary(quorum, address)) {
+    if (this.acceptedAt === 0 && !isHere && quorum.replica.peek(address) === undefined && isPrimary(quorum, address)) {
       // Puts of the same client may be waiting for the key to be loaded, and must be sent first.
       quorum.replica.load(address, { loaded: () => this.#startLoaded() });
       return;
     }
-    if (this.asked === 0) quorum.leads.noteJob(address, false);
-    this.asked ||= quorum.hybridClock.next();
+    if (this.acceptedAt === 0) quorum.leaders.noteJob(address, false);
+    this.acceptedAt ||= quorum.hybridClock.next();
     if (isHere) {
       this.runHere();
       return;
     }
     this.countInFlight(changeBytes(this.change));
-    const via = leader && quorum.leads.via(leader.id);
+    const via = leader && quorum.leaders.via(leader.id);
     if (leader?.peer === undefined || !(isReachable(leader) || via !== undefined)) {
-      this.#later(leader === undefined || unreachableQuorum(quorum, address) ? HOPELESS_MS : LEADER_WAIT_MS_MAX);
+      this.#retryLater(
+        leader === undefined || unreachableQuorum(quorum, address) ? NO_QUORUM_WAIT_MS : LEADER_WAIT_MS_MAX,
+      );
       return;
     }
     quorum.counters.forwarded++;
     if (!isPrimary(quorum, address)) this.sendAhead(leader.peer);
-    this.carrier.carry(this, leader.peer, via);
+    this.transport.send(this, leader.peer, via);
   }
 
   #startLoaded(): void {
-    this.asked = this.node.quorum.hybridClock.next();
+    this.acceptedAt = this.node.quorum.hybridClock.next();
     this.start();
   }
 
-  /** For a request that has changed nothing: `next` starts a little later. False: that has been tried for long enough. */
-  protected resends(next: LeaderRequest): boolean {
+  /**
+   * Replaces a request that had no effect with `next`, after a short delay. Returns false once `RESEND_MS_MAX` has
+   * passed.
+   */
+  protected tryResend(next: LeaderRequest): boolean {
     const { clock, timers } = this.node.quorum.world;
     const nowUs = clock.monotonicUs();
     next.#resentUntilUs = this.#resentUntilUs ?? nowUs + RESEND_MS_MAX * 1000;
@@ -142,24 +147,24 @@ export abstract class LeaderRequest extends RoutedRequest implements Modificatio
   forwardReplied(peer: Peer, body: Buffer): void {
     const { quorum } = this.node;
     // The answers of commands are only used during this call, so long ones need no copy.
-    const isKept = body.length <= OBJECT_ANSWERED_MAX || !isCommand(this.change);
+    const isKept = body.length <= REPLY_OBJECT_BYTES_MAX || !isCommand(this.change);
     const reply = this.readReply(peer, isKept ? copyOf(body) : body);
     this.repliedBy = peer;
     const { object } = reply;
-    const isUsable = object !== undefined && !refusesTime(quorum, highestCounter(object), 'a forwarded change');
+    const isUsable = object !== undefined && !rejectsCounter(quorum, highestCounter(object), 'a forwarded change');
     // W other replicas may have the object before this one, and the client's next plain put must replace it.
     if (isUsable && isPrimary(quorum, this.address)) quorum.replica.merge(this.address, object, BUFFER, IGNORE_RESULT);
     if (reply.failure !== undefined && mayHaveWritten(reply.failure)) this.recover(() => this.answered(reply, false));
     else {
       // Answers that have to be fetched can still be lost.
-      if (reply.previous === undefined || !isCommand(this.change) || !areElsewhere(reply.previous)) this.closeTicket();
+      if (reply.previous === undefined || !isCommand(this.change) || !isReplyHandle(reply.previous)) this.closeTicket();
       this.answered(reply, false);
     }
   }
 
   protected declined(): void {
     this.closeTicket();
-    this.#later(LEADER_WAIT_MS_MAX);
+    this.#retryLater(LEADER_WAIT_MS_MAX);
   }
 
   protected override answered(reply: ForwardedReply, isHere: boolean): void {
@@ -167,12 +172,12 @@ export abstract class LeaderRequest extends RoutedRequest implements Modificatio
     if (failure === NOT_LEADER && !isLeader(this.node.quorum, this.address)) this.start();
     else if (failure === NOT_LEADER || (failure && !isHere && wasLate(failure))) this.declined();
     else if (failure && !isHere && isTransientRefusal(this.node.quorum, this.address, failure))
-      this.#later(LEADER_WAIT_MS_MAX, failure);
-    else super.answered(failure && lacksRoom(failure) ? bareReply(DISK_FULL) : reply, isHere);
+      this.#retryLater(LEADER_WAIT_MS_MAX, failure);
+    else super.answered(failure && isDiskFull(failure) ? bareReply(DISK_FULL) : reply, isHere);
   }
 
   /** Tries again shortly, unless it has done so for `limitMs`. */
-  #later(limitMs: number, refusal?: Failure): void {
+  #retryLater(limitMs: number, refusal?: Failure): void {
     const { clock, timers } = this.node.quorum.world;
     const nowUs = clock.monotonicUs();
     this.countInFlight(changeBytes(this.change));
@@ -187,22 +192,22 @@ export class UpdateRequest extends LeaderRequest {
   protected readonly onlyReads = false;
 
   constructor(
-    carrier: Carrier,
+    transport: Transport,
     address: Address,
-    readonly change: Change,
+    readonly change: Update,
     private readonly done: (reply: ForwardedReply) => void,
   ) {
-    super(carrier, address);
+    super(transport, address);
   }
 
   protected ended(reply: ForwardedReply): void {
     const isBusy = hasReason(reply.failure, KEY_BUSY);
-    if (!isBusy || !this.resends(new UpdateRequest(this.carrier, this.address, this.change, this.done)))
+    if (!isBusy || !this.tryResend(new UpdateRequest(this.transport, this.address, this.change, this.done)))
       this.done(reply);
   }
 }
 
-/** Whether its deadline passed before anything was written. */
+/** Whether the request's deadline passed before anything was written. */
 function wasLate(failure: Failure): boolean {
   return failure.code === 'WriteQuorumNotMet' && !failure.attempted && failure.answered === 0 && failure.needed > 0;
 }

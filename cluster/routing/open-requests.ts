@@ -1,13 +1,13 @@
 /** The origin's side of exactly-once forwarding: gives requests their ids, and finds the outcome of one whose reply is lost. */
 
-import { readable } from '../bytes/byte-fields.js';
+import { tryDecode } from '../bytes/byte-fields.js';
 import { decode, encode } from '../bytes/codecs.js';
 import type { BatchSender } from '../quorum/batches/batch-sender.js';
 import { hasWitness } from '../quorum/batches/batch-write.js';
 import { OUTCOME_QUERY, type OutcomeReport, REPORT, type Receipts, type Ticket } from '../quorum/batches/receipts.js';
+import { rejectsCounter } from '../quorum/counter-overflow.js';
 import type { QuorumDependencies } from '../quorum/dependencies.js';
-import { askAnyway } from '../quorum/eligibility/relay.js';
-import { refusesTime } from '../quorum/impossible-time.js';
+import { queryOrRelay } from '../quorum/eligibility/relay.js';
 import type { Address } from '../ring/address.js';
 import type { Peer } from '../wire/peer.js';
 import { QUERY_KIND } from '../wire/queries.js';
@@ -16,7 +16,7 @@ import { OUTCOME_MS_MAX } from './limits.js';
 /** One transmission of a request. Its owner sets `isClosed` once it no longer needs the outcome. */
 export interface OpenTicket extends Ticket {
   readonly leader: Peer;
-  /** The key by which it was routed. */
+  /** The key by which the request was routed. */
   readonly address: Address;
   readonly sentUs: number;
   isClosed: boolean;
@@ -33,14 +33,14 @@ export class OpenRequests {
 
   constructor(
     private readonly quorum: QuorumDependencies,
-    private readonly batches: Pick<BatchSender, 'isOn' | 'self'>,
+    private readonly batches: Pick<BatchSender, 'isEnabled' | 'self'>,
     private readonly receipts: Receipts,
     private readonly peers: { values(): Iterable<Peer> },
   ) {}
 
-  /** HOT PATH. Undefined: some nodes keep no receipts yet. */
+  /** HOT PATH. Returns undefined while some nodes run a version without receipts. */
   open(leader: Peer, address: Address, sentUs: number): OpenTicket | undefined {
-    if (!this.batches.isOn()) return undefined;
+    if (!this.batches.isEnabled()) return undefined;
     const tickets = this.#tickets;
     while (this.#head < tickets.length && tickets[this.#head].isClosed) this.#head++;
     if (this.#head * 2 > tickets.length) {
@@ -69,23 +69,23 @@ export class OpenRequests {
     return outcome;
   }
 
-  /** What one node knows. `peer` undefined: this node. */
+  /** The outcome as reported by `peer`, or by this node if `peer` is undefined. */
   async reportOf(peer: Peer | undefined, ticket: OpenTicket): Promise<RequestOutcome> {
     const { id, leader } = ticket;
-    const report = await (peer ? this.#ask(peer, ticket) : this.receipts.report(this.batches.self, leader.id, id));
+    const report = await (peer ? this.#query(peer, ticket) : this.receipts.report(this.batches.self, leader.id, id));
     // A node that has restarted since has lost its receipts.
     if (report?.kind !== 'committed')
       return report?.kind === 'none' && report.knownMs > this.#ageMs(ticket) ? 'not run' : 'unknown';
-    if (!refusesTime(this.quorum, report.counter, 'a receipt')) this.quorum.hybridClock.observe(report.counter);
+    if (!rejectsCounter(this.quorum, report.counter, 'a receipt')) this.quorum.hybridClock.observe(report.counter);
     return report.reply;
   }
 
-  /** A slow node is waited for. */
-  async #ask(peer: Peer, ticket: OpenTicket): Promise<OutcomeReport | undefined> {
+  /** Retries after timeouts, until the request is `OUTCOME_MS_MAX` old. */
+  async #query(peer: Peer, ticket: OpenTicket): Promise<OutcomeReport | undefined> {
     const query = encode(OUTCOME_QUERY, { leader: ticket.leader.id, id: ticket.id });
     for (;;) {
-      const response = await askAnyway(this.quorum.leads, peer, QUERY_KIND.outcome, query);
-      if (typeof response !== 'string') return readable(() => decode(REPORT, response));
+      const response = await queryOrRelay(this.quorum.leaders, peer, QUERY_KIND.outcome, query);
+      if (typeof response !== 'string') return tryDecode(() => decode(REPORT, response));
       if (response !== 'timeout' || this.#ageMs(ticket) > OUTCOME_MS_MAX) return undefined;
     }
   }

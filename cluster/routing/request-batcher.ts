@@ -12,11 +12,11 @@ import { encodeStamp } from '../wire/forward-stamp.js';
 import type { Peer } from '../wire/peer.js';
 import { type ClientCommand, CommandsRequest } from './commands-request.js';
 import type { RoutingDependencies } from './dependencies.js';
-import { appendRequest, changeBytes, encodeRequest } from './forwarded.js';
-import type { Carrier, LeaderRequest } from './leader-request.js';
+import { appendRequest, changeBytes, encodeRequest } from './forward-message.js';
+import type { LeaderRequest, Transport } from './leader-request.js';
 import { FRAME_BYTES_FULL, FRAME_REQUESTS_MAX, REQUESTS_IN_FLIGHT_MAX } from './limits.js';
 
-/** Starts the queue names of reads. No address name has such a character. */
+/** Prefix for the names of read queues. It cannot occur in an address name. */
 const READ = '\u0100';
 const FRAME_BYTES_EXPECTED = 1024;
 
@@ -35,16 +35,18 @@ interface Frame {
   readonly requests: LeaderRequest[];
 }
 
-export class RequestBatcher implements Carrier {
+export class RequestBatcher implements Transport {
   readonly #queues = new Map<string, CommandQueue>();
-  /** What is sent at the end of this tick. */
+  /** The queues and frames to send at the end of this tick. */
   #due: CommandQueue[] = [];
   #frames: Frame[] = [];
   #isFlushDue = false;
 
   constructor(readonly node: RoutingDependencies) {}
 
-  /** The commands run in order. `isShared`: it is one read, whose answer other clients may get too. */
+  /**
+   * Sends commands, which run in order. `isShared` marks a single read whose reply may be shared with other clients.
+   */
   commands(address: Address, commands: readonly ClientCommand[], isShared: boolean): void {
     const { name } = address;
     if (isShared) {
@@ -58,24 +60,24 @@ export class RequestBatcher implements Carrier {
       new CommandsRequest(this, address, commands).start();
     } else {
       const queue = this.#queueOf(name);
-      if (queue.waiting.at(-1)?.takes(commands) !== true) this.#enqueue(queue, address, commands);
+      if (queue.waiting.at(-1)?.tryAdd(commands) !== true) this.#enqueue(queue, address, commands);
     }
   }
 
-  carry(request: LeaderRequest, leader: Peer, via: Peer | undefined): void {
+  send(request: LeaderRequest, leader: Peer, via: Peer | undefined): void {
     const { routes, world } = this.node.quorum;
     if (via !== undefined || changeBytes(request.change) >= FRAME_BYTES_FULL) {
       this.#sendAlone(request, leader, via);
       return;
     }
-    const hasRoom = ({ leader: to, requests, writer }: Frame): boolean =>
+    const hasCapacity = ({ leader: to, requests, writer }: Frame): boolean =>
       to === leader && requests.length < FRAME_REQUESTS_MAX && writer.length < FRAME_BYTES_FULL;
-    let frame = this.#frames.find(hasRoom);
+    let frame = this.#frames.find(hasCapacity);
     if (frame === undefined) {
       const sentUs = world.clock.monotonicUs();
       frame = { leader, sentUs, writer: new FieldWriter(FRAME_BYTES_EXPECTED).raw(this.#stamp(sentUs)), requests: [] };
       this.#frames.push(frame);
-      this.#planFlush();
+      this.#scheduleFlush();
     }
     request.track(leader, frame.sentUs);
     appendRequest(frame.writer, request, routes.partitionCount);
@@ -86,7 +88,7 @@ export class RequestBatcher implements Carrier {
   #sendAlone(request: LeaderRequest, leader: Peer, via: Peer | undefined): void {
     const { routes, world } = this.node.quorum;
     request.sentUs = world.clock.monotonicUs();
-    // The leader would take the relay for the origin.
+    // Relayed requests get no ticket, because the leader would mistake the relay for the origin.
     if (via === undefined) request.track(leader, request.sentUs);
     const body = encodeRequest(request, routes.partitionCount, this.#stamp(request.sentUs));
     if (via === undefined) {
@@ -127,12 +129,12 @@ export class RequestBatcher implements Carrier {
     if (queue.waiting.length > 0) {
       queue.isDue = true;
       this.#due.push(queue);
-      this.#planFlush();
+      this.#scheduleFlush();
     } else if (queue.inFlight === 0) this.#queues.delete(queue.name);
   }
 
-  #planFlush(): void {
-    if (!this.#isFlushDue) this.node.quorum.world.timers.endOfTurn(this.#flush);
+  #scheduleFlush(): void {
+    if (!this.#isFlushDue) this.node.quorum.world.timers.endOfTick(this.#flush);
     this.#isFlushDue = true;
   }
 
@@ -144,7 +146,7 @@ export class RequestBatcher implements Carrier {
       if (queue.waiting.length > 0) this.#advance(queue);
     }
     this.#isFlushDue = false;
-    if (this.#due.length > 0) this.#planFlush();
+    if (this.#due.length > 0) this.#scheduleFlush();
     for (const { leader, requests, writer } of this.#frames.splice(0)) {
       if (leader.reachable()) leader.forwardTogether(requests, writer.finish());
       else for (const request of requests) request.failed(leader, 'refused');

@@ -2,26 +2,26 @@ import { MalformedFields } from '../bytes/byte-fields.js';
 import type { Failure } from '../failure.js';
 import { mayBeReaped } from '../quorum/fallbacks.js';
 import { noQuorum, placementOf } from '../quorum/key-placement.js';
-import { isNothingDone, mayHaveWritten, moreTelling } from '../quorum/outcome.js';
+import { isRetryable, mayHaveWritten, moreInformative } from '../quorum/outcome.js';
 import type { Address } from '../ring/address.js';
 import { BUFFER } from '../storage/replica/replica.js';
 import { highestCounter, objectLength } from '../versioning/encoded.js';
-import { mayBeginForMs } from '../wire/forward-stamp.js';
+import { startWindowLeftMs } from '../wire/forward-stamp.js';
 import { IGNORE_RESULT } from '../wire/ignore-result.js';
 import type { Peer, QueryHandler } from '../wire/peer.js';
-import type { CallFault } from '../wire/peer-calls.js';
+import type { CallError } from '../wire/peer-calls.js';
 import type { RoutingDependencies } from './dependencies.js';
-import { bareReply, decodeReply, type ForwardedReply } from './forwarded.js';
+import { bareReply, decodeReply, type ForwardedReply } from './forward-message.js';
 import { RUNS_MAX } from './limits.js';
 
 export abstract class RoutedRequest implements QueryHandler {
-  /** When it was last sent (monotonic), and for how long after that it may start. */
+  /** Monotonic time of the last send. The receiver may start the request until `withinMs` after it. */
   sentUs = 0;
   protected withinMs: number;
-  /** How many nodes may have run it, and the most informative of their failures. */
+  /** How many nodes may have run the request, and the most informative of their failures. */
   protected runs = 0;
   protected failure: Failure | undefined;
-  /** The bytes with which it counts among the writes in flight; -1 while it does not. */
+  /** Bytes charged against the in-flight write limit, or -1 if not charged. */
   #countedBytes = -1;
 
   constructor(
@@ -31,38 +31,38 @@ export abstract class RoutedRequest implements QueryHandler {
     this.withinMs = node.forwarding.withinMs;
   }
 
-  /** Whether it changes nothing, and so can simply run again. */
+  /** Whether the request is read-only, and therefore safe to retry. */
   protected abstract readonly onlyReads: boolean;
 
-  /** Runs it at this node, or sends it to another. */
+  /** Runs the request locally, or forwards it. */
   abstract start(): void;
 
   abstract forwardReplied(peer: Peer, body: Buffer): void;
 
-  /** The other node has not run it. */
+  /** Called when the receiver declined the request without running it. */
   protected abstract declined(): void;
 
-  /** Is called once. */
+  /** Called exactly once, with the final result. */
   protected abstract ended(reply: ForwardedReply): void;
 
-  failed(peer: Peer, reason: CallFault): void {
+  failed(peer: Peer, reason: CallError): void {
     if (reason === 'refused') this.declined();
     else if (this.onlyReads) this.retry();
     else {
       this.failure = { code: 'OutcomeUnknown', reason: `the coordinator became unreachable (${reason})` };
       const { clock, timers } = this.node.quorum.world;
-      const leftMs = mayBeginForMs(clock, peer, this.sentUs, this.withinMs);
+      const leftMs = startWindowLeftMs(clock, peer, this.sentUs, this.withinMs);
       if (leftMs <= 0) this.retry();
       else timers.after(Math.ceil(leftMs) + 1, () => this.retry());
     }
   }
 
   /** Whether an earlier run may have written something. */
-  get again(): boolean {
+  get isRetry(): boolean {
     return this.failure !== undefined && mayHaveWritten(this.failure) && !this.onlyReads;
   }
 
-  /** The result has slices of `body`. A malformed reply leaves the outcome unknown. */
+  /** The result references `body` without copying. A malformed reply leaves the outcome unknown. */
   protected readReply(peer: Peer, body: Buffer): ForwardedReply {
     const { hybridClock, world } = this.node.quorum;
     try {
@@ -72,7 +72,7 @@ export abstract class RoutedRequest implements QueryHandler {
       return reply;
     } catch (error) {
       if (!(error instanceof MalformedFields)) throw error;
-      world.log.error({ peer: peer.id, reason: error.message }, 'a forwarded request was answered badly');
+      world.log.error({ peer: peer.id, reason: error.message }, 'malformed reply to a forwarded request');
       return bareReply({ code: 'OutcomeUnknown', reason: `the coordinator's answer was malformed: ${error.message}` });
     }
   }
@@ -81,12 +81,12 @@ export abstract class RoutedRequest implements QueryHandler {
     const { failure } = reply;
     if (failure === undefined) this.#end(reply);
     // The next node may have a working store, or reach more replicas.
-    else if (failure.code === 'StoreFailed' || (!isHere && isNothingDone(failure))) this.retry(failure);
+    else if (failure.code === 'StoreFailed' || (!isHere && isRetryable(failure))) this.retry(failure);
     else this.fail(failure);
   }
 
   protected retry(failure?: Failure): void {
-    if (failure !== undefined) this.failure = moreTelling(this.failure ?? failure, failure);
+    if (failure !== undefined) this.failure = moreInformative(this.failure ?? failure, failure);
     if (++this.runs >= RUNS_MAX) {
       this.fail();
       return;
@@ -97,20 +97,20 @@ export abstract class RoutedRequest implements QueryHandler {
 
   /** If an earlier run may have taken effect, a last run without effect does not prove that nothing was written. */
   protected fail(last = this.failure ?? noQuorum(this.node.quorum, this.address, this.onlyReads)): void {
-    this.#end(bareReply(this.again ? this.failure : last));
+    this.#end(bareReply(this.isRetry ? this.failure : last));
   }
 
   /**
-   * Sends what this node has taken in place of primaries to a coordinator, before an operation and on the same link.
-   * So a client that wrote here while no primary could be reached finds its write there.
+   * If this node holds the key as a fallback, sends that object to the coordinator ahead of the request, on the same
+   * link. A client that wrote here while the primaries were down then sees its own write.
    */
   protected sendAhead(peer: Peer): void {
     const { address } = this;
     const { quorum } = this.node;
-    const { n, written, ownPlace } = placementOf(quorum, address);
-    if (ownPlace < n) return;
+    const { n, written, ownPosition } = placementOf(quorum, address);
+    if (ownPosition < n) return;
     // If this node holds the key only because the partition moves, the primaries have received it too.
-    if (ownPlace < written && !quorum.hints.isHinted(address)) return;
+    if (ownPosition < written && !quorum.hints.isHinted(address)) return;
     const held = quorum.replica.peek(address);
     if (held === undefined || held === null || mayBeReaped(quorum, held)) return;
     peer.put(IGNORE_RESULT, address, BUFFER, held, objectLength(held));

@@ -1,12 +1,12 @@
 /** HOT PATH. Runs the programs that other nodes forward to this leader, or declines them with nothing written. */
 
-import { readable } from '../bytes/byte-fields.js';
+import { tryDecode } from '../bytes/byte-fields.js';
 import { decode, encode } from '../bytes/codecs.js';
 import type { Batch } from '../executor/batch.js';
 import type { QueuePosition } from '../executor/executor.js';
 import { Job, type JobClient } from '../executor/job.js';
-import type { RunWithin } from '../executor/keys.js';
-import { BUSY_MS, OBJECT_ANSWERED_MAX, TRANSACTION_KEYS_MAX } from '../executor/limits.js';
+import type { TransactionBody } from '../executor/keys.js';
+import { BUSY_MS, REPLY_OBJECT_BYTES_MAX, TRANSACTION_KEYS_MAX } from '../executor/limits.js';
 import { NOT_LEADER, toRead, type WantedKey } from '../executor/locked-key.js';
 import type { Tx } from '../executor/tx.js';
 import type { Failure } from '../failure.js';
@@ -17,19 +17,19 @@ import type { FinalRow } from '../quorum/write-all.js';
 import { newestKind } from '../versioning/encoded.js';
 import { COLLECTION, LARGE } from '../versioning/kinds.js';
 import { decodeStamp, isPast, STAMP_BYTES } from '../wire/forward-stamp.js';
-import type { AnswerQuery } from '../wire/queries.js';
+import type { QueryResponder } from '../wire/queries.js';
 import type { RoutingDependencies } from './dependencies.js';
 import { FRAME_REQUESTS_MAX } from './limits.js';
 import { NO_REPLY, PROGRAMS, type ProgramResult, programResults } from './program-message.js';
 
 export interface ReceivedProgram {
   readonly wanted: readonly WantedKey[];
-  readonly run: RunWithin;
-  /** The reply and the effects of the run that has just ended. Undefined: they are too long. */
+  readonly run: TransactionBody;
+  /** Returns the encoded reply and effects of the last run, or undefined if they are too large. */
   takeReply(): Buffer | undefined;
 }
 
-/** Undefined: this node cannot run it. */
+/** Returns undefined if this node cannot run the program. */
 export type ProgramDecoder = (request: Buffer) => ReceivedProgram | undefined;
 
 /** A client within one message. Once one of its jobs has failed, no other starts, so the origin can run them in order. */
@@ -61,13 +61,13 @@ class ReceivedJob extends Job implements ProgramResult {
     else this.program?.run(tx, () => tx.end());
   }
 
-  override declines({ isToBeAlone, missing }: Tx, batch: Batch): boolean {
+  override declines({ needsOwnBatch, missing }: Tx, batch: Batch): boolean {
     // Only a commit at one leader carries receipts.
     if (this.client.hasFailed || batch.remote !== undefined) return true;
     const reply = this.program?.takeReply();
     const keys = missing.length === 0 ? undefined : [...this.keys, ...missing.map(toRead)];
     const lacksKeys = keys && (keys.length > TRANSACTION_KEYS_MAX || !this.node.executor.soleLeader(keys));
-    if (isToBeAlone || lacksKeys || !reply || reply.length > RECEIPT_REPLY_BYTES_MAX) this.status = 'unsuited';
+    if (needsOwnBatch || lacksKeys || !reply || reply.length > RECEIPT_REPLY_BYTES_MAX) this.status = 'unsuited';
     else [this.reply, this.#batch] = [reply, batch];
     return this.status === 'unsuited';
   }
@@ -78,7 +78,7 @@ class ReceivedJob extends Job implements ProgramResult {
     for (const { address } of this.keys) {
       const slot = this.#batch?.slots.get(address.name);
       const object = slot?.object;
-      if (!object || object === slot.key.object || slot.isFlushed || object.length > OBJECT_ANSWERED_MAX) continue;
+      if (!object || object === slot.key.object || slot.isFlushed || object.length > REPLY_OBJECT_BYTES_MAX) continue;
       const kind = newestKind(object);
       if (kind !== COLLECTION && kind !== LARGE && rows.size < FRAME_REQUESTS_MAX)
         rows.set(address.name, { address, object });
@@ -94,16 +94,16 @@ class ReceivedJob extends Job implements ProgramResult {
 }
 
 /** Serves `QUERY_KIND.programs`. */
-export function answerPrograms(node: RoutingDependencies, decodeProgram: ProgramDecoder): AnswerQuery {
+export function servePrograms(node: RoutingDependencies, decodeProgram: ProgramDecoder): QueryResponder {
   const { executor, forwarding, quorum, receipts, table } = node;
-  return (origin, body, answer) => {
+  return (origin, body, respond) => {
     const stamp = decodeStamp(body);
-    const message = stamp && readable(() => decode(PROGRAMS, Buffer.from(body.subarray(STAMP_BYTES))));
-    if (stamp === undefined || !message?.programs.length) return answer(NO_REPLY);
+    const message = stamp && tryDecode(() => decode(PROGRAMS, Buffer.from(body.subarray(STAMP_BYTES))));
+    if (stamp === undefined || !message?.programs.length) return respond(NO_REPLY);
     const { confirmed, counter, programs } = message;
-    const notAfterUs = quorum.world.clock.monotonicUs() + forwarding.lateness.leftUs(origin, stamp);
+    const notAfterUs = quorum.world.clock.monotonicUs() + forwarding.lateness.remainingUs(origin, stamp);
     quorum.hybridClock.observe(counter);
-    const peersKnown = quorum.leads.peersKnownTo(origin);
+    const peersKnown = quorum.leaders.peersKnownTo(origin);
     const jobs: ReceivedJob[] = [];
     // A job that waits for a lock delays the replies of all others.
     const timer = quorum.world.timers.every(BUSY_MS, () => {
@@ -116,7 +116,7 @@ export function answerPrograms(node: RoutingDependencies, decodeProgram: Program
       const rows = new Map<string, FinalRow>();
       for (const job of jobs) job.addRows(rows);
       const response = { counter: quorum.hybridClock.last, results: jobs, rows: [...rows.values()] };
-      answer(encode(programResults(quorum.routes.partitionCount), response));
+      respond(encode(programResults(quorum.routes.partitionCount), response));
     };
     for (const { id, client: first, mayNeedMore, request } of programs) {
       const client = jobs.at(first)?.client ?? new RemoteClient();

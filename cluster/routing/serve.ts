@@ -3,7 +3,7 @@
 import type { FieldWriter } from '../bytes/byte-fields.js';
 import { CommandsJob, UpdateJob } from '../executor/jobs.js';
 import type { ModifyDone } from '../executor/keys.js';
-import { OBJECT_ANSWERED_MAX } from '../executor/limits.js';
+import { REPLY_OBJECT_BYTES_MAX } from '../executor/limits.js';
 import { KEY_BUSY, NOT_LEADER } from '../executor/locked-key.js';
 import type { Failure } from '../failure.js';
 import { roleAt } from '../placement/placement.js';
@@ -20,31 +20,36 @@ import type { ObjectBytes } from '../versioning/codec.js';
 import { newestKind } from '../versioning/encoded.js';
 import { LARGE } from '../versioning/kinds.js';
 import { NEVER_US } from '../wire/forward-stamp.js';
-import { commandsOf, encodeAnswers } from './command-list.js';
+import { commandsOf, encodeReplies } from './command-list.js';
+import { TOO_MANY_LARGE_REPLIES } from './deferred-replies.js';
 import type { RoutingDependencies } from './dependencies.js';
-import { bareReply, type ForwardedReply, type GetOrPut, type Modification, writeReply } from './forwarded.js';
-import { ANSWERS_MEMORY_BYTES } from './limits.js';
-import { NO_ROOM_FOR_ANSWERS } from './long-answers.js';
+import { bareReply, type ForwardedReply, type GetOrPut, type Modification, writeReply } from './forward-message.js';
+import { REPLY_BUFFER_BYTES } from './limits.js';
 
-/** Short-lived long buffers would keep V8's garbage collector busy. */
-const ANSWERS_MEMORY = Buffer.allocUnsafeSlow(ANSWERS_MEMORY_BYTES);
+/** Reused, because large short-lived buffers would keep V8's garbage collector busy. */
+const REPLY_BUFFER = Buffer.allocUnsafeSlow(REPLY_BUFFER_BYTES);
 
-type Answer = (reply: ForwardedReply) => void;
+type Respond = (reply: ForwardedReply) => void;
 
 /** This node must be a primary of the key, or in a sloppy keyspace a fallback. No write starts after `notAfterUs` (monotonic). */
-export function coordinate(node: RoutingDependencies, request: GetOrPut, answer: Answer, notAfterUs = NEVER_US): void {
+export function coordinate(
+  node: RoutingDependencies,
+  request: GetOrPut,
+  respond: Respond,
+  notAfterUs = NEVER_US,
+): void {
   const { quorum, table } = node;
   const { address } = request;
   const done = (_state: undefined, failure: Failure | undefined, object: ObjectBytes | undefined): void => {
-    answer({ failure, applied: failure === undefined, previous: undefined, object });
+    respond({ failure, applied: failure === undefined, previous: undefined, object });
   };
   if (request.kind === 'get') {
     new GetOperation(quorum, address, undefined, done).start();
     return;
   }
   // The write must get a higher counter than the moment at which it was requested.
-  quorum.hybridClock.observe(request.asked);
-  if (table.waits(address, () => coordinate(node, request, answer, notAfterUs))) return;
+  quorum.hybridClock.observe(request.acceptedAt);
+  if (table.waits(address, () => coordinate(node, request, respond, notAfterUs))) return;
   const row = { address, context: request.context, written: [request.written] };
   replicate(quorum, [row], { notAfterUs, reusesMemory: true }, (failure, objects) =>
     done(undefined, failure, objects[0]),
@@ -55,16 +60,16 @@ export function coordinate(node: RoutingDependencies, request: GetOrPut, answer:
 export function runAtLeader(
   node: RoutingDependencies,
   request: Modification,
-  answer: Answer,
+  respond: Respond,
   notAfterUs = NEVER_US,
   origin?: NodeId,
 ): void {
-  const { address, again, asked, change, ticket } = request;
-  node.quorum.hybridClock.observe(asked);
-  if (origin !== undefined) node.quorum.leads.noteJob(address, true);
+  const { address, isRetry, acceptedAt, change, ticket } = request;
+  node.quorum.hybridClock.observe(acceptedAt);
+  if (origin !== undefined) node.quorum.leaders.noteJob(address, true);
   // Commands that may have run already are answered like any operation whose outcome is unknown.
-  const commands = again ? undefined : commandsOf(change);
-  const job = commands === undefined ? updateJob(request, answer) : commandsJob(node, address, commands, answer);
+  const commands = isRetry ? undefined : commandsOf(change);
+  const job = commands === undefined ? updateJob(request, respond) : commandsJob(node, address, commands, respond);
   job.notAfterUs = notAfterUs;
   if (ticket !== undefined && origin !== undefined)
     job.request = new TrackedJob(node, job, origin, ticket.id, ticket.confirmed);
@@ -75,22 +80,22 @@ export function runAtLeader(
 class TrackedJob implements TrackedRequest {
   constructor(
     private readonly node: RoutingDependencies,
-    private readonly job: UpdateJob<Answer> | CommandsJob,
+    private readonly job: UpdateJob<Respond> | CommandsJob,
     readonly origin: NodeId,
     readonly id: number,
     readonly confirmed: number,
-    readonly peersKnown = node.quorum.leads.peersKnownTo(origin),
+    readonly peersKnown = node.quorum.leaders.peersKnownTo(origin),
   ) {}
 
   writeReply(to: FieldWriter): void {
     const { job, node } = this;
     if (job instanceof UpdateJob) job.report(to, writeReceipt);
-    else if (job.answers.reduce((sum, { length }) => sum + length, 0) <= RECEIPT_REPLY_BYTES_MAX) {
+    else if (job.replies.reduce((sum, { length }) => sum + length, 0) <= RECEIPT_REPLY_BYTES_MAX) {
       writeReceipt(
         to,
         undefined,
         false,
-        encodeAnswers(node.quorum.hybridClock.last, job.answers, ANSWERS_MEMORY),
+        encodeReplies(node.quorum.hybridClock.last, job.replies, REPLY_BUFFER),
         undefined,
       );
     }
@@ -106,31 +111,32 @@ const writeReceipt: ModifyDone<FieldWriter> = (to, failure, applied, previous, o
     writeReply(to, { failure, applied, previous, object });
 };
 
-function updateJob({ address, again, asked, change }: Modification, answer: Answer): UpdateJob<Answer> {
-  const job = new UpdateJob(address, change, answer, (reply, failure, applied, previous, object) =>
+function updateJob({ address, isRetry, acceptedAt, change }: Modification, respond: Respond): UpdateJob<Respond> {
+  const job = new UpdateJob(address, change, respond, (reply, failure, applied, previous, object) =>
     reply({ failure, applied, previous, object, isWritten: true }),
   );
-  if (again) job.ranSince = asked;
+  if (isRetry) job.ranSince = acceptedAt;
   return job;
 }
 
 function commandsJob(
-  { quorum, longAnswers }: RoutingDependencies,
+  { quorum, deferredReplies }: RoutingDependencies,
   address: Address,
   commands: readonly Buffer[],
-  answer: Answer,
+  respond: Respond,
 ): CommandsJob {
-  let reply = answer;
-  const job = new CommandsJob(address, commands, (failure, answers, object) => {
+  let reply = respond;
+  const job = new CommandsJob(address, commands, (failure, replies, object) => {
     // A request can no longer be declined once its origin waits for a slow reply.
-    if (failure !== undefined) return reply(bareReply(failure === NOT_LEADER && reply !== answer ? KEY_BUSY : failure));
-    const previous = longAnswers.short(encodeAnswers(quorum.hybridClock.last, answers, ANSWERS_MEMORY));
-    if (previous === undefined) return reply(bareReply({ code: 'OutcomeUnknown', reason: NO_ROOM_FOR_ANSWERS }));
-    const isShort = object !== undefined && object.length <= OBJECT_ANSWERED_MAX && newestKind(object) !== LARGE;
+    if (failure !== undefined)
+      return reply(bareReply(failure === NOT_LEADER && reply !== respond ? KEY_BUSY : failure));
+    const previous = deferredReplies.inlineOrHandle(encodeReplies(quorum.hybridClock.last, replies, REPLY_BUFFER));
+    if (previous === undefined) return reply(bareReply({ code: 'OutcomeUnknown', reason: TOO_MANY_LARGE_REPLIES }));
+    const isShort = object !== undefined && object.length <= REPLY_OBJECT_BYTES_MAX && newestKind(object) !== LARGE;
     reply({ failure, applied: false, previous, object: isShort ? object : undefined });
   });
   job.onSlow = () => {
-    reply = longAnswers.later(answer);
+    reply = deferredReplies.defer(respond);
   };
   return job;
 }
@@ -141,8 +147,8 @@ function commandsJob(
  */
 export function acceptsForwarded(node: PlacementDependencies, address: Address): boolean {
   const placement = placementOf(node, address);
-  const { targets, n, ownPlace } = placement;
-  const role = ownPlace < 0 ? undefined : roleAt(placement, ownPlace);
+  const { targets, n, ownPosition } = placement;
+  const role = ownPosition < 0 ? undefined : roleAt(placement, ownPosition);
   if (role === 'primary' || role === 'retiring') return true;
-  return node.keyspaces.ofRow(address).sloppy && ownPlace >= n && firstReachable(targets, n) === undefined;
+  return node.keyspaces.ofRow(address).sloppy && ownPosition >= n && firstReachable(targets, n) === undefined;
 }

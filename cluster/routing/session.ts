@@ -1,24 +1,24 @@
 /**
- * HOT PATH. What one client connection asks of its node. Operations on one key take effect in the order of the calls,
- * those on different keys run side by side.
+ * HOT PATH. The key operations of one client connection. Operations on the same key take effect in call order; those on
+ * different keys run concurrently.
  *
- * Puts that this node coordinates, and gets after them, keep their order by themselves: the own replica takes them in
- * order, a put covers what came before it, and frames to a peer arrive in order. What runs elsewhere (forwarded) or takes
- * two steps (read-modify-write) holds back whatever this session asks of the same key until it has ended (`client-order.ts`).
+ * Locally coordinated puts, and gets after them, need no queue: the local replica applies them in order, each put
+ * supersedes the previous one, and frames to a peer arrive in order. A forwarded operation or read-modify-write blocks
+ * the session's later operations on its key until it ends (`client-order.ts`).
  */
 
 import type { CommandRequest } from '../collections/key-command.js';
 import type { QueuePosition } from '../executor/executor.js';
 import type { Job, JobClient } from '../executor/job.js';
-import { CommandsJob, type PortableProgram, ProgramJob, UpdateJob } from '../executor/jobs.js';
+import { CommandsJob, type ForwardableProgram, ProgramJob, UpdateJob } from '../executor/jobs.js';
 import type {
   ClientPut,
   CommandDone,
   Keys,
-  LongRead,
+  LargeRead,
   ModifyDone,
   PutsDone,
-  RunWithin,
+  TransactionBody,
   WriteDone,
 } from '../executor/keys.js';
 import { TICK_ATOMIC_WRITES_MAX, TICK_WRITES_MAX } from '../executor/limits.js';
@@ -27,29 +27,29 @@ import type { StrictKeys } from '../executor/strict-keys.js';
 import type { Failure } from '../failure.js';
 import type { Target } from '../placement/target.js';
 import type { QuorumDependencies } from '../quorum/dependencies.js';
-import { GetOperation, type ReadDone, readAlone } from '../quorum/get.js';
-import { GetsTogether } from '../quorum/get-together.js';
+import { GetOperation, type ReadDone, readLocally } from '../quorum/get.js';
 import { isPrimary, leaderOf, placementOf } from '../quorum/key-placement.js';
+import { putLocally } from '../quorum/local-put.js';
+import { MultiGet } from '../quorum/multi-get.js';
 import { afterAll } from '../quorum/outcome.js';
-import { putAlone } from '../quorum/put-alone.js';
 import { replicate, replicateLoaded, replicateSeparately } from '../quorum/replicate.js';
 import type { Policy, ReplicateDone, RowPut } from '../quorum/row-put.js';
 import type { Databases } from '../replicated-config/databases/databases.js';
 import { Address } from '../ring/address.js';
-import type { Change } from '../updates/change.js';
+import type { Update } from '../updates/update.js';
 import type { ObjectBytes } from '../versioning/codec.js';
 import { newestKind, type Written } from '../versioning/encoded.js';
 import { LARGE } from '../versioning/kinds.js';
 import type { VersionVector } from '../versioning/object.js';
-import type { KeysExpected } from '../wire/messages.js';
-import { ClientChanges } from './client-changes.js';
-import { type ClientOrder, heldKey, heldKeys, ReadUnderWay } from './client-order.js';
+import type { KeyPrefetcher } from '../wire/messages.js';
+import { type ClientOrder, orderingKey, orderingKeys, PendingRead } from './client-order.js';
+import { ClientUpdates } from './client-updates.js';
 import type { RoutingDependencies } from './dependencies.js';
 import { ForwardOperation } from './forward.js';
-import type { GetOrPut } from './forwarded.js';
+import type { GetOrPut } from './forward-message.js';
 import { LastWrites } from './last-writes.js';
 import type { RequestBatcher } from './request-batcher.js';
-import { type Done, StrictLine } from './strict-line.js';
+import { type Done, StrictQueue } from './strict-queue.js';
 
 export interface SessionDependencies extends RoutingDependencies {
   readonly batcher: RequestBatcher;
@@ -60,20 +60,20 @@ export interface SessionDependencies extends RoutingDependencies {
 export class Session implements Keys, JobClient {
   uncommittedJobs = 0;
   readonly #node: QuorumDependencies;
-  readonly #changes: ClientChanges;
+  readonly #updates: ClientUpdates;
   readonly #order: ClientOrder<unknown>;
   readonly #lastWrites = new LastWrites();
-  #strictLine: StrictLine | undefined;
-  /** Of plain puts. */
+  #strictQueue: StrictQueue | undefined;
+  /** The write policy for plain puts. */
   readonly #policy: Policy = {
     reusesMemory: true,
-    elsewhere: (rows, storeFailure, done) => this.#putElsewhere(rows, storeFailure, done),
+    onStoreFailure: (rows, storeFailure, done) => this.#putElsewhere(rows, storeFailure, done),
   };
 
   constructor(private readonly routing: SessionDependencies) {
     this.#node = routing.quorum;
-    this.#changes = new ClientChanges(routing.batcher);
-    this.#order = this.#changes.order;
+    this.#updates = new ClientUpdates(routing.batcher);
+    this.#order = this.#updates.order;
   }
 
   get missing(): undefined {
@@ -84,11 +84,11 @@ export class Session implements Keys, JobClient {
     return false;
   }
 
-  givesUp(): void {
-    throw new Error('only who lacks keys of a transaction can give up');
+  abortRun(): void {
+    throw new Error('only a transaction that is missing keys can abort');
   }
 
-  runsAlone(): true {
+  requireOwnBatch(): true {
     return true;
   }
 
@@ -96,9 +96,9 @@ export class Session implements Keys, JobClient {
     return undefined;
   }
 
-  /** Is told the keys of several requests that arrived together. */
-  get ahead(): KeysExpected {
-    return this.#node.replica.ahead;
+  /** Prefetches the keys of pipelined requests. */
+  get prefetcher(): KeyPrefetcher {
+    return this.#node.replica.prefetcher;
   }
 
   /** The wall-clock time in ms that decides which values have expired. */
@@ -106,18 +106,18 @@ export class Session implements Keys, JobClient {
     return this.#node.world.clock.nowMs();
   }
 
-  /** The stored database that clients mean by `number` now. All operations use stored databases. */
+  /** Maps a client-visible database number to its stored database, which all other methods expect. */
   storedDatabase(number: number): number {
     return this.routing.databases.stored(number);
   }
 
-  /** The address of a key, whose bytes these are, in a stored database. */
+  /** `db` is a stored database. */
   addressOf(db: number, key: Buffer): Address {
     return Address.of(db, key, this.#node.routes.partitionCount);
   }
 
   /** Whether this node is the whole cluster, so that a job can lock further keys like this one without waiting. */
-  locksAtOnce(address: Address): boolean {
+  locksImmediately(address: Address): boolean {
     return placementOf(this.#node, address).targets.length === 1 && !this.#isStrict(address);
   }
 
@@ -125,12 +125,12 @@ export class Session implements Keys, JobClient {
     return this.routing.executor.soleLeader(keys);
   }
 
-  /** See `Address.ofUsual`. */
-  usualAddressOf(db: number, key: Buffer): Address {
-    return Address.ofUsual(db, key, this.#node.routes.partitionCount);
+  /** See `Address.intern`. */
+  internedAddressOf(db: number, key: Buffer): Address {
+    return Address.intern(db, key, this.#node.routes.partitionCount);
   }
 
-  /** Reads a key. `done` gets `state` back. It may be called during this call. */
+  /** Reads a key, and passes `state` through to `done`, which may be called synchronously. */
   get<T>(address: Address, state: T, done: ReadDone<T>): void {
     if (this.#isStrict(address)) {
       this.#strict.get(address, state, done);
@@ -140,35 +140,35 @@ export class Session implements Keys, JobClient {
     const keyspace = this.#node.keyspaces.ofRow(address);
     const placement = this.#node.routes.placement(address.partition, keyspace.n);
     if (placement.isPrimary) {
-      if ((keyspace.r === 1 || placement.n === 1) && this.#node.leads.areAllWhole) {
-        // The own replica alone answers, in order.
-        const object = readAlone(this.#node, address);
+      if ((keyspace.r === 1 || placement.n === 1) && this.#node.leaders.areAllCaughtUp) {
+        // Fast path: a synchronous local read needs no order tracking.
+        const object = readLocally(this.#node, address);
         if (object !== undefined) {
           done(state, undefined, object ?? undefined);
           return;
         }
       }
-      const reading = new GetUnderWay(this.#order, heldKey(address), state, done);
-      this.#order.readBegins(reading);
+      const reading = new PendingGet(this.#order, orderingKey(address), state, done);
+      this.#order.beginRead(reading);
       new GetOperation(this.#node, address, reading, endReading, keyspace, placement).start();
       return;
     }
     this.#forward({ kind: 'get', address }, state, done);
   }
 
-  /** Reads several keys. Each other replica is asked once for all keys that it shall read (`get-together.ts`). */
-  getTogether(addresses: readonly Address[], done: ReadDone<number>): void {
+  /** Reads several keys, with one request per remote replica (`multi-get.ts`). */
+  getMany(addresses: readonly Address[], done: ReadDone<number>): void {
     const { keyspaces, replica, routes } = this.#node;
-    for (const address of addresses) replica.ahead.expectRow(address);
-    replica.ahead.fetchToRead();
-    const together = new GetsTogether<GetUnderWay<number>>(this.#node, endReading);
+    for (const address of addresses) replica.prefetcher.expectRow(address);
+    replica.prefetcher.fetchToRead();
+    const together = new MultiGet<PendingGet<number>>(this.#node, endReading);
     for (let index = 0; index < addresses.length; index++) {
       const address = addresses[index];
       const keyspace = keyspaces.ofRow(address);
       const placement = routes.placement(address.partition, keyspace.n);
-      const reading = new GetUnderWay(this.#order, heldKey(address), index, done);
+      const reading = new PendingGet(this.#order, orderingKey(address), index, done);
       const isFree = this.#order.isEmpty && this.uncommittedJobs === 0 && !this.#isStrict(address);
-      if (isFree && together.takes(address, keyspace, placement, reading)) this.#order.readBegins(reading);
+      if (isFree && together.tryAdd(address, keyspace, placement, reading)) this.#order.beginRead(reading);
       else this.get(address, index, done);
     }
     together.start();
@@ -179,26 +179,27 @@ export class Session implements Keys, JobClient {
     return strict.isOn && strict.covers(address);
   }
 
-  get #strict(): StrictLine {
-    this.#strictLine ??= new StrictLine(this.routing.strict, (wanted, run, done) =>
+  get #strict(): StrictQueue {
+    this.#strictQueue ??= new StrictQueue(this.routing.strict, (wanted, run, done) =>
       this.#transact(wanted, run, done, true, true),
     );
-    return this.#strictLine;
+    return this.#strictQueue;
   }
 
-  // V8 keeps the arguments of a function with closures on the heap, which costs too much for every request.
+  // Separate from `get`, because V8 heap-allocates the arguments that a closure captures, which would slow down every
+  // request.
 
   #getWaits<T>(address: Address, state: T, done: ReadDone<T>): boolean {
-    const again = (): void => this.get(address, state, done);
-    // The replica does not have this client's writes in the tick's batch yet.
+    const retry = (): void => this.get(address, state, done);
+    // This client's writes in the current tick's batch have not reached the replica yet, so wait for the lock.
     return (
-      this.#order.waits(heldKey(address), again) || (this.uncommittedJobs > 0 && this.#waitsForLock(address, again))
+      this.#order.waits(orderingKey(address), retry) || (this.uncommittedJobs > 0 && this.#waitsForLock(address, retry))
     );
   }
 
   /**
-   * Writes a value (or a tombstone). `context`: what the writer has seen, so that it is superseded; undefined: all that
-   * the coordinator has. `written.value` is copied before the call returns or must not change until `done`.
+   * Writes a value or tombstone that supersedes the versions in `context`, or all of the coordinator's versions if that
+   * is undefined. `written.value` is not always copied, so it must not change until `done`.
    */
   put<T>(address: Address, context: VersionVector | undefined, written: Written, state: T, done: WriteDone<T>): void {
     this.#lastWrites.note(address);
@@ -212,7 +213,7 @@ export class Session implements Keys, JobClient {
     const placement = this.#node.routes.placement(address.partition, keyspace.n);
     if (placement.isPrimary) {
       if (placement.n === 1 && context === undefined) {
-        const record = putAlone(this.#node, placement, keyspace, address, written);
+        const record = putLocally(this.#node, placement, keyspace, address, written);
         if (record !== undefined) {
           done(state, undefined, record);
           return;
@@ -229,79 +230,78 @@ export class Session implements Keys, JobClient {
   }
 
   #putWaits<T>({ address, context, written }: ClientPut, state: T, done: WriteDone<T>): boolean {
-    const again = (): void => this.put(address, context, written, state, done);
-    return this.#order.waitsToWrite(heldKey(address), again) || this.#waitsForLock(address, again);
+    const retry = (): void => this.put(address, context, written, state, done);
+    return this.#order.waitsToWrite(orderingKey(address), retry) || this.#waitsForLock(address, retry);
   }
 
   /** Whether a batch has locked the key at this node. The session's later operations on the key wait too. */
-  #waitsForLock(address: Address, again: () => void): boolean {
+  #waitsForLock(address: Address, retry: () => void): boolean {
     const isHeld = this.routing.table.waits(address, () => {
-      this.#order.holdWith(heldKey(address), again);
-      this.#order.release(heldKey(address));
+      this.#order.holdWith(orderingKey(address), retry);
+      this.#order.release(orderingKey(address));
     });
-    if (isHeld) this.#order.hold(heldKey(address));
+    if (isHeld) this.#order.hold(orderingKey(address));
     return isHeld;
   }
 
   #forwardPut<T>({ address, context, written }: ClientPut, state: T, done: WriteDone<T>, storeFailure?: Failure): void {
-    const asked = this.#node.hybridClock.next();
-    this.#forward({ kind: 'put', address, context, written, asked }, state, done, storeFailure);
+    const acceptedAt = this.#node.hybridClock.next();
+    this.#forward({ kind: 'put', address, context, written, acceptedAt }, state, done, storeFailure);
   }
 
   /**
    * Writes several rows, as `put` does one. Those that this node coordinates are written together (`replicate.ts`).
    * `done` is called once all are written, or have failed, with the first failure.
    */
-  putTogether(rows: readonly ClientPut[], done: PutsDone): void {
-    const { ahead } = this.#node.replica;
-    const here: RowPut[] = [];
+  putMany(rows: readonly ClientPut[], done: PutsDone): void {
+    const { prefetcher } = this.#node.replica;
+    const localRows: RowPut[] = [];
     for (const { address, context, written } of rows) {
       this.#lastWrites.note(address);
       if (!isPrimary(this.#node, address) || this.#isStrict(address)) continue;
-      here.push({ address, context, written: [written] });
-      ahead.expectRow(address);
+      localRows.push({ address, context, written: [written] });
+      prefetcher.expectRow(address);
     }
-    ahead.fetch();
-    const isFree = here.length === rows.length && this.#order.isIdle;
-    if (isFree && !this.#areTaken(rows) && replicateLoaded(this.#node, here, this.#policy, done)) return;
-    void this.#putInTurn(rows, here, done);
+    prefetcher.fetch();
+    const isFree = localRows.length === rows.length && this.#order.isIdle;
+    if (isFree && !this.#isAnyLocked(rows) && replicateLoaded(this.#node, localRows, this.#policy, done)) return;
+    void this.#putInOrder(rows, localRows, done);
   }
 
-  /** Whether a transaction has one of the keys. */
-  #areTaken(rows: readonly ClientPut[]): boolean {
+  #isAnyLocked(rows: readonly ClientPut[]): boolean {
     const { table } = this.routing;
     return !table.isEmpty && rows.some(({ address }) => table.isLocked(address.name));
   }
 
-  /** `here`: those rows of which this node is a primary. */
-  async #putInTurn(rows: readonly ClientPut[], here: readonly RowPut[], done: PutsDone): Promise<void> {
-    const held = new Set(rows.map(({ address }) => heldKey(address)));
+  /** `localRows` are the rows for which this node is a primary. */
+  async #putInOrder(rows: readonly ClientPut[], localRows: readonly RowPut[], done: PutsDone): Promise<void> {
+    const held = new Set(rows.map(({ address }) => orderingKey(address)));
     await this.#order.holdAll([...held]);
-    // While a transaction has one of the keys, each row waits for its own turn.
-    const together = this.#areTaken(rows) ? [] : here;
+    // If any key is locked, write the rows separately, so that each waits only for its own lock.
+    const together = this.#isAnyLocked(rows) ? [] : localRows;
     const ours = new Set(together.map(({ address }) => address));
-    const apart = rows.filter(({ address }) => !ours.has(address));
-    const ended = afterAll(apart.length + (together.length > 0 ? 1 : 0), (failure) => {
+    const separate = rows.filter(({ address }) => !ours.has(address));
+    const ended = afterAll(separate.length + (together.length > 0 ? 1 : 0), (failure) => {
       done(failure);
       for (const key of held) this.#order.release(key);
     });
     const within = new Session(this.routing);
-    for (const { address, context, written } of apart) {
+    for (const { address, context, written } of separate) {
       within.put(address, context, written, undefined, (_state, failure) => ended(failure));
     }
     if (together.length > 0) replicate(this.#node, together, within.#policy, ended);
   }
 
-  /** Read-modify-write, at the lead of the key. */
-  modify<T>(address: Address, change: Change, state: T, done: ModifyDone<T>): void {
+  /** Runs a read-modify-write at the key's leader. */
+  modify<T>(address: Address, change: Update, state: T, done: ModifyDone<T>): void {
     this.#lastWrites.note(address);
     if (this.#isStrict(address)) this.#strict.modify(address, change, state, done);
     else if (!this.#mayRunNow(address) || !this.#runsNow(new UpdateJob(address, change, state, done), address)) {
-      this.#changes.modify(address, change, state, done);
+      this.#updates.modify(address, change, state, done);
     }
   }
 
-  elementsSeen(address: Address): VersionVector {
+  elementsClock(address: Address): VersionVector {
     return this.#node.replica.elements.clock(address);
   }
 
@@ -315,23 +315,27 @@ export class Session implements Keys, JobClient {
     return undefined;
   }
 
-  command(address: Address, request: CommandRequest, done: CommandDone, read?: LongRead): void {
+  command(address: Address, request: CommandRequest, done: CommandDone, read?: LargeRead): void {
     this.#lastWrites.note(address);
     if (this.#isStrict(address)) this.#strict.command(address, request, done);
-    else if (read?.isNext === true || !this.#mayRunNow(address) || !this.#commandRunsNow(address, request, done)) {
-      this.#changes.command(address, request, done, read);
+    else if (
+      read?.isContinuation === true ||
+      !this.#mayRunNow(address) ||
+      !this.#commandRunsNow(address, request, done)
+    ) {
+      this.#updates.command(address, request, done, read);
     }
   }
 
   /** Whether this node is the key's only replica, and no earlier request of the client on the key waits. */
   #mayRunNow(address: Address): boolean {
     const order = this.#order;
-    return placementOf(this.#node, address).written === 1 && (order.isIdle || order.isWritable(heldKey(address)));
+    return placementOf(this.#node, address).written === 1 && (order.isIdle || order.isWritable(orderingKey(address)));
   }
 
   #commandRunsNow(address: Address, request: CommandRequest, done: CommandDone): boolean {
     if ('argumentCount' in request && request.argumentCount > TICK_WRITES_MAX) return false;
-    return this.#runsNow(new CommandsJob(address, [request], (failure, answers) => done(failure, answers[0])), address);
+    return this.#runsNow(new CommandsJob(address, [request], (failure, replies) => done(failure, replies[0])), address);
   }
 
   #runsNow(job: Job, address: Address): boolean {
@@ -339,13 +343,13 @@ export class Session implements Keys, JobClient {
     return this.routing.executor.runNow(job, address) === 'run';
   }
 
-  /** The keys of a turn stand behind earlier operations of this session, and hold back its later ones. */
+  /** Runs a transaction after this session's earlier operations on its keys, and blocks later ones until it ends. */
   transact(
     wanted: readonly WantedKey[],
-    run: RunWithin,
+    run: TransactionBody,
     done: Done,
     mayNeedMore = false,
-    portable?: PortableProgram,
+    portable?: ForwardableProgram,
   ): void {
     for (const { address } of wanted) this.#lastWrites.note(address);
     const isStrict = wanted.some(({ address, isGuess }) => isGuess !== true && this.#isStrict(address));
@@ -355,11 +359,11 @@ export class Session implements Keys, JobClient {
 
   #transact(
     wanted: readonly WantedKey[],
-    run: RunWithin,
+    run: TransactionBody,
     done: Done,
     mayNeedMore: boolean,
     isStrict: boolean,
-    portable?: PortableProgram,
+    portable?: ForwardableProgram,
   ): void {
     const { executor } = this.routing;
     const order = this.#order;
@@ -371,43 +375,46 @@ export class Session implements Keys, JobClient {
     job.client = this;
     job.mayNeedMore = mayNeedMore;
     job.isStrict = isStrict;
-    job.portable = portable;
+    job.forwardable = portable;
     const isReplicated = wanted.length > 0 && placementOf(this.#node, wanted[0].address).written > 1;
     const mayRunNow = !isStrict && !isReplicated && wanted.length <= TICK_ATOMIC_WRITES_MAX;
-    const isFree = mayRunNow && (order.isIdle || order.placeAfter(heldKeys(wanted, mayNeedMore)) === 'anywhere');
+    const isFree = mayRunNow && (order.isIdle || order.positionAfter(orderingKeys(wanted, mayNeedMore)) === 'anywhere');
     const ran = isFree ? executor.runNow(job, wanted[0]?.address) : 'no';
     if (ran === 'run') return;
-    const held = heldKeys(wanted, mayNeedMore);
-    release = () => order.turnEnded(held);
+    const held = orderingKeys(wanted, mayNeedMore);
+    release = () => order.endTransaction(held);
     // Later jobs cannot queue behind a paused one, so they wait for its end.
     if (ran === 'paused') {
-      order.turnBegins(held, undefined);
+      order.beginTransaction(held, undefined);
       return;
     }
     const submit = (after: QueuePosition | undefined): void =>
-      order.turnBegins(held, executor.submitProgram(job, after));
+      order.beginTransaction(held, executor.submitProgram(job, after));
     const unloaded = isStrict ? [] : job.keys.filter(({ address }) => this.#mayWaitUnsent(address));
-    const place = unloaded.length > 0 ? undefined : order.placeAfter(held);
+    const position = unloaded.length > 0 ? undefined : order.positionAfter(held);
     // If it queued behind earlier jobs, so would all later ones, and a busy client would never return to the tick's batch.
     const retries = mayRunNow && !isFree && wanted.length > 0;
-    if (place !== undefined && !retries) {
-      submit(place === 'anywhere' ? undefined : place);
+    if (position !== undefined && !retries) {
+      submit(position === 'anywhere' ? undefined : position);
       return;
     }
     void order.holdAll(held).then(async () => {
       if (unloaded.length > 0) await Promise.all(unloaded.map(({ address }) => this.#loaded(address)));
       const ranLate = retries ? executor.runNow(job, wanted[0].address) : 'no';
       if (ranLate === 'no') return submit(undefined);
-      order.turnBegins(held, undefined);
+      order.beginTransaction(held, undefined);
       if (ranLate === 'paused') return;
       release = undefined;
-      order.turnEnded(held);
+      order.endTransaction(held);
     });
   }
 
   readonly #unlocked = (): Keys => new Session(this.routing);
 
-  /** Whether puts of this session may wait for the key to be loaded. They must be sent before another node gives the key to a transaction. */
+  /**
+   * Whether this session may have puts waiting for the key to load. They must be sent before a remote leader locks the
+   * key for a transaction.
+   */
   #mayWaitUnsent(address: Address): boolean {
     const node = this.#node;
     if (!node.replica.isLoading(address) || !isPrimary(node, address)) return false;
@@ -423,21 +430,24 @@ export class Session implements Keys, JobClient {
     return this.#lastWrites.all();
   }
 
-  /** This node has written nothing of the rows. Each tries again by itself, and then another node runs it, in its turn. */
+  /**
+   * Handles a local store failure that wrote nothing. Retries each row separately, then forwards it to another
+   * coordinator, preserving per-key order.
+   */
   #putElsewhere(rows: readonly RowPut[], storeFailure: Failure, done: ReplicateDone): void {
     if (rows.length > 1) {
       replicateSeparately(this.#node, rows, this.#policy, done);
       return;
     }
     const { address, context, written } = rows[0];
-    if (this.#order.waits(heldKey(address), () => this.#putElsewhere(rows, storeFailure, done))) return;
+    if (this.#order.waits(orderingKey(address), () => this.#putElsewhere(rows, storeFailure, done))) return;
     const ended: WriteDone<undefined> = (_state, failure, object) => done(failure, object ? [object] : []);
     this.#forwardPut({ address, context, written: written[0] }, undefined, ended, storeFailure);
   }
 
-  /** `storeFailure`: why this node can't coordinate, although it should. */
+  /** `storeFailure` is set if this node would have coordinated but its store failed. */
   #forward<T>(request: GetOrPut, state: T, done: ReadDone<T>, storeFailure?: Failure): void {
-    const held = heldKey(request.address);
+    const held = orderingKey(request.address);
     this.#order.hold(held);
     const operation = new ForwardOperation(this.routing, request, ({ failure, object }) => {
       done(state, failure, object);
@@ -448,7 +458,7 @@ export class Session implements Keys, JobClient {
   }
 }
 
-class GetUnderWay<T> extends ReadUnderWay {
+class PendingGet<T> extends PendingRead {
   constructor(
     readonly order: ClientOrder<unknown>,
     held: string,
@@ -459,7 +469,7 @@ class GetUnderWay<T> extends ReadUnderWay {
   }
 }
 
-function endReading<T>(reading: GetUnderWay<T>, failure: Failure | undefined, object: ObjectBytes | undefined): void {
+function endReading<T>(reading: PendingGet<T>, failure: Failure | undefined, object: ObjectBytes | undefined): void {
   reading.done(reading.state, failure, object);
-  reading.order.readEnded(reading);
+  reading.order.endRead(reading);
 }

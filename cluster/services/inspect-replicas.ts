@@ -9,49 +9,49 @@ import type { Replica } from '../storage/replica/replica.js';
 import { decodeObject } from '../versioning/codec.js';
 import { objectLength } from '../versioning/encoded.js';
 import { join, type VersionedObject } from '../versioning/object.js';
-import { type CallFault, getFrom } from '../wire/peer-calls.js';
+import { type CallError, getFrom } from '../wire/peer-calls.js';
 
 /**
  * Why a node's object is unknown. `refused`: after a long downtime the node has not validated its data yet. `failed`: the local store
  * could not read it.
  */
-export type ReplicaFault = CallFault | 'failed';
+export type ReplicaError = CallError | 'failed';
 
 /** One node's response. */
-export interface Copy {
+export interface ReplicaState {
   readonly id: NodeId;
   readonly role: Role;
-  /** Undefined: the node holds nothing. */
-  readonly held: VersionedObject | undefined | ReplicaFault;
+  /** Undefined if the node does not have the key. */
+  readonly held: VersionedObject | undefined | ReplicaError;
 }
 
 /** Primaries come first. Never rejects. */
-export function inspectReplicas(node: PlacementDependencies, address: Address): Promise<Copy[]> {
+export function inspectReplicas(node: PlacementDependencies, address: Address): Promise<ReplicaState[]> {
   const placement = node.routes.placement(address.partition, node.keyspaces.ofRow(address).n);
-  const asked = placement.targets.map(async (target, place): Promise<Copy> => {
+  const pending = placement.targets.map(async (target, position): Promise<ReplicaState> => {
     const held = await heldBy(target, node.replica, address);
-    return { id: target.id, role: roleAt(placement, place), held };
+    return { id: target.id, role: roleAt(placement, position), held };
   });
-  return Promise.all(asked);
+  return Promise.all(pending);
 }
 
 /** The merge of all objects, which every replica should hold. Undefined if no node holds anything. */
-export function unionOf(copies: readonly Copy[]): VersionedObject | undefined {
-  return copies.reduce<VersionedObject | undefined>((union, { held }) => {
+export function unionOf(replicas: readonly ReplicaState[]): VersionedObject | undefined {
+  return replicas.reduce<VersionedObject | undefined>((union, { held }) => {
     if (held === undefined || typeof held === 'string') return union;
     return union === undefined ? held : join(union, held);
   }, undefined);
 }
 
-async function heldBy({ peer }: Target, replica: Replica, address: Address): Promise<Copy['held']> {
+async function heldBy({ peer }: Target, replica: Replica, address: Address): Promise<ReplicaState['held']> {
   if (peer === undefined && !replica.serves(address.partition)) return 'refused';
   if (peer === undefined) return readLocal(replica, address);
-  const answer = await getFrom(peer, address, 0);
-  if (answer === 'nothing' || answer === 'same') return undefined;
-  return typeof answer === 'string' ? answer : decodeObject(answer);
+  const response = await getFrom(peer, address, 0);
+  if (response === 'nothing' || response === 'same') return undefined;
+  return typeof response === 'string' ? response : decodeObject(response);
 }
 
-function readLocal(replica: Replica, address: Address): Promise<Copy['held']> {
+function readLocal(replica: Replica, address: Address): Promise<ReplicaState['held']> {
   return new Promise((resolve) => {
     // A copy: the record may change while the other nodes are read.
     const take = (object: Buffer | undefined) =>

@@ -1,2 +1,2 @@
 /** How often `WAIT` polls the replicas. */
-export const HELD_PAUSE_MS = 20;
+export const WAIT_POLL_MS = 20;

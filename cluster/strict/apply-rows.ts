@@ -1,51 +1,51 @@
-/** Brings rows that are decided to all nodes that are to hold them. */
+/** Sends committed rows to all nodes that should store them. */
 
 import { addTo } from '../bytes/add-to.js';
 import type { FinalRow } from '../quorum/write-all.js';
 import type { NodeId } from '../ring/ring.js';
-import type { ByPlace, RowsToApply } from './questions.js';
-import { placementOf, placeOf, type StrictNode, writtenOf } from './strict-node.js';
-import { Agreements, idsOf, type StrictPlace, type Terms } from './terms.js';
+import { Agreements, type EpochConfig, idsOf, type StrictGroup } from './epoch-config.js';
+import type { ByGroup, RowsToApply } from './queries.js';
+import { groupOf, placementOf, type StrictNode, writeTargetsOf } from './strict-node.js';
 
-interface Around {
-  /** They get the rows of their places, and hear of the end if there are none. */
-  readonly leads?: ByPlace<NodeId>;
-  /** Is told each node that has not confirmed its rows. */
-  readonly missed?: (id: NodeId) => void;
+interface ApplyOptions {
+  /** Each leader receives its groups' rows, or an empty request that signals the end of the transaction. */
+  readonly leaders?: ByGroup<NodeId>;
+  /** Called for each node that does not acknowledge its rows. */
+  readonly onMissed?: (id: NodeId) => void;
 }
 
 /** Resolves to true once a majority of the voters of each row has synced it. */
 export async function applyRows(
   node: StrictNode,
-  terms: ByPlace<Terms>,
+  configs: ByGroup<EpochConfig>,
   all: RowsToApply,
-  { leads, missed }: Around = {},
+  { leaders, onMissed }: ApplyOptions = {},
 ): Promise<boolean> {
-  const byPlace = new Map<StrictPlace, FinalRow[]>();
-  for (const row of all.rows) addTo(byPlace, placeOf(node, row.address), row);
-  const written = [...terms].filter(([place]) => byPlace.has(place));
-  // Nodes differ in the N of a key.
-  if (written.length < byPlace.size) return false;
-  const byNode = new Map<NodeId, StrictPlace[]>(Array.from(leads?.values() ?? [], (id) => [id, []]));
-  for (const [place, { voters }] of written) {
-    const ids = new Set([...idsOf(voters), ...writtenOf(node, place), leads?.get(place)]);
-    for (const id of ids) if (id !== undefined) addTo(byNode, id, place);
+  const byGroup = new Map<StrictGroup, FinalRow[]>();
+  for (const row of all.rows) addTo(byGroup, groupOf(node, row.address), row);
+  const written = [...configs].filter(([group]) => byGroup.has(group));
+  // A row without a configuration means that nodes disagree on its key's N.
+  if (written.length < byGroup.size) return false;
+  const byNode = new Map<NodeId, StrictGroup[]>(Array.from(leaders?.values() ?? [], (id) => [id, []]));
+  for (const [group, { voters }] of written) {
+    const ids = new Set([...idsOf(voters), ...writeTargetsOf(node, group), leaders?.get(group)]);
+    for (const id of ids) if (id !== undefined) addTo(byNode, id, group);
   }
-  const rowsOf = (places: readonly StrictPlace[]): FinalRow[] => places.flatMap((place) => byPlace.get(place) ?? []);
+  const rowsOf = (groups: readonly StrictGroup[]): FinalRow[] => groups.flatMap((group) => byGroup.get(group) ?? []);
   const synced = new Agreements();
-  await node.calls.gather(
-    node.questions.apply,
-    Array.from(byNode, ([id, places]) => [id, places.length === byPlace.size ? all : { ...all, rows: rowsOf(places) }]),
+  await node.rpc.gather(
+    node.queries.apply,
+    Array.from(byNode, ([id, groups]) => [id, groups.length === byGroup.size ? all : { ...all, rows: rowsOf(groups) }]),
     (reply, id) => {
-      const places = byNode.get(id) ?? [];
-      if (reply !== undefined) for (const place of places) synced.add(place, reply.from);
+      const groups = byNode.get(id) ?? [];
+      if (reply !== undefined) for (const group of groups) synced.add(group, reply.from);
       else {
-        missed?.(id);
-        const held = id === node.self ? [] : places.filter((place) => placementOf(node, place).isPrimary);
+        onMissed?.(id);
+        const held = id === node.self ? [] : groups.filter((group) => placementOf(node, group).isPrimary);
         for (const { address } of rowsOf(held)) node.hints.note(id, address);
       }
     },
-    () => synced.areEnough(written),
+    () => synced.haveMajorities(written),
   );
-  return synced.areEnough(written);
+  return synced.haveMajorities(written);
 }

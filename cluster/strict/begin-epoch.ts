@@ -1,144 +1,144 @@
 /**
- * A lead begins an epoch, for many places at once.
+ * A leader starts a new epoch for many replication groups at once, in two phases:
  *
  * ```
- *   promise ──> the voters     they take nothing of a lower epoch any more, and tell their terms and open votes
- *   install ──> the voters     the new terms. The open votes are those of the highest epoch that a majority has told of
+ *   promise ──> voters     they reject lower epochs from now on, and report their configuration and prepared writes
+ *   install ──> voters     the new configuration, with the prepared writes of the highest epoch that the majority reported
  * ```
  */
 
 import { addTo } from '../bytes/add-to.js';
 import type { NodeId } from '../ring/ring.js';
-import type { Reply } from './calls.js';
-import type { ByPlace, PlaceState, PlaceStates } from './questions.js';
-import { placementOf, type StrictNode, writtenOf } from './strict-node.js';
 import {
   Agreements,
+  type EpochConfig,
   idsOf,
   isMajority,
   nIn,
-  type StrictPlace,
-  type Terms,
-  type Vote,
-  type VoteId,
+  type PreparedWrite,
+  type PrepareId,
+  type StrictGroup,
   type Voters,
-} from './terms.js';
+} from './epoch-config.js';
+import type { ByGroup, GroupState, GroupStates } from './queries.js';
+import type { Reply } from './rpc.js';
+import { placementOf, type StrictNode, writeTargetsOf } from './strict-node.js';
 
 /** An epoch that a majority has installed. */
 export interface Epoch {
-  readonly terms: Terms;
-  /** Votes of earlier epochs of which the outcome is not known yet. */
-  readonly open: Map<VoteId, Vote>;
-  readonly committed: VoteId[];
-  /** The nodes that have installed it, each with its folder. */
+  readonly config: EpochConfig;
+  /** Prepared writes from earlier epochs whose outcome is still unknown. */
+  readonly open: Map<PrepareId, PreparedWrite>;
+  readonly committed: PrepareId[];
+  /** The nodes that have installed the epoch, with their data directory ids. */
   readonly installed: Map<NodeId, number>;
 }
 
-/** What a lead knows of a place before it asks. */
-export interface EpochWish {
-  readonly known: Terms | undefined;
-  /** Other voters, if no other epoch has come since the one that it knows. */
+/** A leader's input for starting an epoch in one replication group. */
+export interface EpochRequest {
+  readonly known: EpochConfig | undefined;
+  /** New voters, applied only if `known` is still the latest epoch. */
   readonly voters?: Voters | undefined;
 }
 
-/** Where voters come from. */
-export interface Founding {
-  /** Terms of a lower epoch are of a time before the keys of this N were last made strict. */
-  foundedAt(n: number): number;
-  /** Whether places without terms get their first voters. */
-  isFounding(n: number): boolean;
+/** Controls when replication groups get their initial voters. */
+export interface Bootstrap {
+  /** Returns when keys with this N last became strict. Configurations with a lower epoch are obsolete. */
+  bootstrappedAt(n: number): number;
+  /** Whether groups without a configuration may be assigned initial voters. */
+  isBootstrapping(n: number): boolean;
 }
 
-/** What the voters of a place have told. */
-interface Told {
-  terms: Terms | undefined;
-  open: Set<VoteId>;
-  readonly committed: Set<VoteId>;
-  readonly asked: Set<NodeId>;
+/** The merged promise responses for one replication group. */
+interface VoterReports {
+  config: EpochConfig | undefined;
+  open: Set<PrepareId>;
+  readonly committed: Set<PrepareId>;
+  readonly queried: Set<NodeId>;
 }
 
-/** The answer lacks the places that have no majority. Never rejects. */
+/** Returns the new epochs, omitting groups that reached no majority. Never rejects. */
 export async function beginEpoch(
   node: StrictNode,
-  founding: Founding,
-  wishes: ByPlace<EpochWish>,
-): Promise<ByPlace<Epoch>> {
-  const promises = new Promises(node, founding, wishes);
+  bootstrap: Bootstrap,
+  requests: ByGroup<EpochRequest>,
+): Promise<ByGroup<Epoch>> {
+  const promises = new Promises(node, bootstrap, requests);
   await promises.gather();
   const epochs = promises.epochs();
-  const byNode = new Map<NodeId, StrictPlace[]>();
-  for (const [place, { terms }] of epochs) for (const id of idsOf(terms.voters)) addTo(byNode, id, place);
-  const isInstalled = ({ terms, installed }: Epoch): boolean => isMajority(terms.voters, installed);
-  await node.calls.gather(
-    node.questions.install,
-    Array.from(byNode, ([id, places]) => [id, statesOf(epochs, places)]),
+  const byNode = new Map<NodeId, StrictGroup[]>();
+  for (const [group, { config }] of epochs) for (const id of idsOf(config.voters)) addTo(byNode, id, group);
+  const isInstalled = ({ config, installed }: Epoch): boolean => isMajority(config.voters, installed);
+  await node.rpc.gather(
+    node.queries.install,
+    Array.from(byNode, ([id, groups]) => [id, statesOf(epochs, groups)]),
     (reply) => {
-      for (const place of reply?.answer ?? [])
-        if (reply) epochs.get(place)?.installed.set(reply.from.id, reply.from.folder);
+      for (const group of reply?.answer ?? [])
+        if (reply) epochs.get(group)?.installed.set(reply.from.id, reply.from.dirId);
     },
     () => [...epochs.values()].every(isInstalled),
   );
   return new Map([...epochs].filter(([, epoch]) => isInstalled(epoch)));
 }
 
-/** What a voter has to install of these places. */
-export function statesOf(epochs: ByPlace<Epoch>, places: readonly StrictPlace[]): PlaceStates {
-  const states = new Map<StrictPlace, PlaceState>();
-  const votes = new Set<Vote>();
-  for (const place of places) {
-    const epoch = epochs.get(place);
+/** Builds the install request for these groups. */
+export function statesOf(epochs: ByGroup<Epoch>, groups: readonly StrictGroup[]): GroupStates {
+  const states = new Map<StrictGroup, GroupState>();
+  const prepares = new Set<PreparedWrite>();
+  for (const group of groups) {
+    const epoch = epochs.get(group);
     if (epoch === undefined) continue;
-    states.set(place, { terms: epoch.terms, open: [...epoch.open.keys()], committed: [...epoch.committed] });
-    for (const vote of epoch.open.values()) votes.add(vote);
+    states.set(group, { config: epoch.config, open: [...epoch.open.keys()], committed: [...epoch.committed] });
+    for (const prepare of epoch.open.values()) prepares.add(prepare);
   }
-  return { places: states, votes: [...votes] };
+  return { groups: states, prepares: [...prepares] };
 }
 
 class Promises {
   readonly #epoch: number;
-  readonly #told = new Map<StrictPlace, Told>();
-  readonly #votes = new Map<VoteId, Vote>();
-  readonly #given = new Agreements();
+  readonly #reports = new Map<StrictGroup, VoterReports>();
+  readonly #prepares = new Map<PrepareId, PreparedWrite>();
+  readonly #promised = new Agreements();
 
   constructor(
     private readonly node: StrictNode,
-    private readonly founding: Founding,
-    private readonly wishes: ByPlace<EpochWish>,
+    private readonly bootstrap: Bootstrap,
+    private readonly requests: ByGroup<EpochRequest>,
   ) {
     this.#epoch = node.hybridClock.next();
-    for (const place of wishes.keys()) {
-      this.#told.set(place, { terms: undefined, open: new Set(), committed: new Set(), asked: new Set() });
+    for (const group of requests.keys()) {
+      this.#reports.set(group, { config: undefined, open: new Set(), committed: new Set(), queried: new Set() });
     }
   }
 
-  /** Answers may name voters that were not asked yet. */
+  /** Collects promises in rounds, because responses may name voters that have not been queried yet. */
   async gather(): Promise<void> {
-    const { calls, questions } = this.node;
-    const areEnough = (): boolean => [...this.#told.keys()].every((place) => this.#votersOf(place) !== undefined);
+    const { rpc, queries } = this.node;
+    const areEnough = (): boolean => [...this.#reports.keys()].every((group) => this.#votersOf(group) !== undefined);
     for (;;) {
-      const byNode = new Map<NodeId, StrictPlace[]>();
-      for (const [place, { asked }] of this.#told) {
-        for (const id of this.#toAsk(place)) if (asked.size < asked.add(id).size) addTo(byNode, id, place);
+      const byNode = new Map<NodeId, StrictGroup[]>();
+      for (const [group, { queried }] of this.#reports) {
+        for (const id of this.#nodesToQuery(group)) if (queried.size < queried.add(id).size) addTo(byNode, id, group);
       }
       if (byNode.size === 0) return;
-      const asked = Array.from(byNode, ([id, places]) => [id, { epoch: this.#epoch, places }] as const);
-      await calls.gather(questions.promise, asked, (reply) => reply && this.#take(reply), areEnough);
+      const queried = Array.from(byNode, ([id, groups]) => [id, { epoch: this.#epoch, groups }] as const);
+      await rpc.gather(queries.promise, queried, (reply) => reply && this.#addReply(reply), areEnough);
     }
   }
 
-  /** What is to be installed. */
-  epochs(): Map<StrictPlace, Epoch> {
-    const epochs = new Map<StrictPlace, Epoch>();
-    for (const [place, { open, committed }] of this.#told) {
-      const found = this.#votersOf(place);
+  /** Returns the epochs to install. */
+  epochs(): Map<StrictGroup, Epoch> {
+    const epochs = new Map<StrictGroup, Epoch>();
+    for (const [group, { open, committed }] of this.#reports) {
+      const found = this.#votersOf(group);
       if (found === undefined) continue;
-      const [before, wish] = [this.#termsOf(place), this.wishes.get(place)];
-      const isAsKnown = before !== undefined && before.epoch === wish?.known?.epoch;
-      const voters = (isAsKnown ? wish.voters : undefined) ?? found;
-      const votes = [...open].flatMap((id) => (committed.has(id) ? [] : (this.#votes.get(id) ?? [])));
-      epochs.set(place, {
-        terms: { epoch: this.#epoch, voters },
-        open: new Map(votes.map((vote) => [vote.id, vote])),
+      const [before, request] = [this.#configOf(group), this.requests.get(group)];
+      const isAsKnown = before !== undefined && before.epoch === request?.known?.epoch;
+      const voters = (isAsKnown ? request.voters : undefined) ?? found;
+      const prepares = [...open].flatMap((id) => (committed.has(id) ? [] : (this.#prepares.get(id) ?? [])));
+      epochs.set(group, {
+        config: { epoch: this.#epoch, voters },
+        open: new Map(prepares.map((prepare) => [prepare.id, prepare])),
         committed: [...committed],
         installed: new Map(),
       });
@@ -146,43 +146,44 @@ class Promises {
     return epochs;
   }
 
-  #take({ from, answer }: Reply<PlaceStates>): void {
-    for (const vote of answer.votes) this.#votes.set(vote.id, vote);
-    for (const [place, { terms, open, committed }] of answer.places) {
-      const told = this.#told.get(place);
-      if (told === undefined) continue;
-      this.#given.add(place, from);
-      for (const id of committed) told.committed.add(id);
-      if (terms === undefined || terms.epoch < (told.terms?.epoch ?? 0)) continue;
-      // What only a minority had of an earlier epoch was dropped by the next lead, which has built on its absence.
-      told.open = new Set(terms.epoch === told.terms?.epoch ? [...told.open, ...open] : open);
-      told.terms = terms;
+  #addReply({ from, answer }: Reply<GroupStates>): void {
+    for (const prepare of answer.prepares) this.#prepares.set(prepare.id, prepare);
+    for (const [group, { config, open, committed }] of answer.groups) {
+      const report = this.#reports.get(group);
+      if (report === undefined) continue;
+      this.#promised.add(group, from);
+      for (const id of committed) report.committed.add(id);
+      if (config === undefined || config.epoch < (report.config?.epoch ?? 0)) continue;
+      // A higher epoch replaces the set. Its leader may have discarded writes that only a minority had prepared, and
+      // relied on their absence.
+      report.open = new Set(config.epoch === report.config?.epoch ? [...report.open, ...open] : open);
+      report.config = config;
     }
   }
 
-  #toAsk(place: StrictPlace): NodeId[] {
-    if (this.#votersOf(place) !== undefined) return [];
-    const terms = this.#termsOf(place);
-    if (terms !== undefined) return idsOf(terms.voters);
-    const isFirst = this.#told.get(place)?.asked.size === 0;
+  #nodesToQuery(group: StrictGroup): NodeId[] {
+    if (this.#votersOf(group) !== undefined) return [];
+    const config = this.#configOf(group);
+    if (config !== undefined) return idsOf(config.voters);
+    const isFirst = this.#reports.get(group)?.queried.size === 0;
     if (!isFirst) return this.node.membership.nodes().map(({ id }) => id);
-    return [...writtenOf(this.node, place), ...idsOf(this.wishes.get(place)?.known?.voters ?? [])];
+    return [...writeTargetsOf(this.node, group), ...idsOf(this.requests.get(group)?.known?.voters ?? [])];
   }
 
-  #termsOf(place: StrictPlace): Terms | undefined {
-    const terms = this.#told.get(place)?.terms;
-    return terms !== undefined && terms.epoch >= this.founding.foundedAt(nIn(place)) ? terms : undefined;
+  #configOf(group: StrictGroup): EpochConfig | undefined {
+    const config = this.#reports.get(group)?.config;
+    return config !== undefined && config.epoch >= this.bootstrap.bootstrappedAt(nIn(group)) ? config : undefined;
   }
 
-  /** Undefined: too few have promised. */
-  #votersOf(place: StrictPlace): Voters | undefined {
-    const given = this.#given.of(place);
-    const terms = this.#termsOf(place);
-    if (terms !== undefined) return isMajority(terms.voters, given) ? terms.voters : undefined;
-    // Only all nodes together can say that a place has no voters yet.
-    const areAll = this.node.membership.nodes().every(({ id }) => given.has(id));
-    if (!areAll || !this.founding.isFounding(nIn(place))) return undefined;
-    const { targets, n } = placementOf(this.node, place);
-    return [targets.slice(0, n).map(({ id }) => ({ id, folder: given.get(id) ?? 0 }))];
+  /** Returns undefined if too few voters have promised. */
+  #votersOf(group: StrictGroup): Voters | undefined {
+    const promised = this.#promised.of(group);
+    const config = this.#configOf(group);
+    if (config !== undefined) return isMajority(config.voters, promised) ? config.voters : undefined;
+    // Proving that a group has no voters yet takes a response from every node.
+    const areAll = this.node.membership.nodes().every(({ id }) => promised.has(id));
+    if (!areAll || !this.bootstrap.isBootstrapping(nIn(group))) return undefined;
+    const { targets, n } = placementOf(this.node, group);
+    return [targets.slice(0, n).map(({ id }) => ({ id, dirId: promised.get(id) ?? 0 }))];
   }
 }

@@ -1,15 +1,17 @@
 /**
- * A transaction on strict keys, at the node of its client.
+ * Commits a transaction on strict keys. Runs on its coordinator, the node that the client is connected to.
  *
  * ```
- *   vote  ──> the voters of all its places     a majority of each has synced it: the client has its answer
- *   apply ──> they, and the leads              the replicas merge the rows, and the leads give the keys to the next
- *   end   ──> the voters                       majorities have synced the rows: the vote is forgotten
+ *   prepare ──> voters of all its groups    once a majority of each group has synced it, the client gets its reply
+ *   apply   ──> voters and leaders          replicas merge the rows, and leaders unlock the keys
+ *   end     ──> voters                      once majorities have synced the rows, the prepared write is deleted
  * ```
+ *
+ * The prepare phase uses the query named "vote".
  */
 
 import { addTo } from '../bytes/add-to.js';
-import { readable } from '../bytes/byte-fields.js';
+import { tryDecode } from '../bytes/byte-fields.js';
 import { decode } from '../bytes/codecs.js';
 import { LEADER_GONE } from '../executor/locked-key.js';
 import type { Slot } from '../executor/slot.js';
@@ -20,93 +22,101 @@ import type { RowsToWrite } from '../quorum/row-put.js';
 import type { FinalRow } from '../quorum/write-all.js';
 import type { Address } from '../ring/address.js';
 import type { NodeId } from '../ring/ring.js';
-import { TOMBSTONE } from '../updates/held.js';
-import { tidiedValue } from '../updates/one-value.js';
+import { normalizedValue } from '../updates/strict-value.js';
+import { TOMBSTONE } from '../updates/update-kind.js';
 import { siblingsIn } from '../versioning/codec.js';
 import type { Written } from '../versioning/encoded.js';
 import { foldSiblings } from '../versioning/folded.js';
 import { joinClocks, type VersionVector } from '../versioning/object.js';
 import { applyRows } from './apply-rows.js';
-import type { Reply } from './calls.js';
-import { askFate } from './fate.js';
-import { AGAIN_MS, END_LATER_MS, FATE_MS_MAX, VOTE_BYTES_MAX } from './limits.js';
-import { FATE, VERDICT, type Voted } from './questions.js';
-import { noMajority, placeOf, type StrictNode } from './strict-node.js';
-import { Agreements, idsOf, mayBeMajority, type StrictPlace, type Terms, type Vote, type VoteId } from './terms.js';
+import {
+  Agreements,
+  type EpochConfig,
+  idsOf,
+  mayBeMajority,
+  type PreparedWrite,
+  type PrepareId,
+  type StrictGroup,
+} from './epoch-config.js';
+import { END_LATER_MS, OUTCOME_WAIT_MS_MAX, PREPARE_BYTES_MAX, RETRY_MS } from './limits.js';
+import { queryOutcome } from './outcome.js';
+import { OUTCOME, type PrepareResponse, VERDICT } from './queries.js';
+import type { Reply } from './rpc.js';
+import { groupOf, noMajority, type StrictNode } from './strict-node.js';
 
-const TOO_LONG: Failure = {
+const TOO_LARGE: Failure = {
   code: 'Refused',
-  reason: `a transaction on strict keys may write ${VOTE_BYTES_MAX} bytes`,
+  reason: `a transaction on strict keys may write ${PREPARE_BYTES_MAX} bytes`,
 };
-const NO_ROOM: Failure = {
+const DISKS_FULL: Failure = {
   code: 'StoreFailed',
   reason: 'ENOSPC: the disks of the voters are nearly full, and take only deletions',
   wroteNothing: true,
 };
-const NOT_KNOWN: Failure = { code: 'OutcomeUnknown', reason: 'a majority of voters went away during the vote' };
+const OUTCOME_UNKNOWN: Failure = { code: 'OutcomeUnknown', reason: 'a majority of voters went away during the vote' };
 
-/** What the voters have said. */
-interface Count {
+/** The combined responses to a prepare request. */
+interface PrepareResult {
   readonly isDecided: boolean;
-  /** Whether any of them may have the vote. */
-  readonly mayBeKept: boolean;
+  /** Whether any voter may have stored the prepared write. */
+  readonly mayBePrepared: boolean;
   readonly verdicts: ReadonlySet<number>;
 }
 
-/** Tells voters which votes they may forget, many at once. */
-export class EndedVotes {
-  readonly #ids = new Map<NodeId, VoteId[]>();
+/** Batches the `end` notifications that let voters delete finished prepared writes. */
+export class EndNotifier {
+  readonly #ids = new Map<NodeId, PrepareId[]>();
 
   constructor(private readonly node: StrictNode) {}
 
-  add(id: VoteId, voters: Iterable<NodeId>): void {
-    if (this.#ids.size === 0) void this.node.pause.sleep(END_LATER_MS).then(() => this.#tell());
+  add(id: PrepareId, voters: Iterable<NodeId>): void {
+    if (this.#ids.size === 0) void this.node.pause.sleep(END_LATER_MS).then(() => this.#send());
     for (const voter of voters) addTo(this.#ids, voter, id);
   }
 
-  #tell(): void {
-    const { calls, questions } = this.node;
-    for (const [voter, ids] of this.#ids) void calls.ask(voter, questions.end, ids);
+  #send(): void {
+    const { rpc, queries } = this.node;
+    for (const [voter, ids] of this.#ids) void rpc.call(voter, queries.end, ids);
     this.#ids.clear();
   }
 }
 
 export class StrictCommit implements StrictTransaction {
-  readonly #terms = new Map<StrictPlace, Terms>();
-  readonly #leads = new Map<StrictPlace, NodeId>();
+  readonly #configs = new Map<StrictGroup, EpochConfig>();
+  readonly #leaders = new Map<StrictGroup, NodeId>();
   readonly #databases: number;
 
-  /** `id`: that of the transaction. `learned` hears of the terms that leads give. */
+  /** `id` is the transaction id. `learned` receives each epoch configuration that a leader sends with its locks. */
   constructor(
     private readonly node: StrictNode,
     private readonly id: number,
-    private readonly unlock: (lead: Target, isUnsure: boolean) => void,
-    private readonly ended: EndedVotes,
-    private readonly learned: (place: StrictPlace, terms: Terms) => void,
+    private readonly unlock: (leader: Target, isUnsure: boolean) => void,
+    private readonly ended: EndNotifier,
+    private readonly learned: (group: StrictGroup, config: EpochConfig) => void,
   ) {
     this.#databases = node.databases.stamp;
   }
 
-  took({ id }: Target, bytes: Buffer | undefined): boolean {
-    const given = bytes && readable(() => decode(this.node.questions.given, bytes));
-    if (given?.databases !== this.#databases) return false;
-    for (const [place, terms] of given.terms) {
-      if ((this.#terms.get(place)?.epoch ?? terms.epoch) !== terms.epoch) return false;
-      this.#terms.set(place, terms);
-      this.#leads.set(place, id);
-      this.learned(place, terms);
+  addGrant({ id }: Target, bytes: Buffer | undefined): boolean {
+    const granted = bytes && tryDecode(() => decode(this.node.queries.given, bytes));
+    if (granted?.databases !== this.#databases) return false;
+    for (const [group, config] of granted.config) {
+      if ((this.#configs.get(group)?.epoch ?? config.epoch) !== config.epoch) return false;
+      this.#configs.set(group, config);
+      this.#leaders.set(group, id);
+      this.learned(group, config);
     }
     return true;
   }
 
-  tidied(slot: Slot): Written | undefined {
+  normalizingWrite(slot: Slot): Written | undefined {
     const { counters, world } = this.node;
     const nowMs = world.clock.nowMs();
     const { object, key } = slot;
     if (object === null || slot.oneRow?.isChanged === true) return undefined;
     // All fields of a many-row hash have expired.
     const isEmptied = object === key.object && key.summary?.count === 0 && slot.manyRows?.isMissing !== false;
-    const written = isEmptied ? TOMBSTONE : tidiedValue(object, nowMs);
+    const written = isEmptied ? TOMBSTONE : normalizedValue(object, nowMs);
     if (written === undefined) return undefined;
     const values = object === key.object ? foldSiblings(siblingsIn(object), nowMs).length : 1;
     if (values > 1) {
@@ -116,123 +126,133 @@ export class StrictCommit implements StrictTransaction {
     return written;
   }
 
-  rowsAhead(owner: Address): RowsToWrite {
+  stagedRows(owner: Address): RowsToWrite {
     const put: RowsToWrite['put'] = async (made) => {
-      const rows = made.flatMap(({ address, made: object }) => (object === undefined ? [] : { address, object }));
-      const isSafe = await applyRows(this.node, this.#terms, { vote: '', transaction: 0, rows });
-      return isSafe ? undefined : noMajority(placeOf(this.node, owner));
+      const rows = made.flatMap(({ address, final: object }) => (object === undefined ? [] : { address, object }));
+      const isSafe = await applyRows(this.node, this.#configs, { prepare: '', transaction: 0, rows });
+      return isSafe ? undefined : noMajority(groupOf(this.node, owner));
     };
     return { put, seen: () => this.#seen(owner) };
   }
 
-  async commit(leads: readonly Target[], rows: readonly FinalRow[]): Promise<Failure | undefined> {
-    const { hybridClock, folders } = this.node;
-    const letGo = (isUnsure: boolean): void => {
-      for (const lead of leads) this.unlock(lead, isUnsure);
+  async commit(leaders: readonly Target[], rows: readonly FinalRow[]): Promise<Failure | undefined> {
+    const { hybridClock, dirIds } = this.node;
+    const unlockAll = (isUnsure: boolean): void => {
+      for (const leader of leaders) this.unlock(leader, isUnsure);
     };
     const refusal = this.#refusal(rows);
     if (refusal !== undefined) {
-      letGo(false);
+      unlockAll(false);
       return refusal;
     }
-    const epochs = new Map(Array.from(this.#terms, ([place, { epoch }]) => [place, epoch]));
-    const vote = { id: `${hybridClock.next()} ${folders.own.folder}`, epochs, rows };
-    const counting = this.#count(vote);
-    // It has had all its keys at once. What is left to know is whether their epochs held until then.
-    if (rows.length === 0) letGo(false);
-    const { isDecided, mayBeKept, verdicts } = await counting;
+    const epochs = new Map(Array.from(this.#configs, ([group, { epoch }]) => [group, epoch]));
+    const prepare = { id: `${hybridClock.next()} ${dirIds.own.dirId}`, epochs, rows };
+    const preparing = this.#prepare(prepare);
+    // A read-only transaction can unlock now, since it held all its locks together. It only needs to confirm that the
+    // epochs were still current.
+    if (rows.length === 0) unlockAll(false);
+    const { isDecided, mayBePrepared, verdicts } = await preparing;
     if (isDecided) {
-      if (rows.length > 0) void this.#finish(vote, leads);
+      if (rows.length > 0) void this.#finish(prepare, leaders);
       return undefined;
     }
-    if (rows.length > 0) letGo(mayBeKept);
-    if (mayBeKept) return this.#fate(vote);
-    if (verdicts.has(VERDICT.noRoom)) return NO_ROOM;
-    // The leads may not know yet that their epochs are over.
-    if (verdicts.has(VERDICT.heard)) await askFate(this.node, vote);
+    if (rows.length > 0) unlockAll(mayBePrepared);
+    if (mayBePrepared) return this.#awaitOutcome(prepare);
+    if (verdicts.has(VERDICT.diskFull)) return DISKS_FULL;
+    // Querying the outcome makes the leaders start new epochs. They may not know yet that theirs were superseded.
+    if (verdicts.has(VERDICT.ok)) await queryOutcome(this.node, prepare);
     return LEADER_GONE;
   }
 
   #refusal(rows: readonly FinalRow[]): Failure | undefined {
-    const { calls, databases } = this.node;
-    if (bytesOf(rows) > VOTE_BYTES_MAX) return TOO_LONG;
-    const areThere = [...this.#terms.values()].every(({ voters }) => mayBeMajority(voters, calls.reaches));
-    const areGiven = rows.every(({ address }) => this.#terms.has(placeOf(this.node, address)));
-    return areThere && areGiven && this.#databases === databases.stamp ? undefined : LEADER_GONE;
+    const { rpc, databases } = this.node;
+    if (bytesOf(rows) > PREPARE_BYTES_MAX) return TOO_LARGE;
+    const areReachable = [...this.#configs.values()].every(({ voters }) => mayBeMajority(voters, rpc.isReachable));
+    const areGranted = rows.every(({ address }) => this.#configs.has(groupOf(this.node, address)));
+    return areReachable && areGranted && this.#databases === databases.stamp ? undefined : LEADER_GONE;
   }
 
-  /** Places that can't do without any voter come first. If one of these is dead, the others never hear of the vote, and their keys stay free. */
-  async #count(vote: Vote): Promise<Count> {
-    const { calls, questions } = this.node;
-    const asked = { databases: this.#databases, vote };
+  /**
+   * Sends the prepare request, first to groups that need every voter for a majority. If one of those voters is down,
+   * the other groups never see the write, so their keys are not blocked.
+   */
+  async #prepare(prepare: PreparedWrite): Promise<PrepareResult> {
+    const { rpc, queries } = this.node;
+    const request = { databases: this.#databases, prepare };
     const [taken, verdicts, sent] = [new Agreements(), new Set<number>(), new Set<NodeId>()];
     let [refusals, isOver] = [0, false];
-    const heard = (reply: Reply<Voted> | undefined): void => {
+    const onReply = (reply: Reply<PrepareResponse> | undefined): void => {
       if (reply === undefined) return;
-      for (const place of reply.answer.taken) taken.add(place, reply.from);
-      if (reply.answer.taken.length === 0) refusals++;
+      for (const group of reply.answer.accepted) taken.add(group, reply.from);
+      if (reply.answer.accepted.length === 0) refusals++;
       verdicts.add(reply.answer.verdict);
-      isOver ||= reply.answer.isOver;
+      isOver ||= reply.answer.isSuperseded;
     };
-    const all = [...this.#terms];
-    const frail = all.filter(([, { voters }]) => voters.some(({ length }) => length <= 2));
-    for (const places of frail.length > 0 ? [frail, all] : [all]) {
-      const voters = votersOf(places).filter((id) => !sent.has(id) && calls.reaches(id));
+    const all = [...this.#configs];
+    const unanimous = all.filter(([, { voters }]) => voters.some(({ length }) => length <= 2));
+    for (const groups of unanimous.length > 0 ? [unanimous, all] : [all]) {
+      const voters = votersOf(groups).filter((id) => !sent.has(id) && rpc.isReachable(id));
       for (const id of voters) sent.add(id);
-      const isEnough = (): boolean => isOver || taken.areEnough(places);
-      await calls.gather(
-        questions.vote,
-        voters.map((id) => [id, asked]),
-        heard,
+      const isEnough = (): boolean => isOver || taken.haveMajorities(groups);
+      await rpc.gather(
+        queries.vote,
+        voters.map((id) => [id, request]),
+        onReply,
         isEnough,
       );
-      if (!taken.areEnough(places)) break;
+      if (!taken.haveMajorities(groups)) break;
     }
-    const mayBeKept = vote.rows.length > 0 && refusals < sent.size;
-    return { isDecided: taken.areEnough(all), mayBeKept, verdicts };
+    const mayBePrepared = prepare.rows.length > 0 && refusals < sent.size;
+    return { isDecided: taken.haveMajorities(all), mayBePrepared, verdicts };
   }
 
-  /** What fails here is left to the leads: a voter tells them of a vote that stays open. */
-  async #finish({ id, rows }: Vote, leads: readonly Target[]): Promise<void> {
+  /**
+   * Runs the apply and end phases. The leaders recover from any failure here, because voters report writes that stay
+   * prepared.
+   */
+  async #finish({ id, rows }: PreparedWrite, leaders: readonly Target[]): Promise<void> {
     const { node } = this;
-    const missed = (who: NodeId): void => {
-      for (const lead of leads) if (lead.id === who) this.unlock(lead, true);
+    const onMissed = (nodeId: NodeId): void => {
+      for (const leader of leaders) if (leader.id === nodeId) this.unlock(leader, true);
     };
     const bytes = bytesOf(rows);
     node.counters.coordinated_puts += rows.length;
     node.writes.begin(bytes);
-    const all = { vote: id, transaction: this.id, rows };
-    if (await applyRows(node, this.#terms, all, { leads: this.#leads, missed }))
-      this.ended.add(id, votersOf([...this.#terms]));
+    const all = { prepare: id, transaction: this.id, rows };
+    if (await applyRows(node, this.#configs, all, { leaders: this.#leaders, onMissed }))
+      this.ended.add(id, votersOf([...this.#configs]));
     node.writes.end(bytes);
   }
 
-  /** The leads end the vote. This node only finds out how. */
-  async #fate(vote: Vote): Promise<Failure | undefined> {
+  /** Polls for the outcome of an in-doubt write. The leaders, not this node, resolve it. */
+  async #awaitOutcome(prepare: PreparedWrite): Promise<Failure | undefined> {
     const { pause, world } = this.node;
-    const untilUs = world.clock.monotonicUs() + FATE_MS_MAX * 1000;
+    const untilUs = world.clock.monotonicUs() + OUTCOME_WAIT_MS_MAX * 1000;
     do {
-      const { fate } = await askFate(this.node, vote);
-      if (fate === FATE.open || fate === FATE.committed) return undefined;
-      if (fate !== undefined) return fate === FATE.absent ? LEADER_GONE : NOT_KNOWN;
-    } while (world.clock.monotonicUs() < untilUs && (await pause.sleep(AGAIN_MS)));
-    return NOT_KNOWN;
+      const { outcome } = await queryOutcome(this.node, prepare);
+      if (outcome === OUTCOME.open || outcome === OUTCOME.committed) return undefined;
+      if (outcome !== undefined) return outcome === OUTCOME.absent ? LEADER_GONE : OUTCOME_UNKNOWN;
+    } while (world.clock.monotonicUs() < untilUs && (await pause.sleep(RETRY_MS)));
+    return OUTCOME_UNKNOWN;
   }
 
-  /** The lead has the latest rows, and a majority has all others. */
+  /**
+   * Returns the version vector of all the collection's rows. The leader has the latest rows, and any majority has all
+   * earlier ones.
+   */
   async #seen(owner: Address): Promise<VersionVector | Failure> {
-    const place = placeOf(this.node, owner);
-    const [terms, lead] = [this.#terms.get(place), this.#leads.get(place)];
-    if (terms === undefined || lead === undefined) return LEADER_GONE;
+    const group = groupOf(this.node, owner);
+    const [config, leader] = [this.#configs.get(group), this.#leaders.get(group)];
+    if (config === undefined || leader === undefined) return LEADER_GONE;
     const answered = new Agreements();
-    const isEnough = (): boolean => answered.of(place).has(lead) && answered.areEnough([[place, terms]]);
+    const isEnough = (): boolean => answered.of(group).has(leader) && answered.haveMajorities([[group, config]]);
     let clock: VersionVector = new Map();
-    await this.node.calls.gather(
-      this.node.questions.seen,
-      Array.from(new Set([lead, ...idsOf(terms.voters)]), (id) => [id, owner]),
+    await this.node.rpc.gather(
+      this.node.queries.seen,
+      Array.from(new Set([leader, ...idsOf(config.voters)]), (id) => [id, owner]),
       (reply) => {
         if (reply === undefined) return;
-        answered.add(place, reply.from);
+        answered.add(group, reply.from);
         clock = joinClocks(clock, reply.answer);
       },
       isEnough,
@@ -241,8 +261,8 @@ export class StrictCommit implements StrictTransaction {
   }
 }
 
-function votersOf(places: readonly (readonly [StrictPlace, Terms])[]): NodeId[] {
-  const lists = new Set(places.map(([, { voters }]) => voters));
+function votersOf(groups: readonly (readonly [StrictGroup, EpochConfig])[]): NodeId[] {
+  const lists = new Set(groups.map(([, { voters }]) => voters));
   return idsOf([...lists].flat());
 }
 

@@ -1,12 +1,12 @@
 /**
- * What a node keeps of strict keys beside their rows: rows of the kind `strict`, by name. All that waits shares one sync.
+ * Persists the strict-mode protocol state, as named rows of kind `strict`. Pending writes share one sync.
  *
- * | name | value |
- * |---|---|
- * | `folder` | who this folder is (`folders.ts`). Each batch has it |
- * | `configured` | the strict keyspaces that the configuration had at the last start (`turning.ts`) |
- * | `place N` | a `PlaceRecord` |
- * | `vote ID` | a `Vote` |
+ * ```
+ *   folder       the data directory's id and sync count (directory-ids.ts); written with every batch
+ *   configured   the strict keyspaces configured at the last start (transition.ts)
+ *   place N      a GroupRecord
+ *   vote ID      a PreparedWrite
+ * ```
  */
 
 import { pagesOf } from '../background/store-pages.js';
@@ -16,15 +16,18 @@ import type { Timer } from '../ports/timers.js';
 import type { World } from '../ports/world.js';
 import { kindRange, STORAGE_KIND, storageKey, storedKey } from '../storage/disk/layout.js';
 import { writeRows } from '../storage/disk/store-calls.js';
-import { QuietLog } from '../wire/quiet-log.js';
-import { ROWS_A_STEP, SYNC_LATER_MS } from './limits.js';
+import { RateLimitedLog } from '../wire/rate-limited-log.js';
+import { ROWS_PER_STEP, SYNC_LATER_MS } from './limits.js';
 
 export type StrictRows = ReadonlyMap<string, Buffer>;
 
-/** Who has a damaged row may have forgotten a promise, and begins as a new folder. Rejects with `StoreError`. */
+/**
+ * Loads all rows. If any is corrupt, the node may have lost a promise, so all are deleted and it gets a new directory
+ * id. Rejects with `StoreError`.
+ */
 export async function loadStrictRows(store: Store, log: Log): Promise<StrictRows> {
   const rows = new Map<string, Buffer>();
-  for await (const page of pagesOf(store, kindRange(STORAGE_KIND.strict), ROWS_A_STEP)) {
+  for await (const page of pagesOf(store, kindRange(STORAGE_KIND.strict), ROWS_PER_STEP)) {
     for (const { key, value } of page) rows.set(storedKey(key), value);
   }
   if ([...rows.values()].every(({ length }) => length > 0)) return rows;
@@ -42,44 +45,45 @@ function rowOf(name: string, value: Buffer | undefined): StoreWrite {
 }
 
 export class StrictDisk {
-  /** Called before each batch. What it returns is called once that is synced. */
+  /** Called before each batch. The returned function is called once the batch is synced. */
   beforeBatch: () => () => void = () => () => undefined;
   readonly #world: Pick<World, 'timers'>;
   readonly #store: Store;
-  readonly #quietLog: QuietLog;
+  readonly #quietLog: RateLimitedLog;
   #writes = new Map<string, Buffer | undefined>();
   #waiting: ((isSynced: boolean) => void)[] = [];
   #isDue = false;
-  #flying: Promise<void> | undefined;
-  #later: Timer | undefined;
+  #inFlight: Promise<void> | undefined;
+  #delayTimer: Timer | undefined;
   #isStopped = false;
 
   constructor(world: Pick<World, 'clock' | 'log' | 'timers'>, store: Store) {
     this.#world = world;
     this.#store = store;
-    this.#quietLog = new QuietLog(world.clock, world.log);
+    this.#quietLog = new RateLimitedLog(world.clock, world.log);
   }
 
-  /** The next batch has it. Undefined: the row is deleted. */
+  /** Adds a row to the next batch. An undefined value deletes it. */
   put(name: string, value: Buffer | undefined): void {
     this.#writes.set(name, value);
   }
 
-  /** Resolves to true when all that the store was given before, by anybody, is safe from a loss of power. */
+  /** Resolves to true once all earlier writes to the store, from any component, are durable. */
   sync(): Promise<boolean> {
-    this.#hurry();
+    this.#schedule();
     return this.#next();
   }
 
-  /** As `sync`, for who can wait a moment. */
+  /** Like `sync`, but waits briefly in order to share another caller's sync. */
   syncLater(): Promise<boolean> {
-    if (!this.#isDue && !this.#isStopped) this.#later ??= this.#world.timers.after(SYNC_LATER_MS, () => this.#hurry());
+    if (!this.#isDue && !this.#isStopped)
+      this.#delayTimer ??= this.#world.timers.after(SYNC_LATER_MS, () => this.#schedule());
     return this.#next();
   }
 
-  /** Writes what is left. */
+  /** Syncs any pending writes and stops. */
   async stop(): Promise<void> {
-    const last = this.#writes.size > 0 || this.#waiting.length > 0 ? this.sync() : this.#flying;
+    const last = this.#writes.size > 0 || this.#waiting.length > 0 ? this.sync() : this.#inFlight;
     this.#isStopped = true;
     await last;
   }
@@ -88,12 +92,12 @@ export class StrictDisk {
     return this.#isStopped ? Promise.resolve(false) : new Promise((resolve) => this.#waiting.push(resolve));
   }
 
-  #hurry(): void {
+  #schedule(): void {
     if (this.#isDue || this.#isStopped) return;
     this.#isDue = true;
-    this.#later?.stop();
-    this.#later = undefined;
-    if (this.#flying === undefined) this.#world.timers.endOfTurn(() => this.#write());
+    this.#delayTimer?.stop();
+    this.#delayTimer = undefined;
+    if (this.#inFlight === undefined) this.#world.timers.endOfTick(() => this.#write());
   }
 
   #write(): void {
@@ -101,17 +105,17 @@ export class StrictDisk {
     const [writes, waiting] = [this.#writes, this.#waiting];
     [this.#writes, this.#waiting, this.#isDue] = [new Map(), [], false];
     const rows = Array.from(writes, ([name, value]) => rowOf(name, value));
-    this.#flying = new Promise((landed) => {
+    this.#inFlight = new Promise((finished) => {
       this.#store.write(rows, true, (error) => {
-        this.#flying = undefined;
+        this.#inFlight = undefined;
         if (error === undefined) synced();
         else {
           this.#writes = new Map([...writes, ...this.#writes]);
           this.#quietLog.warn('store', { reason: error.message }, 'votes on strict keys could not be stored');
         }
-        if (this.#isDue) this.#world.timers.endOfTurn(() => this.#write());
+        if (this.#isDue) this.#world.timers.endOfTick(() => this.#write());
         for (const resolve of waiting) resolve(error === undefined);
-        landed();
+        finished();
       });
     });
   }

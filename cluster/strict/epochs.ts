@@ -1,166 +1,168 @@
-/** The epochs that this node has begun as a lead, and the votes of earlier ones that it has to end. */
+/** Tracks the epochs that this node started as leader, and resolves prepared writes inherited from earlier epochs. */
 
 import { addTo } from '../bytes/add-to.js';
 import type { Address } from '../ring/address.js';
 import type { NodeId } from '../ring/ring.js';
-import { lifeOf } from '../versioning/actor.js';
+import { incarnationOf } from '../versioning/actor.js';
 import type { ObjectBytes } from '../versioning/codec.js';
 import { newestDot, siblingCount } from '../versioning/encoded.js';
 import { applyRows } from './apply-rows.js';
-import { beginEpoch, type Epoch, type EpochWish, type Founding } from './begin-epoch.js';
-import { askFate } from './fate.js';
-import { COMMITTED_KEPT_US, LOOK_MS } from './limits.js';
-import { type ByPlace, FATE, type PlaceFate } from './questions.js';
-import { hasPrimaries, leadOfPlace, type StrictNode } from './strict-node.js';
-import { counterIn, type StrictPlace, type Vote, type VoteId, type Voters } from './terms.js';
+import { type Bootstrap, beginEpoch, type Epoch, type EpochRequest } from './begin-epoch.js';
+import { counterIn, type PreparedWrite, type PrepareId, type StrictGroup, type Voters } from './epoch-config.js';
+import { COMMITTED_KEPT_US, POLL_MS } from './limits.js';
+import { queryOutcome } from './outcome.js';
+import { type ByGroup, type GroupOutcome, OUTCOME } from './queries.js';
+import { hasPrimaryMajority, leaderOfGroup, type StrictNode } from './strict-node.js';
 import type { Voting } from './voting.js';
 
 export interface OwnEpoch extends Epoch {
-  /** All that was written in earlier epochs has a lower counter. */
+  /** Every write from an earlier epoch has a lower counter. */
   readonly floor: number;
 }
 
 export class Epochs {
-  /** How many have begun since the start. */
+  /** Number of epochs started since startup. */
   begun = 0;
-  readonly #own = new Map<StrictPlace, OwnEpoch>();
-  readonly #beginning = new Map<StrictPlace, Promise<void>>();
-  /** Those that begin at the end of this turn. */
-  #next: { readonly wishes: Map<StrictPlace, EpochWish>; readonly ended: Promise<void> } | undefined;
-  /** Since when each try has failed (monotonic). */
-  readonly #failing = new Map<StrictPlace, number>();
-  readonly #ending = new Set<VoteId>();
+  readonly #own = new Map<StrictGroup, OwnEpoch>();
+  readonly #beginning = new Map<StrictGroup, Promise<void>>();
+  /** The epochs to start together at the end of this tick. */
+  #next: { readonly requests: Map<StrictGroup, EpochRequest>; readonly ended: Promise<void> } | undefined;
+  readonly #failing = new Map<StrictGroup, number>();
+  readonly #resolving = new Set<PrepareId>();
 
   constructor(
     private readonly node: StrictNode,
     private readonly voting: Voting,
-    private readonly founding: Founding,
+    private readonly bootstrap: Bootstrap,
   ) {
-    node.calls.on(node.questions.fate, (vote) => this.#fates(vote));
+    node.rpc.on(node.queries.fate, (prepare) => this.#outcomes(prepare));
   }
 
-  get own(): ByPlace<OwnEpoch> {
+  get own(): ByGroup<OwnEpoch> {
     return this.#own;
   }
 
-  /** The places that have found no majority at their last try, and since when (monotonic). */
-  get failing(): ByPlace<number> {
+  /** Groups whose last attempt reached no majority, with the monotonic time of the first failure. */
+  get failing(): ByGroup<number> {
     return this.#failing;
   }
 
-  /** Nothing more is given out in this epoch. Whoever needs the place next begins another one. */
-  end(place: StrictPlace, epoch: number): void {
-    if (this.#own.get(place)?.terms.epoch === epoch) this.#own.delete(place);
+  /** Stops granting locks in this epoch. The next request for the group starts a new one. */
+  end(group: StrictGroup, epoch: number): void {
+    if (this.#own.get(group)?.config.epoch === epoch) this.#own.delete(group);
   }
 
-  /** Another node leads the place. */
-  giveUp(place: StrictPlace): void {
-    this.#own.delete(place);
-    this.#failing.delete(place);
+  /** Drops a group's state, as when another node has become its leader. */
+  release(group: StrictGroup): void {
+    this.#own.delete(group);
+    this.#failing.delete(group);
   }
 
-  /** Tries once to have an epoch for each of these places. Never rejects. */
-  async begin(places: Iterable<StrictPlace>): Promise<void> {
-    const tries = Array.from(places, (place) => {
-      if (this.#own.has(place)) return undefined;
-      return this.#beginning.get(place) ?? this.#try(place, { known: this.voting.termsOf(place) });
+  /** Makes one attempt to start an epoch for each group that has none. Never rejects. */
+  async begin(groups: Iterable<StrictGroup>): Promise<void> {
+    const tries = Array.from(groups, (group) => {
+      if (this.#own.has(group)) return undefined;
+      return this.#beginning.get(group) ?? this.#try(group, { known: this.voting.configOf(group) });
     });
     await Promise.all(new Set(tries));
   }
 
-  /** Begins an epoch with other voters. */
-  change(place: StrictPlace, voters: Voters): void {
-    const known = this.#own.get(place)?.terms;
-    if (this.#own.delete(place)) void this.#try(place, { known, voters });
+  /** Starts a new epoch with different voters. */
+  change(group: StrictGroup, voters: Voters): void {
+    const known = this.#own.get(group)?.config;
+    if (this.#own.delete(group)) void this.#try(group, { known, voters });
   }
 
-  /** Whether a vote of an earlier epoch may yet write the key. */
+  /** Whether an unresolved prepared write from an earlier epoch affects the key. */
   isInDoubt({ open }: OwnEpoch, { name }: Address): boolean {
     for (const { rows } of open.values()) if (rows.some(({ address }) => address.owner.name === name)) return true;
     return false;
   }
 
-  /** Whether the own copy was written in this epoch. Then it has all that was written since, too. */
-  isOfEpoch({ floor }: OwnEpoch, object: ObjectBytes | null | undefined): boolean {
+  /** Whether this node wrote the local version in this epoch, in which case the local replica is up to date. */
+  isWrittenInEpoch({ floor }: OwnEpoch, object: ObjectBytes | null | undefined): boolean {
     if (!object || siblingCount(object) === 0) return false;
     const { actor, counter } = newestDot(object);
-    return counter > floor && lifeOf(actor) === lifeOf(this.node.identity.actor);
+    return counter > floor && incarnationOf(actor) === incarnationOf(this.node.identity.actor);
   }
 
-  #try(place: StrictPlace, wish: EpochWish): Promise<void> {
+  #try(group: StrictGroup, request: EpochRequest): Promise<void> {
     if (this.#next === undefined) {
-      const wishes = new Map<StrictPlace, EpochWish>();
-      const turnEnded = new Promise<void>((resolve) => this.node.world.timers.endOfTurn(resolve));
-      this.#next = { wishes, ended: turnEnded.then(() => this.#beginAll(wishes)) };
+      const requests = new Map<StrictGroup, EpochRequest>();
+      const tickEnded = new Promise<void>((resolve) => this.node.world.timers.endOfTick(resolve));
+      this.#next = { requests, ended: tickEnded.then(() => this.#beginAll(requests)) };
     }
-    this.#next.wishes.set(place, wish);
-    this.#beginning.set(place, this.#next.ended);
+    this.#next.requests.set(group, request);
+    this.#beginning.set(group, this.#next.ended);
     return this.#next.ended;
   }
 
-  async #beginAll(wishes: ByPlace<EpochWish>): Promise<void> {
+  async #beginAll(requests: ByGroup<EpochRequest>): Promise<void> {
     const { node } = this;
     this.#next = undefined;
-    // A promise that leads to nothing only shuts a voter out of the epoch that others have.
-    const hopeful = new Map([...wishes].filter(([place]) => hasPrimaries(node, place, node.calls.reaches)));
-    const epochs = await beginEpoch(node, this.founding, hopeful);
+    // Skip groups without a reachable majority. A futile promise would only lock a voter out of the epoch that the
+    // others use.
+    const viable = new Map([...requests].filter(([group]) => hasPrimaryMajority(node, group, node.rpc.isReachable)));
+    const epochs = await beginEpoch(node, this.bootstrap, viable);
     const floor = node.hybridClock.next();
-    for (const place of wishes.keys()) {
-      const epoch = epochs.get(place);
-      this.#beginning.delete(place);
+    for (const group of requests.keys()) {
+      const epoch = epochs.get(group);
+      this.#beginning.delete(group);
       if (epoch === undefined) {
-        this.#failing.set(place, this.#failing.get(place) ?? node.world.clock.monotonicUs());
+        this.#failing.set(group, this.#failing.get(group) ?? node.world.clock.monotonicUs());
         continue;
       }
       this.begun++;
-      this.#failing.delete(place);
-      this.#own.set(place, { ...epoch, floor });
-      for (const vote of epoch.open.values()) void this.#endVote(vote);
+      this.#failing.delete(group);
+      this.#own.set(group, { ...epoch, floor });
+      for (const prepare of epoch.open.values()) void this.#resolveInDoubt(prepare);
     }
   }
 
-  async #fates({ id, epochs }: Omit<Vote, 'rows'>): Promise<ByPlace<PlaceFate>> {
-    const led = [...epochs].filter(([place]) => leadOfPlace(this.node, place) === this.node.self);
-    for (const [place, epoch] of led) if ((this.#own.get(place)?.terms.epoch ?? 0) <= epoch) this.#own.delete(place);
-    await this.begin(led.map(([place]) => place));
+  async #outcomes({ id, epochs }: Omit<PreparedWrite, 'rows'>): Promise<ByGroup<GroupOutcome>> {
+    const led = [...epochs].filter(([group]) => leaderOfGroup(this.node, group) === this.node.self);
+    for (const [group, epoch] of led) if ((this.#own.get(group)?.config.epoch ?? 0) <= epoch) this.#own.delete(group);
+    await this.begin(led.map(([group]) => group));
     const isOld = this.node.hybridClock.last - counterIn(id) > COMMITTED_KEPT_US / 2;
-    const fates = new Map<StrictPlace, PlaceFate>();
-    for (const [place, epoch] of led) {
-      const own = this.#own.get(place);
-      if (own === undefined || own.terms.epoch <= epoch) continue;
-      const ended = own.committed.includes(id) ? FATE.committed : isOld ? FATE.forgotten : FATE.absent;
-      fates.set(place, { fate: own.open.has(id) ? FATE.open : ended, terms: own.terms });
+    const outcomes = new Map<StrictGroup, GroupOutcome>();
+    for (const [group, epoch] of led) {
+      const own = this.#own.get(group);
+      if (own === undefined || own.config.epoch <= epoch) continue;
+      const ended = own.committed.includes(id) ? OUTCOME.committed : isOld ? OUTCOME.forgotten : OUTCOME.absent;
+      outcomes.set(group, { outcome: own.open.has(id) ? OUTCOME.open : ended, config: own.config });
     }
-    return fates;
+    return outcomes;
   }
 
-  /** Ends a vote in place of its own node, however long that takes. */
-  async #endVote(vote: Vote): Promise<void> {
+  /** Resolves a prepared write on behalf of its coordinator, retrying without a time limit. */
+  async #resolveInDoubt(prepare: PreparedWrite): Promise<void> {
     const { node } = this;
-    const { id, rows } = vote;
-    if (this.#ending.has(id)) return;
-    this.#ending.add(id);
-    while ([...vote.epochs.keys()].some((place) => this.#own.get(place)?.open.has(id))) {
-      const { fate, fates } = await askFate(node, vote);
-      const terms = new Map(Array.from(fates, ([place, told]) => [place, told.terms]));
+    const { id, rows } = prepare;
+    if (this.#resolving.has(id)) return;
+    this.#resolving.add(id);
+    while ([...prepare.epochs.keys()].some((group) => this.#own.get(group)?.open.has(id))) {
+      const { outcome, outcomes } = await queryOutcome(node, prepare);
+      const config = new Map(Array.from(outcomes, ([group, report]) => [group, report.config]));
       const isOver =
-        fate === FATE.open ? await applyRows(node, terms, { vote: id, transaction: 0, rows }) : fate !== undefined;
-      if (isOver) this.#close(vote, fate === FATE.open || fate === FATE.committed);
-      else if (!(await node.pause.sleep(LOOK_MS))) break;
+        outcome === OUTCOME.open
+          ? await applyRows(node, config, { prepare: id, transaction: 0, rows })
+          : outcome !== undefined;
+      if (isOver) this.#close(prepare, outcome === OUTCOME.open || outcome === OUTCOME.committed);
+      else if (!(await node.pause.sleep(POLL_MS))) break;
     }
-    this.#ending.delete(id);
+    this.#resolving.delete(id);
   }
 
-  #close({ id, epochs }: Vote, isCommitted: boolean): void {
-    const byNode = new Map<NodeId, StrictPlace[]>();
-    for (const place of epochs.keys()) {
-      const own = this.#own.get(place);
+  #close({ id, epochs }: PreparedWrite, isCommitted: boolean): void {
+    const byNode = new Map<NodeId, StrictGroup[]>();
+    for (const group of epochs.keys()) {
+      const own = this.#own.get(group);
       if (own === undefined || !own.open.delete(id)) continue;
       if (isCommitted) own.committed.push(id);
-      for (const voter of own.installed.keys()) addTo(byNode, voter, place);
+      for (const voter of own.installed.keys()) addTo(byNode, voter, group);
     }
-    const { calls, counters, questions } = this.node;
+    const { rpc, counters, queries } = this.node;
     counters.transactions_resolved++;
-    for (const [voter, places] of byNode) void calls.ask(voter, questions.close, { id, isCommitted, places });
+    for (const [voter, groups] of byNode) void rpc.call(voter, queries.close, { id, isCommitted, groups });
   }
 }

@@ -1,45 +1,48 @@
 /**
- * A flush or a swap counts for a strict key once a majority of its voters has it on the disk: a voter takes only votes that were made with the
- * databases as it knows them.
+ * Database flushes and swaps for strict keys. They take effect once a majority of a key's voters has persisted them,
+ * because a voter rejects writes prepared against a different database state.
  */
 import type { Failure } from '../failure.js';
 import type { NodeId } from '../ring/ring.js';
 import type { Partition } from '../ring/slots.js';
-import { AGAIN_MS, CALL_TRIES_MAX, PARTITIONS_NAMED_MAX } from './limits.js';
-import { VERDICT } from './questions.js';
-import { placementOf, type StrictNode, writtenOf } from './strict-node.js';
-import { strictPlace } from './terms.js';
+import { strictGroup } from './epoch-config.js';
+import { CALL_TRIES_MAX, PARTITIONS_NAMED_MAX, RETRY_MS } from './limits.js';
+import { VERDICT } from './queries.js';
+import { placementOf, type StrictNode, writeTargetsOf } from './strict-node.js';
 
-/** `ns`: those of strict keys. */
+/** `ns` lists the N values of the strict keyspaces. */
 export async function flushAtVoters(
   node: StrictNode,
   ns: readonly number[],
   change: () => Promise<Failure | undefined>,
 ): Promise<Failure | undefined> {
-  const unreached = missed(node, ns, node.calls.reaches);
+  const unreached = withoutMajority(node, ns, node.rpc.isReachable);
   if (unreached !== '') return { code: 'Unavailable', reason: `no majority of the voters of ${unreached} answers` };
   const failure = await change();
   if (failure !== undefined) return failure;
-  const told = new Set<NodeId>();
-  const lacking = (): string => missed(node, ns, (id) => told.has(id));
+  const confirmed = new Set<NodeId>();
+  const lacking = (): string => withoutMajority(node, ns, (id) => confirmed.has(id));
   for (let tries = 0; tries < CALL_TRIES_MAX; tries++) {
-    const asked = { databases: node.databases.stamp, vote: { id: '', epochs: new Map(), rows: [] } };
-    await node.calls.gather(
-      node.questions.vote,
-      node.membership.nodes().map(({ id }) => [id, asked]),
-      (reply, id) => reply?.answer.verdict === VERDICT.heard && told.add(id),
+    const request = { databases: node.databases.stamp, prepare: { id: '', epochs: new Map(), rows: [] } };
+    await node.rpc.gather(
+      node.queries.vote,
+      node.membership.nodes().map(({ id }) => [id, request]),
+      (reply, id) => reply?.answer.verdict === VERDICT.ok && confirmed.add(id),
     );
     if (lacking() === '') return undefined;
-    await node.pause.sleep(AGAIN_MS);
+    await node.pause.sleep(RETRY_MS);
   }
   return { code: 'OutcomeUnknown', reason: `no majority of the voters of ${lacking()} has confirmed it` };
 }
 
-/** The partitions of which these nodes may be no majority, in words. While one moves, any of the nodes that have it may be its voters. */
-function missed(node: StrictNode, ns: readonly number[], isThere: (id: NodeId) => boolean): string {
+/**
+ * Describes the partitions in which the available nodes may not form a majority, or returns '' if there are none. While
+ * a partition moves, any node that holds it may be a voter.
+ */
+function withoutMajority(node: StrictNode, ns: readonly number[], isAvailable: (id: NodeId) => boolean): string {
   const lacks = (partition: Partition, n: number): boolean => {
-    const place = strictPlace(partition, n);
-    return 2 * writtenOf(node, place).filter((id) => !isThere(id)).length >= placementOf(node, place).n;
+    const group = strictGroup(partition, n);
+    return 2 * writeTargetsOf(node, group).filter((id) => !isAvailable(id)).length >= placementOf(node, group).n;
   };
   const known = ns.filter((n) => node.keyspaces.ns.includes(n));
   const partitions = Array.from({ length: node.routes.partitionCount }, (_, at) => at as Partition).filter(

@@ -1,45 +1,49 @@
-/** Which keys are strict. All nodes share these rules, whatever their own configuration says. Pure. */
+/** The cluster-wide rules for which keys are strict. They override each node's own configuration. Pure functions. */
 
 import { fieldsOf, listOf, mapOf, TEXT, U8, U64 } from '../bytes/codecs.js';
 import type { KeyspaceRow } from '../placement/keyspaces/keyspaces.js';
 
-/** The N of strict prefixes, the longest first. 0: a prefix within one of these whose keys are not strict. */
+/** Maps strict prefixes to their N, longest prefix first. N = 0 marks a non-strict prefix nested in a strict one. */
 export type Prefixes = ReadonlyMap<string, number>;
 
 export interface StrictRules {
-  /** The hybrid time of the last change. 0: there was none. */
+  /** Hybrid clock time of the last change, or 0 if none. */
   readonly id: number;
   readonly wanted: Prefixes;
-  /** What has held since all nodes last agreed. Until they do again, only keys are served that were strict all that time. */
+  /**
+   * Every prefix set in force since all nodes last agreed. Until they agree again, a strict key is served only if it
+   * was strict in all of them.
+   */
   readonly before: readonly Prefixes[];
-  /** By N: the change since which there are strict keys with it. */
-  readonly founded: ReadonlyMap<number, number>;
+  /** For each N, the id of the change that introduced strict keys with that N. */
+  readonly bootstrapped: ReadonlyMap<number, number>;
 }
 
 export const NO_PREFIXES: Prefixes = new Map();
-export const NO_RULES: StrictRules = { id: 0, wanted: NO_PREFIXES, before: [], founded: new Map() };
+export const NO_RULES: StrictRules = { id: 0, wanted: NO_PREFIXES, before: [], bootstrapped: new Map() };
 
 export const PREFIXES = mapOf(TEXT, U8);
 export const RULES = fieldsOf<StrictRules>({
   id: U64,
   wanted: PREFIXES,
   before: listOf(PREFIXES),
-  founded: mapOf(U8, U64),
+  bootstrapped: mapOf(U8, U64),
 });
 
-/** HOT PATH. The N of a key (binary string); 0: it is not strict. */
+/** HOT PATH. Returns the N of a key (binary string), or 0 if it is not strict. */
 export function nOfKey(prefixes: Prefixes, key: string): number {
   for (const [prefix, n] of prefixes) if (key.startsWith(prefix)) return n;
   return 0;
 }
 
 export function prefixesOf(rows: readonly KeyspaceRow[]): Prefixes {
-  return tidy(rows.map(({ prefix, n, strict }) => [prefix, strict === true ? n : 0]));
+  return normalize(rows.map(({ prefix, n, strict }) => [prefix, strict === true ? n : 0]));
 }
 
 /**
- * `shared`, with what a configuration says otherwise than it did. So a node that knows nothing of a prefix leaves it alone. A prefix stays strict as
- * long as one of the `others` has it: a single start with an old file must not take that from all.
+ * Applies a local configuration change, from `before` to `now`, to the `shared` prefixes. Prefixes that the node never
+ * configured are unaffected. A prefix stays strict while any of the `others` has it, so that one start with an old file
+ * cannot disable it for the cluster.
  */
 export function withChanges(
   shared: Prefixes,
@@ -53,26 +57,26 @@ export function withChanges(
   for (const [prefix, n] of shared) {
     if (n > 0 && !changed.get(prefix) && others.some((other) => other.get(prefix))) changed.set(prefix, n);
   }
-  return tidy([...changed]);
+  return normalize([...changed]);
 }
 
 export function areSame(one: Prefixes, other: Prefixes): boolean {
   return one.size === other.size && [...one].every(([prefix, n]) => other.get(prefix) === n);
 }
 
-/** The rules after a change. `isSettled`: all nodes have agreed on those before. */
-export function changedRules(rules: StrictRules, isSettled: boolean, wanted: Prefixes, id: number): StrictRules {
+/** Returns the rules after a change. `isAgreed` is true if all nodes agreed on the previous rules. */
+export function changedRules(rules: StrictRules, isAgreed: boolean, wanted: Prefixes, id: number): StrictRules {
   const ns = [...wanted.values()].filter((n) => n > 0);
   return {
     id,
     wanted,
-    before: [...(isSettled ? [] : rules.before), rules.wanted],
-    founded: new Map(ns.map((n) => [n, rules.founded.get(n) ?? id])),
+    before: [...(isAgreed ? [] : rules.before), rules.wanted],
+    bootstrapped: new Map(ns.map((n) => [n, rules.bootstrapped.get(n) ?? id])),
   };
 }
 
-/** In their order, without those that say nothing. */
-function tidy(all: readonly (readonly [string, number])[]): Prefixes {
+/** Sorts longest first, and drops non-strict prefixes that are not nested in a strict one. */
+function normalize(all: readonly (readonly [string, number])[]): Prefixes {
   const isWithin = (prefix: string): boolean => all.some(([outer, n]) => n > 0 && prefix.startsWith(outer));
   return new Map(all.filter(([prefix]) => isWithin(prefix)).sort(([one], [other]) => other.length - one.length));
 }

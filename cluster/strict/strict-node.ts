@@ -1,4 +1,4 @@
-/** What all parts of this folder need of their node. */
+/** The dependencies shared by the strict-mode components. */
 
 import type { Pause } from '../background/pause.js';
 import type { LargeCollections } from '../collections/large-collections.js';
@@ -13,66 +13,70 @@ import type { ExchangeNode } from '../repair/anti-entropy/exchange-node.js';
 import type { Databases } from '../replicated-config/databases/databases.js';
 import type { Address } from '../ring/address.js';
 import type { NodeId } from '../ring/ring.js';
-import type { LongAnswers } from '../routing/long-answers.js';
+import type { DeferredReplies } from '../routing/deferred-replies.js';
 import type { Session } from '../routing/session.js';
-import type { Calls } from './calls.js';
+import type { DirectoryIds } from './directory-ids.js';
 import type { StrictDisk } from './disk.js';
-import type { Folders } from './folders.js';
-import type { Questions } from './questions.js';
-import { nIn, partitionIn, type StrictPlace, strictPlace } from './terms.js';
+import { nIn, partitionIn, type StrictGroup, strictGroup } from './epoch-config.js';
+import type { Queries } from './queries.js';
+import type { StrictRpc } from './rpc.js';
 
-export interface StrictNode extends QuorumDependencies, StrictBase, Pick<ExchangeNode, 'forest' | 'governor'> {
+export interface StrictNode extends QuorumDependencies, StrictBase, Pick<ExchangeNode, 'forest' | 'throttle'> {
   readonly self: NodeId;
   readonly membership: Membership;
   readonly peers: PeerSet;
   readonly databases: Databases;
   readonly disk: StrictDisk;
-  readonly folders: Folders;
-  readonly questions: Questions;
-  readonly calls: Calls;
-  /** Ends when the node stops. */
+  readonly dirIds: DirectoryIds;
+  readonly queries: Queries;
+  readonly rpc: StrictRpc;
+  /** Its sleeps are cancelled when the node stops. */
   readonly pause: Pause;
 }
 
-export function placeOf({ keyspaces }: QuorumDependencies, address: Address): StrictPlace {
-  return strictPlace(address.partition, keyspaces.ofRow(address).n);
+export function groupOf({ keyspaces }: QuorumDependencies, address: Address): StrictGroup {
+  return strictGroup(address.partition, keyspaces.ofRow(address).n);
 }
 
-/** Where the ring wants the keys. */
-export function placementOf({ routes }: QuorumDependencies, place: StrictPlace): Placement {
-  return routes.placement(partitionIn(place), nIn(place));
+/** Returns the group's placement on the ring. */
+export function placementOf({ routes }: QuorumDependencies, group: StrictGroup): Placement {
+  return routes.placement(partitionIn(group), nIn(group));
 }
 
-/** The nodes that the ring gives the rows of a place: its primaries, and those between which it moves. */
-export function writtenOf(node: QuorumDependencies, place: StrictPlace): NodeId[] {
-  const { targets, written } = placementOf(node, place);
+/** Returns the nodes that receive a group's writes: its primaries, and any nodes it is moving between. */
+export function writeTargetsOf(node: QuorumDependencies, group: StrictGroup): NodeId[] {
+  const { targets, written } = placementOf(node, group);
   return targets.slice(0, written).map(({ id }) => id);
 }
 
-/** Who should lead the place, as far as this node knows. To be wrong about that costs time, and nothing else. */
-export function leadOfPlace(node: QuorumDependencies, place: StrictPlace): NodeId | undefined {
-  if (!node.keyspaces.ns.includes(nIn(place))) return undefined;
-  const placement = placementOf(node, place);
-  return (node.leads.leadOf(placement) ?? firstReachable(placement.targets, placement.n))?.id;
+/** Returns the group's leader in this node's view. A wrong result causes delay but does not affect safety. */
+export function leaderOfGroup(node: QuorumDependencies, group: StrictGroup): NodeId | undefined {
+  if (!node.keyspaces.ns.includes(nIn(group))) return undefined;
+  const placement = placementOf(node, group);
+  return (node.leaders.leaderOf(placement) ?? firstReachable(placement.targets, placement.n))?.id;
 }
 
-/** Whether more than half of the primaries of a place are among these nodes. Nearly always they are its voters. */
-export function hasPrimaries(node: QuorumDependencies, place: StrictPlace, isThere: (id: NodeId) => boolean): boolean {
-  const { targets, n } = placementOf(node, place);
+/** Whether a majority of the group's primaries is available. The primaries are nearly always its voters. */
+export function hasPrimaryMajority(
+  node: QuorumDependencies,
+  group: StrictGroup,
+  isAvailable: (id: NodeId) => boolean,
+): boolean {
+  const { targets, n } = placementOf(node, group);
   let count = 0;
-  for (let at = 0; at < n; at++) if (isThere(targets[at].id)) count++;
+  for (let at = 0; at < n; at++) if (isAvailable(targets[at].id)) count++;
   return 2 * count > n;
 }
 
-export function noMajority(place: StrictPlace): Failure {
-  return { code: 'Unavailable', reason: `no majority of the voters of partition ${partitionIn(place)} answers` };
+export function noMajority(group: StrictGroup): Failure {
+  return { code: 'Unavailable', reason: `no majority of the voters of partition ${partitionIn(group)} answers` };
 }
 
-/** What the implementation of strict keyspaces is built on. */
+/** The command execution services that strict mode builds on. */
 export interface StrictBase {
   readonly table: LockTable;
   readonly large: LargeCollections;
-  readonly longAnswers: LongAnswers;
+  readonly longAnswers: DeferredReplies;
   /** The locks of strict batches. */
   grants(): { readonly hasGrants: boolean; unlock(owner: NodeId, id: number): void };
   openSession(): Session;

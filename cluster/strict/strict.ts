@@ -1,47 +1,47 @@
-/** Strict keyspaces (README.md). Puts the parts together. */
+/** Entry point for strict keyspaces (see README.md). Wires the components together. */
 
 import { Pause } from '../background/pause.js';
 import type { BackgroundTask } from '../background/task.js';
-import type { KeysGiven, QuickDone, StrictKeys, StrictTransaction } from '../executor/strict-keys.js';
+import type { FastReadDone, StrictGrant, StrictKeys, StrictTransaction } from '../executor/strict-keys.js';
 import type { Failure } from '../failure.js';
 import type { Target } from '../placement/target.js';
 import { type Store, StoreError } from '../ports/store.js';
-import type { Place } from '../repair/rebalance/roles.js';
+import type { ReplicationGroup } from '../repair/rebalance/roles.js';
 import { type Address, isElement } from '../ring/address.js';
-import { tidiedValue } from '../updates/one-value.js';
+import { normalizedValue } from '../updates/strict-value.js';
 import { siblingCount } from '../versioning/encoded.js';
-import type { AnswerQuery } from '../wire/queries.js';
-import { Calls } from './calls.js';
-import { EndedVotes, StrictCommit } from './commit.js';
-import { Copying } from './copying.js';
+import type { QueryResponder } from '../wire/queries.js';
+import { EndNotifier, StrictCommit } from './commit.js';
+import { DirectoryIds } from './directory-ids.js';
 import { StrictDisk, type StrictRows } from './disk.js';
+import { idsOf, type StrictGroup, strictGroup } from './epoch-config.js';
 import { Epochs } from './epochs.js';
 import { flushAtVoters } from './flushing.js';
-import { Folders } from './folders.js';
-import { give } from './giving.js';
-import { AGAIN_MS, MAJORITY_WAIT_MS, STOP_MS_MAX, TURNING_WAIT_MS } from './limits.js';
-import { serveRows } from './own-rows.js';
-import { questionsOf } from './questions.js';
+import { grantKeys } from './grant-keys.js';
+import { MAJORITY_WAIT_MS, RETRY_MS, STOP_MS_MAX, TRANSITION_WAIT_MS } from './limits.js';
+import { serveRows } from './local-rows.js';
+import { Maintenance } from './maintenance.js';
+import { queriesOf } from './queries.js';
 import { QuickReads } from './quick-reads.js';
+import { StrictRpc } from './rpc.js';
 import { nOfKey } from './rules.js';
-import { hasPrimaries, noMajority, placeOf, type StrictNode } from './strict-node.js';
-import { idsOf, type StrictPlace, strictPlace } from './terms.js';
-import { Turning, type TurningParts } from './turning.js';
-import { Upkeep } from './upkeep.js';
+import { groupOf, hasPrimaryMajority, noMajority, type StrictNode } from './strict-node.js';
+import { Transition, type TransitionParts } from './transition.js';
+import { VoterCatchUp } from './voter-catch-up.js';
 import { Voting } from './voting.js';
 
-export interface StrictParts extends Omit<TurningParts, 'found' | 'turned'> {
-  readonly node: Omit<StrictNode, 'calls' | 'disk' | 'folders' | 'pause' | 'questions' | 'strict'>;
+export interface StrictParts extends Omit<TransitionParts, 'bootstrap' | 'onComplete'> {
+  readonly node: Omit<StrictNode, 'rpc' | 'disk' | 'dirIds' | 'pause' | 'queries' | 'strict'>;
   readonly store: Store;
 }
 
-/** What operators see. The counts of places are those that this node leads. */
-export interface StrictFigures {
-  /** Binary strings. */
+/** Statistics for operators. Group counts cover only the replication groups that this node is leader of. */
+export interface StrictStats {
+  /** Prefixes are binary strings. */
   readonly keyspaces: readonly { readonly prefix: string; readonly isServed: boolean }[];
-  /** What a turning waits for. '': nothing. */
+  /** What a strict-mode transition is waiting for, or '' if nothing. */
   readonly waitsFor: string;
-  readonly places: number;
+  readonly groups: number;
   readonly withoutMajority: number;
   readonly shortOfVoters: number;
   readonly openVotes: number;
@@ -49,107 +49,107 @@ export interface StrictFigures {
 }
 
 export class Strict implements StrictKeys, BackgroundTask {
-  readonly answer: AnswerQuery;
+  readonly answer: QueryResponder;
   readonly #node: StrictNode;
-  readonly #texts: StrictParts['texts'];
+  readonly #replicatedConfig: StrictParts['replicatedConfig'];
   readonly #voting: Voting;
-  readonly #turning: Turning;
+  readonly #transition: Transition;
   readonly #epochs: Epochs;
-  readonly #upkeep: Upkeep;
-  readonly #copying: Copying;
+  readonly #maintenance: Maintenance;
+  readonly #catchUp: VoterCatchUp;
   readonly #reads: QuickReads;
-  readonly #ended: EndedVotes;
-  /** When a link has come or gone last (monotonic). */
-  #linkedUs: number;
+  readonly #ended: EndNotifier;
+  /** Monotonic time at which a link last went up or down. */
+  #linkChangedUs: number;
   #running: Promise<unknown> = Promise.resolve();
 
-  /** `rows`: what the store of this node had. Throws `MalformedFields`. */
-  constructor({ node: around, store, ...parts }: StrictParts, rows: StrictRows) {
-    const { peers, routes, self, world } = around;
+  /** `rows` is the state from `loadStrictRows`. Throws `MalformedFields`. */
+  constructor({ node: base, store, ...parts }: StrictParts, rows: StrictRows) {
+    const { peers, routes, self, world } = base;
     const disk = new StrictDisk(world, store);
-    const folders = new Folders(world, disk, rows);
-    const questions = questionsOf(routes.partitionCount);
-    const calls = new Calls(around, peers, self, folders, questions);
-    const node = { ...around, calls, disk, folders, pause: new Pause(world.timers), questions };
+    const dirIds = new DirectoryIds(world, disk, rows);
+    const queries = queriesOf(routes.partitionCount);
+    const rpc = new StrictRpc(base, peers, self, dirIds, queries);
+    const node = { ...base, rpc, disk, dirIds, pause: new Pause(world.timers), queries };
     this.#node = node;
-    this.#texts = parts.texts;
-    this.answer = calls.answer;
+    this.#replicatedConfig = parts.replicatedConfig;
+    this.answer = rpc.answer;
     this.#voting = new Voting(node, rows);
     serveRows(node, this.#voting);
-    const found = (n: number): Promise<boolean> => this.#found(n);
-    this.#turning = new Turning(node, { ...parts, found, turned: () => this.#settleSiblings() }, rows);
-    this.#epochs = new Epochs(node, this.#voting, this.#turning);
-    this.#upkeep = new Upkeep(node, this.#epochs, this.#voting, this.#turning);
-    this.#copying = new Copying(node);
+    const bootstrap = (n: number): Promise<boolean> => this.#bootstrap(n);
+    this.#transition = new Transition(node, { ...parts, bootstrap, onComplete: () => this.#resolveSiblings() }, rows);
+    this.#epochs = new Epochs(node, this.#voting, this.#transition);
+    this.#maintenance = new Maintenance(node, this.#epochs, this.#voting, this.#transition);
+    this.#catchUp = new VoterCatchUp(node);
     this.#reads = new QuickReads(node, this.#voting);
-    this.#ended = new EndedVotes(node);
-    this.#linkedUs = world.clock.monotonicUs();
+    this.#ended = new EndNotifier(node);
+    this.#linkChangedUs = world.clock.monotonicUs();
     peers.onAdded((peer) =>
       peer.onReachableChange(() => {
-        this.#linkedUs = world.clock.monotonicUs();
+        this.#linkChangedUs = world.clock.monotonicUs();
       }),
     );
   }
 
   start(): void {
-    this.#running = Promise.all([this.#turning.run(), this.#upkeep.run()]);
+    this.#running = Promise.all([this.#transition.run(), this.#maintenance.run()]);
   }
 
   async stop(): Promise<void> {
-    const { calls, disk, pause, world } = this.#node;
+    const { rpc, disk, pause, world } = this.#node;
     pause.stop();
-    calls.stop();
-    // The turn of a key never comes if a transaction has it while this node stops.
+    rpc.stop();
+    // Bound the wait: a key that a transaction has locked may never be released during shutdown.
     await Promise.race([
-      Promise.all([this.#running, this.#copying.stop()]),
+      Promise.all([this.#running, this.#catchUp.stop()]),
       new Promise<void>((resolve) => void world.timers.after(STOP_MS_MAX, resolve)),
     ]);
-    await Promise.all([disk.stop(), this.#texts.stop()]);
+    await Promise.all([disk.stop(), this.#replicatedConfig.stop()]);
   }
 
   get isOn(): boolean {
-    return this.#turning.isOn;
+    return this.#transition.isOn;
   }
 
   covers(address: Address): boolean {
-    return this.#turning.covers(address);
+    return this.#transition.covers(address);
   }
 
   /** Whether any key with this prefix is strict, or is becoming so. */
   overlaps(prefix: string): boolean {
     if (!this.isOn) return false;
-    const { prefixes } = this.#turning;
+    const { prefixes } = this.#transition;
     return nOfKey(prefixes, prefix) > 0 || [...prefixes].some(([inner, n]) => n > 0 && inner.startsWith(prefix));
   }
 
-  hindrance(address: Address): Failure | undefined {
+  blocker(address: Address): Failure | undefined {
     const node = this.#node;
-    const place = placeOf(node, address);
-    if (this.#turning.serves(address.key))
-      return hasPrimaries(node, place, node.calls.reaches) ? undefined : noMajority(place);
-    if (!this.#turning.covers(address)) return undefined;
-    const waitsFor = this.#turning.waitsFor || 'the nodes do not agree on its N';
+    const group = groupOf(node, address);
+    if (this.#transition.serves(address.key))
+      return hasPrimaryMajority(node, group, node.rpc.isReachable) ? undefined : noMajority(group);
+    if (!this.#transition.covers(address)) return undefined;
+    const waitsFor = this.#transition.waitsFor || 'the nodes do not agree on its N';
     return { code: 'Unavailable', reason: `the keyspace is not strict yet: ${waitsFor}` };
   }
 
   async waits(address: Address, sinceUs: number): Promise<boolean> {
     const { pause, world } = this.#node;
-    const untilUs = this.#turning.serves(address.key)
-      ? Math.min(this.#linkedUs, sinceUs + MAJORITY_WAIT_MS * 1000) + MAJORITY_WAIT_MS * 1000
-      : sinceUs + TURNING_WAIT_MS * 1000;
-    return world.clock.monotonicUs() < untilUs && pause.sleep(AGAIN_MS);
+    const untilUs = this.#transition.serves(address.key)
+      ? Math.min(this.#linkChangedUs, sinceUs + MAJORITY_WAIT_MS * 1000) + MAJORITY_WAIT_MS * 1000
+      : sinceUs + TRANSITION_WAIT_MS * 1000;
+    return world.clock.monotonicUs() < untilUs && pause.sleep(RETRY_MS);
   }
 
-  read(address: Address, done: QuickDone): ReturnType<StrictKeys['read']> {
-    return this.#turning.serves(address.key) ? this.#reads.read(address, done) : undefined;
+  read(address: Address, done: FastReadDone): ReturnType<StrictKeys['read']> {
+    return this.#transition.serves(address.key) ? this.#reads.read(address, done) : undefined;
   }
 
-  begin(id: number, unlock: (lead: Target, isUnsure: boolean) => void): StrictTransaction {
+  begin(id: number, unlock: (leader: Target, isUnsure: boolean) => void): StrictTransaction {
     return new StrictCommit(this.#node, id, unlock, this.#ended, this.#reads.learned);
   }
 
-  give(addresses: readonly Address[]): Promise<KeysGiven | Failure | undefined> {
-    return give(this.#node, this.#epochs, addresses);
+  grant(addresses: readonly Address[]): Promise<StrictGrant | Failure | undefined> {
+    return grantKeys(this.#node, this.#epochs, addresses);
   }
 
   touch(address: Address): Promise<boolean> {
@@ -163,62 +163,69 @@ export class Strict implements StrictKeys, BackgroundTask {
     });
   }
 
-  leads(address: Address): boolean {
-    const epoch = this.#epochs.own.get(placeOf(this.#node, address));
+  isLeader(address: Address): boolean {
+    const epoch = this.#epochs.own.get(groupOf(this.#node, address));
     return epoch !== undefined && !this.#epochs.isInDoubt(epoch, address);
   }
 
-  /** Whether this node must keep the rows of a place, because it still votes on them. */
-  readonly votesOn = ({ partition, n }: Place): boolean => {
-    const voters = this.#voting.termsOf(strictPlace(partition, n))?.voters ?? [];
-    return this.#turning.foundedAt(n) > 0 && idsOf(voters).includes(this.#node.self);
+  /** Whether this node is still a voter of the group, and so must keep its rows. */
+  readonly votesOn = ({ partition, n }: ReplicationGroup): boolean => {
+    const voters = this.#voting.configOf(strictGroup(partition, n))?.voters ?? [];
+    return this.#transition.bootstrappedAt(n) > 0 && idsOf(voters).includes(this.#node.self);
   };
 
-  /** Runs a flush or a swap of databases. It has to reach a majority of the voters of each place. */
+  /** Runs a database flush or swap, which must reach a majority of every group's voters. */
   atVoters(change: () => Promise<Failure | undefined>): Promise<Failure | undefined> {
-    return this.isOn ? flushAtVoters(this.#node, [...this.#turning.rules.founded.keys()], change) : change();
+    return this.isOn ? flushAtVoters(this.#node, [...this.#transition.rules.bootstrapped.keys()], change) : change();
   }
 
-  /** Gives up the voters of all places, for those that have lost their majority for good. Resolves to the reason if that can't be. */
+  /**
+   * Assigns new voters to all groups, to recover from the permanent loss of a majority. Resolves to an error message if
+   * that is not possible.
+   */
   async reset(): Promise<string | undefined> {
-    const { calls, membership } = this.#node;
-    const away = membership.nodes().find(({ id }) => !calls.reaches(id));
-    if (this.#turning.rules.founded.size === 0) return 'no keyspace is strict';
-    if (away !== undefined) return `${away.host}:${away.port} is away: start it, or give it up by CLUSTER FORGET`;
+    const { rpc, membership } = this.#node;
+    const down = membership.nodes().find(({ id }) => !rpc.isReachable(id));
+    if (this.#transition.rules.bootstrapped.size === 0) return 'no keyspace is strict';
+    if (down !== undefined) return `${down.host}:${down.port} is down: start it, or remove it with CLUSTER FORGET`;
     this.#node.world.log.warn(
       {},
       'DYNAMO STRICT RESET: strict keys get new voters, and acknowledged writes may be missing',
     );
-    await this.#turning.beginAnew();
+    await this.#transition.resetVoters();
     return undefined;
   }
 
-  figures(): StrictFigures {
-    const { prefixes, waitsFor } = this.#turning;
+  stats(): StrictStats {
+    const { prefixes, waitsFor } = this.#transition;
     return {
       keyspaces: [...prefixes].flatMap(([prefix, n]) =>
-        n > 0 ? { prefix, isServed: this.#turning.serves(prefix) } : [],
+        n > 0 ? { prefix, isServed: this.#transition.serves(prefix) } : [],
       ),
       waitsFor,
-      places: this.#epochs.own.size,
-      withoutMajority: this.#upkeep.withoutMajority(),
-      shortOfVoters: this.#upkeep.shortOfVoters(),
-      openVotes: [...this.#voting.votes()].length,
+      groups: this.#epochs.own.size,
+      withoutMajority: this.#maintenance.withoutMajority(),
+      shortOfVoters: this.#maintenance.shortOfVoters(),
+      openVotes: [...this.#voting.prepares()].length,
       epochsBegun: this.#epochs.begun,
     };
   }
 
-  async #found(n: number): Promise<boolean> {
-    const foundedAt = this.#turning.foundedAt(n);
-    const isFounded = (place: StrictPlace): boolean => (this.#epochs.own.get(place)?.terms.epoch ?? 0) >= foundedAt;
-    const places = this.#upkeep.led(n);
-    for (const place of places) if (!isFounded(place)) this.#epochs.giveUp(place);
-    await this.#epochs.begin(places);
-    return places.every(isFounded);
+  async #bootstrap(n: number): Promise<boolean> {
+    const bootstrappedAt = this.#transition.bootstrappedAt(n);
+    const isBootstrapped = (group: StrictGroup): boolean =>
+      (this.#epochs.own.get(group)?.config.epoch ?? 0) >= bootstrappedAt;
+    const groups = this.#maintenance.led(n);
+    for (const group of groups) if (!isBootstrapped(group)) this.#epochs.release(group);
+    await this.#epochs.begin(groups);
+    return groups.every(isBootstrapped);
   }
 
-  /** A transaction leaves one value of each key that it takes. Otherwise that happens at the key's first use. */
-  async #settleSiblings(): Promise<void> {
+  /**
+   * Runs an empty transaction on each strict key with siblings, which reduces it to one value. Otherwise that happens
+   * on first use.
+   */
+  async #resolveSiblings(): Promise<void> {
     const { pause, replica, routes, self, world } = this.#node;
     const [n] = this.#node.keyspaces.ns;
     const first = routes.own(n).filter((partition) => routes.placement(partition, n).targets[0].id === self);
@@ -227,8 +234,8 @@ export class Strict implements StrictKeys, BackgroundTask {
         await replica.scans.scanPartition(partition, async (rows) => {
           const keys = rows.filter(({ address }) => !isElement(address));
           const several = keys.filter(({ address, record }) => siblingCount(record) > 1 && this.covers(address));
-          const untidy = several.filter(({ record }) => tidiedValue(record, world.clock.nowMs()) !== undefined);
-          await Promise.all(untidy.map(({ address }) => this.touch(address)));
+          const unresolved = several.filter(({ record }) => normalizedValue(record, world.clock.nowMs()) !== undefined);
+          await Promise.all(unresolved.map(({ address }) => this.touch(address)));
           return keys.length === rows.length && !pause.isStopped;
         });
         if (pause.isStopped) return;

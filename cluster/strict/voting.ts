@@ -1,222 +1,225 @@
-/** This node as a voter: what it has promised, the terms of its places, and the votes that are open. It answers nothing before that is synced. */
+/**
+ * The voter role: this node's promises, epoch configurations and prepared writes. Each is synced to disk before it is
+ * acknowledged.
+ */
 
 import { decode, encode } from '../bytes/codecs.js';
 import type { Address } from '../ring/address.js';
 import { isLiveRecord } from '../storage/cache/record.js';
 import { highestCounter } from '../versioning/encoded.js';
 import type { StrictRows } from './disk.js';
+import { counterIn, type EpochConfig, type PreparedWrite, type PrepareId, type StrictGroup } from './epoch-config.js';
 import { COMMITTED_KEPT_US } from './limits.js';
 import {
-  type ByPlace,
-  FATE,
-  type PlaceFate,
-  type PlaceRecord,
-  type PlaceStates,
+  type ByGroup,
+  type GroupOutcome,
+  type GroupRecord,
+  type GroupStates,
+  OUTCOME,
+  type PrepareResponse,
   VERDICT,
-  type Voted,
-} from './questions.js';
+} from './queries.js';
 import type { StrictNode } from './strict-node.js';
-import { counterIn, type StrictPlace, type Terms, type Vote, type VoteId } from './terms.js';
 
-export interface OpenVote {
-  readonly vote: Vote;
-  /** Monotonic. */
+export interface OpenPrepare {
+  readonly prepare: PreparedWrite;
+  /** Monotonic time at which the write was received or reloaded. */
   readonly sinceUs: number;
-  /** Whether the own replica has its rows. */
+  /** Whether the rows have been merged into the local replica. */
   isApplied: boolean;
 }
 
-const NO_RECORD: PlaceRecord = { promised: 0, terms: undefined, open: [], committed: [] };
-const PLACE = 'place ';
-const VOTE = 'vote ';
+const NO_RECORD: GroupRecord = { promised: 0, config: undefined, open: [], committed: [] };
+const GROUP_PREFIX = 'place ';
+const PREPARE_PREFIX = 'vote ';
 
 export class Voting {
   readonly #node: StrictNode;
-  readonly #records = new Map<StrictPlace, PlaceRecord>();
-  /** The epochs that are installed and synced, and not over. */
-  readonly #epochs = new Map<StrictPlace, number>();
-  readonly #votes = new Map<VoteId, OpenVote>();
-  /** How many votes have rows of a key that the own replica lacks, by the name of its address. */
+  readonly #records = new Map<StrictGroup, GroupRecord>();
+  /** The epochs that are installed, synced and not superseded. */
+  readonly #epochs = new Map<StrictGroup, number>();
+  readonly #prepares = new Map<PrepareId, OpenPrepare>();
+  /** Number of prepared but unapplied rows for each key, by address name. */
   readonly #unapplied = new Map<string, number>();
 
   /** Throws `MalformedFields`. */
   constructor(node: StrictNode, rows: StrictRows) {
-    const { calls, folders, questions } = node;
+    const { rpc, dirIds, queries } = node;
     this.#node = node;
     for (const [name, bytes] of rows) {
-      if (name.startsWith(VOTE)) this.#open(decode(questions.kept.vote, bytes));
-      if (!name.startsWith(PLACE)) continue;
-      const place = Number(name.slice(PLACE.length)) as StrictPlace;
-      this.#records.set(place, decode(questions.kept.record, bytes));
-      this.#inForce(place);
+      if (name.startsWith(PREPARE_PREFIX)) this.#open(decode(queries.kept.prepare, bytes));
+      if (!name.startsWith(GROUP_PREFIX)) continue;
+      const group = Number(name.slice(GROUP_PREFIX.length)) as StrictGroup;
+      this.#records.set(group, decode(queries.kept.record, bytes));
+      this.#activate(group);
     }
-    // Its votes may have ended long ago.
-    folders.onOlder = () => {
-      for (const id of [...this.#votes.keys()]) this.forget(id);
-      for (const place of this.#records.keys()) this.#note(place, NO_RECORD);
+    // Discard the state of an outdated directory, whose prepared writes may have been resolved long ago.
+    dirIds.onStale = () => {
+      for (const id of [...this.#prepares.keys()]) this.remove(id);
+      for (const group of this.#records.keys()) this.#updateRecord(group, NO_RECORD);
     };
-    calls.on(questions.promise, ({ epoch, places }) => this.promise(epoch, places));
-    calls.on(questions.install, (states) => this.install(states));
-    calls.on(questions.vote, ({ databases, vote }) => this.vote(databases, vote));
-    calls.on(questions.close, ({ id, isCommitted, places }) => this.close(id, isCommitted, places));
+    rpc.on(queries.promise, ({ epoch, groups }) => this.promise(epoch, groups));
+    rpc.on(queries.install, (states) => this.install(states));
+    rpc.on(queries.vote, ({ databases, prepare }) => this.prepare(databases, prepare));
+    rpc.on(queries.close, ({ id, isCommitted, groups }) => this.close(id, isCommitted, groups));
   }
 
-  termsOf(place: StrictPlace): Terms | undefined {
-    return this.#records.get(place)?.terms;
+  configOf(group: StrictGroup): EpochConfig | undefined {
+    return this.#records.get(group)?.config;
   }
 
-  /** The epoch in which this node takes votes of a place; 0: none. */
-  epochOf(place: StrictPlace): number {
-    return this.#epochs.get(place) ?? 0;
+  /** Returns the epoch in which this node accepts writes for the group, or 0 if none. */
+  epochOf(group: StrictGroup): number {
+    return this.#epochs.get(group) ?? 0;
   }
 
-  /** Whether a write of the key may be decided that the own replica lacks. */
+  /** Whether the local replica may be missing a committed write to the key. */
   mayLack({ name }: Address): boolean {
     return this.#unapplied.has(name);
   }
 
-  votes(): Iterable<OpenVote> {
-    return this.#votes.values();
+  prepares(): Iterable<OpenPrepare> {
+    return this.#prepares.values();
   }
 
-  get(id: VoteId): OpenVote | undefined {
-    return this.#votes.get(id);
+  get(id: PrepareId): OpenPrepare | undefined {
+    return this.#prepares.get(id);
   }
 
-  /** Whether a vote counts for a place: it was made in the epoch that is installed, or came with that. */
-  counts(place: StrictPlace, { id, epochs }: Vote): boolean {
-    const { terms, open } = this.#recordOf(place);
-    return terms !== undefined && (epochs.get(place) === terms.epoch || open.includes(id));
+  /** Whether a prepared write is valid for the group: it was made in the installed epoch, or carried into it. */
+  counts(group: StrictGroup, { id, epochs }: PreparedWrite): boolean {
+    const { config, open } = this.#recordOf(group);
+    return config !== undefined && (epochs.get(group) === config.epoch || open.includes(id));
   }
 
-  async promise(epoch: number, asked: readonly StrictPlace[]): Promise<PlaceStates | undefined> {
-    const promised = asked.filter((place) => epoch > this.#recordOf(place).promised);
-    const all = Array.from(this.#votes.values(), ({ vote }) => vote);
-    const places = new Map(
-      promised.map((place) => {
-        this.#note(place, { promised: epoch });
-        const open = all.flatMap((vote) => (this.counts(place, vote) ? vote.id : []));
-        return [place, { ...this.#recordOf(place), open }];
+  async promise(epoch: number, requested: readonly StrictGroup[]): Promise<GroupStates | undefined> {
+    const promised = requested.filter((group) => epoch > this.#recordOf(group).promised);
+    const all = Array.from(this.#prepares.values(), ({ prepare }) => prepare);
+    const groups = new Map(
+      promised.map((group) => {
+        this.#updateRecord(group, { promised: epoch });
+        const open = all.flatMap((prepare) => (this.counts(group, prepare) ? prepare.id : []));
+        return [group, { ...this.#recordOf(group), open }];
       }),
     );
-    const votes = all.filter((vote) => promised.some((place) => this.counts(place, vote)));
-    return (await this.#node.disk.sync()) ? { places, votes } : undefined;
+    const prepares = all.filter((prepare) => promised.some((group) => this.counts(group, prepare)));
+    return (await this.#node.disk.sync()) ? { groups, prepares } : undefined;
   }
 
-  /** The votes that come with the terms take the place of all others. */
-  async install({ places, votes }: PlaceStates): Promise<StrictPlace[] | undefined> {
-    const taken: StrictPlace[] = [];
-    for (const [place, state] of places) {
-      const { promised, terms } = this.#recordOf(place);
-      if (state.terms === undefined || state.terms.epoch < promised) continue;
-      if (state.terms.epoch !== terms?.epoch) this.#note(place, { ...state, promised: state.terms.epoch });
-      taken.push(place);
+  /** Installs new epochs. Their prepared writes replace all others of those groups. */
+  async install({ groups, prepares }: GroupStates): Promise<StrictGroup[] | undefined> {
+    const accepted: StrictGroup[] = [];
+    for (const [group, state] of groups) {
+      const { promised, config } = this.#recordOf(group);
+      if (state.config === undefined || state.config.epoch < promised) continue;
+      if (state.config.epoch !== config?.epoch) this.#updateRecord(group, { ...state, promised: state.config.epoch });
+      accepted.push(group);
     }
-    for (const vote of votes) this.#keep(vote);
-    for (const { vote } of [...this.#votes.values()]) this.#tidy(vote);
+    for (const prepare of prepares) this.#persist(prepare);
+    for (const { prepare } of [...this.#prepares.values()]) this.#dropIfObsolete(prepare);
     if (!(await this.#node.disk.sync())) return undefined;
-    for (const place of taken) this.#inForce(place);
-    return taken;
+    for (const group of accepted) this.#activate(group);
+    return accepted;
   }
 
-  vote(databases: number, vote: Vote): Voted | Promise<Voted | undefined> {
+  prepare(databases: number, prepare: PreparedWrite): PrepareResponse | Promise<PrepareResponse | undefined> {
     const { disk, replica } = this.#node;
-    const refusal = { taken: [], isOver: false };
+    const refusal = { accepted: [], isSuperseded: false };
     if (databases !== this.#node.databases.storedStamp) return { ...refusal, verdict: VERDICT.otherDatabases };
-    if (replica.isDiskShort && vote.rows.some(({ object }) => isLiveRecord(object))) {
-      return { ...refusal, verdict: VERDICT.noRoom };
+    if (replica.isDiskShort && prepare.rows.some(({ object }) => isLiveRecord(object))) {
+      return { ...refusal, verdict: VERDICT.diskFull };
     }
-    const taken: StrictPlace[] = [];
-    let isOver = false;
-    for (const [place, epoch] of vote.epochs) {
-      if (this.takes(place, epoch)) taken.push(place);
-      else isOver ||= this.#recordOf(place).promised > epoch;
+    const accepted: StrictGroup[] = [];
+    let isSuperseded = false;
+    for (const [group, epoch] of prepare.epochs) {
+      if (this.takes(group, epoch)) accepted.push(group);
+      else isSuperseded ||= this.#recordOf(group).promised > epoch;
     }
-    const voted = { verdict: VERDICT.heard, taken, isOver };
-    if (taken.length === 0 || vote.rows.length === 0) return voted;
-    this.#keep(vote);
-    return disk.sync().then((isSynced) => (isSynced ? voted : undefined));
+    const response = { verdict: VERDICT.ok, accepted, isSuperseded };
+    if (accepted.length === 0 || prepare.rows.length === 0) return response;
+    this.#persist(prepare);
+    return disk.sync().then((isSynced) => (isSynced ? response : undefined));
   }
 
-  /** Whether this node takes a vote of this epoch. */
-  takes(place: StrictPlace, epoch: number): boolean {
-    return epoch === this.epochOf(place);
+  /** Whether this node accepts a prepare request in this epoch. */
+  takes(group: StrictGroup, epoch: number): boolean {
+    return epoch === this.epochOf(group);
   }
 
-  /** A lead has ended a vote. */
-  close(id: VoteId, isCommitted: boolean, places: readonly StrictPlace[]): null {
-    for (const place of places) {
-      const { open, committed } = this.#recordOf(place);
-      const marks = isCommitted && !committed.includes(id) ? [...committed, id] : committed;
-      this.#note(place, { open: open.filter((each) => each !== id), committed: marks });
+  /** Records that a leader has resolved a prepared write. */
+  close(id: PrepareId, isCommitted: boolean, groups: readonly StrictGroup[]): null {
+    for (const group of groups) {
+      const { open, committed } = this.#recordOf(group);
+      const ids = isCommitted && !committed.includes(id) ? [...committed, id] : committed;
+      this.#updateRecord(group, { open: open.filter((each) => each !== id), committed: ids });
     }
-    const vote = this.#votes.get(id)?.vote;
-    if (vote !== undefined) this.#tidy(vote);
+    const prepare = this.#prepares.get(id)?.prepare;
+    if (prepare !== undefined) this.#dropIfObsolete(prepare);
     void this.#node.disk.syncLater();
     return null;
   }
 
-  /** The leads of all places for which a vote counts say that it has ended. This node has missed that. */
-  missedEnd(id: VoteId, fates: ByPlace<PlaceFate>): void {
-    for (const [place, { fate, terms }] of fates) {
-      this.#note(place, { promised: Math.max(terms.epoch, this.#recordOf(place).promised) });
-      this.close(id, fate === FATE.committed, [place]);
+  /** Removes a write that all its groups' leaders report as resolved, after this node missed the notification. */
+  missedEnd(id: PrepareId, outcomes: ByGroup<GroupOutcome>): void {
+    for (const [group, { outcome, config }] of outcomes) {
+      this.#updateRecord(group, { promised: Math.max(config.epoch, this.#recordOf(group).promised) });
+      this.close(id, outcome === OUTCOME.committed, [group]);
     }
-    this.forget(id);
+    this.remove(id);
   }
 
-  /** The own replica has the rows of this vote. */
-  applied(id: VoteId): void {
-    const open = this.#votes.get(id);
+  /** Records that the write's rows are in the local replica. */
+  applied(id: PrepareId): void {
+    const open = this.#prepares.get(id);
     if (open === undefined || open.isApplied) return;
     open.isApplied = true;
-    this.#count(open.vote, -1);
+    this.#count(open.prepare, -1);
   }
 
-  /** A vote that the disk brings back after a crash does no harm, so nobody waits for this. */
-  forget(id: VoteId): void {
+  /** Does not wait for a sync, because it is harmless if the write reappears after a crash. */
+  remove(id: PrepareId): void {
     this.applied(id);
-    if (this.#votes.delete(id)) this.#node.disk.put(VOTE + id, undefined);
+    if (this.#prepares.delete(id)) this.#node.disk.put(PREPARE_PREFIX + id, undefined);
   }
 
-  #recordOf(place: StrictPlace): PlaceRecord {
-    return this.#records.get(place) ?? NO_RECORD;
+  #recordOf(group: StrictGroup): GroupRecord {
+    return this.#records.get(group) ?? NO_RECORD;
   }
 
-  #note(place: StrictPlace, change: Partial<PlaceRecord>): void {
-    const { disk, hybridClock, questions } = this.#node;
-    const changed = { ...this.#recordOf(place), ...change };
+  #updateRecord(group: StrictGroup, change: Partial<GroupRecord>): void {
+    const { disk, hybridClock, queries } = this.#node;
+    const changed = { ...this.#recordOf(group), ...change };
     const committed = changed.committed.filter((id) => hybridClock.last - counterIn(id) < COMMITTED_KEPT_US);
     const record = { ...changed, committed };
-    this.#records.set(place, record);
-    if (record.promised !== this.epochOf(place)) this.#epochs.delete(place);
-    disk.put(PLACE + place, encode(questions.kept.record, record));
+    this.#records.set(group, record);
+    if (record.promised !== this.epochOf(group)) this.#epochs.delete(group);
+    disk.put(GROUP_PREFIX + group, encode(queries.kept.record, record));
   }
 
-  #inForce(place: StrictPlace): void {
-    const { promised, terms } = this.#recordOf(place);
+  #activate(group: StrictGroup): void {
+    const { promised, config } = this.#recordOf(group);
     this.#node.hybridClock.observe(promised);
-    if (promised === terms?.epoch) this.#epochs.set(place, promised);
+    if (promised === config?.epoch) this.#epochs.set(group, promised);
   }
 
-  #keep(vote: Vote): void {
-    if (this.#votes.has(vote.id)) return;
-    this.#open(vote);
-    this.#node.disk.put(VOTE + vote.id, encode(this.#node.questions.kept.vote, vote));
+  #persist(prepare: PreparedWrite): void {
+    if (this.#prepares.has(prepare.id)) return;
+    this.#open(prepare);
+    this.#node.disk.put(PREPARE_PREFIX + prepare.id, encode(this.#node.queries.kept.prepare, prepare));
   }
 
-  #open(vote: Vote): void {
+  #open(prepare: PreparedWrite): void {
     const { hybridClock, world } = this.#node;
-    for (const { object } of vote.rows) hybridClock.observe(highestCounter(object));
-    this.#votes.set(vote.id, { vote, sinceUs: world.clock.monotonicUs(), isApplied: false });
-    this.#count(vote, 1);
+    for (const { object } of prepare.rows) hybridClock.observe(highestCounter(object));
+    this.#prepares.set(prepare.id, { prepare, sinceUs: world.clock.monotonicUs(), isApplied: false });
+    this.#count(prepare, 1);
   }
 
-  #tidy(vote: Vote): void {
-    if (![...vote.epochs.keys()].some((place) => this.counts(place, vote))) this.forget(vote.id);
+  #dropIfObsolete(prepare: PreparedWrite): void {
+    if (![...prepare.epochs.keys()].some((group) => this.counts(group, prepare))) this.remove(prepare.id);
   }
 
-  #count({ rows }: Vote, change: 1 | -1): void {
+  #count({ rows }: PreparedWrite, change: 1 | -1): void {
     for (const { address } of rows) {
       const { name } = address.owner;
       const count = (this.#unapplied.get(name) ?? 0) + change;

@@ -1,19 +1,19 @@
 /**
- * `BITFIELD`: a string as an array of bits (bit 0 is the highest of the first byte) with integers of 1 to 64 bits at any
- * offset, the highest bit first. Pure.
+ * `BITFIELD`: treats a string as a bit array (bit 0 is the most significant bit of the first byte) that holds
+ * big-endian integers of 1 to 64 bits at any offset. All functions are pure.
  *
  * ```
- *   steps:   count u32, each: kind u8 | signed u8 | bits u8 | overflow u8 | offset u64 | value, 8 bytes
- *   answer:  each result: u8 0 (nothing was done), or u8 1 and 8 bytes
+ *   steps:     count u32, each: kind u8 | signed u8 | bits u8 | overflow u8 | offset u64 | value, 8 bytes
+ *   response:  per step: u8 0 (failed on overflow), or u8 1 and 8 bytes
  * ```
  */
 import { type FieldReader, FieldWriter, MalformedFields } from '../bytes/byte-fields.js';
-import { type Operate, type Operation, onString, operate } from './operation.js';
+import { type Operation, type OperationUpdate, operate, stringOperation } from './operation.js';
 
 /** An integer within a string. */
 export interface BitField {
   readonly signed: boolean;
-  /** 1 to 64, unsigned 1 to 63. */
+  /** Width: 1 to 64 if signed, 1 to 63 if unsigned. */
   readonly bits: number;
   /** In bits. */
   readonly offset: number;
@@ -27,13 +27,13 @@ export interface BitfieldStep extends BitField {
   readonly overflow: 'wrap' | 'sat' | 'fail';
 }
 
-// Both go over the wire: append-only.
+// Indexes into these two arrays are sent on the wire, so only append to them.
 const KINDS = ['get', 'set', 'incrby'] as const;
 const OVERFLOWS = ['wrap', 'sat', 'fail'] as const;
 const BITS_MAX = 64;
-const NOTHING = Buffer.alloc(0);
+const EMPTY = Buffer.alloc(0);
 
-/** The integer in a field. Beyond the end of the value all bits are 0. */
+/** Reads the integer in a field. Bits past the end of the value read as 0. */
 export function readField(value: Buffer, { signed, bits, offset }: BitField): bigint {
   const last = offset + bits - 1;
   let read = 0n;
@@ -44,7 +44,7 @@ export function readField(value: Buffer, { signed, bits, offset }: BitField): bi
   return signed ? BigInt.asIntN(bits, aligned) : BigInt.asUintN(bits, aligned);
 }
 
-/** Writes the lowest bits of `integer`, as far as the value is long enough. */
+/** Writes the low bits of `integer` into the field. Bits past the end of the value are dropped. */
 function writeField(value: Buffer, { bits, offset }: BitField, integer: bigint): void {
   const last = offset + bits - 1;
   const shift = BigInt(7 - (last % 8));
@@ -59,22 +59,22 @@ function writeField(value: Buffer, { bits, offset }: BitField, integer: bigint):
 }
 
 /**
- * Runs the steps on the value (undefined: the key is missing). First the value is made long enough for all steps that
- * write. If `written` is undefined, the value stays as it is.
+ * Runs the steps on `value` (undefined for a missing key), after zero-padding it to fit every write. `written` is
+ * undefined if the value did not change.
  */
 export function applyBitfield(
   value: Buffer | undefined,
   steps: readonly BitfieldStep[],
-): { written: Buffer | undefined; answer: Buffer } {
+): { written: Buffer | undefined; response: Buffer } {
   const needed = bytesNeeded(steps);
   const after = Buffer.alloc(Math.max(value?.length ?? 0, needed));
   value?.copy(after);
   const results = steps.map((step) => run(after, step));
-  const isChanged = !after.equals(value ?? NOTHING);
-  return { written: isChanged ? after : undefined, answer: encodeAnswer(results) };
+  const isChanged = !after.equals(value ?? EMPTY);
+  return { written: isChanged ? after : undefined, response: encodeResults(results) };
 }
 
-/** The length in bytes that the writing steps need. 0 if none writes. */
+/** Returns the string length that the write steps need, or 0 if all steps are reads. */
 export function bytesNeeded(steps: readonly BitfieldStep[]): number {
   let bytes = 0;
   for (const { kind, offset, bits } of steps) {
@@ -83,19 +83,25 @@ export function bytesNeeded(steps: readonly BitfieldStep[]): number {
   return bytes;
 }
 
-/** The result of a step. Undefined if the field could not hold it; the field then keeps its value. */
+/**
+ * Runs one step and returns its result. Returns undefined, leaving the field unchanged, if the step fails on overflow.
+ */
 function run(bytes: Buffer, step: BitfieldStep): bigint | undefined {
   const before = readField(bytes, step);
   if (step.kind === 'get') return before;
   const given = step.signed ? step.value : BigInt.asUintN(64, step.value);
-  const after = step.kind === 'set' ? fitted(given, 0n, step) : fitted(before, step.value, step);
+  const after = step.kind === 'set' ? addWithOverflow(given, 0n, step) : addWithOverflow(before, step.value, step);
   if (after === undefined) return undefined;
   writeField(bytes, step, after);
   return step.kind === 'set' ? before : after;
 }
 
-/** The sum as the field can hold it. Undefined if it can't, and must keep its value. */
-function fitted(value: bigint, increment: bigint, { signed, bits, overflow }: BitfieldStep): bigint | undefined {
+/** Returns the sum after applying the overflow policy, or undefined on overflow under `FAIL`. */
+function addWithOverflow(
+  value: bigint,
+  increment: bigint,
+  { signed, bits, overflow }: BitfieldStep,
+): bigint | undefined {
   const max = 2n ** BigInt(signed ? bits - 1 : bits) - 1n;
   const min = signed ? -max - 1n : 0n;
   const sum = value + increment;
@@ -107,8 +113,8 @@ function fitted(value: bigint, increment: bigint, { signed, bits, overflow }: Bi
   return signed ? BigInt.asIntN(bits, sum) : BigInt.asUintN(bits, sum);
 }
 
-/** `decodeBitfieldAnswer` reads the answer. */
-export function bitfieldChange(steps: readonly BitfieldStep[]): Operate {
+/** Builds the `BITFIELD` update. Decode its response with `decodeBitfieldResults`. */
+export function bitfieldUpdate(steps: readonly BitfieldStep[]): OperationUpdate {
   const writer = new FieldWriter().u32(steps.length);
   for (const { kind, signed, bits, overflow, offset, value } of steps) {
     writer
@@ -122,7 +128,7 @@ export function bitfieldChange(steps: readonly BitfieldStep[]): Operate {
   return operate(5, writer);
 }
 
-export const BITFIELD: Operation = onString(decodeSteps, bytesNeeded, applyBitfield);
+export const BITFIELD: Operation = stringOperation(decodeSteps, bytesNeeded, applyBitfield);
 
 /** Throws `MalformedFields`. */
 function decodeSteps(reader: FieldReader): BitfieldStep[] {
@@ -133,25 +139,25 @@ function decodeSteps(reader: FieldReader): BitfieldStep[] {
     const bits = reader.u8();
     const overflow = OVERFLOWS[reader.u8()];
     if (kind === undefined || overflow === undefined || bits < 1 || bits > BITS_MAX) {
-      throw new MalformedFields('a step of a bit field is not known');
+      throw new MalformedFields('invalid bitfield step');
     }
     steps.push({ kind, signed, bits, overflow, offset: reader.u64(), value: reader.raw(8).readBigInt64LE() });
   }
   return steps;
 }
 
-function encodeAnswer(results: readonly (bigint | undefined)[]): Buffer {
+function encodeResults(results: readonly (bigint | undefined)[]): Buffer {
   return Buffer.concat(
     results.map((result) => (result === undefined ? Buffer.of(0) : Buffer.concat([Buffer.of(1), int64Bytes(result)]))),
   );
 }
 
-/** The result of each step. Undefined if its field could not hold it. */
-export function decodeBitfieldAnswer(answer: Buffer): (bigint | undefined)[] {
+/** Returns one result per step, with undefined for a step that failed on overflow. */
+export function decodeBitfieldResults(response: Buffer): (bigint | undefined)[] {
   const results: (bigint | undefined)[] = [];
-  for (let at = 0; at < answer.length; ) {
-    const isDone = answer[at] === 1;
-    results.push(isDone ? answer.readBigInt64LE(at + 1) : undefined);
+  for (let at = 0; at < response.length; ) {
+    const isDone = response[at] === 1;
+    results.push(isDone ? response.readBigInt64LE(at + 1) : undefined);
     at += isDone ? 9 : 1;
   }
   return results;

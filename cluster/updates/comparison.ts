@@ -1,19 +1,19 @@
-/** What `IFEQ` and its like want of a string before it is written or deleted. */
+/** The `IFEQ` family of conditions, which a string must meet before it is overwritten or deleted. */
 
 import { type FieldReader, type FieldWriter, MalformedFields } from '../bytes/byte-fields.js';
 import { xxh3 } from '../versioning/xxh3.js';
 
-// Append-only.
+// Indexes are sent on the wire, so only append.
 export const COMPARISONS = ['IFEQ', 'IFNE', 'IFDEQ', 'IFDNE'] as const;
 const DIGEST_DIGITS = 16;
 
 export interface Comparison {
   readonly word: (typeof COMPARISONS)[number];
-  /** A value; for `IFDEQ` and `IFDNE` a digest. */
+  /** The value to compare with, or its digest for `IFDEQ` and `IFDNE`. */
   readonly to: Buffer;
 }
 
-/** Undefined: the key is missing, and so differs from everything. A string is the text of an error. */
+/** Evaluates the comparison, or returns an error message. A missing key (`value` undefined) equals nothing. */
 export function isMet({ word, to }: Comparison, value: Buffer | undefined): boolean | string {
   const wantsEqual = word === 'IFEQ' || word === 'IFDEQ';
   if (value === undefined) return !wantsEqual;
@@ -29,6 +29,6 @@ export function writeComparison(writer: FieldWriter, { word, to }: Comparison): 
 /** Throws `MalformedFields`. */
 export function readComparison(reader: FieldReader): Comparison {
   const word = COMPARISONS[reader.u8()];
-  if (word === undefined) throw new MalformedFields('a comparison is not known');
+  if (word === undefined) throw new MalformedFields('unknown comparison');
   return { word, to: reader.bytes() };
 }

@@ -1,4 +1,4 @@
-/** A context among the fields of a forwarded request: what a writer has seen, or undefined. */
+/** Encodes the optional causal context (the versions a writer has seen) in a forwarded request. */
 
 import { type FieldReader, type FieldWriter, MalformedFields } from '../bytes/byte-fields.js';
 import { decodeClock, encodeClock } from '../versioning/codec.js';
@@ -13,7 +13,8 @@ export function readContext(reader: FieldReader): VersionVector | undefined {
   const bytes = reader.optionalBytes();
   if (bytes === undefined) return undefined;
   const clock = decodeClock(bytes);
-  // The clock becomes part of objects. Other replicas reject duplicate actors and counters that are no safe integers.
+  // This clock ends up in stored objects, and other replicas would reject duplicate actors or counters beyond the safe
+  // integer range.
   if (clock === undefined || !hasSafeCounters(clock) || !encodeClock(clock).equals(bytes)) {
     throw new MalformedFields('a context is not a version vector');
   }

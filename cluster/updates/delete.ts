@@ -1,56 +1,56 @@
-/** `DEL` and its like. */
+/** The update behind `DEL` and related commands. */
 import { hasSeen, isLive, type VersionVector } from '../versioning/object.js';
 import { readContext, writeContext } from './context-field.js';
 import {
-  type Applying,
-  type ChangeKind,
-  type ChangeOutcome,
   changed,
-  type Held,
+  type KeyState,
   liveSiblings,
   TOMBSTONE,
   tombstoneOf,
+  type UpdateEnv,
+  type UpdateKind,
+  type UpdateOutcome,
   unchanged,
   wasDeletedSince,
-} from './held.js';
+} from './update-kind.js';
 
-export interface DeleteChange {
+export interface DeleteUpdate {
   readonly kind: 'delete';
-  /** Deletes only what this context has seen. Undefined: all that a read of R replicas finds. */
+  /** If set, deletes only the versions this context covers. Otherwise deletes every version found on R replicas. */
   readonly context: VersionVector | undefined;
 }
 
-export const DELETE: ChangeKind<DeleteChange> = {
+export const DELETE: UpdateKind<DeleteUpdate> = {
   code: 0x44,
   encode: (writer, { context }) => writeContext(writer, context),
   decode: (reader) => ({ kind: 'delete', context: readContext(reader) }),
   bytesMax: () => 0,
   apply: applyDelete,
-  applyAgain(held, change, applying, sinceCounter) {
-    const { context } = change;
-    if (context === undefined && held.live.some(({ dot }) => dot.counter > sinceCounter)) {
-      return deleteOlder(held, applying.nowMs, sinceCounter);
+  applyRetry(state, update, env, sinceCounter) {
+    const { context } = update;
+    if (context === undefined && state.live.some(({ dot }) => dot.counter > sinceCounter)) {
+      return deleteOlder(state, env.nowMs, sinceCounter);
     }
-    const outcome = applyDelete(held, change, applying);
-    if (outcome.applied || !wasDeletedSince(held, sinceCounter)) return outcome;
+    const outcome = applyDelete(state, update, env);
+    if (outcome.applied || !wasDeletedSince(state, sinceCounter)) return outcome;
     return changed(undefined, [TOMBSTONE], context);
   },
 };
 
-function applyDelete(held: Held, { context }: DeleteChange, applying: Applying): ChangeOutcome {
-  const { live, values } = held;
-  const { nowMs } = applying;
+function applyDelete(state: KeyState, { context }: DeleteUpdate, env: UpdateEnv): UpdateOutcome {
+  const { live, values } = state;
+  const { nowMs } = env;
   if (context === undefined)
-    return live.length === 0 ? unchanged(undefined) : changed(live[0]?.value, [tombstoneOf(held, applying)]);
-  // A context refers to dots, so it is compared with what is stored.
+    return live.length === 0 ? unchanged(undefined) : changed(live[0]?.value, [tombstoneOf(state, env)]);
+  // A context refers to dots, so compare it with the stored siblings rather than the merged values.
   const previous = values.find((value) => isLive(value, nowMs))?.value;
-  const isSeen = liveSiblings(held, nowMs).some(({ dot }) => hasSeen(context, dot));
+  const isSeen = liveSiblings(state, nowMs).some(({ dot }) => hasSeen(context, dot));
   return isSeen ? changed(previous, [TOMBSTONE], context) : unchanged(previous);
 }
 
-/** Deletes the siblings that existed when the deletion was asked for. */
-function deleteOlder(held: Held, nowMs: number, sinceCounter: number): ChangeOutcome {
-  const older = liveSiblings(held, nowMs).filter(({ dot }) => dot.counter <= sinceCounter);
+/** Deletes only the siblings that existed when the delete was first requested. */
+function deleteOlder(state: KeyState, nowMs: number, sinceCounter: number): UpdateOutcome {
+  const older = liveSiblings(state, nowMs).filter(({ dot }) => dot.counter <= sinceCounter);
   const context = new Map(older.reverse().map(({ dot }) => [dot.actor, dot.counter]));
   return changed(undefined, older.length === 0 ? undefined : [TOMBSTONE], context);
 }

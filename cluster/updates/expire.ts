@@ -1,76 +1,74 @@
-/** `EXPIRE`, `PERSIST` and their like. */
+/** The update behind `EXPIRE`, `PERSIST` and related commands. */
 import { keyExpiryMs } from '../versioning/key-expiry.js';
+import { withExpiry } from './increment.js';
 import {
-  type Applying,
-  type ChangeKind,
-  type ChangeOutcome,
   changed,
-  type Held,
+  type KeyState,
   refused,
   TOMBSTONE,
   tombstoneOf,
+  type UpdateEnv,
+  type UpdateKind,
+  type UpdateOutcome,
   unchanged,
   WRONG_TYPE,
   wasDeletedSince,
-} from './held.js';
-import { withExpiry } from './increment.js';
+} from './update-kind.js';
 
 /** Conditions of `EXPIRE key seconds NX|XX|GT|LT`, as flags that can be combined. */
 export const EXPIRE_IF_NONE = 1;
 export const EXPIRE_IF_SOME = 2;
 export const EXPIRE_IF_GREATER = 4;
 export const EXPIRE_IF_LESS = 8;
-/** `GETEX`: anything else is refused. */
+/** For `GETEX`: fail with `WRONGTYPE` unless the key is a string. */
 export const EXPIRE_IF_STRING = 16;
 
-export interface ExpireChange {
+export interface ExpireUpdate {
   readonly kind: 'expire';
-  /** Flags EXPIRE_IF_…; 0: no condition. */
+  /** A combination of `EXPIRE_IF_*` flags, or 0 for no condition. */
   readonly condition: number;
-  /** Absolute, ms. 0: never (`PERSIST`). In the past: the key is deleted. */
+  /** Unix time in ms. 0 removes the expiry (`PERSIST`), and a time in the past deletes the key. */
   readonly expiryMs: number;
 }
 
-export const EXPIRE: ChangeKind<ExpireChange> = {
+export const EXPIRE: UpdateKind<ExpireUpdate> = {
   code: 0x45,
   encode: (writer, { condition, expiryMs }) => void writer.u8(condition).u64(expiryMs),
   decode: (reader) => ({ kind: 'expire', condition: reader.u8(), expiryMs: reader.u64() }),
   bytesMax: () => 0,
-  apply(held, change, applying) {
-    const [newest] = held.live;
-    if (newest?.kind !== undefined && (change.condition & EXPIRE_IF_STRING) !== 0) return refused(WRONG_TYPE);
-    if (newest === undefined || !mayChange(keyExpiryMs(newest), change)) return unchanged(newest?.value);
-    return isPast(change, applying)
-      ? changed(newest.value, [tombstoneOf(held, applying)])
-      : expiring(held, change, applying);
+  apply(state, update, env) {
+    const [newest] = state.live;
+    if (newest?.kind !== undefined && (update.condition & EXPIRE_IF_STRING) !== 0) return refused(WRONG_TYPE);
+    if (newest === undefined || !meetsCondition(keyExpiryMs(newest), update)) return unchanged(newest?.value);
+    return isPast(update, env) ? changed(newest.value, [tombstoneOf(state, env)]) : setExpiry(state, update, env);
   },
-  applyAgain(held, change, applying, sinceCounter) {
-    const { live } = held;
+  applyRetry(state, update, env, sinceCounter) {
+    const { live } = state;
     const [newest] = live;
-    if (isPast(change, applying)) {
-      if (live.length === 0 && wasDeletedSince(held, sinceCounter)) return changed(undefined, [TOMBSTONE]);
+    if (isPast(update, env)) {
+      if (live.length === 0 && wasDeletedSince(state, sinceCounter)) return changed(undefined, [TOMBSTONE]);
     } else if (newest !== undefined) {
-      if (live.every((value) => keyExpiryMs(value) === change.expiryMs)) return expiring(held, change, applying);
+      if (live.every((value) => keyExpiryMs(value) === update.expiryMs)) return setExpiry(state, update, env);
       if (newest.dot.counter > sinceCounter) return changed(newest.value, undefined);
     }
-    return EXPIRE.apply(held, change, applying);
+    return EXPIRE.apply(state, update, env);
   },
 };
 
-function isPast({ expiryMs }: ExpireChange, { nowMs }: Applying): boolean {
+function isPast({ expiryMs }: ExpireUpdate, { nowMs }: UpdateEnv): boolean {
   return expiryMs !== 0 && expiryMs <= nowMs;
 }
 
-/** All siblings stay. The newest is written last, so that it stays the newest. */
-function expiring({ live }: Held, { expiryMs }: ExpireChange, { nowMs }: Applying): ChangeOutcome {
+/** Rewrites every live sibling with the new expiry, oldest first, to preserve their order. */
+function setExpiry({ live }: KeyState, { expiryMs }: ExpireUpdate, { nowMs }: UpdateEnv): UpdateOutcome {
   const written = live.map((value) => withExpiry(value, expiryMs, nowMs)).reverse();
   const outcome = changed(live[0]?.value, written);
-  // The value is as old as before.
-  return written.length === 1 ? { ...outcome, datedBackUs: Number.POSITIVE_INFINITY } : outcome;
+  // Backdate the write, so that changing the expiry does not make the value win over a concurrent write.
+  return written.length === 1 ? { ...outcome, backdateUs: Number.POSITIVE_INFINITY } : outcome;
 }
 
-/** The conditions of the EXPIRE command page. A key without expiry counts as one that never expires. */
-function mayChange(currentMs: number, { condition, expiryMs }: ExpireChange): boolean {
+/** Evaluates NX, XX, GT and LT as documented for `EXPIRE`. A key without an expiry has an infinite TTL. */
+function meetsCondition(currentMs: number, { condition, expiryMs }: ExpireUpdate): boolean {
   if (expiryMs === 0) return currentMs !== 0;
   if ((condition & EXPIRE_IF_NONE) !== 0 && currentMs !== 0) return false;
   if ((condition & EXPIRE_IF_SOME) !== 0 && currentMs === 0) return false;

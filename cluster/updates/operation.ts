@@ -1,52 +1,59 @@
 /**
- * A change that computes from what is there, and answers: `APPEND`, `SETBIT` and their like. It travels as the code of its row
- * in `operations.ts` and its arguments as bytes. It runs at the node that coordinates the key, after a read of R replicas.
+ * An operation is an update that computes a new value and a response from the current value, such as `APPEND` or
+ * `SETBIT`. It is sent as its code in `operations.ts` plus encoded arguments, and runs on the key's coordinator after a
+ * read of R replicas.
  */
 import { FieldReader, type FieldWriter } from '../bytes/byte-fields.js';
 import {
-  type Applying,
-  type ChangeOutcome,
   changed,
-  type Held,
+  type KeyState,
   refused,
   TOMBSTONE,
+  type UpdateEnv,
+  type UpdateOutcome,
   unchanged,
   WRONG_TYPE,
-} from './held.js';
+} from './update-kind.js';
 
-/** Hardly any write takes longer to reach all replicas. Deletions are remembered for longer. */
-const UNDER_WAY_US = 500_000;
+/**
+ * How far an operation's write is backdated. Almost every write reaches all replicas within this time, and tombstones
+ * are kept longer.
+ */
+const BACKDATE_US = 500_000;
 
-export interface Operate {
+export interface OperationUpdate {
   readonly kind: 'operate';
   readonly code: number;
   readonly args: Buffer;
-  /** Which command has the same events, where the name of the one that was called does not say it. Not sent. */
-  readonly stands?: { readonly for: string; readonly expiryMs: number };
+  /**
+   * The command whose keyspace events to emit, if the name of the invoked command does not determine them. Not sent on
+   * the wire.
+   */
+  readonly notifyAs?: { readonly for: string; readonly expiryMs: number };
 }
 
 export interface Operation {
-  /** The length of the longest value that can come of it. Throws `MalformedFields` if these are not its arguments. */
+  /** Returns the maximum length of the resulting value. Throws `MalformedFields` if the arguments are invalid. */
   bytesMax(args: Buffer): number;
-  /** Pure. The answer is `previous`, in a form of the operation's own. */
-  apply(held: Held, args: Buffer, applying: Applying): ChangeOutcome;
+  /** Pure. Returns the response in `previous`, in an operation-specific encoding. */
+  apply(state: KeyState, args: Buffer, env: UpdateEnv): UpdateOutcome;
 }
 
 /** The result of an operation on a string. */
 export type StringOutcome =
-  /** Nothing is written. The text is Redis's, without its code. */
+  /** The operation fails without writing. The text is Redis's error message without the error code. */
   | { readonly refusal: string }
   | {
-      /** The new value, which keeps the expiry. Undefined: the key stays as it is. */
+      /** The new value, which keeps the key's expiry, or undefined to leave the key unchanged. */
       readonly written: Buffer | 'deleted' | undefined;
-      readonly answer: Buffer | undefined;
+      readonly response: Buffer | undefined;
     };
 
 /**
- * An operation on the newest value (undefined: the key is missing). It replaces all siblings. `read` reads the arguments,
- * `bytesMax` is the longest that the value can become.
+ * Defines an operation on a key's newest string value (undefined for a missing key). The result replaces all siblings.
+ * `read` decodes the arguments, and `bytesMax` returns the maximum length of the result.
  */
-export function onString<A>(
+export function stringOperation<A>(
   read: (reader: FieldReader) => A,
   bytesMax: (args: A) => number,
   compute: (value: Buffer | undefined, args: A) => StringOutcome,
@@ -62,15 +69,15 @@ export function onString<A>(
       if (newest?.kind !== undefined) return refused(WRONG_TYPE);
       const outcome = compute(newest?.value, read(new FieldReader(args)));
       if ('refusal' in outcome) return refused(outcome.refusal);
-      const { written, answer } = outcome;
-      if (written === undefined) return unchanged(answer);
+      const { written, response } = outcome;
+      if (written === undefined) return unchanged(response);
       const expiryMs = newest?.expiryMs ?? 0;
       const value = written === 'deleted' ? TOMBSTONE : { tombstone: false, expiryMs, value: written };
-      return { ...changed(answer, [value]), datedBackUs: UNDER_WAY_US };
+      return { ...changed(response, [value]), backdateUs: BACKDATE_US };
     },
   };
 }
 
-export function operate(code: number, args: FieldWriter): Operate {
+export function operate(code: number, args: FieldWriter): OperationUpdate {
   return { kind: 'operate', code, args: args.finish() };
 }

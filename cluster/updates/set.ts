@@ -1,92 +1,103 @@
-/** `SET` with a condition, and all that writes a value depending on what is there. */
+/** Conditional `SET`, and other overwrites that depend on the current value. */
 
 import { MalformedFields } from '../bytes/byte-fields.js';
 import type { VersionVector } from '../versioning/object.js';
 import { type Comparison, isMet, readComparison, writeComparison } from './comparison.js';
 import { readContext, writeContext } from './context-field.js';
-import { type ChangeKind, type ChangeOutcome, changed, type Held, refused, unchanged, WRONG_TYPE } from './held.js';
+import {
+  changed,
+  type KeyState,
+  refused,
+  type UpdateKind,
+  type UpdateOutcome,
+  unchanged,
+  WRONG_TYPE,
+} from './update-kind.js';
 
-export interface SetChange {
+export interface SetUpdate {
   readonly kind: 'set';
   readonly condition: (typeof CONDITIONS)[number] | Comparison;
-  /** Whether the new value keeps the present expiry (`KEEPTTL`) instead of taking `expiryMs`. */
+  /** Whether to keep the current expiry (`KEEPTTL`) instead of using `expiryMs`. */
   readonly keepExpiry: boolean;
-  /** Absolute, ms; 0: never. */
+  /** Unix time in ms, or 0 for no expiry. */
   readonly expiryMs: number;
   readonly value: Buffer;
-  /** What the new value replaces. Undefined: all that a read of R replicas finds. */
+  /** The versions that the new value replaces. If undefined, it replaces every version found on R replicas. */
   readonly context: VersionVector | undefined;
   /** Whether the reply contains the old value. */
-  readonly answersPrevious: boolean;
+  readonly returnsPrevious: boolean;
 }
 
-// Append-only.
+// Indexes are sent on the wire, so only append.
 const CONDITIONS = ['always', 'absent', 'present'] as const;
-/** In place of a condition: a comparison follows. */
+/** Condition code meaning that an encoded comparison follows. */
 const COMPARES = 3;
 const KEEPS_EXPIRY = 1;
-/** Only a node that knows collections reads these. The second stands in place of an expiry, with KEEPS_EXPIRY. */
-const ANSWERS_PREVIOUS = 2;
-const ANSWERS_TOO = 1;
+/**
+ * Only nodes that support collections read these two values. With `KEEPS_EXPIRY`, `ALSO_RETURNS_PREVIOUS` is sent in
+ * the unused expiry field.
+ */
+const RETURNS_PREVIOUS = 2;
+const ALSO_RETURNS_PREVIOUS = 1;
 
-export const SET: ChangeKind<SetChange> = {
+export const SET: UpdateKind<SetUpdate> = {
   code: 0x43,
-  encode(writer, { condition, keepExpiry, expiryMs, value, context, answersPrevious }, again) {
+  encode(writer, { condition, keepExpiry, expiryMs, value, context, returnsPrevious }, isRetry) {
     if (typeof condition === 'string') writer.u8(CONDITIONS.indexOf(condition));
     else writeComparison(writer.u8(COMPARES), condition);
     writer
-      .u8(keepExpiry ? KEEPS_EXPIRY : answersPrevious && !again ? ANSWERS_PREVIOUS : 0)
-      .u64(keepExpiry && answersPrevious && !again ? ANSWERS_TOO : expiryMs)
+      .u8(keepExpiry ? KEEPS_EXPIRY : returnsPrevious && !isRetry ? RETURNS_PREVIOUS : 0)
+      .u64(keepExpiry && returnsPrevious && !isRetry ? ALSO_RETURNS_PREVIOUS : expiryMs)
       .bytes(value);
     writeContext(writer, context);
-    // Only a repeated run needs this, because it can't tell the old value.
-    if (again) writer.u8(answersPrevious ? 1 : 0);
+    // Only a retry needs this flag, because the first attempt may have overwritten the old value.
+    if (isRetry) writer.u8(returnsPrevious ? 1 : 0);
   },
-  decode(reader, again) {
+  decode(reader, isRetry) {
     const code = reader.u8();
     const condition = code === COMPARES ? readComparison(reader) : CONDITIONS[code];
-    if (condition === undefined) throw new MalformedFields('a condition is not known');
+    if (condition === undefined) throw new MalformedFields('unknown condition');
     const options = reader.u8();
     const keepExpiry = options === KEEPS_EXPIRY;
     const expiryMs = reader.u64();
     const value = reader.bytes();
     const context = readContext(reader);
-    const answersToo = keepExpiry && expiryMs === ANSWERS_TOO;
+    const alsoReturnsPrevious = keepExpiry && expiryMs === ALSO_RETURNS_PREVIOUS;
     return {
       kind: 'set',
       condition,
       keepExpiry,
-      expiryMs: answersToo ? 0 : expiryMs,
+      expiryMs: alsoReturnsPrevious ? 0 : expiryMs,
       value,
       context,
-      answersPrevious: (again && reader.u8() === 1) || options === ANSWERS_PREVIOUS || answersToo,
+      returnsPrevious: (isRetry && reader.u8() === 1) || options === RETURNS_PREVIOUS || alsoReturnsPrevious,
     };
   },
   bytesMax: ({ value }) => value.length,
   apply: applySet,
-  applyAgain(held, change, _applying, sinceCounter) {
-    const [newest] = held.live;
+  applyRetry(state, update, _env, sinceCounter) {
+    const [newest] = state.live;
     const isOwn =
       newest !== undefined &&
       newest.dot.counter > sinceCounter &&
-      newest.value.equals(change.value) &&
-      (change.keepExpiry || newest.expiryMs === change.expiryMs);
-    if (!isOwn) return applySet(held, change);
-    // `NX` means that there was no value before.
-    if (change.answersPrevious && change.condition !== 'absent') return undefined;
+      newest.value.equals(update.value) &&
+      (update.keepExpiry || newest.expiryMs === update.expiryMs);
+    if (!isOwn) return applySet(state, update);
+    // The old value is lost, so the reply is unknown, except with `NX`, where there was no old value.
+    if (update.returnsPrevious && update.condition !== 'absent') return undefined;
     const { expiryMs, value } = newest;
-    return changed(undefined, [{ tombstone: false, expiryMs, value }], change.context);
+    return changed(undefined, [{ tombstone: false, expiryMs, value }], update.context);
   },
 };
 
-function applySet({ live: [newest] }: Held, change: SetChange): ChangeOutcome {
-  const { condition, keepExpiry, value, context } = change;
+function applySet({ live: [newest] }: KeyState, update: SetUpdate): UpdateOutcome {
+  const { condition, keepExpiry, value, context } = update;
   const compares = typeof condition !== 'string';
-  if ((change.answersPrevious || compares) && newest?.kind !== undefined) return refused(WRONG_TYPE);
+  if ((update.returnsPrevious || compares) && newest?.kind !== undefined) return refused(WRONG_TYPE);
   const previous = newest?.value;
   const met = compares ? isMet(condition, previous) : condition === 'always' || (condition === 'absent') === !newest;
   if (typeof met === 'string') return refused(met);
   if (!met) return unchanged(previous);
-  const expiryMs = keepExpiry ? (newest?.expiryMs ?? 0) : change.expiryMs;
+  const expiryMs = keepExpiry ? (newest?.expiryMs ?? 0) : update.expiryMs;
   return changed(previous, [{ tombstone: false, expiryMs, value }], context);
 }

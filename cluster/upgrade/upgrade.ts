@@ -1,13 +1,12 @@
 /**
- * Which versions may go on with this data folder, and which may talk to this node. Rows of kind meta:
+ * Tracks which releases may open this data directory and which may connect to this node. Uses two u16 metadata rows:
  *
- * | key    | value | |
- * |---|---|---|
- * | format | u16   | layout of the store, see `../storage/disk/layout.ts`. Versions that do not know it refuse the folder |
- * | spoken | u16   | the version of the peer protocol at which an upgrade last ended; no row: none has. No lower one is spoken |
+ * - `format`: the store layout (see `../storage/disk/layout.ts`). Releases that do not support it refuse to open the
+ *   directory.
+ * - `spoken`: the peer protocol version of the last finalized upgrade, if any. Lower versions are refused.
  *
- * A new folder begins with the latest format. One that an older version has written keeps its number until the upgrade of the cluster is
- * over: until then the older version can go on with it.
+ * A new directory starts with the latest format. A directory written by an older release keeps its format number until
+ * the cluster upgrade is finalized, so a downgrade is possible until then.
  */
 import type { PeerSet } from '../membership/peers.js';
 import type { Log } from '../ports/log.js';
@@ -17,44 +16,44 @@ import { readRow, writeRows } from '../storage/disk/store-calls.js';
 import { VERSION_MAX, VERSION_MIN } from '../wire/versions.js';
 
 const FORMAT_KEY = storageKey(STORAGE_KIND.meta, 0, 0, 'format');
-const SPOKEN_KEY = storageKey(STORAGE_KIND.meta, 0, 0, 'spoken');
+const FINALIZED_VERSION_KEY = storageKey(STORAGE_KIND.meta, 0, 0, 'spoken');
 
 export class Upgrade {
   readonly #store: Store;
   readonly #log: Log;
   readonly #versionMax: number;
-  /** The row `spoken`, or 0. It may be below `VERSION_MIN`. */
-  #spoken: number;
+  /** Value of the `spoken` row, or 0 if it is missing. May be below `VERSION_MIN`. */
+  #finalizedVersion: number;
 
   private constructor(store: Store, log: Log, spoken: number, versionMax: number) {
     this.#store = store;
     this.#log = log;
-    this.#spoken = spoken;
+    this.#finalizedVersion = spoken;
     this.#versionMax = Math.max(versionMax, this.versionMin);
   }
 
   /**
-   * To be called before anything else is read. `versionMax`: the highest version that this node is to speak. Rejects with `StoreError`
-   * where the store fails, or where another version must open the folder.
+   * Call before reading anything else from the store. `versionMax` caps the peer protocol version. Rejects with
+   * `StoreError` if the store fails or the directory needs a different release.
    */
   static async open(store: Store, log: Log, versionMax: number): Promise<Upgrade> {
-    const rows = await Promise.all([readRow(store, FORMAT_KEY), readRow(store, SPOKEN_KEY)]);
+    const rows = await Promise.all([readRow(store, FORMAT_KEY), readRow(store, FINALIZED_VERSION_KEY)]);
     const [format, spoken = 0] = rows.map((row) => row?.readUInt16LE(0));
-    const fault = faultOf(format ?? DISK_FORMAT, spoken);
-    if (fault !== undefined) throw new StoreError(fault);
-    // Ahead of all other rows: no older version may take them for its own.
+    const error = compatibilityError(format ?? DISK_FORMAT, spoken);
+    if (error !== undefined) throw new StoreError(error);
+    // Write the format before any other row, so that an older release cannot misread the data.
     if (format === undefined) await writeRows(store, [{ key: FORMAT_KEY, value: u16(DISK_FORMAT) }], false);
     const upgrade = new Upgrade(store, log, spoken, versionMax);
-    const asked = { asked: versionMax, spoken: upgrade.#versionMax };
+    const fields = { asked: versionMax, spoken: upgrade.#versionMax };
     if (versionMax < upgrade.versionMin) {
-      const effect = upgrade.isOver
+      const effect = upgrade.isFinalized
         ? 'has no effect: that version is no longer spoken, and the option does not keep a downgrade to it possible'
         : 'is too low: this node speaks the lowest supported version, and its upgrade does not end until the option is removed';
-      log.warn(asked, `protocol-version-max ${effect}`);
+      log.warn(fields, `protocol-version-max ${effect}`);
     } else if (versionMax < VERSION_MAX) {
       log.warn(
-        asked,
-        'protocol-version-max keeps the upgrade of the cluster from its end: remove it once all nodes are upgraded',
+        fields,
+        'protocol-version-max prevents the cluster upgrade from being finalized: remove it once all nodes are upgraded',
       );
     }
     return upgrade;
@@ -62,46 +61,46 @@ export class Upgrade {
 
   /** The lowest version of the peer protocol that this node speaks now. */
   get versionMin(): number {
-    return Math.max(this.#spoken, VERSION_MIN);
+    return Math.max(this.#finalizedVersion, VERSION_MIN);
   }
 
-  get isOver(): boolean {
-    return this.#spoken === VERSION_MAX;
+  get isFinalized(): boolean {
+    return this.#finalizedVersion === VERSION_MAX;
   }
 
-  /** Ends the upgrade as soon as all other nodes can be reached and speak the latest version. */
+  /** Finalizes the upgrade once all other nodes are reachable and use the latest protocol version. */
   watch(peers: PeerSet): void {
-    const look = (): void => {
-      if (this.isOver || this.#versionMax < VERSION_MAX) return;
+    const check = (): void => {
+      if (this.isFinalized || this.#versionMax < VERSION_MAX) return;
       for (const peer of peers.values()) if (!peer.reachable() || peer.version() !== VERSION_MAX) return;
-      this.#end();
+      this.#finalize();
     };
-    peers.onAdded((peer) => peer.onReachableChange(look));
-    peers.onRemoved(look);
-    look();
+    peers.onAdded((peer) => peer.onReachableChange(check));
+    peers.onRemoved(check);
+    check();
   }
 
-  #end(): void {
-    this.#spoken = VERSION_MAX;
+  #finalize(): void {
+    this.#finalizedVersion = VERSION_MAX;
     const rows = [
       { key: FORMAT_KEY, value: u16(DISK_FORMAT) },
-      { key: SPOKEN_KEY, value: u16(VERSION_MAX) },
+      { key: FINALIZED_VERSION_KEY, value: u16(VERSION_MAX) },
     ];
     this.#store.write(rows, true, (error) => {
-      if (error !== undefined) this.#log.warn({ reason: error.message }, 'the end of the upgrade could not be stored');
+      if (error !== undefined) this.#log.warn({ reason: error.message }, 'could not persist the finalized upgrade');
     });
     this.#log.info({ version: VERSION_MAX }, 'all nodes speak the latest version: older ones are refused from now on');
   }
 }
 
-/** Why this version can't open a folder; undefined: it can. */
-function faultOf(format: number, spoken: number): string | undefined {
-  const reads = `the data folder has format ${format}, and this version reads ${DISK_FORMAT_MIN} to ${DISK_FORMAT}`;
+/** Returns the reason this release cannot open the directory, or undefined if it can. */
+function compatibilityError(format: number, spoken: number): string | undefined {
+  const reads = `the data directory has format ${format}, and this version reads ${DISK_FORMAT_MIN} to ${DISK_FORMAT}`;
   if (format < DISK_FORMAT_MIN)
     return `${reads}: start it once with commit 89bfc78 of this program, which brings it to 7`;
   if (format > DISK_FORMAT) return `${reads}: start the newer version that wrote it`;
   if (spoken <= VERSION_MAX) return undefined;
-  return `the cluster of the data folder speaks version ${spoken} of the peer protocol, and this version up to ${VERSION_MAX}: start the newer one`;
+  return `the data directory belongs to a cluster that speaks version ${spoken} of the peer protocol, and this version supports up to ${VERSION_MAX}: start the newer one`;
 }
 
 function u16(value: number): Buffer {

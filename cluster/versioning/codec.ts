@@ -1,5 +1,5 @@
 /**
- * The bytes of an object, on the wire and on disk alike. Little-endian; append-only: a new layout is a new format byte.
+ * The object encoding, used both on the wire and on disk. Little-endian. Any layout change needs a new format byte.
  *
  * ```
  *   0      1      2          4
@@ -12,8 +12,8 @@
  *                 a tombstone with an expiry is a value that has expired (expired.ts)
  * ```
  *
- * The order makes the bytes canonical: two replicas hold the same object if and only if they hold the same bytes, once both have let
- * go of the values that have expired.
+ * The ordering makes the encoding canonical: once expired values are stripped, two replicas hold the same object if and
+ * only if they hold the same bytes.
  */
 import assert from 'node:assert';
 import { partOf } from '../bytes/short-bytes.js';
@@ -22,7 +22,7 @@ import { ACTOR_BYTES, type ActorId, readActor } from './actor.js';
 import { VALUE_KINDS } from './kinds.js';
 import { newerDotFirst, type Sibling, type VersionedObject, type VersionVector } from './object.js';
 
-/** An encoded object that begins at offset 0. Other bytes may follow it, such as the note of a record. */
+/** An encoded object starting at offset 0. Other bytes, such as record metadata, may follow it. */
 export type ObjectBytes = Buffer;
 
 export const FORMAT = 1;
@@ -36,7 +36,7 @@ const SIBLINGS_MAX = 65_535;
 const FLAGS_OFFSET = 16;
 const EXPIRY_OFFSET = 17;
 const LENGTH_OFFSET = 25;
-/** The high word of the largest u64 that a number holds exactly. */
+/** The high 32 bits of `Number.MAX_SAFE_INTEGER`. */
 const SAFE_HIGH_WORD_MAX = 2 ** 21 - 1;
 
 /** Writes the header of a sibling at `offset`. The value must follow it directly. */
@@ -60,13 +60,13 @@ export function siblingIsTombstone(bytes: Buffer, offset: number): boolean {
   return bytes[offset + FLAGS_OFFSET] === FLAG_TOMBSTONE;
 }
 
-/** What kind the value of the sibling is, if it has one: see `kinds.ts`. */
+/** Returns the sibling's value kind (see `kinds.ts`), or undefined for a plain string or tombstone. */
 export function siblingKind(bytes: Buffer, offset: number): number | undefined {
   const flags = bytes[offset + FLAGS_OFFSET];
   return flags > FLAG_TOMBSTONE ? flags : undefined;
 }
 
-/** Turns the header of the sibling at `offset` into that of a tombstone without a value. Dot and expiry stay. */
+/** Returns an empty tombstone with the same dot and expiry as the sibling at `offset`. */
 export function tombstoneOf(bytes: Buffer, offset: number): Buffer {
   const header = Buffer.from(bytes.subarray(offset, offset + SIBLING_HEADER_BYTES));
   header[FLAGS_OFFSET] = FLAG_TOMBSTONE;
@@ -74,37 +74,35 @@ export function tombstoneOf(bytes: Buffer, offset: number): Buffer {
   return header;
 }
 
-/** The flags of a sibling as they are stored. */
+/** Encodes a sibling's flags byte. */
 export function flagsOf({ tombstone, kind = 0 }: { tombstone: boolean; kind?: number }): number {
   return tombstone ? FLAG_TOMBSTONE : kind;
 }
 
-/** What stored flags say. */
-export function kindIn(flags: number): { readonly tombstone: boolean; readonly kind?: number } {
+export function decodeFlags(flags: number): { readonly tombstone: boolean; readonly kind?: number } {
   return flags > FLAG_TOMBSTONE ? { tombstone: false, kind: flags } : { tombstone: flags === FLAG_TOMBSTONE };
 }
 
-/** Why the bytes are no value with these flags. Undefined: they are. */
-export function valueFault(flags: number, value: Buffer): string | undefined {
+/** Validates a value against the kind in `flags`. Returns an error message, or undefined if it is valid. */
+export function valueError(flags: number, value: Buffer): string | undefined {
   if (flags <= FLAG_TOMBSTONE) return undefined;
   const kind = VALUE_KINDS.get(flags);
-  return kind === undefined ? `values of kind ${flags} are not known` : kind.fault(value);
+  return kind === undefined ? `values of kind ${flags} are not known` : kind.validate(value);
 }
 
-/** The expiry of the sibling at `offset`, absolute in ms. 0: never. */
+/** Returns the expiry of the sibling at `offset` as Unix time in ms, or 0 if it has none. */
 export function siblingExpiryMs(bytes: Buffer, offset: number): number {
   return readU64(bytes, offset + EXPIRY_OFFSET);
 }
 
-/** The length of what is stored as its value. */
+/** Returns the stored length of the sibling's value. */
 export function siblingValueBytes(bytes: Buffer, offset: number): number {
   return readU32(bytes, offset + LENGTH_OFFSET);
 }
 
-/** The object as bytes. */
 export function encodeObject(object: VersionedObject): ObjectBytes {
-  assert(object.clock.size <= CLOCK_ENTRIES_MAX, 'more clock entries than an object can count');
-  assert(object.siblings.length <= SIBLINGS_MAX, 'more siblings than an object can count');
+  assert(object.clock.size <= CLOCK_ENTRIES_MAX, 'too many clock entries to encode');
+  assert(object.siblings.length <= SIBLINGS_MAX, 'too many siblings to encode');
   let size = OBJECT_HEADER_BYTES + object.clock.size * CLOCK_ENTRY_BYTES;
   for (const sibling of object.siblings) size += SIBLING_HEADER_BYTES + sibling.value.length;
   const bytes = Buffer.alloc(size);
@@ -127,12 +125,12 @@ export function encodeObject(object: VersionedObject): ObjectBytes {
   return bytes;
 }
 
-/** The decoded object. Its values are slices of `bytes`, which must be a valid object (see `objectFault`). */
+/** Decodes an object, which must be valid (see `objectError`). The values are slices of `bytes`. */
 export function decodeObject(bytes: ObjectBytes): VersionedObject {
   return { clock: clockIn(bytes), siblings: siblingsIn(bytes) };
 }
 
-/** The clock of a valid object alone. */
+/** Decodes only the clock of a valid object. */
 export function clockIn(bytes: ObjectBytes): VersionVector {
   const clock = new Map<ActorId, number>();
   for (let left = bytes[1], at = OBJECT_HEADER_BYTES; left > 0; left--, at += CLOCK_ENTRY_BYTES) {
@@ -141,7 +139,7 @@ export function clockIn(bytes: ObjectBytes): VersionVector {
   return clock;
 }
 
-/** Its siblings alone. */
+/** Decodes only the siblings of a valid object. */
 export function siblingsIn(bytes: ObjectBytes): Sibling[] {
   const siblings: Sibling[] = [];
   let at = OBJECT_HEADER_BYTES + bytes[1] * CLOCK_ENTRY_BYTES;
@@ -159,15 +157,15 @@ export function siblingsIn(bytes: ObjectBytes): Sibling[] {
   return siblings;
 }
 
-/** The bytes of a version vector alone: u8 count, then its entries ordered by actor. */
+/** Encodes a version vector: a u8 count, then the entries ordered by actor. */
 export function encodeClock(clock: VersionVector): Buffer {
-  // An object without siblings is only its clock. The byte before the clock is no longer needed.
+  // Encode an object without siblings, and reuse its last header byte for the count.
   const bytes = encodeObject({ clock, siblings: [] }).subarray(OBJECT_HEADER_BYTES - 1);
   bytes[0] = clock.size;
   return bytes;
 }
 
-/** The version vector that `encodeClock` wrote, or undefined where the bytes are not one, whole and exact. */
+/** Inverse of `encodeClock`. Returns undefined if the length does not match the entry count. */
 export function decodeClock(bytes: Buffer): VersionVector | undefined {
   if (bytes.length === 0 || bytes.length !== 1 + bytes.readUInt8(0) * CLOCK_ENTRY_BYTES) return undefined;
   const clock = new Map<ActorId, number>();
@@ -178,11 +176,11 @@ export function decodeClock(bytes: Buffer): VersionVector | undefined {
 }
 
 /**
- * Why `bytes` is not exactly one valid object. Undefined if it is. Everything from a peer or a disk is checked here
- * first. The orders are checked too, because they make the bytes canonical. A sibling that is missing in its own clock
- * would make the result of merges depend on their order.
+ * Returns an error message unless `bytes` is exactly one valid object. All data from peers or disk passes this check
+ * first. Ordering is checked because it makes the encoding canonical. The clock must cover every sibling, or merge
+ * results would depend on merge order.
  */
-export function objectFault(bytes: Buffer): string | undefined {
+export function objectError(bytes: Buffer): string | undefined {
   if (bytes.length < OBJECT_HEADER_BYTES) return 'shorter than an object header';
   if (bytes[0] !== FORMAT) return `object format ${bytes[0]} is not known`;
   const clockEnd = OBJECT_HEADER_BYTES + bytes[1] * CLOCK_ENTRY_BYTES;
@@ -208,8 +206,8 @@ export function objectFault(bytes: Buffer): string | undefined {
     const valueAt = at + SIBLING_HEADER_BYTES;
     at = valueAt + siblingValueBytes(bytes, at);
     if (bytes.length < at) return 'value is cut off';
-    const fault = flags > FLAG_TOMBSTONE ? valueFault(flags, partOf(bytes, valueAt, at)) : undefined;
-    if (fault !== undefined) return fault;
+    const error = flags > FLAG_TOMBSTONE ? valueError(flags, partOf(bytes, valueAt, at)) : undefined;
+    if (error !== undefined) return error;
   }
   return at === bytes.length ? undefined : 'bytes follow the object';
 }

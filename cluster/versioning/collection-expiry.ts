@@ -1,12 +1,13 @@
 /**
- * When a collection is over. Where all its elements expire, that is when the last one does. Its sibling then has that expiry, and so the key
- * goes as every other whose time is over; when the key itself expires stands behind the elements.
+ * Collection expiry. If every element has an expiry, the collection expires with its last element. The sibling then
+ * carries that time, so the key is removed like any other expired key, and the key's own expiry is stored after the
+ * elements.
  */
 import { type Collection, decodeCollection, type Element, encodeCollection } from './collection.js';
 import type { Sibling } from './object.js';
 
-/** Value and expiry of the sibling for a collection whose key expires at `keyExpiryMs`; 0: never. */
-export function timedCollection(collection: Collection, keyExpiryMs: number): Pick<Sibling, 'value' | 'expiryMs'> {
+/** Returns the sibling value and expiry for a collection whose key expires at `keyExpiryMs` (0 for never). */
+export function encodeWithExpiry(collection: Collection, keyExpiryMs: number): Pick<Sibling, 'value' | 'expiryMs'> {
   const { type, clock, elements } = collection;
   const lastMs = lastExpiryMs(elements);
   if (lastMs === 0 || (keyExpiryMs !== 0 && keyExpiryMs <= lastMs)) {
@@ -15,12 +16,12 @@ export function timedCollection(collection: Collection, keyExpiryMs: number): Pi
   return { expiryMs: lastMs, value: encodeCollection({ type, clock, elements, keyExpiryMs }) };
 }
 
-/** When the key itself expires, for the sibling of a one-row collection. */
+/** Returns the key's own expiry, given the sibling of a single-row collection. */
 export function keyExpiryOf({ value, expiryMs }: Pick<Sibling, 'value' | 'expiryMs'>): number {
   return expiryMs === 0 ? 0 : (decodeCollection(value).keyExpiryMs ?? expiryMs);
 }
 
-/** 0: some element stays. */
+/** Returns the latest element expiry, or 0 if any element never expires. */
 function lastExpiryMs(elements: readonly Element[]): number {
   let lastMs = 0;
   for (const { expiryMs } of elements) {

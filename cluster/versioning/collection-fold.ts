@@ -1,4 +1,4 @@
-/** What collections among the siblings of an object come to. */
+/** Merges the collections among an object's siblings. */
 import {
   ARRAY_CURSOR,
   type Collection,
@@ -8,13 +8,14 @@ import {
   mergeCollections,
   withoutSeen,
 } from './collection.js';
-import { keyExpiryOf, timedCollection } from './collection-expiry.js';
+import { encodeWithExpiry, keyExpiryOf } from './collection-expiry.js';
 import type { FoldedSibling } from './counter-fold.js';
 import { isLive, joinClocks, newerDotFirst, type Sibling, type VersionVector } from './object.js';
 
 /**
- * Collections of one type merge to one value, without what deletions among the `others` have seen. It is as old as the newest of them,
- * and so is its expiry. Those of another type stay beside it: the newest value decides. Pure.
+ * Merges collections of the same type into one value, dropping elements observed by tombstones in `others`. The result
+ * takes the dot and expiry of the newest collection. Collections of other types remain separate siblings, and the
+ * newest value wins. Pure.
  */
 export function foldCollections(
   siblings: readonly Sibling[],
@@ -23,38 +24,40 @@ export function foldCollections(
 ): readonly FoldedSibling[] {
   const [newest] = siblings;
   if (newest === undefined) return others;
-  const seen = seenBy(others);
-  if (!siblings.some((sibling) => isLive(sibling, nowMs))) return inOrder([...others, newest]);
-  // Where only the elements have expired, the collection still tells which ones were deleted.
+  const seen = tombstoneClock(others);
+  if (!siblings.some((sibling) => isLive(sibling, nowMs))) return sortNewestFirst([...others, newest]);
+  // Include collections whose elements expired but whose key did not, since their clocks still record deletions.
   const live = siblings.filter((sibling) => isLive({ ...sibling, expiryMs: keyExpiryOf(sibling) }, nowMs));
   const [first] = live;
-  if (first === undefined || (live.length === 1 && seen.size === 0)) return inOrder([...others, first ?? newest]);
+  if (first === undefined || (live.length === 1 && seen.size === 0))
+    return sortNewestFirst([...others, first ?? newest]);
   let merged: Collection | undefined;
-  const beside: Sibling[] = [];
+  const otherTypes: Sibling[] = [];
   for (const sibling of live) {
     const collection = withoutSeen(decodeCollection(sibling.value), seen);
     if (merged === undefined) merged = collection;
     else if (merged.type === collection.type) merged = mergeCollections(merged, collection);
-    else beside.push(sibling);
+    else otherTypes.push(sibling);
   }
   if (merged === undefined) return others;
-  const isEmpty = hasNothing(merged);
+  const isEmpty = isEmptyCollection(merged);
   const { kind, ...plain } = first;
   const folded: FoldedSibling = isEmpty
     ? { ...plain, tombstone: true, expiryMs: 0, value: encodeSeen(merged.clock) }
-    : { ...first, ...timedCollection(merged, keyExpiryOf(first)) };
-  // A deletion takes what it has seen, and does not hide what it has not, however new it is.
-  const standing = isEmpty ? others : others.filter(({ tombstone, value }) => !tombstone || value.length === 0);
-  return inOrder([...standing, folded, ...beside]);
+    : { ...first, ...encodeWithExpiry(merged, keyExpiryOf(first)) };
+  // A delete removes only the elements it observed. Drop its tombstone, which would hide the surviving elements if it
+  // is newer.
+  const remaining = isEmpty ? others : others.filter(({ tombstone, value }) => !tombstone || value.length === 0);
+  return sortNewestFirst([...remaining, folded, ...otherTypes]);
 }
 
-/** Two sides may each delete a part of an array, and both keep its cursor. */
-function hasNothing({ type, elements }: Collection): boolean {
+/** An array with only its cursor counts as empty. This happens when two replicas each delete part of it. */
+function isEmptyCollection({ type, elements }: Collection): boolean {
   return elements.every(({ name }) => type === 'array' && name === ARRAY_CURSOR);
 }
 
-/** What the deletions of collections among these values have seen together. */
-export function seenBy(values: readonly FoldedSibling[]): VersionVector {
+/** Returns the joined clocks of all collection tombstones in `values`. */
+export function tombstoneClock(values: readonly FoldedSibling[]): VersionVector {
   let seen: VersionVector = new Map();
   for (const { tombstone, value } of values) {
     if (tombstone && value.length > 0) seen = joinClocks(seen, decodeSeen(value));
@@ -62,6 +65,6 @@ export function seenBy(values: readonly FoldedSibling[]): VersionVector {
   return seen;
 }
 
-function inOrder(values: FoldedSibling[]): readonly FoldedSibling[] {
+function sortNewestFirst(values: FoldedSibling[]): readonly FoldedSibling[] {
   return values.sort((a, b) => newerDotFirst(a.dot, b.dot));
 }

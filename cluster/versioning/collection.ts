@@ -1,21 +1,22 @@
 /**
- * A collection as the value of a sibling: a hash, a set, a sorted set, a list, a stream or an array with all its elements. Each element has the dot of
- * its last write, and the collection a clock of all writes that it has seen. So collections that were changed at several nodes at once
- * merge: an element that one side lacks was removed there if that side's clock has seen it, and is new otherwise.
+ * Encodes a whole collection (hash, set, sorted set, list, stream or array) as one sibling value. Each element carries
+ * the dot of its last write, and the collection carries a clock of all writes it has seen. This lets concurrent
+ * versions merge: an element missing on one side was removed if that side's clock covers it, and is new otherwise.
  *
  * ```
- *   value of a sibling:  0 u8 | type u8, and 128 if the elements have rows too
- *                        V u8 | V × (actor 8 bytes | counter u64)                        ordered by actor
- *                        count u32 | count × element                                     in the order of the type
- *                        expiry of the key u64, if the elements expire before it (`collection-expiry.ts`)
- *   element:             place of its actor in the clock u8 | counter u64 | flags u8
- *                        own expiry u64 if flags has 1 | length, name | length, value | length, sums if flags has 2 (`sums.ts`)
- *                        length, row if flags has 4
- *   length:              seven bits a byte, the lowest first; 128 is added to all but the last
+ *   sibling value:  0 u8 | type u8, plus 128 if the elements also have rows
+ *                   V u8 | V × (actor 8 bytes | counter u64)               ordered by actor
+ *                   count u32 | count × element                            order depends on the type
+ *                   key expiry u64, if the elements expire first (`collection-expiry.ts`)
+ *   element:        actor's index in the clock u8 | counter u64 | flags u8
+ *                   expiry u64 if flags & 1 | length, name | length, value
+ *                   length, sums if flags & 2 (`sums.ts`) | length, row if flags & 4
+ *   length:         unsigned LEB128 varint
  * ```
  *
- * The first byte says that a plain read shows nothing, as for all kinds of values (`kinds.ts`). A deleted collection leaves the clock, in
- * the same form without the rest, as the value of its tombstone: a concurrent write elsewhere may still have the elements.
+ * The leading 0 is the length of the text that a plain read returns (see `kinds.ts`). The tombstone of a collection
+ * stores only the clock, in the same encoding, because a concurrent write on another node may still contain the deleted
+ * elements.
  */
 import { allocBytes, binaryText, copyBytes, copyOf, partOf, textOf, writeText } from '../bytes/short-bytes.js';
 import { readU32, readU64, writeU32, writeU64 } from '../bytes/words.js';
@@ -23,30 +24,33 @@ import { ACTOR_BYTES, type ActorId, readActor, writeActor } from './actor.js';
 import { type Dot, hasSeen, joinClocks, newerDotFirst, type VersionVector } from './object.js';
 import { decodeSums, mergeSums, type Sums, sumsBytes, withoutRemoved, writeSums } from './sums.js';
 
-/** Append-only. */
+/** Indexes are stored and sent on the wire, so only append. */
 export const TYPES = ['hash', 'set', 'zset', 'list', 'stream', 'array'] as const;
 export type CollectionType = (typeof TYPES)[number];
 
-/** With this the names of a stream's entries begin. */
+/** Name prefix of the elements that are stream entries. */
 export const STREAM_ENTRY = 'e';
 
-/** The names of a list's elements begin with a number of so many bytes, which goes on by one with each push. */
-export const LIST_PLACE_BYTES = 6;
+/** Width of the position that starts a list element's name. Each push advances the position by one. */
+export const LIST_POSITION_BYTES = 6;
 
-/** The name of the element that says where an array inserts next. The others are named by their indexes, which are lower. */
+/**
+ * Name of the element that stores an array's next insert position. Other elements are named by index and sort before
+ * it.
+ */
 export const ARRAY_CURSOR = '\xff'.repeat(8);
 
 export interface Element {
-  /** Binary string. No other element of the collection has it. */
+  /** A binary string, unique within the collection. */
   readonly name: string;
   readonly value: Buffer;
-  /** Its last write. */
+  /** The dot of the element's last write. */
   readonly dot: Dot;
-  /** Absolute, ms since 1970; 0: it stays as long as the collection. */
+  /** Unix time in ms, or 0 if the element has no expiry of its own. */
   readonly expiryMs: number;
-  /** What was added to its number. */
+  /** Increments applied to the element's numeric value. */
   readonly sums?: Sums;
-  /** Only in a collection that `hasRows`: the name of the row that it shares with others. */
+  /** Name of the row that this element shares with other elements. Only set if the collection has `hasRows`. */
   readonly row?: string;
 }
 
@@ -54,9 +58,12 @@ export interface Collection {
   readonly type: CollectionType;
   readonly clock: VersionVector;
   readonly elements: readonly Element[];
-  /** Only where all elements expire before the key does; 0: the key never does. */
+  /** The key's own expiry (0 for never). Only set if all elements expire before the key. */
   readonly keyExpiryMs?: number;
-  /** Whether each element has a row too: so transactions see a large collection (`large-collection.ts`). */
+  /**
+   * Whether the elements are also stored in rows. Transactions see a large collection in this form
+   * (`large-collection.ts`).
+   */
   readonly hasRows?: boolean;
 }
 
@@ -69,16 +76,16 @@ const HAS_ROW = 4;
 const FLAGS_MAX = HAS_EXPIRY + HAS_SUMS + HAS_ROW;
 const EXPIRY_BYTES = 8;
 const HAS_ROWS = 128;
-/** Place, counter, flags, expiry and two lengths. */
+/** Actor index, counter, flags, expiry and two lengths. */
 const ELEMENT_HEADER_BYTES_MAX = 1 + 8 + 1 + 8 + 5 + 5;
 const LENGTH_BYTES_MAX = 5;
-const NOTHING = Buffer.alloc(0);
-/** Short collections are encoded here, because only an upper bound of their length is known beforehand. */
-const draft = Buffer.allocUnsafeSlow(4096);
+const EMPTY = Buffer.alloc(0);
+/** Scratch buffer for encoding small collections, whose exact length is not known in advance. */
+const scratch = Buffer.allocUnsafeSlow(4096);
 
 export function encodeCollection(collection: Collection): Buffer {
-  const { type, clock, elements, keyExpiryMs, hasRows = false } = nameable(collection);
-  const actors = inOrder(clock);
+  const { type, clock, elements, keyExpiryMs, hasRows = false } = pruneActors(collection);
+  const actors = sortedEntries(clock);
   let size = HEADER_BYTES + actors.length * CLOCK_ENTRY_BYTES + 4 + EXPIRY_BYTES;
   for (let index = 0; index < elements.length; index++) {
     const { name, value, sums, row } = elements[index];
@@ -86,17 +93,17 @@ export function encodeCollection(collection: Collection): Buffer {
     if (sums !== undefined) size += LENGTH_BYTES_MAX + sumsBytes(sums);
     if (hasRows && row !== undefined) size += LENGTH_BYTES_MAX + row.length;
   }
-  const bytes = size <= draft.length ? draft : Buffer.allocUnsafe(size);
+  const bytes = size <= scratch.length ? scratch : Buffer.allocUnsafe(size);
   bytes[0] = 0;
   bytes[1] = TYPES.indexOf(type) + (hasRows ? HAS_ROWS : 0);
   let at = writeClock(bytes, 2, actors);
   writeU32(bytes, at, elements.length);
   at += 4;
-  const places = actors.length > 1 ? new Map(actors.map(([actor], place) => [actor, place])) : undefined;
+  const actorIndexes = actors.length > 1 ? new Map(actors.map(([actor], position) => [actor, position])) : undefined;
   for (let index = 0; index < elements.length; index++) {
     const { name, value, dot, expiryMs, sums: added, row } = elements[index];
     const shared = hasRows ? row : undefined;
-    bytes[at] = places?.get(dot.actor) ?? 0;
+    bytes[at] = actorIndexes?.get(dot.actor) ?? 0;
     writeU64(bytes, at + 1, dot.counter);
     at += 9;
     bytes[at++] =
@@ -118,10 +125,10 @@ export function encodeCollection(collection: Collection): Buffer {
     writeU64(bytes, at, keyExpiryMs);
     at += EXPIRY_BYTES;
   }
-  return bytes === draft ? copyOf(draft, 0, at) : partOf(bytes, 0, at);
+  return bytes === scratch ? copyOf(scratch, 0, at) : partOf(bytes, 0, at);
 }
 
-/** `collectionFault` must have accepted the value. The values of its elements are slices of it. */
+/** Decodes a value validated by `collectionError`. Element values are slices of the input. */
 export function decodeCollection(value: Buffer): Collection {
   const reader = new Reader(value);
   const type = collectionTypeOf(value);
@@ -137,7 +144,7 @@ export function decodeCollection(value: Buffer): Collection {
   return { ...collection, ...rest, ...(hasRows(value) && { hasRows: true }) };
 }
 
-/** The clock alone, of a value that `collectionFault` has accepted. */
+/** Decodes only the clock of a validated collection. */
 export function collectionClock(value: Buffer): Map<ActorId, number> {
   const clock = new Map<ActorId, number>();
   for (let at = HEADER_BYTES; at < HEADER_BYTES + clockBytes(value); at += CLOCK_ENTRY_BYTES) {
@@ -146,12 +153,11 @@ export function collectionClock(value: Buffer): Map<ActorId, number> {
   return clock;
 }
 
-/** How many elements an encoded collection has. */
 export function elementCount(value: Uint8Array): number {
   return readU32(value, HEADER_BYTES + value[2] * CLOCK_ENTRY_BYTES);
 }
 
-/** The greatest name in an encoded collection, and for each actor the oldest write of an element. Much faster than `decodeCollection`. */
+/** Returns the greatest element name and each actor's oldest element write. Much faster than `decodeCollection`. */
 export function outlineOf(value: Buffer): { readonly last: string; readonly oldest: readonly Dot[] } {
   const reader = new Reader(value);
   reader.at = 2;
@@ -172,14 +178,14 @@ export function outlineOf(value: Buffer): { readonly last: string; readonly olde
   return { last: binaryText(value, lastAt, lastEnd), oldest: oldest.filter(({ counter }) => Number.isFinite(counter)) };
 }
 
-/** Whether the first of two stretches of bytes comes before the other. */
+/** Whether the first byte range sorts before the second. */
 function isBefore(bytes: Buffer, from: number, end: number, otherFrom: number, otherEnd: number): boolean {
   let [at, other] = [from, otherFrom];
   for (; at < end && other < otherEnd; at++, other++) if (bytes[at] !== bytes[other]) return bytes[at] < bytes[other];
   return other < otherEnd;
 }
 
-/** How many bytes of an encoded collection are its clock. */
+/** Returns the size of the clock entries in an encoded collection. */
 export function clockBytes(value: Uint8Array): number {
   return value[2] * CLOCK_ENTRY_BYTES;
 }
@@ -189,13 +195,13 @@ function hasRows(value: Uint8Array): boolean {
   return value[1] >= HAS_ROWS;
 }
 
-/** The type alone, of a value that `collectionFault` has accepted. */
+/** Decodes only the type of a validated collection. */
 export function collectionTypeOf(value: Buffer): CollectionType {
   return TYPES[value[1] % HAS_ROWS] ?? 'hash';
 }
 
-/** Why the value of a sibling is no collection. Undefined if it is one. */
-export function collectionFault(value: Buffer): string | undefined {
+/** Validates an encoded collection. Returns an error message, or undefined if it is valid. */
+export function collectionError(value: Buffer): string | undefined {
   if (value.length < HEADER_BYTES || value[0] !== 0) return 'collection is cut off';
   if (value[1] % HAS_ROWS >= TYPES.length) return `collections of type ${value[1]} are not known`;
   const actors = value[2];
@@ -218,24 +224,24 @@ export function collectionFault(value: Buffer): string | undefined {
   }
 }
 
-/** The clock that the tombstone of a collection has for a value. */
+/** Encodes a clock as the value of a collection's tombstone. */
 export function encodeSeen(clock: VersionVector): Buffer {
-  const actors = inOrder(clock);
+  const actors = sortedEntries(clock);
   const bytes = allocBytes(1 + actors.length * CLOCK_ENTRY_BYTES);
   writeClock(bytes, 0, actors);
   return bytes;
 }
 
-/** What the deletion of a collection has seen of it. Nothing for the tombstone of another value. */
+/** Decodes the clock in a collection's tombstone. Returns an empty clock for other tombstones. */
 export function decodeSeen(value: Buffer): VersionVector {
   if (value.length === 0 || value.length !== 1 + value[0] * CLOCK_ENTRY_BYTES) return new Map();
   return new Map(new Reader(value).clock());
 }
 
 /**
- * The elements of both, without those that one side has removed. Of two writes of one element the newer one stays, with what the other
- * has added to a number. Associative and
- * idempotent; commutative but for the order of elements of hashes and sets, which means nothing.
+ * Returns the union of the elements, minus those that either side removed. If both wrote an element, the newer write
+ * wins and their increments are combined. Associative and idempotent. Also commutative, except for the element order of
+ * hashes and sets, which is insignificant.
  */
 export function mergeCollections(a: Collection, b: Collection): Collection {
   const others = new Map(b.elements.map((element) => [element.name, element]));
@@ -252,17 +258,17 @@ export function mergeCollections(a: Collection, b: Collection): Collection {
     } else if (!hasSeen(b.clock, ours.dot)) elements.push(ours);
   }
   for (const theirs of others.values()) if (!hasSeen(a.clock, theirs.dot)) elements.push(theirs);
-  // The names of a list are its order.
+  // List elements are ordered by name.
   if (a.type === 'list') elements.sort((x, y) => (x.name < y.name ? -1 : 1));
   return { type: a.type, clock: joinClocks(a.clock, b.clock), elements };
 }
 
-/** The newer of two versions of an element; what both sides have added to its number adds up. */
+/** Returns the newer version of an element, with the increments of both versions combined. */
 export function mergeElements(type: CollectionType, a: Element, b: Element): Element {
   return newerDotFirst(a.dot, b.dot) <= 0 ? mergeSums(type, a, b) : mergeSums(type, b, a);
 }
 
-/** The collection without what a deletion that has `seen` so much has removed. */
+/** Returns the collection without the elements covered by `seen`, the clock of a delete. */
 export function withoutSeen(collection: Collection, seen: VersionVector): Collection {
   if (seen.size === 0) return collection;
   const { type, clock, elements } = collection;
@@ -296,8 +302,8 @@ class Reader {
     const name = binaryText(bytes, this.at, this.at + nameBytes);
     this.at += nameBytes;
     const valueBytes = this.#length();
-    // A set can have hundreds of thousands of members, and none has a value.
-    const value = valueBytes === 0 ? NOTHING : partOf(bytes, this.at, this.at + valueBytes);
+    // Share one empty buffer: a set can have hundreds of thousands of members, none with a value.
+    const value = valueBytes === 0 ? EMPTY : partOf(bytes, this.at, this.at + valueBytes);
     this.at += valueBytes;
     const element = { name, value, dot: { actor, counter }, expiryMs };
     if ((flags & (HAS_SUMS | HAS_ROW)) === 0) return element;
@@ -306,7 +312,7 @@ class Reader {
     return (flags & HAS_ROW) === 0 ? summed : { ...summed, row: textOf(this.#part()) };
   }
 
-  /** Passes bytes with their length. Returns where they begin. */
+  /** Skips a length-prefixed field and returns the offset of its contents. */
   skip(): number {
     const length = this.#length();
     this.at += length;
@@ -347,7 +353,7 @@ function writeLength(bytes: Buffer, start: number, length: number): number {
   return at;
 }
 
-/** Where the bytes end whose length is at `start`; -1: behind the end of the value. */
+/** Returns the end offset of the length-prefixed field at `start`, or -1 if it is truncated. */
 function skipBytes(value: Buffer, start: number): number {
   let length = 0;
   let scale = 1;
@@ -361,10 +367,10 @@ function skipBytes(value: Buffer, start: number): number {
 }
 
 /**
- * The same with no more actors than can be named. Forgets the oldest writes of which no element is left. If even the elements have too
- * many, the oldest of them count as written by the newest write.
+ * Prunes the clock to `ACTORS_MAX` entries, starting with the oldest actors that no element refers to. Elements whose
+ * actor is pruned take the dot of the newest write.
  */
-function nameable(collection: Collection): Collection {
+function pruneActors(collection: Collection): Collection {
   const { clock, elements } = collection;
   if (clock.size <= ACTORS_MAX) return collection;
   const left = newestActors(clock, new Set(elements.map(({ dot }) => dot.actor)));
@@ -380,16 +386,16 @@ function nameable(collection: Collection): Collection {
   };
 }
 
-/** The newest write, then those by `named` actors, then the newer ones: as many as can be named. */
-function newestActors(clock: VersionVector, named: ReadonlySet<ActorId>): VersionVector {
+/** Keeps `ACTORS_MAX` entries, preferring the newest write, then `referenced` actors, then higher counters. */
+function newestActors(clock: VersionVector, referenced: ReadonlySet<ActorId>): VersionVector {
   const last = Math.max(...clock.values());
   const rank = ([actor, counter]: readonly [ActorId, number]): number =>
-    counter === last ? 2 : Number(named.has(actor));
+    counter === last ? 2 : Number(referenced.has(actor));
   const actors = [...clock].sort((a, b) => rank(b) - rank(a) || b[1] - a[1] || (a[0] < b[0] ? 1 : -1));
   return new Map(actors.slice(0, ACTORS_MAX));
 }
 
-function inOrder(clock: VersionVector): (readonly [ActorId, number])[] {
+function sortedEntries(clock: VersionVector): (readonly [ActorId, number])[] {
   const actors: [ActorId, number][] = [];
   for (const entry of clock.size <= ACTORS_MAX ? clock : newestActors(clock, new Set())) actors.push(entry);
   return actors.length === 1 ? actors : actors.sort(([a], [b]) => (a < b ? -1 : 1));

@@ -8,38 +8,37 @@ const MAC_BYTES = 16;
 const KEY_DERIVATION = 'cartwheel context token v1';
 
 /**
- * Context tokens: the context that Dynamo's get returns and its put takes (§4). They contain a version vector, which
- * clients can't read:
+ * Context tokens: the context that Dynamo's get returns and its put takes (§4). A token wraps a version vector and is
+ * opaque to clients:
  *
  * ```
  *   format u8 | clock (u8 count, entries) | HMAC-SHA-256 over db, key and all before it, cut to 16 bytes
  * ```
  *
- * The result is written as base64url. A token is bound to its database and key, and every node of the cluster can read
- * it. It is signed, because with a forged history replicas would drop siblings that no client has seen.
+ * Tokens are base64url-encoded, bound to their database and key, and valid on every node. They are signed because a
+ * forged context would make replicas drop siblings that no client has seen.
  */
 export class ContextTokens {
   readonly #signingKey: Buffer;
 
-  /** `secret`: that of the cluster, which all nodes share. */
+  /** `secret` is the cluster secret shared by all nodes. */
   constructor(secret: string) {
     this.#signingKey = createHmac('sha256', secret).update(KEY_DERIVATION).digest();
   }
 
-  /** A token for `clock`, a version vector of what is at that address. */
+  /** Returns a signed token for `clock`, the version vector of the key at `address`. */
   issue(address: Address, clock: VersionVector): string {
     const payload = Buffer.concat([Buffer.of(TOKEN_FORMAT), encodeClock(clock)]);
     return Buffer.concat([payload, this.#mac(address, payload)]).toString('base64url');
   }
 
   /**
-   * The version vector in a token. Undefined if the token is not from this cluster, belongs to another key, or was
-   * changed.
+   * Returns the token's version vector, or undefined if the token was modified or belongs to another cluster or key.
    */
   open(address: Address, token: Buffer): VersionVector | undefined {
     const text = token.toString('latin1');
     const bytes = Buffer.from(text, 'base64url');
-    // Decoding ignores characters that are not base64url, but a token may have only one spelling.
+    // The decoder ignores invalid characters, so re-encode to reject non-canonical tokens.
     if (bytes.toString('base64url') !== text) return undefined;
     const payload = bytes.subarray(0, Math.max(0, bytes.length - MAC_BYTES));
     if (payload.length === 0 || payload.readUInt8(0) !== TOKEN_FORMAT) return undefined;

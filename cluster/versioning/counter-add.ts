@@ -1,25 +1,25 @@
 /**
- * HOT PATH. Adds to an encoded counter (`counter.ts` draws it) without decoding it. Only for whole numbers that are safe
- * integers, and an actor that has added to the counter before: that is, for nearly all increments.
+ * HOT PATH. Increments an encoded counter (layout in `counter.ts`) without decoding it. Handles only safe integers and
+ * actors that already appear in the counter, which covers nearly all increments.
  */
 
 import { allocBytes } from '../bytes/short-bytes.js';
 import { copyShort, readWord } from '../bytes/words.js';
 import { ACTOR_BYTES } from './actor.js';
 
-/** Numbers of so many digits or bytes are safe integers, and so are their sums with one another. */
+/** Size limits within which numbers, and the sum of two of them, are safe integers. */
 const SAFE_DIGITS = 15;
 const SAFE_BYTES = 6;
 const SAFE_MAX = 10 ** SAFE_DIGITS - 1;
 const TOTAL_MAX = 2 ** (8 * SAFE_BYTES) - 1;
-/** From the scale to the expiry. */
+/** Size of the fixed fields, from the scale through the expiry timestamp. */
 const HEADER_BYTES = 2 + ACTOR_BYTES + 8 + 8;
 const MINUS = 0x2d;
 const ZERO = 0x30;
 
 /**
- * The counter in `bytes[start .. end)` after `actor` (8 bytes) has added `by`, as `encodeCounter` writes it. It must be
- * valid. Undefined: it is not that simple.
+ * Returns a copy of the valid counter in `bytes[start .. end)` with `by` added for `actor` (8 bytes), encoded as by
+ * `encodeCounter`. Returns undefined if the fast path does not apply.
  */
 export function addToCounter(bytes: Buffer, start: number, end: number, actor: Buffer, by: number): Buffer | undefined {
   const header = start + 1 + bytes[start];
@@ -57,7 +57,7 @@ export function addToCounter(bytes: Buffer, start: number, end: number, actor: B
   return after;
 }
 
-/** The integer that the text shows. Undefined if it has too many digits, or is no integer. */
+/** Parses a decimal integer. Returns undefined if the text is not an integer or has too many digits. */
 export function safeInteger(bytes: Buffer, start = 0, end = bytes.length): number | undefined {
   const first = bytes[start] === MINUS ? start + 1 : start;
   if (end <= first || end - first > SAFE_DIGITS) return undefined;
@@ -70,7 +70,7 @@ export function safeInteger(bytes: Buffer, start = 0, end = bytes.length): numbe
   return first === start ? value : -value;
 }
 
-/** Where the number of a counter ends (`units.ts`). */
+/** Returns the end offset of the variable-length number at `at` (see `units.ts`). */
 function endOf(bytes: Buffer, at: number): number {
   return at + 1 + (bytes[at] & 0x7f);
 }

@@ -1,21 +1,27 @@
 /**
- * What counters among the siblings of an object come to: increments that were taken at once add up, and against other writes
- * an increment counts as old as its epoch, since it belongs to the value that it was taken on.
+ * Merges the counters among an object's siblings. Concurrent increments are summed. Against other writes, a counter is
+ * ordered by its epoch, because increments belong to the value they were applied to.
  */
 import { type Counter, counterValue, decodeCounter, epochOfExpiry, mergeCounters, NEVER_WRITTEN } from './counter.js';
 import { decimalText, parseDecimal } from './decimal.js';
 import { type Dot, isLive, newerDotFirst, type Sibling } from './object.js';
 
-/** A value that a read may show: one sibling, or all that count from one epoch. `value` is as clients read it. */
+/**
+ * A value that a read may return: one sibling, or the merge of all counters with the same epoch. `value` is in
+ * client-visible form.
+ */
 export interface FoldedSibling extends Sibling {
-  /** Where it stands among the others: its dot, or the epoch that it counts from. */
+  /** The ordering key: the sibling's dot, or a counter's epoch. */
   readonly dot: Dot;
   readonly counter?: Counter;
-  /** There if it is no string. */
+  /** Undefined for strings. */
   readonly kind?: number;
 }
 
-/** The values that the counters in `siblings` and the `others` of their object come to at `nowMs`, the newest first. Pure. */
+/**
+ * Merges the counters in `siblings` with the object's other values as of `nowMs`. Returns the values newest first.
+ * Pure.
+ */
 export function foldCounters(
   siblings: readonly Sibling[],
   others: readonly FoldedSibling[],
@@ -25,7 +31,7 @@ export function foldCounters(
   let unattached: FoldedSibling | undefined;
   for (const { expiryMs, value } of siblings) {
     const counter = decodeCounter(value);
-    const counted = shownCounter(counter, expiryMs);
+    const counted = toFolded(counter, expiryMs);
     if (counter.epoch === undefined) {
       unattached = unattached === undefined ? counted : merged(unattached, counted);
       continue;
@@ -39,20 +45,20 @@ export function foldCounters(
   if (unattached === undefined) return values;
   const [newest, ...older] = values;
   if (newest === undefined) return [unattached];
-  const onto = countedOn(newest, nowMs);
-  // A string that is no number can't be added to.
+  const onto = asCounter(newest, nowMs);
+  // Ignore the increments if the newest value is not numeric.
   return onto === undefined ? values : [merged(onto, unattached), ...older];
 }
 
 /**
- * What an increment of this value counts from: the value where it is a number, nothing where it is deleted or has expired.
- * undefined: it is no number.
+ * Converts a value to the counter that an increment starts from, which is zero for a deleted or expired value. Returns
+ * undefined if the value is not numeric.
  */
-export function countedOn(folded: FoldedSibling, nowMs: number): FoldedSibling | undefined {
+export function asCounter(folded: FoldedSibling, nowMs: number): FoldedSibling | undefined {
   const { dot, tombstone, expiryMs, value, counter } = folded;
   if (!isLive(folded, nowMs)) {
     const isDeleted = tombstone && expiryMs === 0;
-    return shownCounter(startingAt(isDeleted ? dot : epochOfExpiry(dot.counter, expiryMs)), 0);
+    return toFolded(startingAt(isDeleted ? dot : epochOfExpiry(dot.counter, expiryMs)), 0);
   }
   if (counter !== undefined) return folded;
   const number = parseDecimal(value);
@@ -66,12 +72,12 @@ export function countedOn(folded: FoldedSibling, nowMs: number): FoldedSibling |
   };
 }
 
-/** A counter at zero. `epoch` undefined: it can't be known. */
+/** Returns a zero counter. `epoch` is undefined if unknown. */
 export function startingAt(epoch: Dot | undefined): Counter {
   return { epoch, scale: 0, base: 0n, totals: new Map(), expirySetAt: 0 };
 }
 
-function shownCounter(counter: Counter, expiryMs: number): FoldedSibling {
+function toFolded(counter: Counter, expiryMs: number): FoldedSibling {
   const value = Buffer.from(decimalText(counterValue(counter)), 'latin1');
   return { dot: counter.epoch ?? NEVER_WRITTEN, tombstone: false, expiryMs, value, counter };
 }
@@ -81,5 +87,5 @@ function merged(a: FoldedSibling, b: FoldedSibling): FoldedSibling {
   const [earlier, later] = a.counter.expirySetAt < b.counter.expirySetAt ? [a, b] : [b, a];
   const isTie = a.counter.expirySetAt === b.counter.expirySetAt;
   const expiryMs = isTie ? Math.max(earlier.expiryMs, later.expiryMs) : later.expiryMs;
-  return shownCounter(mergeCounters(a.counter, b.counter), expiryMs);
+  return toFolded(mergeCounters(a.counter, b.counter), expiryMs);
 }

@@ -19,15 +19,15 @@ const ONE = 10n ** 17n;
 const INT64_MAX = 2n ** 63n - 1n;
 const DIGIT_ZERO = 0x30;
 const INT64_MIN = -(2n ** 63n);
-/** Larger exponents are refused before their digits are written out. */
+/** Larger exponents are rejected before the number is expanded. */
 const EXPONENT_MAX = 400;
-/** The same for powers of two. */
-const DOUBLINGS_MAX = 1330;
+/** The exponent limit for hexadecimal floats. */
+const BINARY_EXPONENT_MAX = 1330;
 /** Longer texts are not numbers, as in Redis. */
 const TEXT_BYTES_MAX = 5119;
 
 /**
- * A 64-bit integer in the only form that Redis accepts: no spaces, no plus, no leading zeros. Undefined if it is none.
+ * Parses a 64-bit integer as strictly as Redis: no spaces, plus sign or leading zeros. Returns undefined if invalid.
  */
 export function parseInteger(text: Buffer): bigint | undefined {
   if (text.length === 0 || text.length > 20) return undefined;
@@ -44,8 +44,8 @@ export function isInt64(value: bigint): boolean {
 }
 
 /**
- * A decimal number, possibly with an exponent, rounded to 17 digits after the point. 'infinite' for what C accepts as
- * infinity. Undefined if it is no number.
+ * Parses a decimal with an optional exponent, rounded to 17 fractional digits. Returns 'infinite' for text that C
+ * parses as infinity, and undefined if invalid.
  */
 export function parseDecimal(text: Buffer): Decimal | 'infinite' | undefined {
   if (text.length > TEXT_BYTES_MAX) return undefined;
@@ -68,24 +68,25 @@ export function parseDecimal(text: Buffer): Decimal | 'infinite' | undefined {
   return reduced(negative * ((digits + divisor / 2n) / divisor));
 }
 
-/** Such as `0x1f.8p-2`, which C reads too. */
+/** Parses a C hexadecimal float such as `0x1f.8p-2`. */
 function parseHexadecimal(text: string): Decimal | 'infinite' | undefined {
   const match = /^([+-]?)0x(?=\.?[\da-f])([\da-f]*)\.?([\da-f]*)(?:p([+-]?\d{1,5}))?$/i.exec(text);
   if (match === null) return undefined;
   const [, sign, whole = '', fraction = '', exponent = '0'] = match;
   const digits = BigInt(`0x${whole}${fraction}`) * (sign === '-' ? -1n : 1n);
-  const doublings = Number(exponent) - 4 * fraction.length;
-  if (digits !== 0n && doublings > DOUBLINGS_MAX) return 'infinite';
-  if (digits === 0n || doublings >= 0) return { units: digits * 2n ** BigInt(Math.max(0, doublings)), scale: 0 };
-  return reduced((digits * ONE) / 2n ** BigInt(-doublings));
+  const binaryExponent = Number(exponent) - 4 * fraction.length;
+  if (digits !== 0n && binaryExponent > BINARY_EXPONENT_MAX) return 'infinite';
+  if (digits === 0n || binaryExponent >= 0)
+    return { units: digits * 2n ** BigInt(Math.max(0, binaryExponent)), scale: 0 };
+  return reduced((digits * ONE) / 2n ** BigInt(-binaryExponent));
 }
 
-/** The units of `decimal` at a scale that is at least its own. */
+/** Converts `decimal` to units of `scale`, which must not be lower than its own scale. */
 export function unitsAt(decimal: Decimal, scale: Scale): bigint {
   return decimal.scale === scale ? decimal.units : decimal.units * ONE;
 }
 
-/** The text that Redis prints: no exponent, no trailing zeros. */
+/** Formats the number as Redis does: no exponent, no trailing zeros. */
 export function decimalText({ units, scale }: Decimal): string {
   if (scale === 0) return units.toString();
   const magnitude = units < 0n ? -units : units;
@@ -94,7 +95,7 @@ export function decimalText({ units, scale }: Decimal): string {
   return units < 0n ? `-${text}` : text;
 }
 
-/** The number with scale 0 if it is an integer. */
+/** Builds a decimal from scale-17 units, using scale 0 if it is an integer. */
 function reduced(units: bigint): Decimal {
   return units % ONE === 0n ? { units: units / ONE, scale: 0 } : { units, scale: FRACTION_DIGITS };
 }

@@ -1,6 +1,6 @@
 /**
- * HOT PATH. The operations of puts, merges and reads on encoded objects, without decoding them. The common cases (one
- * sibling, few clock entries) allocate at most the result. The rest uses the model in `object.ts`.
+ * HOT PATH. Put, merge and read operations that work directly on encoded objects. The common cases (one sibling, few
+ * clock entries) allocate at most the result. Other cases use the model in `object.ts`.
  */
 
 import { allocBytes, partOf } from '../bytes/short-bytes.js';
@@ -23,12 +23,12 @@ import {
 } from './codec.js';
 import { type Dot, join } from './object.js';
 
-/** What a coordinator writes. */
+/** A value for a coordinator to write, before it is assigned a dot. */
 export interface Written {
   readonly tombstone: boolean;
-  /** What `value` is, if it is more than what a client has written (`kinds.ts`). */
+  /** The value kind (see `kinds.ts`), or undefined for a plain string. */
   readonly kind?: number;
-  /** Absolute, ms since 1970; 0: never. */
+  /** Unix time in ms, or 0 for no expiry. */
   readonly expiryMs: number;
   readonly value: Uint8Array;
 }
@@ -42,29 +42,29 @@ export function siblingCount(object: ObjectBytes): number {
   return object[2] | (object[3] << 8);
 }
 
-/** The length of the object alone, without bytes that follow it. */
+/** Returns the object's length, excluding trailing bytes. */
 export function objectLength(object: ObjectBytes): number {
   let at = siblingsOffset(object);
   for (let left = siblingCount(object); left > 0; left--) at += SIBLING_HEADER_BYTES + siblingValueBytes(object, at);
   return at;
 }
 
-/** The object alone, without bytes that follow it. */
-export function objectAlone(object: ObjectBytes): ObjectBytes {
+/** Returns the object without trailing bytes. */
+export function withoutTrailer(object: ObjectBytes): ObjectBytes {
   const length = objectLength(object);
   return length === object.length ? object : partOf(object, 0, length);
 }
 
 /**
- * The offset of the sibling that a plain read at `nowMs` shows; -1 if there is none. With `newestDecides` it is the
- * newest sibling or nothing, so that a deleted or expired value does not reveal an older one.
+ * Returns the offset of the sibling that a plain read sees at `nowMs`, or -1. With `newestDecides`, only the newest
+ * sibling qualifies, so a deleted or expired value does not expose an older one.
  */
-export function shownSibling(object: ObjectBytes, nowMs: number, newestDecides: boolean): number {
+export function visibleSibling(object: ObjectBytes, nowMs: number, newestDecides: boolean): number {
   const at = newestLiveSibling(object, nowMs);
   return newestDecides && at !== siblingsOffset(object) ? -1 : at;
 }
 
-/** Offset of the newest sibling that is live at `nowMs`; -1 where there is none. */
+/** Returns the offset of the newest sibling that is live at `nowMs`, or -1. */
 export function newestLiveSibling(object: ObjectBytes, nowMs: number): number {
   let at = siblingsOffset(object);
   for (let left = siblingCount(object); left > 0; left--) {
@@ -82,40 +82,43 @@ export function siblingEnd(object: ObjectBytes, offset: number): number {
   return offset + SIBLING_HEADER_BYTES + siblingValueBytes(object, offset);
 }
 
-/** Where the value of the sibling at `offset` begins for clients. */
-export function shownValueStart(object: ObjectBytes, offset: number): number {
+/** Returns the start of the client-visible value of the sibling at `offset`. */
+export function visibleValueStart(object: ObjectBytes, offset: number): number {
   return offset + SIBLING_HEADER_BYTES + (siblingKind(object, offset) === undefined ? 0 : 1);
 }
 
-/** The length of the value of the sibling at `offset` for clients. Values of a kind begin with it, behind a byte with its length. */
-export function shownValueBytes(object: ObjectBytes, offset: number): number {
+/**
+ * Returns the length of the sibling's client-visible value. Typed values (`kinds.ts`) store this length in their first
+ * byte.
+ */
+export function visibleValueBytes(object: ObjectBytes, offset: number): number {
   return siblingKind(object, offset) === undefined
     ? siblingValueBytes(object, offset)
     : object[offset + SIBLING_HEADER_BYTES];
 }
 
-/** The value of the sibling at `offset` for clients, as a slice of the object. */
+/** Returns the client-visible value of the sibling at `offset`, as a slice of the object. */
 export function siblingValue(object: ObjectBytes, offset: number): Buffer {
-  const start = shownValueStart(object, offset);
-  return partOf(object, start, start + shownValueBytes(object, offset));
+  const start = visibleValueStart(object, offset);
+  return partOf(object, start, start + visibleValueBytes(object, offset));
 }
 
-/** All that is stored as the value of the sibling at `offset`, as a slice of the object. */
+/** Returns the full stored value of the sibling at `offset`, as a slice of the object. */
 export function storedValue(object: ObjectBytes, offset: number): Buffer {
   return partOf(object, offset + SIBLING_HEADER_BYTES, siblingEnd(object, offset));
 }
 
-/** The dot of the newest sibling, or of nothing. */
+/** Returns the newest sibling's dot, or a zero dot if there are no siblings. */
 export function newestDot(object: ObjectBytes): Dot {
   return siblingCount(object) === 0 ? { actor: '' as ActorId, counter: 0 } : dotAt(object, siblingsOffset(object));
 }
 
-/** A sibling begins with its dot. */
+/** Reads the dot of the sibling at `offset`. */
 export function dotAt(bytes: Buffer, offset: number): Dot {
   return { actor: readActor(bytes, offset), counter: readU64(bytes, offset + ACTOR_BYTES) };
 }
 
-/** What kind the newest sibling is, if it has a value of one. */
+/** Returns the newest sibling's value kind, or undefined for a plain string, tombstone or empty object. */
 export function newestKind(object: ObjectBytes): number | undefined {
   return siblingCount(object) === 0 ? undefined : siblingKind(object, siblingsOffset(object));
 }
@@ -146,15 +149,15 @@ export function clockHasActor(object: ObjectBytes, actor: Buffer): boolean {
   return findActor(object, actor) >= 0;
 }
 
-/** How long `encodeReplacing` makes the object. */
+/** Returns the length of the object that `encodeReplacing` would produce. */
 export function replacingBytes(current: ObjectBytes | undefined, actor: Buffer, written: Written): number {
-  const known = current === undefined ? -1 : findActor(current, actor);
-  return siblingReplacing(current, known) + SIBLING_HEADER_BYTES + written.value.length;
+  const actorAt = current === undefined ? -1 : findActor(current, actor);
+  return newSiblingOffset(current, actorAt) + SIBLING_HEADER_BYTES + written.value.length;
 }
 
 /**
- * The object after a put whose context is everything that `current` has seen: one sibling, and the clock of `current`
- * with the new dot. It is made in `memory`, if that is given and long enough.
+ * Encodes a put that supersedes all of `current`: one sibling, and the clock of `current` plus the new dot. Writes into
+ * `memory` if given, which must be large enough.
  */
 export function encodeReplacing(
   current: ObjectBytes | undefined,
@@ -169,7 +172,9 @@ export function encodeReplacing(
   return bytes;
 }
 
-/** Writes the result of `encodeReplacing`. `bytes` may be the memory of `current`, if its clock has the actor. */
+/**
+ * Like `encodeReplacing`, but writes into `bytes`, which may alias `current` if its clock already contains the actor.
+ */
 export function writeReplacing(
   bytes: Buffer,
   current: ObjectBytes | undefined,
@@ -177,10 +182,10 @@ export function writeReplacing(
   counter: number,
   written: Written,
 ): void {
-  const known = current === undefined ? -1 : findActor(current, actor);
-  const siblingAt = siblingReplacing(current, known);
+  const actorAt = current === undefined ? -1 : findActor(current, actor);
+  const siblingAt = newSiblingOffset(current, actorAt);
   const { value } = written;
-  // First, because it may be part of what is overwritten.
+  // Copy the value first, because it may alias the bytes being overwritten.
   bytes.set(value, siblingAt + SIBLING_HEADER_BYTES);
   bytes[0] = FORMAT;
   bytes[1] = (siblingAt - OBJECT_HEADER_BYTES) / CLOCK_ENTRY_BYTES;
@@ -189,10 +194,10 @@ export function writeReplacing(
   if (current === undefined) {
     copyShort(actor, 0, bytes, OBJECT_HEADER_BYTES, ACTOR_BYTES);
     writeU64(bytes, OBJECT_HEADER_BYTES + ACTOR_BYTES, counter);
-  } else if (known >= 0) {
+  } else if (actorAt >= 0) {
     if (bytes !== current)
       copyShort(current, OBJECT_HEADER_BYTES, bytes, OBJECT_HEADER_BYTES, siblingAt - OBJECT_HEADER_BYTES);
-    writeU64(bytes, known + ACTOR_BYTES, counter);
+    writeU64(bytes, actorAt + ACTOR_BYTES, counter);
   } else {
     const at = insertionPoint(current, actor);
     copyShort(current, OBJECT_HEADER_BYTES, bytes, OBJECT_HEADER_BYTES, at - OBJECT_HEADER_BYTES);
@@ -212,7 +217,7 @@ export function joinBytes(local: ObjectBytes, incoming: ObjectBytes): ObjectByte
     const localAt = siblingsOffset(local);
     const incomingAt = siblingsOffset(incoming);
     const sameDot = dotsEqual(local, localAt, incoming, incomingAt);
-    // The same value in two forms: one side has removed it after it expired.
+    // The same dot can be a value on one side and an expiry tombstone on the other. That case needs the full join.
     const isSameForm = !sameDot || siblingIsTombstone(local, localAt) === siblingIsTombstone(incoming, incomingAt);
     if (isSameForm && clockCovers(incoming, local) && (sameDot || !hasSeenDot(local, incoming, incomingAt))) {
       return sameDot && clockCovers(local, incoming) ? local : incoming;
@@ -235,15 +240,15 @@ export function hasSeenSiblings(object: ObjectBytes, other: ObjectBytes): boolea
   return true;
 }
 
-/** Whether two objects are equal, whatever bytes follow them. */
+/** Whether two objects are equal, ignoring trailing bytes. */
 export function sameObject(a: ObjectBytes, b: ObjectBytes): boolean {
   const length = objectLength(a);
   return objectLength(b) === length && a.compare(b, 0, length, 0, length) === 0;
 }
 
 /**
- * 32 bits (MurmurHash3) of the clock and the dots, which distinguish versions without their values. Two different
- * replicas have the same fingerprint once in 2^32 cases. A read then takes them for equal.
+ * Returns a 32-bit MurmurHash3 of the clock and dots, which identifies a version without its values. Different versions
+ * collide with probability 2^-32, in which case a read treats them as equal.
  */
 export function versionFingerprint(object: ObjectBytes): number {
   let hash = siblingCount(object) | (clockEntryCount(object) << 16);
@@ -259,7 +264,7 @@ export function versionFingerprint(object: ObjectBytes): number {
   }
   hash = Math.imul(hash ^ (hash >>> 16), 0x85ebca6b);
   hash = Math.imul(hash ^ (hash >>> 13), 0xc2b2ae35);
-  // 0 stands for "holds nothing".
+  // 0 is reserved for a missing object.
   return (hash ^ (hash >>> 16)) >>> 0 || 1;
 }
 
@@ -280,12 +285,12 @@ function findActor(object: ObjectBytes, actor: Buffer): number {
 }
 
 /**
- * Where the sibling begins in the object that replaces `current`. `known`: where the clock of `current` has the actor;
- * -1: nowhere.
+ * Returns the sibling's offset in the object that replaces `current`. `actorAt` is the actor's offset in the current
+ * clock, or -1.
  */
-function siblingReplacing(current: ObjectBytes | undefined, known: number): number {
+function newSiblingOffset(current: ObjectBytes | undefined, actorAt: number): number {
   const entries = current === undefined ? 0 : clockEntryCount(current);
-  return OBJECT_HEADER_BYTES + (known < 0 ? entries + 1 : entries) * CLOCK_ENTRY_BYTES;
+  return OBJECT_HEADER_BYTES + (actorAt < 0 ? entries + 1 : entries) * CLOCK_ENTRY_BYTES;
 }
 
 function insertionPoint(object: ObjectBytes, actor: Buffer): number {

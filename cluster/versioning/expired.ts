@@ -1,14 +1,14 @@
 /**
- * HOT PATH. What stays of a value whose time is over: a tombstone with the same dot and expiry, without the value. Each replica makes
- * it by its own clock, and nobody is told: dots, clock and fingerprint stay as they are. Of the two forms a merge keeps the value, so that
- * a clock that runs ahead takes nothing from the others.
+ * HOT PATH. Replaces expired values with tombstones that have the same dot and expiry. Each replica does this
+ * independently, by its own clock, since dots, version vector and fingerprint do not change. A merge prefers the value
+ * over its tombstone, so a node with a fast clock cannot remove data from other nodes.
  *
- * What a counter has counted may yet be added to what others have: it goes when the whole object has expired.
+ * An expired counter may still be merged with its siblings, so it is stripped only when the whole object has expired.
  */
 import { type ObjectBytes, siblingExpiryMs, siblingIsTombstone, siblingKind, tombstoneOf } from './codec.js';
 import { newestLiveSibling, siblingCount, siblingEnd, siblingsOffset } from './encoded.js';
 
-/** When the first of the object's values expires, ms since 1970; 0: none does. */
+/** Returns the earliest expiry among the object's values as Unix time in ms, or 0 if none expires. */
 export function firstExpiryMs(object: ObjectBytes): number {
   let firstMs = 0;
   let at = siblingsOffset(object);
@@ -20,7 +20,10 @@ export function firstExpiryMs(object: ObjectBytes): number {
   return firstMs;
 }
 
-/** The object without the values that have expired at `nowMs`: itself where there is none, else a new one without what followed it. */
+/**
+ * Strips the values that have expired by `nowMs`. Returns the same buffer if nothing changes, and otherwise a copy
+ * without trailing bytes.
+ */
 export function withoutExpired(object: ObjectBytes, nowMs: number): ObjectBytes {
   const firstMs = firstExpiryMs(object);
   if (firstMs === 0 || firstMs > nowMs) return object;
@@ -31,9 +34,9 @@ export function withoutExpired(object: ObjectBytes, nowMs: number): ObjectBytes 
   for (let left = siblingCount(object); left > 0; left--) {
     const end = siblingEnd(object, at);
     const expiryMs = siblingIsTombstone(object, at) ? 0 : siblingExpiryMs(object, at);
-    const goes = expiryMs !== 0 && expiryMs <= nowMs && (isDead || siblingKind(object, at) === undefined);
-    parts.push(goes ? tombstoneOf(object, at) : object.subarray(at, end));
-    isSame &&= !goes;
+    const shouldStrip = expiryMs !== 0 && expiryMs <= nowMs && (isDead || siblingKind(object, at) === undefined);
+    parts.push(shouldStrip ? tombstoneOf(object, at) : object.subarray(at, end));
+    isSame &&= !shouldStrip;
     at = end;
   }
   return isSame ? object : Buffer.concat(parts);

@@ -1,14 +1,14 @@
 /**
- * HOT PATH. What a flush of a database leaves of an object: the siblings whose counters are above its watermark. The clock
- * stays as it is. An object of which no sibling is left is not there any more.
+ * HOT PATH. Applies a database flush to an object. Only siblings with counters above the flush watermark survive, and
+ * the clock is unchanged. An object with no survivors is removed.
  *
- * The newest sibling of an object has the highest counter of its clock: whoever superseded a write had observed its counter.
- * So an object without siblings left names nothing but writes that the flush has done away with, and to forget it whole
- * forgets nothing that a merge could need. That is why this commutes with `join` (a property test says so).
+ * The newest sibling has the highest counter in the clock, because a write observes the counters it supersedes. An
+ * object with no survivors therefore refers only to flushed writes, and removing it loses nothing that a merge needs.
+ * This makes flushing commute with `join`, as a property test checks.
  *
- * A counter goes with the write that it counts from: increments that were taken on a flushed value by a node that did not know
- * of the flush would bring that value back. Nothing that is left can have been superseded by one, since an increment counts
- * from the newest write that it has seen.
+ * A PN-counter is flushed together with its epoch. Otherwise an increment on a node unaware of the flush would
+ * resurrect the flushed value. Such an increment cannot have superseded a survivor, because its epoch is the newest
+ * write it saw.
  */
 
 import { readU64 } from '../bytes/words.js';
@@ -25,48 +25,47 @@ export function isFlushed(object: ObjectBytes, upTo: number): boolean {
   // Siblings are ordered from the newest to the oldest.
   if (counterAt(object, at) <= upTo) return true;
   for (let left = count; left > 0; left--) {
-    if (!isGone(object, at, upTo)) return false;
+    if (!isSiblingFlushed(object, at, upTo)) return false;
     at = siblingEnd(object, at);
   }
   return true;
 }
 
 /**
- * The object without the siblings up to the watermark. It is the same object if all siblings stay, and undefined if
- * none does. Bytes behind the object (the note of a record) are also behind the new one.
+ * Drops the siblings at or below the watermark. Returns the same buffer if all survive, and undefined if none does.
+ * Trailing bytes (record metadata) are preserved.
  */
 export function survivorsOf(object: ObjectBytes, upTo: number): ObjectBytes | undefined {
   const count = siblingCount(object);
   let at = siblingsOffset(object);
-  let gone = 0;
+  let flushed = 0;
   for (let left = count; left > 0; left--) {
-    if (isGone(object, at, upTo)) gone++;
+    if (isSiblingFlushed(object, at, upTo)) flushed++;
     at = siblingEnd(object, at);
   }
-  if (gone === 0) return object;
-  return gone === count ? undefined : without(object, upTo, count - gone);
+  if (flushed === 0) return object;
+  return flushed === count ? undefined : copySurvivors(object, upTo, count - flushed);
 }
 
-/** The `kept` siblings that stay, in their order. */
-function without(object: ObjectBytes, upTo: number, kept: number): ObjectBytes {
+/** Copies the object with only its surviving siblings. `kept` is their count. */
+function copySurvivors(object: ObjectBytes, upTo: number, kept: number): ObjectBytes {
   let at = siblingsOffset(object);
   const parts = [object.subarray(0, at)];
   for (let left = siblingCount(object); left > 0; left--) {
     const end = siblingEnd(object, at);
-    if (!isGone(object, at, upTo)) parts.push(object.subarray(at, end));
+    if (!isSiblingFlushed(object, at, upTo)) parts.push(object.subarray(at, end));
     at = end;
   }
-  const cut = Buffer.concat([...parts, object.subarray(objectLength(object))]);
-  cut.writeUInt16LE(kept, 2);
-  return cut;
+  const result = Buffer.concat([...parts, object.subarray(objectLength(object))]);
+  result.writeUInt16LE(kept, 2);
+  return result;
 }
 
-/** Whether the flush has deleted the sibling. */
-function isGone(object: ObjectBytes, sibling: number, upTo: number): boolean {
+function isSiblingFlushed(object: ObjectBytes, sibling: number, upTo: number): boolean {
   if (counterAt(object, sibling) <= upTo) return true;
   const kind = siblingKind(object, sibling);
   if (kind === undefined) return false;
-  const basis = VALUE_KINDS.get(kind)?.addsTo(object, sibling + SIBLING_HEADER_BYTES);
+  const basis = VALUE_KINDS.get(kind)?.baseCounter(object, sibling + SIBLING_HEADER_BYTES);
   return basis !== undefined && basis < upTo;
 }
 

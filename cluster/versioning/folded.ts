@@ -1,11 +1,11 @@
-/** What the siblings of an object come to for a reader. */
+/** Folding: merges an object's counter and collection siblings into the values that a reader sees. */
 import { decodeObject, encodeObject, type ObjectBytes, siblingKind } from './codec.js';
 import type { FoldedSibling } from './counter-fold.js';
 import { siblingCount, siblingEnd, siblingsOffset } from './encoded.js';
 import { COLLECTION, LARGE, VALUE_KINDS } from './kinds.js';
 import { isLive, type Sibling } from './object.js';
 
-/** The values that `siblings` come to at `nowMs`, the newest first. Pure. */
+/** Returns the merged values as of `nowMs`, newest first. Pure. */
 export function foldSiblings(siblings: readonly Sibling[], nowMs: number): readonly FoldedSibling[] {
   // Nearly all collections have one sibling, so there is nothing to merge.
   const kind = siblings.length === 1 ? siblings[0].kind : undefined;
@@ -22,7 +22,10 @@ function foldByKind(siblings: readonly Sibling[], nowMs: number): readonly Folde
   return values;
 }
 
-/** The same object, or one for reading only, where values of several siblings had to be put together. */
+/**
+ * Returns the object with its siblings folded, or the same buffer if there is nothing to merge. A folded object is for
+ * reading only.
+ */
 export function foldedObject(object: ObjectBytes, nowMs: number): ObjectBytes {
   const count = siblingCount(object);
   if (count <= 1) return object;

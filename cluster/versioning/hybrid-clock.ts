@@ -1,10 +1,10 @@
 /**
- * HOT PATH. The time that nodes write and judge by: in µs, at the pace of real time, never back, and together with that of all nodes
- * that are heard of, whatever their wall clocks say. It begins as wall time.
+ * HOT PATH. The clock that nodes use to timestamp writes and measure ages, in µs. It starts at wall time, advances at
+ * the rate of real time, never goes backwards, and synchronizes with peers regardless of their wall clocks.
  *
- * Counters of dots are taken from it (a hybrid logical clock, Kulkarni et al. 2014): what is written later, here or after a message from
- * elsewhere, has a higher one. Where another node is ahead this one follows, however far. No time has passed then, so a long step is
- * kept in mind as a *leap*: how old something is does not count it.
+ * Dot counters come from this hybrid logical clock (Kulkarni et al. 2014), so a causally later write has a higher
+ * counter. If a peer is ahead, the clock jumps forward to match, however far. No real time passes in a jump, so a large
+ * one is recorded as a *leap* and excluded from ages.
  *
  * ```
  *   counters   ...... a ......|======== leap ========|...... b ......> now
@@ -16,22 +16,24 @@ import type { Clock } from '../ports/clock.js';
 /** Counter steps in one ms: a counter is µs since 1970, a safe integer until the year 2255. */
 export const COUNTERS_PER_MS = 1000;
 
-/** The year 2200: no counter of a node is above it, and there is room to count on. */
+/** The highest valid counter, in the year 2200. Leaves headroom below the safe integer limit. */
 export const COUNTER_MAX = 7_258_118_400_000_000;
-/** The year 2100: a node whose wall clock shows more begins there. */
+/** The latest start time, in the year 2100. A later wall clock is clamped to this. */
 const START_MAX = 4_102_444_800_000_000;
 
-/** A shorter step counts as time. Longer than what a flush is ahead. */
+/** Smaller jumps count as elapsed time. Exceeds the amount by which a flush watermark is ahead of the clock. */
 const LEAP_MIN_US = 1_000_000;
 export const LEAPS_MAX = 16;
 
-/** From one counter to another no time has passed. */
+/** A range of counters that the clock skipped without real time passing. */
 export interface Leap {
   readonly from: number;
   readonly to: number;
 }
 
-/** Where a clock begins: nothing up to `floor` is minted. `atUs`: the time; undefined: that of the wall clock. */
+/**
+ * Initial clock state. Only counters above `floor` are issued. `atUs` is the start time and defaults to the wall clock.
+ */
 export interface ClockStart {
   readonly floor: number;
   readonly atUs?: number | undefined;
@@ -40,11 +42,11 @@ export interface ClockStart {
 
 export class HybridClock implements Clock {
   readonly #clock: Clock;
-  /** Ahead of the monotonic clock. */
+  /** Offset of this clock from the monotonic clock. */
   #offsetUs: number;
   #last: number;
   #leaps: readonly Leap[];
-  #leapt: () => void = () => undefined;
+  #leapCallback: () => void = () => undefined;
 
   constructor(clock: Clock, { floor, atUs = clock.nowMs() * COUNTERS_PER_MS, leaps = [] }: ClockStart) {
     this.#clock = clock;
@@ -55,13 +57,13 @@ export class HybridClock implements Clock {
   }
 
   /**
-   * The next counter to mint. The one that follows a counter is nobody's: whoever has written something can add to it later, before all that
-   * was written since.
+   * Issues the next counter. Counters are at least 2 apart, so a writer can later use counter + 1 for a follow-up that
+   * sorts before all subsequent writes.
    */
   next(): number {
-    const least = this.#last + 2;
+    const min = this.#last + 2;
     const now = this.nowUs();
-    this.#last = Math.max(now, least);
+    this.#last = Math.max(now, min);
     return this.#last;
   }
 
@@ -70,12 +72,12 @@ export class HybridClock implements Clock {
     return this.#last;
   }
 
-  /** No counter up to it may be minted by a later run. */
-  get furthest(): number {
+  /** After a restart, the node must issue only counters above this value. */
+  get highWatermark(): number {
     return Math.max(this.#last, this.nowUs());
   }
 
-  /** What nodes tell each other: no counter up to it has been minted by anyone when all were told. */
+  /** The current time in µs, which nodes exchange to synchronize their clocks. */
   nowUs(): number {
     return this.#clock.monotonicUs() + this.#offsetUs;
   }
@@ -92,21 +94,24 @@ export class HybridClock implements Clock {
     return this.#leaps;
   }
 
-  /** `callback` hears when there is another leap. */
+  /** Registers a callback for changes to the list of leaps. */
   onLeap(callback: () => void): void {
-    this.#leapt = callback;
+    this.#leapCallback = callback;
   }
 
-  /** Notes a counter from elsewhere: what is minted from now on is ahead of it, unless it is an impossible one. */
+  /** Observes a remote counter, so that later counters exceed it. Ignores values above `COUNTER_MAX`. */
   observe(counter: number): void {
     const before = this.#last;
     if (counter <= before || counter > COUNTER_MAX) return;
     this.#last = counter;
-    // Most are little above the last one: that saves a look at the clock.
+    // Most counters are just above the last one, so the first test avoids reading the clock.
     if (counter - before > LEAP_MIN_US && counter - this.nowUs() > LEAP_MIN_US) this.follow(counter, []);
   }
 
-  /** Another node's time is `us` now, or a little later, and it knows of these leaps. Whichever is behind follows. */
+  /**
+   * Synchronizes with a peer whose time is at least `us`: advances this clock if it is behind, and merges the peer's
+   * leaps.
+   */
   follow(us: number, leaps: readonly Leap[]): void {
     if (us > COUNTER_MAX) return;
     const now = this.nowUs();
@@ -114,8 +119,12 @@ export class HybridClock implements Clock {
     const isLeap = Math.abs(us - now) > LEAP_MIN_US;
     if (!isLeap && leaps.length === 0) return;
     const known = this.#leaps;
-    this.#leaps = unite([...known, ...leaps, ...(isLeap ? [{ from: Math.min(us, now), to: Math.max(us, now) }] : [])]);
-    if (!isSame(this.#leaps, known)) this.#leapt();
+    this.#leaps = mergeLeaps([
+      ...known,
+      ...leaps,
+      ...(isLeap ? [{ from: Math.min(us, now), to: Math.max(us, now) }] : []),
+    ]);
+    if (!isSame(this.#leaps, known)) this.#leapCallback();
   }
 
   /** How long ago the counter was minted, in ms, as far as this node knows. */
@@ -123,7 +132,7 @@ export class HybridClock implements Clock {
     return this.spanMs(counter / COUNTERS_PER_MS, this.nowUs() / COUNTERS_PER_MS);
   }
 
-  /** How much time has passed from one time of this clock to another, both in ms; less than 0 where that is before it. */
+  /** Returns the elapsed ms between two readings of this clock, excluding leaps. Negative if `toMs` is earlier. */
   spanMs(fromMs: number, toMs: number): number {
     if (fromMs > toMs) return -this.spanMs(toMs, fromMs);
     let passedMs = toMs - fromMs;
@@ -135,15 +144,15 @@ export class HybridClock implements Clock {
   }
 }
 
-/** The leaps in their order, those that overlap as one; the last of them where they are too many. */
-function unite(leaps: readonly Leap[]): readonly Leap[] {
-  const united: Leap[] = [];
+/** Sorts the leaps, merges overlapping ones, and keeps the latest `LEAPS_MAX`. */
+function mergeLeaps(leaps: readonly Leap[]): readonly Leap[] {
+  const merged: Leap[] = [];
   for (const leap of [...leaps].sort((a, b) => a.from - b.from)) {
-    const before = united.at(-1);
-    if (before === undefined || leap.from > before.to) united.push(leap);
-    else if (leap.to > before.to) united[united.length - 1] = { from: before.from, to: leap.to };
+    const before = merged.at(-1);
+    if (before === undefined || leap.from > before.to) merged.push(leap);
+    else if (leap.to > before.to) merged[merged.length - 1] = { from: before.from, to: leap.to };
   }
-  return united.slice(-LEAPS_MAX);
+  return merged.slice(-LEAPS_MAX);
 }
 
 function isSame(a: readonly Leap[], b: readonly Leap[]): boolean {

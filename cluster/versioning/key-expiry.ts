@@ -2,7 +2,10 @@ import { keyExpiryOf } from './collection-expiry.js';
 import type { FoldedSibling } from './counter-fold.js';
 import { COLLECTION } from './kinds.js';
 
-/** When the key expires, as its clients have set it: ms since 1970; 0: never. A collection may be over before that. */
+/**
+ * Returns the expiry that clients set on the key, as Unix time in ms, or 0 for none. A collection disappears earlier if
+ * all its elements expire.
+ */
 export function keyExpiryMs(value: Pick<FoldedSibling, 'kind' | 'value' | 'expiryMs'>): number {
   return value.kind === COLLECTION ? keyExpiryOf(value) : value.expiryMs;
 }

@@ -1,6 +1,6 @@
 /**
- * The model: what an object means. Everything here is pure and works on decoded objects; `encoded.ts` does the common
- * cases on the bytes and must agree with this file (a property test holds them together).
+ * The reference model of a versioned object, as pure functions on decoded objects. `encoded.ts` implements the common
+ * cases directly on bytes, and a property test checks that the two agree.
  */
 import type { ActorId } from './actor.js';
 
@@ -16,16 +16,19 @@ export type VersionVector = ReadonlyMap<ActorId, number>;
 /** A value that no other write has replaced. */
 export interface Sibling {
   readonly dot: Dot;
-  /** A tombstone says that the key was deleted, or with an expiry that it has expired (`expired.ts`); its `value` is empty. */
+  /**
+   * Marks a delete or, if `expiryMs` is set, an expired value (`expired.ts`). `value` is empty, except that a deleted
+   * collection leaves its clock there.
+   */
   readonly tombstone: boolean;
-  /** What `value` is, if it is more than what a client has written (`kinds.ts`). */
+  /** The value kind (see `kinds.ts`), or undefined for a plain string. */
   readonly kind?: number;
-  /** Absolute expiry in ms since 1970; 0: never. */
+  /** Unix time in ms, or 0 for no expiry. */
   readonly expiryMs: number;
   readonly value: Buffer;
 }
 
-/** What is stored and replicated for a key. Siblings are ordered newest first. */
+/** The stored and replicated state of a key. Siblings are ordered newest first. */
 export interface VersionedObject {
   readonly clock: VersionVector;
   readonly siblings: readonly Sibling[];
@@ -56,19 +59,18 @@ export function joinClocks(a: VersionVector, b: VersionVector): Map<ActorId, num
 }
 
 /**
- * Merges two replicas: all siblings of both, without those that one side has seen and no longer holds, because a write
- * has replaced them. If one side has removed an expired value, the other side's form stays. Commutative, associative,
- * idempotent.
+ * Merges two replicas. Keeps the siblings of both, except those that one side has seen and superseded. If only one side
+ * has stripped an expired value, the value is kept. Commutative, associative and idempotent.
  */
 export function join(a: VersionedObject, b: VersionedObject): VersionedObject {
   const siblings: Sibling[] = [];
   for (const sibling of a.siblings) {
-    const same = heldBy(b, sibling.dot);
+    const same = findSibling(b, sibling.dot);
     if (same !== undefined) siblings.push(sibling.tombstone ? same : sibling);
     else if (!hasSeen(b.clock, sibling.dot)) siblings.push(sibling);
   }
   for (const sibling of b.siblings) {
-    if (heldBy(a, sibling.dot) === undefined && !hasSeen(a.clock, sibling.dot)) siblings.push(sibling);
+    if (findSibling(a, sibling.dot) === undefined && !hasSeen(a.clock, sibling.dot)) siblings.push(sibling);
   }
   siblings.sort((x, y) => newerDotFirst(x.dot, y.dot));
   return { clock: joinClocks(a.clock, b.clock), siblings };
@@ -94,23 +96,23 @@ export function put(
 }
 
 /**
- * What a client has seen once its write with `context` has left `object` behind, the newest sibling being its own: that one
- * as well, and no more. The clock of `object` says more: it includes siblings of other clients, which a next write by that
- * context would drop unread. Where even the own dot can't be included without one of those (a version vector includes all
- * that an actor wrote before), it stays out, and the next write leaves two siblings of this client for a reader to merge.
+ * Returns the context to give a client after its put produced `object`: the old context plus the client's own dot, the
+ * newest sibling. The object's full clock would also cover other clients' siblings, which the next put would then drop
+ * unread. If even the client's dot would cover such a sibling (it covers all earlier writes by that actor), it is
+ * omitted, and the next put leaves two siblings for a reader to merge.
  */
 export function contextAfterPut(context: VersionVector, object: VersionedObject): VersionVector {
   const [own, ...others] = object.siblings;
   if (own === undefined) return context;
   const seen = new Map(context).set(own.dot.actor, own.dot.counter);
-  const isTooMuch = others.some(({ dot, tombstone }) => !tombstone && hasSeen(seen, dot) && !hasSeen(context, dot));
-  return isTooMuch ? context : seen;
+  const coversUnread = others.some(({ dot, tombstone }) => !tombstone && hasSeen(seen, dot) && !hasSeen(context, dot));
+  return coversUnread ? context : seen;
 }
 
 /**
- * Caps the clock at `entriesMax` pairs (Dynamo §4.4: about 10): drops the oldest, first those whose actor is no
- * longer in the cluster. Entries that name a sibling's dot stay. Only a coordinated put may do this, never a merge
- * (two replicas that prune while merging hand the pruned entries back to each other for ever, riak_core#613).
+ * Caps the clock at `entriesMax` entries (Dynamo §4.4: about 10). Drops actors that left the cluster first, then the
+ * oldest entries, but never a sibling's actor. Only a coordinated put may truncate: replicas that truncate on merge
+ * would exchange the dropped entries forever (riak_core#613).
  */
 export function truncateClock(
   object: VersionedObject,
@@ -118,9 +120,9 @@ export function truncateClock(
   isMember: (actor: ActorId) => boolean,
 ): VersionedObject {
   if (object.clock.size <= entriesMax) return object;
-  const named = new Set(object.siblings.map((sibling) => sibling.dot.actor));
+  const referenced = new Set(object.siblings.map((sibling) => sibling.dot.actor));
   const droppable = [...object.clock]
-    .filter(([actor]) => !named.has(actor))
+    .filter(([actor]) => !referenced.has(actor))
     .sort(
       ([actorA, a], [actorB, b]) =>
         Number(isMember(actorA)) - Number(isMember(actorB)) || a - b || (actorA < actorB ? -1 : 1),
@@ -135,6 +137,6 @@ export function isLive(sibling: Sibling, nowMs: number): boolean {
   return !sibling.tombstone && (sibling.expiryMs === 0 || sibling.expiryMs > nowMs);
 }
 
-function heldBy(object: VersionedObject, dot: Dot): Sibling | undefined {
+function findSibling(object: VersionedObject, dot: Dot): Sibling | undefined {
   return object.siblings.find((sibling) => sibling.dot.counter === dot.counter && sibling.dot.actor === dot.actor);
 }

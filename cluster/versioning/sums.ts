@@ -1,6 +1,6 @@
 /**
- * What was added to the number of an element, by `HINCRBY` or `ZINCRBY`: the total of each actor since the number was set. So additions at
- * several nodes at once add up, as those of a counter do (`counter.ts`), and a node that adds alone gets the very number that Redis gets.
+ * Tracks `HINCRBY` and `ZINCRBY` increments on an element as one total per actor since the value was last set.
+ * Concurrent increments are summed, as in `counter.ts`, and increments on a single node give exactly Redis's result.
  *
  * ```
  *   bytes:  when it was set: actor 8 bytes, counter u64 | A u8 | A × (actor 8 bytes | counter u64 | length u8, total as text)
@@ -13,7 +13,7 @@ import { NEVER_WRITTEN } from './counter.js';
 import { decimalText, parseDecimal, unitsAt } from './decimal.js';
 import { type Dot, hasSeen, newerDotFirst, type VersionVector } from './object.js';
 
-/** `counter`: of the actor's last addition. */
+/** `counter` is the timestamp of the actor's latest increment. */
 interface Total {
   readonly counter: number;
   readonly amount: string;
@@ -31,18 +31,18 @@ export interface Summed {
   readonly sums?: Sums;
 }
 
-/** How the numbers of a type are read, added and written. */
+/** Number parsing, addition and formatting for one collection type. */
 interface Arithmetic {
   readonly read: (value: Buffer) => string;
   readonly write: (amount: string) => Buffer;
   readonly add: (a: string, b: string) => string;
-  readonly negative: (amount: string) => string;
+  readonly negate: (amount: string) => string;
 }
 
 const EPOCH_BYTES = ACTOR_BYTES + 8;
 const ACTORS_MAX = 64;
 const AMOUNT_BYTES_MAX = 255;
-/** Two of these add up exactly as doubles. */
+/** Matches integers small enough that the sum of two is exact as a double. */
 const SHORT_INTEGER = /^-?\d{1,15}$/;
 
 const DOUBLES: Arithmetic = {
@@ -52,9 +52,9 @@ const DOUBLES: Arithmetic = {
     value.writeDoubleLE(Number(amount), 0);
     return value;
   },
-  // Both infinities together are 0, as in `ZUNION`.
+  // +inf plus -inf is 0, as in `ZUNION`.
   add: (a, b) => String(Number(a) + Number(b) || 0),
-  negative: (amount) => String(-Number(amount)),
+  negate: (amount) => String(-Number(amount)),
 };
 
 const DECIMALS: Arithmetic = {
@@ -66,7 +66,7 @@ const DECIMALS: Arithmetic = {
     const scale = x.scale === 0 ? y.scale : x.scale;
     return decimalText({ units: unitsAt(x, scale) + unitsAt(y, scale), scale });
   },
-  negative: (amount) => (amount.startsWith('-') ? amount.slice(1) : amount === '0' ? amount : `-${amount}`),
+  negate: (amount) => (amount.startsWith('-') ? amount.slice(1) : amount === '0' ? amount : `-${amount}`),
 };
 
 function decimal(text: string): { units: bigint; scale: 0 | 17 } {
@@ -78,8 +78,11 @@ function arithmeticOf(type: string): Arithmetic {
   return type === 'zset' ? DOUBLES : DECIMALS;
 }
 
-/** The sums after `dot.actor` has added `by` to an element. Undefined: there are too many, and the number counts as set. */
-export function added(type: string, before: Summed | undefined, by: string, dot: Dot): Sums | undefined {
+/**
+ * Returns the sums after `dot.actor` adds `by`. Returns undefined if there are too many actors or digits, in which case
+ * the write counts as a plain overwrite.
+ */
+export function addToSums(type: string, before: Summed | undefined, by: string, dot: Dot): Sums | undefined {
   const epoch = before?.sums?.epoch ?? before?.dot ?? NEVER_WRITTEN;
   const totals = new Map(before?.sums?.totals);
   const amount = arithmeticOf(type).add(totals.get(dot.actor)?.amount ?? '0', by);
@@ -88,39 +91,39 @@ export function added(type: string, before: Summed | undefined, by: string, dot:
 }
 
 /**
- * Of two versions of an element, written at once, the newer one, with what only the older one has added. If they do not count from the same
- * write, the older one is lost.
+ * Merges two concurrent versions of an element: the newer one, plus the increments that only the older one has. If
+ * their epochs differ, the older version is discarded.
  */
 export function mergeSums<T extends Summed>(type: string, newer: T, older: T): T {
   const { sums } = newer;
   if (sums === undefined || older.sums === undefined || newerDotFirst(sums.epoch, older.sums.epoch) !== 0) return newer;
-  const { add, negative, read, write } = arithmeticOf(type);
+  const { add, negate, read, write } = arithmeticOf(type);
   const totals = new Map(sums.totals);
   let amount = read(newer.value);
   for (const [actor, theirs] of older.sums.totals) {
     const ours = totals.get(actor);
     if ((ours?.counter ?? 0) >= theirs.counter) continue;
-    amount = add(amount, add(theirs.amount, negative(ours?.amount ?? '0')));
+    amount = add(amount, add(theirs.amount, negate(ours?.amount ?? '0')));
     totals.set(actor, theirs);
   }
   return { ...newer, value: write(amount), sums: { epoch: sums.epoch, totals } };
 }
 
 /**
- * An element without what was added to it before the other side of a cut removed it, and began anew with `other`. `seen`: all writes that the
- * other side knows.
+ * Subtracts the increments that another replica observed before it removed the element and recreated it as `other`.
+ * `seen` is that replica's clock.
  */
 export function withoutRemoved<T extends Summed>(type: string, element: T, other: Summed, seen: VersionVector): T {
   const { sums } = element;
   if (sums === undefined || other.sums === undefined || newerDotFirst(sums.epoch, other.sums.epoch) !== 0) {
     return element;
   }
-  const { add, negative, read, write } = arithmeticOf(type);
+  const { add, negate, read, write } = arithmeticOf(type);
   const totals = new Map(sums.totals);
   let amount = read(element.value);
   for (const [actor, total] of sums.totals) {
     if (other.sums.totals.has(actor) || !hasSeen(seen, { actor, counter: total.counter })) continue;
-    amount = add(amount, negative(total.amount));
+    amount = add(amount, negate(total.amount));
     totals.delete(actor);
   }
   if (totals.size === sums.totals.size) return element;
@@ -139,7 +142,7 @@ export function sumsBytes({ totals }: Sums): number {
   return size;
 }
 
-/** Returns the offset after them. */
+/** Returns the end offset. */
 export function writeSums({ epoch, totals }: Sums, bytes: Buffer, start: number): number {
   const inOrder = totals.size === 1 ? totals : [...totals].sort(([a], [b]) => (a < b ? -1 : 1));
   let at = writeDot(bytes, start, epoch.actor, epoch.counter);
@@ -152,7 +155,7 @@ export function writeSums({ epoch, totals }: Sums, bytes: Buffer, start: number)
   return at;
 }
 
-/** Undefined: the bytes are no sums. */
+/** Returns undefined if the bytes are malformed. */
 export function decodeSums(bytes: Buffer): Sums | undefined {
   if (bytes.length < EPOCH_BYTES + 1) return undefined;
   const totals = new Map<ActorId, Total>();
@@ -168,25 +171,25 @@ export function decodeSums(bytes: Buffer): Sums | undefined {
   return at === bytes.length ? { epoch: decodeDot(bytes, 0), totals } : undefined;
 }
 
-/** Value and sums as the value of an element's own row: 0 u8 | length u8, value | sums. */
+/** Encodes an element's value and sums for its own row: 0 u8 | length u8, value | sums. */
 export function encodeSummed(value: Buffer, sums: Sums): Buffer {
   return Buffer.concat([Buffer.of(0, value.length), value, encodeSums(sums)]);
 }
 
-/** `summedFault` must have accepted the bytes. */
+/** The bytes must have been validated by `summedError`. */
 export function decodeSummed(bytes: Buffer): Pick<Summed, 'value' | 'sums'> {
   const end = 2 + bytes.readUInt8(1);
   const sums = decodeSums(bytes.subarray(end));
   return { value: bytes.subarray(2, end), ...(sums && { sums }) };
 }
 
-export function summedFault(bytes: Buffer): string | undefined {
-  const isWhole =
+export function summedError(bytes: Buffer): string | undefined {
+  const isValid =
     bytes.length >= 2 && bytes[0] === 0 && decodeSums(bytes.subarray(2 + bytes.readUInt8(1))) !== undefined;
-  return isWhole ? undefined : 'the number of an element is cut off';
+  return isValid ? undefined : 'the number of an element is cut off';
 }
 
-/** Returns where it ends. */
+/** Returns the end offset. */
 function writeDot(bytes: Buffer, at: number, actor: ActorId, counter: number): number {
   writeU64(bytes, writeActor(bytes, at, actor), counter);
   return at + EPOCH_BYTES;

@@ -1,5 +1,5 @@
 /**
- * Whole numbers of any size, as counters are stored (`counter.ts`):
+ * The variable-length integer encoding used in counters (`counter.ts`):
  *
  * ```
  *   length u8 (bit 7: negative) | magnitude, little-endian, without leading zero bytes
@@ -12,10 +12,10 @@ const MAX_SAFE = BigInt(Number.MAX_SAFE_INTEGER);
 const SAFE_BYTES = 6;
 const BYTE_VALUES = 256;
 
-/** The most bytes of one number. */
+/** Maximum encoded size of a number. */
 export const UNITS_BYTES_MAX = 1 + MAGNITUDE_BYTES_MAX;
 
-/** Writes the number. Returns where it ends. */
+/** Writes the number and returns the end offset. */
 export function writeUnits(bytes: Buffer, at: number, units: bigint): number {
   const magnitude = units < 0n ? -units : units;
   let end = at + 1;
@@ -25,7 +25,7 @@ export function writeUnits(bytes: Buffer, at: number, units: bigint): number {
   } else {
     const digits = magnitude.toString(16);
     const long = Buffer.from(digits.length % 2 === 0 ? digits : `0${digits}`, 'hex').reverse();
-    if (long.length > MAGNITUDE_BYTES_MAX) throw new Error('a number of a counter is too large');
+    if (long.length > MAGNITUDE_BYTES_MAX) throw new Error('counter component is too large');
     end += long.copy(bytes, end);
   }
   bytes[at] = (end - at - 1) | (units < 0n ? NEGATIVE : 0);
@@ -39,7 +39,7 @@ export function readUnits(bytes: Buffer, at: number): bigint {
   return isNegative(bytes, at) ? -magnitude : magnitude;
 }
 
-/** The same as a `number`, which is much quicker. NaN if it has more than 6 bytes. */
+/** A much faster `readUnits` that returns a `number`, or NaN if the magnitude exceeds 6 bytes. */
 export function readShortUnits(bytes: Buffer, at: number): number {
   const end = unitsEnd(bytes, at);
   if (end - at - 1 > SAFE_BYTES) return Number.NaN;
@@ -47,7 +47,7 @@ export function readShortUnits(bytes: Buffer, at: number): number {
   return isNegative(bytes, at) ? -magnitude : magnitude;
 }
 
-/** Where the number at `at` ends. If it is cut off, that is beyond the end of the bytes. */
+/** Returns the end offset of the number at `at`, which is past the buffer if the number is truncated. */
 export function unitsEnd(bytes: Buffer, at: number): number {
   return at >= bytes.length ? at + 1 : at + 1 + (bytes[at] & MAGNITUDE_BYTES_MAX);
 }
@@ -57,7 +57,7 @@ export function isNegative(bytes: Buffer, at: number): boolean {
 }
 
 /** Whether the complete number at `at` is in the form that `writeUnits` writes. */
-export function isInOneForm(bytes: Buffer, at: number): boolean {
+export function isCanonicalUnits(bytes: Buffer, at: number): boolean {
   const end = unitsEnd(bytes, at);
   return end === at + 1 ? !isNegative(bytes, at) : bytes[end - 1] !== 0;
 }

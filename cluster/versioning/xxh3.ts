@@ -1,4 +1,4 @@
-/** XXH3 with 64 bits, without a seed, as of version 0.8 of xxHash: what `DIGEST` shows of a string. */
+/** Unseeded 64-bit XXH3 (xxHash 0.8), the hash that `DIGEST` returns. */
 
 const SECRET = Buffer.from(
   'b8fe6c3923a44bbe7c01812cf721ad1cded46de9839097db7240a4a4b7b3671fcb79e64eccc0e578825ad07dccff7221' +
@@ -18,7 +18,7 @@ const PRIME64_5 = 0x27d4eb2f165667c5n;
 const START = [PRIME32_3, PRIME64_1, PRIME64_2, PRIME64_3, PRIME64_4, PRIME32_2, PRIME64_5, PRIME32_1];
 
 const STRIPE_BYTES = 64;
-const WORDS_A_STRIPE = STRIPE_BYTES / 4;
+const WORDS_PER_STRIPE = STRIPE_BYTES / 4;
 const BLOCK_BYTES = 16 * STRIPE_BYTES;
 const TWO_32 = 2 ** 32;
 const TWO_16 = 2 ** 16;
@@ -28,8 +28,8 @@ const read = (from: Buffer, at: number): bigint => from.readBigUInt64LE(at);
 const secret = (at: number): bigint => SECRET.readBigUInt64LE(at);
 const rotated = (value: bigint, by: bigint): bigint => u64((value << by) | (value >> (64n - by)));
 
-/** The product of two numbers of 64 bits, with its halves combined. */
-function folded(a: bigint, b: bigint): bigint {
+/** Multiplies two 64-bit numbers and XORs the halves of the product. */
+function mulFold64(a: bigint, b: bigint): bigint {
   const product = a * b;
   return u64(product) ^ (product >> 64n);
 }
@@ -39,8 +39,7 @@ function avalanche(hash: bigint): bigint {
   return mixed ^ (mixed >> 32n);
 }
 
-/** That of XXH64. */
-function olderAvalanche(hash: bigint): bigint {
+function xxh64Avalanche(hash: bigint): bigint {
   let mixed = u64((hash ^ (hash >> 33n)) * PRIME64_2);
   mixed = u64((mixed ^ (mixed >> 29n)) * PRIME64_3);
   return mixed ^ (mixed >> 32n);
@@ -54,7 +53,7 @@ function upTo16(value: Buffer): bigint {
     const high = read(value, length - 8) ^ secret(40) ^ secret(48);
     const swapped = Buffer.alloc(8);
     swapped.writeBigUInt64BE(low);
-    return avalanche(u64(size + read(swapped, 0) + high + folded(low, high)));
+    return avalanche(u64(size + read(swapped, 0) + high + mulFold64(low, high)));
   }
   if (length >= 4) {
     const both = (BigInt(value.readUInt32LE(0)) << 32n) | BigInt(value.readUInt32LE(length - 4));
@@ -63,15 +62,15 @@ function upTo16(value: Buffer): bigint {
     hash = u64((hash ^ ((hash >> 35n) + size)) * 0x9fb21c651e98df25n);
     return hash ^ (hash >> 28n);
   }
-  if (length === 0) return olderAvalanche(secret(56) ^ secret(64));
+  if (length === 0) return xxh64Avalanche(secret(56) ^ secret(64));
   const [first = 0, middle = 0, last = 0] = [value[0], value[length >> 1], value[length - 1]];
-  const together =
+  const combined =
     ((first << 16) | (middle << 24) | (length << 8) | last) ^ SECRET.readInt32LE(0) ^ SECRET.readInt32LE(4);
-  return olderAvalanche(BigInt(together >>> 0));
+  return xxh64Avalanche(BigInt(combined >>> 0));
 }
 
 function mixed16(value: Buffer, at: number, secretAt: number): bigint {
-  return folded(read(value, at) ^ secret(secretAt), read(value, at + 8) ^ secret(secretAt + 8));
+  return mulFold64(read(value, at) ^ secret(secretAt), read(value, at + 8) ^ secret(secretAt + 8));
 }
 
 function upTo240(value: Buffer): bigint {
@@ -90,7 +89,7 @@ function upTo240(value: Buffer): bigint {
   return avalanche(u64(sum + mixed16(value, length - 16, 119)));
 }
 
-/** A copy of some bytes, as numbers of 32 bits. */
+/** Copies a byte range into 32-bit words. */
 function wordsOf(from: Buffer, start: number, end: number): Uint32Array {
   const bytes = new Uint8Array(end - start);
   bytes.set(from.subarray(start, end));
@@ -98,18 +97,18 @@ function wordsOf(from: Buffer, start: number, end: number): Uint32Array {
 }
 
 const SECRET_WORDS = wordsOf(SECRET, 0, SECRET.length);
-/** For the last 64 bytes. */
+/** The part of the secret used for the final stripe. */
 const LAST_SECRET = wordsOf(SECRET, 121, 121 + STRIPE_BYTES);
 
-/** HOT LOOP. Adds a stripe to eight sums of 64 bits, of which `sums` has the lower and the upper halves. */
+/** HOT LOOP. Adds a stripe to the eight 64-bit accumulators, stored in `sums` as low and high halves. */
 function addStripe(sums: Uint32Array, words: Uint32Array, at: number, keys: Uint32Array, keysAt: number): void {
-  for (let lane = 0; lane < WORDS_A_STRIPE; lane += 2) {
+  for (let lane = 0; lane < WORDS_PER_STRIPE; lane += 2) {
     const low = words[at + lane] ?? 0;
     const high = words[at + lane + 1] ?? 0;
     add(sums, lane ^ 2, low, high);
     const a = (low ^ (keys[keysAt + lane] ?? 0)) >>> 0;
     const b = (high ^ (keys[keysAt + lane + 1] ?? 0)) >>> 0;
-    // In two parts of 48 bits, which a number can hold.
+    // Multiply in two 48-bit parts, which are exact as doubles.
     const upper = (a >>> 16) * b;
     const lower = (a & 0xffff) * b + (upper & 0xffff) * TWO_16;
     add(sums, lane, lower >>> 0, Math.floor(upper / TWO_16) + Math.floor(lower / TWO_32));
@@ -122,7 +121,7 @@ function add(sums: Uint32Array, at: number, low: number, high: number): void {
   sums[at + 1] = (sums[at + 1] ?? 0) + high + (sum >= TWO_32 ? 1 : 0);
 }
 
-function long(value: Buffer): bigint {
+function hashLong(value: Buffer): bigint {
   const { length } = value;
   const sums = BigUint64Array.from(START);
   const halves = new Uint32Array(sums.buffer);
@@ -130,7 +129,7 @@ function long(value: Buffer): bigint {
   const end = length - 1 - ((length - 1) % STRIPE_BYTES);
   for (let at = 0; at < end; at += BLOCK_BYTES) {
     const words = wordsOf(value, at, Math.min(at + BLOCK_BYTES, end));
-    for (let word = 0, key = 0; word < words.length; word += WORDS_A_STRIPE, key += 2) {
+    for (let word = 0, key = 0; word < words.length; word += WORDS_PER_STRIPE, key += 2) {
       addStripe(halves, words, word, SECRET_WORDS, key);
     }
     if (at + BLOCK_BYTES > end) break;
@@ -142,14 +141,14 @@ function long(value: Buffer): bigint {
   let hash = BigInt(length) * PRIME64_1;
   for (let lane = 0; lane < 8; lane += 2) {
     const [one = 0n, other = 0n] = sums.subarray(lane, lane + 2);
-    hash += folded(one ^ secret(11 + lane * 8), other ^ secret(19 + lane * 8));
+    hash += mulFold64(one ^ secret(11 + lane * 8), other ^ secret(19 + lane * 8));
   }
   return avalanche(u64(hash));
 }
 
-/** As 16 hexadecimal digits. */
+/** Returns the hash as 16 hex digits. */
 export function xxh3(value: Buffer): string {
   const { length } = value;
-  const hash = length <= 16 ? upTo16(value) : length <= 240 ? upTo240(value) : long(value);
+  const hash = length <= 16 ? upTo16(value) : length <= 240 ? upTo240(value) : hashLong(value);
   return hash.toString(16).padStart(16, '0');
 }

@@ -1,26 +1,26 @@
 /**
- * HOT PATH. Collects the frames of a turn and writes them to a link together. If a turn has a few frames, the next
- * turns will probably have more. So a few frames wait for them, which saves both ends a system call and a turn. A
- * single frame, many frames, and long ones are written at the end of their turn.
+ * HOT PATH. Batches the frames of one event loop tick into a single write. A tick with a few frames suggests that more
+ * will follow, so those are held for the next ticks, saving both ends a system call and a tick. A single frame or a
+ * large batch is written at the end of its own tick.
  */
 import type { Timers } from '../ports/timers.js';
 import type { Link } from '../ports/transport.js';
-import { HELD_BYTES_MAX, HELD_FRAMES_MAX, HELD_TURNS_MAX, OUT_BYTES_FLUSH } from './limits.js';
+import { HELD_BYTES_MAX, HELD_FRAMES_MAX, HELD_TICKS_MAX, OUT_BYTES_FLUSH } from './limits.js';
 import { OutBuffer } from './out-buffer.js';
 
 export class BatchedWriter {
   readonly out = new OutBuffer();
   private scheduled = false;
   private open = true;
-  /** Frames since the last write, how many of them came in this turn, and how many turns they have waited. */
+  /** Frames buffered since the last write, how many were added in this tick, and how many ticks they have been held. */
   private frames = 0;
-  private framesOfTurn = 0;
-  private heldTurns = 0;
-  private readonly atEndOfTurn = (): void => {
-    if (this.isWorthHolding()) {
-      this.heldTurns++;
-      this.framesOfTurn = 0;
-      this.timers.endOfTurn(this.atEndOfTurn);
+  private framesThisTick = 0;
+  private heldTicks = 0;
+  private readonly atEndOfTick = (): void => {
+    if (this.shouldDelay()) {
+      this.heldTicks++;
+      this.framesThisTick = 0;
+      this.timers.endOfTick(this.atEndOfTick);
       return;
     }
     this.scheduled = false;
@@ -42,17 +42,17 @@ export class BatchedWriter {
   /** Must be called after each frame that was appended to `out`. */
   appended(): void {
     this.frames++;
-    this.framesOfTurn++;
+    this.framesThisTick++;
     if (!this.scheduled) {
       this.scheduled = true;
-      this.timers.endOfTurn(this.atEndOfTurn, true);
+      this.timers.endOfTick(this.atEndOfTick, true);
     }
     if (this.out.length >= OUT_BYTES_FLUSH) this.flush();
   }
 
   /**
-   * As `appended`, for a frame that is followed by `bytes`. They are not copied, and must not change until the other
-   * end has received them.
+   * Like `appended`, for a frame whose body continues in `bytes`. The buffer is not copied and must not change until
+   * the peer has received it.
    */
   appendedWith(bytes: Buffer): void {
     this.frames++;
@@ -64,22 +64,22 @@ export class BatchedWriter {
   flush(): void {
     const { out } = this;
     this.frames = 0;
-    this.framesOfTurn = 0;
-    this.heldTurns = 0;
+    this.framesThisTick = 0;
+    this.heldTicks = 0;
     if (out.length === 0 || !this.open) return;
-    const taken = this.link.write(out.bytes.subarray(0, out.length));
-    out.clear(taken);
-    if (!taken) this.queued(this.link.queuedBytes());
+    const isSent = this.link.write(out.bytes.subarray(0, out.length));
+    out.clear(isSent);
+    if (!isSent) this.queued(this.link.queuedBytes());
   }
 
-  /** Drops the appended frames, and writes nothing any more. */
+  /** Discards buffered frames and disables further writes. */
   stop(): void {
     this.open = false;
     this.out.clear(true);
   }
 
-  private isWorthHolding(): boolean {
-    const { frames, framesOfTurn, heldTurns, out } = this;
-    return framesOfTurn > 1 && frames < HELD_FRAMES_MAX && heldTurns < HELD_TURNS_MAX && out.length < HELD_BYTES_MAX;
+  private shouldDelay(): boolean {
+    const { frames, framesThisTick, heldTicks, out } = this;
+    return framesThisTick > 1 && frames < HELD_FRAMES_MAX && heldTicks < HELD_TICKS_MAX && out.length < HELD_BYTES_MAX;
   }
 }

@@ -1,16 +1,16 @@
 /**
- * HOT PATH. Writes to TCP sockets without Node's streams. The bookkeeping of a stream costs more for each write than
- * making a short reply. It is not needed by a writer that waits until the kernel has taken the bytes.
+ * HOT PATH. Writes to TCP sockets directly, bypassing Node's streams. A stream's per-write overhead exceeds the cost of
+ * building a short reply, and is unnecessary for a writer that waits until the kernel has accepted its bytes.
  */
 import type { Duplex } from 'node:stream';
 import { getSystemErrorName } from 'node:util';
 
-/** What the handle below a socket keeps of a write that it can't finish at once. */
+/** Node's internal state for a socket write that could not complete synchronously. */
 interface WriteRequest {
-  /** -1 until a handle uses it. It may be used once. */
+  /** Returns -1 until a handle has used the request. A request cannot be used twice. */
   getAsyncId(): number;
   oncomplete?: (status: number) => void;
-  /** Keeps the memory until then. */
+  /** Keeps the buffer alive until the write completes. */
   bytes?: Buffer;
 }
 
@@ -18,19 +18,22 @@ interface WriteRequest {
 interface Handle {
   /** Bytes that the kernel has not taken yet. */
   readonly writeQueueSize?: number;
-  /** Gives a status. A handle of a newer Node takes null too, and gives a request of its own where it can't send all at once. */
+  /**
+   * Returns a status code. Newer Node versions accept a null request, and return their own request if the write cannot
+   * complete synchronously.
+   */
   writeBuffer(request: WriteRequest | null, bytes: Uint8Array): number | WriteRequest;
 }
 
 type SocketWithHandle = Duplex & { readonly connecting?: boolean; readonly _handle?: Handle | null };
 
 /**
- * What a handle wants with a write: a new request, or null. Node says it nowhere in public: it is seen in the first write of a stream.
- * Undefined before that, and for good where it is neither.
+ * Creates the first argument of `writeBuffer`: a new request or null, depending on the Node version. The API is
+ * private, so it is detected from a stream's first write. Undefined until then, or permanently if it is not recognized.
  */
 let newRequest: (() => WriteRequest | null) | undefined;
-let hasLearned = false;
-/** A handle uses a request only for what it can't send at once: most writes leave it as it is for the next one. */
+let hasProbed = false;
+/** A reusable request. Only asynchronous writes consume it, and most writes are synchronous. */
 let spare: WriteRequest | null = null;
 
 export class DirectWriter {
@@ -48,31 +51,31 @@ export class DirectWriter {
   }
 
   /**
-   * Sends `bytes`. True: the kernel has taken all of them. False: they must not change until `sent` is called. If the
-   * socket fails, that is never called; the socket is destroyed with the error. Undefined: this socket needs its own
-   * `write`.
+   * Returns true if the kernel accepted all of `bytes`, and false if they must stay unchanged until `sent` is called.
+   * On failure the socket is destroyed and `sent` is never called. Returns undefined if the caller must use
+   * `socket.write` instead.
    */
   write(bytes: Buffer, sent: () => void): boolean | undefined {
     const socket = this.#socket;
     const handle = socket._handle;
     if (!this.#isPlain || handle === undefined || handle === null) return undefined;
-    // Data that wait in the stream come first, for example before the socket is connected.
+    // Do not overtake data buffered in the stream, for example while the socket is connecting.
     if (socket.connecting || socket.writableLength > 0) return undefined;
     if (newRequest === undefined) {
-      if (!hasLearned) learnFrom(handle);
+      if (!hasProbed) probeWriteApi(handle);
       return undefined;
     }
     spare ??= newRequest();
-    const answer = handle.writeBuffer(spare, bytes);
-    const status = typeof answer === 'number' ? answer : 0;
-    const request = typeof answer === 'number' ? spare : answer;
+    const result = handle.writeBuffer(spare, bytes);
+    const status = typeof result === 'number' ? result : 0;
+    const request = typeof result === 'number' ? spare : result;
     if (status === 0 && (request === null || request.getAsyncId() === -1)) return true;
     spare = null;
     if (status !== 0 || request === null) {
       socket.destroy(writeError(status));
       return false;
     }
-    // The reader has made room during the call. The request was used nevertheless.
+    // The socket drained during the call, so the write is complete although it consumed the request.
     if (handle.writeQueueSize === 0) return true;
     request.bytes = bytes;
     request.oncomplete = (later) => {
@@ -88,20 +91,20 @@ function isPlain(handle: Handle | null | undefined): boolean {
   return handle?.constructor.name === 'TCP' && handle.writeQueueSize !== undefined;
 }
 
-/** The stream's next write shows what arguments a handle gets, and what it returns. */
-function learnFrom(handle: Handle): void {
+/** Intercepts the stream's next write to detect the signature of `writeBuffer`. */
+function probeWriteApi(handle: Handle): void {
   if (Object.hasOwn(handle, 'writeBuffer')) return;
   const { writeBuffer } = handle;
   handle.writeBuffer = function (this: Handle, request: WriteRequest | null, bytes: Uint8Array): number | WriteRequest {
     Reflect.deleteProperty(handle, 'writeBuffer');
-    const answer = writeBuffer.call(this, request, bytes);
-    hasLearned = true;
-    if (request === null && (typeof answer === 'number' || isRequest(answer))) newRequest = () => null;
-    else if (isRequest(request) && typeof answer === 'number') {
+    const result = writeBuffer.call(this, request, bytes);
+    hasProbed = true;
+    if (request === null && (typeof result === 'number' || isRequest(result))) newRequest = () => null;
+    else if (isRequest(request) && typeof result === 'number') {
       const RequestClass = request.constructor as new () => WriteRequest;
       newRequest = () => new RequestClass();
     }
-    return answer;
+    return result;
   };
 }
 

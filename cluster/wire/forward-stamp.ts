@@ -1,13 +1,13 @@
 /**
- * Tells whether a forwarded operation arrives too late. A stopped node or a slow link may have delayed it for so long
- * that its sender has given up, and had it run elsewhere. Running it now could put an old value over newer ones. So the
- * sender says how long it waits, and after that the operation must not begin.
+ * Detects forwarded requests that arrive too late. After a stall or network delay, the sender may have timed out and
+ * retried elsewhere, and running the request now could overwrite newer values. Each request therefore carries a stamp
+ * with the sender's timeout, after which it must not start.
  *
- * Wall clocks are not compared. The two monotonic clocks differ by an unknown amount, which shows in the shortest delay
- * seen so far. An operation is late by how much its own delay exceeds that.
+ * Wall clocks are not used. The offset between the two monotonic clocks is estimated from the shortest delay seen so
+ * far, and any delay beyond that counts against the timeout.
  *
  * ```
- *   stamp:  process u32, drawn at its start | sent u64, µs on its monotonic clock | within u32, ms
+ *   stamp:  process u32, random per start | sent u64, monotonic µs | within u32, ms
  * ```
  */
 
@@ -16,10 +16,10 @@ import type { Clock } from '../ports/clock.js';
 import type { NodeId } from '../ring/ring.js';
 import { IGNORE_RESULT } from './ignore-result.js';
 import type { Peer } from './peer.js';
-import { type AnswerQuery, QUERY_KIND } from './queries.js';
+import { QUERY_KIND, type QueryResponder } from './queries.js';
 
 export const STAMP_BYTES = 16;
-/** How far two monotonic clocks may drift apart, as a share of the time. */
+/** Maximum drift between two monotonic clocks, as a fraction of elapsed time. */
 const DRIFT = 0.001;
 
 export interface Stamp {
@@ -51,23 +51,24 @@ interface Baseline {
 }
 
 /**
- * Sends a first stamp on each new link, so that the peer knows the usual delay. It is the body of `QUERY_KIND.stamp`.
+ * Sends a `QUERY_KIND.stamp` query, from which the peer learns the baseline delay. Called on each new link and then
+ * periodically.
  */
-export function greetWithStamp(peer: Peer, clock: Clock, { process, withinMs }: Omit<Stamp, 'sentUs'>): void {
+export function sendStamp(peer: Peer, clock: Clock, { process, withinMs }: Omit<Stamp, 'sentUs'>): void {
   const stamp = encodeStamp({ process, sentUs: clock.monotonicUs(), withinMs });
   peer.query(IGNORE_RESULT, Buffer.concat([Buffer.of(QUERY_KIND.stamp), stamp]));
 }
 
-/** Answers `QUERY_KIND.stamp`. */
-export function answerStamp(lateness: Lateness): AnswerQuery {
-  return (from, body, answer) => {
+/** Returns the handler for `QUERY_KIND.stamp`. */
+export function stampHandler(deadlines: DeadlineTracker): QueryResponder {
+  return (from, body, respond) => {
     const stamp = decodeStamp(body);
-    if (stamp !== undefined) lateness.isLate(from, stamp);
-    answer(Buffer.alloc(0));
+    if (stamp !== undefined) deadlines.isLate(from, stamp);
+    respond(Buffer.alloc(0));
   };
 }
 
-/** A time on the monotonic clock that never comes. */
+/** A deadline that never expires. */
 export const NEVER_US = Number.POSITIVE_INFINITY;
 
 /** HOT PATH. Whether the time `us` on the monotonic clock is past. For NEVER_US it does not even read the clock. */
@@ -76,15 +77,18 @@ export function isPast(us: number, node: { readonly world: { readonly clock: Clo
 }
 
 /** How far the clocks of a coordinator and of this node may have drifted apart since they last exchanged stamps (`stamp-rounds.ts`). */
-const CLOCKS_APART_MS = 20;
+const CLOCK_DRIFT_MAX_MS = 20;
 
-/** For how many ms a peer may still begin what it was sent at `sentUs`, to be begun `withinMs`. 0 or less: it can't any more. */
-export function mayBeginForMs(clock: Clock, peer: Peer, sentUs: number, withinMs: number): number {
-  return withinMs + CLOCKS_APART_MS + peer.roundTripUs() / 1000 - (clock.monotonicUs() - sentUs) / 1000;
+/**
+ * Returns how much longer a peer might still start a request sent at `sentUs` with timeout `withinMs`. At 0 or below,
+ * it can no longer start.
+ */
+export function startWindowLeftMs(clock: Clock, peer: Peer, sentUs: number, withinMs: number): number {
+  return withinMs + CLOCK_DRIFT_MAX_MS + peer.roundTripUs() / 1000 - (clock.monotonicUs() - sentUs) / 1000;
 }
 
-/** How late the operations of other nodes arrive. */
-export class Lateness {
+/** Checks the deadlines of forwarded requests against each sender's baseline delay. */
+export class DeadlineTracker {
   readonly #clock: Clock;
   readonly #baselines = new Map<NodeId, Baseline>();
 
@@ -93,15 +97,15 @@ export class Lateness {
   }
 
   /**
-   * Whether the operation with this stamp may have been given up by `from`. The first stamp of a process is never late:
-   * a node sends one as soon as a link stands.
+   * Whether `from` may already have timed out the request. A process's first stamp is never late, since it is sent as
+   * soon as the link is established.
    */
   isLate(from: NodeId, stamp: Stamp): boolean {
-    return this.leftUs(from, stamp) < 0;
+    return this.remainingUs(from, stamp) < 0;
   }
 
-  /** How long the operation may still begin, in µs from now. Negative: it is late. */
-  leftUs(from: NodeId, { process, sentUs, withinMs }: Stamp): number {
+  /** Returns the time left to start the request, which is negative if it is late. */
+  remainingUs(from: NodeId, { process, sentUs, withinMs }: Stamp): number {
     const nowUs = this.#clock.monotonicUs();
     const delayUs = nowUs - sentUs;
     const baseline = this.#baselines.get(from);
@@ -110,7 +114,7 @@ export class Lateness {
       return withinMs * 1000;
     }
     const lateUs = Math.max(0, delayUs - baseline.delayUs);
-    // Perhaps the clocks have drifted apart, and the operation is not late. The next stamp will tell.
+    // Update the baseline if the delay is shorter, or if clock drift could explain the increase.
     if (lateUs <= (nowUs - baseline.seenUs) * DRIFT) {
       baseline.delayUs = delayUs;
       baseline.seenUs = nowUs;

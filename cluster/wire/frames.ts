@@ -1,5 +1,5 @@
 /**
- * HOT PATH. Cuts a stream of bytes into frames. Little-endian:
+ * HOT PATH. Splits a byte stream into frames. Little-endian:
  *
  * ```
  *   0        4      5            9
@@ -9,44 +9,45 @@
  *   +--------+------+------------+--------------
  * ```
  */
-import { type SpareBlock, spareMemory } from '../bytes/spare-memory.js';
+import { bufferPool, type PooledBlock } from '../bytes/buffer-pool.js';
 import { readU32, writeU32 } from '../bytes/words.js';
-import { CUT_FRAME_BYTES_KEPT, FRAMES_AHEAD_MAX } from './limits.js';
+import { FRAMES_AHEAD_MAX, PARTIAL_FRAME_BYTES_KEPT } from './limits.js';
 import type { OutBuffer } from './out-buffer.js';
 
 export const FRAME_HEADER_BYTES = 9;
 const LENGTH_BYTES = 4;
-/** The smallest `length`: that of a kind and a request id. */
+/** Minimum `length`: a kind and a request id with an empty body. */
 const LENGTH_MIN = FRAME_HEADER_BYTES - LENGTH_BYTES;
-/** The first size of the buffer for incomplete frames. It is created only when one is needed. */
-const CUT_BYTES_INITIAL = 64;
+/** Initial size of the lazily allocated buffer for partial frames. */
+const PARTIAL_BYTES_INITIAL = 64;
 const NO_BYTES = Buffer.alloc(0);
 
-/** Takes whole frames. */
+/** Receives complete frames. */
 export interface FrameHandler {
   /**
-   * The body is `bytes[start .. end)`, which may be overwritten after this call. Returns why the frame is invalid, and
-   * then gets no more frames; or undefined.
+   * Handles a frame. The body `bytes[start .. end)` is valid only during the call. Returning an error message stops
+   * decoding.
    */
   frame(kind: number, requestId: number, bytes: Buffer, start: number, end: number): string | undefined;
   /**
-   * Announces a frame that `frame` will get soon, for several frames that arrived together. Their lengths are valid.
+   * Prefetch hint: called for each frame of a batch before any is passed to `frame`. Frame lengths are already
+   * validated.
    */
   expect?(kind: number, bytes: Buffer, start: number, end: number): void;
-  /** All were announced. The first of them comes next. */
+  /** Called after the batch's last `expect` and before its first `frame`. */
   fetch?(): void;
 }
 
 /**
- * Decodes frames, however the stream is cut. A frame that is complete in a chunk is not copied. An incomplete one is
- * collected in a buffer.
+ * Decodes frames across arbitrary chunk boundaries. Frames within one chunk are not copied, and partial frames are
+ * buffered.
  */
 export class FrameDecoder {
-  /** The bytes of the incomplete frame: `cut[0 .. cutLength)`. */
-  private cut: Buffer = NO_BYTES;
-  private cutLength = 0;
-  /** The block behind `cut`, if its memory is borrowed. */
-  private borrowed: SpareBlock | undefined;
+  /** Holds the incomplete frame in `partial[0 .. partialLength)`. */
+  private partial: Buffer = NO_BYTES;
+  private partialLength = 0;
+  /** The pooled block that backs `partial`, if any. */
+  private borrowed: PooledBlock | undefined;
 
   /** `frameBytesMax` limits `length` + 4. It may be changed between frames. */
   constructor(
@@ -54,29 +55,29 @@ export class FrameDecoder {
     public frameBytesMax: number,
   ) {}
 
-  /** Handles all frames that `chunk` completes. Returns why the stream can't go on, or undefined. */
+  /** Handles every frame that `chunk` completes. Returns an error message if the stream is invalid. */
   feed(chunk: Buffer): string | undefined {
     let at = 0;
-    if (this.cutLength > 0) {
-      at = this.completeCut(chunk);
-      if (at < 0) return this.fault;
+    if (this.partialLength > 0) {
+      at = this.completePartial(chunk);
+      if (at < 0) return this.error;
     }
     const end = chunk.length;
     let expected = at;
     while (end - at >= LENGTH_BYTES) {
       if (at >= expected) expected = this.lookAhead(chunk, at);
       const length = readU32(chunk, at);
-      if (length < LENGTH_MIN || length > this.frameBytesMax - LENGTH_BYTES) return this.lengthFault(length);
+      if (length < LENGTH_MIN || length > this.frameBytesMax - LENGTH_BYTES) return this.lengthError(length);
       const next = at + LENGTH_BYTES + length;
       if (next > end) break;
-      const fault = this.handler.frame(chunk[at + 4], readU32(chunk, at + 5), chunk, at + FRAME_HEADER_BYTES, next);
-      if (fault !== undefined) return fault;
+      const error = this.handler.frame(chunk[at + 4], readU32(chunk, at + 5), chunk, at + FRAME_HEADER_BYTES, next);
+      if (error !== undefined) return error;
       at = next;
     }
     if (at < end) {
       const wanted = end - at >= LENGTH_BYTES ? LENGTH_BYTES + readU32(chunk, at) : end - at;
-      this.makeRoom(wanted);
-      this.cutLength = chunk.copy(this.cut, 0, at, end);
+      this.ensureCapacity(wanted);
+      this.partialLength = chunk.copy(this.partial, 0, at, end);
     }
     return undefined;
   }
@@ -97,56 +98,61 @@ export class FrameDecoder {
     return at;
   }
 
-  private fault: string | undefined;
+  private error: string | undefined;
 
   /**
-   * Continues the incomplete frame. Returns how many bytes of `chunk` it took. -1, with `fault` set: the stream can't
-   * go on.
+   * Appends to the partial frame. Returns the number of bytes consumed, or -1 with `error` set if the stream is
+   * invalid.
    */
-  private completeCut(chunk: Buffer): number {
+  private completePartial(chunk: Buffer): number {
     let at = 0;
-    if (this.cutLength < LENGTH_BYTES) {
-      at = chunk.copy(this.cut, this.cutLength, 0, Math.min(chunk.length, LENGTH_BYTES - this.cutLength));
-      this.cutLength += at;
-      if (this.cutLength < LENGTH_BYTES) return at;
+    if (this.partialLength < LENGTH_BYTES) {
+      at = chunk.copy(this.partial, this.partialLength, 0, Math.min(chunk.length, LENGTH_BYTES - this.partialLength));
+      this.partialLength += at;
+      if (this.partialLength < LENGTH_BYTES) return at;
     }
-    const length = readU32(this.cut, 0);
+    const length = readU32(this.partial, 0);
     if (length < LENGTH_MIN || length > this.frameBytesMax - LENGTH_BYTES) {
-      this.fault = this.lengthFault(length);
+      this.error = this.lengthError(length);
       return -1;
     }
-    const whole = LENGTH_BYTES + length;
-    this.makeRoom(whole);
-    const taken = chunk.copy(this.cut, this.cutLength, at, Math.min(chunk.length, at + whole - this.cutLength));
-    this.cutLength += taken;
-    at += taken;
-    if (this.cutLength < whole) return at;
-    const { cut } = this;
-    this.cutLength = 0;
-    this.fault = this.handler.frame(cut[4], readU32(cut, 5), cut, FRAME_HEADER_BYTES, whole);
+    const frameBytes = LENGTH_BYTES + length;
+    this.ensureCapacity(frameBytes);
+    const copied = chunk.copy(
+      this.partial,
+      this.partialLength,
+      at,
+      Math.min(chunk.length, at + frameBytes - this.partialLength),
+    );
+    this.partialLength += copied;
+    at += copied;
+    if (this.partialLength < frameBytes) return at;
+    const { partial } = this;
+    this.partialLength = 0;
+    this.error = this.handler.frame(partial[4], readU32(partial, 5), partial, FRAME_HEADER_BYTES, frameBytes);
     if (this.borrowed !== undefined) {
-      spareMemory.give(this.borrowed);
+      bufferPool.release(this.borrowed);
       this.borrowed = undefined;
-      this.cut = NO_BYTES;
+      this.partial = NO_BYTES;
     }
-    return this.fault === undefined ? at : -1;
+    return this.error === undefined ? at : -1;
   }
 
-  private makeRoom(size: number): void {
-    if (size <= this.cut.length) return;
-    let room: Buffer;
-    if (size > CUT_FRAME_BYTES_KEPT) {
-      this.borrowed = spareMemory.take(size);
-      room = this.borrowed;
+  private ensureCapacity(size: number): void {
+    if (size <= this.partial.length) return;
+    let grown: Buffer;
+    if (size > PARTIAL_FRAME_BYTES_KEPT) {
+      this.borrowed = bufferPool.acquire(size);
+      grown = this.borrowed;
     } else {
-      const bytes = Math.max(size, CUT_BYTES_INITIAL, Math.min(this.cut.length * 2, CUT_FRAME_BYTES_KEPT));
-      room = Buffer.allocUnsafeSlow(bytes);
+      const bytes = Math.max(size, PARTIAL_BYTES_INITIAL, Math.min(this.partial.length * 2, PARTIAL_FRAME_BYTES_KEPT));
+      grown = Buffer.allocUnsafeSlow(bytes);
     }
-    this.cut.copy(room, 0, 0, this.cutLength);
-    this.cut = room;
+    this.partial.copy(grown, 0, 0, this.partialLength);
+    this.partial = grown;
   }
 
-  private lengthFault(length: number): string {
+  private lengthError(length: number): string {
     if (looksLikeTls(length)) return 'the other end speaks TLS, which is not spoken here';
     return length < LENGTH_MIN
       ? `frame length ${length} is shorter than a frame's header`
@@ -155,8 +161,8 @@ export class FrameDecoder {
 }
 
 /**
- * TLS records begin with their kind (20 to 23) and the major version 3. Read as a length, that is more than a stranger
- * may send.
+ * A TLS record starts with its type (20 to 23) and major version 3. Read as a frame length, that exceeds the handshake
+ * limit.
  */
 function looksLikeTls(length: number): boolean {
   const kind = length & 0xff;
@@ -164,8 +170,8 @@ function looksLikeTls(length: number): boolean {
 }
 
 /**
- * Appends a frame's header and reserves room for the body of `bodyBytes`. `laterBytes` more will follow. Returns where
- * the body begins in `out.bytes`, which may be a new buffer now.
+ * Appends a frame header and reserves `bodyBytes` for the body. The frame length also includes `laterBytes`, which the
+ * caller sends separately. Returns the body's offset in `out.bytes`, which may have been reallocated.
  */
 export function appendHeader(
   out: OutBuffer,

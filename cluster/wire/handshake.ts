@@ -1,5 +1,5 @@
 /**
- * The handshake as pure functions: they take the body of a frame, and return the next step. Described in `PROTOCOL.md`.
+ * The peer handshake, without I/O: each side takes a frame body and returns the next step. See `PROTOCOL.md`.
  *
  * ```
  *   dialler                      listener
@@ -30,8 +30,9 @@ const MAGIC = Buffer.from('CTWHEEL\n', 'latin1');
 /** Bit 0 is retired. It is always set, and no bit is read. */
 const FEATURES = 1;
 /**
- * The lowest version that a HELLO names, whatever the dialler speaks. An unsupported listener then answers with its own greeting instead
- * of closing the link, so the dialler learns its version and can send it the reason. The dialler checks the answer against its real range.
+ * A HELLO advertises a minimum version no higher than this. A listener on an unsupported release then sends its
+ * greeting instead of closing the link, so the dialler learns its version and can report the mismatch. The dialler
+ * checks that greeting against its real range.
  */
 const HELLO_VERSION_MIN = 5;
 const MAC_LABEL = 'cartwheel peer handshake\n';
@@ -46,7 +47,7 @@ const NONCE_AT = 64;
 const ROLE_DIALLER = 1;
 const ROLE_LISTENER = 2;
 
-/** What one side says about itself, and requires of the other. */
+/** One side's identity, and the settings that the other side must match. */
 export interface Party {
   readonly clusterName: string;
   readonly secret: string;
@@ -55,11 +56,11 @@ export interface Party {
   readonly actor: ActorId;
   readonly versionMin: number;
   readonly versionMax: number;
-  /** What else it has to say; see `WireOptions.news`. */
-  readonly news?: Buffer | undefined;
+  /** Extra data appended to the greeting (see `WireOptions.extension`). */
+  readonly extension?: Buffer | undefined;
 }
 
-/** What both sides know after the handshake. */
+/** The peer's authenticated identity and the negotiated version. */
 export interface PeerIdentity {
   readonly nodeId: NodeId;
   readonly actor: ActorId;
@@ -76,24 +77,27 @@ export type HandshakeStep =
       readonly identity: PeerIdentity;
       readonly kind: number;
       readonly body: Buffer | undefined;
-      /** What else the other side has to say. */
-      readonly news: Buffer;
+      /** The extra data in the peer's greeting. */
+      readonly extension: Buffer;
     }
-  /** Close the link. `tell`: send the reason first, but not to something that may not be a node at all. */
-  | { readonly step: 'refuse'; readonly reason: ClosingReason; readonly text: string; readonly tell: boolean };
+  /**
+   * Close the link, sending the reason first if `notifyPeer` is set. It is unset if the other end may not be a
+   * Cartwheel node.
+   */
+  | { readonly step: 'refuse'; readonly reason: ClosingReason; readonly text: string; readonly notifyPeer: boolean };
 
 interface Greeting {
   readonly bytes: Buffer;
   readonly identity: PeerIdentity;
 }
 
-/** The side that dialled. One object a link. */
+/** The dialling side of one link's handshake. */
 export class DiallingHandshake {
   private readonly greeting: Buffer;
   private awaited = CHALLENGE;
   private other: Greeting | undefined;
 
-  /** `nonce`: NONCE_BYTES random bytes. `expected`: the node that should answer; undefined: any. */
+  /** `nonce` is `NONCE_BYTES` random bytes. `expected` is the node being dialled, or undefined to accept any node. */
   constructor(
     private readonly party: Party,
     nonce: Buffer,
@@ -121,11 +125,17 @@ export class DiallingHandshake {
       return { step: 'send', kind: PROOF, body: mac(this.party, ROLE_DIALLER, this.greeting, other.bytes) };
     }
     if (!sameMac(mac(this.party, ROLE_LISTENER, this.greeting, this.other.bytes), body)) return wrongSecret();
-    return { step: 'ready', identity: this.other.identity, kind: 0, body: undefined, news: newsIn(this.other) };
+    return {
+      step: 'ready',
+      identity: this.other.identity,
+      kind: 0,
+      body: undefined,
+      extension: extensionOf(this.other),
+    };
   }
 }
 
-/** The side that listens. One object a link. */
+/** The listening side of one link's handshake. */
 export class ListeningHandshake {
   private readonly greeting: Buffer;
   private awaited = HELLO;
@@ -150,12 +160,18 @@ export class ListeningHandshake {
       return { step: 'send', kind: CHALLENGE, body: this.greeting };
     }
     if (!sameMac(mac(this.party, ROLE_DIALLER, this.other.bytes, this.greeting), body)) return wrongSecret();
-    const answer = mac(this.party, ROLE_LISTENER, this.other.bytes, this.greeting);
-    return { step: 'ready', identity: this.other.identity, kind: READY, body: answer, news: newsIn(this.other) };
+    const response = mac(this.party, ROLE_LISTENER, this.other.bytes, this.greeting);
+    return {
+      step: 'ready',
+      identity: this.other.identity,
+      kind: READY,
+      body: response,
+      extension: extensionOf(this.other),
+    };
   }
 }
 
-/** The node that a greeting names, or undefined if `body` is no greeting. Nothing is proved yet. */
+/** Returns the unauthenticated node id in a greeting, or undefined if `body` is not a greeting. */
 export function greetingNodeId(body: Buffer): NodeId | undefined {
   if (body.length < GREETING_BYTES || !body.subarray(0, MAGIC.length).equals(MAGIC)) return undefined;
   return body.toString('hex', NODE_ID_AT, NODE_ID_AT + NODE_ID_BYTES) as NodeId;
@@ -172,17 +188,17 @@ function encodeGreeting(party: Party, nonce: Buffer): Buffer {
   bytes.write(party.nodeId, NODE_ID_AT, NODE_ID_BYTES, 'hex');
   bytes.write(party.actor, ACTOR_AT, ACTOR_BYTES, 'hex');
   nonce.copy(bytes, NONCE_AT, 0, NONCE_BYTES);
-  return party.news === undefined ? bytes : Buffer.concat([bytes, party.news]);
+  return party.extension === undefined ? bytes : Buffer.concat([bytes, party.extension]);
 }
 
-function newsIn({ bytes }: Greeting): Buffer {
+function extensionOf({ bytes }: Greeting): Buffer {
   return bytes.subarray(GREETING_BYTES);
 }
 
 /** Reads the other side's greeting and compares it with our own. Fields that later versions append are ignored. */
 function readGreeting(party: Party, body: Buffer): Greeting | (HandshakeStep & { step: 'refuse' }) {
   if (body.length < MAGIC.length || body.compare(MAGIC, 0, MAGIC.length, 0, MAGIC.length) !== 0) {
-    return { step: 'refuse', reason: 'malformed', text: 'not a peer: the magic is wrong', tell: false };
+    return { step: 'refuse', reason: 'malformed', text: 'not a peer: the magic is wrong', notifyPeer: false };
   }
   if (body.length < GREETING_BYTES) return refuse('malformed', 'greeting is cut off');
   const bytes = Buffer.from(body);
@@ -218,7 +234,7 @@ function clusterIdOf(name: string): Buffer {
   return createHash('sha256').update(name).digest().subarray(0, CLUSTER_ID_BYTES);
 }
 
-/** Covers the role and everything that both sides have said: ids, versions, nonces. */
+/** The MAC covers the role and both greetings, including ids, versions and nonces. */
 function mac(party: Party, role: number, dialler: Buffer, listener: Buffer): Buffer {
   const hmac = createHmac('sha256', party.secret)
     .update(MAC_LABEL)
@@ -236,9 +252,9 @@ function sameMac(expected: Buffer, body: Buffer): boolean {
 }
 
 function outOfOrder(kind: number, awaited: number): HandshakeStep {
-  // The first frame of a stranger does not tell whether it would understand an answer.
-  const text = `${messageName(kind)} came where ${messageName(awaited)} is due`;
-  return { step: 'refuse', reason: 'malformed', text, tell: awaited !== HELLO };
+  // If the very first frame is wrong, the other end may not speak this protocol, so no reason is sent.
+  const text = `received ${messageName(kind)}, expected ${messageName(awaited)}`;
+  return { step: 'refuse', reason: 'malformed', text, notifyPeer: awaited !== HELLO };
 }
 
 function wrongSecret(): HandshakeStep {
@@ -246,5 +262,5 @@ function wrongSecret(): HandshakeStep {
 }
 
 function refuse(reason: ClosingReason, text: string): HandshakeStep & { step: 'refuse' } {
-  return { step: 'refuse', reason, text, tell: true };
+  return { step: 'refuse', reason, text, notifyPeer: true };
 }

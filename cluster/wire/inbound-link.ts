@@ -1,10 +1,10 @@
 /**
- * HOT PATH (`received`, `frame`, replies). One accepted link: handshake, requests in, replies out. The replies of one
- * turn or of a few are written together.
+ * HOT PATH (`received`, `frame`, replies). One accepted link: performs the handshake, reads requests and writes
+ * replies, batched over one or a few ticks.
  *
  * ```
- *   shaking --PROOF fits--> ready
- *       \______________________\____ refused, late, silent, malformed, replaced --> closed
+ *   handshake --valid PROOF--> ready
+ *       \________________________\____ refused, late, silent, malformed, replaced --> closed
  * ```
  */
 
@@ -19,9 +19,9 @@ import { FRAME_HEADER_BYTES, FrameDecoder, type FrameHandler } from './frames.js
 import { greetingNodeId, ListeningHandshake, NONCE_BYTES, type PeerIdentity } from './handshake.js';
 import {
   acceptedSilentMaxMs,
+  DECLINE_WINDOW_MS,
   HANDSHAKE_FRAME_BYTES_MAX,
   HANDSHAKE_TIME_LIMIT_MS,
-  HELD_UP_MS,
   queuedBytesMax,
   REPLY_BYTES_PAUSE,
   RESUME_CHECK_MS,
@@ -29,9 +29,9 @@ import {
 } from './limits.js';
 import {
   appendClosing,
+  appendFrame,
   appendGetReply,
   appendPutReply,
-  appendWhole,
   CLOSING,
   type ClosingReason,
   DECLINED,
@@ -43,7 +43,8 @@ import {
   GET,
   GetFields,
   HELLO,
-  type KeysExpected,
+  isConfigMismatch,
+  type KeyPrefetcher,
   messageName,
   PING,
   PONG,
@@ -55,13 +56,12 @@ import {
   PutHintedFields,
   QUERY,
   readClosing,
-  saysMisfit,
   TOGETHER_COUNT_BYTES,
 } from './messages.js';
 import { expectRowKeys, RowGroupFields } from './row-group.js';
-import { hearNews, partyOf, type WireOptions } from './wire-options.js';
+import { partyOf, receiveExtension, type WireOptions } from './wire-options.js';
 
-/** The reason for a link that was closed to make room. The other end may be a good node, and will dial again. */
+/** Close reason for a link evicted by the handshake limit. A legitimate node will redial. */
 export const TOO_MANY_HANDSHAKES = 'too many handshakes at once';
 
 /** Where a request came from, and where the reply goes. Replies to a closed link are ignored. */
@@ -69,9 +69,9 @@ export interface Inbound {
   readonly peerId: NodeId;
   readonly remoteAddress: string;
   replyPut(requestId: number, status: number): void;
-  /** `object[0 .. objectLength)` is copied. Undefined, with `same` false: nothing is held. */
+  /** Copies `object[0 .. objectLength)`. An undefined object with `same` false means that the key is missing. */
   replyGet(requestId: number, same: boolean, object: Buffer | undefined, objectLength: number): void;
-  /** Answers a forwarded operation or a question. `body` is copied. */
+  /** Replies to a forwarded request or a query. `body` is copied. */
   replyForward(requestId: number, body: Buffer): void;
   /** Says that a request could not be served and has not taken effect. */
   decline(requestId: number): void;
@@ -79,16 +79,18 @@ export interface Inbound {
 
 /** Handles the requests of other nodes. Each needs one reply, at any time and in any order. */
 export interface PeerRequests {
-  /** Is told the keys of requests that arrived together. */
-  readonly ahead: KeysExpected;
+  /** Receives the keys of a batch of requests for prefetching. */
+  readonly ahead: KeyPrefetcher;
   /**
-   * `object` is valid, and may be used only during the call. `compares`: the answer also says whether this node holds
-   * anything that the object does not include.
+   * Checks a put that the peer sent as the key's leader. If the peer may have been replaced as leader, sends a
+   * rejection and returns true.
    */
-  /** For a put of keys that the peer leads: whether others may lead them by now. It is told so. */
-  refusesLead(from: Inbound, requestId: number): boolean;
+  rejectsLeader(from: Inbound, requestId: number): boolean;
   put(from: Inbound, requestId: number, address: Address, durability: number, object: Buffer, compares: boolean): void;
-  /** As `put`. This node stands in for `target`. */
+  /**
+   * Like `put`, with this node as a fallback for `target`. In both, `object` is validated and usable only during the
+   * call. In `put`, `compares` asks whether this node has versions that the object lacks.
+   */
   putHinted(
     from: Inbound,
     requestId: number,
@@ -97,12 +99,12 @@ export interface PeerRequests {
     durability: number,
     object: Buffer,
   ): void;
-  /** As `put`, for several keys in one step. If there is a `target`, this node stands in for it. */
+  /** Like `put`, for several keys in one step. If `target` is set, this node is its fallback. */
   putTogether(from: Inbound, requestId: number, target: NodeId | undefined, rows: RowGroup, durability: number): void;
   get(from: Inbound, requestId: number, address: Address, fingerprint: number): void;
   /** `body` may be used only during the call. */
   forward(from: Inbound, requestId: number, body: Buffer): void;
-  /** As `forward`, for `count` requests, whose ids follow each other. */
+  /** Like `forward`, for `count` requests with consecutive ids. */
   forwardTogether(from: Inbound, firstId: number, count: number, body: Buffer): void;
   /** `body` may be used only during the call. */
   query(from: Inbound, requestId: number, body: Buffer): void;
@@ -110,10 +112,10 @@ export interface PeerRequests {
 
 /** The service that owns the links. */
 export interface InboundOwner {
-  /** Whether this stranger, the newest, may try a handshake. Another one may be closed for it. */
+  /** Whether a new link may start its handshake. May evict another unauthenticated link. */
   admits(newest: InboundLink): boolean;
-  /** Whether this process has just been stopped for longer than a peer waits for an answer, or `waitsMs` for any sign of life. */
-  stoodStill(nowUs: number, waitsMs: number): boolean;
+  /** Whether this process just stalled for longer than the request timeout or the peer's `peerTimeoutMs`. */
+  hasStalled(nowUs: number, peerTimeoutMs: number): boolean;
   authenticated(link: InboundLink, identity: PeerIdentity): void;
   /** Called exactly once, and last. */
   closed(link: InboundLink, reason: string): void;
@@ -122,12 +124,12 @@ export interface InboundOwner {
 export class InboundLink implements LinkEvents, FrameHandler, Inbound {
   /** Undefined until the handshake is done. */
   identity: PeerIdentity | undefined;
-  /** The id that the other end claims. Nothing proves it. */
+  /** The node id that the other end claims, not yet authenticated. */
   claimedId: NodeId | undefined;
   /** Whether a complete frame of a handshake has arrived, valid or not. */
-  hasSpoken = false;
-  /** Whether the operator should know why the link ended: the other side broke a rule, or has another configuration. */
-  remarkable = false;
+  hasSentFrame = false;
+  /** Whether to log the close as a warning, as for a protocol violation or configuration mismatch. */
+  shouldWarn = false;
   private readonly writer: BatchedWriter;
   private readonly decoder: FrameDecoder;
   private readonly handshake: ListeningHandshake;
@@ -137,11 +139,11 @@ export class InboundLink implements LinkEvents, FrameHandler, Inbound {
   private readonly getFields = new GetFields();
   private readonly partitionCount: number;
   private receivedUs: number;
-  /** For how long the peer waits for this node while it is silent. */
-  private waitsMs = SILENT_MAX_MS;
-  private heardSinceReady = false;
-  /** Until this time, arriving operations may be older than their sender waits. */
-  private heldUpUntilUs = 0;
+  /** How long the peer tolerates silence from this node. */
+  private peerTimeoutMs = SILENT_MAX_MS;
+  private receivedSinceReady = false;
+  /** Forwarded requests are declined until this time, because their sender may have timed them out. */
+  private declineUntilUs = 0;
   private nextRequestId = FIRST_REQUEST_ID;
   private open = true;
   private paused = false;
@@ -158,7 +160,7 @@ export class InboundLink implements LinkEvents, FrameHandler, Inbound {
     this.queuedMax = queuedBytesMax(options.frameBytesMax);
     this.decoder = new FrameDecoder(this, HANDSHAKE_FRAME_BYTES_MAX);
     this.handshake = new ListeningHandshake(partyOf(options), world.random.bytes(NONCE_BYTES));
-    this.writer = new BatchedWriter(world.timers, link, (bytes) => this.holdBack(bytes));
+    this.writer = new BatchedWriter(world.timers, link, (bytes) => this.applyBackpressure(bytes));
   }
 
   get remoteAddress(): string {
@@ -172,12 +174,12 @@ export class InboundLink implements LinkEvents, FrameHandler, Inbound {
   }
 
   opened(): void {
-    if (!this.owner.admits(this)) this.makeRoom();
+    if (!this.owner.admits(this)) this.evict();
   }
 
-  /** Closes the link, because there are too many strangers. */
-  makeRoom(): void {
-    this.remarkable = true;
+  /** Closes the link because there are too many unauthenticated links. */
+  evict(): void {
+    this.shouldWarn = true;
     this.close('busy', TOO_MANY_HANDSHAKES);
   }
 
@@ -186,18 +188,18 @@ export class InboundLink implements LinkEvents, FrameHandler, Inbound {
     if (this.identity !== undefined) {
       const nowUs = this.world.clock.monotonicUs();
       if (nowUs - this.receivedUs > this.options.tombstoneGraceMs * 1000) {
-        this.close('late', 'deletions were forgotten while this was on its way');
+        this.close('late', 'data was delayed for longer than the tombstone grace period');
         return;
       }
-      if (!this.heardSinceReady) this.heardFirst(nowUs);
+      if (!this.receivedSinceReady) this.onFirstData(nowUs);
       this.receivedUs = nowUs;
-      if (this.closeIfStoodStill(this.receivedUs)) return;
+      if (this.closeIfStalled(this.receivedUs)) return;
     }
-    const fault = this.decoder.feed(chunk);
-    if (fault === undefined) return;
-    this.remarkable = true;
-    if (this.identity === undefined) this.drop(fault);
-    else this.close('malformed', fault);
+    const error = this.decoder.feed(chunk);
+    if (error === undefined) return;
+    this.shouldWarn = true;
+    if (this.identity === undefined) this.drop(error);
+    else this.close('malformed', error);
   }
 
   closed(reason: string): void {
@@ -209,47 +211,47 @@ export class InboundLink implements LinkEvents, FrameHandler, Inbound {
   frame(kind: number, requestId: number, bytes: Buffer, start: number, end: number): string | undefined {
     if (!this.open) return 'the link is closed';
     if (this.identity === undefined || kind < PUT) return this.control(kind, requestId, bytes, start, end);
-    if (requestId !== this.nextRequestId) return `request ${requestId} came where ${this.nextRequestId} is due`;
+    if (requestId !== this.nextRequestId) return `received request ${requestId}, expected ${this.nextRequestId}`;
     this.nextRequestId = (requestId + 1) >>> 0;
     switch (kind) {
       case PUT:
       case PUT_COMPARED: {
         const fields = this.putFields;
-        const fault = fields.read(bytes, start, end, this.partitionCount);
-        if (fault !== undefined) return fault;
+        const error = fields.read(bytes, start, end, this.partitionCount);
+        if (error !== undefined) return error;
         const { address, durability, object } = fields;
-        if (fields.isAsLead && this.requests.refusesLead(this, requestId)) return undefined;
+        if (fields.isFromLeader && this.requests.rejectsLeader(this, requestId)) return undefined;
         this.requests.put(this, requestId, address, durability, object, kind === PUT_COMPARED);
         fields.clear();
         return undefined;
       }
       case GET: {
         const fields = this.getFields;
-        const fault = fields.read(bytes, start, end, this.partitionCount);
-        if (fault !== undefined) return fault;
+        const error = fields.read(bytes, start, end, this.partitionCount);
+        if (error !== undefined) return error;
         this.requests.get(this, requestId, fields.address, fields.fingerprint);
         return undefined;
       }
       case PUT_HINTED: {
         const fields = this.putHintedFields;
-        const fault = fields.read(bytes, start, end, this.partitionCount);
-        if (fault !== undefined) return fault;
+        const error = fields.read(bytes, start, end, this.partitionCount);
+        if (error !== undefined) return error;
         const { address, durability, object } = fields.put;
-        if (fields.put.isAsLead && this.requests.refusesLead(this, requestId)) return undefined;
+        if (fields.put.isFromLeader && this.requests.rejectsLeader(this, requestId)) return undefined;
         this.requests.putHinted(this, requestId, fields.target, address, durability, object);
         fields.put.clear();
         return undefined;
       }
       case PUT_TOGETHER: {
         const fields = new RowGroupFields();
-        const fault = fields.read(bytes, start, end, this.partitionCount);
-        if (fault !== undefined) return fault;
-        if (fields.isAsLead && this.requests.refusesLead(this, requestId)) return undefined;
+        const error = fields.read(bytes, start, end, this.partitionCount);
+        if (error !== undefined) return error;
+        if (fields.isFromLeader && this.requests.rejectsLeader(this, requestId)) return undefined;
         this.requests.putTogether(this, requestId, fields.target, fields, fields.durability);
         return undefined;
       }
       case FORWARD:
-        if (this.receivedUs < this.heldUpUntilUs) this.decline(requestId);
+        if (this.receivedUs < this.declineUntilUs) this.decline(requestId);
         else this.requests.forward(this, requestId, bytes.subarray(start, end));
         return undefined;
       case FORWARD_TOGETHER:
@@ -265,10 +267,10 @@ export class InboundLink implements LinkEvents, FrameHandler, Inbound {
   private forwardTogether(firstId: number, bytes: Buffer, start: number, end: number): string | undefined {
     const operationsAt = start + TOGETHER_COUNT_BYTES;
     const count = end < operationsAt ? 0 : readU16(bytes, start);
-    // Else a few bytes would ask for many replies.
+    // Bound the count by the body size, or a tiny frame could trigger many replies.
     if (count === 0 || count > end - operationsAt) return 'FORWARD_TOGETHER is cut off';
     this.nextRequestId = (firstId + count) >>> 0;
-    if (this.receivedUs < this.heldUpUntilUs) for (let at = 0; at < count; at++) this.decline((firstId + at) >>> 0);
+    if (this.receivedUs < this.declineUntilUs) for (let at = 0; at < count; at++) this.decline((firstId + at) >>> 0);
     else this.requests.forwardTogether(this, firstId, count, bytes.subarray(operationsAt, end));
     return undefined;
   }
@@ -290,37 +292,36 @@ export class InboundLink implements LinkEvents, FrameHandler, Inbound {
   }
 
   replyGet(requestId: number, same: boolean, object: Buffer | undefined, objectLength: number): void {
-    if (!this.open || this.tooLong(requestId, objectLength + 1)) return;
+    if (!this.open || this.declineIfTooLong(requestId, objectLength + 1)) return;
     appendGetReply(this.writer.out, requestId, same, object, objectLength);
     this.writer.appended();
   }
 
   replyForward(requestId: number, body: Buffer): void {
-    if (!this.open || this.tooLong(requestId, body.length)) return;
-    appendWhole(this.writer.out, FORWARD_REPLY, requestId, body);
+    if (!this.open || this.declineIfTooLong(requestId, body.length)) return;
+    appendFrame(this.writer.out, FORWARD_REPLY, requestId, body);
     this.writer.appended();
   }
 
   decline(requestId: number): void {
     if (!this.open) return;
-    appendWhole(this.writer.out, DECLINED, requestId, undefined);
+    appendFrame(this.writer.out, DECLINED, requestId, undefined);
     this.writer.appended();
   }
 
   /**
-   * A peer sends a stamp as soon as its link stands, which gives the usual delay for everything that it forwards
-   * (`forward-stamp.ts`). If the stamp took long, the network held it up. Operations behind it may have been run
-   * elsewhere meanwhile.
+   * A peer sends a stamp right after the handshake, which sets its baseline delay (`forward-stamp.ts`). If the network
+   * delayed that stamp, the requests after it may already have been retried elsewhere.
    */
-  private heardFirst(nowUs: number): void {
-    this.heardSinceReady = true;
-    if (nowUs - this.receivedUs >= SILENT_MAX_MS * 1000) this.heldUpUntilUs = nowUs + HELD_UP_MS * 1000;
+  private onFirstData(nowUs: number): void {
+    this.receivedSinceReady = true;
+    if (nowUs - this.receivedUs >= SILENT_MAX_MS * 1000) this.declineUntilUs = nowUs + DECLINE_WINDOW_MS * 1000;
   }
 
   /** Closes the link if the handshake takes too long, or if the other end is silent for too long. */
   check(nowUs: number): void {
-    if (this.closeIfStoodStill(nowUs)) return;
-    // During the handshake bytes are no sign of life: the time limit is for all of it.
+    if (this.closeIfStalled(nowUs)) return;
+    // The handshake has one overall deadline, which incoming bytes do not extend.
     const limitMs =
       this.identity === undefined ? HANDSHAKE_TIME_LIMIT_MS : acceptedSilentMaxMs(this.options.peerTimeoutMs);
     if (nowUs - this.receivedUs < limitMs * 1000) return;
@@ -328,16 +329,16 @@ export class InboundLink implements LinkEvents, FrameHandler, Inbound {
   }
 
   /**
-   * A process that was stopped for a while finds requests that its peers have given up. They have run their forwarded
-   * operations elsewhere, so running them now could undo later writes.
+   * After a stall, the socket may hold requests that peers have timed out and retried elsewhere. Running them now could
+   * undo later writes.
    */
-  private closeIfStoodStill(nowUs: number): boolean {
-    if (this.identity === undefined || !this.owner.stoodStill(nowUs, this.waitsMs)) return false;
-    this.close('late', 'this node stood still for longer than requests wait');
+  private closeIfStalled(nowUs: number): boolean {
+    if (this.identity === undefined || !this.owner.hasStalled(nowUs, this.peerTimeoutMs)) return false;
+    this.close('late', 'this node stalled for longer than the request timeout');
     return true;
   }
 
-  /** Tells the peer the reason, if possible, and closes the link. `closed` follows. */
+  /** Sends the reason to the peer if possible, and closes the link. `closed` is called afterwards. */
   close(reason: ClosingReason, text: string): void {
     if (!this.open) return;
     if (reason !== 'overflow') {
@@ -356,40 +357,40 @@ export class InboundLink implements LinkEvents, FrameHandler, Inbound {
 
   private control(kind: number, requestId: number, bytes: Buffer, start: number, end: number): string | undefined {
     if (kind === CLOSING) {
-      this.remarkable = saysMisfit(bytes, start, end);
+      this.shouldWarn = isConfigMismatch(bytes, start, end);
       this.drop(`closed by the peer (${readClosing(bytes, start, end)})`);
       return undefined;
     }
     if (this.identity !== undefined) {
       if (kind !== PING) return `${messageName(kind)} is not a request`;
-      appendWhole(this.writer.out, PONG, requestId, undefined);
+      appendFrame(this.writer.out, PONG, requestId, undefined);
       this.writer.appended();
       return undefined;
     }
-    this.hasSpoken = true;
+    this.hasSentFrame = true;
     if (kind === HELLO) this.claimedId = greetingNodeId(bytes.subarray(start, end));
     const step = this.handshake.receive(kind, bytes.subarray(start, end));
     if (step.step === 'refuse') {
-      this.remarkable = true;
-      if (step.tell) this.close(step.reason, step.text);
+      this.shouldWarn = true;
+      if (step.notifyPeer) this.close(step.reason, step.text);
       else this.drop(step.text);
       return undefined;
     }
     if (step.body !== undefined) {
-      appendWhole(this.writer.out, step.kind, 0, step.body);
+      appendFrame(this.writer.out, step.kind, 0, step.body);
       this.writer.flush();
     }
     if (step.step === 'ready') {
       this.identity = step.identity;
       this.receivedUs = this.world.clock.monotonicUs();
       this.decoder.frameBytesMax = this.options.frameBytesMax;
-      this.waitsMs = hearNews(this.options, step.news);
+      this.peerTimeoutMs = receiveExtension(this.options, step.extension);
       this.owner.authenticated(this, step.identity);
     }
     return undefined;
   }
 
-  private tooLong(requestId: number, bodyBytes: number): boolean {
+  private declineIfTooLong(requestId: number, bodyBytes: number): boolean {
     if (bodyBytes + FRAME_HEADER_BYTES <= this.options.frameBytesMax) return false;
     this.world.log.warn({ peer: this.remoteAddress, bodyBytes }, 'a reply is too long for a frame');
     this.decline(requestId);
@@ -397,7 +398,7 @@ export class InboundLink implements LinkEvents, FrameHandler, Inbound {
   }
 
   /** If a peer does not read its replies, no more of its requests are read. Beyond a limit the link is closed. */
-  private holdBack(queuedBytes: number): void {
+  private applyBackpressure(queuedBytes: number): void {
     if (queuedBytes > this.queuedMax) {
       this.close('overflow', `the peer does not read: ${queuedBytes} bytes wait to be sent`);
     } else if (queuedBytes > REPLY_BYTES_PAUSE && !this.paused) {

@@ -1,106 +1,114 @@
-/** Every cap and time limit of the peer protocol, and what must hold between them. */
+/** Size limits and timeouts of the peer protocol, and the invariants between them. */
 import assert from 'node:assert';
 import { DB_COUNT } from '../ring/address.js';
 
-/** Before the handshake is done a frame may be this long, and no longer. */
+/** Maximum frame size until the handshake completes. */
 export const HANDSHAKE_FRAME_BYTES_MAX = 1024;
-/** Accepted links whose handshake is not done. One more is closed at once. */
+/** Maximum accepted links with an unfinished handshake. Beyond this, one of them is closed. */
 export const UNAUTHENTICATED_LINKS_MAX = 64;
 /** From dialling or accepting to the end of the handshake. */
 export const HANDSHAKE_TIME_LIMIT_MS = 1_500;
 /** Longest text of a CLOSING frame. */
 export const CLOSING_TEXT_BYTES_MAX = 400;
 
-/** The longest key of a client, and the longest name of an element. */
+/** Maximum length of a client key or an element name. */
 export const KEY_BYTES_MAX = 65_536;
-/** The key of an element has that of its owner before its name, with a length. */
+/** An element's row key consists of its collection's key, a length and the element name. */
 const ELEMENT_KEY_BYTES_MAX = 2 * KEY_BYTES_MAX + 3;
 export const DURABILITY_MAX = 2;
-/** Added to that: the dialler writes as the key's leader. */
-export const AS_LEAD = 64;
-/** What may surround an object in a frame: the fields of PUT and the longest key. */
+/** Flag in the durability byte: the sender writes as the key's leader. */
+export const AS_LEADER = 64;
+/** Maximum frame bytes besides the object: the PUT fields and the longest key. */
 export const FRAME_OVERHEAD_BYTES_MAX = ELEMENT_KEY_BYTES_MAX + 1024;
-/** No option may ask for longer frames: one frame is one Buffer. */
+/** Hard limit regardless of configuration, because a frame must fit in one Buffer. */
 const FRAME_BYTES_LIMIT = 2 ** 30;
 const FRAME_BYTES_MIN = 16 * 2 ** 20;
 const VALUE_BYTES_LIMIT = 512 * 2 ** 20;
 
-/** First size of an out buffer: a node has two for each other node, and most are idle. */
+/** Initial output buffer size. Small, because a node has two per peer and most are idle. */
 export const OUT_BYTES_INITIAL = 512;
-/** A buffer that takes the place of one that was given away is as large as that, up to this. */
-export const OUT_BYTES_USUAL = 32 * 1024;
-/** An out buffer with this much in it is written without waiting for the end of the turn. */
+/** When an output buffer is handed to the socket, its replacement has the same size, up to this limit. */
+export const OUT_BYTES_DEFAULT = 32 * 1024;
+/** An output buffer is flushed at this size without waiting for the end of the tick. */
 export const OUT_BYTES_FLUSH = 64 * 1024;
-/** From this length on an object stays where it is when it is sent: to copy less costs less than a write of its own. */
-export const UNCOPIED_BYTES_MIN = 64 * 1024;
-/** A few frames of a turn wait for those of the next: until they are so many or so long, or have waited so many turns. */
+/**
+ * Objects of at least this size are sent without copying. For smaller ones, a copy is cheaper than a separate write.
+ */
+export const ZERO_COPY_BYTES_MIN = 64 * 1024;
+/** A small batch of frames is held back until it reaches one of these limits on frames, bytes and ticks. */
 export const HELD_FRAMES_MAX = 16;
 export const HELD_BYTES_MAX = 16 * 1024;
-export const HELD_TURNS_MAX = 3;
-/** So many requests of one turn are one batch: they do not wait for each other. */
-export const TURN_BATCH_MAX = 64;
-/** A larger out buffer is let go once it is empty. */
+export const HELD_TICKS_MAX = 3;
+/** Maximum requests from one tick that form a batch, within which requests do not wait for each other. */
+export const TICK_BATCH_MAX = 64;
+/** A larger output buffer is released once it is empty. */
 export const OUT_BYTES_KEPT = 1024 * 1024;
-/** Frames that are looked at together before the first of them is handled. */
+/** Maximum frames to look ahead for prefetching. */
 export const FRAMES_AHEAD_MAX = 32;
-/** For a longer frame that is cut the buffer is borrowed. */
-export const CUT_FRAME_BYTES_KEPT = 256 * 1024;
+/** Partial frames larger than this use a pooled buffer. */
+export const PARTIAL_FRAME_BYTES_KEPT = 256 * 1024;
 
-/** Requests to one peer that wait for their reply; one more is refused. A power of two. */
+/** Maximum in-flight requests per peer. Further requests are refused. Must be a power of two. */
 export const OUTSTANDING_MAX = 262_144;
 export const OUTSTANDING_INITIAL = 16;
 
-/** Nothing came from the peer for so long: it is asked with a PING. */
+/** A PING is sent after the peer has been silent for this long. */
 export const PING_AFTER_MS = 500;
-/** Idle links are looked at in turn, the more of them the less often; but each of them once in this time. */
-const IDLE_LOOK_PERIOD_MAX_MS = 16_000;
-/** Times the cube of the number of links: how long a turn takes. */
-const IDLE_LOOK_PERIOD_FACTOR_MS = 0.016;
+/** Maximum interval between checks of an idle link. The interval grows with the number of links. */
+const IDLE_CHECK_PERIOD_MAX_MS = 16_000;
+/** Multiplied by the cube of the link count to get the idle check interval. */
+const IDLE_CHECK_PERIOD_FACTOR_MS = 0.016;
 /**
- * A reply or PONG is due and nothing at all came for so long, not even an answer to a PING: the link is closed. `peer-timeout-ms` may
- * allow more and never less, so other rules can rely on this.
+ * A link is closed after this much silence while a reply or PONG is outstanding. `peer-timeout-ms` can only raise it,
+ * so other code may rely on it as a minimum.
  */
 export const SILENT_MAX_MS = 1_000;
-/** The most that it may allow: a link that is silent from its start must end before it counts as steady. */
+/** Upper bound of `peer-timeout-ms`. A link that is silent from the start must time out before it counts as stable. */
 export const PEER_TIMEOUT_MS_MAX = 8_000;
-/** The dialling side pings, so an accepted link that brings nothing for so long has lost its other end. Grows with `peer-timeout-ms`. */
+/**
+ * Idle timeout for accepted links. The dialler sends pings, so this much silence means it is gone. Grows with
+ * `peer-timeout-ms`.
+ */
 const ACCEPTED_SILENT_MAX_MS = 20_000;
-/** What is first heard of a peer long after its handshake may be old: for so long no operation is taken from it. */
-export const HELD_UP_MS = 100;
+/**
+ * If a peer's first data arrives long after the handshake, it may be stale, and forwarded requests are declined for
+ * this long.
+ */
+export const DECLINE_WINDOW_MS = 100;
 /** How often the listening side looks for late handshakes and silent links. */
 export const SWEEP_PERIOD_MS = 250;
-/** Links whose handshake is done are looked at in one of so many sweeps. */
-export const SWEEPS_A_LOOK = 8;
+/** Authenticated links are checked only every Nth sweep. */
+export const SWEEPS_PER_FULL_CHECK = 8;
 
 export const RECONNECT_DELAY_MIN_MS = 50;
 export const RECONNECT_DELAY_MAX_MS = 300;
-/** A link that was lost earlier than this was not steady: the next one is on trial. */
-export const STEADY_MS = 10_000;
-/** For how long a link on trial must stand until its peer counts as reachable. */
-export const TRIAL_MS = 1_000;
-/** How often a link is looked at, at the least. */
+/** If a link fails before this age, the next link to that peer starts on probation. */
+export const STABLE_MS = 10_000;
+/** How long a link on probation must stay up before its peer counts as reachable. */
+export const PROBATION_MS = 1_000;
+/** Maximum interval between checks of an active link. */
 export const TICK_MAX_MS = 100;
-/** In which time a peer that is back must be noticed, also when the last attempt has just begun and hangs. */
-export const NOTICE_MS = 2_000;
+/** Deadline for detecting that a peer has recovered, even if a dial attempt has just started and hangs. */
+export const RECOVERY_DETECTION_MS = 2_000;
 
-/** Replies that a peer does not read: over this, its requests are not read either. */
+/** Reading from a peer is paused when its unsent replies exceed this size. */
 export const REPLY_BYTES_PAUSE = 4 * 2 ** 20;
-/** How often a paused link is looked at. */
+/** How often to check whether a paused link can resume. */
 export const RESUME_CHECK_MS = 5;
 
-/** Lines of the log that strangers can cause in one window; the rest is counted. */
-export const QUIET_LINES_MAX = 10;
-export const QUIET_WINDOW_MS = 30_000;
+/** Maximum log lines that unauthenticated connections can cause per window. Further lines are only counted. */
+export const LOG_LINES_MAX = 10;
+export const LOG_WINDOW_MS = 30_000;
 
-/** HOT PATH. Why a row can't have a key of this length. */
-export function keyFault(db: number, keyBytes: number): string | undefined {
-  const most = db < DB_COUNT ? KEY_BYTES_MAX : ELEMENT_KEY_BYTES_MAX;
-  return keyBytes <= most ? undefined : `key of ${keyBytes} bytes is longer than ${most}`;
+/** HOT PATH. Returns an error message if the row key is too long. */
+export function keyError(db: number, keyBytes: number): string | undefined {
+  const limit = db < DB_COUNT ? KEY_BYTES_MAX : ELEMENT_KEY_BYTES_MAX;
+  return keyBytes <= limit ? undefined : `key of ${keyBytes} bytes is longer than ${limit}`;
 }
 
 /**
- * The longest frame that a node takes, from the longest value that its clients may write. An object can hold several
- * siblings, hence the factor. All nodes of a cluster should have the same.
+ * Derives the maximum frame size from the maximum value size. The factor allows for several siblings per object. The
+ * result should be the same on all nodes.
  */
 export function frameBytesMax(valueBytesMax: number): number {
   assert(valueBytesMax <= VALUE_BYTES_LIMIT, 'values are longer than a frame can be');
@@ -108,19 +116,19 @@ export function frameBytesMax(valueBytesMax: number): number {
 }
 
 /**
- * In which time each idle link of a node that has `links` of them is looked at. It grows with their cube: up to eighteen
- * each tick sees all of them, and up to eight hundred a node never sends more than 50 PINGs a second.
+ * Returns the interval between checks of each idle link. It grows with the cube of the link count: up to 18 links are
+ * all checked on every tick, and with up to 800 a node sends at most 50 PINGs per second.
  */
-export function idleLookPeriodMs(links: number): number {
-  return Math.min(IDLE_LOOK_PERIOD_MAX_MS, links ** 3 * IDLE_LOOK_PERIOD_FACTOR_MS);
+export function idleCheckPeriodMs(links: number): number {
+  return Math.min(IDLE_CHECK_PERIOD_MAX_MS, links ** 3 * IDLE_CHECK_PERIOD_FACTOR_MS);
 }
 
-/** After which silence an accepted link is closed. */
+/** Returns the idle timeout for accepted links. */
 export function acceptedSilentMaxMs(peerTimeoutMs: number): number {
   return ACCEPTED_SILENT_MAX_MS + peerTimeoutMs - SILENT_MAX_MS;
 }
 
-/** Bytes that one link may have waiting to leave; over this the other end does not read and the link is closed. */
+/** Returns a link's send queue limit. Beyond it, the peer is assumed not to be reading and the link is closed. */
 export function queuedBytesMax(longestFrameBytes: number): number {
   return Math.max(64 * 2 ** 20, 2 * longestFrameBytes);
 }
@@ -129,13 +137,15 @@ assert(CLOSING_TEXT_BYTES_MAX + 64 < HANDSHAKE_FRAME_BYTES_MAX);
 assert(Number.isInteger(Math.log2(OUTSTANDING_MAX)) && Number.isInteger(Math.log2(OUTSTANDING_INITIAL)));
 assert(OUTSTANDING_INITIAL <= OUTSTANDING_MAX);
 assert(PING_AFTER_MS < SILENT_MAX_MS && PING_AFTER_MS * 4 < ACCEPTED_SILENT_MAX_MS);
-assert(IDLE_LOOK_PERIOD_MAX_MS + PING_AFTER_MS + SILENT_MAX_MS < ACCEPTED_SILENT_MAX_MS);
-assert(HANDSHAKE_TIME_LIMIT_MS + RECONNECT_DELAY_MAX_MS + TICK_MAX_MS < NOTICE_MS);
-assert(RECONNECT_DELAY_MAX_MS + TRIAL_MS + TICK_MAX_MS < NOTICE_MS);
-assert(SILENT_MAX_MS <= TRIAL_MS && TRIAL_MS < STEADY_MS);
-assert(SILENT_MAX_MS <= PEER_TIMEOUT_MS_MAX && PING_AFTER_MS + PEER_TIMEOUT_MS_MAX + TRIAL_MS < STEADY_MS);
+assert(IDLE_CHECK_PERIOD_MAX_MS + PING_AFTER_MS + SILENT_MAX_MS < ACCEPTED_SILENT_MAX_MS);
+assert(HANDSHAKE_TIME_LIMIT_MS + RECONNECT_DELAY_MAX_MS + TICK_MAX_MS < RECOVERY_DETECTION_MS);
+assert(RECONNECT_DELAY_MAX_MS + PROBATION_MS + TICK_MAX_MS < RECOVERY_DETECTION_MS);
+assert(SILENT_MAX_MS <= PROBATION_MS && PROBATION_MS < STABLE_MS);
+assert(SILENT_MAX_MS <= PEER_TIMEOUT_MS_MAX && PING_AFTER_MS + PEER_TIMEOUT_MS_MAX + PROBATION_MS < STABLE_MS);
 assert(SWEEP_PERIOD_MS < HANDSHAKE_TIME_LIMIT_MS);
-assert(OUT_BYTES_INITIAL <= OUT_BYTES_USUAL && OUT_BYTES_USUAL <= OUT_BYTES_FLUSH && OUT_BYTES_FLUSH < OUT_BYTES_KEPT);
+assert(
+  OUT_BYTES_INITIAL <= OUT_BYTES_DEFAULT && OUT_BYTES_DEFAULT <= OUT_BYTES_FLUSH && OUT_BYTES_FLUSH < OUT_BYTES_KEPT,
+);
 assert(REPLY_BYTES_PAUSE < queuedBytesMax(frameBytesMax(0)));
 assert(
   frameBytesMax(VALUE_BYTES_LIMIT) <= FRAME_BYTES_LIMIT &&

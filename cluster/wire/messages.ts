@@ -1,19 +1,19 @@
 /**
- * HOT PATH. The messages: one row each, how they are written and how they are read. `PROTOCOL.md` draws their bytes.
+ * HOT PATH. The peer protocol's message table, encoders and decoders. `PROTOCOL.md` shows the layouts.
  *
- * Reading never trusts a length. Readers give the reason why a body is not acceptable, or undefined.
+ * Decoders validate every length. They return an error message for an invalid body, and undefined otherwise.
  */
 
 import { readU16, readU32, writeU16, writeU32 } from '../bytes/words.js';
 import { Address, NO_ADDRESS } from '../ring/address.js';
 import type { NodeId } from '../ring/ring.js';
 import type { Partition } from '../ring/slots.js';
-import { objectFault } from '../versioning/codec.js';
+import { objectError } from '../versioning/codec.js';
 import { appendHeader } from './frames.js';
-import { AS_LEAD, CLOSING_TEXT_BYTES_MAX, DURABILITY_MAX, keyFault } from './limits.js';
+import { AS_LEADER, CLOSING_TEXT_BYTES_MAX, DURABILITY_MAX, keyError } from './limits.js';
 import type { OutBuffer } from './out-buffer.js';
 
-// Append-only: a kind never gets another message, and a body never changes (see PROTOCOL.md).
+// Message kinds. Codes are never reused and body layouts never change (see PROTOCOL.md).
 export const HELLO = 1;
 export const CHALLENGE = 2;
 export const PROOF = 3;
@@ -84,35 +84,35 @@ export const CLOSING_CODES = {
 export type ClosingReason = keyof typeof CLOSING_CODES;
 
 const { version, cluster, partitions, self, secret, node } = CLOSING_CODES;
-const MISFITS: ReadonlySet<number> = new Set([version, cluster, partitions, self, secret, node]);
+const MISMATCH_CODES: ReadonlySet<number> = new Set([version, cluster, partitions, self, secret, node]);
 
 const PUT_FIELDS_BYTES = 8;
 export const TARGET_BYTES = 20;
 export const TOGETHER_COUNT_BYTES = 2;
 const GET_FIELDS_BYTES = 7;
 /** `verdict` of a GET_REPLY. */
-const NOTHING = 0;
+const MISSING = 0;
 const SAME = 1;
 const OBJECT = 2;
 /**
- * Copying a whole Buffer is several times faster than copying a part of it. So an object with a short tail (the note of
- * a stored record) is copied with its tail, and the next bytes overwrite that.
+ * Copying a whole Buffer is several times faster than copying a range. An object with a short trailer (record metadata)
+ * is therefore copied whole, and the next frame overwrites the trailer.
  */
 const TAIL_BYTES_MAX = 64;
 
-/** Is told the keys of requests that arrived together, before the first of them is served. */
-export interface KeysExpected {
+/** Receives the keys of a batch of requests before the first request is served. */
+export interface KeyPrefetcher {
   /** A request for the key `bytes[start .. end)` of a database will follow. */
   expect(db: number, bytes: Buffer, start: number, end: number): void;
-  /** The first request comes next. */
+  /** Prefetches the announced keys. Called just before the first request. */
   fetch(): void;
 }
 
 /**
- * Tells `keys` the key of a request with the body `bytes[start .. end)`. For an invalid body it may tell a wrong key,
- * or none.
+ * Passes the key of the request in `bytes[start .. end)` to the prefetcher. An invalid body may yield a wrong key or
+ * none.
  */
-export function expectKey(keys: KeysExpected, kind: number, bytes: Buffer, start: number, end: number): void {
+export function expectKey(keys: KeyPrefetcher, kind: number, bytes: Buffer, start: number, end: number): void {
   if ((kind === PUT || kind === PUT_COMPARED) && end - start > PUT_FIELDS_BYTES) {
     const keyStart = start + PUT_FIELDS_BYTES;
     keys.expect(bytes[start + 2] ?? 0, bytes, keyStart, Math.min(end, keyStart + readU32(bytes, start + 4)));
@@ -126,7 +126,6 @@ export function messageName(kind: number): string {
   return MESSAGES.find((row) => row.kind === kind)?.name ?? `kind ${kind}`;
 }
 
-/** The length of a PUT's body. */
 export function putBodyBytes({ key }: Address, objectLength: number): number {
   return PUT_FIELDS_BYTES + key.length + objectLength;
 }
@@ -146,7 +145,7 @@ export function appendPut(
 }
 
 /** Appends a PUT without its object. The object, of `objectLength` bytes, must follow. */
-export function appendPutHead(
+export function appendPutHeader(
   out: OutBuffer,
   requestId: number,
   address: Address,
@@ -154,15 +153,14 @@ export function appendPutHead(
   objectLength: number,
 ): void {
   const at = appendHeader(out, PUT, requestId, putBodyBytes(address, 0), 0, objectLength);
-  writePutHead(out.bytes, at, address, durability);
+  writePutHeader(out.bytes, at, address, durability);
 }
 
-/** The length of a PUT_HINTED's body. */
 export function putHintedBodyBytes(address: Address, objectLength: number): number {
   return TARGET_BYTES + putBodyBytes(address, objectLength);
 }
 
-/** Appends a PUT_HINTED with `object[0 .. objectLength)`. The listener stands in for `target`. */
+/** Appends a PUT_HINTED with `object[0 .. objectLength)`. The receiver is a fallback for `target`. */
 export function appendPutHinted(
   out: OutBuffer,
   requestId: number,
@@ -183,12 +181,11 @@ export function appendPutReply(out: OutBuffer, requestId: number, status: number
   out.bytes[at] = status;
 }
 
-/** The length of a GET's body. */
 export function getBodyBytes({ key }: Address): number {
   return GET_FIELDS_BYTES + key.length;
 }
 
-/** Appends a GET. `fingerprint` is that of the asker's version, or 0 if it has none. */
+/** Appends a GET. `fingerprint` identifies the requester's version, or is 0 if it has none. */
 export function appendGet(out: OutBuffer, requestId: number, address: Address, fingerprint: number): void {
   const at = appendHeader(out, GET, requestId, getBodyBytes(address));
   const { bytes } = out;
@@ -199,7 +196,10 @@ export function appendGet(out: OutBuffer, requestId: number, address: Address, f
   writeKey(bytes, at + GET_FIELDS_BYTES, key);
 }
 
-/** Appends the answer to a GET: the same version as the asker's, or `object[0 .. objectLength)`, or nothing. */
+/**
+ * Appends a GET_REPLY, which says that the version matches the requester's, carries `object[0 .. objectLength)`, or
+ * reports a missing key.
+ */
 export function appendGetReply(
   out: OutBuffer,
   requestId: number,
@@ -209,7 +209,7 @@ export function appendGetReply(
 ): void {
   if (same || object === undefined) {
     const at = appendHeader(out, GET_REPLY, requestId, 1);
-    out.bytes[at] = same ? SAME : NOTHING;
+    out.bytes[at] = same ? SAME : MISSING;
     return;
   }
   const at = appendHeader(out, GET_REPLY, requestId, 1 + objectLength, object.length - objectLength);
@@ -218,7 +218,7 @@ export function appendGetReply(
 }
 
 /** Appends a message with an encoded body (FORWARD, QUERY, FORWARD_REPLY), or an empty one. */
-export function appendWhole(out: OutBuffer, kind: number, requestId: number, body: Buffer | undefined): void {
+export function appendFrame(out: OutBuffer, kind: number, requestId: number, body: Buffer | undefined): void {
   const at = appendHeader(out, kind, requestId, body?.length ?? 0);
   if (body !== undefined) out.bytes.set(body, at);
 }
@@ -230,7 +230,7 @@ export function appendForwardTogether(out: OutBuffer, firstId: number, count: nu
   out.bytes.set(body, at + TOGETHER_COUNT_BYTES);
 }
 
-/** Appends a CLOSING. A long text is cut. */
+/** Appends a CLOSING, truncating the text if necessary. */
 export function appendClosing(out: OutBuffer, reason: ClosingReason, text: string): void {
   const encoded = Buffer.from(text).subarray(0, CLOSING_TEXT_BYTES_MAX);
   const at = appendHeader(out, CLOSING, 0, 2 + encoded.length);
@@ -238,7 +238,7 @@ export function appendClosing(out: OutBuffer, reason: ClosingReason, text: strin
   out.bytes.set(encoded, at + 2);
 }
 
-/** The text of a CLOSING for the log. It may come from a stranger, so only printable ASCII is kept. */
+/** Formats a CLOSING for the log. The sender may be unauthenticated, so only printable ASCII is kept. */
 export function readClosing(bytes: Buffer, start: number, end: number): string {
   if (end - start < 2) return 'no reason given';
   const code = readU16(bytes, start);
@@ -248,18 +248,18 @@ export function readClosing(bytes: Buffer, start: number, end: number): string {
   return `${name}: ${text}`;
 }
 
-/** Whether a CLOSING says that the configurations of the two nodes do not fit. */
-export function saysMisfit(bytes: Buffer, start: number, end: number): boolean {
-  return end - start >= 2 && MISFITS.has(readU16(bytes, start));
+/** Whether a CLOSING reports incompatible node configurations. */
+export function isConfigMismatch(bytes: Buffer, start: number, end: number): boolean {
+  return end - start >= 2 && MISMATCH_CODES.has(readU16(bytes, start));
 }
 
 const NO_BYTES = Buffer.alloc(0);
 
-/** The fields of the last PUT. */
+/** A reusable decoder that holds the fields of the last PUT read. */
 export class PutFields {
   address = NO_ADDRESS;
   durability = 0;
-  isAsLead = false;
+  isFromLeader = false;
   object: Buffer = NO_BYTES;
 
   /** Reads the body in `bytes[start .. end)`. `object` becomes a slice of it. */
@@ -267,18 +267,18 @@ export class PutFields {
     if (end - start < PUT_FIELDS_BYTES) return 'PUT is cut off';
     const partition = readU16(bytes, start);
     const db = bytes[start + 2];
-    this.durability = bytes[start + 3] & ~AS_LEAD;
-    this.isAsLead = (bytes[start + 3] & AS_LEAD) !== 0;
+    this.durability = bytes[start + 3] & ~AS_LEADER;
+    this.isFromLeader = (bytes[start + 3] & AS_LEADER) !== 0;
     const keyBytes = readU32(bytes, start + 4);
-    const fault = addressFault(partition, partitionCount, db, keyBytes);
-    if (fault !== undefined) return fault;
+    const error = addressError(partition, partitionCount, db, keyBytes);
+    if (error !== undefined) return error;
     if (this.durability > DURABILITY_MAX) return `durability ${this.durability} is not known`;
     const keyStart = start + PUT_FIELDS_BYTES;
     const keyEnd = keyStart + keyBytes;
     if (keyEnd > end) return 'key is cut off';
     this.address = new Address(partition as Partition, db, bytes.toString('latin1', keyStart, keyEnd));
     this.object = bytes.subarray(keyEnd, end);
-    return objectFault(this.object);
+    return objectError(this.object);
   }
 
   /** Releases the slice. */
@@ -287,9 +287,9 @@ export class PutFields {
   }
 }
 
-/** The fields of the last PUT_HINTED. */
+/** A reusable decoder for PUT_HINTED. */
 export class PutHintedFields {
-  /** The node for which the listener stands in. */
+  /** The node for which the receiver is a fallback. */
   target = '' as NodeId;
   readonly put = new PutFields();
 
@@ -301,7 +301,7 @@ export class PutHintedFields {
   }
 }
 
-/** The fields of the last GET. */
+/** A reusable decoder for GET. */
 export class GetFields {
   address = NO_ADDRESS;
   fingerprint = 0;
@@ -312,15 +312,15 @@ export class GetFields {
     const partition = readU16(bytes, start);
     const db = bytes[start + 2];
     const keyStart = start + GET_FIELDS_BYTES;
-    const fault = addressFault(partition, partitionCount, db, end - keyStart);
-    if (fault !== undefined) return fault;
+    const error = addressError(partition, partitionCount, db, end - keyStart);
+    if (error !== undefined) return error;
     this.fingerprint = readU32(bytes, start + 3);
     this.address = new Address(partition as Partition, db, bytes.toString('latin1', keyStart, end));
     return undefined;
   }
 }
 
-/** The fields of the last GET_REPLY. */
+/** A reusable decoder for GET_REPLY. */
 export class GetReplyFields {
   same = false;
   object: Buffer | undefined;
@@ -333,22 +333,22 @@ export class GetReplyFields {
     this.same = verdict === SAME;
     if (verdict === OBJECT) {
       this.object = bytes.subarray(start + 1, end);
-      return objectFault(this.object);
+      return objectError(this.object);
     }
     if (verdict > OBJECT) return `verdict ${verdict} of a GET_REPLY is not known`;
     return end === start + 1 ? undefined : 'bytes follow the verdict';
   }
 }
 
-/** HOT PATH. Why there can be no such address. */
-export function addressFault(
+/** HOT PATH. Returns an error message if the partition or key length is out of range. */
+export function addressError(
   partition: number,
   partitionCount: number,
   db: number,
   keyBytes: number,
 ): string | undefined {
   if (partition >= partitionCount) return `partition ${partition} is not one of ${partitionCount}`;
-  return keyFault(db, keyBytes);
+  return keyError(db, keyBytes);
 }
 
 function writePut(
@@ -359,11 +359,11 @@ function writePut(
   object: Buffer,
   objectLength: number,
 ): void {
-  writePutHead(bytes, at, address, durability);
+  writePutHeader(bytes, at, address, durability);
   copyObject(bytes, at + putBodyBytes(address, 0), object, objectLength);
 }
 
-function writePutHead(bytes: Buffer, at: number, { partition, db, key }: Address, durability: number): void {
+function writePutHeader(bytes: Buffer, at: number, { partition, db, key }: Address, durability: number): void {
   writeU16(bytes, at, partition);
   bytes[at + 2] = db;
   bytes[at + 3] = durability;

@@ -1,4 +1,4 @@
-/** HOT PATH (`write`). The transport over TCP, with the parts that TLS uses too. */
+/** HOT PATH (`write`). The TCP transport, including the parts shared with the TLS transport. */
 import { once } from 'node:events';
 import net from 'node:net';
 import type { Link, LinkEvents, Listener, PeerAddress, Transport } from '../ports/transport.js';
@@ -6,7 +6,7 @@ import { DirectWriter } from './direct-writes.js';
 import { connectShared, readingShared } from './shared-reads.js';
 
 const BACKLOG = 128;
-/** The result of a write is ignored, because users of a link ask for the queued bytes. */
+/** Write completions are ignored, because callers poll `queuedBytes` instead. */
 const IGNORE_RESULT = (): void => undefined;
 
 /** A link over a socket: TCP, or TLS on top of it. */
@@ -20,8 +20,7 @@ export class SocketLink implements Link {
   constructor(
     private readonly socket: net.Socket,
     readonly remoteAddress: string,
-    /** Turns an error into a text. */
-    private readonly wordsFor = errorText,
+    private readonly formatError = errorText,
   ) {
     this.direct = new DirectWriter(socket);
   }
@@ -30,7 +29,7 @@ export class SocketLink implements Link {
   watch(events: LinkEvents): void {
     const { socket } = this;
     socket.on('error', (error: NodeJS.ErrnoException) => {
-      this.reason ??= this.wordsFor(error);
+      this.reason ??= this.formatError(error);
     });
     socket.on('close', () => events.closed(this.reason ?? this.endText));
   }
@@ -43,8 +42,8 @@ export class SocketLink implements Link {
   write(bytes: Buffer): boolean {
     const { socket } = this;
     if (socket.destroyed || socket.writableEnded) return true;
-    const isTaken = this.direct.write(bytes, IGNORE_RESULT);
-    if (isTaken !== undefined) return isTaken;
+    const isSent = this.direct.write(bytes, IGNORE_RESULT);
+    if (isSent !== undefined) return isSent;
     socket.write(bytes);
     // Node writes at once. If nothing is queued, the kernel has copied everything.
     return socket.writableLength === 0;
@@ -81,7 +80,7 @@ export function dialPlain({ host, port }: PeerAddress, events: LinkEvents): Sock
   return link;
 }
 
-/** Makes a link from a connection without TLS that was accepted in this turn. */
+/** Wraps a plaintext connection that was accepted in the current tick. */
 export function acceptPlain(accepted: net.Socket, accept: (link: Link) => LinkEvents): SocketLink {
   let events: LinkEvents | undefined;
   const socket = readingShared(accepted, false, (_socket, bytes) => events?.received(bytes));
@@ -107,12 +106,15 @@ function linkOver(socket: net.Socket): SocketLink {
   return new SocketLink(socket, `${socket.remoteAddress ?? 'unknown'}:${socket.remotePort ?? 0}`);
 }
 
-/** Listens, and passes on each connection. Rejects if the address can't be used. */
-export async function listenOn({ host, port }: PeerAddress, take: (socket: net.Socket) => void): Promise<Listener> {
-  const server = net.createServer({ noDelay: true }, take);
+/** Listens and calls `onConnection` for each connection. Rejects if the address cannot be bound. */
+export async function listenOn(
+  { host, port }: PeerAddress,
+  onConnection: (socket: net.Socket) => void,
+): Promise<Listener> {
+  const server = net.createServer({ noDelay: true }, onConnection);
   server.listen({ host, port, backlog: BACKLOG });
   await once(server, 'listening');
-  // Later errors, such as too many open files, pass by themselves. Existing links are not affected.
+  // Later errors, such as too many open files, are transient and do not affect existing links.
   server.on('error', () => undefined);
   const address = server.address();
   if (address === null || typeof address === 'string') throw new Error('a TCP listener has no port');

@@ -1,13 +1,13 @@
-/** HOT PATH. */
-import { OUT_BYTES_INITIAL, OUT_BYTES_KEPT, OUT_BYTES_USUAL } from './limits.js';
+/** HOT PATH. The output buffer of a peer link. */
+import { OUT_BYTES_DEFAULT, OUT_BYTES_INITIAL, OUT_BYTES_KEPT } from './limits.js';
 
-const NOTHING = Buffer.alloc(0);
-/** The rest of a short buffer is reused if it has at least this length. */
+const EMPTY = Buffer.alloc(0);
+/** Minimum unused tail of a small buffer that is worth reusing. */
 const OUT_BYTES_LEFT = 64;
 
-/** A growing buffer for frames. `bytes[0 .. length)` was appended. */
+/** A growable buffer for frames. The contents are `bytes[0 .. length)`. */
 export class OutBuffer {
-  bytes = NOTHING;
+  bytes = EMPTY;
   length = 0;
 
   /** Reserves `count` bytes, followed by `slack` bytes that may be overwritten. Returns their offset. */
@@ -19,14 +19,17 @@ export class OutBuffer {
     return at;
   }
 
-  /** Empties the buffer. With `reusable` false its bytes now belong to someone else, and only the rest is reused. */
+  /**
+   * Empties the buffer. If `reusable` is false, the written bytes are still in use and only the unused tail may be
+   * reused.
+   */
   clear(reusable: boolean): void {
     const { bytes, length } = this;
     this.length = 0;
     if (reusable && bytes.length <= OUT_BYTES_KEPT) return;
-    const isLeft = !reusable && bytes.length - length >= OUT_BYTES_LEFT && bytes.length <= OUT_BYTES_INITIAL;
-    const anew = Math.max(OUT_BYTES_INITIAL, Math.min(bytes.length, OUT_BYTES_USUAL));
-    this.bytes = isLeft ? bytes.subarray(length) : Buffer.allocUnsafe(anew);
+    const canReuseTail = !reusable && bytes.length - length >= OUT_BYTES_LEFT && bytes.length <= OUT_BYTES_INITIAL;
+    const newSize = Math.max(OUT_BYTES_INITIAL, Math.min(bytes.length, OUT_BYTES_DEFAULT));
+    this.bytes = canReuseTail ? bytes.subarray(length) : Buffer.allocUnsafe(newSize);
   }
 
   private grow(size: number): void {

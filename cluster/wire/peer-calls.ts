@@ -1,6 +1,6 @@
 /**
- * Requests to peers as promises, for background work: hints, exchanges, reaping. The hot path uses the callbacks of
- * `Peer`.
+ * Promise wrappers for peer requests, used by background work such as hinted handoff, anti-entropy and tombstone
+ * reaping. The hot path uses the callbacks of `Peer`.
  */
 
 import type { Address } from '../ring/address.js';
@@ -9,13 +9,13 @@ import type { ObjectBytes } from '../versioning/codec.js';
 import { objectLength } from '../versioning/encoded.js';
 import type { GetHandler, Peer, PutHandler, QueryHandler } from './peer.js';
 
-/** Why a peer gave no answer; see `ReplyHandler.failed`. */
-export type CallFault = 'unreachable' | 'timeout' | 'refused';
+/** The reason a request failed (see `ReplyHandler.failed`). */
+export type CallError = 'unreachable' | 'timeout' | 'refused';
 
-/** A peer's copy: the version that was asked about, nothing, or this object (a copy). */
-export type PeerCopy = 'same' | 'nothing' | Buffer;
+/** The result of reading a peer's replica: the fingerprint matched, the key is missing, or a copy of the object. */
+export type ReplicaResult = 'same' | 'nothing' | Buffer;
 
-/** Sends `object` to a peer. Returns whether the peer has merged it as safely as asked. Bytes may follow the object. */
+/** Sends `object`, ignoring trailing bytes. Resolves to whether the peer merged it with the requested durability. */
 export function putTo(peer: Peer, address: Address, object: ObjectBytes, durability: Durability): Promise<boolean> {
   return new Promise((resolve) => {
     const handler: PutHandler = { putReplied: (_peer, status) => resolve(status === 0), failed: () => resolve(false) };
@@ -23,8 +23,8 @@ export function putTo(peer: Peer, address: Address, object: ObjectBytes, durabil
   });
 }
 
-/** Asks a peer for its copy. `fingerprint`: that of the own version, or 0 if there is none. */
-export function getFrom(peer: Peer, address: Address, fingerprint: number): Promise<PeerCopy | CallFault> {
+/** Reads a peer's replica. `fingerprint` identifies the local version, or is 0 if there is none. */
+export function getFrom(peer: Peer, address: Address, fingerprint: number): Promise<ReplicaResult | CallError> {
   return new Promise((resolve) => {
     const handler: GetHandler = {
       getReplied: (_peer, same, object) =>
@@ -35,18 +35,18 @@ export function getFrom(peer: Peer, address: Address, fingerprint: number): Prom
   });
 }
 
-/** Asks a peer a question of `QUERY_KIND`. Returns a copy of the answer, or why there is none. */
-export function ask(peer: Peer, kind: number, body: Buffer): Promise<Buffer | CallFault> {
-  return askWith(peer, 'query', Buffer.concat([Buffer.of(kind), body]));
+/** Sends a query of the given `QUERY_KIND`. Resolves to a copy of the response, or to the failure reason. */
+export function queryPeer(peer: Peer, kind: number, body: Buffer): Promise<Buffer | CallError> {
+  return callPeer(peer, 'query', Buffer.concat([Buffer.of(kind), body]));
 }
 
-/** As `ask`, with all bytes of a question or of an operation. */
-export function askWith(peer: Peer, by: 'query' | 'forward', body: Buffer): Promise<Buffer | CallFault> {
+/** Like `queryPeer`, for a fully encoded query or forwarded request. */
+export function callPeer(peer: Peer, method: 'query' | 'forward', body: Buffer): Promise<Buffer | CallError> {
   return new Promise((resolve) => {
     const handler: QueryHandler = {
       forwardReplied: (_peer, reply) => resolve(Buffer.from(reply)),
       failed: (_peer, reason) => resolve(reason),
     };
-    peer[by](handler, body);
+    peer[method](handler, body);
   });
 }

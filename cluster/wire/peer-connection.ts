@@ -1,5 +1,5 @@
 /**
- * HOT PATH (`received`, `frame`). One dialled link, from the first byte to the last: handshake, frames, signs of life.
+ * HOT PATH (`received`, `frame`). The lifecycle of one outbound link: handshake, frames and heartbeats.
  *
  * ```
  *   dialling --opened--> shaking --READY--> ready
@@ -16,23 +16,23 @@ import { DiallingHandshake, greetingNodeId, NONCE_BYTES, type PeerIdentity } fro
 import { HANDSHAKE_FRAME_BYTES_MAX, HANDSHAKE_TIME_LIMIT_MS, PING_AFTER_MS, queuedBytesMax } from './limits.js';
 import {
   appendClosing,
-  appendWhole,
+  appendFrame,
   CHALLENGE,
   CLOSING,
   type ClosingReason,
   HELLO,
+  isConfigMismatch,
   PING,
   PONG,
   readClosing,
-  saysMisfit,
 } from './messages.js';
 import { partyOf, type WireOptions } from './wire-options.js';
 
-/** Is told what happens to a connection. */
+/** Receives a connection's events. */
 export interface ConnectionOwner {
   /** The handshake is done. Requests may now be appended to `writer`. */
   connected(connection: PeerConnection, identity: PeerIdentity): void;
-  /** A frame that the connection does not handle itself. Returns why it is invalid, or undefined. */
+  /** Handles a reply frame. Returns an error message if it is invalid. */
   replied(kind: number, requestId: number, bytes: Buffer, start: number, end: number): string | undefined;
   /** Called exactly once, and last. */
   closed(connection: PeerConnection, reason: string): void;
@@ -40,7 +40,7 @@ export interface ConnectionOwner {
 
 type State = 'dialling' | 'shaking' | 'ready' | 'closed';
 
-/** How a Redis server answers our greeting: with an error text. */
+/** Matches the error reply that a Redis server sends in response to our greeting. */
 const REDIS_REPLY = /^-[A-Z]{3,}/;
 const REDIS_REPLY_BYTES = 16;
 const PORT_FOR_CLIENTS =
@@ -53,9 +53,9 @@ export class PeerConnection implements LinkEvents, FrameHandler {
   readonly writer: BatchedWriter;
   /** When the last bytes arrived, or the link was dialled, in monotonic µs. */
   receivedUs: number;
-  /** Whether the link ended because the configurations of the two nodes do not fit. Only an operator can mend that. */
-  misfit = false;
-  /** The id that the other end claims. Nothing proves it before READY. */
+  /** Whether the link closed because of incompatible configurations, which only an operator can fix. */
+  configMismatch = false;
+  /** The node id that the other end claims. Unauthenticated until READY. */
   claimedId: NodeId | undefined;
   private readonly link: Link;
   private readonly decoder: FrameDecoder;
@@ -65,10 +65,10 @@ export class PeerConnection implements LinkEvents, FrameHandler {
   private state: State = 'dialling';
   private pingId = 0;
   private pingSentUs = NO_PING;
-  /** Since when the peer owes a sign of life. Requests that have timed out count too. */
+  /** When this node started waiting for any data from the peer. Request timeouts do not reset it. */
   private awaitedSinceUs = NOT_AWAITED;
 
-  /** Dials at once. `id`: the node that should answer; undefined: any. */
+  /** Dials immediately. `id` is the expected node, or undefined to accept any node. */
   constructor(
     private readonly world: Pick<World, 'clock' | 'timers' | 'random' | 'transport'>,
     private readonly options: WireOptions,
@@ -87,8 +87,8 @@ export class PeerConnection implements LinkEvents, FrameHandler {
     });
   }
 
-  /** Whether the peer owes a sign of life, or the handshake is not done. */
-  get awaits(): boolean {
+  /** Whether a response is outstanding or the handshake is unfinished. */
+  get isWaiting(): boolean {
     return this.state !== 'ready' || this.pingSentUs !== NO_PING || this.awaitedSinceUs !== NOT_AWAITED;
   }
 
@@ -107,11 +107,11 @@ export class PeerConnection implements LinkEvents, FrameHandler {
     if (this.state === 'closed') return;
     this.receivedUs = this.world.clock.monotonicUs();
     this.awaitedSinceUs = NOT_AWAITED;
-    const fault = this.decoder.feed(chunk);
-    if (fault === undefined) return;
+    const error = this.decoder.feed(chunk);
+    if (error === undefined) return;
     const isRedis = this.state === 'shaking' && REDIS_REPLY.test(chunk.toString('latin1', 0, REDIS_REPLY_BYTES));
     if (isRedis) this.drop(PORT_FOR_CLIENTS);
-    else this.close('malformed', fault);
+    else this.close('malformed', error);
   }
 
   closed(reason: string): void {
@@ -123,15 +123,15 @@ export class PeerConnection implements LinkEvents, FrameHandler {
   frame(kind: number, requestId: number, bytes: Buffer, start: number, end: number): string | undefined {
     if (this.state === 'closed') return 'the link is closed';
     if (kind === CLOSING) {
-      this.misfit = saysMisfit(bytes, start, end);
+      this.configMismatch = isConfigMismatch(bytes, start, end);
       this.drop(`closed by the peer (${readClosing(bytes, start, end)})`);
       return undefined;
     }
     if (this.state !== 'ready') {
-      this.shake(kind, bytes.subarray(start, end));
+      this.advanceHandshake(kind, bytes.subarray(start, end));
       return undefined;
     }
-    return kind === PONG ? this.ponged(requestId) : this.owner.replied(kind, requestId, bytes, start, end);
+    return kind === PONG ? this.onPong(requestId) : this.owner.replied(kind, requestId, bytes, start, end);
   }
 
   /**
@@ -149,19 +149,20 @@ export class PeerConnection implements LinkEvents, FrameHandler {
     this.awaitedSinceUs = Math.min(this.awaitedSinceUs, waitingSinceUs, this.pingSentUs);
     const { peerTimeoutMs } = this.options;
     const isSilent = nowUs - Math.max(this.receivedUs, this.awaitedSinceUs) >= peerTimeoutMs * 1000;
-    // A request may have to wait for others, and this node may have stood still since. Only a PING is answered at once.
-    const wasAsked = nowUs - this.pingSentUs >= (peerTimeoutMs - PING_AFTER_MS) * 1000;
-    if (isSilent && wasAsked) {
+    // Require an unanswered PING, the only message that gets an immediate response. A request may be queued behind
+    // others, or this node may have stalled since sending it.
+    const pingTimedOut = nowUs - this.pingSentUs >= (peerTimeoutMs - PING_AFTER_MS) * 1000;
+    if (isSilent && pingTimedOut) {
       this.close('late', `silent for ${peerTimeoutMs} ms`);
     } else if (this.pingSentUs === NO_PING && nowUs - this.receivedUs >= PING_AFTER_MS * 1000) {
       this.pingId = (this.pingId + 1) >>> 0;
       this.pingSentUs = nowUs;
-      appendWhole(this.writer.out, PING, this.pingId, undefined);
+      appendFrame(this.writer.out, PING, this.pingId, undefined);
       this.writer.appended();
     }
   }
 
-  /** Tells the peer the reason, if possible, and closes the link. `closed` follows. */
+  /** Sends the reason to the peer if possible, and closes the link. `closed` is called afterwards. */
   close(reason: ClosingReason, text: string): void {
     if (this.state === 'closed') return;
     if (this.state !== 'dialling' && reason !== 'overflow') {
@@ -177,31 +178,31 @@ export class PeerConnection implements LinkEvents, FrameHandler {
     this.link.close(reason);
   }
 
-  private shake(kind: number, body: Buffer): void {
+  private advanceHandshake(kind: number, body: Buffer): void {
     if (kind === CHALLENGE) this.claimedId = greetingNodeId(body);
     const step = this.handshake.receive(kind, body);
     if (step.step === 'send') {
       this.send(step.kind, step.body);
     } else if (step.step === 'refuse') {
-      this.misfit = true;
-      if (step.tell) this.close(step.reason, step.text);
+      this.configMismatch = true;
+      if (step.notifyPeer) this.close(step.reason, step.text);
       else this.drop(step.text);
     } else {
       this.state = 'ready';
       this.decoder.frameBytesMax = this.options.frameBytesMax;
-      this.options.news?.hear(step.news);
+      this.options.extension?.receive(step.extension);
       this.owner.connected(this, step.identity);
     }
   }
 
-  private ponged(requestId: number): string | undefined {
+  private onPong(requestId: number): string | undefined {
     if (this.pingSentUs === NO_PING || requestId !== this.pingId) return `PONG ${requestId} answers no PING`;
     this.pingSentUs = NO_PING;
     return undefined;
   }
 
   private send(kind: number, body: Buffer): void {
-    appendWhole(this.writer.out, kind, 0, body);
+    appendFrame(this.writer.out, kind, 0, body);
     this.writer.flush();
   }
 }

@@ -6,8 +6,8 @@ import type { World } from '../ports/world.js';
 import type { NodeId } from '../ring/ring.js';
 import type { PeerIdentity } from './handshake.js';
 import { InboundLink, type InboundOwner, type PeerRequests, TOO_MANY_HANDSHAKES } from './inbound-link.js';
-import { SILENT_MAX_MS, SWEEP_PERIOD_MS, SWEEPS_A_LOOK, UNAUTHENTICATED_LINKS_MAX } from './limits.js';
-import { LINK_REFUSED, QuietLog } from './quiet-log.js';
+import { SILENT_MAX_MS, SWEEP_PERIOD_MS, SWEEPS_PER_FULL_CHECK, UNAUTHENTICATED_LINKS_MAX } from './limits.js';
+import { LINK_REFUSED, RateLimitedLog } from './rate-limited-log.js';
 import type { WireOptions } from './wire-options.js';
 
 export type { Inbound, PeerRequests } from './inbound-link.js';
@@ -15,10 +15,10 @@ export type { Inbound, PeerRequests } from './inbound-link.js';
 export class PeerService implements InboundOwner {
   private readonly links = new Set<InboundLink>();
   /** Links whose handshake is not done. */
-  private readonly strangers = new Set<InboundLink>();
+  private readonly unauthenticated = new Set<InboundLink>();
   /** One link for each other node. A newer one replaces an older one. */
   private readonly linkOf = new Map<NodeId, InboundLink>();
-  private readonly quietLog: QuietLog;
+  private readonly limitedLog: RateLimitedLog;
   private listener: Listener | undefined;
   private sweep: Timer | undefined;
   private sweptUs = 0;
@@ -29,10 +29,10 @@ export class PeerService implements InboundOwner {
     private readonly world: World,
     private readonly options: WireOptions,
     private readonly requests: PeerRequests,
-    /** Called for each link whose node has proved its id. That node is up. */
+    /** Called when a peer authenticates, which shows that it is up. */
     private readonly connected: (node: NodeId) => void = () => undefined,
   ) {
-    this.quietLog = new QuietLog(world.clock, world.log);
+    this.limitedLog = new RateLimitedLog(world.clock, world.log);
   }
 
   /** Listens, and returns the port. Rejects with the transport's error if the address can't be used. */
@@ -56,26 +56,23 @@ export class PeerService implements InboundOwner {
     });
   }
 
-  /** Called by links. */
   admits(newest: InboundLink): boolean {
-    if (this.strangers.size <= UNAUTHENTICATED_LINKS_MAX) return true;
-    const victim = placeFor(newest, [...this.strangers]);
-    // Its place is free at once, not only when the socket is closed.
-    this.strangers.delete(victim ?? newest);
-    victim?.makeRoom();
+    if (this.unauthenticated.size <= UNAUTHENTICATED_LINKS_MAX) return true;
+    const victim = chooseVictim(newest, [...this.unauthenticated]);
+    // Free the slot now, without waiting for the socket to close.
+    this.unauthenticated.delete(victim ?? newest);
+    victim?.evict();
     return victim !== undefined;
   }
 
-  /** Called by links. */
-  stoodStill(nowUs: number, waitsMs: number): boolean {
-    const limitMs = Math.min(this.options.requestTimeoutMs, waitsMs) + SWEEP_PERIOD_MS;
+  hasStalled(nowUs: number, peerTimeoutMs: number): boolean {
+    const limitMs = Math.min(this.options.requestTimeoutMs, peerTimeoutMs) + SWEEP_PERIOD_MS;
     return this.sweep !== undefined && nowUs - this.sweptUs >= limitMs * 1000;
   }
 
-  /** Called by links. */
   authenticated(link: InboundLink, identity: PeerIdentity): void {
     const { nodeId: node, actor, version } = identity;
-    this.strangers.delete(link);
+    this.unauthenticated.delete(link);
     const older = this.linkOf.get(node);
     this.linkOf.set(node, link);
     older?.close('replaced', 'the node has opened a newer link');
@@ -83,10 +80,9 @@ export class PeerService implements InboundOwner {
     this.connected(node);
   }
 
-  /** Called by links. */
   closed(link: InboundLink, reason: string): void {
     this.links.delete(link);
-    this.strangers.delete(link);
+    this.unauthenticated.delete(link);
     if (link.identity !== undefined && this.linkOf.get(link.identity.nodeId) === link) {
       this.linkOf.delete(link.identity.nodeId);
     }
@@ -94,57 +90,57 @@ export class PeerService implements InboundOwner {
     if (this.links.size === 0) this.drained?.();
   }
 
-  /** Logs only what will not pass by itself. The dialling side logs whether a peer can be reached. */
+  /** Warns only about problems that will not resolve themselves. Reachability is logged by the dialling side. */
   private report(link: InboundLink, reason: string): void {
     const { identity, remoteAddress } = link;
     const node = identity?.nodeId ?? link.claimedId;
     const fields = { peer: remoteAddress, node, reason };
     const message = identity === undefined ? 'a link was refused' : 'the link from a peer is closed';
-    if (!link.remarkable) this.world.log.debug(fields, message);
-    else if (identity !== undefined) this.quietLog.warn(`${node} ${reason}`, fields, message);
+    if (!link.shouldWarn) this.world.log.debug(fields, message);
+    else if (identity !== undefined) this.limitedLog.warn(`${node} ${reason}`, fields, message);
     else {
       const host = hostOf(link);
       const audited = { ...audit(node, remoteAddress, LINK_REFUSED), reason };
-      // All nodes of a cluster may start at the same time, each on its own host.
+      // Deduplicate this warning across hosts, since all nodes of a cluster may start at once.
       const subject = reason === TOO_MANY_HANDSHAKES ? reason : `${node} ${host} ${reason}`;
-      this.quietLog.warn(subject, audited, message);
+      this.limitedLog.warn(subject, audited, message);
     }
   }
 
   private sweepLinks(): void {
     const nowUs = this.world.clock.monotonicUs();
     this.sweeps += 1;
-    const isWhole = this.sweeps % SWEEPS_A_LOOK === 0 || this.stoodStill(nowUs, SILENT_MAX_MS);
-    for (const link of isWhole ? this.links : this.strangers) link.check(nowUs);
+    const isFullSweep = this.sweeps % SWEEPS_PER_FULL_CHECK === 0 || this.hasStalled(nowUs, SILENT_MAX_MS);
+    for (const link of isFullSweep ? this.links : this.unauthenticated) link.check(nowUs);
     this.sweptUs = nowUs;
   }
 
   private accept(link: Link): LinkEvents {
     const inbound = new InboundLink(this.world, this.options, this.requests, this, link);
     this.links.add(inbound);
-    this.strangers.add(inbound);
+    this.unauthenticated.add(inbound);
     return inbound;
   }
 }
 
 /**
- * Chooses the stranger that is closed to make room for the newest. Undefined: none. First choice is one that has sent
- * nothing, because a node sends its id with its first bytes. If all have spoken, it is one from an address with more
- * links than that of the newest; of several, the oldest from the address with the most links. So an attacker who takes
- * all places keeps out only nodes at its own address.
+ * Chooses an unauthenticated link to evict in favour of `newest`, or undefined to reject `newest`. Prefers links that
+ * have sent nothing, since a real node sends its id immediately. Otherwise the victim's host must have more links than
+ * the new link's host. Picks the oldest link of the host with the most, so an attacker who fills every slot locks out
+ * only nodes at the same address.
  */
-function placeFor(newest: InboundLink, strangers: readonly InboundLink[]): InboundLink | undefined {
-  const others = strangers.filter((link) => link !== newest);
-  const silent = others.filter(({ hasSpoken }) => !hasSpoken);
+function chooseVictim(newest: InboundLink, unauthenticated: readonly InboundLink[]): InboundLink | undefined {
+  const others = unauthenticated.filter((link) => link !== newest);
+  const silent = others.filter(({ hasSentFrame }) => !hasSentFrame);
   const candidates = silent.length > 0 ? silent : others;
   const counts = new Map<string, number>();
   for (const link of candidates) counts.set(hostOf(link), (counts.get(hostOf(link)) ?? 0) + 1);
-  const most = Math.max(...counts.values());
-  if (silent.length === 0 && most <= (counts.get(hostOf(newest)) ?? 0)) return undefined;
-  return candidates.find((link) => counts.get(hostOf(link)) === most);
+  const maxCount = Math.max(...counts.values());
+  if (silent.length === 0 && maxCount <= (counts.get(hostOf(newest)) ?? 0)) return undefined;
+  return candidates.find((link) => counts.get(hostOf(link)) === maxCount);
 }
 
-/** Without the port, because each attempt comes from another one. */
+/** Strips the port, which differs for each connection attempt. */
 function hostOf({ remoteAddress }: InboundLink): string {
   return remoteAddress.slice(0, remoteAddress.lastIndexOf(':'));
 }

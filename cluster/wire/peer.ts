@@ -1,6 +1,6 @@
 /**
- * HOT PATH. The dialling side: sends requests to one other node, and receives the replies. A request allocates nothing.
- * The requests of a turn, or of a few turns, are written together.
+ * HOT PATH. The client side of the peer protocol: sends requests to one node and dispatches the replies. Requests
+ * allocate nothing, and are written in batches covering one or a few event loop ticks.
  */
 
 import { partOf } from '../bytes/short-bytes.js';
@@ -10,19 +10,19 @@ import type { PeerAddress } from '../ports/transport.js';
 import type { World } from '../ports/world.js';
 import { type Address, NO_ADDRESS } from '../ring/address.js';
 import type { NodeId } from '../ring/ring.js';
-import { lifeOf } from '../versioning/actor.js';
+import { incarnationOf } from '../versioning/actor.js';
 import type { RowGroup } from '../versioning/row-group.js';
 import { FRAME_HEADER_BYTES } from './frames.js';
 import type { PeerIdentity } from './handshake.js';
-import { keyFault, RECONNECT_DELAY_MAX_MS, TURN_BATCH_MAX } from './limits.js';
-import { LinkWatch, type WatchedLink } from './link-watch.js';
+import { keyError, RECONNECT_DELAY_MAX_MS, TICK_BATCH_MAX } from './limits.js';
+import { LinkMonitor, type MonitoredLink } from './link-monitor.js';
 import {
   appendForwardTogether,
+  appendFrame,
   appendGet,
   appendPut,
-  appendPutHead,
+  appendPutHeader,
   appendPutHinted,
-  appendWhole,
   DECLINED,
   FIRST_REQUEST_ID,
   FORWARD,
@@ -39,7 +39,7 @@ import {
   TOGETHER_COUNT_BYTES,
 } from './messages.js';
 import { type ConnectionOwner, PeerConnection } from './peer-connection.js';
-import { LINK_REFUSED } from './quiet-log.js';
+import { LINK_REFUSED } from './rate-limited-log.js';
 import { type PeerView, Reachability } from './reachability.js';
 import { Redial } from './redial.js';
 import { RequestTable } from './request-table.js';
@@ -52,10 +52,11 @@ import type { WireOptions } from './wire-options.js';
  * call.
  */
 export interface ReplyHandler {
-  /** `status` 0: done as asked. Any other value is an error of the replica. */
+  /** `status` is 0 on success, and otherwise the replica's error code. */
   putReplied(peer: Peer, status: number): void;
   /**
-   * `same`: the peer's version has the fingerprint that was sent. Undefined, with `same` false: the peer holds nothing.
+   * `same` means that the peer's version matches the fingerprint sent. Otherwise an undefined `object` means that the
+   * key is missing.
    */
   getReplied(peer: Peer, same: boolean, object: Buffer | undefined): void;
   /** The answer to a `forward` or a `query`. */
@@ -69,42 +70,39 @@ export type PutHandler = Pick<ReplyHandler, 'putReplied' | 'failed'>;
 export type GetHandler = Pick<ReplyHandler, 'getReplied' | 'failed'>;
 export type QueryHandler = Pick<ReplyHandler, 'forwardReplied' | 'failed'>;
 
-/**
- * A request is given up this many ticks before its timeout, or up to one tick later. So there is time to run it
- * elsewhere.
- */
-const TICKS_TO_SPARE = 1.5;
+/** Requests time out this many monitor ticks early (detected up to one tick later), leaving time to retry elsewhere. */
+const TIMEOUT_MARGIN_TICKS = 1.5;
 
-export class Peer implements ConnectionOwner, WatchedLink {
-  /** For the watch. */
-  attended = false;
-  /** Whether another node answered at the last attempt. */
-  isElsewhere = false;
+export class Peer implements ConnectionOwner, MonitoredLink {
+  /** Managed by `LinkMonitor`. */
+  active = false;
+  /** Whether the last dial reached a different node at this address. */
+  reachedWrongNode = false;
   private connection: PeerConnection | undefined;
   /** The connection, from the end of its handshake until it is lost. */
   private ready: PeerConnection | undefined;
   private identity: PeerIdentity | undefined;
-  /** It returns a handler only for the kind of reply that its request expects. */
+  /** Handlers may be partial, because the table returns one only for the reply kind that its request expects. */
   private table = new RequestTable<FailureHandler & Partial<ReplyHandler>>(FIRST_REQUEST_ID);
-  /** Round trips of gets, because these cost the peer about the same each time. */
+  /** Round-trip times of GETs only, because their cost to the peer is roughly constant. */
   private readonly gets = new RoundTrips();
   private readonly recorder: LatencyRecorder;
   private readonly getReply = new GetReplyFields();
   private readonly reachability: Reachability;
   private readonly reachableCallbacks: ((reachable: boolean) => void)[] = [];
-  private readonly trialCallbacks: (() => void)[] = [];
+  private readonly probationCallbacks: (() => void)[] = [];
   private readonly timeoutUs: number;
   private started = false;
   private readonly redial: Redial;
-  /** When the first of the requests that will be written together was made, and how many there are. */
-  private turnUs = 0;
-  private turnRequests = 0;
+  /** Start time and request count of the current write batch. */
+  private batchStartUs = 0;
+  private batchRequests = 0;
   private lastGetUs = 0;
   private lastRoundTripUs = 0;
   private readyUs = 0;
   /** When the last bytes arrived on a lost link. */
-  private lastHeardUs: number | undefined;
-  private loggedMisfit = '';
+  private lastReceivedUs: number | undefined;
+  private loggedMismatch = '';
 
   constructor(
     private readonly world: World,
@@ -112,84 +110,86 @@ export class Peer implements ConnectionOwner, WatchedLink {
     readonly id: NodeId,
     readonly address: PeerAddress,
     /** Shared by all peers of a node. */
-    private readonly watch = new LinkWatch(world, options.requestTimeoutMs),
+    private readonly monitor = new LinkMonitor(world, options.requestTimeoutMs),
   ) {
     const { requestTimeoutMs } = options;
-    const { tickMs } = watch;
+    const { tickMs } = monitor;
     this.reachability = new Reachability(world.clock);
     this.redial = new Redial(world, () => this.dial());
-    this.timeoutUs = Math.max(requestTimeoutMs - TICKS_TO_SPARE * tickMs, tickMs) * 1000;
+    this.timeoutUs = Math.max(requestTimeoutMs - TIMEOUT_MARGIN_TICKS * tickMs, tickMs) * 1000;
     this.recorder = world.latencies.recorder(`peer ${address.host}:${address.port}`);
   }
 
-  /** Whether the peer counts as reachable; see `Reachability`. Requests need only a link. */
+  /**
+   * Whether the peer counts as reachable (see `Reachability`). Requests can also be sent while its link is on
+   * probation.
+   */
   reachable(): boolean {
     return this.reachability.reachable && this.ready?.ready === true;
   }
 
-  /** What this node makes of the peer, since when and why. */
+  /** Returns the peer's reachability, with its start time and reason. */
   view(): PeerView {
     return this.reachability;
   }
 
   /**
-   * How long ago anything arrived from the peer after a handshake, in ms. Undefined: never since the start of this
-   * node.
+   * Returns the time since data last arrived on an authenticated link, or undefined if none has since this node
+   * started.
    */
-  heardMsAgo(): number | undefined {
-    const heardUs = this.ready?.receivedUs ?? this.lastHeardUs;
-    return heardUs === undefined ? undefined : Math.round((this.world.clock.monotonicUs() - heardUs) / 1000);
+  silenceMs(): number | undefined {
+    const receivedUs = this.ready?.receivedUs ?? this.lastReceivedUs;
+    return receivedUs === undefined ? undefined : Math.round((this.world.clock.monotonicUs() - receivedUs) / 1000);
   }
 
-  /** The actor that the peer named when the link came to stand; undefined before the first time. */
+  /** The peer's actor from the latest handshake, or undefined before the first. */
   actor(): PeerIdentity['actor'] | undefined {
     return this.identity?.actor;
   }
 
-  /** The protocol version of the link that stands, or stood last; undefined before the first. */
+  /** The protocol version from the latest handshake, or undefined before the first. */
   version(): number | undefined {
     return this.identity?.version;
   }
 
-  /** Requests that wait for their reply. */
+  /** Returns the number of in-flight requests. */
   outstanding(): number {
     return this.table.count;
   }
 
-  /** How many of them a new request has to wait for. Requests that are written together arrive together. */
+  /** Returns how many requests are ahead of a new one. Excludes its own write batch, which arrives at the same time. */
   queueAhead(): number {
-    return this.table.count - (this.ready?.writer.pending === true ? Math.min(this.turnRequests, TURN_BATCH_MAX) : 0);
+    return this.table.count - (this.ready?.writer.pending === true ? Math.min(this.batchRequests, TICK_BATCH_MAX) : 0);
   }
 
-  /** The time in µs within which about 99 of 100 recent gets were answered. A guess before the first. */
+  /** Returns the approximate p99 latency of recent GETs, or a default before the first. */
   p99Us(): number {
     return this.gets.p99Us();
   }
 
-  /** The recent time of gets in µs. 0 before the first. */
+  /** Returns the moving average of GET latency, or 0 before the first. */
   recentGetUs(): number {
     return this.gets.recentUs();
   }
 
-  /** The same, or how long the oldest request has been waiting at `nowUs`, if that is longer. */
+  /** Estimates GET latency as the greater of the recent average and the age of the oldest in-flight request. */
   expectedUs(nowUs: number): number {
     return Math.max(this.gets.recentUs(), nowUs - this.table.oldestStartUs());
   }
 
-  /** How long the last answer of any kind took, in µs; 0 before the first. */
+  /** Returns the round-trip time of the latest reply of any kind, or 0 before the first. */
   roundTripUs(): number {
     return this.lastRoundTripUs;
   }
 
-  /** When a get was asked last (monotonic); 0: never. */
-  askedUs(): number {
+  /** Returns the monotonic time of the last GET, or 0 if none was sent. */
+  lastGetSentUs(): number {
     return this.lastGetUs;
   }
 
   /**
-   * Asks the peer to merge `object[0 .. objectLength)`. The bytes are copied. `durability`: what the peer must do
-   * before it answers. If the peer can't be reached, or the request can't be sent, `handler.failed` is called before
-   * this returns. That is so for all requests.
+   * Sends a copy of `object[0 .. objectLength)` for the peer to merge, and to acknowledge at the given `durability`. As
+   * with all requests, `handler.failed` is called synchronously if the request cannot be sent.
    */
   put(handler: PutHandler, address: Address, durability: number, object: Buffer, objectLength: number): void {
     const connection = this.admit(handler, putBodyBytes(address, objectLength), address);
@@ -202,20 +202,20 @@ export class Peer implements ConnectionOwner, WatchedLink {
   }
 
   /**
-   * As `put`, with all of `object`, which is not copied. It must not change until the peer has answered, and never if
-   * `handler.failed` is called.
+   * Like `put`, but sends all of `object` without copying. The buffer must not change until the peer replies, or ever
+   * if `handler.failed` is called.
    */
-  putUncopied(handler: PutHandler, address: Address, durability: number, object: Buffer): void {
+  putZeroCopy(handler: PutHandler, address: Address, durability: number, object: Buffer): void {
     const connection = this.admit(handler, putBodyBytes(address, object.length), address);
     if (connection === undefined) return;
     const id = this.issue(handler, PUT_REPLY, connection);
     if (id < 0) return;
     const { writer } = connection;
-    appendPutHead(writer.out, id, address, durability, object.length);
+    appendPutHeader(writer.out, id, address, durability, object.length);
     writer.appendedWith(object);
   }
 
-  /** As `put`, but the peer stands in for `target`, and keeps a hint for it that is as safe as the object. */
+  /** Like `put`, but the peer is a fallback for `target` and stores a hint as durably as the object. */
   putHinted(
     handler: PutHandler,
     target: NodeId,
@@ -234,8 +234,8 @@ export class Peer implements ConnectionOwner, WatchedLink {
   }
 
   /**
-   * As `put`, for the objects of several keys: the peer writes all of them in one step, or none. `target`: it stands in for
-   * that node, as with `putHinted`.
+   * Like `put`, for several keys, of which the peer writes all or none. If `target` is set, the peer is its fallback,
+   * as in `putHinted`.
    */
   putTogether(handler: PutHandler, target: NodeId | undefined, rows: RowGroup, durability: number): void {
     const bodyBytes = rowGroupBytes(rows);
@@ -248,41 +248,41 @@ export class Peer implements ConnectionOwner, WatchedLink {
     writer.appended();
   }
 
-  /** Asks for the peer's object; `fingerprint` is that of the version held here, 0: none. */
+  /** Reads the peer's object. `fingerprint` identifies the local version, or is 0 if there is none. */
   get(handler: GetHandler, address: Address, fingerprint: number): void {
     const connection = this.admit(handler, getBodyBytes(address), address);
     if (connection === undefined) return;
     const id = this.issue(handler, GET_REPLY, connection);
     if (id < 0) return;
-    this.lastGetUs = this.turnUs;
+    this.lastGetUs = this.batchStartUs;
     const { writer } = connection;
     appendGet(writer.out, id, address, fingerprint);
     writer.appended();
   }
 
-  /** Lets the peer coordinate an operation. `body` is in the coordinator's own encoding, and is copied. */
+  /** Forwards an operation for the peer to coordinate. `body` is opaque to this layer and is copied. */
   forward(handler: QueryHandler, body: Buffer): void {
-    this.sendWhole(handler, FORWARD, body);
+    this.sendFrame(handler, FORWARD, body);
   }
 
   /** As `forward`, for several operations in one frame. Each is a request of its own, with its handler. */
   forwardTogether(handlers: readonly QueryHandler[], body: Buffer): void {
     const connection = this.ready;
     const fits = body.length + TOGETHER_COUNT_BYTES + FRAME_HEADER_BYTES <= this.options.frameBytesMax;
-    if (connection?.ready !== true || !fits || !this.table.hasRoomFor(handlers.length)) {
+    if (connection?.ready !== true || !fits || !this.table.hasCapacityFor(handlers.length)) {
       for (const handler of handlers) handler.failed(this, 'refused');
       return;
     }
     const firstId = this.issue(handlers[0], FORWARD_REPLY, connection);
-    for (let at = 1; at < handlers.length; at++) this.table.issue(handlers[at], FORWARD_REPLY, this.turnUs);
-    this.turnRequests += handlers.length - 1;
+    for (let at = 1; at < handlers.length; at++) this.table.issue(handlers[at], FORWARD_REPLY, this.batchStartUs);
+    this.batchRequests += handlers.length - 1;
     appendForwardTogether(connection.writer.out, firstId, handlers.length, body);
     connection.writer.appended();
   }
 
-  /** Asks the peer about itself. The answer comes through `forwardReplied`. `body` is copied. */
+  /** Sends a query (`queries.ts`). The response arrives through `forwardReplied`. `body` is copied. */
   query(handler: QueryHandler, body: Buffer): void {
-    this.sendWhole(handler, QUERY, body);
+    this.sendFrame(handler, QUERY, body);
   }
 
   /** Calls `callback` at each change of `reachable()`, before the requests on a lost link fail. */
@@ -290,32 +290,35 @@ export class Peer implements ConnectionOwner, WatchedLink {
     this.reachableCallbacks.push(callback);
   }
 
-  isOnTrial(): boolean {
-    return this.reachability.onTrial;
+  isOnProbation(): boolean {
+    return this.reachability.onProbation;
   }
 
-  /** Calls `callback` when a link stands that does not count yet. Requests can be sent on it. */
-  onTrial(callback: () => void): void {
-    this.trialCallbacks.push(callback);
+  /**
+   * Calls `callback` when a link is established on probation. It can carry requests, but the peer does not count as
+   * reachable yet.
+   */
+  onProbation(callback: () => void): void {
+    this.probationCallbacks.push(callback);
   }
 
-  /** The peer is known to be up: dials now if the next attempt is only waiting for its time. */
+  /** Skips the remaining reconnect delay. Call when the peer is known to be up. */
   dialSoon(): void {
-    this.redial.soon();
+    this.redial.skipDelay();
   }
 
   /** Dials, and dials again whenever the link is lost. */
   start(): void {
     if (this.started) return;
     this.started = true;
-    this.watch.add(this);
+    this.monitor.add(this);
     this.dial();
   }
 
-  /** Closes the link and dials no more. Waiting requests fail before this returns. */
+  /** Closes the link and stops redialling. In-flight requests fail synchronously. */
   stop(): void {
     this.started = false;
-    this.watch.remove(this);
+    this.monitor.remove(this);
     this.redial.stop();
     const { connection } = this;
     this.connection = undefined;
@@ -325,20 +328,19 @@ export class Peer implements ConnectionOwner, WatchedLink {
     this.lost(wasReachable);
   }
 
-  /** For the connection. */
   connected(connection: PeerConnection, identity: PeerIdentity): void {
-    const isNewLife = this.identity !== undefined && lifeOf(this.identity.actor) !== lifeOf(identity.actor);
+    const isNewIncarnation =
+      this.identity !== undefined && incarnationOf(this.identity.actor) !== incarnationOf(identity.actor);
     this.ready = connection;
     this.identity = identity;
     this.readyUs = this.world.clock.monotonicUs();
-    this.loggedMisfit = '';
-    this.isElsewhere = false;
+    this.loggedMismatch = '';
+    this.reachedWrongNode = false;
     const awayMs = this.reachability.forMs;
-    if (this.reachability.linkStands(isNewLife)) this.returned(identity, awayMs);
-    else for (const callback of this.trialCallbacks) callback();
+    if (this.reachability.linkEstablished(isNewIncarnation)) this.becameReachable(identity, awayMs);
+    else for (const callback of this.probationCallbacks) callback();
   }
 
-  /** For the connection. */
   replied(kind: number, requestId: number, bytes: Buffer, start: number, end: number): string | undefined {
     const { table } = this;
     const startUs = table.startUs(requestId);
@@ -346,17 +348,17 @@ export class Peer implements ConnectionOwner, WatchedLink {
       case PUT_REPLY: {
         if (end - start !== 1) return 'PUT_REPLY is not one byte';
         const handler = table.take(requestId, kind);
-        if (handler === undefined) return table.replyFault(requestId, kind);
+        if (handler === undefined) return table.replyError(requestId, kind);
         this.measure(startUs);
         handler.putReplied?.(this, bytes[start]);
         return undefined;
       }
       case GET_REPLY: {
         const { getReply } = this;
-        const fault = getReply.read(bytes, start, end);
-        if (fault !== undefined) return fault;
+        const error = getReply.read(bytes, start, end);
+        if (error !== undefined) return error;
         const handler = table.take(requestId, kind);
-        if (handler === undefined) return table.replyFault(requestId, kind);
+        if (handler === undefined) return table.replyError(requestId, kind);
         this.gets.record(this.measure(startUs), this.ready?.receivedUs ?? startUs);
         handler.getReplied?.(this, getReply.same, getReply.object);
         getReply.object = undefined;
@@ -364,14 +366,14 @@ export class Peer implements ConnectionOwner, WatchedLink {
       }
       case FORWARD_REPLY: {
         const handler = table.take(requestId, kind);
-        if (handler === undefined) return table.replyFault(requestId, kind);
+        if (handler === undefined) return table.replyError(requestId, kind);
         this.measure(startUs);
         handler.forwardReplied?.(this, partOf(bytes, start, end));
         return undefined;
       }
       case DECLINED: {
         const handler = table.take(requestId, 0);
-        if (handler === undefined) return table.replyFault(requestId, kind);
+        if (handler === undefined) return table.replyError(requestId, kind);
         handler.failed(this, 'refused');
         return undefined;
       }
@@ -380,32 +382,32 @@ export class Peer implements ConnectionOwner, WatchedLink {
     }
   }
 
-  /** For the connection. */
   closed(connection: PeerConnection, reason: string): void {
     if (connection !== this.connection) return;
     this.connection = undefined;
-    this.isElsewhere = connection.misfit && connection.claimedId !== undefined && connection.claimedId !== this.id;
+    this.reachedWrongNode =
+      connection.configMismatch && connection.claimedId !== undefined && connection.claimedId !== this.id;
     const wasReachable = this.reachability.reachable;
-    this.report(reason, connection.misfit);
+    this.report(reason, connection.configMismatch);
     this.lost(wasReachable);
-    if (this.started) this.redial.later();
+    if (this.started) this.redial.schedule();
   }
 
   private dial(): void {
     this.connection = new PeerConnection(this.world, this.options, this.id, this.address, this);
-    this.watch.attend(this);
+    this.monitor.activate(this);
   }
 
-  private sendWhole(handler: QueryHandler, kind: number, body: Buffer): void {
+  private sendFrame(handler: QueryHandler, kind: number, body: Buffer): void {
     const connection = this.admit(handler, body.length);
     if (connection === undefined) return;
     const id = this.issue(handler, FORWARD_REPLY, connection);
     if (id < 0) return;
-    appendWhole(connection.writer.out, kind, id, body);
+    appendFrame(connection.writer.out, kind, id, body);
     connection.writer.appended();
   }
 
-  /** The connection for a request. Undefined after `handler` was told why there is none. */
+  /** Returns the connection for a request. If it cannot be sent, calls `handler.failed` and returns undefined. */
   private admit(handler: FailureHandler, bodyBytes: number, address = NO_ADDRESS): PeerConnection | undefined {
     const connection = this.ready;
     if (connection === undefined || !connection.ready) {
@@ -413,7 +415,7 @@ export class Peer implements ConnectionOwner, WatchedLink {
       return undefined;
     }
     const isTooLong = bodyBytes + FRAME_HEADER_BYTES > this.options.frameBytesMax;
-    if (isTooLong || keyFault(address.db, address.key.length) !== undefined) {
+    if (isTooLong || keyError(address.db, address.key.length) !== undefined) {
       this.world.log.warn({ peer: this.addressText(), bodyBytes }, 'a request is too long for a frame');
       handler.failed(this, 'refused');
       return undefined;
@@ -424,13 +426,13 @@ export class Peer implements ConnectionOwner, WatchedLink {
   private issue(handler: FailureHandler, replyKind: number, connection: PeerConnection): number {
     // Requests that are written together share one reading of the clock.
     if (!connection.writer.pending) {
-      this.turnUs = this.world.clock.monotonicUs();
-      this.turnRequests = 0;
+      this.batchStartUs = this.world.clock.monotonicUs();
+      this.batchRequests = 0;
     }
-    this.turnRequests++;
-    const id = this.table.issue(handler, replyKind, this.turnUs);
+    this.batchRequests++;
+    const id = this.table.issue(handler, replyKind, this.batchStartUs);
     if (id < 0) handler.failed(this, 'refused');
-    this.watch.attend(this);
+    this.monitor.activate(this);
     return id;
   }
 
@@ -441,21 +443,23 @@ export class Peer implements ConnectionOwner, WatchedLink {
     return us;
   }
 
-  /** For the watch. */
-  look(nowUs: number): boolean {
+  /** Called by `LinkMonitor` to time out requests and check the link's health. */
+  check(nowUs: number): boolean {
     const { table } = this;
-    const waitingSinceUs = Math.max(table.oldestStartUs(), this.watch.wentOnUs);
-    // Only those that wait now. What is asked again in this turn has the time of its turn's first request, which may be long ago.
+    const waitingSinceUs = Math.max(table.oldestStartUs(), this.monitor.resumedUs);
+    // Bound the loop by the current count: a handler may retry, and the retry inherits its batch's start time, which
+    // may already be past the timeout.
     for (let left = table.count; left > 0 && nowUs - table.oldestStartUs() >= this.timeoutUs; left--) {
       const handler = table.takeOldest();
       this.gets.record(this.timeoutUs, nowUs);
       handler?.failed(this, 'timeout');
     }
     this.connection?.check(nowUs, waitingSinceUs);
-    if (this.ready !== undefined) this.redial.stood((nowUs - this.readyUs) / 1000);
+    if (this.ready !== undefined) this.redial.recordUptime((nowUs - this.readyUs) / 1000);
     const awayMs = this.reachability.forMs;
     const { identity, ready } = this;
-    if (identity && ready && this.reachability.trialEnds(ready.receivedUs)) this.returned(identity, awayMs);
+    if (identity && ready && this.reachability.tryEndProbation(ready.receivedUs))
+      this.becameReachable(identity, awayMs);
     return this.isDueSoon(nowUs);
   }
 
@@ -463,17 +467,17 @@ export class Peer implements ConnectionOwner, WatchedLink {
     const { connection } = this;
     if (connection === undefined) return false;
     const isNew = nowUs - this.readyUs <= RECONNECT_DELAY_MAX_MS * 1000;
-    return isNew || this.table.count > 0 || connection.awaits || this.reachability.onTrial;
+    return isNew || this.table.count > 0 || connection.isWaiting || this.reachability.onProbation;
   }
 
-  private returned({ nodeId, actor, version }: PeerIdentity, awayMs: number): void {
+  private becameReachable({ nodeId, actor, version }: PeerIdentity, awayMs: number): void {
     this.world.log.info({ peer: this.addressText(), node: nodeId, actor, version, awayMs }, 'the peer is reachable');
     for (const callback of this.reachableCallbacks) callback(true);
   }
 
   private lost(wasReachable: boolean): void {
     if (this.ready === undefined) return;
-    this.lastHeardUs = this.ready.receivedUs;
+    this.lastReceivedUs = this.ready.receivedUs;
     this.ready = undefined;
     const { table } = this;
     this.table = new RequestTable(FIRST_REQUEST_ID);
@@ -483,16 +487,16 @@ export class Peer implements ConnectionOwner, WatchedLink {
     }
   }
 
-  /** Logs each change of the view, and each new reason that only the operator can remove. */
-  private report(reason: string, misfit: boolean): void {
+  /** Warns on each reachability change and each new configuration mismatch. */
+  private report(reason: string, isMismatch: boolean): void {
     const { reachability } = this;
     const reachableMs = reachability.reachable ? reachability.forMs : undefined;
     const peer = this.addressText();
-    const fields = { peer, node: this.id, reason, reachableMs, silentMs: this.heardMsAgo() };
-    const isNews = reachability.linkLost(reason) || (misfit && reason !== this.loggedMisfit);
-    if (misfit) this.loggedMisfit = reason;
-    const refused = misfit ? audit(this.id, peer, LINK_REFUSED) : undefined;
-    if (isNews) this.world.log.warn({ ...refused, ...fields }, 'the peer is not reachable');
+    const fields = { peer, node: this.id, reason, reachableMs, silentMs: this.silenceMs() };
+    const shouldWarn = reachability.linkLost(reason) || (isMismatch && reason !== this.loggedMismatch);
+    if (isMismatch) this.loggedMismatch = reason;
+    const refused = isMismatch ? audit(this.id, peer, LINK_REFUSED) : undefined;
+    if (shouldWarn) this.world.log.warn({ ...refused, ...fields }, 'the peer is not reachable');
     else this.world.log.debug(fields, 'the peer is still not reachable');
   }
 

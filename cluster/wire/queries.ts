@@ -1,14 +1,14 @@
-/** What one node can ask another about itself: a QUERY whose first byte is the kind, and a FORWARD_REPLY to it. */
+/** Node-to-node queries. A query is a QUERY frame whose first byte is its kind, and the response is a FORWARD_REPLY. */
 import type { NodeId } from '../ring/ring.js';
 
-/** The first byte of a question. Append-only: a number is never given another meaning. Retired: 11 and 24. */
+/** The first byte of a query. Codes are never reused. 11 and 24 are retired. */
 export const QUERY_KIND = {
   countKeys: 1,
   treeNodes: 2,
   leafKeys: 3,
   reap: 4,
   nodeState: 5,
-  strain: 6,
+  load: 6,
   pull: 7,
   stamp: 8,
   gossip: 9,
@@ -27,7 +27,7 @@ export const QUERY_KIND = {
   sameVersions: 23,
   expired: 25,
   users: 26,
-  leads: 27,
+  leaders: 27,
   relay: 28,
   onBehalf: 29,
   following: 30,
@@ -43,24 +43,24 @@ export const QUERY_KIND = {
 } as const;
 
 /**
- * Answers one kind of question. `body` is what follows the kind, and is only good during the call. `answer` takes the
- * reply, now or later, once; an empty reply says that the question could not be answered. `address` is where `from` asks from, where that is known.
+ * Handles one kind of query. `body` excludes the kind byte and is valid only during the call. Call `respond` once, now
+ * or later; an empty response signals failure. `address` is the sender's network address, if known.
  */
-export type AnswerQuery = (from: NodeId, body: Buffer, answer: (reply: Buffer) => void, address?: string) => void;
+export type QueryResponder = (from: NodeId, body: Buffer, respond: (reply: Buffer) => void, address?: string) => void;
 
-/** The questions that this node answers. */
+/** The registry of this node's query handlers. */
 export class Queries {
-  readonly #byKind = new Map<number, AnswerQuery>();
+  readonly #byKind = new Map<number, QueryResponder>();
 
-  /** From now on questions of `kind` go to `answerQuery`. */
-  on(kind: number, answerQuery: AnswerQuery): void {
-    this.#byKind.set(kind, answerQuery);
+  /** Registers the handler for `kind`. */
+  on(kind: number, responder: QueryResponder): void {
+    this.#byKind.set(kind, responder);
   }
 
-  /** Answers a question from a peer. One of a kind that is not known gets an empty answer. */
-  answer(from: NodeId, question: Buffer, answer: (reply: Buffer) => void, address?: string): void {
-    const answerQuery = question.length === 0 ? undefined : this.#byKind.get(question.readUInt8(0));
-    if (answerQuery === undefined) answer(Buffer.alloc(0));
-    else answerQuery(from, question.subarray(1), answer, address);
+  /** Dispatches a peer's query. An unknown kind gets an empty response. */
+  dispatch(from: NodeId, query: Buffer, respond: (reply: Buffer) => void, address?: string): void {
+    const responder = query.length === 0 ? undefined : this.#byKind.get(query.readUInt8(0));
+    if (responder === undefined) respond(Buffer.alloc(0));
+    else responder(from, query.subarray(1), respond, address);
   }
 }

@@ -1,37 +1,30 @@
 /**
- * This node's judgement of one peer: whether it can be reached, since when, and why not. Pure except for the clock. It
- * is told what happens to links, and returns whether the judgement changes.
+ * Tracks whether one peer is reachable, since when, and if not, why. Each method takes a link event and returns whether
+ * reachability changed. Depends only on the clock.
  *
  * ```
- *              a link stands
- *   +------+ ------------------------------> +-----------+
- *   | away |                                 | reachable |
- *   +------+ <------------------------------ +-----------+
- *    |    ^      the link is lost: at once          ^
- *    |    |                                         |
- *    |    +-- lost: nothing changes --+             | stood for TRIAL_MS
- *    v                                |             |
- *   a link stands,                 +-------+        |
- *   the last was not steady -----> | trial | -------+
- *                                  +-------+
+ *   away (down)        -- link up ---------------------------> reachable
+ *   away               -- link up, last link was unstable ---> trial (probation)
+ *   trial              -- link lasts PROBATION_MS -----------> reachable
+ *   trial, reachable   -- link lost -------------------------> away
  * ```
  *
- * A link that has lasted for STEADY_MS is steady. So a peer that was restarted, or cut off once, counts as back with
- * its first link. One whose link comes and goes stays away until a link lasts.
+ * A link is stable once it has lasted `STABLE_MS`. A peer that restarted or was disconnected once is therefore
+ * reachable as soon as it reconnects, while a flapping peer stays down until a link lasts.
  */
 import type { Clock } from '../ports/clock.js';
-import { STEADY_MS, TRIAL_MS } from './limits.js';
+import { PROBATION_MS, STABLE_MS } from './limits.js';
 
 type State = 'away' | 'trial' | 'reachable';
 
-/** The judgement, as operators see it. */
+/** A peer's reachability, as reported to operators. */
 export interface PeerView {
   readonly reachable: boolean;
-  /** Since when, in ms since 1970 by this node's clock. */
+  /** Time of the last change, as Unix time in ms on this node's clock. */
   readonly sinceMs: number;
-  /** For how long, in ms, whatever the wall clock does. */
+  /** Time since the last change, on the monotonic clock. */
   readonly forMs: number;
-  /** How often it has changed since the start of this node. */
+  /** Number of reachability changes since this node started. */
   readonly changes: number;
   /** Why the peer can't be reached; '' if it can. */
   readonly reason: string;
@@ -43,12 +36,12 @@ export class Reachability implements PeerView {
   reason = 'not reached yet';
   private readonly clock: Clock;
   private state: State = 'away';
-  /** Since when the present judgement stands, in monotonic µs. */
+  /** Monotonic time of the last reachability change. */
   private sinceUs: number;
-  /** When the present or last link was established. */
+  /** When the latest link was established. */
   private linkSinceUs = 0;
-  /** True at first: a peer's first link needs no trial. */
-  private lastWasSteady = true;
+  /** Initially true, so a peer's first link skips probation. */
+  private lastWasStable = true;
   private isFirst = true;
 
   constructor(clock: Clock) {
@@ -62,35 +55,30 @@ export class Reachability implements PeerView {
     return this.state === 'reachable';
   }
 
-  /** Whether the present link is on trial. */
-  get onTrial(): boolean {
+  get onProbation(): boolean {
     return this.state === 'trial';
   }
 
-  /** How long the present judgement has stood, in ms. */
   get forMs(): number {
     return Math.round((this.clock.monotonicUs() - this.sinceUs) / 1000);
   }
 
   /**
-   * A link stands and its handshake is done. `isNewLife`: the peer was restarted since the last link. Returns whether
-   * this changes the judgement.
+   * Call when a handshake completes. A peer with a new incarnation skips probation. Returns whether reachability
+   * changed.
    */
-  linkStands(isNewLife: boolean): boolean {
+  linkEstablished(isNewIncarnation: boolean): boolean {
     this.linkSinceUs = this.clock.monotonicUs();
-    if (!this.lastWasSteady && !isNewLife) {
+    if (!this.lastWasStable && !isNewIncarnation) {
       this.state = 'trial';
       return false;
     }
     return this.change('reachable', '');
   }
 
-  /**
-   * The link was lost, or could not be established. Returns whether this changes the judgement, which happens once for
-   * each absence.
-   */
+  /** Call when a link is lost or a dial fails. Returns whether reachability changed, which happens once per outage. */
   linkLost(reason: string): boolean {
-    if (this.state !== 'away') this.lastWasSteady = this.stoodForMs() >= STEADY_MS;
+    if (this.state !== 'away') this.lastWasStable = this.linkAgeMs() >= STABLE_MS;
     if (this.state === 'reachable' || this.isFirst) return this.change('away', reason);
     this.state = 'away';
     this.reason = reason;
@@ -98,16 +86,15 @@ export class Reachability implements PeerView {
   }
 
   /**
-   * Called from time to time. `heardUs`: when the last bytes arrived on the link. Returns whether a trial has ended
-   * well, which changes the judgement. For that the link must have lasted, and the peer must have sent something after
-   * the handshake.
+   * Call periodically with the time data last arrived. Ends probation and returns true if the link has lasted long
+   * enough and the peer has sent data since the handshake.
    */
-  trialEnds(heardUs: number): boolean {
-    if (this.state !== 'trial' || this.stoodForMs() < TRIAL_MS || heardUs <= this.linkSinceUs) return false;
+  tryEndProbation(receivedUs: number): boolean {
+    if (this.state !== 'trial' || this.linkAgeMs() < PROBATION_MS || receivedUs <= this.linkSinceUs) return false;
     return this.change('reachable', '');
   }
 
-  private stoodForMs(): number {
+  private linkAgeMs(): number {
     return (this.clock.monotonicUs() - this.linkSinceUs) / 1000;
   }
 

@@ -2,7 +2,7 @@ import type { Timer } from '../ports/timers.js';
 import type { World } from '../ports/world.js';
 import { RECONNECT_DELAY_MAX_MS, RECONNECT_DELAY_MIN_MS } from './limits.js';
 
-/** Dials a lost link again. Each attempt waits twice as long as the one before, up to a limit. */
+/** Reconnects a lost link with capped exponential backoff. */
 export class Redial {
   readonly #world: Pick<World, 'timers' | 'random'>;
   readonly #dial: () => void;
@@ -14,25 +14,25 @@ export class Redial {
     this.#dial = dial;
   }
 
-  /** The link was lost, or could not be established. */
-  later(): void {
+  /** Schedules the next attempt after a lost link or failed dial. */
+  schedule(): void {
     const delayMs = this.#delayMs;
     this.#delayMs = Math.min(delayMs * 2, RECONNECT_DELAY_MAX_MS);
     // Half of the delay is random, so that the peers of a returning node do not all dial at once.
     const jitteredMs = delayMs / 2 + this.#world.random.below(Math.ceil(delayMs / 2) + 1);
-    this.#waiting = this.#world.timers.after(jitteredMs, () => this.#go());
+    this.#waiting = this.#world.timers.after(jitteredMs, () => this.#fire());
   }
 
-  /** The peer is known to be up. If the next attempt only waits for its time, it dials now. */
-  soon(): void {
+  /** Dials now if an attempt is scheduled. Call when the peer is known to be up. */
+  skipDelay(): void {
     if (this.#waiting === undefined) return;
     this.#waiting.stop();
-    this.#go();
+    this.#fire();
   }
 
-  /** A link has lasted for `stoodMs`. If that was long enough, the next attempt will come quickly. */
-  stood(stoodMs: number): void {
-    if (stoodMs >= RECONNECT_DELAY_MAX_MS) this.#delayMs = RECONNECT_DELAY_MIN_MS;
+  /** Resets the backoff once a link has stayed up long enough. */
+  recordUptime(uptimeMs: number): void {
+    if (uptimeMs >= RECONNECT_DELAY_MAX_MS) this.#delayMs = RECONNECT_DELAY_MIN_MS;
   }
 
   stop(): void {
@@ -40,7 +40,7 @@ export class Redial {
     this.#waiting = undefined;
   }
 
-  #go(): void {
+  #fire(): void {
     this.#waiting = undefined;
     this.#dial();
   }

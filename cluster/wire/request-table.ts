@@ -1,6 +1,5 @@
 /**
- * HOT PATH. The unanswered requests of one link, in a ring that is indexed by request id. It needs no object for each
- * request.
+ * HOT PATH. The in-flight requests of one link, in a ring buffer indexed by request id. Allocates nothing per request.
  *
  * ```
  *   ids     1, 2, 3, … one after the other, wrapping at 2^32
@@ -18,7 +17,7 @@ export class RequestTable<Handler> {
   private mask = OUTSTANDING_INITIAL - 1;
   private oldest: number;
   private next: number;
-  /** How many requests were ever issued. It tells a late reply from an id that was never used. */
+  /** Total requests issued, used to distinguish a late reply from an id that was never used. */
   private issued = 0;
   private waiting = 0;
 
@@ -27,16 +26,16 @@ export class RequestTable<Handler> {
     this.next = firstId;
   }
 
-  /** How many requests wait. */
+  /** Number of in-flight requests. */
   get count(): number {
     return this.waiting;
   }
 
-  hasRoomFor(count: number): boolean {
+  hasCapacityFor(count: number): boolean {
     return this.window() + count <= OUTSTANDING_MAX;
   }
 
-  /** Issues the next id. -1: the table is full. `replyKind`: the kind of message that must answer. */
+  /** Registers a request that expects a reply of `replyKind`. Returns its id, or -1 if the table is full. */
   issue(handler: Handler, replyKind: number, startUs: number): number {
     if (this.window() > this.mask && !this.grow()) return -1;
     const id = this.next;
@@ -56,8 +55,8 @@ export class RequestTable<Handler> {
   }
 
   /**
-   * Ends a request with a reply of `kind` (0: fits any request), and returns its handler. Undefined if no request with
-   * this id waits for such a reply; see `replyFault`.
+   * Completes a request and returns its handler. `kind` 0 matches any request. Returns undefined if no request with
+   * this id awaits that kind of reply (see `replyError`).
    */
   take(id: number, kind: number): Handler | undefined {
     const slot = id & this.mask;
@@ -69,8 +68,8 @@ export class RequestTable<Handler> {
     return handler;
   }
 
-  /** Why a reply without a handler breaks the protocol. Undefined: its request has timed out. */
-  replyFault(id: number, kind: number): string | undefined {
+  /** Returns the protocol error for a reply that has no handler, or undefined if its request merely timed out. */
+  replyError(id: number, kind: number): string | undefined {
     if ((id - this.oldest) >>> 0 < this.window()) {
       const awaited = this.handlers[id & this.mask] !== undefined;
       return awaited ? `${messageName(kind)} does not answer request ${id}` : `request ${id} is answered twice`;

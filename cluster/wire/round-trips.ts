@@ -1,9 +1,8 @@
 /**
- * HOT PATH. Remembers recent round trips: their usual time, and their p99. The p99 uses four buckets for each power of
- * two µs, in two windows: the present one and the previous one. So a slow spell is forgotten after two windows, which
- * are short if there is little to do. Requests that wait together for a stopped peer count once in the p99. The p99
- * tells how long to wait for a peer; otherwise a peer that stops now and then would get more time for each request that
- * it lets wait.
+ * HOT PATH. Tracks the average and p99 of recent round-trip times. The p99 comes from a histogram with four buckets per
+ * power of two µs, over the current and previous window, so a slow period ages out after two windows. Requests delayed
+ * by the same stall count once: the p99 determines how long to wait for a peer, and a peer that stalls would otherwise
+ * earn more time with each request it delays.
  */
 
 /** A window ends after this many samples; or after a second, if there are enough for a p99; or after ten seconds. */
@@ -14,13 +13,13 @@ const WINDOW_US_MAX = 10_000_000;
 const BUCKETS = 32 * 4;
 /** The p99 is computed again after this many samples. */
 const REFRESH = 64;
-/** Assumed before anything was measured. */
+/** The initial p99 estimate. */
 const GUESS_US = 10_000;
 const US_MAX = 2 ** 31 - 1;
-/** The least weight of the newest sample in the average. */
-const SHARE_MIN = 1 / 8;
+/** Minimum weight of the newest sample in the moving average. */
+const WEIGHT_MIN = 1 / 8;
 /** A sample that comes this long after the previous one replaces all earlier ones. */
-const FORGET_US = 250_000;
+const DECAY_US = 250_000;
 
 export class RoundTrips {
   private counts = new Uint32Array(BUCKETS);
@@ -37,12 +36,12 @@ export class RoundTrips {
 
   /** Records a duration in whole µs that ended at `nowUs` (monotonic). */
   record(us: number, nowUs: number): void {
-    const share = Math.min(Math.max((nowUs - this.sampledUs) / FORGET_US, SHARE_MIN), 1);
-    this.average += (Math.min(Math.max(us, 0), US_MAX) - this.average) * share;
+    const weight = Math.min(Math.max((nowUs - this.sampledUs) / DECAY_US, WEIGHT_MIN), 1);
+    this.average += (Math.min(Math.max(us, 0), US_MAX) - this.average) * weight;
     this.sampledUs = nowUs;
     this.sinceRefresh += 1;
-    if (this.isOver(nowUs)) this.turn(nowUs);
-    // A sample that was under way when a slow one ended has waited for the same cause.
+    if (this.isWindowOver(nowUs)) this.rotate(nowUs);
+    // Skip a slow sample that overlaps the previous slow one, since both had the same cause.
     if (us <= this.p99 || nowUs - us >= this.slowEndUs) {
       if (us > this.p99) this.slowEndUs = nowUs;
       const bucket = bucketOf(us);
@@ -52,26 +51,23 @@ export class RoundTrips {
     if (this.sinceRefresh >= REFRESH || this.total + this.totalBefore < REFRESH) this.refresh();
   }
 
-  /**
-   * The usual recent time in µs: a moving average. The newest sample weighs more if the others are older. 0 before the
-   * first.
-   */
+  /** Returns the time-weighted moving average, or 0 before the first sample. */
   recentUs(): number {
     return this.average;
   }
 
-  /** The time in µs within which about 99 of 100 recent round trips ended. At most a quarter too high. */
+  /** Returns the p99 of recent round trips, overestimated by at most 25%. */
   p99Us(): number {
     return this.p99;
   }
 
-  private isOver(nowUs: number): boolean {
+  private isWindowOver(nowUs: number): boolean {
     const ageUs = nowUs - this.beganUs;
     if (ageUs < WINDOW_US) return this.total >= WINDOW_SAMPLES_MAX;
     return this.total >= WINDOW_SAMPLES_ENOUGH || ageUs >= WINDOW_US_MAX;
   }
 
-  private turn(nowUs: number): void {
+  private rotate(nowUs: number): void {
     const isLongAgo = nowUs - this.beganUs >= 2 * WINDOW_US_MAX;
     const { counts } = this;
     this.counts = this.countsBefore.fill(0);
@@ -95,9 +91,9 @@ export class RoundTrips {
 }
 
 function bucketOf(us: number): number {
-  const whole = Math.min(Math.max(Math.trunc(us), 4), US_MAX);
-  const power = 31 - Math.clz32(whole);
-  return power * 4 + ((whole >>> (power - 2)) & 3);
+  const clamped = Math.min(Math.max(Math.trunc(us), 4), US_MAX);
+  const power = 31 - Math.clz32(clamped);
+  return power * 4 + ((clamped >>> (power - 2)) & 3);
 }
 
 function bucketEndUs(bucket: number): number {

@@ -1,13 +1,13 @@
-/** Addresses and objects among the fields of a message. An address is `db u8 | slot u16 | length u32 | key`. */
+/** Codecs for addresses and objects in messages. An address is `db u8 | slot u16 | length u32 | key`. */
 
 import { type FieldReader, type FieldWriter, MalformedFields } from '../bytes/byte-fields.js';
 import { type Codec, fieldsOf, maybe, TEXT, U8, U16 } from '../bytes/codecs.js';
-import { Address, type KeyMark } from '../ring/address.js';
+import { Address, type KeyCursor } from '../ring/address.js';
 import type { Partition, Slot } from '../ring/slots.js';
 import { partitionOf, SLOT_COUNT, slotsOf } from '../ring/slots.js';
-import { type ObjectBytes, objectFault } from '../versioning/codec.js';
+import { type ObjectBytes, objectError } from '../versioning/codec.js';
 import { decodeSeen, encodeSeen } from '../versioning/collection.js';
-import { objectAlone } from '../versioning/encoded.js';
+import { withoutTrailer } from '../versioning/encoded.js';
 import type { VersionVector } from '../versioning/object.js';
 
 export function writeAddress(
@@ -25,13 +25,13 @@ export function readAddress(reader: FieldReader, partitionCount: number): Addres
 }
 
 export function checked<T extends Buffer | undefined>(object: T): T {
-  const fault = object && objectFault(object);
-  if (fault !== undefined) throw new MalformedFields(`an object is malformed: ${fault}`);
+  const error = object && objectError(object);
+  if (error !== undefined) throw new MalformedFields(`an object is malformed: ${error}`);
   return object;
 }
 
 export const OBJECT: Codec<ObjectBytes> = {
-  write: (to, object) => to.bytes(objectAlone(object)),
+  write: (to, object) => to.bytes(withoutTrailer(object)),
   read: (from) => checked(from.bytes()),
 };
 export const CLOCK: Codec<VersionVector> = {
@@ -39,8 +39,8 @@ export const CLOCK: Codec<VersionVector> = {
   read: (from) => decodeSeen(from.bytes()),
 };
 export const PARTITION = U16 as Codec<Partition>;
-/** Where a scan of a partition resumes, if anywhere. */
-export const MARK = maybe(fieldsOf<KeyMark>({ db: U8, key: TEXT }));
+/** The optional resume cursor of a partition scan. */
+export const SCAN_CURSOR = maybe(fieldsOf<KeyCursor>({ db: U8, key: TEXT }));
 
 export function addressIn(partitionCount: number): Codec<Address> {
   return {
@@ -49,7 +49,7 @@ export function addressIn(partitionCount: number): Codec<Address> {
   };
 }
 
-/** For messages with addresses, whose codecs depend on the number of partitions. Builds them again only if that differs. */
+/** Memoizes codecs that contain addresses, rebuilding them only when the partition count changes. */
 export function withAddresses<T>(build: (address: Codec<Address>) => T): (partitionCount: number) => T {
   let last: { partitionCount: number; built: T } | undefined;
   return (partitionCount) => {

@@ -1,5 +1,5 @@
 /**
- * HOT PATH. PUT_TOGETHER: the objects of several keys, which their replica writes in one step.
+ * HOT PATH. The PUT_TOGETHER message: several keys' objects, which a replica writes in one step.
  *
  * ```
  *   0        20           21
@@ -10,25 +10,26 @@
  *   row  | partition u16 | db u8 | key bytes u32 | object bytes u32 | key | object |
  * ```
  *
- * The highest bit of the durability says that the store may get some rows without the others, the next one that they are written as their lead.
+ * In the durability byte, bit 7 allows a non-atomic write to the store, and bit 6 means that the sender writes as the
+ * keys' leader.
  */
 
 import { readU16, readU32, writeU16, writeU32 } from '../bytes/words.js';
 import { Address } from '../ring/address.js';
 import type { NodeId } from '../ring/ring.js';
 import type { Partition } from '../ring/slots.js';
-import { objectFault } from '../versioning/codec.js';
+import { objectError } from '../versioning/codec.js';
 import type { RowGroup } from '../versioning/row-group.js';
 import { appendHeader } from './frames.js';
-import { AS_LEAD, DURABILITY_MAX } from './limits.js';
-import { addressFault, type KeysExpected, PUT_TOGETHER, TARGET_BYTES, writeKey } from './messages.js';
+import { AS_LEADER, DURABILITY_MAX } from './limits.js';
+import { addressError, type KeyPrefetcher, PUT_TOGETHER, TARGET_BYTES, writeKey } from './messages.js';
 import type { OutBuffer } from './out-buffer.js';
 
 const HEADER_BYTES = TARGET_BYTES + 1;
 const ROW_FIELDS_BYTES = 11;
-const NOT_WHOLE = 0x80;
+const NOT_ATOMIC = 0x80;
 
-/** The length of the body. */
+/** Returns the length of a PUT_TOGETHER body. */
 export function rowGroupBytes({ addresses, objects }: RowGroup): number {
   let bytes = HEADER_BYTES + ROW_FIELDS_BYTES * addresses.length;
   for (const { key } of addresses) bytes += key.length;
@@ -36,12 +37,12 @@ export function rowGroupBytes({ addresses, objects }: RowGroup): number {
   return bytes;
 }
 
-/** Appends a PUT_TOGETHER. `target`: for whom the listener stands in; undefined: nobody. */
+/** Appends a PUT_TOGETHER. If `target` is set, the receiver is a fallback for that node. */
 export function appendPutTogether(
   out: OutBuffer,
   requestId: number,
   target: NodeId | undefined,
-  { addresses, objects, isWhole }: RowGroup,
+  { addresses, objects, isAtomic }: RowGroup,
   bodyBytes: number,
   durability: number,
 ): void {
@@ -49,7 +50,7 @@ export function appendPutTogether(
   const { bytes } = out;
   if (target === undefined) bytes.fill(0, at, at + TARGET_BYTES);
   else bytes.write(target, at, TARGET_BYTES, 'hex');
-  bytes[at + TARGET_BYTES] = isWhole ? durability : durability | NOT_WHOLE;
+  bytes[at + TARGET_BYTES] = isAtomic ? durability : durability | NOT_ATOMIC;
   at += HEADER_BYTES;
   for (let i = 0; i < addresses.length; i++) {
     const { partition, db, key } = addresses[i];
@@ -65,8 +66,8 @@ export function appendPutTogether(
   }
 }
 
-/** Tells `keys` the keys of a PUT_TOGETHER with the body `bytes[start .. end)`, which may be invalid. */
-export function expectRowKeys(keys: KeysExpected, bytes: Buffer, start: number, end: number): void {
+/** Passes the keys in the unvalidated PUT_TOGETHER body `bytes[start .. end)` to the prefetcher. */
+export function expectRowKeys(keys: KeyPrefetcher, bytes: Buffer, start: number, end: number): void {
   for (let at = start + HEADER_BYTES; at + ROW_FIELDS_BYTES <= end; ) {
     const keyAt = at + ROW_FIELDS_BYTES;
     const keyEnd = keyAt + readU32(bytes, at + 3);
@@ -78,40 +79,40 @@ export function expectRowKeys(keys: KeysExpected, bytes: Buffer, start: number, 
 
 /** The fields of a PUT_TOGETHER. */
 export class RowGroupFields implements RowGroup {
-  /** Undefined: the listener stands in for nobody. */
+  /** The node for which the receiver is a fallback, if any. */
   target: NodeId | undefined;
   durability = 0;
-  isAsLead = false;
+  isFromLeader = false;
   addresses: Address[] = [];
   objects: Buffer[] = [];
-  isWhole = true;
+  isAtomic = true;
 
   /** Reads the body in `bytes[start .. end)`. `objects` become slices of it. */
   read(bytes: Buffer, start: number, end: number, partitionCount: number): string | undefined {
     this.addresses = [];
     this.objects = [];
     if (end - start <= HEADER_BYTES) return 'PUT_TOGETHER is cut off';
-    let isForNobody = true;
-    for (let at = start; at < start + TARGET_BYTES; at++) isForNobody &&= bytes[at] === 0;
-    this.target = isForNobody ? undefined : (bytes.toString('hex', start, start + TARGET_BYTES) as NodeId);
-    this.isWhole = (bytes[start + TARGET_BYTES] & NOT_WHOLE) === 0;
-    this.durability = bytes[start + TARGET_BYTES] & ~NOT_WHOLE & ~AS_LEAD;
-    this.isAsLead = (bytes[start + TARGET_BYTES] & AS_LEAD) !== 0;
+    let hasNoTarget = true;
+    for (let at = start; at < start + TARGET_BYTES; at++) hasNoTarget &&= bytes[at] === 0;
+    this.target = hasNoTarget ? undefined : (bytes.toString('hex', start, start + TARGET_BYTES) as NodeId);
+    this.isAtomic = (bytes[start + TARGET_BYTES] & NOT_ATOMIC) === 0;
+    this.durability = bytes[start + TARGET_BYTES] & ~NOT_ATOMIC & ~AS_LEADER;
+    this.isFromLeader = (bytes[start + TARGET_BYTES] & AS_LEADER) !== 0;
     if (this.durability > DURABILITY_MAX) return `durability ${this.durability} is not known`;
     for (let at = start + HEADER_BYTES; at < end; ) {
       if (end - at < ROW_FIELDS_BYTES) return 'a row is cut off';
       const partition = readU16(bytes, at);
       const db = bytes[at + 2];
       const keyBytes = readU32(bytes, at + 3);
-      const fault = addressFault(partition, partitionCount, db, keyBytes);
-      if (fault !== undefined) return fault;
+      const error = addressError(partition, partitionCount, db, keyBytes);
+      if (error !== undefined) return error;
       const keyAt = at + ROW_FIELDS_BYTES;
       const objectAt = keyAt + keyBytes;
       const next = objectAt + readU32(bytes, at + 7);
       if (next > end) return 'a row is cut off';
       const object = bytes.subarray(objectAt, next);
-      const damage = objectFault(object);
-      if (damage !== undefined) return damage;
+      const invalid = objectError(object);
+      if (invalid !== undefined) return invalid;
       this.addresses.push(new Address(partition as Partition, db, bytes.toString('latin1', keyAt, objectAt)));
       this.objects.push(object);
       at = next;

@@ -1,9 +1,9 @@
 /**
- * Questions to a node at an address, whose id is not known: a seed. It is dialled once. Who answers must prove to know the
- * secret, and tells who it is.
+ * A one-off connection for querying a seed, a node known only by address. The handshake authenticates the seed and
+ * reveals its id.
  *
- * A listener keeps one link from each node: dialling a node that this one has a `Peer` for breaks that peer's link, so a known
- * node is asked through its `Peer`.
+ * A listener keeps one link per node, so dialling a known node this way would break its existing link. Query known
+ * nodes through their `Peer`.
  */
 import { audit } from '../ports/log.js';
 import type { Timer } from '../ports/timers.js';
@@ -12,48 +12,53 @@ import type { World } from '../ports/world.js';
 import { FRAME_HEADER_BYTES } from './frames.js';
 import type { PeerIdentity } from './handshake.js';
 import { TICK_MAX_MS } from './limits.js';
-import { appendWhole, DECLINED, FIRST_REQUEST_ID, FORWARD_REPLY, messageName, QUERY } from './messages.js';
+import { appendFrame, DECLINED, FIRST_REQUEST_ID, FORWARD_REPLY, messageName, QUERY } from './messages.js';
 import { type ConnectionOwner, PeerConnection } from './peer-connection.js';
-import { LINK_REFUSED, type QuietLog } from './quiet-log.js';
+import { LINK_REFUSED, type RateLimitedLog } from './rate-limited-log.js';
 import { RequestTable } from './request-table.js';
 import type { WireOptions } from './wire-options.js';
 
-/** Why a question has no answer; see `ReplyHandler.failed`. */
-type SeedFault = 'unreachable' | 'timeout' | 'refused';
-type SeedAnswer = (answer: Buffer | SeedFault) => void;
+/** The reason a query failed (see `ReplyHandler.failed`). */
+type SeedError = 'unreachable' | 'timeout' | 'refused';
+type SeedCallback = (callback: Buffer | SeedError) => void;
 
 export class SeedPeer implements ConnectionOwner {
   readonly address: PeerAddress;
   readonly #world: World;
   readonly #options: WireOptions;
-  readonly #quietLog: QuietLog | undefined;
+  readonly #limitedLog: RateLimitedLog | undefined;
   readonly #connection: PeerConnection;
-  readonly #table = new RequestTable<SeedAnswer>(FIRST_REQUEST_ID);
+  readonly #table = new RequestTable<SeedCallback>(FIRST_REQUEST_ID);
   readonly #ticks: Timer;
-  #settled: (fault: string | undefined) => void = () => undefined;
+  #onDialled: (error: string | undefined) => void = () => undefined;
   #identity: PeerIdentity | undefined;
-  #end: Timer | undefined;
+  #closeTimer: Timer | undefined;
 
   /**
-   * The seed once its handshake is done, or why there is no link to it. `quietLog` takes refusals. `lastsMs`: the link is closed after
-   * so long, whatever has come of it. Never rejects.
+   * Resolves to the connected seed or an error message, and never rejects. Refusals are logged to `limitedLog`. If
+   * `lifetimeMs` is given, the link is closed unconditionally after that time.
    */
   static dial(
     world: World,
     options: WireOptions,
     address: PeerAddress,
-    quietLog: QuietLog | undefined,
-    lastsMs?: number,
+    limitedLog: RateLimitedLog | undefined,
+    lifetimeMs?: number,
   ): Promise<SeedPeer | string> {
     return new Promise((resolve) => {
-      const seed = new SeedPeer(world, options, address, quietLog);
-      seed.#settled = (fault) => resolve(fault ?? seed);
-      if (lastsMs !== undefined) seed.#end = world.timers.after(lastsMs, () => seed.close());
+      const seed = new SeedPeer(world, options, address, limitedLog);
+      seed.#onDialled = (error) => resolve(error ?? seed);
+      if (lifetimeMs !== undefined) seed.#closeTimer = world.timers.after(lifetimeMs, () => seed.close());
     });
   }
 
-  private constructor(world: World, options: WireOptions, address: PeerAddress, quietLog: QuietLog | undefined) {
-    this.#quietLog = quietLog;
+  private constructor(
+    world: World,
+    options: WireOptions,
+    address: PeerAddress,
+    limitedLog: RateLimitedLog | undefined,
+  ) {
+    this.#limitedLog = limitedLog;
     this.#world = world;
     this.#options = options;
     this.address = address;
@@ -61,21 +66,24 @@ export class SeedPeer implements ConnectionOwner {
     this.#connection = new PeerConnection(world, options, undefined, address, this);
   }
 
-  /** What the other side has proved to be. */
+  /** The seed's authenticated identity. */
   get identity(): PeerIdentity {
     if (this.#identity === undefined) throw new Error('a seed has no identity before its handshake');
     return this.#identity;
   }
 
-  /** The answer to a question of a `QUERY_KIND` (a copy), or why there is none. `body` is copied. */
-  ask(kind: number, body: Buffer): Promise<Buffer | SeedFault> {
+  /**
+   * Sends a query of the given `QUERY_KIND`. Resolves to a copy of the response, or to the failure reason. `body` is
+   * copied.
+   */
+  query(kind: number, body: Buffer): Promise<Buffer | SeedError> {
     return new Promise((resolve) => {
-      const question = Buffer.concat([Buffer.of(kind), body]);
+      const request = Buffer.concat([Buffer.of(kind), body]);
       if (!this.#connection.ready) {
         resolve('unreachable');
         return;
       }
-      if (question.length + FRAME_HEADER_BYTES > this.#options.frameBytesMax) {
+      if (request.length + FRAME_HEADER_BYTES > this.#options.frameBytesMax) {
         resolve('refused');
         return;
       }
@@ -84,43 +92,40 @@ export class SeedPeer implements ConnectionOwner {
         resolve('refused');
         return;
       }
-      appendWhole(this.#connection.writer.out, QUERY, id, question);
+      appendFrame(this.#connection.writer.out, QUERY, id, request);
       this.#connection.writer.appended();
     });
   }
 
-  /** Closes the link; questions that wait fail. */
+  /** Closes the link and fails pending queries. */
   close(): void {
-    this.#connection.close('stopping', 'the question is answered');
+    this.#connection.close('stopping', 'the seed query is finished');
   }
 
-  /** For the connection. */
   connected(_connection: PeerConnection, identity: PeerIdentity): void {
     this.#identity = identity;
-    this.#settled(undefined);
+    this.#onDialled(undefined);
   }
 
-  /** For the connection. */
   replied(kind: number, requestId: number, bytes: Buffer, start: number, end: number): string | undefined {
-    if (kind !== FORWARD_REPLY && kind !== DECLINED) return `${messageName(kind)} answers no question`;
-    const answer = this.#table.take(requestId, kind === DECLINED ? 0 : kind);
-    if (answer === undefined) return this.#table.replyFault(requestId, kind);
-    answer(kind === DECLINED ? 'refused' : Buffer.from(bytes.subarray(start, end)));
+    if (kind !== FORWARD_REPLY && kind !== DECLINED) return `${messageName(kind)} is not a query response`;
+    const callback = this.#table.take(requestId, kind === DECLINED ? 0 : kind);
+    if (callback === undefined) return this.#table.replyError(requestId, kind);
+    callback(kind === DECLINED ? 'refused' : Buffer.from(bytes.subarray(start, end)));
     return undefined;
   }
 
-  /** For the connection. */
   closed(connection: PeerConnection, reason: string): void {
     this.#ticks.stop();
-    this.#end?.stop();
-    if (connection.misfit) {
+    this.#closeTimer?.stop();
+    if (connection.configMismatch) {
       const from = `${this.address.host}:${this.address.port}`;
       const fields = { ...audit(connection.claimedId, from, LINK_REFUSED), reason };
-      this.#quietLog?.warn(`${from} ${reason}`, fields, 'a seed was refused, or refuses');
+      this.#limitedLog?.warn(`${from} ${reason}`, fields, 'the handshake with a seed was refused');
     }
-    this.#settled(reason);
-    for (let answer = this.#table.takeOldest(); answer !== undefined; answer = this.#table.takeOldest()) {
-      answer('unreachable');
+    this.#onDialled(reason);
+    for (let callback = this.#table.takeOldest(); callback !== undefined; callback = this.#table.takeOldest()) {
+      callback('unreachable');
     }
   }
 

@@ -1,14 +1,14 @@
 /**
- * HOT PATH. Lets all sockets read into the same memory. By default Node allocates 64 KiB for each read of an accepted
- * socket, and gives back the unused part. Short requests are then read into memory that is in no cache, which costs at
- * least a tenth of a request's CPU time. `net.connect` has the option `onread` for this, but servers do not. Short
- * reads are collected, and passed on once all ready sockets have been read (`ports/node-timers.ts`).
+ * HOT PATH. Makes all sockets read into one shared buffer. By default Node allocates 64 KiB for each read on an
+ * accepted socket, so short requests land in memory outside the CPU cache, which costs at least 10% of their CPU time.
+ * `net.connect` avoids this with `onread`, but servers lack that option. Short reads are batched and delivered once all
+ * ready sockets have been read (`ports/node-timers.ts`).
  */
 import net from 'node:net';
 import { BufferView } from '../bytes/buffer-view.js';
 import { afterReads } from '../ports/node-timers.js';
 
-/** libuv also asks for this many bytes at a time. */
+/** Matches libuv's read size. */
 const READ_BYTES = 64 * 1024;
 
 /**
@@ -30,35 +30,35 @@ type Received = (bytes: Buffer) => void;
 const gathered = Buffer.allocUnsafeSlow(READ_BYTES + GATHERED_BYTES);
 const memory = gathered.subarray(0, READ_BYTES);
 const gatheredMemory = gathered.buffer;
-const hearers: (Received | undefined)[] = [];
+const receivers: (Received | undefined)[] = [];
 const ends: number[] = [];
 let count = 0;
-let isHandingOn = false;
+let isDelivering = false;
 
 /** Passes on all collected reads in their order. */
-function handOn(): void {
-  if (isHandingOn || count === 0) return;
-  isHandingOn = true;
+function deliverReads(): void {
+  if (isDelivering || count === 0) return;
+  isDelivering = true;
   for (let i = 0, start = READ_BYTES; i < count; start = ends[i++]) {
-    hearers[i]?.(new BufferView(gatheredMemory, start, ends[i] - start));
-    hearers[i] = undefined;
+    receivers[i]?.(new BufferView(gatheredMemory, start, ends[i] - start));
+    receivers[i] = undefined;
   }
   count = 0;
-  isHandingOn = false;
+  isDelivering = false;
 }
 
-/** `memory` has this many bytes for `received`. */
-function take(received: Received, length: number): void {
+/** Handles `length` bytes just read into `memory`, either batching them or delivering them immediately. */
+function onRead(received: Received, length: number): void {
   const at = count === 0 ? READ_BYTES : ends[count - 1];
   if (length > SHORT_READ_BYTES || at + length > gathered.length) {
-    // Earlier reads may be from the same socket.
-    handOn();
+    // Deliver earlier reads first, since they may be from the same socket.
+    deliverReads();
     received(memory.subarray(0, length));
     return;
   }
-  if (count === 0) afterReads(handOn);
+  if (count === 0) afterReads(deliverReads);
   gathered.copyWithin(at, 0, length);
-  hearers[count] = received;
+  receivers[count] = received;
   ends[count++] = at + length;
 }
 
@@ -66,15 +66,15 @@ function sharedReads(received: Received): net.OnReadOpts {
   return {
     buffer: memory,
     callback: (length) => {
-      take(received, length);
+      onRead(received, length);
       return true;
     },
   };
 }
 
-/** Makes sure that the data of a socket are passed on before its end. */
-function endingInOrder(socket: net.Socket): net.Socket {
-  return socket.on('end', handOn).on('error', handOn).on('close', handOn);
+/** Ensures that batched reads are delivered before the socket's end, error or close is handled. */
+function deliverBeforeEnd(socket: net.Socket): net.Socket {
+  return socket.on('end', deliverReads).on('error', deliverReads).on('close', deliverReads);
 }
 
 /**
@@ -82,12 +82,12 @@ function endingInOrder(socket: net.Socket): net.Socket {
  * call.
  */
 export function connectShared(options: net.TcpNetConnectOpts, received: Received): net.Socket {
-  return endingInOrder(net.connect({ ...options, onread: sharedReads(received) }));
+  return deliverBeforeEnd(net.connect({ ...options, onread: sharedReads(received) }));
 }
 
 /**
- * Returns a socket that replaces `accepted`, which must have been accepted in this turn. From the first `resume` on,
- * data arrive through `received`, not as 'data' events. The bytes are overwritten after that call.
+ * Returns a socket that replaces `accepted`, which must have been accepted in the current tick. After the first
+ * `resume`, data goes to `received` instead of 'data' events, and is valid only during that call.
  */
 export function readingShared(
   accepted: net.Socket,
@@ -106,7 +106,7 @@ export function readingShared(
     onread: sharedReads((bytes) => received(socket, bytes)),
   };
   const socket: net.Socket = new net.Socket(options);
-  return endingInOrder(socket);
+  return deliverBeforeEnd(socket);
 }
 
 /** Takes the handle out of a socket, which can't be used afterwards. */
@@ -116,7 +116,7 @@ function takeHandle(socket: net.Socket & { _handle?: Handle | null }): Handle | 
   handle.readStop();
   handle.reading = false;
   socket._handle = null;
-  // The server must no longer count it.
+  // Remove the old socket from the server's connection count.
   socket.destroy();
   return handle;
 }

@@ -1,14 +1,13 @@
 /**
- * Sends each peer a stamp from time to time (`forward-stamp.ts`). The longer the last stamp is ago, the further two
- * monotonic clocks may have drifted apart, and an idle link carries no stamps. Without this, a delayed operation could
- * seem to be in time.
+ * Periodically sends each peer a stamp (`forward-stamp.ts`). An idle link carries no stamps, so the allowance for clock
+ * drift would keep growing, and a delayed request could appear to be on time.
  */
 import type { Clock } from '../ports/clock.js';
 import type { Timer, Timers } from '../ports/timers.js';
-import { greetWithStamp, type Stamp } from './forward-stamp.js';
+import { type Stamp, sendStamp } from './forward-stamp.js';
 import type { Peer } from './peer.js';
 
-/** Each peer gets one stamp in this time. Clocks drift at most 120 ms apart in it. */
+/** Interval between stamps to each peer. Clocks drift at most 120 ms in this time. */
 const ROUND_MS = 120_000;
 const TICK_MS = 4_000;
 
@@ -18,7 +17,7 @@ export class StampRounds {
   readonly #forwarding: Omit<Stamp, 'sentUs'>;
   /** How many peers are due, including fractions. */
   #due = 0;
-  #turn = 0;
+  #cursor = 0;
   #ticks: Timer | undefined;
 
   constructor(
@@ -44,9 +43,9 @@ export class StampRounds {
     const peers = [...this.#peers.values()];
     this.#due += (peers.length * TICK_MS) / ROUND_MS;
     for (; this.#due >= 1; this.#due--) {
-      this.#turn = (this.#turn + 1) % peers.length;
-      const peer = peers[this.#turn];
-      if (peer?.reachable() === true) greetWithStamp(peer, this.#world.clock, this.#forwarding);
+      this.#cursor = (this.#cursor + 1) % peers.length;
+      const peer = peers[this.#cursor];
+      if (peer?.reachable() === true) sendStamp(peer, this.#world.clock, this.#forwarding);
     }
   }
 }

@@ -3,9 +3,9 @@
  */
 
 export const VERSION_MIN = 11;
-/** 12 has the messages of 11, and allows disk format 9. */
+/** Version 12 has the same messages as 11, and enables disk format 9. */
 export const VERSION_FORMAT_9 = 12;
-/** 13 adds checked batches, receipts, forwarded scripts and prefix claims. */
+/** Version 13 adds checked batches, receipts, forwarded scripts and prefix claims. */
 export const VERSION_MAX = 13;
 
 /** The reason for refusing a peer whose highest version is below `VERSION_MIN`. */

@@ -12,22 +12,25 @@ export interface WireOptions {
   readonly secret: string;
   readonly partitionCount: number;
   readonly nodeId: NodeId;
-  /** The actor under which this node writes now. Asked for at each handshake. */
+  /** Returns this node's current actor. Called for each handshake. */
   readonly actor: () => ActorId;
-  /** The lowest protocol version that is spoken now. Asked for at each handshake. */
+  /** Returns the lowest protocol version currently accepted. Called for each handshake. */
   readonly versionMin: () => number;
-  /** The highest protocol version to speak; one that this node does not speak stands for the nearest that it does. */
+  /** The highest protocol version to offer, clamped to the supported range. */
   readonly versionMax: number;
-  /** A request without a reply fails after this time. It is given up a little earlier. */
+  /** Upper bound on the wait for a reply. Requests actually time out slightly earlier. */
   readonly requestTimeoutMs: number;
-  /** A peer that owes an answer and is silent for so long is away. From `SILENT_MAX_MS` to `PEER_TIMEOUT_MS_MAX`. */
+  /**
+   * A peer counts as down after this much silence with a response outstanding. Ranges from `SILENT_MAX_MS` to
+   * `PEER_TIMEOUT_MS_MAX`.
+   */
   readonly peerTimeoutMs: number;
-  /** For so long deletions are remembered. What was on its way for longer could bring back what was deleted, and is not taken. */
+  /** How long tombstones are kept. Data delayed for longer is rejected, because it could resurrect deleted keys. */
   readonly tombstoneGraceMs: number;
   /** See `frameBytesMax` in limits.ts. */
   readonly frameBytesMax: number;
-  /** What the node tells others in each handshake, and hears from them before anything else. `hear` gives the bytes that follow. */
-  readonly news?: { tell(): Buffer; hear(told: Buffer): Buffer };
+  /** Extra data exchanged in each handshake, before any request. `receive` returns the bytes it did not consume. */
+  readonly extension?: { encode(): Buffer; receive(bytes: Buffer): Buffer };
 }
 
 /** How this node introduces itself in a new handshake. */
@@ -43,21 +46,21 @@ export function partyOf(options: WireOptions): Party {
     actor,
     versionMin,
     versionMax: Math.max(versionMin, Math.min(options.versionMax, VERSION_MAX)),
-    news: newsOf(options),
+    extension: encodeExtension(options),
   };
 }
 
-/** A greeting ends with the node's `peerTimeoutMs`, u16, where that is not the usual one. */
-function newsOf({ news, peerTimeoutMs }: WireOptions): Buffer | undefined {
-  const told = news?.tell();
-  if (peerTimeoutMs === SILENT_MAX_MS) return told;
+/** Encodes the greeting's extra data, followed by `peerTimeoutMs` as a u16 if it is not the default. */
+function encodeExtension({ extension, peerTimeoutMs }: WireOptions): Buffer | undefined {
+  const bytes = extension?.encode();
+  if (peerTimeoutMs === SILENT_MAX_MS) return bytes;
   const timeout = Buffer.alloc(PEER_TIMEOUT_BYTES);
   timeout.writeUInt16LE(peerTimeoutMs);
-  return told === undefined ? timeout : Buffer.concat([told, timeout]);
+  return bytes === undefined ? timeout : Buffer.concat([bytes, timeout]);
 }
 
-/** Takes in the end of a peer's greeting. Gives for how long that peer waits for a silent node, in ms. */
-export function hearNews({ news }: WireOptions, told: Buffer): number {
-  const rest = news?.hear(told) ?? told;
+/** Processes the extra data in a peer's greeting, and returns that peer's `peerTimeoutMs`. */
+export function receiveExtension({ extension }: WireOptions, bytes: Buffer): number {
+  const rest = extension?.receive(bytes) ?? bytes;
   return rest.length < PEER_TIMEOUT_BYTES ? SILENT_MAX_MS : Math.max(SILENT_MAX_MS, rest.readUInt16LE());
 }

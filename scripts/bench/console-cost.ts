@@ -1,4 +1,6 @@
-/** `npm run console-cost`: the processor time that an open page takes of the node that serves it, and of the others. */
+/**
+ * `npm run console-cost`: measures the CPU that an open console page uses on the serving node and on the other nodes.
+ */
 import { mkdtempSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -7,16 +9,16 @@ import { openBrowser } from '../harness/processes/browser.js';
 import { cpuTimeUs } from '../harness/processes/cpu-time.js';
 import { localNodes, startAll } from '../harness/processes/local-nodes.js';
 import { freePorts } from '../harness/processes/ports.js';
-import { removeFolder } from '../harness/processes/remove-folder.js';
+import { removeDir } from '../harness/processes/remove-dir.js';
 import { pause } from '../harness/processes/wait.js';
 import { Shop } from '../harness/shop.js';
 
 const READY_MS = 120_000;
-/** For what a start, or the opening of a view, does once. */
-const SETTLE_MS = 10_000;
+/** Wait for the one-time work of starting a node or opening a view. */
+const WARM_UP_MS = 10_000;
 const CLOSED = 'closed';
 
-const { values: wishes } = parseArgs({
+const { values: options } = parseArgs({
   options: {
     seconds: { type: 'string', default: '60' },
     nodes: { type: 'string', default: '3' },
@@ -24,25 +26,25 @@ const { values: wishes } = parseArgs({
   },
 });
 const ports = await Promise.all(
-  Array.from({ length: Number(wishes.nodes) }, async () => {
+  Array.from({ length: Number(options.nodes) }, async () => {
     const [port, peerPort, consolePort] = await freePorts(3);
     return { port, peerPort, consolePort };
   }),
 );
-const folder = mkdtempSync(join(tmpdir(), 'cartwheel-console-'));
-const nodes = localNodes(folder, ports, []);
+const dir = mkdtempSync(join(tmpdir(), 'cartwheel-console-'));
+const nodes = localNodes(dir, ports, []);
 const browser = await openBrowser();
 try {
   await startAll(nodes, READY_MS);
   const shop = new Shop(ports[0].port);
   await shop.fill().finally(() => shop.close());
-  await pause(6 * SETTLE_MS);
+  await pause(6 * WARM_UP_MS);
   console.log('| view | % of a processor: the node that serves it | each other node |\n|---|---:|---:|');
-  for (const view of wishes.views.split(',')) {
+  for (const view of options.views.split(',')) {
     const page = await browser.newPage();
     if (view !== CLOSED) await page.goto(`http://127.0.0.1:${ports[0].consolePort}/#view=${view}`);
-    await pause(SETTLE_MS);
-    const [own, ...others] = await percentsOver(Number(wishes.seconds));
+    await pause(WARM_UP_MS);
+    const [own, ...others] = await percentsOver(Number(options.seconds));
     const other = others.reduce((sum, percent) => sum + percent, 0) / others.length;
     console.log(`| ${view} | ${own.toFixed(2)} | ${other.toFixed(2)} |`);
     await page.close();
@@ -50,7 +52,7 @@ try {
 } finally {
   await browser.close();
   await Promise.all(nodes.map((node) => node.kill()));
-  removeFolder(folder);
+  removeDir(dir);
 }
 
 async function percentsOver(seconds: number): Promise<number[]> {

@@ -1,10 +1,10 @@
 /**
- * What it costs to repair a replica by an exchange: two replicas over RocksDB, of which one has missed some keys.
+ * Measures an anti-entropy exchange between two RocksDB replicas, one of which has missed some writes.
  *
- *   npm run exchange -- [--keys 1000000] [--missed 1000] [--value-bytes 100] [--partitions 256]
+ * `npm run exchange -- [--keys 1000000] [--missed 1000] [--value-bytes 100] [--partitions 256]`
  *
- * Half of what was missed are keys that it never saw, half are later versions of keys that it holds. Exits with 1 when the
- * replicas are not equal afterwards. The nodes stand in one process, without links; what would go over the wire is counted.
+ * Half of the missed writes are new keys and half are updates. Exits with 1 if the replicas still differ. Both nodes
+ * run in one process, and the traffic they would send is counted.
  */
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -21,7 +21,7 @@ import { encodeObject } from '../../cluster/versioning/codec.js';
 import { LoopNode, Traffic } from '../../test/unit/cluster/repair/anti-entropy/loop-cluster.js';
 
 const HOSTS = ['a', 'b'];
-const HELD_AT_ONCE = 1_000;
+const FILL_BATCH_SIZE = 1_000;
 const ACTOR = 'f100000000000001' as ActorId;
 
 const { values } = parseArgs({
@@ -49,11 +49,11 @@ const keyspaces = new Keyspaces([
   { prefix: '', n: 2, r: 1, w: 1, sloppy: true, reconcile: 'newest', durability: 'log' },
 ]);
 
-const folder = await mkdtemp(join(tmpdir(), 'cartwheel-exchange-'));
+const dir = await mkdtemp(join(tmpdir(), 'cartwheel-exchange-'));
 try {
   process.exitCode = (await run()) ? 0 : 1;
 } finally {
-  await rm(folder, { recursive: true });
+  await rm(dir, { recursive: true });
 }
 
 async function run(): Promise<boolean> {
@@ -74,7 +74,7 @@ async function run(): Promise<boolean> {
   );
   console.log(`repaired: ${pulled} pulled, ${pushed} pushed, in ${seconds.toFixed(1)} s (${report?.fault ?? 'whole'})`);
   console.log(`objects moved: ${traffic.objects}, ${traffic.objectBytes} bytes`);
-  console.log(`beyond them: ${traffic.otherBytes} bytes in ${traffic.messages} messages; trees and keys: ${treeBytes}`);
+  console.log(`overhead: ${traffic.otherBytes} bytes in ${traffic.messages} messages; trees and keys: ${treeBytes}`);
   console.log(isEqual ? 'the replicas are equal' : 'THE REPLICAS DIFFER');
   for (const node of nodes) {
     await node.close();
@@ -83,25 +83,25 @@ async function run(): Promise<boolean> {
   return isEqual;
 }
 
-async function open(place: number, options: Parameters<typeof LoopNode.open>[4]): Promise<LoopNode> {
-  const store = await openRocksStore(join(folder, String(place)));
-  return LoopNode.open(world, store, HOSTS, place, options);
+async function open(index: number, options: Parameters<typeof LoopNode.open>[4]): Promise<LoopNode> {
+  const store = await openRocksStore(join(dir, String(index)));
+  return LoopNode.open(world, store, HOSTS, index, options);
 }
 
-/** Fills both, and leaves `missedCount` keys, spread over all, as they were on the first. */
+/** Fills both replicas, leaving `missedCount` evenly spaced keys missing or stale on the first. */
 async function fill([first, second]: readonly [LoopNode, LoopNode]): Promise<void> {
   const every = Math.floor(keyCount / missedCount);
-  for (let from = 0; from < keyCount; from += HELD_AT_ONCE) {
-    const held: Promise<void>[] = [];
-    for (let i = from; i < Math.min(keyCount, from + HELD_AT_ONCE); i++) {
+  for (let from = 0; from < keyCount; from += FILL_BATCH_SIZE) {
+    const writes: Promise<void>[] = [];
+    for (let i = from; i < Math.min(keyCount, from + FILL_BATCH_SIZE); i++) {
       const key = `key:${String(i).padStart(12, '0')}`;
       const isMissed = i % every === 0 && i / every < missedCount;
       const isNew = isMissed && (i / every) % 2 === 0;
       const old = objectOf(2 * i + 1);
-      if (!isNew) held.push(first.hold(key, old));
-      held.push(second.hold(key, isMissed ? objectOf(2 * i + 2) : old));
+      if (!isNew) writes.push(first.hold(key, old));
+      writes.push(second.hold(key, isMissed ? objectOf(2 * i + 2) : old));
     }
-    await Promise.all(held);
+    await Promise.all(writes);
   }
 }
 

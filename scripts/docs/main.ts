@@ -1,4 +1,4 @@
-/** `npm run docs`: writes the tables of the documentation that are made from the code. */
+/** `npm run docs`: regenerates the documentation tables that are derived from the code. */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { PAGES, withTables } from './tables.js';
 
@@ -6,5 +6,5 @@ for (const page of Object.keys(PAGES)) {
   const before = readFileSync(page, 'utf8');
   const after = withTables(page, before);
   if (after !== before) writeFileSync(page, after);
-  console.log(after === before ? `${page} is up to date.` : `${page} is written.`);
+  console.log(after === before ? `${page} is up to date.` : `${page} was updated.`);
 }

@@ -3,21 +3,21 @@ import { commandRows, commandTable } from '../../server/commands/table.js';
 import { optionTable } from '../../server/config/option-table.js';
 import { redisOptionTable } from '../../server/config/redis-options.js';
 
-/** The pages with tables that are made from the code, and those tables by the name in their markers. */
+/** The table generators of each documentation page, keyed by the name in the table's markers. */
 export const PAGES: Readonly<Record<string, Readonly<Record<string, () => string>>>> = {
   'server/docs/commands.md': { families: () => familyTable(commandRows), commands: commandTable },
   'server/docs/options.md': { options: optionTable },
   'server/docs/coming-from-redis.md': { 'redis-options': redisOptionTable },
 };
 
-/** Gives the text of a page with its tables as the code has them. Throws when the markers of one are missing. */
+/** Returns the page text with its tables regenerated. Throws if a table's markers are missing. */
 export function withTables(page: string, text: string): string {
   return Object.entries(PAGES[page] ?? {}).reduce((sum, [name, table]) => replaceSection(sum, name, table()), text);
 }
 
 /**
- * Puts `content` between `<!-- NAME:begin -->` and `<!-- NAME:end -->`, each of which must stand once, in this order.
- * Throws otherwise.
+ * Puts `content` between `<!-- NAME:begin -->` and `<!-- NAME:end -->`. Throws unless each marker appears exactly once,
+ * in that order.
  */
 export function replaceSection(text: string, name: string, content: string): string {
   const [begin, end] = [`<!-- ${name}:begin -->`, `<!-- ${name}:end -->`];

@@ -4,7 +4,7 @@ import type { Redis } from 'ioredis';
 
 export interface SeenCart {
   readonly token: string;
-  /** How many versions there are. */
+  /** Number of siblings that the read returned. */
   readonly versions: number;
   readonly items: ReadonlySet<string>;
 }
@@ -16,7 +16,7 @@ export async function readCart(client: Redis, key: string): Promise<SeenCart> {
   return { token: reply[0], versions: reply[1].length, items: mergedItems(reply[1].map(String)) };
 }
 
-/** Writes the merged cart with one more item in the place of all versions that were seen. */
+/** Adds an item to the merged cart and writes it back, superseding all versions that were read. */
 export async function addItem(client: Redis, key: string, seen: SeenCart, item: string): Promise<void> {
   await client.call('SET', key, [...seen.items, item].join(','), 'CONTEXT', seen.token);
 }

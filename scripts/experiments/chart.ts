@@ -1,4 +1,4 @@
-/** Drawings of the experiments: lines over time, and bars in groups, over a logarithmic axis. */
+/** Charts for the experiments: time series and grouped bars, both with a logarithmic y-axis. */
 import { type BarSeries, barsSvgOf, legendOfSeries } from '../harness/drawing/bars.js';
 import { type Axis, colorOf, decadesAxis } from '../harness/drawing/frame.js';
 import { svgOf } from '../harness/drawing/plot.js';
@@ -6,26 +6,24 @@ import { svgOf } from '../harness/drawing/plot.js';
 export interface Titles {
   readonly title: string;
   readonly subtitle: string;
-  /** Of the horizontal axis. */
-  readonly across: string;
-  /** Of the vertical one. */
-  readonly up: string;
+  readonly xLabel: string;
+  readonly yLabel: string;
 }
 
-/** So many marks on an axis of times, about. */
-const MARKS = 10;
+/** Approximate number of ticks on a time axis. */
+const TICKS = 10;
 
-/** @param times of the points in seconds, ascending */
+/** @param times x value of each point in seconds, ascending */
 export function lineChart(
-  { title, subtitle, across, up }: Titles,
+  { title, subtitle, xLabel, yLabel }: Titles,
   times: readonly number[],
   series: readonly BarSeries[],
 ): string {
   return svgOf({
     title,
     subtitle,
-    x: timesAxis(across, times.at(-1) ?? 1),
-    y: axisOf(up, series),
+    x: timesAxis(xLabel, times.at(-1) ?? 1),
+    y: axisOf(yLabel, series),
     curves: series.map(({ values, isDashed }, k) => ({
       color: colorOf(k),
       isDashed: isDashed === true,
@@ -37,23 +35,23 @@ export function lineChart(
 
 /** @param groups names of the groups of bars, from left to right */
 export function barChart(
-  { title, subtitle, across, up }: Titles,
+  { title, subtitle, xLabel, yLabel }: Titles,
   groups: readonly string[],
   series: readonly BarSeries[],
 ): string {
-  return barsSvgOf({ title, subtitle, across, y: axisOf(up, series), groups, series });
+  return barsSvgOf({ title, subtitle, xLabel, y: axisOf(yLabel, series), groups, series });
 }
 
 function timesAxis(title: string, last: number): Axis {
-  const step = Math.max(1, Math.ceil(last / MARKS));
-  const marks = Array.from({ length: Math.floor(last / step) + 1 }, (_, i) => ({
+  const step = Math.max(1, Math.ceil(last / TICKS));
+  const ticks = Array.from({ length: Math.floor(last / step) + 1 }, (_, i) => ({
     value: i * step,
-    words: String(i * step),
+    label: String(i * step),
   }));
-  return { title, scale: 'linear', low: 0, high: last, marks };
+  return { title, scale: 'linear', low: 0, high: last, ticks };
 }
 
-/** Whole decades around all values, and 1. */
+/** Returns a logarithmic axis, bounded by powers of ten, that covers 1 and all positive values. */
 function axisOf(title: string, series: readonly BarSeries[]): Axis {
   const values = series.flatMap((one) =>
     one.values.flatMap((value) => (value !== undefined && value > 0 ? [value] : [])),

@@ -7,13 +7,13 @@ const READY_MS = 120_000;
 const STOP_MS = 60_000;
 const ALL_ARGS = ['--maxmemory', '256mb', '--loglevel', 'warning'];
 
-/** Where experiments keep their nodes' data, and every node that was started. */
-export interface Ground {
-  readonly folder: string;
+/** The data directory of the experiments and all nodes started so far, tracked for cleanup. */
+export interface Testbed {
+  readonly dir: string;
   readonly started: NodeProcess[];
 }
 
-/** How many replicas there are, are read and are written. */
+/** Replication factor, read quorum and write quorum. */
 export interface Quorum {
   readonly n: number;
   readonly r: number;
@@ -24,7 +24,7 @@ export function quorumText({ n, r, w }: Quorum): string {
   return `(${n},${r},${w})`;
 }
 
-/** A cluster of this machine that one setting of an experiment is measured with. */
+/** A local cluster on which one configuration of an experiment is measured. */
 export class MeasuredCluster {
   readonly nodes: readonly NodeProcess[];
 
@@ -33,21 +33,21 @@ export class MeasuredCluster {
   }
 
   /**
-   * @param name of a folder below the ground's
-   * @param more further options for every node, e.g. keyspaces
+   * @param name subdirectory of the testbed's directory
+   * @param extraArgs additional options for every node, e.g. keyspaces
    */
   static async start(
-    ground: Ground,
+    testbed: Testbed,
     name: string,
     count: number,
     { n, r, w }: Quorum,
-    more: readonly string[] = [],
+    extraArgs: readonly string[] = [],
   ): Promise<MeasuredCluster> {
     const ports = await freePorts(count * 2);
     const pairs = ports.slice(0, count).map((port, index) => ({ port, peerPort: ports[count + index] ?? 0 }));
-    const args = ['--n', `${n}`, '--r', `${r}`, '--w', `${w}`, ...ALL_ARGS, ...more];
-    const nodes = localNodes(join(ground.folder, name), pairs, args);
-    ground.started.push(...nodes);
+    const args = ['--n', `${n}`, '--r', `${r}`, '--w', `${w}`, ...ALL_ARGS, ...extraArgs];
+    const nodes = localNodes(join(testbed.dir, name), pairs, args);
+    testbed.started.push(...nodes);
     await startAll(nodes, READY_MS);
     return new MeasuredCluster(nodes);
   }

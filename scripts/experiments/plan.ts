@@ -7,35 +7,35 @@ export type ExperimentName = (typeof EXPERIMENTS)[number];
 
 export interface Plan {
   readonly names: readonly ExperimentName[];
-  /** How long each setting of an experiment is measured. */
+  /** Measurement time for each configuration of an experiment. */
   readonly seconds: number;
-  /** Requests a second, reads and writes together. */
+  /** Requests per second, reads and writes combined. */
   readonly rate: number;
-  /** Where the tables and drawings go. */
+  /** Output directory for tables and charts. */
   readonly out: string;
 }
 
 export const USAGE = `Usage: npm run experiments -- NAME… [--seconds S] [--rate R] [--out FOLDER]
-  figure5   writes into the object buffer and directly into the store, p99.9 over time under bursts
-  table2    clients that know the ring and clients that ask any node
+  figure5   buffered versus direct writes: p99.9 over time under bursts
+  table2    ring-aware clients versus clients that use any node
   versions  how many versions reads see while several writers change the same keys
   quorums   N, R and W: (3,2,2), (3,1,3), (3,1,1) and (5,3,3)
-  frozen    replicas that stand still for 200 ms at random
-  sinfonia  transactions on keys of more and more leads, in a simulated cluster of thirty nodes
+  frozen    replicas that stall for 200 ms at random
+  sinfonia  transactions that span more and more leaders, in a simulated cluster of thirty nodes
   all       all of these, in a few minutes
   --seconds S   how long each setting is measured (8)
-  --rate R      requests a second, reads and writes together (800)
-  --out FOLDER  where tables and drawings are kept (experiments)`;
+  --rate R      requests per second, reads and writes combined (800)
+  --out FOLDER  output directory for tables and charts (experiments)`;
 
-/** Reads the command line; a text says what is wrong with it. */
+/** Parses the command line. Returns an error message if it is invalid. */
 export function readPlan(argv: readonly string[]): Plan | string {
   const parsed = parse(argv);
   if (typeof parsed === 'string') return parsed;
   const { values, positionals } = parsed;
   const known: readonly string[] = [...EXPERIMENTS, 'all'];
   if (positionals.length === 0) return `expected the name of an experiment: ${known.join(', ')}`;
-  const stranger = positionals.find((name) => !known.includes(name));
-  if (stranger !== undefined) return `there is no experiment '${stranger}'`;
+  const unknownName = positionals.find((name) => !known.includes(name));
+  if (unknownName !== undefined) return `there is no experiment '${unknownName}'`;
   const names = EXPERIMENTS.filter((name) => positionals.includes(name) || positionals.includes('all'));
   const seconds = Number(values.seconds);
   const rate = Number(values.rate);

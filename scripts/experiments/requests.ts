@@ -1,18 +1,18 @@
-/** What clients of the experiments send. */
+/** The keys and requests that the experiments' clients send. */
 import { requestOf } from '../bench/background/request-pipe.js';
 
 export const KEYS = 5_000;
 const VALUE = 'x'.repeat(100);
 
-/** Draws numbers; the same seed draws the same ones. */
-export class Dice {
+/** A deterministic pseudo-random number generator. */
+export class SeededRandom {
   #state: number;
 
   constructor(seed: number) {
     this.#state = seed >>> 0;
   }
 
-  /** A whole number from 0 to before `end`. */
+  /** Returns an integer in [0, `end`). */
   below(end: number): number {
     // Marsaglia's xorshift, 32 bits.
     let x = this.#state || 1;
@@ -23,14 +23,14 @@ export class Dice {
     return this.#state % end;
   }
 
-  of<T>(choices: readonly T[]): T {
+  pick<T>(choices: readonly T[]): T {
     const choice = choices[this.below(choices.length)];
     if (choice === undefined) throw new RangeError('nothing to choose from');
     return choice;
   }
 }
 
-/** @param keyspace the prefix of one */
+/** @param keyspace key prefix that selects the keyspace */
 export function keyAt(index: number, keyspace = 'experiment:'): string {
   return `${keyspace}${index}`;
 }

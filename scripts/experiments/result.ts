@@ -1,9 +1,9 @@
-/** What an experiment has found. */
+/** The result of an experiment. */
 export interface Result {
-  /** Its tables, with what is to be seen in them. */
+  /** Text tables with their explanation. */
   readonly report: string;
-  /** The drawing: an SVG document. */
+  /** The chart, as an SVG document. */
   readonly svg: string;
-  /** What should never be, e.g. a lost item; none in a run that is sound. */
-  readonly faults: readonly string[];
+  /** Correctness violations, e.g. a lost item. Empty if the run succeeded. */
+  readonly violations: readonly string[];
 }

@@ -1,6 +1,6 @@
-/** What a transaction costs the processors of the nodes that take part, and which messages it is charged for. */
+/** CPU cost model for transactions: the cost on each participating node, and the messages it is charged to. */
 
-import { decodeQuestion } from '../../cluster/compat/lock-messages.js';
+import { decodeLockQuery } from '../../cluster/compat/lock-messages.js';
 import { decodeBatch } from '../../cluster/quorum/batches/batch-message.js';
 import { FrameDecoder } from '../../cluster/wire/frames.js';
 import { PUT, PUT_TOGETHER, QUERY } from '../../cluster/wire/messages.js';
@@ -9,26 +9,29 @@ import { expectRowKeys } from '../../cluster/wire/row-group.js';
 
 const FRAME_BYTES_MAX = 2 ** 26;
 
-/** In µs. What a node spends on the answers that it gets is part of what it has asked for. */
+/** CPU times in µs. The cost of handling a response is included in the cost of sending its request. */
 export interface ServiceTimes {
-  /** The node of the client, for a transaction, for each of its keys, and for each lead that it asks. */
-  readonly asked: { readonly transaction: number; readonly key: number; readonly lead: number };
-  /** A lead, for taking and committing its part, for each key of it, and for letting go where there are several leads. */
-  readonly lead: { readonly part: number; readonly key: number; readonly letGo: number };
-  /** Another replica, for what a lead sends it, and for each key. */
+  /** Cost on the client's node: per transaction, per key, and per leader contacted. */
+  readonly origin: { readonly transaction: number; readonly key: number; readonly leader: number };
+  /** Cost on a leader: to lock and commit its part, per key, and to unlock in a multi-leader transaction. */
+  readonly leader: { readonly part: number; readonly key: number; readonly unlock: number };
+  /** Cost on a non-leader replica: per message from a leader, and per key. */
   readonly replica: { readonly part: number; readonly key: number };
 }
 
-export function scaled({ asked, lead, replica }: ServiceTimes, by: number): ServiceTimes {
+export function scaled({ origin, leader, replica }: ServiceTimes, factor: number): ServiceTimes {
   return {
-    asked: { transaction: asked.transaction * by, key: asked.key * by, lead: asked.lead * by },
-    lead: { part: lead.part * by, key: lead.key * by, letGo: lead.letGo * by },
-    replica: { part: replica.part * by, key: replica.key * by },
+    origin: { transaction: origin.transaction * factor, key: origin.key * factor, leader: origin.leader * factor },
+    leader: { part: leader.part * factor, key: leader.key * factor, unlock: leader.unlock * factor },
+    replica: { part: replica.part * factor, key: replica.key * factor },
   };
 }
 
-/** Tells what the bytes of one link cost the node that receives them. */
-export function costOfBytes({ lead, replica }: ServiceTimes, partitions: number): (chunk: Buffer) => number {
+/**
+ * Returns a function that decodes the incoming chunks of one link and returns each chunk's CPU cost to the receiver, in
+ * µs.
+ */
+export function costOfBytes({ leader, replica }: ServiceTimes, partitions: number): (chunk: Buffer) => number {
   let costUs = 0;
   const frame = (kind: number, _id: number, bytes: Buffer, start: number, end: number): undefined => {
     if (kind === PUT) costUs += replica.part + replica.key;
@@ -42,10 +45,10 @@ export function costOfBytes({ lead, replica }: ServiceTimes, partitions: number)
       const { rows } = decodeBatch(bytes.subarray(start + 1, end), partitions);
       if (rows.length > 0) costUs += replica.part + rows.length * replica.key;
     } else if (kind === QUERY && bytes[start] === QUERY_KIND.transaction) {
-      const question = decodeQuestion(bytes.subarray(start + 1, end), partitions);
-      if (question.kind === 'take') costUs += lead.part / 2;
-      else if (question.kind === 'commit') costUs += lead.part / 2 + question.own * lead.key;
-      else if (question.kind === 'let go') costUs += question.ids.length * lead.letGo;
+      const request = decodeLockQuery(bytes.subarray(start + 1, end), partitions);
+      if (request.kind === 'take') costUs += leader.part / 2;
+      else if (request.kind === 'commit') costUs += leader.part / 2 + request.own * leader.key;
+      else if (request.kind === 'release') costUs += request.ids.length * leader.unlock;
     }
   };
   const decoder = new FrameDecoder({ frame }, FRAME_BYTES_MAX);

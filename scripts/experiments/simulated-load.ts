@@ -1,4 +1,4 @@
-/** A simulated cluster whose nodes do one thing at a time, under as many transactions as it takes. */
+/** Saturates a simulated cluster with transactions. Each node is modelled as a single CPU. */
 import type { Keys } from '../../cluster/executor/keys.js';
 import type { Address } from '../../cluster/ring/address.js';
 import type { Machine } from '../../test/simulation/machine.js';
@@ -10,40 +10,46 @@ import { costOfBytes, type ServiceTimes, scaled } from './service-times.js';
 const VALUE = Buffer.alloc(100, 'x');
 const DELAY_US = 100;
 const PARTITIONS = 256;
-const PATIENCE_US = 60_000_000;
-/** With hundreds waiting for nodes that take longer for each transaction, some would be given up. */
+const TIMEOUT_US = 60_000_000;
+/**
+ * Maximum simulated CPU time per transaction. Above it, with hundreds of clients queued, some transactions would time
+ * out.
+ */
 const WORK_US_MAX = 1_500;
-/** So many that two transactions hardly ever want the same. */
-const KEYS_OF_A_PARTITION = 100_000;
+/** Large enough that two transactions rarely conflict. */
+const KEYS_PER_PARTITION = 100_000;
 
 export interface SimulatedLoad {
   readonly seed: number;
   readonly nodes: number;
   readonly clients: number;
-  /** So many transactions are measured, after each client has had about one. */
+  /** Number of transactions to measure, after a warm-up of about one per client. */
   readonly measured: number;
   readonly times: ServiceTimes;
-  /** Of each transaction. */
+  /** Keys per transaction. */
   readonly keys: number;
-  /** How many leads these have. */
-  readonly leads: number;
-  /** Whether these are the same for all transactions. */
-  readonly areSameLeads: boolean;
+  /** Number of distinct leaders per transaction. */
+  readonly leaders: number;
+  /** Whether all transactions use the same leaders, rather than random ones. */
+  readonly areSameLeaders: boolean;
 }
 
 export interface SimulatedOutcome {
-  /** Transactions a second. */
+  /** Transactions per second. */
   readonly rate: number;
   readonly failed: number;
-  /** For which share of the time the nodes worked: the one that worked most, and all on average. */
+  /** CPU utilization from 0 to 1: of the busiest node, and averaged over all nodes. */
   readonly busiest: number;
   readonly average: number;
 }
 
-/** Runs it in simulated time. The same load gives the same outcome. What a slow machine has measured runs in fast motion. */
+/**
+ * Runs the load deterministically in simulated time. Service times measured on a slow machine are scaled down for the
+ * run, and the resulting rate is scaled back.
+ */
 export async function simulateLoad(load: SimulatedLoad): Promise<SimulatedOutcome> {
-  const { asked, lead, replica } = load.times;
-  const workUs = asked.transaction + lead.part + replica.part + load.keys * (asked.key + lead.key + replica.key);
+  const { origin, leader, replica } = load.times;
+  const workUs = origin.transaction + leader.part + replica.part + load.keys * (origin.key + leader.key + replica.key);
   const speed = Math.max(1, workUs / WORK_US_MAX);
   const outcome = await simulateFast({ ...load, times: scaled(load.times, 1 / speed) });
   return { ...outcome, rate: outcome.rate / speed };
@@ -68,36 +74,37 @@ async function simulateFast(load: SimulatedLoad): Promise<SimulatedOutcome> {
   });
   await small.open();
   const { scheduler, machines, violations } = small;
-  const tags = tagsByLead(small);
+  const tags = tagsByLeader(small);
   let [done, failed] = [0, 0];
-  const act = (chance: Prng): void => {
-    const machine = chance.pick(machines);
-    const parts = drawParts(small, tags, load, chance);
-    const { asked, lead } = times;
-    let costUs = asked.transaction + load.keys * asked.key;
-    // What it leads itself it asks nobody for.
-    for (const part of parts) costUs += part.lead === machine ? lead.part + part.keys.length * lead.key : asked.lead;
+  const runTransaction = (prng: Prng): void => {
+    const machine = prng.pick(machines);
+    const parts = pickParts(small, tags, load, prng);
+    const { origin, leader } = times;
+    let costUs = origin.transaction + load.keys * origin.key;
+    // A part that the origin node leads itself needs no request, so its leader cost is charged here.
+    for (const part of parts)
+      costUs += part.leader === machine ? leader.part + part.keys.length * leader.key : origin.leader;
     const wanted = parts.flatMap(({ keys }) => keys);
     processors.get(machine)?.work(costUs, () => {
       small.ask<boolean>(
         machine,
-        (session, answer) =>
+        (session, respond) =>
           session.transact(
             wanted.map((address) => ({ address, reads: false })),
             (within, end) => write(within, wanted, end),
-            (failure) => answer(failure === undefined),
+            (failure) => respond(failure === undefined),
           ),
         (isDone) => {
           if (isDone === true) done++;
           else failed++;
-          act(chance);
+          runTransaction(prng);
         },
       );
     });
   };
-  for (let client = 0; client < clients; client++) act(random.fork());
+  for (let client = 0; client < clients; client++) runTransaction(random.fork());
   const untilDone = (count: number): Promise<void> =>
-    scheduler.run(scheduler.nowUs + PATIENCE_US, () => done + failed >= count || violations.length > 0);
+    scheduler.run(scheduler.nowUs + TIMEOUT_US, () => done + failed >= count || violations.length > 0);
   const busyUs = (): number[] => machines.map((machine) => processors.get(machine)?.busyUs ?? 0);
   await untilDone(clients);
   const [beganUs, before, doneBefore] = [scheduler.nowUs, busyUs(), done];
@@ -113,43 +120,46 @@ async function simulateFast(load: SimulatedLoad): Promise<SimulatedOutcome> {
   };
 }
 
-/** The keys of a transaction that have the same lead. They share a partition. */
+/** The keys of a transaction that share a leader. They are all in one partition. */
 interface Part {
-  readonly lead: Machine;
+  readonly leader: Machine;
   readonly keys: readonly Address[];
 }
 
-/** Hash tags, each of another partition, by the first primary of these. */
+/** One hash tag per partition, grouped by the partition's first primary. */
 type Tags = ReadonlyMap<Machine, readonly string[]>;
 
-function tagsByLead({ cluster, machines }: SmallCluster): Tags {
+function tagsByLeader({ cluster, machines }: SmallCluster): Tags {
   const tags = new Map(machines.map((machine) => [machine, [] as string[]]));
   const seen = new Set<number>();
   for (let tag = 0; seen.size < PARTITIONS; tag++) {
     const partition = cluster.partitionOf(`{${tag}}`);
     if (seen.has(partition)) continue;
     seen.add(partition);
-    const [lead] = cluster.primariesOf(`{${tag}}`, 1);
-    if (lead !== undefined) tags.get(lead)?.push(`{${tag}}`);
+    const [leader] = cluster.primariesOf(`{${tag}}`, 1);
+    if (leader !== undefined) tags.get(leader)?.push(`{${tag}}`);
   }
   return tags;
 }
 
-function drawParts({ cluster, machines }: SmallCluster, tags: Tags, load: SimulatedLoad, chance: Prng): Part[] {
-  const { keys, leads, areSameLeads } = load;
+function pickParts({ cluster, machines }: SmallCluster, tags: Tags, load: SimulatedLoad, prng: Prng): Part[] {
+  const { keys, leaders, areSameLeaders } = load;
   const left = [...machines];
-  return Array.from({ length: leads }, () => {
-    const [lead] = left.splice(areSameLeads ? 0 : chance.below(left.length), 1);
-    if (lead === undefined) throw new RangeError('there are fewer nodes than leads');
-    const tag = chance.pick(tags.get(lead) ?? []);
-    const first = chance.below(KEYS_OF_A_PARTITION);
-    return { lead, keys: Array.from({ length: keys / leads }, (_, at) => cluster.addressOf(`${tag}${first + at}`)) };
+  return Array.from({ length: leaders }, () => {
+    const [leader] = left.splice(areSameLeaders ? 0 : prng.below(left.length), 1);
+    if (leader === undefined) throw new RangeError('there are fewer nodes than leaders');
+    const tag = prng.pick(tags.get(leader) ?? []);
+    const first = prng.below(KEYS_PER_PARTITION);
+    return {
+      leader,
+      keys: Array.from({ length: keys / leaders }, (_, at) => cluster.addressOf(`${tag}${first + at}`)),
+    };
   });
 }
 
 function write(within: Keys, addresses: readonly Address[], end: () => void): void {
   const written = { tombstone: false, expiryMs: 0, value: VALUE };
-  within.putTogether(
+  within.putMany(
     addresses.map((address) => ({ address, context: undefined, written })),
     end,
   );

@@ -1,11 +1,11 @@
 /**
- * What Sinfonia (Aguilera et al., SOSP 2007) says of its minitransactions, with the transactions of this project: spread the load
- * across transactions, but focus it within one. This machine can't run thirty nodes at full speed, so they are simulated. What their
- * work takes is measured first, on five real ones.
+ * Tests Sinfonia's rule for minitransactions (Aguilera et al., SOSP 2007) on Cartwheel's transactions: spread load
+ * across transactions, but focus it within one. One machine can't run thirty nodes at full speed, so they are
+ * simulated, using CPU costs measured first on five real nodes.
  */
 import { textTable } from '../bench/throughput/text-table.js';
 import { barsSvgOf } from '../harness/drawing/bars.js';
-import type { Ground } from './cluster.js';
+import type { Testbed } from './cluster.js';
 import { measureTimes } from './measured-times.js';
 import type { Plan } from './plan.js';
 import type { Result } from './result.js';
@@ -15,31 +15,31 @@ import { type SimulatedOutcome, simulateLoad } from './simulated-load.js';
 const NODES = 30;
 const CLIENTS = 300;
 const KEYS = 16;
-const LEADS = [1, 2, 4, 8, 16] as const;
-/** Simulated transactions for each second that real ones are measured. */
-const MEASURED_A_SECOND = 75;
-const MARKS = 5;
+const LEADER_COUNTS = [1, 2, 4, 8, 16] as const;
+/** Number of transactions to simulate per second of `--seconds`. */
+const MEASURED_PER_SECOND = 75;
+const TICKS = 5;
 
-/** What came of transactions on keys of so many leads. */
+/** Results for one number of leaders per transaction. */
 interface Row {
-  readonly leads: number;
-  /** Each transaction draws its leads. */
-  readonly drawn: SimulatedOutcome;
-  /** All transactions have the same. */
+  readonly leaders: number;
+  /** Result when each transaction picks its leaders at random. */
+  readonly random: SimulatedOutcome;
+  /** Result when all transactions use the same leaders. */
   readonly same: SimulatedOutcome;
 }
 
-export async function sinfonia(ground: Ground, { seconds }: Plan): Promise<Result> {
-  const times = await measureTimes(ground, seconds);
-  const load = { seed: 1, nodes: NODES, clients: CLIENTS, measured: MEASURED_A_SECOND * seconds, times, keys: KEYS };
+export async function sinfonia(testbed: Testbed, { seconds }: Plan): Promise<Result> {
+  const times = await measureTimes(testbed, seconds);
+  const load = { seed: 1, nodes: NODES, clients: CLIENTS, measured: MEASURED_PER_SECOND * seconds, times, keys: KEYS };
   const rows: Row[] = [];
-  for (const leads of LEADS) {
-    const drawn = await simulateLoad({ ...load, leads, areSameLeads: false });
-    rows.push({ leads, drawn, same: await simulateLoad({ ...load, leads, areSameLeads: true }) });
+  for (const leaders of LEADER_COUNTS) {
+    const random = await simulateLoad({ ...load, leaders, areSameLeaders: false });
+    rows.push({ leaders, random, same: await simulateLoad({ ...load, leaders, areSameLeaders: true }) });
   }
-  const failed = rows.reduce((sum, { drawn, same }) => sum + drawn.failed + same.failed, 0);
-  const faults = failed === 0 ? [] : [`${failed} transactions failed, though nothing happened to the nodes`];
-  return { report: reportOf(times, rows), svg: chartOf(rows), faults };
+  const failed = rows.reduce((sum, { random, same }) => sum + random.failed + same.failed, 0);
+  const violations = failed === 0 ? [] : [`${failed} transactions failed although no faults were injected`];
+  return { report: reportOf(times, rows), svg: chartOf(rows), violations };
 }
 
 function reportOf(times: ServiceTimes, rows: readonly Row[]): string {
@@ -48,69 +48,69 @@ function reportOf(times: ServiceTimes, rows: readonly Row[]): string {
     `${percent(busiest)} / ${percent(average)}`,
   ];
   return [
-    `Sinfonia: ${NODES} simulated nodes, (3,2,2), ${CLIENTS} clients. Each transaction writes ${KEYS} keys, which have so many leads. "Busy": the`,
-    'node that works most, and all on average, in % of the time. A node does one thing at a time.',
+    `Sinfonia: ${NODES} simulated nodes, (3,2,2), ${CLIENTS} clients. Each transaction writes ${KEYS} keys, spread over a varying number of leaders. "Busy":`,
+    'CPU utilization in % of the busiest node / of the average node. Each node has one CPU.',
     '',
     textTable(
-      ['leads', 'transactions/s, any leads', 'busy', 'always the same leads', 'busy'],
-      rows.map(({ leads, drawn, same }) => [String(leads), ...cells(drawn), ...cells(same)]),
+      ['leads', 'transactions/s, random leaders', 'busy', 'fixed leaders', 'busy'],
+      rows.map(({ leaders, random, same }) => [String(leaders), ...cells(random), ...cells(same)]),
     ),
     '',
-    ...lessons(rows),
+    ...conclusions(rows),
     '',
-    'What a transaction takes of the main threads of real nodes, in µs, measured just before on five nodes of this machine:',
+    'Main-thread CPU time per transaction in µs, measured beforehand on five real local nodes:',
     '',
     timesTable(times),
   ].join('\n');
 }
 
-function lessons(rows: readonly Row[]): string[] {
+function conclusions(rows: readonly Row[]): string[] {
   const [one, last] = [rows[0], rows.at(-1)];
   if (one === undefined || last === undefined) return [];
-  const focus = (one.drawn.rate / last.drawn.rate).toFixed(1);
-  const spread = (one.drawn.rate / one.same.rate).toFixed(1);
+  const focus = (one.random.rate / last.random.rate).toFixed(1);
+  const spread = (one.random.rate / one.same.rate).toFixed(1);
   return [
-    `Within a transaction: with all keys at one lead, the cluster takes ${focus} times as many as with keys of ${last.leads} leads.`,
-    `Across transactions: if each goes to any lead, it takes ${spread} times as many as if all go to the same one.`,
+    `Within a transaction: with all keys on one leader, throughput is ${focus} times that with ${last.leaders} leaders.`,
+    `Across transactions: with random leaders, throughput is ${spread} times that with one fixed leader.`,
   ];
 }
 
-function timesTable({ asked, lead, replica }: ServiceTimes): string {
+function timesTable({ origin, leader, replica }: ServiceTimes): string {
   return textTable(
-    ['node', 'each transaction', 'each key', 'each lead'],
+    ['node', 'per transaction', 'per key', 'per leader'],
     [
-      ['of the client', us(asked.transaction), us(asked.key), us(asked.lead)],
-      ['lead: takes and commits', us(lead.part), us(lead.key), ''],
-      ['lead: lets go, if one of several', us(lead.letGo), '', ''],
-      ['another replica, for each lead', us(replica.part), us(replica.key), ''],
+      ['origin node', us(origin.transaction), us(origin.key), us(origin.leader)],
+      ['leader: lock and commit', us(leader.part), us(leader.key), ''],
+      ['leader: unlock, if multi-leader', us(leader.unlock), '', ''],
+      ['other replica, per leader', us(replica.part), us(replica.key), ''],
     ],
   );
 }
 
 function chartOf(rows: readonly Row[]): string {
-  const most = Math.max(...rows.flatMap(({ drawn, same }) => [drawn.rate, same.rate]), 1);
-  const step = roundStep(most / MARKS);
-  const marks = Array.from({ length: Math.ceil(most / step) + 1 }, (_, at) => ({
+  const max = Math.max(...rows.flatMap(({ random, same }) => [random.rate, same.rate]), 1);
+  const step = roundStep(max / TICKS);
+  const ticks = Array.from({ length: Math.ceil(max / step) + 1 }, (_, at) => ({
     value: at * step,
-    words: String(at * step),
+    label: String(at * step),
   }));
   return barsSvgOf({
     title: 'Spread the load across transactions, focus it within one',
     subtitle: `${NODES} simulated nodes; each transaction writes ${KEYS} keys`,
-    across: 'leads of the keys of a transaction',
-    y: { title: 'transactions a second', scale: 'linear', low: 0, high: marks.at(-1)?.value ?? step, marks },
-    groups: rows.map(({ leads }) => String(leads)),
+    xLabel: 'leaders per transaction',
+    y: { title: 'transactions per second', scale: 'linear', low: 0, high: ticks.at(-1)?.value ?? step, ticks },
+    groups: rows.map(({ leaders }) => String(leaders)),
     series: [
-      { name: 'any leads', values: rows.map(({ drawn }) => drawn.rate) },
-      { name: 'always the same leads', values: rows.map(({ same }) => same.rate) },
+      { name: 'random leaders', values: rows.map(({ random }) => random.rate) },
+      { name: 'fixed leaders', values: rows.map(({ same }) => same.rate) },
     ],
   });
 }
 
-/** 1, 2 or 5 times a power of ten, and at least `least`. */
-function roundStep(least: number): number {
-  const power = 10 ** Math.floor(Math.log10(least));
-  return power * ([1, 2, 5].find((factor) => factor * power >= least) ?? 10);
+/** Rounds `min` up to 1, 2 or 5 times a power of ten. */
+function roundStep(min: number): number {
+  const power = 10 ** Math.floor(Math.log10(min));
+  return power * ([1, 2, 5].find((factor) => factor * power >= min) ?? 10);
 }
 
 function percent(share: number): string {

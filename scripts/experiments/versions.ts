@@ -4,25 +4,25 @@ import { textTable } from '../bench/throughput/text-table.js';
 import { pause } from '../harness/processes/wait.js';
 import { addItem, readCart } from './cart.js';
 import { barChart } from './chart.js';
-import { type Ground, MeasuredCluster, quorumText } from './cluster.js';
+import { MeasuredCluster, quorumText, type Testbed } from './cluster.js';
 import type { Plan } from './plan.js';
-import { Dice } from './requests.js';
+import { SeededRandom } from './requests.js';
 import type { Result } from './result.js';
 
 const NODES = 3;
 const QUORUM = { n: 3, r: 2, w: 2 };
 const CLIENTS = 24;
-/** One turn in so many the client thinks for a while between its read and its write. */
+/** In one of this many updates, the client pauses between its read and its write. */
 const THINKS_ONE_IN = 10;
 const THINK_MS = 50;
-/** Reads that saw one, two, three, and four or more versions, in per cent. */
+/** The paper's percentages of reads that saw one, two, three, and four or more versions. */
 const PAPER = [99.94, 0.00057, 0.00047, 0.00009] as const;
 const CLASSES = ['one', 'two', 'three', 'four or more'] as const;
 
 interface Setting {
   readonly name: string;
   readonly carts: number;
-  /** One turn in so many goes to the cart of another client; undefined: all clients use all carts. */
+  /** One in this many updates goes to another client's cart. If undefined, all clients share all carts. */
   readonly foreignOneIn: number | undefined;
 }
 
@@ -33,40 +33,46 @@ const SETTINGS: readonly Setting[] = [
 
 interface Outcome {
   readonly name: string;
-  /** Reads by how many versions they saw: 0 to 4, and more as 4. */
+  /** Read counts, indexed by the number of versions returned. Index 4 means four or more. */
   readonly seen: number[];
   readonly written: Map<string, string[]>;
   failed: number;
   lost: number;
 }
 
-export async function versions(ground: Ground, { seconds, rate }: Plan): Promise<Result> {
-  const cluster = await MeasuredCluster.start(ground, 'versions', NODES, QUORUM);
+export async function versions(testbed: Testbed, { seconds, rate }: Plan): Promise<Result> {
+  const cluster = await MeasuredCluster.start(testbed, 'versions', NODES, QUORUM);
   const clients = cluster.ports.map((port) => new Redis({ port, lazyConnect: true }));
   await Promise.all(clients.map((client) => client.connect()));
   const outcomes: Outcome[] = [];
   for (const setting of SETTINGS) outcomes.push(await shop(clients, setting, seconds, rate));
   for (const client of clients) client.disconnect();
   await cluster.stop();
-  const faults = outcomes.flatMap(({ name, lost }) =>
+  const violations = outcomes.flatMap(({ name, lost }) =>
     lost > 0 ? [`${name}: ${lost} items that were written are gone`] : [],
   );
-  return { report: reportOf(outcomes), svg: chartOf(outcomes), faults };
+  return { report: reportOf(outcomes), svg: chartOf(outcomes), violations };
 }
 
-/** Lets clients shop for a while, and then looks for every item whose write was acknowledged. */
+/** Runs the shopping workload, then checks that every acknowledged item is still in its cart. */
 async function shop(clients: readonly Redis[], setting: Setting, seconds: number, rate: number): Promise<Outcome> {
   const outcome: Outcome = { name: setting.name, seen: [0, 0, 0, 0, 0], written: new Map(), failed: 0, lost: 0 };
-  // A turn is a read and a write.
-  const paceMs = (CLIENTS * 2 * 1000) / rate;
+  // Each update is two requests: a read and a write.
+  const intervalMs = (CLIENTS * 2 * 1000) / rate;
   const endMs = performance.now() + seconds * 1000;
   await Promise.all(
     Array.from({ length: CLIENTS }, async (_, client) => {
-      const dice = new Dice(1 + client * 7919);
-      for (let turn = 0; performance.now() < endMs; turn++) {
+      const random = new SeededRandom(1 + client * 7919);
+      for (let update = 0; performance.now() < endMs; update++) {
         const startMs = performance.now();
-        await takeTurn(clients, `${setting.name}:${cartOf(setting, client, dice)}`, `${client}.${turn}`, dice, outcome);
-        await pause(Math.max(0, startMs + paceMs - performance.now()));
+        await updateCart(
+          clients,
+          `${setting.name}:${cartOf(setting, client, random)}`,
+          `${client}.${update}`,
+          random,
+          outcome,
+        );
+        await pause(Math.max(0, startMs + intervalMs - performance.now()));
       }
     }),
   );
@@ -78,26 +84,26 @@ async function shop(clients: readonly Redis[], setting: Setting, seconds: number
   return outcome;
 }
 
-function cartOf({ carts, foreignOneIn }: Setting, client: number, dice: Dice): number {
-  const any = dice.below(carts);
-  if (foreignOneIn === undefined || dice.below(foreignOneIn) === 0) return any;
+function cartOf({ carts, foreignOneIn }: Setting, client: number, random: SeededRandom): number {
+  const any = random.below(carts);
+  if (foreignOneIn === undefined || random.below(foreignOneIn) === 0) return any;
   return any - (any % CLIENTS) + client;
 }
 
-/** Reads through one node, and writes through another. */
-async function takeTurn(
+/** Adds an item to a cart. The read and the write each go through a random node. */
+async function updateCart(
   clients: readonly Redis[],
   key: string,
   item: string,
-  dice: Dice,
+  random: SeededRandom,
   outcome: Outcome,
 ): Promise<void> {
   try {
-    const seen = await readCart(dice.of(clients), key);
+    const seen = await readCart(random.pick(clients), key);
     const count = Math.min(seen.versions, 4);
     outcome.seen[count] = (outcome.seen[count] ?? 0) + 1;
-    if (dice.below(THINKS_ONE_IN) === 0) await pause(dice.below(THINK_MS));
-    await addItem(dice.of(clients), key, seen, item);
+    if (random.below(THINKS_ONE_IN) === 0) await pause(random.below(THINK_MS));
+    await addItem(random.pick(clients), key, seen, item);
     const written = outcome.written.get(key) ?? [];
     outcome.written.set(key, written);
     written.push(item);
@@ -106,7 +112,7 @@ async function takeTurn(
   }
 }
 
-/** Of the reads that saw any version, how many per cent saw one, two, three, and more. */
+/** Returns the percentages of non-empty reads that saw one, two, three, and more versions. */
 export function shares(seen: readonly number[]): number[] {
   const found = seen.slice(1);
   const all = found.reduce((sum, count) => sum + count, 0);
@@ -124,8 +130,8 @@ function reportOf(outcomes: readonly Outcome[]): string {
   const paper = ['paper', ...PAPER.map((share) => `${share} %`), '', '', ''];
   return [
     `Versions seen by reads: ${NODES} nodes, ${quorumText(QUORUM)}, ${CLIENTS} clients. Each reads a cart through one node, merges its versions, adds an`,
-    `item and writes it with the context through another; one turn in ${THINKS_ONE_IN} it thinks for up to ${THINK_MS} ms between the two.`,
-    'Own carts: one turn in 500 goes to the cart of somebody else. Shared carts: all clients fill the same 100.',
+    `item and writes it with the context through another; one update in ${THINKS_ONE_IN} pauses for up to ${THINK_MS} ms between the two.`,
+    'Own carts: one update in 500 goes to the cart of another client. Shared carts: all clients fill the same 100.',
     '',
     textTable(['reads that saw', ...CLASSES, 'items', 'failed', 'lost'], [...rows, paper]),
     '',
@@ -138,8 +144,8 @@ function chartOf(outcomes: readonly Outcome[]): string {
   const titles = {
     title: 'Versions seen by reads (Dynamo, section 6.3)',
     subtitle: `${NODES} nodes, ${quorumText(QUORUM)}, ${CLIENTS} concurrent writers; hollow: the paper's`,
-    across: 'versions',
-    up: '% of reads (logarithmic)',
+    xLabel: 'versions',
+    yLabel: '% of reads (logarithmic)',
   };
   const series = outcomes.map(({ name, seen }) => ({
     name,

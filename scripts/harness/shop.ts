@@ -10,7 +10,7 @@ export class Shop {
   readonly #clients: readonly Redis[];
   #isOpen = true;
 
-  /** It keeps one client at `port` busy, and two waiting. */
+  /** Opens three connections to `port`: one for traffic and two that will block in `BLPOP`. */
   constructor(port: number) {
     this.#clients = [0, 1, 2].map(() => new Redis({ port, host: '127.0.0.1' }).on('error', () => undefined));
   }
@@ -33,7 +33,7 @@ export class Shop {
     for (const more of ['bread', 'eggs']) await client.call('SET', 'cart:42', `["milk", "${more}"]`, 'CONTEXT', token);
   }
 
-  /** Until it is closed. Requests may fail while a node dies. */
+  /** Generates traffic until `close` is called. Ignores failed requests, which are expected when a node is killed. */
   async work(): Promise<void> {
     const [client, ...workers] = this.#clients;
     for (const worker of workers) worker.blpop('jobs:invoices', 0).catch(() => undefined);

@@ -1,4 +1,4 @@
-/** `npm run build`: installs what is missing, then compiles what has changed. */
+/** `npm run build`: installs missing packages, then compiles changed sources. */
 import { build, ensureInstalled, runScript } from './setup.mjs';
 
 await runScript(() => {

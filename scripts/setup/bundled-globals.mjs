@@ -1,6 +1,6 @@
 /**
- * For the bundler. Node's globals of these names are getters, which run at each use. Imports are constants for V8,
- * which saves a node 5 % of its CPU time under pipelined load.
+ * Injected into the bundle. The globals `Buffer` and `performance` are getters that run on every use, whereas V8 treats
+ * imports as constants. This saves 5 % of a node's CPU time under pipelined load.
  */
 export { Buffer } from 'node:buffer';
 export { performance } from 'node:perf_hooks';

@@ -1,5 +1,5 @@
 /**
- * For the bundler: the part of hdr-histogram-js that a node uses. The package's own entry also loads its log writer,
- * which costs 15 ms of each start.
+ * Bundler alias for hdr-histogram-js that exports only what the server uses. The package's entry point also loads its
+ * log writer, which adds 15 ms to startup.
  */
 export { build } from '../../node_modules/hdr-histogram-js/dist/HistogramBuilder.js';

@@ -1,2 +1,2 @@
-/** For the bundler: replaces pako, which hdr-histogram-js loads, by Node's own zlib. That shortens a start. */
+/** Bundler alias that replaces pako, a dependency of hdr-histogram-js, with Node's zlib to speed up startup. */
 export { deflateSync as deflate, inflateSync as inflate } from 'node:zlib';

@@ -1,16 +1,16 @@
-/** The checks beside the tests: types, lint and format, dead code. `npm run check` runs them all. */
+/** `npm run check`: runs the static checks for types, lint and format, and dead code. */
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { PAGE, ROOT, runHere } from './setup.mjs';
 
 const CHECKS = [
   { name: 'types', tool: 'typescript/bin/tsc', args: ['--noEmit', '--incremental', 'false'] },
-  { name: 'types of the page', tool: 'typescript/bin/tsc', args: ['--project', PAGE] },
+  { name: 'types of the console', tool: 'typescript/bin/tsc', args: ['--project', PAGE] },
   { name: 'lint and format', tool: '@biomejs/biome/bin/biome', args: ['check', '--error-on-warnings'] },
   { name: 'dead code', tool: 'knip/bin/knip.js', args: [] },
 ];
 
-/** Runs every check, also after one has failed. Gives the names of those that failed. */
+/** Runs every check, even if one fails. Returns the names of the failed checks. */
 export function runChecks() {
   const failed = [];
   for (const { name, tool, args } of CHECKS) {

@@ -24,7 +24,7 @@ export function inConstantScope(chunk) {
   return `${head} const { ${own} } = (function (${imported}) { ${body}`;
 }
 
-/** `{ a, b as c }` gives `[['a'], ['b', 'c']]`. */
+/** Parses an import or export clause: `{ a, b as c }` becomes `[['a'], ['b', 'c']]`. */
 function specifiers(clause) {
   return (clause.match(/[\w$*]+(?: as [\w$]+)?/g) ?? []).map((specifier) => specifier.split(' as '));
 }

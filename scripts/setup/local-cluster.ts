@@ -1,4 +1,4 @@
-/** A cluster on this machine, for `npm start`: keeps its nodes as children until it's told to stop. */
+/** Runs a local cluster for `npm start`, with the nodes as child processes, until it receives a stop signal. */
 
 import { relative, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
@@ -10,8 +10,8 @@ import {
   type NodePorts,
   PEER_PORT_OFFSET,
 } from '../harness/processes/local-nodes.js';
-import { endText, type NodeProcess, type ProcessEnd } from '../harness/processes/node-process.js';
-import { freePorts, portFault } from '../harness/processes/ports.js';
+import { type ExitStatus, exitText, type NodeProcess } from '../harness/processes/node-process.js';
+import { freePorts, listenError } from '../harness/processes/ports.js';
 
 const READY_MS = 120_000;
 const STOP_MS = 30_000;
@@ -20,20 +20,20 @@ const PORT_MAX = 65_535;
 const STOP_SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
 
 const USAGE = `Usage: npm start -- [--nodes N] [--base-port P] [--dir D] [--durability buffer|log|fsync-one|fsync] [--strict yes|no]
-  --nodes N        how many nodes (3)
-  --base-port P    the first node's port for clients; the others follow. Consoles lie 1000 above, peer ports 10000 (7001)
-  --dir D          folder for data, logs and the cluster's secret (./data)
-  --durability X   as the option of the same name of every node (log)
-  --strict yes     all keys behave as on one Redis that loses nothing, and are refused without a majority (no)`;
+  --nodes N        number of nodes (3)
+  --base-port P    client port of the first node; the others count up. Console ports add 1000, peer ports 10000 (7001)
+  --dir D          directory for data, logs and the cluster secret (./data)
+  --durability X   the durability option of every node (log)
+  --strict yes     all keys behave as on a single Redis that loses nothing, and are unavailable without a majority (no)`;
 
-interface Wishes {
+interface Options {
   readonly ports: readonly NodePorts[];
-  readonly folder: string;
+  readonly dir: string;
   readonly nodeArgs: readonly string[];
 }
 
-/** Reads the command line; a text says what is wrong with it. */
-function readWishes(argv: readonly string[]): Wishes | string {
+/** Parses the command line. Returns an error message if it is invalid. */
+function readOptions(argv: readonly string[]): Options | string {
   const parsed = parse(argv);
   if (typeof parsed === 'string') return parsed;
   const count = Number(parsed.nodes);
@@ -43,17 +43,17 @@ function readWishes(argv: readonly string[]): Wishes | string {
   if (!Number.isInteger(basePort) || basePort < 1 || basePort > basePortMax)
     return `--base-port: expected 1 to ${basePortMax}`;
   const ports = Array.from({ length: count }, (_, index) => portsFrom(basePort + index));
-  return { ports, folder: parsed.dir, nodeArgs: ['--durability', parsed.durability, '--strict', parsed.strict] };
+  return { ports, dir: parsed.dir, nodeArgs: ['--durability', parsed.durability, '--strict', parsed.strict] };
 }
 
 function portsFrom(port: number): NodePorts {
   return { port, peerPort: port + PEER_PORT_OFFSET };
 }
 
-/** A console is no reason not to start: where its port is in use, it gets another. */
+/** Assigns the console port. If the default port is in use, picks a free one instead of failing. */
 async function withConsole(ports: NodePorts): Promise<NodePorts> {
-  const usual = ports.port + CONSOLE_PORT_OFFSET;
-  const [consolePort] = (await portFault(usual)) === undefined ? [usual] : await freePorts(1);
+  const defaultPort = ports.port + CONSOLE_PORT_OFFSET;
+  const [consolePort] = (await listenError(defaultPort)) === undefined ? [defaultPort] : await freePorts(1);
   return { ...ports, consolePort };
 }
 
@@ -75,8 +75,8 @@ function parse(argv: readonly string[]) {
   }
 }
 
-/** Keeps the nodes: starts them, tells when one ends, stops them all. */
-class Keeper {
+/** Starts the nodes, reports when one exits, and stops them all on shutdown. */
+class Supervisor {
   readonly #nodes: readonly NodeProcess[];
   #started = false;
   #stopping: Promise<void> | undefined;
@@ -89,9 +89,9 @@ class Keeper {
     for (const node of this.#nodes) {
       void node.launch().then((end) => {
         if (!this.#started || this.#stopping !== undefined) return;
-        if (end.code === 0) this.#tellStop(node);
-        else this.#tellEnd(node, endText(end));
-        this.#tellLast();
+        if (end.code === 0) this.#reportStop(node);
+        else this.#reportCrash(node, exitText(end));
+        this.#reportIfAllExited();
       });
     }
     await Promise.all(this.#nodes.map((node) => node.ready(this.#nodes.length - 1, READY_MS)));
@@ -109,37 +109,44 @@ class Keeper {
 
   async #stopAll(): Promise<void> {
     console.log('\nStopping …');
-    const late = (node: NodeProcess): void =>
+    const onTimeout = (node: NodeProcess): void =>
       console.error(`Node ${node.port} did not stop within ${STOP_MS / 1000} s and is killed.`);
-    const ends = await Promise.all(this.#nodes.map((node) => node.stop(STOP_MS, () => late(node))));
-    const bad = this.#nodes.filter((_, index) => !endedWell(ends[index]));
-    for (const node of bad) console.error(`Node ${node.port} ended badly; its log ends with:\n${node.logTail()}`);
+    const ends = await Promise.all(this.#nodes.map((node) => node.stop(STOP_MS, () => onTimeout(node))));
+    const bad = this.#nodes.filter((_, index) => !exitedCleanly(ends[index]));
+    for (const node of bad)
+      console.error(`Node ${node.port} did not exit cleanly; its log ends with:\n${node.logTail()}`);
     if (bad.length > 0) process.exitCode = 1;
-    else if (!(await this.#tellLeft())) console.log('All nodes have stopped.');
+    else if (!(await this.#reportStillRunning())) console.log('All nodes have stopped.');
   }
 
-  /** Of the nodes that had ended before, somebody may have brought some back by hand. Answers whether there are any. */
-  async #tellLeft(): Promise<boolean> {
-    const faults = await Promise.all(this.#nodes.map(({ port }) => portFault(port)));
-    const left = this.#nodes.filter((_, index) => faults[index] === 'EADDRINUSE');
+  /**
+   * Reports nodes that exited earlier, were restarted manually and are still running. Returns whether there are any.
+   */
+  async #reportStillRunning(): Promise<boolean> {
+    const errors = await Promise.all(this.#nodes.map(({ port }) => listenError(port)));
+    const left = this.#nodes.filter((_, index) => errors[index] === 'EADDRINUSE');
     for (const { port } of left)
-      console.log(`Node ${port} was brought back by hand, and runs on: \`redis-cli -p ${port} SHUTDOWN\` stops it.`);
+      console.log(
+        `Node ${port} was restarted manually and is still running: \`redis-cli -p ${port} SHUTDOWN\` stops it.`,
+      );
     return left.length > 0;
   }
 
-  #tellEnd(node: NodeProcess, how: string): void {
+  #reportCrash(node: NodeProcess, how: string): void {
     console.error(`\nNode ${node.port} has ended (${how}). ${node.start.logPath} ends with:\n${node.logTail()}\n`);
     console.error(`To bring it back by hand, from this folder (Ctrl-C here does not stop it then):`);
     console.error(`  ${node.commandLine(process.cwd())}\n`);
   }
 
-  /** It was told to: it has left the cluster, or somebody has stopped it. */
-  #tellStop(node: NodeProcess): void {
-    console.error(`\nNode ${node.port} has stopped, as it was told. Unless it has left the cluster, it comes back by`);
+  /** Reports a clean exit: the node left the cluster or was shut down on request. */
+  #reportStop(node: NodeProcess): void {
+    console.error(
+      `\nNode ${node.port} has stopped, as requested. Unless it has left the cluster, you can restart it with`,
+    );
     console.error(`  ${node.commandLine(process.cwd())}\n`);
   }
 
-  #tellLast(): void {
+  #reportIfAllExited(): void {
     if (this.#nodes.every(({ pid }) => pid === undefined)) {
       console.error('All nodes that this command has started have ended.');
       process.exitCode = 1;
@@ -147,19 +154,14 @@ class Keeper {
   }
 }
 
-/** A node that was stopped while it started may not yet handle the signal. */
-function endedWell(end: ProcessEnd | undefined): boolean {
+/** Death by SIGTERM counts as clean, because a node that is still starting may not have installed its handler yet. */
+function exitedCleanly(end: ExitStatus | undefined): boolean {
   return end === undefined || end.code === 0 || end.signal === 'SIGTERM';
 }
 
-function welcome(
-  nodes: readonly NodeProcess[],
-  folder: string,
-  consolePort: number | undefined,
-  joining: string,
-): string {
-  const below = relative('.', folder) || '.';
-  const shown = below.startsWith('..') ? resolve(folder) : below;
+function welcome(nodes: readonly NodeProcess[], dir: string, consolePort: number | undefined, joining: string): string {
+  const relativeDir = relative('.', dir) || '.';
+  const shown = relativeDir.startsWith('..') ? resolve(dir) : relativeDir;
   const [first] = nodes;
   const rows = nodes.map((node) => `  127.0.0.1:${node.port}   process ${node.pid}, log ${node.start.logPath}`);
   const startNodes = nodes.map(({ port }) => `{ port: ${port} }`).join(', ');
@@ -180,43 +182,43 @@ and any node hands over what it holds and leaves by  redis-cli -p PORT DYNAMO LE
 Data are under ${shown}. Ctrl-C stops the cluster.`;
 }
 
-/** What a person types in this folder to add a node behind the others. */
-async function joiningCommand({ folder, ports, nodeArgs }: Wishes): Promise<string> {
+/** Returns the shell command that adds a node on the next port. */
+async function joiningCommand({ dir, ports, nodeArgs }: Options): Promise<string> {
   const last = Math.max(...ports.map(({ port }) => port));
-  return joiningNode(folder, await withConsole(portsFrom(last + 1)), ports, nodeArgs).commandLine(process.cwd());
+  return joiningNode(dir, await withConsole(portsFrom(last + 1)), ports, nodeArgs).commandLine(process.cwd());
 }
 
-/** From here on Linux takes ports for outgoing connections (`ip_local_port_range`). */
-const OUTGOING_PORTS = 32768;
+/** Start of Linux's port range for outgoing connections (`ip_local_port_range`). */
+const EPHEMERAL_PORT_MIN = 32768;
 
 async function main(): Promise<void> {
-  const wishes = orUsage(readWishes(process.argv.slice(2)), USAGE);
-  if (wishes === undefined) return;
-  for (const ports of wishes.ports) {
+  const options = orUsage(readOptions(process.argv.slice(2)), USAGE);
+  if (options === undefined) return;
+  for (const ports of options.ports) {
     for (const port of [ports.port, ports.peerPort]) {
-      const fault = await portFault(port);
-      if (fault === undefined) continue;
+      const errorCode = await listenError(port);
+      if (errorCode === undefined) continue;
       const reason =
-        fault === 'EADDRINUSE'
-          ? `is in use by another program${port >= OUTGOING_PORTS ? ', or by a connection of one: the system takes ports from 32768 on for these' : ''}. If that is a node that you have started by hand, \`redis-cli -p ${ports.port} SHUTDOWN\` stops it`
-          : `cannot be listened on (${fault})`;
+        errorCode === 'EADDRINUSE'
+          ? `is in use by another program${port >= EPHEMERAL_PORT_MIN ? ', or by an outgoing connection (the system uses ports from 32768 up for those)' : ''}. If that is a node that you have started by hand, \`redis-cli -p ${ports.port} SHUTDOWN\` stops it`
+          : `cannot be listened on (${errorCode})`;
       console.error(`Port ${port} on 127.0.0.1 ${reason}. Or choose other ports: npm start -- --base-port 7101`);
       process.exitCode = 1;
       return;
     }
   }
-  const ports = await Promise.all(wishes.ports.map(withConsole));
-  const nodes = localNodes(wishes.folder, ports, wishes.nodeArgs);
-  const keeper = new Keeper(nodes);
-  for (const signal of STOP_SIGNALS) process.on(signal, () => void keeper.stop());
+  const ports = await Promise.all(options.ports.map(withConsole));
+  const nodes = localNodes(options.dir, ports, options.nodeArgs);
+  const supervisor = new Supervisor(nodes);
+  for (const signal of STOP_SIGNALS) process.on(signal, () => void supervisor.stop());
   console.log(`Starting ${nodes.length === 1 ? 'a node' : `${nodes.length} nodes`} …`);
   try {
-    await keeper.start();
-    console.log(welcome(nodes, wishes.folder, ports[0]?.consolePort, await joiningCommand(wishes)));
+    await supervisor.start();
+    console.log(welcome(nodes, options.dir, ports[0]?.consolePort, await joiningCommand(options)));
   } catch (error) {
-    if (keeper.isStopping) return;
+    if (supervisor.isStopping) return;
     console.error(error instanceof Error ? error.message : error);
-    await keeper.stop();
+    await supervisor.stop();
     process.exitCode = 1;
   }
 }

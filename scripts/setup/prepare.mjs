@@ -1,6 +1,7 @@
 /**
- * Run by npm after an install, before it packs and after that: builds, so that `npx cartwheel` works and packages hold the program. In a package
- * there is nothing to prepare, and npm would warn whoever installs it of such a script. So the script has another name while npm packs.
+ * npm lifecycle script, run after install and before and after packing. Builds the program, so that `npx cartwheel`
+ * works and packages contain it. A published package needs no `prepare` script, and npm would warn about one on
+ * install, so the script is renamed in package.json during packing.
  */
 import { readFileSync, statSync, utimesSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
@@ -12,12 +13,12 @@ const NOT_GLOBAL =
 const NAMES = ['"prepare":', '"prepared":'];
 
 const event = process.env.npm_lifecycle_event;
-/** npm's own clone, for an install from a git URL: it is packed next, without another word to us. */
+/** When installing from a git URL, npm makes a temporary clone and packs it without running this script again. */
 const isNpmsClone = basename(ROOT).startsWith('git-clone');
 
 if (event !== 'postpack') {
   await runScript(() => {
-    // npm would install a link to its clone, and then delete that.
+    // A global install would link to npm's temporary clone, which npm then deletes.
     if (isNpmsClone && process.env.npm_config_global) throw new SetupError(NOT_GLOBAL);
     return buildProgram();
   });
@@ -28,6 +29,6 @@ if (event === 'postpack') rename(...NAMES.toReversed());
 function rename(from, to) {
   const { atime, mtime } = statSync(MANIFEST);
   writeFileSync(MANIFEST, readFileSync(MANIFEST, 'utf8').replace(from, to));
-  // For a build, nothing has changed.
+  // Restore the timestamps, so that the edit does not trigger a rebuild.
   utimesSync(MANIFEST, atime, mtime);
 }

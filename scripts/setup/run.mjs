@@ -1,10 +1,10 @@
-/** `node scripts/setup/run.mjs PATH ARGUMENTS…`: installs and builds what is missing, then runs scripts/PATH.ts. */
+/** `node scripts/setup/run.mjs PATH ARGUMENTS…`: installs and builds as needed, then runs scripts/PATH.ts. */
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { build, ensureInstalled, ROOT, runScript, SetupError } from './setup.mjs';
 import { ensureRedisTools } from './test-tools.mjs';
 
-/** Scripts that run Redis's own programs. */
+/** Scripts that need redis-server, redis-cli or redis-benchmark. */
 const NEED_REDIS_TOOLS = [
   'bench/throughput/main',
   'verify/compare/main',

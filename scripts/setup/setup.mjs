@@ -1,6 +1,6 @@
 /**
- * What has to be in place before anything of this project can run: the packages of the lock file and an up-to-date
- * `dist`. Plain JavaScript without dependencies, because it runs before either of them exists.
+ * Installs the packages in the lock file and keeps `dist` up to date. Plain JavaScript without dependencies, because it
+ * runs before either exists.
  */
 import { spawnSync } from 'node:child_process';
 import {
@@ -26,42 +26,45 @@ const require = createRequire(import.meta.url);
 export const ROOT = join(dirname(fileURLToPath(import.meta.url)), '..', '..');
 const DIST = join(ROOT, 'dist');
 const MAIN = join(DIST, 'server', 'main.js');
-/** Threads begin with a file of their own, beside the one that starts them. */
+/** The worker thread needs its own entry point, next to the file that spawns it. */
 const SCRIPT_WORKER = join(DIST, 'server', 'scripting', 'script-worker.js');
-const PROGRAM_FOLDER = join(DIST, 'program');
+const PROGRAM_DIR = join(DIST, 'program');
 const BUNDLED_GLOBALS = join(ROOT, 'scripts', 'setup', 'bundled-globals.mjs');
 const BUNDLED_PAKO = join(ROOT, 'scripts', 'setup', 'bundled-pako.mjs');
 const BUNDLED_HISTOGRAM = join(ROOT, 'scripts', 'setup', 'bundled-histogram.mjs');
-/** Settings of the compiler for the program without its tests. */
+/** Compiler configuration that excludes the tests. */
 const PROGRAM_ONLY = join(ROOT, 'scripts', 'setup', 'program.tsconfig.json');
-/** The console's page. It runs in browsers, so the compiler has other settings for it, and only checks it. */
+/** The console's front end. It runs in browsers, so it has its own tsconfig, which is used only for type checking. */
 export const PAGE = join(ROOT, 'server', 'console', 'page');
-/** Where npm has the libraries of RocksDB, one a system. */
+/** The npm scope of RocksDB's native libraries, with one package per platform. */
 const LIBRARIES = '@harperfast';
 const COMPILER = join(ROOT, 'node_modules', 'typescript', 'bin', 'tsc');
-/** What the last whole build was made of. */
-const BUILT_OF = join(DIST, '.built-of');
-/** Folders and files that a build depends on, besides packages. */
+/** Records the input files of the last full build. */
+const BUILD_STAMP = join(DIST, '.built-of');
+/** Directories and files that a build depends on, other than packages. */
 const SOURCES = ['server', 'cluster', 'test', 'scripts', 'tsconfig.json', 'package.json', 'package-lock.json'];
 const INPUTS = [...SOURCES, 'node_modules/.package-lock.json'];
 const NODE_MAJOR_MIN = 20;
-/** Also what only tests and measurements need. */
-const ALL = ['--workspaces', '--include-workspace-root', '--ignore-scripts'];
-/** Packages that come along ask for Node's own modules by it. */
+/** `npm ci` flags that also install the test and benchmark dependencies. */
+const ALL_WORKSPACES = ['--workspaces', '--include-workspace-root', '--ignore-scripts'];
+/** Defines `require` in the bundle, because bundled packages use it to load Node's built-in modules. */
 const REQUIRE =
   "import { createRequire as requireFrom } from 'node:module'; const require = requireFrom(import.meta.url);";
 
-/** A set-up step that did not work; the message says which and what to do. */
+/** A setup step failed. The message names the step and the remedy. */
 export class SetupError extends Error {}
 
-/** Runs a program in the project's folder with the terminal as its own. Gives its exit code, 1 if a signal ended it. */
+/**
+ * Runs a program with inherited stdio, by default in the project root. Returns its exit code, or 1 if a signal killed
+ * it.
+ */
 export function runHere(program, args, env = process.env, cwd = ROOT) {
   const { status, error } = spawnSync(program, args, { cwd, stdio: 'inherit', env });
   if (error) throw new SetupError(`${program} could not be started: ${error.message}`);
   return status ?? 1;
 }
 
-/** Installs the packages of the lock file when those in node_modules are missing or are others. */
+/** Runs `npm ci` unless node_modules matches the lock file. */
 export function ensureInstalled() {
   const major = Number(process.versions.node.split('.')[0]);
   if (major < NODE_MAJOR_MIN) {
@@ -70,23 +73,23 @@ export function ensureInstalled() {
   if (isInstalled()) return;
   console.log('Installing packages (npm ci) …');
   if (install()) return;
-  // Where the download of an optional package fails, npm goes on without it, and it may be the compiler for this machine.
+  // Retry, because npm skips an optional package whose download fails, and that may be this platform's compiler binary.
   console.log('That did not work, see above; trying once more …');
   if (!install()) throw new SetupError('npm ci failed, see above.');
 }
 
 /**
- * What it takes to build is there in production too. npm hands its own options on to what it runs: this is no part of an `npm install -g`.
- * `wishes`: whether tests are wanted too, or nothing is to be run.
+ * Runs `npm ci` and returns whether it succeeded. Dev dependencies are included even in production, because the build
+ * needs them. The `--no-…` flags override options inherited from a parent npm, such as `npm install -g`.
  */
-function install(wishes = ALL, folder = ROOT) {
-  const args = ['ci', '--include=dev', '--no-global', '--no-dry-run', '--no-audit', '--no-fund', ...wishes];
-  return runHere('npm', args, process.env, folder) === 0;
+function install(extraArgs = ALL_WORKSPACES, dir = ROOT) {
+  const args = ['ci', '--include=dev', '--no-global', '--no-dry-run', '--no-audit', '--no-fund', ...extraArgs];
+  return runHere('npm', args, process.env, dir) === 0;
 }
 
 /**
- * Compares contents and not times of change: npm and git both touch the files without changing them. npm records what
- * it has installed in node_modules/.package-lock.json.
+ * Compares the lock file with npm's record of installed packages, node_modules/.package-lock.json. Modification times
+ * are unreliable, because npm and git both touch these files without changing them.
  */
 function isInstalled() {
   const recordPath = join(ROOT, 'node_modules', '.package-lock.json');
@@ -94,17 +97,17 @@ function isInstalled() {
   const installed = JSON.parse(readFileSync(recordPath, 'utf8')).packages ?? {};
   const locked = JSON.parse(readFileSync(join(ROOT, 'package-lock.json'), 'utf8')).packages;
   return Object.entries(locked).every(([path, wanted]) => {
-    // The project itself, and its folder for tests.
+    // Skip the project itself and its test workspace.
     if (!path.startsWith('node_modules/') || wanted.link === true) return true;
     const found = installed[path];
-    // Packages for other platforms are in the lock file only.
+    // Optional packages for other platforms are listed in the lock file but not installed.
     return found ? found.version === wanted.version && existsSync(join(ROOT, path)) : wanted.optional === true;
   });
 }
 
 /**
- * Makes the program that users start, without the tests, after `npm ci --omit=dev` and in a fresh clone that is packed too. There is no compiler
- * then: one is installed beside a copy of the sources, and goes with it.
+ * Builds the server without the tests. If the compiler is missing, as after `npm ci --omit=dev` or when packing a fresh
+ * clone, installs and builds in a temporary copy of the sources.
  */
 export function buildProgram() {
   if (existsSync(COMPILER)) {
@@ -112,57 +115,57 @@ export function buildProgram() {
     addLibrary();
     return;
   }
-  const folder = mkdtempSync(join(tmpdir(), 'cartwheel-build-'));
+  const dir = mkdtempSync(join(tmpdir(), 'cartwheel-build-'));
   try {
-    for (const path of ['.npmrc', ...SOURCES]) cpSync(join(ROOT, path), join(folder, path), { recursive: true });
-    // npm runs this function there.
-    if (!install([], folder)) throw new SetupError('The program could not be built, see above.');
-    rmSync(PROGRAM_FOLDER, { recursive: true, force: true });
-    cpSync(join(folder, relative(ROOT, PROGRAM_FOLDER)), PROGRAM_FOLDER, { recursive: true });
+    for (const path of ['.npmrc', ...SOURCES]) cpSync(join(ROOT, path), join(dir, path), { recursive: true });
+    // The install triggers the `prepare` script, which calls this function in the copy.
+    if (!install([], dir)) throw new SetupError('The program could not be built, see above.');
+    rmSync(PROGRAM_DIR, { recursive: true, force: true });
+    cpSync(join(dir, relative(ROOT, PROGRAM_DIR)), PROGRAM_DIR, { recursive: true });
   } finally {
-    rmSync(folder, { recursive: true, force: true });
+    rmSync(dir, { recursive: true, force: true });
   }
 }
 
 /**
- * Puts the library of RocksDB for this system beside the program, so that packages hold it: before Node 22.18 npm leaves it out where it installs
- * one, though it runs there.
+ * Copies this platform's RocksDB library next to the program, so that packages include it. Before Node 22.18, npm skips
+ * the library on install although it works there.
  */
 function addLibrary() {
   const from = join(ROOT, 'node_modules', LIBRARIES);
-  const to = join(PROGRAM_FOLDER, 'node_modules', LIBRARIES);
+  const to = join(PROGRAM_DIR, 'node_modules', LIBRARIES);
   for (const name of readdirSync(from).filter((entry) => entry.startsWith('rocksdb-js-'))) {
     cpSync(join(from, name), join(to, name), { recursive: true });
   }
 }
 
 /**
- * Compiles what has changed into `dist` (the compiler remembers), without leftovers of deleted sources, and puts the
- * modules of a node together to the program that users start. Where nothing has changed it does nothing.
+ * Compiles incrementally into `dist`, removes the output of deleted sources, and bundles the server. Does nothing if no
+ * input has changed.
  */
 export function build() {
   if (isBuilt()) return;
-  const inputs = inputsNow();
+  const inputs = inputsStamp();
   compile([]);
-  writeFileSync(BUILT_OF, inputs);
+  writeFileSync(BUILD_STAMP, inputs);
 }
 
-function inputsNow() {
+function inputsStamp() {
   return INPUTS.map((path) => stampOf(join(ROOT, path))).join('');
 }
 
 function isBuilt() {
-  return existsSync(BUILT_OF) && existsSync(PROGRAM_FOLDER) && readFileSync(BUILT_OF, 'utf8') === inputsNow();
+  return existsSync(BUILD_STAMP) && existsSync(PROGRAM_DIR) && readFileSync(BUILD_STAMP, 'utf8') === inputsStamp();
 }
 
-/** `args`: what the compiler is told beside `tsconfig.json`. */
+/** @param args additional arguments for the TypeScript compiler */
 function compile(args) {
-  rmSync(BUILT_OF, { force: true });
+  rmSync(BUILD_STAMP, { force: true });
   removeLeftovers(DIST);
-  // The first time takes a while.
+  // Only the first build is slow enough to need a message.
   if (!existsSync(DIST)) console.log('Compiling …');
   const compiles = runHere(process.execPath, [COMPILER, ...args]) === 0;
-  // The compiler writes what it can in any case, and tests of the rest run on that.
+  // The compiler emits output despite errors, so finish the build and let unaffected tests run.
   writeLuaModules(join(ROOT, 'server'));
   writeLuaInterpreter();
   writePage();
@@ -170,10 +173,13 @@ function compile(args) {
   if (!compiles) throw new SetupError('The sources do not compile, see above.');
 }
 
-/** Makes `dist/….lua.js` of each Lua file: a module that exports its text, for Node and the bundler alike. */
-function writeLuaModules(folder) {
-  for (const entry of readdirSync(folder, { withFileTypes: true })) {
-    const path = join(folder, entry.name);
+/**
+ * Converts each Lua file to a module `dist/….lua.js` that exports its source, which both Node and the bundler can
+ * import.
+ */
+function writeLuaModules(dir) {
+  for (const entry of readdirSync(dir, { withFileTypes: true })) {
+    const path = join(dir, entry.name);
     if (entry.isDirectory()) writeLuaModules(path);
     if (!entry.name.endsWith('.lua')) continue;
     const compiled = join(DIST, `${relative(ROOT, path)}.js`);
@@ -182,15 +188,15 @@ function writeLuaModules(folder) {
   }
 }
 
-/** The interpreter of Lua, in a module of its own: so the program needs no other file. */
+/** Embeds the Lua interpreter's WebAssembly binary in a module, so that the bundle needs no separate file. */
 function writeLuaInterpreter() {
   const bytes = readFileSync(require.resolve('wasmoon-lua5.1/dist/liblua5.1.wasm'), 'base64');
-  const folder = join(DIST, 'server', 'scripting');
-  mkdirSync(folder, { recursive: true });
-  writeFileSync(join(folder, 'liblua.wasm.js'), `export default Buffer.from('${bytes}', 'base64');\n`);
+  const dir = join(DIST, 'server', 'scripting');
+  mkdirSync(dir, { recursive: true });
+  writeFileSync(join(dir, 'liblua.wasm.js'), `export default Buffer.from('${bytes}', 'base64');\n`);
 }
 
-/** The files of the console's page, in a module that exports them by their names. */
+/** Builds the console's front end into a module that maps file names to contents. */
 function writePage() {
   const { outputFiles } = require('esbuild').buildSync({
     entryPoints: [join(PAGE, 'main.tsx'), join(PAGE, 'style.css')],
@@ -211,15 +217,15 @@ function writePage() {
 }
 
 /**
- * To find, read and link each of some 400 modules takes Node longer than all else that a node does until it answers: together
- * they are there in half the time, and so are packages; those stay outside that bring a library or find files beside their own. The
- * modules by themselves stay for tests and profiles.
+ * Bundles the server and its dependencies. Resolving and loading some 400 modules dominates startup, and a bundle loads
+ * in half the time. Packages that ship a native library or load files relative to their own location stay external. The
+ * unbundled modules are kept for tests and profiling.
  */
 function bundle() {
   const bundler = require('esbuild');
   const { outputFiles } = bundler.buildSync({
     entryPoints: { main: MAIN, 'script-worker': SCRIPT_WORKER },
-    outdir: PROGRAM_FOLDER,
+    outdir: PROGRAM_DIR,
     inject: [BUNDLED_GLOBALS],
     alias: { pako: BUNDLED_PAKO, 'hdr-histogram-js': BUNDLED_HISTOGRAM },
     bundle: true,
@@ -233,32 +239,33 @@ function bundle() {
     logLevel: 'warning',
     write: false,
   });
-  // It would stay as a process for as long as this one, which may keep a cluster.
+  // Otherwise esbuild's child process would live as long as this process, which may go on to run a cluster.
   void bundler.stop();
-  mkdirSync(PROGRAM_FOLDER, { recursive: true });
+  mkdirSync(PROGRAM_DIR, { recursive: true });
   const written = new Set(outputFiles.map(({ path }) => path));
   for (const { path, text } of outputFiles) {
-    const contents = startedByShell(path.endsWith('.js') ? inConstantScope(text) : text);
-    // What is the same stays: somebody may be starting it.
+    const contents = withShellLauncher(path.endsWith('.js') ? inConstantScope(text) : text);
+    // Don't rewrite unchanged files, because another process may be loading them.
     if (!existsSync(path) || readFileSync(path, 'utf8') !== contents) writeFileSync(path, contents);
   }
-  for (const name of readdirSync(PROGRAM_FOLDER)) {
-    const path = join(PROGRAM_FOLDER, name);
+  for (const name of readdirSync(PROGRAM_DIR)) {
+    const path = join(PROGRAM_DIR, name);
     if (!written.has(path)) rmSync(path, { recursive: true });
   }
-  // The bundler does not know that this is a program.
-  chmodSync(join(PROGRAM_FOLDER, 'main.js'), 0o755);
+  // The bundler does not make its output executable.
+  chmodSync(join(PROGRAM_DIR, 'main.js'), 0o755);
 }
 
 /**
- * `#!/usr/bin/env -S NAME=value node --flag` for systems whose `env` has no -S, as BusyBox's: the program is a script for the shell too, which
- * starts Node on it. To the shell the second line ends before the # and to Node it begins behind it; no line is added, for the source map.
+ * Replaces `#!/usr/bin/env -S NAME=value node --flag`, because some systems (BusyBox) lack `env -S`. The result is also
+ * a shell script that runs Node on itself: on line 2, the shell runs the part before the # and Node the part after it.
+ * No line is added, so the source map stays valid.
  */
-function startedByShell(program) {
+function withShellLauncher(program) {
   return program.replace(/^#!\S+ -S (.*)\n/, `#!/bin/sh\n':' /*; exec env $1 "$0" "$@" #*/; `);
 }
 
-/** A line for each file: its path, size and time of change. */
+/** Returns one line per file under `path`, with its path, size and modification time. */
 function stampOf(path) {
   const stat = statSync(path, { throwIfNoEntry: false });
   if (stat === undefined) return '';
@@ -268,13 +275,13 @@ function stampOf(path) {
     .join('');
 }
 
-/** A deleted test must not go on running: removes each compiled file whose source is gone. */
-function removeLeftovers(folder) {
-  if (!existsSync(folder)) return;
-  for (const entry of readdirSync(folder, { withFileTypes: true })) {
-    const path = join(folder, entry.name);
+/** Removes compiled files whose source is gone, so that deleted tests stop running. */
+function removeLeftovers(dir) {
+  if (!existsSync(dir)) return;
+  for (const entry of readdirSync(dir, { withFileTypes: true })) {
+    const path = join(dir, entry.name);
     if (entry.isDirectory()) {
-      if (path !== PROGRAM_FOLDER) removeLeftovers(path);
+      if (path !== PROGRAM_DIR) removeLeftovers(path);
       continue;
     }
     const source = relative(DIST, path).replace(/(\.lua)?\.js(\.map)?$/, (_, lua) => lua ?? '.ts');
@@ -282,7 +289,7 @@ function removeLeftovers(folder) {
   }
 }
 
-/** Runs the main function of a script; a set-up error becomes one line and exit code 1. */
+/** Runs a script's main function. On a setup error, prints just the message and sets exit code 1. */
 export async function runScript(main) {
   try {
     await main();
@@ -291,7 +298,7 @@ export async function runScript(main) {
     if (!(error instanceof SetupError || hasNodeEnded)) throw error;
     console.error(error.message);
     process.exitCode = 1;
-    // Servers that run would keep it alive.
+    // Exit explicitly, because servers that are still running would keep this process alive.
     if (hasNodeEnded) process.exit();
   }
 }

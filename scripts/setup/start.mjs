@@ -1,9 +1,9 @@
-/** `npm start`: installs and builds what is missing, then runs a cluster on this machine. */
+/** `npm start`: installs and builds as needed, then runs a local cluster. */
 import { build, ensureInstalled, runScript } from './setup.mjs';
 
 await runScript(async () => {
   ensureInstalled();
   build();
-  // In this process, so that a signal reaches the cluster's keeper itself.
+  // Import rather than spawn, so that signals reach the cluster's supervisor directly.
   await import('../../dist/scripts/setup/local-cluster.js');
 });

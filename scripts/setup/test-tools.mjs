@@ -30,7 +30,7 @@ const TEST_PACKAGES = {
   'ruby-sidekiq': () => succeeds('/usr/bin/ruby', '-e', 'require "sidekiq"'),
 };
 
-/** The packages that bring a service of the same name. */
+/** Packages that install a system service of the same name. */
 const SERVICES = ['redis-server', 'prometheus', 'prometheus-redis-exporter'];
 
 const REDIS_8_VERSION = '8.8';
@@ -69,7 +69,7 @@ function ensure(checks) {
     );
   }
   console.log(`Installing ${missing.join(', ')} (apt-get) …`);
-  // No package may start its service: RUNLEVEL says so to init scripts, SYSTEMD_OFFLINE to systemd.
+  // Keep the packages from starting their services: RUNLEVEL applies to init scripts, SYSTEMD_OFFLINE to systemd.
   const env = ['env', 'DEBIAN_FRONTEND=noninteractive', 'RUNLEVEL=1', 'SYSTEMD_OFFLINE=1'];
   const install = [...asRoot, ...env, 'apt-get', 'install', '-y', '-qq', '--no-install-recommends', ...missing];
   const steps = [[...asRoot, ...env, 'apt-get', 'update', '-qq'], install];
@@ -80,7 +80,7 @@ function ensure(checks) {
       );
     }
   }
-  // Otherwise they would start with the machine.
+  // Disable the new services, so that they don't start at boot.
   const services = missing.filter((name) => SERVICES.includes(name));
   if (services.length === 0 || !isOnPath('systemctl')) return;
   const [program, ...args] = [...asRoot, ...env, 'systemctl', 'disable', ...services];
@@ -92,9 +92,9 @@ function succeeds(program, ...args) {
 }
 
 function isOnPath(program) {
-  return (process.env.PATH ?? '').split(delimiter).some((folder) => {
+  return (process.env.PATH ?? '').split(delimiter).some((dir) => {
     try {
-      accessSync(join(folder, program), constants.X_OK);
+      accessSync(join(dir, program), constants.X_OK);
       return true;
     } catch {
       return false;
@@ -102,7 +102,7 @@ function isOnPath(program) {
   });
 }
 
-/** What to put before a command so that it runs as root; undefined when that is not possible. */
+/** Returns the prefix that runs a command as root, or undefined if root access is unavailable. */
 function rootPrefix() {
   if (process.getuid?.() === 0) return [];
   const canSudo = isOnPath('sudo') && succeeds('sudo', '-n', 'true');

@@ -16,12 +16,15 @@ const FAILURE_LINE =
   /^\s*(\d+) (?:tests? failed|hooks? failed|uncaught exceptions?|unhandled rejections?|tests? remained pending)\b/;
 const PASSED_LINE = /^\s*(\d+) tests? passed\b/;
 const TEST_PASSED = /^\s{2}[✔√] (?!\[)/;
-/** ava tells the time of a test that took a second or more as `(1h 2m 3.4s)`. */
+/** ava prints the duration of a test that took a second or more as `(1h 2m 3.4s)`. */
 const TIME_TAKEN = /\((?:(\d+)h ?)?(?:(\d+)m ?)?(?:([\d.]+)s)?\)$/;
 const SLOW_S = 20;
 const SLOWEST_SHOWN = 15;
 const SEED_END = 2 ** 30;
-/** It injects one fault at a time at default timeouts. Other tests would starve a second node. */
+/**
+ * This test runs alone because it assumes one fault at a time with default timeouts. Concurrent tests could starve a
+ * second node of CPU.
+ */
 const RUNS_ALONE = /exactly-once\.long\.test\.js$/;
 
 const isLong = process.argv.includes('--long');
@@ -40,7 +43,7 @@ try {
   try {
     build();
   } catch (error) {
-    // Said again by the check of the types, which counts it; what was emitted is tested all the same.
+    // The type check below reports and counts compile errors. The emitted code is tested anyway.
     if (!(error instanceof SetupError)) throw error;
   }
   const failedChecks = runChecks();
@@ -52,7 +55,7 @@ try {
     tests.passed += alone.passed;
     tests.failed += alone.failed;
   }
-  // Behind the tests, with ava's summary of those that failed: what stands before them is long out of sight.
+  // Repeat the failed checks next to ava's summary, because their output has long since scrolled away.
   for (const name of failedChecks) console.error(`✘ The check of ${name} failed, see above the tests.`);
   showSlowest(tests.slow);
   showSeed();
@@ -71,7 +74,7 @@ function showSeed() {
   console.log(`Seed ${seed}. To replay a file: TEST_SEED=${seed} npm run test:long -- dist/test/PATH.test.js`);
 }
 
-/** Runs ava with its own output and counts along. Nothing found to run is a failure. */
+/** Runs ava, passing its output through and counting the results. Finding no tests counts as a failure. */
 async function runTests(args) {
   const env = process.stdout.isTTY ? { ...process.env, FORCE_COLOR: '1' } : process.env;
   const child = spawn(process.execPath, [join(ROOT, 'node_modules/ava/entrypoints/cli.mjs'), ...args], {
@@ -94,12 +97,12 @@ async function runTests(args) {
   });
   // ava leaves the number of passed tests out of its summary when one failed.
   const passedTests = counts.passed || counts.ticks;
-  const wentWell = exitCode === 0 && passedTests > 0;
-  return { passed: passedTests, failed: wentWell ? counts.failed : Math.max(1, counts.failed), slow: counts.slow };
+  const succeeded = exitCode === 0 && passedTests > 0;
+  return { passed: passedTests, failed: succeeded ? counts.failed : Math.max(1, counts.failed), slow: counts.slow };
 }
 
 function countLine(counts, line) {
-  // Between the tests and the summary stands a rule; what tests printed before it is no summary.
+  // A horizontal rule precedes ava's summary. Discard any counts parsed from test output before it.
   if (/^\s*[─-]\s*$/.test(line)) {
     counts.passed = 0;
     counts.failed = 0;

@@ -4,7 +4,7 @@ import type { Clock } from '../../cluster/ports/clock.js';
 import { audit, type Log } from '../../cluster/ports/log.js';
 import type { Timers } from '../../cluster/ports/timers.js';
 import { TOPIC_KINDS } from '../../cluster/services/pubsub/topics.js';
-import { QuietLog } from '../../cluster/wire/quiet-log.js';
+import { RateLimitedLog } from '../../cluster/wire/rate-limited-log.js';
 import type { Config } from '../config/config.js';
 import type { Settings } from '../config/settings.js';
 import type { Subscriptions } from '../notifications/pubsub/subscriptions.js';
@@ -13,31 +13,31 @@ import { AccessLog, type DenialContext, type DenialReason } from './access-log.j
 import { WAITING_MAX } from './limits.js';
 import { Login } from './login.js';
 import { LoginDelay } from './login-delay.js';
-import { isOneOf } from './password.js';
+import { verifyPassword } from './password.js';
 import { type Denial, denialOf } from './permission.js';
 import { isLoopback, PROTECTED } from './protected-mode.js';
 import type { User } from './user.js';
 import { UserStore } from './user-store.js';
 
-/** The parts of a connection that matter for its rights. */
+/** The parts of a client connection that access control needs. */
 export interface AccessClient {
   readonly login: Login;
   /** `host:port`. */
   readonly address: string;
   readonly isClosed: boolean;
-  /** Whether its requests belong to a transaction. */
+  /** Whether the client is inside `MULTI`. */
   readonly isInTransaction: boolean;
   readonly subscriptions: Subscriptions | undefined;
-  /** Its line in `CLIENT LIST`. */
+  /** Returns the client's `CLIENT LIST` line. */
   describe(nowUs: number): string;
   close(reason: string): void;
   closeAfterReplies(): void;
 }
 
-/** `too many`: the password was not checked, because too many logins from that address waited. */
-export type LoginVerdict = 'welcome' | 'wrong' | 'too many';
+/** `too many`: the password was not checked, because too many logins from that address were already waiting. */
+export type LoginResult = 'welcome' | 'wrong' | 'too many';
 
-export interface AccessParts {
+export interface AccessDeps {
   readonly settings: Settings;
   readonly commands: CommandTable;
   readonly clients: Iterable<AccessClient>;
@@ -46,119 +46,129 @@ export interface AccessParts {
   readonly log: Log;
 }
 
-/** Where all nodes keep their users. */
-type SharedUsers = Pick<ClusterNode, 'users' | 'configuredUsers'>;
+/** The user definitions that are replicated to all nodes. */
+type ReplicatedUsers = Pick<ClusterNode, 'users' | 'configuredUsers'>;
 
-/** The rights of users: logins, permissions and refusals. */
+/** Authenticates clients, checks ACL permissions and records denials. */
 export class AccessControl {
   readonly users: UserStore;
   readonly log: AccessLog;
-  /** How much was refused since the start, by reason (`INFO stats`). */
+  /** Denial counts by reason, for `INFO stats`. */
   readonly denied: Record<DenialReason, number> = { auth: 0, command: 0, key: 0, channel: 0 };
-  readonly #parts: AccessParts;
-  readonly #quietLog: QuietLog;
+  readonly #deps: AccessDeps;
+  readonly #quietLog: RateLimitedLog;
   readonly #delay: LoginDelay;
-  /** Logins that wait, by address. */
+  /** Number of delayed logins per host. */
   readonly #waiting = new Map<string, number>();
-  /** Undefined: this node has users of its own. */
-  #shared: SharedUsers | undefined;
-  /** Up to when all users were replaced. */
+  /** Undefined if this node's users are not replicated. */
+  #replicated: ReplicatedUsers | undefined;
+  /** The `flushedUpTo` of the last full replacement of users that this node has handled. */
   #replacedUpTo = 0;
 
   /** Throws `ConfigError` if the users of the configuration or of the ACL file can't be read. */
-  constructor(parts: AccessParts) {
-    const { settings, clock } = parts;
-    this.#parts = parts;
-    this.users = new UserStore(settings, parts.commands);
+  constructor(deps: AccessDeps) {
+    const { settings, clock } = deps;
+    this.#deps = deps;
+    this.users = new UserStore(settings, deps.commands);
     this.log = new AccessLog(clock, () => settings.config.acllogMaxLen);
-    this.#quietLog = new QuietLog(clock, parts.log);
+    this.#quietLog = new RateLimitedLog(clock, deps.log);
     this.#delay = new LoginDelay(clock, () => settings.config.loginDelayMaxMs);
     this.users.onChange(() => this.#refreshAll());
-    this.#warnOfOpenDoor();
-  }
-
-  /** From now on all nodes have the same users. One whom nobody has changed yet is as the configuration says. */
-  share(shared: SharedUsers): void {
-    this.#shared = shared;
-    shared.configuredUsers.read(this.users.texts());
-    shared.users.onHeard(() => this.#follow());
-    this.#follow();
+    this.#warnIfNoPassword();
   }
 
   /**
-   * Tells all nodes what has just become of these users; `isAll`: there are no others. Resolves when it is on the disks of all that can
-   * be reached. Undefined: there is nobody to tell.
+   * Starts replicating users across the cluster. A user that was never changed at runtime keeps its configured
+   * definition.
    */
-  tell(names: Iterable<string>, isAll = false): Promise<Failure | undefined> | undefined {
-    const shared = this.#shared;
-    if (shared === undefined) return undefined;
-    const told = shared.users.change(new Map([...names].map((name) => [name, this.users.textOf(name)])), isAll);
-    this.#replacedUpTo = shared.users.state.flushedUpTo;
-    return told.then((failure) => {
-      // Nobody has taken it, so it does not hold here either.
-      if (failure?.code === 'Refused') this.#follow();
+  enableReplication(replicated: ReplicatedUsers): void {
+    this.#replicated = replicated;
+    replicated.configuredUsers.read(this.users.serializeAll());
+    replicated.users.onUpdate(() => this.#applyReplicated());
+    this.#applyReplicated();
+  }
+
+  /**
+   * Replicates the current state of the named users. With `replacesAll`, all other users are removed. Resolves once
+   * every reachable node has persisted the change. Returns undefined if users are not replicated.
+   */
+  replicate(names: Iterable<string>, replacesAll = false): Promise<Failure | undefined> | undefined {
+    const replicated = this.#replicated;
+    if (replicated === undefined) return undefined;
+    const replication = replicated.users.change(
+      new Map([...names].map((name) => [name, this.users.serialize(name)])),
+      replacesAll,
+    );
+    this.#replacedUpTo = replicated.users.state.flushedUpTo;
+    return replication.then((failure) => {
+      // No node accepted the change, so revert it locally.
+      if (failure?.code === 'Refused') this.#applyReplicated();
       return failure;
     });
   }
 
-  /** The configuration of this node, or its ACL file, says now what holds. */
-  configured(): void {
-    this.#shared?.configuredUsers.written(this.users.texts());
+  /** Records that this node's configuration or ACL file now matches the current users. */
+  markPersisted(): void {
+    this.#replicated?.configuredUsers.written(this.users.serializeAll());
   }
 
-  /** The login of a new connection. */
-  open(): Login {
+  /** Creates the login state of a new connection. */
+  createLogin(): Login {
     const login = new Login(this.users.default);
-    this.begin(login);
+    this.resetLogin(login);
     return login;
   }
 
-  /** Lets this program's own client do everything, whatever the users may. */
+  /** Grants full access to an internal client, regardless of the ACL. */
   trust(login: Login): void {
     login.user = this.users.unrestricted();
     login.isAuthenticated = true;
     this.#refresh(login);
   }
 
-  /** Resets a login to that of a new connection: the default user, who may have to log in. */
-  begin(login: Login): void {
+  /** Resets a login to its initial state: the default user, authenticated only if that user needs no password. */
+  resetLogin(login: Login): void {
     login.user = this.users.default;
     login.isAuthenticated = login.user.isOpen;
     this.#refresh(login);
   }
 
-  /** The error for a connection that is turned away at once (Redis's protected mode). Undefined if it is not. */
-  doorFault(remoteAddress: string | undefined): string | undefined {
+  /** Returns the error to send if protected mode rejects connections from this address, otherwise undefined. */
+  protectedModeError(remoteAddress: string | undefined): string | undefined {
     if (!this.#config.protectedMode || !this.users.default.needsNoPassword) return undefined;
     return isLoopback(remoteAddress) ? undefined : PROTECTED;
   }
 
   /**
-   * Checks a password: at once, or later if logins from that address keep failing. Then `late` is called, for which the
-   * connection's further requests have to wait. `command`: the command that asked for the login, as the client wrote it.
+   * Checks a password. After repeated failures from the client's address, returns 'later' and passes the result to
+   * `onDelayed` after a delay; the caller must hold the connection's further requests until then. `command` is the name
+   * of the login command as the client sent it.
    */
   logIn(
     client: AccessClient,
     name: string,
     password: Buffer,
     command: string,
-    late: (verdict: LoginVerdict) => void,
-  ): LoginVerdict | 'later' {
+    onDelayed: (result: LoginResult) => void,
+  ): LoginResult | 'later' {
     const host = hostOf(client);
     const delayMs = this.#delay.delayMsOf(host);
-    if (delayMs === 0) return this.#judge(client, host, name, password, command);
+    if (delayMs === 0) return this.#authenticate(client, host, name, password, command);
     const waiting = this.#waiting.get(host) ?? 0;
-    const isLookedAt = waiting < WAITING_MAX;
-    if (isLookedAt) this.#waiting.set(host, waiting + 1);
-    this.#parts.timers.after(delayMs, () => {
-      if (isLookedAt) this.#endWaiting(host);
-      if (isLookedAt && !client.isClosed) late(this.#judge(client, host, name, password, command));
-      else late(this.#refuseUnseen(client, name, command));
+    const isChecked = waiting < WAITING_MAX;
+    if (isChecked) this.#waiting.set(host, waiting + 1);
+    this.#deps.timers.after(delayMs, () => {
+      if (isChecked) this.#endWaiting(host);
+      if (isChecked && !client.isClosed) onDelayed(this.#authenticate(client, host, name, password, command));
+      else onDelayed(this.#rejectUnchecked(client, name, command));
     });
     return 'later';
   }
 
-  /** What the connection's user may not do of this request, whose arity has been checked. A refusal is recorded. */
+  /**
+   * Checks a request against the user's permissions. Records and returns the denial, or returns undefined if the
+   * request is allowed. The arity must already have been checked.
+   */
   denial(
     client: AccessClient,
     command: Command,
@@ -168,25 +178,28 @@ export class AccessControl {
     const denial = denialOf(client.login.user, command, args);
     if (denial === undefined) return undefined;
     const object = denial.kind !== 'command' ? (args[denial.position]?.toString('latin1') ?? '') : command.fullName;
-    this.#note(client, denial.kind, object, client.login.user.name, context);
+    this.#recordDenial(client, denial.kind, object, client.login.user.name, context);
     return denial;
   }
 
   /** Creates or changes a user. Returns Redis's error, without its code, if that fails. */
-  setUser(name: string, rules: readonly string[], by: AccessClient): string | undefined {
+  setUser(name: string, rules: readonly string[], caller: AccessClient): string | undefined {
     const refusal = this.users.set(name, rules);
     if (refusal === undefined) {
-      this.#audit(by, 'user set', name);
-      this.#closeListeners(name, by);
+      this.#audit(caller, 'user set', name);
+      this.#closeDeniedSubscribers(name, caller);
     }
     return refusal;
   }
 
-  /** Removes users and closes their connections. Returns how many there were. `by` still gets the reply. */
-  deleteUsers(names: readonly string[], by: AccessClient): number {
+  /**
+   * Removes users and closes their connections, though `caller` still receives its reply. Returns the number of users
+   * removed.
+   */
+  deleteUsers(names: readonly string[], caller: AccessClient): number {
     const removed = this.users.delete(names);
-    for (const { name } of removed) this.#audit(by, 'user removed', name);
-    this.#closeAll(removed, by);
+    for (const { name } of removed) this.#audit(caller, 'user removed', name);
+    this.#closeAll(removed, caller);
     return removed.size;
   }
 
@@ -194,12 +207,12 @@ export class AccessControl {
    * Reads the ACL file again, and closes the connections of all users but the default one, as Redis 7.0 does. Returns
    * the error if that fails.
    */
-  reload(by: AccessClient): string | undefined {
+  reload(caller: AccessClient): string | undefined {
     const outcome = this.users.load();
     if (typeof outcome === 'string') return outcome;
-    this.#audit(by, 'users loaded');
-    this.#warnOfOpenDoor();
-    this.#closeAll(outcome, by);
+    this.#audit(caller, 'users loaded');
+    this.#warnIfNoPassword();
+    this.#closeAll(outcome, caller);
     return undefined;
   }
 
@@ -208,16 +221,16 @@ export class AccessControl {
   }
 
   get #config(): Config {
-    return this.#parts.settings.config;
+    return this.#deps.settings.config;
   }
 
-  #judge(client: AccessClient, host: string, name: string, password: Buffer, command: string): LoginVerdict {
+  #authenticate(client: AccessClient, host: string, name: string, password: Buffer, command: string): LoginResult {
     const user = this.users.find(name);
-    // The same work is done for users who do not exist, so that the time tells nothing.
-    const isKnown = isOneOf(password, user?.passwords ?? []);
-    if (user?.isOn !== true || !(isKnown || user.needsNoPassword)) {
-      this.#delay.failed(host);
-      this.#noteFailure(client, name, command);
+    // Hash the password even for unknown users, so that timing does not reveal which users exist.
+    const isMatch = verifyPassword(password, user?.passwords ?? []);
+    if (user?.isEnabled !== true || !(isMatch || user.needsNoPassword)) {
+      this.#delay.recordFailure(host);
+      this.#recordLoginFailure(client, name, command);
       return 'wrong';
     }
     client.login.user = user;
@@ -226,43 +239,49 @@ export class AccessControl {
     return 'welcome';
   }
 
-  #refuseUnseen(client: AccessClient, name: string, command: string): LoginVerdict {
-    this.#noteFailure(client, name, command);
+  #rejectUnchecked(client: AccessClient, name: string, command: string): LoginResult {
+    this.#recordLoginFailure(client, name, command);
     return 'too many';
   }
 
-  #noteFailure(client: AccessClient, name: string, command: string): void {
-    this.#note(client, 'auth', command, name, contextOf(client));
-    // If there is no user of this name, it may be a password that was typed in the wrong place.
-    const who = this.users.find(name) === undefined ? undefined : name;
-    this.#quietLog.warn(hostOf(client), audit(who, client.address, 'login failed'), 'a login has failed');
+  #recordLoginFailure(client: AccessClient, name: string, command: string): void {
+    this.#recordDenial(client, 'auth', command, name, contextOf(client));
+    // Don't log an unknown user name: it may be a password typed in the wrong field.
+    const knownName = this.users.find(name) === undefined ? undefined : name;
+    this.#quietLog.warn(hostOf(client), audit(knownName, client.address, 'login failed'), 'a login has failed');
   }
 
-  #note(client: AccessClient, reason: DenialReason, object: string, user: string, context: DenialContext): void {
+  #recordDenial(
+    client: AccessClient,
+    reason: DenialReason,
+    object: string,
+    user: string,
+    context: DenialContext,
+  ): void {
     this.denied[reason]++;
-    this.log.add({ reason, context, object, user, client: client.describe(this.#parts.clock.monotonicUs()) });
+    this.log.add({ reason, context, object, user, client: client.describe(this.#deps.clock.monotonicUs()) });
   }
 
-  /** Logs who has changed the users. */
-  #audit(by: AccessClient, what: string, user?: string): void {
-    this.#parts.log.info(
-      { ...audit(by.login.user.name, by.address, what), user },
+  /** Writes an audit log entry for a change to the users. */
+  #audit(caller: AccessClient, event: string, user?: string): void {
+    this.#deps.log.info(
+      { ...audit(caller.login.user.name, caller.address, event), user },
       'the users of this node have changed',
     );
   }
 
-  /** Takes over what other nodes have told. */
-  #follow(): void {
-    if (this.#shared === undefined) return;
-    const { users, configuredUsers } = this.#shared;
-    const { removed, changed } = this.users.follow(configuredUsers.inForce(users.state));
+  /** Applies the replicated user definitions to this node. */
+  #applyReplicated(): void {
+    if (this.#replicated === undefined) return;
+    const { users, configuredUsers } = this.#replicated;
+    const { removed, changed } = this.users.replaceAll(configuredUsers.effective(users.state));
     const names = [...changed, ...[...removed].map(({ name }) => name)];
     if (names.length > 0) {
       const fields = { ...audit(undefined, 'another node', 'users changed'), users: names.join(', ') };
-      this.#parts.log.info(fields, 'the users of this node have changed');
+      this.#deps.log.info(fields, 'the users of this node have changed');
     }
-    for (const name of changed) this.#closeListeners(name);
-    // `ACL LOAD` closes the same connections here as at the node that has loaded its file.
+    for (const name of changed) this.#closeDeniedSubscribers(name);
+    // After `ACL LOAD` on another node, close the connections of all non-default users here too.
     const { flushedUpTo } = users.state;
     const areReplaced = flushedUpTo > this.#replacedUpTo;
     this.#replacedUpTo = flushedUpTo;
@@ -270,14 +289,17 @@ export class AccessControl {
     this.#closeAll(new Set([...removed, ...named]));
   }
 
-  /** As in Redis, if a file does not name the user `default`, that user is open, whatever `requirepass` says. */
-  #warnOfOpenDoor(): void {
+  /**
+   * As in Redis, if the ACL file does not define the user `default`, that user needs no password, regardless of
+   * `requirepass`.
+   */
+  #warnIfNoPassword(): void {
     const { requirepass, aclfile } = this.#config;
     const { isOpen, isUnrestricted } = this.users.default;
     if (aclfile === '' || !isOpen || (requirepass === '' && !isUnrestricted)) return;
     const reason = 'the ACL file does not give the user default a password';
-    const effect = isUnrestricted ? 'who connects may do everything' : "'requirepass' has no effect";
-    this.#parts.log.warn({ aclfile }, `${effect}: ${reason}`);
+    const effect = isUnrestricted ? 'any client that connects has full access' : "'requirepass' has no effect";
+    this.#deps.log.warn({ aclfile }, `${effect}: ${reason}`);
   }
 
   #endWaiting(host: string): void {
@@ -287,32 +309,32 @@ export class AccessControl {
   }
 
   #refreshAll(): void {
-    for (const { login } of this.#parts.clients) this.#refresh(login);
+    for (const { login } of this.#deps.clients) this.#refresh(login);
   }
 
   #refresh(login: Login): void {
-    login.isStranger = !login.isAuthenticated && !this.users.default.isOpen;
-    login.isUnrestricted = !login.isStranger && login.user.isUnrestricted;
+    login.needsAuth = !login.isAuthenticated && !this.users.default.isOpen;
+    login.isUnrestricted = !login.needsAuth && login.user.isUnrestricted;
   }
 
-  /** As in Redis, who has subscribed to what its user may not use any more is disconnected. */
-  #closeListeners(name: string, by?: AccessClient): void {
-    for (const client of this.#parts.clients) {
+  /** Disconnects clients subscribed to channels that their user may no longer access, as Redis does. */
+  #closeDeniedSubscribers(name: string, caller?: AccessClient): void {
+    for (const client of this.#deps.clients) {
       const { subscriptions, login } = client;
       if (subscriptions === undefined || login.user.name !== name) continue;
       const mayStay = TOPIC_KINDS.every((kind) =>
-        [...subscriptions.names(kind)].every((topic) => login.user.mayUse(topic, kind === 'pattern')),
+        [...subscriptions.names(kind)].every((topic) => login.user.mayUseChannel(topic, kind === 'pattern')),
       );
       if (mayStay) continue;
-      if (client === by) client.closeAfterReplies();
+      if (client === caller) client.closeAfterReplies();
       else client.close('its user may not use its channels any more');
     }
   }
 
-  #closeAll(users: ReadonlySet<User>, by?: AccessClient): void {
-    for (const client of this.#parts.clients) {
+  #closeAll(users: ReadonlySet<User>, caller?: AccessClient): void {
+    for (const client of this.#deps.clients) {
       if (!users.has(client.login.user)) continue;
-      if (client === by) client.closeAfterReplies();
+      if (client === caller) client.closeAfterReplies();
       else client.close('its user was removed');
     }
   }

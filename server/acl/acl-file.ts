@@ -1,12 +1,12 @@
-import { textFault, textLines } from '../config/text-lines.js';
-import { hasSpaces, RULE_FAULTS } from './selector-rules.js';
+import { encodingError, textLines } from '../config/text-lines.js';
+import { hasSpaces, RULE_ERRORS } from './selector-rules.js';
 import type { User } from './user.js';
 import { applyUserRule, mergeSelectors } from './user-rules.js';
 
-/** How an ACL file is read: new users are made by `create`. */
-export interface AclFileReading {
+/** An ACL file to parse, with a factory for its users. */
+export interface AclFileInput {
   readonly path: string;
-  /** One char a byte. */
+  /** The file's contents, decoded as latin1. */
   readonly content: string;
   readonly allChannels: boolean;
   create(name: string): User;
@@ -14,21 +14,21 @@ export interface AclFileReading {
 
 const NOTHING_CHANGED = 'WARNING: ACL errors detected, no change to the previously active ACL rules was performed';
 
-/** The users in an ACL file (`user name rule …` on each line), or all its errors, in Redis's words. */
-export function readAclFile(reading: AclFileReading): ReadonlyMap<string, User> | string {
-  const unreadable = textFault(reading.content);
-  if (unreadable !== undefined) return `${reading.path}: ${unreadable}. ${NOTHING_CHANGED}`;
+/** Parses an ACL file, with `user name rule …` on each line. Returns the users, or all errors in Redis's wording. */
+export function readAclFile(input: AclFileInput): ReadonlyMap<string, User> | string {
+  const unreadable = encodingError(input.content);
+  if (unreadable !== undefined) return `${input.path}: ${unreadable}. ${NOTHING_CHANGED}`;
   const users = new Map<string, User>();
-  let faults = '';
-  for (const [at, raw] of textLines(reading.content).lines.entries()) {
+  let errors = '';
+  for (const [at, raw] of textLines(input.content).lines.entries()) {
     const line = trim(raw);
-    if (line !== '') faults += readLine(reading, users, line, `${reading.path}:${at + 1}`);
+    if (line !== '') errors += readLine(input, users, line, `${input.path}:${at + 1}`);
   }
-  return faults === '' ? users : faults + NOTHING_CHANGED;
+  return errors === '' ? users : errors + NOTHING_CHANGED;
 }
 
 /** Reads one line. Returns its error, or '' if there is none. */
-function readLine(reading: AclFileReading, users: Map<string, User>, line: string, where: string): string {
+function readLine(input: AclFileInput, users: Map<string, User>, line: string, where: string): string {
   const [keyword, name, ...words] = line.split(' ');
   if (keyword !== 'user' || name === undefined) {
     return `${where} should start with user keyword followed by the username. `;
@@ -36,26 +36,27 @@ function readLine(reading: AclFileReading, users: Map<string, User>, line: strin
   if (hasSpaces(name)) return `'${where}: username '${name}' contains invalid characters. `;
   if (users.has(name))
     return `WARNING: Duplicate user '${name}' found on line ${where.slice(where.lastIndexOf(':') + 1)}. `;
-  const user = reading.create(name);
+  const user = input.create(name);
   users.set(name, user);
   const merged = mergeSelectors(words);
   if ('unmatchedAt' in merged) return `${where}: Unmatched parenthesis in selector definition.`;
-  let faults = '';
-  let isSyntaxTold = false;
+  let errors = '';
+  let isSyntaxReported = false;
   for (const rule of merged.rules.map(trim)) {
-    const fault = applyUserRule(user, rule, reading.allChannels);
-    if (fault === undefined) continue;
-    // Commands are no secret, and each missing one is of interest. Of other errors only the first is reported.
-    if (fault === 'unknown') faults += `${where}: Error in applying operation '${rule}': ${RULE_FAULTS[fault]}. `;
-    else if (!isSyntaxTold) {
-      faults += `${where}: ${RULE_FAULTS[fault]}. `;
-      isSyntaxTold = true;
+    const error = applyUserRule(user, rule, input.allChannels);
+    if (error === undefined) continue;
+    // Report every unknown command by name, since command names are not secret. Report only the first of any other
+    // errors.
+    if (error === 'unknown') errors += `${where}: Error in applying operation '${rule}': ${RULE_ERRORS[error]}. `;
+    else if (!isSyntaxReported) {
+      errors += `${where}: ${RULE_ERRORS[error]}. `;
+      isSyntaxReported = true;
     }
   }
-  return faults;
+  return errors;
 }
 
-/** The text of an ACL file with those users. */
+/** Serializes users in the ACL file format. */
 export function printAclFile(users: Iterable<User>): string {
   let text = '';
   for (const user of users) text += `user ${user.name} ${user.describe()}\n`;

@@ -2,11 +2,11 @@ import type { DescribedCommand } from '../protocol/catalog/described-command.js'
 
 interface Channels {
   readonly last: number;
-  /** Patterns are not compared with patterns: a user may use those that a rule names. */
+  /** Whether the arguments are patterns. A pattern is allowed only if a rule contains it literally. */
   readonly arePatterns: boolean;
 }
 
-/** Which arguments are channels, from the first one on. -1: all. Whoever may listen may also stop. */
+/** Arguments 1 to `last` of these commands are channels; -1 means all arguments. Unsubscribing is never restricted. */
 const CHANNELS: ReadonlyMap<string, Channels> = new Map([
   ['subscribe', { last: -1, arePatterns: false }],
   ['ssubscribe', { last: -1, arePatterns: false }],
@@ -15,7 +15,7 @@ const CHANNELS: ReadonlyMap<string, Channels> = new Map([
   ['spublish', { last: 1, arePatterns: false }],
 ]);
 
-/** The position of the first channel of a request that `allows` does not. Undefined: there is none. */
+/** Returns the argument index of the first channel that `allows` rejects, or undefined if all are allowed. */
 export function deniedChannel(
   { name, group }: DescribedCommand,
   args: readonly Buffer[],

@@ -1,21 +1,23 @@
-/** The same refusal within this time is counted at its entry of `ACL LOG`, as in Redis. */
+/** Identical denials within this window are merged into one `ACL LOG` entry, as in Redis. */
 export const LOG_MERGE_MS = 60_000;
-/** Bytes kept of a refused name or key: strangers choose them. */
+/** Maximum length of a user name or key in `ACL LOG`, since untrusted clients choose them. */
 export const LOG_TEXT_BYTES_MAX = 1024;
-/** How many of the newest entries are searched for the same refusal. */
+/** Number of recent entries searched for an identical denial. */
 export const LOG_SCAN_MAX = 10;
 
-/** Failed logins of an address that cause no delay. */
+/** Number of failed logins allowed from an address before delays begin. */
 export const FAILURES_FREE = 4;
-/** Delay after the next failure. It doubles with each one, up to the option `login-delay-max-ms`. */
+/** Initial login delay. It doubles with each further failure, up to `login-delay-max-ms`. */
 export const DELAY_FIRST_MS = 50;
-/** How long it takes to forget one failure. */
-export const FAILURE_FORGOTTEN_MS = 2_000;
-/** Further failures do not count, so that the delay of an address ends after a while. */
+/** An address's failure count drops by one per interval. */
+export const FAILURE_DECAY_MS = 2_000;
+/** Cap on an address's failure count, so that its delay wears off in bounded time. */
 export const FAILURES_MAX = 24;
-/** Addresses whose failures are remembered. The oldest one is dropped first. */
+/** Maximum number of addresses whose failures are tracked. The oldest is evicted first. */
 export const ADDRESSES_MAX = 10_000;
-/** Logins of one address that wait at a time. Others wait as long, and are refused without a look at the password. */
+/**
+ * Maximum delayed logins per address. Further logins get the same delay and are then rejected without a password check.
+ */
 export const WAITING_MAX = 16;
-/** Longest name of an unknown user whose deletion is told to other nodes. */
-export const UNKNOWN_BYTES_MAX = 1024;
+/** Deleting an unknown user is replicated only if its name is at most this long. */
+export const UNKNOWN_NAME_BYTES_MAX = 1024;

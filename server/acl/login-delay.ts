@@ -1,17 +1,17 @@
 import type { Clock } from '../../cluster/ports/clock.js';
-import { ADDRESSES_MAX, DELAY_FIRST_MS, FAILURE_FORGOTTEN_MS, FAILURES_FREE, FAILURES_MAX } from './limits.js';
+import { ADDRESSES_MAX, DELAY_FIRST_MS, FAILURE_DECAY_MS, FAILURES_FREE, FAILURES_MAX } from './limits.js';
 
 interface Failures {
   count: number;
-  /** The monotonic time in µs at which `count` was right. */
+  /** Monotonic time at which `count` was last updated. */
   asOfUs: number;
 }
 
 const US_PER_MS = 1000;
 
 /**
- * How long a login from an address waits before its password is checked. It grows with the recent failures of that
- * address, and right passwords wait too. Other addresses are not affected.
+ * Per-address backoff for logins. The delay grows with the address's recent failures and comes before the password
+ * check, so correct passwords are delayed too.
  */
 export class LoginDelay {
   readonly #failures = new Map<string, Failures>();
@@ -27,22 +27,22 @@ export class LoginDelay {
     return Math.min(this.delayMaxMs(), DELAY_FIRST_MS * 2 ** (count - FAILURES_FREE));
   }
 
-  failed(address: string): void {
+  recordFailure(address: string): void {
     const count = Math.min(FAILURES_MAX, this.#countNow(address) + 1);
-    // Deleted and set again, so that the latest failure is last in the map.
+    // Delete and reinsert, to keep the map ordered by latest failure.
     this.#failures.delete(address);
-    if (this.#failures.size >= ADDRESSES_MAX) this.#dropFirst();
+    if (this.#failures.size >= ADDRESSES_MAX) this.#evictOldest();
     this.#failures.set(address, { count, asOfUs: this.clock.monotonicUs() });
   }
 
   #countNow(address: string): number {
     const known = this.#failures.get(address);
     if (known === undefined) return 0;
-    const forgotten = Math.floor((this.clock.monotonicUs() - known.asOfUs) / (FAILURE_FORGOTTEN_MS * US_PER_MS));
-    return Math.max(0, known.count - forgotten);
+    const decayed = Math.floor((this.clock.monotonicUs() - known.asOfUs) / (FAILURE_DECAY_MS * US_PER_MS));
+    return Math.max(0, known.count - decayed);
   }
 
-  #dropFirst(): void {
+  #evictOldest(): void {
     for (const address of this.#failures.keys()) {
       this.#failures.delete(address);
       return;

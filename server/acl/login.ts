@@ -1,13 +1,16 @@
 import type { User } from './user.js';
 
-/** The user of a connection. The access control keeps the flags up to date, so that the hot path reads only these. */
+/**
+ * The authentication state of a connection. `AccessControl` keeps the flags up to date, so that the hot path needs to
+ * read nothing else.
+ */
 export class Login {
   /** Whether a login has succeeded, or none was needed when the connection began. */
   isAuthenticated = false;
-  /** Nothing needs to be checked: the user may do everything, and has logged in if that is needed. */
+  /** Whether ACL checks can be skipped: the user has full access and needs no further authentication. */
   isUnrestricted = false;
-  /** The client must log in before anything else. */
-  isStranger = true;
+  /** Whether the client must authenticate before running other commands. */
+  needsAuth = true;
 
   constructor(public user: User) {}
 }

@@ -7,26 +7,32 @@ import { deniedChannel } from './channel-arguments.js';
 import type { Selector } from './selector.js';
 import type { User } from './user.js';
 
-/** What a user may not do: run the command, or use it on the argument at `position`. */
+/** Why a request is denied: the command itself, or the key or channel at argument index `position`. */
 export interface Denial {
   readonly kind: 'command' | 'key' | 'channel';
   readonly position: number;
 }
 
-/** Whether the user may run this command, whose arity has been checked. Undefined if so, else what is refused. */
+/**
+ * Returns why the user may not run this request, or undefined if it is allowed. The arity must already have been
+ * checked.
+ */
 export function denialOf(user: User, command: Command, args: readonly Buffer[]): Denial | undefined {
   const known = user.catalogue.of(command);
   let denial = denialBy(user.root, known, command.row, args);
   for (const selector of user.selectors) {
     if (denial === undefined) return undefined;
     const other = denialBy(selector, known, command.row, args);
-    // Of several reasons, the one from the last check counts.
-    if (other === undefined || reach(other) > reach(denial)) denial = other;
+    // If all selectors deny the request, report the denial that got furthest through the checks.
+    if (other === undefined || checkOrder(other) > checkOrder(denial)) denial = other;
   }
   return denial;
 }
 
-/** Whether rights that allow this command allow to read all keys too. For commands that may read any. */
+/**
+ * Whether a selector that allows this request also grants read access to all keys. Used for commands that can read
+ * arbitrary keys.
+ */
 export function mayReadAllKeys(user: User, command: Command, args: readonly Buffer[]): boolean {
   const known = user.catalogue.of(command);
   return [user.root, ...user.selectors].some(
@@ -36,7 +42,9 @@ export function mayReadAllKeys(user: User, command: Command, args: readonly Buff
   );
 }
 
-/** The patterns of the keys that may be read by rights that allow this command. For commands that tell names of keys. */
+/**
+ * Returns the readable key patterns of all selectors that allow this request. Used for commands that reveal key names.
+ */
 export function readablePatterns(user: User, command: Command, args: readonly Buffer[]): string[] {
   const known = user.catalogue.of(command);
   return [user.root, ...user.selectors]
@@ -46,8 +54,8 @@ export function readablePatterns(user: User, command: Command, args: readonly Bu
     );
 }
 
-/** Channels are checked last. */
-function reach({ kind, position }: Denial): number {
+/** Ranks a denial by the order of the checks: command, then keys, then channels. */
+function checkOrder({ kind, position }: Denial): number {
   if (kind === 'command') return 0;
   return kind === 'key' ? 1 + position : ARGUMENTS_MAX + 1 + position;
 }
@@ -60,17 +68,17 @@ function denialBy(
 ): Denial | undefined {
   if (!mayRun(selector, known, row, args)) return { kind: 'command', position: 0 };
   if (!selector.allKeys && row.keys !== undefined) {
-    // If the arguments do not fit the command, it has no keys here, and refuses them itself.
+    // Malformed arguments yield no keys. The command itself rejects them later.
     for (const position of keyPositions(row, args) ?? []) {
-      if (!mayTouch(selector, row.keys, position, args)) return { kind: 'key', position };
+      if (!mayAccessKey(selector, row.keys, position, args)) return { kind: 'key', position };
     }
   }
   if (selector.allChannels) return undefined;
-  const position = deniedChannel(row, args, (channel, isPattern) => selector.mayUse(channel, isPattern));
+  const position = deniedChannel(row, args, (channel, isPattern) => selector.mayUseChannel(channel, isPattern));
   return position === undefined ? undefined : { kind: 'channel', position };
 }
 
-function mayTouch(selector: Selector, keys: KeySpec, position: number, args: readonly Buffer[]): boolean {
+function mayAccessKey(selector: Selector, keys: KeySpec, position: number, args: readonly Buffer[]): boolean {
   const flags = keyFlags(keys, position, args);
   const key = args[position]?.toString('latin1') ?? '';
   const reads = flags.includes('access');
@@ -81,7 +89,7 @@ function mayTouch(selector: Selector, keys: KeySpec, position: number, args: rea
 }
 
 function mayRun(selector: Selector, known: KnownCommand, row: DescribedCommand, args: readonly Buffer[]): boolean {
-  if (selector.commands.areAll || row.flags.includes('no_auth') || selector.commands.allows(known)) return true;
+  if (selector.commands.allowsAll || row.flags.includes('no_auth') || selector.commands.allows(known)) return true;
   const argument = args[known.container === undefined ? 1 : 2]?.toString('latin1').toLowerCase();
   return selector.commands.firstArgumentsOf(known).some((allowed) => allowed.toLowerCase() === argument);
 }

@@ -1,9 +1,12 @@
-/** The rules for commands, keys and channels, as `ACL SETUSER` of Redis 7.0 reads them. One character for each byte. */
+/**
+ * Parses the command, key and channel rules of `ACL SETUSER` as Redis 7.0 does. Strings are latin1, with one character
+ * per byte.
+ */
 import { isCategory } from '../protocol/catalog/categories.js';
 import type { Selector } from './selector.js';
 
 /** Rules that are a single fixed word. */
-const WORDS: Readonly<Record<string, (selector: Selector) => void>> = {
+const KEYWORDS: Readonly<Record<string, (selector: Selector) => void>> = {
   allkeys: (selector) => setKeys(selector, true),
   '~*': (selector) => setKeys(selector, true),
   resetkeys: (selector) => setKeys(selector, false),
@@ -16,11 +19,11 @@ const WORDS: Readonly<Record<string, (selector: Selector) => void>> = {
   '-@all': (selector) => selector.commands.setAll(false),
 };
 
-/** Applies a rule to the selector. Returns what is wrong with the rule, if anything. */
-export function applySelectorRule(selector: Selector, rule: string): RuleFault | undefined {
+/** Applies a rule to the selector. Returns an error if the rule is invalid. */
+export function applySelectorRule(selector: Selector, rule: string): RuleError | undefined {
   const word = rule.toLowerCase();
-  if (Object.hasOwn(WORDS, word)) {
-    WORDS[word]?.(selector);
+  if (Object.hasOwn(KEYWORDS, word)) {
+    KEYWORDS[word]?.(selector);
     return undefined;
   }
   const isGrant = rule.startsWith('+');
@@ -49,8 +52,8 @@ function setChannels(selector: Selector, all: boolean): void {
   selector.channels = [];
 }
 
-/** `~pattern` is for reading and writing; `%R~`, `%W~` and `%RW~` say which. */
-function addKeyPattern(selector: Selector, rule: string): RuleFault | undefined {
+/** `~pattern` grants read and write access. `%R~`, `%W~` and `%RW~` specify the access explicitly. */
+function addKeyPattern(selector: Selector, rule: string): RuleError | undefined {
   if (selector.allKeys) return 'afterAllKeys';
   const [, letters, pattern] = /^(?:~|%(r|w|rw|wr)(?:~|$))(.*)$/is.exec(rule) ?? [];
   if (pattern === undefined || hasSpaces(pattern)) return 'syntax';
@@ -60,28 +63,31 @@ function addKeyPattern(selector: Selector, rule: string): RuleFault | undefined 
   return undefined;
 }
 
-function addChannel(selector: Selector, channel: string): RuleFault | undefined {
+function addChannel(selector: Selector, channel: string): RuleError | undefined {
   if (selector.allChannels) return 'afterAllChannels';
   if (hasSpaces(channel)) return 'syntax';
   if (!selector.channels.includes(channel)) selector.channels = [...selector.channels, channel];
   return undefined;
 }
 
-function setCategory(selector: Selector, name: string, allowed: boolean): RuleFault | undefined {
+function setCategory(selector: Selector, name: string, allowed: boolean): RuleError | undefined {
   if (!isCategory(name)) return 'unknown';
   selector.commands.setCategory(name, allowed);
   return undefined;
 }
 
-function setCommand(selector: Selector, name: string, allowed: boolean): RuleFault | undefined {
+function setCommand(selector: Selector, name: string, allowed: boolean): RuleError | undefined {
   const command = selector.commands.catalogue.find(name);
   if (command === undefined) return 'unknown';
   selector.commands.set(command, allowed);
   return undefined;
 }
 
-/** `command`, `container|subcommand`, or `command|argument`, which allows a command with that first argument only. */
-function grant(selector: Selector, name: string): RuleFault | undefined {
+/**
+ * Allows `command`, `container|subcommand` or `command|argument`. The last form allows the command only with that first
+ * argument.
+ */
+function grant(selector: Selector, name: string): RuleError | undefined {
   const bar = name.lastIndexOf('|');
   if (bar < 0) return setCommand(selector, name, true);
   const argument = name.slice(bar + 1);
@@ -94,13 +100,13 @@ function grant(selector: Selector, name: string): RuleFault | undefined {
   return undefined;
 }
 
-/** Whitespace as in C's isspace, and NUL. */
+/** Whether the text contains NUL or whitespace, as defined by C's isspace. */
 export function hasSpaces(text: string): boolean {
   return /[\t-\r \0]/.test(text);
 }
 
-/** Why a rule is refused, in Redis's words. */
-export const RULE_FAULTS = {
+/** Redis's error messages for invalid rules. */
+export const RULE_ERRORS = {
   unknown: 'Unknown command or category name in ACL',
   syntax: 'Syntax error',
   afterAllKeys:
@@ -113,4 +119,4 @@ export const RULE_FAULTS = {
   inSubcommand: 'Allowing first-arg of a subcommand is not supported',
 } as const;
 
-export type RuleFault = keyof typeof RULE_FAULTS;
+export type RuleError = keyof typeof RULE_ERRORS;

@@ -1,39 +1,39 @@
 import { compileExactGlob } from '../protocol/catalog/glob.js';
 import type { CommandCatalogue } from '../protocol/catalog/known-commands.js';
-import { CommandRights } from './command-rights.js';
+import { CommandPermissions } from './command-permissions.js';
 import { describeCommands } from './describe-commands.js';
 
-/** A pattern of keys, and what may be done with matching keys. */
+/** A key pattern and the access it grants. */
 export interface KeyPattern {
-  /** One character for each byte. */
+  /** A latin1 string, with one character per byte. */
   readonly pattern: string;
   readonly reads: boolean;
   readonly writes: boolean;
   readonly matches: (key: string) => boolean;
 }
 
-/** Which commands may run, on which keys and channels. A user has one such root selector, and perhaps more. */
+/** An ACL selector: a set of allowed commands, keys and channels. Each user has a root selector and may have more. */
 export class Selector {
-  readonly commands: CommandRights;
+  readonly commands: CommandPermissions;
   allKeys = false;
   keyPatterns: readonly KeyPattern[] = [];
   channels: readonly string[] = [];
-  /** The rules of `commands`, and after which of its changes they were made. */
-  #described = { changes: -1, rules: '' };
-  /** Tests for `channels`, and for which of their lists they were made. */
-  #heard:
+  /** Cached rule text for `commands`, with the version it was computed from. */
+  #rulesCache = { changes: -1, rules: '' };
+  /** Cached glob matchers, with the `channels` array they were compiled from. */
+  #channelMatchers:
     | { readonly channels: readonly string[]; readonly tests: readonly ((channel: string) => boolean)[] }
     | undefined;
 
   constructor(
     catalogue: CommandCatalogue,
     public allChannels: boolean,
-    commands = new CommandRights(catalogue),
+    commands = new CommandPermissions(catalogue),
   ) {
     this.commands = commands;
   }
 
-  /** A copy that can be changed by itself. */
+  /** Returns an independent copy. */
   copy(): Selector {
     const copy = new Selector(this.commands.catalogue, this.allChannels, this.commands.copy());
     copy.allKeys = this.allKeys;
@@ -43,7 +43,7 @@ export class Selector {
   }
 
   get isUnrestricted(): boolean {
-    return this.commands.areAll && this.allKeys && this.allChannels;
+    return this.commands.allowsAll && this.allKeys && this.allChannels;
   }
 
   addKeyPattern(pattern: string, reads: boolean, writes: boolean): void {
@@ -58,16 +58,17 @@ export class Selector {
     this.keyPatterns = before === undefined ? [...this.keyPatterns, added] : this.keyPatterns.with(at, added);
   }
 
-  /** Whether a channel may be used, or a pattern of channels. */
-  mayUse(name: string, isPattern: boolean): boolean {
+  /** Whether the selector allows a channel or channel pattern. A pattern must equal a rule literally. */
+  mayUseChannel(name: string, isPattern: boolean): boolean {
     const { channels } = this;
     if (this.allChannels || channels.includes(name)) return true;
     if (isPattern) return false;
-    if (this.#heard?.channels !== channels) this.#heard = { channels, tests: channels.map(compileExactGlob) };
-    return this.#heard.tests.some((matches) => matches(name));
+    if (this.#channelMatchers?.channels !== channels)
+      this.#channelMatchers = { channels, tests: channels.map(compileExactGlob) };
+    return this.#channelMatchers.tests.some((matches) => matches(name));
   }
 
-  /** As `ACL LIST` shows it. */
+  /** Returns the rules in `ACL LIST` format. */
   describe(): string {
     const keys = this.allKeys ? '~*' : this.keyRules();
     const channels = this.allChannels ? '&*' : ['resetchannels', this.channelRules()].filter(Boolean).join(' ');
@@ -86,8 +87,9 @@ export class Selector {
   }
 
   commandRules(): string {
-    const { changes } = this.commands;
-    if (this.#described.changes !== changes) this.#described = { changes, rules: describeCommands(this.commands) };
-    return this.#described.rules;
+    const { version } = this.commands;
+    if (this.#rulesCache.changes !== version)
+      this.#rulesCache = { changes: version, rules: describeCommands(this.commands) };
+    return this.#rulesCache.rules;
   }
 }

@@ -1,42 +1,43 @@
 /**
- * The rules of `ACL SETUSER`, of ACL files and of `user` lines, as Redis 7.0 reads them. One character for each byte.
+ * Parses the rules of `ACL SETUSER`, ACL files and `user` directives as Redis 7.0 does. Strings are latin1, with one
+ * character per byte.
  */
 import { splitInline } from '../protocol/resp/inline-command.js';
 import { hashPassword, isPasswordHash } from './password.js';
 import { Selector } from './selector.js';
-import type { RuleFault } from './selector-rules.js';
+import type { RuleError } from './selector-rules.js';
 import { applySelectorRule } from './selector-rules.js';
 import type { User } from './user.js';
 
-/** Joins the words of a selector, which stand in brackets, into one rule. */
+/** Joins the words of each parenthesized selector into a single rule. */
 export function mergeSelectors(
   words: readonly string[],
 ): { readonly rules: string[] } | { readonly unmatchedAt: number } {
   const rules: string[] = [];
-  let begunAt = -1;
-  let begun = '';
+  let selectorStart = -1;
+  let selector = '';
   for (const [at, word] of words.entries()) {
     if (word.startsWith('(') && !word.endsWith(')')) {
-      // As in Redis, an unfinished selector before this one is forgotten.
-      begun = word;
-      begunAt = at;
-    } else if (begunAt >= 0) {
-      begun += ` ${word}`;
+      // As in Redis, a preceding unclosed selector is discarded.
+      selector = word;
+      selectorStart = at;
+    } else if (selectorStart >= 0) {
+      selector += ` ${word}`;
       if (!word.endsWith(')')) continue;
-      rules.push(begun);
-      begunAt = -1;
+      rules.push(selector);
+      selectorStart = -1;
     } else {
       rules.push(word);
     }
   }
-  return begunAt < 0 ? { rules } : { unmatchedAt: begunAt };
+  return selectorStart < 0 ? { rules } : { unmatchedAt: selectorStart };
 }
 
 /**
- * Applies a rule to the user. Returns what is wrong with the rule, if anything. `allChannels`: whether new selectors
- * and reset users may use all channels (`acl-pubsub-default`).
+ * Applies a rule to the user. Returns an error if the rule is invalid. `allChannels`: whether new selectors and reset
+ * users may use all channels (`acl-pubsub-default`).
  */
-export function applyUserRule(user: User, rule: string, allChannels: boolean): RuleFault | undefined {
+export function applyUserRule(user: User, rule: string, allChannels: boolean): RuleError | undefined {
   if (rule === '') return undefined;
   switch (rule.charAt(0)) {
     case '>':
@@ -54,17 +55,17 @@ export function applyUserRule(user: User, rule: string, allChannels: boolean): R
   }
 }
 
-/** A rule for the log. Of a rule about a password only its kind is shown. */
+/** Redacts a rule for logging: a password rule is reduced to its first character. */
 export function withoutPassword(rule: string): string {
   return /^[<>#!]/.test(rule) ? rule.charAt(0) : rule;
 }
 
-function applyWord(user: User, rule: string, allChannels: boolean): RuleFault | undefined {
+function applyWord(user: User, rule: string, allChannels: boolean): RuleError | undefined {
   const word = rule.toLowerCase();
   switch (word) {
     case 'on':
     case 'off':
-      user.isOn = word === 'on';
+      user.isEnabled = word === 'on';
       return undefined;
     case 'nopass':
     case 'resetpass':
@@ -87,7 +88,7 @@ function applyWord(user: User, rule: string, allChannels: boolean): RuleFault | 
 }
 
 function reset(user: User, allChannels: boolean): void {
-  user.isOn = false;
+  user.isEnabled = false;
   user.needsNoPassword = false;
   user.passwords = [];
   user.payloadCheck = 'sanitize-payload';
@@ -100,19 +101,19 @@ function addPassword(user: User, hash: string): undefined {
   user.needsNoPassword = false;
 }
 
-function removePassword(user: User, hash: string): RuleFault | undefined {
+function removePassword(user: User, hash: string): RuleError | undefined {
   if (!user.passwords.includes(hash)) return 'noSuchPassword';
   user.passwords = user.passwords.filter((known) => known !== hash);
   return undefined;
 }
 
-/** `(rule …)`. As in Redis, one with unbalanced quotes is empty. */
-function addSelector(user: User, text: string, allChannels: boolean): RuleFault | undefined {
+/** Adds a selector written as `(rule …)`. As in Redis, unbalanced quotes yield an empty selector. */
+function addSelector(user: User, text: string, allChannels: boolean): RuleError | undefined {
   const selector = new Selector(user.catalogue, allChannels);
   const inner = Buffer.from(text.slice(1, -1), 'latin1');
   for (const word of splitInline(inner, 0, inner.length) ?? []) {
-    const fault = applySelectorRule(selector, word.toString('latin1'));
-    if (fault !== undefined) return fault;
+    const error = applySelectorRule(selector, word.toString('latin1'));
+    if (error !== undefined) return error;
   }
   user.selectors = [...user.selectors, selector];
   return undefined;

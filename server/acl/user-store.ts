@@ -7,25 +7,25 @@ import type { Settings } from '../config/settings.js';
 import type { CommandTable } from '../protocol/catalog/command-table.js';
 import { CommandCatalogue } from '../protocol/catalog/known-commands.js';
 import { printAclFile, readAclFile } from './acl-file.js';
-import { hasSpaces, RULE_FAULTS, type RuleFault } from './selector-rules.js';
+import { hasSpaces, RULE_ERRORS, type RuleError } from './selector-rules.js';
 import { User } from './user.js';
 import { applyUserRule, mergeSelectors, withoutPassword } from './user-rules.js';
 
 /** The user of connections that have not logged in. */
 export const DEFAULT_USER = 'default';
-const BOTH =
+const CONFLICTING_SOURCES =
   'Configuring Redis with users defined in redis.conf and at the same setting an ACL file path is invalid. This setup is very likely to lead to configuration errors and security holes, please define either an ACL file or declare users directly in your redis.conf, but not both.';
-/** Rules that say by which password a user logs in. */
-const OF_PASSWORDS = /^(?:[>#]|nopass$|resetpass$)/i;
+/** Matches rules that set a user's passwords. */
+const PASSWORD_RULE = /^(?:[>#]|nopass$|resetpass$)/i;
 /** Only the owner may read the file, because hashes of weak passwords can be guessed. */
 const FILE_MODE = 0o600;
 
 interface RefusedRule {
   readonly rule: string;
-  readonly fault: RuleFault;
+  readonly error: RuleError;
 }
 
-/** The users of this node. Names have one char a byte. */
+/** This node's ACL users. Names are latin1, with one character per byte. */
 export class UserStore {
   readonly catalogue: CommandCatalogue;
   /** Always the same object, even if its rules change. */
@@ -33,7 +33,7 @@ export class UserStore {
   readonly #settings: Settings;
   readonly #users = new Map<string, User>();
   readonly #listeners: (() => void)[] = [];
-  /** The option as it was last applied. */
+  /** The last applied value of `requirepass`. */
   #requirepass: string;
 
   /** Reads the users of the configuration, or of the ACL file. Throws `ConfigError`. */
@@ -43,11 +43,11 @@ export class UserStore {
     this.#settings = settings;
     this.default = this.#create(DEFAULT_USER);
     this.#users.set(DEFAULT_USER, this.default);
-    this.#applyOwn(this.default, ['allkeys', 'allchannels', 'allcommands', 'on', 'nopass']);
+    this.#applyBuiltIn(this.default, ['allkeys', 'allchannels', 'allcommands', 'on', 'nopass']);
     this.#requirepass = config.requirepass;
     this.#usePassword(config.requirepass);
     const lines = config.user.split('\n').filter((line) => line.trim() !== '');
-    if (lines.length > 0 && config.aclfile !== '') throw new ConfigError(BOTH);
+    if (lines.length > 0 && config.aclfile !== '') throw new ConfigError(CONFLICTING_SOURCES);
     this.#declare(lines);
     if (config.aclfile !== '') {
       const outcome = this.load();
@@ -70,51 +70,55 @@ export class UserStore {
     return this.#users.get(name);
   }
 
-  /** A user who may do everything, and whom nobody can name. */
+  /** Creates an anonymous user with full access. It is not registered, so no client can log in as it. */
   unrestricted(): User {
     const user = this.#create('');
-    this.#applyOwn(user, ['allkeys', 'allchannels', 'allcommands', 'on']);
+    this.#applyBuiltIn(user, ['allkeys', 'allchannels', 'allcommands', 'on']);
     return user;
   }
 
-  /** In the order of their names. */
+  /** Returns all users, sorted by name. */
   all(): User[] {
     return [...this.#users.values()].sort((a, b) => (a.name < b.name ? -1 : 1));
   }
 
   /**
-   * Each user with its rules, for a configuration file. The user `default` is left out if `requirepass` says the same: in both places, an
-   * old password would stay good when somebody changes that option in the file.
+   * Returns each user with its rules, for the configuration file. Omits `default` if `requirepass` fully describes it.
+   * Otherwise the old password would stay valid after an operator edits that option in the file.
    */
   declarations(): string[] {
     const plain = this.#create(DEFAULT_USER);
-    this.#applyOwn(plain, ['allkeys', 'allchannels', 'allcommands', 'on', `>${this.#requirepass}`]);
-    const isSaid = this.#requirepass !== '' && plain.describe() === this.default.describe();
-    const users = isSaid ? this.all().filter((user) => user !== this.default) : this.all();
+    this.#applyBuiltIn(plain, ['allkeys', 'allchannels', 'allcommands', 'on', `>${this.#requirepass}`]);
+    const isImplied = this.#requirepass !== '' && plain.describe() === this.default.describe();
+    const users = isImplied ? this.all().filter((user) => user !== this.default) : this.all();
     return users.map((user) => `${user.name} ${user.describe()}`);
   }
 
-  /** The rules of a user as bytes, with hashes for passwords. */
-  textOf(name: string): Buffer | undefined {
+  /** Returns a user's rules as bytes, with hashed passwords, or undefined if the user does not exist. */
+  serialize(name: string): Buffer | undefined {
     const user = this.#users.get(name);
     return user && Buffer.from(user.describe(), 'latin1');
   }
 
-  /** All users, as `textOf` gives them. */
-  texts(): Map<string, Buffer> {
+  serializeAll(): Map<string, Buffer> {
     return new Map([...this.#users.values()].map((user) => [user.name, Buffer.from(user.describe(), 'latin1')]));
   }
 
-  /** Makes the users those with these rules, as `textOf` gives them. Returns who was removed, and the names of the changed ones. */
-  follow(texts: ReadonlyMap<string, Buffer>): { readonly removed: ReadonlySet<User>; readonly changed: string[] } {
-    const changed = [...texts].filter(([name, text]) => !hasSpaces(name) && this.textOf(name)?.equals(text) !== true);
+  /**
+   * Replaces the users with the given serialized definitions. Returns the removed users and the names of the changed
+   * ones.
+   */
+  replaceAll(texts: ReadonlyMap<string, Buffer>): { readonly removed: ReadonlySet<User>; readonly changed: string[] } {
+    const changed = [...texts].filter(
+      ([name, text]) => !hasSpaces(name) && this.serialize(name)?.equals(text) !== true,
+    );
     for (const [name, text] of changed) {
       const user = this.#users.get(name) ?? this.#create(name);
       const next = this.#create(name);
       const merged = mergeSelectors(text.toString('latin1').split(' '));
-      // What a node of a later version says may name a command that is not there, so nobody can run it here.
+      // Ignore rule errors: a newer node may name a command that does not exist here, and so can't be run anyway.
       if ('rules' in merged) for (const rule of merged.rules) applyUserRule(next, rule, false);
-      user.become(next);
+      user.copyFrom(next);
       this.#users.set(name, user);
     }
     const removed = new Set([...this.#users.values()].filter((user) => user !== this.default && !texts.has(user.name)));
@@ -128,7 +132,7 @@ export class UserStore {
     const refusal = this.#set(name, words);
     if (refusal === undefined) this.#changed();
     if (refusal === undefined || typeof refusal === 'string') return refusal;
-    return `Error in ACL SETUSER modifier '${refusal.rule}': ${RULE_FAULTS[refusal.fault]}`;
+    return `Error in ACL SETUSER modifier '${refusal.rule}': ${RULE_ERRORS[refusal.error]}`;
   }
 
   /** Removes these users, if they exist, and returns them. */
@@ -154,8 +158,9 @@ export class UserStore {
     if (typeof users === 'string') return users;
     const replaced = new Set([...this.#users.values()].filter((user) => user !== this.default));
     const newDefault = users.get(DEFAULT_USER) ?? this.#create(DEFAULT_USER);
-    if (!users.has(DEFAULT_USER)) this.#applyOwn(newDefault, ['allkeys', 'allchannels', 'allcommands', 'on', 'nopass']);
-    this.default.become(newDefault);
+    if (!users.has(DEFAULT_USER))
+      this.#applyBuiltIn(newDefault, ['allkeys', 'allchannels', 'allcommands', 'on', 'nopass']);
+    this.default.copyFrom(newDefault);
     this.#users.clear();
     for (const [name, user] of users) this.#users.set(name, user);
     this.#users.set(DEFAULT_USER, this.default);
@@ -163,7 +168,7 @@ export class UserStore {
     return replaced;
   }
 
-  /** Writes the whole ACL file, or nothing. Throws if that fails. */
+  /** Replaces the ACL file atomically. Throws on failure. */
   save(): void {
     replaceFile(this.#file, Buffer.from(printAclFile(this.all()), 'latin1'), FILE_MODE);
   }
@@ -184,7 +189,10 @@ export class UserStore {
     return new User(name, this.catalogue, this.#allChannels);
   }
 
-  /** What is wrong with the name or the brackets, or with which rule. */
+  /**
+   * Applies all rules or none. Returns a message for an invalid name or unmatched parenthesis, or else the first
+   * invalid rule, if any.
+   */
   #set(name: string, words: readonly string[]): string | RefusedRule | undefined {
     if (hasSpaces(name)) return "Usernames can't contain spaces or null characters";
     const merged = mergeSelectors(words);
@@ -194,36 +202,36 @@ export class UserStore {
     const user = this.#users.get(name) ?? this.#create(name);
     const changed = user.copy();
     for (const rule of merged.rules) {
-      const fault = applyUserRule(changed, rule, this.#allChannels);
-      if (fault !== undefined) return { rule, fault };
+      const error = applyUserRule(changed, rule, this.#allChannels);
+      if (error !== undefined) return { rule, error };
     }
-    user.become(changed);
+    user.copyFrom(changed);
     this.#users.set(name, user);
     return undefined;
   }
 
-  /** The `user` lines of the configuration. Errors go to a log, so they never contain a password. */
+  /** Applies the configuration's `user` directives. Errors are logged, so they must never contain a password. */
   #declare(lines: readonly string[]): void {
     const declared = new Set<string>();
     for (const line of lines) {
       const [name = '', ...words] = splitWords(line, 'user …');
-      // The password of `requirepass` does not stay good beside those of a line.
+      // A password in the directive replaces `requirepass` instead of adding to it.
       const rules =
-        name === DEFAULT_USER && words.some((word) => OF_PASSWORDS.test(word)) ? ['resetpass', ...words] : words;
-      const refusal = declared.has(name) ? RULE_FAULTS.duplicate : this.#set(name, rules);
+        name === DEFAULT_USER && words.some((word) => PASSWORD_RULE.test(word)) ? ['resetpass', ...words] : words;
+      const refusal = declared.has(name) ? RULE_ERRORS.duplicate : this.#set(name, rules);
       if (refusal !== undefined) throw new ConfigError(`Error in user declaration '${name}': ${reasonFor(refusal)}`);
       declared.add(name);
     }
   }
 
   #usePassword(password: string): void {
-    this.#applyOwn(this.default, password === '' ? ['nopass'] : ['resetpass', `>${password}`]);
+    this.#applyBuiltIn(this.default, password === '' ? ['nopass'] : ['resetpass', `>${password}`]);
   }
 
-  #applyOwn(user: User, rules: readonly string[]): void {
+  #applyBuiltIn(user: User, rules: readonly string[]): void {
     for (const rule of rules) {
-      const fault = applyUserRule(user, rule, true);
-      if (fault !== undefined) throw new Error(`the rule ${rule} of our own is no good: ${fault}`);
+      const error = applyUserRule(user, rule, true);
+      if (error !== undefined) throw new Error(`invalid built-in rule ${rule}: ${error}`);
     }
   }
 
@@ -233,7 +241,7 @@ export class UserStore {
 }
 
 function reasonFor(refusal: string | RefusedRule): string {
-  return typeof refusal === 'string' ? refusal : `'${withoutPassword(refusal.rule)}': ${RULE_FAULTS[refusal.fault]}`;
+  return typeof refusal === 'string' ? refusal : `'${withoutPassword(refusal.rule)}': ${RULE_ERRORS[refusal.error]}`;
 }
 
 function readText(path: string): string | Error {
@@ -244,7 +252,7 @@ function readText(path: string): string | Error {
   }
 }
 
-/** An error in the form of the C library: `ENOENT: no such file or directory, open …`. */
+/** Extracts the strerror text from a Node error such as `ENOENT: no such file or directory, open …`. */
 function reasonOf({ message }: Error): string {
   const reason = /^\w+: ([^,]*)/.exec(message)?.[1] ?? message;
   return reason.charAt(0).toUpperCase() + reason.slice(1);

@@ -4,9 +4,9 @@ import { Selector } from './selector.js';
 /** Redis's setting for payloads of `RESTORE`. We keep and show it, but always check payloads. */
 type PayloadCheck = 'sanitize-payload' | 'skip-sanitize-payload';
 
-/** A user: passwords and rights. */
+/** An ACL user with its passwords and permissions. */
 export class User {
-  isOn = false;
+  isEnabled = false;
   /** Any password is accepted. */
   needsNoPassword = false;
   payloadCheck: PayloadCheck | undefined;
@@ -16,7 +16,7 @@ export class User {
   /** Selectors besides the root. A request is allowed if any selector allows it. */
   selectors: readonly Selector[] = [];
 
-  /** A new user is off, and has no password and no rights. `name` has one character for each byte. */
+  /** A new user is disabled and has no password or permissions. `name` is latin1, with one character per byte. */
   constructor(
     readonly name: string,
     readonly catalogue: CommandCatalogue,
@@ -25,9 +25,9 @@ export class User {
     this.root = new Selector(catalogue, allChannels);
   }
 
-  /** Takes over everything of the other user except the name. */
-  become(other: User): void {
-    this.isOn = other.isOn;
+  /** Copies everything except the name from `other`. */
+  copyFrom(other: User): void {
+    this.isEnabled = other.isEnabled;
     this.needsNoPassword = other.needsNoPassword;
     this.payloadCheck = other.payloadCheck;
     this.passwords = other.passwords;
@@ -35,31 +35,31 @@ export class User {
     this.selectors = other.selectors.map((selector) => selector.copy());
   }
 
-  /** A copy to try rules on. */
+  /** Returns an independent copy, on which rules can be validated before they take effect. */
   copy(): User {
     const copy = new User(this.name, this.catalogue, false);
-    copy.become(this);
+    copy.copyFrom(this);
     return copy;
   }
 
   /** Whether this user may log in without a password. */
   get isOpen(): boolean {
-    return this.isOn && this.needsNoPassword;
+    return this.isEnabled && this.needsNoPassword;
   }
 
-  /** Whether requests of this user need no check. */
+  /** Whether this user's requests can skip ACL checks. */
   get isUnrestricted(): boolean {
     return this.root.isUnrestricted;
   }
 
-  /** Whether any rule allows to listen to a channel, or to a pattern of channels. */
-  mayUse(name: string, isPattern: boolean): boolean {
-    return [this.root, ...this.selectors].some((selector) => selector.mayUse(name, isPattern));
+  /** Whether any selector allows the channel or channel pattern. */
+  mayUseChannel(name: string, isPattern: boolean): boolean {
+    return [this.root, ...this.selectors].some((selector) => selector.mayUseChannel(name, isPattern));
   }
 
-  /** The words of `ACL GETUSER`. */
+  /** Returns the flags shown by `ACL GETUSER`. */
   flags(): string[] {
-    const flags = [this.isOn ? 'on' : 'off'];
+    const flags = [this.isEnabled ? 'on' : 'off'];
     if (this.needsNoPassword) flags.push('nopass');
     if (this.payloadCheck !== undefined) flags.push(this.payloadCheck);
     return flags;

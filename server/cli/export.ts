@@ -9,11 +9,11 @@ import { KeyReport } from '../migration/import-export/key-report.js';
 import { writeNewFile } from '../migration/import-export/new-file.js';
 import { refuseOtherServer } from '../migration/import-export/other-server.js';
 import { ProgressLine } from '../migration/import-export/progress-line.js';
-import { countText } from '../monitoring/status/amounts.js';
-import { complain } from '../process/complain.js';
+import { countText } from '../monitoring/status/format.js';
+import { printError } from '../process/print-error.js';
 import { EXPORT_USAGE, type FileOptions, readFileOptions } from './file-options.js';
 
-/** The reason that is printed for each key, and the label of the count. */
+/** For each kind of data loss: the message printed per key, and the label of its total. */
 const LOSS_TEXTS: Readonly<Record<Loss, readonly [reason: string, label: string]>> = {
   'field-ttls': ['its fields lose their TTLs', 'hashes without their field TTLs (--version 7.4 keeps them)'],
   'released-entries': [
@@ -25,9 +25,9 @@ const LOSS_TEXTS: Readonly<Record<Loss, readonly [reason: string, label: string]
   siblings: ['Redis loads only the newest of its siblings', 'keys with siblings, of which Redis loads only the newest'],
 };
 
-/** Returns the exit code: 0, or 1 if there is no file or the file lacks something. */
+/** Returns the exit code: 0 on success, or 1 if the export failed or is incomplete. */
 export async function runExport(argv: readonly string[], command: 'export' | 'backup' = 'export'): Promise<number> {
-  const warn = (text: string): void => complain(`cartwheel ${command}`, text);
+  const warn = (text: string): void => printError(`cartwheel ${command}`, text);
   const options = readFileOptions(argv, process.env, command);
   if (typeof options === 'string') {
     if (options === '') process.stdout.write(EXPORT_USAGE);
@@ -46,7 +46,7 @@ export async function runExport(argv: readonly string[], command: 'export' | 'ba
   }
 }
 
-/** As `runExport`, but by default in the oldest format that keeps the data. */
+/** Like `runExport`, but defaults to the oldest RDB format that preserves all data. */
 export function runBackup(argv: readonly string[]): Promise<number> {
   return runExport(argv, 'backup');
 }
@@ -61,7 +61,7 @@ async function exportFile(options: FileOptions, client: NodeClient, warn: (text:
   const losses = new Map<Loss, number>();
   const onLoss: OnLoss = (db, name, loss) => {
     losses.set(loss, (losses.get(loss) ?? 0) + 1);
-    // The newest format is that of backups, and a restore brings back all siblings.
+    // Siblings are not lost in the newest format, which backups use: a restore brings them all back.
     if (loss !== 'siblings' || version < RDB_VERSION.redis88) report.add(db, name, LOSS_TEXTS[loss][0]);
   };
   const watch = await DatabaseWatch.begin(client);

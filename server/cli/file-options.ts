@@ -4,7 +4,7 @@ import {
   CONNECTION_USAGE,
   type NodeAddress,
   readNodeAddress,
-  unknownWord,
+  unknownArgumentError,
 } from '../client/connection-options.js';
 import { RDB_VERSION } from '../datatypes/rdb/versioned-payload.js';
 
@@ -14,12 +14,12 @@ export interface FileOptions {
   /** Import: keys of the file overwrite existing ones. */
   readonly replaces: boolean;
   /** Import: write the readable part of a damaged file, instead of nothing. */
-  readonly takesDamaged: boolean;
+  readonly allowsDamaged: boolean;
   /** Import: only read the file, without contacting a node. */
   readonly checksOnly: boolean;
   /** Export: the newest RDB version that the reader of the file knows. */
   readonly version: number;
-  /** A backup without `--version`: the file gets the oldest version that its keys need. */
+  /** Set for a backup without `--version`: use the oldest RDB version that can represent all keys. */
   readonly fitsVersion: boolean;
   /** Name every key that differs, not only the first ones. */
   readonly listsAll: boolean;
@@ -69,14 +69,14 @@ const IMPORT_OPTIONS = {
   damaged: { type: 'boolean', default: false },
 } as const;
 
-/** Returns a text if something is wrong, and '' if the user asks for help. */
+/** Returns an error message for invalid arguments, or '' for `--help`. */
 export function readFileOptions(
   argv: readonly string[],
   environment: Readonly<Record<string, string | undefined>>,
   command: 'import' | 'export' | 'backup',
 ): FileOptions | string {
-  const wrong = unknownWord(argv, command === 'import' ? IMPORT_OPTIONS : EXPORT_OPTIONS, 1);
-  if (wrong !== undefined) return wrong;
+  const usageError = unknownArgumentError(argv, command === 'import' ? IMPORT_OPTIONS : EXPORT_OPTIONS, 1);
+  if (usageError !== undefined) return usageError;
   try {
     const every = { ...EXPORT_OPTIONS, ...IMPORT_OPTIONS };
     const { values, positionals } = parseArgs({ args: [...argv], options: every, allowPositionals: true });
@@ -89,13 +89,13 @@ export function readFileOptions(
     if (file === undefined) return 'expected the name of a file';
     const address = readNodeAddress(values, environment);
     if (typeof address === 'string') return address;
-    const { check: checksOnly, replace: replaces, damaged: takesDamaged, 'list-all': listsAll } = values;
+    const { check: checksOnly, replace: replaces, damaged: allowsDamaged, 'list-all': listsAll } = values;
     const fitsVersion = command === 'backup' && values.version === undefined;
     return {
       file,
       checksOnly,
       replaces,
-      takesDamaged,
+      allowsDamaged,
       version,
       fitsVersion,
       listsAll,

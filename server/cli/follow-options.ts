@@ -6,23 +6,23 @@ import {
   parseCommandLine,
   readNodeAddress,
 } from '../client/connection-options.js';
-import { complain } from '../process/complain.js';
+import { printError } from '../process/print-error.js';
 import { REMOTE_SOURCE } from './remote-options.js';
 
-/** What `cartwheel follow` is told. */
+/** The options of `cartwheel follow`. */
 export interface FollowOptions {
   readonly source: NodeAddress;
-  /** A node of ours. */
+  /** A node of the target Cartwheel cluster. */
   readonly address: NodeAddress;
-  /** What becomes of keys that are there already. Undefined: there must be none. */
+  /** How to treat existing keys in the cluster. If undefined, the cluster must be empty. */
   readonly mode: 'MERGE' | 'REPLACE' | undefined;
 }
 
 export const FOLLOW_USAGE = `Usage: cartwheel follow redis://[USER:PASSWORD@]HOST:PORT [--replace | --merge] [--port P] [--host H] [--user U] [--pass W] [--tls …]
-Copies a running Redis or Valkey into a running cluster, and takes what is written there until you press Ctrl-C. Of a Redis Cluster name any
-node. Meanwhile clients of this cluster only read. Where it was interrupted it goes on, if you start it again.
-  --replace  all keys that are in this cluster go
-  --merge    those stay that the source does not have
+Copies a running Redis or Valkey into a running cluster, and replicates its writes until you press Ctrl-C. For a Redis Cluster, name any
+node. This cluster is read-only in the meantime. Run the command again to resume after an interruption.
+  --replace  deletes all existing keys in this cluster
+  --merge    keeps existing keys that the source does not have
 ${REMOTE_SOURCE.usage}The cluster:
 ${CONNECTION_USAGE}`;
 
@@ -33,7 +33,7 @@ const OPTIONS = {
   replace: { type: 'boolean', default: false },
 } as const;
 
-/** Returns a text if something is wrong, and '' if the user asks for help. */
+/** Returns an error message for invalid arguments, or '' for `--help`. */
 export function readFollowOptions(argv: readonly string[], environment: Environment): FollowOptions | string {
   const parsed = parseCommandLine(argv, OPTIONS, 1);
   if (typeof parsed === 'string') return parsed;
@@ -41,7 +41,7 @@ export function readFollowOptions(argv: readonly string[], environment: Environm
   if (values.merge && values.replace) return 'only one of --merge and --replace is possible';
   const [url] = positionals;
   if (url === undefined) return 'expected the address of a server';
-  const source = REMOTE_SOURCE.read(url, values, environment, (text) => complain('cartwheel follow', text));
+  const source = REMOTE_SOURCE.read(url, values, environment, (text) => printError('cartwheel follow', text));
   if (typeof source === 'string') return source;
   const address = readNodeAddress(values, environment);
   const mode = values.merge ? 'MERGE' : values.replace ? 'REPLACE' : undefined;

@@ -1,25 +1,25 @@
 /** The progress line of `cartwheel follow`. */
 
-import type { Copying } from '../migration/from-redis/copying.js';
-import { bytesText, countText, durationText } from '../monitoring/status/amounts.js';
-import type { Paper } from './painter.js';
+import type { FollowRun } from '../migration/from-redis/follow-run.js';
+import { bytesText, countText, durationText } from '../monitoring/status/format.js';
+import type { Terminal } from './painter.js';
 
 const PERIOD_MS = 250;
 /** Without a terminal, a line is printed when the state changes, and otherwise at this interval. */
 const LINE_PERIOD_MS = 10_000;
-/** A busy source alternates between "behind" and "nothing behind". */
+/** Minimum interval between lines, because a busy source keeps alternating between "behind" and "nothing behind". */
 const LINE_PERIOD_MS_MIN = 1000;
 
 export class StateLine {
-  readonly #paper: Paper;
-  readonly #copying: Copying;
+  readonly #terminal: Terminal;
+  readonly #replication: FollowRun;
   readonly #timer: NodeJS.Timeout;
   #state = '';
   #shownMs = performance.now();
 
-  constructor(paper: Paper, copying: Copying) {
-    this.#paper = paper;
-    this.#copying = copying;
+  constructor(terminal: Terminal, replication: FollowRun) {
+    this.#terminal = terminal;
+    this.#replication = replication;
     this.#timer = setInterval(() => this.#show(), PERIOD_MS);
   }
 
@@ -28,28 +28,28 @@ export class StateLine {
     this.clear();
   }
 
-  /** Makes room for another message. */
+  /** Erases the progress line, so that another message can be printed. */
   clear(): void {
-    if (this.#paper.isTTY === true) this.#paper.write('\r\x1b[K');
+    if (this.#terminal.isTTY === true) this.#terminal.write('\r\x1b[K');
   }
 
   #show(): void {
-    // Its links are closed on purpose then.
-    if (this.#copying.isStopped) return;
-    const text = stateText(this.#copying);
+    // After a stop, the connections are closed deliberately and must not be reported as lost.
+    if (this.#replication.isStopped) return;
+    const text = stateText(this.#replication);
     const state = text.replaceAll(/[\d.,]+ ?\w*/g, '');
-    const isTerminal = this.#paper.isTTY === true;
+    const isTerminal = this.#terminal.isTTY === true;
     const periodMs = isTerminal || state !== this.#state ? LINE_PERIOD_MS_MIN : LINE_PERIOD_MS;
     if (performance.now() - this.#shownMs < periodMs) return;
     this.#state = state;
     this.#shownMs = performance.now();
-    this.#paper.write(isTerminal ? `\r${text}\x1b[K` : `${text}\n`);
+    this.#terminal.write(isTerminal ? `\r${text}\x1b[K` : `${text}\n`);
   }
 }
 
-/** The worst state of all links. */
-function stateText({ followers, target, movingSlots, problem, isFinishing }: Copying): string {
-  if (target.fault !== undefined) return `no link to the cluster: ${target.fault}`;
+/** Describes the worst state among all replication links. */
+function stateText({ followers, target, movingSlots, problem, isFinishing }: FollowRun): string {
+  if (target.lastError !== undefined) return `no link to the cluster: ${target.lastError}`;
   if (followers.length === 0) return "listing the cluster's own keys";
   const lost = followers.find(({ state }) => state === 'connecting');
   if (lost !== undefined) return `${lost.problem}`;

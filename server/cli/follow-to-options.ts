@@ -6,8 +6,8 @@ import {
   parseCommandLine,
   readNodeAddress,
 } from '../client/connection-options.js';
-import type { Mode } from '../migration/to-redis/copying.js';
-import { complain } from '../process/complain.js';
+import type { Mode } from '../migration/to-redis/copy-run.js';
+import { printError } from '../process/print-error.js';
 import { REMOTE_TARGET } from './remote-options.js';
 
 export interface FollowToOptions {
@@ -18,10 +18,10 @@ export interface FollowToOptions {
 }
 
 export const FOLLOW_TO_USAGE = `Usage: cartwheel follow --to redis://[USER:PASSWORD@]HOST:PORT [--replace | --merge] [--port P] [--host H] [--user U] [--pass W] [--tls …]
-Copies a running cluster to a running Redis (from 7.0 on) or Valkey, and then what changes, until you press Ctrl-C. Of a Redis Cluster name any
-node. No other client may write there meanwhile.
-  --replace  deletes all that the target has first
-  --merge    keeps those of its keys that this cluster does not have
+Copies a running cluster to a running Redis (7.0 or later) or Valkey, and replicates changes until you press Ctrl-C. For a Redis Cluster,
+name any node. No other client may write to the target in the meantime.
+  --replace  first deletes all data in the target
+  --merge    keeps keys in the target that this cluster does not have
 ${REMOTE_TARGET.usage}The cluster:
 ${CONNECTION_USAGE}`;
 
@@ -33,13 +33,13 @@ const OPTIONS = {
   replace: { type: 'boolean', default: false },
 } as const;
 
-/** Returns a text if something is wrong, and '' if the user asks for help. */
+/** Returns an error message for invalid arguments, or '' for `--help`. */
 export function readFollowToOptions(argv: readonly string[], environment: Environment): FollowToOptions | string {
   const parsed = parseCommandLine(argv, OPTIONS, 0);
   if (typeof parsed === 'string') return parsed;
   const { values } = parsed;
   if (values.merge && values.replace) return 'only one of --merge and --replace is possible';
-  const to = REMOTE_TARGET.read(values.to ?? '', values, environment, (text) => complain('cartwheel follow', text));
+  const to = REMOTE_TARGET.read(values.to ?? '', values, environment, (text) => printError('cartwheel follow', text));
   if (typeof to === 'string') return `--to: ${to}`;
   const from = readNodeAddress(values, environment);
   const mode = values.merge ? 'merge' : values.replace ? 'replace' : undefined;

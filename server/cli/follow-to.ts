@@ -1,11 +1,13 @@
-/** `cartwheel follow --to`: copies a running cluster to a Redis, and then its changes, until the apps have moved there. */
+/**
+ * `cartwheel follow --to`: copies a running cluster to a Redis server, then replicates its changes until the cut-over.
+ */
 
 import { messageOf } from '../client/connection-options.js';
-import type { CopyBook } from '../migration/to-redis/copy-book.js';
-import { Copying } from '../migration/to-redis/copying.js';
-import { Aborted } from '../migration/to-redis/faults.js';
-import { countText } from '../monitoring/status/amounts.js';
-import { complain } from '../process/complain.js';
+import { CopyRun } from '../migration/to-redis/copy-run.js';
+import type { CopyState } from '../migration/to-redis/copy-state.js';
+import { Aborted } from '../migration/to-redis/errors.js';
+import { countText } from '../monitoring/status/format.js';
+import { printError } from '../process/print-error.js';
 import { FOLLOW_TO_USAGE, readFollowToOptions } from './follow-to-options.js';
 import { StateLine } from './follow-to-progress.js';
 
@@ -14,46 +16,46 @@ const EXIT_ABORTED = 130;
 const LISTED_KEYS_MAX = 1000;
 const INCOMPLETE = 'the copy is incomplete: any key may be missing or out of date at the target';
 
-/** Returns the exit code: 0 only if the target is exactly like the cluster. */
+/** Returns the exit code: 0 only if the target is an exact copy of the cluster. */
 export async function runFollowTo(argv: readonly string[]): Promise<number> {
   const options = readFollowToOptions(argv, process.env);
   if (typeof options === 'string') {
     if (options === '') process.stdout.write(FOLLOW_TO_USAGE);
-    else complain(NAME, `${options}\n\n${FOLLOW_TO_USAGE.trimEnd()}`);
+    else printError(NAME, `${options}\n\n${FOLLOW_TO_USAGE.trimEnd()}`);
     return options === '' ? 0 : 1;
   }
-  const copying = new Copying(options.from, options.to, options.mode);
-  const line = new StateLine(process.stderr, copying);
+  const replication = new CopyRun(options.from, options.to, options.mode);
+  const line = new StateLine(process.stderr, replication);
   for (const signal of ['SIGINT', 'SIGTERM'] as const) {
-    process.on(signal, () => (copying.isStopped ? copying.abort() : copying.stop()));
+    process.on(signal, () => (replication.isStopped ? replication.abort() : replication.stop()));
   }
   try {
-    await copying.run().finally(() => {
+    await replication.run().finally(() => {
       line.end();
-      listDifferences(copying.book);
+      listDifferences(replication.state);
     });
-    return reportResult(copying);
+    return reportResult(replication);
   } catch (error) {
-    complain(NAME, messageOf(error));
-    if (copying.hasBegun) complain(NAME, INCOMPLETE);
+    printError(NAME, messageOf(error));
+    if (replication.hasBegun) printError(NAME, INCOMPLETE);
     return error instanceof Aborted ? EXIT_ABORTED : 1;
   }
 }
 
-function listDifferences(book: CopyBook): void {
+function listDifferences(registry: CopyState): void {
   let listed = 0;
-  for (const difference of book.differences()) {
+  for (const difference of registry.differences()) {
     if (listed++ === LISTED_KEYS_MAX) {
-      complain(NAME, `and ${countText(book.differenceCount - LISTED_KEYS_MAX)} more keys`);
+      printError(NAME, `and ${countText(registry.differenceCount - LISTED_KEYS_MAX)} more keys`);
       return;
     }
-    complain(NAME, difference);
+    printError(NAME, difference);
   }
 }
 
-function reportResult({ book, warnings }: Copying): number {
-  const { copied, differenceCount, withSiblings, keptKeys } = book;
-  for (const warning of warnings) complain(NAME, `warning: ${warning}`);
+function reportResult({ state, warnings }: CopyRun): number {
+  const { copied, differenceCount, withSiblings, keptKeys } = state;
+  for (const warning of warnings) printError(NAME, `warning: ${warning}`);
   const verdict =
     differenceCount === 0
       ? 'the target has all that was written'

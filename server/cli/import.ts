@@ -9,8 +9,8 @@ import { type ImportCounts, KeyImport, nameOf } from '../migration/import-export
 import { KeyReport } from '../migration/import-export/key-report.js';
 import { findMissing, mayEvict } from '../migration/import-export/missing-keys.js';
 import { readEntries } from '../migration/import-export/read-file.js';
-import { countText } from '../monitoring/status/amounts.js';
-import { complain } from '../process/complain.js';
+import { countText } from '../monitoring/status/format.js';
+import { printError } from '../process/print-error.js';
 import { type FileOptions, IMPORT_USAGE, readFileOptions } from './file-options.js';
 
 /** The labels of the counts, in the order in which they are printed. */
@@ -27,10 +27,10 @@ const COUNT_TEXTS: readonly (readonly [name: keyof ImportCounts, text: string])[
   ['librariesRefused', 'libraries of functions refused'],
 ];
 
-const warn = (text: string): void => complain('cartwheel import', text);
+const warn = (text: string): void => printError('cartwheel import', text);
 const print = (label: string, count: number): void => void process.stdout.write(`${label}: ${countText(count)}\n`);
 
-/** Returns the exit code: 0 if the cluster has every key as the file has it, and otherwise 1. */
+/** Returns the exit code: 0 if every key of the file is in the cluster with the same value, otherwise 1. */
 export async function runImport(argv: readonly string[]): Promise<number> {
   const options = readFileOptions(argv, process.env, 'import');
   if (typeof options === 'string') {
@@ -40,7 +40,7 @@ export async function runImport(argv: readonly string[]): Promise<number> {
   }
   let client: NodeClient | undefined;
   try {
-    if (options.checksOnly || !options.takesDamaged) await check(options);
+    if (options.checksOnly || !options.allowsDamaged) await check(options);
     if (options.checksOnly) return 0;
     client = await NodeClient.open(options.address, undefined, options.timeoutMs);
     return await importFile(options, client);
@@ -70,14 +70,14 @@ async function check({ file, checksOnly }: FileOptions): Promise<void> {
   print('keys', counts.keys + parser.counted);
 }
 
-/** Prints the caveats of a file that was read to its end. */
+/** Prints warnings about a fully parsed file. */
 function warnAbout(file: string, { isVerified, isAofBase }: FileParser): void {
   if (!isVerified) warn(`${file} has no checksum, so damage inside its keys and values can not be detected`);
   if (isAofBase)
     warn(`${file} is the base of an append-only directory, and lacks the later writes in the .incr.aof files`);
 }
 
-/** Names the files beside the base of an append-only directory that hold later writes. */
+/** Returns the non-empty `.incr.aof` files next to an AOF base file, which hold later writes. */
 async function laterWrites(baseFile: string): Promise<string[]> {
   const directory = dirname(baseFile);
   const names = (await readdir(directory)).filter((name) => name.endsWith('.incr.aof'));

@@ -2,14 +2,14 @@ import { existsSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { PACKAGE_PATH } from '../protocol/product-version.js';
 
-/** What `process.report` says of the system's C library; musl is not named. */
+/** The part of `process.report` that identifies the C library. The field is absent with musl. */
 interface Report {
   readonly header: { readonly glibcVersionRuntime?: string };
 }
 
 /**
- * For a node that can't be loaded since RocksDB's library for this system is missing: says how to get it. npm leaves it out on Node before 22.18, as its
- * package asks for a later one, though it runs there. Undefined where `error` is about something else.
+ * Returns installation instructions if `error` is caused by a missing RocksDB native library, otherwise undefined.
+ * Before Node 22.18, npm skips the library because its package requires a later version, although it works there.
  */
 export function missingLibraryText(error: unknown): string | undefined {
   if (!(error instanceof Error && error.message.includes('rocksdb-js native binding'))) return undefined;
@@ -21,13 +21,16 @@ export function missingLibraryText(error: unknown): string | undefined {
   if (version === undefined) return `there is no library of RocksDB for ${process.platform} on ${process.arch}`;
   return (
     'the library of RocksDB is missing, as npm leaves it out on Node before 22.18; ' +
-    `install it where cartwheel is: npm install ${placeOf(dirname(PACKAGE_PATH))} ${name}@${version}`
+    `install it where cartwheel is: npm install ${npmPrefixArgs(dirname(PACKAGE_PATH))} ${name}@${version}`
   );
 }
 
-/** The options by which npm puts a package beside the one in `folder`, which is in a project or, after `npm install -g`, in none. */
-export function placeOf(folder: string): string {
-  const project = dirname(dirname(folder));
+/**
+ * Returns the npm options that install a package next to the one in `dir`, which may be installed in a project or
+ * globally.
+ */
+export function npmPrefixArgs(dir: string): string {
+  const project = dirname(dirname(dir));
   if (existsSync(join(project, 'package.json'))) return `--prefix ${project}`;
   return `--global --prefix ${dirname(project)}`;
 }

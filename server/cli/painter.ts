@@ -1,5 +1,5 @@
 /** The terminal to write to: the parts of `process.stdout` that are needed. */
-export interface Paper {
+export interface Terminal {
   readonly isTTY?: boolean | undefined;
   /** Columns and rows of the terminal; 0 if unknown. */
   readonly columns?: number | undefined;
@@ -7,7 +7,8 @@ export interface Paper {
   write(text: string): boolean;
 }
 
-// ECMA-48, with the private modes of xterm. The alternate screen keeps the previous content of the terminal.
+// ECMA-48 escape sequences and xterm private modes. Using the alternate screen preserves the terminal's previous
+// content.
 const BEGIN = '\x1b[?1049h\x1b[?25l';
 const END = '\x1b[?25h\x1b[?1049l';
 const HOME = '\x1b[H';
@@ -15,43 +16,43 @@ const CLEAR_LINE = '\x1b[K';
 const CLEAR_BELOW = '\x1b[J';
 
 /**
- * Overwrites the previous text without clearing the screen first, so that nothing flickers. If the output is no
- * terminal, the texts follow one another, with an empty line in between.
+ * Redraws the screen in place without clearing it first, to avoid flicker. If the output is not a terminal, frames are
+ * appended with a blank line between them.
  */
 export class Painter {
-  readonly #paper: Paper;
+  readonly #terminal: Terminal;
   #painted: readonly string[] | undefined;
 
-  constructor(paper: Paper) {
-    this.#paper = paper;
+  constructor(terminal: Terminal) {
+    this.#terminal = terminal;
   }
 
   paint(lines: readonly string[]): void {
     const isFirst = this.#painted === undefined;
     this.#painted = lines;
-    if (this.#paper.isTTY !== true) {
-      this.#paper.write(`${isFirst ? '' : '\n'}${lines.join('\n')}\n`);
+    if (this.#terminal.isTTY !== true) {
+      this.#terminal.write(`${isFirst ? '' : '\n'}${lines.join('\n')}\n`);
       return;
     }
-    const text = fitted(lines, this.#paper.columns || 80, this.#paper.rows || 24).join(`${CLEAR_LINE}\r\n`);
-    this.#paper.write(`${isFirst ? BEGIN : ''}${HOME}${text}${CLEAR_LINE}${CLEAR_BELOW}`);
+    const text = fitToScreen(lines, this.#terminal.columns || 80, this.#terminal.rows || 24).join(`${CLEAR_LINE}\r\n`);
+    this.#terminal.write(`${isFirst ? BEGIN : ''}${HOME}${text}${CLEAR_LINE}${CLEAR_BELOW}`);
   }
 
-  /** Writes a line after the previous one, to a terminal or not. */
+  /** Appends a line without redrawing. */
   line(text: string): void {
-    this.#paper.write(`${text}\n`);
+    this.#terminal.write(`${text}\n`);
   }
 
-  /** Restores the terminal, and leaves the last text in it. */
+  /** Leaves the alternate screen and prints the last frame, so that it stays visible. */
   end(): void {
-    if (this.#painted === undefined || this.#paper.isTTY !== true) return;
-    this.#paper.write(`${END}${this.#painted.join('\n')}\n`);
+    if (this.#painted === undefined || this.#terminal.isTTY !== true) return;
+    this.#terminal.write(`${END}${this.#painted.join('\n')}\n`);
   }
 }
 
-/** Cuts the lines so that none wraps and none scrolls away. */
-function fitted(lines: readonly string[], columns: number, rows: number): string[] {
-  const isCut = lines.length > rows;
-  const shown = isCut ? [...lines.slice(0, rows - 1), `… ${lines.length - rows + 1} more lines`] : lines;
+/** Truncates the lines so that the output neither wraps nor scrolls. */
+function fitToScreen(lines: readonly string[], columns: number, rows: number): string[] {
+  const isTruncated = lines.length > rows;
+  const shown = isTruncated ? [...lines.slice(0, rows - 1), `… ${lines.length - rows + 1} more lines`] : lines;
   return shown.map((line) => (line.length > columns ? `${line.slice(0, columns - 1)}…` : line));
 }

@@ -9,9 +9,9 @@ type FileOption<R extends Role> = `${R}-${'cacert' | 'cert' | 'key' | 'sni'}`;
 type RemoteOptions<R extends Role> = Record<FileOption<R>, { readonly type: 'string' }> &
   Record<`${R}-insecure`, { readonly type: 'boolean' }>;
 
-/** The options, usage text and reader for one role. */
+/** The options, usage text and parser for a source or target server. */
 class RemoteServer<R extends Role> {
-  /** For `parseArgs`. */
+  /** Option definitions for `parseArgs`. */
   readonly options: RemoteOptions<R>;
   readonly usage: string;
   readonly #role: R;
@@ -19,7 +19,7 @@ class RemoteServer<R extends Role> {
 
   constructor(role: R) {
     this.#role = role;
-    // Not CARTWHEEL_…: a node reads those variables as its options.
+    // Avoid the CARTWHEEL_ prefix, because a node reads such variables as its options.
     this.#passwordVariable = `REDIS_${role.toUpperCase()}_PASSWORD`;
     this.options = {
       [`${role}-cacert`]: { type: 'string' },
@@ -39,9 +39,9 @@ class RemoteServer<R extends Role> {
   }
 
   /**
-   * Returns the address, or a text that says what is wrong.
-   * @param values what `parseArgs` returned for `options`
-   * @param warn receives a remark about an address that is accepted
+   * Returns the address, or an error message.
+   * @param values the result of `parseArgs` for `options`
+   * @param warn receives non-fatal warnings about the address
    */
   read(
     text: string,

@@ -7,20 +7,21 @@ import {
   readNodeAddress,
 } from '../client/connection-options.js';
 
-/** The options of `cartwheel status`. The node is asked about the others, and these then too. */
+/**
+ * The options of `cartwheel status`. The given node is queried for the member list, and then every member is queried.
+ */
 export interface StatusOptions extends NodeAddress {
   readonly watch: boolean;
   readonly json: boolean;
 }
 
 export const STATUS_USAGE = `Usage: cartwheel status [--port P] [--host H] [--user U] [--pass W] [--tls …] [--watch] [--json]
-${CONNECTION_USAGE}  --watch    shows it anew each second, until Ctrl-C
-  --json     for machines: one object, with --watch one a line; its fields are told in server/monitoring/status/README.md
-The other nodes are asked too, with the same user, password and settings for TLS.
-The first line says whether all is well, and so does the exit code: 0 if so, 2 if not, 1 if the node does not answer.
-`;
+${CONNECTION_USAGE}  --watch    refreshes every second, until Ctrl-C
+  --json     prints a JSON object, or one per line with --watch; see server/monitoring/status/README.md for the fields
+The other nodes are queried too, with the same user, password and TLS settings.
+The first line shows whether the cluster is healthy. Exit code: 0 if it is, 2 if not, 1 if the node does not respond.\n`;
 
-/** Reads the arguments of `cartwheel status`. Returns a text if something is wrong, and '' if the user asks for help. */
+/** Returns an error message for invalid arguments, or '' for `--help`. */
 export function readStatusOptions(argv: readonly string[], environment: Environment): StatusOptions | string {
   const parsed = parseCommandLine(argv, OPTIONS, 0);
   if (typeof parsed === 'string') return parsed;

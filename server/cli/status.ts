@@ -3,23 +3,23 @@
 import { messageOf } from '../client/connection-options.js';
 import { gatherStatus } from '../monitoring/status/gather.js';
 import type { ClusterStatus } from '../monitoring/status/status-fields.js';
-import { complain } from '../process/complain.js';
+import { printError } from '../process/print-error.js';
 import { Painter } from './painter.js';
-import { screenLines } from './screen.js';
 import { readStatusOptions, STATUS_USAGE, type StatusOptions } from './status-options.js';
+import { screenLines } from './status-screen.js';
 
 const PERIOD_MS = 1000;
-const NOT_WELL = 2;
+const EXIT_UNHEALTHY = 2;
 
-/** Runs `cartwheel status`. Returns the exit code: 0, 1 if there is nothing to show, or `NOT_WELL`. */
+/** Returns the exit code: 0 if the cluster is healthy, 1 if no status could be obtained, or `EXIT_UNHEALTHY`. */
 export async function runStatus(argv: readonly string[]): Promise<number> {
   const options = readStatusOptions(argv, process.env);
   if (typeof options === 'string') {
     if (options === '') process.stdout.write(STATUS_USAGE);
-    else complain('cartwheel status', `${options}\n\n${STATUS_USAGE.trimEnd()}`);
+    else printError('cartwheel status', `${options}\n\n${STATUS_USAGE.trimEnd()}`);
     return options === '' ? 0 : 1;
   }
-  // The reader may stop early, such as `| head`.
+  // Ignore a pipe that the reader closes early, as `| head` does.
   process.stdout.on('error', () => undefined);
   return options.watch ? watch(options) : once(options);
 }
@@ -28,15 +28,15 @@ async function once({ host, port, json, credentials, tls }: StatusOptions): Prom
   try {
     const status = await gatherStatus(host, port, credentials, tls);
     process.stdout.write(`${json ? JSON.stringify(status, undefined, 2) : screenLines(status).join('\n')}\n`);
-    return status.faults.length === 0 ? 0 : NOT_WELL;
+    return status.faults.length === 0 ? 0 : EXIT_UNHEALTHY;
   } catch (error) {
     if (json) process.stdout.write(`${errorObject(error)}\n`);
-    complain('cartwheel status', messageOf(error));
+    printError('cartwheel status', messageOf(error));
     return 1;
   }
 }
 
-/** Shows the status until Ctrl-C, or until nobody reads it. It goes on if a node does not answer for a while. */
+/** Refreshes the status until Ctrl-C or until stdout is closed. Keeps running while a node is unreachable. */
 async function watch(options: StatusOptions): Promise<number> {
   const { json } = options;
   const painter = new Painter(process.stdout);
@@ -50,7 +50,7 @@ async function watch(options: StatusOptions): Promise<number> {
   });
   while (!isEnded) {
     const startMs = performance.now();
-    const lines = await Promise.race([ended, shown(options)]);
+    const lines = await Promise.race([ended, fetchLines(options)]);
     if (lines === undefined) break;
     if (json) painter.line(lines.join(''));
     else painter.paint(lines);
@@ -60,7 +60,7 @@ async function watch(options: StatusOptions): Promise<number> {
   return 0;
 }
 
-async function shown({ host, port, json, credentials, tls }: StatusOptions): Promise<readonly string[]> {
+async function fetchLines({ host, port, json, credentials, tls }: StatusOptions): Promise<readonly string[]> {
   try {
     const status: ClusterStatus = await gatherStatus(host, port, credentials, tls);
     return json ? [JSON.stringify(status)] : screenLines(status);

@@ -1,49 +1,51 @@
-/** What `cartwheel follow` does after Ctrl-C or SIGTERM: it says what it waits for, and never waits forever. */
-import type { Copying } from '../migration/from-redis/copying.js';
+/**
+ * Handles Ctrl-C and SIGTERM for `cartwheel follow`: reports what the shutdown is waiting for, and exits if it stalls.
+ */
+import type { FollowRun } from '../migration/from-redis/follow-run.js';
 
-const EXIT_AT_ONCE = 130;
-/** Longer than the wait for slots that are arriving at the source. */
+const EXIT_ABORTED = 130;
+/** Seconds without progress before exiting. Longer than the wait for slot migrations at the source. */
 export const STALLED_S = 45;
 const TICK_MS = 1000;
 
-type Stoppable = Pick<Copying, 'finish' | 'stop' | 'progress' | 'waitsFor'>;
+type Stoppable = Pick<FollowRun, 'finish' | 'stop' | 'progress' | 'waitsFor'>;
 
 export class StopSignals {
-  readonly #copying: Stoppable;
+  readonly #replication: Stoppable;
   readonly #warn: (message: string) => void;
   readonly #exit: (code: number) => void;
   #isSignalled = false;
   #progress = 0;
   #stalledS = 0;
 
-  constructor(copying: Stoppable, warn: (message: string) => void, exit: (code: number) => void) {
-    this.#copying = copying;
+  constructor(replication: Stoppable, warn: (message: string) => void, exit: (code: number) => void) {
+    this.#replication = replication;
     this.#warn = warn;
     this.#exit = exit;
   }
 
   listen(): void {
-    for (const signal of ['SIGINT', 'SIGTERM'] as const) process.on(signal, () => this.take(signal));
+    for (const signal of ['SIGINT', 'SIGTERM'] as const) process.on(signal, () => this.onSignal(signal));
     setInterval(() => this.tick(), TICK_MS).unref();
   }
 
-  take(signal: 'SIGINT' | 'SIGTERM'): void {
+  onSignal(signal: 'SIGINT' | 'SIGTERM'): void {
     if (this.#isSignalled) {
       this.#warn('aborted: the copy may not be complete');
-      this.#exit(EXIT_AT_ONCE);
+      this.#exit(EXIT_ABORTED);
       return;
     }
     this.#isSignalled = true;
-    this.#progress = this.#copying.progress;
-    if (signal === 'SIGINT') this.#copying.finish();
-    else this.#copying.stop();
-    this.#warn(`stopping: waiting for ${this.#copying.waitsFor}. A second Ctrl-C or SIGTERM exits at once`);
+    this.#progress = this.#replication.progress;
+    if (signal === 'SIGINT') this.#replication.finish();
+    else this.#replication.stop();
+    this.#warn(`stopping: waiting for ${this.#replication.waitsFor}. A second Ctrl-C or SIGTERM exits at once`);
   }
 
   /** Called every second. Counts ticks instead of time, so that a pause of this process is not blamed on a server. */
   tick(): void {
     if (!this.#isSignalled) return;
-    const { progress, waitsFor } = this.#copying;
+    const { progress, waitsFor } = this.#replication;
     this.#stalledS = progress === this.#progress ? this.#stalledS + 1 : 0;
     this.#progress = progress;
     if (this.#stalledS < STALLED_S) return;

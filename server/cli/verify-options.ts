@@ -7,7 +7,7 @@ import {
   readNodeAddress,
 } from '../client/connection-options.js';
 import type { ComparisonRules } from '../migration/verify/comparison.js';
-import { complain } from '../process/complain.js';
+import { printError } from '../process/print-error.js';
 import { REMOTE_SOURCE } from './remote-options.js';
 
 export interface VerifyOptions extends ComparisonRules {
@@ -42,14 +42,14 @@ const OPTIONS = {
 /** The longest delay that a timer of Node accepts. */
 const DURATION_MS_MAX = 2 ** 31 - 1;
 
-/** Returns a text if something is wrong, and '' if the user asks for help. */
+/** Returns an error message for invalid arguments, or '' for `--help`. */
 export function readVerifyOptions(argv: readonly string[], environment: Environment): VerifyOptions | string {
   const parsed = parseCommandLine(argv, OPTIONS, 1);
   if (typeof parsed === 'string') return parsed;
   const { values, positionals } = parsed;
   const [url] = positionals;
   if (url === undefined) return 'expected the address of a server';
-  const source = REMOTE_SOURCE.read(url, values, environment, (text) => complain('cartwheel verify', text));
+  const source = REMOTE_SOURCE.read(url, values, environment, (text) => printError('cartwheel verify', text));
   if (typeof source === 'string') return source;
   const cluster = readNodeAddress(values, environment);
   if (typeof cluster === 'string') return cluster;

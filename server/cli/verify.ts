@@ -1,14 +1,14 @@
 /** `cartwheel verify`: compares a Redis with a running cluster, and lists the differences. */
 
-import { ErrorAtAddress, messageOf } from '../client/connection-options.js';
+import { messageOf, RemoteServerError } from '../client/connection-options.js';
 import { Comparison } from '../migration/verify/comparison.js';
 import { Dataset } from '../migration/verify/dataset.js';
 import { type Output, Report } from '../migration/verify/report.js';
-import { complain } from '../process/complain.js';
+import { printError } from '../process/print-error.js';
 import { readVerifyOptions, VERIFY_USAGE, type VerifyOptions } from './verify-options.js';
 
 const PROGRAM = 'cartwheel verify';
-/** As those of diff(1). */
+/** The same exit codes as diff(1). */
 const EXIT = { same: 0, different: 1, incomplete: 2 } as const;
 
 /** Returns the exit code. */
@@ -19,18 +19,18 @@ export async function runVerify(argv: readonly string[]): Promise<number> {
     return EXIT.same;
   }
   if (typeof options === 'string') {
-    complain(PROGRAM, `${options} (--help lists the options)`);
+    printError(PROGRAM, `${options} (--help lists the options)`);
     return EXIT.incomplete;
   }
-  // For example, `head` has closed the pipe.
+  // Writing can fail, e.g. when `head` closes the pipe.
   process.stdout.on('error', ({ message }: Error) => {
-    complain(PROGRAM, `cannot write the result: ${message}`);
+    printError(PROGRAM, `cannot write the result: ${message}`);
     process.exit(EXIT.incomplete);
   });
   try {
     return (await verify(options, process.stdout, process.stderr)) ? EXIT.same : EXIT.different;
   } catch (error) {
-    complain(PROGRAM, messageOf(error));
+    printError(PROGRAM, messageOf(error));
     return EXIT.incomplete;
   }
 }
@@ -38,7 +38,7 @@ export async function runVerify(argv: readonly string[]): Promise<number> {
 /** Returns whether both sides are the same. Rejects if the comparison is incomplete. */
 export async function verify(options: VerifyOptions, output: Output, progress: Output): Promise<boolean> {
   const source = await Dataset.open(options.source, options.timeoutMs).catch((error: unknown) => {
-    throw new ErrorAtAddress(error);
+    throw new RemoteServerError(error);
   });
   let cluster: Dataset | undefined;
   let report: Report | undefined;

@@ -1,32 +1,31 @@
-/** What the programs that ask a running node have in common on the command line: where it is, and how to log in. */
+/** Command-line options shared by all tools that connect to a node: address, credentials and TLS. */
 import type { ConnectionOptions } from 'node:tls';
 import { type ParseArgsConfig, parseArgs } from 'node:util';
 import { nearestWord } from '../config/nearest-word.js';
-import type { Credentials } from './ask-node.js';
-import { readTlsFiles, type TlsWords } from './tls-files.js';
+import type { Credentials } from './query-node.js';
+import { readTlsFiles, type TlsFlags } from './tls-files.js';
 
 export type Environment = Readonly<Record<string, string | undefined>>;
 type OptionTable = NonNullable<ParseArgsConfig['options']>;
 
-/** A node to ask. */
+/** Everything needed to connect to a node. */
 export interface NodeAddress {
   readonly host: string;
   readonly port: number;
   readonly credentials: Credentials | undefined;
-  /** Undefined: without TLS. */
+  /** Undefined for a plaintext connection. */
   readonly tls: ConnectionOptions | undefined;
 }
 
-export const CONNECTION_USAGE = `  --port P   the port for clients of the node to ask (6379)
-  --host H   its address (127.0.0.1)
-  --user U   logs in as that user (default)
-  --pass W   with that password; better not here, where others see it, but in the environment as REDISCLI_AUTH
-  --tls      over TLS; with these, as redis-cli has them:
-    --cacert F         the CA that has signed the certificates of the nodes
-    --cert F --key F   the certificate to show them, and its key
-    --sni H            the name of the host to ask for
-    --insecure         takes any certificate
-`;
+export const CONNECTION_USAGE = `  --port P   the node's client port (6379)
+  --host H   the node's address (127.0.0.1)
+  --user U   the user to log in as (default)
+  --pass W   the password; prefer the environment variable REDISCLI_AUTH, because other users can see the command line
+  --tls      connects over TLS, with the same options as redis-cli:
+    --cacert F         the CA that signed the nodes' certificates
+    --cert F --key F   the client certificate and its key
+    --sni H            the server name to request
+    --insecure         accepts any certificate\n`;
 
 const PASSWORD_HINT =
   'Give the password in the environment as REDISCLI_AUTH, or by --pass; the user by --user, if it is not default.';
@@ -34,7 +33,7 @@ const ADDRESS_HINT =
   'Give the password in the address: redis://:password@host:port, or redis://user:password@host:port, with % written as %25. ' +
   'Or set REDIS_SOURCE_PASSWORD (REDIS_TARGET_PASSWORD for follow --to).';
 const REMOTE_TLS_HINT = '(--help lists the options for a CA, a client certificate and the name in the certificate)';
-const NO_LOGIN = /NOAUTH|WRONGPASS|ERR invalid password/;
+const AUTH_ERROR = /NOAUTH|WRONGPASS|ERR invalid password/;
 const PORT_MAX = 65_535;
 
 export const CONNECTION_OPTIONS = {
@@ -51,8 +50,8 @@ export const CONNECTION_OPTIONS = {
   help: { type: 'boolean', default: false },
 } as const;
 
-/** What `CONNECTION_OPTIONS` give. */
-interface ConnectionWords extends TlsWords {
+/** The parsed values of `CONNECTION_OPTIONS`. */
+interface ConnectionFlags extends TlsFlags {
   readonly port: string;
   readonly host: string;
   readonly user?: string | undefined;
@@ -60,8 +59,8 @@ interface ConnectionWords extends TlsWords {
   readonly tls: boolean;
 }
 
-/** The node that is meant, or a text that says what is wrong. The password is in the same variable as for redis-cli. */
-export function readNodeAddress(words: ConnectionWords, environment: Environment): NodeAddress | string {
+/** Returns the node's address, or an error message. The password defaults to `REDISCLI_AUTH`, as in redis-cli. */
+export function readNodeAddress(words: ConnectionFlags, environment: Environment): NodeAddress | string {
   const port = Number(words.port);
   if (!Number.isInteger(port) || port < 1 || port > PORT_MAX) return `--port: expected 1 to ${PORT_MAX}`;
   const { host, user, pass } = words;
@@ -70,14 +69,17 @@ export function readNodeAddress(words: ConnectionWords, environment: Environment
   const credentials = password === undefined ? undefined : { user: user ?? 'default', password };
   const tls = words.tls ? readTlsFiles(words) : undefined;
   if (typeof tls === 'string') return tls;
-  // As with redis-cli, the certificate of a node need not name the host.
+  // Like redis-cli, skip host name verification of the node's certificate.
   return { host, port, credentials, tls: tls && { ...tls, checkServerIdentity: () => undefined } };
 }
 
-/** Parses options and up to `wordsMax` other words. Returns a text if something is wrong, and '' if the user asks for help. */
-export function parseCommandLine<T extends OptionTable>(argv: readonly string[], options: T, wordsMax: number) {
-  const wrong = unknownWord(argv, options, wordsMax);
-  if (wrong !== undefined) return wrong;
+/**
+ * Parses options and up to `positionalsMax` positional arguments. Returns an error message for invalid arguments, or ''
+ * for `--help`.
+ */
+export function parseCommandLine<T extends OptionTable>(argv: readonly string[], options: T, positionalsMax: number) {
+  const usageError = unknownArgumentError(argv, options, positionalsMax);
+  if (usageError !== undefined) return usageError;
   try {
     const parsed = parseArgs({ args: [...argv], options, allowPositionals: true });
     return 'help' in parsed.values && parsed.values.help === true ? '' : parsed;
@@ -86,13 +88,17 @@ export function parseCommandLine<T extends OptionTable>(argv: readonly string[],
   }
 }
 
-/** The error for the first argument that is no such option, and no word where up to `wordsMax` are allowed. */
-export function unknownWord(argv: readonly string[], options: OptionTable, wordsMax: number): string | undefined {
+/** Returns an error message for the first unknown option or excess positional argument, if any. */
+export function unknownArgumentError(
+  argv: readonly string[],
+  options: OptionTable,
+  positionalsMax: number,
+): string | undefined {
   const { tokens } = parseArgs({ args: [...argv], options, strict: false, tokens: true });
   let words = 0;
   for (const token of tokens) {
-    if (token.kind === 'positional' && ++words > wordsMax) {
-      // The word may be a URL with a password, or the rest of one that the shell split at a space.
+    if (token.kind === 'positional' && ++words > positionalsMax) {
+      // Don't echo an argument that may be a URL with a password, or a part of one that the shell split at a space.
       const word = /@|:\/\//.test(token.value) || argv.some(hasSplitPassword) ? '' : ` '${token.value}'`;
       return `unexpected word${word}: options begin with --`;
     }
@@ -107,18 +113,21 @@ function hasSplitPassword(word: string, index: number, argv: readonly string[]):
   return word.includes('://') && argv.slice(index + 1).some((later) => later.includes('@'));
 }
 
-/** What has gone wrong at a server that is not named by these options, but by an address such as `redis://host`. */
-export class ErrorAtAddress extends Error {
+/**
+ * Wraps an error from a server given by URL (`redis://host`) rather than by these options, so that it gets the right
+ * hint.
+ */
+export class RemoteServerError extends Error {
   constructor(cause: unknown) {
     super(cause instanceof Error ? cause.message : String(cause), { cause });
   }
 }
 
-/** The text of an error. If a password is missing, or nobody listens at the port, it says how to name another one. */
+/** Returns an error's message, with a usage hint added for authentication, certificate and connection failures. */
 export function messageOf(error: unknown): string {
   const message = error instanceof Error ? error.message : String(error);
-  const isAtAddress = error instanceof ErrorAtAddress;
-  if (NO_LOGIN.test(message)) return `${message} ${isAtAddress ? ADDRESS_HINT : PASSWORD_HINT}`;
-  if (isAtAddress && /certificate/i.test(message)) return `${message.trim()} ${REMOTE_TLS_HINT}`;
-  return !isAtAddress && message.includes("can't be reached") ? `${message} (-p asks at another port)` : message;
+  const isRemote = error instanceof RemoteServerError;
+  if (AUTH_ERROR.test(message)) return `${message} ${isRemote ? ADDRESS_HINT : PASSWORD_HINT}`;
+  if (isRemote && /certificate/i.test(message)) return `${message.trim()} ${REMOTE_TLS_HINT}`;
+  return !isRemote && message.includes("can't be reached") ? `${message} (use -p for another port)` : message;
 }

@@ -1,24 +1,27 @@
-/** Bounds what is under way at once, by number and by bytes. */
+/** Limits in-flight requests by count and by total bytes. */
 const REQUESTS_MAX = 512;
 const BYTES_MAX = 8 * 1024 * 1024;
 
 export class InFlight {
   #requests = 0;
   #bytes = 0;
-  #fault: unknown;
+  #failure: unknown;
   #wake: () => void = () => undefined;
 
-  /** Starts the work once there is room; alone if it has more bytes than may be under way. Rejects if earlier work has failed. */
+  /**
+   * Starts `work` once there is capacity. Work larger than the byte limit runs alone. Rejects if earlier work has
+   * failed.
+   */
   async add(bytes: number, work: () => Promise<void>): Promise<void> {
     while (this.#requests >= REQUESTS_MAX || (this.#requests > 0 && this.#bytes + bytes > BYTES_MAX))
-      await this.#change();
-    if (this.#fault !== undefined) throw this.#fault;
+      await this.#nextCompletion();
+    if (this.#failure !== undefined) throw this.#failure;
     this.#requests++;
     const counted = Math.min(bytes, BYTES_MAX);
     this.#bytes += counted;
     void work()
       .catch((error: unknown) => {
-        this.#fault ??= error;
+        this.#failure ??= error;
       })
       .finally(() => {
         this.#requests--;
@@ -27,13 +30,13 @@ export class InFlight {
       });
   }
 
-  /** Waits until all has ended. */
+  /** Waits for all work to finish. Rejects with the first failure. */
   async end(): Promise<void> {
-    while (this.#requests > 0) await this.#change();
-    if (this.#fault !== undefined) throw this.#fault;
+    while (this.#requests > 0) await this.#nextCompletion();
+    if (this.#failure !== undefined) throw this.#failure;
   }
 
-  #change(): Promise<void> {
+  #nextCompletion(): Promise<void> {
     return new Promise((resolve) => {
       this.#wake = resolve;
     });

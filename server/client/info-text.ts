@@ -1,7 +1,7 @@
 /** The fields of an `INFO` reply by their names. */
 export type InfoFields = ReadonlyMap<string, string>;
 
-/** Reads lines `name:value`. Titles and empty lines are ignored. */
+/** Parses `name:value` lines, ignoring section headers and empty lines. */
 export function readInfo(text: string): InfoFields {
   const fields = new Map<string, string>();
   for (const line of text.split('\r\n')) {
@@ -21,7 +21,7 @@ export function readPairs(text: string): ReadonlyMap<string, string> {
   );
 }
 
-/** A number; undefined if there is none. */
+/** Returns undefined if the text is missing, empty or not a number. */
 export function numberOf(text: string | undefined): number | undefined {
   if (text === undefined || text === '') return undefined;
   const value = Number(text);

@@ -2,26 +2,26 @@ import { connect } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { connect as connectSecurely } from 'node:tls';
 import RedisParser from 'redis-parser';
-import type { Credentials } from './ask-node.js';
 import type { NodeAddress } from './connection-options.js';
+import type { Credentials } from './query-node.js';
 
-/** A length of up to ten digits, and what stands around it. */
+/** Maximum RESP overhead per argument: a length of up to ten digits, plus the type byte and CRLFs. */
 const FRAME_BYTES_MAX = 16;
-/** For so few bytes a loop is faster than a call into Node. */
+/** Up to this size, copying in a loop is faster than `Buffer.copy`. */
 const LOOPED_BYTES_MAX = 48;
 const TIMEOUT_TICKS = 10;
 const CR = 13;
 const LF = 10;
 
-/** In RESP2, strings as buffers. An `Error` if the node refused the command. */
+/** A parsed RESP2 reply, with strings as buffers and an error reply as an `Error`. */
 export type NodeReply = Buffer | number | null | Error | readonly NodeReply[];
 
-/** What follows `AUTH`. A Redis before 6 knows no users. */
-export function loginWords({ user, password }: Credentials): readonly string[] {
+/** Returns the arguments of `AUTH`. Omits the default user, because Redis before version 6 has no users. */
+export function authArgs({ user, password }: Credentials): readonly string[] {
   return user === 'default' ? [password] : [user, password];
 }
 
-/** One connection to a node, for any number of commands at once. */
+/** A pipelining client with a single connection to a node. */
 export class NodeClient {
   readonly #socket: Duplex;
   readonly #address: string;
@@ -29,19 +29,22 @@ export class NodeClient {
   readonly #parser: RedisParser;
   #isExact: boolean;
   #next = 0;
-  #fault: Error | undefined;
-  #heard: (message: NodeReply) => void = () => undefined;
-  #failed: (fault: Error) => void = () => undefined;
+  #error: Error | undefined;
+  #onPush: (message: NodeReply) => void = () => undefined;
+  #onError: (error: Error) => void = () => undefined;
 
-  /** `socket`: to a node that asks for no login. `isExact`: a number that JavaScript would round comes as its digits. */
+  /**
+   * `socket` is used as is, without logging in. With `isExact`, integers outside JavaScript's safe range are returned
+   * as digits in a buffer.
+   */
   constructor(socket: Duplex, address: string, isExact = false) {
     this.#socket = socket;
     this.#address = address;
     this.#isExact = isExact;
-    const take = (reply: unknown): void => {
+    const onReply = (reply: unknown): void => {
       const waiting = this.#waiting[this.#next];
       if (waiting === undefined) {
-        this.#heard(reply as NodeReply);
+        this.#onPush(reply as NodeReply);
         return;
       }
       if (++this.#next === this.#waiting.length) this.#next = this.#waiting.length = 0;
@@ -50,8 +53,8 @@ export class NodeClient {
     this.#parser = new RedisParser({
       returnBuffers: true,
       stringNumbers: isExact,
-      returnReply: (reply) => take(this.#isExact ? exact(reply) : reply),
-      returnError: take,
+      returnReply: (reply) => onReply(this.#isExact ? restoreNumbers(reply) : reply),
+      returnError: onReply,
       returnFatalError: () => this.#fail('does not speak the Redis protocol, or only over TLS'),
     });
     socket.on('data', (chunk) => this.#parser.execute(chunk));
@@ -69,14 +72,15 @@ export class NodeClient {
     timeoutMs?: number,
   ): Promise<NodeClient> {
     const socket = tls === undefined ? connect({ host, port }) : connectSecurely({ ...tls, host, port });
-    // Many commands at once leave in several packets. The last one must not wait until the node has confirmed the others.
+    // Disable Nagle's algorithm, so that the last packet of a pipeline does not wait for the earlier ones to be
+    // acknowledged.
     socket.setNoDelay();
     const client = new NodeClient(socket, `${host}:${port}`);
     if (timeoutMs !== undefined) client.#failIfSilent(timeoutMs);
     signal?.addEventListener('abort', () => client.close(), { once: true });
     const reply = await (credentials === undefined
-      ? client.ask('PING')
-      : client.ask('AUTH', ...loginWords(credentials)));
+      ? client.call('PING')
+      : client.call('AUTH', ...authArgs(credentials)));
     if (reply instanceof Error) {
       client.close();
       throw new Error(`${host}:${port}: ${reply.message}`);
@@ -85,29 +89,29 @@ export class NodeClient {
   }
 
   get isOpen(): boolean {
-    return this.#fault === undefined;
+    return this.#error === undefined;
   }
 
-  /** Rejects if the connection breaks. */
-  ask(...words: readonly (Buffer | string)[]): Promise<NodeReply> {
-    return this.#send(requestOf(words));
+  /** Sends a command and resolves with its reply, which may be an `Error`. Rejects only if the connection fails. */
+  call(...args: readonly (Buffer | string)[]): Promise<NodeReply> {
+    return this.#send(requestOf(args));
   }
 
-  /** From now on, a number that JavaScript would round comes as its digits. */
+  /** From now on, integers outside JavaScript's safe range are returned as digits in a buffer. */
   useExactNumbers(): void {
     this.#isExact = true;
     this.#parser.setStringNumbers(true);
   }
 
-  /** As `ask`, with one command as clients send it. */
-  pass(command: Buffer): Promise<NodeReply> {
+  /** Like `call`, for a command that is already RESP-encoded. */
+  callRaw(command: Buffer): Promise<NodeReply> {
     return this.#send(command);
   }
 
   #send(request: Buffer): Promise<NodeReply> {
     return new Promise((resolve, reject) => {
-      if (this.#fault !== undefined) {
-        reject(this.#fault);
+      if (this.#error !== undefined) {
+        reject(this.#error);
         return;
       }
       this.#waiting.push({ resolve, reject });
@@ -117,14 +121,14 @@ export class NodeClient {
     });
   }
 
-  /** `heard` takes messages that answer no command. `failed` is told if the connection breaks. */
-  listen(heard: (message: NodeReply) => void, failed: (fault: Error) => void): void {
-    this.#heard = heard;
-    this.#failed = failed;
+  /** `onPush` receives messages that are not replies to a command. `onError` is called if the connection fails. */
+  listen(onPush: (message: NodeReply) => void, onError: (error: Error) => void): void {
+    this.#onPush = onPush;
+    this.#onError = onError;
   }
 
   close(): void {
-    this.#fault ??= new Error(`the connection to ${this.#address} was closed`);
+    this.#error ??= new Error(`the connection to ${this.#address} was closed`);
     this.#socket.destroy();
   }
 
@@ -142,44 +146,49 @@ export class NodeClient {
   }
 
   #fail(reason: string): void {
-    if (this.#fault === undefined) {
-      this.#fault = new Error(`${this.#address} ${reason}`);
-      this.#failed(this.#fault);
+    if (this.#error === undefined) {
+      this.#error = new Error(`${this.#address} ${reason}`);
+      this.#onError(this.#error);
     }
-    for (const { reject } of this.#waiting.splice(0).slice(this.#next)) reject(this.#fault);
+    for (const { reject } of this.#waiting.splice(0).slice(this.#next)) reject(this.#error);
     this.#next = 0;
     this.#socket.destroy();
   }
 }
 
-/** Only numbers are strings in it. */
-function exact(reply: unknown): unknown {
-  if (Array.isArray(reply)) return reply.map(exact);
+/**
+ * Converts the parser's integer strings to numbers, or to buffers if they would lose precision. Real strings are
+ * already buffers.
+ */
+function restoreNumbers(reply: unknown): unknown {
+  if (Array.isArray(reply)) return reply.map(restoreNumbers);
   if (typeof reply !== 'string') return reply;
   return Number.isSafeInteger(Number(reply)) ? Number(reply) : Buffer.from(reply);
 }
 
-/** In one piece: many short ones would cost more than the words themselves. */
-function requestOf(words: readonly (Buffer | string)[]): Buffer {
+/**
+ * Encodes a command into a single buffer, because the overhead of many small buffers would exceed the cost of copying.
+ */
+function requestOf(args: readonly (Buffer | string)[]): Buffer {
   let length = FRAME_BYTES_MAX;
-  for (const word of words) length += byteLength(word) + FRAME_BYTES_MAX;
+  for (const arg of args) length += byteLength(arg) + FRAME_BYTES_MAX;
   const bytes = Buffer.allocUnsafe(length);
-  let at = writeLine(bytes, 0, `*${words.length}`);
-  for (const word of words) {
-    at = writeLine(bytes, at, `$${byteLength(word)}`);
-    if (typeof word === 'string') at += bytes.write(word, at);
-    else if (word.length > LOOPED_BYTES_MAX) at += word.copy(bytes, at);
-    else for (let from = 0; from < word.length; from++) bytes[at++] = word[from];
+  let at = writeLine(bytes, 0, `*${args.length}`);
+  for (const arg of args) {
+    at = writeLine(bytes, at, `$${byteLength(arg)}`);
+    if (typeof arg === 'string') at += bytes.write(arg, at);
+    else if (arg.length > LOOPED_BYTES_MAX) at += arg.copy(bytes, at);
+    else for (let from = 0; from < arg.length; from++) bytes[at++] = arg[from];
     at = writeLine(bytes, at, '');
   }
   return bytes.subarray(0, at);
 }
 
-function byteLength(word: Buffer | string): number {
-  return typeof word === 'string' ? Buffer.byteLength(word) : word.length;
+function byteLength(arg: Buffer | string): number {
+  return typeof arg === 'string' ? Buffer.byteLength(arg) : arg.length;
 }
 
-/** Returns where the next one begins. */
+/** Writes `ascii` and CRLF, and returns the next offset. */
 function writeLine(bytes: Buffer, from: number, ascii: string): number {
   let at = from;
   for (let index = 0; index < ascii.length; index++) bytes[at++] = ascii.charCodeAt(index);

@@ -4,7 +4,7 @@ const DEFAULT_PORT = 6379;
 const EXPECTED = 'expected an address such as redis://10.0.0.5:6379';
 /** The credentials end at the last `@`. A standard URL parser ends them at the first `/`, `?` or `#` of a password. */
 const PARTS = /^(rediss?):\/\/(?:(.*)@)?([^/?#]*)([^?#]*)(.*)$/is;
-/** Credentials that also read as a host with a path or query, which would then contain the last `@`. */
+/** Matches credentials that could also be read as a host followed by a path or query containing the last `@`. */
 const AMBIGUOUS = [/^[^:]*[/?#]/, /(?:^|@)(?:[^:@/?#]+|\[[^\]]*\]):\d+[/?#]/, /\?[\w-]+=/];
 
 export interface RedisUrl {
@@ -14,13 +14,13 @@ export interface RedisUrl {
   readonly password: string | undefined;
   /** The scheme is `rediss`. */
   readonly usesTls: boolean;
-  /** The number in the path. */
+  /** The database number from the URL's path. */
   readonly database: number | undefined;
 }
 
 /**
- * Returns the parts of the URL, or a text that says what is wrong. User and password are percent-decoded if they are
- * valid percent-encoding, and taken as typed otherwise.
+ * Returns the parts of the URL, or an error message. User and password are percent-decoded if they are valid
+ * percent-encoding, and used literally otherwise.
  */
 export function parseRedisUrl(text: string): RedisUrl | string {
   const [, scheme, login = '', hostAndPort, path, query] = PARTS.exec(text.trim()) ?? [];

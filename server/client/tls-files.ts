@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import { type ConnectionOptions, createSecureContext } from 'node:tls';
 
 /** The options for TLS on the command line. */
-export interface TlsWords {
+export interface TlsFlags {
   readonly cacert?: string | undefined;
   readonly cert?: string | undefined;
   readonly key?: string | undefined;
@@ -11,10 +11,10 @@ export interface TlsWords {
 }
 
 /**
- * Returns the settings for a TLS connection, or a text that says what is wrong.
- * @param prefix of the option names in that text, such as `source-`
+ * Reads the certificate files and returns the TLS connection options, or an error message.
+ * @param prefix prefix of the option names in error messages, such as `source-`
  */
-export function readTlsFiles({ cacert, cert, key, sni, insecure }: TlsWords, prefix = ''): ConnectionOptions | string {
+export function readTlsFiles({ cacert, cert, key, sni, insecure }: TlsFlags, prefix = ''): ConnectionOptions | string {
   const pair = `--${prefix}cert and --${prefix}key`;
   if ((cert === undefined) !== (key === undefined)) return `${pair}: expected both, or none`;
   const options: ConnectionOptions = { rejectUnauthorized: !insecure };

@@ -1,8 +1,8 @@
 import type { Server } from './server.js';
 
 /**
- * What this node calls itself in `INFO` and `HELLO`. Some clients refuse databases, and commands for keys of several slots, where
- * they read `cluster`.
+ * Returns the mode reported in `INFO` and `HELLO`. If it is `cluster`, some clients refuse to select databases or send
+ * cross-slot commands.
  */
 export function announcedMode({ config, node }: Server): 'cluster' | 'standalone' {
   if (config.announceMode !== 'auto') return config.announceMode;

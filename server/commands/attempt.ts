@@ -1,5 +1,5 @@
-/** Commands that take something from their keys, if there is anything. */
-import type { Keys, RunWithin } from '../../cluster/executor/keys.js';
+/** A single non-blocking attempt of a command that pops or reads from its keys if data is available. */
+import type { Keys, TransactionBody } from '../../cluster/executor/keys.js';
 import { toRead } from '../../cluster/executor/locked-key.js';
 import type { Address } from '../../cluster/ring/address.js';
 import { type Call, finish } from './command.js';
@@ -8,53 +8,56 @@ import { errorOf } from './errors.js';
 import { type Program, runProgram } from './program.js';
 import { encoded, type Reply } from './reply.js';
 
-/** The whole reply. Undefined: there was nothing to take. */
-export type Attempted = Buffer | undefined | CommandError;
+/** The encoded reply, an error, or undefined if no data was available. */
+export type AttemptResult = Buffer | undefined | CommandError;
 
 export interface Attempt {
-  /** All keys, in their order. */
+  /** The command's keys, in argument order. */
   readonly addresses: readonly Address[];
-  /** `isWaiting`: the command has waited for its keys. If one is of another type, that counts as missing. */
+  /** `isWaiting` is true if the command has already blocked. A key of the wrong type then counts as missing. */
   readonly run: (within: Keys, isWaiting: boolean) => ReturnType<Program<Buffer | undefined>>;
-  /** Gives back what it has taken, because the client has gone. Undefined: what it takes is not lost. */
+  /** Restores the popped elements if the client has disconnected. Omitted if an undelivered reply loses no data. */
   readonly putBack?: (keys: Keys) => void;
-  /** It needs no transaction: it only reads, or is one command whose reply cannot be lost. */
-  readonly isApart?: boolean;
-  /** If there was nothing: after how many ms there may be something even if nobody writes the keys. Infinite: never. */
-  readonly againMs?: () => number;
+  /** True if no transaction is needed: the attempt is read-only, or is a single command whose reply cannot be lost. */
+  readonly skipsTransaction?: boolean;
+  /**
+   * After an empty attempt, returns the time until data may become available without any write, or Infinity if it never
+   * will.
+   */
+  readonly retryAfterMs?: () => number;
 }
 
-/** Runs the attempt and replies. `emptyReply` is the reply if there was nothing to take. */
+/** Runs the attempt and replies, with `emptyReply` if no data was available. */
 export function attemptOnce(call: Call, attempt: Attempt, emptyReply: Reply): void {
   const { session } = call.connection;
-  const done = (result: Attempted): void => finish(call, result === undefined ? emptyReply : replyOf(result));
+  const done = (result: AttemptResult): void => finish(call, result === undefined ? emptyReply : replyOf(result));
   if (attempt.addresses.length === 1) runProgram(session, (keys) => attempt.run(keys, false), done);
-  else attemptInTurn(session, attempt, { isWaiting: false, isWanted: () => true }, done);
+  else attemptInTransaction(session, attempt, { isWaiting: false, isWanted: () => true }, done);
 }
 
 /**
- * Runs it as a transaction, also on one key. So it is known what was taken, whichever node dies meanwhile. If it is not wanted any
- * more just before it takes effect, it takes nothing.
+ * Runs the attempt in a transaction, even for a single key, so that its outcome is known if a node dies. Rolls back if
+ * `isWanted` returns false just before the commit.
  */
-export function attemptInTurn(
+export function attemptInTransaction(
   session: Keys,
-  { addresses, run, isApart = false }: Attempt,
+  { addresses, run, skipsTransaction = false }: Attempt,
   { isWaiting, isWanted }: { readonly isWaiting: boolean; readonly isWanted: () => boolean },
-  done: (result: Attempted) => void,
+  done: (result: AttemptResult) => void,
 ): void {
   const program: Program<Buffer | undefined> = (keys) => run(keys, isWaiting);
-  let result: Attempted;
-  const runLocked: RunWithin = (within, end) => {
+  let result: AttemptResult;
+  const runLocked: TransactionBody = (within, end) => {
     const rollback = within.savepoint();
     runProgram(within, program, (last) => {
-      const isLate = rollback !== undefined && !isWanted();
-      // An attempt that has failed halfway takes nothing either.
-      if (isLate || last instanceof CommandError) rollback?.();
-      result = isLate ? undefined : last;
+      const isCancelled = rollback !== undefined && !isWanted();
+      // Also roll back an attempt that failed halfway.
+      if (isCancelled || last instanceof CommandError) rollback?.();
+      result = isCancelled ? undefined : last;
       end();
     });
   };
-  if (isApart) runProgram(session, program, done);
+  if (skipsTransaction) runProgram(session, program, done);
   else session.transact(addresses.map(toRead), runLocked, (failure) => done(failure ? errorOf(failure) : result));
 }
 
@@ -62,7 +65,7 @@ export function replyOf(result: Buffer | CommandError): Reply | CommandError {
   return result instanceof CommandError ? result : encoded(result);
 }
 
-/** Throws the error again, unless the command has been waiting and the key now has another type. */
+/** Rethrows the error, unless the command was blocked and the key now has the wrong type. */
 export function ignoreIfWaiting(thrown: unknown, isWaiting: boolean): undefined {
   if (!isWaiting || asCommandError(thrown).failure !== undefined) throw thrown;
 }

@@ -1,20 +1,25 @@
 import type { Failure } from '../../cluster/failure.js';
 
-/** Errors that several commands use. Clients look for these words of Redis. */
+/** Errors shared by several commands. Clients match on Redis's exact wording. */
 export const SYNTAX_ERROR = 'ERR syntax error';
 export const NOT_AN_INTEGER = 'ERR value is not an integer or out of range';
 export const NO_SUCH_KEY = 'ERR no such key';
-/** For a client whose wait `CLIENT UNBLOCK` has ended with ERROR. */
+/** Sent to a client unblocked by `CLIENT UNBLOCK … ERROR`. */
 export const UNBLOCKED = 'UNBLOCKED client unblocked via CLIENT UNBLOCK';
 
-/** The error for a wrong number of arguments. */
 export function wrongArity(fullName: string): string {
   return `ERR wrong number of arguments for '${fullName}' command`;
 }
 
-/** Thrown to end a command with an error reply. It is an expected outcome, so it is no `Error` and captures no stack. */
+/**
+ * Thrown to end a command with an error reply. This is an expected outcome, so it does not extend `Error` and captures
+ * no stack.
+ */
 export class CommandError {
-  /** `text` and `encoding` are as for `refuse`. `failure` is set if the cluster has failed, rather than the request. */
+  /**
+   * See `refuse` for `text` and `encoding`. `failure` is set if the cause is a cluster failure rather than an invalid
+   * request.
+   */
   constructor(
     readonly text: string,
     readonly encoding: 'utf8' | 'latin1' = 'utf8',
@@ -27,13 +32,13 @@ export function fail(text: string, encoding?: 'utf8' | 'latin1'): never {
   throw new CommandError(text, encoding);
 }
 
-/** For `catch` clauses. Anything else that was thrown is a bug, and is thrown again. */
+/** Narrows a caught value to `CommandError`. Anything else is a bug and is rethrown. */
 export function asCommandError(thrown: unknown): CommandError {
   if (thrown instanceof CommandError) return thrown;
   throw thrown;
 }
 
-/** Returns the error that `run` throws, for commands that report it later. */
+/** Returns the result of `run`, or the `CommandError` it throws, for commands that report errors later. */
 export function caught<T>(run: () => T): T | CommandError {
   try {
     return run();

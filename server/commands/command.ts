@@ -1,6 +1,6 @@
 import type { KeyFunction } from '../datatypes/key-type.js';
 import type { ClientConnection } from '../net/connection/connection.js';
-import type { ReplySlot } from '../net/connection/reply-line.js';
+import type { ReplySlot } from '../net/connection/reply-queue.js';
 import type { ArgumentRow, DescribedCommand } from '../protocol/catalog/described-command.js';
 import { redisCommand } from '../protocol/catalog/redis-commands.js';
 import { asCommandError, CommandError } from './command-error.js';
@@ -8,30 +8,32 @@ import { type Reply, respond } from './reply.js';
 import type { Server } from './server.js';
 
 /**
- * A command, or one subcommand of a container, with its handler. What is left out is as Redis says of its command of that
- * name.
+ * The definition of a command or subcommand. Omitted metadata defaults to that of the Redis command with the same name.
  */
 export interface CommandRow extends Partial<Omit<DescribedCommand<Handler>, 'subcommands'>> {
   readonly name: string;
   readonly summary: string;
   readonly run: Handler;
   readonly subcommands?: readonly CommandRow[];
-  /** For a function of one key: what runs at the node that coordinates the key. */
+  /** For a single-key command, the function that runs on the key's coordinator. */
   readonly onKey?: KeyFunction;
-  /** Arguments that Redis does not have. They stand behind its own. */
-  readonly ownArguments?: readonly ArgumentRow[];
+  /** Cartwheel-specific arguments, which follow those of Redis. */
+  readonly extraArguments?: readonly ArgumentRow[];
 }
 
-/** The row with all that Redis says of the command. `container`: the name of the command that it is a subcommand of. */
-export function described(row: CommandRow, container?: string): DescribedCommand<Handler> {
+/**
+ * Fills in a definition's missing metadata from Redis's command table. For a subcommand, `container` is the parent
+ * command's name.
+ */
+export function withRedisMetadata(row: CommandRow, container?: string): DescribedCommand<Handler> {
   const fullName = container === undefined ? row.name : `${container}|${row.name}`;
-  const { ownArguments = [], subcommands, onKey: _onKey, ...own } = row;
+  const { extraArguments = [], subcommands, onKey: _onKey, ...own } = row;
   const { arity, flags, categories, since, group, ...more } = { ...redisCommand(fullName), ...own };
   if (arity === undefined || !flags || !categories || since === undefined || group === undefined) {
     throw new Error(`the row of ${fullName} is incomplete, and Redis has no such command`);
   }
-  const inner = subcommands?.map((subcommand) => described(subcommand, row.name));
-  const all = [...(more.arguments ?? []), ...ownArguments];
+  const inner = subcommands?.map((subcommand) => withRedisMetadata(subcommand, row.name));
+  const all = [...(more.arguments ?? []), ...extraArguments];
   return {
     complexity: 'O(1)',
     ...more,
@@ -43,9 +45,10 @@ export function described(row: CommandRow, container?: string): DescribedCommand
 }
 
 /**
- * Runs one command whose arity has been checked. It answers once, at once or later: with `respond`, or by writing to `call.slot.out` and calling
- * `call.slot.complete()`. Before it has written anything it may throw a `CommandError`. `call.args` share memory with other requests: a handler that keeps them
- * for long takes copies (`keptCall`).
+ * Runs a command whose arity has been checked. A handler replies exactly once, immediately or later, either with
+ * `respond` or by writing to `call.slot.out` and calling `call.slot.complete()`. It may throw a `CommandError` before
+ * writing anything. `call.args` share memory with other requests, so a handler that holds them for long must copy them
+ * (`retainCall`).
  */
 export type Handler = (call: Call) => void;
 
@@ -58,12 +61,12 @@ export interface Call {
 }
 
 /**
- * Answers with an error. `text` begins with its code (`ERR …`), which statistics count. Use 'latin1' if the text quotes
- * bytes of the client, with one character for each.
+ * Replies with an error. `text` begins with the error code (`ERR …`), which the error statistics count. Use 'latin1' if
+ * the text quotes raw bytes from the client.
  */
 export function refuse(server: Server, slot: ReplySlot, text: string, encoding: 'utf8' | 'latin1' = 'utf8'): void {
   const { command } = slot;
-  // What a script calls has none, and counts when the script has ended.
+  // Calls from scripts have no `slot.command`. They are counted when the script ends.
   if (command !== undefined) {
     command.failedCalls++;
     server.statistics.countError(text);
@@ -72,7 +75,7 @@ export function refuse(server: Server, slot: ReplySlot, text: string, encoding: 
   slot.complete();
 }
 
-/** HOT PATH. Turns a `CommandError` of the handler into its reply. */
+/** HOT PATH. Wraps a handler so that a thrown `CommandError` becomes the reply. */
 export function catching(run: Handler): Handler {
   return (call) => {
     try {
@@ -83,7 +86,7 @@ export function catching(run: Handler): Handler {
   };
 }
 
-/** Answers with a reply or an error. */
+/** Sends a reply or an error. */
 export function finish({ server, slot }: Call, result: Reply | CommandError): void {
   if (result instanceof CommandError) refuse(server, slot, result.text, result.encoding);
   else respond(slot, result);
@@ -94,7 +97,7 @@ export function always(reply: Reply): Handler {
   return ({ slot }) => respond(slot, reply);
 }
 
-/** The handler of a container. It never runs, because `dispatch` runs the subcommands. */
+/** Placeholder handler for container commands. It never runs, because `dispatch` calls the subcommand directly. */
 export const runSubcommand: Handler = () => {
   throw new Error('a container was run without its subcommand');
 };

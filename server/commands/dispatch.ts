@@ -1,15 +1,15 @@
-/** HOT PATH: every command passes here. */
+/** HOT PATH: every command is dispatched here. */
 
 import type { Session } from '../../cluster/routing/session.js';
-import { QuietLog } from '../../cluster/wire/quiet-log.js';
+import { RateLimitedLog } from '../../cluster/wire/rate-limited-log.js';
 import type { Login } from '../acl/login.js';
 import type { Denial } from '../acl/permission.js';
 import { READ_ONLY } from '../migration/from-redis/following.js';
 import type { KeySampler } from '../monitoring/cluster/key-sampler.js';
-import type { AnswerTimes } from '../monitoring/node/answer-times.js';
+import type { CommandTimings } from '../monitoring/node/command-timings.js';
 import type { ClientConnection, RequestHandler } from '../net/connection/connection.js';
 import { TRANSACTION_BYTES_MAX, TRANSACTION_REQUESTS_MAX } from '../net/connection/limits.js';
-import type { ReplySlot } from '../net/connection/reply-line.js';
+import type { ReplySlot } from '../net/connection/reply-queue.js';
 import type { QueuedRequests } from '../net/connection/transaction.js';
 import type { Tracker } from '../notifications/tracking/tracker.js';
 import type { Command, CommandTable } from '../protocol/catalog/command-table.js';
@@ -17,34 +17,34 @@ import type { Call, Handler } from './command.js';
 import { wrongArity } from './command-error.js';
 import { failureText } from './errors.js';
 import type { Server } from './server.js';
-import { ranAsStep } from './strict-step.js';
+import { tryAsTransaction } from './strict-transaction.js';
 
-/** Redis cuts the name of an unknown command, and its arguments together, at this length. */
+/** In the unknown-command error, Redis truncates the command name, and the combined arguments, to this length. */
 const QUOTED_BYTES_MAX = 128;
 
-/** How HTTP requests with a body begin. `Host:` is in their head. */
+/** Command names that reveal an HTTP request: the POST method or the `Host:` header. */
 const HTTP_WORD = /^(?:post|host:)$/i;
 
-/** What a client of RESP2 may send while it has subscribed to something: its other replies could be taken for messages. */
-const FOR_SUBSCRIBERS = [
+/** The commands that a subscribed RESP2 client may send. Other replies could be mistaken for pub/sub messages. */
+const SUBSCRIBER_COMMANDS = [
   ...['subscribe', 'psubscribe', 'ssubscribe', 'unsubscribe', 'punsubscribe', 'sunsubscribe'],
   ...['ping', 'quit', 'reset'],
 ];
 
-/** Commands that run at once in a transaction, instead of being queued. */
-const RUN_AT_ONCE = ['exec', 'discard', 'multi', 'watch', 'quit', 'reset'];
+/** Commands that run immediately inside `MULTI` instead of being queued. */
+const UNQUEUED_COMMANDS = ['exec', 'discard', 'multi', 'watch', 'quit', 'reset'];
 
 const ONLY_FOR_SUBSCRIBERS =
   "ERR Can't execute '%s': only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / RESET are allowed in this context";
 const OUT_OF_MEMORY = "OOM command not allowed when used memory > 'maxmemory'.";
-const TOO_MUCH_UNDER_WAY = failureText({
+const TOO_MANY_IN_FLIGHT = failureText({
   code: 'Overloaded',
   reason: 'the replicas do not keep up with the writes',
 });
 
-/** If `EXEC` is refused, the transaction ends, and the error begins so. */
+/** Error prefix for a rejected `EXEC`, which also discards the transaction. */
 const ABORTED = 'EXECABORT Transaction discarded because of: ';
-const LATE_REASONS = {
+const EXEC_DENIAL_REASONS = {
   command: 'no permission to execute the command or subcommand',
   key: 'no permission to touch the specified keys',
   channel: 'no permission to access one of the channels used as arguments',
@@ -53,12 +53,12 @@ const LOGIN_NEEDED = 'NOAUTH Authentication required.';
 
 type RunnableCommand = Command<Handler>;
 
-/** Finds the command of a request, checks it, and runs it. */
+/** Looks up, validates and runs the command of each request. */
 export class Dispatcher implements RequestHandler {
-  readonly times: AnswerTimes;
+  readonly times: CommandTimings;
   readonly #server: Server;
   readonly #commands: CommandTable<Handler>;
-  readonly #quietLog: QuietLog;
+  readonly #quietLog: RateLimitedLog;
   readonly #sampler: KeySampler;
 
   constructor(server: Server, commands: CommandTable<Handler>) {
@@ -66,7 +66,7 @@ export class Dispatcher implements RequestHandler {
     this.#server = server;
     this.#commands = commands;
     this.#sampler = server.insight.hotKeys.sampler;
-    this.#quietLog = new QuietLog(server.clock, server.log);
+    this.#quietLog = new RateLimitedLog(server.clock, server.log);
   }
 
   openSession(): Session {
@@ -74,11 +74,11 @@ export class Dispatcher implements RequestHandler {
   }
 
   openLogin(): Login {
-    return this.#server.access.open();
+    return this.#server.access.createLogin();
   }
 
   doorFault(remoteAddress: string | undefined): string | undefined {
-    return this.#server.access.doorFault(remoteAddress);
+    return this.#server.access.protectedModeError(remoteAddress);
   }
 
   dispatch(connection: ClientConnection, args: Buffer[], slot = connection.replies.open()): void {
@@ -100,7 +100,7 @@ export class Dispatcher implements RequestHandler {
       command = subcommand;
     }
     if (connection.executing === 0) connection.lastCommand = command.fullName;
-    if (!command.takes(args.length)) {
+    if (!command.matchesArity(args.length)) {
       this.#reject(connection, slot, wrongArity(command.fullName), command);
       return;
     }
@@ -109,26 +109,26 @@ export class Dispatcher implements RequestHandler {
       this.#reject(connection, slot, `ERR ${name} takes at most ${command.argumentsMax - 1} arguments`, command);
       return;
     }
-    if (!this.#refuses(connection, command, args, slot)) this.#admit(connection, command, args, slot);
+    if (!this.#rejectIfDenied(connection, command, args, slot)) this.#admit(connection, command, args, slot);
   }
 
-  // Code with closures is in functions of its own: V8 keeps the arguments of a function with closures on the heap, for
-  // each request.
+  // Code that creates closures is kept in separate methods, because V8 would otherwise heap-allocate the captured
+  // arguments on every request.
 
-  /** Goes on with a request that its user may make. */
+  /** Continues with a request that has passed the ACL check. */
   #admit(connection: ClientConnection, command: RunnableCommand, args: Buffer[], slot: ReplySlot): void {
     if (connection.subscriptions !== undefined && refusesSubscriber(connection, command)) {
       this.#reject(connection, slot, ONLY_FOR_SUBSCRIBERS.replace('%s', command.fullName), command);
       return;
     }
-    // While the cluster follows a server, only who copies that one writes.
+    // While the cluster replicates from another server, only the replication connections may write.
     if (connection.follows !== this.#server.following.id && isWrite(command)) {
       this.#reject(connection, slot, READ_ONLY, command);
       return;
     }
     const { pause } = this.#server;
-    // What EXEC runs goes on: a pause that is among it begins behind it.
-    if (pause.isOn && connection.executing === 0 && pause.concerns(connection, mayWrite(connection, command))) {
+    // Commands inside `EXEC` are never paused, so a `CLIENT PAUSE` within a transaction takes effect after it.
+    if (pause.isOn && connection.executing === 0 && pause.appliesTo(connection, mayWrite(connection, command))) {
       this.#pause(connection, command, args, slot);
     } else {
       this.#proceed(connection, command, args, slot);
@@ -136,11 +136,11 @@ export class Dispatcher implements RequestHandler {
   }
 
   #proceed(connection: ClientConnection, command: RunnableCommand, args: Buffer[], slot: ReplySlot): void {
-    if (connection.transaction !== undefined && !runsAtOnce(command)) {
+    if (connection.transaction !== undefined && !bypassesQueue(command)) {
       this.#queue(connection, connection.transaction, command, args, slot);
       return;
     }
-    if (connection.isMonitor && isAboutKeys(command)) {
+    if (connection.isMonitor && accessesKeys(command)) {
       this.#reject(connection, slot, "ERR Replica can't interact with the keyspace", command);
       return;
     }
@@ -150,41 +150,41 @@ export class Dispatcher implements RequestHandler {
   #pause(connection: ClientConnection, command: RunnableCommand, args: Buffer[], slot: ReplySlot): void {
     this.#server.pause.hold(connection, () => {
       if (connection.isClosed) slot.complete();
-      // Checked again, as in Redis: the user may have lost the right meanwhile.
-      else if (!this.#refuses(connection, command, args, slot)) this.#proceed(connection, command, args, slot);
+      // Recheck the ACL, as Redis does: permissions may have changed during the pause.
+      else if (!this.#rejectIfDenied(connection, command, args, slot)) this.#proceed(connection, command, args, slot);
     });
   }
 
-  /** Runs the command. A write may have to wait until the node has passed on others. */
+  /** Runs the command. A write may first have to wait for in-flight writes to be replicated. */
   #begin(connection: ClientConnection, command: RunnableCommand, args: Buffer[], slot: ReplySlot): void {
-    // If the client has gone, only the writes of its transaction are still done.
-    if (connection.hasGone && command.row.flags.includes('readonly')) {
+    // Skip reads for a disconnected client. Only the writes of its transaction still need to run.
+    if (connection.isDisconnected && command.row.flags.includes('readonly')) {
       slot.complete();
       return;
     }
     if (this.#server.node.evictor.isOutOfMemory && takesMemory(connection, command)) {
       this.#reject(connection, slot, OUT_OF_MEMORY, command);
     } else if (
-      this.#server.waitingWrites.areOn &&
+      this.#server.waitingWrites.isOn &&
       command.row.flags.includes('write') &&
-      // What a transaction writes is written at its end.
-      connection.session === connection.own
+      // Writes inside a transaction don't wait here, because they are buffered until the commit.
+      connection.session === connection.clusterSession
     ) {
-      this.#awaitRoom(connection, command, args, slot);
+      this.#awaitCapacity(connection, command, args, slot);
     } else {
       this.#run(connection, command, args, slot);
     }
   }
 
-  #awaitRoom(connection: ClientConnection, command: RunnableCommand, args: Buffer[], slot: ReplySlot): void {
-    const isOfTransaction = connection.executing > 0;
+  #awaitCapacity(connection: ClientConnection, command: RunnableCommand, args: Buffer[], slot: ReplySlot): void {
+    const isInExec = connection.executing > 0;
     this.#server.waitingWrites.hold(
       connection,
       () => {
-        if (connection.isClosed && !isOfTransaction) slot.complete();
+        if (connection.isClosed && !isInExec) slot.complete();
         else this.#run(connection, command, args, slot);
       },
-      () => this.#reject(connection, slot, TOO_MUCH_UNDER_WAY, command),
+      () => this.#reject(connection, slot, TOO_MANY_IN_FLIGHT, command),
     );
   }
 
@@ -192,32 +192,35 @@ export class Dispatcher implements RequestHandler {
     const server = this.#server;
     server.statistics.commandsProcessed++;
     command.calls++;
-    if (this.#sampler.isOn) this.#sampler.note(command.row, args, connection);
+    if (this.#sampler.isOn) this.#sampler.record(command.row, args, connection);
     slot.command = command;
     slot.args = args;
     const call: Call = { server, connection, args, slot };
     const { isShown } = command.row;
     if (server.monitors.isOn && isShown === 'first') server.monitors.feed(connection, command, args);
-    if (server.events.areOn) this.#runWatched(connection, command, call);
+    if (server.events.isOn) this.#runWithEvents(connection, command, call);
     else if (connection.tracker === undefined) handle(command, call);
     else this.#runTracking(connection, connection.tracker, command, call);
     if (server.monitors.isOn && isShown === undefined) server.monitors.feed(connection, command, args);
   }
 
-  /** Runs a command of whose events others may hear. If they do not keep up, it waits as `PUBLISH` does. */
-  #runWatched(connection: ClientConnection, command: RunnableCommand, call: Call): void {
+  /**
+   * Runs a command with keyspace notifications enabled. If pub/sub is backed up, a write waits for capacity, as
+   * `PUBLISH` does.
+   */
+  #runWithEvents(connection: ClientConnection, command: RunnableCommand, call: Call): void {
     const { session, requests } = connection;
     const { events, node } = this.#server;
-    if (node.messages.isFull && !requests.isAlone && mayWrite(connection, command)) {
-      const run = (): void => this.#runWatched(connection, command, call);
-      requests.runAlone(call.slot, () => node.messages.whenRoom(run));
+    if (node.pubSub.isFull && !requests.isExclusive && mayWrite(connection, command)) {
+      const run = (): void => this.#runWithEvents(connection, command, call);
+      requests.runExclusive(call.slot, () => node.pubSub.whenWritable(run));
       return;
     }
-    const watched = events.watched(connection, command);
+    const watched = events.observe(connection, command);
     connection.session = watched;
     if (connection.tracker === undefined) handle(command, call);
     else this.#runTracking(connection, connection.tracker, command, call);
-    // Others than those that are watched may have begun a transaction.
+    // Restore the session only if it was wrapped. Otherwise the command may have replaced it by starting a transaction.
     if (watched !== session) connection.session = session;
   }
 
@@ -225,7 +228,7 @@ export class Dispatcher implements RequestHandler {
     this.#server.tracking.run(connection, tracker, command, call.args, () => handle(command, call));
   }
 
-  /** Keeps a command of a transaction until `EXEC`. */
+  /** Queues a command until `EXEC`. */
   #queue(
     connection: ClientConnection,
     transaction: QueuedRequests,
@@ -237,37 +240,37 @@ export class Dispatcher implements RequestHandler {
       this.#reject(connection, slot, 'ERR Command not allowed inside a transaction', command);
     } else if (transaction.add(args)) {
       if (mayWrite(connection, command)) transaction.writes = true;
-      if (takesMemory(connection, command)) transaction.takesMemory = true;
+      if (takesMemory(connection, command)) transaction.mayGrowMemory = true;
       slot.out.simple('QUEUED');
       slot.complete();
     } else {
       this.#reject(
         connection,
         slot,
-        `ERR a transaction has room for ${TRANSACTION_REQUESTS_MAX} commands and ${TRANSACTION_BYTES_MAX} bytes`,
+        `ERR a transaction is limited to ${TRANSACTION_REQUESTS_MAX} commands and ${TRANSACTION_BYTES_MAX} bytes`,
       );
     }
   }
 
-  /** Answers with an error, and returns true, if the user may not make the request. */
-  #refuses(connection: ClientConnection, command: RunnableCommand, args: Buffer[], slot: ReplySlot): boolean {
+  /** Replies with an error and returns true if the user may not make the request. */
+  #rejectIfDenied(connection: ClientConnection, command: RunnableCommand, args: Buffer[], slot: ReplySlot): boolean {
     if (connection.login.isUnrestricted) return false;
-    const refusal = this.#refusal(connection, command, args);
-    if (refusal === undefined) return false;
-    this.#reject(connection, slot, refusal, command);
+    const accessError = this.#accessError(connection, command, args);
+    if (accessError === undefined) return false;
+    this.#reject(connection, slot, accessError, command);
     return true;
   }
 
-  /** Why this client may not run this command. */
-  #refusal(connection: ClientConnection, command: RunnableCommand, args: readonly Buffer[]): string | undefined {
-    if (connection.login.isStranger && !command.row.flags.includes('no_auth')) return LOGIN_NEEDED;
+  /** Returns the NOAUTH or NOPERM error for the request, or undefined if it is allowed. */
+  #accessError(connection: ClientConnection, command: RunnableCommand, args: readonly Buffer[]): string | undefined {
+    if (connection.login.needsAuth && !command.row.flags.includes('no_auth')) return LOGIN_NEEDED;
     const denial = this.#server.access.denial(connection, command, args);
-    return connection.executing > 0 ? lateRefusalOf(denial) : refusalOf(command, denial);
+    return connection.executing > 0 ? execDenialText(denial) : denialText(command, denial);
   }
 
   /**
-   * Closes the connection of a web browser, as Redis does. Else a web page could make its reader's browser send
-   * commands to this port by POST.
+   * Closes a connection that sends HTTP, as Redis does. Otherwise a web page could make a visitor's browser POST
+   * commands to this port.
    */
   #refuseBrowser(connection: ClientConnection): void {
     this.#quietLog.warn(
@@ -278,29 +281,32 @@ export class Dispatcher implements RequestHandler {
     connection.close('it speaks HTTP');
   }
 
-  /** Answers a request that reached no handler. The text may quote the client's bytes, with one character for each. */
+  /**
+   * Rejects a request before it reaches a handler. `reason` is sent as latin1, so it may quote raw bytes from the
+   * client.
+   */
   #reject(connection: ClientConnection, slot: ReplySlot, reason: string, command?: Command): void {
     if (command !== undefined) command.rejectedCalls++;
     const text = command?.fullName === 'exec' ? `${ABORTED}${reason.replace(/^ERR /, '')}` : reason;
     if (command?.fullName === 'exec') connection.endTransaction();
-    else if (connection.transaction !== undefined) connection.transaction.isDoomed = true;
-    else connection.tracker?.commandBegins('');
+    else if (connection.transaction !== undefined) connection.transaction.isAborted = true;
+    else connection.tracker?.beginCommand('');
     this.#server.statistics.countError(text);
     slot.out.error(text, 'latin1');
     slot.complete();
-    connection.context.share.note(this.#server.clock.monotonicUs());
+    connection.context.scheduler.recordReply(this.#server.clock.monotonicUs());
   }
 }
 
 function handle(command: RunnableCommand, call: Call): void {
-  if (!call.server.node.strict.isOn || !ranAsStep(command, call)) command.row.run(call);
+  if (!call.server.node.strict.isOn || !tryAsTransaction(command, call)) command.row.run(call);
 }
 
 function refusesSubscriber({ resp, executing }: ClientConnection, { fullName }: Command): boolean {
-  return resp === 2 && executing === 0 && !FOR_SUBSCRIBERS.includes(fullName);
+  return resp === 2 && executing === 0 && !SUBSCRIBER_COMMANDS.includes(fullName);
 }
 
-function refusalOf({ fullName }: Command, denial: Denial | undefined): string | undefined {
+function denialText({ fullName }: Command, denial: Denial | undefined): string | undefined {
   switch (denial?.kind) {
     case 'command':
       return `NOPERM this user has no permissions to run the '${fullName}' command`;
@@ -313,38 +319,42 @@ function refusalOf({ fullName }: Command, denial: Denial | undefined): string | 
   }
 }
 
-/** The error for a queued command that its user was allowed to run when it was queued. */
-function lateRefusalOf(denial: Denial | undefined): string | undefined {
+/** Returns the error for a queued command whose permission was revoked before `EXEC`. */
+function execDenialText(denial: Denial | undefined): string | undefined {
   if (denial === undefined) return undefined;
-  const reason = LATE_REASONS[denial.kind];
+  const reason = EXEC_DENIAL_REASONS[denial.kind];
   return `NOPERM ACLs rules changed between the moment the transaction was accumulated and the EXEC call. This command is no longer allowed for the following reason: ${reason}`;
 }
 
-/** These count as writes, though their flags do not say so: scripts may write, and Redis tells its replicas of the others. */
+/**
+ * Commands treated as writes although they lack the flag: scripts may write, and Redis propagates the others to its
+ * replicas.
+ */
 const ALSO_WRITES = ['eval', 'evalsha', 'fcall', 'publish', 'spublish', 'pfcount'];
 
 function isWrite({ row }: Command): boolean {
   return row.flags.includes('write');
 }
 
-/** Whether it counts as a write. */
 function mayWrite({ transaction }: ClientConnection, command: Command): boolean {
   const { fullName } = command;
   return isWrite(command) || ALSO_WRITES.includes(fullName) || (transaction?.writes === true && fullName === 'exec');
 }
 
-/** Whether a full memory is a reason to refuse it. What `EXEC` has begun goes on: a part of it would be worse than nothing. */
+/**
+ * Whether the command is rejected when out of memory. Commands inside a running `EXEC` never are, to avoid a partial
+ * transaction.
+ */
 function takesMemory({ transaction, executing }: ClientConnection, { fullName, row }: Command): boolean {
-  if (fullName === 'exec') return transaction?.takesMemory === true;
+  if (fullName === 'exec') return transaction?.mayGrowMemory === true;
   return executing === 0 && row.flags.includes('denyoom');
 }
 
-/** Whether a command is not queued in a transaction. */
-function runsAtOnce({ fullName }: Command): boolean {
-  return RUN_AT_ONCE.includes(fullName);
+function bypassesQueue({ fullName }: Command): boolean {
+  return UNQUEUED_COMMANDS.includes(fullName);
 }
 
-function isAboutKeys(command: Command): boolean {
+function accessesKeys(command: Command): boolean {
   return command.row.flags.some((flag) => flag === 'write' || flag === 'readonly');
 }
 

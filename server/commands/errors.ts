@@ -1,14 +1,14 @@
 import type { Failure } from '../../cluster/failure.js';
-import { mayHaveWritten, tooFewRead } from '../../cluster/quorum/outcome.js';
-import type { ReplySlot } from '../net/connection/reply-line.js';
+import { mayHaveWritten, readQuorumMessage } from '../../cluster/quorum/outcome.js';
+import type { ReplySlot } from '../net/connection/reply-queue.js';
 import { type Call, finish, refuse } from './command.js';
 import { CommandError, caught } from './command-error.js';
 import { OK, type Reply, respond } from './reply.js';
 import type { Server } from './server.js';
 
 /**
- * The error that a client gets for a failure of the cluster. It always has the counts of replicas. Client libraries send a command again after
- * `NOREPLICAS`, `CLUSTERDOWN` and `TRYAGAIN`, so these are only said of what has written nothing.
+ * Returns the client error for a cluster failure. Quorum errors include the replica counts. Client libraries retry
+ * after `NOREPLICAS`, `CLUSTERDOWN` and `TRYAGAIN`, so these codes are used only if nothing was written.
  */
 export function failureText(failure: Failure): string {
   const isInDoubt = mayHaveWritten(failure);
@@ -18,7 +18,7 @@ export function failureText(failure: Failure): string {
         ? `INDOUBT ${failure.answered} of ${failure.needed} required replicas acknowledged the write; it may still persist`
         : `NOREPLICAS ${failure.answered} of ${failure.needed} required replicas can be reached; nothing was written`;
     case 'ReadQuorumNotMet':
-      return `CLUSTERDOWN ${tooFewRead(failure)}`;
+      return `CLUSTERDOWN ${readQuorumMessage(failure)}`;
     case 'StoreFailed':
       return `IOERR the store of this node failed: ${failure.reason}; ${isInDoubt ? 'a write may still persist' : 'nothing was written'}`;
     case 'OutcomeUnknown':
@@ -34,8 +34,8 @@ export function failureText(failure: Failure): string {
   }
 }
 
-/** Answers with the error of `failure`, if there is one, and then returns true. */
-export function refusesFailure(server: Server, slot: ReplySlot, failure: Failure | undefined): boolean {
+/** If `failure` is set, replies with its error and returns true. */
+export function replyIfFailed(server: Server, slot: ReplySlot, failure: Failure | undefined): boolean {
   if (failure === undefined) return false;
   refuse(server, slot, failureText(failure));
   return true;
@@ -45,14 +45,24 @@ export function errorOf(failure: Failure): CommandError {
   return new CommandError(failureText(failure), 'utf8', failure);
 }
 
-/** For callbacks. Answers with the failure if there is one, and otherwise with what `reply` returns or throws. */
+/**
+ * For use in callbacks. Replies with the failure if there is one, and otherwise with what `reply` returns or throws.
+ */
 export function respondWith(call: Call, failure: Failure | undefined, reply: () => Reply): void {
   finish(call, failure === undefined ? caught(reply) : errorOf(failure));
 }
 
-/** Answers once all nodes that can be reached were told of a change. The client's later requests wait for that. */
-export function answerOnceTold(call: Call, told: Promise<Failure | undefined> | undefined, reply: Reply = OK): void {
+/** Replies once a change has been propagated to all reachable nodes. The client's later requests wait until then. */
+export function replyAfterBroadcast(
+  call: Call,
+  broadcast: Promise<Failure | undefined> | undefined,
+  reply: Reply = OK,
+): void {
   const { connection, slot } = call;
-  if (told === undefined) respond(slot, reply);
-  else connection.requests.runAlone(slot, () => void told.then((failure) => respondWith(call, failure, () => reply)));
+  if (broadcast === undefined) respond(slot, reply);
+  else
+    connection.requests.runExclusive(
+      slot,
+      () => void broadcast.then((failure) => respondWith(call, failure, () => reply)),
+    );
 }

@@ -1,39 +1,39 @@
-/** The commands by family, as Redis groups them, and how ours differ from Redis. */
+/** Generates the manual's table of command families and their differences from Redis. */
 import type { DescribedCommand } from '../protocol/catalog/described-command.js';
 import { REDIS_NAMES, redisCommand } from '../protocol/catalog/redis-commands.js';
 
-/** By the name of the group in `COMMAND DOCS`: what the family is called, and how ours differs in a few words. */
+/** For each `COMMAND DOCS` group: its display name, and a summary of how Cartwheel differs from Redis. */
 const FAMILIES: readonly (readonly [group: string, name: string, promise?: string])[] = [
   [
     'string',
     'strings',
-    'A command that reads and then writes a key is atomic while all nodes see each other. Increments at nodes that can not see each other add up later. Meanwhile two clients can get the same sum, and `INCREX` can pass its bounds. `INCRBYFLOAT` is exact to 17 decimals. `MSET` is no transaction',
+    'Read-modify-write commands are atomic while all nodes can reach each other. Increments on different sides of a network partition are added up later. Until then two clients can get the same result, and `INCREX` can exceed its bounds. `INCRBYFLOAT` is exact to 17 decimals. `MSET` is not atomic',
   ],
   ['bitmap', 'bitmaps', 'As for strings'],
   [
     'generic',
     'keys',
-    '`SCAN` and `KEYS` see the whole cluster, through any node. Without `COUNT`, `SCAN` gives about 100 keys at first and then 1,000 at a time, not 10. `SORT` takes `BY` and `GET` as a single Redis does, and compares texts byte by byte. Without `STORE`, others may change the keys of these patterns while it reads them',
+    '`SCAN` and `KEYS` cover the whole cluster, through any node. Without `COUNT`, `SCAN` returns about 100 keys at first and then 1,000 at a time, not 10. `SORT` accepts `BY` and `GET` as a standalone Redis does, and compares strings byte by byte. Without `STORE`, other clients may change the keys of these patterns while it reads them',
   ],
   [
     'connection',
     'connection',
-    '`CLIENT` is about the connections of the node that you ask. But [`CLIENT TRACKING`](#client-side-caching) hears of changes at any node',
+    '`CLIENT` applies to the node you are connected to, but [`CLIENT TRACKING`](#client-side-caching) reports changes made through any node',
   ],
   [
     'server',
     'server',
-    'They are about the node that you ask, and so are the users of `ACL`. But `DBSIZE` is an estimate for the cluster, and `FLUSHDB`, `FLUSHALL` and `SWAPDB` reach all nodes, also those that are down now. `REPLICAOF` is for the whole cluster too. There are no modules',
+    'These apply to the node you are connected to, with exceptions: `ACL` users are replicated (`cluster-users`), `DBSIZE` is an estimate for the cluster, and `FLUSHDB`, `FLUSHALL` and `SWAPDB` reach all nodes, including those that are down. `REPLICAOF` also applies to the whole cluster. Modules are not supported',
   ],
   [
     'cluster',
     'cluster',
-    'The node that coordinates a slot is shown as its master. No node sends `MOVED`. The ring assigns the slots, not you',
+    'The node that coordinates a slot is shown as its master. No node sends `MOVED`. Slots are assigned automatically by the ring',
   ],
   [
     'list',
     'lists',
-    '[Whoever waits first is served first](#commands-that-wait), through any node. `LMOVE` and `LMPOP` are one step. [Concurrent changes merge](#when-two-nodes-change-a-key-at-once)',
+    '[Blocked clients are served in arrival order](#commands-that-wait), across all nodes. `LMOVE` and `LMPOP` are atomic. [Concurrent changes merge](#when-two-nodes-change-a-key-at-once)',
   ],
   [
     'hash',
@@ -44,48 +44,48 @@ const FAMILIES: readonly (readonly [group: string, name: string, promise?: strin
   [
     'sorted-set',
     'sorted sets',
-    '[Whoever waits first is served first](#commands-that-wait), through any node. Commands on several sorted sets are one step. [Concurrent changes merge](#when-two-nodes-change-a-key-at-once)',
+    '[Blocked clients are served in arrival order](#commands-that-wait), across all nodes. Commands on several sorted sets are atomic. [Concurrent changes merge](#when-two-nodes-change-a-key-at-once)',
   ],
   [
     'stream',
     'streams',
-    '[Concurrent changes merge](#when-two-nodes-change-a-key-at-once): `XREAD` can miss entries that come late, a group never does',
+    '[Concurrent changes merge](#when-two-nodes-change-a-key-at-once): `XREAD` can miss entries that arrive late, but a consumer group never does',
   ],
   ['array', 'arrays', '[As in Redis 8.8](#arrays). [Concurrent changes merge](#when-two-nodes-change-a-key-at-once)'],
   [
     'pubsub',
     'pub/sub',
-    '[Over all nodes](#publish-and-subscribe): subscribe and publish at any of them, also to shard channels',
+    '[Cluster-wide](#publish-and-subscribe): subscribe and publish through any node, including on shard channels',
   ],
   [
     'transactions',
     'transactions',
-    '[One step](#transactions), as in Redis, unless they contain a command about all keys',
+    '[Atomic](#transactions), as in Redis, unless they contain a command that covers all keys',
   ],
-  ['scripting', 'scripting', '[Scripts](#scripts) and [functions](#functions) are one step, as transactions are'],
+  ['scripting', 'scripting', '[Scripts](#scripts) and [functions](#functions) are atomic, like transactions'],
   ['geo', 'geo', 'Distances that `STOREDIST` stores can differ in their last digit'],
   [
     'hyperloglog',
     'hyperloglog',
-    'The strings are those of Redis, but for the count that `PFCOUNT` notes there: here it only reads',
+    'The strings are identical to those of Redis, except for the cached cardinality: `PFCOUNT` is read-only here',
   ],
 ];
 
-/** The families as a Markdown table: what is there, what differs, what is not there yet. */
+/** Returns a Markdown table with each family's supported commands, differences from Redis, and missing commands. */
 export function familyTable(rows: readonly DescribedCommand[]): string {
   const own = new Set(
     rows.flatMap(({ name, subcommands = [] }) => [name, ...subcommands.map((s) => `${name}|${s.name}`)]),
   );
-  const lines = FAMILIES.map(([group, family, promise = '']) => {
-    const there = rows.filter((row) => row.group === group).map(({ name }) => name);
+  const lines = FAMILIES.map(([group, family, differences = '']) => {
+    const supported = rows.filter((row) => row.group === group).map(({ name }) => name);
     const missing = REDIS_NAMES.filter((name) => redisCommand(name)?.group === group && !own.has(name))
-      // A missing container stands for its subcommands.
+      // If a container command is missing, don't also list its subcommands.
       .filter((name) => !name.includes('|') || own.has(name.replace(/\|.*/, '')));
-    return `| ${family} | ${shown(there)} | ${promise} | ${there.length === 0 ? 'all' : shown(missing)} |`;
+    return `| ${family} | ${formatNames(supported)} | ${differences} | ${supported.length === 0 ? 'all' : formatNames(missing)} |`;
   });
-  return ['| family | there | different from Redis | not yet |', '|---|---|---|---|', ...lines, ''].join('\n');
+  return ['| family | supported | different from Redis | not yet |', '|---|---|---|---|', ...lines, ''].join('\n');
 }
 
-function shown(names: readonly string[]): string {
+function formatNames(names: readonly string[]): string {
   return names.map((name) => `\`${name.replace('|', ' ').toUpperCase()}\``).join(' ');
 }

@@ -1,51 +1,54 @@
-/** Calls from programs to the functions of single-key commands. They run at the key's leader, and cause keyspace events. */
+/**
+ * Lets multi-step commands (see `program.ts`) call the functions that implement single-key commands. These run on the
+ * key's leader and emit keyspace events.
+ */
 
 import assert from 'node:assert/strict';
 import { binaryText, bytesOfText, partOf } from '../../cluster/bytes/short-bytes.js';
 import type { CommandRequest } from '../../cluster/collections/key-command.js';
-import type { CommandDone, Keys, LongRead } from '../../cluster/executor/keys.js';
+import type { CommandDone, Keys, LargeRead } from '../../cluster/executor/keys.js';
 import type { Failure } from '../../cluster/failure.js';
 import type { Address } from '../../cluster/ring/address.js';
-import { ANSWER_PIECE_BYTES } from '../../cluster/routing/limits.js';
+import { REPLY_CHUNK_BYTES } from '../../cluster/routing/limits.js';
 import { KeyRequest, type NamedFunction, namedFunction } from '../datatypes/key-function.js';
-import type { ReplySlot } from '../net/connection/reply-line.js';
+import type { ReplySlot } from '../net/connection/reply-queue.js';
 import type { RespVersion } from '../protocol/resp/reply-buffer.js';
 import type { CommandRow } from './command.js';
 import { CommandError } from './command-error.js';
 import { errorOf } from './errors.js';
 import { type Steps, waitFor } from './program.js';
 
-const ERROR = 45; // -
+const ERROR = 45; // ASCII '-'
 const CARRIAGE_RETURN = 13;
 const NO_REPLY = Buffer.alloc(0);
 const EMPTY_REPLIES: readonly string[] = ['$-1\r\n', '*-1\r\n', '*0\r\n', '_\r\n'];
 const EMPTY_REPLY_BYTES_MAX = 5;
-export const SHARED_READ: LongRead = { isNext: false, isShared: true };
+export const SHARED_READ: LargeRead = { isContinuation: false, isShared: true };
 
-/** A function, and the arguments after its key. Strings are binary. */
+/** A key function and the arguments that follow the key. String arguments are latin1. */
 export type FunctionCall = readonly [called: NamedFunction, ...args: (Buffer | string)[]];
 
-/** The function of the command of that name. */
+/** Returns the key function that implements the named command. */
 export function functionOf(rows: readonly CommandRow[], name: string): NamedFunction {
   const called = rows.find((row) => row.name === name)?.onKey;
   assert(called !== undefined, `${name} is not a function of one key`);
   return namedFunction(name, called);
 }
 
-/** Returns the encoded reply, or throws it if it is an error. `read`: as for `Keys.command`. */
+/** Returns the encoded reply, or throws it if it is an error. See `Keys.command` for `read`. */
 export function* callFunction(
   keys: Keys,
   address: Address,
   call: FunctionCall,
   resp: RespVersion = 2,
-  read?: LongRead,
+  read?: LargeRead,
 ): Steps<Buffer> {
   const reply = yield* waitFor<Buffer>((done) => send(keys, address, requestOf(address, call, resp), read, done));
   if (isErrorReply(reply)) throw errorIn(reply);
   return reply;
 }
 
-/** As `callFunction`, on a transaction, which responds at once. */
+/** Synchronous version of `callFunction`, for use inside a transaction. */
 export function callNow(tx: Keys, address: Address, call: FunctionCall): Buffer {
   let result: Buffer | CommandError | undefined;
   send(tx, address, requestOf(address, call, 2), undefined, (failure, reply) => {
@@ -61,7 +64,7 @@ export function callAll(
   keys: Keys,
   calls: readonly (readonly [Address, FunctionCall])[],
   resp: RespVersion,
-  read: LongRead | undefined,
+  read: LargeRead | undefined,
 ): Steps<(Buffer | CommandError)[]> {
   return waitFor((done) => {
     const results: (Buffer | CommandError)[] = [];
@@ -76,23 +79,25 @@ export function callAll(
   });
 }
 
-/** As `Keys.command`, but the reply stays valid. Short replies from other nodes arrive in reused memory. */
+/**
+ * Like `Keys.command`, but the reply stays valid after the callback. Short replies from other nodes arrive in reused
+ * memory, so they are copied.
+ */
 export function send(
   keys: Keys,
   address: Address,
   request: CommandRequest,
-  read: LongRead | undefined,
+  read: LargeRead | undefined,
   done: (failure: Failure | undefined, reply: Buffer) => void,
 ): void {
-  const answered: CommandDone = (failure, reply = NO_REPLY) =>
-    done(failure, keys.missing !== undefined || reply.length > ANSWER_PIECE_BYTES ? reply : Buffer.from(reply));
-  keys.command(address, request, answered, read);
+  const onReply: CommandDone = (failure, reply = NO_REPLY) =>
+    done(failure, keys.missing !== undefined || reply.length > REPLY_CHUNK_BYTES ? reply : Buffer.from(reply));
+  keys.command(address, request, onReply, read);
 }
 
 function requestOf({ key }: Address, call: FunctionCall, resp: RespVersion): KeyRequest {
   const args = [bytesOfText(call[0].name), bytesOfText(key)];
-  for (const word of call.slice(1) as (Buffer | string)[])
-    args.push(typeof word === 'string' ? bytesOfText(word) : word);
+  for (const arg of call.slice(1) as (Buffer | string)[]) args.push(typeof arg === 'string' ? bytesOfText(arg) : arg);
   return new KeyRequest(call[0], args, resp);
 }
 
@@ -105,8 +110,8 @@ function errorIn(reply: Buffer): CommandError {
   return new CommandError(reply.toString('latin1', 1, reply.length - 2), 'latin1');
 }
 
-/** For `Keys.command`: how the command of this slot reads. Undefined: it may write. */
-export function readingFor({ command }: ReplySlot): LongRead | undefined {
+/** Returns the `read` argument of `Keys.command` for the slot's command, or undefined if the command may write. */
+export function readOptionsFor({ command }: ReplySlot): LargeRead | undefined {
   return command?.row.flags.includes('readonly') === true ? SHARED_READ : undefined;
 }
 
@@ -114,7 +119,7 @@ export function isErrorReply(reply: Buffer): boolean {
   return reply[0] === ERROR;
 }
 
-/** Whether it is null or an empty array. */
+/** Whether the reply is null or an empty array. */
 export function isEmptyReply(reply: Buffer): boolean {
   return reply.length <= EMPTY_REPLY_BYTES_MAX && EMPTY_REPLIES.includes(binaryText(reply));
 }
@@ -129,7 +134,7 @@ export function bulkIn(reply: Buffer): Buffer {
   return partOf(reply, end + 2, reply.length - 2);
 }
 
-/** The strings and numbers of a reply as binary strings, also those of nested arrays. */
+/** Yields the strings and numbers of a reply as binary strings, flattening nested arrays. */
 export function* valuesIn(reply: Buffer): Generator<string, void> {
   for (let at = 0; at < reply.length; ) {
     let end = at;

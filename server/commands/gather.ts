@@ -1,90 +1,89 @@
 import type { Failure } from '../../cluster/failure.js';
-import { SharedOutcome } from '../../cluster/quorum/outcome.js';
-import { BYTES_AT_ONCE, KEYS_A_BATCH, KEYS_AT_ONCE } from '../net/admission/limits.js';
-import type { TurnGuest } from '../net/admission/turn-share.js';
+import { CombinedOutcome } from '../../cluster/quorum/outcome.js';
+import type { Schedulable } from '../net/admission/client-scheduler.js';
+import { BATCH_BYTES_MAX, KEYS_PER_BATCH, UNBATCHED_KEYS_MAX } from '../net/admission/limits.js';
 import type { Call } from './command.js';
 import { respondWith } from './errors.js';
 import type { Reply } from './reply.js';
 
 /**
- * Runs a command with several keys part by part, and collects the results. The last part to arrive completes the reply.
- * Few parts are asked for at once, many in batches, between which other clients have their turn.
+ * Scatter-gather for multi-key commands: sends one request per part and replies when the last result arrives. Large
+ * commands are sent in batches, yielding to other clients in between.
  */
-export class Gather<T> implements TurnGuest {
+export class Gather<T> implements Schedulable {
   readonly #results: (T | undefined)[] = [];
   readonly #count: number;
   readonly #call: Call;
   readonly #reply: (results: readonly (T | undefined)[]) => Reply;
   #parts: (from: number, end: number) => void = () => undefined;
-  /** How many parts are asked for at a time, and the first that was not asked for. */
-  #batch: number;
+  /** Parts per batch, and the index of the first part not yet sent. */
+  #batchSize: number;
   #next: number;
-  /** Parts that were asked for and have not arrived. */
-  #missing: number;
+  /** Number of parts in flight. */
+  #pending: number;
   #failure: Failure | undefined;
-  /** For a command that writes: if a part fails, others may have taken effect. */
-  readonly #written: SharedOutcome | undefined;
+  /** Combined outcome of a write command, since some parts may take effect even if another fails. */
+  readonly #written: CombinedOutcome | undefined;
 
   /** `reply` is called once all `count` parts have succeeded, and may throw a `CommandError`. If a part fails, its failure is the reply. */
   constructor(call: Call, count: number, reply: (results: readonly (T | undefined)[]) => Reply) {
     this.#call = call;
     this.#count = count;
-    this.#batch = count;
+    this.#batchSize = count;
     this.#next = count;
-    this.#missing = count;
+    this.#pending = count;
     this.#reply = reply;
-    if (call.slot.command?.row.flags.includes('write') === true) this.#written = new SharedOutcome();
+    if (call.slot.command?.row.flags.includes('write') === true) this.#written = new CombinedOutcome();
   }
 
   /**
-   * Calls `part` with 0, 1, … for each part; `arrived` must follow each call. `bytesEach` is the expected size of a
-   * part, and `keysEach` says how many keys it has. If there are many, or they are large together, other requests of the
-   * client wait.
+   * Calls `part` with each index from 0. Every call must lead to a call of `arrived`. `bytesEach` and `keysEach` are a
+   * part's expected size and key count. If the command needs batching, the client's other requests wait for it.
    */
-  ask(part: (index: number) => void, bytesEach = 0, keysEach = 1): void {
+  send(part: (index: number) => void, bytesEach = 0, keysEach = 1): void {
     const each = (from: number, end: number): void => {
       for (let index = from; index < end; index++) part(index);
     };
-    this.askTogether(each, bytesEach, keysEach);
+    this.sendRanges(each, bytesEach, keysEach);
   }
 
-  /** As `ask`, for parts that are asked for together: those from one index to before another. */
-  askTogether(parts: (from: number, end: number) => void, bytesEach = 0, keysEach = 1): void {
-    const { requests, asksCluster } = this.#call.connection;
-    const fitting = Math.ceil(BYTES_AT_ONCE / Math.max(1, bytesEach));
-    // A transaction or a script has its keys already, and all has to be answered at once.
-    if (!asksCluster || this.#count <= Math.max(1, Math.min(KEYS_AT_ONCE / keysEach, fitting))) {
+  /** Like `send`, but `parts` is called with a range of indexes [from, end). */
+  sendRanges(parts: (from: number, end: number) => void, bytesEach = 0, keysEach = 1): void {
+    const { requests, usesClusterSession } = this.#call.connection;
+    const fitting = Math.ceil(BATCH_BYTES_MAX / Math.max(1, bytesEach));
+    // Never batch in a transaction or script, which already holds its keys and needs a synchronous reply.
+    if (!usesClusterSession || this.#count <= Math.max(1, Math.min(UNBATCHED_KEYS_MAX / keysEach, fitting))) {
       parts(0, this.#count);
       return;
     }
     this.#parts = parts;
-    this.#batch = Math.max(1, Math.min(Math.floor(KEYS_A_BATCH / keysEach), fitting));
+    this.#batchSize = Math.max(1, Math.min(Math.floor(KEYS_PER_BATCH / keysEach), fitting));
     this.#next = 0;
-    if (requests.isAlone) this.goOnInTurn();
-    else requests.runAlone(this.#call.slot, () => this.goOnInTurn());
+    if (requests.isExclusive) this.goOnInTurn();
+    else requests.runExclusive(this.#call.slot, () => this.goOnInTurn());
   }
 
-  /** Asks for the next batch. */
+  /** Sends the next batch. */
   goOnInTurn(): void {
-    const { clock, share } = this.#call.connection.context;
+    const { clock, scheduler } = this.#call.connection.context;
     const from = this.#next;
-    this.#next = Math.min(this.#count, from + this.#batch);
-    this.#missing = this.#next - from;
+    this.#next = Math.min(this.#count, from + this.#batchSize);
+    this.#pending = this.#next - from;
     this.#parts(from, this.#next);
-    share.note(clock.monotonicUs());
+    scheduler.recordReply(clock.monotonicUs());
   }
 
-  /** Part `index` has arrived: with a failure, or with `result`. */
+  /** Records the failure or result of part `index`. */
   arrived(index: number, failure: Failure | undefined, result: T | undefined): void {
     this.#results[index] = result;
     this.#failure ??= failure;
     this.#written?.add(failure);
-    if (--this.#missing > 0) return;
+    if (--this.#pending > 0) return;
     const { connection, slot } = this.#call;
     const failed = this.#written === undefined ? this.#failure : this.#written.failure;
     if (failed !== undefined || this.#next >= this.#count)
       respondWith(this.#call, failed, () => this.#reply(this.#results));
-    else if (connection.hasGone) slot.complete();
-    else connection.context.share.deferLong(this);
+    else if (connection.isDisconnected) slot.complete();
+    else connection.context.scheduler.deferLong(this);
   }
 }

@@ -1,4 +1,4 @@
-/** Whether a key has changed since it was read. */
+/** Detects whether a key has changed since it was read. */
 import type { Keys } from '../../cluster/executor/keys.js';
 import type { Address } from '../../cluster/ring/address.js';
 import { decodeObject, encodeClock, type ObjectBytes } from '../../cluster/versioning/codec.js';
@@ -9,54 +9,57 @@ import { MOMENT } from '../datatypes/sample.js';
 import { inspect, readRow } from './key-access.js';
 import type { Steps } from './program.js';
 import type { Server } from './server.js';
-import { shownString } from './shown-sibling.js';
+import { visibleString } from './visible-sibling.js';
 
 /** The state of a key that no replica holds. */
-export const NOTHING = '';
-const THERE = '+';
+export const ABSENT_STATE = '';
+const VISIBLE = '+';
 
-/** A text that is equal as long as the replicas hold the same versions, and the key is still visible or still not. */
+/** Returns a fingerprint that changes whenever the key's version vector or visibility changes. */
 export function stateOf(server: Server, address: Address, object: ObjectBytes | undefined): string {
-  if (object === undefined) return NOTHING;
-  const shown = shownString(server, address, object) === undefined ? '-' : THERE;
+  if (object === undefined) return ABSENT_STATE;
+  const shown = visibleString(server, address, object) === undefined ? '-' : VISIBLE;
   return shown + encodeClock(decodeObject(object).clock).toString('latin1');
 }
 
-export function isThere(state: string): boolean {
-  return state.startsWith(THERE);
+export function isVisible(state: string): boolean {
+  return state.startsWith(VISIBLE);
 }
 
-/** How a key was when it was read. */
-export interface KeyMark {
+/** A key's state at the time it was read. */
+export interface KeySnapshot {
   readonly state: string;
-  /** Of a large collection, whose elements change without its own row and so without its state: see `MOMENT`. */
-  readonly moment?: number;
+  /**
+   * Hybrid clock time of the read (see `MOMENT`). Set only for large collections, whose elements can change without
+   * affecting `state`.
+   */
+  readonly timestamp?: number;
 }
 
-/** Reads the state of a key. */
-export function* markKey(server: Server, keys: Keys, address: Address): Steps<KeyMark> {
+export function* snapshotKey(server: Server, keys: Keys, address: Address): Steps<KeySnapshot> {
   const object = yield* readRow(keys, address);
   const state = stateOf(server, address, object);
   if (object === undefined || newestKind(object) !== LARGE) return { state };
   const [, counter] = /^:(\d+)/.exec((yield* inspect(keys, address, [MOMENT], false)).toString('latin1')) ?? [];
-  return { state, moment: counter === undefined ? server.node.hybridClock.next() : Number(counter) };
+  return { state, timestamp: counter === undefined ? server.node.hybridClock.next() : Number(counter) };
 }
 
 /**
- * Whether elements of a large collection were written since it was marked. `object`: as a transaction has it.
+ * Whether any element of a large collection was written since the snapshot. `object` is the key's row as the
+ * transaction sees it.
  */
 export function hasNewElements(
   within: Keys,
   address: Address,
   object: ObjectBytes | undefined,
-  { moment }: KeyMark,
+  { timestamp }: KeySnapshot,
 ): boolean {
-  if (moment === undefined || object === undefined) return false;
+  if (timestamp === undefined || object === undefined) return false;
   const [newest] = decodeObject(object).siblings;
   if (newest?.kind !== LARGE && newest?.kind !== COLLECTION) return false;
-  // What operations of other clients have changed in the same transaction has no rows yet.
+  // Changes by other clients' operations in the same transaction are still only in the element log, not in rows.
   const open = within.isOpen(address) ? within.openKey(address, []) : undefined;
   if (open !== undefined && open.live.log.length > 0) return true;
-  const clock = newest.kind === LARGE ? within.elementsSeen(address) : decodeCollection(newest.value).clock;
-  return [...clock.values()].some((counter) => counter > moment);
+  const clock = newest.kind === LARGE ? within.elementsClock(address) : decodeCollection(newest.value).clock;
+  return [...clock.values()].some((counter) => counter > timestamp);
 }

@@ -1,4 +1,4 @@
-/** HOT PATH. Rows of commands on one collection whose arguments Redis checks before it looks at the key. */
+/** HOT PATH. Defines single-collection commands whose arguments are parsed before the key is read, as in Redis. */
 
 import type { DataType } from '../../cluster/collections/data-type.js';
 import type { KeyCall, KeyFunction } from '../datatypes/key-type.js';
@@ -7,13 +7,16 @@ import { CommandError, caught, fail } from './command-error.js';
 import { onKey } from './on-key.js';
 
 interface ParsedRow<T, Parsed> extends Omit<CommandRow, 'run'> {
-  /** May throw a `CommandError`, whose text has one character for each byte. */
+  /** May throw a `CommandError`, whose text is sent as latin1. */
   parse(args: readonly Buffer[]): Parsed;
-  /** As `KeyFunction.run`. It must not throw a `CommandError`, nor change `parsed`. */
+  /** Like `KeyFunction.run`. Must not throw a `CommandError` or modify `parsed`. */
   run(value: T, parsed: Parsed, call: KeyCall): ReturnType<KeyFunction['run']>;
 }
 
-/** As `onKey`. The origin parses the arguments. The leader parses them again, unless it runs the function during the handler's call. */
+/**
+ * Like `onKey`, with a parsing step. The origin node parses the arguments. The leader parses them again, unless the
+ * function runs synchronously within the handler.
+ */
 export function onParsed<T, Parsed>(type: DataType<T>, { parse, run, ...row }: ParsedRow<T, Parsed>): CommandRow {
   let current: { readonly args: readonly Buffer[]; readonly parsed: Parsed } | undefined;
   const tryParse = (args: readonly Buffer[]): Parsed | CommandError => caught(() => parse(args));

@@ -1,13 +1,13 @@
-/** Commands that remove elements from the first of several keys that has some, at once or when there are any. */
+/** Blocking and non-blocking commands that pop from the first non-empty key of several. */
 import type { Keys } from '../../cluster/executor/keys.js';
 import type { Address } from '../../cluster/ring/address.js';
 import { SET_KEYS_MIN } from '../../cluster/services/blocking/limits.js';
 import type { CollectionType } from '../../cluster/versioning/collection.js';
 import type { ClientConnection } from '../net/connection/connection.js';
 import { checkKeys } from './arguments/key-argument.js';
-import { type MultiplePop, readMultiplePop } from './arguments/multiple-pop.js';
+import { type MultiPop, parseMultiPop } from './arguments/pop-arguments.js';
 import { type Attempt, attemptOnce, ignoreIfWaiting } from './attempt.js';
-import { attemptOrWait, keptCall, timeoutOf } from './blocking.js';
+import { attemptOrWait, retainCall, timeoutOf } from './blocking.js';
 import type { Call, CommandRow, Handler } from './command.js';
 import { callFunction, type FunctionCall, isEmptyReply, valuesIn } from './function-call.js';
 import { type Program, runProgram, type Steps } from './program.js';
@@ -15,18 +15,18 @@ import { NULL_ARRAY } from './reply.js';
 
 interface Pop {
   readonly type: CollectionType;
-  /** The command that removes elements of one key. */
+  /** The single-key command that pops the elements. */
   readonly command: FunctionCall;
-  /** Makes the whole reply from that of the command. */
+  /** Builds the client's reply from the reply of `command`. */
   readonly reply: (key: Buffer, popped: Buffer) => Buffer;
-  /** The command that puts back what was removed. `popped`: all values of the reply. */
+  /** Returns the command that restores the popped elements. `popped` holds all values of the reply. */
   readonly undo: (popped: readonly string[]) => FunctionCall;
 }
 
-/** `BLPOP` and its like: `key [key ...] timeout`. */
-export function popping(pop: Pop): Handler {
+/** Returns the handler for a command of the form `key [key ...] timeout`, such as `BLPOP`. */
+export function blockingPop(pop: Pop): Handler {
   return (given) => {
-    const call = keptCall(given);
+    const call = retainCall(given);
     const { args } = call;
     const timeoutMs = timeoutOf(args.at(-1) as Buffer);
     checkKeys(call, 1);
@@ -34,44 +34,44 @@ export function popping(pop: Pop): Handler {
   };
 }
 
-interface ManyPop<End extends string> extends Pick<Pop, 'type'> {
+interface MultiPopSpec<End extends string> extends Pick<Pop, 'type'> {
   readonly ends: readonly End[];
-  readonly command: (wish: MultiplePop<End>) => FunctionCall;
+  readonly command: (options: MultiPop<End>) => FunctionCall;
   readonly undo: (end: End) => Pop['undo'];
 }
 
-type Running = Pick<CommandRow, 'keys' | 'run'>;
+type Implementation = Pick<CommandRow, 'keys' | 'run'>;
 
-/** `LMPOP`, `BLMPOP` and their like. */
-export function poppingMany<End extends string>(
-  many: ManyPop<End>,
-): { readonly atOnce: Running; readonly waiting: Running } {
-  const { type, ends } = many;
-  const popOf = (wish: MultiplePop<End>): Pop => ({
+/** Implements a pair of commands such as `LMPOP` and `BLMPOP`. */
+export function multiPop<End extends string>(
+  spec: MultiPopSpec<End>,
+): { readonly nonBlocking: Implementation; readonly blocking: Implementation } {
+  const { type, ends } = spec;
+  const popOf = (options: MultiPop<End>): Pop => ({
     type,
-    command: many.command(wish),
+    command: spec.command(options),
     reply: withKey,
-    undo: many.undo(wish.end),
+    undo: spec.undo(options.end),
   });
   return {
-    atOnce: {
+    nonBlocking: {
       keys: { first: 2, last: -1, step: 1, countAt: 1, flags: ['RW', 'access', 'delete'] },
       run(call) {
-        const wish = readMultiplePop(call.args, 1, ends);
+        const options = parseMultiPop(call.args, 1, ends);
         checkKeys(call, 2);
-        const addresses = wish.keys.map((key) => call.connection.addressOf(key));
-        attemptOnce(call, popFirst(call, wish.keys, addresses, popOf(wish)), NULL_ARRAY);
+        const addresses = options.keys.map((key) => call.connection.addressOf(key));
+        attemptOnce(call, popFirst(call, options.keys, addresses, popOf(options)), NULL_ARRAY);
       },
     },
-    waiting: {
+    blocking: {
       keys: { first: 3, last: -1, step: 1, countAt: 2, flags: ['RW', 'access', 'delete'] },
       run(given) {
-        const call = keptCall(given);
+        const call = retainCall(given);
         const { args } = call;
-        const wish = readMultiplePop(args, 2, ends);
+        const options = parseMultiPop(args, 2, ends);
         const timeoutMs = timeoutOf(args[1]);
         checkKeys(call, 3);
-        waitToPop(call, wish.keys, popOf(wish), timeoutMs);
+        waitToPop(call, options.keys, popOf(options), timeoutMs);
       },
     },
   };
@@ -79,15 +79,18 @@ export function poppingMany<End extends string>(
 
 function waitToPop(call: Call, keys: readonly Buffer[], pop: Pop, timeoutMs: number): void {
   const attempt = (only?: ReadonlySet<string>): Attempt => {
-    const some = only === undefined ? keys : keys.filter((key) => only.has(key.toString('latin1')));
-    return popFirst(call, some, addressesOf(call.connection, some), pop);
+    const candidates = only === undefined ? keys : keys.filter((key) => only.has(key.toString('latin1')));
+    return popFirst(call, candidates, addressesOf(call.connection, candidates), pop);
   };
   attemptOrWait(call, { type: pop.type, isOneCommand: true, timeoutMs, attempt, emptyReply: NULL_ARRAY });
 }
 
 const lastAddresses = new WeakMap<ClientConnection, { keys: readonly Buffer[]; addresses: readonly Address[] }>();
 
-/** For the buffers of `keptCall`. A repeated command with many keys gets the same array, so they are hashed and encoded once. */
+/**
+ * Returns the addresses of `keys`, which must come from `retainCall`. A repeated command with many keys reuses the same
+ * array, so its keys are hashed and encoded only once.
+ */
 function addressesOf(connection: ClientConnection, keys: readonly Buffer[]): readonly Address[] {
   const last = lastAddresses.get(connection);
   const isSame = last?.keys.length === keys.length && last.keys.every((key, at) => key === keys[at]);
@@ -122,7 +125,7 @@ function popFirst(
   return { addresses, run, putBack: (keys) => putBack?.(keys) };
 }
 
-/** An array of the key and what was removed. */
+/** Encodes an array reply of the key followed by the popped elements. */
 export function withKey(key: Buffer, popped: Buffer, length = 2): Buffer {
   return Buffer.concat([Buffer.from(`*${length}\r\n$${key.length}\r\n`), key, Buffer.from('\r\n'), popped]);
 }

@@ -1,15 +1,16 @@
 /**
- * Runs commands that make several requests on keys. A program is a plain function on the transaction, or a generator if it may have to pause
- * or to run without locks. It returns its reply, or throws a `CommandError`.
+ * Runs programs: command implementations that make several key requests. A program is a plain function on the
+ * transaction, or a generator if it may need to pause or run without locks. It returns its reply or throws a
+ * `CommandError`.
  */
 
 import { isGeneratorObject } from 'node:util/types';
-import { type Work, workNow } from '../../cluster/collections/key-command.js';
-import type { Keys, RunWithin } from '../../cluster/executor/keys.js';
+import { runToCompletion, type Work } from '../../cluster/collections/key-command.js';
+import type { Keys, TransactionBody } from '../../cluster/executor/keys.js';
 import { toRead } from '../../cluster/executor/locked-key.js';
 import type { Failure } from '../../cluster/failure.js';
 import type { Clock } from '../../cluster/ports/clock.js';
-import { ofPart } from '../../cluster/quorum/outcome.js';
+import { asPartialWrite } from '../../cluster/quorum/outcome.js';
 import type { Address } from '../../cluster/ring/address.js';
 import { ReplyBuffer } from '../protocol/resp/reply-buffer.js';
 import { BufferPool } from '../protocol/resp/reply-memory.js';
@@ -30,40 +31,43 @@ const REPLY_ITEMS_MAX = 1_000;
 export type Steps<T> = Generator<((resume: () => void) => void) | undefined, T, undefined>;
 export type Program<T = Reply> = (keys: Keys) => T | Steps<T>;
 
-/** Runs a program as one transaction on `addresses`, and replies after the commit. It may only overwrite the `unread` keys. */
+/**
+ * Runs a program as one transaction on `addresses`, and replies after the commit. The `writeOnly` keys may be
+ * overwritten but not read.
+ */
 export function runAtomically(
   call: Call,
   addresses: readonly Address[],
   program: Program,
-  unread: readonly Address[] = [],
+  writeOnly: readonly Address[] = [],
 ): void {
   const { server, connection } = call;
   let result: Reply | CommandError;
-  const run: RunWithin = (keys, end) => {
+  const run: TransactionBody = (keys, end) => {
     const rollback = keys.savepoint();
-    // A script or an `EXEC` needs the reply at once.
-    const clock = connection.asksCluster ? server.clock : undefined;
+    // Don't pause inside a script or `EXEC`, which needs the reply synchronously.
+    const clock = connection.usesClusterSession ? server.clock : undefined;
     const ended = (last: Reply | CommandError): void => {
       result = last;
       if (last instanceof CommandError && last.failure !== undefined) {
-        if (rollback === undefined) result = errorOf(ofPart(last.failure));
+        if (rollback === undefined) result = errorOf(asPartialWrite(last.failure));
         else rollback();
       }
       end();
     };
     runProgram(keys, program, ended, clock);
   };
-  const wanted = [...unread.map((address) => ({ address, reads: false })), ...addresses.map(toRead)];
+  const wanted = [...writeOnly.map((address) => ({ address, reads: false })), ...addresses.map(toRead)];
   connection.session.transact(wanted, run, (failure) => finish(call, failure ? errorOf(failure) : result));
 }
 
 /** Runs a program without a transaction of its own, and replies. */
 export function runDirectly(call: Call, program: Program): void {
-  const { session, asksCluster } = call.connection;
-  runProgram(session, program, (result) => finish(call, result), asksCluster ? call.server.clock : undefined);
+  const { session, usesClusterSession } = call.connection;
+  runProgram(session, program, (result) => finish(call, result), usesClusterSession ? call.server.clock : undefined);
 }
 
-/** Without a `clock` the program never pauses, so on a transaction `done` is called during this call. */
+/** Without a `clock` the program never pauses, so in a transaction `done` is called synchronously. */
 export function runProgram<T>(
   keys: Keys,
   program: Program<T>,
@@ -83,7 +87,8 @@ export function runProgram<T>(
       if (next instanceof CommandError) return done(next);
       if (next.done === true) return done(next.value);
       if (next.value !== undefined) {
-        // The call and its response both count down. Whichever comes last continues, so the stack does not grow.
+        // The request's return and its response each decrement this. The later one continues the program, so
+        // synchronous responses don't grow the stack.
         let pending = 2;
         next.value(() => {
           if (--pending === 0) runSlice(sliceUs);
@@ -91,7 +96,7 @@ export function runProgram<T>(
         if (--pending > 0) return;
       } else if (clock !== undefined && (count >= SLICE_YIELDS_MAX || clock.monotonicUs() >= untilUs)) {
         // No client sees this error, because the job runs again.
-        if (!keys.runsAlone()) return done(new CommandError('ERR the command was interrupted'));
+        if (!keys.requireOwnBatch()) return done(new CommandError('ERR the command was interrupted'));
         setImmediate(runSlice, SLICE_US_MAX);
         return;
       }
@@ -120,9 +125,12 @@ export function* waitFor<T = void>(
   return result as T;
 }
 
-/** A reply of `count` items. A large one is encoded in slices into a separate buffer, and later moved to the slot. */
+/**
+ * Builds a reply of `count` items. A large reply is encoded in time slices into a separate buffer, and later moved to
+ * the slot.
+ */
 export function* largeReply({ slot }: Call, count: number, write: (out: ReplyBuffer) => Work<void>): Work<Reply> {
-  if (count <= REPLY_ITEMS_MAX) return (out) => workNow(write(out));
+  if (count <= REPLY_ITEMS_MAX) return (out) => runToCompletion(write(out));
   const buffer = new ReplyBuffer(new BufferPool());
   buffer.resp = slot.out.resp;
   yield* write(buffer);

@@ -1,4 +1,4 @@
-/** For commands that store their result as a collection. */
+/** Stores a command's result as a collection in a destination key. */
 import type { Keys } from '../../cluster/executor/keys.js';
 import type { Address } from '../../cluster/ring/address.js';
 import type { Element } from '../../cluster/versioning/collection.js';
@@ -7,67 +7,71 @@ import { newElement } from '../datatypes/new-element.js';
 import type { Member } from '../datatypes/sorted-set.js';
 import { callFunction, functionOf } from './function-call.js';
 import { DELETE, update } from './key-access.js';
-import { PUSHES } from './lists/push-and-pop.js';
+import { PUSHES } from './lists/lpush-lpop.js';
 import type { Steps } from './program.js';
-import { setCommands } from './sets/sets.js';
-import { addingCommands } from './sorted-sets/adding.js';
+import { setCommands } from './sets/sadd-srem-smembers.js';
+import { zaddCommands } from './sorted-sets/zadd-zincrby-zrem.js';
 
-/** How many items are written with one request. */
-const ITEMS_A_REQUEST = 1_000;
+const ITEMS_PER_REQUEST = 1_000;
 const SCORE_BYTES = 8;
 
-/** How items get into a collection. */
-interface Adding<T> {
+/** Describes how to insert items into one type of collection. */
+interface Inserter<T> {
   readonly command: NamedFunction;
-  /** What the command takes for one item. */
-  words(item: T): readonly string[];
-  /** What it makes of it. */
+  /** Returns the command's arguments for one item. */
+  args(item: T): readonly string[];
+  /** Returns the element that the command would store for the item. */
   element(item: T): Element;
 }
 
-export const AS_MEMBERS: Adding<string> = {
+export const AS_MEMBERS: Inserter<string> = {
   command: functionOf(setCommands, 'sadd'),
-  words: (name) => [name],
+  args: (name) => [name],
   element: (name) => newElement(name),
 };
 
-export const AS_LIST: Adding<string | undefined> = {
+export const AS_LIST: Inserter<string | undefined> = {
   command: PUSHES.RIGHT,
-  words: (value = '') => [value],
+  args: (value = '') => [value],
   element: (value = '') => newElement('', Buffer.from(value, 'latin1')),
 };
 
 /** Members of a sorted set. */
-export const AS_SCORED: Adding<Member> = {
-  command: functionOf(addingCommands, 'zadd'),
-  words: ({ name, score }) => [String(score), name],
+export const AS_SCORED: Inserter<Member> = {
+  command: functionOf(zaddCommands, 'zadd'),
+  args: ({ name, score }) => [String(score), name],
   element({ name, score }) {
     const value = Buffer.allocUnsafe(SCORE_BYTES);
-    // There is no -0.
+    // Adding 0 normalizes -0 to 0.
     value.writeDoubleLE(score + 0);
     return newElement(name, value);
   },
 };
 
 /** Replaces the key by a collection of these items, or deletes it if there are none. Members must be distinct. Returns their number. */
-export function* replaceKey<T>(keys: Keys, address: Address, adding: Adding<T>, items: readonly T[]): Steps<number> {
+export function* replaceKey<T>(
+  keys: Keys,
+  address: Address,
+  inserter: Inserter<T>,
+  items: readonly T[],
+): Steps<number> {
   yield* update(keys, address, DELETE);
-  for (let at = 0; at < items.length; at += ITEMS_A_REQUEST) {
-    // In a transaction all but the first ones go straight to their rows.
-    const begun = at === 0 ? undefined : keys.openKey(address);
-    if (begun !== undefined) {
-      begun.copyLater(elementsFrom(at, items, adding));
+  for (let at = 0; at < items.length; at += ITEMS_PER_REQUEST) {
+    // In a transaction, items after the first batch bypass the command and are written directly to element rows.
+    const loaded = at === 0 ? undefined : keys.openKey(address);
+    if (loaded !== undefined) {
+      loaded.copyLater(elementsFrom(at, items, inserter));
       break;
     }
     yield* callFunction(keys, address, [
-      adding.command,
-      ...items.slice(at, at + ITEMS_A_REQUEST).flatMap(adding.words),
+      inserter.command,
+      ...items.slice(at, at + ITEMS_PER_REQUEST).flatMap(inserter.args),
     ]);
     yield;
   }
   return items.length;
 }
 
-function* elementsFrom<T>(from: number, items: readonly T[], adding: Adding<T>): Generator<Element, void> {
-  for (let at = from; at < items.length; at++) yield adding.element(items[at]);
+function* elementsFrom<T>(from: number, items: readonly T[], inserter: Inserter<T>): Generator<Element, void> {
+  for (let at = from; at < items.length; at++) yield inserter.element(items[at]);
 }

@@ -1,6 +1,6 @@
-/** Replies as values. */
+/** Represents RESP replies as plain JavaScript values. */
 
-import type { ReplySlot } from '../net/connection/reply-line.js';
+import type { ReplySlot } from '../net/connection/reply-queue.js';
 import type { ReplyBuffer } from '../protocol/resp/reply-buffer.js';
 
 /**
@@ -33,7 +33,7 @@ export function binary(text: string): Buffer {
   return Buffer.from(text, 'latin1');
 }
 
-/** Text for people. */
+/** A verbatim string, for human-readable text. */
 export function verbatim(text: string): Reply {
   return (out) => out.verbatim('txt', text);
 }

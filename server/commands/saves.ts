@@ -4,14 +4,14 @@ import type { Clock } from '../../cluster/ports/clock.js';
 const MS_PER_S = 1000;
 const US_PER_S = 1_000_000;
 
-/** `SAVE` and `BGSAVE`: makes everything that this node has acknowledged safe from a loss of power. */
+/** Implements `SAVE` and `BGSAVE`, which make all writes acknowledged by this node durable against power loss. */
 export class Saves {
-  /** When the last successful save ended, in s since 1970. Before the first one: when the node started. */
+  /** Unix time in seconds of the last successful save, or of the node's start if there was none. */
   lastS: number;
   lastFailed = false;
-  /** How long the last save took, in s. -1: there was none. */
-  lastTookS = -1;
-  /** Saves that succeeded. */
+  /** Duration of the last save, or -1 if there was none. */
+  lastDurationS = -1;
+  /** Number of successful saves. */
   count = 0;
   #startedUs: number | undefined;
 
@@ -26,8 +26,8 @@ export class Saves {
     return this.#startedUs !== undefined;
   }
 
-  /** How long the present save has been running, in s. -1: none is running. */
-  runsForS(): number {
+  /** Returns how long the current save has been running, or -1 if none is. */
+  currentDurationS(): number {
     return this.#startedUs === undefined ? -1 : Math.trunc((this.clock.monotonicUs() - this.#startedUs) / US_PER_S);
   }
 
@@ -44,7 +44,7 @@ export class Saves {
       this.lastFailed = true;
       throw error;
     } finally {
-      this.lastTookS = Math.trunc((this.clock.monotonicUs() - startedUs) / US_PER_S);
+      this.lastDurationS = Math.trunc((this.clock.monotonicUs() - startedUs) / US_PER_S);
       this.#startedUs = undefined;
     }
   }

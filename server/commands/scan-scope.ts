@@ -2,29 +2,30 @@ import type { ClientConnection } from '../net/connection/connection.js';
 import type { Server } from './server.js';
 
 /**
- * Whether `SCAN`, `KEYS` and `DBSIZE` of this client see only the keys of this node, and `PUBSUB` its subscribers, as in Redis Cluster. A
- * client that has asked which nodes are masters will probably ask each of them.
+ * Whether this client's `SCAN`, `KEYS`, `DBSIZE` and `PUBSUB` cover only this node, as in Redis Cluster. With `auto`,
+ * that applies to clients that have fetched the topology, since they will probably query each master.
  */
-export function isToldOfNode({ config }: Server, { knowsMasters }: ClientConnection): boolean {
+export function isNodeScoped({ config }: Server, { knowsMasters }: ClientConnection): boolean {
   return config.scanScope === 'auto' ? knowsMasters : config.scanScope === 'node';
 }
 
 /**
- * Tools that take any node for one of a Redis Cluster, by the names of their connections. They learn of the masters through one connection,
- * and send these commands to each master through others. What they send to a single node, such as `KEYS`, has to see all keys.
+ * Connection names of tools that send the given command to every master. They fetch the topology on a different
+ * connection, so `knowsMasters` misses them. Commands that they send to just one node, such as `KEYS`, must still cover
+ * all keys.
  */
-const ASKING_EACH_MASTER = {
+const FAN_OUT_TOOLS = {
   scan: /^redisinsight-(?:browser|common)-|^redis-commander$/,
   dbsize: /^redisinsight-(?:browser|common)-/,
 };
 
-/** As `isToldOfNode`, for a command that some tools are known to send to each master. */
-export function isToldOfNodeBy(
-  command: keyof typeof ASKING_EACH_MASTER,
+/** Like `isNodeScoped`, but also recognizes tools that are known to send `command` to every master. */
+export function isNodeScopedFor(
+  command: keyof typeof FAN_OUT_TOOLS,
   server: Server,
   connection: ClientConnection,
 ): boolean {
-  // Through a Unix socket they reach one node only.
-  const isTool = connection.path === undefined && ASKING_EACH_MASTER[command].test(connection.name);
-  return isToldOfNode(server, connection) || (isTool && server.config.scanScope === 'auto');
+  // A tool connected through a Unix socket can reach only one node.
+  const isTool = connection.path === undefined && FAN_OUT_TOOLS[command].test(connection.name);
+  return isNodeScoped(server, connection) || (isTool && server.config.scanScope === 'auto');
 }

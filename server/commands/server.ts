@@ -7,21 +7,21 @@ import type { AccessControl } from '../acl/access-control.js';
 import type { Config } from '../config/config.js';
 import type { Settings } from '../config/settings.js';
 import { Following } from '../migration/from-redis/following.js';
-import { AllNodes } from '../monitoring/cluster/all-nodes.js';
-import { Insight } from '../monitoring/cluster/insight.js';
-import { AnswerTimes } from '../monitoring/node/answer-times.js';
+import { ClusterReports } from '../monitoring/cluster/cluster-reports.js';
+import { ScatterGather } from '../monitoring/cluster/scatter-gather.js';
+import { CommandTimings } from '../monitoring/node/command-timings.js';
 import { DiskMeter } from '../monitoring/node/disk-meter.js';
+import { EventLoopMonitor } from '../monitoring/node/event-loop-monitor.js';
 import type { HotKeys } from '../monitoring/node/hot-keys.js';
-import type { LatencyBook } from '../monitoring/node/latency-book.js';
+import type { LatencyRegistry } from '../monitoring/node/latency-registry.js';
 import type { LatencySpikes } from '../monitoring/node/latency-spikes.js';
-import { LoopWatch } from '../monitoring/node/loop-watch.js';
 import { MemoryMeter } from '../monitoring/node/memory-meter.js';
 import { Monitors } from '../monitoring/node/monitors.js';
 import { SlowLog } from '../monitoring/node/slow-log.js';
 import type { Statistics } from '../monitoring/node/statistics.js';
 import { ClientPause } from '../net/admission/client-pause.js';
-import { evictBy } from '../net/admission/eviction.js';
-import { WaitingWrites } from '../net/admission/waiting-writes.js';
+import { configureEviction } from '../net/admission/eviction.js';
+import { WriteBackpressure } from '../net/admission/write-backpressure.js';
 import type { ClientRegistry } from '../net/connection/client-registry.js';
 import type { FaultInjection } from '../net/fault-injection/fault-injection.js';
 import type { TransportSecurity } from '../net/tls/transport-security.js';
@@ -31,11 +31,11 @@ import { TrackedClients } from '../notifications/tracking/tracked-clients.js';
 import type { CommandTable } from '../protocol/catalog/command-table.js';
 import { Saves } from './saves.js';
 
-/** The parts of a server. */
-export interface ServerParts {
+/** The components that a `Server` is built from. */
+export interface ServerDeps {
   readonly settings: Settings;
   readonly node: ClusterNode;
-  readonly latency: LatencyBook;
+  readonly latency: LatencyRegistry;
   readonly clients: ClientRegistry;
   readonly commands: CommandTable;
   readonly statistics: Statistics;
@@ -45,19 +45,19 @@ export interface ServerParts {
   readonly security: TransportSecurity;
   readonly clock: Clock;
   readonly log: Log;
-  /** The faults that `DEBUG` can cause. Undefined if `enable-debug-command` is `no`. */
+  /** Fault injection for `DEBUG`. Undefined if `enable-debug-command` is `no`. */
   readonly faults: FaultInjection | undefined;
-  /** Begins to stop the process, which also closes the connections. */
+  /** Starts the process shutdown, which also closes the connections. */
   readonly shutDown: () => void;
 }
 
-/** Everything that a command can reach. There is one in a process. */
+/** The state and services available to command handlers. There is one instance per process. */
 export class Server {
-  /** The present options. `CONFIG SET` replaces the whole frozen object. */
+  /** The current options. `CONFIG SET` replaces the whole frozen object. */
   config: Config;
   readonly settings: Settings;
   readonly node: ClusterNode;
-  readonly latency: LatencyBook;
+  readonly latency: LatencyRegistry;
   readonly clients: ClientRegistry;
   readonly commands: CommandTable;
   readonly statistics: Statistics;
@@ -71,10 +71,10 @@ export class Server {
   readonly startedMs: number;
   readonly slowLog: SlowLog;
   readonly spikes: LatencySpikes;
-  readonly times: AnswerTimes;
-  /** What `HOTKEYS` has counted, or counts. */
+  readonly times: CommandTimings;
+  /** The current or most recent `HOTKEYS` tracking session. */
   hotKeys: HotKeys | undefined = undefined;
-  /** Keys that the last dump file for `redis-cli --rdb` could not hold completely. */
+  /** Number of keys that the last dump for `redis-cli --rdb` could not represent exactly. */
   lastDumpInexactKeys = 0;
   readonly monitors: Monitors;
   readonly subscribers: Subscribers;
@@ -84,65 +84,65 @@ export class Server {
   readonly disk: DiskMeter;
   readonly pause: ClientPause;
   readonly following: Following;
-  readonly waitingWrites: WaitingWrites;
+  readonly waitingWrites: WriteBackpressure;
   readonly saves: Saves;
-  readonly allNodes: AllNodes;
-  readonly insight: Insight;
-  readonly #loopWatch: LoopWatch;
-  /** 40 hex digits, different for each start. */
+  readonly allNodes: ScatterGather;
+  readonly insight: ClusterReports;
+  readonly #loopWatch: EventLoopMonitor;
+  /** 40 random hex digits, regenerated on every start. */
   readonly runId = randomBytes(20).toString('hex');
 
-  constructor(parts: ServerParts) {
-    this.settings = parts.settings;
-    this.config = parts.settings.config;
-    this.node = parts.node;
-    this.following = new Following(parts.node.following, parts.clients);
-    const applyEviction = (): void => evictBy(this.node, this.config, this.following.id !== undefined);
+  constructor(deps: ServerDeps) {
+    this.settings = deps.settings;
+    this.config = deps.settings.config;
+    this.node = deps.node;
+    this.following = new Following(deps.node.following, deps.clients);
+    const applyEviction = (): void => configureEviction(this.node, this.config, this.following.id !== undefined);
     applyEviction();
     this.following.onChange(applyEviction);
-    parts.settings.onChange((config) => {
+    deps.settings.onChange((config) => {
       this.config = config;
       applyEviction();
     });
-    this.latency = parts.latency;
-    this.clients = parts.clients;
-    this.commands = parts.commands;
-    this.statistics = parts.statistics;
-    this.access = parts.access;
-    this.security = parts.security;
-    this.clock = parts.clock;
-    this.timers = parts.timers;
-    this.log = parts.log;
-    this.faults = parts.faults;
-    this.shutDown = parts.shutDown;
-    this.startedMs = parts.clock.nowMs();
-    if (this.config.clusterUsers) parts.access.share(parts.node);
-    this.pause = new ClientPause(parts.clock, parts.timers);
-    this.waitingWrites = new WaitingWrites(parts, parts.node.writes, () => this.config.requestTimeoutMs);
-    this.memory = new MemoryMeter(parts.node, parts.clients);
-    this.disk = new DiskMeter(this.config.dir, parts.timers);
-    this.saves = new Saves(parts.node, parts.clock);
-    this.allNodes = new AllNodes(parts.node, parts.timers, parts.log);
-    this.slowLog = new SlowLog(parts.clock, () => this.config.slowlogMaxLen);
-    this.insight = new Insight({ ...parts, disk: this.disk }, this.slowLog, this.allNodes);
-    this.spikes = parts.spikes;
-    this.#loopWatch = new LoopWatch(parts.settings, parts.spikes, parts.clock, parts.timers);
-    this.times = new AnswerTimes(parts.settings, parts.latency, this.slowLog, this.spikes);
-    this.monitors = new Monitors(parts.clock);
-    this.subscribers = new Subscribers((topics) => parts.node.messages.changed(topics));
-    parts.node.messages.serve(this.subscribers);
-    this.events = new KeyspaceEvents(parts, this.subscribers);
+    this.latency = deps.latency;
+    this.clients = deps.clients;
+    this.commands = deps.commands;
+    this.statistics = deps.statistics;
+    this.access = deps.access;
+    this.security = deps.security;
+    this.clock = deps.clock;
+    this.timers = deps.timers;
+    this.log = deps.log;
+    this.faults = deps.faults;
+    this.shutDown = deps.shutDown;
+    this.startedMs = deps.clock.nowMs();
+    if (this.config.clusterUsers) deps.access.enableReplication(deps.node);
+    this.pause = new ClientPause(deps.clock, deps.timers);
+    this.waitingWrites = new WriteBackpressure(deps, deps.node.writes, () => this.config.requestTimeoutMs);
+    this.memory = new MemoryMeter(deps.node, deps.clients);
+    this.disk = new DiskMeter(this.config.dir, deps.timers);
+    this.saves = new Saves(deps.node, deps.clock);
+    this.allNodes = new ScatterGather(deps.node, deps.timers, deps.log);
+    this.slowLog = new SlowLog(deps.clock, () => this.config.slowlogMaxLen);
+    this.insight = new ClusterReports({ ...deps, disk: this.disk }, this.slowLog, this.allNodes);
+    this.spikes = deps.spikes;
+    this.#loopWatch = new EventLoopMonitor(deps.settings, deps.spikes, deps.clock, deps.timers);
+    this.times = new CommandTimings(deps.settings, deps.latency, this.slowLog, this.spikes);
+    this.monitors = new Monitors(deps.clock);
+    this.subscribers = new Subscribers((topics) => deps.node.pubSub.changed(topics));
+    deps.node.pubSub.serve(this.subscribers);
+    this.events = new KeyspaceEvents(deps, this.subscribers);
     this.tracking = new TrackedClients({
-      timers: parts.timers,
-      writes: parts.node.tracking,
-      clients: parts.clients,
-      commands: parts.commands,
+      timers: deps.timers,
+      writes: deps.node.tracking,
+      clients: deps.clients,
+      commands: deps.commands,
       keysMax: () => this.config.trackingTableMaxKeys,
-      commitNow: () => parts.node.commitNow(),
+      commitNow: () => deps.node.commitNow(),
     });
   }
 
-  /** Stops the server's own work. Whoever made the parts has to stop those. */
+  /** Stops the server's background work. The injected components must be stopped by their owner. */
   close(): void {
     this.#loopWatch.close();
     this.insight.close();
@@ -154,10 +154,10 @@ export class Server {
 
   /** Resets all counts and measurements (`CONFIG RESETSTAT`). */
   resetStatistics(): void {
-    this.times.slotLoads?.reset();
+    this.times.slotStats?.reset();
     this.statistics.reset(this.commands);
     this.latency.reset();
-    this.insight.history.own.countsWereReset();
+    this.insight.history.local.onCountersReset();
     this.access.resetCounts();
     this.security.resetCounts();
     this.clients.totals.reset();

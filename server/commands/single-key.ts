@@ -1,16 +1,19 @@
-/** Commands that are one read or one update of the key in their first argument. `reply` may throw a `CommandError`. */
+/**
+ * Helpers for commands that make a single read or update of the key in their first argument. The `reply` callbacks may
+ * throw a `CommandError`.
+ */
 
 import type { Address } from '../../cluster/ring/address.js';
-import type { Change } from '../../cluster/updates/change.js';
+import type { Update } from '../../cluster/updates/update.js';
 import type { ObjectBytes } from '../../cluster/versioning/codec.js';
 import { keyAt } from './arguments/key-argument.js';
 import { type Call, refuse } from './command.js';
 import { fail } from './command-error.js';
 import { failureText, respondWith } from './errors.js';
 import type { Reply } from './reply.js';
-import { shownString } from './shown-sibling.js';
+import { visibleString } from './visible-sibling.js';
 
-/** `reply` gets the key's own row, and may use it only during the call. */
+/** Reads the key's main row and passes it to `reply`. The bytes are valid only during that call. */
 export function readKey(call: Call, reply: (object: ObjectBytes | undefined, address: Address) => Reply): void {
   const address = keyAt(call, 1);
   call.connection.session.get(address, undefined, (_state, failure, object) =>
@@ -18,11 +21,14 @@ export function readKey(call: Call, reply: (object: ObjectBytes | undefined, add
   );
 }
 
-/** `reply` gets the string that a plain read shows. With `isLookup` false the read is part of a write, and counts as no hit or miss. */
+/**
+ * Passes the key's visible string to `reply`. Set `isLookup` to false if the read is part of a write, so that it is not
+ * counted as a keyspace hit or miss.
+ */
 export function readString(call: Call, reply: (value: Buffer | undefined) => Reply, isLookup = true): void {
   const { server, slot } = call;
   readKey(call, (object, address) => {
-    const value = shownString(server, address, object);
+    const value = visibleString(server, address, object);
     if (isLookup) server.statistics.countLookup(value !== undefined);
     if (typeof value === 'string') fail(value);
     slot.readBytes = value?.length ?? 0;
@@ -30,16 +36,19 @@ export function readString(call: Call, reply: (value: Buffer | undefined) => Rep
   });
 }
 
-/** Applies an update at the key's leader. `reply` gets its result, as in `ModifyDone`. `reword` adapts the error if the value rejects the update. */
+/**
+ * Applies an update on the key's leader and passes the result to `reply` (see `ModifyDone`). `reword` rewrites the
+ * error if the update is not applicable to the current value.
+ */
 export function updateKey(
   call: Call,
-  change: Change,
-  reply: (applied: boolean, answer: Buffer | undefined) => Reply,
+  change: Update,
+  reply: (applied: boolean, response: Buffer | undefined) => Reply,
   reword?: (error: string) => string,
 ): void {
-  call.connection.session.modify(keyAt(call, 1), change, undefined, (_state, failure, applied, answer) => {
+  call.connection.session.modify(keyAt(call, 1), change, undefined, (_state, failure, applied, response) => {
     if (reword && failure?.code === 'NotApplicable') refuse(call.server, call.slot, reword(failureText(failure)));
-    else respondWith(call, failure, () => reply(applied, answer));
+    else respondWith(call, failure, () => reply(applied, response));
   });
 }
 
@@ -47,6 +56,6 @@ export function oneIfApplied(applied: boolean): number {
   return applied ? 1 : 0;
 }
 
-export function integerAnswer(_applied: boolean, answer: Buffer | undefined): number {
-  return Number(answer?.toString('latin1'));
+export function integerResponse(_applied: boolean, response: Buffer | undefined): number {
+  return Number(response?.toString('latin1'));
 }

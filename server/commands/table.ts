@@ -1,7 +1,6 @@
 import type { NamedFunction } from '../datatypes/key-function.js';
 import { namedFunction } from '../datatypes/key-function.js';
 import type { DescribedCommand } from '../protocol/catalog/described-command.js';
-import { absentFeatures } from './absent-features.js';
 import { aclCommands } from './acl/acl.js';
 import { configCommands } from './admin/config.js';
 import { debugCommands } from './admin/debug.js';
@@ -21,69 +20,70 @@ import { bitCommands } from './bits/bit-commands.js';
 import { bitfieldCommands } from './bits/bitfield.js';
 import { bitopCommands } from './bits/bitop.js';
 import { clusterCommands } from './cluster/cluster.js';
-import { type CommandRow, described, type Handler } from './command.js';
+import { type CommandRow, type Handler, withRedisMetadata } from './command.js';
 import { clientCommands } from './connection/client.js';
 import { connectionCommands } from './connection/connection.js';
-import { transactionCommands } from './connection/transactions.js';
+import { transactionCommands } from './connection/multi-exec-watch.js';
 import { waitCommands } from './connection/wait.js';
 import { dynamoCommands } from './dynamo/dynamo.js';
 import { geoCommands } from './geo/geo.js';
-import { fieldExpiryCommands } from './hashes/field-expiry.js';
-import { fieldOptionCommands } from './hashes/field-options.js';
-import { hashNumberCommands } from './hashes/hash-numbers.js';
-import { hashCommands } from './hashes/hashes.js';
-import { randomFieldCommands } from './hashes/random-fields.js';
-import { hyperloglogCommands } from './hyperloglog/hyperloglog.js';
+import { fieldExpiryCommands } from './hashes/hexpire-httl.js';
+import { fieldOptionCommands } from './hashes/hgetex-hsetex-hgetdel.js';
+import { hashNumberCommands } from './hashes/hincrby.js';
+import { randomFieldCommands } from './hashes/hrandfield.js';
+import { hashCommands } from './hashes/hset-hget-hdel.js';
+import { hyperloglogCommands } from './hyperloglog/pfadd-pfcount-pfmerge.js';
 import { infoCommands } from './info/info.js';
-import { dumpCommands } from './keys/dump.js';
-import { expireCommands } from './keys/expire.js';
-import { keyCommands } from './keys/keys.js';
-import { keyspaceScanCommands } from './keys/keyspace-scan.js';
+import { keyCommands } from './keys/del-exists-type.js';
+import { dumpCommands } from './keys/dump-restore.js';
+import { expireCommands } from './keys/expire-ttl.js';
 import { migrateCommands } from './keys/migrate.js';
 import { objectCommands } from './keys/object.js';
-import { renameCommands } from './keys/rename.js';
+import { renameCommands } from './keys/rename-copy-move.js';
+import { keyspaceScanCommands } from './keys/scan-keys-randomkey.js';
 import { sortCommands } from './keys/sort.js';
-import { listCommands } from './lists/lists.js';
-import { movingCommands } from './lists/moving.js';
-import { poppingFirstCommands } from './lists/popping-first.js';
-import { pushAndPopCommands } from './lists/push-and-pop.js';
-import { publishingCommands } from './pubsub/publishing.js';
+import { listMultiPopCommands } from './lists/blpop-lmpop.js';
+import { listMoveCommands } from './lists/lmove.js';
+import { pushAndPopCommands } from './lists/lpush-lpop.js';
+import { listCommands } from './lists/lrange-lset-lrem.js';
+import { publishingCommands } from './pubsub/publish.js';
 import { pubsubCommands } from './pubsub/pubsub.js';
-import { subscribingCommands } from './pubsub/subscribing.js';
-import { replicaCommands } from './replication/replica-commands.js';
-import { functionCommands } from './scripting/functions.js';
-import { scriptCommands } from './scripting/scripts.js';
-import { combinationCommands } from './sets/combinations.js';
-import { drawCommands } from './sets/draws.js';
-import { setCommands } from './sets/sets.js';
+import { subscribingCommands } from './pubsub/subscribe.js';
+import { replicaCommands } from './replication/replconf-psync.js';
+import { scriptCommands } from './scripting/eval-script.js';
+import { functionCommands } from './scripting/fcall-function.js';
+import { setCommands } from './sets/sadd-srem-smembers.js';
+import { combinationCommands } from './sets/sinter-sunion-sdiff.js';
 import { setMoveCommands } from './sets/smove.js';
+import { setRandomCommands } from './sets/spop-srandmember.js';
 import { sortedSetCommands } from './sorted-sets/sorted-sets.js';
-import { claimingCommands } from './streams/claiming.js';
-import { deletingCommands } from './streams/deleting.js';
-import { CLAIM, claimOfGroup } from './streams/group-reading.js';
-import { groupCommands } from './streams/groups.js';
-import { streamInfoCommands } from './streams/info.js';
-import { pendingCommands } from './streams/pending.js';
-import { producingCommands } from './streams/producing.js';
-import { readingCommands } from './streams/reading.js';
-import { releasingCommands } from './streams/releasing.js';
-import { streamCommands } from './streams/streams.js';
-import { comparingCommands } from './strings/comparing.js';
-import { counterCommands } from './strings/counters.js';
+import { pendingCommands } from './streams/xack-xpending.js';
+import { streamCommands } from './streams/xadd-xrange-xtrim.js';
+import { idempotencyCommands } from './streams/xcfgset-xidmprecord.js';
+import { claimingCommands } from './streams/xclaim-xautoclaim.js';
+import { deletingCommands } from './streams/xdelex-xackdel.js';
+import { groupCommands } from './streams/xgroup.js';
+import { streamInfoCommands } from './streams/xinfo.js';
+import { releasingCommands } from './streams/xnack.js';
+import { readingCommands } from './streams/xread-xreadgroup.js';
+import { CLAIM, claimOfGroup } from './streams/xreadgroup-delivery.js';
+import { substringCommands } from './strings/append-getrange-setrange.js';
+import { comparingCommands } from './strings/delex-digest.js';
+import { stringCommands } from './strings/get-set.js';
+import { writeCommands } from './strings/get-set-variants.js';
+import { counterCommands } from './strings/incr-decr.js';
 import { increxCommands } from './strings/increx.js';
 import { lcsCommands } from './strings/lcs.js';
-import { setTogetherCommands } from './strings/set-together.js';
-import { pieceCommands } from './strings/string-pieces.js';
-import { writeCommands } from './strings/string-writes.js';
-import { stringCommands } from './strings/strings.js';
+import { atomicMsetCommands } from './strings/msetnx-msetex.js';
+import { unsupportedFeatures } from './unsupported-features.js';
 
 const ROWS: readonly CommandRow[] = [
   ...stringCommands,
   ...writeCommands,
-  ...setTogetherCommands,
+  ...atomicMsetCommands,
   ...comparingCommands,
   ...increxCommands,
-  ...pieceCommands,
+  ...substringCommands,
   ...lcsCommands,
   ...bitCommands,
   ...bitopCommands,
@@ -94,15 +94,15 @@ const ROWS: readonly CommandRow[] = [
   ...fieldExpiryCommands,
   ...fieldOptionCommands,
   ...setCommands,
-  ...drawCommands,
+  ...setRandomCommands,
   ...setMoveCommands,
   ...combinationCommands,
   ...sortedSetCommands,
   ...geoCommands,
   ...listCommands,
   ...pushAndPopCommands,
-  ...movingCommands,
-  ...poppingFirstCommands,
+  ...listMoveCommands,
+  ...listMultiPopCommands,
   ...streamCommands,
   ...readingCommands,
   ...groupCommands,
@@ -110,7 +110,7 @@ const ROWS: readonly CommandRow[] = [
   ...claimingCommands,
   ...deletingCommands,
   ...releasingCommands,
-  ...producingCommands,
+  ...idempotencyCommands,
   ...streamInfoCommands,
   ...arrayCommands,
   ...hyperloglogCommands,
@@ -135,7 +135,7 @@ const ROWS: readonly CommandRow[] = [
   ...lolwutCommands,
   ...memoryCommands,
   ...persistenceCommands,
-  ...absentFeatures,
+  ...unsupportedFeatures,
   ...replicaCommands,
   ...replicaofCommands,
   ...monitorCommands,
@@ -154,9 +154,9 @@ const ROWS: readonly CommandRow[] = [
 ];
 
 /** All commands. */
-export const commandRows: readonly DescribedCommand<Handler>[] = ROWS.map((row) => described(row));
+export const commandRows: readonly DescribedCommand<Handler>[] = ROWS.map((row) => withRedisMetadata(row));
 
-/** The functions of keys, by the names of their commands. */
+/** The functions that implement single-key commands, by command name. */
 export const keyFunctions: ReadonlyMap<string, NamedFunction> = new Map([
   ...ROWS.flatMap(({ name, onKey }): [string, NamedFunction][] =>
     onKey === undefined ? [] : [[name, namedFunction(name, onKey)]],
@@ -164,7 +164,7 @@ export const keyFunctions: ReadonlyMap<string, NamedFunction> = new Map([
   [CLAIM, namedFunction(CLAIM, claimOfGroup)],
 ]);
 
-/** All commands as a Markdown table: name, group, how many arguments, since which version of Redis, what they do. */
+/** Returns a Markdown table of all commands: name, group, arity, first Redis version and summary. */
 export function commandTable(): string {
   const lines = commandRows.map(({ name, group, arity, since, summary, subcommands }) => {
     const inner = (subcommands ?? []).map((subcommand) => subcommand.name.toUpperCase()).join(', ');
@@ -172,5 +172,5 @@ export function commandTable(): string {
     const count = arity < 0 ? `${-arity} or more` : `${arity}`;
     return `| \`${name.toUpperCase()}\` | ${group} | ${count} | ${since} | ${about} |`;
   });
-  return ['| command | group | words | since | what it does |', '|---|---|---|---|---|', ...lines, ''].join('\n');
+  return ['| command | group | arity | since | what it does |', '|---|---|---|---|---|', ...lines, ''].join('\n');
 }

@@ -4,28 +4,28 @@ import { compileExactGlob } from '../protocol/catalog/glob.js';
 import { ConfigError } from './config-lines.js';
 import { bytesOf } from './text-lines.js';
 
-/** The files that a configuration may name. */
+/** File system access for the files that a configuration refers to. */
 export interface ConfigFiles {
-  /** The content, one char a byte. Throws when it can't be read. */
+  /** Returns the content as latin1 (one character per byte). Throws if the file can't be read. */
   read(path: string): string;
-  isThere(path: string): boolean;
-  /** The names in a folder; none where there is no such folder. */
-  list(folder: string): readonly string[];
+  exists(path: string): boolean;
+  /** Lists a directory. Returns an empty array if it does not exist. */
+  list(dir: string): readonly string[];
 }
 
 export const filesOnDisk: ConfigFiles = {
   read: (path) => readFileSync(path, 'latin1'),
-  isThere: existsSync,
-  list: (folder) => {
+  exists: existsSync,
+  list: (dir) => {
     try {
-      return readdirSync(folder);
+      return readdirSync(dir);
     } catch {
       return [];
     }
   },
 };
 
-/** Throws ConfigError, which tells `what` the file is. */
+/** Reads a file, or throws ConfigError. `what` describes the file in the error message. */
 export function readNamedFile(files: ConfigFiles, path: string, what: string): string {
   try {
     return files.read(path);
@@ -34,35 +34,32 @@ export function readNamedFile(files: ConfigFiles, path: string, what: string): s
   }
 }
 
-/** Whether a relative name leads to a file only in the folder where the program was started, and not in `dir`. */
+/** Whether a relative path exists in the working directory but not in `dir`. */
 export function isOutside(files: ConfigFiles, dir: string, name: string): boolean {
-  return !isAbsolute(name) && !files.isThere(resolve(dir, name)) && files.isThere(name);
+  return !isAbsolute(name) && !files.exists(resolve(dir, name)) && files.exists(name);
 }
 
-/** Whether `include` has a pattern. */
+/** Whether an `include` argument is a glob pattern. */
 export function isPattern(name: string): boolean {
   return /[*?[]/.test(name);
 }
 
-/**
- * The files that match a shell pattern, in the order of their names. Names that begin with a dot must be asked for with
- * it.
- */
+/** Returns the files that match a glob, sorted by name. As in a shell, dotfiles match only an explicit leading dot. */
 export function matchingFiles(files: ConfigFiles, pattern: string): string[] {
   const parts = resolve(pattern).split('/').slice(1);
   const found = parts.reduce(
-    (folders, part) => folders.flatMap((folder) => namesLike(files, folder, part).map((name) => join(folder, name))),
+    (dirs, part) => dirs.flatMap((dir) => matchingNames(files, dir, part).map((name) => join(dir, name))),
     ['/'],
   );
-  return found.filter((path) => files.isThere(path));
+  return found.filter((path) => files.exists(path));
 }
 
-function namesLike(files: ConfigFiles, folder: string, part: string): readonly string[] {
+function matchingNames(files: ConfigFiles, dir: string, part: string): readonly string[] {
   if (!isPattern(part)) return [part];
-  const fits = compileExactGlob(bytesOf(part).replaceAll('[!', '[^'));
+  const matches = compileExactGlob(bytesOf(part).replaceAll('[!', '[^'));
   const isShown = (name: string): boolean => !name.startsWith('.') || part.startsWith('.');
   return files
-    .list(folder)
-    .filter((name) => isShown(name) && fits(bytesOf(name)))
+    .list(dir)
+    .filter((name) => isShown(name) && matches(bytesOf(name)))
     .sort();
 }

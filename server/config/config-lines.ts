@@ -1,24 +1,24 @@
 import { splitInline } from '../protocol/resp/inline-command.js';
-import { bytesOf, textFault, textLines } from './text-lines.js';
+import { bytesOf, encodingError, textLines } from './text-lines.js';
 
-/** One option as it was given, and where. */
+/** An unparsed option and its source. */
 export interface GivenOption {
   readonly name: string;
-  /** One char a byte. */
+  /** The option's arguments as latin1 (one character per byte). */
   readonly words: readonly string[];
   /** For messages: `cart.conf line 3`, `--port`, `CARTWHEEL_PORT`. */
   readonly source: string;
 }
 
-/** A configuration that can't be used; the message is meant for the operator. */
+/** An invalid configuration. The message is shown to the operator. */
 export class ConfigError extends Error {
   override readonly name = 'ConfigError';
 }
 
-/** Reads the content of a file in the form of redis.conf: `name value …` a line, `#` begins a comment line. Throws ConfigError. */
+/** Parses redis.conf syntax: one `name value …` per line, with `#` starting a comment line. Throws ConfigError. */
 export function readConfigLines(content: string, fileName: string): GivenOption[] {
-  const fault = textFault(content);
-  if (fault !== undefined) throw new ConfigError(`can't use the file '${fileName}': ${fault}`);
+  const error = encodingError(content);
+  if (error !== undefined) throw new ConfigError(`can't use the file '${fileName}': ${error}`);
   return textLines(content).lines.flatMap((line, at) => {
     if (isComment(line)) return [];
     const source = `${fileName} line ${at + 1}`;
@@ -31,19 +31,19 @@ export function isComment(line: string): boolean {
   return /^[\t\v\f ]*#/.test(line);
 }
 
-/** Splits a line into words as Redis does, which reads its commands and its files alike. Throws ConfigError that names `source`. */
+/** Splits a line with the quoting rules of inline commands, as Redis does. Throws a ConfigError that names `source`. */
 export function splitWords(line: string, source: string): string[] {
   const words = splitInline(Buffer.from(line, 'latin1'), 0, line.length);
   if (words === undefined) throw new ConfigError(`unbalanced quotes (${source})`);
   return words.map((word) => word.toString('latin1'));
 }
 
-/** The name of a file that a command line begins with. */
+/** Returns the config file name, if the command line starts with one. */
 export function fileIn([first]: readonly string[]): string | undefined {
   return first?.startsWith('--') === false ? first : undefined;
 }
 
-/** Reads what follows it: `--name word …` or `--name=value`, where the words go on to the next `--`. Throws ConfigError. */
+/** Parses command-line options: `--name=value`, or `--name word …` up to the next `--`. Throws ConfigError. */
 export function readArguments(argv: readonly string[]): GivenOption[] {
   const given: { name: string; words: string[]; source: string }[] = [];
   for (const argument of argv) {

@@ -1,4 +1,4 @@
-import { PEER_PORT_OFFSET } from '../../cluster/membership/peer-text.js';
+import { PEER_PORT_OFFSET } from '../../cluster/membership/parse-peer.js';
 import type { KeyspaceRow } from '../../cluster/placement/keyspaces/keyspaces.js';
 import { SILENT_MAX_MS } from '../../cluster/wire/limits.js';
 import { ConfigError } from './config-lines.js';
@@ -7,27 +7,27 @@ import type { OptionRow, OptionValues } from './options.js';
 import { OPTION_ROWS, propertyOf } from './options.js';
 import type { ForeignValues } from './redis-options.js';
 
-/** The options for the rest of the program: checked against each other, complete and frozen. */
+/** The validated, frozen configuration, with defaults and derived values filled in. */
 export interface Config extends OptionValues {
   /** All keyspaces; the first, with the prefix '', is the default. */
   readonly keyspaces: readonly KeyspaceRow[];
-  /** The absolute path of the file that was read; '': there was none. */
+  /** Absolute path of the config file, or '' if there is none. */
   readonly configFile: string;
-  /** Options that only Redis has, as they were given. */
+  /** Configured values of Redis-only options. */
   readonly foreign: ForeignValues;
-  /** Options whose files are not in `dir`, but in the folder where the program was started. */
+  /** Options whose files were found in the working directory instead of `dir`. */
   readonly outsideDir: readonly string[];
   /**
-   * The port for clients that the other members know: the one without TLS, if there is one. 0: the system chooses it.
+   * The client port announced to other nodes: the plaintext port if set, else the TLS port. 0 means the OS assigns it.
    */
   readonly clientPort: number;
-  /** Whether `announceHost` is where clients reach this node. If not, it is only a name for the node itself. */
+  /** Whether clients can reach this node at `announceHost`. If false, that address only identifies the node. */
   readonly isAddressKnown: boolean;
 }
 
 const CLUSTER_SECRET_LENGTH_MIN = 16;
 const PORT_MAX = 65535;
-/** Addresses that mean all of a machine, and what stands for them where one is needed. */
+/** Maps each wildcard `bind` value to the address to listen on. */
 export const WILDCARDS: ReadonlyMap<string, string> = new Map([
   ['0.0.0.0', '0.0.0.0'],
   ['*', '0.0.0.0'],
@@ -35,24 +35,24 @@ export const WILDCARDS: ReadonlyMap<string, string> = new Map([
   ['::*', '::'],
 ]);
 
-/** All rows without the types of their values, for loops. */
+/** All option definitions, with their value types erased for iteration. */
 export const ALL_OPTIONS: readonly OptionRow[] = OPTION_ROWS as readonly unknown[] as readonly OptionRow[];
 
 const ROW_OF_NAME: ReadonlyMap<string, OptionRow> = new Map(ALL_OPTIONS.map((row) => [row.name, row]));
 
-/** The row of an option's name in lower case. */
+/** Looks up an option definition by lower-case name. */
 export function optionRow(name: string): OptionRow | undefined {
   return ROW_OF_NAME.get(name);
 }
 
-/** Values by property name, as the rows have parsed them. Missing ones have their defaults. */
+/** Parsed option values by property name. Missing options take their defaults. */
 export type GivenValues = Readonly<Record<string, unknown>>;
 
-/** Adds defaults, computes options that follow from others, and checks all of them together. Throws ConfigError. */
+/** Fills in defaults, computes derived options and validates the combination. Throws ConfigError. */
 export function completeConfig(given: GivenValues): Config {
   const values: Record<string, unknown> = {};
-  for (const row of ALL_OPTIONS) values[propertyOf(row.name)] = given[propertyOf(row.name)] ?? row.fallback;
-  // Each property was parsed by the row of the same name or is its default: that is what OptionValues says.
+  for (const row of ALL_OPTIONS) values[propertyOf(row.name)] = given[propertyOf(row.name)] ?? row.defaultValue;
+  // Safe cast: each property is the parsed value or the default of the option with that name.
   const options = values as unknown as OptionValues;
   const first = (options.bind[0] ?? '*').replace(/^-/, '');
   checkPeers(options, first);
@@ -71,7 +71,7 @@ export function completeConfig(given: GivenValues): Config {
     outsideDir: [],
     clientPort: clientPortOf(options),
     isAddressKnown:
-      options.announceHost !== '' || !standsAlone(options) || (options.bind.length === 1 && !WILDCARDS.has(first)),
+      options.announceHost !== '' || !isStandalone(options) || (options.bind.length === 1 && !WILDCARDS.has(first)),
   });
 }
 
@@ -89,7 +89,7 @@ function derivePeerPort(options: OptionValues): number {
   if (peerPort >= 0) return peerPort;
   if (port === 0) return 0;
   if (port + PEER_PORT_OFFSET > PORT_MAX) {
-    if (standsAlone(options)) return 0;
+    if (isStandalone(options)) return 0;
     throw new ConfigError(`option 'peer-port' must be given: port ${port} + ${PEER_PORT_OFFSET} is over ${PORT_MAX}`);
   }
   return port + PEER_PORT_OFFSET;
@@ -102,32 +102,31 @@ function deriveAnnounceHost({ announceHost }: OptionValues, firstBind: string): 
 
 function checkPeers(options: OptionValues, firstBind: string): void {
   if (options.clusterSecret !== '' && options.clusterSecretFile !== '') {
-    throw new ConfigError("options 'cluster-secret' and 'cluster-secret-file' exclude each other");
+    throw new ConfigError("options 'cluster-secret' and 'cluster-secret-file' are mutually exclusive");
   }
-  if (!standsAlone(options) && options.announceHost === '' && WILDCARDS.has(firstBind)) {
+  if (!isStandalone(options) && options.announceHost === '' && WILDCARDS.has(firstBind)) {
     throw new ConfigError(`option 'announce-host' must be given: peers can't reach 'bind ${firstBind}'`);
   }
 }
 
-/** A founder knows all other founders. A node that joins is told by its seeds. */
+/** Founding nodes list each other in `peers`. A joining node learns the membership from its `seeds`. */
 function checkSeeds({ peers, seeds, replace }: OptionValues): void {
   if (peers.length > 0 && seeds.length > 0) {
-    throw new ConfigError("options 'peers' and 'seeds' exclude each other: a node founds a cluster, or joins one");
+    throw new ConfigError(
+      "options 'peers' and 'seeds' are mutually exclusive: a node either founds a cluster or joins one",
+    );
   }
   if (replace !== '' && seeds.length === 0) {
-    throw new ConfigError("option 'replace' needs 'seeds': a node takes the place of another as it joins");
+    throw new ConfigError("option 'replace' needs 'seeds': a node replaces another by joining the cluster");
   }
 }
 
-/**
- * Whether there can never be another node: this one listens for none. With a secret, others can reach it (`CLUSTER
- * MEET`).
- */
-export function standsAlone({ peers, seeds, clusterSecret, clusterSecretFile }: OptionValues): boolean {
+/** Whether this node accepts no peers. A cluster secret alone is enough to allow peers, through `CLUSTER MEET`. */
+export function isStandalone({ peers, seeds, clusterSecret, clusterSecretFile }: OptionValues): boolean {
   return peers.length === 0 && seeds.length === 0 && clusterSecret === '' && clusterSecretFile === '';
 }
 
-/** A hint must not bring back what all nodes have forgotten. */
+/** Tombstones must outlive hints, or a late hint could resurrect a deleted key. */
 function checkGrace({ tombstoneGraceMs, hintWindowMs }: OptionValues): void {
   if (tombstoneGraceMs > hintWindowMs) return;
   throw new ConfigError(
@@ -135,17 +134,23 @@ function checkGrace({ tombstoneGraceMs, hintWindowMs }: OptionValues): void {
   );
 }
 
-/** A node that stood still for longer than requests wait closes its links, and would count as down all the same. */
+/**
+ * A longer peer timeout would be useless: a node that stalls beyond the request timeout closes its links and is
+ * considered down anyway.
+ */
 function checkPeerTimeout({ peerTimeoutMs, requestTimeoutMs }: OptionValues): void {
   if (peerTimeoutMs <= Math.max(SILENT_MAX_MS, requestTimeoutMs)) return;
   throw new ConfigError(
-    `option 'peer-timeout-ms' needs a 'request-timeout-ms' that is as long: ${requestTimeoutMs} is less than ${peerTimeoutMs}`,
+    `option 'peer-timeout-ms' needs a 'request-timeout-ms' at least as long: ${requestTimeoutMs} is less than ${peerTimeoutMs}`,
   );
 }
 
-/** Checks the secret after the file has been read. Throws ConfigError; the secret is not part of the message. */
+/**
+ * Validates the cluster secret once `cluster-secret-file` has been read. Throws a ConfigError that never contains the
+ * secret.
+ */
 export function checkSecret(config: Config): void {
-  if (standsAlone(config)) return;
+  if (isStandalone(config)) return;
   const length = config.clusterSecret.length;
   if (length >= CLUSTER_SECRET_LENGTH_MIN) return;
   throw new ConfigError(
@@ -155,10 +160,7 @@ export function checkSecret(config: Config): void {
 
 export const HIDDEN = '********';
 
-/**
- * The value of an option as `CONFIG GET` shows it, with one character for each byte. For a secret it shows only that
- * there is one.
- */
+/** Formats an option's value for `CONFIG GET`, as latin1. Secrets are masked. */
 export function shownValue(config: Config, row: OptionRow): string {
   const value: unknown = Reflect.get(config, propertyOf(row.name));
   const printed = row.type.print(value);

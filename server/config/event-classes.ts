@@ -1,23 +1,23 @@
-/** `notify-keyspace-events`: the letters of Redis, which stand for classes of events and for the channels to which these go. */
+/** Parses `notify-keyspace-events`. As in Redis, each letter selects an event class or a channel type. */
 import type { OptionType } from './option-types.js';
 
-/** As Redis 7.0 names them in its error. Later ones have `a` too, for arrays. */
-const ALL_OF_REDIS = 'Ag$lshzxeKEtmdn';
-const ALL_LETTERS = `${ALL_OF_REDIS}a`;
-/** `A` stands for these, of which there are none of modules (`d`). */
+/** The letters listed in Redis 7.0's error message. Later versions add `a` for arrays. */
+const REDIS_7_LETTERS = 'Ag$lshzxeKEtmdn';
+const ALL_LETTERS = `${REDIS_7_LETTERS}a`;
+/** The classes that `A` expands to. Module events (`d`) are accepted but never emitted. */
 const ALL_CLASSES = 'g$lshzxetda';
-/** In the order in which Redis shows them. */
+/** Event letters in the order in which Redis prints them. */
 export const EVENT_LETTERS = `${ALL_CLASSES}nKEm`;
 
-/** Values have all letters but `A`. */
+/** Parsed values have `A` expanded to its individual classes. */
 export const eventClasses: OptionType<string> = {
   bounds: `none, or letters of ${ALL_LETTERS}`,
   parse(text) {
     if ([...text].some((letter) => !ALL_LETTERS.includes(letter))) {
       return {
         ok: false,
-        reason: `Invalid event class character. Use '${ALL_OF_REDIS}'.`,
-        saysBounds: false,
+        reason: `Invalid event class character. Use '${REDIS_7_LETTERS}'.`,
+        repeatsBounds: false,
       };
     }
     const letters = text.replace('A', ALL_CLASSES);

@@ -1,25 +1,25 @@
 import { isAbsolute, join } from 'node:path';
 import { type ConfigFiles, isOutside, isPattern, matchingFiles, readNamedFile } from './config-files.js';
 import { ConfigError, type GivenOption, readConfigLines } from './config-lines.js';
-import { readable } from './text-lines.js';
+import { decodeUtf8 } from './text-lines.js';
 
-/** As in Redis. */
+/** Maximum `include` nesting, as in Redis. */
 const DEPTH_MAX = 16;
 
 /** Reads configuration files. The lines of an included file replace its `include` line. */
 export class IncludedLines {
   readonly #files: ConfigFiles;
-  /** As in Redis, `dir` takes effect from its line on: later relative names are looked for there. */
+  /** As in Redis, a `dir` line applies to relative paths on later lines. */
   #dir = '';
 
   constructor(files: ConfigFiles) {
     this.#files = files;
   }
 
-  /** All lines of a file with this content. Throws ConfigError. */
+  /** Parses a file's content and expands its includes. Throws ConfigError. */
   of(content: string, fileName: string, depth = 0): GivenOption[] {
     return readConfigLines(content, fileName).flatMap((option) => {
-      if (option.name === 'dir') this.#dir = readable(option.words[0] ?? '');
+      if (option.name === 'dir') this.#dir = decodeUtf8(option.words[0] ?? '');
       if (option.name !== 'include') return [option];
       if (depth === DEPTH_MAX) throw new ConfigError(`files include each other too deeply (${option.source})`);
       return this.#filesOf(option).flatMap((path) => {
@@ -29,9 +29,9 @@ export class IncludedLines {
     });
   }
 
-  /** As in Redis, a pattern without matching files includes none. */
+  /** Resolves an `include` to paths. As in Redis, a pattern that matches nothing is not an error. */
   #filesOf({ words }: GivenOption): string[] {
-    return words.map(readable).flatMap((name) => {
+    return words.map(decodeUtf8).flatMap((name) => {
       const inDir = this.#dir === '' || isAbsolute(name) ? name : join(this.#dir, name);
       if (!isPattern(name)) return [isOutside(this.#files, this.#dir, name) ? name : inDir];
       const found = matchingFiles(this.#files, inDir);

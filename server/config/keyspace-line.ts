@@ -3,53 +3,52 @@ import { ConfigError, splitWords } from './config-lines.js';
 import type { OptionType } from './option-types.js';
 import type { OptionRow, OptionValues } from './options.js';
 import { OPTION_ROWS } from './options.js';
-import { readable } from './text-lines.js';
+import { decodeUtf8 } from './text-lines.js';
 
 type Setting = Exclude<keyof KeyspaceRow, 'prefix'>;
 const SETTINGS: readonly Setting[] = ['n', 'r', 'w', 'sloppy', 'reconcile', 'durability', 'strict'];
-/** How a row is written, for people. */
-const FORM = `expected a prefix, then some of ${SETTINGS.join('=, ')}=, as in 'cart: n=3 r=2 w=2'`;
+const SYNTAX_HINT = `expected a prefix, then some of ${SETTINGS.join('=, ')}=, as in 'cart: n=3 r=2 w=2'`;
 
 /** The default keyspace and one for each `keyspace` line; a later line for the same prefix replaces the earlier one. Throws ConfigError. */
 export function parseKeyspaces(options: OptionValues): readonly KeyspaceRow[] {
   const { n, r, w, sloppy, reconcile, durability, strict } = options;
-  const fallback: KeyspaceRow = { prefix: '', n, r, w, sloppy, reconcile, durability, ...(strict && { strict }) };
-  checkRow(fallback, 'the default keyspace');
-  const rows = new Map([['', Object.freeze(fallback)]]);
+  const defaults: KeyspaceRow = { prefix: '', n, r, w, sloppy, reconcile, durability, ...(strict && { strict }) };
+  checkRow(defaults, 'the default keyspace');
+  const rows = new Map([['', Object.freeze(defaults)]]);
   for (const line of options.keyspace.split('\n')) {
     if (line.trim() === '') continue;
-    const row = parseKeyspace(line, fallback);
+    const row = parseKeyspace(line, defaults);
     rows.set(row.prefix, Object.freeze(row));
   }
   if (options.maxmemoryPolicy !== 'noeviction' && [...rows.values()].some((row) => row.strict)) {
-    throw new ConfigError("strict keyspaces lose nothing, so 'maxmemory-policy' must be noeviction");
+    throw new ConfigError("strict keyspaces do not allow eviction, so 'maxmemory-policy' must be noeviction");
   }
   return Object.freeze([...rows.values()]);
 }
 
-function parseKeyspace(line: string, fallback: KeyspaceRow): KeyspaceRow {
-  const shown = readable(line).trim();
+function parseKeyspace(line: string, defaults: KeyspaceRow): KeyspaceRow {
+  const shown = decodeUtf8(line).trim();
   const source = `keyspace ${shown}`;
   const [prefix, ...words] = splitWords(line, source);
   if (prefix === undefined || prefix === '' || /^(n|r|w|sloppy|reconcile|durability|strict)=/.test(prefix)) {
-    throw new ConfigError(`bad value '${shown}' for option 'keyspace': it begins with the prefix of its keys; ${FORM}`);
+    throw new ConfigError(`bad value '${shown}' for option 'keyspace': the key prefix is missing; ${SYNTAX_HINT}`);
   }
   if (words.length === 0) {
-    throw new ConfigError(`bad value '${shown}' for option 'keyspace': it sets nothing; ${FORM}`);
+    throw new ConfigError(`bad value '${shown}' for option 'keyspace': it sets nothing; ${SYNTAX_HINT}`);
   }
   const given: Partial<Record<Setting, unknown>> = {};
   for (const word of words) {
     const [, name = word, value = ''] = /^([^=]*)=(.*)$/s.exec(word) ?? [];
     const setting = SETTINGS.find((known) => known === name);
     if (setting === undefined) {
-      throw new ConfigError(`unknown setting '${readable(name)}' in '${source}': expected ${SETTINGS.join('=, ')}=`);
+      throw new ConfigError(`unknown setting '${decodeUtf8(name)}' in '${source}': expected ${SETTINGS.join('=, ')}=`);
     }
     if (setting in given) throw new ConfigError(`setting '${name}' is given twice in '${source}'`);
     given[setting] = parseSetting(setting, value, source);
   }
-  // Each setting was parsed by the row of the option of the same name.
-  const row = { ...fallback, ...(given as Partial<KeyspaceRow>), prefix };
-  // A line that lowers n alone means all n: inherited quorums follow it down.
+  // Safe cast: each setting was parsed with the type of the option of the same name.
+  const row = { ...defaults, ...(given as Partial<KeyspaceRow>), prefix };
+  // Cap inherited quorums at n, so that a line can lower n without also setting r and w.
   if (given.r === undefined) Object.assign(row, { r: Math.min(row.r, row.n) });
   if (given.w === undefined) Object.assign(row, { w: Math.min(row.w, row.n) });
   checkRow(row, `'${source}'`);
@@ -62,7 +61,7 @@ function parseSetting(setting: Setting, value: string, source: string): unknown 
   if (type === undefined) throw new Error(`no option is named ${setting}`);
   const parsed = type.parse(value);
   if (parsed.ok) return parsed.value;
-  throw new ConfigError(`bad value '${readable(value)}' for '${setting}' in '${source}': expected ${type.bounds}`);
+  throw new ConfigError(`bad value '${decodeUtf8(value)}' for '${setting}' in '${source}': expected ${type.bounds}`);
 }
 
 function checkRow(row: KeyspaceRow, of: string): void {

@@ -6,13 +6,13 @@ import type { GivenOption } from './config-lines.js';
 import { ConfigError, fileIn, readArguments, readEnvironment } from './config-lines.js';
 import { IncludedLines } from './included-lines.js';
 import { nearestWord } from './nearest-word.js';
-import { usualName } from './option-aliases.js';
-import type { OptionType, Refused } from './option-types.js';
+import { canonicalName } from './option-aliases.js';
+import type { OptionType, ParseFailure } from './option-types.js';
 import type { OptionRow } from './options.js';
 import { propertyOf } from './options.js';
+import { equivalentOptions } from './redis-equivalents.js';
 import { REDIS_NAMES, type RedisOption, redisOption, withValue } from './redis-options.js';
-import { standIns } from './stand-ins.js';
-import { readable } from './text-lines.js';
+import { decodeUtf8 } from './text-lines.js';
 
 /** Where a configuration comes from. */
 export interface ConfigSources {
@@ -22,8 +22,8 @@ export interface ConfigSources {
   readonly files: ConfigFiles;
 }
 
-/** What the first word of the command line asks for in place of a server. */
-const WORDS = {
+/** First arguments that run a tool instead of the server. */
+const SUBCOMMANDS = {
   '--help': 'help',
   '-h': 'help',
   '--version': 'version',
@@ -37,35 +37,38 @@ const WORDS = {
   backup: 'backup',
 } as const;
 
-/** A word that is no option, and does not look like the name of a file. */
+/** Matches an argument that looks more like a subcommand than a file name. */
 const PLAIN_WORD = /^-?[a-z]+$/i;
 
-/** Undefined: a server is asked for. */
-export function asksFor([first = '']: readonly string[]): (typeof WORDS)[keyof typeof WORDS] | undefined {
-  return Object.hasOwn(WORDS, first) ? WORDS[first as keyof typeof WORDS] : undefined;
+/** Returns the requested subcommand, or undefined to run the server. */
+export function subcommandOf([first = '']: readonly string[]):
+  | (typeof SUBCOMMANDS)[keyof typeof SUBCOMMANDS]
+  | undefined {
+  return Object.hasOwn(SUBCOMMANDS, first) ? SUBCOMMANDS[first as keyof typeof SUBCOMMANDS] : undefined;
 }
 
 /**
- * Reads file, environment and command line, of which the later wins, into one frozen configuration. Throws ConfigError
- * whose message names the option, the value and what it may be.
+ * Merges the file, environment and command line, in increasing precedence, into a frozen configuration. Throws a
+ * ConfigError that names the option, the bad value and the allowed values.
  */
 export function loadConfig(sources: ConfigSources): Config {
   const { argv, environment, files } = sources;
   const file = fileIn(argv);
-  // First of all: a mistyped word explains whatever follows it.
+  // Read the file first, so that a mistyped subcommand is reported instead of errors in its arguments.
   const content = file === undefined ? '' : readConfigFile(files, file);
   const given = readArguments(file === undefined ? argv : argv.slice(1));
   const fromFile = file === undefined ? [] : new IncludedLines(files).of(content, file);
   const values: Record<string, unknown> = {};
   const foreign: Record<string, string> = {};
   for (const option of [...fromFile, ...readEnvironment(environment), ...given]) {
-    const ofRedis = redisOption(usualName(option.name));
-    if (ofRedis === undefined) take(option, values);
-    else note(option, ofRedis, foreign);
+    const redisOnly = redisOption(canonicalName(option.name));
+    if (redisOnly === undefined) applyOption(option, values);
+    else applyRedisOption(option, redisOnly, foreign);
   }
-  for (const option of standIns(foreign)) if (values[propertyOf(option.name)] === undefined) take(option, values);
+  for (const option of equivalentOptions(foreign))
+    if (values[propertyOf(option.name)] === undefined) applyOption(option, values);
   const config: Config = {
-    ...withOutsideFiles(completeConfig(values), files),
+    ...withAbsolutePaths(completeConfig(values), files),
     configFile: file === undefined ? '' : resolve(file),
     foreign,
   };
@@ -75,10 +78,10 @@ export function loadConfig(sources: ConfigSources): Config {
 }
 
 /**
- * What is looked for where the program was started is named in full from here on, so that `CONFIG REWRITE` writes it so: `dir`, as in
- * Redis, the file of the secret, and files that `dir` lacks.
+ * Resolves paths that depend on the working directory, so that `CONFIG REWRITE` writes them as absolute paths: `dir`
+ * (as in Redis), the secret file, and files found outside `dir`.
  */
-function withOutsideFiles(config: Config, files: ConfigFiles): Config {
+function withAbsolutePaths(config: Config, files: ConfigFiles): Config {
   const changed: Record<string, unknown> = {};
   const outsideDir: string[] = [];
   for (const { name, type } of ALL_OPTIONS) {
@@ -92,19 +95,23 @@ function withOutsideFiles(config: Config, files: ConfigFiles): Config {
   return { ...config, ...changed, clusterSecretFile, outsideDir, dir: resolve(config.dir) };
 }
 
-/** Keeps what was given of an option that only Redis has. */
-function note({ name, words, source }: GivenOption, option: RedisOption, foreign: Record<string, string>): void {
+/** Validates and records the value of a Redis-only option. */
+function applyRedisOption(
+  { name, words, source }: GivenOption,
+  option: RedisOption,
+  foreign: Record<string, string>,
+): void {
   const value = words.join(' ');
-  const noted = withValue(option, value, foreign[option.name]);
-  if (!noted.ok) throw badValue({ name, words, source }, option.type, noted, option.isSecret ? undefined : value);
-  foreign[option.name] = noted.value;
+  const parsed = withValue(option, value, foreign[option.name]);
+  if (!parsed.ok) throw badValue({ name, words, source }, option.type, parsed, option.isSecret ? undefined : value);
+  foreign[option.name] = parsed.value;
 }
 
-function take(option: GivenOption, values: Record<string, unknown>): void {
-  const row = optionRow(usualName(option.name));
+function applyOption(option: GivenOption, values: Record<string, unknown>): void {
+  const row = optionRow(canonicalName(option.name));
   if (row === undefined) throw new ConfigError(unknownOption(option));
   const text = rejoin(option, row);
-  if (row.type.concerns?.(text) === false) return;
+  if (row.type.applies?.(text) === false) return;
   const property = propertyOf(row.name);
   const before = values[property];
   const parsed = row.type.parse(text, before);
@@ -112,21 +119,21 @@ function take(option: GivenOption, values: Record<string, unknown>): void {
   values[property] = row.repeatable === true && before !== undefined ? `${before}\n${parsed.value}` : parsed.value;
 }
 
-/** `text`: the value, where it may be shown. */
+/** `text` is the rejected value, or undefined if it is secret. */
 function badValue(
   { name, source }: GivenOption,
   { bounds }: OptionType<unknown>,
-  { reason, saysBounds }: Refused,
+  { reason, repeatsBounds }: ParseFailure,
   text: string | undefined,
 ): ConfigError {
-  const shown = text === undefined ? '' : ` '${readable(text)}'`;
-  const more = saysBounds ? '' : `; ${reason}`;
+  const shown = text === undefined ? '' : ` '${decodeUtf8(text)}'`;
+  const more = repeatsBounds ? '' : `; ${reason}`;
   return new ConfigError(`bad value${shown} for option '${name}' (${source}): expected ${bounds}${more}`);
 }
 
-/** The words of one option as one text. Only lists and `keyspace` lines have several. */
+/** Joins an option's arguments into one string. Throws if a single-valued option has several. */
 function rejoin(option: GivenOption, row: OptionRow): string {
-  if (row.ofWords === true)
+  if (row.keepsQuoting === true)
     return option.words.length === 1 ? (option.words[0] ?? '') : option.words.map(quote).join(' ');
   if (row.repeatable === true && option.words.length > 0) return quoteFirst(option.words).replaceAll(';', '\n');
   if (option.words.length === 0) {
@@ -134,19 +141,19 @@ function rejoin(option: GivenOption, row: OptionRow): string {
   }
   const [only = '', unexpected] = option.words;
   if (unexpected !== undefined && row.type.hasWords !== true) {
-    const shown = row.secret === true ? '' : ` '${readable(unexpected)}'`;
+    const shown = row.secret === true ? '' : ` '${decodeUtf8(unexpected)}'`;
     throw new ConfigError(`option '${row.name}' (${option.source}) takes one value; unexpected argument${shown}`);
   }
   return row.type.hasWords === true ? option.words.join(' ') : only;
 }
 
-/** A prefix with spaces came in quotes: it is read as words once more. */
+/** Re-quotes a keyspace prefix that contains spaces or quotes, because the line is split again later. */
 function quoteFirst([first = '', ...rest]: readonly string[]): string {
   const spaced = rest.length > 0 && /[\s"']/.test(first);
   return [spaced ? quote(first) : first, ...rest].join(' ');
 }
 
-/** As `splitWords` reads it again. */
+/** Quotes a word so that it round-trips through `splitWords`. */
 function quote(word: string): string {
   const escaped = word.replace(/["\\]/g, '\\$&').replaceAll('\n', '\\n');
   return /^[^\s"'\\]+$/.test(word) ? word : `"${escaped}"`;
@@ -159,19 +166,19 @@ function unknownOption({ name, source }: GivenOption): string {
 }
 
 function secretOf({ clusterSecret, clusterSecretFile }: Config, files: ConfigFiles): string {
-  if (clusterSecretFile === '') return readable(clusterSecret);
-  return readable(readNamedFile(files, clusterSecretFile, 'cluster-secret-file')).trim();
+  if (clusterSecretFile === '') return decodeUtf8(clusterSecret);
+  return decodeUtf8(readNamedFile(files, clusterSecretFile, 'cluster-secret-file')).trim();
 }
 
-/** A file that can't be read may be a mistyped word. */
+/** Reads the config file. If that fails, the argument may be a mistyped subcommand, so the error suggests one. */
 function readConfigFile(files: ConfigFiles, file: string): string {
   try {
     return readNamedFile(files, file, 'configuration file');
   } catch (error) {
     if (!(error instanceof ConfigError) || !PLAIN_WORD.test(file)) throw error;
-    const nearest = nearestWord(file, [...Object.keys(WORDS), 'help', 'version']);
+    const nearest = nearestWord(file, [...Object.keys(SUBCOMMANDS), 'help', 'version']);
     const word = nearest === 'help' || nearest === 'version' ? `--${nearest}` : nearest;
-    const hint = word === undefined ? 'cartwheel --help tells what there is' : `did you mean 'cartwheel ${word}'?`;
-    throw new ConfigError(`'${file}' is no word that cartwheel knows, nor a file: ${hint} (${error.message})`);
+    const hint = word === undefined ? 'see cartwheel --help' : `did you mean 'cartwheel ${word}'?`;
+    throw new ConfigError(`'${file}' is neither a subcommand nor a readable file: ${hint} (${error.message})`);
   }
 }

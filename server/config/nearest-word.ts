@@ -1,6 +1,6 @@
 /**
- * The known word that `word` may have been meant to be, if one is similar enough: up to a third of the letters may
- * differ, and at least two.
+ * Returns the closest known word, for "did you mean" hints. Allows two edits or a third of the word's length, whichever
+ * is more.
  */
 export function nearestWord(word: string, known: Iterable<string>): string | undefined {
   let best: string | undefined;

@@ -1,4 +1,4 @@
-/** Options with several names: what is said of one is said of all. The first name of each is the one that all tables have. */
+/** Options with aliases. The first name in each entry is the canonical one, used by the option tables. */
 const NAMES = [
   'lua-time-limit busy-reply-threshold',
   'slowlog-log-slower-than commandlog-execution-slower-than',
@@ -29,17 +29,17 @@ const NAMES = [
   'bgsave-cpulist bgsave_cpulist',
 ].map((names) => names.split(' '));
 
-const USUAL: ReadonlyMap<string, string> = new Map(
-  NAMES.flatMap(([usual = '', ...others]) => others.map((other) => [other, usual] as const)),
+const CANONICAL: ReadonlyMap<string, string> = new Map(
+  NAMES.flatMap(([canonical = '', ...others]) => others.map((other) => [other, canonical] as const)),
 );
 const ALL: ReadonlyMap<string, readonly string[]> = new Map(NAMES.map((names) => [names[0] ?? '', names]));
 
-/** The name that the tables have for an option of this name, which is in lower case. */
-export function usualName(name: string): string {
-  return USUAL.get(name) ?? name;
+/** Resolves a lower-case option name or alias to its canonical name. */
+export function canonicalName(name: string): string {
+  return CANONICAL.get(name) ?? name;
 }
 
-/** All names of the option that the tables have by this one. */
-export function allNames(usual: string): readonly string[] {
-  return ALL.get(usual) ?? [usual];
+/** Returns a canonical name together with its aliases. */
+export function allNames(canonical: string): readonly string[] {
+  return ALL.get(canonical) ?? [canonical];
 }

@@ -1,30 +1,30 @@
 import type { OptionType } from './option-types.js';
 
-/** One option: how it is written, its default, and what it does. */
+/** An option definition: name, type, default and summary. */
 export interface OptionRow<N extends string = string, T = unknown> {
   readonly name: N;
   readonly type: OptionType<T>;
-  readonly fallback: T;
-  /** A description of the default, if it is not just a value. */
-  readonly fallbackSays?: string;
-  /** `CONFIG SET` may change it. */
+  readonly defaultValue: T;
+  /** Describes the default in the docs, where printing its value would not do. */
+  readonly defaultDoc?: string;
+  /** The option can be changed with `CONFIG SET`. */
   readonly mutable?: true;
-  /** Its value must never be shown. */
+  /** The value must never be displayed. */
   readonly secret?: true;
-  /** May be given several times. The values are collected, one on each line. */
+  /** The option may be repeated. Its values are joined with newlines. */
   readonly repeatable?: true;
-  /** Its value consists of words that are kept apart. Several values are kept one on each line. */
-  readonly ofWords?: true;
+  /** Arguments are re-quoted when joined, to preserve word boundaries. Repeated values are joined with newlines. */
+  readonly keepsQuoting?: true;
   readonly doc: string;
 }
 
-/** Makes a row. `more` is what only few rows have. */
+/** Defines an option. */
 export function row<const N extends string, T>(
   name: N,
   type: OptionType<T>,
-  fallback: NoInfer<T>,
+  defaultValue: NoInfer<T>,
   doc: string,
-  more: Omit<OptionRow<N, T>, 'name' | 'type' | 'fallback' | 'doc'> = {},
+  extras: Omit<OptionRow<N, T>, 'name' | 'type' | 'defaultValue' | 'doc'> = {},
 ): OptionRow<N, T> {
-  return { name, type, fallback, doc, ...more };
+  return { name, type, defaultValue, doc, ...extras };
 }

@@ -2,27 +2,27 @@ import { ALL_OPTIONS } from './config.js';
 import { printSize } from './option-types.js';
 import type { OptionRow } from './options.js';
 
-function fallbackOf(row: OptionRow): string {
-  if (row.fallbackSays !== undefined) return row.fallbackSays;
-  const printed = row.type.print(row.fallback);
-  if (typeof row.fallback === 'number' && row.fallback >= 1024 && row.type.bounds.endsWith('b')) {
-    return printSize(row.fallback);
+function formatDefault(row: OptionRow): string {
+  if (row.defaultDoc !== undefined) return row.defaultDoc;
+  const printed = row.type.print(row.defaultValue);
+  if (typeof row.defaultValue === 'number' && row.defaultValue >= 1024 && row.type.bounds.endsWith('b')) {
+    return printSize(row.defaultValue);
   }
   return printed === '' ? '""' : printed;
 }
 
-/** The headings of the tables, by the option that each table begins with. */
+/** Section headings, keyed by the first option of each section. */
 const HEADINGS: Readonly<Partial<Record<string, string>>> = {
   port: 'Addresses and ports',
   'tls-port': 'TLS',
-  dir: 'Data folder and log',
+  dir: 'Data directory and log',
   peers: 'The cluster',
   n: 'Replicas, quorums and keyspaces',
   databases: 'Data',
   maxclients: 'Connections of clients',
   'protocol-version-max': 'Between nodes',
   requirepass: 'Users',
-  'slowlog-log-slower-than': 'Watching a node',
+  'slowlog-log-slower-than': 'Monitoring',
 };
 
 /** All options as Markdown tables: name, default, bounds, whether `CONFIG SET` changes it, and what it does. */
@@ -30,13 +30,13 @@ export function optionTable(): string {
   const lines = ALL_OPTIONS.flatMap((row) => {
     const heading = HEADINGS[row.name];
     const change = row.mutable === true ? 'yes' : '';
-    const line = `| \`${row.name}\` | ${fallbackOf(row)} | ${row.type.bounds} | ${change} | ${row.doc} |`;
-    return heading === undefined ? [line] : [...tableUnder(heading), line];
+    const line = `| \`${row.name}\` | ${formatDefault(row)} | ${row.type.bounds} | ${change} | ${row.doc} |`;
+    return heading === undefined ? [line] : [...tableHeader(heading), line];
   });
   return [...lines, ''].join('\n');
 }
 
-function tableUnder(heading: string): readonly string[] {
+function tableHeader(heading: string): readonly string[] {
   return [
     '',
     `### ${heading}`,
@@ -46,24 +46,24 @@ function tableUnder(heading: string): readonly string[] {
   ];
 }
 
-/** What `--help` prints. */
+/** Returns the output of `--help`. */
 export function helpText(): string {
   const lines = ALL_OPTIONS.map(
-    (row) => `  --${row.name}\n      ${row.doc}\n      ${row.type.bounds}; default: ${fallbackOf(row)}`,
+    (row) => `  --${row.name}\n      ${row.doc}\n      ${row.type.bounds}; default: ${formatDefault(row)}`,
   );
   return [
-    'Usage: cartwheel [file] [--option value …]    runs a node',
-    '       cartwheel status [--port P] [--watch]   tells how the cluster of a running node is (status --help)',
-    '       cartwheel import FILE [--port P]        writes the keys of an RDB file of Redis into a running cluster',
-    '       cartwheel export FILE [--port P]        writes all keys of a running cluster into an RDB file',
-    '       cartwheel follow redis://H:P             copies a running Redis into a running cluster, and then what changes',
-    '       cartwheel follow --to redis://H:P        copies a running cluster to a running Redis, and then what changes',
-    '       cartwheel verify redis://H:P             compares a running Redis with a running cluster, and lists the differences',
-    '       cartwheel backup FILE, restore FILE     export everything that can be stored, and import it',
+    'Usage: cartwheel [file] [--option value …]     run a node',
+    '       cartwheel status [--port P] [--watch]   show cluster status (see status --help)',
+    '       cartwheel import FILE [--port P]        load a Redis RDB file into a running cluster',
+    '       cartwheel export FILE [--port P]        write all keys of a running cluster to an RDB file',
+    '       cartwheel follow redis://H:P            replicate continuously from Redis to a cluster',
+    '       cartwheel follow --to redis://H:P       replicate continuously from a cluster to Redis',
+    '       cartwheel verify redis://H:P            list the differences between Redis and a cluster',
+    '       cartwheel backup FILE, restore FILE     back up or restore all data',
     '',
-    'Every option can stand in the file (`option value`, as in redis.conf), in the environment',
-    '(CARTWHEEL_REQUEST_TIMEOUT_MS=500) and on the command line; the later wins. A redis.conf works unchanged: the log',
-    'names those of its options that have no effect here.',
+    'Options can be set in the file (`option value`, as in redis.conf), in the environment',
+    '(CARTWHEEL_REQUEST_TIMEOUT_MS=500) or on the command line, in increasing precedence. A redis.conf works unchanged;',
+    'options that have no effect in Cartwheel are logged.',
     '',
     ...lines,
     '',

@@ -1,44 +1,44 @@
-import { bytesOf, readable } from './text-lines.js';
+import { bytesOf, decodeUtf8 } from './text-lines.js';
 
-/** A text that was read as a value, or the reason why it could not be. */
-export type Parsed<T> = { readonly ok: true; readonly value: T } | Refused;
+/** A parsed value, or the reason parsing failed. */
+export type Parsed<T> = { readonly ok: true; readonly value: T } | ParseFailure;
 
-export interface Refused {
+export interface ParseFailure {
   readonly ok: false;
-  /** Redis's error, if it has one. */
+  /** The error text, identical to Redis's where Redis has one. */
   readonly reason: string;
   /** Whether the reason only repeats the type's `bounds`. */
-  readonly saysBounds: boolean;
+  readonly repeatsBounds: boolean;
 }
 
-/** How the values of an option are written. Texts have one character for each byte. */
+/** Parser and formatter for an option's values. Strings are latin1 (one character per byte). */
 export interface OptionType<T> {
-  /** The allowed values, for people: `0 to 65535`. */
+  /** Human-readable description of the allowed values, e.g. `0 to 65535`. */
   readonly bounds: string;
-  /** `before`: the present value, where a text may name only a part of it. */
+  /** `before` is the current value, for options that can be updated in part. */
   parse(text: string, before?: T): Parsed<T>;
   /** The value consists of several words. */
   readonly hasWords?: true;
   readonly namesFile?: true;
-  /** Whether a text is about something that exists here. If not, it changes nothing. */
-  concerns?(text: string): boolean;
-  /** The form that `CONFIG GET` shows and `parse` reads. */
+  /** Returns false if the value configures only features that Cartwheel lacks. Such a value is ignored. */
+  applies?(text: string): boolean;
+  /** Formats a value for `CONFIG GET`, in a form that `parse` accepts. */
   print(value: T): string;
 }
 
 const PATH_CHARS_MAX = 4096;
-const WHOLE_NUMBER = /^-?\d{1,15}$/;
+const INTEGER = /^-?\d{1,15}$/;
 
 function good<T>(value: T): Parsed<T> {
   return { ok: true, value };
 }
 
 function bad<T>(reason: string): Parsed<T> {
-  return { ok: false, reason, saysBounds: false };
+  return { ok: false, reason, repeatsBounds: false };
 }
 
 function outOfBounds<T>(reason: string): Parsed<T> {
-  return { ok: false, reason, saysBounds: true };
+  return { ok: false, reason, repeatsBounds: true };
 }
 
 function within(value: number, min: number, max: number): Parsed<number> {
@@ -46,19 +46,17 @@ function within(value: number, min: number, max: number): Parsed<number> {
   return good(value);
 }
 
-/** A whole number from `min` to `max`. */
 export function integer(min: number, max: number): OptionType<number> {
   return {
     bounds: min === max ? `${min}` : `${min} to ${max}`,
     parse(text) {
-      if (!WHOLE_NUMBER.test(text)) return bad("argument couldn't be parsed into an integer");
+      if (!INTEGER.test(text)) return bad("argument couldn't be parsed into an integer");
       return within(Number(text), min, max);
     },
     print: String,
   };
 }
 
-/** A power of two from `min` to `max`. */
 export function powerOfTwo(min: number, max: number): OptionType<number> {
   const plain = integer(min, max);
   return {
@@ -127,7 +125,6 @@ export function milliseconds(min: number, max: number): OptionType<number> {
   };
 }
 
-/** `yes` or `no`. */
 export const yesNo: OptionType<boolean> = {
   bounds: 'yes or no',
   parse(text) {
@@ -137,7 +134,7 @@ export const yesNo: OptionType<boolean> = {
   print: (value) => (value ? 'yes' : 'no'),
 };
 
-/** One of some words, in any case. */
+/** A case-insensitive enum. */
 export function oneOf<const W extends readonly string[]>(...words: W): OptionType<W[number]> {
   const printed = words.map((word) => (word === '' ? '""' : word));
   return {
@@ -152,46 +149,50 @@ export function oneOf<const W extends readonly string[]>(...words: W): OptionTyp
   };
 }
 
-/** Any text of at most `lengthMax` characters and, if `pattern` is given, of its form. */
+/** A UTF-8 string of at most `lengthMax` characters that matches `pattern`, if given. */
 export function text(
   lengthMax: number,
-  pattern?: { readonly form: RegExp; readonly says: string },
+  pattern?: { readonly form: RegExp; readonly description: string },
 ): OptionType<string> {
-  const bounds = pattern?.says ?? `up to ${lengthMax} characters`;
+  const bounds = pattern?.description ?? `up to ${lengthMax} characters`;
   return {
     bounds,
     parse(bytes) {
-      const value = readable(bytes);
+      const value = decodeUtf8(bytes);
       if (bytesOf(value) !== bytes) return bad('argument must be in UTF-8');
       if (value.length > lengthMax) return bad(`argument must have at most ${lengthMax} characters`);
-      if (pattern !== undefined && !pattern.form.test(value)) return outOfBounds(`argument must be ${pattern.says}`);
+      if (pattern !== undefined && !pattern.form.test(value))
+        return outOfBounds(`argument must be ${pattern.description}`);
       return good(value);
     },
     print: bytesOf,
   };
 }
 
-/** The name of a file or a folder; a relative one is looked for in `dir`. */
+/** A file or directory path. Relative paths are resolved against `dir`. */
 export const file: OptionType<string> = { ...text(PATH_CHARS_MAX), namesFile: true };
 
-/** Bytes as they were given, in whatever encoding: what clients must send alike. */
-export function bytes(lengthMax: number, says = `up to ${lengthMax} bytes`): OptionType<string> {
+/** Raw bytes in any encoding, for values such as passwords that must match what clients send. */
+export function bytes(lengthMax: number, description = `up to ${lengthMax} bytes`): OptionType<string> {
   return {
-    bounds: says,
+    bounds: description,
     parse: (value) => (value.length > lengthMax ? bad(`argument must have at most ${lengthMax} bytes`) : good(value)),
     print: String,
   };
 }
 
-/** Items between spaces or commas; `check` gives the reason against an item, `usual` its usual spelling. */
+/**
+ * A list separated by spaces or commas. `check` returns an error for an invalid item, and `normalize` returns an item's
+ * canonical form.
+ */
 export function listOf(
   what: string,
   countMax: number,
   check: (item: string) => string | undefined,
-  usual: (item: string) => string = String,
+  normalize: (item: string) => string = String,
 ): OptionType<readonly string[]> {
   return {
-    bounds: `up to ${countMax} ${what}, between spaces or commas`,
+    bounds: `up to ${countMax} ${what}, separated by spaces or commas`,
     hasWords: true,
     parse(value) {
       const items = value.split(/[\s,]+/).filter((item) => item !== '');
@@ -200,7 +201,7 @@ export function listOf(
         const reason = check(item);
         if (reason !== undefined) return bad(reason.includes(item) ? reason : `'${item}': ${reason}`);
       }
-      return good(Object.freeze(items.map(usual)));
+      return good(Object.freeze(items.map(normalize)));
     },
     print: (value) => value.join(' '),
   };

@@ -1,4 +1,4 @@
-import { parsePeer, parseSeed } from '../../cluster/membership/peer-text.js';
+import { parsePeer, parseSeed } from '../../cluster/membership/parse-peer.js';
 import { DB_COUNT } from '../../cluster/ring/address.js';
 import { EVICTION_POLICIES } from '../../cluster/storage/cache/eviction-policy.js';
 import { PEER_TIMEOUT_MS_MAX, SILENT_MAX_MS } from '../../cluster/wire/limits.js';
@@ -19,10 +19,10 @@ const SEEDS_MAX = 100;
 const WEIGHT_MAX = 1000;
 const MB = 1024 ** 2;
 const GB = 1024 ** 3;
-const OUTPUT_USUAL = { normal: 256 * MB, pubsub: { hardBytes: 32 * MB, softBytes: 8 * MB, softS: 60 } };
-const host = text(253, { form: /^[\w.:%-]*$/, says: 'a host name or an IP address' });
-const word = text(64, { form: /^[\w.-]*$/, says: 'up to 64 letters, digits and any of ._-' });
-const version = text(32, { form: /^\d+\.\d+\.\d+$/, says: 'three numbers with dots between them' });
+const DEFAULT_OUTPUT_LIMITS = { normal: 256 * MB, pubsub: { hardBytes: 32 * MB, softBytes: 8 * MB, softS: 60 } };
+const host = text(253, { form: /^[\w.:%-]*$/, description: 'a host name or an IP address' });
+const word = text(64, { form: /^[\w.-]*$/, description: 'up to 64 letters, digits and any of ._-' });
+const version = text(32, { form: /^\d+\.\d+\.\d+$/, description: 'a version as major.minor.patch' });
 const addresses = listOf('addresses', 16, (item) =>
   /^-?[\w.:%*-]+$/.test(item) ? undefined : 'expected a host name, an IP address, * or ::*',
 );
@@ -34,16 +34,16 @@ const seed = listOf('nodes as host:peerport', SEEDS_MAX, (item) => {
   const parsed = parseSeed(item);
   return typeof parsed === 'string' ? parsed : undefined;
 });
-const nodeId = text(40, { form: /^([0-9a-f]{40})?$/, says: 'the 40 hex digits of a node id' });
+const nodeId = text(40, { form: /^([0-9a-f]{40})?$/, description: 'the 40 hex digits of a node id' });
 const percentile = listOf(
   'numbers from 0 to 100',
   16,
   (item) => (/^\d+(\.\d+)?$/.test(item) && Number(item) <= 100 ? undefined : 'expected a number from 0 to 100'),
-  // `50.0` is `50` in `INFO` too, where dashboards look for `p50`. Redis keeps six decimals.
+  // Normalize `50.0` to `50`, because dashboards expect `p50` in `INFO`. Redis keeps six decimals.
   (item) => String(Number(Number(item).toFixed(6))),
 );
 
-/** Every option, in the order in which they are documented. The table in docs/options.md is made from these rows. */
+/** All options, in documentation order. The table in docs/options.md is generated from this list. */
 export const OPTION_ROWS = [
   row('port', integer(0, PORT_MAX), 6379, 'Port for Redis clients; 0 lets the system choose.'),
   row('bind', addresses, ['127.0.0.1'], 'Addresses to listen on for Redis clients; * and ::* mean all.'),
@@ -53,120 +53,110 @@ export const OPTION_ROWS = [
     -1,
     'Port for the other nodes. 0 lets the system choose; -1 means `port` + 10000.',
     {
-      fallbackSays: '`port` + 10000',
+      defaultDoc: '`port` + 10000',
     },
   ),
-  row('peer-bind', host, '', 'Address to listen on for the other nodes.', { fallbackSays: 'the first of `bind`' }),
-  row('announce-host', host, '', 'Host under which clients and the other nodes reach this node.', {
-    fallbackSays:
-      'the first of `bind`. A node alone with several addresses names none: cluster clients go on with the one that they use',
+  row('peer-bind', host, '', 'Address to listen on for the other nodes.', { defaultDoc: 'the first of `bind`' }),
+  row('announce-host', host, '', 'Host that clients and other nodes use to reach this node.', {
+    defaultDoc:
+      'the first of `bind`. A standalone node with several addresses announces none, so cluster clients keep the address they connected to',
   }),
   row(
     'announce-mode',
     oneOf('auto', 'cluster', 'standalone'),
     'auto',
-    'What this node calls itself in `INFO` and `HELLO`. Some clients refuse databases, and commands for keys of several slots, where they read `cluster`. `auto`: `standalone` as long as the node is the only one.',
+    'Mode reported by `INFO` and `HELLO`. Some clients refuse `SELECT` and cross-slot commands when it is `cluster`. `auto` reports `standalone` while there is only one node.',
     { mutable: true },
   ),
   row(
     'announce-version',
     version,
     REDIS_VERSION,
-    'Version of Redis that `INFO` and `HELLO` name. Some clients use features from some version on only, as the caches of redis-py and Jedis from `7.4.0` on.',
+    'Redis version reported by `INFO` and `HELLO`. Some clients enable features by version: client-side caching in redis-py and Jedis needs `7.4.0`.',
     { mutable: true },
   ),
   row(
     'console-port',
     integer(0, PORT_MAX),
     0,
-    'Port for [the console](console.md) and for `/metrics`, on the addresses of `bind`; 0: none.',
+    'Port for [the console](console.md) and `/metrics`, on the `bind` addresses. 0 disables both.',
   ),
   row(
     'console-hosts',
     listOf('host names', 16, (item) => (/^[\w.-]+$/.test(item) ? undefined : 'expected a host name')),
     [],
-    'Further names under which the console serves users without a password. IP addresses, `localhost`, `announce-host` and the name of the machine need no entry.',
-    { mutable: true, fallbackSays: 'none' },
+    "Extra host names at which the console accepts users without a password. IP addresses, `localhost`, `announce-host` and the machine's host name are always allowed.",
+    { mutable: true, defaultDoc: 'none' },
   ),
   ...TLS_OPTION_ROWS,
   row(
     'dir',
     text(4096),
     './data',
-    'Folder for the data of this node. No other node may use it. Relative names in `aclfile`, `logfile` and the `tls-` options are looked for here.',
+    'Data directory; each node needs its own. Relative paths in `aclfile`, `logfile` and the `tls-` options are resolved against it.',
   ),
-  row('logfile', file, '', 'File to log to.', { fallbackSays: 'standard output' }),
-  row(
-    'loglevel',
-    oneOf('debug', 'verbose', 'notice', 'warning', 'nothing'),
-    'notice',
-    'The least severe messages to log.',
-    {
-      mutable: true,
-    },
-  ),
+  row('logfile', file, '', 'File to log to.', { defaultDoc: 'standard output' }),
+  row('loglevel', oneOf('debug', 'verbose', 'notice', 'warning', 'nothing'), 'notice', 'Minimum severity to log.', {
+    mutable: true,
+  }),
   row(
     'peers',
     peer,
     [],
-    'The nodes that found the cluster: the same list on each of them. This node may be in it. Later it tells where nodes are that have moved.',
-    { fallbackSays: 'none' },
+    'Founding nodes of the cluster. Use the same list on each; it may include this node. After the first start, it supplies the new addresses of nodes that have moved.',
+    { defaultDoc: 'none' },
   ),
   row(
     'seeds',
     seed,
     [],
-    'Some nodes of a running cluster that this node joins, in place of `peers`. One that can be reached is enough.',
+    'Nodes to contact to join a running cluster, instead of `peers`. One reachable seed is enough.',
     {
-      fallbackSays: 'none',
+      defaultDoc: 'none',
     },
   ),
   row(
     'replace',
     nodeId,
     '',
-    'Id of a dead node. This node joins by `seeds` and takes over its place and its partitions.',
+    'ID of a dead node to replace. This node joins through `seeds` and takes over its partitions.',
     {
-      fallbackSays: 'none',
+      defaultDoc: 'none',
     },
   ),
-  row('cluster-name', word, 'cartwheel', 'Name of the cluster. Nodes with another name are turned away.'),
+  row('cluster-name', word, 'cartwheel', 'Cluster name. Nodes with a different name are rejected.'),
   row('cluster-secret', bytes(4096), '', 'Secret that all nodes of the cluster share; at least 16 characters.', {
     secret: true,
-    fallbackSays: 'none',
+    defaultDoc: 'none',
   }),
-  row('cluster-secret-file', text(4096), '', 'File that holds the cluster secret, in place of `cluster-secret`.', {
-    fallbackSays: 'none',
+  row('cluster-secret-file', text(4096), '', 'File containing the cluster secret, instead of `cluster-secret`.', {
+    defaultDoc: 'none',
   }),
   row(
     'partitions',
     powerOfTwo(1, 16384),
     256,
-    'Number of partitions of the ring. The same on all nodes, and it can never change.',
+    'Number of ring partitions. Must be the same on all nodes and can never be changed.',
   ),
-  row('zone', word, '', 'Where this node stands, such as a rack or a data centre. Replicas are spread over zones.', {
-    fallbackSays: 'none',
-  }),
   row(
-    'weight',
-    integer(1, WEIGHT_MAX),
-    1,
-    'Share of the partitions that this node takes, relative to the other nodes.',
+    'zone',
+    word,
+    '',
+    'Failure domain of this node, such as a rack or data centre. Replicas are spread across zones.',
+    {
+      defaultDoc: 'none',
+    },
   ),
+  row('weight', integer(1, WEIGHT_MAX), 1, "This node's share of the partitions, relative to other nodes."),
   row('n', integer(1, 16), 3, 'Replicas of each key (N).'),
   row('r', integer(1, 16), 2, 'Replicas that must answer a read (R).'),
   row('w', integer(1, 16), 2, 'Replicas that must acknowledge a write (W).'),
-  row(
-    'sloppy',
-    yesNo,
-    true,
-    'Whether other nodes stand in for replicas that can not be reached, for reads and for writes.',
-  ),
+  row('sloppy', yesNo, true, 'Use sloppy quorums: fallback nodes serve reads and writes for unreachable replicas.'),
   row(
     'reconcile',
     oneOf('newest', 'siblings'),
     'newest',
-    'What a `SET` without a token does: `newest` replaces the value, `siblings` adds another one.',
+    'Effect of a `SET` without a version token: `newest` replaces the value, `siblings` adds a sibling.',
   ),
   row(
     'durability',
@@ -178,159 +168,180 @@ export const OPTION_ROWS = [
     'strict',
     yesNo,
     false,
-    'Whether keys behave as on one server that loses nothing, and are refused without a majority of their N nodes. `r`, `w`, `sloppy` and `durability` then have no effect.',
+    "Make keys strongly consistent and durable. Requests fail without a majority of a key's N replicas. `r`, `w`, `sloppy` and `durability` are ignored.",
   ),
   row(
     'keyspace',
-    // Read word by word once the options that it falls back to are known.
+    // Parsed later, once the options that supply its defaults are known.
     bytes(65536, 'a prefix, then some of n=, r=, w=, sloppy=, reconcile=, durability=, strict='),
     '',
-    'Settings for all keys with a prefix: `keyspace cart: n=3 r=2 w=2 sloppy=yes reconcile=siblings durability=log`. What the line leaves out is as for all other keys.',
-    { repeatable: true, fallbackSays: 'none' },
+    'Settings for keys with a given prefix: `keyspace cart: n=3 r=2 w=2 sloppy=yes reconcile=siblings durability=log`. Omitted settings use the global options.',
+    { repeatable: true, defaultDoc: 'none' },
   ),
-  row('databases', integer(1, DB_COUNT), 16, 'Databases for `SELECT`.'),
+  row('databases', integer(1, DB_COUNT), 16, 'Number of databases for `SELECT`.'),
   row(
     'maxmemory',
     size(0, 1024 * GB),
     0,
-    "Memory for objects that are cached or not yet written. 0: a 32nd of the machine's memory, 100mb to 2gb. Less than 8mb counts as 8mb.",
+    "Memory for cached and unflushed objects. 0 means 1/32 of the machine's memory, between 100mb and 2gb. Other values below 8mb are raised to 8mb.",
     { mutable: true },
   ),
   row(
     'maxmemory-policy',
     oneOf(...EVICTION_POLICIES),
     'noeviction',
-    'What happens when a node holds more than `maxmemory`. `noeviction`: all keys stay, and the disk has those that do not fit into memory. The others bound memory and disk alike: keys are deleted, of all keys (`allkeys-…`) or of those with a time to live (`volatile-…`), first those not used for longest (`lru`), least often (`lfu`), any (`random`) or those that expire first (`ttl`). Without `maxmemory` no key goes. The same on all nodes.',
+    "What to do when a node's data exceeds `maxmemory`. `noeviction` keeps all keys and serves the excess from disk. Other policies delete keys from both memory and disk, choosing among all keys (`allkeys-…`) or keys with a TTL (`volatile-…`): least recently used (`lru`), least frequently used (`lfu`), at `random`, or soonest to expire (`ttl`). Nothing is evicted unless `maxmemory` is set. Must be the same on all nodes.",
     { mutable: true },
   ),
-  row('key-max-len', size(1, 64 * 1024), 64 * 1024, 'Longest key in bytes.', { mutable: true }),
-  row('value-max-len', size(1, 64 * MB), MB, 'Longest value in bytes; the same on all nodes.'),
+  row('key-max-len', size(1, 64 * 1024), 64 * 1024, 'Maximum key size in bytes.', { mutable: true }),
+  row('value-max-len', size(1, 64 * MB), MB, 'Maximum value size in bytes. Must be the same on all nodes.'),
   row(
     'maxclients',
     integer(1, 1_000_000),
     10_000,
-    'Most clients at a time. Fewer where the process may not open so many files (`ulimit -n`): the log says how many.',
+    'Maximum number of connected clients. Reduced, with a log message, if the open file limit (`ulimit -n`) is too low.',
     { mutable: true },
   ),
-  row('timeout', integer(0, 2_147_483_647), 0, 'Seconds until an idle client is closed; 0: never.', { mutable: true }),
+  row(
+    'timeout',
+    integer(0, 2_147_483_647),
+    0,
+    'Seconds before an idle client is disconnected. 0 disables the timeout.',
+    { mutable: true },
+  ),
   row(
     'tcp-keepalive',
     integer(0, 2_147_483_647),
     300,
-    'Seconds of silence after which the system asks whether a client is there; 0: never. One that does not answer is closed after as long again, on Node.js 20 and 22 after ten seconds.',
+    'Idle seconds before TCP keepalive probes start; 0 disables them. An unresponsive client is disconnected after the same time again (ten seconds on Node.js 20 and 22).',
     {
       mutable: true,
     },
   ),
-  row('tcp-backlog', integer(0, 2_147_483_647), 511, 'Connections that may wait to be accepted; 0: 511.'),
-  row('proto-max-bulk-len', size(MB, 512 * MB), 512 * MB, 'Longest single argument in bytes.', { mutable: true }),
-  row('client-query-buffer-limit', size(MB, 2 * GB), 64 * MB, 'Most bytes of a command that is not yet complete.', {
+  row(
+    'tcp-backlog',
+    integer(0, 2_147_483_647),
+    511,
+    'Maximum number of connections waiting to be accepted. 0 means 511.',
+  ),
+  row('proto-max-bulk-len', size(MB, 512 * MB), 512 * MB, 'Maximum size of one argument in bytes.', { mutable: true }),
+  row('client-query-buffer-limit', size(MB, 2 * GB), 64 * MB, 'Maximum bytes buffered for an incomplete command.', {
     mutable: true,
   }),
   row(
     'client-output-buffer-limit',
-    outputLimits(MB, 2 * GB, OUTPUT_USUAL),
-    OUTPUT_USUAL,
-    'Most bytes of replies that wait for a client that does not read. Beyond that it is disconnected. Of `normal 64mb 0 0` only the first number counts, and 0 there means the default. `pubsub 32mb 8mb 60` is for subscribers: so many bytes at once, or so many for a minute.',
-    { mutable: true, fallbackSays: '`normal 256mb 0 0 pubsub 32mb 8mb 60`' },
+    outputLimits(MB, 2 * GB, DEFAULT_OUTPUT_LIMITS),
+    DEFAULT_OUTPUT_LIMITS,
+    'Maximum bytes of pending replies before a slow client is disconnected. In `normal 64mb 0 0` only the hard limit applies, and 0 selects the default. `pubsub 32mb 8mb 60` disconnects a subscriber at 32mb, or after 60 seconds above 8mb.',
+    { mutable: true, defaultDoc: '`normal 256mb 0 0 pubsub 32mb 8mb 60`' },
   ),
   row(
     'scan-scope',
     oneOf('auto', 'node', 'cluster'),
     'auto',
-    'Whose keys `SCAN`, `KEYS` and `DBSIZE` tell of, and whose subscribers `PUBSUB`. `cluster`: those of the whole cluster; `node`: the keys of which this node is the master, and its own subscribers, as in Redis Cluster; `auto`: `node` for connections that have asked for `CLUSTER NODES`, `SLOTS` or `SHARDS`, and for the key browsers of Redis Insight and redis-commander; `cluster` for all others. `SCAN … SCOPE cluster` sees all keys in any case.',
+    "Scope of `SCAN`, `KEYS`, `DBSIZE` and `PUBSUB`. `cluster`: the whole cluster. `node`: this node's slots and subscribers, as in Redis Cluster. `auto`: `node` for connections that have run `CLUSTER NODES`, `SLOTS` or `SHARDS` and for the key browsers of Redis Insight and redis-commander, otherwise `cluster`. `SCAN … SCOPE cluster` always covers all keys.",
     { mutable: true },
   ),
   row(
     'protocol-version-max',
     integer(1, VERSION_MAX),
     VERSION_MAX,
-    'Highest version of the peer protocol to speak. Set to the version of the previous release, it keeps a downgrade possible while you upgrade; remove it afterwards. A value below 11 counts as 11. It has no effect once the upgrade has ended.',
+    "Highest peer protocol version to use. Set it to the previous release's version to allow a downgrade during an upgrade, then remove it. Values below 11 mean 11. Has no effect once the upgrade is complete.",
   ),
-  row('request-timeout-ms', milliseconds(10, 600_000), 1000, 'How long a get or a put waits for replicas.'),
+  row('request-timeout-ms', milliseconds(10, 600_000), 1000, 'How long a read or write waits for replicas.'),
   row(
     'peer-timeout-ms',
     milliseconds(SILENT_MAX_MS, PEER_TIMEOUT_MS_MAX),
     SILENT_MAX_MS,
-    'A node that is silent for so long counts as down, as by `cluster-node-timeout` of Redis. Raise it on all nodes, with `request-timeout-ms`, where machines stand still at times. Changes of its keys then wait longer for a machine that is gone.',
+    "How long a node may be silent before it is considered down, like `cluster-node-timeout` in Redis. If machines stall, raise it on all nodes together with `request-timeout-ms`. Updates to a failed node's keys then wait longer.",
   ),
   row(
     'clock-drift-max-ms',
     milliseconds(100, 86_400_000),
     60_000,
-    'What nodes may misjudge of the age of a deletion. Deletions are remembered for twice this longer than `tombstone-grace-ms`.',
+    'Allowed clock error in the age of a tombstone. Tombstones are kept for `tombstone-grace-ms` plus twice this value.',
   ),
-  row('clock-entries-max', integer(2, 15), 10, 'Longest version vector. Beyond that its oldest entry is dropped.'),
+  row(
+    'clock-entries-max',
+    integer(2, 15),
+    10,
+    'Maximum entries in a version vector. Beyond that, the oldest entry is dropped.',
+  ),
   row('object-flush-ms', milliseconds(1, 60_000), 1000, 'How long `buffer` durability may keep a write in memory.'),
   row(
     'hint-bytes-max',
     size(MB, 64 * GB),
     64 * MB,
-    'Memory for hints: about 240 bytes and the key for each. Beyond that hints are dropped.',
+    'Memory limit for hints, each about 240 bytes plus its key. Hints over the limit are dropped.',
     {
-      fallbackSays: '64mb',
+      defaultDoc: '64mb',
     },
   ),
-  row('hint-window-ms', milliseconds(1000, 86_400_000), 10_800_000, 'How long hints for a node that is down are kept.'),
+  row('hint-window-ms', milliseconds(1000, 86_400_000), 10_800_000, 'How long to keep hints for a node that is down.'),
   row(
     'exchange-period-ms',
     milliseconds(0, 86_400_000),
     10_000,
-    'How often a node compares its replicas with those of a random other node, and repairs what differs. 0: never.',
+    'Interval between anti-entropy exchanges, which compare and repair replicas with a random node. 0 disables them.',
   ),
   row(
     'transfer-settle-ms',
     milliseconds(1_000, 3_600_000),
     30_000,
-    'How long a node keeps its copy of a partition after the partition has moved to other nodes, so that all nodes hear of the move first.',
+    'How long a node keeps its copy of a partition that has moved away, so that all nodes learn of the move first.',
   ),
   row(
     'foreground-p99-target-ms',
     milliseconds(0, 600_000),
     0,
-    'Background work slows down while the p99 of gets and puts is above this. 0: one and a half times the p99 without background work, but 5 to 100 ms.',
+    'Background work is throttled while the p99 latency of reads and writes exceeds this. 0 means 1.5 times the p99 without background work, between 5 and 100 ms.',
   ),
-  row('background-rate-min', integer(1, 1_000_000), 500, 'Keys a second that background work may always handle.'),
+  row(
+    'background-rate-min',
+    integer(1, 1_000_000),
+    500,
+    'Minimum rate of background work under throttling, in keys per second.',
+  ),
   row(
     'background-rate-max',
     integer(1, 1_000_000),
     50_000,
-    'Keys a second that background work may handle on a node without clients.',
+    'Maximum rate of background work on an idle node, in keys per second.',
   ),
   row(
     'tombstone-grace-ms',
     milliseconds(1000, 31_622_400_000),
     86_400_000,
-    'How long deleted and expired keys are remembered. A node that was away for longer asks the others first whether it may serve. More than `hint-window-ms`, and the same on all nodes.',
+    'How long to keep tombstones of deleted and expired keys. A node that was down for longer checks with its peers before serving. Must exceed `hint-window-ms` and be the same on all nodes.',
   ),
-  row('requirepass', bytes(4096), '', 'Password of the user `default`. Without one nobody needs to log in.', {
+  row('requirepass', bytes(4096), '', 'Password of the `default` user. If unset, clients need not authenticate.', {
     mutable: true,
     secret: true,
-    fallbackSays: 'none',
+    defaultDoc: 'none',
   }),
   row(
     'user',
     bytes(1_000_000),
     '',
-    'A user, with the rules of `ACL SETUSER`: `user alice on >secret ~cart:* +@read`. One line for each user, in a file.',
-    { repeatable: true, ofWords: true, secret: true, fallbackSays: 'none' },
+    'Defines a user with `ACL SETUSER` rules: `user alice on >secret ~cart:* +@read`. Use one config file line per user.',
+    { repeatable: true, keepsQuoting: true, secret: true, defaultDoc: 'none' },
   ),
   row(
     'aclfile',
     file,
     '',
-    'File with the users, in place of `user` lines. `ACL LOAD` reads it for all nodes, `ACL SAVE` writes it.',
+    'ACL file to use instead of `user` lines. `ACL LOAD` applies it to all nodes; `ACL SAVE` writes it.',
     {
-      fallbackSays: 'none',
+      defaultDoc: 'none',
     },
   ),
   row(
     'cluster-users',
     yesNo,
     true,
-    'Whether this node has the users of the cluster. With `no`, commands change users on this node alone, and those of others have no effect here.',
+    'Share ACL users with the cluster. With `no`, ACL changes on this node stay local and changes on other nodes are ignored.',
   ),
-  row('acllog-max-len', integer(0, 100_000), 128, 'Entries of `ACL LOG`.', { mutable: true }),
+  row('acllog-max-len', integer(0, 100_000), 128, 'Maximum number of `ACL LOG` entries.', { mutable: true }),
   row(
     'acl-pubsub-default',
     oneOf('allchannels', 'resetchannels'),
@@ -338,65 +349,67 @@ export const OPTION_ROWS = [
     'Channels that a new user may use: all or none.',
     { mutable: true },
   ),
-  row(
-    'protected-mode',
-    yesNo,
-    true,
-    'Serve only clients on this machine as long as the user `default` has no password.',
-    { mutable: true },
-  ),
+  row('protected-mode', yesNo, true, 'Accept only local clients while the `default` user has no password.', {
+    mutable: true,
+  }),
   row(
     'login-delay-max-ms',
     milliseconds(0, 60_000),
     2000,
-    'Longest wait before a login from an address whose logins keep failing. 0: no wait.',
+    'Maximum login delay for an address with repeated failed logins. 0 disables the delay.',
     { mutable: true },
   ),
   row(
     'notify-keyspace-events',
     eventClasses,
     '',
-    'Messages about what happens to keys, as in Redis: `KEA` for all events, `Ex` for keys that expire. It is enough to set it at one node, as long as that can be reached.',
-    { mutable: true, fallbackSays: 'none' },
+    'Keyspace notifications to publish, as in Redis: `KEA` for all events, `Ex` for expirations. Setting it on one node is enough while that node is reachable.',
+    { mutable: true, defaultDoc: 'none' },
   ),
   row(
     'slowlog-log-slower-than',
     integer(-1, 999_999_999_999_999),
     10_000,
-    'Requests that took at least so many microseconds go into the slow log. 0: all, -1: none.',
+    'Slow log threshold in microseconds. 0 logs every command; -1 disables the log.',
     { mutable: true },
   ),
-  row('slowlog-max-len', integer(0, SLOW_ENTRIES_MAX), 128, 'Entries of the slow log.', { mutable: true }),
+  row('slowlog-max-len', integer(0, SLOW_ENTRIES_MAX), 128, 'Maximum number of slow log entries.', { mutable: true }),
   row(
     'latency-monitor-threshold',
     milliseconds(0, 3_600_000),
     0,
-    '`LATENCY LATEST` shows events that took at least so many milliseconds. 0: none.',
+    'Minimum duration in milliseconds of events recorded for `LATENCY LATEST`. 0 disables the monitor.',
     { mutable: true },
   ),
-  row('latency-tracking', yesNo, true, 'Whether latencies of commands are recorded.', { mutable: true }),
-  row('latency-tracking-info-percentiles', percentile, ['50', '99', '99.9'], 'Percentiles that `INFO` shows.', {
-    mutable: true,
-  }),
+  row('latency-tracking', yesNo, true, 'Record per-command latencies.', { mutable: true }),
+  row(
+    'latency-tracking-info-percentiles',
+    percentile,
+    ['50', '99', '99.9'],
+    'Latency percentiles reported by `INFO`.',
+    {
+      mutable: true,
+    },
+  ),
   row(
     'tracking-table-max-keys',
     integer(0, Number.MAX_SAFE_INTEGER),
     1_000_000,
-    'Keys that clients with `CLIENT TRACKING` may have cached. If there are more, the first ones count as changed. 0: any number.',
+    'Maximum number of keys tracked for `CLIENT TRACKING`. Beyond that, the oldest are invalidated. 0 means no limit.',
     { mutable: true },
   ),
   row(
     'lua-time-limit',
     milliseconds(0, 2 ** 31 - 1),
     5000,
-    'Longest time for a Lua script. It is then ended, and has written nothing. 0, and all above 7000, mean 7000.',
+    'Time limit for a Lua script, after which it is aborted and its writes are discarded. 0 and values above 7000 mean 7000.',
     { mutable: true },
   ),
   row(
     'enable-debug-command',
     oneOf('no', 'yes', 'local'),
     'no',
-    'Who may cause faults with `DEBUG`: nobody, everybody, or clients on this machine.',
+    'Allow fault injection with `DEBUG`. `local` allows it only for clients on this machine.',
   ),
 ] as const;
 
@@ -410,7 +423,7 @@ export type OptionValues = {
   readonly [R in Row as CamelCase<R['name']>]: R extends OptionRow<string, infer T> ? T : never;
 };
 
-/** `request-timeout-ms` as a property of `OptionValues`. */
+/** Converts an option name to its property name: `request-timeout-ms` becomes `requestTimeoutMs`. */
 export function propertyOf(name: string): string {
   return name.replace(/-([a-z])/g, (_, letter: string) => letter.toUpperCase());
 }

@@ -1,55 +1,54 @@
-/** What becomes of the options that only Redis and Valkey have. */
+/** Handling of options that exist only in Redis and Valkey. */
 import { allNames } from './option-aliases.js';
 import { bytes, type OptionType, type Parsed } from './option-types.js';
-import { type Effect, FAMILIES, IMMUTABLE, SECRET } from './redis-families.js';
+import { type Effect, IMMUTABLE, OPTION_GROUPS, SECRET } from './redis-option-groups.js';
 import { REDIS_VALUES } from './redis-values.js';
 
 /** An option that only Redis has. */
 export interface RedisOption {
   readonly name: string;
   readonly type: OptionType<unknown>;
-  /** Its value where nothing is given. */
-  readonly usual: string;
-  /** Values that say how it is here anyway. */
-  readonly same: readonly string[];
-  readonly why: string;
+  readonly defaultValue: string;
+  /** Values that already match Cartwheel's behaviour. */
+  readonly nativeValues: readonly string[];
+  readonly explanation: string;
   readonly effect: Effect | undefined;
   readonly isMutable: boolean;
   readonly isSecret: boolean;
 }
 
-/** What was given of them, by name: it has no effect. */
+/** Configured values of Redis-only options, by name. Most have no effect. */
 export type ForeignValues = Readonly<Record<string, string>>;
 
-/** Those that may stand several times, of which each adds to the others. */
+/** Options that may be repeated, with their values accumulating. */
 const REPEATED: ReadonlySet<string> = new Set(['save', 'loadmodule', 'rename-command']);
-/** `CONFIG GET` does not know them. */
-const UNTOLD: ReadonlySet<string> = new Set(['loadmodule', 'rename-command']);
-/** Options of modules: those that come with Redis, and `module.option`. */
-const OF_MODULE = /^(?:(?:search|ts|bf|cf)-[\w-]+|\w+\.[\w.-]+)$/;
+/** Options that `CONFIG GET` does not report. */
+const UNLISTED: ReadonlySet<string> = new Set(['loadmodule', 'rename-command']);
+/** Matches options of the modules bundled with Redis, and any `module.option`. */
+const MODULE_OPTION_NAME = /^(?:(?:search|ts|bf|cf)-[\w-]+|\w+\.[\w.-]+)$/;
 const MODULE_OPTION: Omit<RedisOption, 'name'> = {
   type: bytes(4096),
-  usual: '',
-  same: [],
-  why: 'there are no modules',
+  defaultValue: '',
+  nativeValues: [],
+  explanation: 'there are no modules',
   effect: undefined,
   isMutable: false,
   isSecret: false,
 };
 
-const REDIS_OPTIONS: readonly RedisOption[] = FAMILIES.flatMap(({ why, options, effect }) =>
+const REDIS_OPTIONS: readonly RedisOption[] = OPTION_GROUPS.flatMap(({ explanation, options, effect }) =>
   options.split(/\s+/).map((option) => {
     const [name = '', values] = option.split('=');
     const value = REDIS_VALUES.get(name);
-    if (value === undefined) throw new Error(`nothing is known of the values of ${name}`);
-    const same = values?.split('|') ?? [];
-    const [only, another] = same;
+    if (value === undefined) throw new Error(`no value type is defined for ${name}`);
+    const nativeValues = values?.split('|') ?? [];
+    const [only, another] = nativeValues;
     return {
       name,
       type: value.type,
-      usual: only === undefined || another !== undefined ? value.usual : only,
-      same,
-      why,
+      defaultValue: only === undefined || another !== undefined ? value.defaultValue : only,
+      nativeValues,
+      explanation,
       effect,
       isMutable: !IMMUTABLE.has(name),
       isSecret: SECRET.has(name),
@@ -58,63 +57,63 @@ const REDIS_OPTIONS: readonly RedisOption[] = FAMILIES.flatMap(({ why, options, 
 );
 const OPTION_OF_NAME: ReadonlyMap<string, RedisOption> = new Map(REDIS_OPTIONS.map((option) => [option.name, option]));
 
-/** All names, for those who look for a similar one. */
+/** All Redis-only option names, for "did you mean" hints. */
 export const REDIS_NAMES: readonly string[] = REDIS_OPTIONS.flatMap(({ name }) => allNames(name));
 
-/** That of a usual name in lower case. */
+/** Looks up a Redis-only option by its lower-case canonical name. */
 export function redisOption(name: string): RedisOption | undefined {
-  return OPTION_OF_NAME.get(name) ?? (OF_MODULE.test(name) ? { name, ...MODULE_OPTION } : undefined);
+  return OPTION_OF_NAME.get(name) ?? (MODULE_OPTION_NAME.test(name) ? { name, ...MODULE_OPTION } : undefined);
 }
 
-/** Whether the value says no more than how it is here. */
-export function isAsHere({ same }: RedisOption, value: string): boolean {
-  return same.includes(value.toLowerCase());
+/** Whether the value already matches Cartwheel's behaviour. */
+export function isNativeValue({ nativeValues }: RedisOption, value: string): boolean {
+  return nativeValues.includes(value.toLowerCase());
 }
 
-/** What is said once `value` was given too, as `CONFIG GET` shows it. */
+/** Applies `value` to the previous value and returns the result in `CONFIG GET` format. */
 export function withValue(option: RedisOption, value: string, before = ''): Parsed<string> {
   const parsed = option.type.parse(value);
-  // Each version has its own bounds.
+  // Accept out-of-range values, because the ranges differ between Redis versions.
   if (!parsed.ok) return parsed.reason.startsWith('argument must be between') ? { ok: true, value } : parsed;
-  // As in Redis, each line adds its times, and an empty one takes them all away.
-  const isMore = REPEATED.has(option.name) && value !== '' && before !== '';
-  return { ok: true, value: isMore ? `${before} ${value}` : option.type.print(parsed.value) };
+  // As in Redis, repeated lines such as `save` accumulate, and an empty value clears them.
+  const appends = REPEATED.has(option.name) && value !== '' && before !== '';
+  return { ok: true, value: appends ? `${before} ${value}` : option.type.print(parsed.value) };
 }
 
-/** Those of which `CONFIG GET` tells. */
-export const TOLD: readonly RedisOption[] = REDIS_OPTIONS.filter(({ name }) => !UNTOLD.has(name));
+/** Redis-only options that `CONFIG GET` reports. */
+export const LISTED_OPTIONS: readonly RedisOption[] = REDIS_OPTIONS.filter(({ name }) => !UNLISTED.has(name));
 
-/** The number that was given for an option of Redis, else its usual one. */
-export function numberGiven(given: ForeignValues, name: string): number {
+/** Returns the configured number for a Redis-only option, or its default. */
+export function numericOption(given: ForeignValues, name: string): number {
   const number = Number.parseInt(given[name] ?? '', 10);
-  return Number.isNaN(number) ? Number(OPTION_OF_NAME.get(name)?.usual) : number;
+  return Number.isNaN(number) ? Number(OPTION_OF_NAME.get(name)?.defaultValue) : number;
 }
 
-/** Why what was given has no effect; undefined: it asks for nothing that there is not. */
-export function withoutEffect(given: ForeignValues): string | undefined {
-  const inVain = Object.entries(given).flatMap(([name, value]) => {
+/** Returns a log message listing the configured options that have no effect, or undefined if there are none. */
+export function ignoredOptionsMessage(given: ForeignValues): string | undefined {
+  const ignored = Object.entries(given).flatMap(([name, value]) => {
     const option = redisOption(name);
-    return option === undefined || option.effect !== undefined || isAsHere(option, value) ? [] : [option];
+    return option === undefined || option.effect !== undefined || isNativeValue(option, value) ? [] : [option];
   });
-  if (inVain.length === 0) return undefined;
-  const parts = [...new Set(inVain.map(({ why }) => why))].map((why) => {
-    const names = inVain.filter((option) => option.why === why).map(({ name }) => name);
-    return `${names.join(', ')} (${why.replaceAll('`', '')})`;
+  if (ignored.length === 0) return undefined;
+  const parts = [...new Set(ignored.map(({ explanation }) => explanation))].map((explanation) => {
+    const names = ignored.filter((option) => option.explanation === explanation).map(({ name }) => name);
+    return `${names.join(', ')} (${explanation.replaceAll('`', '')})`;
   });
   return `options of Redis that have no effect here: ${parts.join('; ')}`;
 }
 
-/** All of them as a Markdown table. */
+/** Renders the Redis-only options as a Markdown table. */
 export function redisOptionTable(): string {
-  const lines = FAMILIES.map(({ why, effect }) => {
-    const own = REDIS_OPTIONS.filter((option) => option.why === why);
-    const names = own.flatMap(({ name, same }) => {
-      const values = same.length === 0 ? '' : ` (${same.map(shown).join(', ')})`;
+  const lines = OPTION_GROUPS.map(({ explanation, effect }) => {
+    const own = REDIS_OPTIONS.filter((option) => option.explanation === explanation);
+    const names = own.flatMap(({ name, nativeValues }) => {
+      const values = nativeValues.length === 0 ? '' : ` (${nativeValues.map(shown).join(', ')})`;
       return allNames(name).map((each) => `\`${each}\`${values}`);
     });
-    return `| ${names.join(', ')} | ${effect ?? 'no effect'} | ${why} |`;
+    return `| ${names.join(', ')} | ${effect ?? 'no effect'} | ${explanation} |`;
   });
-  return ['| options of Redis | another value is | because |', '|---|---|---|', ...lines, ''].join('\n');
+  return ['| Redis options | effect of other values | explanation |', '|---|---|---|', ...lines, ''].join('\n');
 }
 
 function shown(value: string): string {

@@ -1,15 +1,15 @@
-/** What the options that only Redis and Valkey have may be, and what they are where nothing is given, as the newest versions say it. */
+/** Types and defaults of the Redis-only and Valkey-only options, as of their latest versions. */
 import { bytes, integer, type OptionType, oneOf, size, yesNo } from './option-types.js';
 
 const INT = 2 ** 31 - 1;
 const LONG = Number.MAX_SAFE_INTEGER;
 const PORT = 65_535;
-const some = bytes(4096);
-const times = formed(/^(?:[1-9]\d* \d+(?: [1-9]\d* \d+)*)?$/, 'Invalid save parameters');
-const threeNumbers = formed(/^-?\d+ -?\d+ -?\d+$/, 'wrong number of arguments');
-const memoryOrPercent = formed(/^(?:\d+(?:b|[kmg]b?)?|\d+%)$/i, 'argument must be a memory or percent value');
+const anyString = bytes(4096);
+const savePoints = matching(/^(?:[1-9]\d* \d+(?: [1-9]\d* \d+)*)?$/, 'Invalid save parameters');
+const threeNumbers = matching(/^-?\d+ -?\d+ -?\d+$/, 'wrong number of arguments');
+const memoryOrPercent = matching(/^(?:\d+(?:b|[kmg]b?)?|\d+%)$/i, 'argument must be a memory or percent value');
 
-/** For each type its options, each with its value. What has spaces in it stands alone. */
+/** Options grouped by type, as `name=default`. A default that contains spaces needs its own `[name, value]` entry. */
 const VALUES: readonly (readonly [OptionType<unknown>, string | readonly [name: string, value: string]])[] = [
   [
     yesNo,
@@ -58,7 +58,7 @@ const VALUES: readonly (readonly [OptionType<unknown>, string | readonly [name: 
   [integer(0, 256), 'array-sparse-kmax=10 array-sparse-kmin=5'],
   [integer(0, 1000), 'active-defrag-threshold-lower=10 active-defrag-threshold-upper=100'],
   [integer(1, 1000), 'max-new-connections-per-cycle=10 max-new-tls-connections-per-cycle=1'],
-  [formed(/^[0-7]{1,4}$/, 'argument must be an octal number'), 'unixsocketperm=0'],
+  [matching(/^[0-7]{1,4}$/, 'argument must be an octal number'), 'unixsocketperm=0'],
   [integer(0, 128), 'prefetch-batch-max-size=16'],
   [integer(1, 256), 'io-threads=1'],
   [
@@ -80,7 +80,7 @@ const VALUES: readonly (readonly [OptionType<unknown>, string | readonly [name: 
      rdma-rx-size=1048576 repl-backlog-size=1048576 replica-full-sync-buffer-limit=0 stream-node-max-bytes=4096 zset-max-listpack-value=64`,
   ],
   [
-    some,
+    anyString,
     `aof-rewrite-cpulist= appenddirname=appendonlydir appendfilename=appendonly.aof availability-zone= bgsave-cpulist=
      bind-source-addr= bio-cpulist= cluster-announce-client-ipv4= cluster-announce-client-ipv6= cluster-announce-hostname=
      cluster-announce-human-nodename= cluster-announce-ip= cluster-config-file=nodes.conf
@@ -89,10 +89,10 @@ const VALUES: readonly (readonly [OptionType<unknown>, string | readonly [name: 
      replica-announce-ip= replicaof= debug-context= server-cpulist= syslog-facility=local0 syslog-ident=redis tls-auth-clients-user=off
      tls-client-cert-file= tls-client-key-file= tls-client-key-file-pass= tls-dh-params-file= slot-migration-max-failover-repl-bytes=0 unixsocket= unixsocketgroup=`,
   ],
-  [times, ['save', '3600 1 300 100 60 10000']],
-  [formed(/^\S+ \S*(?: \S+ \S*)*$/, 'wrong number of arguments'), 'rename-command='],
+  [savePoints, ['save', '3600 1 300 100 60 10000']],
+  [matching(/^\S+ \S*(?: \S+ \S*)*$/, 'wrong number of arguments'), 'rename-command='],
   [threeNumbers, ['oom-score-adj-values', '0 200 800']],
-  [some, ['proc-title-template', '{title} {listen-addr} {server-mode}']],
+  [anyString, ['proc-title-template', '{title} {listen-addr} {server-mode}']],
   [memoryOrPercent, 'maxmemory-clients=0'],
   [oneOf('everysec', 'always', 'no'), 'appendfsync=everysec'],
   [oneOf('sync', 'best-effort'), 'cluster-config-save-behavior=sync'],
@@ -109,25 +109,25 @@ const VALUES: readonly (readonly [OptionType<unknown>, string | readonly [name: 
   [oneOf('no', 'auto', 'systemd', 'upstart'), 'supervised=no'],
 ];
 
-/** How the value of an option is written, and its usual one. */
+/** An option's type and default. */
 export interface RedisValue {
   readonly type: OptionType<unknown>;
-  readonly usual: string;
+  readonly defaultValue: string;
 }
 
-/** By the name of the option. */
+/** Keyed by option name. */
 export const REDIS_VALUES: ReadonlyMap<string, RedisValue> = new Map(
   VALUES.flatMap(([type, options]) => {
     const pairs = typeof options === 'string' ? options.split(/\s+/).map((option) => option.split('=')) : [options];
-    return pairs.map(([name = '', usual = '']) => [name, { type, usual }] as const);
+    return pairs.map(([name = '', defaultValue = '']) => [name, { type, defaultValue }] as const);
   }),
 );
 
-/** A text of this form; `reason` is Redis's error for any other. */
-function formed(form: RegExp, reason: string): OptionType<string> {
+/** A string that must match `form`. `reason` is Redis's error text for a mismatch. */
+function matching(form: RegExp, reason: string): OptionType<string> {
   return {
     bounds: 'as in redis.conf',
-    parse: (value) => (form.test(value) ? { ok: true, value } : { ok: false, reason, saysBounds: false }),
+    parse: (value) => (form.test(value) ? { ok: true, value } : { ok: false, reason, repeatsBounds: false }),
     print: String,
   };
 }

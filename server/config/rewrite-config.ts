@@ -1,9 +1,9 @@
-/** `CONFIG REWRITE`: writes the present options into the text of a configuration file. */
+/** `CONFIG REWRITE`: merges the current options into the text of the config file. */
 import { isUtf8 } from 'node:buffer';
 import { quoted } from '../protocol/quoted.js';
 import { ALL_OPTIONS, type Config, optionRow, shownValue } from './config.js';
 import { isComment, splitWords } from './config-lines.js';
-import { usualName } from './option-aliases.js';
+import { canonicalName } from './option-aliases.js';
 import type { OptionRow } from './options.js';
 import { propertyOf } from './options.js';
 import { redisOption, withValue } from './redis-options.js';
@@ -14,58 +14,62 @@ const USER = 'user';
 const FIRST_PRINTABLE = 32;
 const DELETE = 127;
 const PLAIN = /^[\w./:@%+,~*#=&()-]+$/;
-/**
- * Options that follow from others if they are not given, or that must not be written to a file. Their lines stay as
- * they are.
- */
+/** Options that are never rewritten, because they have derived defaults or must not be written to disk. */
 const UNTOUCHED: ReadonlySet<string> = new Set(['peer-port', 'peer-bind', 'announce-host', 'cluster-secret']);
 
 /**
- * The file with each option at its value: a line that says so already stays as it is, one that doesn't is replaced, and
- * further lines of the same option become empty. What is not at its default and has no line is added at the end.
- * Comments, empty lines and the order stay. `content` and the result have one char a byte. `users` are the rules of each user after `user`, undefined where another
- * file has them.
+ * Returns the file's content updated to the current configuration. Outdated lines are replaced, duplicates are blanked,
+ * and missing non-default options are appended. Comments, blank lines and order are preserved. Input and output are
+ * latin1. `users` holds each user's ACL rules, or is undefined if an ACL file is used.
  */
 export function rewrittenConfig(content: string, config: Config, users: readonly string[] | undefined): string {
-  const { mark, lines: read, lineEnd } = textLines(content);
+  const { bom, lines: read, lineEnd } = textLines(content);
   const lines = [...read];
   if (lines.at(-1) === '') lines.pop();
   const added: string[] = [];
   for (const row of ALL_OPTIONS) {
     if (UNTOUCHED.has(row.name)) continue;
     if (row.name === USER)
-      place(lines, added, USER, users?.map((rules) => `${USER} ${rules.split(' ').map(written).join(' ')}`) ?? []);
+      replaceLines(
+        lines,
+        added,
+        USER,
+        users?.map((rules) => `${USER} ${rules.split(' ').map(quoteValue).join(' ')}`) ?? [],
+      );
     else if (row.repeatable === true) keepOrAdd(lines, added, row, config);
-    else placeOption(lines, added, row, config);
+    else rewriteOption(lines, added, row, config);
   }
   for (const [name, value] of Object.entries(config.foreign)) {
-    const said = linesOf(lines, name).flatMap((at) => wordsOf(lines[at] ?? '').slice(1));
-    if (!saysSo(name, said.join(' '), value))
-      place(lines, added, name, [`${name} ${value.split(' ').map(written).join(' ')}`]);
+    const inFile = linesOf(lines, name).flatMap((at) => wordsOf(lines[at] ?? '').slice(1));
+    if (!parsesTo(name, inFile.join(' '), value))
+      replaceLines(lines, added, name, [`${name} ${value.split(' ').map(quoteValue).join(' ')}`]);
   }
   if (added.length > 0 && !lines.includes(SIGNATURE)) lines.push(...(lines.length === 0 ? [] : ['']), SIGNATURE);
-  return mark + [...lines, ...added].map((line) => line + lineEnd).join('');
+  return bom + [...lines, ...added].map((line) => line + lineEnd).join('');
 }
 
-function placeOption(lines: string[], added: string[], row: OptionRow, config: Config): void {
+function rewriteOption(lines: string[], added: string[], row: OptionRow, config: Config): void {
   const value = textOf(row, config);
   const own = linesOf(lines, row.name);
-  const isSaid = own.length > 0 && sayOf(lines[own.at(-1) ?? 0] ?? '', row) === value;
-  if (isSaid && own.length === 1) return;
-  const isDefault = value === row.type.print(row.fallback);
-  const line = `${row.name} ${row.type.hasWords === true ? value : written(value)}`;
-  place(lines, added, row.name, own.length === 0 && isDefault ? [] : [line]);
+  const isCurrent = own.length > 0 && valueOfLine(lines[own.at(-1) ?? 0] ?? '', row) === value;
+  if (isCurrent && own.length === 1) return;
+  const isDefault = value === row.type.print(row.defaultValue);
+  const line = `${row.name} ${row.type.hasWords === true ? value : quoteValue(value)}`;
+  replaceLines(lines, added, row.name, own.length === 0 && isDefault ? [] : [line]);
 }
 
-/** Options with several lines can't change while a node runs. If one has no line here, it was given elsewhere. */
+/**
+ * Repeatable options can't change at runtime, so existing lines are kept. Values that were set outside this file are
+ * appended.
+ */
 function keepOrAdd(lines: string[], added: string[], row: OptionRow, config: Config): void {
   if (linesOf(lines, row.name).length > 0) return;
   const values = textOf(row, config).split('\n');
   added.push(...values.filter((value) => value.trim() !== '').map((value) => `${row.name} ${value}`));
 }
 
-/** Replaces the option's lines by `wanted`, empties the remaining ones, and adds what found no place. */
-function place(lines: string[], added: string[], name: string, wanted: readonly string[]): void {
+/** Overwrites the option's lines with `wanted`. Blanks leftover lines, and pushes surplus new lines to `added`. */
+function replaceLines(lines: string[], added: string[], name: string, wanted: readonly string[]): void {
   const own = linesOf(lines, name);
   own.forEach((at, index) => {
     lines[at] = wanted[index] ?? '';
@@ -73,8 +77,8 @@ function place(lines: string[], added: string[], name: string, wanted: readonly 
   added.push(...wanted.slice(own.length));
 }
 
-/** A value as one word of a file: text in UTF-8 stays readable. */
-function written(value: string): string {
+/** Quotes a value for the config file if needed, leaving printable UTF-8 unescaped. */
+function quoteValue(value: string): string {
   if (PLAIN.test(value)) return value;
   const bytes = Buffer.from(value, 'latin1');
   const isReadable = isUtf8(bytes) && !hasControls(bytes);
@@ -85,12 +89,14 @@ function hasControls(bytes: Buffer): boolean {
   return bytes.some((byte) => byte < FIRST_PRINTABLE || byte === DELETE);
 }
 
-/** Where the option has lines; what one says that has no meaning here stays as it is. */
+/** Returns the indexes of the option's lines. Skips lines whose value Cartwheel ignores, so that they are preserved. */
 function linesOf(lines: readonly string[], name: string): number[] {
   const type = optionRow(name)?.type;
   return lines.flatMap((line, at) => {
     const [first, ...words] = wordsOf(line);
-    return first !== undefined && usualName(first.toLowerCase()) === name && type?.concerns?.(words.join(' ')) !== false
+    return first !== undefined &&
+      canonicalName(first.toLowerCase()) === name &&
+      type?.applies?.(words.join(' ')) !== false
       ? [at]
       : [];
   });
@@ -101,25 +107,25 @@ function wordsOf(line: string): readonly string[] {
   try {
     return splitWords(line, 'a line');
   } catch {
-    // Somebody may have changed the file since it was read. Lines that can't be options stay.
+    // The file may have been edited since startup. Leave unparsable lines alone.
     return [];
   }
 }
 
-/** Whether `said` of an option of Redis means `value`. */
-function saysSo(name: string, said: string, value: string): boolean {
+/** Whether the text of a Redis-only option normalizes to `value`. */
+function parsesTo(name: string, inFile: string, value: string): boolean {
   const option = redisOption(name);
-  const noted = option && withValue(option, said);
-  return noted?.ok === true && noted.value === value;
+  const parsed = option && withValue(option, inFile);
+  return parsed?.ok === true && parsed.value === value;
 }
 
-/** What a line sets the option to, in the form of `textOf`. */
-function sayOf(line: string, row: OptionRow): string | undefined {
+/** Returns the value that a line sets, in the same format as `textOf`. */
+function valueOfLine(line: string, row: OptionRow): string | undefined {
   const parsed = row.type.parse(wordsOf(line).slice(1).join(' '));
   return parsed.ok ? row.type.print(parsed.value) : undefined;
 }
 
-/** The value itself, even if `shownValue` would hide it. */
+/** Formats an option's value without masking secrets. */
 function textOf(row: OptionRow, config: Config): string {
   if (row.secret !== true) return shownValue(config, row);
   const value: unknown = Reflect.get(config, propertyOf(row.name));

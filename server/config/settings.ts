@@ -1,24 +1,24 @@
 import type { Config } from './config.js';
 import { ALL_OPTIONS, HIDDEN, optionRow, shownValue } from './config.js';
-import { allNames, usualName } from './option-aliases.js';
+import { allNames, canonicalName } from './option-aliases.js';
 import { propertyOf } from './options.js';
-import { isAsHere, type RedisOption, redisOption, TOLD } from './redis-options.js';
+import { isNativeValue, LISTED_OPTIONS, type RedisOption, redisOption } from './redis-options.js';
 
-/** Why `CONFIG SET` has changed nothing. */
-export interface SettingRefusal {
-  /** The argument in question. */
+/** Why a `CONFIG SET` was rejected. */
+export interface SettingError {
+  /** The offending option name. */
   readonly name: string;
-  /** Absent: there is no such option. */
+  /** Undefined if the option does not exist. */
   readonly reason?: string;
 }
 
 /**
- * Returns a reason against changing the options `names` (in lower case) to the values in `next`. Undefined: there is
- * none.
+ * Validates a change of the options `names` (lower case) to their values in `next`. Returns an error message, or
+ * undefined to allow it.
  */
 export type SettingGuard = (next: Config, names: readonly string[]) => string | undefined;
 
-/** The configuration of a running server. Some options can change. */
+/** The configuration of a running server, as changed by `CONFIG SET`. */
 export class Settings {
   #config: Config;
   readonly #guards: SettingGuard[] = [];
@@ -28,7 +28,7 @@ export class Settings {
     this.#config = config;
   }
 
-  /** The present options. A change replaces the whole frozen object. */
+  /** The current options. Each change replaces this frozen object. */
   get config(): Config {
     return this.#config;
   }
@@ -38,52 +38,52 @@ export class Settings {
     this.#listeners.push(listener);
   }
 
-  /** Calls `guard` before each change. If it returns a reason against the change, it must have changed nothing. */
-  guardedBy(guard: SettingGuard): void {
+  /** Registers a check that runs before each change. A guard that rejects a change must have no side effects. */
+  addGuard(guard: SettingGuard): void {
     this.#guards.push(guard);
   }
 
-  /** Names and shown values of the options whose names `matches`. */
+  /** Returns the name and display value of each matching option, for `CONFIG GET`. */
   shown(matches: (name: string) => boolean): (readonly [name: string, value: string])[] {
-    const named = (usual: string, tell: () => string): [string, string][] => {
-      const names = allNames(usual).filter(matches);
-      return names.length === 0 ? [] : names.map((name) => [name, tell()]);
+    const named = (canonical: string, getValue: () => string): [string, string][] => {
+      const names = allNames(canonical).filter(matches);
+      return names.length === 0 ? [] : names.map((name) => [name, getValue()]);
     };
     const { foreign } = this.#config;
     return [
       ...ALL_OPTIONS.flatMap((row) => named(row.name, () => shownValue(this.#config, row))),
-      ...TOLD.flatMap(({ name, usual, isSecret }) =>
-        named(name, () => (isSecret && foreign[name] ? HIDDEN : (foreign[name] ?? usual))),
+      ...LISTED_OPTIONS.flatMap(({ name, defaultValue, isSecret }) =>
+        named(name, () => (isSecret && foreign[name] ? HIDDEN : (foreign[name] ?? defaultValue))),
       ),
     ];
   }
 
-  /** Changes all given options, or none and returns the reason. */
-  change(pairs: readonly (readonly [name: string, value: string])[]): SettingRefusal | undefined {
+  /** Applies all changes atomically, or applies none and returns the error. */
+  change(pairs: readonly (readonly [name: string, value: string])[]): SettingError | undefined {
     const changed: Record<string, unknown> = {};
     const foreign: Record<string, string> = { ...this.#config.foreign };
     const seen = new Set<string>();
-    for (const [name] of pairs) if (!isKnown(usualName(name.toLowerCase()))) return { name };
+    for (const [name] of pairs) if (!isKnown(canonicalName(name.toLowerCase()))) return { name };
     for (const [name, text] of pairs) {
-      const known = usualName(name.toLowerCase());
+      const known = canonicalName(name.toLowerCase());
       const row = optionRow(known);
-      const ofRedis = redisOption(known);
-      if (row?.mutable !== true && ofRedis?.isMutable !== true) return { name, reason: "can't set immutable config" };
+      const redisOnly = redisOption(known);
+      if (row?.mutable !== true && redisOnly?.isMutable !== true) return { name, reason: "can't set immutable config" };
       if (seen.has(known)) return { name, reason: 'duplicate parameter' };
       seen.add(known);
-      if (isForStart(ofRedis) && !isAsHere(ofRedis, text)) return { name, reason: ofRedis.why };
-      if (ofRedis !== undefined) {
-        const parsed = ofRedis.type.parse(text);
+      if (isStartupOnly(redisOnly) && !isNativeValue(redisOnly, text)) return { name, reason: redisOnly.explanation };
+      if (redisOnly !== undefined) {
+        const parsed = redisOnly.type.parse(text);
         if (!parsed.ok) return { name, reason: parsed.reason };
-        foreign[known] = ofRedis.type.print(parsed.value);
+        foreign[known] = redisOnly.type.print(parsed.value);
       }
-      if (row === undefined || row.type.concerns?.(text) === false) continue;
+      if (row === undefined || row.type.applies?.(text) === false) continue;
       const parsed = row.type.parse(text, Reflect.get(this.#config, propertyOf(row.name)));
       if (!parsed.ok) return { name, reason: parsed.reason };
       changed[propertyOf(row.name)] = parsed.value;
     }
     const next = Object.freeze({ ...this.#config, ...changed, foreign });
-    const names = pairs.map(([name]) => usualName(name.toLowerCase()));
+    const names = pairs.map(([name]) => canonicalName(name.toLowerCase()));
     for (const guard of this.#guards) {
       const reason = guard(next, names);
       if (reason !== undefined) return { name: pairs[0]?.[0] ?? '', reason };
@@ -94,8 +94,7 @@ export class Settings {
   }
 }
 
-/** Whether only a file, or the command line, can set it. */
-function isForStart(option: RedisOption | undefined): option is RedisOption {
+function isStartupOnly(option: RedisOption | undefined): option is RedisOption {
   return option?.effect === 'at start';
 }
 

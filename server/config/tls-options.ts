@@ -3,54 +3,44 @@ import { file, integer, listOf, oneOf, text, yesNo } from './option-types.js';
 
 const PORT_MAX = 65535;
 
-const ciphers = text(4096, { form: /^[\w.:!+@=-]*$/, says: 'names of ciphers between colons' });
+const ciphers = text(4096, { form: /^[\w.:!+@=-]*$/, description: 'cipher names separated by colons' });
 const protocols = listOf('of TLSv1, TLSv1.1, TLSv1.2, TLSv1.3', 4, (item) =>
   /^tlsv1(\.[123])?$/i.test(item) ? undefined : 'expected TLSv1, TLSv1.1, TLSv1.2 or TLSv1.3',
 );
-const none = { mutable: true, fallbackSays: 'none' } as const;
+const none = { mutable: true, defaultDoc: 'none' } as const;
 
-/** The options of transport security: Redis's names where it has the same. */
+/** TLS options, named as in Redis where Redis has an equivalent. */
 export const TLS_OPTION_ROWS = [
   row(
     'tls-port',
     integer(0, PORT_MAX),
     0,
-    'Port for Redis clients over TLS. 0: none. With `port 0` clients can connect over TLS only.',
+    'TLS port for Redis clients; 0 disables it. Combine with `port 0` to accept only TLS.',
   ),
   row('tls-cert-file', file, '', 'Certificate of this node in PEM, followed by any intermediate certificates.', none),
   row('tls-key-file', file, '', 'Private key of `tls-cert-file`, in PEM.', none),
   row('tls-key-file-pass', text(1024), '', 'Passphrase of `tls-key-file`.', { ...none, secret: true }),
-  row(
-    'tls-ca-cert-file',
-    file,
-    '',
-    'Certificates of the CAs that sign the certificates of clients and peers, in PEM.',
-    none,
-  ),
-  row('tls-ca-cert-dir', file, '', 'Folder with more CA certificates, used together with `tls-ca-cert-file`.', none),
+  row('tls-ca-cert-file', file, '', 'CA certificates for verifying clients and peers, in PEM.', none),
+  row('tls-ca-cert-dir', file, '', 'Directory of CA certificates to trust in addition to `tls-ca-cert-file`.', none),
   row(
     'tls-auth-clients',
     oneOf('no', 'yes', 'optional'),
     'yes',
-    'Whether clients must show a certificate. `optional`: they need none, but a bad one is refused.',
+    'Require client certificates. `optional` verifies a certificate only if the client presents one.',
     { mutable: true },
   ),
-  row('tls-protocols', protocols, ['TLSv1.2', 'TLSv1.3'], 'Versions of TLS for clients and peers.', { mutable: true }),
-  row('tls-ciphers', ciphers, '', 'Ciphers for TLSv1.2 and earlier, as OpenSSL writes them.', {
+  row('tls-protocols', protocols, ['TLSv1.2', 'TLSv1.3'], 'TLS versions allowed for clients and peers.', {
     mutable: true,
-    fallbackSays: "Node's",
   }),
-  row('tls-ciphersuites', ciphers, '', 'Cipher suites of TLSv1.3.', { mutable: true, fallbackSays: "Node's" }),
-  row(
-    'tls-prefer-server-ciphers',
-    yesNo,
-    false,
-    'Whether the node chooses the cipher by its own order, not by that of the client.',
-    {
-      mutable: true,
-    },
-  ),
-  row('tls-session-caching', yesNo, true, 'Whether clients may resume sessions, with tickets that they keep.', {
+  row('tls-ciphers', ciphers, '', 'Ciphers for TLSv1.2 and earlier, in OpenSSL syntax.', {
+    mutable: true,
+    defaultDoc: "Node's",
+  }),
+  row('tls-ciphersuites', ciphers, '', 'Cipher suites for TLSv1.3.', { mutable: true, defaultDoc: "Node's" }),
+  row('tls-prefer-server-ciphers', yesNo, false, "Prefer the server's cipher order to the client's.", {
+    mutable: true,
+  }),
+  row('tls-session-caching', yesNo, true, 'Allow clients to resume TLS sessions with session tickets.', {
     mutable: true,
   }),
   row('tls-session-cache-timeout', integer(1, 86_400), 300, 'Seconds for which a session can be resumed.', {
@@ -60,7 +50,7 @@ export const TLS_OPTION_ROWS = [
     'tls-cluster',
     oneOf('no', 'accept', 'prefer', 'yes'),
     'no',
-    'Whether nodes talk to each other over TLS. `yes`: only over TLS. `accept`: this node takes links with and without TLS, and dials without. `prefer`: it takes both, and dials with TLS.',
+    'TLS between nodes. `yes` requires it. `accept` and `prefer` allow both TLS and plaintext on incoming links; outgoing links use plaintext with `accept` and TLS with `prefer`.',
     { mutable: true },
   ),
   row(
@@ -70,17 +60,17 @@ export const TLS_OPTION_ROWS = [
     'Whether `REPLICAOF` connects to its source over TLS. It never falls back to plain text.',
     { mutable: true },
   ),
-  row('tls-cluster-cert-file', file, '', 'Certificate that this node shows to peers, in PEM.', {
+  row('tls-cluster-cert-file', file, '', 'Certificate that this node presents to peers, in PEM.', {
     mutable: true,
-    fallbackSays: '`tls-cert-file`',
+    defaultDoc: '`tls-cert-file`',
   }),
   row('tls-cluster-key-file', file, '', 'Private key of `tls-cluster-cert-file`, in PEM.', {
     mutable: true,
-    fallbackSays: '`tls-key-file`',
+    defaultDoc: '`tls-key-file`',
   }),
   row('tls-cluster-key-file-pass', text(1024), '', 'Passphrase of `tls-cluster-key-file`.', { ...none, secret: true }),
-  row('tls-cluster-ca-cert-file', file, '', 'Certificates of the CAs that sign the certificates of peers, in PEM.', {
+  row('tls-cluster-ca-cert-file', file, '', 'CA certificates for verifying peers, in PEM.', {
     mutable: true,
-    fallbackSays: 'those for clients',
+    defaultDoc: 'the CAs used for clients',
   }),
 ] as const;

@@ -1,10 +1,10 @@
-/** The port of the console. It takes connections as the ports for clients do: with TLS, without, or both. */
+/** The console's HTTP server. It accepts TLS, plaintext or both, matching the client ports. */
 import { createServer } from 'node:http';
 import type { Socket } from 'node:net';
-import { QuietLog } from '../../cluster/wire/quiet-log.js';
+import { RateLimitedLog } from '../../cluster/wire/rate-limited-log.js';
 import type { Server } from '../commands/server.js';
 import { OpenPorts } from '../net/connection/open-ports.js';
-import type { Adopt } from './inside-client.js';
+import type { Adopt } from './in-process-client.js';
 import { SOCKET_IDLE_MS, SOCKETS_MAX } from './limits.js';
 import { Requests } from './requests.js';
 
@@ -12,12 +12,12 @@ export class ConsoleServer {
   readonly #requests: Requests;
   readonly #ports: OpenPorts;
   readonly #http = createServer({ keepAliveTimeout: SOCKET_IDLE_MS });
-  /** By the address and port of the other side. The one that has asked last is last. */
+  /** Open sockets by remote address and port, least recently used first. */
   readonly #sockets = new Map<string, Socket>();
 
   private constructor(server: Server, adopt: Adopt) {
     this.#requests = new Requests(server, adopt);
-    this.#ports = new OpenPorts(new QuietLog(server.clock, server.log), ' for the console');
+    this.#ports = new OpenPorts(new RateLimitedLog(server.clock, server.log), ' for the console');
     this.#http.setTimeout(SOCKET_IDLE_MS);
     this.#http.on('request', (request, response) => {
       this.#touch(keyOf(request.socket));
@@ -33,17 +33,17 @@ export class ConsoleServer {
       opened.#http.emit('connection', socket);
       socket.resume();
     };
-    const door = server.security.console;
-    door.leadTo({
+    const acceptor = server.security.console;
+    acceptor.setHandler({
       admit,
-      takesPlain: () => port !== 0,
+      acceptsPlain: () => port !== 0,
       admitPlain: admit,
-      turnedAway: (address, reason) => server.log.debug({ address, reason }, 'a browser was turned away'),
+      onRejected: (address, reason) => server.log.debug({ address, reason }, 'rejected a console connection'),
     });
     await opened.#ports.listen({ bind, port: consolePort, backlog: tcpBacklog }, (socket) => {
-      opened.#count(socket);
+      opened.#track(socket);
       if (tlsPort === 0) admit(socket);
-      else door.take(socket);
+      else acceptor.accept(socket);
     });
     return opened;
   }
@@ -55,8 +55,11 @@ export class ConsoleServer {
     await closed;
   }
 
-  /** Makes room for it, so that silent connections keep nobody out. */
-  #count(socket: Socket): void {
+  /**
+   * Registers a socket. At the limit, closes the least recently used one, so that idle connections can't lock users
+   * out.
+   */
+  #track(socket: Socket): void {
     const [oldest] = this.#sockets;
     if (oldest !== undefined && this.#sockets.size >= SOCKETS_MAX) {
       this.#sockets.delete(oldest[0]);
@@ -76,7 +79,7 @@ export class ConsoleServer {
   }
 }
 
-/** The same for a socket and for the TLS on top of it. */
+/** Identifies a connection. A TLS socket has the same key as its underlying TCP socket. */
 function keyOf({ remoteAddress, remotePort, localAddress }: Socket): string {
   return `${remoteAddress} ${remotePort} ${localAddress}`;
 }

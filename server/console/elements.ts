@@ -1,11 +1,11 @@
-/** The elements of a collection, a page at a time. */
+/** Paginated reads of a collection's elements. */
 
 import type { NodeReply } from '../client/node-client.js';
 import { INDEX_MAX } from '../datatypes/array-names.js';
-import type { ElementPage } from './api-fields.js';
-import type { InsideClient } from './inside-client.js';
+import type { ElementPage } from './api-types.js';
+import { HttpError } from './http-error.js';
+import type { InProcessClient } from './in-process-client.js';
 import { PAGE_SIZE } from './limits.js';
-import { Refusal } from './refusal.js';
 import { bytesOf, excerptOf, listOf, pairsOf, textOf } from './replies.js';
 
 interface Page {
@@ -13,10 +13,10 @@ interface Page {
   readonly cursor: string;
 }
 
-type Read = (client: InsideClient, key: Buffer, cursor: string) => Promise<Page>;
+type Read = (client: InProcessClient, key: Buffer, cursor: string) => Promise<Page>;
 
 interface TypeRow {
-  /** The command that counts its elements. */
+  /** The command that returns the element count. */
   readonly length: string;
   readonly columns: readonly string[];
   readonly read: Read;
@@ -31,15 +31,20 @@ const TYPES = new Map<string, TypeRow>([
   ['array', { length: 'ARCOUNT', columns: ['index', 'value'], read: indexed }],
 ]);
 
-/** Null for a type that has no elements. */
-export async function lengthOf(client: InsideClient, key: Buffer, type: string): Promise<number | null> {
+/** Returns the element count, or null if the type is not a collection. */
+export async function lengthOf(client: InProcessClient, key: Buffer, type: string): Promise<number | null> {
   const row = TYPES.get(type);
-  return row === undefined ? null : Number(await client.ask(row.length, key));
+  return row === undefined ? null : Number(await client.call(row.length, key));
 }
 
-export async function elementPage(client: InsideClient, key: Buffer, type: string, from: string): Promise<ElementPage> {
+export async function elementPage(
+  client: InProcessClient,
+  key: Buffer,
+  type: string,
+  from: string,
+): Promise<ElementPage> {
   const row = TYPES.get(type);
-  if (row === undefined) throw new Refusal(400, 'A key of this type has no elements.');
+  if (row === undefined) throw new HttpError(400, 'A key of this type has no elements.');
   const { rows, cursor } = await row.read(client, key, from);
   return { columns: row.columns, rows: rows.map((cells) => cells.map((cell) => excerptOf(cell))), cursor };
 }
@@ -50,16 +55,16 @@ function singles(reply: NodeReply | undefined): NodeReply[][] {
 
 function byScan(command: string, rowsOf: typeof singles): Read {
   return async (client, key, cursor) => {
-    const [next, elements] = listOf(await client.ask(command, key, cursor || '0', 'COUNT', String(PAGE_SIZE)));
+    const [next, elements] = listOf(await client.call(command, key, cursor || '0', 'COUNT', String(PAGE_SIZE)));
     return { rows: rowsOf(elements), cursor: textOf(next) === '0' ? '' : textOf(next) };
   };
 }
 
-/** Asks for one element more than it shows, to know whether a page follows. */
+/** Pages by index. Fetches one extra element to detect whether there is a next page. */
 function byRank(command: string, rowsOf: typeof singles, ...options: string[]): Read {
   return async (client, key, cursor) => {
     const first = Number(cursor);
-    const rows = rowsOf(await client.ask(command, key, String(first), String(first + PAGE_SIZE), ...options));
+    const rows = rowsOf(await client.call(command, key, String(first), String(first + PAGE_SIZE), ...options));
     return {
       rows: rows.slice(0, PAGE_SIZE).map((cells, at) => [first + at, ...cells]),
       cursor: rows.length > PAGE_SIZE ? String(first + PAGE_SIZE) : '',
@@ -67,9 +72,9 @@ function byRank(command: string, rowsOf: typeof singles, ...options: string[]): 
   };
 }
 
-/** The newest first, with a row for each field. */
-async function entries(client: InsideClient, key: Buffer, cursor: string): Promise<Page> {
-  const read = listOf(await client.ask('XREVRANGE', key, cursor || '+', '-', 'COUNT', String(PAGE_SIZE + 1)));
+/** Reads stream entries, newest first, with one row per field. */
+async function entries(client: InProcessClient, key: Buffer, cursor: string): Promise<Page> {
+  const read = listOf(await client.call('XREVRANGE', key, cursor || '+', '-', 'COUNT', String(PAGE_SIZE + 1)));
   const rows = read
     .slice(0, PAGE_SIZE)
     .map(listOf)
@@ -77,8 +82,8 @@ async function entries(client: InsideClient, key: Buffer, cursor: string): Promi
   return { rows, cursor: textOf(listOf(read[PAGE_SIZE])[0]) };
 }
 
-async function indexed(client: InsideClient, key: Buffer, cursor: string): Promise<Page> {
-  const read = await client.ask('ARSCAN', key, cursor || '0', String(INDEX_MAX), 'LIMIT', String(PAGE_SIZE + 1));
+async function indexed(client: InProcessClient, key: Buffer, cursor: string): Promise<Page> {
+  const read = await client.call('ARSCAN', key, cursor || '0', String(INDEX_MAX), 'LIMIT', String(PAGE_SIZE + 1));
   const rows = listOf(read).map(listOf);
   return { rows: rows.slice(0, PAGE_SIZE), cursor: textOf(rows[PAGE_SIZE]?.[0]) };
 }

@@ -1,14 +1,14 @@
-import type { Group } from './api-fields.js';
-import type { InsideClient } from './inside-client.js';
+import type { Group } from './api-types.js';
+import type { InProcessClient } from './in-process-client.js';
 import { PAGE_SIZE } from './limits.js';
 import { bytesOf, fieldsOf, listOf, textOf } from './replies.js';
 
-/** The first groups of a stream. None if the key has become something else since it was listed. */
-export async function groupsOf(client: InsideClient, db: number, key: Buffer): Promise<Group[]> {
-  if (textOf(await client.ask('TYPE', key)) !== 'stream') return [];
-  const groups = listOf(await client.ask('XINFO', 'GROUPS', key)).slice(0, PAGE_SIZE);
-  const told = groups.map(fieldsOf).map(async ({ name, consumers, pending, lag }): Promise<Group> => {
-    const [oldest] = pending === 0 ? [] : listOf(await client.ask('XPENDING', key, bytesOf(name), '-', '+', '1'));
+/** Returns up to `PAGE_SIZE` consumer groups of a stream, or none if the key is no longer a stream. */
+export async function groupsOf(client: InProcessClient, db: number, key: Buffer): Promise<Group[]> {
+  if (textOf(await client.call('TYPE', key)) !== 'stream') return [];
+  const groups = listOf(await client.call('XINFO', 'GROUPS', key)).slice(0, PAGE_SIZE);
+  const details = groups.map(fieldsOf).map(async ({ name, consumers, pending, lag }): Promise<Group> => {
+    const [oldest] = pending === 0 ? [] : listOf(await client.call('XPENDING', key, bytesOf(name), '-', '+', '1'));
     return {
       db,
       key: textOf(key),
@@ -19,5 +19,5 @@ export async function groupsOf(client: InsideClient, db: number, key: Buffer): P
       lag: typeof lag === 'number' ? lag : null,
     };
   });
-  return Promise.all(told);
+  return Promise.all(details);
 }

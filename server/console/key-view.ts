@@ -1,45 +1,45 @@
-/** One key: what each replica holds, and the siblings of a string. */
+/** Loads the details of one key: its versions on each replica and, for a string, its siblings. */
 import { createHash } from 'node:crypto';
 import type { NodeReply } from '../client/node-client.js';
-import type { Copies, Replica, ShownKey } from './api-fields.js';
+import type { Copies, KeyDetails, Replica } from './api-types.js';
 import { lengthOf } from './elements.js';
-import type { InsideClient } from './inside-client.js';
+import { HttpError } from './http-error.js';
+import type { InProcessClient } from './in-process-client.js';
 import { ELEMENT_BYTES_MAX, SIBLINGS_BYTES_MAX, VALUE_BYTES_MAX } from './limits.js';
-import { Refusal } from './refusal.js';
 import { bytesOf, excerptOf, fieldsOf, listOf, textOf } from './replies.js';
 
-/** As in `DYNAMO VERSIONS`. */
+/** Length of the SHA-256 prefix that `DYNAMO VERSIONS` reports. */
 const HASH_DIGITS = 16;
 
-export async function keyView(client: InsideClient, key: Buffer): Promise<ShownKey> {
-  // First: a read repairs what differs.
-  const copies = await client.ask('DYNAMO', 'VERSIONS', key).then(copiesOf, (error: unknown) => {
-    if (error instanceof Refusal && error.status === 403) return error.message;
+export async function keyView(client: InProcessClient, key: Buffer): Promise<KeyDetails> {
+  // Fetch the versions first, because reading the key triggers read repair.
+  const copies = await client.call('DYNAMO', 'VERSIONS', key).then(copiesOf, (error: unknown) => {
+    if (error instanceof HttpError && error.status === 403) return error.message;
     throw error;
   });
-  const type = textOf(await client.ask('TYPE', key));
-  const ttlMs = client.may('PTTL', key) ? Number(await client.ask('PTTL', key)) : -1;
+  const type = textOf(await client.call('TYPE', key));
+  const ttlMs = client.canRun('PTTL', key) ? Number(await client.call('PTTL', key)) : -1;
   const known = { type, ttlMs: ttlMs < 0 ? null : ttlMs, copies };
   if (type !== 'string') return { ...known, length: await lengthOf(client, key, type), siblings: [], token: null };
-  const length = client.may('STRLEN', key) ? Number(await client.ask('STRLEN', key)) : null;
+  const length = client.canRun('STRLEN', key) ? Number(await client.call('STRLEN', key)) : null;
   if (length === null || length <= VALUE_BYTES_MAX) return { ...known, length, ...(await siblingsOf(client, key)) };
-  const beginning = textOf(await client.ask('GETRANGE', key, '0', String(ELEMENT_BYTES_MAX - 1)));
+  const beginning = textOf(await client.call('GETRANGE', key, '0', String(ELEMENT_BYTES_MAX - 1)));
   return { ...known, length, siblings: [{ bytes: beginning, length, sha256: '' }], token: null };
 }
 
-async function siblingsOf(client: InsideClient, key: Buffer): Promise<Pick<ShownKey, 'siblings' | 'token'>> {
-  const [token, values] = listOf(await client.ask('GET', key, 'CONTEXT'));
-  let room = SIBLINGS_BYTES_MAX;
+async function siblingsOf(client: InProcessClient, key: Buffer): Promise<Pick<KeyDetails, 'siblings' | 'token'>> {
+  const [token, values] = listOf(await client.call('GET', key, 'CONTEXT'));
+  let bytesLeft = SIBLINGS_BYTES_MAX;
   const siblings = listOf(values)
     .map(bytesOf)
     .map((value) => {
-      room -= value.length;
+      bytesLeft -= value.length;
       const sha256 = createHash('sha256').update(value).digest('hex').slice(0, HASH_DIGITS);
-      return { ...excerptOf(value, room < 0 ? ELEMENT_BYTES_MAX : VALUE_BYTES_MAX), sha256 };
+      return { ...excerptOf(value, bytesLeft < 0 ? ELEMENT_BYTES_MAX : VALUE_BYTES_MAX), sha256 };
     });
-  // Nobody is to replace what he has not seen.
-  const areWhole = siblings.every(({ bytes, length }) => bytes.length === length);
-  return { siblings, token: areWhole && client.may('SET', key, '') ? textOf(token) : null };
+  // Don't let the user overwrite siblings that were shown truncated.
+  const areComplete = siblings.every(({ bytes, length }) => bytes.length === length);
+  return { siblings, token: areComplete && client.canRun('SET', key, '') ? textOf(token) : null };
 }
 
 function copiesOf(reply: NodeReply): Copies {

@@ -1,33 +1,33 @@
 /** All limits of the console. */
 
-/** Connections of browsers and scrapers. Beyond, the one that has not asked for longest is closed. */
+/** Maximum connections from browsers and metrics scrapers. At the limit, the least recently used is closed. */
 export const SOCKETS_MAX = 64;
-/** A connection that is silent for this long is closed. */
+/** Idle timeout of a connection. */
 export const SOCKET_IDLE_MS = 60_000;
-/** Pages that are logged in. Beyond, the one that has not asked for longest is logged out. */
-export const VISITS_MAX = 32;
-/** A page that has not asked for this long is logged out. */
-export const VISIT_IDLE_MS = 30 * 60_000;
-/** Requests of one page that may be under way. */
+/** Maximum console sessions. At the limit, the least recently used is logged out. */
+export const SESSIONS_MAX = 32;
+/** Idle timeout of a session. */
+export const SESSION_IDLE_MS = 30 * 60_000;
+/** Maximum in-flight requests per session. */
 export const REQUESTS_MAX = 32;
 
-/** The body of a request before the login. */
+/** Maximum body size of a login request. */
 export const LOGIN_BYTES_MAX = 16 * 1024;
-/** The longest string that is shown and merged whole. */
+/** Largest string value that is shown in full and can be merged. */
 export const VALUE_BYTES_MAX = 2 ** 20;
-/** The body of any other request: JSON takes up to six bytes for one of a value. */
+/** Maximum body size of an authenticated request. JSON escaping can expand each value byte to six. */
 export const BODY_BYTES_MAX = 7 * VALUE_BYTES_MAX;
-/** All siblings of a key that are shown. Those beyond are cut as elements are. */
+/** Total bytes of a key's siblings shown in full. Further siblings are truncated to `ELEMENT_BYTES_MAX`. */
 export const SIBLINGS_BYTES_MAX = 4 * VALUE_BYTES_MAX;
-/** What is shown of an element of a collection. */
+/** Collection elements are truncated to this size for display. */
 export const ELEMENT_BYTES_MAX = 2048;
 
-/** The page looks into a longer collection only after a click: its lead may have to read all of it first. */
-export const UNASKED_ELEMENTS_MAX = 20_000;
-/** Keys or elements on a page, as far as a scan can tell. */
+/** Larger collections load only after a click, because the key's leader may have to read the entire collection. */
+export const AUTOLOAD_ELEMENTS_MAX = 20_000;
+/** Keys or elements per page. Approximate for scans. */
 export const PAGE_SIZE = 50;
-/** How many keys one `SCAN` looks at where few match, and how many of these one request sends. */
+/** Maximum `COUNT` of one `SCAN`, and maximum `SCAN` calls per request. */
 export const SCAN_COUNT_MAX = 1000;
 export const SCANS_MAX = 24;
-/** Streams whose groups one request reads. */
+/** Maximum streams in one request for consumer groups. */
 export const STREAMS_MAX = 25;

@@ -1,6 +1,6 @@
-/** Reads the node's replies, which are in RESP2. */
+/** Helpers for decoding the node's RESP2 replies. */
 import type { NodeReply } from '../client/node-client.js';
-import type { Excerpt } from './api-fields.js';
+import type { Excerpt } from './api-types.js';
 import { ELEMENT_BYTES_MAX } from './limits.js';
 
 type Reply = NodeReply | undefined;
@@ -13,7 +13,7 @@ export function bytesOf(reply: Reply): Buffer {
   return Buffer.isBuffer(reply) ? reply : Buffer.from(typeof reply === 'number' ? String(reply) : '');
 }
 
-/** With one char a byte. */
+/** Decodes a reply as latin1. */
 export function textOf(reply: Reply): string {
   return bytesOf(reply).toString('latin1');
 }
@@ -23,7 +23,7 @@ export function excerptOf(reply: Reply, bytesMax = ELEMENT_BYTES_MAX): Excerpt {
   return { bytes: bytes.toString('latin1', 0, bytesMax), length: bytes.length };
 }
 
-/** Of a list that has names and values in turn. */
+/** Splits a flat array of alternating names and values into pairs. */
 export function pairsOf(reply: Reply): [NodeReply, NodeReply][] {
   const list = listOf(reply);
   return list.flatMap((item, at): [NodeReply, NodeReply][] => (at % 2 === 0 ? [[item, list[at + 1] ?? null]] : []));

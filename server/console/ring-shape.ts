@@ -1,4 +1,4 @@
-/** The geometry of the ring on the page. A place on it is a part of the whole turn: 0 is at the top, 0.25 at the right. */
+/** Geometry of the ring diagram. Positions are fractions of a full circle: 0 is at the top, 0.25 at the right. */
 import type { NodeStatus } from '../monitoring/status/status-fields.js';
 
 export interface Span {
@@ -6,12 +6,12 @@ export interface Span {
   readonly to: number;
 }
 
-export function pointAt(place: number, radius: number): readonly [x: number, y: number] {
-  const angle = 2 * Math.PI * place;
+export function pointAt(position: number, radius: number): readonly [x: number, y: number] {
+  const angle = 2 * Math.PI * position;
   return [Number((radius * Math.sin(angle)).toFixed(2)), Number((-radius * Math.cos(angle)).toFixed(2))];
 }
 
-/** A path of SVG along these partitions, which are in their order. Neighbours make one arc. */
+/** Returns an SVG path covering the given sorted partitions. Adjacent partitions merge into one arc. */
 export function partitionsPath(partitions: readonly number[], count: number, radius: number): string {
   const runs: { from: number; to: number }[] = [];
   for (const partition of partitions) {
@@ -22,13 +22,16 @@ export function partitionsPath(partitions: readonly number[], count: number, rad
   return runs.map(({ from, to }) => arcPath({ from: from / count, to: to / count }, radius)).join('');
 }
 
-/** In two halves, because one arc of SVG can't end where it begins. */
+/** Draws the arc in two halves, because a single SVG arc can't form a full circle. */
 export function arcPath({ from, to }: Span, radius: number): string {
-  const arcTo = (place: number): string => `A${radius},${radius} 0 0 1 ${pointAt(place, radius)}`;
+  const arcTo = (position: number): string => `A${radius},${radius} 0 0 1 ${pointAt(position, radius)}`;
   return `M${pointAt(from, radius)}${arcTo((from + to) / 2)}${arcTo(to)}`;
 }
 
-/** Each node gets its share of the turn, beside the others of its zone. One that leaves has none, and gets a small one to be seen. */
+/**
+ * Assigns each node an arc proportional to its share, grouped by zone. A leaving node has no share, but gets a minimum
+ * arc to stay visible.
+ */
 export function shareSpans(nodes: readonly Pick<NodeStatus, 'id' | 'zone' | 'share'>[]): Map<string, Span> {
   const sizeOf = ({ share }: (typeof nodes)[number]): number => Math.max(share, 0.25 / nodes.length);
   const total = nodes.reduce((sum, node) => sum + sizeOf(node), 0);

@@ -1,5 +1,5 @@
 /**
- * The elements of an array as they are stored.
+ * Storage format of array elements.
  *
  * ```
  *   an element:  name: its index u64, big-endian      value: as it was given
@@ -7,19 +7,19 @@
  * ```
  */
 
-/** 2^64 - 1 is no index. */
+/** The highest valid index. 2^64 - 1 is reserved. */
 export const INDEX_MAX = 2n ** 64n - 2n;
 
 const INDEX_BYTES = 8;
 
-/** An index, or the cursor's value, as it is stored. */
+/** Encodes an index or the insert cursor for storage. */
 export function indexBytes(index: bigint): Buffer {
   const bytes = Buffer.allocUnsafe(INDEX_BYTES);
   bytes.writeBigUInt64BE(index);
   return bytes;
 }
 
-/** Names are in the order of their indexes. */
+/** Returns the element name for an index. Names sort in index order. */
 export function nameOfIndex(index: bigint): string {
   return indexBytes(index).toString('latin1');
 }
@@ -31,7 +31,9 @@ export function indexOfName(name: string): bigint {
 const LAX_INTEGER = /^[ \t-\r]*([+-]?)0*(\d{1,20})$/;
 const NEGATIVE = /^-[1-9]/;
 
-/** An argument as Redis reads an index, which is as lax as `strtoull` in C. Undefined: it is none, or above `max`. */
+/**
+ * Parses an index as leniently as Redis, which uses C's `strtoull`. Returns undefined if it is invalid or above `max`.
+ */
 export function parseIndex(argument: Buffer, max = INDEX_MAX): bigint | undefined {
   const end = argument.indexOf(0);
   const text = argument.toString('latin1', 0, end < 0 ? argument.length : end);

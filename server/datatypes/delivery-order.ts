@@ -1,6 +1,6 @@
 /**
- * Pending entries, those first that were delivered longest ago. `XREADGROUP` with `CLAIM` takes them in this order. Before all others come those
- * that nobody has, in the order in which they were released.
+ * Pending entries in the order in which `XREADGROUP … CLAIM` takes them: first those released by `XNACK`, in release
+ * order, then the rest by oldest delivery.
  */
 import { type Pending, RELEASED_MAX } from './pending-entry.js';
 import { Ranked } from './ranked.js';
@@ -20,12 +20,12 @@ export class DeliveryOrder implements Iterable<Pending> {
     this.#items.remove(this.#rankOf(pending));
   }
 
-  /** How many nobody has. */
+  /** Number of released entries, which no consumer owns. */
   get released(): number {
     return this.#items.rankOf(({ consumer }) => consumer === undefined);
   }
 
-  /** What puts an entry behind all others that nobody has. */
+  /** The sequence number that sorts an entry after all other released entries. */
   get nextReleased(): number {
     const last = this.#items.at(this.released - 1);
     return last === undefined ? 1 : Math.min(last.deliveredMs + 1, RELEASED_MAX);

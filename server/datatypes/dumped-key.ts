@@ -1,5 +1,5 @@
 /**
- * `DUMP` of a collection that is open. The node that has it open makes the payload, and answers:
+ * `DUMP` of a loaded collection. The node that has it in memory builds the payload and responds with:
  *
  * ```
  *   `$` | length of the payload u32 | payload | (expiry f64 | length u32 | name) …          the fields that expire
@@ -13,7 +13,7 @@ import { elementsPayload, streamPayload } from './rdb/collection-payload.js';
 import { LOSSES, type Loss, versionedPayload } from './rdb/versioned-payload.js';
 import type { Stream } from './stream.js';
 
-/** No encoded collection and no error reply begins so. */
+/** The tag byte `$`, which never starts an encoded collection or an error reply. */
 export const DUMPED = 36;
 const VERSIONED = 37;
 const VERSIONED_FORM = /^dump-(\d+)$/;
@@ -22,7 +22,7 @@ const FIELD_HEADER_BYTES = 12;
 
 export interface DumpedKey {
   readonly payload: Buffer;
-  /** The fields of a hash that expire, by the time when they do. The payload leaves these times out. */
+  /** Returns the hash fields that have a TTL, grouped by expiry time. The payload omits these times. */
   expiringFields(): ReadonlyMap<number, readonly Buffer[]>;
 }
 
@@ -31,20 +31,20 @@ export interface VersionedKey {
   readonly losses: readonly Loss[];
 }
 
-interface Open {
-  /** The object of the collection's type. */
+interface Loaded {
+  /** The type-specific object, such as a `Stream`. */
   readonly collection: unknown;
   each(): Iterable<Element>;
 }
 
-/** The answer, in pieces. `form` is `dump`, or `dump-` and an RDB version. */
-export function dumpOpen(type: CollectionType, open: Open, form: string, nowMs: number): Work<Buffer[]> {
+/** Builds the response as a list of buffers. `form` is `dump` or `dump-<RDB version>`. */
+export function dumpLoaded(type: CollectionType, open: Loaded, form: string, nowMs: number): Work<Buffer[]> {
   const version = VERSIONED_FORM.exec(form)?.[1];
   if (version === undefined) return dumpPlain(type, open.collection, open.each());
   return dumpVersioned(type, open, Number(version), nowMs);
 }
 
-function* dumpVersioned(type: CollectionType, open: Open, version: number, nowMs: number): Work<Buffer[]> {
+function* dumpVersioned(type: CollectionType, open: Loaded, version: number, nowMs: number): Work<Buffer[]> {
   const collection =
     type === 'stream' ? { type, stream: open.collection as Stream } : { type, each: () => open.each() };
   const { pieces, losses } = yield* versionedPayload(collection, version, nowMs);
@@ -52,15 +52,15 @@ function* dumpVersioned(type: CollectionType, open: Open, version: number, nowMs
   return [Buffer.of(VERSIONED, bits), ...pieces];
 }
 
-/** Undefined: the answer has another form. The payload is a slice of the answer. */
-export function decodeVersioned(answer: Buffer): VersionedKey | undefined {
-  if (answer[0] !== VERSIONED) return undefined;
-  return { payload: answer.subarray(2), losses: LOSSES.filter((_loss, index) => (answer[1] >> index) & 1) };
+/** Decodes a `%` response without copying the payload. Returns undefined for any other response. */
+export function decodeVersioned(response: Buffer): VersionedKey | undefined {
+  if (response[0] !== VERSIONED) return undefined;
+  return { payload: response.subarray(2), losses: LOSSES.filter((_loss, index) => (response[1] >> index) & 1) };
 }
 
 function* dumpPlain(type: CollectionType, collection: unknown, elements: Iterable<Element>): Work<Buffer[]> {
   const fields: Buffer[] = [];
-  function* noting(): Generator<Element, void> {
+  function* recordExpiries(): Generator<Element, void> {
     for (const element of elements) {
       if (element.expiryMs !== 0) fields.push(encodeField(element));
       yield element;
@@ -68,7 +68,7 @@ function* dumpPlain(type: CollectionType, collection: unknown, elements: Iterabl
   }
   const payload = yield* type === 'stream'
     ? streamPayload(collection as Stream)
-    : elementsPayload(type, type === 'hash' ? noting() : elements);
+    : elementsPayload(type, type === 'hash' ? recordExpiries() : elements);
   const header = Buffer.alloc(HEADER_BYTES, DUMPED);
   header.writeUInt32LE(
     payload.reduce((bytes, { length }) => bytes + length, 0),
@@ -83,20 +83,20 @@ function encodeField({ name, expiryMs }: Element): Buffer {
   return bytes;
 }
 
-/** Its parts are slices of the answer. */
-export function decodeDumped(answer: Buffer): DumpedKey {
-  const end = HEADER_BYTES + answer.readUInt32LE(1);
+/** Decodes a `$` response. The result shares memory with it. */
+export function decodeDumped(response: Buffer): DumpedKey {
+  const end = HEADER_BYTES + response.readUInt32LE(1);
   const expiringFields = (): Map<number, Buffer[]> => {
     const byTime = new Map<number, Buffer[]>();
-    for (let at = end; at < answer.length; ) {
-      const expiryMs = answer.readDoubleLE(at);
-      const next = at + FIELD_HEADER_BYTES + answer.readUInt32LE(at + 8);
+    for (let at = end; at < response.length; ) {
+      const expiryMs = response.readDoubleLE(at);
+      const next = at + FIELD_HEADER_BYTES + response.readUInt32LE(at + 8);
       const fields = byTime.get(expiryMs) ?? [];
-      fields.push(answer.subarray(at + FIELD_HEADER_BYTES, next));
+      fields.push(response.subarray(at + FIELD_HEADER_BYTES, next));
       byTime.set(expiryMs, fields);
       at = next;
     }
     return byTime;
   };
-  return { payload: answer.subarray(HEADER_BYTES, end), expiringFields };
+  return { payload: response.subarray(HEADER_BYTES, end), expiringFields };
 }

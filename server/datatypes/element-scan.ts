@@ -1,29 +1,34 @@
-/** `HSCAN`, `SSCAN` and `ZSCAN`. A scan gives every element that is there all the time, and can go on at any node. */
+/**
+ * `HSCAN`, `SSCAN` and `ZSCAN`. A scan returns every element that exists throughout it, and can continue on any node.
+ */
 
 import type { ScanStep } from '../../cluster/collections/data-type.js';
 import { NAME_CURSOR_MIN } from '../../cluster/collections/key-command.js';
 import { INVALID_CURSOR, parseCursor, parseScanOptions } from '../commands/arguments/scan-arguments.js';
-import type { ByName, ScanPage } from './by-name.js';
+import type { ElementMap, ScanPage } from './element-map.js';
 import type { KeyFunction } from './key-type.js';
 
-/** Redis packs a hash or a sorted set if none of its parts is longer. */
+/** Longest name or value that Redis allows in a listpack-encoded hash or sorted set. */
 const PACKED_BYTES_MAX = 64;
 
 interface Scanned {
   readonly size: number;
-  readonly byName: ByName;
-  /** In the order in which small collections are given. */
+  readonly byName: ElementMap;
+  /** Names in the order in which small collections are returned. */
   names(): Iterable<string>;
 }
 
-/** For the row of a command. */
+/** The scan-specific parts of a command definition. */
 interface ElementScan<T> {
   readonly check: (args: readonly Buffer[]) => string | undefined;
   readonly run: KeyFunction<T>['run'];
   readonly scanIn: NonNullable<KeyFunction['scanIn']>;
 }
 
-/** Whether no more than `sizeMax` elements are there, and each is short. `valueBytes`: how long what stands behind a name is. */
+/**
+ * Whether Redis would use a compact encoding: at most `sizeMax` elements, all of them short. `valueBytes` returns the
+ * size of an element's value.
+ */
 export function isPacked<T extends Scanned>(
   open: T,
   sizeMax: number,
@@ -37,32 +42,33 @@ export function isPacked<T extends Scanned>(
 }
 
 /**
- * `more` gives what stands in the reply behind the name of an element. `isWhole`: whether Redis would keep the collection packed. It is then given
- * at once, whatever cursor and count say. `alone`: the option that leaves out what `more` gives.
+ * Builds a scan command. `valuesOf` returns the reply items that follow an element's name, and `namesOnlyOption` is the
+ * option that omits them. As in Redis, a collection that `isCompact` is returned in one page, ignoring cursor and
+ * count.
  */
 export function elementScan<T extends Scanned>(
-  isWhole: (open: T) => boolean,
-  more: (open: T, name: string) => readonly Buffer[],
-  alone = 'elements',
+  isCompact: (open: T) => boolean,
+  valuesOf: (open: T, name: string) => readonly Buffer[],
+  namesOnlyOption = 'elements',
 ): ElementScan<T> {
   return {
     check: (args) => (parseCursor(args[2]) === undefined ? INVALID_CURSOR : undefined),
     scanIn(args) {
-      const options = parseScanOptions(args, 3, alone);
-      // With wrong options it gives nothing.
+      const options = parseScanOptions(args, 3, namesOnlyOption);
+      // Invalid options make the command fail later, so load as little as possible.
       return { cursor: parseCursor(args[2]) ?? 0, count: typeof options === 'string' ? 1 : options.count };
     },
     run(open, { args, out, scans }) {
-      // Redis looks at the options only if the key exists.
-      const options = parseScanOptions(open.size === 0 ? [] : args, 3, alone);
+      // Redis validates the options only if the key exists.
+      const options = parseScanOptions(open.size === 0 ? [] : args, 3, namesOnlyOption);
       if (typeof options === 'string') return options;
       const cursor = parseCursor(args[2]) ?? 0;
       const step = scans?.get(cursor);
       const { names, next } =
-        step === undefined ? pageOf(open, isWhole(open), cursor, options.count) : within(open, step);
+        step === undefined ? pageOf(open, isCompact(open), cursor, options.count) : pageInRange(open, step);
       const parts = names
         .filter(options.matches)
-        .flatMap((name) => [Buffer.from(name, 'latin1'), ...(options.isAlone ? [] : more(open, name))]);
+        .flatMap((name) => [Buffer.from(name, 'latin1'), ...(options.namesOnly ? [] : valuesOf(open, name))]);
       out.array(2);
       out.bulkText(String(next));
       out.array(parts.length);
@@ -72,14 +78,14 @@ export function elementScan<T extends Scanned>(
   };
 }
 
-function pageOf(open: Scanned, isWhole: boolean, cursor: number, count: number): ScanPage {
-  if (isWhole) return { names: [...open.names()], next: 0 };
-  // Only the lead that has given it knew where such a one stands.
-  const isOfNames = cursor >= NAME_CURSOR_MIN && cursor < 2 * NAME_CURSOR_MIN;
-  return open.byName.behind(isOfNames ? 0 : cursor, count);
+function pageOf(open: Scanned, isCompact: boolean, cursor: number, count: number): ScanPage {
+  if (isCompact) return { names: [...open.names()], next: 0 };
+  // A name-based cursor is meaningful only to the leader that issued it, so restart the scan.
+  const isNameCursor = cursor >= NAME_CURSOR_MIN && cursor < 2 * NAME_CURSOR_MIN;
+  return open.byName.scanAfter(isNameCursor ? 0 : cursor, count);
 }
 
-/** Also what commands before it have added there. */
-function within({ byName }: Scanned, { from, to, next }: ScanStep): ScanPage {
+/** Returns the names in a scan step's range, including any that preceding commands added. */
+function pageInRange({ byName }: Scanned, { from, to, next }: ScanStep): ScanPage {
   return { names: [...byName.names()].filter((name) => name >= from && (to === undefined || name < to)), next };
 }

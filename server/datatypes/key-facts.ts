@@ -1,36 +1,37 @@
 /**
- * What a node that runs a command on a key can tell about the key beside the reply. It stands behind the reply, for whoever asks:
+ * Key facts are flags that describe a command's effect on its key. On request, the executing node appends them to the
+ * reply:
  *
  * ```
- *   request: … | 1
- *   answer:  reply | facts u8       with TOLD, so that it is not the end of a line, with which each reply ends
+ *   request:  … | 1
+ *   response: reply | facts u8    HAS_FACTS distinguishes this byte from the newline that ends a reply
  * ```
  */
 
-/** Flags. */
+/** Whether the key was missing before the command, is missing after it, or was changed. */
 export const WAS_MISSING = 1;
 export const IS_MISSING = 2;
 export const CHANGED = 4;
-/** The first entries of a stream were removed. */
+/** The stream was trimmed. */
 export const TRIMMED = 8;
-/** A group of a stream has a new consumer. */
+/** A consumer was added to one of the stream's groups. */
 export const NEW_CONSUMER = 16;
 /** Elements of the collection were removed. */
 export const REMOVED = 32;
-/** It has changed only what no event tells of. */
+/** The change triggers no keyspace notification. */
 export const QUIET = 64;
-/** The command has succeeded. */
-export const TOLD = 128;
+/** Set in every facts byte. Only successful commands have one. */
+export const HAS_FACTS = 128;
 
-const ASKED = Buffer.of(1);
+const FACTS_REQUESTED = Buffer.of(1);
 
-/** The request, so that the answer has facts too. */
-export function askingFacts(request: Buffer): Buffer {
-  return Buffer.concat([request, ASKED]);
+/** Marks a request so that its response includes the facts byte. */
+export function requestingFacts(request: Buffer): Buffer {
+  return Buffer.concat([request, FACTS_REQUESTED]);
 }
 
-/** The reply, and the facts behind it; 0: there are none, because it is an error. */
-export function partsOf(answer: Buffer): { readonly reply: Buffer; readonly facts: number } {
-  const last = answer.at(-1) ?? 0;
-  return (last & TOLD) === 0 ? { reply: answer, facts: 0 } : { reply: answer.subarray(0, -1), facts: last };
+/** Splits a response into the reply and the facts byte. `facts` is 0 for an error reply. */
+export function splitFacts(response: Buffer): { readonly reply: Buffer; readonly facts: number } {
+  const last = response.at(-1) ?? 0;
+  return (last & HAS_FACTS) === 0 ? { reply: response, facts: 0 } : { reply: response.subarray(0, -1), facts: last };
 }

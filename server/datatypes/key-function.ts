@@ -1,4 +1,4 @@
-/** HOT PATH. Commands that are functions of one key, in the form in which the executor runs them and nodes forward them. */
+/** HOT PATH. Single-key commands, in the form that the executor runs and that nodes forward to each other. */
 
 import { getHeapStatistics } from 'node:v8';
 import { FieldReader, FieldWriter, MalformedFields } from '../../cluster/bytes/byte-fields.js';
@@ -7,34 +7,41 @@ import type { DataType } from '../../cluster/collections/data-type.js';
 import type { CommandSet, KeyCommand, KeyContext, Need, Work } from '../../cluster/collections/key-command.js';
 import type { LiveValue } from '../../cluster/collections/live-value.js';
 import { TOO_MANY } from '../../cluster/collections/row-loader.js';
-import { WRONG_TYPE } from '../../cluster/updates/held.js';
+import { WRONG_TYPE } from '../../cluster/updates/update-kind.js';
 import type { ActorId } from '../../cluster/versioning/actor.js';
 import type { Element } from '../../cluster/versioning/collection.js';
 import { encodeCollection } from '../../cluster/versioning/collection.js';
 import { ReplyBuffer, type RespVersion } from '../protocol/resp/reply-buffer.js';
 import { BufferPool } from '../protocol/resp/reply-memory.js';
-import { dumpOpen } from './dumped-key.js';
-import { askingFacts, CHANGED, IS_MISSING, REMOVED, TOLD, WAS_MISSING } from './key-facts.js';
+import { dumpLoaded } from './dumped-key.js';
+import { CHANGED, HAS_FACTS, IS_MISSING, REMOVED, requestingFacts, WAS_MISSING } from './key-facts.js';
 import type { KeyFunction } from './key-type.js';
-import { elementsNeeded, goesByNames, onlyAdds } from './named-elements.js';
+import { accessesByName, elementsNeeded, onlyAdds } from './needed-elements.js';
 import { encodeSample, MOMENT, SAMPLE } from './sample.js';
 import { eachOf, joined } from './work.js';
 
-/** A collection that is read as one value becomes objects of up to 400 bytes each. V8 ends a process whose heap is full. */
+/**
+ * Maximum elements in a collection that is read as one value. Each becomes an object of up to 400 bytes, and V8 aborts
+ * when its heap is full.
+ */
 const AS_OBJECTS_MAX = (0.7 * getHeapStatistics().heap_size_limit) / 400;
-const NOTHING = Buffer.alloc(0);
-/** What an encoded element takes beside its name and value. */
+const EMPTY = Buffer.alloc(0);
+/** Encoding overhead per element, excluding name and value. */
 const ELEMENT_BYTES = 14;
 const WORDS_MAX = 2 ** 21;
 /** Longer than any name of a command or an option. */
 const WORD_SHOWN_MAX = 32;
 /**
- * Not the name of a command. Its answer is the encoded collection. The next word, if there is one, is how many bytes that may have: the answer is
- * empty if it has more. With one more word the answer is that of `dumpOpen`. It is an error reply if this node does not have all elements.
+ * Pseudo-command that returns the encoded collection. An optional first argument limits the size in bytes; the response
+ * is empty if the collection is larger. A second argument requests the `dumpLoaded` format instead. Returns an error
+ * reply if this node lacks some elements.
  */
 export const ALL_ELEMENTS = '';
 
-/** `words` as `KeyCall.args`. The answer is a reply, which may be an error, and facts if they are asked for (`key-facts.ts`). */
+/**
+ * Encodes a command for forwarding. `words` is laid out like `KeyCall.args`. The response is a RESP reply, followed by
+ * key facts if requested (`key-facts.ts`).
+ */
 export function encodeRequest(words: readonly Buffer[], resp: RespVersion): Buffer {
   let size = 5;
   for (const word of words) size += 4 + word.length;
@@ -43,7 +50,7 @@ export function encodeRequest(words: readonly Buffer[], resp: RespVersion): Buff
   return writer.finish();
 }
 
-/** The first words of a request that `encodeRequest` has written, at most `count`, and of long ones the beginning. */
+/** Returns up to `count` words from the start of an encoded request, truncating long ones. */
 export function firstWords(request: Buffer, count: number): string[] {
   const reader = new FieldReader(request);
   reader.u8();
@@ -51,36 +58,44 @@ export function firstWords(request: Buffer, count: number): string[] {
   return Array.from({ length }, () => reader.bytes().toString('latin1', 0, WORD_SHOWN_MAX));
 }
 
-/** What makes lists, streams and arrays longer, and needs all their elements. */
-const LENGTHENS: ReadonlySet<string> = new Set(['lpush', 'rpush', 'lpushx', 'rpushx', 'linsert', 'xadd', 'arinsert']);
+/** Commands that grow a list, stream or array and need all of its elements. */
+const GROWING_COMMANDS: ReadonlySet<string> = new Set([
+  'lpush',
+  'rpush',
+  'lpushx',
+  'rpushx',
+  'linsert',
+  'xadd',
+  'arinsert',
+]);
 
-/** Replies are written here and copied out. A command that pauses takes the buffer with it. */
+/** Shared scratch buffer for replies. A command that yields keeps the buffer, and a new one is allocated. */
 let replies = new ReplyBuffer(new BufferPool());
 
-/** What the function of a command has in common with all of its calls. */
+/** A command's function, with metadata computed once for all calls. */
 export interface NamedFunction extends KeyFunction {
-  /** In lower case. */
+  /** The lower-case command name. */
   readonly name: string;
   readonly visitsAll: boolean;
 }
 
-export function namedFunction(name: string, called: KeyFunction): NamedFunction {
-  const { type, run, scanIn } = called;
-  return { type, run, scanIn, name, visitsAll: scanIn === undefined && !goesByNames(name) };
+export function namedFunction(name: string, fn: KeyFunction): NamedFunction {
+  const { type, run, scanIn } = fn;
+  return { type, run, scanIn, name, visitsAll: scanIn === undefined && !accessesByName(name) };
 }
 
-/** A call of a function. With `tellsFacts` the answer ends with the facts of `key-facts.ts`. */
+/** One invocation of a command. With `includesFacts`, the response ends with the flags from `key-facts.ts`. */
 export class KeyRequest implements KeyCommand {
   constructor(
-    private readonly called: NamedFunction,
+    private readonly fn: NamedFunction,
     private readonly args: readonly Buffer[],
     private readonly resp: RespVersion,
-    private readonly tellsFacts = false,
+    private readonly includesFacts = false,
   ) {}
 
   get bytes(): Buffer {
     const bytes = encodeRequest(this.args, this.resp);
-    return this.tellsFacts ? askingFacts(bytes) : bytes;
+    return this.includesFacts ? requestingFacts(bytes) : bytes;
   }
 
   get argumentCount(): number {
@@ -88,40 +103,40 @@ export class KeyRequest implements KeyCommand {
   }
 
   get type(): DataType {
-    return this.called.type;
+    return this.fn.type;
   }
 
   get merges(): boolean {
-    return onlyAdds(this.called.name, this.args);
+    return onlyAdds(this.fn.name, this.args);
   }
 
   get visitsAll(): boolean {
-    return this.called.visitsAll;
+    return this.fn.visitsAll;
   }
 
   need(): Need {
-    const { name, scanIn } = this.called;
+    const { name, scanIn } = this.fn;
     return scanIn === undefined ? elementsNeeded(name, this.args) : { kind: 'scan', ...scanIn(this.args) };
   }
 
-  run(live: LiveValue | undefined, { nowMs, place }: KeyContext): Buffer | Work<Buffer> {
+  run(live: LiveValue | undefined, { nowMs, position }: KeyContext): Buffer | Work<Buffer> {
     if (live === undefined) return errorReply(WRONG_TYPE);
-    if (live.isFull && LENGTHENS.has(this.called.name)) return errorReply(`OOM ${TOO_MANY.reason}`);
+    if (live.isFull && GROWING_COMMANDS.has(this.fn.name)) return errorReply(`OOM ${TOO_MANY.reason}`);
     const out = replies;
     const { length } = live.log;
-    const wasMissing = this.tellsFacts && live.isMissing;
-    // A command that has met a gap leaves a part of its reply behind.
+    const wasMissing = this.includesFacts && live.isMissing;
+    // A command that was aborted on reaching unloaded elements may have left a partial reply.
     if (out.length > 0) out.clear();
     out.resp = this.resp;
-    const result = this.called.run(live.value, { args: this.args, out, nowMs, place, scans: live.scans });
-    if (typeof result !== 'object') return this.#answer(live, out, result, length, wasMissing);
+    const result = this.fn.run(live.value, { args: this.args, out, nowMs, position, scans: live.scans });
+    if (typeof result !== 'object') return this.#respond(live, out, result, length, wasMissing);
     const first = result.next();
-    if (first.done === true) return this.#answer(live, out, first.value, length, wasMissing);
+    if (first.done === true) return this.#respond(live, out, first.value, length, wasMissing);
     replies = new ReplyBuffer(new BufferPool());
-    return this.#goOn(live, out, result, length, wasMissing);
+    return this.#resume(live, out, result, length, wasMissing);
   }
 
-  *#goOn(
+  *#resume(
     live: LiveValue,
     out: ReplyBuffer,
     work: Work<string | undefined>,
@@ -129,20 +144,20 @@ export class KeyRequest implements KeyCommand {
     wasMissing: boolean,
   ): Work<Buffer> {
     yield;
-    return this.#answer(live, out, yield* work, length, wasMissing);
+    return this.#respond(live, out, yield* work, length, wasMissing);
   }
 
-  /** `length` is that of the log before the command. */
-  #answer(live: LiveValue, out: ReplyBuffer, error: string | undefined, length: number, wasMissing: boolean): Buffer {
+  /** Builds the response. On error, rolls the change log back to `length`, its length before the command. */
+  #respond(live: LiveValue, out: ReplyBuffer, error: string | undefined, length: number, wasMissing: boolean): Buffer {
     const { log } = live;
     if (error !== undefined) {
       if (log.length > length) live.rollback(length);
       return errorReply(error);
     }
-    if (this.tellsFacts) {
+    if (this.includesFacts) {
       const missing = (wasMissing ? WAS_MISSING : 0) | (live.isMissing ? IS_MISSING : 0);
       const changed = (log.length > length ? CHANGED : 0) | (log.hasDeleted ? REMOVED : 0);
-      out.raw(Buffer.of(TOLD | missing | changed | log.marks));
+      out.raw(Buffer.of(HAS_FACTS | missing | changed | log.eventFlags));
     }
     return out.takeAll();
   }
@@ -154,7 +169,7 @@ function errorReply(text: string): Buffer {
   return replies.takeAll();
 }
 
-/** The functions by the names of their commands, for the executor. */
+/** Builds the executor's command set from functions keyed by command name. */
 export function commandSetOf(functions: ReadonlyMap<string, NamedFunction>): CommandSet {
   return {
     types: new Map(Array.from(functions.values(), ({ type }) => [type.name, type])),
@@ -165,27 +180,27 @@ export function commandSetOf(functions: ReadonlyMap<string, NamedFunction>): Com
       if (count > WORDS_MAX) throw new MalformedFields('a command has too many words');
       const args: Buffer[] = [];
       while (args.length < count) args.push(reader.bytes());
-      const tellsFacts = !reader.isAtEnd();
+      const includesFacts = !reader.isAtEnd();
       const name = args.length === 0 ? '' : binaryText(args[0]).toLowerCase();
-      const called = functions.get(name);
-      return called ? new KeyRequest(called, args, resp, tellsFacts) : inspection(name, args, bytes, tellsFacts);
+      const fn = functions.get(name);
+      return fn ? new KeyRequest(fn, args, resp, includesFacts) : inspection(name, args, bytes, includesFacts);
     },
   };
 }
 
-/** A request about a collection as a whole, whatever its type: `ALL_ELEMENTS`, `SAMPLE` or `MOMENT`. */
-function inspection(name: string, args: readonly Buffer[], bytes: Buffer, tellsFacts: boolean): KeyCommand {
+/** Builds a pseudo-command that inspects a collection of any type: `ALL_ELEMENTS`, `SAMPLE` or `MOMENT`. */
+function inspection(name: string, args: readonly Buffer[], bytes: Buffer, includesFacts: boolean): KeyCommand {
   const common = { bytes, argumentCount: args.length, type: undefined, merges: false, visitsAll: false };
-  // The last byte of an answer may be anything, so a request for facts always gets some.
-  const facts = tellsFacts ? [Buffer.of(TOLD)] : [];
+  // These responses can end in any byte, so a requested facts byte must always be appended to avoid ambiguity.
+  const facts = includesFacts ? [Buffer.of(HAS_FACTS)] : [];
   if (name === ALL_ELEMENTS) {
-    return { ...common, need: () => ({ kind: 'any' }), run: (live, { nowMs }) => whole(live, args, nowMs, facts) };
+    return { ...common, need: () => ({ kind: 'any' }), run: (live, { nowMs }) => readAll(live, args, nowMs, facts) };
   }
-  const answer = (live: LiveValue | undefined, key: KeyContext): Buffer => {
-    if (!key.isManyRows) return NOTHING;
+  const respond = (live: LiveValue | undefined, key: KeyContext): Buffer => {
+    if (!key.isManyRows) return EMPTY;
     if (args[0].equals(MOMENT)) return Buffer.from(`:${key.nextDot().counter}\r\n`);
     return live?.type.name === undefined || live.isMissing
-      ? NOTHING
+      ? EMPTY
       : encodeSample(live.type.name, live.size, live.each());
   };
   const isKnown = args[0].equals(SAMPLE) || args[0].equals(MOMENT);
@@ -193,23 +208,23 @@ function inspection(name: string, args: readonly Buffer[], bytes: Buffer, tellsF
     ...common,
     need: () => ({ kind: args[0].equals(SAMPLE) ? 'sample' : 'clock' }),
     run: (live, key) =>
-      isKnown ? Buffer.concat([answer(live, key), ...facts]) : errorReply(`ERR this node does not know ${name}`),
+      isKnown ? Buffer.concat([respond(live, key), ...facts]) : errorReply(`ERR this node does not know ${name}`),
   };
 }
 
-function* whole(
+function* readAll(
   live: LiveValue | undefined,
-  [, most, form]: readonly Buffer[],
+  [, limit, form]: readonly Buffer[],
   nowMs: number,
   facts: Buffer[],
 ): Work<Buffer> {
   const type = live?.type.name;
   if (live === undefined || type === undefined || live.isMissing) return Buffer.concat(facts);
   if (form === undefined && live.size > AS_OBJECTS_MAX) return errorReply(`ERR ${TOO_MANY.reason}`);
-  if (most !== undefined && isLonger(live.each(), Number(most))) return Buffer.concat(facts);
+  if (limit !== undefined && exceedsBytes(live.each(), Number(limit))) return Buffer.concat(facts);
   if (form !== undefined) {
     const open = { collection: live.value, each: () => live.each() };
-    return yield* joined([...(yield* dumpOpen(type, open, form.toString('latin1'), nowMs)), ...facts]);
+    return yield* joined([...(yield* dumpLoaded(type, open, form.toString('latin1'), nowMs)), ...facts]);
   }
   const elements: Element[] = [];
   const clock = new Map<ActorId, number>();
@@ -220,7 +235,7 @@ function* whole(
   return yield* joined([encodeCollection({ type, clock, elements }), ...facts]);
 }
 
-function isLonger(elements: Iterable<Element>, bytesMax: number): boolean {
+function exceedsBytes(elements: Iterable<Element>, bytesMax: number): boolean {
   if (bytesMax === Number.POSITIVE_INFINITY) return false;
   let bytes = 0;
   for (const { name, value } of elements) {

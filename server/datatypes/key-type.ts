@@ -1,10 +1,10 @@
-/** What a key can hold, as the functions of commands see it. */
+/** The value types that command functions operate on. */
 
-import type { DataType, Gap, KeyHeld, ScanStep } from '../../cluster/collections/data-type.js';
+import type { DataType, Gap, KeyState, ScanStep } from '../../cluster/collections/data-type.js';
 import { clockAfter } from '../../cluster/collections/data-type.js';
-import type { ElementChanges, ElementLog } from '../../cluster/collections/element-log.js';
-import type { ScanAsked, Work } from '../../cluster/collections/key-command.js';
+import type { ScanRequest, Work } from '../../cluster/collections/key-command.js';
 import type { PackedElements } from '../../cluster/collections/packed/packed-elements.js';
+import type { ElementChanges, RollbackLog } from '../../cluster/collections/rollback-log.js';
 import {
   type CollectionType,
   collectionTypeOf,
@@ -12,121 +12,122 @@ import {
   type Element,
   encodeSeen,
 } from '../../cluster/versioning/collection.js';
-import { timedCollection } from '../../cluster/versioning/collection-expiry.js';
+import { encodeWithExpiry } from '../../cluster/versioning/collection-expiry.js';
 import { keyExpiryMs } from '../../cluster/versioning/key-expiry.js';
 import { COLLECTION, LARGE } from '../../cluster/versioning/kinds.js';
-import { decodeHead } from '../../cluster/versioning/large-collection.js';
+import { decodeHeader } from '../../cluster/versioning/large-collection.js';
 import type { ReplyBuffer } from '../protocol/resp/reply-buffer.js';
 
-/** What a function gets besides the key. */
+/** The arguments and context of a command invocation. */
 export interface KeyCall {
-  /** As the client has sent them: `args[0]` is the command's name, and `args[1]` the key. */
+  /** The client's arguments: `args[0]` is the command name and `args[1]` the key. */
   readonly args: readonly Buffer[];
-  /** Takes the reply. */
+  /** Receives the reply. */
   readonly out: ReplyBuffer;
   readonly nowMs: number;
-  /** See `KeyContext.place`. */
-  readonly place: number;
+  /** This node's position in the key's preference list. */
+  readonly position: number;
   readonly scans?: ReadonlyMap<number, ScanStep> | undefined;
 }
 
-/** A type, and what a command does with a key of it. */
+/** A command's implementation and the data type it operates on. */
 export interface KeyFunction<T = unknown> {
   readonly type: DataType<T>;
   /**
-   * Writes one reply to `asked.out`, or returns the text of an error. What it has changed before is undone then, if the type has `take`: others
-   * must not have changed anything. Where it may take long, it is work that comes to that: others have their turn between, if they can.
+   * Writes one reply to `call.out`, or returns an error message. On error, changes are rolled back if the type
+   * implements `DataType.applyChanges`; with other types, the command must fail before changing anything. A
+   * long-running command returns `Work`, which yields so that other requests can run.
    */
-  run(held: T, asked: KeyCall): string | undefined | Work<string | undefined>;
-  /** Only of a scan. `args`: as `KeyCall` has them. */
-  readonly scanIn?: ((args: readonly Buffer[]) => ScanAsked) | undefined;
+  run(held: T, call: KeyCall): string | undefined | Work<string | undefined>;
+  /** For scan commands only: extracts the cursor and count from `KeyCall.args`. */
+  readonly scanIn?: ((args: readonly Buffer[]) => ScanRequest) | undefined;
 }
 
-/** A collection while a function runs on it. Without elements it is a missing key. */
-export interface Open {
+/** A collection loaded into memory for commands to run on. An empty collection is a missing key. */
+export interface LoadedCollection {
   readonly size: number;
-  /** In the order of the type. */
+  /** Returns all elements in the type's natural order. */
   elements(): readonly Element[];
-  /** The same, one by one. */
+  /** Iterates in the same order as `elements`. */
   each(): Iterable<Element>;
-  /** Writes elements of another key as if they were new. */
+  /** Adds the elements of another key as new writes. */
   copy(elements: readonly Element[]): void;
-  /** Makes elements what they are elsewhere, or were before. */
-  take(changes: ElementChanges): void;
-  /** See `DataType.lacks`. */
-  lacks?(gap: Gap | undefined): void;
+  /** Applies element changes made elsewhere, or restores elements on rollback. */
+  applyChanges(changes: ElementChanges): void;
+  /** See `DataType.setGap`. */
+  setGap?(gap: Gap | undefined): void;
   /** See `DataType.packed`. */
   packed?(): PackedElements;
   /** See `DataType.named`. */
-  placedBehind?(elements: Iterable<Element>): Iterable<Element>;
+  namedForAppend?(elements: Iterable<Element>): Iterable<Element>;
 }
 
-/** `make` gets the elements in their order. */
-export function collectionType<T extends Open>(
+/** Defines a collection type. `make` receives the elements in order. */
+export function collectionType<T extends LoadedCollection>(
   name: CollectionType,
-  make: (elements: readonly Element[], log: ElementLog) => T,
+  make: (elements: readonly Element[], log: RollbackLog) => T,
 ): DataType<T> {
   return {
     name,
     open(held, log) {
       const { newest } = held;
       if (newest === undefined) return make([], log);
-      if (newest.kind === LARGE) return decodeHead(newest.value).type === name ? make([], log) : undefined;
+      if (newest.kind === LARGE) return decodeHeader(newest.value).type === name ? make([], log) : undefined;
       if (newest.kind !== COLLECTION || collectionTypeOf(newest.value) !== name) return undefined;
-      return make(living(decodeCollection(newest.value).elements, held), log);
+      return make(liveElements(decodeCollection(newest.value).elements, held), log);
     },
     isMissing: ({ size }) => size === 0,
     size: ({ size }) => size,
     each: (open) => open.each(),
     copy: (open, elements) => open.copy(elements),
-    named: (open, elements) => open.placedBehind?.(elements),
-    take: (open, changes) => open.take(changes),
-    lacks: (open, gap) => open.lacks?.(gap),
+    named: (open, elements) => open.namedForAppend?.(elements),
+    applyChanges: (open, changes) => open.applyChanges(changes),
+    setGap: (open, gap) => open.setGap?.(gap),
     packed: (open) => open.packed?.(),
     close(open, held, dot) {
       const clock = clockAfter(held, dot);
       const elements = open.elements();
       if (elements.length === 0) return { tombstone: true, expiryMs: 0, value: encodeSeen(clock) };
       const expiryMs = held.newest === undefined ? 0 : keyExpiryMs(held.newest);
-      const timed = timedCollection({ type: name, clock, elements }, expiryMs);
+      const timed = encodeWithExpiry({ type: name, clock, elements }, expiryMs);
       return { tombstone: false, kind: COLLECTION, expiryMs: timed.expiryMs, value: timed.value };
     },
   };
 }
 
-/** Without elements that have expired by themselves, or that a node has carried over a flush of which it did not know. */
-function living(elements: readonly Element[], { nowMs, flushedUpTo }: KeyHeld): readonly Element[] {
-  const lives = ({ expiryMs, dot }: Element): boolean =>
+/** Filters out expired elements, and flushed elements that survived on a node that missed the flush. */
+function liveElements(elements: readonly Element[], { nowMs, flushedUpTo }: KeyState): readonly Element[] {
+  const isLive = ({ expiryMs, dot }: Element): boolean =>
     (expiryMs === 0 || expiryMs > nowMs) && dot.counter > flushedUpTo;
-  return elements.every(lives) ? elements : elements.filter(lives);
+  return elements.every(isLive) ? elements : elements.filter(isLive);
 }
 
-/** A string, for functions that compute a new one. */
+/** A string value, for read-modify-write commands. */
 export class Text {
-  readonly #writing: ElementLog;
+  readonly #log: RollbackLog;
   #value: Buffer | undefined;
-  /** Strings that were written without knowing of this one. `set` takes their place too. */
-  readonly beside: readonly Buffer[];
+  /** Concurrently written string values. `set` supersedes them too. */
+  readonly siblings: readonly Buffer[];
 
-  constructor({ newest, beside }: KeyHeld, writing: ElementLog) {
+  constructor({ newest, siblings }: KeyState, log: RollbackLog) {
     this.#value = newest?.value;
-    this.beside = beside.filter(({ kind }) => kind === undefined).map(({ value }) => value);
-    this.#writing = writing;
+    this.siblings = siblings.filter(({ kind }) => kind === undefined).map(({ value }) => value);
+    this.#log = log;
   }
 
-  /** Undefined: the key is missing. */
+  /** Undefined if the key is missing. */
   get value(): Buffer | undefined {
     return this.#value;
   }
 
   set(value: Buffer): void {
     this.#value = value;
-    this.#writing.element('', value);
+    this.#log.element('', value);
   }
 }
 
 export const STRING: DataType<Text> = {
-  open: (held, writing) => (held.newest?.kind === undefined ? new Text(held, writing) : undefined),
+  open: (held, log) => (held.newest?.kind === undefined ? new Text(held, log) : undefined),
   isMissing: ({ value }) => value === undefined,
   close: ({ value = Buffer.alloc(0) }, { newest }) => ({ tombstone: false, expiryMs: newest?.expiryMs ?? 0, value }),
 };

@@ -1,30 +1,29 @@
-/** Hashes and sets: elements with names. */
+/** The shared implementation of hashes and sets. */
 
 import type { Gap } from '../../cluster/collections/data-type.js';
-import type { ElementChanges, ElementLog } from '../../cluster/collections/element-log.js';
 import type { PackedElements } from '../../cluster/collections/packed/packed-elements.js';
+import type { ElementChanges, RollbackLog } from '../../cluster/collections/rollback-log.js';
 import type { Element } from '../../cluster/versioning/collection.js';
-import { added } from '../../cluster/versioning/sums.js';
-import { ByName } from './by-name.js';
-import { collectionType, type Open } from './key-type.js';
+import { addToSums } from '../../cluster/versioning/sums.js';
+import { ElementMap } from './element-map.js';
+import { collectionType, type LoadedCollection } from './key-type.js';
 
-const NOTHING = Buffer.alloc(0);
+const EMPTY = Buffer.alloc(0);
 
 /** Names are binary strings. Members of a set have an empty value. */
-export class Keyed implements Open {
-  /** Only for reading. */
-  readonly byName: ByName;
-  readonly #writing: ElementLog;
-  /** How many elements are not loaded. */
-  #others = 0;
+export class Keyed implements LoadedCollection {
+  /** Callers must not modify this map. */
+  readonly byName: ElementMap;
+  readonly #log: RollbackLog;
+  #unloadedCount = 0;
 
-  constructor(elements: readonly Element[], writing: ElementLog) {
-    this.byName = new ByName(elements);
-    this.#writing = writing;
+  constructor(elements: readonly Element[], log: RollbackLog) {
+    this.byName = new ElementMap(elements);
+    this.#log = log;
   }
 
   get size(): number {
-    return this.byName.size + this.#others;
+    return this.byName.size + this.#unloadedCount;
   }
 
   has(name: string): boolean {
@@ -35,49 +34,50 @@ export class Keyed implements Open {
     return this.byName.value(name);
   }
 
-  /** When the field itself expires, ms since 1970; 0: never. */
+  /** Returns the field's expiry as Unix time in ms, or 0 if it has none. */
   expiryMs(name: string): number {
     return this.byName.get(name)?.expiryMs ?? 0;
   }
 
   /** Returns whether the name is new. */
-  set(name: string, value: Buffer = NOTHING): boolean {
-    const held = this.byName.get(name);
-    this.byName.put(this.#writing.element(name, value, 0, undefined, held));
-    return held === undefined;
+  set(name: string, value: Buffer = EMPTY): boolean {
+    const existing = this.byName.get(name);
+    this.byName.put(this.#log.element(name, value, 0, undefined, existing));
+    return existing === undefined;
   }
 
-  /** Writes the number that a field has once `by` was added. It keeps its expiry. */
+  /** Stores `value`, the result of incrementing the field by `by`. Keeps the field's expiry. */
   increase(name: string, value: Buffer, by: string): void {
-    const held = this.byName.get(name);
-    const sums = added('hash', held, by, this.#writing.dot);
-    this.byName.put(this.#writing.element(name, value, held?.expiryMs, sums, held));
+    const existing = this.byName.get(name);
+    const sums = addToSums('hash', existing, by, this.#log.dot);
+    this.byName.put(this.#log.element(name, value, existing?.expiryMs, sums, existing));
   }
 
-  /** Says when a field that exists expires; 0: never. What others add to its number at the same time still adds up. */
+  /** Sets an existing field's expiry; 0 removes it. Concurrent increments of the field still merge. */
   expire(name: string, expiryMs: number): void {
-    const held = this.byName.get(name);
-    if (held !== undefined) this.byName.put(this.#writing.element(name, held.value, expiryMs, held.sums, held));
+    const existing = this.byName.get(name);
+    if (existing !== undefined)
+      this.byName.put(this.#log.element(name, existing.value, expiryMs, existing.sums, existing));
   }
 
-  /** Returns whether it was there. */
+  /** Returns whether the element existed. */
   delete(name: string): boolean {
-    const held = this.byName.get(name);
-    if (held === undefined) return false;
-    this.#writing.deleted(held);
+    const existing = this.byName.get(name);
+    if (existing === undefined) return false;
+    this.#log.deleted(existing);
     this.byName.delete(name);
     return true;
   }
 
-  lacks(gap: Gap | undefined): void {
-    this.#others = gap?.count ?? 0;
+  setGap(gap: Gap | undefined): void {
+    this.#unloadedCount = gap?.count ?? 0;
   }
 
   packed(): PackedElements {
     return this.byName.pack();
   }
 
-  take(changes: ElementChanges): void {
+  applyChanges(changes: ElementChanges): void {
     for (const [name, element] of changes) {
       if (element === undefined) this.byName.delete(name);
       else this.byName.put(element);
@@ -98,7 +98,7 @@ export class Keyed implements Open {
 
   copy(elements: readonly Element[]): void {
     for (const { name, value, expiryMs } of elements) {
-      this.byName.put(this.#writing.element(name, value, expiryMs, undefined, this.byName.get(name)));
+      this.byName.put(this.#log.element(name, value, expiryMs, undefined, this.byName.get(name)));
     }
   }
 }

@@ -1,13 +1,13 @@
-/** Sets. */
+/** The set type. */
 import { isInt64 } from '../../cluster/versioning/decimal.js';
 import { collectionType } from './key-type.js';
 import { Keyed } from './keyed.js';
 
-/** Redis keeps up to so many integers in order (`set-max-intset-entries`). */
+/** Largest set of integers that Redis keeps sorted (`set-max-intset-entries`). */
 const ORDERED_SIZE_MAX = 512;
-/** As Redis writes it, with at most 19 digits. */
+/** An integer in Redis's canonical form, with at most 19 digits. */
 const INTEGER = /^(?:0|-?[1-9]\d{0,18})$/;
-/** All integers with so many characters have 64 bits. */
+/** Any integer of up to this length fits in 64 bits. */
 const SHORT_CHARACTERS = 18;
 
 export class MemberSet extends Keyed {
@@ -16,12 +16,12 @@ export class MemberSet extends Keyed {
     return !this.has(member) && this.set(member);
   }
 
-  /** Few integers come in rising order, as in Redis. */
+  /** Small sets of integers are returned in ascending order, as in Redis. */
   override names(): IterableIterator<string> {
     return this.size > ORDERED_SIZE_MAX ? super.names() : inOrder([...super.names()]).values();
   }
 
-  /** Whether it consists of few integers. */
+  /** Whether Redis would encode this set as an intset. */
   get isOrdered(): boolean {
     return this.size <= ORDERED_SIZE_MAX && [...super.names()].every(isInteger);
   }
@@ -29,7 +29,10 @@ export class MemberSet extends Keyed {
 
 export const SET = collectionType('set', (...given) => new MemberSet(...given));
 
-/** Members in the order in which Redis gives them, as far as it has one: up to 512 integers are rising. */
+/**
+ * Sorts the members numerically if Redis would, i.e. if they are at most 512 integers. Otherwise returns them
+ * unchanged.
+ */
 export function inOrder(members: readonly string[]): readonly string[] {
   if (members.length > ORDERED_SIZE_MAX || !members.every(isInteger)) return members;
   return members

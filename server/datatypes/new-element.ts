@@ -2,11 +2,11 @@ import type { ActorId } from '../../cluster/versioning/actor.js';
 import type { Element } from '../../cluster/versioning/collection.js';
 import type { Dot } from '../../cluster/versioning/object.js';
 
-/** Stands for the dots that elements get once they are written. */
+/** Placeholder dot, replaced when the element is written. */
 const NOT_WRITTEN: Dot = { actor: '0'.repeat(16) as ActorId, counter: 0 };
-const NOTHING = Buffer.alloc(0);
+const EMPTY = Buffer.alloc(0);
 
-/** An element that was not written yet, for `OpenKey.copy`. Those of lists get their names there. */
-export function newElement(name: string, value: Buffer = NOTHING, expiryMs = 0): Element {
+/** Creates an unwritten element for `OpenKey.copy`, which also assigns the names of list elements. */
+export function newElement(name: string, value: Buffer = EMPTY, expiryMs = 0): Element {
   return { name, value, dot: NOT_WRITTEN, expiryMs };
 }

@@ -1,40 +1,40 @@
 /**
- * An entry that was given to a consumer of a group and not acknowledged, as the value of an element of its stream:
+ * A stream entry that was delivered to a consumer but not acknowledged. Stored as an element of the stream with this
+ * value:
  *
  * ```
- *   delivered, ms u64 | how often u64 | consumer
+ *   delivery time in ms u64 | delivery count u64 | consumer name
  * ```
  *
- * After `XNACK` nobody has it. Then the consumer has no name, and a number that rises with each entry that is released stands in place of the
- * time.
+ * An entry released by `XNACK` has an empty consumer name, and a release sequence number instead of the time.
  */
 import type { Ranked } from './ranked.js';
 
 export interface Pending {
   readonly id: string;
-  /** Undefined: it was released, and nobody has it. */
+  /** Undefined if the entry was released by `XNACK`. */
   readonly consumer: Consumer | undefined;
-  /** If nobody has it: its place among all of these. */
+  /** The last delivery time or, for a released entry, its release sequence number. */
   readonly deliveredMs: number;
-  /** Numbers of this size and more stand for the highest one that Redis has. */
+  /** The delivery count. Values of `COUNT_MAX` and above represent Redis's maximum. */
   readonly count: number;
 }
 
 export interface Consumer {
   readonly name: string;
-  /** When it did something last. */
+  /** Time of the consumer's last interaction. */
   seenMs: number;
-  /** When it was given something last; 0: never. */
+  /** Time of the last delivery to this consumer, or 0 if there was none. */
   activeMs: number;
   readonly pending: Ranked<Pending>;
 }
 
 const HEADER_BYTES = 16;
 const COUNT_MAX = 2n ** 63n - 1n;
-/** Times up to this one, in February 1970, are none if the consumer has no name. */
+/** With an empty consumer name, times up to this value (February 1970) are release sequence numbers. */
 export const RELEASED_MAX = 2 ** 32 - 1;
 
-/** How often an entry was delivered, as Redis has it. */
+/** Clamps a delivery count to Redis's signed 64-bit range. */
 export function deliveries(count: number): bigint {
   const exact = BigInt(count);
   return exact > COUNT_MAX ? COUNT_MAX : exact;
@@ -50,7 +50,7 @@ export function encodePending({ consumer, deliveredMs, count }: Pending): Buffer
   return value;
 }
 
-/** `consumer`: its name; undefined: nobody has it. */
+/** Decodes a pending entry. `consumer` is the owner's name, or undefined if the entry was released. */
 export function decodePending(
   value: Buffer,
 ): Pick<Pending, 'deliveredMs' | 'count'> & { readonly consumer: string | undefined } {
@@ -60,12 +60,12 @@ export function decodePending(
   return { deliveredMs, count, consumer: name === '' && deliveredMs <= RELEASED_MAX ? undefined : name };
 }
 
-/** How long ago it was given to somebody. */
+/** Returns the time since the entry's last delivery. */
 export function idleMs({ consumer, deliveredMs }: Pending, nowMs: number): number {
   return consumer === undefined ? nowMs : Math.max(0, nowMs - deliveredMs);
 }
 
-/** Whether it was given to somebody so long ago. That holds for what nobody has. */
-export function isIdle(pending: Pending, nowMs: number, leastMs: number): boolean {
-  return pending.consumer === undefined || leastMs === 0 || nowMs - pending.deliveredMs >= leastMs;
+/** Whether the entry has been idle for at least `idleMinMs`. Always true for released entries. */
+export function isIdle(pending: Pending, nowMs: number, idleMinMs: number): boolean {
+  return pending.consumer === undefined || idleMinMs === 0 || nowMs - pending.deliveredMs >= idleMinMs;
 }

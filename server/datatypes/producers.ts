@@ -1,13 +1,13 @@
 /**
- * What producers have added to a stream lately, so that `XADD` with `IDMP` adds nothing twice. Each entry that was added so has an element of its
- * own, and one has the settings of `XCFGSET` (`stream-parts.ts`).
+ * Records each producer's recent stream entries, so that `XADD … IDMP` can deduplicate. Each record is an element of
+ * the stream, and one more element holds the `XCFGSET` settings (`stream-parts.ts`).
  */
 import { LOWEST_ID } from './stream-id.js';
 import { groupPart, PART, type StreamParts, splitGroupPart } from './stream-parts.js';
 
 const ID_BYTES = 16;
 
-/** What a producer calls an entry. Both are binary strings. */
+/** A producer ID and its idempotency ID for an entry. Both are binary strings. */
 export interface Insertion {
   readonly producer: string;
   readonly name: string;
@@ -25,14 +25,14 @@ interface ProducerRecords {
 
 export interface ProducerSettings {
   readonly durationSeconds: number;
-  /** For each producer. */
+  /** Maximum idempotency IDs kept per producer. */
   readonly namesMax: number;
 }
 
 const DEFAULTS: ProducerSettings = { durationSeconds: 100, namesMax: 100 };
 
 export class Producers {
-  /** The producer that was heard of last comes last, and so does what it has added last. */
+  /** Records by producer and idempotency ID. Both maps are ordered from least to most recent. */
   readonly #added = new Map<string, Map<string, Added>>();
   #settings = DEFAULTS;
   #isInOrder = true;
@@ -43,11 +43,11 @@ export class Producers {
     return this.#settings;
   }
 
-  /** If they change, all that is known of producers is forgotten. */
+  /** Changing the settings deletes all producer records. */
   set settings(settings: ProducerSettings) {
     const { durationSeconds, namesMax } = settings;
     if (durationSeconds === this.#settings.durationSeconds && namesMax === this.#settings.namesMax) return;
-    for (const producer of [...this.#added.keys()]) this.#forgetAll(producer);
+    for (const producer of [...this.#added.keys()]) this.#deleteAll(producer);
     this.#settings = settings;
     const value = Buffer.allocUnsafe(8);
     value.writeUInt32BE(durationSeconds, 0);
@@ -55,8 +55,8 @@ export class Producers {
     this.parts.put(PART.settings, value);
   }
 
-  /** Takes what was there before. Undefined: it is gone. */
-  take(element: string, value: Buffer | undefined): void {
+  /** Loads a stored element. An undefined value means that it was deleted. */
+  load(element: string, value: Buffer | undefined): void {
     if (element === PART.settings) {
       this.#settings =
         value === undefined ? DEFAULTS : { durationSeconds: value.readUInt32BE(0), namesMax: value.readUInt32BE(4) };
@@ -64,9 +64,9 @@ export class Producers {
     }
     const [producer, name] = splitGroupPart(element);
     if (value === undefined) {
-      this.#drop({ producer, name });
+      this.#unindex({ producer, name });
     } else {
-      this.#keep(
+      this.#index(
         { producer, name },
         { id: value.toString('latin1', 0, ID_BYTES), ms: Number(value.readBigUInt64BE(ID_BYTES)) },
       );
@@ -74,17 +74,17 @@ export class Producers {
     }
   }
 
-  /** The id of the entry that was added so. Undefined: it was not, or too long ago. */
+  /** Returns the entry ID recorded for this insertion, or undefined if there is no record or it has expired. */
   idOf({ producer, name }: Insertion, nowMs: number): string | undefined {
     const added = this.#added.get(producer)?.get(name);
-    return added === undefined || this.#isOver(added, nowMs) ? undefined : added.id;
+    return added === undefined || this.#isExpired(added, nowMs) ? undefined : added.id;
   }
 
-  /** An entry is added so now. Older ones make room for it. */
+  /** Records an insertion and evicts expired or excess records. */
   add(insertion: Insertion, id: string, nowMs: number): void {
-    this.#order();
-    this.#drop(insertion);
-    this.#keep(insertion, { id, ms: nowMs });
+    this.#sortByTime();
+    this.#unindex(insertion);
+    this.#index(insertion, { id, ms: nowMs });
     const value = Buffer.allocUnsafe(ID_BYTES + 8);
     value.write(id, 0, 'latin1');
     value.writeBigUInt64BE(BigInt(nowMs), ID_BYTES);
@@ -92,26 +92,26 @@ export class Producers {
     const { producer } = insertion;
     const own = this.#added.get(producer);
     for (const [name, added] of own ?? []) {
-      if ((own?.size ?? 0) <= this.#settings.namesMax && !this.#isOver(added, nowMs)) break;
-      this.#forget({ producer, name });
+      if ((own?.size ?? 0) <= this.#settings.namesMax && !this.#isExpired(added, nowMs)) break;
+      this.#delete({ producer, name });
     }
-    // Who was heard of longest ago may never come again.
+    // Also clean up idle producers, which may never write again.
     for (const [other, names] of this.#added) {
       const last = [...names.values()].at(-1) ?? { id: LOWEST_ID, ms: 0 };
-      if (other === producer || !this.#isOver(last, nowMs)) break;
-      this.#forgetAll(other);
+      if (other === producer || !this.#isExpired(last, nowMs)) break;
+      this.#deleteAll(other);
     }
   }
 
-  /** How many producers are known, and how many entries of theirs. */
+  /** Counts the unexpired records and the producers that have any. */
   counts(nowMs: number): { readonly producers: number; readonly names: number } {
-    const living = Array.from(
+    const liveCounts = Array.from(
       this.#added.values(),
-      (names) => [...names.values()].filter((added) => !this.#isOver(added, nowMs)).length,
+      (names) => [...names.values()].filter((added) => !this.#isExpired(added, nowMs)).length,
     );
     return {
-      producers: living.filter((count) => count > 0).length,
-      names: living.reduce((sum, count) => sum + count, 0),
+      producers: liveCounts.filter((count) => count > 0).length,
+      names: liveCounts.reduce((sum, count) => sum + count, 0),
     };
   }
 
@@ -127,47 +127,47 @@ export class Producers {
     const all = Array.from(this.#added, ([producer, names]) => ({
       producer,
       entries: [...names]
-        .flatMap(([name, added]) => (this.#isOver(added, nowMs) ? [] : [{ name, id: added.id }]))
+        .flatMap(([name, added]) => (this.#isExpired(added, nowMs) ? [] : [{ name, id: added.id }]))
         .sort((a, b) => (a.id < b.id ? -1 : 1)),
     }));
     return all.filter(({ entries }) => entries.length > 0).sort((a, b) => (a.producer < b.producer ? -1 : 1));
   }
 
-  #isOver({ ms }: Added, nowMs: number): boolean {
+  #isExpired({ ms }: Added, nowMs: number): boolean {
     return ms + this.#settings.durationSeconds * 1000 <= nowMs;
   }
 
-  #keep({ producer, name }: Insertion, added: Added): void {
+  #index({ producer, name }: Insertion, added: Added): void {
     const names = this.#added.get(producer) ?? new Map<string, Added>();
     names.set(name, added);
     this.#added.delete(producer);
     this.#added.set(producer, names);
   }
 
-  #drop({ producer, name }: Insertion): void {
+  #unindex({ producer, name }: Insertion): void {
     const names = this.#added.get(producer);
     names?.delete(name);
     if (names?.size === 0) this.#added.delete(producer);
   }
 
-  #forget(insertion: Insertion): void {
-    this.#drop(insertion);
+  #delete(insertion: Insertion): void {
+    this.#unindex(insertion);
     this.parts.delete(elementName(insertion));
   }
 
-  #forgetAll(producer: string): void {
-    for (const name of [...(this.#added.get(producer)?.keys() ?? [])]) this.#forget({ producer, name });
+  #deleteAll(producer: string): void {
+    for (const name of [...(this.#added.get(producer)?.keys() ?? [])]) this.#delete({ producer, name });
   }
 
-  /** Elements that were there before come in any order. */
-  #order(): void {
+  /** Restores time order, because stored records are loaded in arbitrary order. */
+  #sortByTime(): void {
     if (this.#isInOrder) return;
     this.#isInOrder = true;
     const all = [...this.#added].flatMap(([producer, names]) =>
       Array.from(names, ([name, added]) => ({ producer, name, added })),
     );
     this.#added.clear();
-    for (const { added, ...insertion } of all.sort((a, b) => a.added.ms - b.added.ms)) this.#keep(insertion, added);
+    for (const { added, ...insertion } of all.sort((a, b) => a.added.ms - b.added.ms)) this.#index(insertion, added);
   }
 }
 

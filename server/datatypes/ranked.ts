@@ -1,16 +1,14 @@
-/**
- * Items in an order, found by their rank. They lie in blocks, so that one more costs the same among a hundred as among a million.
- */
-import { countFirst } from '../../cluster/bytes/count-first.js';
+/** A sequence indexed by rank. Items are stored in blocks, so that inserts stay cheap even with millions of items. */
+import { binarySearch } from '../../cluster/bytes/binary-search.js';
 
 const BLOCK_ITEMS_MAX = 1_024;
 
 export class Ranked<T> implements Iterable<T> {
-  /** None is empty. */
+  /** Blocks are never empty. */
   readonly #blocks: T[][] = [];
   #size = 0;
 
-  /** The items are in order already. */
+  /** `items` must already be in order. */
   constructor(items: readonly T[] = []) {
     const each = BLOCK_ITEMS_MAX / 2;
     if (items.length <= BLOCK_ITEMS_MAX) {
@@ -25,19 +23,18 @@ export class Ranked<T> implements Iterable<T> {
     return this.#size;
   }
 
-  /** The item with this rank, from 0 on. */
+  /** Returns the item at a zero-based rank. */
   at(rank: number): T | undefined {
     if (rank < 0 || rank >= this.#size) return undefined;
-    const [block, place] = this.#find(rank);
-    return this.#blocks[block]?.[place];
+    const [block, offset] = this.#find(rank);
+    return this.#blocks[block]?.[offset];
   }
 
-  /** Puts an item before the one with this rank. */
   insert(rank: number, item: T): void {
-    const [index, place] = rank === this.#size ? [this.#blocks.length - 1, Number.MAX_SAFE_INTEGER] : this.#find(rank);
+    const [index, offset] = rank === this.#size ? [this.#blocks.length - 1, Number.MAX_SAFE_INTEGER] : this.#find(rank);
     const block = this.#blocks[index];
     const isFull = block === undefined || block.length === BLOCK_ITEMS_MAX;
-    // What grows at an end is not split.
+    // At either end, start a new block instead of splitting a full one.
     if (isFull && (rank === 0 || rank === this.#size)) {
       if (rank === 0) this.#blocks.unshift([item]);
       else this.#blocks.push([item]);
@@ -46,59 +43,59 @@ export class Ranked<T> implements Iterable<T> {
     }
     this.#size++;
     if (block === undefined) return;
-    if (place >= block.length) block.push(item);
-    else if (place === 0) block.unshift(item);
-    else block.splice(place, 0, item);
+    if (offset >= block.length) block.push(item);
+    else if (offset === 0) block.unshift(item);
+    else block.splice(offset, 0, item);
     if (block.length > BLOCK_ITEMS_MAX) this.#blocks.splice(index + 1, 0, block.splice(block.length / 2));
   }
 
   replace(rank: number, item: T): void {
-    const [index, place] = this.#find(rank);
+    const [index, offset] = this.#find(rank);
     const block = this.#blocks[index];
-    if (block !== undefined) block[place] = item;
+    if (block !== undefined) block[offset] = item;
   }
 
   remove(rank: number): T | undefined {
     if (rank < 0 || rank >= this.#size) return undefined;
-    const [index, place] = this.#find(rank);
+    const [index, offset] = this.#find(rank);
     const block = this.#blocks[index];
     if (block === undefined) return undefined;
-    const item = place === 0 ? block.shift() : block.splice(place, 1)[0];
+    const item = offset === 0 ? block.shift() : block.splice(offset, 1)[0];
     if (block.length === 0) this.#blocks.splice(index, 1);
     this.#size--;
     return item;
   }
 
-  /** How many items `isBefore`. It must hold for the first ones, up to some rank, and for none after that. */
+  /** Counts the items that satisfy `isBefore`, by binary search. Those items must form a prefix of the sequence. */
   rankOf(isBefore: (item: T) => boolean): number {
     const blocks = this.#blocks;
-    // Most new items come behind all others.
+    // Fast path: most new items are appended.
     const last = blocks.at(-1)?.at(-1);
     if (last !== undefined && isBefore(last)) return this.#size;
-    const index = countFirst(blocks.length, (at) => isBefore(blocks[at]?.at(-1) as T));
+    const index = binarySearch(blocks.length, (at) => isBefore(blocks[at]?.at(-1) as T));
     let rank = 0;
     for (let at = 0; at < index; at++) rank += blocks[at]?.length ?? 0;
     const block = blocks[index];
-    return block === undefined ? rank : rank + countFirst(block.length, (at) => isBefore(block[at] as T));
+    return block === undefined ? rank : rank + binarySearch(block.length, (at) => isBefore(block[at] as T));
   }
 
   [Symbol.iterator](): Generator<T, void> {
     return this.from(0);
   }
 
-  /** The items from this rank on, or back from it. None may come or go meanwhile. */
-  *from(rank: number, isBack = false): Generator<T, void> {
+  /** Iterates forwards or backwards from `rank`. Items must not be added or removed during iteration. */
+  *from(rank: number, isReverse = false): Generator<T, void> {
     if (rank < 0 || rank >= this.#size) return;
-    let [index, place] = this.#find(rank);
+    let [index, offset] = this.#find(rank);
     for (let block = this.#blocks[index]; block !== undefined; block = this.#blocks[index]) {
-      if (isBack) for (; place >= 0; place--) yield block[place] as T;
-      else for (; place < block.length; place++) yield block[place] as T;
-      index += isBack ? -1 : 1;
-      place = isBack ? (this.#blocks[index]?.length ?? 0) - 1 : 0;
+      if (isReverse) for (; offset >= 0; offset--) yield block[offset] as T;
+      else for (; offset < block.length; offset++) yield block[offset] as T;
+      index += isReverse ? -1 : 1;
+      offset = isReverse ? (this.#blocks[index]?.length ?? 0) - 1 : 0;
     }
   }
 
-  /** Block and place of a rank that exists. */
+  /** Returns the block index and offset of an existing rank. */
   #find(rank: number): [block: number, place: number] {
     const isNearEnd = rank > this.#size / 2;
     if (isNearEnd) {

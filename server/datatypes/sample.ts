@@ -1,26 +1,30 @@
 /**
- * Some elements of a large collection, and how many it has: what `OBJECT ENCODING` and `MEMORY USAGE` go by, as they do in Redis.
+ * A sample of a large collection plus its element count, from which `OBJECT ENCODING` and `MEMORY USAGE` are estimated,
+ * as in Redis.
  *
  * ```
- *   answer:  0 u8 | count u32 | a collection (`cluster/versioning/collection.ts`)
+ *   response:  0 u8 | count u32 | a collection (`cluster/versioning/collection.ts`)
  * ```
  */
 import { type CollectionType, type Element, encodeCollection } from '../../cluster/versioning/collection.js';
 
-/** In place of the name of a command. */
+/** Pseudo-command that requests a sample. */
 export const SAMPLE = Buffer.from(' sample');
 
-/** As that. Its answer is the reply with a counter above those of all writes of the key so far, and below those of all later ones. */
+/**
+ * Pseudo-command that returns a dot counter greater than that of every earlier write to the key, and less than that of
+ * every later one.
+ */
 export const MOMENT = Buffer.from(' moment');
 
-/** A collection with up to so many comes whole, unless its elements are long. */
-const WHOLE_ELEMENTS_MAX = 1024;
-const SOME_ELEMENTS = 64;
+/** Collections up to this size are returned in full, subject to `BYTES_MAX`. */
+const FULL_SAMPLE_MAX = 1024;
+const SAMPLE_SIZE = 64;
 const BYTES_MAX = 128 * 1024;
-const HEAD_BYTES = 5;
+const HEADER_BYTES = 5;
 
 export interface Sample {
-  /** Exact if the collection is open, or of a type with a row for each element. */
+  /** The element count. Exact if the collection is loaded or its type stores one row per element. */
   readonly count: number;
   readonly collection: Buffer;
 }
@@ -31,15 +35,17 @@ export function encodeSample(type: CollectionType, count: number, all: Iterable<
   for (const element of all) {
     elements.push(element);
     bytes += element.name.length + element.value.length;
-    if (bytes > BYTES_MAX || (count > WHOLE_ELEMENTS_MAX && elements.length === SOME_ELEMENTS)) break;
+    if (bytes > BYTES_MAX || (count > FULL_SAMPLE_MAX && elements.length === SAMPLE_SIZE)) break;
   }
   const clock = new Map(elements.map(({ dot }) => [dot.actor, dot.counter]));
-  const head = Buffer.alloc(HEAD_BYTES);
-  head.writeUInt32LE(Math.min(count, 2 ** 32 - 1), 1);
-  return Buffer.concat([head, encodeCollection({ type, clock, elements })]);
+  const header = Buffer.alloc(HEADER_BYTES);
+  header.writeUInt32LE(Math.min(count, 2 ** 32 - 1), 1);
+  return Buffer.concat([header, encodeCollection({ type, clock, elements })]);
 }
 
-/** Undefined: it is no sample. */
-export function decodeSample(answer: Buffer): Sample | undefined {
-  return answer[0] === 0 ? { count: answer.readUInt32LE(1), collection: answer.subarray(HEAD_BYTES) } : undefined;
+/** Returns undefined if the response is not a sample. */
+export function decodeSample(response: Buffer): Sample | undefined {
+  return response[0] === 0
+    ? { count: response.readUInt32LE(1), collection: response.subarray(HEADER_BYTES) }
+    : undefined;
 }

@@ -1,17 +1,17 @@
-/** Sorted sets: members in the order of their scores, then of their bytes. */
+/** The sorted set type. Members are ordered by score, then bytewise by name. */
 
-import { countFirst } from '../../cluster/bytes/count-first.js';
+import { binarySearch } from '../../cluster/bytes/binary-search.js';
 import { copyOf } from '../../cluster/bytes/short-bytes.js';
 import { copyShort } from '../../cluster/bytes/words.js';
 import type { Gap } from '../../cluster/collections/data-type.js';
-import type { ElementChanges, ElementLog } from '../../cluster/collections/element-log.js';
 import type { Work } from '../../cluster/collections/key-command.js';
 import type { PackedElements } from '../../cluster/collections/packed/packed-elements.js';
+import type { ElementChanges, RollbackLog } from '../../cluster/collections/rollback-log.js';
 import type { Element } from '../../cluster/versioning/collection.js';
-import { added, type Sums } from '../../cluster/versioning/sums.js';
-import { ByName } from './by-name.js';
-import { collectionType, type Open } from './key-type.js';
-import { ITEMS_A_STEP } from './work.js';
+import { addToSums, type Sums } from '../../cluster/versioning/sums.js';
+import { ElementMap } from './element-map.js';
+import { collectionType, type LoadedCollection } from './key-type.js';
+import { ITEMS_PER_STEP } from './work.js';
 
 const SCORE_BYTES = 8;
 const scoreBytes = Buffer.allocUnsafeSlow(SCORE_BYTES);
@@ -23,82 +23,81 @@ export interface Member {
   readonly score: number;
 }
 
-export class SortedSet implements Open {
-  /** Only for reading. Once the members are packed, it has their order too. */
-  readonly byName: ByName;
-  readonly #writing: ElementLog;
-  /** How many elements are not loaded. */
-  #others = 0;
-  /** The order of few members. Made when it is first needed. */
-  #few: Member[] | undefined;
+export class SortedSet implements LoadedCollection {
+  /** Callers must not modify this map. Once packed, it also maintains the score order. */
+  readonly byName: ElementMap;
+  readonly #log: RollbackLog;
+  #unloadedCount = 0;
+  /** The members in score order, while the set is small. Built lazily. */
+  #unpacked: Member[] | undefined;
 
-  constructor(elements: readonly Element[], writing: ElementLog) {
-    this.byName = new ByName(elements, scoreOf);
-    this.#writing = writing;
+  constructor(elements: readonly Element[], log: RollbackLog) {
+    this.byName = new ElementMap(elements, scoreOf);
+    this.#log = log;
   }
 
   get size(): number {
-    return this.byName.size + this.#others;
+    return this.byName.size + this.#unloadedCount;
   }
 
-  /** Undefined: it is no member. */
+  /** Returns undefined if `name` is not a member. */
   score(name: string): number | undefined {
     const value = this.byName.value(name);
     return value && scoreOf(value);
   }
 
-  /** Whether all members have one score. Then they are in the order of their names. */
+  /** Whether all members have the same score, and are therefore ordered by name. */
   get hasOneScore(): boolean {
     return this.at(0)?.score === this.at(this.size - 1)?.score;
   }
 
-  /** Adds a member, or gives it another score. There is no -0. */
+  /** Adds a member or updates its score. -0 is stored as 0. */
   set(name: string, given: number): void {
     this.#set(name, given, this.byName.get(name));
   }
 
-  /** Gives a member the score that it has once `by` was added. */
+  /** Stores `score`, the result of incrementing the member by `by`. */
   increase(name: string, score: number, by: number): void {
-    const held = this.byName.get(name);
-    this.#set(name, score, held, added('zset', held, String(by), this.#writing.dot));
+    const existing = this.byName.get(name);
+    this.#set(name, score, existing, addToSums('zset', existing, String(by), this.#log.dot));
   }
 
-  /** Returns whether it was a member. */
+  /** Returns whether the member existed. */
   delete(name: string): boolean {
     const element = this.byName.get(name);
     if (element === undefined) return false;
-    this.#writing.deleted(element);
+    this.#log.deleted(element);
     this.#remove(name);
     return true;
   }
 
-  lacks(gap: Gap | undefined): void {
-    this.#others = gap?.count ?? 0;
+  setGap(gap: Gap | undefined): void {
+    this.#unloadedCount = gap?.count ?? 0;
   }
 
   packed(): PackedElements {
-    this.#few = undefined;
+    this.#unpacked = undefined;
     return this.byName.pack();
   }
 
-  take(changes: ElementChanges): void {
+  applyChanges(changes: ElementChanges): void {
     for (const [name, element] of changes) {
       if (element !== undefined) this.#put(element);
       else this.#remove(name);
     }
   }
 
-  /** Removes so many members from this rank on, and returns them in their order. */
+  /** Removes up to `count` members starting at `rank`, and returns them in order. */
   *removeAt(rank: number, count: number): Work<readonly Member[]> {
     const removed: Member[] = [];
     for (let member = this.at(rank); member !== undefined && removed.length < count; member = this.at(rank)) {
       this.delete(member.name);
-      if (removed.push(member) % ITEMS_A_STEP === 0) yield;
+      if (removed.push(member) % ITEMS_PER_STEP === 0) yield;
     }
     return removed;
   }
 
-  /** How many members come before this one. */
+  /** Returns a member's zero-based rank, or undefined if it is missing. */
   rank(name: string): number | undefined {
     const score = this.score(name);
     if (score === undefined) return undefined;
@@ -108,15 +107,15 @@ export class SortedSet implements Open {
     return order.rank;
   }
 
-  /** How many members, from the first in order, fulfil a condition that no later one does. */
+  /** Counts the members that satisfy `isFirst`. They must form a prefix of the score order. */
   countBefore(isFirst: (member: Member) => boolean): number {
     if (this.byName.size === 0) return 0;
     const { packed } = this.byName;
     if (packed === undefined) {
-      const few = this.#inOrder();
-      return countFirst(few.length, (rank) => isFirst(few[rank]));
+      const unpacked = this.#inOrder();
+      return binarySearch(unpacked.length, (rank) => isFirst(unpacked[rank]));
     }
-    packed.byValue.seekBy((score, place) => isFirst({ name: packed.records.name(place), score }));
+    packed.byValue.seekBy((score, offset) => isFirst({ name: packed.records.name(offset), score }));
     return packed.byValue.rank;
   }
 
@@ -126,21 +125,21 @@ export class SortedSet implements Open {
     if (rank < 0 || rank >= packed.size) return undefined;
     const { byValue, records } = packed;
     byValue.seekRank(rank);
-    return { name: records.name(byValue.place), score: byValue.key };
+    return { name: records.name(byValue.pointer), score: byValue.key };
   }
 
-  /** The members from this rank on, or back from it. None may be written meanwhile. */
-  *from(rank: number, isBack = false): Generator<Member, void> {
+  /** Iterates forwards or backwards from `rank`. The set must not be modified during iteration. */
+  *from(rank: number, isReverse = false): Generator<Member, void> {
     const { packed } = this.byName;
     if (packed !== undefined) {
-      yield* packed.byValue.from(rank, isBack, (place, score) => ({ name: packed.records.name(place), score }));
+      yield* packed.byValue.from(rank, isReverse, (offset, score) => ({ name: packed.records.name(offset), score }));
       return;
     }
-    const few = this.#inOrder();
-    for (let at = rank; at >= 0 && at < few.length; at += isBack ? -1 : 1) yield few[at];
+    const unpacked = this.#inOrder();
+    for (let at = rank; at >= 0 && at < unpacked.length; at += isReverse ? -1 : 1) yield unpacked[at];
   }
 
-  /** In order. */
+  /** Yields the member names in score order. */
   *names(): Generator<string, void> {
     for (const { name } of this.from(0)) yield name;
   }
@@ -149,51 +148,51 @@ export class SortedSet implements Open {
     return [...this.each()];
   }
 
-  /** In order where that is known, so that it is soon made again. */
+  /** Yields elements in score order if that order is already built, which makes sorting cheap on the next load. */
   each(): Iterable<Element> {
     const { byName } = this;
     const { packed } = byName;
-    if (packed !== undefined) return packed.byValue.from(0, false, (place) => packed.records.element(place));
-    return this.#few?.flatMap(({ name }) => byName.get(name) ?? []) ?? byName.each();
+    if (packed !== undefined) return packed.byValue.from(0, false, (offset) => packed.records.element(offset));
+    return this.#unpacked?.flatMap(({ name }) => byName.get(name) ?? []) ?? byName.each();
   }
 
   copy(elements: readonly Element[]): void {
     for (const { name, value } of elements) this.set(name, scoreOf(value));
   }
 
-  #set(name: string, given: number, held: Element | undefined, sums?: Sums): void {
-    this.#put(this.#writing.element(name, bytesOf(given + 0), 0, sums, held));
+  #set(name: string, given: number, existing: Element | undefined, sums?: Sums): void {
+    this.#put(this.#log.element(name, bytesOf(given + 0), 0, sums, existing));
   }
 
   #put(element: Element): void {
     const { name, value } = element;
-    this.#leaveOrder(name);
+    this.#removeFromOrder(name);
     this.byName.put(element);
-    if (this.byName.packed !== undefined) this.#few = undefined;
-    if (this.#few === undefined) return;
+    if (this.byName.packed !== undefined) this.#unpacked = undefined;
+    if (this.#unpacked === undefined) return;
     const member = { name, score: scoreOf(value) };
-    this.#few.splice(this.#countBefore(member), 0, member);
+    this.#unpacked.splice(this.#countBefore(member), 0, member);
   }
 
   #remove(name: string): void {
-    this.#leaveOrder(name);
+    this.#removeFromOrder(name);
     this.byName.delete(name);
   }
 
-  #leaveOrder(name: string): void {
-    const rank = this.#few && this.rank(name);
-    if (rank !== undefined) this.#few?.splice(rank, 1);
+  #removeFromOrder(name: string): void {
+    const rank = this.#unpacked && this.rank(name);
+    if (rank !== undefined) this.#unpacked?.splice(rank, 1);
   }
 
   #countBefore(member: Member): number {
-    return this.countBefore((other) => inOrderOfScores(other, member) < 0);
+    return this.countBefore((other) => compareMembers(other, member) < 0);
   }
 
   #inOrder(): readonly Member[] {
-    this.#few ??= Array.from(this.byName.each(), ({ name, value }) => ({ name, score: scoreOf(value) })).sort(
-      inOrderOfScores,
+    this.#unpacked ??= Array.from(this.byName.each(), ({ name, value }) => ({ name, score: scoreOf(value) })).sort(
+      compareMembers,
     );
-    return this.#few;
+    return this.#unpacked;
   }
 }
 
@@ -209,7 +208,7 @@ function bytesOf(score: number): Buffer {
   return copyOf(scoreBytes);
 }
 
-/** For `sort`. No two members have one name. */
-export function inOrderOfScores(a: Member, b: Member): number {
+/** Sort comparator. Never returns 0, because member names are unique. */
+export function compareMembers(a: Member, b: Member): number {
   return a.score < b.score || (a.score === b.score && a.name < b.name) ? -1 : 1;
 }

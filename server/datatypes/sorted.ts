@@ -1,12 +1,12 @@
 import type { Work } from '../../cluster/collections/key-command.js';
-import { ITEMS_A_STEP } from './work.js';
+import { ITEMS_PER_STEP } from './work.js';
 
-/** The items in an order. They are sorted in parts, which are then merged. `compare`: as for `sort`. */
+/** A merge sort that yields periodically, so that large inputs do not block the event loop. */
 export function* sorted<T>(items: readonly T[], compare: (a: T, b: T) => number): Work<readonly T[]> {
   let parts: (readonly T[])[] = [];
-  for (let at = 0; at < items.length; at += ITEMS_A_STEP) {
-    parts.push(items.slice(at, at + ITEMS_A_STEP).sort(compare));
-    if (at + ITEMS_A_STEP < items.length) yield;
+  for (let at = 0; at < items.length; at += ITEMS_PER_STEP) {
+    parts.push(items.slice(at, at + ITEMS_PER_STEP).sort(compare));
+    if (at + ITEMS_PER_STEP < items.length) yield;
   }
   while (parts.length > 1) {
     const merged: (readonly T[])[] = [];
@@ -22,7 +22,7 @@ function* merge<T>(a: readonly T[], b: readonly T[], compare: (a: T, b: T) => nu
   while (merged.length < a.length + b.length) {
     const isOfA = atB === b.length || (atA < a.length && compare(a[atA], b[atB]) < 0);
     merged.push(isOfA ? a[atA++] : b[atB++]);
-    if (merged.length % (4 * ITEMS_A_STEP) === 0) yield;
+    if (merged.length % (4 * ITEMS_PER_STEP) === 0) yield;
   }
   return merged;
 }

@@ -1,46 +1,45 @@
-/** Arrays: values at indexes of 64 bits, with holes between them, and a cursor (`array-names.ts`). */
+/** The array type: values at sparse 64-bit indexes, plus an insert cursor (`array-names.ts`). */
 
 import type { Gap } from '../../cluster/collections/data-type.js';
-import type { ElementChanges, ElementLog } from '../../cluster/collections/element-log.js';
+import type { ElementChanges, RollbackLog } from '../../cluster/collections/rollback-log.js';
 import { ARRAY_CURSOR, type Element } from '../../cluster/versioning/collection.js';
 import { indexBytes, indexOfName, nameOfIndex } from './array-names.js';
-import { InOrder } from './in-order.js';
-import { collectionType, type Open } from './key-type.js';
+import { collectionType, type LoadedCollection } from './key-type.js';
+import { OrderedElements } from './ordered-elements.js';
 
-export class SparseArray implements Open {
-  /** By index, without the cursor. */
-  readonly #elements: InOrder;
-  readonly #writing: ElementLog;
-  /** How many elements are not loaded. */
-  #others = 0;
+export class SparseArray implements LoadedCollection {
+  /** The elements in index order, excluding the cursor. */
+  readonly #elements: OrderedElements;
+  readonly #log: RollbackLog;
+  #unloadedCount = 0;
   #cursor: Element | undefined;
 
-  constructor(elements: readonly Element[], writing: ElementLog) {
+  constructor(elements: readonly Element[], log: RollbackLog) {
     const indexed = elements.filter(({ name }) => name !== ARRAY_CURSOR);
-    this.#elements = new InOrder(indexed.sort((a, b) => (a.name < b.name ? -1 : 1)));
+    this.#elements = new OrderedElements(indexed.sort((a, b) => (a.name < b.name ? -1 : 1)));
     this.#cursor = elements.find(({ name }) => name === ARRAY_CURSOR);
-    this.#writing = writing;
+    this.#log = log;
   }
 
   /** How many indexes have a value. */
   get size(): number {
-    return this.#elements.size + this.#others;
+    return this.#elements.size + this.#unloadedCount;
   }
 
-  /** The highest index, and one. */
+  /** The highest index plus one. */
   get length(): bigint {
     const last = this.#elements.at(this.#elements.size - 1);
     return last === undefined ? 0n : indexOfName(last.name) + 1n;
   }
 
-  /** The index that `ARINSERT` takes next. Above `INDEX_MAX`: none is left. */
+  /** The index that the next `ARINSERT` uses. Exceeds `INDEX_MAX` when the indexes are exhausted. */
   get next(): bigint {
     return this.#cursor?.value.readBigUInt64BE() ?? 0n;
   }
 
-  /** It counts as a write also where the cursor stays, as in Redis. */
+  /** Moves the insert cursor. As in Redis, this is a write even if the position is unchanged. */
   seek(next: bigint): void {
-    this.#cursor = this.#writing.element(ARRAY_CURSOR, indexBytes(next), 0, undefined, this.#cursor);
+    this.#cursor = this.#log.element(ARRAY_CURSOR, indexBytes(next), 0, undefined, this.#cursor);
   }
 
   get(index: bigint): Buffer | undefined {
@@ -51,45 +50,45 @@ export class SparseArray implements Open {
     this.#put(nameOfIndex(index), value);
   }
 
-  /** Deletes the element of this name, if there is one. The cursor goes with the last one. */
+  /** Deletes an element if it exists. Deleting the last one also deletes the cursor. */
   remove(name: string): void {
     const rank = this.#elements.countBefore(name);
     const element = this.#elements.at(rank);
     if (element?.name !== name) return;
-    this.#writing.deleted(element);
+    this.#log.deleted(element);
     this.#elements.remove(rank);
     if (this.size === 0 && this.#cursor !== undefined) {
-      this.#writing.deleted(this.#cursor);
+      this.#log.deleted(this.#cursor);
       this.#cursor = undefined;
     }
   }
 
-  /** How many elements there are from one index to the other, in either order. */
+  /** Counts the elements in an inclusive index range. The bounds may be in either order. */
   countBetween(start: bigint, end: bigint): number {
-    const [first, behind] = this.#ranksOf(start, end);
-    return behind - first;
+    const [first, endRank] = this.#ranksOf(start, end);
+    return endRank - first;
   }
 
-  /** The first `limit` elements from one index to the other: backwards if `start` is the higher one. */
+  /** Returns up to `limit` elements from `start` to `end`, in reverse if `start` is greater. */
   between(start: bigint, end: bigint, limit = Number.POSITIVE_INFINITY): readonly Element[] {
-    const [first, behind] = this.#ranksOf(start, end);
-    const count = Math.min(limit, behind - first);
+    const [first, endRank] = this.#ranksOf(start, end);
+    const count = Math.min(limit, endRank - first);
     const found: Element[] = [];
-    for (const element of this.#elements.from(start <= end ? first : behind - 1, start > end)) {
+    for (const element of this.#elements.from(start <= end ? first : endRank - 1, start > end)) {
       if (found.length >= count) break;
       found.push(element);
     }
     return found;
   }
 
-  /** The cursor is never among the elements that are not loaded. */
-  lacks(gap: Gap | undefined): void {
-    this.#others = gap?.count ?? 0;
+  /** The gap's count never includes the cursor, which is always loaded. */
+  setGap(gap: Gap | undefined): void {
+    this.#unloadedCount = gap?.count ?? 0;
   }
 
-  take(changes: ElementChanges): void {
+  applyChanges(changes: ElementChanges): void {
     if (changes.has(ARRAY_CURSOR)) this.#cursor = changes.get(ARRAY_CURSOR);
-    this.#elements.take([...changes].filter(([name]) => name !== ARRAY_CURSOR));
+    this.#elements.applyChanges([...changes].filter(([name]) => name !== ARRAY_CURSOR));
   }
 
   elements(): readonly Element[] {
@@ -109,7 +108,7 @@ export class SparseArray implements Open {
   }
 
   #put(name: string, value: Buffer): void {
-    this.#elements.put(this.#writing.element(name, value, 0, undefined, this.#elements.get(name)));
+    this.#elements.put(this.#log.element(name, value, 0, undefined, this.#elements.get(name)));
   }
 
   #ranksOf(start: bigint, end: bigint): readonly [first: number, behind: number] {

@@ -1,15 +1,15 @@
 /**
- * What is known of all entries that a stream has ever had: the last id, the highest deleted one, and how many there were. Each node that
- * has added some keeps its own count, so that all of them add up.
+ * Lifetime metadata of a stream: the last ID, the highest deleted ID and the number of entries ever added. Each writing
+ * node keeps its own counts, which are summed.
  *
  * ```
- *   value:  next number u64 | added i64 | last id 16 bytes | highest deleted id 16 bytes
- *           | added with IDMP u64 | added so once more u64          if there were any
+ *   value:  next sequence number u64 | added i64 | last id 16 bytes | highest deleted id 16 bytes
+ *           | added with IDMP u64 | IDMP duplicates u64          only if IDMP was used
  * ```
  */
 import { allocBytes, writeText } from '../../cluster/bytes/short-bytes.js';
 import { LOWEST_ID } from './stream-id.js';
-import { PART, type StreamParts, writeWhole } from './stream-parts.js';
+import { PART, type StreamParts, writeInt64 } from './stream-parts.js';
 
 const ID_BYTES = 16;
 const LAST_AT = 16;
@@ -17,14 +17,14 @@ const DELETED_AT = LAST_AT + ID_BYTES;
 const BYTES = DELETED_AT + ID_BYTES;
 const ALL_BYTES = BYTES + 16;
 
-interface Own {
-  /** The name of its element. */
+interface WriterCounts {
+  /** Name of the element that stores these counts. */
   readonly name: string;
-  /** The number of the next entry. */
+  /** Sequence number of this writer's next entry. */
   next: number;
-  /** How many it has added. `XSETID` may set it. */
+  /** Number of entries that this writer has added. `XSETID` can override it. */
   added: number;
-  /** How many producers have named, and how many of these again. */
+  /** `named` counts entries added with `IDMP`; `repeated` counts the duplicates detected. */
   named: number;
   repeated: number;
 }
@@ -32,23 +32,23 @@ interface Own {
 export class StreamCounts {
   lastId = LOWEST_ID;
   deletedId = LOWEST_ID;
-  readonly #byWriter = new Map<string, Own>();
+  readonly #byWriter = new Map<string, WriterCounts>();
 
   constructor(private readonly parts: StreamParts) {}
 
-  /** How many entries there ever were. */
+  /** Total number of entries ever added. */
   get added(): number {
     let sum = 0;
     for (const { added } of this.#byWriter.values()) sum += added;
     return sum;
   }
 
-  /** How many entries producers have named with `IDMP`. */
+  /** Total number of entries added with `IDMP`. */
   get named(): number {
     return [...this.#byWriter.values()].reduce((sum, { named }) => sum + named, 0);
   }
 
-  /** How often they have named one again. */
+  /** Total number of duplicates detected by `IDMP`. */
   get repeated(): number {
     return [...this.#byWriter.values()].reduce((sum, { repeated }) => sum + repeated, 0);
   }
@@ -61,63 +61,63 @@ export class StreamCounts {
       this.#byWriter.delete(name);
       this.parts.delete(PART.counts + name);
     }
-    Object.assign(this.#own(writer), { added: wanted, named, repeated });
+    Object.assign(this.#countsOf(writer), { added: wanted, named, repeated });
   }
 
-  /** Of a stream that has had one writer. */
-  setNamings(named: number, repeated: number): void {
-    Object.assign(this.#own(this.parts.writer), { named, repeated });
+  /** Sets the `IDMP` counters. Valid only if the stream has had a single writer. */
+  setIdmpCounts(named: number, repeated: number): void {
+    Object.assign(this.#countsOf(this.parts.writer), { named, repeated });
   }
 
-  take(name: string, value: Buffer): void {
+  load(name: string, value: Buffer): void {
     const next = Number(value.readBigUInt64BE(0));
-    const isNamed = value.length >= ALL_BYTES;
+    const hasIdmp = value.length >= ALL_BYTES;
     this.#byWriter.set(name.slice(1), {
       name,
       next,
       added: Number(value.readBigInt64BE(8)),
-      named: isNamed ? Number(value.readBigUInt64BE(BYTES)) : 0,
-      repeated: isNamed ? Number(value.readBigUInt64BE(BYTES + 8)) : 0,
+      named: hasIdmp ? Number(value.readBigUInt64BE(BYTES)) : 0,
+      repeated: hasIdmp ? Number(value.readBigUInt64BE(BYTES + 8)) : 0,
     });
     this.lastId = higher(this.lastId, value.toString('latin1', LAST_AT, DELETED_AT));
     this.deletedId = higher(this.deletedId, value.toString('latin1', DELETED_AT, BYTES));
   }
 
-  /** An entry is added now. Returns its number, which its writer uses once. */
+  /** Counts a new entry and returns its sequence number, which is unique per writer. */
   add(id: string): number {
-    const own = this.#own(this.parts.writer);
+    const own = this.#countsOf(this.parts.writer);
     this.lastId = id;
     own.added++;
     return own.next++;
   }
 
-  /** A producer has named an entry. `isAgain`: it had done so before. */
-  name(isAgain: boolean): void {
-    this.#own(this.parts.writer)[isAgain ? 'repeated' : 'named']++;
+  /** Counts an `XADD … IDMP`, as either a new entry or a duplicate. */
+  name(isDuplicate: boolean): void {
+    this.#countsOf(this.parts.writer)[isDuplicate ? 'repeated' : 'named']++;
   }
 
   deleted(id: string): void {
     this.deletedId = higher(this.deletedId, id);
   }
 
-  /** Writes what this node knows. */
+  /** Writes this node's counts to its element. */
   save(): void {
     const { writer } = this.parts;
-    const { name, next, added, named, repeated } = this.#own(writer);
-    const isNamed = named + repeated > 0;
-    const value = allocBytes(isNamed ? ALL_BYTES : BYTES);
-    writeWhole(value, 0, next);
-    writeWhole(value, 8, Math.min(added, Number.MAX_SAFE_INTEGER));
+    const { name, next, added, named, repeated } = this.#countsOf(writer);
+    const hasIdmp = named + repeated > 0;
+    const value = allocBytes(hasIdmp ? ALL_BYTES : BYTES);
+    writeInt64(value, 0, next);
+    writeInt64(value, 8, Math.min(added, Number.MAX_SAFE_INTEGER));
     writeText(this.lastId, value, LAST_AT);
     writeText(this.deletedId, value, DELETED_AT);
-    if (isNamed) {
+    if (hasIdmp) {
       value.writeBigUInt64BE(BigInt(named), BYTES);
       value.writeBigUInt64BE(BigInt(repeated), BYTES + 8);
     }
     this.parts.put(name, value);
   }
 
-  #own(writer: string): Own {
+  #countsOf(writer: string): WriterCounts {
     const known = this.#byWriter.get(writer);
     if (known !== undefined) return known;
     const own = { name: PART.counts + writer, next: this.parts.counter, added: 0, named: 0, repeated: 0 };

@@ -1,20 +1,20 @@
-/** Fields and values of an entry, one after the other, are kept as the reply that shows them. */
+/** A stream entry's fields and values are stored as a RESP array, ready to be copied into replies. */
 import { allocBytes, copyBytes } from '../../cluster/bytes/short-bytes.js';
 
 const [CARRIAGE_RETURN, LINE_FEED, ARRAY, BULK, ZERO] = [13, 10, 42, 36, 48];
 
-/** `room`: how many bytes are left free before them. */
-export function encodeFields(words: readonly Buffer[], room: number): Buffer {
-  let size = room + lineBytes(words.length);
+/** Leaves `headerBytes` free at the start of the buffer for the caller. */
+export function encodeFields(words: readonly Buffer[], headerBytes: number): Buffer {
+  let size = headerBytes + lineBytes(words.length);
   for (const { length } of words) size += lineBytes(length) + length + 2;
   const bytes = allocBytes(size);
-  let at = writeLine(bytes, room, ARRAY, words.length);
+  let at = writeLine(bytes, headerBytes, ARRAY, words.length);
   for (const word of words)
     at = endLine(bytes, copyBytes(word, 0, word.length, bytes, writeLine(bytes, at, BULK, word.length)));
   return bytes;
 }
 
-/** The length of a line with a type and this count. */
+/** Size of a RESP header line: the type byte, the digits of `count`, and CRLF. */
 function lineBytes(count: number): number {
   return count < 10 ? 4 : 1 + lineBytes((count / 10) | 0);
 }
@@ -32,7 +32,7 @@ function endLine(bytes: Buffer, at: number): number {
   return at + 2;
 }
 
-/** Slices of the reply. */
+/** Returns the fields and values as slices of `reply`. */
 export function decodeFields(reply: Buffer): Buffer[] {
   const words: Buffer[] = [];
   for (let at = reply.indexOf(CARRIAGE_RETURN) + 2; at < reply.length; ) {

@@ -1,23 +1,23 @@
 /**
- * A group of consumers: what it has had of a stream, and what its consumers have not acknowledged. Each element of it merges by itself
- * (`stream-parts.ts`), and each node notes what the group has had as far as it knows:
+ * A consumer group: its read progress and its pending entries. Each is a separate element that merges independently
+ * (`stream-parts.ts`). Each node stores its own view of the progress:
  *
  * ```
- *   value:  last id 16 bytes | entries read, and 1; 0: unknown, u64 | what it has had (`passed-entries.ts`)
+ *   value:  last id 16 bytes | entries read + 1 (0 if unknown) u64 | consumed ranges (`delivered-ranges.ts`)
  * ```
  *
- * So an entry that comes late, below the last id, is known as one that the group never had.
+ * The ranges identify late entries: those that arrive with an ID below the last ID and are still unread.
  */
 
 import { FieldReader, FieldWriter } from '../../cluster/bytes/byte-fields.js';
-import { inParts } from '../../cluster/bytes/in-parts.js';
-import type { ElementChanges } from '../../cluster/collections/element-log.js';
+import { chunksOf } from '../../cluster/bytes/chunks.js';
 import { byName } from '../../cluster/collections/element-runs.js';
 import type { Work } from '../../cluster/collections/key-command.js';
+import type { ElementChanges } from '../../cluster/collections/rollback-log.js';
 import type { Element } from '../../cluster/versioning/collection.js';
+import { DeliveredRanges } from './delivered-ranges.js';
 import { DeliveryOrder } from './delivery-order.js';
 import { NEW_CONSUMER } from './key-facts.js';
-import { PassedEntries } from './passed-entries.js';
 import { type Consumer, decodePending, encodePending, type Pending } from './pending-entry.js';
 import { Ranked } from './ranked.js';
 import { LOWEST_ID } from './stream-id.js';
@@ -30,23 +30,23 @@ import {
   PART,
   type StreamParts,
 } from './stream-parts.js';
-import { ITEMS_A_STEP } from './work.js';
+import { ITEMS_PER_STEP } from './work.js';
 
 const ID_BYTES = 16;
 const CONSUMER_BYTES = 16;
 
 export class Group {
   lastId = LOWEST_ID;
-  /** Undefined: it can't be told. */
+  /** Undefined if unknown. */
   entriesRead: number | undefined;
   readonly pending = new Ranked<Pending>();
   readonly #consumers = new Map<string, Consumer>();
-  #passed = new PassedEntries();
-  /** The names of the elements that say what it has had. Without one, the group does not exist. */
-  readonly #notes = new Set<string>();
-  /** Entries up to the last id that it never had, in order. Made when they are first needed. */
+  #consumed = new DeliveredRanges();
+  /** Names of the group's progress elements. The group exists only while it has at least one. */
+  readonly #progressNames = new Set<string>();
+  /** Unread entries with IDs up to `lastId`, in order. Built lazily. */
   #late: Ranked<Element> | undefined;
-  /** Made when it is first needed. */
+  /** Built lazily. */
   #delivered: DeliveryOrder | undefined;
 
   constructor(
@@ -55,50 +55,51 @@ export class Group {
   ) {}
 
   get exists(): boolean {
-    return this.#notes.size > 0;
+    return this.#progressNames.size > 0;
   }
 
   /**
-   * What it has had is told anew. Returns what is to be called then, with the entries that have changed and those between two ids: only these can
-   * have become late, unless it has gone back.
+   * Clears the progress so that it can be reloaded. Call the returned function afterwards to update the cache of late
+   * entries. Only changed entries and those between the old and new `lastId` can have become late. If the progress
+   * moved backwards, the cache is discarded instead.
    */
-  forgetNotes(): (changed: ElementChanges, between: (start: string, end: string) => Iterable<Element>) => void {
-    const [late, passed, lastId] = [this.#late, this.#passed, this.lastId];
-    this.#notes.clear();
-    this.#passed = new PassedEntries();
+  resetProgress(): (changed: ElementChanges, between: (start: string, end: string) => Iterable<Element>) => void {
+    const [late, consumed, lastId] = [this.#late, this.#consumed, this.lastId];
+    this.#progressNames.clear();
+    this.#consumed = new DeliveredRanges();
     this.#late = undefined;
     this.lastId = LOWEST_ID;
     this.entriesRead = undefined;
     return (changed, between) => {
-      if (late === undefined || this.lastId < lastId || !this.#passed.covers(passed)) return;
+      if (late === undefined || this.lastId < lastId || !this.#consumed.covers(consumed)) return;
       const kept = [...late].filter(({ name }) => !changed.has(name));
-      const come = [...changed.values()].flatMap((entry) => (entry && entryId(entry) <= lastId ? [entry] : []));
-      const earlier = this.#missedOf([...kept, ...come].sort(byName));
-      this.#late = new Ranked([...earlier, ...this.#missedOf(between(lastId, this.lastId))]);
+      const arrived = [...changed.values()].flatMap((entry) => (entry && entryId(entry) <= lastId ? [entry] : []));
+      const earlier = this.#unreadOf([...kept, ...arrived].sort(byName));
+      this.#late = new Ranked([...earlier, ...this.#unreadOf(between(lastId, this.lastId))]);
     };
   }
 
-  /** Takes an element that was there before. */
-  takeNote({ name, value }: Element): void {
-    const isOnly = this.#notes.size === 0;
-    this.#notes.add(name);
+  /** Merges a stored progress element into the group. */
+  loadProgress({ name, value }: Element): void {
+    const isOnly = this.#progressNames.size === 0;
+    this.#progressNames.add(name);
     const reader = new FieldReader(value);
     const lastId = reader.raw(ID_BYTES).toString('latin1');
-    // Redis has larger numbers, and a client may give one.
+    // Read all 64 bits: as in Redis, a client can set this beyond the safe integer range.
     const read = Number(reader.raw(8).readBigUInt64LE(0));
     if (lastId >= this.lastId) {
       this.lastId = lastId;
       this.entriesRead = read === 0 ? undefined : read - 1;
     }
-    // Two nodes have read at once, and neither knows how many entries both have.
+    // Two nodes served reads concurrently, so the combined count is unknown.
     if (!isOnly) this.entriesRead = undefined;
-    this.#passed.join(reader);
+    this.#consumed.join(reader);
   }
 
-  /** Undefined: it is gone. */
-  takeConsumer(name: string, value: Buffer | undefined): void {
+  /** Loads a stored consumer. An undefined value means that it was deleted. */
+  loadConsumer(name: string, value: Buffer | undefined): void {
     if (value === undefined) {
-      this.#leave(this.#consumers.get(name));
+      this.#pruneConsumer(this.#consumers.get(name));
       return;
     }
     const seenMs = Number(value.readBigUInt64BE(0));
@@ -107,33 +108,33 @@ export class Group {
     this.#consumer(name, seenMs).activeMs = activeMs;
   }
 
-  /** Undefined: it was acknowledged. */
-  takePending(id: string, value: Buffer | undefined): void {
+  /** Loads a stored pending entry. An undefined value means that it was acknowledged. */
+  loadPending(id: string, value: Buffer | undefined): void {
     if (value === undefined) {
-      this.#leave(this.#drop(id)?.consumer);
+      this.#pruneConsumer(this.#unindex(id)?.consumer);
       return;
     }
     const { consumer: name, deliveredMs, count } = decodePending(value);
-    // A consumer that was removed elsewhere at the same time is there again.
+    // Recreate the consumer if another node deleted it concurrently.
     const consumer = name === undefined ? undefined : (this.#consumers.get(name) ?? this.#consumer(name, deliveredMs));
-    this.#keep({ id, consumer, deliveredMs, count });
+    this.#index({ id, consumer, deliveredMs, count });
   }
 
-  /** The group begins, or goes on, behind `lastId`. `entries`: all up to that one, which count as read. */
+  /** Positions the group after `lastId`. `entries` are the entries up to that ID, and are marked as read. */
   moveTo(lastId: string, entriesRead: number | undefined, entries: Iterable<Element>): void {
     this.lastId = lastId;
     this.entriesRead = entriesRead;
     this.#late = undefined;
-    this.#passed.clear();
-    this.pass(entries);
+    this.#consumed.clear();
+    this.markReadThrough(entries);
     this.save();
   }
 
-  /** It has had these entries, which are in order, and all that their nodes have added before them. */
-  pass(entries: Iterable<Element>): void {
+  /** Marks the given sorted entries as read, along with all earlier entries from the same writers. */
+  markReadThrough(entries: Iterable<Element>): void {
     let last: Element | undefined;
     const note = (): void => {
-      if (last !== undefined) this.#passed.add(entryWriter(last), 0, entryNumber(last));
+      if (last !== undefined) this.#consumed.add(entryWriter(last), 0, entryNumber(last));
     };
     for (const entry of entries) {
       if (last !== undefined && !isOfSameWriter(last, entry)) note();
@@ -142,9 +143,9 @@ export class Group {
     note();
   }
 
-  /** Those up to the last id that it never had: they came late. `entries`: all up to that one. */
+  /** Returns the unread entries up to `lastId`, which arrived late. `entries` supplies all entries up to that ID. */
   late(entries: () => Iterable<Element>): Ranked<Element> {
-    this.#late ??= new Ranked([...this.#missedOf(entries())]);
+    this.#late ??= new Ranked([...this.#unreadOf(entries())]);
     return this.#late;
   }
 
@@ -152,58 +153,60 @@ export class Group {
     return this.#late !== undefined;
   }
 
-  /** What `late` would have to do first, in steps. */
+  /** Precomputes the result of `late`, yielding periodically. */
   *findLate(entries: Iterable<Element>): Work<void> {
     const late: Element[] = [];
-    for (const some of inParts(entries, ITEMS_A_STEP)) {
-      late.push(...this.#missedOf(some));
-      if (some.length === ITEMS_A_STEP) yield;
+    for (const batch of chunksOf(entries, ITEMS_PER_STEP)) {
+      late.push(...this.#unreadOf(batch));
+      if (batch.length === ITEMS_PER_STEP) yield;
     }
     this.#late = new Ranked(late);
   }
 
-  /** It has this entry now. */
-  had(entry: Element): void {
-    this.#passed.add(entryWriter(entry), entryNumber(entry));
+  markRead(entry: Element): void {
+    this.#consumed.add(entryWriter(entry), entryNumber(entry));
     const late = this.#late;
     if (late === undefined) return;
     const rank = late.rankOf(({ name }) => name < entry.name);
     if (late.at(rank)?.name === entry.name) late.remove(rank);
   }
 
-  /** An entry is deleted. Returns whether the group never had it: then it has to be saved, as it waits for it no more. */
-  lost(entry: Element): boolean {
-    if (this.#passed.has(entryWriter(entry), entryNumber(entry))) return false;
-    this.had(entry);
+  /**
+   * Marks an entry as read without delivering it, e.g. because it was deleted. Returns true if it was unread, in which
+   * case the caller must `save` the group.
+   */
+  skipEntry(entry: Element): boolean {
+    if (this.#consumed.has(entryWriter(entry), entryNumber(entry))) return false;
+    this.markRead(entry);
     return true;
   }
 
-  /** Writes what it has had. */
+  /** Writes the progress as this node's element, replacing the elements that were merged into it. */
   save(): void {
     const own = groupPart(PART.group, this.name, this.parts.writer);
-    for (const name of this.#notes) if (name !== own) this.parts.delete(name);
-    this.#notes.clear();
-    this.#notes.add(own);
+    for (const name of this.#progressNames) if (name !== own) this.parts.delete(name);
+    this.#progressNames.clear();
+    this.#progressNames.add(own);
     const writer = new FieldWriter().raw(Buffer.from(this.lastId, 'latin1'));
     writer.u64(this.entriesRead === undefined ? 0 : Math.min(this.entriesRead + 1, Number.MAX_SAFE_INTEGER));
-    this.#passed.write(writer);
+    this.#consumed.write(writer);
     this.parts.put(own, writer.finish());
   }
 
-  /** Whether it has still to get an entry, which may be no more, or to acknowledge it. */
+  /** Whether the group has yet to read or acknowledge an entry. `entry` is undefined if it was deleted. */
   awaits(id: string, entry: Element | undefined): boolean {
     if (id > this.lastId || this.pendingAt(id) !== undefined) return true;
-    return entry !== undefined && !this.#passed.has(entryWriter(entry), entryNumber(entry));
+    return entry !== undefined && !this.#consumed.has(entryWriter(entry), entryNumber(entry));
   }
 
   destroy(): void {
     for (const name of this.#consumers.keys()) this.removeConsumer(name);
     for (const { id } of [...this.pending]) this.acknowledge(id);
-    for (const name of this.#notes) this.parts.delete(name);
-    this.#notes.clear();
+    for (const name of this.#progressNames) this.parts.delete(name);
+    this.#progressNames.clear();
   }
 
-  /** In the order of their names. */
+  /** Returns the consumers sorted by name. */
   consumers(): Consumer[] {
     return [...this.#consumers.values()].sort((a, b) => (a.name < b.name ? -1 : 1));
   }
@@ -212,13 +215,15 @@ export class Group {
     return this.#consumers.get(name);
   }
 
-  /** The consumer does something now, if it exists. */
-  seeAgain(name: string, nowMs: number): void {
-    if (this.#consumers.has(name)) this.see(name, nowMs);
+  /** Updates a consumer's seen time without creating the consumer. */
+  touchIfExists(name: string, nowMs: number): void {
+    if (this.#consumers.has(name)) this.touch(name, nowMs);
   }
 
-  /** The consumer does something now. It exists from then on. `isActive`: it is given something. */
-  see(name: string, nowMs: number, isActive = false): void {
+  /**
+   * Updates a consumer's seen time, creating the consumer if needed. `isActive` means that it also received entries.
+   */
+  touch(name: string, nowMs: number, isActive = false): void {
     if (!this.#consumers.has(name)) this.parts.mark(NEW_CONSUMER);
     const consumer = this.#consumer(name, nowMs);
     if (isActive) consumer.activeMs = nowMs;
@@ -228,7 +233,7 @@ export class Group {
     this.parts.put(groupPart(PART.consumer, this.name, name), value);
   }
 
-  /** Returns how many entries it had not acknowledged. These are gone too. */
+  /** Deletes a consumer and its pending entries. Returns the number of those entries. */
   removeConsumer(name: string): number {
     const consumer = this.#consumers.get(name);
     if (consumer === undefined) return 0;
@@ -240,63 +245,63 @@ export class Group {
   }
 
   pendingAt(id: string): Pending | undefined {
-    return found(this.pending, id)[1];
+    return findPending(this.pending, id)[1];
   }
 
-  /** An entry is given to a consumer, which exists. */
-  give(id: string, name: string, deliveredMs: number, count: number): void {
+  /** Makes an entry pending for an existing consumer. */
+  assign(id: string, name: string, deliveredMs: number, count: number): void {
     const consumer = this.#consumers.get(name);
     if (consumer === undefined) throw new Error('the consumer does not exist');
     this.#put({ id, consumer, deliveredMs, count });
   }
 
-  /** From now on nobody has an entry. It is pending all the same. */
+  /** Removes an entry's owner but keeps the entry pending (`XNACK`). */
   release(id: string, count: number): void {
     this.#put({ id, consumer: undefined, deliveredMs: this.delivered.nextReleased, count });
   }
 
-  /** What is pending, in the order of its delivery. None may be written meanwhile. */
+  /** The pending entries in delivery order. They must not be modified during iteration. */
   get delivered(): DeliveryOrder {
     this.#delivered ??= new DeliveryOrder(this.pending);
     return this.#delivered;
   }
 
-  /** Returns whether it was pending. */
+  /** Returns whether the entry was pending. */
   acknowledge(id: string): boolean {
-    if (this.#drop(id) === undefined) return false;
+    if (this.#unindex(id) === undefined) return false;
     this.parts.delete(groupPart(PART.pending, this.name, id));
     return true;
   }
 
   #put(pending: Pending): void {
-    this.#keep(pending);
+    this.#index(pending);
     this.parts.put(groupPart(PART.pending, this.name, pending.id), encodePending(pending));
   }
 
-  /** An entry is not pending any more. Returns it, if it was. */
-  #drop(id: string): Pending | undefined {
-    const [rank, pending] = found(this.pending, id);
+  /** Removes a pending entry from the in-memory indexes and returns it. */
+  #unindex(id: string): Pending | undefined {
+    const [rank, pending] = findPending(this.pending, id);
     if (pending === undefined) return undefined;
     this.pending.remove(rank);
     this.#delivered?.remove(pending);
     const own = pending.consumer?.pending;
-    own?.remove(found(own, id)[0]);
+    own?.remove(findPending(own, id)[0]);
     return pending;
   }
 
-  /** A consumer of which nothing is left does not exist. */
-  #leave(consumer: Consumer | undefined): void {
+  /** Drops a consumer that has neither a stored element nor pending entries. */
+  #pruneConsumer(consumer: Consumer | undefined): void {
     if (consumer === undefined || consumer.pending.size > 0) return;
     if (!this.parts.has(groupPart(PART.consumer, this.name, consumer.name))) this.#consumers.delete(consumer.name);
   }
 
-  *#missedOf(entries: Iterable<Element>): Generator<Element, void> {
+  *#unreadOf(entries: Iterable<Element>): Generator<Element, void> {
     let before: Element | undefined;
     let writer = '';
     for (const entry of entries) {
       if (before === undefined || !isOfSameWriter(before, entry)) writer = entryWriter(entry);
       before = entry;
-      if (!this.#passed.has(writer, entryNumber(entry))) yield entry;
+      if (!this.#consumed.has(writer, entryNumber(entry))) yield entry;
     }
   }
 
@@ -311,9 +316,9 @@ export class Group {
     return consumer;
   }
 
-  #keep(pending: Pending): void {
+  #index(pending: Pending): void {
     const { id, consumer } = pending;
-    const [rank, before] = found(this.pending, id);
+    const [rank, before] = findPending(this.pending, id);
     if (before === undefined) {
       this.pending.insert(rank, pending);
     } else {
@@ -323,18 +328,18 @@ export class Group {
     this.#delivered?.add(pending);
     const owner = before?.consumer;
     if (owner !== undefined && owner !== consumer) {
-      owner.pending.remove(found(owner.pending, id)[0]);
-      this.#leave(owner);
+      owner.pending.remove(findPending(owner.pending, id)[0]);
+      this.#pruneConsumer(owner);
     }
     if (consumer === undefined) return;
-    const [place, same] = found(consumer.pending, id);
-    if (same === undefined) consumer.pending.insert(place, pending);
-    else consumer.pending.replace(place, pending);
+    const [consumerRank, same] = findPending(consumer.pending, id);
+    if (same === undefined) consumer.pending.insert(consumerRank, pending);
+    else consumer.pending.replace(consumerRank, pending);
   }
 }
 
-/** The rank of an id, and what is pending there. */
-function found(pending: Ranked<Pending>, id: string): readonly [rank: number, pending: Pending | undefined] {
+/** Returns the rank at which `id` belongs, and the pending entry with that ID, if any. */
+function findPending(pending: Ranked<Pending>, id: string): readonly [rank: number, pending: Pending | undefined] {
   const rank = pending.rankOf((other) => other.id < id);
   const at = pending.at(rank);
   return [rank, at?.id === id ? at : undefined];

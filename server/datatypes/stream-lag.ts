@@ -1,9 +1,9 @@
-/** How many entries a group has read, and how many lie before it, as Redis 7.0 tells them. Undefined: it can't tell. */
+/** Computes a consumer group's `entries-read` and `lag` as Redis 7.0 does. Undefined means unknown. */
 import type { Stream } from './stream.js';
 import type { Group } from './stream-group.js';
 import { LOWEST_ID } from './stream-id.js';
 
-/** How many entries there were up to this id, of all that there ever were. */
+/** Returns the number of entries ever added up to `id`, including those since removed. */
 function countedUpTo(stream: Stream, id: string): number | undefined {
   const { added, length, lastId, firstId, deletedId } = stream;
   if (added === 0) return 0;
@@ -14,18 +14,18 @@ function countedUpTo(stream: Stream, id: string): number | undefined {
   return id > firstId ? undefined : added - length + (id === firstId ? 1 : 0);
 }
 
-/** Whether an entry at this id or behind it may have been deleted by itself. */
+/** Whether `XDEL` may have removed an entry at or after `id`. */
 function hasGapFrom({ length, firstId, deletedId }: Stream, id: string): boolean {
   return length > 0 && deletedId !== LOWEST_ID && deletedId >= firstId && deletedId >= id;
 }
 
-/** What a group has read once it has had the entry `id`. */
+/** Returns the group's `entries-read` after it has read entry `id`. */
 export function entriesReadAt(stream: Stream, { entriesRead }: Group, id: string): number | undefined {
   if (entriesRead !== undefined && !hasGapFrom(stream, id)) return entriesRead + 1;
   return stream.added === 0 ? entriesRead : countedUpTo(stream, id);
 }
 
-/** How many entries a group has not had yet. */
+/** Returns the number of entries that the group has not read yet. */
 export function lagOf(stream: Stream, { entriesRead, lastId }: Group): number | undefined {
   const { added } = stream;
   if (added === 0) return 0;

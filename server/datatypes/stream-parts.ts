@@ -1,23 +1,25 @@
 /**
- * The elements of a stream, by name. A letter says what they are, and they come in this order:
+ * Storage layout of a stream. The first letter of an element's name gives its kind. In sort order, with names on the
+ * left and values on the right:
  *
  * ```
- *   a | length u32, producer | its name    an entry that was added with `IDMP`: id 16 bytes | when, ms u64 (`producers.ts`)
- *   c | length u32, group | consumer       when it was seen last, ms u64 | when it was given something last, ms u64; 0: never
- *   d                                      for how many seconds such entries are remembered, u32 | how many of each producer, u32
- *   e | id 16 bytes                        an entry: who has added it, 8 bytes | its number u64 | fields and values as a reply
- *   g | length u32, group | writer 8 bytes what the group has had, as far as this node knows (`stream-group.ts`)
- *   m | writer 8 bytes                     what this node has added (`stream-counts.ts`)
- *   p | length u32, group | id 16 bytes    an entry that was not acknowledged (`pending-entry.ts`)
+ *   a | length u32, producer | IDMP id      `IDMP` record: entry id 16 bytes | time in ms u64 (`producers.ts`)
+ *   c | length u32, group | consumer        consumer: seen time in ms u64 | active time in ms u64 (0: never)
+ *   d                                       `IDMP` settings: retention in seconds u32 | records per producer u32
+ *   e | id 16 bytes                         entry: writer 8 bytes | sequence number u64 | fields and values as RESP
+ *   g | length u32, group | writer 8 bytes  the group's read progress as seen by that writer (`stream-group.ts`)
+ *   m | writer 8 bytes                      that writer's counts (`stream-counts.ts`)
+ *   p | length u32, group | id 16 bytes     pending entry (`pending-entry.ts`)
  * ```
  *
- * The list is only added to. A node keeps elements that it does not know, so older and newer ones can serve a stream together.
+ * Kinds may only be added. Nodes preserve unknown kinds, so that different releases can serve the same stream.
  *
- * Big-endian. What one node writes about itself no other one replaces by accident. So nothing is lost when two have written at once.
+ * Numbers are big-endian. Each node writes its own progress and counts elements, so concurrent writes do not overwrite
+ * each other.
  */
 
 import { writeText } from '../../cluster/bytes/short-bytes.js';
-import type { ElementLog } from '../../cluster/collections/element-log.js';
+import type { RollbackLog } from '../../cluster/collections/rollback-log.js';
 import { type Element, STREAM_ENTRY } from '../../cluster/versioning/collection.js';
 import { encodeFields } from './stream-fields.js';
 
@@ -41,23 +43,23 @@ export function groupPart(letter: string, group: string, rest: string): string {
   return letter + length.toString('latin1') + group + rest;
 }
 
-/** What `groupPart` has put together. */
+/** The inverse of `groupPart`. */
 export function splitGroupPart(name: string): readonly [group: string, rest: string] {
   const from = 1 + LENGTH_BYTES;
   const end = from + Buffer.from(name.slice(1, from), 'latin1').readUInt32BE(0);
   return [name.slice(from, end), name.slice(end)];
 }
 
-/** An entry's value. `words`: its fields and values in turn. */
+/** Encodes an entry's value. `words` alternates fields and values. */
 export function entryValue(writer: string, number: number, words: readonly Buffer[]): Buffer {
   const value = encodeFields(words, HEADER_BYTES);
   writeText(writer, value, 0);
-  writeWhole(value, WRITER_BYTES, number);
+  writeInt64(value, WRITER_BYTES, number);
   return value;
 }
 
 /** Writes a safe integer as 64 bits. */
-export function writeWhole(bytes: Buffer, at: number, number: number): void {
+export function writeInt64(bytes: Buffer, at: number, number: number): void {
   const high = Math.floor(number / 2 ** 32);
   for (let byte = 0; byte < 4; byte++) {
     bytes[at + byte] = high >> (24 - 8 * byte);
@@ -73,39 +75,39 @@ export function entryWriter({ value }: Element): string {
   return value.toString('latin1', 0, WRITER_BYTES);
 }
 
-/** Whether one node has added both. */
+/** Whether both entries were added by the same node. */
 export function isOfSameWriter(a: Element, b: Element): boolean {
   return a.value.compare(b.value, 0, WRITER_BYTES, 0, WRITER_BYTES) === 0;
 }
 
-/** The numbers of one writer rise with the ids. */
+/** Returns an entry's per-writer sequence number, which increases with the ID. */
 export function entryNumber({ value }: Element): number {
   return value.readUInt32BE(WRITER_BYTES) * 2 ** 32 + value.readUInt32BE(WRITER_BYTES + 4);
 }
 
-/** The fields and values of an entry, as a reply. */
+/** Returns an entry's fields and values as an encoded RESP array. */
 export function entryFields({ value }: Element): Buffer {
   return value.subarray(HEADER_BYTES);
 }
 
-/** All elements but the entries. */
+/** A stream's metadata: all of its elements except the entries. */
 export class StreamParts {
-  /** What nodes have noted of the stream and of its groups, by name: a few. */
-  readonly notes = new Map<string, Element>();
-  /** Consumers, and the entries that they have not acknowledged. */
+  /** The few per-writer elements (stream counts and group progress), by name. */
+  readonly writerRecords = new Map<string, Element>();
+  /** Consumers, pending entries and all other metadata elements. */
   readonly #others = new Map<string, Element>();
   #actor = '';
   #writer = '';
 
-  constructor(private readonly writing: ElementLog) {}
+  constructor(private readonly log: RollbackLog) {}
 
   get size(): number {
-    return this.notes.size + this.#others.size;
+    return this.writerRecords.size + this.#others.size;
   }
 
-  /** Who writes. Only for a command that does. */
+  /** This node's writer ID. Read it only in commands that write. */
   get writer(): string {
-    const { actor } = this.writing.dot;
+    const { actor } = this.log.dot;
     if (actor !== this.#actor) {
       this.#actor = actor;
       this.#writer = Buffer.from(actor, 'hex').toString('latin1');
@@ -113,49 +115,50 @@ export class StreamParts {
     return this.#writer;
   }
 
-  /** Of the write that is under way. Numbers that begin here are above all that its node has used before. */
+  /**
+   * The dot counter of the current write. Sequence numbers that start here exceed all that this node has used before.
+   */
   get counter(): number {
-    return this.writing.dot.counter;
+    return this.log.dot.counter;
   }
 
-  /** See `Writing.marks`. */
+  /** Sets key fact flags in `RollbackLog.eventFlags`. */
   mark(mark: number): void {
-    this.writing.marks |= mark;
+    this.log.eventFlags |= mark;
   }
 
   all(): readonly Element[] {
-    return [...this.notes.values(), ...this.#others.values()];
+    return [...this.writerRecords.values(), ...this.#others.values()];
   }
 
   has(name: string): boolean {
-    return this.#beside(name).has(name);
+    return this.#mapFor(name).has(name);
   }
 
-  /** It was there before. */
-  take(element: Element): void {
-    this.#beside(element.name).set(element.name, element);
+  /** Adds a stored element without logging a write. */
+  load(element: Element): void {
+    this.#mapFor(element.name).set(element.name, element);
   }
 
   put(name: string, value: Buffer): void {
-    const elements = this.#beside(name);
-    elements.set(name, this.writing.element(name, value, 0, undefined, elements.get(name)));
+    const elements = this.#mapFor(name);
+    elements.set(name, this.log.element(name, value, 0, undefined, elements.get(name)));
   }
 
   delete(name: string): void {
-    const elements = this.#beside(name);
+    const elements = this.#mapFor(name);
     const element = elements.get(name);
     if (element === undefined) return;
-    this.writing.deleted(element);
+    this.log.deleted(element);
     elements.delete(name);
   }
 
-  /** It is not there after all. */
-  forget(name: string): void {
-    this.#beside(name).delete(name);
+  /** Removes an element without logging a deletion. */
+  unload(name: string): void {
+    this.#mapFor(name).delete(name);
   }
 
-  /** Those among which this one is. */
-  #beside(name: string): Map<string, Element> {
-    return name[0] === PART.counts || name[0] === PART.group ? this.notes : this.#others;
+  #mapFor(name: string): Map<string, Element> {
+    return name[0] === PART.counts || name[0] === PART.group ? this.writerRecords : this.#others;
   }
 }

@@ -1,29 +1,29 @@
-/** How many entries trimming removes, and what becomes of those for which groups still wait. */
+/** Stream trimming, including the handling of entries that consumer groups have not acknowledged. */
 
 import type { Work } from '../../cluster/collections/key-command.js';
 import type { Stream } from './stream.js';
 import { entryId } from './stream-parts.js';
-import { eachOf, ITEMS_A_STEP } from './work.js';
+import { eachOf, ITEMS_PER_STEP } from './work.js';
 
-/** A rough trimming removes whole hundreds, counted from the first entry: as Redis does if entries are small. */
-const ENTRIES_AT_ONCE = 100;
+/** Approximate (`~`) trimming removes multiples of this many entries, as Redis does when entries are small. */
+const APPROXIMATE_TRIM_UNIT = 100;
 
 /**
- * What becomes of an entry that groups have not acknowledged, when it is to be deleted: it goes, and stays pending (`KEEPREF`); it goes, and
- * nobody waits for it any more (`DELREF`); or it stays (`ACKED`).
+ * How to delete an unacknowledged entry: `pending` keeps its references in the groups (`KEEPREF`), `forgotten` removes
+ * them too (`DELREF`), and `kept` skips the entry (`ACKED`).
  */
 export type Unacknowledged = 'pending' | 'forgotten' | 'kept';
 
 export interface Trim {
-  /** How many entries may stay, or the lowest id that does. */
+  /** The `MAXLEN` or `MINID` threshold. */
   readonly to: { readonly length: number } | { readonly id: string };
-  readonly isRough: boolean;
-  /** How many entries a rough trimming removes at most; 0: any number. */
+  readonly isApproximate: boolean;
+  /** Maximum entries removed by approximate trimming. 0 means no limit. */
   readonly limit: number;
   readonly unacknowledged: Unacknowledged;
 }
 
-/** Returns how many entries it has removed. */
+/** Returns the number of entries removed. */
 export function* trimStream(stream: Stream, trim: Trim): Work<number> {
   const count = countToTrim(stream, trim);
   if (trim.unacknowledged === 'kept') return yield* trimAcknowledged(stream, trim, count);
@@ -32,17 +32,17 @@ export function* trimStream(stream: Stream, trim: Trim): Work<number> {
     for (const entry of stream.from(0)) {
       if (left === 0) break;
       stream.acknowledgeAll(entryId(entry));
-      if (--left > 0 && left % ITEMS_A_STEP === 0) yield;
+      if (--left > 0 && left % ITEMS_PER_STEP === 0) yield;
     }
   }
-  for (let left = count; left > 0; left -= ITEMS_A_STEP) {
+  for (let left = count; left > 0; left -= ITEMS_PER_STEP) {
     if (left < count) yield;
-    stream.trim(Math.min(left, ITEMS_A_STEP));
+    stream.trim(Math.min(left, ITEMS_PER_STEP));
   }
   return count;
 }
 
-/** Removes the first entries that all groups have acknowledged, at most so many. */
+/** Removes up to `count` of the oldest entries that all groups have acknowledged. */
 function* trimAcknowledged(stream: Stream, { to }: Trim, count: number): Work<number> {
   const last = 'id' in to ? count : stream.countUpTo(stream.readByAll);
   const ranks: number[] = [];
@@ -50,20 +50,20 @@ function* trimAcknowledged(stream: Stream, { to }: Trim, count: number): Work<nu
   for (const entry of stream.from(0)) {
     if (ranks.length === count || rank === last) break;
     if (!stream.isAwaited(entryId(entry), entry)) ranks.push(rank);
-    if (++rank % ITEMS_A_STEP === 0) yield;
+    if (++rank % ITEMS_PER_STEP === 0) yield;
   }
-  yield* eachOf(ranks.toReversed(), (place) => stream.trim(1, place));
+  yield* eachOf(ranks.toReversed(), (index) => stream.trim(1, index));
   return ranks.length;
 }
 
-export function countToTrim(stream: Stream, { to, isRough, limit }: Trim): number {
+export function countToTrim(stream: Stream, { to, isApproximate, limit }: Trim): number {
   const { length } = stream;
-  const most = 'id' in to ? stream.countBefore(to.id) : Math.max(0, length - to.length);
-  if (!isRough) return most;
-  const count = most === length ? most : wholeHundreds(most);
+  const excess = 'id' in to ? stream.countBefore(to.id) : Math.max(0, length - to.length);
+  if (!isApproximate) return excess;
+  const count = excess === length ? excess : wholeHundreds(excess);
   return limit === 0 || count <= limit ? count : wholeHundreds(limit);
 }
 
 function wholeHundreds(count: number): number {
-  return count - (count % ENTRIES_AT_ONCE);
+  return count - (count % APPROXIMATE_TRIM_UNIT);
 }

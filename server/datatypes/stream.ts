@@ -1,34 +1,34 @@
-/** Streams: entries in the order of their ids, and groups of consumers that read them. */
+/** The stream type: entries ordered by ID, and their consumer groups. */
 import type { Gap } from '../../cluster/collections/data-type.js';
-import { NotRead } from '../../cluster/collections/data-type.js';
-import type { ElementChanges, ElementLog } from '../../cluster/collections/element-log.js';
+import { NotLoaded } from '../../cluster/collections/data-type.js';
 import type { Work } from '../../cluster/collections/key-command.js';
+import type { ElementChanges, RollbackLog } from '../../cluster/collections/rollback-log.js';
 import type { Element } from '../../cluster/versioning/collection.js';
 import { QUIET, TRIMMED } from './key-facts.js';
-import { collectionType, type Open } from './key-type.js';
+import { collectionType, type LoadedCollection } from './key-type.js';
+import { PartialElements } from './partial-elements.js';
 import { type Insertion, Producers } from './producers.js';
 import { StreamCounts } from './stream-counts.js';
 import { Group } from './stream-group.js';
 import { HIGHEST_ID, LOWEST_ID } from './stream-id.js';
 import { entryId, entryValue, entryWriter, PART, StreamParts, splitGroupPart } from './stream-parts.js';
-import { WithGap } from './with-gap.js';
 import { eachOf } from './work.js';
 
-export class Stream implements Open {
-  readonly #entries: WithGap;
-  readonly #writing: ElementLog;
+export class Stream implements LoadedCollection {
+  readonly #entries: PartialElements;
+  readonly #log: RollbackLog;
   readonly #parts: StreamParts;
   #counts: StreamCounts;
-  /** The id that `add` was last called with, unless entries have arrived since. No entry has a higher one. */
+  /** The ID last passed to `add`, known to be the highest. Cleared when changes from elsewhere are applied. */
   #addedId: string | undefined;
-  /** Made when it is first needed: few streams have any. */
+  /** Created lazily, because few streams use `IDMP`. */
   #producers: Producers | undefined;
-  /** Also those of which only consumers are left, because another node has destroyed them meanwhile. */
+  /** Includes remnants of groups that another node destroyed concurrently, so check `exists`. */
   readonly #groups = new Map<string, Group>();
 
-  constructor(elements: readonly Element[], writing: ElementLog) {
-    this.#writing = writing;
-    this.#parts = new StreamParts(writing);
+  constructor(elements: readonly Element[], log: RollbackLog) {
+    this.#log = log;
+    this.#parts = new StreamParts(log);
     this.#counts = new StreamCounts(this.#parts);
     const entries: Element[] = [];
     let isInOrder = true;
@@ -37,26 +37,26 @@ export class Stream implements Open {
         isInOrder &&= entries.length === 0 || (entries.at(-1) as Element).name < element.name;
         entries.push(element);
       } else {
-        this.#takePart(element.name, element);
-        this.#takeNote(element);
+        this.#loadPart(element.name, element);
+        this.#loadWriterRecord(element);
       }
     }
-    // Small ones that have merged are in no order.
+    // The elements of a small stream can be out of order after a merge.
     if (!isInOrder) entries.sort((a, b) => (a.name < b.name ? -1 : 1));
-    this.#entries = new WithGap(entries);
+    this.#entries = new PartialElements(entries);
   }
 
-  /** Of all elements. A stream without entries can exist. */
+  /** Number of elements including metadata, so that a stream without entries still exists. */
   get size(): number {
     return this.#entries.size + this.#parts.size;
   }
 
-  /** How many entries there are. */
+  /** Number of entries. */
   get length(): number {
     return this.#entries.size;
   }
 
-  /** That of the entry that was added last, which may be deleted. */
+  /** ID of the last entry added, even if it was since deleted. */
   get lastId(): string {
     const { lastId } = this.#counts;
     if (lastId === this.#addedId) return lastId;
@@ -64,108 +64,108 @@ export class Stream implements Open {
     return top === undefined || entryId(top) < lastId ? lastId : entryId(top);
   }
 
-  /** That of the first entry; the lowest one: there is none. */
+  /** ID of the first entry, or `LOWEST_ID` if the stream is empty. */
   get firstId(): string {
     const first = this.#entries.at(0);
     return first === undefined ? LOWEST_ID : entryId(first);
   }
 
-  /** The highest id that was deleted by itself. */
+  /** The highest ID deleted explicitly rather than by trimming. */
   get deletedId(): string {
     return this.#counts.deletedId;
   }
 
-  /** How many entries there ever were. */
+  /** Total number of entries ever added. */
   get added(): number {
     return this.#counts.added;
   }
 
-  /** Makes a stream without entries, if there is none. */
+  /** Creates an empty stream if the key is missing. */
   create(): void {
     if (this.size === 0) this.#counts.save();
   }
 
-  /** Adds an entry behind all others. `words`: its fields and values in turn. */
+  /** Appends an entry. `words` alternates fields and values. */
   add(id: string, words: readonly Buffer[]): void {
     const value = entryValue(this.#parts.writer, this.#counts.add(id), words);
-    const entry = this.#writing.element(PART.entry + id, value);
+    const entry = this.#log.element(PART.entry + id, value);
     this.#entries.insert(this.length, entry);
     this.#counts.save();
     this.#addedId = id;
     if (this.#groups.size === 0) return;
     for (const group of this.#groups.values()) {
-      // It was told to begin behind an id that did not exist yet.
-      if (group.exists && group.lastId >= id && group.lost(entry)) group.save();
+      // A group positioned at a future ID must skip this entry rather than treat it as late.
+      if (group.exists && group.lastId >= id && group.skipEntry(entry)) group.save();
     }
   }
 
-  /** What producers have named with `IDMP`. */
+  /** The `IDMP` deduplication records. */
   get producers(): Producers {
     this.#producers ??= new Producers(this.#parts);
     return this.#producers;
   }
 
-  /** How often producers have named an entry, and how often one that was there already. */
-  get namings(): { readonly first: number; readonly again: number } {
+  /** Number of entries added with `IDMP`, and number of duplicates detected. */
+  get idmpCounts(): { readonly first: number; readonly duplicates: number } {
     const { named, repeated } = this.#counts;
-    return { first: named, again: repeated };
+    return { first: named, duplicates: repeated };
   }
 
-  setNamings(first: number, again: number): void {
-    this.#counts.setNamings(first, again);
+  setIdmpCounts(first: number, duplicates: number): void {
+    this.#counts.setIdmpCounts(first, duplicates);
     this.#counts.save();
   }
 
-  /** Notes that a producer has named an entry. */
-  named(insertion: Insertion, id: string, nowMs: number): void {
+  /** Records an entry that was added with `IDMP`. */
+  recordIdmp(insertion: Insertion, id: string, nowMs: number): void {
     this.producers.add(insertion, id, nowMs);
     this.#counts.name(false);
     this.#counts.save();
   }
 
-  /** Counts that a producer has named an entry again. */
-  namedAgain(): void {
+  /** Counts a duplicate `XADD … IDMP`. */
+  countDuplicate(): void {
     this.#counts.name(true);
     this.#counts.save();
-    this.beQuiet();
+    this.suppressEvents();
   }
 
-  /** What is written now is no change that others are told of. */
-  beQuiet(): void {
-    this.#writing.marks |= QUIET;
+  /** Suppresses keyspace notifications for the current write. */
+  suppressEvents(): void {
+    this.#log.eventFlags |= QUIET;
   }
 
   entry(id: string): Element | undefined {
     return this.#entries.get(PART.entry + id);
   }
 
-  /** How many entries have lower ids. */
+  /** Counts the entries with IDs below `id`. */
   countBefore(id: string): number {
     return this.#entries.countBefore(PART.entry + id);
   }
 
-  /** How many entries have ids up to this one. */
+  /** Counts the entries with IDs up to and including `id`. */
   countUpTo(id: string): number {
     return this.#entries.countBefore(`${PART.entry}${id}\0`);
   }
 
-  /** The entries from this rank on, or back from it. None may be written meanwhile. */
-  from(rank: number, isBack = false): Iterable<Element> {
-    return this.#entries.from(rank, isBack);
+  /** Iterates forwards or backwards from `rank`. The stream must not be modified during iteration. */
+  from(rank: number, isReverse = false): Iterable<Element> {
+    return this.#entries.from(rank, isReverse);
   }
 
   upTo(id: string): Generator<Element, void> {
     return this.between(LOWEST_ID, id);
   }
 
-  /** Of the entries up to an id, the last one that each node has added. A group that has had these counts as having had all. */
-  *lastOfEach(id: string): Work<Iterable<Element>> {
+  /** Returns each writer's last entry up to `id`. These are enough to mark all entries up to `id` as read. */
+  *lastPerWriter(id: string): Work<Iterable<Element>> {
     const last = new Map<string, Element>();
     yield* eachOf(this.upTo(id), (entry) => last.set(entryWriter(entry), entry));
     return last.values();
   }
 
-  /** The entries behind one id, up to another one. */
+  /** Yields the entries with `start` < ID <= `end`. */
   *between(start: string, end: string): Generator<Element, void> {
     if (start >= end) return;
     for (const entry of this.#entries.from(this.countUpTo(start))) {
@@ -174,7 +174,7 @@ export class Stream implements Open {
     }
   }
 
-  /** Returns how many of these entries were there. */
+  /** Returns the number of entries deleted. */
   delete(ids: readonly string[]): number {
     let count = 0;
     for (const id of ids) {
@@ -182,48 +182,48 @@ export class Stream implements Open {
       const entry = this.#entries.at(rank);
       if (entry === undefined || entryId(entry) !== id) continue;
       this.#entries.remove(rank);
-      this.#writing.deleted(entry);
+      this.#log.deleted(entry);
       this.#counts.deleted(id);
-      for (const group of this.groups()) if (group.lost(entry)) group.save();
+      for (const group of this.groups()) if (group.skipEntry(entry)) group.save();
       count++;
     }
     if (count > 0) this.#counts.save();
     return count;
   }
 
-  /** Up to this id, all groups have got what there was. */
+  /** The lowest last-delivered ID of all groups. */
   get readByAll(): string {
     let lowest = HIGHEST_ID;
     for (const group of this.#groups.values()) if (group.exists && group.lastId < lowest) lowest = group.lastId;
     return lowest;
   }
 
-  /** Whether a group has still to get an entry, or to acknowledge it. */
+  /** Whether any group has yet to read or acknowledge the entry. */
   isAwaited(id: string, entry = this.entry(id)): boolean {
     for (const group of this.#groups.values()) if (group.exists && group.awaits(id, entry)) return true;
     return false;
   }
 
-  /** No group waits any more for an entry to be acknowledged. */
+  /** Removes an entry from the pending lists of all groups. */
   acknowledgeAll(id: string): void {
     for (const group of this.#groups.values()) group.acknowledge(id);
   }
 
-  /** Removes so many entries, from the one with this rank on. */
+  /** Removes `count` entries starting at `rank`. */
   trim(count: number, rank = 0): void {
-    const waiting = new Set<Group>();
+    const changedGroups = new Set<Group>();
     const groups = this.groups();
     for (let left = count; left > 0; left--) {
       const entry = this.#entries.remove(rank);
       if (entry === undefined) break;
-      this.#writing.deleted(entry);
-      this.#writing.marks |= TRIMMED;
-      for (const group of groups) if (group.lost(entry)) waiting.add(group);
+      this.#log.deleted(entry);
+      this.#log.eventFlags |= TRIMMED;
+      for (const group of groups) if (group.skipEntry(entry)) changedGroups.add(group);
     }
-    for (const group of waiting) group.save();
+    for (const group of changedGroups) group.save();
   }
 
-  /** Says what counts as added and as deleted from now on. */
+  /** Overrides the last ID, the added count and the highest deleted ID, as `XSETID` does. */
   setLast(lastId: string, added: number | undefined, deletedId: string | undefined): void {
     this.#counts.added = added ?? this.added;
     this.#counts.lastId = lastId;
@@ -231,7 +231,7 @@ export class Stream implements Open {
     this.#counts.save();
   }
 
-  /** In the order of their names. */
+  /** Returns the groups sorted by name. */
   groups(): Group[] {
     const groups = [...this.#groups.values()].filter(({ exists }) => exists);
     return groups.length < 2 ? groups : groups.sort((a, b) => (a.name < b.name ? -1 : 1));
@@ -242,21 +242,24 @@ export class Stream implements Open {
     return group?.exists ? group : undefined;
   }
 
-  /** There must be none of this name. It begins behind `lastId`. `had`: as `lastOfEach` gives them. */
+  /**
+   * Creates a group positioned after `lastId`. The name must be unused. `readEntries` can be the result of
+   * `lastPerWriter`.
+   */
   createGroup(
     name: string,
     lastId: string,
     entriesRead: number | undefined,
-    had: Iterable<Element> = this.upTo(lastId),
+    readEntries: Iterable<Element> = this.upTo(lastId),
   ): void {
     this.create();
     this.#groups.get(name)?.destroy();
     const group = new Group(name, this.#parts);
     this.#groups.set(name, group);
-    group.moveTo(lastId, entriesRead, had);
+    group.moveTo(lastId, entriesRead, readEntries);
   }
 
-  /** Returns whether it was there. */
+  /** Returns whether the group existed. */
   destroyGroup(name: string): boolean {
     const group = this.group(name);
     group?.destroy();
@@ -264,8 +267,8 @@ export class Stream implements Open {
     return group !== undefined;
   }
 
-  /** The entries that a group never had, in order: late ones first. */
-  *newTo(group: Group): Generator<Element, void> {
+  /** Yields the entries that a group has not read, in ID order, starting with those that arrived late. */
+  *unreadBy(group: Group): Generator<Element, void> {
     yield* group.late(() => this.upTo(group.lastId));
     yield* this.#entries.from(this.countUpTo(group.lastId));
   }
@@ -280,54 +283,54 @@ export class Stream implements Open {
   }
 
   copy(elements: readonly Element[]): void {
-    this.take(new Map(elements.map(({ name, value }) => [name, this.#writing.element(name, value)])));
+    this.applyChanges(new Map(elements.map(({ name, value }) => [name, this.#log.element(name, value)])));
   }
 
-  take(changes: ElementChanges): void {
+  applyChanges(changes: ElementChanges): void {
     const entries = new Map<string, Element | undefined>();
     for (const [name, element] of changes) {
       if (name.startsWith(PART.entry)) entries.set(name, element);
-      else this.#takePart(name, element);
+      else this.#loadPart(name, element);
     }
-    this.#entries.take(entries);
+    this.#entries.applyChanges(entries);
     this.#addedId = undefined;
-    // What follows from all notes together, and from the entries, is worked out anew.
+    // Rebuild the counts and group progress, which depend on the records of all writers and on the entries.
     this.#counts = new StreamCounts(this.#parts);
-    const renewals = Array.from(this.#groups.values(), (group) => group.forgetNotes());
-    for (const note of this.#parts.notes.values()) this.#takeNote(note);
+    const renewals = Array.from(this.#groups.values(), (group) => group.resetProgress());
+    for (const record of this.#parts.writerRecords.values()) this.#loadWriterRecord(record);
     for (const renew of renewals) {
       try {
         renew(entries, (start, end) => this.between(start, end));
       } catch (error) {
-        // The group looks for late entries when it needs them.
-        if (!(error instanceof NotRead)) throw error;
+        // If the entries are not loaded, the group finds its late entries on demand instead.
+        if (!(error instanceof NotLoaded)) throw error;
       }
     }
   }
 
-  lacks(gap: Gap | undefined): void {
+  setGap(gap: Gap | undefined): void {
     this.#entries.gap = gap;
   }
 
-  /** Undefined: it is gone. */
-  #takePart(name: string, element: Element | undefined): void {
-    if (element === undefined) this.#parts.forget(name);
-    else this.#parts.take(element);
+  /** Loads a metadata element. Undefined means that it was deleted. */
+  #loadPart(name: string, element: Element | undefined): void {
+    if (element === undefined) this.#parts.unload(name);
+    else this.#parts.load(element);
     if (name.startsWith(PART.consumer)) {
       const [group, consumer] = splitGroupPart(name);
-      this.#groupOf(group).takeConsumer(consumer, element?.value);
+      this.#groupOf(group).loadConsumer(consumer, element?.value);
     } else if (name.startsWith(PART.pending)) {
       const [group, id] = splitGroupPart(name);
-      this.#groupOf(group).takePending(id, element?.value);
+      this.#groupOf(group).loadPending(id, element?.value);
     } else if (name.startsWith(PART.added) || name === PART.settings) {
-      this.producers.take(name, element?.value);
+      this.producers.load(name, element?.value);
     }
   }
 
-  #takeNote(element: Element): void {
+  #loadWriterRecord(element: Element): void {
     const { name, value } = element;
-    if (name.startsWith(PART.counts)) this.#counts.take(name, value);
-    else if (name.startsWith(PART.group)) this.#groupOf(splitGroupPart(name)[0]).takeNote(element);
+    if (name.startsWith(PART.counts)) this.#counts.load(name, value);
+    else if (name.startsWith(PART.group)) this.#groupOf(splitGroupPart(name)[0]).loadProgress(element);
   }
 
   #groupOf(name: string): Group {
@@ -337,4 +340,4 @@ export class Stream implements Open {
   }
 }
 
-export const STREAM = collectionType('stream', (elements, writing) => new Stream(elements, writing));
+export const STREAM = collectionType('stream', (elements, log) => new Stream(elements, log));

@@ -6,19 +6,19 @@ const POLICY_FIELD = 38;
 const SCHED_OTHER = '0';
 
 /**
- * Puts the process under `SCHED_BATCH` (sched(7)): Linux then interrupts other processes less for it. On a busy machine
- * the node finds more to do in each turn, and gets the same share of the processors. Another policy that was set at the
- * start is kept. Without Linux or `chrt` nothing happens.
+ * Switches the process to `SCHED_BATCH` (sched(7)), so that it preempts other processes less often. On a busy machine
+ * the node then handles more work per tick, with the same CPU share. Does nothing if another policy was set at launch,
+ * or without Linux or `chrt`.
  */
-export function scheduleInBatches(): void {
+export function enableBatchScheduling(): void {
   if (policy() !== SCHED_OTHER) return;
-  const words = ['--all-tasks', '--batch', '--pid', '0', String(process.pid)];
+  const args = ['--all-tasks', '--batch', '--pid', '0', String(process.pid)];
   try {
-    spawn('chrt', words, { stdio: 'ignore' })
+    spawn('chrt', args, { stdio: 'ignore' })
       .on('error', () => undefined)
       .unref();
   } catch {
-    // Some errors are thrown, such as a lack of memory for a process. The node starts without it.
+    // `spawn` throws some errors synchronously, e.g. when out of memory. The node then keeps the default policy.
   }
 }
 

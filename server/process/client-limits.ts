@@ -2,7 +2,7 @@ import type { Config } from '../config/config.js';
 import type { Settings } from '../config/settings.js';
 import type { ClientLimits } from '../net/connection/limits.js';
 
-/** The present limits for clients. `CONFIG SET` takes effect at once. */
+/** Returns the client limits as a live object that `CONFIG SET` updates immediately. */
 export function clientLimitsOf(settings: Settings): ClientLimits {
   // No getters: these are read several times for each request.
   const limits = limitsOf(settings.config);

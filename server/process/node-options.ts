@@ -1,17 +1,17 @@
 import { randomBytes } from 'node:crypto';
-import { OPEN_ELEMENT_BYTES } from '../../cluster/collections/limits.js';
-import { parseSeed } from '../../cluster/membership/peer-text.js';
+import { LOADED_ELEMENT_BYTES } from '../../cluster/collections/limits.js';
+import { parseSeed } from '../../cluster/membership/parse-peer.js';
 import { type MembershipPlan, planOf } from '../../cluster/membership/plan.js';
 import {
-  type PeerText,
+  type ParsedPeer,
   parsePeer,
-  peerListFault,
+  peerListError,
   StaticMembership,
 } from '../../cluster/membership/static-membership.js';
 import type { NodeOptions } from '../../cluster/options.js';
 import type { NodeId } from '../../cluster/ring/ring.js';
 import { cacheBytes, memoryAllowed } from '../config/cache-bytes.js';
-import { type Config, standsAlone } from '../config/config.js';
+import { type Config, isStandalone } from '../config/config.js';
 import { ConfigError } from '../config/config-lines.js';
 import { evictionPolicy } from '../net/admission/eviction.js';
 
@@ -19,21 +19,24 @@ const SECRET_BYTES = 32;
 const MEMORY_SHARE_FOR_OPEN = 0.5;
 
 /**
- * The options of the node, from the configuration. A node that stands alone listens for no peers and needs no secret.
- * It makes one up, so context tokens are valid until it stops. Throws `ConfigError` if the peers can't form a cluster.
+ * Derives the node options from the configuration. A standalone node does not listen for peers and needs no secret. It
+ * generates a random one, so its context tokens are valid only until it stops. Throws `ConfigError` if the peers can't
+ * form a cluster.
  */
 export function nodeOptionsOf(config: Config): NodeOptions {
   const self = { host: config.announceHost, port: config.clientPort, peerPort: config.peerPort, zone: config.zone };
   const peers = config.peers.map(peerOf);
-  const fault = peerListFault(self, peers);
-  if (fault !== undefined) throw new ConfigError(`bad value for option 'peers': ${fault}`);
+  const error = peerListError(self, peers);
+  if (error !== undefined) throw new ConfigError(`bad value for option 'peers': ${error}`);
   if (config.backgroundRateMin > config.backgroundRateMax) {
     throw new ConfigError("bad value for option 'background-rate-min': it is above 'background-rate-max'");
   }
   return {
-    membership: standsAlone(config) ? new StaticMembership(self, [], config.partitions) : membershipPlan(config, peers),
+    membership: isStandalone(config)
+      ? new StaticMembership(self, [], config.partitions)
+      : membershipPlan(config, peers),
     secret: config.clusterSecret === '' ? randomBytes(SECRET_BYTES).toString('hex') : config.clusterSecret,
-    listen: standsAlone(config) ? undefined : { host: config.peerBind, port: config.peerPort },
+    listen: isStandalone(config) ? undefined : { host: config.peerBind, port: config.peerPort },
     clientPorts: { plain: config.port, tls: config.tlsPort },
     ...settingsOfNode(config),
   };
@@ -52,7 +55,7 @@ export function settingsOfNode(config: Config): Omit<NodeOptions, 'membership' |
     clockEntriesMax: config.clockEntriesMax,
     memoryBytesMax: cacheBytes(config.maxmemory),
     evictionPolicy: evictionPolicy(config),
-    openElementsMax: openElementsMax(),
+    loadedElementsMax: openElementsMax(),
     flushPeriodMs: config.objectFlushMs,
     hintBytesMax: config.hintBytesMax,
     hintWindowMs: config.hintWindowMs,
@@ -67,13 +70,13 @@ export function settingsOfNode(config: Config): Omit<NodeOptions, 'membership' |
   };
 }
 
-/** Commands such as `SUNION` gather names in a `Set`, which has no more than 2^24 entries. */
+/** Capped at 2^24, the maximum size of the `Set` in which commands such as `SUNION` collect members. */
 function openElementsMax(): number {
   const bytes = memoryAllowed() * MEMORY_SHARE_FOR_OPEN;
-  return Math.floor(Math.min(bytes / OPEN_ELEMENT_BYTES, 2 ** 24));
+  return Math.floor(Math.min(bytes / LOADED_ELEMENT_BYTES, 2 ** 24));
 }
 
-function membershipPlan(config: Config, peers: readonly PeerText[]): MembershipPlan {
+function membershipPlan(config: Config, peers: readonly ParsedPeer[]): MembershipPlan {
   const { announceHost: host, clientPort: port, peerPort, zone, weight, partitions, replace } = config;
   const seeds = config.seeds.map((text) => {
     const seed = parseSeed(text);
@@ -87,7 +90,7 @@ function membershipPlan(config: Config, peers: readonly PeerText[]): MembershipP
   return planOf({ host, port, peerPort, zone, weight }, peers, seeds, replaced, partitions);
 }
 
-function peerOf(text: string): PeerText {
+function peerOf(text: string): ParsedPeer {
   const peer = parsePeer(text);
   if (typeof peer === 'string') throw new ConfigError(`bad value '${text}' for option 'peers': ${peer}`);
   return peer;

@@ -3,9 +3,9 @@ import { dirname, resolve } from 'node:path';
 import pino from 'pino';
 import type { Log } from '../../cluster/ports/log.js';
 import type { Config } from '../config/config.js';
-import { makeFolder } from './make-folder.js';
+import { makeDirectory } from './make-directory.js';
 
-/** Redis's names of levels, as pino knows them. */
+/** Maps Redis log levels to pino levels. */
 const LEVELS: Readonly<Record<Config['loglevel'], pino.LevelWithSilent>> = {
   debug: 'debug',
   verbose: 'debug',
@@ -15,16 +15,15 @@ const LEVELS: Readonly<Record<Config['loglevel'], pino.LevelWithSilent>> = {
 };
 
 export interface ProcessLog extends Log {
-  /** From now on, less severe messages are left out. */
-  keepFrom(least: Config['loglevel']): void;
+  setLogLevel(level: Config['loglevel']): void;
 }
 
-/** How much is kept while the log can't be written. Further lines are dropped. */
-const KEPT_BYTES_MAX = 1024 * 1024;
+/** Maximum output buffered while the log is unwritable. Further lines are dropped. */
+const BUFFER_BYTES_MAX = 1024 * 1024;
 
 /**
- * The log of this process: one JSON object a line, to `logfile` or standard output. Throws where the file can't be opened. Once it
- * is open, lines that can't be written (a full disk, a terminal that has gone) are kept and tried again with the next one.
+ * Opens the process log: one JSON object per line, to `logfile` or stdout. Throws if the file can't be opened. Lines
+ * that later fail to write (full disk, closed terminal) are buffered and retried with the next line.
  */
 export function openProcessLog({
   dir,
@@ -32,43 +31,43 @@ export function openProcessLog({
   loglevel,
   clientPort: port,
 }: Pick<Config, 'dir' | 'logfile' | 'loglevel' | 'clientPort'>): ProcessLog {
-  // A port that the system is to choose is told by the line that says that the server is ready.
+  // A port chosen by the system is not known yet. It is logged with the "ready to accept connections" line.
   const base = { pid: process.pid, ...(port === 0 ? {} : { port }) };
   const options = { level: LEVELS[loglevel], base, timestamp: pino.stdTimeFunctions.isoTime };
   const log = pino(options, logfile === '' ? open(1) : openFile(resolve(dir, logfile)));
   return Object.assign(log, {
-    keepFrom: (least: Config['loglevel']) => {
-      log.level = LEVELS[least];
+    setLogLevel: (level: Config['loglevel']) => {
+      log.level = LEVELS[level];
     },
   });
 }
 
 function open(dest: string | number) {
-  // Each line is written at once, because the last ones before a crash matter most.
-  const destination = pino.destination({ dest, sync: true, maxLength: KEPT_BYTES_MAX });
-  // A node serves on without its log, as redis-server does.
+  // Write synchronously, because the last lines before a crash matter most.
+  const destination = pino.destination({ dest, sync: true, maxLength: BUFFER_BYTES_MAX });
+  // Like redis-server, keep serving if logging fails.
   destination.on('error', () => undefined);
   return destination;
 }
 
-/** A file that may be renamed or deleted at any time, as `logrotate` does. The next line then goes to a new file. */
+/** Opens a log file that is recreated on the next write if it is renamed or deleted, e.g. by `logrotate`. */
 function openFile(path: string): pino.DestinationStream {
-  makeFolder(dirname(path), 'logfile');
+  makeDirectory(dirname(path), 'logfile');
   let file = open(path);
   let inode = inodeOf(path);
-  const follow = (): void => {
+  const reopen = (): void => {
     try {
       const next = open(path);
       file.end();
       file = next;
       inode = inodeOf(path);
     } catch {
-      // The old file is used, and the next line tries again.
+      // Keep using the old file, and retry with the next line.
     }
   };
   return {
     write: (line) => {
-      if (inodeOf(path) !== inode) follow();
+      if (inodeOf(path) !== inode) reopen();
       file.write(line);
     },
   };

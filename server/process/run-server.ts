@@ -6,21 +6,21 @@ import { nodeClock } from '../../cluster/ports/node-clock.js';
 import { nodeRandom } from '../../cluster/ports/node-random.js';
 import { AccessControl } from '../acl/access-control.js';
 import { Dispatcher } from '../commands/dispatch.js';
-import { answerStatus } from '../commands/dynamo/dynamo-status.js';
+import { registerStatusHandler } from '../commands/dynamo/dynamo-status.js';
 import { FollowerProcess } from '../commands/replication/follower-process.js';
 import { receiveScripts } from '../commands/scripting/received-scripts.js';
 import { Server } from '../commands/server.js';
 import { commandRows, keyFunctions } from '../commands/table.js';
 import { cacheBytes } from '../config/cache-bytes.js';
 import type { Config } from '../config/config.js';
-import { newNames } from '../config/new-names.js';
+import { renamedCommands } from '../config/renamed-commands.js';
 import { Settings } from '../config/settings.js';
-import { readable } from '../config/text-lines.js';
+import { decodeUtf8 } from '../config/text-lines.js';
 import { commandSetOf } from '../datatypes/key-function.js';
-import { LatencyBook } from '../monitoring/node/latency-book.js';
+import { LatencyRegistry } from '../monitoring/node/latency-registry.js';
 import { LatencySpikes } from '../monitoring/node/latency-spikes.js';
 import { Statistics } from '../monitoring/node/statistics.js';
-import { WatchedStore } from '../monitoring/node/watched-store.js';
+import { TimedStore } from '../monitoring/node/timed-store.js';
 import { ClientRegistry } from '../net/connection/client-registry.js';
 import { ClientListener } from '../net/connection/listener.js';
 import type { LocalSocket } from '../net/connection/open-ports.js';
@@ -29,10 +29,10 @@ import { PeerTransport } from '../net/tls/peer-transport.js';
 import { TransportSecurity } from '../net/tls/transport-security.js';
 import { CommandTable } from '../protocol/catalog/command-table.js';
 import { clientLimitsOf } from './client-limits.js';
-import type { FileShares } from './file-shares.js';
-import { giveBackMemory } from './give-back.js';
+import type { FileBudget } from './file-budget.js';
 import { nodeOptionsOf } from './node-options.js';
 import type { OpeningStore } from './open-store.js';
+import { startMemoryReclaimer } from './reclaim-memory.js';
 
 const CLIENT_GRACE_MS = 2_000;
 
@@ -40,49 +40,49 @@ const CLIENT_GRACE_MS = 2_000;
 export interface RunningServer {
   /** Port for clients. */
   readonly port: number;
-  /** Reads the certificate files again, if there are any. The log has the result. */
+  /** Reloads the TLS files, if any, and logs the result. */
   reload(): void;
   /** Completes running requests, writes everything to the store and closes it. May be called several times. */
   stop(): Promise<void>;
 }
 
 /**
- * Waits for the store, joins the peers and serves clients. Rejects with `StoreError`, `ListenError`, `TlsFault` or `ConfigError`, whose
- * messages are for people. `shutDown` is called when a client asks the process to stop.
+ * Waits for the store, joins the peers and serves clients. Rejects with `StoreError`, `ListenError`, `TlsError` or
+ * `ConfigError`, whose messages are user-facing. `shutDown` is called when a client asks the process to stop.
  */
 export async function runServer(config: Config, opening: OpeningStore, shutDown: () => void): Promise<RunningServer> {
   const { log, timers, files } = opening;
-  const settings = withFewerClients(new Settings(config), files, log);
+  const settings = capMaxClients(new Settings(config), files, log);
   const security = new TransportSecurity({ clock: nodeClock, timers, log }, settings);
-  const latency = new LatencyBook(timers);
-  const folderStore = await opening.store;
+  const latency = new LatencyRegistry(timers);
+  const diskStore = await opening.store;
   const options = { ...nodeOptionsOf(config), commands: commandSetOf(keyFunctions) };
-  const isDebugged = config.enableDebugCommand !== 'no';
+  const isDebugEnabled = config.enableDebugCommand !== 'no';
   let opened: ClusterNode | undefined;
-  const faults = isDebugged ? new FaultInjection(timers, () => opened?.membership.nodes() ?? []) : undefined;
+  const faults = isDebugEnabled ? new FaultInjection(timers, () => opened?.membership.nodes() ?? []) : undefined;
   const peerTransport = new PeerTransport({ clock: nodeClock, timers, log }, security);
   const transport = faults?.transport(peerTransport) ?? peerTransport;
   const clock = faults?.clock(nodeClock) ?? nodeClock;
   const world = { clock, timers, random: nodeRandom, transport, latencies: latency, log };
   const limits = clientLimitsOf(settings);
   const clients = new ClientRegistry(world, limits);
-  const commands = new CommandTable(commandRows, newNames(config.foreign, commandRows));
+  const commands = new CommandTable(commandRows, renamedCommands(config.foreign, commandRows));
   const access = new AccessControl({ settings, commands, clients, clock: nodeClock, timers, log });
   const spikes = new LatencySpikes(nodeClock, () => settings.config.latencyMonitorThreshold);
-  const store = new WatchedStore(faults?.store(folderStore) ?? folderStore, spikes, nodeClock);
+  const store = new TimedStore(faults?.store(diskStore) ?? diskStore, spikes, nodeClock);
   const node = await ClusterNode.open(world, store, options);
-  // A node that has left and handed everything over has nothing more to do.
-  node.transfer?.onGone(shutDown);
-  if (isElastic(node.membership)) node.membership.onCopy(shutDown);
+  // Shut down once the node has left the cluster and handed over all its data.
+  node.rebalancer?.onGone(shutDown);
+  if (isElastic(node.membership)) node.membership.onDuplicate(shutDown);
   opened = node;
-  settings.guardedBy(({ maxmemoryPolicy }, names) =>
+  settings.addGuard(({ maxmemoryPolicy }, names) =>
     names.includes('maxmemory-policy') && maxmemoryPolicy !== 'noeviction' && node.strict.isOn
-      ? 'strict keyspaces lose nothing, so it must be noeviction'
+      ? 'strict keyspaces must not lose data, so it must be noeviction'
       : undefined,
   );
   settings.onChange((changed) => {
-    log.keepFrom(changed.loglevel);
-    node.replica.boundMemory(cacheBytes(changed.maxmemory));
+    log.setLogLevel(changed.loglevel);
+    node.replica.setMemoryLimit(cacheBytes(changed.maxmemory));
   });
   const statistics = new Statistics(timers, clients.totals);
   const server = new Server({
@@ -101,27 +101,27 @@ export async function runServer(config: Config, opening: OpeningStore, shutDown:
     faults,
     shutDown,
   });
-  answerStatus(server);
+  registerStatusHandler(server);
   const listener = new ClientListener(world, clients, limits, new Dispatcher(server, commands));
   receiveScripts(server, listener);
-  // Nobody is to log in here who was deleted while this node was away.
-  await node.usersHeard();
-  // Clients come last: who gets a PONG finds the console and the metrics too.
-  const page = config.consolePort === 0 ? undefined : await openConsole(server, listener);
+  // Sync the ACL users first, so that a user deleted while this node was down cannot log in.
+  await node.whenUsersSynced();
+  // Open the client port last, so that a PONG implies that the console and metrics are up too.
+  const webConsole = config.consolePort === 0 ? undefined : await openConsole(server, listener);
   const port = await listenForClients(listener, config, security);
   const chosen = config.clientPort === 0 ? { port } : {};
   node.replica.start();
   const secure = config.tlsPort === 0 ? {} : { tlsPort: config.tlsPort };
-  const shown = page === undefined ? {} : { consolePort: config.consolePort };
+  const shown = webConsole === undefined ? {} : { consolePort: config.consolePort };
   log.info({ ...chosen, ...secure, ...shown, node: node.membership.self.id }, 'ready to accept connections');
   const follower = new FollowerProcess(server, (socket) => access.trust(listener.adopt(socket).login));
-  const givingBack = giveBackMemory(timers, () => node.takeHeldBytes());
+  const reclaimer = startMemoryReclaimer(timers, () => node.takeHeldBytes());
   let stopping: Promise<void> | undefined;
   const stop = async (): Promise<void> => {
     log.info({}, 'stopping');
     follower.stop();
-    givingBack.stop();
-    await page?.close();
+    reclaimer.stop();
+    await webConsole?.close();
     await listener.close(CLIENT_GRACE_MS);
     security.close();
     server.close();
@@ -134,7 +134,7 @@ export async function runServer(config: Config, opening: OpeningStore, shutDown:
     port,
     reload: () => {
       if (security.isUsed) security.reload('SIGHUP');
-      else log.info({}, 'SIGHUP is ignored: without TLS there is nothing to read again');
+      else log.info({}, 'SIGHUP is ignored: without TLS there is nothing to reload');
     },
     stop: () => {
       stopping ??= stop();
@@ -143,20 +143,20 @@ export async function runServer(config: Config, opening: OpeningStore, shutDown:
   };
 }
 
-/** A node without a console does not even load it. */
+/** Imported lazily, so that a node without a console never loads its code. */
 async function openConsole(server: Server, listener: ClientListener): Promise<{ close(): Promise<void> }> {
   const { ConsoleServer } = await import('../console/console-server.js');
   return ConsoleServer.open(server, (socket) => listener.adopt(socket));
 }
 
-/** As in Redis, `maxclients` is what the limit for open files allows. */
-function withFewerClients(settings: Settings, { openMax, clientsMax }: FileShares, log: Log): Settings {
+/** As in Redis, `maxclients` is capped by the open-file limit. */
+function capMaxClients(settings: Settings, { openMax, clientsMax }: FileBudget, log: Log): Settings {
   const { maxclients } = settings.config;
   if (maxclients > clientsMax) {
     settings.change([['maxclients', String(clientsMax)]]);
     log.warn({ asked: maxclients, maxclients: clientsMax, openMax }, "maxclients is lowered: see 'ulimit -n'");
   }
-  settings.guardedBy((next, names) =>
+  settings.addGuard((next, names) =>
     names.includes('maxclients') && next.maxclients > clientsMax
       ? `The operating system is not able to handle the specified number of clients, try with ${clientsMax}`
       : undefined,
@@ -167,12 +167,12 @@ function withFewerClients(settings: Settings, { openMax, clientsMax }: FileShare
 function localSocketOf({ foreign, dir, tcpBacklog: backlog }: Config): LocalSocket | undefined {
   const { unixsocket = '', unixsocketperm = '0' } = foreign;
   if (unixsocket === '') return undefined;
-  // As in Redis, 0 leaves it to the system.
+  // As in Redis, 0 keeps the system's default permissions.
   const mode = Number.parseInt(unixsocketperm, 8) || undefined;
-  return { path: resolve(dir, readable(unixsocket)), mode, backlog };
+  return { path: resolve(dir, decodeUtf8(unixsocket)), mode, backlog };
 }
 
-/** Returns the port without TLS, if there is one, else the one with TLS. */
+/** Returns the plaintext port if there is one, otherwise the TLS port. */
 async function listenForClients(
   listener: ClientListener,
   config: Config,
@@ -180,9 +180,9 @@ async function listenForClients(
 ): Promise<number> {
   const { bind, tcpBacklog: backlog, port, tlsPort } = config;
   const local = localSocketOf(config);
-  if (local !== undefined) await listener.listenLocally(local);
-  // As in Redis, there may be only that.
+  if (local !== undefined) await listener.listenUnix(local);
+  // As in Redis, the Unix socket may be the only listener.
   if (local !== undefined && port === 0 && tlsPort === 0) return 0;
-  if (tlsPort !== 0) await listener.listen({ bind, port: tlsPort, backlog, door: security.clients });
+  if (tlsPort !== 0) await listener.listen({ bind, port: tlsPort, backlog, acceptor: security.clients });
   return port === 0 && tlsPort !== 0 ? tlsPort : listener.listen({ bind, port, backlog });
 }

@@ -1,2 +1,5 @@
-/** The version of Redis that we follow. Clients choose features by what `announce-version` makes of it. */
+/**
+ * The Redis version that Cartwheel implements. Clients detect features from the announced version, which
+ * `announce-version` controls.
+ */
 export const REDIS_VERSION = '8.8.0';

@@ -1,15 +1,15 @@
-/** The functions of the libraries that a node knows. */
-import type { TextState } from '../../cluster/replicated-config/text-state.js';
-import { libraryHeading } from './headings.js';
+/** Indexes the function libraries on this node and their functions. */
+import type { ConfigState } from '../../cluster/replicated-config/config-state.js';
 import { sha1 } from './host-functions.js';
 import type { ScriptEngine } from './script-engine.js';
 import type { LibraryFunction, Script, ScriptHost } from './script-host.js';
+import { parseLibraryShebang } from './shebang.js';
 
 export interface KnownLibrary {
   readonly name: string;
   readonly code: Buffer;
   readonly functions: readonly LibraryFunction[];
-  /** What the interpreter gets of it. */
+  /** The library's code as passed to the interpreter. */
   readonly script: Script;
 }
 
@@ -21,17 +21,17 @@ export interface KnownFunction {
 
 export interface FunctionIndex {
   readonly libraries: ReadonlyMap<string, KnownLibrary>;
-  /** By their names in lower case. */
+  /** Keyed by lowercase name. */
   readonly functions: ReadonlyMap<string, KnownFunction>;
 }
 
-/** Lists the functions of libraries. If several have one of the same name, the last of them has it. */
+/** Builds the index. If several libraries define the same function name, the last one wins. */
 export function indexOf(libraries: Iterable<KnownLibrary>): FunctionIndex {
   const byName = new Map<string, KnownLibrary>();
   const functions = new Map<string, KnownFunction>();
   for (const library of libraries) {
     byName.set(library.name, library);
-    // The first of two names that differ in case only is called, as in Redis.
+    // As in Redis, if two names in a library differ only in case, the first wins.
     for (const { name, flags } of library.functions.toReversed()) {
       functions.set(name.toLowerCase(), { library, script: { ...library.script, functionName: name }, flags });
     }
@@ -39,19 +39,19 @@ export function indexOf(libraries: Iterable<KnownLibrary>): FunctionIndex {
   return { libraries: byName, functions };
 }
 
-/** Keeps an index of what the cluster knows. Each library is loaded once, when somebody asks for functions. */
-export class FunctionBook {
-  /** Codes are never changed, only replaced. */
+/** Caches the index of the cluster's replicated libraries. Each library is loaded once, on first use. */
+export class FunctionRegistry {
+  /** Keyed by buffer identity: library code is replaced, never mutated. */
   readonly #loaded = new WeakMap<Buffer, KnownLibrary | string>();
-  readonly #indices = new WeakMap<TextState, FunctionIndex>();
+  readonly #indices = new WeakMap<ConfigState, FunctionIndex>();
 
   constructor(private readonly engine: ScriptEngine) {}
 
-  /** Loads a library and lists its functions. A text tells why that is not possible. */
+  /** Loads a library and lists its functions, or returns an error message. */
   load(code: Buffer, log: ScriptHost['log']): KnownLibrary | string {
-    const heading = libraryHeading(code);
-    if (typeof heading === 'string') return heading;
-    const { name, text } = heading;
+    const shebang = parseLibraryShebang(code);
+    if (typeof shebang === 'string') return shebang;
+    const { name, text } = shebang;
     const script = { sha: sha1(code), text };
     const functions = this.engine.load(script, log);
     const library = typeof functions === 'string' ? `ERR ${functions}` : { name, code, functions, script };
@@ -59,8 +59,8 @@ export class FunctionBook {
     return library;
   }
 
-  /** `onFault` is told once of each library that does not load here. */
-  of(state: TextState, onFault: (reason: string) => void): FunctionIndex {
+  /** Returns the index for `state`. Calls `onError` once for each library that fails to load on this node. */
+  of(state: ConfigState, onError: (reason: string) => void): FunctionIndex {
     const known = this.#indices.get(state);
     if (known !== undefined) return known;
     const libraries: KnownLibrary[] = [];
@@ -70,7 +70,7 @@ export class FunctionBook {
       const isFirst = !this.#loaded.has(code);
       const library = this.#loaded.get(code) ?? this.load(code, () => undefined);
       if (typeof library !== 'string') libraries.push(library);
-      else if (isFirst) onFault(library);
+      else if (isFirst) onError(library);
     }
     const index = indexOf(libraries);
     this.#indices.set(state, index);

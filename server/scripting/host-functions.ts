@@ -1,4 +1,4 @@
-/** What the interpreter finds of its host: the functions behind `redis.call` and its like. */
+/** The host functions exposed to Lua, which implement `redis.call` and related APIs. */
 import { createHash } from 'node:crypto';
 import { bytesOfText } from '../../cluster/bytes/short-bytes.js';
 import { REDIS_VERSION } from '../protocol/redis-version.js';
@@ -6,43 +6,46 @@ import { doubleText } from '../protocol/resp/number-text.js';
 import functions from './functions.lua.js';
 import { LUA_LIBRARIES } from './lua-libraries.js';
 import { LUA_REGISTRY, type LuaMachine, STATUS, type State, TYPE } from './lua-machine.js';
+import { pushReply } from './lua-values.js';
 import { MsgpackReader } from './msgpack-reader.js';
 import { type LibraryFunction, noRun, type Run, type Stop } from './script-host.js';
-import { pushReply } from './values.js';
 
-/** A byte for each of its numbers. */
+/** One byte each for the major, minor and patch version. */
 const REDIS_VERSION_NUMBER = REDIS_VERSION.split('.').reduce((all, part) => all * 256 + Number(part), 0);
 const MINUS = 45;
 const NO_ARGUMENT = 'ERR Please specify at least one argument for this redis lib call';
 const WRONG_ARGUMENT = 'ERR Lua redis lib command arguments must be strings or integers';
-/** A command with more arguments and bytes of its reply takes long beside other instructions. */
-const LONG_CALL = 1_000;
-/** The interpreter counts a call as one instruction. So the host is asked whether the script has to end after so many calls too. */
-const WATCH_CALLS = 4;
+/** A call whose argument count plus reply bytes exceeds this is slow enough to warrant an immediate time check. */
+const LARGE_CALL_SIZE = 1_000;
+/** Lua counts a command call as one instruction, so the time is also checked after this many calls. */
+const CALLS_PER_CHECK = 4;
 
-/** A function of a library, and where the registry of Lua has it. */
+/** A library function with its reference in the Lua registry. */
 export interface RegisteredFunction extends LibraryFunction {
   readonly ref: number;
 }
 
 export class HostFunctions {
-  /** The present run. */
+  /** The current run. */
   run: Run = noRun();
-  /** What the code of a library has registered. */
+  /** The functions registered by the library being loaded. */
   registered: RegisteredFunction[] = [];
-  /** The coroutine of the script, and those of the `pcall`s that it is in. They may pause. Scripts know nothing of them. */
+  /**
+   * The host's coroutines: one for the script and one per enclosing `pcall`. They make pausing possible, and are
+   * invisible to scripts.
+   */
   #threads: State[] = [];
   #calls = 0;
 
   constructor(private readonly lua: LuaMachine) {}
 
-  /** What runs from now on. Without a coroutine it can't pause. */
+  /** Sets the current run. Without a coroutine (`thread`) it cannot pause. */
   begin(run: Run, thread?: State): void {
     this.run = run;
     this.#threads = thread === undefined ? [] : [thread];
   }
 
-  /** Pushes the table that the prelude gets. */
+  /** Pushes the table of host functions that is passed to the Lua prelude. */
   push(): void {
     const { L, lua: api } = this.lua;
     const msgpack = new MsgpackReader(this.lua, () => calls.takesLong());
@@ -57,15 +60,15 @@ export class HostFunctions {
       },
       log: () => this.#log(),
       look: () => {
-        this.lua.watchNext();
+        this.lua.triggerHook();
         return 0;
       },
       takesLong: () => {
         const stop = this.run.stop ?? this.run.host.mustStop('before long work');
-        return stop === undefined || stop === 'pause' ? 0 : this.#end(stop);
+        return stop === undefined || stop === 'pause' ? 0 : this.#abort(stop);
       },
       isHidden: () => {
-        api.lua_pushboolean(this.lua.L, this.#isHidden ? 1 : 0);
+        api.lua_pushboolean(this.lua.L, this.#isInHostCoroutine ? 1 : 0);
         return 1;
       },
       threadFor: () => this.#threadFor(),
@@ -105,15 +108,15 @@ export class HostFunctions {
     const args = this.#arguments(count);
     if (args === undefined) return this.#fail(WRONG_ARGUMENT, raises);
     const reply = this.run.host.call(args, this.run.resp);
-    if (!(reply instanceof Uint8Array)) return this.#end(reply);
-    const mayBeDue = ++this.#calls % WATCH_CALLS === 0 || count + reply.length > LONG_CALL;
-    if (mayBeDue && this.run.host.hasTimeLeft?.() !== true) this.lua.watchNext();
+    if (!(reply instanceof Uint8Array)) return this.#abort(reply);
+    const mayBeDue = ++this.#calls % CALLS_PER_CHECK === 0 || count + reply.length > LARGE_CALL_SIZE;
+    if (mayBeDue && this.run.host.hasTimeLeft?.() !== true) this.lua.triggerHook();
     if (reply[0] !== MINUS && this.lua.discardsResult) return 0;
     pushReply(this.lua, reply);
     return raises && reply[0] === MINUS ? api.lua_error(L) : 1;
   }
 
-  /** Undefined: one of them can't be part of a command. */
+  /** Reads a command's arguments from the stack. Returns undefined if any is neither a string nor a number. */
   #arguments(count: number): Buffer[] | undefined {
     const { L, lua: api } = this.lua;
     const args = new Array<Buffer>(count);
@@ -125,15 +128,18 @@ export class HostFunctions {
     return args;
   }
 
-  /** Whether what runs is in none of the script's own coroutines. */
-  get #isHidden(): boolean {
+  /** False while running in a coroutine that the script created itself. */
+  get #isInHostCoroutine(): boolean {
     return this.#threads.includes(this.lua.L);
   }
 
-  /** A coroutine in which `pcall` can run the argument, so that it can pause. Nothing where it could not. */
+  /**
+   * Creates a coroutine for the function passed to `pcall`, so that it can pause. Returns no Lua value if pausing is
+   * impossible here.
+   */
   #threadFor(): number {
     const { L, lua: api } = this.lua;
-    if (!this.#isHidden || api.lua_type(L, 1) !== TYPE.function || api.lua_iscfunction(L, 1) !== 0) return 0;
+    if (!this.#isInHostCoroutine || api.lua_type(L, 1) !== TYPE.function || api.lua_iscfunction(L, 1) !== 0) return 0;
     const thread = api.lua_newthread(L);
     api.lua_pushvalue(L, 1);
     api.lua_xmove(L, thread, 1);
@@ -141,11 +147,11 @@ export class HostFunctions {
     return 1;
   }
 
-  /** Such a coroutine has come back. If it has paused, the one around it does so next. */
+  /** Called when a `pcall` coroutine yields or ends. If it paused, the enclosing coroutine pauses next. */
   #hasPaused(): number {
     const { L, lua: api } = this.lua;
     const hasPaused = api.lua_status(api.lua_tothread(L, 1)) === STATUS.paused;
-    if (hasPaused) this.lua.watchNext();
+    if (hasPaused) this.lua.triggerHook();
     else this.#threads.length = this.#threads.indexOf(L) + 1;
     api.lua_pushboolean(L, hasPaused ? 1 : 0);
     return 1;
@@ -185,7 +191,7 @@ export class HostFunctions {
     return 0;
   }
 
-  /** Takes a function of a library: its name, what to call, its description, its flags. */
+  /** Registers a library function. The Lua arguments are its name, callback, description and flags. */
   #register(): number {
     const { L, lua: api } = this.lua;
     const flags: string[] = [];
@@ -197,7 +203,7 @@ export class HostFunctions {
     return 0;
   }
 
-  /** Answers a call with an error: as a value, or by raising it. */
+  /** Returns an error table to Lua, or raises it if `raises` is set. */
   #fail(text: string, raises: boolean): number {
     const { L, lua: api } = this.lua;
     api.lua_createtable(L, 0, 1);
@@ -211,18 +217,19 @@ export class HostFunctions {
     return this.#fail(text, true);
   }
 
-  /** Ends the script, whatever it catches. */
-  #end(stop: Stop): number {
+  /** Aborts the script, even if it tries to catch the error. */
+  #abort(stop: Stop): number {
     this.run.stop = stop;
     this.lua.lua.lua_pushnil(this.lua.L);
     return this.lua.lua.lua_error(this.lua.L);
   }
 
-  /** Ends the script if it has to end now. Returns whether it has to pause. */
-  watch(): boolean {
+  /** The instruction hook. Aborts the script if it must stop, and returns whether it should pause. */
+  checkInterrupt(): boolean {
     const { run } = this;
-    const stop = run.stop ?? run.host.mustStop(this.lua.canYield && this.#isHidden ? 'can pause' : 'cannot pause');
-    if (stop !== undefined && stop !== 'pause') this.#end(stop);
+    const stop =
+      run.stop ?? run.host.mustStop(this.lua.canYield && this.#isInHostCoroutine ? 'can pause' : 'cannot pause');
+    if (stop !== undefined && stop !== 'pause') this.#abort(stop);
     return stop === 'pause';
   }
 }

@@ -1,6 +1,7 @@
 /**
- * The scripts that take long, with their time limit. Those that can't pause run in a thread of their own, so that their node goes on with other
- * clients. They begin there anew: in the main thread they have done nothing but to the view of their transaction.
+ * Tracks long-running scripts and enforces their time limit. A script that cannot pause is restarted in a worker
+ * thread, so that the node can keep serving other clients. Restarting is safe, because so far it has changed only its
+ * transaction's private view.
  */
 import { availableParallelism } from 'node:os';
 import { MessageChannel, Worker } from 'node:worker_threads';
@@ -10,35 +11,37 @@ export interface LongScript {
   readonly script: Script;
   readonly keys: readonly Uint8Array[];
   readonly args: readonly Uint8Array[];
-  /** What the client speaks. */
+  /** The client's protocol version. */
   readonly resp: 2 | 3;
 }
 
-/** What the thread of a script asks for, and in the end tells. */
-export type WorkerQuestion =
+/** Messages from the worker: host calls, and finally the result. */
+export type WorkerRequest =
   | { readonly kind: 'call'; readonly args: Uint8Array[]; readonly resp: 2 | 3 }
   | { readonly kind: 'may run'; readonly args: Uint8Array[] }
   | { readonly kind: 'log'; readonly level: number; readonly text: string }
   | { readonly kind: 'end'; readonly end: ScriptEnd; readonly reply: Uint8Array };
-export type WorkerAnswer = Uint8Array | Stop | boolean | undefined;
+export type WorkerResponse = Uint8Array | Stop | boolean | undefined;
 
-/** `again`: the script needs more keys, and has to begin anew. `stopped`: it was ended, and must have done nothing. */
+/**
+ * `again`: the script needs more keys and must be rerun. `stopped`: it was aborted, and its effects must be rolled
+ * back.
+ */
 export type ScriptEnd = 'done' | 'again' | 'stopped';
 
-export type Ended = (end: ScriptEnd, reply: Buffer) => void;
+export type ScriptCallback = (end: ScriptEnd, reply: Buffer) => void;
 
 const MEMORY_MB_MAX = 64;
-/** More threads at a time would keep the node itself from its work. Further scripts wait. */
+/** More concurrent workers would starve the main thread. Further scripts are queued. */
 const THREADS_MAX = Math.max(4, availableParallelism());
-/** Transactions give up their keys soon after that. */
+/** Hard limit on script time, because transactions release their key locks soon after it. */
 const SCRIPT_MS_MAX = 7_000;
 const TOO_LONG = 'ERR the script was ended after lua-time-limit. It has written nothing';
 
-/** A long script. */
 interface Running {
-  /** Undefined: it is a script, and no function of a library. */
+  /** The name of the library function, or undefined for a plain script. */
   readonly functionName: string | undefined;
-  /** The request that has begun it. */
+  /** The request that started the script. */
   readonly command: readonly Buffer[];
   readonly startedMs: number;
   readonly end: (text: string) => void;
@@ -48,19 +51,19 @@ interface Running {
 export class LongScripts {
   readonly #running = new Set<Running>();
   #threads = 0;
-  /** What begins those that wait for a thread. */
+  /** Start callbacks of the scripts waiting for a thread. */
   readonly #waiting = new Set<() => void>();
 
   constructor(private readonly threadsMax = THREADS_MAX) {}
 
-  /** Those that run now, the oldest first. */
+  /** The running long scripts, oldest first. */
   get running(): readonly Running[] {
     return [...this.#running];
   }
 
   /**
-   * A script that `command` has asked for may run for so long (0: as long as can be). `end` is called with an error if it has to end. Returns
-   * what to call when it is over, which tells how many ms it had left.
+   * Registers a long script with a time limit of `msMax` (0 means `SCRIPT_MS_MAX`). `end` is called with an error if it
+   * must be aborted. Returns a function that unregisters the script and returns its remaining ms.
    */
   watch({ functionName }: Script, command: readonly Buffer[], msMax: number, end: Running['end']): () => number {
     const running: Running = { functionName, command, startedMs: performance.now(), end };
@@ -74,38 +77,38 @@ export class LongScripts {
     };
   }
 
-  /** Runs a script in a thread, with a limit as for `watch`. `ended` is called once, later. */
-  run(long: LongScript, command: readonly Buffer[], host: ScriptHost, msMax: number, ended: Ended): void {
+  /** Runs a script in a worker, with the same time limit as `watch`. Calls `onEnd` once, asynchronously. */
+  run(long: LongScript, command: readonly Buffer[], host: ScriptHost, msMax: number, onEnd: ScriptCallback): void {
     let endThread: (() => void) | undefined;
-    let isOver = false;
+    let isFinished = false;
     const finish = (end: ScriptEnd, reply: Buffer): void => {
-      if (isOver) return;
-      isOver = true;
+      if (isFinished) return;
+      isFinished = true;
       release();
       this.#waiting.delete(begin);
       endThread?.();
-      ended(end, reply);
+      onEnd(end, reply);
     };
     const fail = (text: string): void => finish('stopped', Buffer.from(`-${text}\r\n`));
     const release = this.watch(long.script, command, msMax, fail);
     const begin = (): void => {
-      endThread = this.#begin(long, fail, (question, answer) => {
-        if (question.kind === 'end') finish(question.end, Buffer.from(question.reply));
-        else if (!isOver) answer(answerTo(question, host));
+      endThread = this.#startWorker(long, fail, (request, respond) => {
+        if (request.kind === 'end') finish(request.end, Buffer.from(request.reply));
+        else if (!isFinished) respond(handleRequest(request, host));
       });
     };
     if (this.#threads < this.threadsMax) begin();
     else this.#waiting.add(begin);
   }
 
-  /** Begins a thread. Returns what ends it, and begins the next one. */
-  #begin(
+  /** Starts a worker. Returns a function that terminates it and starts the next queued script. */
+  #startWorker(
     long: LongScript,
     fail: (text: string) => void,
-    asked: (question: WorkerQuestion, answer: (answer: WorkerAnswer) => void) => void,
+    onRequest: (request: WorkerRequest, respond: (respond: WorkerResponse) => void) => void,
   ): () => void {
     this.#threads++;
-    const { port1: own, port2: port } = new MessageChannel();
+    const { port1: mainPort, port2: port } = new MessageChannel();
     const signal = new Int32Array(new SharedArrayBuffer(4));
     const worker = new Worker(new URL('./script-worker.js', import.meta.url), {
       workerData: { ...long, port, signal },
@@ -113,15 +116,15 @@ export class LongScripts {
       resourceLimits: { maxOldGenerationSizeMb: MEMORY_MB_MAX },
       execArgv: [],
     });
-    const answer = (given: WorkerAnswer): void => {
-      own.postMessage(given);
+    const respond = (response: WorkerResponse): void => {
+      mainPort.postMessage(response);
       Atomics.store(signal, 0, 1);
       Atomics.notify(signal, 0);
     };
     worker.on('error', (error) => fail(`ERR the script was ended: ${error.message.replace(/[\r\n]/g, ' ')}`));
-    own.on('message', (question: WorkerQuestion) => asked(question, answer));
+    mainPort.on('message', (request: WorkerRequest) => onRequest(request, respond));
     return () => {
-      own.close();
+      mainPort.close();
       void worker.terminate();
       this.#threads--;
       const [next] = this.#waiting;
@@ -132,11 +135,11 @@ export class LongScripts {
   }
 }
 
-function answerTo(question: Exclude<WorkerQuestion, { kind: 'end' }>, host: ScriptHost): WorkerAnswer {
-  if (question.kind === 'log') {
-    host.log(question.level, question.text);
+function handleRequest(request: Exclude<WorkerRequest, { kind: 'end' }>, host: ScriptHost): WorkerResponse {
+  if (request.kind === 'log') {
+    host.log(request.level, request.text);
     return undefined;
   }
-  const args = question.args.map((argument) => Buffer.from(argument));
-  return question.kind === 'call' ? host.call(args, question.resp) : host.mayRun(args);
+  const args = request.args.map((argument) => Buffer.from(argument));
+  return request.kind === 'call' ? host.call(args, request.resp) : host.mayRun(args);
 }

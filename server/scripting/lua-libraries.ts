@@ -7,9 +7,9 @@ import numbers from './lua/numbers.lua.js';
 import struct from './lua/struct.lua.js';
 
 /**
- * The libraries that Redis adds to those of Lua 5.1, and the one that it changes. Each is a chunk that returns the library's table, and a text
- * of its own: what several need stands in front. Each chunk gets the value of `cjson.null`, a light userdata of 0 as in Redis, and
- * `MsgpackReader.read`.
+ * The libraries that Redis adds to Lua 5.1, and its modified `math`. Each is a self-contained chunk, with shared
+ * helpers prepended, that returns the library's table. Each chunk receives `cjson.null` (a NULL light userdata, as in
+ * Redis) and `MsgpackReader.read`.
  */
 export const LUA_LIBRARIES = {
   bit: argumentsOfC + bit,

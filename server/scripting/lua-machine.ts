@@ -1,15 +1,15 @@
 /**
- * A Lua 5.1 interpreter: the original one, compiled to WebAssembly, with its C API as `lua_…`. It reaches nothing outside
- * its memory but the functions that it is given: every system call fails.
+ * The reference Lua 5.1 interpreter compiled to WebAssembly, with its C API (`lua_…`). It is sandboxed: all system
+ * calls fail, and it can reach only its own memory and the host functions it is given.
  *
- * Errors travel as in C: `lua_error` throws, and the nearest `pcall` in Lua catches. A function given to Lua may therefore
- * be left by an exception, which it must let through.
+ * Errors propagate as in C: `lua_error` throws, and the nearest `pcall` catches. Host functions must let these
+ * exceptions pass through.
  */
 import { copyBytes, copyOf, sharedCopyOf, writeText } from '../../cluster/bytes/short-bytes.js';
 import { readU16 } from '../../cluster/bytes/words.js';
 import type { ReplyBuffer } from '../protocol/resp/reply-buffer.js';
 
-/** A Lua state: a pointer. */
+/** A pointer to a `lua_State`. */
 export type State = number;
 
 export const LUA_REGISTRY = -10_000;
@@ -24,7 +24,7 @@ export const TYPE = {
   function: 6,
 } as const;
 
-/** How a call or a coroutine has ended. There are further errors. */
+/** Status codes of a call or coroutine. Lua has more error codes than are listed here. */
 export const STATUS = { regular: 0, paused: 1, failed: 2 } as const;
 
 /** The functions of the module that are used here. Pointers and sizes are numbers. */
@@ -83,12 +83,15 @@ interface LuaExports {
 }
 
 const MASK_COUNT = 8;
-/** How often the hook is called. Each may work on a text of a megabyte. */
-const WATCH_INSTRUCTIONS = 1_000;
-/** Where a `lua_State` has `nCcalls` and `baseCcalls`, of 16 bits each. The API does not tell them. */
+/** Instructions between hook calls. Kept low, because one instruction may process a megabyte string. */
+const HOOK_INSTRUCTIONS = 1_000;
+/** Offsets of the 16-bit fields `nCcalls` and `baseCcalls` in `lua_State`. The C API does not expose them. */
 const C_CALLS_AT = 52;
 const BASE_C_CALLS_AT = 54;
-/** Where it has `base` and `top`; the size of a value there, and where that has its type; where a string has its length and its bytes. */
+/**
+ * Memory layout: the offsets of `base` and `top` in `lua_State`, the size of a stack value and the offset of its type
+ * tag, and the offsets of a string's length and data.
+ */
 const BASE_AT = 12;
 const TOP_AT = 8;
 
@@ -96,23 +99,23 @@ const VALUE_BYTES = 16;
 const TYPE_AT = 8;
 const LENGTH_AT = 12;
 const TEXT_AT = 16;
-/** Where a `lua_State` has the running call, and where that has the number of results that its caller takes. */
+/** Offsets of the current call frame in `lua_State`, and of the expected result count in that frame. */
 const CALL_AT = 20;
 const RESULTS_AT = 16;
-/** Where a table has the logarithm of the size of its hash part, and the pointer to that. */
+/** Offsets in a table of the log2 size of its hash part, and of the pointer to that part. */
 const NODES_LOG_AT = 7;
 const NODES_AT = 16;
 
 const PAGE_BYTES = 65_536;
 const SCRATCH_BYTES = 4096;
-/** What system calls answer: no such function. */
-const NOT_THERE = -52;
+/** Returned by every system call: function not implemented. */
+const ENOSYS_RESULT = -52;
 
 /**
- * The smallest module that has a JavaScript function as one of WebAssembly, which Lua can call by its place in the table:
- * one type, one import, and that exported.
+ * Converts a JavaScript function into a WebAssembly function that can be put in Lua's function table, using a minimal
+ * module that imports and re-exports it.
  */
-function wrapped(types: readonly number[], run: (...args: number[]) => number | undefined): unknown {
+function toWasmFunction(types: readonly number[], run: (...args: number[]) => number | undefined): unknown {
   const bytes = [0, 0x61, 0x73, 0x6d, 1, 0, 0, 0, 1, types.length + 1, 1, ...types];
   bytes.push(2, 7, 1, 1, 0x65, 1, 0x66, 0, 0, 7, 5, 1, 1, 0x66, 0, 0);
   const module = new WebAssembly.Module(Uint8Array.from(bytes));
@@ -125,22 +128,22 @@ const HOOK = [0x60, 2, 0x7f, 0x7f, 0];
 
 export class LuaMachine {
   readonly lua: LuaExports;
-  /** The state that runs: while a coroutine calls a function of the host, its own. */
+  /** The current state. During a host function, this is the calling coroutine's state. */
   L: State;
-  /** The memory of Lua. It is another buffer after it has grown. */
+  /** Lua's linear memory. The buffer is replaced whenever the memory grows. */
   bytes: Buffer;
   #view: DataView;
   #hook = 0;
-  /** The functions of the module that `#invoke` has called, by their places in its table. */
+  /** Cache of the functions called by `#invoke`, by table index. */
   readonly #invoked = new Map<number, (...args: number[]) => unknown>();
-  /** Memory for short texts on their way in or out. */
+  /** Scratch memory for passing short strings to and from Lua. */
   readonly #scratch: number;
-  /** Memory for the last long text, until the next one comes. */
-  #long = 0;
+  /** Scratch memory for the latest long string, freed when the next one is passed. */
+  #largeScratch = 0;
 
-  /** `memoryBytesMax`: beyond that Lua has no more memory, and says so. */
+  /** Beyond `memoryBytesMax`, Lua raises an out-of-memory error. */
   constructor(module: WebAssembly.Module, memoryBytesMax: number) {
-    const refuse = (): number => NOT_THERE;
+    const refuse = (): number => ENOSYS_RESULT;
     const imports: Record<string, WebAssembly.ModuleImports> = {};
     for (const { module: group, name } of WebAssembly.Module.imports(module)) {
       imports[group] ??= {};
@@ -158,10 +161,10 @@ export class LuaMachine {
     env.emscripten_resize_heap = (wanted: number) => (this.#grow(wanted, memoryBytesMax) ? 1 : 0);
     env.emscripten_date_now = () => 0;
     env.exit = () => {
-      throw new Error('Lua has ended itself');
+      throw new Error('the Lua interpreter called exit()');
     };
     const instance = new WebAssembly.Instance(module, imports);
-    // V8 keeps the exports in a dictionary. As a prototype's properties they are constants to the compiler.
+    // V8 stores exports in a slow dictionary. As prototype properties, the compiler can treat them as constants.
     this.lua = Object.create({ ...instance.exports }) as LuaExports;
     this.bytes = Buffer.from(this.lua.memory.buffer);
     this.#view = new DataView(this.bytes.buffer);
@@ -170,7 +173,7 @@ export class LuaMachine {
     this.L = this.lua.luaL_newstate();
   }
 
-  /** Whether no function of C and no metamethod is between what runs and the beginning of its coroutine. */
+  /** Whether the current coroutine has no C function or metamethod on its call stack. */
   get canYield(): boolean {
     return readU16(this.bytes, this.L + C_CALLS_AT) <= readU16(this.bytes, this.L + BASE_C_CALLS_AT);
   }
@@ -202,30 +205,33 @@ export class LuaMachine {
     return this.#view.getInt32(at, true);
   }
 
-  /** Makes a function known to Lua: a pointer for `lua_pushcclosure`. */
+  /** Registers a host function, and returns its pointer for `lua_pushcclosure`. */
   functionPointer(run: () => number): number {
-    return this.#inTable(wrapped(FUNCTION, (L = this.L) => this.#within(L, run)));
+    return this.#addToTable(toWasmFunction(FUNCTION, (L = this.L) => this.#withState(L, run)));
   }
 
-  /** Calls `hook` now and then, between two instructions. If it returns true, which needs `canYield`, the coroutine yields nothing. */
-  watch(hook: () => boolean): void {
+  /**
+   * Calls `hook` periodically between instructions. If it returns true, which requires `canYield`, the coroutine yields
+   * with no values.
+   */
+  setHook(hook: () => boolean): void {
     const { lua } = this;
-    this.#hook = this.#inTable(
-      wrapped(HOOK, (L = this.L) => {
-        lua.lua_sethook(L, this.#hook, MASK_COUNT, WATCH_INSTRUCTIONS);
-        if (this.#within(L, hook)) lua.lua_yield(L, 0);
+    this.#hook = this.#addToTable(
+      toWasmFunction(HOOK, (L = this.L) => {
+        lua.lua_sethook(L, this.#hook, MASK_COUNT, HOOK_INSTRUCTIONS);
+        if (this.#withState(L, hook)) lua.lua_yield(L, 0);
         return undefined;
       }),
     );
-    lua.lua_sethook(this.L, this.#hook, MASK_COUNT, WATCH_INSTRUCTIONS);
+    lua.lua_sethook(this.L, this.#hook, MASK_COUNT, HOOK_INSTRUCTIONS);
   }
 
-  /** The hook is called before the next instruction. */
-  watchNext(): void {
+  /** Makes the hook fire before the next instruction. */
+  triggerHook(): void {
     if (this.#hook !== 0) this.lua.lua_sethook(this.L, this.#hook, MASK_COUNT, 1);
   }
 
-  /** Compiles a text and pushes its function. Returns false after it has pushed the error. */
+  /** Compiles source code and pushes the function. On failure, pushes the error and returns false. */
   load(text: Buffer, name: string): boolean {
     const { lua, L } = this;
     const source = lua.malloc(text.length + name.length + 1);
@@ -237,13 +243,13 @@ export class LuaMachine {
   }
 
   pushBytes(value: Uint8Array, start = 0, end = value.length): void {
-    const at = this.#room(end - start);
+    const at = this.#scratchFor(end - start);
     copyBytes(value, start, end, this.bytes, at);
     this.lua.lua_pushlstring(this.L, at, end - start);
   }
 
   pushText(text: string): void {
-    const at = this.#room(text.length);
+    const at = this.#scratchFor(text.length);
     writeText(text, this.bytes, at);
     this.lua.lua_pushlstring(this.L, at, text.length);
   }
@@ -260,10 +266,13 @@ export class LuaMachine {
     out.bulkSlice(this.bytes, text + TEXT_AT, text + TEXT_AT + this.#word(text + LENGTH_AT));
   }
 
-  /** The argument at `place`, from 1 to `lua_gettop`, if it is a string. It is read without a call into Lua. Nobody may change it. */
-  stringArgument(place: number): Buffer | undefined {
+  /**
+   * Returns the argument at the 1-based `index` if it is a string, without calling into Lua. The result must not be
+   * modified.
+   */
+  stringArgument(index: number): Buffer | undefined {
     const { bytes } = this;
-    const value = this.#word(this.L + BASE_AT) + (place - 1) * VALUE_BYTES;
+    const value = this.#word(this.L + BASE_AT) + (index - 1) * VALUE_BYTES;
     if (bytes[value + TYPE_AT] !== TYPE.string) return undefined;
     const text = this.#word(value);
     return sharedCopyOf(bytes, text + TEXT_AT, text + TEXT_AT + this.#word(text + LENGTH_AT));
@@ -273,15 +282,15 @@ export class LuaMachine {
     return this.bytesAt(index)?.toString('latin1');
   }
 
-  /** Ends the present function of Lua with the text as its error. */
+  /** Raises a Lua error with this message. */
   fail(text: string): never {
     this.pushText(text);
     this.lua.lua_error(this.L);
-    throw new Error('Lua has gone on after an error');
+    throw new Error('lua_error returned unexpectedly');
   }
 
-  /** Errors leave `run` as exceptions. */
-  #within<T>(L: State, run: () => T): T {
+  /** Calls `run` with `L` as the current state, and restores the previous one even if a Lua error is thrown. */
+  #withState<T>(L: State, run: () => T): T {
     const before = this.L;
     this.L = L;
     try {
@@ -291,22 +300,22 @@ export class LuaMachine {
     }
   }
 
-  #room(count: number): number {
+  #scratchFor(count: number): number {
     if (count <= SCRATCH_BYTES) return this.#scratch;
-    if (this.#long !== 0) this.lua.free(this.#long);
-    this.#long = this.lua.malloc(count);
-    if (this.#long === 0) throw new RangeError('Lua has no memory for a value');
-    return this.#long;
+    if (this.#largeScratch !== 0) this.lua.free(this.#largeScratch);
+    this.#largeScratch = this.lua.malloc(count);
+    if (this.#largeScratch === 0) throw new RangeError('Lua has no memory for a value');
+    return this.#largeScratch;
   }
 
-  #inTable(run: unknown): number {
+  #addToTable(run: unknown): number {
     const table = this.lua.__indirect_function_table;
-    const place = table.grow(1);
-    table.set(place, run);
-    return place;
+    const index = table.grow(1);
+    table.set(index, run);
+    return index;
   }
 
-  /** Where Lua begins something that may fail: a thrown number is its own way back here. */
+  /** Emscripten's setjmp trampoline, used for protected calls. A thrown number is a longjmp back to here. */
   #invoke(index: number, a: number, b: number): undefined {
     const { lua } = this;
     const stack = lua.stackSave();

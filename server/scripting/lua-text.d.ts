@@ -1,4 +1,4 @@
-/** The build makes a module of each Lua file. */
+/** The build turns each Lua file into a module that exports its source. */
 declare module '*.lua.js' {
   const source: string;
   export default source;

@@ -1,17 +1,17 @@
 /** HOT PATH. Decodes MessagePack for `cmsgpack`, from a Lua string straight onto Lua's stack. Job queues pass their options this way. */
 import type { LuaMachine } from './lua-machine.js';
 
-/** The stack limit of the C library, whose error texts these are. */
+/** The stack limit and error texts of the C library `cmsgpack`. */
 const STACK_MAX = 8000;
 const MISSING = 'Missing bytes in input.';
 const BAD_FORMAT = 'Bad data format in input.';
 const TOO_MANY = 'stack overflow (too many return values at once; use unpack_one or unpack_limit instead.)';
 const TOO_DEEP = 'stack overflow (in function mp_decode_to_lua_array)';
-/** Decoding cannot pause, so more values than this count as long work. */
+/** Decoding cannot pause, so at this many values the script is treated as long-running. */
 const VALUES_MAX = 100_000;
 
 /** How many bytes of a number or a length follow each code from 0xc0 on; 0 for constants and unsupported types. */
-const FOLLOWING = [0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 4, 8, 1, 2, 4, 8, 1, 2, 4, 8, 0, 0, 0, 0, 0, 1, 2, 4, 2, 4, 2, 4];
+const OPERAND_BYTES = [0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 4, 8, 1, 2, 4, 8, 1, 2, 4, 8, 0, 0, 0, 0, 0, 1, 2, 4, 2, 4, 2, 4];
 
 /** A table that is being filled. A map has two items per entry. `used` counts what the C library would have on its stack below it. */
 interface OpenTable {
@@ -29,7 +29,7 @@ export class MsgpackReader {
 
   constructor(
     private readonly machine: LuaMachine,
-    private readonly takesLong: () => void,
+    private readonly onLongWork: () => void,
   ) {}
 
   /** The Lua function `read(text, position, stackUsed)`. It returns a value and the next position, or only an error. */
@@ -42,18 +42,18 @@ export class MsgpackReader {
     const used = lua.lua_tonumber(L, 3);
 
     lua.lua_settop(L, 1);
-    const error = this.#pushWhole(used);
+    const error = this.#pushValue(used);
     if (error === undefined) machine.pushNumber(this.#at - start + 1);
     else machine.pushText(error);
     return error === undefined ? 2 : 1;
   }
 
   /** Pushes the next value, or returns an error. It does not recurse, because tables may nest deeper than V8's stack allows. */
-  #pushWhole(used: number): string | undefined {
+  #pushValue(used: number): string | undefined {
     const { lua, L } = this.machine;
     this.#open = undefined as OpenTable | undefined;
     for (let count = 1; ; count++) {
-      if (count === VALUES_MAX) this.takesLong();
+      if (count === VALUES_MAX) this.onLongWork();
       let open: OpenTable | undefined = this.#open;
       const error = this.#push(open === undefined ? used : open.used + (open.isMap && open.filled % 2 === 0 ? 1 : 2));
       if (error !== undefined) return error;
@@ -81,7 +81,7 @@ export class MsgpackReader {
     if (code < 0xc0) return this.#pushString(code & 31);
     if (code === 0xc0) return void machine.lua.lua_pushnil(machine.L);
     if (code === 0xc2 || code === 0xc3) return void machine.lua.lua_pushboolean(machine.L, code & 1);
-    const size = FOLLOWING[code - 0xc0];
+    const size = OPERAND_BYTES[code - 0xc0];
     if (size === 0) return BAD_FORMAT;
     this.#at += size;
     if (this.#at > this.#end) return MISSING;

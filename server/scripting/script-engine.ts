@@ -1,7 +1,6 @@
 /**
- * Runs Lua scripts, and the functions of libraries, as Redis 7.0 does. They ask for commands by `redis.call`, which is
- * answered at once, and can reach nothing else. A script changes nothing that the next one finds. Only the local variables of
- * a library keep what its functions leave in them, as in Redis.
+ * Runs Lua scripts and library functions as Redis 7.0 does. Their only access to the outside is the synchronous
+ * `redis.call`. No Lua state carries over between scripts, except a library's local variables, as in Redis.
  */
 import type { ReplyBuffer } from '../protocol/resp/reply-buffer.js';
 import luaBinary from './liblua.wasm.js';
@@ -11,14 +10,14 @@ import { type RunEnd, ScriptMachine } from './script-machine.js';
 
 const MEMORY_BYTES_MAX = 128 * 1024 * 1024;
 
-/** A machine that has needed more than this is replaced: its memory never shrinks. */
-const MEMORY_BYTES_KEPT = 64 * 1024 * 1024;
-/** Machines that wait until scripts pause again have no more than this together. */
+/** An interpreter that has grown beyond this is discarded, because its memory never shrinks. */
+const REUSE_BYTES_MAX = 64 * 1024 * 1024;
+/** Maximum total memory of the spare interpreters, which are used while scripts are paused. */
 const SPARE_BYTES_MAX = 80 * 1024 * 1024;
 
-/** A script in the middle of its run. It has its interpreter to itself until it has ended or is dropped. */
+/** A paused script. It has exclusive use of its interpreter until it finishes or is dropped. */
 export interface PausedScript {
-  goOn(): RunEnd;
+  resume(): RunEnd;
   drop(): void;
 }
 
@@ -27,17 +26,17 @@ let compiledLua: WebAssembly.Module | undefined;
 export class ScriptEngine {
   #machine: ScriptMachine | undefined;
   readonly #spare: ScriptMachine[] = [];
-  /** The one that has begun a script or loaded a library last. */
+  /** The interpreter that most recently started a script or loaded a library. */
   #usedLast: ScriptMachine | undefined;
 
-  /** Why the script does not compile. */
-  fault(script: Script): string | undefined {
-    return this.#open().compile(script);
+  /** Returns the compile error, or undefined if the script compiles. */
+  compileError(script: Script): string | undefined {
+    return this.#acquire().compile(script);
   }
 
-  /** The functions that a library registers, or what is wrong with it. */
+  /** Returns the functions that a library registers, or an error message. */
   load(library: Script, log: ScriptHost['log']): readonly LibraryFunction[] | string {
-    const machine = this.#open();
+    const machine = this.#acquire();
     try {
       return machine.load(library, log);
     } catch (error) {
@@ -46,7 +45,10 @@ export class ScriptEngine {
     }
   }
 
-  /** Runs the script, and writes its reply. Returns why it has to begin anew; then nothing is written. */
+  /**
+   * Runs the script and writes its reply. If it must be restarted, returns the reason and writes no reply. If it
+   * pauses, returns a handle to resume it.
+   */
   run(
     script: Script,
     keys: readonly Buffer[],
@@ -54,25 +56,25 @@ export class ScriptEngine {
     host: ScriptHost,
     out: ReplyBuffer,
   ): Exclude<RunEnd, 'paused'> | PausedScript {
-    const machine = this.#open();
+    const machine = this.#acquire();
     const run: Run = { host, resp: 2, stop: undefined };
     const end = this.#step(machine, out, () => machine.run(script, keys, args, run, out));
     if (end !== 'paused') return end;
     return {
-      goOn: () => this.#step(machine, out, () => machine.goOn(script, out)),
+      resume: () => this.#step(machine, out, () => machine.resume(script, out)),
       drop: () => {
         machine.drop();
-        this.#giveBack(machine);
+        this.#release(machine);
       },
     };
   }
 
-  /** Whatever ends the interpreter itself, it was left in the middle of something: the next run has another. */
+  /** Runs one slice. An interpreter that crashes is left in an inconsistent state, so it is not reused. */
   #step(machine: ScriptMachine, out: ReplyBuffer, step: () => RunEnd): RunEnd {
     if (this.#machine === machine) this.#machine = undefined;
     try {
       const end = step();
-      if (end !== 'paused') this.#giveBack(machine);
+      if (end !== 'paused') this.#release(machine);
       return end;
     } catch (error) {
       out.error(`ERR the script was ended: ${reasonOf(error)}`);
@@ -80,26 +82,26 @@ export class ScriptEngine {
     }
   }
 
-  #giveBack(machine: ScriptMachine): void {
-    if (machine.memoryBytes > MEMORY_BYTES_KEPT) return;
+  #release(machine: ScriptMachine): void {
+    if (machine.memoryBytes > REUSE_BYTES_MAX) return;
     if (this.#machine === undefined) this.#machine = machine;
     else if (this.#spare.reduce((sum, one) => sum + one.memoryBytes, machine.memoryBytes) <= SPARE_BYTES_MAX) {
       this.#spare.push(machine);
     }
   }
 
-  #open(): ScriptMachine {
-    if ((this.#machine?.memoryBytes ?? 0) > MEMORY_BYTES_KEPT) this.#machine = undefined;
+  #acquire(): ScriptMachine {
+    if ((this.#machine?.memoryBytes ?? 0) > REUSE_BYTES_MAX) this.#machine = undefined;
     compiledLua ??= new WebAssembly.Module(luaBinary);
     this.#machine ??= this.#spare.pop() ?? new ScriptMachine(new LuaMachine(compiledLua, MEMORY_BYTES_MAX));
-    // The variables of a library may be forgotten, but must not go back to what they were.
-    if (this.#machine !== this.#usedLast) this.#machine.forgetFunctions();
+    // Reload libraries when switching interpreters: their variables may be reset, but must not revert to stale values.
+    if (this.#machine !== this.#usedLast) this.#machine.unloadFunctions();
     this.#usedLast = this.#machine;
     return this.#machine;
   }
 }
 
-/** Why the interpreter itself has ended. Throws what is no fault of a script. */
+/** Returns the message of an interpreter crash. Rethrows errors that a script cannot have caused. */
 function reasonOf(error: unknown): string {
   if (error instanceof RangeError || error instanceof WebAssembly.RuntimeError) return error.message;
   throw error;

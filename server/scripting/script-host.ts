@@ -1,15 +1,15 @@
-/** What scripts are, and where they run. */
+/** Types for scripts and for the host that runs their commands. */
 
-/** A script; or a function of a library, whose text is in `text`. */
+/** A script or a library function. For a function, `text` is the library's source. */
 export interface Script {
-  /** Of the whole text, with its first line. */
+  /** SHA-1 of the full source, including the shebang. */
   readonly sha: string;
   readonly text: Buffer;
   readonly functionName?: string;
 }
 
-/** A script as a client asks for it. */
-export interface AskedScript {
+/** A client's request to run a script. */
+export interface ScriptRequest {
   readonly script: Script;
   readonly keys: readonly Buffer[];
   readonly args: readonly Buffer[];
@@ -17,39 +17,45 @@ export interface AskedScript {
   readonly command: readonly Buffer[];
   readonly resp: 2 | 3;
   readonly isReadonly: boolean;
-  /** Also when the node is out of memory. */
-  readonly writesAnyway: boolean;
+  /** Whether the script may write while the node is out of memory. */
+  readonly allowsOom: boolean;
 }
 
-/** A text that no other script or function has. */
+/** Returns a unique identifier for a script or function. */
 export function nameOf({ sha, functionName }: Script): string {
   return functionName === undefined ? sha : `${sha} ${functionName}`;
 }
 
-/** What a library says of one of its functions. */
+/** The metadata that a library registers for a function. */
 export interface LibraryFunction {
   readonly name: string;
   readonly description: Buffer | undefined;
   readonly flags: readonly string[];
 }
 
-/** Where a script runs. */
+/** The server's interface to a running script. */
 export interface ScriptHost {
-  /** Runs a command. Returns its reply in RESP, or the reason why the script has to end now. */
+  /** Runs a command. Returns its RESP reply, or the reason why the script must stop. */
   call(args: Buffer[], resp: 2 | 3): Buffer | Stop;
-  /** Whether the user may run the command. Undefined: there is no such command. */
+  /** Whether the user may run the command. Returns undefined for an unknown command. */
   mayRun(args: readonly Buffer[]): boolean | undefined;
   log(level: number, text: string): void;
-  /** Is asked now and then. `pause` is only for a script that can: it goes on later. */
-  mustStop(look: Look): Stop | 'pause' | undefined;
+  /** Polled while the script runs. May return 'pause' only at a 'can pause' point. */
+  mustStop(point: InterruptPoint): Stop | 'pause' | undefined;
   /** True if `mustStop` need not be called yet. Unlike that call, this one does not interrupt the interpreter. */
   hasTimeLeft?(): boolean;
 }
 
-/** Where a script is. It can't pause in what a function of C has called. `before long work`: what comes next can't be ended. */
-export type Look = 'can pause' | 'cannot pause' | 'before long work';
+/**
+ * The script's state when the host is polled. It cannot pause in code called from a C function. `before long work`
+ * precedes a slow operation that cannot be interrupted.
+ */
+export type InterruptPoint = 'can pause' | 'cannot pause' | 'before long work';
 
-/** `again`: the script needs more keys. `long`: it takes too long for this thread. It has to begin anew for both. */
+/**
+ * Why a script stops early. `again`: it needs more keys. `long`: it is too slow for the main thread. Both restart it
+ * from the beginning.
+ */
 export type Stop = 'again' | 'long' | { readonly error: string };
 
 /** One run of a script. */
@@ -59,25 +65,28 @@ export interface Run {
   stop: Stop | undefined;
 }
 
-/** What may be done where no script runs: nothing. */
-const NOBODY: ScriptHost = {
+/** The host used while no script is running. Rejects all commands. */
+const NULL_HOST: ScriptHost = {
   call: () => ({ error: 'ERR redis.call can not be called while a script is loaded' }),
   mayRun: () => undefined,
   log: () => undefined,
   mustStop: () => undefined,
 };
 
-/** How often the host may be asked while the code of a library runs. So a library loads on all nodes or on none, however busy they are. */
-const LOOKS_MAX = 100;
+/**
+ * Limits library loading by hook calls instead of time, so that a library loads on all nodes or none, regardless of
+ * their load.
+ */
+const LOAD_CHECKS_MAX = 100;
 
 export function noRun(): Run {
-  return { host: NOBODY, resp: 2, stop: undefined };
+  return { host: NULL_HOST, resp: 2, stop: undefined };
 }
 
-/** The code of a library runs. It may only write to the log. */
+/** Creates the run for loading a library, which may only write to the log. */
 export function loadingRun(log: ScriptHost['log']): Run {
-  let looks = 0;
-  const mustStop = (look: Look): Stop | undefined =>
-    look === 'before long work' || ++looks > LOOKS_MAX ? { error: 'ERR FUNCTION LOAD timeout' } : undefined;
-  return { host: { ...NOBODY, log, mustStop }, resp: 2, stop: undefined };
+  let checks = 0;
+  const mustStop = (point: InterruptPoint): Stop | undefined =>
+    point === 'before long work' || ++checks > LOAD_CHECKS_MAX ? { error: 'ERR FUNCTION LOAD timeout' } : undefined;
+  return { host: { ...NULL_HOST, log, mustStop }, resp: 2, stop: undefined };
 }

@@ -2,6 +2,7 @@ import type { ReplyBuffer } from '../protocol/resp/reply-buffer.js';
 import { HostFunctions, type RegisteredFunction } from './host-functions.js';
 import longFormat from './lua/format.lua.js';
 import { LUA_GLOBALS, LUA_REGISTRY, type LuaMachine, STATUS, type State, TYPE } from './lua-machine.js';
+import { writeValue } from './lua-values.js';
 import prelude from './prelude.lua.js';
 import {
   type LibraryFunction,
@@ -12,9 +13,8 @@ import {
   type Script,
   type ScriptHost,
 } from './script-host.js';
-import { writeValue } from './values.js';
 
-/** Most compiled scripts and functions. Beyond that all are compiled again. */
+/** Maximum cached compiled scripts and functions. The cache is cleared when it is full. */
 const COMPILED_MAX = 10_000;
 
 /** `again` and `long`: see `Stop`. */
@@ -28,7 +28,10 @@ export class ScriptMachine {
   readonly #loadLibrary: number;
   readonly #onError: number;
   readonly #compiled = new Map<string, number>();
-  /** The coroutine in which scripts run, so that they can pause, and the reference that keeps it. 0: the next script needs a new one. */
+  /**
+   * The coroutine that scripts run in so that they can pause, and the registry reference that keeps it alive. 0 if the
+   * next script needs a new one.
+   */
   #thread: State = 0;
   #threadRef = 0;
 
@@ -45,21 +48,21 @@ export class ScriptMachine {
     this.#onError = api.luaL_ref(L, LUA_REGISTRY);
     this.#loadLibrary = api.luaL_ref(L, LUA_REGISTRY);
     this.#setArguments = api.luaL_ref(L, LUA_REGISTRY);
-    // What is compiled from now on has the environment of scripts.
+    // Code compiled from here on gets the scripts' sandboxed globals.
     api.lua_replace(L, LUA_GLOBALS);
-    lua.watch(() => this.#host.watch());
+    lua.setHook(() => this.#host.checkInterrupt());
   }
 
   get memoryBytes(): number {
     return this.lua.bytes.length;
   }
 
-  /** Their libraries run anew when they are called next. */
-  forgetFunctions(): void {
-    for (const name of this.#compiled.keys()) if (name.includes(' ')) this.#forget(name);
+  /** Drops the cached library functions, so that each library is reloaded on its next call. */
+  unloadFunctions(): void {
+    for (const name of this.#compiled.keys()) if (name.includes(' ')) this.#evict(name);
   }
 
-  /** Returns why the script does not compile. */
+  /** Compiles and caches a script. Returns an error message on failure. */
   compile(script: Script): string | undefined {
     if (this.#compiled.has(nameOf(script))) return undefined;
     if (script.functionName !== undefined) {
@@ -67,20 +70,20 @@ export class ScriptMachine {
       return typeof loaded === 'string' ? loaded : undefined;
     }
     const { L, lua: api } = this.lua;
-    const isFine = this.lua.load(script.text, '@user_script');
-    if (isFine) this.#keep([[script.sha, api.luaL_ref(L, LUA_REGISTRY)]]);
-    return isFine ? undefined : `Error compiling script (new function): ${this.#popText()}`;
+    const isCompiled = this.lua.load(script.text, '@user_script');
+    if (isCompiled) this.#cache([[script.sha, api.luaL_ref(L, LUA_REGISTRY)]]);
+    return isCompiled ? undefined : `Error compiling script (new function): ${this.#popText()}`;
   }
 
-  /** Runs the code of a library. Returns the functions that it has registered, or what is wrong with it. */
+  /** Runs a library's code. Returns the functions it registered, or an error message. */
   load({ sha, text }: Script, log: ScriptHost['log']): readonly LibraryFunction[] | string {
     const { L, lua: api } = this.lua;
     const host = this.#host;
     this.#pushRef(this.#loadLibrary);
     if (!this.lua.load(text, '@user_function')) {
-      const fault = this.#popText();
+      const error = this.#popText();
       api.lua_settop(L, 0);
-      return `Error compiling function: ${fault}`;
+      return `Error compiling function: ${error}`;
     }
     host.begin(loadingRun(log));
     host.registered = [];
@@ -88,25 +91,27 @@ export class ScriptMachine {
     const { registered } = host;
     const { stop } = host.run;
     host.begin(noRun());
-    const fault = typeof stop === 'object' ? stop.error : this.#popText();
+    const error = typeof stop === 'object' ? stop.error : this.#popText();
     api.lua_settop(L, 0);
-    if (fault === undefined && registered.length > 0) {
-      this.#keep(registered.map(({ name, ref }: RegisteredFunction) => [`${sha} ${name}`, ref]));
+    if (error === undefined && registered.length > 0) {
+      this.#cache(registered.map(({ name, ref }: RegisteredFunction) => [`${sha} ${name}`, ref]));
       return registered;
     }
     for (const { ref } of registered) api.luaL_unref(L, LUA_REGISTRY, ref);
-    return fault === undefined ? 'No functions registered' : `Error registering functions: ${fault}`;
+    return error === undefined ? 'No functions registered' : `Error registering functions: ${error}`;
   }
 
-  /** A function gets the keys and arguments as tables; other scripts have them as `KEYS` and `ARGV`. */
+  /**
+   * A library function receives keys and arguments as parameters. A plain script gets the globals `KEYS` and `ARGV`.
+   */
   run(script: Script, keys: readonly Buffer[], args: readonly Buffer[], run: Run, out: ReplyBuffer): RunEnd {
     const { L, lua: api } = this.lua;
     const name = nameOf(script);
     api.lua_settop(L, 0);
-    const fault = this.compile(script);
+    const error = this.compile(script);
     const compiled = this.#compiled.get(name);
     if (compiled === undefined) {
-      out.error(`ERR ${fault ?? 'Function not found'}`, 'latin1');
+      out.error(`ERR ${error ?? 'Function not found'}`, 'latin1');
       return 'done';
     }
     const isFunction = script.functionName !== undefined;
@@ -121,12 +126,12 @@ export class ScriptMachine {
     return this.#resume(isFunction ? 2 : 0, script, out);
   }
 
-  /** Goes on with the script that has paused. */
-  goOn(script: Script, out: ReplyBuffer): RunEnd {
+  /** Resumes the paused script. */
+  resume(script: Script, out: ReplyBuffer): RunEnd {
     return this.#resume(0, script, out);
   }
 
-  /** The script that has paused does not go on. */
+  /** Abandons the paused script. */
   drop(): void {
     this.#host.begin(noRun());
     this.#thread = 0;
@@ -138,18 +143,18 @@ export class ScriptMachine {
     const { run } = this.#host;
     const status = api.lua_resume(thread, argumentCount);
     if (status === STATUS.paused) return 'paused';
-    // Its first result, or its error.
+    // Move the script's first result, or its error, to the main stack.
     if (status === STATUS.regular) api.lua_settop(thread, 1);
     else this.#thread = 0;
     api.lua_xmove(thread, L, 1);
-    if (status === STATUS.failed && run.stop === undefined) this.#placeError();
+    if (status === STATUS.failed && run.stop === undefined) this.#addErrorLocation();
     const { stop, resp } = run;
     this.#host.begin(noRun());
     if (stop === 'again' || stop === 'long') return stop;
     if (stop !== undefined) out.error(stop.error, 'latin1');
     else if (status === STATUS.regular) writeValue(this.lua, out, resp);
     else
-      out.error(`${this.#errorText()} script: ${script.functionName ?? script.sha}${this.#placeOfError()}`, 'latin1');
+      out.error(`${this.#errorText()} script: ${script.functionName ?? script.sha}${this.#errorLocation()}`, 'latin1');
     return 'done';
   }
 
@@ -161,28 +166,31 @@ export class ScriptMachine {
     return this.#thread;
   }
 
-  /** Adds to the error at the top where the script was. If the error takes no fields, that is the error. */
-  #placeError(): void {
+  /**
+   * Adds the source location to the error on top of the stack. If the error value rejects new fields, that failure
+   * becomes the error instead.
+   */
+  #addErrorLocation(): void {
     const { L, lua: api } = this.lua;
-    const isPlaced = (): boolean => {
+    const tryAddLocation = (): boolean => {
       this.#pushRef(this.#onError);
       api.lua_insert(L, -2);
       this.#pushRef(this.#threadRef);
       return api.lua_pcall(L, 2, 1, 0) === STATUS.regular;
     };
-    if (!isPlaced()) isPlaced();
+    if (!tryAddLocation()) tryAddLocation();
   }
 
-  #keep(compiled: readonly (readonly [name: string, ref: number])[]): void {
+  #cache(compiled: readonly (readonly [name: string, ref: number])[]): void {
     if (this.#compiled.size + compiled.length > COMPILED_MAX)
-      for (const name of this.#compiled.keys()) this.#forget(name);
+      for (const name of this.#compiled.keys()) this.#evict(name);
     for (const [name, ref] of compiled) {
-      this.#forget(name);
+      this.#evict(name);
       this.#compiled.set(name, ref);
     }
   }
 
-  #forget(name: string): void {
+  #evict(name: string): void {
     const ref = this.#compiled.get(name);
     if (ref !== undefined) this.lua.lua.luaL_unref(this.lua.L, LUA_REGISTRY, ref);
     this.#compiled.delete(name);
@@ -193,13 +201,13 @@ export class ScriptMachine {
     return this.#field('err') ?? 'ERR unknown error';
   }
 
-  #placeOfError(): string {
+  #errorLocation(): string {
     if (this.lua.lua.lua_type(this.lua.L, -1) !== TYPE.table) return '';
     const [source, line] = [this.#field('source'), this.#field('line')];
     return source === undefined || line === undefined ? '' : `, on ${source}:${line}.`;
   }
 
-  /** A field of the table at the top. */
+  /** Reads a string field of the table on top of the stack. */
   #field(name: string): string | undefined {
     this.lua.pushText(name);
     this.lua.lua.lua_rawget(this.lua.L, -2);

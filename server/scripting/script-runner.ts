@@ -1,28 +1,33 @@
 /**
- * Brings scripts to their end while other clients go on.
+ * Runs scripts to completion without stalling other clients.
  *
  * ```
- *   first slice ──> done                     most scripts
+ *   first time slice ──> done                most scripts
  *        │ pauses
- *   a slice in each turn ──> done            it can be killed once it is long
- *        │ can't pause
- *   anew, in a thread of its own ──> done
+ *   one slice per tick ──> done              can be killed once it is long-running
+ *        │ cannot pause
+ *   restart in a worker thread ──> done
  * ```
  */
 import type { Keys } from '../../cluster/executor/keys.js';
 import type { ReplyBuffer } from '../protocol/resp/reply-buffer.js';
 import { LongScripts } from './long-script.js';
-import { FIRST_SLICE_US, Pace } from './pace.js';
 import type { PausedScript, ScriptEngine } from './script-engine.js';
 import { nameOf, type Script, type ScriptHost } from './script-host.js';
+import { FIRST_SLICE_US, TimeBudget } from './time-budget.js';
 
-/** A slice is half as long as others have had since the last one, within this and `FIRST_SLICE_US`. */
+/**
+ * A slice lasts half as long as other work has run since the previous one, clamped between this and `FIRST_SLICE_US`.
+ */
 const SLICE_US_MIN = 250;
-/** Each script that pauses keeps an interpreter. Further ones can't pause. */
+/** Maximum paused scripts, since each occupies an interpreter. Further scripts cannot pause. */
 const PAUSED_MAX = 4;
-/** For so long a script goes on with guesses for keys that it lacks, and tells of further ones. On a guess it may go on for ever. */
-const GUESSING_US_MAX = 200_000;
-/** Of so many scripts it is remembered that they were long. */
+/**
+ * How long a script may run speculatively, on guessed values for keys that are not loaded, to discover more keys. A
+ * wrong guess could make it loop forever.
+ */
+const SPECULATION_US_MAX = 200_000;
+/** Maximum scripts remembered as long-running. */
 const KNOWN_LONG_MAX = 1_000;
 
 /** A script with all that it needs to run. */
@@ -30,100 +35,106 @@ export interface ScriptJob {
   readonly script: Script;
   readonly keys: readonly Buffer[];
   readonly args: readonly Buffer[];
-  /** The request that asks for it. */
+  /** The client's full request. */
   readonly command: readonly Buffer[];
-  readonly within: Pick<Keys, 'missing' | 'givesUp' | 'runsAlone' | 'savepoint'>;
-  /** Another node has forwarded it. It starts even if it was long before, because it never gets a batch of its own here. */
+  readonly within: Pick<Keys, 'missing' | 'abortRun' | 'requireOwnBatch' | 'savepoint'>;
+  /**
+   * Set if another node forwarded the script. It starts even if it is known to be long-running, because it never gets a
+   * batch of its own here.
+   */
   readonly isForwarded?: boolean;
   readonly reply: ReplyBuffer;
   readonly clock: { monotonicUs(): number };
   /** `lua-time-limit`. */
   readonly limitMs: number;
-  /** Forgets what the script has answered, published and counted. */
+  /** Resets the script's reply, published messages and counters before an attempt. */
   readonly begin: () => void;
-  readonly host: (pace: Pace) => ScriptHost;
-  /** Is called once. The script has answered, unless `within` tells that it has to run again. */
+  readonly host: (budget: TimeBudget) => ScriptHost;
+  /** Called once. The reply has been written, unless `within` indicates that the script must be rerun. */
   readonly end: () => void;
 }
 
 /** A script between two slices. */
-interface Sliced {
+interface SlicedRun {
   readonly job: ScriptJob;
   readonly paused: PausedScript;
-  readonly pace: Pace;
+  readonly budget: TimeBudget;
   readonly undo: (() => void) | undefined;
-  /** `pace.usedUs` when it first lacked a key. */
-  guessesSinceUs?: number;
-  /** Once it is long: ends its place among those that can be killed, and returns how many ms it has left. */
+  /** `budget.usedUs` when the script first accessed a key that was not loaded. */
+  speculatingSinceUs?: number;
+  /** Set once the script is long-running. Removes it from the killable scripts, and returns its remaining ms. */
   release?: () => number;
 }
 
 export class ScriptRunner {
   readonly long = new LongScripts();
-  /** The one whose turn is next comes first. */
-  readonly #sliced = new Set<Sliced>();
-  /** Scripts that were long when they ran last. They do not even begin where others would wait for them. */
+  /** The paused scripts, in round-robin order. */
+  readonly #sliced = new Set<SlicedRun>();
+  /** Scripts whose last run was long. They are not started in a batch where other commands would wait for them. */
   readonly #knownLong = new Set<string>();
-  /** When the last slice has ended. Undefined: no next one is due. */
+  /** When the last slice ended. Undefined if no slice is scheduled. */
   #pausedUs: number | undefined;
-  readonly #hasRoom = (): boolean => this.#sliced.size < PAUSED_MAX;
+  readonly #mayPause = (): boolean => this.#sliced.size < PAUSED_MAX;
 
   constructor(private readonly engine: ScriptEngine) {}
 
   run(job: ScriptJob): void {
     const { script, within } = job;
     const wasLong = this.#knownLong.size > 0 && !job.isForwarded && this.#knownLong.has(nameOf(script));
-    if (wasLong && !within.runsAlone()) {
+    if (wasLong && !within.requireOwnBatch()) {
       job.end();
       return;
     }
     const undo = within.savepoint();
-    const pace = new Pace(job.clock, wasLong ? SLICE_US_MIN : FIRST_SLICE_US, this.#hasRoom);
+    const budget = new TimeBudget(job.clock, wasLong ? SLICE_US_MIN : FIRST_SLICE_US, this.#mayPause);
     job.begin();
-    const end = this.engine.run(script, job.keys, job.args, job.host(pace), job.reply);
-    if (end === 'long') this.#inThread(job, pace, undo, job.limitMs);
-    else if (typeof end === 'object') this.#paused({ job, paused: end, pace, undo });
-    else this.#ended(job, pace, end);
+    const end = this.engine.run(script, job.keys, job.args, job.host(budget), job.reply);
+    if (end === 'long') this.#runInWorker(job, budget, undo, job.limitMs);
+    else if (typeof end === 'object') this.#onPaused({ job, paused: end, budget, undo });
+    else this.#finish(job, budget, end);
   }
 
-  #ended(job: ScriptJob, pace: Pace, end: 'done' | 'again'): void {
-    const isShort = this.#knownLong.size > 0 && !pace.isLong && end === 'done' && job.within.missing?.length === 0;
+  #finish(job: ScriptJob, budget: TimeBudget, end: 'done' | 'again'): void {
+    const isShort = this.#knownLong.size > 0 && !budget.isLong && end === 'done' && job.within.missing?.length === 0;
     if (isShort) this.#knownLong.delete(nameOf(job.script));
     job.end();
   }
 
-  #paused(sliced: Sliced): void {
-    const { job, paused, pace, undo } = sliced;
-    pace.endSlice();
-    if (pace.holdsUp) {
+  #onPaused(sliced: SlicedRun): void {
+    const { job, paused, budget, undo } = sliced;
+    budget.endSlice();
+    if (budget.stallsMainThread) {
       paused.drop();
-      this.#inThread(job, pace, undo, sliced.release?.() ?? job.limitMs);
+      this.#runInWorker(job, budget, undo, sliced.release?.() ?? job.limitMs);
       return;
     }
-    if (job.within.missing?.length !== 0) sliced.guessesSinceUs ??= pace.usedUs;
-    const hasGuessedEnough = pace.usedUs - (sliced.guessesSinceUs ?? pace.usedUs) > GUESSING_US_MAX;
-    if (hasGuessedEnough) job.within.givesUp();
-    if (hasGuessedEnough || (pace.isLong && !this.#goesOnAlone(job))) {
+    if (job.within.missing?.length !== 0) sliced.speculatingSinceUs ??= budget.usedUs;
+    const hasSpeculatedTooLong = budget.usedUs - (sliced.speculatingSinceUs ?? budget.usedUs) > SPECULATION_US_MAX;
+    if (hasSpeculatedTooLong) job.within.abortRun();
+    if (hasSpeculatedTooLong || (budget.isLong && !this.#continueAsLong(job))) {
       this.#drop(sliced, undefined);
       return;
     }
-    if (pace.isLong) {
+    if (budget.isLong) {
       sliced.release ??= this.long.watch(job.script, job.command, job.limitMs, (error) => this.#drop(sliced, error));
     }
     this.#sliced.add(sliced);
-    this.#plan();
+    this.#scheduleSlice();
   }
 
-  /** For a long script. Also tells the leads of its keys that it still works. */
-  #goesOnAlone({ script, within }: ScriptJob): boolean {
+  /**
+   * Records the script as long-running, and returns whether it runs alone and may continue. Also signals to its keys'
+   * leaders that it is still active.
+   */
+  #continueAsLong({ script, within }: ScriptJob): boolean {
     const known = this.#knownLong.add(nameOf(script));
     const [oldest] = known;
     if (known.size > KNOWN_LONG_MAX && oldest !== undefined) known.delete(oldest);
-    return within.runsAlone();
+    return within.requireOwnBatch();
   }
 
-  /** Ends a script between two slices: it has done nothing. Without an error it runs again. */
-  #drop(sliced: Sliced, error: string | undefined): void {
+  /** Aborts a paused script and rolls back its effects. Without an `error`, it will be rerun. */
+  #drop(sliced: SlicedRun, error: string | undefined): void {
     const { job } = sliced;
     this.#sliced.delete(sliced);
     sliced.release?.();
@@ -134,43 +145,44 @@ export class ScriptRunner {
     job.end();
   }
 
-  #plan(): void {
+  #scheduleSlice(): void {
     const [next] = this.#sliced;
     if (next === undefined || this.#pausedUs !== undefined) return;
     this.#pausedUs = next.job.clock.monotonicUs();
     setImmediate(() => {
       const othersUs = next.job.clock.monotonicUs() - (this.#pausedUs ?? 0);
       this.#pausedUs = undefined;
-      if (this.#sliced.delete(next)) this.#slice(next, Math.min(Math.max(othersUs / 2, SLICE_US_MIN), FIRST_SLICE_US));
-      this.#plan();
+      if (this.#sliced.delete(next))
+        this.#runSlice(next, Math.min(Math.max(othersUs / 2, SLICE_US_MIN), FIRST_SLICE_US));
+      this.#scheduleSlice();
     });
   }
 
-  #slice(sliced: Sliced, sliceUs: number): void {
-    const { job, pace, undo } = sliced;
-    pace.beginSlice(sliceUs);
-    const end = sliced.paused.goOn();
+  #runSlice(sliced: SlicedRun, sliceUs: number): void {
+    const { job, budget, undo } = sliced;
+    budget.beginSlice(sliceUs);
+    const end = sliced.paused.resume();
     if (end === 'paused') {
-      this.#paused(sliced);
+      this.#onPaused(sliced);
       return;
     }
     const leftMs = sliced.release?.() ?? job.limitMs;
-    if (end === 'long') this.#inThread(job, pace, undo, leftMs);
-    else this.#ended(job, pace, end);
+    if (end === 'long') this.#runInWorker(job, budget, undo, leftMs);
+    else this.#finish(job, budget, end);
   }
 
-  #inThread(job: ScriptJob, pace: Pace, undo: Sliced['undo'], limitMs: number): void {
+  #runInWorker(job: ScriptJob, budget: TimeBudget, undo: SlicedRun['undo'], limitMs: number): void {
     const { script, keys, args, within, reply } = job;
     undo?.();
     job.begin();
-    // It may go on for ever on what is only a guess.
-    const isGuessing = within.missing?.length !== 0;
-    if (isGuessing) within.givesUp();
-    if (isGuessing || !this.#goesOnAlone(job)) {
+    // Don't move a speculative run to a worker: it could loop forever on a guessed value.
+    const isSpeculating = within.missing?.length !== 0;
+    if (isSpeculating) within.abortRun();
+    if (isSpeculating || !this.#continueAsLong(job)) {
       job.end();
       return;
     }
-    this.long.run({ script, keys, args, resp: reply.resp }, job.command, job.host(pace), limitMs, (ended, bytes) => {
+    this.long.run({ script, keys, args, resp: reply.resp }, job.command, job.host(budget), limitMs, (ended, bytes) => {
       if (ended === 'stopped') {
         undo?.();
         job.begin();

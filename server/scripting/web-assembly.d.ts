@@ -1,4 +1,4 @@
-/** The parts of WebAssembly that are used here. Node has them; its types do not. */
+/** Declares the WebAssembly APIs used here, which Node provides but its type definitions omit. */
 declare namespace WebAssembly {
   type ImportValue = (...args: number[]) => number | undefined;
   type ModuleImports = Record<string, ImportValue>;
@@ -21,8 +21,8 @@ declare namespace WebAssembly {
   }
 
   interface Table {
-    grow(places: number): number;
-    get(place: number): (...args: number[]) => unknown;
-    set(place: number, value: unknown): void;
+    grow(delta: number): number;
+    get(index: number): (...args: number[]) => unknown;
+    set(index: number, value: unknown): void;
   }
 }

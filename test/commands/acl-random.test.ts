@@ -105,7 +105,7 @@ function sharedRules(line: string): string[] {
   const words = line.split(' ').slice(2);
   const isOwn = (word: string): boolean => {
     const name = word.replace(/^[+-]|\)$/g, '');
-    return name === '@array' || catalogue.find(name)?.isOfRedis === false;
+    return name === '@array' || catalogue.find(name)?.isInRedis === false;
   };
   return words.flatMap((word) => (isOwn(word) ? (word.endsWith(')') ? [')'] : []) : [word]));
 }

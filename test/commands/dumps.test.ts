@@ -1,7 +1,7 @@
 /** Values of all types go from Redis here and back: Redis itself compares what comes back with what it had. */
 import test, { type ExecutionContext } from 'ava';
 import { Redis } from 'ioredis';
-import { sealed } from '../../server/datatypes/rdb/payload.js';
+import { appendFooter } from '../../server/datatypes/rdb/payload.js';
 import { encodeLength, encodeString } from '../../server/datatypes/rdb/rdb-writer.js';
 import { LiveServer } from '../unit/server/commands/live-server.js';
 import { RedisProcess } from './redis-process.js';
@@ -93,7 +93,7 @@ const OLDER: readonly (readonly [name: string, type: number, value: readonly Buf
 for (const [name, type, value] of OLDER) {
   test.serial(`a payload of an older Redis is restored as Redis 7.0 does: ${name}`, async (t) => {
     await theirs.flushall();
-    const payload = sealed([Buffer.of(type), ...value]);
+    const payload = appendFooter([Buffer.of(type), ...value]);
     await theirs.restore('k', 0, payload);
     await returns(t, payload);
   });
@@ -152,7 +152,7 @@ test.serial('damaged collections are refused as Redis refuses them', async (t) =
   ];
   for (const parts of damaged) {
     for (const client of [theirs, ours]) {
-      await t.throwsAsync(client.restore('other', 0, sealed(parts)), { message: 'ERR Bad data format' });
+      await t.throwsAsync(client.restore('other', 0, appendFooter(parts)), { message: 'ERR Bad data format' });
     }
   }
 });

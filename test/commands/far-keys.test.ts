@@ -1,8 +1,8 @@
 /** Transactions and commands on several keys, at a node that is no replica of their long collections, beside `redis-server`. */
 import test from 'ava';
 import { Redis } from 'ioredis';
-import { ASKED_BYTES } from '../../cluster/compat/limits.js';
-import { drawCommand, TWIN_TYPES, type Words } from '../../scripts/verify/chaos/twin-commands.js';
+import { FETCH_BYTES } from '../../cluster/compat/limits.js';
+import { type CommandArgs, KEY_TYPES, randomCommand } from '../../scripts/verify/chaos/differential-commands.js';
 import { byMode } from '../run-mode.js';
 import { readsOf } from '../simulation/element-reads.js';
 import { Prng } from '../simulation/prng.js';
@@ -32,15 +32,15 @@ test.after.always(async () => {
   await redis.stop();
 });
 
-function run(client: Redis, commands: readonly Words[]): Promise<unknown[]> {
+function run(client: Redis, commands: readonly CommandArgs[]): Promise<unknown[]> {
   return Promise.all(commands.map(([name, ...rest]) => client.call(`${name}`, rest)));
 }
 
-function inOneStep(client: Redis, commands: readonly Words[]): Promise<unknown> {
+function inOneStep(client: Redis, commands: readonly CommandArgs[]): Promise<unknown> {
   return client.multi(commands.map((words) => [...words])).exec();
 }
 
-for (const [at, type] of TWIN_TYPES.entries()) {
+for (const [at, type] of KEY_TYPES.entries()) {
   const keys = [`{t}one${at}`, `{t}other${at}`];
   test.serial(
     `random transactions on what ${type.fill('', [0])[0][0]} has made are answered as by Redis`,
@@ -50,11 +50,11 @@ for (const [at, type] of TWIN_TYPES.entries()) {
       const prng = new Prng(at);
       for (let step = 0; step < STEPS; step++) {
         const [key, other] = prng.chance(0.5) ? keys : keys.toReversed();
-        const commands = Array.from({ length: prng.between(1, 4) }, () => drawCommand(type, key, other, COUNT, prng));
+        const commands = Array.from({ length: prng.between(1, 4) }, () => randomCommand(type, key, other, COUNT, prng));
         const ours = await (prng.chance(0.8) ? inOneStep(far, commands) : inOneStep(near, commands));
         t.deepEqual(ours, await inOneStep(theirs, commands), JSON.stringify(commands));
       }
-      t.deepEqual(await run(near, keys.map(type.all)), await run(theirs, keys.map(type.all)));
+      t.deepEqual(await run(near, keys.map(type.readAll)), await run(theirs, keys.map(type.readAll)));
     },
   );
 }
@@ -94,7 +94,7 @@ test.serial('what a transaction has deleted does not show when the key is long a
 
 test.serial('a collection that is longer than a message is renamed, also in place of another', async (t) => {
   t.timeout(TIMEOUT_MS);
-  const value = 'x'.repeat(ASKED_BYTES / 3);
+  const value = 'x'.repeat(FETCH_BYTES / 3);
   const count = Math.ceil((16 * 2 ** 20) / value.length) + 1;
   for (let at = 0; at < count; at++) await near.hset('{t}wide', `${at}`, value);
   t.is(await far.rename('{t}wide', '{t}hash'), 'OK');

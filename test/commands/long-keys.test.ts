@@ -1,11 +1,11 @@
 /** Commands on whole collections that are too long for one step do what they do in Redis. */
 import test, { type ExecutionContext } from 'ava';
 import { Redis } from 'ioredis';
-import { ITEMS_A_STEP } from '../../server/datatypes/work.js';
+import { ITEMS_PER_STEP } from '../../server/datatypes/work.js';
 import { LiveServer } from '../unit/server/commands/live-server.js';
 import { RedisProcess } from './redis-process.js';
 
-const COUNT = ITEMS_A_STEP + 500;
+const COUNT = ITEMS_PER_STEP + 500;
 const AT_ONCE = 250;
 const TIMEOUT_MS = 300_000;
 

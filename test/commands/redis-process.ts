@@ -3,8 +3,8 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { ask } from '../../scripts/harness/processes/ask.js';
 import { freePorts } from '../../scripts/harness/processes/ports.js';
+import { sendCommand } from '../../scripts/harness/processes/send-command.js';
 import { waitUntil } from '../../scripts/harness/processes/wait.js';
 
 const READY_MS = 120_000;
@@ -61,7 +61,7 @@ export class RedisProcess {
     await waitUntil(
       'redis-server answers',
       READY_MS,
-      async () => end !== undefined || (await ask(this.port, 'PING')) === 'PONG' || 'no PONG',
+      async () => end !== undefined || (await sendCommand(this.port, 'PING')) === 'PONG' || 'no PONG',
     );
     if (end !== undefined) throw new Error(`${child.spawnfile}: ${end}`);
   }

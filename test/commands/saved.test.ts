@@ -4,7 +4,7 @@ import test, { type ExecutionContext } from 'ava';
 import fc from 'fast-check';
 import { NodeClient } from '../../server/client/node-client.js';
 import { FileParser, UnreadableFile } from '../../server/datatypes/rdb/file-parser.js';
-import { sealed, unsealed } from '../../server/datatypes/rdb/payload.js';
+import { appendFooter, stripFooter } from '../../server/datatypes/rdb/payload.js';
 import { restored } from '../../server/datatypes/rdb/value-payload.js';
 import { RDB_VERSION } from '../../server/datatypes/rdb/versioned-payload.js';
 import { KeyExport } from '../../server/migration/import-export/export-keys.js';
@@ -35,8 +35,8 @@ for (const model of MODELS) {
     t.deepEqual([libraries, ofModules], [1, foreign]);
     // One key is in another database.
     t.is(written, Object.keys(saved.dumps).length + 1 - foreign);
-    if (foreign > 0) t.true(keys.examples.includes('"vectors": its type is vectorset, which a module brings'));
-    t.is(String(await client.ask('GET', 'elsewhere')), '3');
+    if (foreign > 0) t.true(keys.examples.includes('"vectors": its type is vectorset, a module type'));
+    t.is(String(await client.call('GET', 'elsewhere')), '3');
     await answersAsThere(t, model, saved);
   });
 
@@ -58,13 +58,13 @@ for (const model of MODELS) {
     const client = await emptied();
     t.teardown(() => client.close());
     for (const [key, payload] of Object.entries(saved.dumps)) {
-      const reply = String(await client.ask('RESTORE', key, '0', Buffer.from(payload, 'base64')));
+      const reply = String(await client.call('RESTORE', key, '0', Buffer.from(payload, 'base64')));
       if (key === 'vectors') t.regex(reply, /^ReplyError: ERR Bad data format: this is the value of a module/);
       else t.is(reply, 'OK', key);
     }
-    t.is(String(await client.ask('FUNCTION', 'RESTORE', Buffer.from(saved.libraries, 'base64'))), 'OK');
+    t.is(String(await client.call('FUNCTION', 'RESTORE', Buffer.from(saved.libraries, 'base64'))), 'OK');
     // A payload says nothing of the time to live of its key.
-    await client.ask('PEXPIREAT', 'expires', '4102444800000');
+    await client.call('PEXPIREAT', 'expires', '4102444800000');
     await answersAsThere(t, model, saved);
   });
 
@@ -77,18 +77,18 @@ for (const model of MODELS) {
       for (const [part, byte] of changes) copy[Math.floor(part * copy.length)] = byte;
       return copy;
     };
-    const payloads = Object.values(saved.dumps).flatMap((dump) => unsealed(Buffer.from(dump, 'base64')) ?? []);
+    const payloads = Object.values(saved.dumps).flatMap((dump) => stripFooter(Buffer.from(dump, 'base64')) ?? []);
     fc.assert(
       fc.property(fc.array(change, { minLength: 1, maxLength: 4 }), (changes) => {
         for (const { bytes, version } of payloads) {
-          t.notThrows(() => restored(sealed([damaged(bytes, changes)], version), VALUE_BYTES_MAX));
+          t.notThrows(() => restored(appendFooter([damaged(bytes, changes)], version), VALUE_BYTES_MAX));
         }
         const parser = new FileParser();
         try {
           for (const entry of parser.push(Buffer.concat([damaged(body, changes), Buffer.alloc(CHECKSUM_BYTES)]))) {
             if (entry.kind !== 'key') continue;
             const { type, version, value } = entry;
-            t.notThrows(() => restored(sealed([Buffer.of(type), value], version), VALUE_BYTES_MAX));
+            t.notThrows(() => restored(appendFooter([Buffer.of(type), value], version), VALUE_BYTES_MAX));
           }
           parser.end();
         } catch (error) {
@@ -102,14 +102,14 @@ for (const model of MODELS) {
 
 async function emptied(): Promise<NodeClient> {
   const client = await NodeClient.open({ host: '127.0.0.1', port: live.port, credentials: undefined, tls: undefined });
-  for (const command of [['FLUSHALL'], ['FUNCTION', 'FLUSH']]) await client.ask(...command);
+  for (const command of [['FLUSHALL'], ['FUNCTION', 'FLUSH']]) await client.call(...command);
   return client;
 }
 
 async function imported(client: NodeClient, file: Buffer): Promise<KeyImport> {
   const keys = new KeyImport(client, false);
   const parser = new FileParser();
-  for (const entry of [...parser.push(file), ...parser.last()]) await keys.take(entry);
+  for (const entry of [...parser.push(file), ...parser.flush()]) await keys.take(entry);
   parser.end();
   await keys.end();
   return keys;

@@ -1,18 +1,18 @@
 /** Bodies of the peer protocol's requests drawn by a seed: sound ones, so that what is damaged afterwards goes deep. */
 
 import { encodeGossip } from '../../cluster/membership/gossip-message.js';
-import { encodeQuestion } from '../../cluster/replicated-config/text-message.js';
+import { encodeConfigRequest } from '../../cluster/replicated-config/config-message.js';
 import { Address } from '../../cluster/ring/address.js';
 import type { NodeId } from '../../cluster/ring/ring.js';
 import type { Partition } from '../../cluster/ring/slots.js';
-import { encodeRequest, type ForwardedRequest } from '../../cluster/routing/forwarded.js';
-import { encodeMessage } from '../../cluster/services/blocking/message.js';
-import { encodeTold, MessageBatch } from '../../cluster/services/pubsub/message.js';
+import { encodeRequest, type ForwardedRequest } from '../../cluster/routing/forward-message.js';
+import { encodeMessage } from '../../cluster/services/blocking/blocking-message.js';
+import { encodeUpdate, MessageBatch } from '../../cluster/services/pubsub/message.js';
 import { TOPIC_KINDS } from '../../cluster/services/pubsub/topics.js';
-import { encodeScanQuestion } from '../../cluster/services/scan/page.js';
-import { bitfieldChange } from '../../cluster/updates/bitfield.js';
-import type { Operate } from '../../cluster/updates/operation.js';
-import { appendChange, GETDEL_CHANGE, setBitChange, setRangeChange } from '../../cluster/updates/string-operations.js';
+import { encodeScanQuery } from '../../cluster/services/scan/page.js';
+import { bitfieldUpdate } from '../../cluster/updates/bitfield.js';
+import type { OperationUpdate } from '../../cluster/updates/operation.js';
+import { appendUpdate, GETDEL_UPDATE, setBitUpdate, setRangeUpdate } from '../../cluster/updates/string-operations.js';
 import type { ActorId } from '../../cluster/versioning/actor.js';
 import { encodeObject } from '../../cluster/versioning/codec.js';
 import { encodeCounter } from '../../cluster/versioning/counter.js';
@@ -54,7 +54,7 @@ function anyCounterValue(prng: Prng): Buffer {
     epoch: prng.chance(0.5) ? undefined : { actor: anyActor(prng), counter: anyTime(prng) },
     scale: prng.pick([0, 17]),
     base: prng.chance(0.3) ? -unit() : unit(),
-    totals: new Map(actors.map((actor) => [actor, { added: unit(), taken: unit() }])),
+    totals: new Map(actors.map((actor) => [actor, { added: unit(), subtracted: unit() }])),
     expirySetAt: prng.pick([0, HUGE]),
   });
 }
@@ -115,17 +115,17 @@ export function getBody(prng: Prng, partitionCount: number): Buffer {
   return Buffer.concat([fields, Buffer.from(anyKey(prng))]);
 }
 
-function anyOperation(prng: Prng): Operate {
+function anyOperation(prng: Prng): OperationUpdate {
   const value = prng.bytes(prng.below(30));
   switch (prng.below(5)) {
     case 0:
-      return appendChange(value, prng.pick([0, 100, 2 ** 32 - 1]));
+      return appendUpdate(value, prng.pick([0, 100, 2 ** 32 - 1]));
     case 1:
-      return setRangeChange(prng.pick([0, 1000, 2 ** 29, 2 ** 32 - 1]), value);
+      return setRangeUpdate(prng.pick([0, 1000, 2 ** 29, 2 ** 32 - 1]), value);
     case 2:
-      return setBitChange(prng.pick([0, 2 ** 32, HUGE]), 1);
+      return setBitUpdate(prng.pick([0, 2 ** 32, HUGE]), 1);
     case 3:
-      return GETDEL_CHANGE;
+      return GETDEL_UPDATE;
     default: {
       const step = () => ({
         kind: prng.pick(['get', 'set', 'incrby'] as const),
@@ -135,7 +135,7 @@ function anyOperation(prng: Prng): Operate {
         value: prng.pick([0n, -1n, 2n ** 62n]),
         overflow: prng.pick(['wrap', 'sat', 'fail'] as const),
       });
-      return bitfieldChange(Array.from({ length: prng.below(20) }, step));
+      return bitfieldUpdate(Array.from({ length: prng.below(20) }, step));
     }
   }
 }
@@ -147,19 +147,19 @@ export function forwardBody(prng: Prng): Buffer {
   const context = prng.chance(0.5) ? undefined : new Map([[anyActor(prng), anyTime(prng)]]);
   const value = prng.bytes(prng.below(30));
   const expiryMs = prng.pick([0, 1, HUGE]);
-  const again = prng.chance(0.3);
-  const asked = prng.pick([0, 1, anyTime(prng)]);
+  const isRetry = prng.chance(0.3);
+  const acceptedAt = prng.pick([0, 1, anyTime(prng)]);
   const requests: ForwardedRequest[] = [
     { address, kind: 'get' },
-    { address, kind: 'put', context, written: { tombstone: false, expiryMs, value }, asked },
-    { address, kind: 'modify', asked, again, change: { kind: 'delete', context } },
-    { address, kind: 'modify', asked, again, change: { kind: 'expire', condition: prng.below(16), expiryMs } },
-    { address, kind: 'modify', asked, again, change: anyOperation(prng) },
+    { address, kind: 'put', context, written: { tombstone: false, expiryMs, value }, acceptedAt },
+    { address, kind: 'modify', acceptedAt, isRetry, change: { kind: 'delete', context } },
+    { address, kind: 'modify', acceptedAt, isRetry, change: { kind: 'expire', condition: prng.below(16), expiryMs } },
+    { address, kind: 'modify', acceptedAt, isRetry, change: anyOperation(prng) },
     {
       address,
       kind: 'modify',
-      asked,
-      again,
+      acceptedAt,
+      isRetry,
       change: {
         kind: 'increment',
         by: { units: prng.pick([1n, -(2n ** 63n), 10n ** 60n]), scale: 0 },
@@ -169,9 +169,9 @@ export function forwardBody(prng: Prng): Buffer {
     {
       address,
       kind: 'modify',
-      asked,
-      again,
-      change: { kind: 'set', condition: 'absent', keepExpiry: true, expiryMs, value, context, answersPrevious: true },
+      acceptedAt,
+      isRetry,
+      change: { kind: 'set', condition: 'absent', keepExpiry: true, expiryMs, value, context, returnsPrevious: true },
     },
   ];
   const sentUs = prng.pick([0, HUGE, performance.now() * US_PER_MS]);
@@ -189,10 +189,10 @@ export function queryBody(prng: Prng, partitionCount: number): Buffer {
   const bodies: Partial<Record<number, () => Buffer>> = {
     [QUERY_KIND.treeNodes]: () => Buffer.concat([Buffer.of(prng.below(4)), counts.subarray(0, 2), prng.bytes(30)]),
     [QUERY_KIND.scan]: () =>
-      encodeScanQuestion({
+      encodeScanQuery({
         db: 0,
         rows: prng.pick([0, 1, 100, 65_535]),
-        places: Array.from({ length: prng.pick([0, 1, 300]) }, () => ({
+        positions: Array.from({ length: prng.pick([0, 1, 300]) }, () => ({
           partition: prng.below(partitionCount) as Partition,
           after: prng.pick([0, 2 ** 38, HUGE]),
         })),
@@ -223,7 +223,7 @@ function messages(prng: Prng): Buffer {
     name: anyKey(prng),
     count: prng.pick([0, 1, 2 ** 32 - 1]),
   }));
-  return encodeTold({
+  return encodeUpdate({
     process: prng.below(3),
     part: prng.pick(['first', 'further', 'last', 'change'] as const),
     topics,
@@ -232,15 +232,15 @@ function messages(prng: Prng): Buffer {
 
 /** Who waits at a peer for something, or a call for somebody who is not there. */
 function waiting(prng: Prng): Buffer {
-  const places = Array.from({ length: prng.below(50) }, () => ({
+  const entries = Array.from({ length: prng.below(50) }, () => ({
     id: prng.pick([1, 2, anyTime(prng)]),
     type: prng.pick(['list', 'zset'] as const),
     address: Address.of(prng.below(3), Buffer.from(anyKey(prng)), SLOTS),
   }));
   return encodeMessage(
     prng.pick([
-      { kind: 'enter', places } as const,
-      { kind: 'leave', places } as const,
+      { kind: 'enter', entries } as const,
+      { kind: 'leave', entries } as const,
       { kind: 'call', id: 1 } as const,
     ]),
   );
@@ -258,7 +258,7 @@ function libraries(prng: Prng): Buffer {
     ] as const;
   });
   const part = { flushedUpTo: prng.chance(0.1) ? anyTime(prng) : 0, versions: new Map(versions) };
-  return encodeQuestion(prng.chance(0.5) ? { kind: 'news', part } : { kind: 'what else', summary: part });
+  return encodeConfigRequest(prng.chance(0.5) ? { kind: 'news', part } : { kind: 'list others', summary: part });
 }
 
 function gossip(prng: Prng): Buffer {
@@ -271,10 +271,10 @@ function gossip(prng: Prng): Buffer {
         ...introduction,
         history: prng.bytes(8),
         events: prng.next(),
-        holdings: prng.bytes(8),
+        ownerships: prng.bytes(8),
       },
-      { step: 'give' as const, ...introduction, events: junk, holdings: junk, dots: [], nodes: [] },
-      { step: 'parcel' as const, events: junk, holdings: junk },
+      { step: 'give' as const, ...introduction, events: junk, ownerships: junk, dots: [], nodes: [] },
+      { step: 'parcel' as const, events: junk, ownerships: junk },
       { step: 'refused' as const, text: 'x'.repeat(prng.pick([0, 100, 100_000])) },
       { step: 'same' as const },
     ]),

@@ -1,7 +1,7 @@
 import test from 'ava';
 import { Redis } from 'ioredis';
 import { openFilesMax, openIdle } from '../../scripts/bench/growth/idle.js';
-import { ask } from '../../scripts/harness/processes/ask.js';
+import { sendCommand } from '../../scripts/harness/processes/send-command.js';
 import { waitUntil } from '../../scripts/harness/processes/wait.js';
 import { TestCluster } from '../integration/processes.js';
 import { Prng } from '../simulation/prng.js';
@@ -25,7 +25,7 @@ test('ten thousand idle clients take less than 200 MiB, others are served, and o
   const cluster = await TestCluster.start({ nodeCount: 1, args: ['--maxclients', `${wanted + 1}`] });
   t.teardown(() => cluster.close());
   const { port, pid } = cluster.node(0);
-  if (pid === undefined) return t.fail('the node does not run');
+  if (pid === undefined) return t.fail('the node is not running');
   const guard = await Guard.open(port, new Prng(1), 'guard');
   const watched = guard.run();
   const asker = new Redis(port, '127.0.0.1');
@@ -47,7 +47,7 @@ test('ten thousand idle clients take less than 200 MiB, others are served, and o
   });
   await accepted(idle.length);
   await waitUntil('one too many is told so', DEADLINE_MS, () =>
-    ask(port, 'PING').then(
+    sendCommand(port, 'PING').then(
       () => 'it was served',
       ({ message }: Error) => message === 'ERR max number of clients reached' || message,
     ),
@@ -62,7 +62,11 @@ test('ten thousand idle clients take less than 200 MiB, others are served, and o
     const more = descriptorsOf(pid) - before.descriptors + AT_ONCE;
     return more < AT_ONCE || `${more} more than before`;
   });
-  await waitUntil('new ones are served', DEADLINE_MS, async () => (await ask(port, 'PING')) === 'PONG' || 'no PONG');
+  await waitUntil(
+    'new ones are served',
+    DEADLINE_MS,
+    async () => (await sendCommand(port, 'PING')) === 'PONG' || 'no PONG',
+  );
   guard.stop();
   await watched;
   t.deepEqual(guard.report.faults, []);

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { freePorts } from '../../scripts/harness/processes/ports.js';
 import { RedisServer } from '../../scripts/harness/processes/redis-server.js';
-import { removeFolder } from '../../scripts/harness/processes/remove-folder.js';
+import { removeDir } from '../../scripts/harness/processes/remove-dir.js';
 import { Attackers, type AttackPlan } from './attackers.js';
 import { type Beside, seenBeside, startTargets } from './campaign.js';
 import { respAttacks } from './resp-attacks.js';
@@ -38,6 +38,6 @@ export async function besideRedis(plan: AttackPlan): Promise<readonly ServerBesi
   } finally {
     await cluster.close();
     for (const server of servers) server.kill();
-    removeFolder(folder);
+    removeDir(folder);
   }
 }

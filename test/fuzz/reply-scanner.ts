@@ -47,7 +47,9 @@ export class ReplyScanner {
 
   private begin(type: number): void {
     if (!LINE_TYPES.has(type) && !BULK_TYPES.has(type) && !LIST_TYPES.has(type) && type !== MAP_TYPE) {
-      throw new Error(`a reply begins with byte ${type} after ${this.replies} replies (last error: ${this.lastError})`);
+      throw new Error(
+        `unexpected RESP type byte byte ${type} after ${this.replies} replies (last error: ${this.lastError})`,
+      );
     }
     this.type = type;
     this.isInLine = true;

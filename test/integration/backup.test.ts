@@ -5,7 +5,7 @@ import { setTimeout } from 'node:timers/promises';
 import test from 'ava';
 import { Redis } from 'ioredis';
 import { NODE_PROGRAM, nodeFlags } from '../../scripts/harness/processes/node-start.js';
-import { removeFolder } from '../../scripts/harness/processes/remove-folder.js';
+import { removeDir } from '../../scripts/harness/processes/remove-dir.js';
 import { byMode } from '../run-mode.js';
 import { READY_MS, runProgram, TestCluster, temporaryFolder } from './processes.js';
 
@@ -23,7 +23,7 @@ test.serial(
   'a backup is made while clients write and a node dies, and restored into clusters of other sizes',
   async (t) => {
     const folder = temporaryFolder();
-    t.teardown(() => removeFolder(folder));
+    t.teardown(() => removeDir(folder));
     const file = join(folder, 'backup.rdb');
     const [before, after] = await backUp(file);
     const checked = await cartwheel('import', file, '--check');

@@ -2,18 +2,18 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import test from 'ava';
-import { clusterContestant, makeSide, redisContestant } from '../../scripts/bench/throughput/arena.js';
+import { clusterTarget, makeCluster, redisTarget } from '../../scripts/bench/throughput/bench-cluster.js';
 import { comparisonOf, NAMES } from '../../scripts/bench/throughput/comparison.js';
-import { contest } from '../../scripts/bench/throughput/contest.js';
 import { runLoad } from '../../scripts/bench/throughput/load-run.js';
 import { GROUPS, type Load, PLAIN } from '../../scripts/bench/throughput/plan.js';
 import { buildRevision, RevisionError } from '../../scripts/bench/throughput/revision.js';
-import { strictRivals, strictTable } from '../../scripts/bench/throughput/strict.js';
-import { ask } from '../../scripts/harness/processes/ask.js';
+import { runRounds } from '../../scripts/bench/throughput/rounds.js';
+import { strictStores, strictTable } from '../../scripts/bench/throughput/strict.js';
 import { startAll } from '../../scripts/harness/processes/local-nodes.js';
 import { freePorts } from '../../scripts/harness/processes/ports.js';
 import { RedisServer } from '../../scripts/harness/processes/redis-server.js';
-import { removeFolder } from '../../scripts/harness/processes/remove-folder.js';
+import { removeDir } from '../../scripts/harness/processes/remove-dir.js';
+import { sendCommand } from '../../scripts/harness/processes/send-command.js';
 import { longTest } from '../long-test.js';
 import { byMode } from '../run-mode.js';
 import { PATIENT, READY_MS, TestCluster } from './processes.js';
@@ -33,7 +33,7 @@ test('a node and redis-server take the same load in turn, and the CPU time of ea
   const folder = mkdtempSync(join(tmpdir(), 'cartwheel-test-'));
   const [redisPort = 0] = await freePorts(1);
   const redis = RedisServer.launch(redisPort, folder);
-  const side = await makeSide(NAMES.present, CONTENDER, folder, undefined);
+  const side = await makeCluster(NAMES.present, CONTENDER, folder, undefined);
   t.teardown(async () => {
     redis.kill();
     await Promise.all(side.nodes.map((node) => node.kill()));
@@ -44,8 +44,8 @@ test('a node and redis-server take the same load in turn, and the CPU time of ea
     const { operationsPerSecond, p50Ms, p99Ms } = await runLoad(port, LOAD, 'EXEC', byMode(100, 500));
     t.true(operationsPerSecond > 0 && p50Ms > 0 && p99Ms >= p50Ms);
   }
-  const contestants = [clusterContestant(side), redisContestant(redis)];
-  const bouts = await contest(contestants, LOAD, { rounds: 1, runSeconds: 0.1 }, (text) => t.log(text));
+  const contestants = [clusterTarget(side), redisTarget(redis)];
+  const bouts = await runRounds(contestants, LOAD, { rounds: 1, runSeconds: 0.1 }, (text) => t.log(text));
   t.deepEqual(
     bouts.map((bout) => bout.test),
     LOAD.tests,
@@ -69,7 +69,7 @@ test('each row of queues measures its jobs once, and leaves no key behind', asyn
     const seen: string[] = [];
     const look = async () =>
       seen.push(
-        `${await ask(port, 'GET', '{bull}:bench:id')} added, ${await ask(port, 'ZCARD', '{bull}:bench:completed')} done`,
+        `${await sendCommand(port, 'GET', '{bull}:bench:id')} added, ${await sendCommand(port, 'ZCARD', '{bull}:bench:completed')} done`,
       );
     const { operationsPerSecond, p50Ms } = await runLoad(port, load, row, 20, async (part) => {
       await look();
@@ -80,7 +80,7 @@ test('each row of queues measures its jobs once, and leaves no key behind', asyn
     else if (row === 'first-due') t.is(seen[0], '20 added, 0 done');
     else t.deepEqual(seen, ['20 added, 0 done', '20 added, 20 done'], row);
   }
-  t.deepEqual(await ask(port, 'KEYS', '*'), []);
+  t.deepEqual(await sendCommand(port, 'KEYS', '*'), []);
 });
 
 test('a revision that git does not know is refused with its name', async (t) => {
@@ -92,10 +92,10 @@ test('a revision that git does not know is refused with its name', async (t) => 
 
 longTest('strict keys are measured beside the available kind, and beside Redis with WAIT', async (t) => {
   const folder = mkdtempSync(join(tmpdir(), 'cartwheel-test-'));
-  const rivals = await strictRivals(folder, PATIENT);
+  const rivals = await strictStores(folder, PATIENT);
   t.teardown(() => {
     for (const rival of rivals) rival.kill();
-    removeFolder(folder);
+    removeDir(folder);
   });
   const table = await strictTable(rivals, { rounds: 1, runSeconds: 0.2 }, 100);
   for (const name of ['SET  durability fsync', 'GET  strict yes', 'SET  Redis'])

@@ -1,17 +1,17 @@
 import { readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test, { type ExecutionContext } from 'ava';
-import { ask } from '../../scripts/harness/processes/ask.js';
 import { NODE_PROGRAM, nodeFlags } from '../../scripts/harness/processes/node-start.js';
-import { portFault } from '../../scripts/harness/processes/ports.js';
-import { removeFolder } from '../../scripts/harness/processes/remove-folder.js';
+import { listenError } from '../../scripts/harness/processes/ports.js';
+import { removeDir } from '../../scripts/harness/processes/remove-dir.js';
+import { sendCommand } from '../../scripts/harness/processes/send-command.js';
 import { waitUntil, within } from '../../scripts/harness/processes/wait.js';
 import { basePort, launchLine, launchLocalCluster } from './launched.js';
 import { portPairs, READY_MS, runProgram, STOP_MS, TestCluster, temporaryFolder } from './processes.js';
 
 function folderFor(t: ExecutionContext): string {
   const folder = temporaryFolder();
-  t.teardown(() => removeFolder(folder));
+  t.teardown(() => removeDir(folder));
   return folder;
 }
 
@@ -23,11 +23,11 @@ test.serial('a node alone serves with default quorums and stops on SIGTERM with 
   const cluster = await TestCluster.start({ nodeCount: 1 });
   t.teardown(() => cluster.close());
   const node = cluster.node(0);
-  t.is(await ask(node.port, 'SET', 'k', 'v'), 'OK');
+  t.is(await sendCommand(node.port, 'SET', 'k', 'v'), 'OK');
   const end = await node.stop(STOP_MS, () => t.fail('it had to be killed'));
   t.is(end?.code, 0, node.logTail());
   await cluster.revive(0);
-  t.is(await ask(node.port, 'GET', 'k'), 'v');
+  t.is(await sendCommand(node.port, 'GET', 'k'), 'v');
 });
 
 test.serial('on Linux, no thread of a node interrupts others each time that something arrives for it', async (t) => {
@@ -56,7 +56,7 @@ test.serial(
     node.signal('SIGHUP');
     const log = (): string => readFileSync(node.start.logPath, 'utf8');
     await waitUntil('the signal is noticed', READY_MS, () => /SIGHUP is ignored/.test(log()) || 'not yet');
-    t.is(await ask(node.port, 'SET', 'k', 'v'), 'OK');
+    t.is(await sendCommand(node.port, 'SET', 'k', 'v'), 'OK');
   },
 );
 
@@ -64,12 +64,12 @@ test.serial('SHUTDOWN stops a node cleanly', async (t) => {
   const cluster = await TestCluster.start({ nodeCount: 1 });
   t.teardown(() => cluster.close());
   const node = cluster.node(0);
-  await ask(node.port, 'SET', 'k', 'v');
+  await sendCommand(node.port, 'SET', 'k', 'v');
   // No reply: the connection is closed.
-  await t.throwsAsync(ask(node.port, 'SHUTDOWN'), { message: /closed|ECONNRESET/ });
+  await t.throwsAsync(sendCommand(node.port, 'SHUTDOWN'), { message: /closed|ECONNRESET/ });
   await waitUntil('the node is gone', STOP_MS, () => node.pid === undefined || 'it runs');
   await cluster.revive(0);
-  t.is(await ask(node.port, 'GET', 'k'), 'v');
+  t.is(await sendCommand(node.port, 'GET', 'k'), 'v');
 });
 
 test.serial('an unknown option is named on standard error, with exit code 1', async (t) => {
@@ -158,8 +158,8 @@ test.serial(
     await waitUntil('it says how to connect', READY_MS, () => printed().includes(`redis-cli -p ${base}`) || printed());
     const [address = ''] = /http:\S+/.exec(printed()) ?? [];
     t.regex(await (await fetch(address)).text(), /<title>Cartwheel/);
-    t.is(await ask(base, 'SET', 'k', 'v'), 'OK');
-    t.is(await ask(base + 2, 'GET', 'k'), 'v');
+    t.is(await sendCommand(base, 'SET', 'k', 'v'), 'OK');
+    t.is(await sendCommand(base + 2, 'GET', 'k'), 'v');
     t.is(statSync(join(folder, 'cluster-secret')).mode & 0o777, 0o600);
     t.deepEqual(
       readdirSync(folder).filter((name) => name.endsWith('.log')),
@@ -167,7 +167,7 @@ test.serial(
     );
     child.kill('SIGINT');
     t.is(await within(ended, STOP_MS), 0, printed());
-    for (const port of [base, base + 1, base + 2]) t.is(await portFault(port), undefined);
+    for (const port of [base, base + 1, base + 2]) t.is(await listenError(port), undefined);
   },
 );
 
@@ -193,9 +193,9 @@ test.serial(
     const command = (): string | undefined => /To bring it back .*\n +(.*)\n/.exec(printed())?.[1];
     await waitUntil('it says so, and how it comes back', READY_MS, () => command() !== undefined || printed());
     t.true(printed().includes(`Node ${base + 1} has ended (SIGKILL)`));
-    t.is(await ask(base, 'SET', 'k', 'v'), 'OK');
+    t.is(await sendCommand(base, 'SET', 'k', 'v'), 'OK');
     const back = launchLine(t, command() ?? '');
-    await waitUntil('it is back', READY_MS, async () => (await ask(base + 1, 'PING')) === 'PONG' || 'no PONG');
+    await waitUntil('it is back', READY_MS, async () => (await sendCommand(base + 1, 'PING')) === 'PONG' || 'no PONG');
     child.kill('SIGTERM');
     t.is(await within(ended, STOP_MS), 0, printed());
     t.true(printed().includes(`Node ${base + 1} was brought back by hand`), printed());

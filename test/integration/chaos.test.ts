@@ -43,12 +43,12 @@ longTest('no acknowledged write is lost while nodes join, leave and are replaced
 
 async function endsWell(t: ExecutionContext, mode: Mode, durationMs: number): Promise<void> {
   t.timeout(DEADLINE_MS);
-  const folder = temporaryFolder();
-  t.teardown(() => rmSync(folder, { recursive: true, force: true }));
+  const dir = temporaryFolder();
+  t.teardown(() => rmSync(dir, { recursive: true, force: true }));
   const lines: string[] = [];
   const result = await runChaos({
     mode,
-    folder,
+    dir,
     ports: await portPairs(NODES),
     seed: 1,
     durationMs,

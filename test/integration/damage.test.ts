@@ -6,10 +6,10 @@ import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'ava';
 import { Redis } from 'ioredis';
-import { ask } from '../../scripts/harness/processes/ask.js';
 import type { NodeProcess } from '../../scripts/harness/processes/node-process.js';
 import { NODE_PROGRAM, nodeFlags } from '../../scripts/harness/processes/node-start.js';
-import { removeFolder } from '../../scripts/harness/processes/remove-folder.js';
+import { removeDir } from '../../scripts/harness/processes/remove-dir.js';
+import { sendCommand } from '../../scripts/harness/processes/send-command.js';
 import { waitUntil } from '../../scripts/harness/processes/wait.js';
 import { sampledVariants } from '../run-mode.js';
 import { PATIENT, portPairs, READY_MS, runProgram, STOP_MS, TestCluster, temporaryFolder } from './processes.js';
@@ -38,7 +38,7 @@ for (const { what, damage } of [
     const cluster = await TestCluster.start({ nodeCount: 1 });
     t.teardown(() => cluster.close());
     const node = cluster.node(0);
-    await ask(node.port, 'SET', 'k', 'v');
+    await sendCommand(node.port, 'SET', 'k', 'v');
     await stop(node);
     damage(storeFolder(cluster, node));
     const args = ['--port', node.port, '--dir', join(cluster.folder, `${node.port}`)];
@@ -115,7 +115,9 @@ for (const { where, below, name, valueBytes } of sampledVariants(
       // What is lost with the damaged rows comes back from the others.
       const keys = values.map((_, at) => `key:${at}`);
       await waitUntil('all replicas are equal', HEAL_MS, async () => {
-        const digests = await Promise.all(cluster.ports.map((port) => ask(port, 'DEBUG', 'DIGEST-VALUE', ...keys)));
+        const digests = await Promise.all(
+          cluster.ports.map((port) => sendCommand(port, 'DEBUG', 'DIGEST-VALUE', ...keys)),
+        );
         return digests.every((some) => String(some) === String(digests[0])) || 'they differ';
       });
     },
@@ -140,7 +142,7 @@ for (const { what, valueBlocks } of sampledVariants(
       let child: ChildProcess | undefined;
       t.teardown(() => {
         child?.kill('SIGKILL');
-        removeFolder(folder);
+        removeDir(folder);
       });
       const start = async (limit: string): Promise<void> => {
         const command = [
@@ -160,7 +162,7 @@ for (const { what, valueBlocks } of sampledVariants(
         await waitUntil(
           'the node answers',
           READY_MS,
-          async () => (await ask(port, 'PING')) === 'PONG' || 'another answer',
+          async () => (await sendCommand(port, 'PING')) === 'PONG' || 'another answer',
         );
       };
       await start(String(FILE_BLOCKS_MAX));
@@ -169,7 +171,7 @@ for (const { what, valueBlocks } of sampledVariants(
       let failures = 0;
       const set = async (key: string): Promise<boolean> => {
         try {
-          await ask(port, 'SET', key, value + key);
+          await sendCommand(port, 'SET', key, value + key);
           acknowledged.push(key);
           return true;
         } catch (error) {
@@ -180,7 +182,7 @@ for (const { what, valueBlocks } of sampledVariants(
       };
       for (let at = 0; at < (2 * FILE_BLOCKS_MAX) / valueBlocks && failures === 0; at++) await set(`early:${at}`);
       t.true(failures > 0, 'the limit was reached');
-      t.is(await ask(port, 'GET', 'early:0'), `${value}early:0`);
+      t.is(await sendCommand(port, 'GET', 'early:0'), `${value}early:0`);
       // As when the disk has room again.
       const prlimit = await runProgram('prlimit', ['--pid', child?.pid ?? 0, '--fsize=unlimited']);
       t.is(prlimit.code, 0, prlimit.errorOutput);
@@ -190,7 +192,7 @@ for (const { what, valueBlocks } of sampledVariants(
       child?.kill('SIGKILL');
       await waitUntil('it is gone', READY_MS, () => child?.signalCode !== null || 'it runs');
       await start('unlimited');
-      for (const key of acknowledged) t.is(await ask(port, 'GET', key), value + key, key);
+      for (const key of acknowledged) t.is(await sendCommand(port, 'GET', key), value + key, key);
     },
   );
 }

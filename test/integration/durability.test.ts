@@ -1,7 +1,7 @@
 import test, { type ExecutionContext } from 'ava';
 import { Redis } from 'ioredis';
-import { ask } from '../../scripts/harness/processes/ask.js';
 import type { NodeProcess } from '../../scripts/harness/processes/node-process.js';
+import { sendCommand } from '../../scripts/harness/processes/send-command.js';
 import { byMode } from '../run-mode.js';
 import { STOP_MS, TestCluster } from './processes.js';
 
@@ -40,7 +40,7 @@ test.serial('a node alone that is stopped by SHUTDOWN keeps what it has acknowle
   await nothingIsLost(t, cluster, async (node) => {
     const ended = node.ended();
     // No reply: the connection is closed.
-    await t.throwsAsync(ask(node.port, 'SHUTDOWN'), { message: /closed|ECONNRESET/ });
+    await t.throwsAsync(sendCommand(node.port, 'SHUTDOWN'), { message: /closed|ECONNRESET/ });
     t.is((await ended).code, 0, node.logTail());
   });
 });
@@ -69,7 +69,7 @@ async function nothingIsLost(
 
 async function terminate(node: NodeProcess): Promise<void> {
   const end = await node.stop(STOP_MS, () => undefined);
-  if (end?.code !== 0) throw new Error(`node ${node.port} did not stop in order:\n${node.logTail()}`);
+  if (end?.code !== 0) throw new Error(`node ${node.port} did not shut down cleanly:\n${node.logTail()}`);
 }
 
 function valueFor(key: string): string {

@@ -3,7 +3,7 @@ import type { ExecutionContext } from 'ava';
 import type { Cluster } from 'ioredis';
 import { Redis } from 'ioredis';
 import { waitUntil } from '../../scripts/harness/processes/wait.js';
-import { untilHealed } from '../../scripts/verify/chaos/healing.js';
+import { waitForConvergence } from '../../scripts/verify/chaos/convergence.js';
 import { byMode } from '../run-mode.js';
 import type { TestCluster } from './processes.js';
 
@@ -118,7 +118,7 @@ export class ElasticLoad {
 
 /** Waits until all nodes agree, every partition is where it belongs, and the replicas of every key are equal. */
 export function healed(t: ExecutionContext, cluster: TestCluster, load: ElasticLoad): Promise<void> {
-  return untilHealed(
+  return waitForConvergence(
     () => cluster.nodes,
     load.keys(),
     HEALED_MS,

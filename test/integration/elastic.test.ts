@@ -1,7 +1,7 @@
 /** Nodes join, leave and are replaced while stock clients work. */
 import test, { type ExecutionContext } from 'ava';
 import { Cluster, Redis } from 'ioredis';
-import { ask, connectedPeers, infoField } from '../../scripts/harness/processes/ask.js';
+import { connectedPeers, infoField, sendCommand } from '../../scripts/harness/processes/send-command.js';
 import { pause, waitUntil } from '../../scripts/harness/processes/wait.js';
 import { Primaries } from '../../scripts/verify/chaos/replica-digests.js';
 import { longTest } from '../long-test.js';
@@ -58,7 +58,7 @@ test.serial('a node leaves while clients work: it ends with exit code 0, and not
 test.serial('a new node takes the place of a dead one', async (t) => {
   const cluster = await start(t, 4);
   const dead = cluster.node(2);
-  const id = String(await ask(dead.port, 'CLUSTER', 'MYID'));
+  const id = String(await sendCommand(dead.port, 'CLUSTER', 'MYID'));
   const load = loadThrough(t, cluster, 2);
   await load.moreRounds(ROUNDS);
   const before = await primariesWithAll(cluster);
@@ -83,7 +83,14 @@ longTest('a fresh node and a cluster meet', async (t) => {
   const { node, peerPort } = await cluster.startAlone();
   // Again where the machine was too slow for the nodes to talk.
   await waitUntil('they meet', WORKED_MS, async () => {
-    const answer = await ask(cluster.node(1).port, 'CLUSTER', 'MEET', '127.0.0.1', `${node.port}`, `${peerPort}`);
+    const answer = await sendCommand(
+      cluster.node(1).port,
+      'CLUSTER',
+      'MEET',
+      '127.0.0.1',
+      `${node.port}`,
+      `${peerPort}`,
+    );
     return answer === 'OK' || String(answer);
   });
   await healed(t, cluster, load);
@@ -184,7 +191,7 @@ async function primariesWithAll(cluster: TestCluster): Promise<Primaries> {
 
 /** How many partitions each member has the token of, as the node at `port` sees it. */
 async function tokensOf(port: number): Promise<number[]> {
-  const reply = String(await ask(port, 'INFO', 'members'));
+  const reply = String(await sendCommand(port, 'INFO', 'members'));
   return [...reply.matchAll(/,tokens=(\d+)/g)].map(([, tokens]) => Number(tokens));
 }
 

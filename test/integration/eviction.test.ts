@@ -2,7 +2,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import test from 'ava';
 import { Redis } from 'ioredis';
-import { ask, infoField } from '../../scripts/harness/processes/ask.js';
+import { infoField, sendCommand } from '../../scripts/harness/processes/send-command.js';
 import { waitUntil } from '../../scripts/harness/processes/wait.js';
 import { byMode } from '../run-mode.js';
 import { TestCluster } from './processes.js';
@@ -32,7 +32,8 @@ test('a cache that is written five times over stays within its bound, and keeps 
   });
   const [client] = clients;
   if (client === undefined) throw new Error('there is no client');
-  for (const port of cluster.ports) t.is(await ask(port, 'CONFIG', 'SET', 'maxmemory-policy', 'allkeys-lru'), 'OK');
+  for (const port of cluster.ports)
+    t.is(await sendCommand(port, 'CONFIG', 'SET', 'maxmemory-policy', 'allkeys-lru'), 'OK');
   const fill = () => client.mset(READ_KEYS.flatMap((key) => [key, 'always']));
   await fill();
   let most = 0;

@@ -3,7 +3,7 @@ import { readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'ava';
 import { Redis } from 'ioredis';
-import { ask } from '../../scripts/harness/processes/ask.js';
+import { sendCommand } from '../../scripts/harness/processes/send-command.js';
 import { waitUntil } from '../../scripts/harness/processes/wait.js';
 import { TestCluster } from './processes.js';
 
@@ -24,18 +24,18 @@ test('thousands of keys that live for a second leave DBSIZE within a minute, and
     await Promise.all(Array.from({ length: 500 }, (_, i) => client.setex(`key:${from + i}`, 1, VALUE)));
   }
   await waitUntil('only what does not expire counts', GONE_MS, async () => {
-    const size = await ask(port, 'DBSIZE');
+    const size = await sendCommand(port, 'DBSIZE');
     return size === 1 || `DBSIZE ${String(size)}`;
   });
-  t.is(await ask(port, 'RANDOMKEY'), 'stays');
-  t.deepEqual(await ask(port, 'KEYS', '*'), ['stays']);
+  t.is(await sendCommand(port, 'RANDOMKEY'), 'stays');
+  t.deepEqual(await sendCommand(port, 'KEYS', '*'), ['stays']);
   // Saved now, and not within the next minutes.
-  t.is(await ask(port, 'SAVE'), 'OK');
+  t.is(await sendCommand(port, 'SAVE'), 'OK');
   await waitUntil('the files are small', SMALL_MS, () => {
     const bytes = bytesIn(cluster.folder);
     return bytes < SMALL_BYTES || `${bytes} bytes`;
   });
-  t.is(await ask(port, 'GET', 'stays'), 'here');
+  t.is(await sendCommand(port, 'GET', 'stays'), 'here');
 });
 
 function bytesIn(folder: string): number {

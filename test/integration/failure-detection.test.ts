@@ -1,6 +1,6 @@
 /** What operators see of nodes that die, stand still and come back. Deadlines are generous: how soon is told by unit tests. */
 import test from 'ava';
-import { ask } from '../../scripts/harness/processes/ask.js';
+import { sendCommand } from '../../scripts/harness/processes/send-command.js';
 import { waitUntil } from '../../scripts/harness/processes/wait.js';
 import { type LogLine, logLines } from './log-lines.js';
 import { TestCluster, WATCHFUL } from './processes.js';
@@ -27,7 +27,7 @@ async function waitUntilSays(what: string, expected: RegExp, words: readonly str
 
 /** The line of CLUSTER NODES at node `observer` about node `observed`, as its flags and its link. */
 async function seen(observer: number, observed: number): Promise<string> {
-  const text = String(await ask(cluster.node(observer).port, 'CLUSTER', 'NODES'));
+  const text = String(await sendCommand(cluster.node(observer).port, 'CLUSTER', 'NODES'));
   const line = text.split('\n').find((candidate) => candidate.includes(`:${cluster.node(observed).port}@`));
   const [, , flags, , , , , link] = line?.split(' ') ?? [];
   return `${flags} ${link}`;
@@ -73,20 +73,23 @@ test.serial('a node that is killed is seen as failing by the others, and as well
 
 test.serial('a node that stands still is named by all commands that tell of nodes', async (t) => {
   const { port } = cluster.node(0);
-  t.is(await ask(port, 'SET', 'cart:42', 'milk'), 'OK');
+  t.is(await sendCommand(port, 'SET', 'cart:42', 'milk'), 'OK');
   cluster.node(1).signal('SIGSTOP');
   await waitUntilSeen(0, 1, DOWN);
   await waitUntilSeen(2, 1, DOWN);
   const lastReason = () => changes(0, 1).at(-1)?.reason;
   await waitUntil('the log says why', NOTICED_MS, () => lastReason() === 'silent for 1000 ms' || String(lastReason()));
 
-  t.regex(String(await ask(port, 'INFO', 'peers')), new RegExp(`port=${cluster.node(1).port},zone=,state=unreachable`));
-  t.regex(String(await ask(port, 'CLUSTER', 'INFO')), /^cluster_state:ok/);
+  t.regex(
+    String(await sendCommand(port, 'INFO', 'peers')),
+    new RegExp(`port=${cluster.node(1).port},zone=,state=unreachable`),
+  );
+  t.regex(String(await sendCommand(port, 'CLUSTER', 'INFO')), /^cluster_state:ok/);
   await waitUntilSays('both others hold the key', /"equal":true,"unreachable":\["[0-9a-f]{40}"\]/, VERSIONS);
   const owners = JSON.stringify(await redisCli(port, '-3', 'DYNAMO', 'OWNERS', 'cart:42'));
   t.is(owners.match(/"reachable":true/g)?.length, 2);
 
-  t.is(await ask(port, 'SET', 'cart:42', 'milk,eggs'), 'OK');
+  t.is(await sendCommand(port, 'SET', 'cart:42', 'milk,eggs'), 'OK');
   const hint = `"address":"127.0.0.1:${cluster.node(1).port}","reachable":false,"hints":1`;
   await waitUntil('there is a hint', NOTICED_MS, async () => {
     const hinted = await Promise.all(
@@ -98,7 +101,7 @@ test.serial('a node that stands still is named by all commands that tell of node
   cluster.node(2).signal('SIGSTOP');
   await waitUntilSeen(0, 2, DOWN);
   t.regex(
-    String(await ask(port, 'CLUSTER', 'INFO')),
+    String(await sendCommand(port, 'CLUSTER', 'INFO')),
     /^cluster_state:fail\r\n(?:.*\r\n){2}cluster_slots_pfail:16384\r\n/,
   );
 

@@ -1,7 +1,7 @@
 /** FLUSHALL on real nodes: at once, whatever the number of keys, and nothing of the old comes back with a node that missed it. */
 import test, { type ExecutionContext } from 'ava';
 import { Cluster, Redis } from 'ioredis';
-import { ask } from '../../scripts/harness/processes/ask.js';
+import { sendCommand } from '../../scripts/harness/processes/send-command.js';
 import { waitUntil } from '../../scripts/harness/processes/wait.js';
 import { longTest } from '../long-test.js';
 import { byMode } from '../run-mode.js';
@@ -27,10 +27,10 @@ longTest(
 
     frozen.signal('SIGSTOP');
     await waitUntil('the stalled node is detected', NOTICED_MS, () => reaches(flusher.port, 3));
-    const [reply] = await Promise.all([ask(flusher.port, 'FLUSHALL'), victim.kill()]);
+    const [reply] = await Promise.all([sendCommand(flusher.port, 'FLUSHALL'), victim.kill()]);
     t.is(reply, 'OK');
     for (const { port } of [flusher, witness]) {
-      t.is(await ask(port, 'DBSIZE'), 0);
+      t.is(await sendCommand(port, 'DBSIZE'), 0);
       t.deepEqual(await shown(port, 0, KEYS), []);
       t.deepEqual(await shown(port, 3, KEYS.slice(0, 50)), []);
     }
@@ -72,11 +72,11 @@ test('a client of a cluster selects databases, and each number means one databas
     return five.output.trim() === '30' || five.output;
   });
 
-  t.is(await ask(third ?? 0, 'SWAPDB', '0', '5'), 'OK');
+  t.is(await sendCommand(third ?? 0, 'SWAPDB', '0', '5'), 'OK');
   t.is(await client.get('cart'), 'zero', 'the connections mean another database by the same number');
   for (const port of cluster.ports) await counts(port, 30);
-  t.is(await ask(first ?? 0, 'FLUSHDB', 'ASYNC'), 'OK');
-  for (const port of cluster.ports) t.is(await ask(port, 'DBSIZE'), 0);
+  t.is(await sendCommand(first ?? 0, 'FLUSHDB', 'ASYNC'), 'OK');
+  for (const port of cluster.ports) t.is(await sendCommand(port, 'DBSIZE'), 0);
   t.is(await client.get('cart'), 'zero');
 });
 
@@ -130,7 +130,7 @@ async function swept(cluster: TestCluster): Promise<void> {
 /** Waits until the node counts so many keys: it asks one replica of each partition, which may be late. */
 async function counts(port: number, expected: number): Promise<void> {
   await waitUntil(`${expected} keys are counted`, READY_MS, async () => {
-    const count = await ask(port, 'DBSIZE');
+    const count = await sendCommand(port, 'DBSIZE');
     return count === expected || `${count} are`;
   });
 }
@@ -141,6 +141,6 @@ async function reaches(port: number, count: number): Promise<true | string> {
 }
 
 async function figure(port: number, name: string): Promise<number> {
-  const text = String(await ask(port, 'INFO', 'dynamo'));
+  const text = String(await sendCommand(port, 'INFO', 'dynamo'));
   return Number(new RegExp(`^${name}:(\\d+)`, 'm').exec(text)?.[1]);
 }

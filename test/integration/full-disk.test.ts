@@ -3,8 +3,8 @@ import { randomBytes } from 'node:crypto';
 import { join } from 'node:path';
 import test from 'ava';
 import { Redis } from 'ioredis';
-import { ask } from '../../scripts/harness/processes/ask.js';
 import { localNodes } from '../../scripts/harness/processes/local-nodes.js';
+import { sendCommand } from '../../scripts/harness/processes/send-command.js';
 import { waitUntil } from '../../scripts/harness/processes/wait.js';
 import { byMode } from '../run-mode.js';
 import { smallDisk } from '../unit/cluster/storage/disk/small-disk.js';
@@ -61,11 +61,11 @@ for (const valueBytes of VALUE_BYTES) {
       (await start()).disconnect();
       // Until a node has counted, it goes by the number that it has saved last.
       await waitUntil('no key is left', READY_MS, async () => {
-        const count = await ask(node.port, 'DBSIZE');
+        const count = await sendCommand(node.port, 'DBSIZE');
         return count === 0 || `there are ${count}`;
       });
       await waitUntil('it has room again', READY_MS, async () => {
-        const answer = await ask(node.port, 'SET', 'again', 'x'.repeat(valueBytes)).catch(
+        const answer = await sendCommand(node.port, 'SET', 'again', 'x'.repeat(valueBytes)).catch(
           (error: Error) => error.message,
         );
         return answer === 'OK' || String(answer);

@@ -1,6 +1,6 @@
 /** Libraries of functions on real nodes: known on all of them, also on one that was down or has joined, and after all were killed. */
 import test from 'ava';
-import { ask } from '../../scripts/harness/processes/ask.js';
+import { sendCommand } from '../../scripts/harness/processes/send-command.js';
 import { waitUntil } from '../../scripts/harness/processes/wait.js';
 import { READY_MS, TestCluster } from './processes.js';
 
@@ -12,18 +12,18 @@ test('a node that was down runs what was loaded meanwhile, and has forgotten wha
   const cluster = await TestCluster.start();
   t.teardown(() => cluster.close());
   const [first, second, third] = [cluster.node(0), cluster.node(1), cluster.node(2)];
-  t.is(await ask(first.port, 'FUNCTION', 'LOAD', library('kept', 'kept')), 'kept');
-  t.is(await ask(second.port, 'FUNCTION', 'LOAD', library('changed', 'before')), 'changed');
-  t.is(await ask(third.port, 'FUNCTION', 'LOAD', library('gone', 'gone')), 'gone');
+  t.is(await sendCommand(first.port, 'FUNCTION', 'LOAD', library('kept', 'kept')), 'kept');
+  t.is(await sendCommand(second.port, 'FUNCTION', 'LOAD', library('changed', 'before')), 'changed');
+  t.is(await sendCommand(third.port, 'FUNCTION', 'LOAD', library('gone', 'gone')), 'gone');
   await third.kill();
-  t.is(await ask(first.port, 'FUNCTION', 'LOAD', 'REPLACE', library('changed', 'after')), 'changed');
-  t.is(await ask(second.port, 'FUNCTION', 'DELETE', 'gone'), 'OK');
-  t.is(await ask(first.port, 'FUNCTION', 'LOAD', library('fresh', 'fresh')), 'fresh');
+  t.is(await sendCommand(first.port, 'FUNCTION', 'LOAD', 'REPLACE', library('changed', 'after')), 'changed');
+  t.is(await sendCommand(second.port, 'FUNCTION', 'DELETE', 'gone'), 'OK');
+  t.is(await sendCommand(first.port, 'FUNCTION', 'LOAD', library('fresh', 'fresh')), 'fresh');
 
   const isRight = async (port: number): Promise<true | string> => {
     const replies: unknown[] = [];
     for (const name of ['kept', 'changed', 'fresh', 'gone']) {
-      replies.push(await ask(port, 'FCALL', name, '1', 'k').catch((error: Error) => error.message));
+      replies.push(await sendCommand(port, 'FCALL', name, '1', 'k').catch((error: Error) => error.message));
     }
     const text = replies.join();
     return text === 'kept,after,fresh,ERR Function not found' || text;

@@ -1,7 +1,7 @@
 /** How the cluster of `npm start` grows and shrinks, by the commands that it prints and the documentation tells. */
 import test, { type ExecutionContext } from 'ava';
-import { ask } from '../../scripts/harness/processes/ask.js';
-import { removeFolder } from '../../scripts/harness/processes/remove-folder.js';
+import { removeDir } from '../../scripts/harness/processes/remove-dir.js';
+import { sendCommand } from '../../scripts/harness/processes/send-command.js';
 import { waitUntil, within } from '../../scripts/harness/processes/wait.js';
 import { gatherStatus } from '../../server/monitoring/status/gather.js';
 import type { ClusterStatus } from '../../server/monitoring/status/status-fields.js';
@@ -30,12 +30,12 @@ async function started(t: ExecutionContext): Promise<Grown> {
   t.teardown(async () => {
     cluster.child.kill('SIGINT');
     await within(cluster.ended, READY_MS);
-    removeFolder(folder);
+    removeDir(folder);
   });
   await waitUntil('it is ready', READY_MS, () => cluster.printed().includes('Ctrl-C') || cluster.printed());
   const [, joining] = /joins,.*\n +(.*)\n/.exec(cluster.printed()) ?? [];
   if (joining === undefined) throw new Error(cluster.printed());
-  for (let k = 0; k < KEYS; k++) await ask(base, 'SET', `key:${k}`, `value ${k}`);
+  for (let k = 0; k < KEYS; k++) await sendCommand(base, 'SET', `key:${k}`, `value ${k}`);
   return { ...cluster, base, folder, joining };
 }
 
@@ -56,10 +56,10 @@ async function settled(port: number, members: number): Promise<ClusterStatus> {
 }
 
 async function allThere(t: ExecutionContext, port: number): Promise<void> {
-  for (let k = 0; k < KEYS; k++) t.is(await ask(port, 'GET', `key:${k}`), `value ${k}`);
+  for (let k = 0; k < KEYS; k++) t.is(await sendCommand(port, 'GET', `key:${k}`), `value ${k}`);
   // A replica that is late is counted as it is.
   await waitUntil('all keys are counted', MOVED_MS, async () => {
-    const count = await ask(port, 'DBSIZE');
+    const count = await sendCommand(port, 'DBSIZE');
     return count === KEYS || `${count} are`;
   });
 }
@@ -75,7 +75,7 @@ test.serial(
       [0.25, 0.25, 0.25, 0.25],
     );
     await allThere(t, base + 3);
-    t.is(await ask(base + 1, 'DYNAMO', 'LEAVE'), 'OK');
+    t.is(await sendCommand(base + 1, 'DYNAMO', 'LEAVE'), 'OK');
     // It says so only of a process that ended with exit code 0.
     await waitUntil('it has stopped', MOVED_MS, () => printed().includes(`Node ${base + 1} has stopped`) || printed());
     await settled(base, 3);
@@ -85,17 +85,17 @@ test.serial(
     const lonely = next.replace(/--seeds \S+/, '').replace(/--console-port \S+/, '');
     t.not(lonely, next);
     launchLine(t, lonely, ENVIRONMENT);
-    await waitUntil('it answers', READY_MS, async () => (await ask(base + 4, 'PING')) === 'PONG' || 'no PONG');
+    await waitUntil('it answers', READY_MS, async () => (await sendCommand(base + 4, 'PING')) === 'PONG' || 'no PONG');
     // Again where the machine was too slow for the nodes to talk.
     await waitUntil('they meet', READY_MS, async () => {
-      const answer = await ask(base + 4, 'CLUSTER', 'MEET', '127.0.0.1', String(base));
+      const answer = await sendCommand(base + 4, 'CLUSTER', 'MEET', '127.0.0.1', String(base));
       return answer === 'OK' || String(answer);
     });
     await settled(base, 4);
-    const id = String(await ask(base + 2, 'CLUSTER', 'MYID'));
-    await t.throwsAsync(ask(base, 'CLUSTER', 'FORGET', id), { message: /^ERR the node is up/ });
+    const id = String(await sendCommand(base + 2, 'CLUSTER', 'MYID'));
+    await t.throwsAsync(sendCommand(base, 'CLUSTER', 'FORGET', id), { message: /^ERR the node is up/ });
     process.kill(Number(new RegExp(`${base + 2} +process (\\d+)`).exec(printed())?.[1]), 'SIGKILL');
-    const forget = async () => (await ask(base, 'CLUSTER', 'FORGET', id)) === 'OK' || 'not yet';
+    const forget = async () => (await sendCommand(base, 'CLUSTER', 'FORGET', id)) === 'OK' || 'not yet';
     await waitUntil('it is forgotten', READY_MS, forget);
     await settled(base, 3);
     await allThere(t, base + 4);

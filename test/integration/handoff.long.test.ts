@@ -1,6 +1,6 @@
 import test from 'ava';
 import { Redis } from 'ioredis';
-import { ask } from '../../scripts/harness/processes/ask.js';
+import { sendCommand } from '../../scripts/harness/processes/send-command.js';
 import { waitUntil } from '../../scripts/harness/processes/wait.js';
 import { READY_MS, TestCluster } from './processes.js';
 
@@ -78,7 +78,7 @@ async function launch(cluster: TestCluster, index: number, peers: number): Promi
 
 /** The numbers of the nodes in the order in which they serve the keys: three primaries, two fallbacks. */
 async function preferenceList(cluster: TestCluster): Promise<[number, number, number, number, number]> {
-  const reply = JSON.stringify(await ask(cluster.node(0).port, 'DYNAMO', 'OWNERS', KEYS[0] ?? ''));
+  const reply = JSON.stringify(await sendCommand(cluster.node(0).port, 'DYNAMO', 'OWNERS', KEYS[0] ?? ''));
   const ports = [...reply.matchAll(/127\.0\.0\.1:(\d+)/g)].map(([, port]) => Number(port));
   const [a = -1, b = -1, c = -1, d = -1, e = -1] = ports.map((port) => cluster.ports.indexOf(port));
   return [a, b, c, d, e];
@@ -88,7 +88,7 @@ async function preferenceList(cluster: TestCluster): Promise<[number, number, nu
 async function sumOf(cluster: TestCluster, indexes: readonly number[], name: string): Promise<number> {
   let sum = 0;
   for (const index of indexes) {
-    const info = String(await ask(cluster.node(index).port, 'INFO', 'everything'));
+    const info = String(await sendCommand(cluster.node(index).port, 'INFO', 'everything'));
     sum += Number(new RegExp(`^${name}:(\\d+)`, 'm').exec(info)?.[1]);
   }
   return sum;

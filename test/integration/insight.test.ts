@@ -1,7 +1,7 @@
 /** The reports about the whole cluster, while one of three nodes is killed and comes back, and a fourth joins and leaves. */
 import test from 'ava';
 import { Redis } from 'ioredis';
-import { ask } from '../../scripts/harness/processes/ask.js';
+import { sendCommand } from '../../scripts/harness/processes/send-command.js';
 import { waitUntil } from '../../scripts/harness/processes/wait.js';
 import type { BigKeysReport, HistoryReport, Report } from '../../server/monitoring/cluster/report-fields.js';
 import { longTest } from '../long-test.js';
@@ -18,7 +18,7 @@ const FILLERS = 300;
 const FILLER_BYTES = 40_000;
 
 async function report<Told>(port: number, ...words: string[]): Promise<Told> {
-  return JSON.parse(String(await ask(port, 'DYNAMO', ...words)));
+  return JSON.parse(String(await sendCommand(port, 'DYNAMO', ...words)));
 }
 
 /** Resolves to the first report that `isSo`. */
@@ -40,14 +40,14 @@ test.serial('HISTORY adds up the nodes, and marks what became of them', async (t
   const cluster = await TestCluster.start();
   t.teardown(() => cluster.close());
   const [port, second] = cluster.ports;
-  const ids = await Promise.all(cluster.ports.map(async (one) => String(await ask(one, 'CLUSTER', 'MYID'))));
+  const ids = await Promise.all(cluster.ports.map(async (one) => String(await sendCommand(one, 'CLUSTER', 'MYID'))));
   const client = new Redis(port, '127.0.0.1');
   t.teardown(() => client.disconnect());
   await client.set('key', 'value');
   await client.wait(5, BLOCKED_S * 1000);
   client.disconnect();
-  for (const one of cluster.ports) for (let left = GETS_A_NODE; left > 0; left--) await ask(one, 'GET', 'key');
-  await ask(second, 'CONFIG', 'SET', 'maxmemory', '64mb', 'maxmemory-policy', 'allkeys-lru');
+  for (const one of cluster.ports) for (let left = GETS_A_NODE; left > 0; left--) await sendCommand(one, 'GET', 'key');
+  await sendCommand(second, 'CONFIG', 'SET', 'maxmemory', '64mb', 'maxmemory-policy', 'allkeys-lru');
 
   const gets = await reportWhen<HistoryReport>(
     port,
@@ -78,10 +78,10 @@ test.serial('HISTORY adds up the nodes, and marks what became of them', async (t
   }
   await cluster.revive(2);
   const fourth = await cluster.join();
-  const fourthId = String(await ask(fourth.port, 'CLUSTER', 'MYID'));
+  const fourthId = String(await sendCommand(fourth.port, 'CLUSTER', 'MYID'));
   await reportWhen<HistoryReport>(port, since, (told) => marksOf(told, fourthId).length === 2);
   await waitUntil('it may leave', SEEN_MS, async () => {
-    const info = String(await ask(fourth.port, 'INFO', 'all'));
+    const info = String(await sendCommand(fourth.port, 'INFO', 'all'));
     return /membership_state:member/.test(info) || info;
   });
   await cluster.leave(fourth);
@@ -120,6 +120,6 @@ longTest(
     for (const index of [0, 1]) await cluster.restart(index, []);
     const told = await reportWhen(cluster.node(2).port, `BIGKEYS ${LISTS}`, isFound);
     t.true(isFound(told));
-    t.regex(String(await ask(port, 'INFO', 'healing')), /^background_keys_survey:[1-9]/m);
+    t.regex(String(await sendCommand(port, 'INFO', 'healing')), /^background_keys_survey:[1-9]/m);
   },
 );

@@ -3,8 +3,8 @@ import { cpSync, readdirSync, readFileSync, symlinkSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import test, { type ExecutionContext } from 'ava';
-import { ask } from '../../scripts/harness/processes/ask.js';
-import { removeFolder } from '../../scripts/harness/processes/remove-folder.js';
+import { removeDir } from '../../scripts/harness/processes/remove-dir.js';
+import { sendCommand } from '../../scripts/harness/processes/send-command.js';
 import { waitUntil, within } from '../../scripts/harness/processes/wait.js';
 import { byMode, IS_LONG_RUN } from '../run-mode.js';
 import { launchLine } from './launched.js';
@@ -46,12 +46,12 @@ test.before('npm makes a package of sources that were never built', async (t) =>
   t.notRegex(output, /"prepare":/, 'npm would warn whoever installs the package');
 });
 
-test.after.always(() => removeFolder(folder));
+test.after.always(() => removeDir(folder));
 
 for (const line of byMode([Number.parseInt(process.versions.node, 10)], [20, 22, 24, 26])) {
   test.serial(`on Node.js ${line} the installed program has after a restart what was written before`, async (t) => {
     const place = join(folder, `${line}`);
-    t.teardown(() => removeFolder(place));
+    t.teardown(() => removeDir(place));
     // `npm test` uses the Node.js that runs it.
     if (IS_LONG_RUN)
       await run(t, process.env.PATH ?? '', 'npm', 'install', '--prefix', place, `${NODE_PACKAGE}@${line}`);
@@ -73,8 +73,8 @@ for (const line of byMode([Number.parseInt(process.versions.node, 10)], [20, 22,
       [['GET', 'k'], 'v'],
     ] as const) {
       const { child, ended, printed } = start();
-      await waitUntil('it answers', READY_MS, async () => (await ask(port, 'PING')) === 'PONG' || printed());
-      t.is(await ask(port, ...command), reply);
+      await waitUntil('it answers', READY_MS, async () => (await sendCommand(port, 'PING')) === 'PONG' || printed());
+      t.is(await sendCommand(port, ...command), reply);
       child.kill('SIGTERM');
       t.is(await within(ended, STOP_MS), 0, printed());
       // Every line is one of the log: Node itself has nothing to say against its flags.

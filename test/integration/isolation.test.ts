@@ -2,9 +2,9 @@
 import { join } from 'node:path';
 import test, { type ExecutionContext } from 'ava';
 import { WAITING_LOG_PERIOD_MS } from '../../cluster/membership/limits.js';
-import { ask, infoField } from '../../scripts/harness/processes/ask.js';
 import { joiningNode } from '../../scripts/harness/processes/local-nodes.js';
 import { NodeProcess } from '../../scripts/harness/processes/node-process.js';
+import { infoField, sendCommand } from '../../scripts/harness/processes/send-command.js';
 import { waitUntil, within } from '../../scripts/harness/processes/wait.js';
 import { type LogLine, logLines } from './log-lines.js';
 import { portPairs, READY_MS, TestCluster } from './processes.js';
@@ -54,11 +54,11 @@ test.serial('clusters of the same secret that were founded apart do not unite, a
   const peerPort = peerPortOf(second);
   // Again where the machine was too slow for the nodes to talk at all.
   await waitUntil('they are told that they are of different clusters', READY_MS, async () => {
-    const meeting = ask(first.port, 'CLUSTER', 'MEET', '127.0.0.1', `${second.port}`, `${peerPort}`);
+    const meeting = sendCommand(first.port, 'CLUSTER', 'MEET', '127.0.0.1', `${second.port}`, `${peerPort}`);
     const answer = await meeting.catch(String);
     return /different clusters/.test(String(answer)) || String(answer);
   });
-  const ids = [await ask(first.port, 'CLUSTER', 'MYID'), await ask(second.port, 'CLUSTER', 'MYID')];
+  const ids = [await sendCommand(first.port, 'CLUSTER', 'MYID'), await sendCommand(second.port, 'CLUSTER', 'MYID')];
   const refusals = [first, second].map((node) => linesOf(node).filter(({ what }) => what === 'gossip refused'));
   t.is(refusals[0]?.length, 1);
   t.true((refusals[1]?.length ?? 0) >= 1, 'as often as it was asked');
@@ -93,7 +93,7 @@ test.serial(
   async (t) => {
     const cluster = await start(t);
     const first = cluster.node(0);
-    t.is(await ask(first.port, 'SET', 'k', 'v'), 'OK');
+    t.is(await sendCommand(first.port, 'SET', 'k', 'v'), 'OK');
     await first.kill();
     const { port, logPath } = first.start;
     const folder = join(cluster.folder, `${port}`);
@@ -108,7 +108,7 @@ test.serial(
     void again.launch();
     await again.ready(1, READY_MS);
     t.is(await infoField(port, 'membership', 'members'), '2', 'with the secret it goes on by what its folder says');
-    t.is(await ask(port, 'GET', 'k'), 'v');
+    t.is(await sendCommand(port, 'GET', 'k'), 'v');
   },
 );
 

@@ -1,7 +1,7 @@
 /** SCAN and its kin, and WAIT, on real nodes that die, join, leave and have missed writes. */
 import test, { type ExecutionContext } from 'ava';
 import { Redis } from 'ioredis';
-import { ask, infoField } from '../../scripts/harness/processes/ask.js';
+import { infoField, sendCommand } from '../../scripts/harness/processes/send-command.js';
 import { waitUntil } from '../../scripts/harness/processes/wait.js';
 import { longTest } from '../long-test.js';
 import { byMode } from '../run-mode.js';
@@ -86,7 +86,7 @@ test.serial('a replica that has missed deletions and writes neither brings back 
   t.deepEqual([...(await scanned([stale], 100))].sort(), expected);
   await cluster.node(0).kill();
   t.deepEqual([...(await client(t, stale).keys('*'))].sort(), expected);
-  t.true(expected.includes(String(await ask(stale, 'RANDOMKEY'))));
+  t.true(expected.includes(String(await sendCommand(stale, 'RANDOMKEY'))));
 });
 
 test.serial(
@@ -110,7 +110,7 @@ test.serial(
     await cluster.node(2).kill();
     const refused = { message: /^CLUSTERDOWN 1 of 2 required replicas answered the read$/ };
     for (const command of [['SCAN', '0'], ['KEYS', '*'], ['RANDOMKEY']]) {
-      await t.throwsAsync(ask(cluster.node(0).port, ...command), refused);
+      await t.throwsAsync(sendCommand(cluster.node(0).port, ...command), refused);
     }
   },
 );

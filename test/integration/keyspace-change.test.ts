@@ -1,7 +1,7 @@
 /** The N of a keyspace is changed on one node after the other. */
 import test from 'ava';
 import { Redis } from 'ioredis';
-import { ask, infoField } from '../../scripts/harness/processes/ask.js';
+import { infoField, sendCommand } from '../../scripts/harness/processes/send-command.js';
 import { waitUntil } from '../../scripts/harness/processes/wait.js';
 import { TestCluster } from './processes.js';
 
@@ -26,7 +26,7 @@ test.serial('with N raised from 1 to 3, node by node, all three nodes come to ho
     return told.join() === '2,1,1' || told.join();
   });
   const line = await infoField(cluster.node(1).port, 'membership', 'keyspaces_differ0');
-  const id = String(await ask(cluster.node(0).port, 'CLUSTER', 'MYID'));
+  const id = String(await sendCommand(cluster.node(0).port, 'CLUSTER', 'MYID'));
   t.is(line, `id=${id},rows="cart:" has n=1 r=1 w=1 here and n=3 r=2 w=2 there`);
   await cluster.restart(1, MANY);
   await cluster.restart(2, MANY);
@@ -70,7 +70,7 @@ async function readAll(port: number): Promise<(string | null)[]> {
 async function copies(cluster: TestCluster): Promise<number[]> {
   const counts = KEYS.map(() => 0);
   for (const port of cluster.ports) {
-    const digests = await ask(port, 'DEBUG', 'DIGEST-VALUE', ...KEYS);
+    const digests = await sendCommand(port, 'DEBUG', 'DIGEST-VALUE', ...KEYS);
     if (!Array.isArray(digests)) throw new Error(`port ${port} answers with ${String(digests)}`);
     for (const [index, digest] of digests.entries()) {
       if (!/^0+$/.test(String(digest))) counts[index] = (counts[index] ?? 0) + 1;

@@ -1,6 +1,6 @@
 import test, { type ExecutionContext } from 'ava';
 import { Redis } from 'ioredis';
-import { infoField } from '../../scripts/harness/processes/ask.js';
+import { infoField } from '../../scripts/harness/processes/send-command.js';
 import { byMode } from '../run-mode.js';
 import { TestCluster } from './processes.js';
 

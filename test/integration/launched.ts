@@ -3,7 +3,7 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import type { ExecutionContext } from 'ava';
 import { CONSOLE_PORT_OFFSET, PEER_PORT_OFFSET } from '../../scripts/harness/processes/local-nodes.js';
-import { freePortsInRow } from '../../scripts/harness/processes/ports.js';
+import { freePortRange } from '../../scripts/harness/processes/ports.js';
 import { PATIENT_ENVIRONMENT } from './processes.js';
 
 const LOCAL_CLUSTER = fileURLToPath(new URL('../../scripts/setup/local-cluster.js', import.meta.url));
@@ -54,5 +54,5 @@ function launched(
 
 /** A first port that has free ports behind it, for clients and for peers. */
 export function basePort(): Promise<number> {
-  return freePortsInRow(PORTS, PEER_PORT_OFFSET, CONSOLE_PORT_OFFSET);
+  return freePortRange(PORTS, PEER_PORT_OFFSET, CONSOLE_PORT_OFFSET);
 }

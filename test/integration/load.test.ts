@@ -5,7 +5,7 @@ import { HistogramLogReader } from 'hdr-histogram-js';
 import { generate } from '../../scripts/bench/load/generate.js';
 import { decode } from '../../scripts/bench/load/latencies.js';
 import type { Traffic } from '../../scripts/bench/load/traffic.js';
-import { removeFolder } from '../../scripts/harness/processes/remove-folder.js';
+import { removeDir } from '../../scripts/harness/processes/remove-dir.js';
 import { temporaryFolder } from './processes.js';
 import { cluster } from './shared-cluster.js';
 
@@ -16,7 +16,7 @@ const SECONDS = 3;
 test('an open loop goes on at its rate when a node dies: what was under way there is lost, the others answer', async (t) => {
   const folder = temporaryFolder();
   t.teardown(async () => {
-    removeFolder(folder);
+    removeDir(folder);
   });
   const logPath = join(folder, 'latencies.hlog');
   const traffic: Traffic = {

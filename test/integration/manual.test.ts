@@ -1,8 +1,8 @@
 /** What the manual has people type: each block of it runs as it stands there, beside three nodes. */
 import { readdirSync, readFileSync, rmSync } from 'node:fs';
 import test from 'ava';
-import { infoFields } from '../../scripts/harness/processes/ask.js';
 import { NODE_PROGRAM, nodeFlags } from '../../scripts/harness/processes/node-start.js';
+import { infoFields } from '../../scripts/harness/processes/send-command.js';
 import { waitUntil } from '../../scripts/harness/processes/wait.js';
 import { READY_MS, runProgram, TestCluster, temporaryFolder } from './processes.js';
 

@@ -1,6 +1,6 @@
 /** Nodes are started at other addresses, on the folders that they had. */
 import test, { type ExecutionContext } from 'ava';
-import { ask } from '../../scripts/harness/processes/ask.js';
+import { sendCommand } from '../../scripts/harness/processes/send-command.js';
 import { waitUntil } from '../../scripts/harness/processes/wait.js';
 import { gatherStatus } from '../../server/monitoring/status/gather.js';
 import { TestCluster } from './processes.js';
@@ -14,7 +14,7 @@ test.serial(
     t.timeout(900_000);
     const cluster = await TestCluster.start({ args: ['--transfer-settle-ms', '1000'] });
     t.teardown(() => cluster.close());
-    for (let k = 0; k < KEYS; k++) await ask(cluster.node(0).port, 'SET', `key:${k}`, `${k}`);
+    for (let k = 0; k < KEYS; k++) await sendCommand(cluster.node(0).port, 'SET', `key:${k}`, `${k}`);
     await cluster.join();
     await settled(cluster);
     const ids = await idsOf(cluster);
@@ -35,12 +35,12 @@ async function settled(cluster: TestCluster): Promise<void> {
   });
 }
 
-const idsOf = (cluster: TestCluster) => Promise.all(cluster.ports.map((port) => ask(port, 'CLUSTER', 'MYID')));
+const idsOf = (cluster: TestCluster) => Promise.all(cluster.ports.map((port) => sendCommand(port, 'CLUSTER', 'MYID')));
 
 async function allThere(t: ExecutionContext, cluster: TestCluster): Promise<void> {
   for (const port of cluster.ports) {
-    t.regex(String(await ask(port, 'CLUSTER', 'NODES')), new RegExp(`:${port}@\\d+ myself`));
-    const found = await ask(port, 'MGET', ...Array.from({ length: KEYS }, (_, k) => `key:${k}`));
+    t.regex(String(await sendCommand(port, 'CLUSTER', 'NODES')), new RegExp(`:${port}@\\d+ myself`));
+    const found = await sendCommand(port, 'MGET', ...Array.from({ length: KEYS }, (_, k) => `key:${k}`));
     t.deepEqual(
       found,
       Array.from({ length: KEYS }, (_, k) => `${k}`),

@@ -4,10 +4,10 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { connect } from 'node:net';
 import test from 'ava';
 import { Redis } from 'ioredis';
-import { ask } from '../../scripts/harness/processes/ask.js';
 import { localNodes } from '../../scripts/harness/processes/local-nodes.js';
 import { NODE_PROGRAM } from '../../scripts/harness/processes/node-start.js';
-import { removeFolder } from '../../scripts/harness/processes/remove-folder.js';
+import { removeDir } from '../../scripts/harness/processes/remove-dir.js';
+import { sendCommand } from '../../scripts/harness/processes/send-command.js';
 import { waitUntil } from '../../scripts/harness/processes/wait.js';
 import { launchLine } from './launched.js';
 import { logLines } from './log-lines.js';
@@ -36,11 +36,11 @@ async function fill(client: Redis, name: string): Promise<{ taken: string[]; ref
 
 test.serial('where few files may be open, idle clients leave enough of them for the store', async (t) => {
   const folder = temporaryFolder();
-  t.teardown(() => removeFolder(folder));
+  t.teardown(() => removeDir(folder));
   const [{ port, peerPort } = { port: 0, peerPort: 0 }] = await portPairs(1);
   const options = ['--port', port, '--peer-port', peerPort, '--dir', folder, ...LITTLE_MEMORY].join(' ');
   const node = launchLine(t, `sh -c 'ulimit -n ${FEW}; exec ${process.execPath} ${NODE_PROGRAM} ${options}'`);
-  await waitUntil('it answers', READY_MS, async () => (await ask(port, 'PING')) === 'PONG' || 'not yet');
+  await waitUntil('it answers', READY_MS, async () => (await sendCommand(port, 'PING')) === 'PONG' || 'not yet');
   const client = new Redis(port, '127.0.0.1');
   t.teardown(() => client.disconnect());
   await client.ping();
@@ -63,7 +63,7 @@ test.serial('a store that could not open a file is opened again, with all that w
   if (node === undefined) return;
   t.teardown(async () => {
     await node.kill();
-    removeFolder(folder);
+    removeDir(folder);
   });
   const hasSaid = (text: string) => logLines(node.start.logPath).filter(({ msg }) => msg === text).length;
   void node.launch();

@@ -5,7 +5,6 @@ import { mkdtempSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { PEER_TIMEOUT_MS_MAX, SILENT_MAX_MS } from '../../cluster/wire/limits.js';
-import { ask, infoField } from '../../scripts/harness/processes/ask.js';
 import {
   joiningNode,
   localNode,
@@ -13,10 +12,11 @@ import {
   type NodePorts,
   startAll,
 } from '../../scripts/harness/processes/local-nodes.js';
-import { NodeProcess, type ProcessEnd } from '../../scripts/harness/processes/node-process.js';
+import { type ExitStatus, NodeProcess } from '../../scripts/harness/processes/node-process.js';
 import { NODE_PROGRAM } from '../../scripts/harness/processes/node-start.js';
 import { freePorts } from '../../scripts/harness/processes/ports.js';
-import { removeFolder } from '../../scripts/harness/processes/remove-folder.js';
+import { removeDir } from '../../scripts/harness/processes/remove-dir.js';
+import { infoField, sendCommand } from '../../scripts/harness/processes/send-command.js';
 import { waitUntil, within } from '../../scripts/harness/processes/wait.js';
 
 /** How long a node may take until it answers and sees its peers. */
@@ -114,7 +114,7 @@ export class TestCluster {
   async restart(index: number, args: readonly string[]): Promise<void> {
     const old = this.node(index);
     const end = await old.stop(STOP_MS, () => undefined);
-    assert(end?.code === 0, `node ${old.port} did not stop in order:\n${old.logTail()}`);
+    assert(end?.code === 0, `node ${old.port} did not shut down cleanly:\n${old.logTail()}`);
     this.#nodes[index] = withArgs(old, args);
     await this.revive(index);
   }
@@ -167,9 +167,9 @@ export class TestCluster {
   }
 
   /** Asks a node to leave, waits until its process has ended by itself, and forgets it. Gives how it ended. */
-  async leave(node: NodeProcess): Promise<ProcessEnd> {
+  async leave(node: NodeProcess): Promise<ExitStatus> {
     const ended = node.ended();
-    await ask(node.port, 'DYNAMO', 'LEAVE');
+    await sendCommand(node.port, 'DYNAMO', 'LEAVE');
     const end = await within(ended, LEFT_MS);
     if (end === undefined) throw new Error(`node ${node.port} has not left within ${LEFT_MS} ms:\n${node.logTail()}`);
     this.forget(node);
@@ -183,7 +183,7 @@ export class TestCluster {
 
   async close(): Promise<void> {
     await Promise.all(this.nodes.map((node) => node.kill()));
-    removeFolder(this.folder);
+    removeDir(this.folder);
   }
 }
 

@@ -2,7 +2,7 @@ import { mkdtempSync, readFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import test from 'ava';
-import { readWishes } from '../../scripts/bench/profile/plan.js';
+import { parseOptions } from '../../scripts/bench/profile/plan.js';
 import { ProfiledCluster } from '../../scripts/bench/profile/profiled-cluster.js';
 import {
   type AllocationNode,
@@ -11,7 +11,7 @@ import {
   cpuCosts,
 } from '../../scripts/bench/profile/self-costs.js';
 import { runLoad } from '../../scripts/bench/throughput/load-run.js';
-import { removeFolder } from '../../scripts/harness/processes/remove-folder.js';
+import { removeDir } from '../../scripts/harness/processes/remove-dir.js';
 import { byMode } from '../run-mode.js';
 import { PATIENT } from './processes.js';
 
@@ -19,14 +19,14 @@ const REQUESTS = byMode(2500, 5000);
 
 test('a node is recorded while clients use it, and its time and memory have cost centres', async (t) => {
   const folder = mkdtempSync(join(tmpdir(), 'cartwheel-test-'));
-  const wishes = readWishes(['--nodes', '1']);
+  const wishes = parseOptions(['--nodes', '1']);
   if (typeof wishes === 'string') throw new Error(wishes);
   // A request may take long where many processes share a core.
   const nodeArgs = [...wishes.nodeArgs, ...PATIENT];
   const cluster = await ProfiledCluster.make(folder, { ...wishes, nodeArgs });
   t.teardown(() => {
     cluster.kill();
-    removeFolder(folder);
+    removeDir(folder);
   });
   await cluster.start();
   const load = () => runLoad(cluster.port, wishes.load, 'SET', REQUESTS);

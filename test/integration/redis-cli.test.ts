@@ -1,5 +1,5 @@
 import test from 'ava';
-import { connectedPeers } from '../../scripts/harness/processes/ask.js';
+import { connectedPeers } from '../../scripts/harness/processes/send-command.js';
 import { waitUntil } from '../../scripts/harness/processes/wait.js';
 import { READY_MS, runProgram } from './processes.js';
 import { redisCli, redisCliText } from './redis-cli.js';

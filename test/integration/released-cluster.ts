@@ -4,10 +4,10 @@ import { renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import type { ExecutionContext } from 'ava';
-import { infoField } from '../../scripts/harness/processes/ask.js';
 import { localNodes, type NodePorts, startAll } from '../../scripts/harness/processes/local-nodes.js';
 import type { NodeProcess } from '../../scripts/harness/processes/node-process.js';
-import { removeFolder } from '../../scripts/harness/processes/remove-folder.js';
+import { removeDir } from '../../scripts/harness/processes/remove-dir.js';
+import { infoField } from '../../scripts/harness/processes/send-command.js';
 import { waitUntil } from '../../scripts/harness/processes/wait.js';
 import { PATIENT, READY_MS, temporaryFolder } from './processes.js';
 
@@ -45,7 +45,7 @@ export async function startReleased(
   const nodes = localNodes(folder, ports, [...PATIENT, ...args]);
   t.teardown(async () => {
     await Promise.all(nodes.map((node) => node.kill()));
-    removeFolder(folder);
+    removeDir(folder);
   });
   await startAll(nodes, READY_MS);
   for (const { port } of nodes) await waitUntilValidated(port);

@@ -1,7 +1,7 @@
 /** Folders that earlier versions wrote are opened whole. What is in them: `released/README.md`. */
 import test from 'ava';
 import { Redis } from 'ioredis';
-import { ask } from '../../scripts/harness/processes/ask.js';
+import { sendCommand } from '../../scripts/harness/processes/send-command.js';
 import { waitUntil } from '../../scripts/harness/processes/wait.js';
 import { logLines } from './log-lines.js';
 import { portPairs, READY_MS } from './processes.js';
@@ -18,18 +18,18 @@ const SIBLINGS = ['--keyspace', 'cart: reconcile=siblings'];
 test.serial('a cluster of disk format 7 has all that it held, through every node', async (t) => {
   const nodes = await start(t, FIRST, SIBLINGS);
   for (const { port } of nodes) {
-    for (let n = 1; n <= 200; n++) t.is(await ask(port, 'GET', `str:${n}`), `value-${n}`);
-    t.is(await ask(port, 'GET', 'ttl:far'), 'x');
-    t.is(await ask(port, 'EXPIRETIME', 'ttl:far'), 4_102_444_800);
-    t.is(await ask(port, 'GET', 'gone'), null);
-    t.is(await ask(port, 'GET', 'count'), '50');
-    t.is(await ask(port, 'GET', 'float'), '1.5');
-    t.is(await ask(port, 'GET', 'long'), 'L'.repeat(300_000));
-    t.is(await ask(port, 'BITCOUNT', 'bin'), 20);
-    t.is(await ask(port, 'STRLEN', 'bin'), 5);
-    const [, siblings] = (await ask(port, 'GET', 'cart:1', 'CONTEXT')) as [string, string[]];
+    for (let n = 1; n <= 200; n++) t.is(await sendCommand(port, 'GET', `str:${n}`), `value-${n}`);
+    t.is(await sendCommand(port, 'GET', 'ttl:far'), 'x');
+    t.is(await sendCommand(port, 'EXPIRETIME', 'ttl:far'), 4_102_444_800);
+    t.is(await sendCommand(port, 'GET', 'gone'), null);
+    t.is(await sendCommand(port, 'GET', 'count'), '50');
+    t.is(await sendCommand(port, 'GET', 'float'), '1.5');
+    t.is(await sendCommand(port, 'GET', 'long'), 'L'.repeat(300_000));
+    t.is(await sendCommand(port, 'BITCOUNT', 'bin'), 20);
+    t.is(await sendCommand(port, 'STRLEN', 'bin'), 5);
+    const [, siblings] = (await sendCommand(port, 'GET', 'cart:1', 'CONTEXT')) as [string, string[]];
     t.deepEqual([...siblings].sort(), ['milk,bread', 'milk,eggs']);
-    t.is(await ask(port, 'DBSIZE'), 206);
+    t.is(await sendCommand(port, 'DBSIZE'), 206);
     const other = new Redis({ port, db: 3 });
     t.is(await other.get('otherdb'), '3');
     other.disconnect();
@@ -40,8 +40,8 @@ test.serial('a cluster with collections has all that it held, through every node
   const nodes = await start(t, WITH_COLLECTIONS, SIBLINGS);
   for (const { port } of nodes) {
     const is = async (expected: unknown, ...command: readonly string[]): Promise<void> =>
-      void t.deepEqual(await ask(port, ...command), expected, `${command.join(' ')} at ${port}`);
-    const sorted = async (...command: readonly string[]) => ((await ask(port, ...command)) as string[]).sort();
+      void t.deepEqual(await sendCommand(port, ...command), expected, `${command.join(' ')} at ${port}`);
+    const sorted = async (...command: readonly string[]) => ((await sendCommand(port, ...command)) as string[]).sort();
     for (let n = 1; n < 200; n++) await is(`value-${n}`, 'GET', `str:${n}`);
     for (let n = 1; n <= 20; n++) await is(`late-${n}`, 'GET', `late:${n}`);
     await is(0, 'EXISTS', 'str:200', 'gone', 'hash:gone', 'list:gone');
@@ -89,7 +89,11 @@ test.serial('a cluster with collections has all that it held, through every node
     await is(1001, 'PFCOUNT', 'hll');
     await is('166274.1516', 'GEODIST', 'geo', 'Palermo', 'Catania');
     await is(3, 'FCALL', 'fixture_add', '0', '1', '2');
-    await waitUntil('the nodes have counted', READY_MS, async () => (await ask(port, 'DBSIZE')) === 243 || 'not yet');
+    await waitUntil(
+      'the nodes have counted',
+      READY_MS,
+      async () => (await sendCommand(port, 'DBSIZE')) === 243 || 'not yet',
+    );
   }
 });
 
@@ -110,9 +114,9 @@ test('a node of disk format 7 has what RocksDB had in compressed tables', async 
   if (ports === undefined) return;
   const [node] = await start(t, { archive: 'format-7-tables.tgz', secret: FIRST.secret, nodes: [['alone', ports]] });
   const port = node?.port ?? 0;
-  t.is(await ask(port, 'DBSIZE'), 400);
+  t.is(await sendCommand(port, 'DBSIZE'), 400);
   const words = '-the-same-words-again-and-again'.repeat(2);
-  for (let n = 1; n <= 400; n++) t.is(await ask(port, 'GET', `key:${n}`), `value-${n}${words}`);
+  for (let n = 1; n <= 400; n++) t.is(await sendCommand(port, 'GET', `key:${n}`), `value-${n}${words}`);
 });
 
 function numbers(from: number, to: number): number[];

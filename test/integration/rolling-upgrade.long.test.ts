@@ -3,10 +3,10 @@ import { join } from 'node:path';
 import test, { type ExecutionContext } from 'ava';
 import { Redis } from 'ioredis';
 import { buildRevision } from '../../scripts/bench/throughput/revision.js';
-import { ask, infoFields } from '../../scripts/harness/processes/ask.js';
 import type { NodeProcess } from '../../scripts/harness/processes/node-process.js';
-import { removeFolder } from '../../scripts/harness/processes/remove-folder.js';
-import { untilHealed } from '../../scripts/verify/chaos/healing.js';
+import { removeDir } from '../../scripts/harness/processes/remove-dir.js';
+import { infoFields, sendCommand } from '../../scripts/harness/processes/send-command.js';
+import { waitForConvergence } from '../../scripts/verify/chaos/convergence.js';
 import { SEED } from '../run-mode.js';
 import { Prng } from '../simulation/prng.js';
 import { CATCH_UP_MS, STOP_MS, TestCluster, temporaryFolder, waitUntilCaughtUp } from './processes.js';
@@ -47,7 +47,7 @@ test.before(async (t) => {
   releaseProgram = built.program;
 });
 
-test.after.always(() => removeFolder(buildFolder));
+test.after.always(() => removeDir(buildFolder));
 
 for (const shutdown of ['stopped', 'killed'] as const) {
   test.serial(`a rolling upgrade loses and repeats no write when the old nodes are ${shutdown}`, async (t) => {
@@ -69,7 +69,7 @@ for (const shutdown of ['stopped', 'killed'] as const) {
     async function serve(through: readonly number[], count: number): Promise<void> {
       const key = lists.growNext();
       await load.serve(through, count);
-      for (const port of through) t.true(Number(await ask(port, 'LLEN', key)) > SMALL_COLLECTION_MAX, key);
+      for (const port of through) t.true(Number(await sendCommand(port, 'LLEN', key)) > SMALL_COLLECTION_MAX, key);
     }
 
     await assertBuilds(t, cluster, 0);
@@ -93,7 +93,7 @@ for (const shutdown of ['stopped', 'killed'] as const) {
 
     for (const port of ports) assertNone(t, await violations(workloads, port), `through port ${port}`);
     const keys = workloads.flatMap((workload) => workload.keys);
-    await untilHealed(() => cluster.nodes, keys, CATCH_UP_MS, t.log);
+    await waitForConvergence(() => cluster.nodes, keys, CATCH_UP_MS, t.log);
     for (const port of ports) assertNone(t, await violations(workloads, port), `through port ${port}, after repair`);
     await assertPlantedFaultsAreFound(t, workloads, cluster.node(0).port);
   });
@@ -135,7 +135,7 @@ async function assertPlantedFaultsAreFound(
     [`HDEL ${HASH.key} initial:1`, `${HASH.key} initial:1: is undefined`],
     [`ZINCRBY ${SORTED_SET.key} 1 initial:1`, `${SORTED_SET.key} initial:1: is -1`],
   ];
-  for (const [command] of faults) await ask(port, ...command.split(' '));
+  for (const [command] of faults) await sendCommand(port, ...command.split(' '));
   const found = await violations(workloads, port);
   for (const [command, violation] of faults) {
     t.true(

@@ -3,8 +3,8 @@ import { chmodSync, chownSync, mkdirSync, readFileSync, statSync, writeFileSync 
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import test from 'ava';
-import { ask } from '../../scripts/harness/processes/ask.js';
-import { removeFolder } from '../../scripts/harness/processes/remove-folder.js';
+import { removeDir } from '../../scripts/harness/processes/remove-dir.js';
+import { sendCommand } from '../../scripts/harness/processes/send-command.js';
 import { runProgram, TestCluster, temporaryFolder } from './processes.js';
 
 const FOLDER = fileURLToPath(new URL('../../../scripts/deploy/', import.meta.url));
@@ -31,7 +31,7 @@ test('a service that can not start is given up', (t) => {
 
 test('the service can read a key that root has put into its folder', async (t) => {
   const folder = temporaryFolder();
-  t.teardown(() => removeFolder(folder));
+  t.teardown(() => removeDir(folder));
   const state = join(folder, 'state');
   mkdirSync(state);
   writeFileSync(join(state, 'node.key'), 'a key');
@@ -59,7 +59,7 @@ test('the health check of the container says whether a node answers, also one wi
   t.teardown(() => cluster.close());
   const { port } = cluster.node(0);
   t.is(await healthAt(port), 0);
-  await ask(port, 'CONFIG', 'SET', 'requirepass', 'sesame');
+  await sendCommand(port, 'CONFIG', 'SET', 'requirepass', 'sesame');
   t.is(await healthAt(port), 0);
   await cluster.node(0).kill();
   t.is(await healthAt(port), 1);

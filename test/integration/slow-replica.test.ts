@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import test, { type ExecutionContext } from 'ava';
 import { Redis } from 'ioredis';
-import { ask, connectedPeers, infoField } from '../../scripts/harness/processes/ask.js';
+import { connectedPeers, infoField, sendCommand } from '../../scripts/harness/processes/send-command.js';
 import { waitUntil } from '../../scripts/harness/processes/wait.js';
 import { longTest } from '../long-test.js';
 import { READY_MS, TestCluster, WATCHFUL } from './processes.js';
@@ -17,7 +17,7 @@ const write: Act = async (client, key) => assert.equal(await client.set(key, key
 
 /** Since when and how the node at `port` judges the one whose clients' port is `other`. */
 async function judgement(port: number, other: number): Promise<string> {
-  const peers = String(await ask(port, 'INFO', 'peers')).split('\r\n');
+  const peers = String(await sendCommand(port, 'INFO', 'peers')).split('\r\n');
   const line = peers.find((each) => each.includes(`,port=${other},`)) ?? '';
   return (line.match(/state=\w+|changes=\d+/g) ?? []).join();
 }

@@ -1,8 +1,8 @@
 import { spawn } from 'node:child_process';
 import test from 'ava';
 import { Redis } from 'ioredis';
-import { ask } from '../../scripts/harness/processes/ask.js';
 import { NODE_PROGRAM, nodeFlags } from '../../scripts/harness/processes/node-start.js';
+import { sendCommand } from '../../scripts/harness/processes/send-command.js';
 import { waitUntil } from '../../scripts/harness/processes/wait.js';
 import type { StatusReport } from '../../server/monitoring/cluster/status-report.js';
 import type { ClusterStatus } from '../../server/monitoring/status/status-fields.js';
@@ -16,7 +16,7 @@ test.serial('status tells every node and its keys, for people and for machines',
   const cluster = await TestCluster.start();
   t.teardown(() => cluster.close());
   const [port = 0] = cluster.ports;
-  for (let k = 0; k < 20; k++) await ask(port, 'SET', `k${k}`, 'v');
+  for (let k = 0; k < 20; k++) await sendCommand(port, 'SET', `k${k}`, 'v');
   let status: ClusterStatus | undefined;
   // A node may be too slow to answer the first time, where many processes share a core.
   await waitUntil('all nodes are reached and answer', READY_MS, async () => {
@@ -43,11 +43,11 @@ test.serial('DYNAMO STATUS has the verdict of cartwheel status, and what each no
   t.teardown(() => cluster.close());
   const [port = 0] = cluster.ports;
   const dead = cluster.node(2);
-  const deadId = await ask(dead.port, 'CLUSTER', 'MYID');
-  const report = async () => JSON.parse(String(await ask(port, 'DYNAMO', 'STATUS'))) as StatusReport;
+  const deadId = await sendCommand(dead.port, 'CLUSTER', 'MYID');
+  const report = async () => JSON.parse(String(await sendCommand(port, 'DYNAMO', 'STATUS'))) as StatusReport;
   await waitUntil('all is well', READY_MS, async () => (await report()).faults.join() || true);
   await dead.kill();
-  await ask(port, 'SET', 'missed', 'v');
+  await sendCommand(port, 'SET', 'missed', 'v');
   let told = await report();
   await waitUntil('both others miss it, and one keeps a hint', READY_MS, async () => {
     told = await report();

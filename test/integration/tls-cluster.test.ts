@@ -2,8 +2,8 @@
 import { readFileSync } from 'node:fs';
 import test from 'ava';
 import { Redis } from 'ioredis';
-import { ask, connectedPeers, infoField } from '../../scripts/harness/processes/ask.js';
 import { localNodes } from '../../scripts/harness/processes/local-nodes.js';
+import { connectedPeers, infoField, sendCommand } from '../../scripts/harness/processes/send-command.js';
 import { waitUntil } from '../../scripts/harness/processes/wait.js';
 import { longTest } from '../long-test.js';
 import { TestAuthority } from './certificates.js';
@@ -31,17 +31,17 @@ test.serial(
     });
     t.teardown(() => cluster.close());
     const [port = 0] = cluster.ports;
-    t.is(await ask(port, 'SET', 'key', 'value'), 'OK');
+    t.is(await sendCommand(port, 'SET', 'key', 'value'), 'OK');
     t.true(Number(await infoField(port, 'tls', 'tls_cluster_handshakes')) > 0);
 
     const peersOf = cluster.node(0).start.args;
     const [, peerPort] = peersOf;
     const kinds: readonly (readonly [string[], string, string])[] = [
-      [[], 'it speaks no TLS', 'the other end speaks TLS, which is not spoken here'],
+      [[], 'it does not use TLS', 'the other end speaks TLS, which is not spoken here'],
       [
         ['--tls-cluster', 'yes', ...(await peerFiles(foreign, 'stranger'))],
         'TLS: ',
-        'its certificate is of a CA that is not trusted here',
+        'its certificate is from an untrusted CA',
       ],
     ];
     for (const [args, here, there] of kinds) {
@@ -65,7 +65,7 @@ test.serial(
       const seen = await connectedPeers(port);
       return seen === 1 || `${seen} are`;
     });
-    t.is(await ask(cluster.ports[1] ?? 0, 'GET', 'key'), 'value');
+    t.is(await sendCommand(cluster.ports[1] ?? 0, 'GET', 'key'), 'value');
   },
 );
 
@@ -95,7 +95,7 @@ longTest(
     })();
     const toAll = async (mode: string): Promise<void> => {
       for (const port of cluster.ports) {
-        t.is(await ask(port, 'CONFIG', 'SET', 'tls-cluster', mode), 'OK');
+        t.is(await sendCommand(port, 'CONFIG', 'SET', 'tls-cluster', mode), 'OK');
         await waitUntil(`node ${port} sees the others`, NOTICED_MS, async () => {
           const seen = await connectedPeers(port);
           return seen === 2 || `it sees ${seen}`;

@@ -2,9 +2,9 @@
 import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'ava';
-import { ask, infoField } from '../../scripts/harness/processes/ask.js';
 import { NODE_PROGRAM } from '../../scripts/harness/processes/node-start.js';
 import { freePorts } from '../../scripts/harness/processes/ports.js';
+import { infoField, sendCommand } from '../../scripts/harness/processes/send-command.js';
 import { waitUntil } from '../../scripts/harness/processes/wait.js';
 import { replaceFiles, shown, TestAuthority, tlsArgs } from './certificates.js';
 import { logLines } from './log-lines.js';
@@ -53,17 +53,17 @@ test.serial(
     t.is(await certificateNow(), next);
 
     // By CONFIG SET: the certificate and its key together; a bad pair is refused in Redis's words.
-    await t.throwsAsync(ask(port, 'CONFIG', 'SET', 'tls-cert-file', third.cert), {
+    await t.throwsAsync(sendCommand(port, 'CONFIG', 'SET', 'tls-cert-file', third.cert), {
       message:
         /^ERR CONFIG SET failed \(possibly related to argument 'tls-cert-file'\) - Unable to update TLS configuration\. Check server logs\.$/,
     });
     const ended = await authority.issue('ended', { days: -1 });
-    const setting = ask(port, 'CONFIG', 'SET', 'tls-cert-file', ended.cert, 'tls-key-file', ended.key);
+    const setting = sendCommand(port, 'CONFIG', 'SET', 'tls-cert-file', ended.cert, 'tls-key-file', ended.key);
     await t.throwsAsync(setting, { message: /Unable to update TLS configuration/ });
     const expired = /^the certificate 'CN=ended' has expired, on \d{4}-/;
     t.true(logLines(cluster.node(0).start.logPath).some((line) => expired.test(String(line.reason))));
     t.is(await certificateNow(), next);
-    t.is(await ask(port, 'CONFIG', 'SET', 'tls-cert-file', third.cert, 'tls-key-file', third.key), 'OK');
+    t.is(await sendCommand(port, 'CONFIG', 'SET', 'tls-cert-file', third.cert, 'tls-key-file', third.key), 'OK');
     t.not(await certificateNow(), next);
     t.is(await infoField(port, 'tls', 'tls_certificate_days_left'), '399');
 
@@ -107,7 +107,7 @@ test.serial('what is wrong with TLS is told at the start, by option and file, wi
     ],
     [
       [...good, '--tls-cert-file', locked.cert, '--tls-key-file', locked.key, '--tls-key-file-pass', 'wrong'],
-      `can't use tls-key-file '${locked.key}': the passphrase of tls-key-file-pass does not fit`,
+      `can't use tls-key-file '${locked.key}': the passphrase in tls-key-file-pass is wrong`,
     ],
     [[...good.slice(0, 4)], "option 'tls-ca-cert-file' or 'tls-ca-cert-dir' must be given"],
     [
@@ -137,7 +137,7 @@ test.serial('a node without a plaintext port serves clients over TLS only, with 
     const reply = await outcome(tlsPort, options);
     return reply === '+PONG' || reply;
   });
-  await t.throwsAsync(ask(tlsPort, 'PING'));
+  await t.throwsAsync(sendCommand(tlsPort, 'PING'));
   const client = await TlsClient.open(tlsPort, options);
   client.send('SHUTDOWN');
   const { code, output } = await node;

@@ -2,9 +2,9 @@
 import { readFileSync } from 'node:fs';
 import anyTest, { type TestFn } from 'ava';
 import { Cluster, Redis } from 'ioredis';
-import { ask, infoField } from '../../scripts/harness/processes/ask.js';
 import { NODE_PROGRAM } from '../../scripts/harness/processes/node-start.js';
 import { freePorts } from '../../scripts/harness/processes/ports.js';
+import { infoField, sendCommand } from '../../scripts/harness/processes/send-command.js';
 import { waitUntil } from '../../scripts/harness/processes/wait.js';
 import { type CertificateFiles, shown, TestAuthority, tlsArgs } from './certificates.js';
 import { runProgram, TestCluster } from './processes.js';
@@ -49,7 +49,7 @@ test('redis-cli reads through one node what it wrote through another, over TLS a
   const [first = 0, second = 0] = t.context.tlsPorts;
   t.is((await runProgram('redis-cli', [...cliWords(t.context, first), 'SET', 'cli', 'milk'])).output, 'OK\n');
   t.is((await runProgram('redis-cli', [...cliWords(t.context, second), 'GET', 'cli'])).output, 'milk\n');
-  t.is(await ask(t.context.cluster.ports[2] ?? 0, 'GET', 'cli'), 'milk');
+  t.is(await sendCommand(t.context.cluster.ports[2] ?? 0, 'GET', 'cli'), 'milk');
 });
 
 test('each client is told the ports that speak what it speaks', async (t) => {
@@ -64,7 +64,7 @@ test('each client is told the ports that speak what it speaks', async (t) => {
   const slots = await over('CLUSTER', 'SLOTS');
   const nodes = await over('CLUSTER', 'NODES');
   const shards = (await over('CLUSTER', 'SHARDS')).split('\n');
-  const plainSlots = JSON.stringify(await ask(cluster.ports[0] ?? 0, 'CLUSTER', 'SLOTS'));
+  const plainSlots = JSON.stringify(await sendCommand(cluster.ports[0] ?? 0, 'CLUSTER', 'SLOTS'));
   for (const [index, tlsPort] of tlsPorts.entries()) {
     const plain = cluster.ports[index] ?? 0;
     t.true(slots.includes(`\n${tlsPort}\n`) && !slots.includes(`\n${plain}\n`));
@@ -117,7 +117,7 @@ test('who has no certificate, one of another authority, an expired one or an old
   t.not(await outcome(port, stranger), '+PONG');
   t.not(await outcome(port, expired), '+PONG');
   t.regex(await outcome(port, { ...shown(authority, t.context.client), ...old }), /PROTOCOL|ECONNRESET/);
-  await t.throwsAsync(ask(port, 'PING'), undefined, 'without TLS');
+  await t.throwsAsync(sendCommand(port, 'PING'), undefined, 'without TLS');
 
   const log = cluster.node(0).start.logPath;
   for (const reason of [
@@ -137,7 +137,7 @@ test('who has no certificate, one of another authority, an expired one or an old
     const failed = Number(await infoField(plainPort, 'tls', 'tls_handshakes_failed'));
     return failed >= before + 5 || `${failed - before} are`;
   });
-  t.is(await ask(plainPort, 'PING'), 'PONG');
+  t.is(await sendCommand(plainPort, 'PING'), 'PONG');
 });
 
 test('a node that asks for no certificate serves who has none; one that leaves it open, all but bad ones', async (t) => {
@@ -146,13 +146,13 @@ test('a node that asks for no certificate serves who has none; one that leaves i
   const plainPort = cluster.ports[1] ?? 0;
   const { ca } = shown(authority);
   const expired = shown(authority, await authority.issue('ended', { days: -1 }));
-  t.is(await ask(plainPort, 'CONFIG', 'SET', 'tls-auth-clients', 'optional'), 'OK');
+  t.is(await sendCommand(plainPort, 'CONFIG', 'SET', 'tls-auth-clients', 'optional'), 'OK');
   t.is(await outcome(port, { ca }), '+PONG');
   t.not(await outcome(port, expired), '+PONG');
-  t.is(await ask(plainPort, 'CONFIG', 'SET', 'tls-auth-clients', 'no'), 'OK');
+  t.is(await sendCommand(plainPort, 'CONFIG', 'SET', 'tls-auth-clients', 'no'), 'OK');
   t.is(await outcome(port, { ca }), '+PONG');
   t.is(await outcome(port, expired), '+PONG');
-  t.is(await ask(plainPort, 'CONFIG', 'SET', 'tls-auth-clients', 'yes'), 'OK');
+  t.is(await sendCommand(plainPort, 'CONFIG', 'SET', 'tls-auth-clients', 'yes'), 'OK');
   t.not(await outcome(port, { ca }), '+PONG');
 });
 
@@ -172,9 +172,9 @@ test('cartwheel status asks all nodes over TLS', async (t) => {
 test('no passphrase and no key is shown or logged; that a certificate ends soon is', async (t) => {
   const { cluster } = t.context;
   const [port = 0] = cluster.ports;
-  const shownOptions = (await ask(port, 'CONFIG', 'GET', 'tls-*')) as string[];
+  const shownOptions = (await sendCommand(port, 'CONFIG', 'GET', 'tls-*')) as string[];
   t.is(shownOptions[shownOptions.indexOf('tls-key-file-pass') + 1], '********');
-  const everything = [JSON.stringify(shownOptions), String(await ask(port, 'INFO', 'everything'))];
+  const everything = [JSON.stringify(shownOptions), String(await sendCommand(port, 'INFO', 'everything'))];
   const log = readFileSync(cluster.node(0).start.logPath, 'utf8');
   for (const text of [...everything, log]) t.false(text.includes(PASSPHRASE) || text.includes('PRIVATE KEY'));
   t.is(await infoField(port, 'tls', 'tls_certificate_days_left'), '19');

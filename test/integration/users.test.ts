@@ -3,8 +3,8 @@ import { readFileSync } from 'node:fs';
 import { networkInterfaces } from 'node:os';
 import test from 'ava';
 import { Cluster, Redis } from 'ioredis';
-import { ask } from '../../scripts/harness/processes/ask.js';
 import { NODE_PROGRAM, nodeFlags } from '../../scripts/harness/processes/node-start.js';
+import { sendCommand } from '../../scripts/harness/processes/send-command.js';
 import { waitUntil } from '../../scripts/harness/processes/wait.js';
 import { RawConnection } from '../commands/raw-connection.js';
 import { RedisProcess } from '../commands/redis-process.js';
@@ -21,7 +21,7 @@ let cluster: TestCluster;
 test.before(async () => {
   const rules = ['on', '>wonderland', '~cart:*', '+@read', '+@write', '+@connection', '+cluster', '+command', '+info'];
   cluster = await TestCluster.start({ args: ['--user', ALICE.username, ...rules, '--login-delay-max-ms', '400'] });
-  await ask(cluster.node(0).port, 'CONFIG', 'SET', 'requirepass', 'sesame');
+  await sendCommand(cluster.node(0).port, 'CONFIG', 'SET', 'requirepass', 'sesame');
 });
 test.after.always(() => cluster?.close());
 
@@ -161,7 +161,7 @@ test.serial('without a password a client from elsewhere is turned away in the wo
     return bytes;
   };
   t.is(await greeting(open.node(0).port), await greeting(redis.port));
-  await ask(open.node(0).port, 'CONFIG', 'SET', 'protected-mode', 'no');
+  await sendCommand(open.node(0).port, 'CONFIG', 'SET', 'protected-mode', 'no');
   const client = await RawConnection.open(open.node(0).port, host);
   t.is((await client.exchange(requestOf(wordsOf('PING')))).bytes, '+PONG\r\n');
   client.close();

@@ -1,6 +1,6 @@
 /** Machines whose clocks are set, ahead or behind, while clients write: each write is taken at once, and the last one is what is read. */
 import test, { type ExecutionContext } from 'ava';
-import { ask } from '../../scripts/harness/processes/ask.js';
+import { sendCommand } from '../../scripts/harness/processes/send-command.js';
 import { waitUntil } from '../../scripts/harness/processes/wait.js';
 import { longTest } from '../long-test.js';
 import { byMode } from '../run-mode.js';
@@ -17,7 +17,7 @@ async function started(t: ExecutionContext, nodeCount = 3, args: readonly string
 }
 
 function setClock(port: number, aheadMs: number): Promise<unknown> {
-  return ask(port, 'DEBUG', 'CLOCK-AHEAD', String(aheadMs));
+  return sendCommand(port, 'DEBUG', 'CLOCK-AHEAD', String(aheadMs));
 }
 
 /** Every key is written through each node in turn, and read through the others each time. */
@@ -25,15 +25,15 @@ async function writesAreTaken(t: ExecutionContext, ports: readonly number[], nam
   for (const [round, writer] of ports.entries()) {
     for (let k = 0; k < byMode(4, 10); k++) {
       const [key, value] = [`shared:${k}`, `${name} ${round}`];
-      t.is(await ask(writer, 'SET', key, value), 'OK');
-      for (const reader of ports) t.is(await ask(reader, 'GET', key), value, `${key} through ${reader}`);
+      t.is(await sendCommand(writer, 'SET', key, value), 'OK');
+      for (const reader of ports) t.is(await sendCommand(reader, 'GET', key), value, `${key} through ${reader}`);
     }
   }
 }
 
 async function clockIs(port: number, verdict: string): Promise<void> {
   await waitUntil(`the clock is ${verdict}`, READY_MS, async () => {
-    const info = String(await ask(port, 'INFO', 'server'));
+    const info = String(await sendCommand(port, 'INFO', 'server'));
     return info.includes(`\nclock:${verdict}\r`) || (/clock:\w+/.exec(info)?.[0] ?? info);
   });
 }
@@ -48,13 +48,13 @@ longTest('all clocks are set back by ten minutes, one after the other', async (t
   }
   for (const port of ports) await clockIs(port, 'right');
   const [first = 0, second = 0, third = 0] = ports;
-  t.is(await ask(first, 'FLUSHALL'), 'OK');
-  for (const port of ports) t.is(await ask(port, 'GET', 'shared:1'), null);
-  t.is(await ask(second, 'SET', 'shared:1', 'since the flush'), 'OK');
+  t.is(await sendCommand(first, 'FLUSHALL'), 'OK');
+  for (const port of ports) t.is(await sendCommand(port, 'GET', 'shared:1'), null);
+  t.is(await sendCommand(second, 'SET', 'shared:1', 'since the flush'), 'OK');
   await Promise.all(cluster.nodes.map((node) => node.kill()));
   await Promise.all(cluster.nodes.map((_, index) => cluster.revive(index)));
-  t.is(await ask(third, 'GET', 'shared:1'), 'since the flush');
-  t.is(await ask(third, 'GET', 'shared:2'), null);
+  t.is(await sendCommand(third, 'GET', 'shared:1'), 'since the flush');
+  t.is(await sendCommand(third, 'GET', 'shared:2'), null);
   await writesAreTaken(t, ports, 'after a restart with clocks that are right');
 });
 
@@ -63,17 +63,17 @@ for (const aheadMs of byMode([TEN_YEARS_MS], [TEN_MINUTES_MS, TEN_YEARS_MS, -TEN
     const cluster = await started(t);
     const { ports } = cluster;
     const [wrong = 0, other = 0] = ports;
-    t.is(await ask(other, 'SET', 'lasting', 'v', 'EX', '1000'), 'OK');
+    t.is(await sendCommand(other, 'SET', 'lasting', 'v', 'EX', '1000'), 'OK');
     await setClock(wrong, aheadMs);
     await writesAreTaken(t, ports, 'while it is wrong');
-    t.is(await ask(wrong, 'GET', 'lasting'), 'v');
-    t.is(await ask(wrong, 'SET', 'short', 'v', 'EX', '1000'), 'OK');
-    for (const port of ports) t.true(Number(await ask(port, 'TTL', 'short')) > 800);
+    t.is(await sendCommand(wrong, 'GET', 'lasting'), 'v');
+    t.is(await sendCommand(wrong, 'SET', 'short', 'v', 'EX', '1000'), 'OK');
+    for (const port of ports) t.true(Number(await sendCommand(port, 'TTL', 'short')) > 800);
     await clockIs(wrong, 'wrong');
     await cluster.nodes[0]?.kill();
     await cluster.revive(0);
     await writesAreTaken(t, ports, 'after a restart with the right clock');
-    t.is(await ask(wrong, 'GET', 'lasting'), 'v');
+    t.is(await sendCommand(wrong, 'GET', 'lasting'), 'v');
   });
 }
 
@@ -83,10 +83,10 @@ test('a node alone takes writes and reads them after its clock was set back, and
   await writesAreTaken(t, [port], 'before');
   await setClock(port, -TEN_YEARS_MS);
   await writesAreTaken(t, [port], 'since');
-  t.is(await ask(port, 'FLUSHALL'), 'OK');
+  t.is(await sendCommand(port, 'FLUSHALL'), 'OK');
   await writesAreTaken(t, [port], 'since the flush');
   await cluster.nodes[0]?.kill();
   await cluster.revive(0);
-  t.is(await ask(port, 'GET', 'shared:3'), 'since the flush 0');
+  t.is(await sendCommand(port, 'GET', 'shared:3'), 'since the flush 0');
   await writesAreTaken(t, [port], 'after the restart');
 });

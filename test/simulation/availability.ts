@@ -7,7 +7,7 @@
 
 import type { Failure } from '../../cluster/failure.js';
 import type { KeyspaceRow } from '../../cluster/placement/keyspaces/keyspaces.js';
-import { idleLookPeriodMs } from '../../cluster/wire/limits.js';
+import { idleCheckPeriodMs } from '../../cluster/wire/limits.js';
 import type { Cluster, ClusterOptions } from './cluster.js';
 import type { Connectivity } from './connectivity.js';
 import type { Request } from './history.js';
@@ -60,7 +60,7 @@ export class Availability {
   #serving({ host, key, startedUs }: Request, isUnknown: boolean): readonly Machine[] | undefined {
     const { cluster, connectivity, rowOf } = this.#around;
     const { n, sloppy } = rowOf(key);
-    const sinceUs = startedUs - DETECTION_US - idleLookPeriodMs(cluster.machines.length) * 1000;
+    const sinceUs = startedUs - DETECTION_US - idleCheckPeriodMs(cluster.machines.length) * 1000;
     if (cluster.lastExitUs >= sinceUs) return undefined;
     // Who comes or goes is needed by nobody, as far as any nodes will do.
     const machines = cluster.machines.filter(

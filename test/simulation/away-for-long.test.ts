@@ -43,7 +43,7 @@ async function stop(story: Story, machine: Machine, how: 'orderly' | 'process' |
 }
 
 function unsettled(story: Story): number[] {
-  return story.machines.map(({ node }) => node?.settling.unsettled ?? -1);
+  return story.machines.map(({ node }) => node?.validator.pendingCount ?? -1);
 }
 
 /** The values of these keys through this node; '': a key is not there. */
@@ -93,18 +93,18 @@ test('nodes that stop and start one after the other serve as soon as most are th
   await story.pass(WEEKEND_MS);
   a.start();
   await story.pass(WEEKEND_MS);
-  t.true(a.node?.settling.isNothingServed, 'it may be an older copy of itself');
-  t.deepEqual(new Set(a.node?.settling.awaited), new Set([b.id, c.id]));
+  t.true(a.node?.validator.isNothingServed, 'it may be an older copy of itself');
+  t.deepEqual(new Set(a.node?.validator.awaited), new Set([b.id, c.id]));
   b.start();
   await story.pass(1_500);
-  t.is(a.node?.settling.unsettled, 0);
-  t.is(b.node?.settling.unsettled, 0);
+  t.is(a.node?.validator.pendingCount, 0);
+  t.is(b.node?.validator.pendingCount, 0);
   t.deepEqual(await read(story, a, ...REST), VALUES.slice(1));
   t.deepEqual(await read(story, a, FIRST), [''], 'deleted while it was away');
   await story.pass(FORGOTTEN_MS);
   c.start();
   await story.pass(AT_ONCE_MS);
-  t.is(c.node?.settling.unsettled, 0);
+  t.is(c.node?.validator.pendingCount, 0);
   await story.pass(FORGOTTEN_MS);
   t.deepEqual(await readEverywhere(story, FIRST), ['', '', '']);
 });
@@ -118,7 +118,7 @@ test('a node that was away for long while the others were up brings back nothing
   t.true(story.isDeleted(a, FIRST) && story.isDeleted(b, FIRST), 'it takes all three to forget that');
   c.start();
   await story.pass(AT_ONCE_MS);
-  t.is(c.node?.settling.unsettled, 0);
+  t.is(c.node?.validator.pendingCount, 0);
   t.deepEqual(await readEverywhere(story, FIRST), ['', '', '']);
   await story.pass(FORGOTTEN_MS);
   t.deepEqual(await readEverywhere(story, FIRST), ['', '', '']);
@@ -143,7 +143,7 @@ for (const offMs of [0, WEEKEND_MS]) {
     c.replaceDisk(copy);
     c.start();
     await story.pass(5_000);
-    t.is(c.node?.settling.unsettled, 0);
+    t.is(c.node?.validator.pendingCount, 0);
     t.deepEqual(await readEverywhere(story, FIRST), ['', '', '']);
     for (const machine of [a, b, c]) t.false(story.holds(machine, FIRST));
     t.deepEqual(await read(story, c, ...REST), VALUES.slice(1));

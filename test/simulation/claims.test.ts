@@ -1,7 +1,7 @@
 /** Prefix claims move leadership while clients of all nodes use the keys. Serial, because the tests replace methods on all nodes. */
 import test, { type ExecutionContext } from 'ava';
-import { Agreement } from '../../cluster/collections/agreement.js';
-import { Leads } from '../../cluster/quorum/eligibility/leads.js';
+import { ReplicaSync } from '../../cluster/collections/replica-sync.js';
+import { LeaderSelection } from '../../cluster/quorum/eligibility/leader-selection.js';
 import { CLAIM } from '../../cluster/quorum/eligibility/limits.js';
 import { VERSION_MAX } from '../../cluster/wire/versions.js';
 import { breaks } from './breaks.js';
@@ -17,14 +17,14 @@ const PIPELINE = 3;
 
 async function begin(t: ExecutionContext, nodes = 3, options: Parameters<typeof Story.begin>[2] = {}) {
   t.timeout(BUSY_MS);
-  const byNode = new Map<unknown, Leads>();
-  const { start } = Leads.prototype;
-  breaks(t, Leads.prototype, 'start', function (this: Leads, isUnready) {
-    byNode.set(Reflect.get(this, 'around').self, this);
+  const byNode = new Map<unknown, LeaderSelection>();
+  const { start } = LeaderSelection.prototype;
+  breaks(t, LeaderSelection.prototype, 'start', function (this: LeaderSelection, isUnready) {
+    byNode.set(Reflect.get(this, 'deps').self, this);
     start.call(this, isUnready);
   });
   const story = await Story.begin([LOGGED], nodes, { jitterUs: 2_000, ...options });
-  const leadsAt = ({ id }: Machine) => byNode.get(id) as Leads;
+  const leadsAt = ({ id }: Machine) => byNode.get(id) as LeaderSelection;
   /** The leaders of the keys, in the views of all running nodes. */
   const leadersOf = (keys: readonly string[]) =>
     new Set(
@@ -33,7 +33,7 @@ async function begin(t: ExecutionContext, nodes = 3, options: Parameters<typeof 
           const { node } = machine;
           if (node === undefined) return [];
           const address = node.openSession().addressOf(DB, Buffer.from(key));
-          return leadsAt(machine).leadOf(node.routes.placement(address.partition, ROW.n), address)?.id;
+          return leadsAt(machine).leaderOf(node.routes.placement(address.partition, ROW.n), address)?.id;
         }),
       ),
     );
@@ -214,8 +214,8 @@ async function lostAppends(t: ExecutionContext): Promise<number> {
 
 test.serial('a claim that takes effect without a hand-over is detected', async (t) => {
   t.is(await lostAppends(t), 0);
-  breaks(t, Leads.prototype, 'leads', function (this: Leads, placement, address) {
-    return this.leadOf(placement, address)?.peer === undefined;
+  breaks(t, LeaderSelection.prototype, 'canLead', function (this: LeaderSelection, placement, address) {
+    return this.leaderOf(placement, address)?.peer === undefined;
   });
   t.true((await lostAppends(t)) > 0);
 });
@@ -266,10 +266,10 @@ test.serial('each leader of a large collection compares its rows again after a c
   const items = [...'abcdefgh'];
   await story.run(third, 'rpush', key, ...items);
   let comparisons = 0;
-  const { withReplicas } = Agreement.prototype;
-  breaks(t, Agreement.prototype, 'withReplicas', function (this: Agreement, ...args) {
+  const { syncWithReplicas } = ReplicaSync.prototype;
+  breaks(t, ReplicaSync.prototype, 'syncWithReplicas', function (this: ReplicaSync, ...args) {
     comparisons++;
-    return withReplicas.apply(this, args);
+    return syncWithReplicas.apply(this, args);
   });
   for (const [at, leader] of [claimant, first, claimant, first].entries()) {
     comparisons = 0;

@@ -2,7 +2,7 @@
 
 import type { Failure } from '../../cluster/failure.js';
 import type { Session } from '../../cluster/routing/session.js';
-import type { Change } from '../../cluster/updates/change.js';
+import type { Update } from '../../cluster/updates/update.js';
 import { decodeObject, type ObjectBytes } from '../../cluster/versioning/codec.js';
 import { objectLength } from '../../cluster/versioning/encoded.js';
 import type { VersionVector } from '../../cluster/versioning/object.js';
@@ -177,7 +177,7 @@ export class Client {
     const request = this.#begin(key, 'increment');
     const by = this.#random.between(1, 5);
     counting.asked(key, by);
-    const change: Change = { kind: 'increment', by: { units: BigInt(by), scale: 0 }, isFloat: false };
+    const change: Update = { kind: 'increment', by: { units: BigInt(by), scale: 0 }, isFloat: false };
     this.#session?.modify(
       this.#around.cluster.addressOf(key),
       change,
@@ -189,14 +189,14 @@ export class Client {
     );
   }
 
-  #drawChange(kind: 'set' | 'delete' | 'expire', request: Request, context: VersionVector | undefined): Change {
+  #drawChange(kind: 'set' | 'delete' | 'expire', request: Request, context: VersionVector | undefined): Update {
     const inMs = this.#random.pick([200, 5_000, 3_600_000]);
     const expiryMs = EPOCH_MS + Math.floor(this.#around.scheduler.nowUs / 1000) + inMs;
     if (kind === 'delete') return { kind, context };
     if (kind === 'expire') return { kind, condition: 0, expiryMs: this.#random.chance(0.2) ? 0 : expiryMs };
     const condition = this.#random.pick(['always', 'absent', 'present'] as const);
     const value = this.#drawValue(request);
-    const plain = { keepExpiry: false, answersPrevious: false } as const;
+    const plain = { keepExpiry: false, returnsPrevious: false } as const;
     return { kind, condition, ...plain, expiryMs: this.#random.chance(0.3) ? expiryMs : 0, value, context };
   }
 

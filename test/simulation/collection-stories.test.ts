@@ -1,6 +1,6 @@
 /** Staged: what becomes of collections, small and large, when nodes are away, die or bring back what is old. */
 import test from 'ava';
-import { OPENED_AT_ONCE } from '../../cluster/collections/limits.js';
+import { LOAD_BATCH_SIZE } from '../../cluster/collections/limits.js';
 import { CHANGED_MAX } from '../../cluster/storage/counts/changed-rows.js';
 import { BUFFER } from '../../cluster/storage/replica/replica.js';
 import { encodeObject } from '../../cluster/versioning/codec.js';
@@ -76,7 +76,7 @@ test.serial('replicas that differ in what a deleted set has left need not exchan
   const owner = replica?.elements.owners().find((address) => address.key === key);
   if (replica === undefined || owner === undefined) return t.fail('the set has no rows');
   t.is(await story.run(lead, 'del', key), ':1');
-  const rows = await story.end(replica.elements.read(owner, { most: 100 }));
+  const rows = await story.end(replica.elements.read(owner, { limit: 100 }));
   t.is(rows.length, 100);
   // Only the lead has heard that these were deleted.
   for (const { name, object } of rows) {
@@ -460,7 +460,7 @@ test.serial('where very many fields expire at once, the hash is read anew, some 
   const reads = readsOf(elements);
   await story.pass(SECOND_MS + 10);
   t.is(await story.run(lead, 'hlen', key), ':1');
-  t.true(reads.length > 0 && reads.every((rows) => rows <= OPENED_AT_ONCE));
+  t.true(reads.length > 0 && reads.every((rows) => rows <= LOAD_BATCH_SIZE));
   return undefined;
 });
 

@@ -1,7 +1,7 @@
 import type { Keys } from '../../cluster/executor/keys.js';
 import type { Failure } from '../../cluster/failure.js';
-import type { Change } from '../../cluster/updates/change.js';
-import { appendChange, setRangeChange } from '../../cluster/updates/string-operations.js';
+import { appendUpdate, setRangeUpdate } from '../../cluster/updates/string-operations.js';
+import type { Update } from '../../cluster/updates/update.js';
 import { decodeObject } from '../../cluster/versioning/codec.js';
 import { foldSiblings } from '../../cluster/versioning/folded.js';
 import { encodeRequest } from '../../server/datatypes/key-function.js';
@@ -10,14 +10,14 @@ import { DB } from './row-name.js';
 const LENGTH_MAX = 2 ** 20;
 
 /** Those that change a string. */
-const CHANGES: Readonly<Record<string, (...args: readonly string[]) => Change>> = {
-  append: (text = '') => appendChange(Buffer.from(text), LENGTH_MAX),
-  setrange: (offset, text = '') => setRangeChange(Number(offset), Buffer.from(text)),
+const CHANGES: Readonly<Record<string, (...args: readonly string[]) => Update>> = {
+  append: (text = '') => appendUpdate(Buffer.from(text), LENGTH_MAX),
+  setrange: (offset, text = '') => setRangeUpdate(Number(offset), Buffer.from(text)),
   incrby: (by = '') => ({ kind: 'increment', by: { units: BigInt(by), scale: 0 }, isFloat: false }),
 };
 
 /** Those that answer whether they were applied. */
-const CONDITIONAL: Readonly<Record<string, (...args: readonly string[]) => Change>> = {
+const CONDITIONAL: Readonly<Record<string, (...args: readonly string[]) => Update>> = {
   del: () => ({ kind: 'delete', context: undefined }),
   setnx: (text = '') => ({
     kind: 'set',
@@ -26,7 +26,7 @@ const CONDITIONAL: Readonly<Record<string, (...args: readonly string[]) => Chang
     expiryMs: 0,
     value: Buffer.from(text),
     context: undefined,
-    answersPrevious: false,
+    returnsPrevious: false,
   }),
 };
 

@@ -34,7 +34,7 @@ test('what a transaction writes on keys of several leads reaches each replica in
   let ended: Failure | 'done' | undefined;
   session.transact(
     rows.map(({ address }) => ({ address, reads: false })),
-    (within, end) => within.putTogether(rows, end),
+    (within, end) => within.putMany(rows, end),
     (failure) => {
       ended = failure ?? 'done';
     },

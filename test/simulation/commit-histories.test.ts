@@ -285,7 +285,7 @@ history(
   { nodes: 4, needs: 'the announcement of ordinary puts' },
   async (s) => {
     // A leader whose store lags sends no rows in batches.
-    Object.defineProperty(s.leader.node?.replica, 'takesAtOnce', { value: false });
+    Object.defineProperty(s.leader.node?.replica, 'canBuffer', { value: false });
     s.story.delay(s.leader, s.others[0], NOTICED_MS);
     const asked = s.story.command(s.others[0], 'incrby', X, '1');
     await s.story.pass(COMMIT_MS);

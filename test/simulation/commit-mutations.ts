@@ -1,13 +1,13 @@
 /** Each of these removes one rule of the commit protocol until the test ends. */
 
 import type { ExecutionContext } from 'ava';
-import { Agreement } from '../../cluster/collections/agreement.js';
+import { ReplicaSync } from '../../cluster/collections/replica-sync.js';
 import { CommitChecks } from '../../cluster/executor/commit-checks.js';
 import { BatchReplica } from '../../cluster/quorum/batches/batch-replica.js';
 import { BatchSender } from '../../cluster/quorum/batches/batch-sender.js';
 import { RECEIPT_MS } from '../../cluster/quorum/batches/limits.js';
 import { Receipts } from '../../cluster/quorum/batches/receipts.js';
-import { Leads } from '../../cluster/quorum/eligibility/leads.js';
+import { LeaderSelection } from '../../cluster/quorum/eligibility/leader-selection.js';
 import { OpenRequests } from '../../cluster/routing/open-requests.js';
 import { LOG } from '../../cluster/storage/cache/waiters.js';
 import { Replica } from '../../cluster/storage/replica/replica.js';
@@ -61,9 +61,10 @@ export const MUTATIONS = {
       return outcome.kind === 'none' ? { ...outcome, knownMs: RECEIPT_MS } : outcome;
     }),
   'tail completion before a hand-over': (t) => breaks(t, BatchReplica.prototype, 'completeTails', () => []),
-  'distrust of a tail after a lost epoch': (t) => breaks(t, Leads.prototype, 'isInEpoch', () => true),
+  'distrust of a tail after a lost epoch': (t) => breaks(t, LeaderSelection.prototype, 'isInEpoch', () => true),
   'the announcement of ordinary puts': (t) => breaks(t, CommitChecks.prototype, 'announce', async () => undefined),
-  'a new actor after an undecided batch': (t) => breaks(t, Replica.prototype, 'mintAnew', () => undefined),
-  'a new epoch after an undecided batch': (t) => breaks(t, Leads.prototype, 'stepBack', Leads.prototype.wasRefused),
-  'the check for unreachable rows': (t) => breaks(t, Agreement.prototype, 'mayLackRows', () => false),
+  'a new actor after an undecided batch': (t) => breaks(t, Replica.prototype, 'renewActor', () => undefined),
+  'a new epoch after an undecided batch': (t) =>
+    breaks(t, LeaderSelection.prototype, 'stepDown', LeaderSelection.prototype.writeRejected),
+  'the check for unreachable rows': (t) => breaks(t, ReplicaSync.prototype, 'mayLackRows', () => false),
 } satisfies Record<string, (t: ExecutionContext) => void>;

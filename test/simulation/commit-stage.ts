@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import type { Keys } from '../../cluster/executor/keys.js';
 import type { KeyspaceRow } from '../../cluster/placement/keyspaces/keyspaces.js';
-import { objectAlone } from '../../cluster/versioning/encoded.js';
+import { withoutTrailer } from '../../cluster/versioning/encoded.js';
 import { QUERY_KIND } from '../../cluster/wire/queries.js';
 import { runCommand } from './command.js';
 import { isCaughtUp, leaksAt } from './leaks.js';
@@ -56,17 +56,17 @@ export class CommitStage {
   hold({ node }: Machine, kind: keyof typeof QUERY_KIND = 'batch'): () => void {
     assert(node !== undefined);
     const { queries } = node;
-    const serve = queries.answer.bind(queries);
+    const serve = queries.dispatch.bind(queries);
     const held: Parameters<typeof serve>[] = [];
     const { life } = this.leader;
-    const answer: typeof serve = (from, body, respond) => {
+    const dispatch: typeof serve = (from, body, respond) => {
       if (body[0] === QUERY_KIND[kind] && (kind !== 'batch' || (from === this.leader.id && life?.alive === true)))
         held.push([from, Buffer.from(body), respond]);
       else serve(from, body, respond);
     };
-    Object.assign(queries, { answer });
+    Object.assign(queries, { dispatch });
     return () => {
-      Object.assign(queries, { answer: serve });
+      Object.assign(queries, { dispatch: serve });
       for (const query of held) serve(...query);
     };
   }
@@ -92,7 +92,7 @@ export class CommitStage {
 
   hasSame(one: Machine, other: Machine, key: string): boolean {
     const [a, b] = [one, other].map((machine) => this.story.small.cluster.recordInMemory(machine, key));
-    return Boolean(a && b && objectAlone(a).equals(objectAlone(b)));
+    return Boolean(a && b && withoutTrailer(a).equals(withoutTrailer(b)));
   }
 
   reset(one: Machine, other: Machine): void {

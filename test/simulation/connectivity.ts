@@ -75,7 +75,7 @@ export class Connectivity {
     const slow = diskFactor !== 1 || this.#cluster.network.isSlow(machine.host);
     const ill = life.store?.failWrites !== undefined || life.store?.failReads !== undefined;
     // A node that starts over takes writes and is not read, for as long as too few others can tell it what was deleted.
-    const startsOver = (node?.settling.unsettled ?? 0) > 0;
+    const startsOver = (node?.validator.pendingCount ?? 0) > 0;
     return node === undefined || startsOver || slow || ill ? 'odd' : 'up';
   }
 

@@ -1,13 +1,13 @@
 /** Staged: a node dies when a large collection has been copied in part. Its rows come first, and its head, without which nobody sees them, last. */
 import test from 'ava';
-import { workNow } from '../../cluster/collections/key-command.js';
-import { AHEAD_MS_MAX, ROWS_AT_ONCE } from '../../cluster/collections/limits.js';
+import { runToCompletion } from '../../cluster/collections/key-command.js';
+import { GROWTH_ROWS_PER_STEP, STAGED_MS_MAX } from '../../cluster/collections/limits.js';
 import { isElement } from '../../cluster/ring/address.js';
-import { LOT_COLLECTION_MIN } from '../../cluster/storage/replica/limits.js';
+import { BULK_COLLECTION_MIN } from '../../cluster/storage/replica/limits.js';
 import { STORED } from '../../cluster/storage/replica/replica.js';
 import { WarmUp } from '../../cluster/storage/replica/warm-up.js';
 import { newestLiveSibling } from '../../cluster/versioning/encoded.js';
-import { copyCollection } from '../../server/commands/keys/put-collection.js';
+import { copyCollection } from '../../server/commands/keys/copy-collection.js';
 import { longTest } from '../long-test.js';
 import { byMode, sampledVariants } from '../run-mode.js';
 import { BUSY_MS } from './busy.js';
@@ -34,7 +34,7 @@ function copy(story: Story, machine: Machine, from: string, to: string, replaces
     if (within.missing?.length) return;
     if (open?.live.type.name === undefined || target === undefined) throw new Error('the source is not there');
     const collection = { type: open.live.type.name, expiryMs: open.expiryMs, each: () => open.live.each() };
-    workNow(copyCollection(within, target, collection, replaces, () => within.runsAlone()));
+    runToCompletion(copyCollection(within, target, collection, replaces, () => within.requireOwnBatch()));
   });
 }
 
@@ -177,7 +177,7 @@ longTest('what a copy that never ended has left beside a large collection is del
   copying.crash('process');
   await story.pass(GONE_MS);
   copying.start();
-  await story.pass(AHEAD_MS_MAX + LONG_MS);
+  await story.pass(STAGED_MS_MAX + LONG_MS);
   // Anti-entropy, which does not run here, brings the lead what only others have of it.
   t.is(rowsAt(lead, to, [...new Set([...OLD, ...MEMBERS])]), OLD.length);
   for (const machine of story.machines) t.deepEqual(await membersAt(story, machine, to), OLD.toSorted(), machine.host);
@@ -197,7 +197,7 @@ test.serial('a node that is no replica of the new key copies all of a collection
   for (const machine of story.machines) t.is(await story.run(machine, 'scard', to), `:${MEMBERS.length}`);
 });
 
-const LONG = Array.from({ length: LOT_COLLECTION_MIN + 2_000 }, (_, at) => `member${at}`);
+const LONG = Array.from({ length: BULK_COLLECTION_MIN + 2_000 }, (_, at) => `member${at}`);
 
 test.serial('the lots of a long copy leave memory, and are on the disks before its head', async (t) => {
   t.timeout(BUSY_MS);
@@ -213,7 +213,7 @@ test.serial('the lots of a long copy leave memory, and are on the disks before i
   t.is(copied.answer, 'done');
   await story.pass(GONE_MS);
   for (const machine of story.machines) {
-    t.true(rowsAt(machine, to, LONG) <= LOT_COLLECTION_MIN + ROWS_AT_ONCE, machine.host);
+    t.true(rowsAt(machine, to, LONG) <= BULK_COLLECTION_MIN + GROWTH_ROWS_PER_STEP, machine.host);
     t.is(await story.run(machine, 'scard', to), `:${LONG.length}`, machine.host);
   }
 });
@@ -270,7 +270,7 @@ test.serial('a transaction that says that it works keeps its keys for minutes', 
   const story = await Story.begin(undefined, 3);
   const [key, , other] = story.key();
   const asked = story.transact(other, [key], async (within) => {
-    for (let passedMs = 0; passedMs < 2 * MINUTE_MS && within.runsAlone(); passedMs += SLOW_MS)
+    for (let passedMs = 0; passedMs < 2 * MINUTE_MS && within.requireOwnBatch(); passedMs += SLOW_MS)
       await story.later(SLOW_MS);
     put(within, key, 'value');
   });

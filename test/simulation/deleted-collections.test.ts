@@ -1,6 +1,6 @@
 /** Staged: a deleted collection stays deleted, however many have written it. A pop takes one element, whoever dies. */
 import test from 'ava';
-import { OPEN_ELEMENT_BYTES } from '../../cluster/collections/limits.js';
+import { LOADED_ELEMENT_BYTES } from '../../cluster/collections/limits.js';
 import { PAGE_ROWS_MAX } from '../../cluster/storage/replica/limits.js';
 import { longTest } from '../long-test.js';
 import { BUSY_MS } from './busy.js';
@@ -105,10 +105,10 @@ test.serial('an open collection counts as memory that its lead holds, until it i
   const openBytes = (): number => (lead.node?.takeHeldBytes() ?? 0) - (lead.node?.replica.stats().bytes ?? 0);
   await story.run(lead, 'sadd', key, ...Array.from({ length: 1_000 }, (_, at) => `member${at}`));
   await story.run(lead, 'srandmember', key);
-  t.is(openBytes(), 1_000 * OPEN_ELEMENT_BYTES);
+  t.is(openBytes(), 1_000 * LOADED_ELEMENT_BYTES);
   await story.run(lead, 'del', key);
   await story.pass(LONG_MS);
-  t.deepEqual([openBytes(), openBytes()], [1_000 * OPEN_ELEMENT_BYTES, 0]);
+  t.deepEqual([openBytes(), openBytes()], [1_000 * LOADED_ELEMENT_BYTES, 0]);
 });
 
 test.serial('a deletion that waits until its lead has counted the rows lets no other request fail', async (t) => {

@@ -1,6 +1,6 @@
 /** What a disk holds of each row, read as a node reads it that starts on it: rows of keys, and the journal over them. */
 
-import { elementsOf, type KeyMark } from '../../cluster/ring/address.js';
+import { elementsOf, type KeyCursor } from '../../cluster/ring/address.js';
 import { STORAGE_KIND, storedAddress } from '../../cluster/storage/disk/layout.js';
 import type { MemoryDisk } from '../../cluster/storage/disk/memory-store.js';
 import { readJournalRow } from '../../cluster/storage/journal/journal-row.js';
@@ -30,6 +30,6 @@ export function viewOf(disk: MemoryDisk | undefined, level: 'rows' | 'synced' = 
   return view;
 }
 
-function isShown({ db }: KeyMark): boolean {
+function isShown({ db }: KeyCursor): boolean {
   return db === DB || db === elementsOf(DB);
 }

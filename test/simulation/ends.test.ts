@@ -1,6 +1,6 @@
 /** Lists and streams of which a lead has read only the ends. */
 import test from 'ava';
-import { workNow } from '../../cluster/collections/key-command.js';
+import { runToCompletion } from '../../cluster/collections/key-command.js';
 import { OneRow } from '../../cluster/collections/one-row.js';
 import type { Keys } from '../../cluster/executor/keys.js';
 import type { ActorId } from '../../cluster/versioning/actor.js';
@@ -32,7 +32,7 @@ const named = (name: string, count: number): string[] =>
 function wholeKey(): (words: Words) => string {
   let counter = 0;
   const nextDot = () => ({ actor: '0a'.repeat(8) as ActorId, counter: ++counter });
-  const key = { nextDot, nowMs: 1, place: 0, isManyRows: false };
+  const key = { nextDot, nowMs: 1, position: 0, isManyRows: false };
   const commands = commandSetOf(keyFunctions);
   let live: OneRow | undefined;
   return (words) => {
@@ -44,10 +44,10 @@ function wholeKey(): (words: Words) => string {
     );
     live ??=
       command.type &&
-      OneRow.open(command.type, { newest: undefined, beside: [], seen: new Map(), flushedUpTo: 0, nowMs: 1 }, key);
+      OneRow.open(command.type, { newest: undefined, siblings: [], seen: new Map(), flushedUpTo: 0, nowMs: 1 }, key);
     live?.log.beginCommand();
     const reply = command.run(live, key);
-    return wordsOf((Buffer.isBuffer(reply) ? reply : workNow(reply)).toString());
+    return wordsOf((Buffer.isBuffer(reply) ? reply : runToCompletion(reply)).toString());
   };
 }
 

@@ -128,7 +128,7 @@ export class Flushes {
     const names = new Set<DotName>();
     for (const { name, sibling } of this.#around.ledger.mintedOf(key)) {
       const { dot, kind, value } = sibling;
-      const addsTo = kind === undefined ? undefined : VALUE_KINDS.get(kind)?.addsTo(value, 0);
+      const addsTo = kind === undefined ? undefined : VALUE_KINDS.get(kind)?.baseCounter(value, 0);
       if (dot.counter <= upTo || (addsTo !== undefined && addsTo < upTo)) names.add(name);
     }
     return names;

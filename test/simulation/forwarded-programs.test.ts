@@ -1,7 +1,7 @@
 /** A program that is forwarded to the leader of its key takes effect once. */
 import test from 'ava';
-import type { PortableProgram } from '../../cluster/executor/jobs.js';
-import type { RunWithin } from '../../cluster/executor/keys.js';
+import type { ForwardableProgram } from '../../cluster/executor/jobs.js';
+import type { TransactionBody } from '../../cluster/executor/keys.js';
 import { BUSY_MS } from '../../cluster/executor/limits.js';
 import { toRead } from '../../cluster/executor/locked-key.js';
 import type { Session } from '../../cluster/routing/session.js';
@@ -16,7 +16,7 @@ async function begin() {
   await story.pass(SETTLED_MS);
   const [key, leader, origin, third] = story.key();
   const wantedBy = (session: Session) => [toRead(session.addressOf(DB, Buffer.from(key)))];
-  const run: RunWithin = (within, end) => {
+  const run: TransactionBody = (within, end) => {
     add(within, key, 1);
     end();
   };
@@ -28,10 +28,10 @@ async function begin() {
     };
     node?.receivePrograms(() => ({ wanted: wantedBy(node.openSession()), run, takeReply }));
     let reply = 'at the origin';
-    const portable: PortableProgram = {
+    const portable: ForwardableProgram = {
       encode: () => Buffer.alloc(0),
-      wasUnsuited: () => undefined,
-      takesReply: (bytes) => {
+      markUnsuitable: () => undefined,
+      acceptReply: (bytes) => {
         reply = bytes.toString();
         return true;
       },

@@ -44,8 +44,8 @@ for (const [name, orderly] of sampledVariants(Object.entries({ ORDERLY, ONE_WRIT
 /** Ignores that the partition is moving: only the primaries are written to. */
 function withoutBeside({ targets, written, n, ...rest }: Placement): Placement {
   const left = targets.filter((_, place) => place < n || place >= written);
-  const ownPlace = left.findIndex(({ peer }) => peer === undefined);
-  return { ...rest, targets: left, n, receivers: 0, retiring: 0, written: n, ownPlace, isOwn: rest.isPrimary };
+  const ownPosition = left.findIndex(({ peer }) => peer === undefined);
+  return { ...rest, targets: left, n, receivers: 0, retiring: 0, written: n, ownPosition, isOwn: rest.isPrimary };
 }
 
 longTest(

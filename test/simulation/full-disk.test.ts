@@ -1,6 +1,6 @@
 /** Staged: the disk of one node is nearly full, so that it takes only deletions. */
 import test from 'ava';
-import { appendChange, setRangeChange } from '../../cluster/updates/string-operations.js';
+import { appendUpdate, setRangeUpdate } from '../../cluster/updates/string-operations.js';
 import { BUSY_MS } from './busy.js';
 import type { Machine } from './machine.js';
 import { ROW } from './small-cluster.js';
@@ -20,7 +20,7 @@ test.serial('what needs room goes on at another node, and is done once', async (
     t.is(await story.run(machine, 'RPUSH', list, 'b', 'c'), ':3');
     t.is(await story.run(machine, 'HSET', hash, 'field', 'value'), ':1');
     const changes = [
-      story.change(machine, text, appendChange(Buffer.from('x'), 100)),
+      story.change(machine, text, appendUpdate(Buffer.from('x'), 100)),
       story.change(machine, count, increment),
     ];
     await story.until('the changes', () => changes.every(({ answer }) => answer !== undefined));
@@ -44,9 +44,9 @@ test.serial(
       const before = story.set(second, text, 'abc');
       await story.until('the first value', () => before.answer !== undefined);
       story.fillDisk(full, true);
-      const longer = story.change(second, text, appendChange(Buffer.from('def'), 100));
+      const longer = story.change(second, text, appendUpdate(Buffer.from('def'), 100));
       await story.pass(delayMs);
-      const same = story.change(third, text, setRangeChange(0, Buffer.from('A')));
+      const same = story.change(third, text, setRangeUpdate(0, Buffer.from('A')));
       await story.until('both', () => longer.answer !== undefined && same.answer !== undefined);
       t.deepEqual([longer.answer, same.answer], [true, true]);
       t.deepEqual(await story.read(second, text), ['Abcdef'], `${delayMs} ms later`);

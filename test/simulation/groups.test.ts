@@ -34,12 +34,12 @@ function watching(groups: Group[], breaks: boolean): Tampering {
     node(_machine: Machine, { replica }: ClusterNode) {
       const writeTogether = replica.writeTogether.bind(replica);
       replica.writeTogether = (rows, merges, durability, waiter) => {
-        const { addresses, objects, isWhole } = rows;
+        const { addresses, objects, isAtomic } = rows;
         const written = addresses.map(({ key }, at) => ({ key, dot: newestDot(objects[at]) }));
         const names = written.map(({ key, dot }) => `${key} ${dot.actor} ${dot.counter}`);
         // Each replica gets it. What is tried again later may have rows of other groups, too.
         const isNew = names.every((name) => !seen.has(name));
-        if (addresses.every(({ db }) => db === DB) && isNew) groups.push({ rows: written, isWhole });
+        if (addresses.every(({ db }) => db === DB) && isNew) groups.push({ rows: written, isWhole: isAtomic });
         for (const name of names) seen.add(name);
         if (!breaks || !merges) return writeTogether(rows, merges, durability, waiter);
         const unheard = { stored: () => undefined };
@@ -94,13 +94,13 @@ async function run(seed: number, durability: 'buffer' | 'log' | 'fsync', breaks 
       written,
     }));
     if (random.chance(0.3)) {
-      session.putTogether(rows, () => undefined);
+      session.putMany(rows, () => undefined);
       return;
     }
     const wanted = rows.map(({ address }) => ({ address, reads: false }));
     session.transact(
       wanted,
-      (within, end) => within.putTogether(rows, end),
+      (within, end) => within.putMany(rows, end),
       () => undefined,
     );
   };

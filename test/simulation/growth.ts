@@ -2,7 +2,7 @@
  * Two sides of a network partition change collections of every type, which may grow past the size of one row and shrink again. After the
  * partition has ended, every node must show every acknowledged write. Only a removal may be undone, and only if both sides grew the collection.
  */
-import { mayHaveRows } from '../../cluster/collections/key-held.js';
+import { mayHaveRows } from '../../cluster/collections/key-state.js';
 import { COLLECTION_COMMANDS, type CollectionCommands } from './growth-commands.js';
 import type { Machine } from './machine.js';
 import { Prng } from './prng.js';

@@ -5,7 +5,7 @@
 import test, { type ExecutionContext } from 'ava';
 import { MerkleForest } from '../../cluster/repair/anti-entropy/merkle-forest.js';
 import { LocalReaping } from '../../cluster/repair/tombstones/local-reaping.js';
-import { ROUND_DROP, ROUND_DROP_YOUNG } from '../../cluster/repair/tombstones/reap-question.js';
+import { ROUND_DROP, ROUND_DROP_YOUNG } from '../../cluster/repair/tombstones/reap-request.js';
 import { BUSY_MS } from './busy.js';
 import { FORGETFUL, USUAL } from './draw.js';
 import { type Broken, findViolation } from './find-violation.js';
@@ -25,12 +25,12 @@ test.serial('a tree that is not updated is found out', async (t) => {
 
 /** Whoever is asked agrees with what the first primary wants to forget. */
 function agreeToAll(t: ExecutionContext): void {
-  const { ask } = LocalReaping.prototype;
-  LocalReaping.prototype.ask = async function (round, partition, candidates) {
-    if (round === ROUND_DROP || round === ROUND_DROP_YOUNG) await ask.call(this, round, partition, candidates);
+  const { runRound } = LocalReaping.prototype;
+  LocalReaping.prototype.runRound = async function (round, partition, candidates) {
+    if (round === ROUND_DROP || round === ROUND_DROP_YOUNG) await runRound.call(this, round, partition, candidates);
     return candidates.map(() => true);
   };
-  t.teardown(() => Object.assign(LocalReaping.prototype, { ask }));
+  t.teardown(() => Object.assign(LocalReaping.prototype, { runRound }));
 }
 
 const FORGOTTEN_TOO_SOON: Broken = {

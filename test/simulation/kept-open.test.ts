@@ -4,7 +4,7 @@ import test from 'ava';
 import { Address } from '../../cluster/ring/address.js';
 import { STORAGE_KIND } from '../../cluster/storage/disk/layout.js';
 import { Elements } from '../../cluster/storage/replica/elements.js';
-import { LOT_COLLECTION_MIN } from '../../cluster/storage/replica/limits.js';
+import { BULK_COLLECTION_MIN } from '../../cluster/storage/replica/limits.js';
 import { byMode } from '../run-mode.js';
 import { BUSY_MS } from './busy.js';
 import { runCommand } from './command.js';
@@ -140,7 +140,7 @@ test.serial('members that come in lots take no room in the cache of the next lea
     }
     await story.pass(GONE_MS);
   };
-  await add('first', LOT_COLLECTION_MIN);
+  await add('first', BULK_COLLECTION_MIN);
   const entries = (): number => second.node?.replica.stats().entries ?? 0;
   const [before, atSecond] = [entries(), rowsRead(second)];
   await add('more', 1_024);
@@ -371,7 +371,7 @@ test.serial('a node that joins has the sorted sets open when it begins to lead t
     if (membership.holds(membership.self.id, owner.partition, 3)) readLate.add(owner.key);
     return read(owner, range);
   };
-  const left = (): number | undefined => node.transfer?.figures().receiving;
+  const left = (): number | undefined => node.rebalancer?.stats().receiving;
   await story.until('it receives partitions', () => left() !== 0);
   for (let looks = 0; looks < 60 && left() !== 0; looks++) {
     // So they stay in use.

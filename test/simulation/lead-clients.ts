@@ -5,7 +5,7 @@
 
 import type { Keys } from '../../cluster/executor/keys.js';
 import type { Failure } from '../../cluster/failure.js';
-import { isNothingDone } from '../../cluster/quorum/outcome.js';
+import { isRetryable } from '../../cluster/quorum/outcome.js';
 import type { Session } from '../../cluster/routing/session.js';
 import { leftToSettle } from './all-settled.js';
 import { runCommand } from './command.js';
@@ -238,7 +238,7 @@ export class LeadClients {
     const { failure } = answer;
     if (failure === undefined) return 'done';
     this.failures.set(failure.code, (this.failures.get(failure.code) ?? 0) + 1);
-    const isNothing = isNothingDone(failure) || ['Refused', 'NotApplicable', 'Overloaded'].includes(failure.code);
+    const isNothing = isRetryable(failure) || ['Refused', 'NotApplicable', 'Overloaded'].includes(failure.code);
     return isNothing ? 'nothing' : 'unknown';
   }
 

@@ -6,8 +6,8 @@ import test, { type ExecutionContext } from 'ava';
 import { Batch } from '../../cluster/executor/batch.js';
 import { isReachable } from '../../cluster/placement/target.js';
 import { BatchReplica } from '../../cluster/quorum/batches/batch-replica.js';
-import { Leads } from '../../cluster/quorum/eligibility/leads.js';
-import { Standings } from '../../cluster/quorum/eligibility/standings.js';
+import { EligibilityTable } from '../../cluster/quorum/eligibility/eligibility-table.js';
+import { LeaderSelection } from '../../cluster/quorum/eligibility/leader-selection.js';
 import { InboundRequests } from '../../cluster/routing/inbound-requests.js';
 import { Peer } from '../../cluster/wire/peer.js';
 import { VERSION_MAX } from '../../cluster/wire/versions.js';
@@ -58,13 +58,13 @@ async function afterCut(): Promise<Story> {
 /** How long it takes until that lead comes in again. */
 async function comesInAfterMs(t: ExecutionContext): Promise<number> {
   const story = await afterCut();
-  const { take } = Standings.prototype;
+  const { merge } = EligibilityTable.prototype;
   const lead = story.leadOf(KEY).id;
   const beganMs = story.nowMs;
   let isIn = false;
-  breaks(t, Standings.prototype, 'take', function (this: Standings, said, at) {
-    isIn ||= said.node === lead && (said.in ?? 0) > this.of(lead).in;
-    return take.call(this, said, at);
+  breaks(t, EligibilityTable.prototype, 'merge', function (this: EligibilityTable, said, at) {
+    isIn ||= said.node === lead && (said.epoch ?? 0) > this.of(lead).epoch;
+    return merge.call(this, said, at);
   });
   await story.until('the lead to come in', () => isIn);
   return story.nowMs - beganMs;
@@ -107,9 +107,9 @@ async function raceWithRevokedLeader(t: ExecutionContext, protocolVersionMax: nu
   await story.pass(3 * SECOND_MS);
   story.cutOff(leader);
   await story.pass(3 * SECOND_MS);
-  const { take } = Standings.prototype;
-  breaks(t, Standings.prototype, 'take', function (this: Standings, said, at) {
-    return take.call(this, { ...said, out: 0 }, at);
+  const { merge } = EligibilityTable.prototype;
+  breaks(t, EligibilityTable.prototype, 'merge', function (this: EligibilityTable, said, at) {
+    return merge.call(this, { ...said, revoked: 0 }, at);
   });
   story.heal();
   await story.pass(5 * SECOND_MS);
@@ -119,7 +119,7 @@ async function raceWithRevokedLeader(t: ExecutionContext, protocolVersionMax: nu
   if (protocolVersionMax > VERSION_WITHOUT_BATCHES) await story.pass(0.75);
   asked.push(story.command(successor, 'append', KEY, 'b'));
   await story.until('both', () => asked.every(({ answer }) => answer !== undefined));
-  Standings.prototype.take = take;
+  EligibilityTable.prototype.merge = merge;
   return asked.map(({ answer = '' }) => (Number(answer) > 0 ? answer : REFUSED));
 }
 
@@ -155,11 +155,12 @@ function finds<K extends PropertyKey, T extends Record<K, unknown>>(
     const trouble = TROUBLES[when];
     if (trouble === undefined) return t.fail(`there is no trouble ${when}`);
     breaks(t, prototype, name, broken);
-    if (alsoBroken.includes('who is out is refused')) breaks(t, InboundRequests.prototype, 'refusesLead', () => false);
+    if (alsoBroken.includes('who is out is refused'))
+      breaks(t, InboundRequests.prototype, 'rejectsLeader', () => false);
     if (alsoBroken.includes('its batches are refused')) breaks(t, BatchReplica.prototype, 'refusal', refusalInAnyEpoch);
     if (alsoBroken.includes('who is out is told on the first link')) {
-      breaks(t, Peer.prototype, 'onTrial', () => undefined);
-      breaks(t, Peer.prototype, 'isOnTrial', () => false);
+      breaks(t, Peer.prototype, 'onProbation', () => undefined);
+      breaks(t, Peer.prototype, 'isOnProbation', () => false);
     }
     const first = seed ?? trouble.seed ?? 1;
     let violations: readonly string[] = [];
@@ -175,10 +176,10 @@ function finds<K extends PropertyKey, T extends Record<K, unknown>>(
 finds(
   'a lead that tells nobody is found out',
   'while a node joins of which some hear late',
-  Leads.prototype,
-  'leads',
-  function (this: Leads, placement, address) {
-    const lead = this.leadOf(placement, address);
+  LeaderSelection.prototype,
+  'canLead',
+  function (this: LeaderSelection, placement, address) {
+    const lead = this.leaderOf(placement, address);
     return lead === undefined || lead.peer === undefined;
   },
 );
@@ -186,7 +187,7 @@ finds(
 finds(
   'a lead that does not tell others again after a change of the ring is found out',
   'while a node leaves',
-  Leads.prototype,
+  LeaderSelection.prototype,
   'membersChanged',
   () => undefined,
   { seed: 3 },
@@ -195,7 +196,7 @@ finds(
 finds(
   'a lead that does not tell others again on a new link is found out',
   'while a node is cut off from all others, and comes back',
-  Leads.prototype,
+  LeaderSelection.prototype,
   'linked',
   () => undefined,
   {
@@ -214,15 +215,15 @@ test.serial('replicas that accept batches of a revoked leader are found out', as
 test.serial('replicas that accept puts of a revoked leader are found out', async (t) => {
   t.timeout(BUSY_MS);
   t.deepEqual(await raceWithRevokedLeader(t, VERSION_WITHOUT_BATCHES), [REFUSED, '1']);
-  breaks(t, InboundRequests.prototype, 'refusesLead', () => false);
+  breaks(t, InboundRequests.prototype, 'rejectsLeader', () => false);
   t.deepEqual(await raceWithRevokedLeader(t, VERSION_WITHOUT_BATCHES), ['1', '1']);
 });
 
 finds(
   'a lead that does not notice that it has stood still is found out',
   'while one node after the other stands still until others have taken its place',
-  Leads.prototype,
-  'look',
+  LeaderSelection.prototype,
+  'checkStall',
   () => undefined,
   { seed: 94 },
 );
@@ -230,18 +231,18 @@ finds(
 finds(
   'nodes that take the first primary that they reach for the lead are found out',
   'while a node that slept for a minute takes others for dead',
-  Leads.prototype,
-  'leadOf',
+  LeaderSelection.prototype,
+  'leaderOf',
   ({ targets, n }) => targets.slice(0, n).find(isReachable),
 );
 
 finds(
   'a node that takes itself for whole when it comes in is found out',
   'while a node wakes up that reaches only one other at first',
-  Standings.prototype,
-  'isWhole',
-  function (this: Standings, node) {
-    return this.isIn(node);
+  EligibilityTable.prototype,
+  'isCaughtUp',
+  function (this: EligibilityTable, node) {
+    return this.isEligible(node);
   },
 );
 
@@ -252,18 +253,18 @@ test.serial('a node that does not end what it has under way before another one l
   // A batch also checks its leaders before the commit, which would hide the fault.
   breaks(t, Batch.prototype, 'holdsLocks', () => Promise.resolve(true));
   t.is(await heldAfterHandOver(inAfterMs), 'ab');
-  breaks(t, Leads.prototype, 'handOver', () => Promise.resolve());
+  breaks(t, LeaderSelection.prototype, 'transferTo', () => Promise.resolve());
   t.is((await heldAfterHandOver(inAfterMs)).length, 1);
 });
 
 test.serial('if nobody said that a dead node is out, its keys could not be changed any more', async (t) => {
   t.timeout(BUSY_MS);
   t.is(await afterDeath(), '7');
-  const { take } = Standings.prototype;
-  const hearsOfNoneOut: Standings['take'] = function (this: Standings, { out: _, ...said }) {
-    return take.call(this, said);
+  const { merge } = EligibilityTable.prototype;
+  const hearsOfNoneOut: EligibilityTable['merge'] = function (this: EligibilityTable, { revoked: _, ...said }) {
+    return merge.call(this, said);
   };
-  breaks(t, Standings.prototype, 'take', hearsOfNoneOut);
+  breaks(t, EligibilityTable.prototype, 'merge', hearsOfNoneOut);
   t.is(await afterDeath(), REFUSED);
 });
 
@@ -272,7 +273,7 @@ test.serial(
   async (t) => {
     t.timeout(BUSY_MS);
     t.is(await throughOthers(), '3');
-    breaks(t, Leads.prototype, 'via', () => undefined);
+    breaks(t, LeaderSelection.prototype, 'via', () => undefined);
     t.is(await throughOthers(), REFUSED);
   },
 );
@@ -280,6 +281,6 @@ test.serial(
 test.serial('a read that counts without a primary that has missed nothing is found to hide values', async (t) => {
   t.timeout(BUSY_MS);
   t.is(await beforeHoldersAreBack(), REFUSED);
-  breaks(t, Leads.prototype, 'readersOf', () => 0);
+  breaks(t, LeaderSelection.prototype, 'readersNeeded', () => 0);
   t.is(await beforeHoldersAreBack(), '4', 'the old value is not there');
 });

@@ -11,9 +11,9 @@ function partsOf({ node }: Machine): SessionDependencies | undefined {
 /** Whether the node sends batches, is eligible, and knows that no node has missed a write. */
 export function isCaughtUp(machine: Machine): boolean {
   const parts = partsOf(machine);
-  if (parts === undefined || !Reflect.get(parts.openRequests, 'batches').isOn()) return false;
-  const { leads } = parts.quorum;
-  return leads.isInEpoch(leads.lastIn) && leads.areAllWhole;
+  if (parts === undefined || !Reflect.get(parts.openRequests, 'batches').isEnabled()) return false;
+  const { leaders } = parts.quorum;
+  return leaders.isInEpoch(leaders.epoch) && leaders.areAllCaughtUp;
 }
 
 /** What the node still holds for requests that have ended. */

@@ -15,7 +15,7 @@
 import { Batch } from '../../cluster/executor/batch.js';
 import type { ClusterNode } from '../../cluster/node.js';
 import type { Address } from '../../cluster/ring/address.js';
-import type { StoreAnswer } from '../../cluster/storage/cache/waiters.js';
+import type { StoreResult } from '../../cluster/storage/cache/waiters.js';
 import { decodeObject, type ObjectBytes } from '../../cluster/versioning/codec.js';
 import { type Dot, hasSeen, isLive, type Sibling, type VersionedObject } from '../../cluster/versioning/object.js';
 import type { RowGroup } from '../../cluster/versioning/row-group.js';
@@ -42,7 +42,7 @@ const { write: writeInBatch } = Batch.prototype;
 Batch.prototype.write = function (slot, ...rest) {
   const before = slot.object;
   const failure = writeInBatch.call(this, slot, ...rest);
-  const builtOn = BUILT_ON.get(this.around.quorum.replica);
+  const builtOn = BUILT_ON.get(this.deps.quorum.replica);
   if (builtOn === undefined || before === null || before === slot.key.object || slot.object === null) return failure;
   const { clock } = decodeObject(before);
   for (const { dot } of decodeObject(slot.object).siblings) {
@@ -135,8 +135,8 @@ export class Ledger {
       },
       accepted: ({ address, object }) => this.#sent.get(rowName(address, object))?.(),
       putting: (rows) => {
-        repeated = rows.flatMap(({ address, made }) => {
-          const mint = made && this.#sent.get(rowName(address, made));
+        repeated = rows.flatMap(({ address, final }) => {
+          const mint = final && this.#sent.get(rowName(address, final));
           mint?.();
           return mint === undefined ? [] : nameOfRow(address);
         });
@@ -147,7 +147,7 @@ export class Ledger {
       const record = replica.peek(address);
       const dropped = drop(address, fingerprint, waiter);
       if (dropped && record) {
-        if (owns(nameOfRow(address))) this.#reap(nameOfRow(address), record, clock.sure.nowMs(), nowMs());
+        if (owns(nameOfRow(address))) this.#reap(nameOfRow(address), record, clock.confirmed.nowMs(), nowMs());
         else if (nowMs() - this.#writtenMs(nameOfRow(address), record) > forgetsAfterMs)
           this.#forget(nameOfRow(address), record);
       }
@@ -159,7 +159,7 @@ export class Ledger {
       if (!repeated.includes(key)) this.#mint(host, nowMs(), key, replica.peek(address) ?? undefined, record);
       return store(address, record, durability, waiter);
     };
-    const mintAll = (rows: RowGroup, write: () => StoreAnswer | undefined): StoreAnswer | undefined => {
+    const mintAll = (rows: RowGroup, write: () => StoreResult | undefined): StoreResult | undefined => {
       const before = rows.addresses.map((address) => Buffer.from(replica.peek(address) ?? []));
       const answer = write();
       if (answer === undefined) return answer;
@@ -172,7 +172,7 @@ export class Ledger {
     };
     const writeTogether = replica.writeTogether.bind(replica);
     replica.writeTogether = (rows, merges, durability, waiter) => {
-      const write = (): StoreAnswer | undefined => writeTogether(rows, merges, durability, waiter);
+      const write = (): StoreResult | undefined => writeTogether(rows, merges, durability, waiter);
       return merges ? write() : mintAll(rows, write);
     };
     // The commit of a key's only replica.

@@ -105,7 +105,7 @@ export class Machine {
   /** Whether the disk is nearly full. */
   set isDiskShort(isShort: boolean) {
     this.#isDiskShort = isShort;
-    if (this.life?.store !== undefined) this.life.store.room.isShort = isShort;
+    if (this.life?.store !== undefined) this.life.store.diskSpace.isLow = isShort;
   }
 
   /** What the disk holds. */
@@ -129,7 +129,7 @@ export class Machine {
       ...(disk && { disk }),
     });
     const store = tampering.store?.(this, fresh) ?? fresh;
-    store.room.isShort = this.#isDiskShort;
+    store.diskSpace.isLow = this.#isDiskShort;
     life.store = store;
     const world: World = {
       clock: {
@@ -265,7 +265,7 @@ export class Machine {
     if (!life.alive) return;
     life.node = node;
     life.hasOpened = true;
-    node.transfer?.onGone(() => {
+    node.rebalancer?.onGone(() => {
       if (life.node === node) this.stop(() => this.#around.left(this));
     });
     this.#around.opened(this, node);
@@ -299,7 +299,7 @@ function timersOf(scheduler: Scheduler, life: Life): Timers {
       }
       return bell.add(callback);
     },
-    endOfTurn(callback) {
+    endOfTick(callback) {
       if (turn.push(callback) === 1) scheduler.atEndOfInstant(life, runTurn);
     },
   };

@@ -126,7 +126,7 @@ function draw(random: Prng, key: string, next: () => string): Drawn {
       expiryMs: 0,
       value: text,
       context: undefined,
-      answersPrevious: false,
+      returnsPrevious: false,
     } as const;
     return [
       'write',

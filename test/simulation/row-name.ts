@@ -1,5 +1,5 @@
 /** How a run names rows: `a` is a key, `a/b` the element `b` of the collection at that key. */
-import { Address, elementName, isElement, type KeyMark, ownerKey } from '../../cluster/ring/address.js';
+import { Address, elementName, isElement, type KeyCursor, ownerKey } from '../../cluster/ring/address.js';
 
 /** The only database that clients of a simulated cluster use. */
 export const DB = 0;
@@ -11,6 +11,6 @@ export function addressNamed(name: string, partitionCount: number): Address {
   return element === undefined ? address : address.element(element);
 }
 
-export function nameOfRow(row: KeyMark): string {
+export function nameOfRow(row: KeyCursor): string {
   return isElement(row) ? `${ownerKey(row)}${SEPARATOR}${elementName(row)}` : row.key;
 }

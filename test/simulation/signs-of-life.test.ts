@@ -25,6 +25,6 @@ test('a node gives a sign of life when it meets another, whose folder may be you
   await small.scheduler.run(500_000);
   await small.open();
   await small.scheduler.run(small.scheduler.nowUs + 10_000);
-  const bornMs = second?.node?.settling.stateOf(0 as Partition).bornMs ?? Number.POSITIVE_INFINITY;
+  const bornMs = second?.node?.validator.stateOf(0 as Partition).bornMs ?? Number.POSITIVE_INFINITY;
   t.true((first?.lastSignMs() ?? 0) >= bornMs);
 });

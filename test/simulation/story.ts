@@ -4,7 +4,7 @@ import type { Keys } from '../../cluster/executor/keys.js';
 import type { Failure } from '../../cluster/failure.js';
 import type { KeyspaceRow } from '../../cluster/placement/keyspaces/keyspaces.js';
 import type { Session } from '../../cluster/routing/session.js';
-import type { Change } from '../../cluster/updates/change.js';
+import type { Update } from '../../cluster/updates/update.js';
 import { decodeObject } from '../../cluster/versioning/codec.js';
 import type { Sibling } from '../../cluster/versioning/object.js';
 import { Changes } from './changes.js';
@@ -220,7 +220,7 @@ export class Story {
   }
 
   /** The answer is whether the change was applied. */
-  change(machine: Machine, key: string, change: Change): Asked<boolean> {
+  change(machine: Machine, key: string, change: Update): Asked<boolean> {
     return this.#ask(machine, (session, answer) => {
       session.modify(session.addressOf(DB, Buffer.from(key)), change, undefined, (_s, failure, applied) =>
         answer(failure === undefined && applied),

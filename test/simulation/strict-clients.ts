@@ -152,7 +152,7 @@ export class StrictClients {
     const ended = await this.#ask<number>(chance, (session, end, nowMs) => {
       const address = session.addressOf(DB, Buffer.from(key));
       const expiryMs = Math.round(nowMs + forMs);
-      const how = { condition: 'absent', keepExpiry: false, context: undefined, answersPrevious: false } as const;
+      const how = { condition: 'absent', keepExpiry: false, context: undefined, returnsPrevious: false } as const;
       if (takes) session.modify(address, { kind: 'set', ...how, expiryMs, value }, undefined, () => undefined);
       let counter = 0;
       session.get(address, undefined, (_state, failure, object) => {

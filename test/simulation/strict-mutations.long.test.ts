@@ -1,9 +1,9 @@
 /** Breaks one rule of strict keys on all nodes at a time: a story, or the simulator, must find it out. In a process of its own. */
 import test, { type ExecutionContext } from 'ava';
 import { isLiveRecord } from '../../cluster/storage/cache/record.js';
+import { DirectoryIds } from '../../cluster/strict/directory-ids.js';
 import { StrictDisk } from '../../cluster/strict/disk.js';
 import { Epochs } from '../../cluster/strict/epochs.js';
-import { Folders } from '../../cluster/strict/folders.js';
 import { QuickReads } from '../../cluster/strict/quick-reads.js';
 import { Strict } from '../../cluster/strict/strict.js';
 import { Voting } from '../../cluster/strict/voting.js';
@@ -38,7 +38,7 @@ const MUTATIONS: Readonly<Record<string, Mutation>> = {
     foundBy: 'a lead stands still amid a change, and another one counts meanwhile',
   },
   'a new lead trusts its own copy': {
-    breaks: (t) => breaks(t, Epochs.prototype, 'isOfEpoch', () => true),
+    breaks: (t) => breaks(t, Epochs.prototype, 'isWrittenInEpoch', () => true),
     foundBy: 'the next lead has missed a write',
   },
   'a read passes an open vote': {
@@ -61,9 +61,9 @@ const MUTATIONS: Readonly<Record<string, Mutation>> = {
   },
   'an older copy of a folder votes': {
     breaks(t) {
-      const { hears } = Folders.prototype;
-      breaks(t, Folders.prototype, 'hears', function trusting(this: Folders, id, said) {
-        hears.call(this, id, said);
+      const { observe } = DirectoryIds.prototype;
+      breaks(t, DirectoryIds.prototype, 'observe', function trusting(this: DirectoryIds, id, said) {
+        observe.call(this, id, said);
         return true;
       });
     },

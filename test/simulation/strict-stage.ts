@@ -1,19 +1,19 @@
 /** For stories of strict keys. Whoever imports this can have single questions between nodes get lost. */
 import type { KeyspaceRow } from '../../cluster/placement/keyspaces/keyspaces.js';
 import type { NodeId } from '../../cluster/ring/ring.js';
-import { Calls } from '../../cluster/strict/calls.js';
-import { type Questions, questionsOf } from '../../cluster/strict/questions.js';
+import { type Queries, queriesOf } from '../../cluster/strict/queries.js';
+import { StrictRpc } from '../../cluster/strict/rpc.js';
 import type { Machine } from './machine.js';
 import { Story } from './story.js';
 import { STRICT_KEYS, settled } from './strict.js';
 
-type Name = Exclude<keyof Questions, 'kept' | 'given'>;
+type Name = Exclude<keyof Queries, 'kept' | 'given'>;
 
-const QUESTIONS = questionsOf(1);
+const QUESTIONS = queriesOf(1);
 let isLost: (code: number, to: NodeId) => boolean = () => false;
 
-const { on } = Calls.prototype;
-Calls.prototype.on = function losing(this: Calls, question, answering) {
+const { on } = StrictRpc.prototype;
+StrictRpc.prototype.on = function losing(this: StrictRpc, question, answering) {
   const self = Reflect.get(this, 'self') as NodeId;
   on.call(this, question, (asked, from) =>
     isLost(question.code, self) ? new Promise(() => undefined) : answering(asked as never, from),

@@ -265,7 +265,7 @@ export const STRICT_STORIES = {
       await story.emptyDisk(lead, 0);
       await story.emptyDisk(second, 0);
       await story.pass(NOTICED_MS);
-      const lost = story.machines.reduce((sum, machine) => sum + nodeOf(machine).strict.figures().withoutMajority, 0);
+      const lost = story.machines.reduce((sum, machine) => sum + nodeOf(machine).strict.stats().withoutMajority, 0);
       const told = [await story.tells(lead, 'get', key), lost, await story.end(nodeOf(third).strict.reset())];
       await settle(story);
       return [...told, await story.tells(lead, 'get', key)];

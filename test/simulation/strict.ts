@@ -163,17 +163,17 @@ export async function settled(small: SmallCluster): Promise<string[]> {
 function leftOfStrict({ machines }: SmallCluster): string[] {
   return machines.flatMap(({ host, node }) => {
     if (node === undefined) return [];
-    const { keyspaces, withoutMajority, shortOfVoters } = node.strict.figures();
+    const { keyspaces, withoutMajority, shortOfVoters } = node.strict.stats();
     const isServed = keyspaces.every((each) => each.isServed);
     return isServed && withoutMajority + shortOfVoters === 0
       ? []
-      : `unsettled: ${host} ${JSON.stringify(node.strict.figures())}`;
+      : `unsettled: ${host} ${JSON.stringify(node.strict.stats())}`;
   });
 }
 
 function leftOfVotes({ machines }: SmallCluster): string[] {
   return machines.flatMap(({ host, node }) =>
-    node?.strict.figures().openVotes ? `unsettled: ${host} has open votes` : [],
+    node?.strict.stats().openVotes ? `unsettled: ${host} has open votes` : [],
   );
 }
 

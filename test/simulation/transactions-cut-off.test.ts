@@ -1,7 +1,7 @@
 /** Staged: nodes that take part in a transaction are cut off, die or can't write before all of it is written. */
 import test from 'ava';
 import type { Keys } from '../../cluster/executor/keys.js';
-import { STEADY_MS } from '../../cluster/wire/limits.js';
+import { STABLE_MS } from '../../cluster/wire/limits.js';
 import { BUSY_MS } from './busy.js';
 import { runCommand } from './command.js';
 import { ROW, STRICT_ROW } from './small-cluster.js';
@@ -210,7 +210,7 @@ test.serial('a lead that stood still when a transaction was written gives its ke
   const story = await Story.begin([ROW]);
   const [x, lead, , third] = story.key();
   // One that is lost soon after it has come counts as away for a while once it is back.
-  await story.pass(STEADY_MS);
+  await story.pass(STABLE_MS);
   const asked = story.transact(third, [x], async (within) => {
     lead.freeze(TOGETHER_MS * 1_000);
     add(within, x, 1);

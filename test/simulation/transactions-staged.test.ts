@@ -1,14 +1,14 @@
 /** Staged: what comes between the reads and the writes of a transaction. */
 import test from 'ava';
-import type { Change } from '../../cluster/updates/change.js';
-import { appendChange, GETDEL_CHANGE } from '../../cluster/updates/string-operations.js';
+import { appendUpdate, GETDEL_UPDATE } from '../../cluster/updates/string-operations.js';
+import type { Update } from '../../cluster/updates/update.js';
 import { BUSY_MS } from './busy.js';
 import { runCommand } from './command.js';
 import { add, put, Story } from './story.js';
 import { read } from './transfer-loads.js';
 
 const SECOND_MS = 1_000;
-const PLAIN_SET = { kind: 'set', keepExpiry: false, expiryMs: 0, context: undefined, answersPrevious: false } as const;
+const PLAIN_SET = { kind: 'set', keepExpiry: false, expiryMs: 0, context: undefined, returnsPrevious: false } as const;
 
 test.serial(
   'a value that is under way while a transaction counts down stands beside or above its result',
@@ -36,7 +36,7 @@ test.serial(
 );
 
 /** What a key holds when a value was under way while another node changed the key, which held `old`. */
-async function heldAfter(story: Story, old: string | undefined, change: Change): Promise<readonly string[]> {
+async function heldAfter(story: Story, old: string | undefined, change: Update): Promise<readonly string[]> {
   const [key, lead, second, third] = story.key();
   const before = old === undefined ? { answer: 'done' } : story.set(lead, key, old);
   await story.until('the first value', () => before.answer === 'done');
@@ -58,16 +58,16 @@ test.serial('what is made of an old value does not take the place of one that is
   t.timeout(BUSY_MS);
   const story = await Story.begin();
   const expiryMs = Math.floor(story.nowMs) + 1_000 * SECOND_MS;
-  const append = appendChange(Buffer.from('1'), 100);
+  const append = appendUpdate(Buffer.from('1'), 100);
   const increment = { kind: 'increment', by: { units: 1n, scale: 0 }, isFloat: false } as const;
   const expire = { kind: 'expire', condition: 0, expiryMs } as const;
   for (const [old, changes] of [
     [undefined, [append, increment]],
-    ['10', [append, increment, GETDEL_CHANGE, expire]],
+    ['10', [append, increment, GETDEL_UPDATE, expire]],
   ] as const) {
     for (const change of changes) t.is((await heldAfter(story, old, change))[0], '50', `${change.kind} of ${old}`);
   }
-  const swap = { ...PLAIN_SET, answersPrevious: true, condition: 'always', value: Buffer.from('20') } as const;
+  const swap = { ...PLAIN_SET, returnsPrevious: true, condition: 'always', value: Buffer.from('20') } as const;
   t.deepEqual(await heldAfter(story, '10', swap), ['20', '50']);
 });
 
@@ -198,7 +198,7 @@ test.serial(
           add(within, key, 1);
           if (within.missing?.length === 0) continue;
           // The next run has the key.
-          within.givesUp();
+          within.abortRun();
           return;
         }
       }),
@@ -253,7 +253,7 @@ test.serial('a transaction adds to a large collection whose lead has dropped oth
   const [key, lead, second] = story.key();
   const fields = Array.from({ length: 1_000 }, (_, at) => [`field ${at}`, 'value']).flat();
   t.is(await story.run(second, 'HSET', key, ...fields), ':1000');
-  lead.node?.replica.mintAnew([]);
+  lead.node?.replica.renewActor([]);
   const asked = story.transact(second, [key], async (within) => {
     runCommand(within, ['HSET', key, 'one more', 'value'], () => undefined);
   });

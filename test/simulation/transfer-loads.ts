@@ -1,7 +1,7 @@
 /** What transactions of a simulated run do with their keys, and what must come of it. */
 
 import type { Keys } from '../../cluster/executor/keys.js';
-import { appendChange } from '../../cluster/updates/string-operations.js';
+import { appendUpdate } from '../../cluster/updates/string-operations.js';
 import { decodeObject } from '../../cluster/versioning/codec.js';
 import { foldSiblings } from '../../cluster/versioning/folded.js';
 import { wrongSum } from './balances.js';
@@ -52,7 +52,7 @@ const MERGED: Load = {
 const APPENDED: Load = {
   draw: (chance) => [2, chance.below(3)],
   write(within, key, { name }) {
-    const change = appendChange(Buffer.from(`${name} `), LENGTH_MAX);
+    const change = appendUpdate(Buffer.from(`${name} `), LENGTH_MAX);
     within.modify(addressOf(within, key), change, undefined, () => undefined);
   },
   judge: (transactions, final, isSteady) => {

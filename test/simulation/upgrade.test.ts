@@ -3,7 +3,7 @@ import test from 'ava';
 import { DISK_FORMAT, STORAGE_KIND, storageKey } from '../../cluster/storage/disk/layout.js';
 import { decodeObject } from '../../cluster/versioning/codec.js';
 import { LARGE } from '../../cluster/versioning/kinds.js';
-import { decodeHead } from '../../cluster/versioning/large-collection.js';
+import { decodeHeader } from '../../cluster/versioning/large-collection.js';
 import { VERSION_MAX } from '../../cluster/wire/versions.js';
 import { BUSY_MS } from './busy.js';
 import type { Machine } from './machine.js';
@@ -66,7 +66,7 @@ function haveSecondClock(story: Story, key: string): boolean[] {
     const record = story.small.cluster.recordInMemory(machine, key);
     const header = record ? decodeObject(record).siblings.find(({ kind }) => kind === LARGE) : undefined;
     if (header === undefined) throw new Error(`${machine.host} has no header of ${key}`);
-    return decodeHead(header.value).grownFrom.size > 0;
+    return decodeHeader(header.value).grownFrom.size > 0;
   });
 }
 

@@ -1,7 +1,7 @@
 /** Clocks of machines that are minutes or years off, are set while nodes run, and differ when these start. */
 import test from 'ava';
 import type { ClusterNode } from '../../cluster/node.js';
-import type { Change } from '../../cluster/updates/change.js';
+import type { Update } from '../../cluster/updates/update.js';
 import { decodeObject } from '../../cluster/versioning/codec.js';
 import { versionFingerprint } from '../../cluster/versioning/encoded.js';
 import { HybridClock } from '../../cluster/versioning/hybrid-clock.js';
@@ -111,7 +111,7 @@ async function isThereFor(aheadMs: number, tampering: Tampering): Promise<boolea
   const { scheduler, machines, first: wrong, pass } = await threeNodes(tampering);
   wrong.skewMs = aheadMs;
   await pass(1_000);
-  const modify = async ({ node }: Machine, change: Change): Promise<boolean> => {
+  const modify = async ({ node }: Machine, change: Update): Promise<boolean> => {
     let isApplied: boolean | undefined;
     const session = node?.openSession();
     session?.modify(session.addressOf(DB, Buffer.from('k')), change, undefined, (_state, _failure, applied) => {
@@ -121,7 +121,7 @@ async function isThereFor(aheadMs: number, tampering: Tampering): Promise<boolea
     return isApplied === true;
   };
   const expiryMs = EPOCH_MS + scheduler.nowUs / 1000 + HOUR_MS;
-  const common = { kind: 'set', keepExpiry: false, answersPrevious: false, context: undefined, expiryMs } as const;
+  const common = { kind: 'set', keepExpiry: false, returnsPrevious: false, context: undefined, expiryMs } as const;
   const there: boolean[] = [];
   for (const machine of machines) {
     await modify(machine, { ...common, condition: 'always', value: Buffer.from('v') });
@@ -140,8 +140,8 @@ test('a node whose clock is wrong knows by the others what has expired', async (
 test('a node that starts with a wrong clock knows the time before it is open, and not as one that was away for years', async (t) => {
   for (const aheadMs of [YEAR_MS, -YEAR_MS]) {
     const seen: unknown[] = [];
-    const { first, pass } = await threeNodes({}, ({ skewMs }, { clock, settling }) => {
-      if (skewMs !== 0) seen.push([clock.verdict, Math.round(clock.machineAheadMs / 1000), settling.unsettled]);
+    const { first, pass } = await threeNodes({}, ({ skewMs }, { clock, validator }) => {
+      if (skewMs !== 0) seen.push([clock.verdict, Math.round(clock.machineAheadMs / 1000), validator.pendingCount]);
     });
     const before = first.node?.hybridClock.next() ?? 0;
     first.crash('process');
@@ -158,7 +158,7 @@ test('a node that starts with a wrong clock knows the time before it is open, an
 test('a node that does not go by the others takes for expired what is not', async (t) => {
   const tampering: Tampering = {
     node(_machine, { clock }) {
-      clock.heard = () => undefined;
+      clock.addSample = () => undefined;
     },
   };
   t.true((await isThereFor(YEAR_MS, tampering)).includes(false));

@@ -220,11 +220,11 @@ export class FakePeer {
     this.#reachableCallbacks.push(callback);
   }
 
-  isOnTrial(): boolean {
+  isOnProbation(): boolean {
     return this.#isTried && !this.reachable();
   }
 
-  onTrial(callback: () => void): void {
+  onProbation(callback: () => void): void {
     this.#trialCallbacks.push(callback);
   }
 
@@ -269,7 +269,7 @@ export class FakePeer {
     return this.getUs;
   }
 
-  askedUs(): number {
+  lastGetSentUs(): number {
     return this.lastAskedUs;
   }
 
@@ -288,7 +288,7 @@ export class FakePeer {
   }
 
   /** The object that a test sees is the coordinator's own, as a socket has it that can't send yet. */
-  putUncopied(handler: ReplyHandler, { partition, db, key }: Address, durability: number, object: Buffer): void {
+  putZeroCopy(handler: ReplyHandler, { partition, db, key }: Address, durability: number, object: Buffer): void {
     if (this.#fails(handler)) return;
     this.order.push('put');
     this.puts.push(new SentPut(handler, this.asPeer(), partition, db, durability, key, object));

@@ -1,22 +1,22 @@
 import type { Placement } from '../../cluster/placement/placement.js';
 import { firstReachable, type Target } from '../../cluster/placement/target.js';
-import type { KnowsLeads, LeaderWaiter } from '../../cluster/quorum/eligibility/knows-leads.js';
+import type { LeaderView, LeaderWaiter } from '../../cluster/quorum/eligibility/leader-view.js';
 import type { NodeId } from '../../cluster/ring/ring.js';
 
 /** The first primary that can be reached leads, as all nodes know at once. The node under test steps back for good. */
-export class FirstLeads implements KnowsLeads {
-  readonly areAllWhole = true;
+export class FirstLeads implements LeaderView {
+  readonly areAllCaughtUp = true;
   readonly isStopped = false;
   #isOut = false;
 
-  leadOf({ targets, n }: Placement): Target | undefined {
+  leaderOf({ targets, n }: Placement): Target | undefined {
     return firstReachable(targets, n, this.#isOut ? targets.filter(({ peer }) => peer === undefined) : []);
   }
 
   /** These are out. */
   readonly out = new Set<NodeId>();
 
-  readonly lastIn = 1;
+  readonly epoch = 1;
   readonly noteJob = () => undefined;
 
   peersKnownTo(): number {
@@ -35,19 +35,19 @@ export class FirstLeads implements KnowsLeads {
     return this.out.has(id);
   }
 
-  isOut(id: NodeId): boolean {
+  isIneligible(id: NodeId): boolean {
     return this.out.has(id);
   }
 
-  leads(placement: Placement): boolean {
-    return this.leadOf(placement)?.peer === undefined;
+  canLead(placement: Placement): boolean {
+    return this.leaderOf(placement)?.peer === undefined;
   }
 
   begin(waiter: LeaderWaiter): void {
     waiter.begin();
   }
 
-  whenBack(): undefined {
+  whenReconfirmed(): undefined {
     return undefined;
   }
 
@@ -55,21 +55,21 @@ export class FirstLeads implements KnowsLeads {
     return undefined;
   }
 
-  hasAll(): boolean {
+  isNodeCaughtUp(): boolean {
     return true;
   }
 
-  readersOf(): number {
+  readersNeeded(): number {
     return 0;
   }
 
   noteProgram(): void {}
 
-  look(): void {}
+  checkStall(): void {}
 
-  wasRefused(): void {}
+  writeRejected(): void {}
 
-  stepBack(): void {
+  stepDown(): void {
     this.#isOut = true;
   }
 }

@@ -1,14 +1,14 @@
 import { setImmediate as nextTick } from 'node:timers/promises';
 import test from 'ava';
-import { atEndOfTurn } from '../../cluster/ports/node-timers.js';
+import { atEndOfTick } from '../../cluster/ports/node-timers.js';
 
 test.serial('a commit, its journal write, the completion and the reply share one tick', async (t) => {
   const steps: string[] = [];
   const run = ([step, ...rest]: string[]) => {
     steps.push(step);
-    if (rest.length > 0) atEndOfTurn(() => run(rest), true);
+    if (rest.length > 0) atEndOfTick(() => run(rest), true);
   };
-  atEndOfTurn(() => run(['commit', 'journal', 'completion', 'reply']));
+  atEndOfTick(() => run(['commit', 'journal', 'completion', 'reply']));
   await nextTick();
   t.deepEqual(steps, ['commit', 'journal', 'completion', 'reply']);
 });
@@ -16,7 +16,7 @@ test.serial('a commit, its journal write, the completion and the reply share one
 test.serial('work that keeps rescheduling itself yields to the event loop, and still ends', async (t) => {
   let runs = 0;
   const again = () => {
-    if (++runs < 100) atEndOfTurn(again, true);
+    if (++runs < 100) atEndOfTick(again, true);
   };
   again();
   await nextTick();

@@ -20,15 +20,15 @@ import {
   type Durability,
   PENDING,
   STORED,
-  type StoreAnswer,
+  type StoreResult,
   type WriteWaiter,
 } from '../../cluster/storage/replica/replica.js';
-import type { Change } from '../../cluster/updates/change.js';
+import type { Update } from '../../cluster/updates/update.js';
 import type { ActorId } from '../../cluster/versioning/actor.js';
 import { encodeObject, type ObjectBytes } from '../../cluster/versioning/codec.js';
 import { HybridClock } from '../../cluster/versioning/hybrid-clock.js';
 import type { VersionVector } from '../../cluster/versioning/object.js';
-import { Lateness } from '../../cluster/wire/forward-stamp.js';
+import { DeadlineTracker } from '../../cluster/wire/forward-stamp.js';
 import { addressAt } from './address-at.js';
 import { ChangingMembership } from './changing-membership.js';
 import { ManualWorld } from './cluster/storage/disk/manual-world.js';
@@ -82,7 +82,7 @@ export class KeptHints implements HintKeeper {
     this.kept.push(`${target} ${db} ${key}`);
   }
 
-  keep(target: NodeId, { db, key }: Address, durability: Durability, waiter: WriteWaiter): StoreAnswer {
+  keep(target: NodeId, { db, key }: Address, durability: Durability, waiter: WriteWaiter): StoreResult {
     this.kept.push(`${target} ${db} ${key} ${durability}`);
     if (durability === BUFFER) return STORED;
     this.waiters.push(waiter);
@@ -155,7 +155,7 @@ export class ScriptedNode {
       hints,
       strayCopyMaxMs: options.strayCopyMaxMs ?? Number.POSITIVE_INFINITY,
       hedges: new HedgeQueue(world.timers, world.clock, () => peers.map((peer) => peer.asPeer()), 1000),
-      leads: new FirstLeads(),
+      leaders: new FirstLeads(),
       writes: new WritesInFlight(replica, 1000),
       clockEntriesMax,
       objectBytesMax: 1_000_000,
@@ -167,7 +167,7 @@ export class ScriptedNode {
       self: membership.self.id,
       peers: new FakePeers(peers),
       databases: { stored: (db) => db },
-      forwarding: { process: 1, withinMs: forwardWithinMs, lateness: new Lateness(world.clock) },
+      forwarding: { process: 1, withinMs: forwardWithinMs, lateness: new DeadlineTracker(world.clock) },
       commands: undefined,
       oneRowElementsMax: 512,
       loadedElementsMax: Number.POSITIVE_INFINITY,
@@ -249,7 +249,7 @@ export class Client {
     );
   }
 
-  modify(key: string, change: Change, name = `modify ${key}`, db = 0): void {
+  modify(key: string, change: Update, name = `modify ${key}`, db = 0): void {
     this.session.modify(this.#at(db, key), change, name, (ended, failure, applied, previous, object) =>
       this.#take(ended, failure, object, applied, previous),
     );

@@ -1,22 +1,28 @@
-/** HOT PATH. The elements of a long collection: an ordered, counted map whose memory is outside V8's heap. */
+/** HOT PATH. The elements of a large collection, in an off-heap sorted map with lookup by rank. */
 
 import { FieldReader, FieldWriter, MalformedFields } from '../../bytes/byte-fields.js';
 import type { Element } from '../../versioning/collection.js';
-import { Order } from './order.js';
 import { Records } from './records.js';
+import { SortedIndex } from './sorted-index.js';
 
-/** Up to so many elements are kept as objects. Those take several times the memory, but are sooner made and read. */
+/**
+ * Collections of up to this many elements use plain objects, which take several times the memory but are faster to
+ * create and read.
+ */
 export const UNPACKED_MAX = 1024;
 
-/** Of what `pieces` gives. To be raised whenever records, orders or the keys of these change: older pieces are then not used. */
+/**
+ * Format version of `pieces`. Increment it whenever records, indexes or their keys change, so that older snapshots are
+ * ignored.
+ */
 export const PIECES_FORMAT = 1;
 
 export class PackedElements {
   readonly records = new Records();
-  /** By what `keyOfName` makes of their names, and then by these. */
-  readonly order = new Order(this.records);
-  /** By what `keyOfValue` makes of their values, and then by their names. Empty without that function. */
-  readonly byValue = new Order(this.records);
+  /** Sorted by `keyOfName`, then by name. */
+  readonly order = new SortedIndex(this.records);
+  /** Sorted by `keyOfValue`, then by name. Empty if there is no `keyOfValue`. */
+  readonly byValue = new SortedIndex(this.records);
 
   constructor(
     private readonly keyOfName: (name: string) => number = () => 0,
@@ -27,33 +33,33 @@ export class PackedElements {
     return this.order.size;
   }
 
-  /** The memory that it takes. */
+  /** Memory used, in bytes. */
   get bytes(): number {
     return this.records.bytes + this.order.bytes + this.byValue.bytes;
   }
 
-  /** Puts the cursor of `order` where the name is, or would be. */
+  /** Also moves the cursor of `order` to the name, or to its insertion point. */
   has(name: string): boolean {
     return this.order.seek(this.keyOfName(name), name);
   }
 
   get(name: string): Element | undefined {
-    return this.has(name) ? this.records.element(this.order.place, name) : undefined;
+    return this.has(name) ? this.records.element(this.order.pointer, name) : undefined;
   }
 
-  /** In place of one with its name. */
+  /** Inserts an element, replacing any element of the same name. */
   put(element: Element): void {
     const { name, value } = element;
     const { order, byValue, records, keyOfValue } = this;
     const key = this.keyOfName(name);
-    const old = order.seek(key, name) ? order.place : undefined;
-    const place = records.add(element);
-    if (old === undefined) order.insert(key, place);
-    else order.place = place;
+    const old = order.seek(key, name) ? order.pointer : undefined;
+    const pointer = records.add(element);
+    if (old === undefined) order.insert(key, pointer);
+    else order.pointer = pointer;
     if (keyOfValue !== undefined) {
-      if (old !== undefined) this.#leaveValues(old, name);
+      if (old !== undefined) this.#unindexValue(old, name);
       byValue.seek(keyOfValue(value), name);
-      byValue.insert(keyOfValue(value), place);
+      byValue.insert(keyOfValue(value), pointer);
     }
     if (old !== undefined) records.drop(old, this.#moved);
   }
@@ -62,31 +68,31 @@ export class PackedElements {
     if (this.has(name)) this.deleteAtCursor(name);
   }
 
-  /** The element at the cursor of `order`, which has this name. */
+  /** Deletes the element at the cursor of `order`. `name` must be that element's name. */
   deleteAtCursor(name: string): void {
-    const { place } = this.order;
+    const { pointer } = this.order;
     this.order.remove();
-    this.#leaveValues(place, name);
-    this.records.drop(place, this.#moved);
+    this.#unindexValue(pointer, name);
+    this.records.drop(pointer, this.#moved);
   }
 
-  /** From this rank of `order` on, or back from it. None may be written meanwhile. */
-  from(rank: number, isBack = false): Generator<Element, void> {
-    return this.order.from(rank, isBack, (place) => this.records.element(place));
+  /** Iterates forwards or in reverse from this rank in `order`. No element may be written during the iteration. */
+  from(rank: number, isReverse = false): Generator<Element, void> {
+    return this.order.from(rank, isReverse, (pointer) => this.records.element(pointer));
   }
 
   /**
-   * All that it has, in pieces of about so many bytes. Nothing may change meanwhile.
+   * Serializes all elements in pieces of about `bytes` bytes. They must not change during the iteration.
    *
    * ```
-   *   piece:  parts        part:  whose u8 (0 records, 1 order, 2 by value) | length u32 | bytes
+   *   piece:  parts        part:  section u8 (0 records, 1 order, 2 byValue) | length u32 | bytes
    * ```
    */
   *pieces(bytes: number): Generator<Buffer, void> {
     let piece = new FieldWriter(2 * bytes);
-    for (const [whose, owner] of [this.records, this.order, this.byValue].entries()) {
+    for (const [section, owner] of [this.records, this.order, this.byValue].entries()) {
       for (const part of owner.parts()) {
-        if (piece.u8(whose).bytes(part).length < bytes) continue;
+        if (piece.u8(section).bytes(part).length < bytes) continue;
         yield piece.finish();
         piece = new FieldWriter(2 * bytes);
       }
@@ -94,27 +100,30 @@ export class PackedElements {
     if (piece.length > 0) yield piece.finish();
   }
 
-  /** Takes the next of the pieces of other elements with the same keys. These were empty before the first. Throws `MalformedFields`. */
+  /**
+   * Appends the next piece produced by `pieces`. Restoring must start with an empty instance that has the same key
+   * functions. Throws `MalformedFields`.
+   */
   restore(piece: Buffer): void {
     for (const reader = new FieldReader(piece); !reader.isAtEnd(); ) {
-      const whose = reader.u8();
-      if (whose > 2) throw new MalformedFields('a part is of nobody');
-      if (whose === 0) this.records.restore(reader.part());
-      else (whose === 1 ? this.order : this.byValue).restore(reader.bytes());
+      const section = reader.u8();
+      if (section > 2) throw new MalformedFields('unknown snapshot section');
+      if (section === 0) this.records.restore(reader.part());
+      else (section === 1 ? this.order : this.byValue).restore(reader.bytes());
     }
   }
 
-  #leaveValues(place: number, name: string): void {
-    if (this.#seekValue(place, name)) this.byValue.remove();
+  #unindexValue(pointer: number, name: string): void {
+    if (this.#seekValue(pointer, name)) this.byValue.remove();
   }
 
-  #seekValue(place: number, name: string): boolean {
-    return this.keyOfValue !== undefined && this.byValue.seek(this.keyOfValue(this.records.value(place)), name);
+  #seekValue(pointer: number, name: string): boolean {
+    return this.keyOfValue !== undefined && this.byValue.seek(this.keyOfValue(this.records.value(pointer)), name);
   }
 
   readonly #moved = (to: number): void => {
     const name = this.records.name(to);
-    if (this.has(name)) this.order.place = to;
-    if (this.#seekValue(to, name)) this.byValue.place = to;
+    if (this.has(name)) this.order.pointer = to;
+    if (this.#seekValue(to, name)) this.byValue.pointer = to;
   };
 }

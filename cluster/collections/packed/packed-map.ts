@@ -1,12 +1,15 @@
-/** A map by name for values that can be bytes. The latest are kept as they are, and all others packed. */
+/** A map from names to serializable values. Recent values are kept as objects, and the rest are packed off-heap. */
 import type { ActorId } from '../../versioning/actor.js';
 import type { Dot } from '../../versioning/object.js';
 import { PackedElements } from './packed-elements.js';
 
 export interface Packing<T> {
-  /** How many may stay as they are. */
-  readonly looseMax: number;
-  /** Whether that also holds once the map has outgrown them. It pays off for values that are costly to unpack. */
+  /** Maximum values kept as objects. */
+  readonly unpackedMax: number;
+  /**
+   * Whether recent values are still kept as objects after the map has outgrown `unpackedMax`. Useful for values that
+   * are costly to unpack.
+   */
   readonly keepsRecent?: boolean;
   pack(value: T, name: string): Buffer;
   unpack(bytes: Buffer, name: string): T;
@@ -15,39 +18,39 @@ export interface Packing<T> {
 const NO_DOT: Dot = { actor: '' as ActorId, counter: 0 };
 
 export class PackedMap<T> {
-  readonly #loose = new Map<string, T>();
-  /** Those hide what this has under their names. */
+  readonly #unpacked = new Map<string, T>();
+  /** Entries in `#unpacked` shadow packed entries of the same name. */
   #packed: PackedElements | undefined;
 
   constructor(private readonly packing: Packing<T>) {}
 
-  /** A name that was set again may count twice for a while. */
+  /** An overwritten name may temporarily be counted twice. */
   get size(): number {
-    return this.#loose.size + (this.#packed?.size ?? 0);
+    return this.#unpacked.size + (this.#packed?.size ?? 0);
   }
 
   get(name: string): T | undefined {
     const packed = this.#packed;
-    const loose = this.#loose.size === 0 ? undefined : this.#loose.get(name);
-    if (loose !== undefined || packed?.has(name) !== true) return loose;
-    return this.packing.unpack(packed.records.value(packed.order.place), name);
+    const unpacked = this.#unpacked.size === 0 ? undefined : this.#unpacked.get(name);
+    if (unpacked !== undefined || packed?.has(name) !== true) return unpacked;
+    return this.packing.unpack(packed.records.value(packed.order.pointer), name);
   }
 
   set(name: string, value: T): void {
-    if (this.#loose.size >= this.packing.looseMax && !this.#loose.has(name)) this.#packAll();
-    if (this.#packed === undefined || this.packing.keepsRecent) this.#loose.set(name, value);
+    if (this.#unpacked.size >= this.packing.unpackedMax && !this.#unpacked.has(name)) this.#packAll();
+    if (this.#packed === undefined || this.packing.keepsRecent) this.#unpacked.set(name, value);
     else this.#pack(this.#packed, name, value);
   }
 
   delete(name: string): void {
-    if (this.#loose.size > 0) this.#loose.delete(name);
+    if (this.#unpacked.size > 0) this.#unpacked.delete(name);
     this.#packed?.delete(name);
   }
 
   #packAll(): void {
     this.#packed ??= new PackedElements();
-    for (const [name, value] of this.#loose) this.#pack(this.#packed, name, value);
-    this.#loose.clear();
+    for (const [name, value] of this.#unpacked) this.#pack(this.#packed, name, value);
+    this.#unpacked.clear();
   }
 
   #pack(packed: PackedElements, name: string, value: T): void {

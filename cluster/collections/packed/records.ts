@@ -1,9 +1,9 @@
 /**
- * HOT PATH. Elements as bytes, in slabs outside V8's heap. A slab is only appended to, so a value that was handed out never changes.
+ * HOT PATH. Encoded elements in off-heap slabs. Slabs are append-only, so a returned value never changes.
  *
  * ```
- *   record:  flags u8 | length, name | length, value | number of its actor | counter f64 | expiry f64 if it has one | length, sums if it has any
- *   length, number:  seven bits a byte, the lowest first; 128 is added to all but the last
+ *   record:  flags u8 | length, name | length, value | actor index | counter f64 | optional expiry f64 | optional length, sums
+ *   length, index:  varints of 7 bits per byte, least significant first; the high bit marks a continuation
  * ```
  */
 import { BufferView } from '../../bytes/buffer-view.js';
@@ -14,17 +14,17 @@ import type { Element } from '../../versioning/collection.js';
 import { decodeSums, encodeSums } from '../../versioning/sums.js';
 
 const SLAB_BYTES = 32 * 1024;
-/** A longer record has a slab of its own. */
+/** A record larger than this gets its own slab. */
 const SHARED_BYTES_MAX = SLAB_BYTES / 4;
 
 const IS_DROPPED = 1;
 const HAS_EXPIRY = 2;
 const HAS_SUMS = 4;
 const DOUBLE_BYTES = 8;
-/** The first byte of a part. */
-const OF_ALL = 0;
-const OF_SLAB = 1;
-const NOTHING = Buffer.alloc(0);
+/** Type tags in the first byte of a serialized part. */
+const PART_METADATA = 0;
+const PART_SLAB = 1;
+const EMPTY = Buffer.alloc(0);
 
 interface Slab {
   readonly bytes: Buffer;
@@ -38,9 +38,9 @@ function newSlab(bytes: Buffer, used = 0, live = 0): Slab {
   return { bytes, memory: bytes.buffer, view: new DataView(bytes.buffer), used, live };
 }
 
-const NO_SLAB = newSlab(NOTHING);
+const NO_SLAB = newSlab(EMPTY);
 
-/** A record is found by its *place*: the number of its slab times `SLAB_BYTES`, and where in it the record begins. */
+/** A record is addressed by a *pointer*: its slab number times `SLAB_BYTES`, plus its offset in the slab. */
 export class Records {
   readonly #slabs: Slab[] = [];
   readonly #freeSlabs: number[] = [];
@@ -49,21 +49,21 @@ export class Records {
   readonly #actors: ActorId[] = [];
   readonly #actorNumbers = new Map<ActorId, number>();
   #liveBytes = 0;
-  /** Of all slabs. */
+  /** Total size of all slabs. */
   bytes = 0;
-  /** Where in its slab the last call of `#length` has stopped. */
+  /** The read offset in the current slab, advanced by `#length` and the other decoders. */
   #at = 0;
 
-  /** Returns its place. */
+  /** Returns the new record's pointer. */
   add({ name, value, dot, expiryMs, sums }: Element): number {
     const actor = this.#numberOf(dot.actor);
     const summed = sums && encodeSums(sums);
     const tail = (expiryMs === 0 ? 0 : DOUBLE_BYTES) + (summed === undefined ? 0 : withLength(summed.length));
-    const place = this.#claim(
+    const pointer = this.#allocate(
       1 + withLength(name.length) + withLength(value.length) + lengthBytes(actor) + DOUBLE_BYTES + tail,
     );
-    const { bytes, view } = this.#slabOf(place);
-    let at = offsetOf(place);
+    const { bytes, view } = this.#slabOf(pointer);
+    let at = offsetOf(pointer);
     bytes[at] = (expiryMs === 0 ? 0 : HAS_EXPIRY) | (summed === undefined ? 0 : HAS_SUMS);
     at = writeLength(bytes, at + 1, name.length);
     at = writeText(name, bytes, at);
@@ -72,16 +72,16 @@ export class Records {
     at += DOUBLE_BYTES;
     if (expiryMs !== 0) at = bytes.writeDoubleLE(expiryMs, at);
     if (summed !== undefined) writeBytes(bytes, at, summed);
-    return place;
+    return pointer;
   }
 
-  /** `knownName` saves decoding it. */
-  element(place: number, knownName?: string): Element {
-    const slab = this.#slabOf(place);
+  /** Pass `knownName` to skip decoding the name. */
+  element(pointer: number, knownName?: string): Element {
+    const slab = this.#slabOf(pointer);
     const { bytes } = slab;
-    const flags = bytes[offsetOf(place)];
-    const name = knownName ?? this.name(place);
-    const value = this.value(place);
+    const flags = bytes[offsetOf(pointer)];
+    const name = knownName ?? this.name(pointer);
+    const value = this.value(pointer);
     const actor = this.#actors[this.#length(bytes)];
     const dot = { actor, counter: this.#double(slab) };
     const expiryMs = (flags & HAS_EXPIRY) === 0 ? 0 : this.#double(slab);
@@ -89,24 +89,24 @@ export class Records {
     return { name, value, dot, expiryMs, sums: decodeSums(this.#view(slab)) };
   }
 
-  name(place: number): string {
-    const { bytes } = this.#slabOf(place);
-    const length = this.#nameLength(bytes, place);
+  name(pointer: number): string {
+    const { bytes } = this.#slabOf(pointer);
+    const length = this.#nameLength(bytes, pointer);
     this.#at += length;
     return textOf(bytes, this.#at - length, this.#at);
   }
 
-  value(place: number): Buffer {
-    const slab = this.#slabOf(place);
-    const length = this.#nameLength(slab.bytes, place);
+  value(pointer: number): Buffer {
+    const slab = this.#slabOf(pointer);
+    const length = this.#nameLength(slab.bytes, pointer);
     this.#at += length;
     return this.#view(slab);
   }
 
-  /** Below 0: the record's name comes before `name`. */
-  compare(place: number, name: string): number {
-    const { bytes } = this.#slabOf(place);
-    const length = this.#nameLength(bytes, place);
+  /** Returns a negative number if the record's name sorts before `name`. */
+  compare(pointer: number, name: string): number {
+    const { bytes } = this.#slabOf(pointer);
+    const length = this.#nameLength(bytes, pointer);
     const from = this.#at;
     const shared = Math.min(length, name.length);
     for (let char = 0; char < shared; char++) {
@@ -116,12 +116,15 @@ export class Records {
     return length - name.length;
   }
 
-  /** The record is no more. Where that leaves too much unused, its neighbours get other places, of which `moved` hears. */
-  drop(place: number, moved: (to: number) => void): void {
-    const number = slabNumberOf(place);
+  /**
+   * Deletes a record. If that leaves too much unused space, the slab's other records are relocated, and `moved` is
+   * called with each new pointer.
+   */
+  drop(pointer: number, moved: (to: number) => void): void {
+    const number = slabNumberOf(pointer);
     const slab = this.#slabs[number];
-    const size = this.#sizeAt(slab.bytes, offsetOf(place));
-    slab.bytes[offsetOf(place)] |= IS_DROPPED;
+    const size = this.#sizeAt(slab.bytes, offsetOf(pointer));
+    slab.bytes[offsetOf(pointer)] |= IS_DROPPED;
     slab.live -= size;
     this.#liveBytes -= size;
     if (number === this.#last) return;
@@ -132,28 +135,35 @@ export class Records {
     this.#free(number);
   }
 
-  /** All that it has, for `restore`. Nothing may change meanwhile. */
+  /** Serializes all records for `restore`. They must not change during the iteration. */
   *parts(): Generator<Buffer, void> {
     const first = new FieldWriter()
-      .u8(OF_ALL)
+      .u8(PART_METADATA)
       .u32(this.#last + 1)
       .u32(this.#actors.length);
     for (const actor of this.#actors) first.text(actor);
     yield first.finish();
     for (const { bytes, used, live } of this.#slabs) {
-      yield new FieldWriter(used + 16).u8(OF_SLAB).u32(bytes.length).u32(live).bytes(bytes.subarray(0, used)).finish();
+      yield new FieldWriter(used + 16)
+        .u8(PART_SLAB)
+        .u32(bytes.length)
+        .u32(live)
+        .bytes(bytes.subarray(0, used))
+        .finish();
     }
   }
 
-  /** Takes the next of the parts that other records gave. These were empty before the first. Throws `MalformedFields`. */
+  /**
+   * Appends the next part produced by `parts`. Restoring must start with an empty instance. Throws `MalformedFields`.
+   */
   restore(part: FieldReader): void {
-    if (part.u8() === OF_ALL) {
+    if (part.u8() === PART_METADATA) {
       this.#last = part.u32() - 1;
       for (const actor of readEach(part, () => part.text())) this.#numberOf(actor as ActorId);
       return;
     }
     const [size, live, filled] = [part.u32(), part.u32(), part.bytes()];
-    if (filled.length > size || live > filled.length) throw new MalformedFields('a slab has more than fits');
+    if (filled.length > size || live > filled.length) throw new MalformedFields('slab contents exceed the slab size');
     if (size === 0) {
       this.#freeSlabs.push(this.#slabs.push(NO_SLAB) - 1);
       return;
@@ -169,10 +179,10 @@ export class Records {
     for (let at = 0, size = 0; at < used; at += size) {
       size = this.#sizeAt(bytes, at);
       if ((bytes[at] & IS_DROPPED) !== 0) continue;
-      const place = this.#claim(size);
+      const pointer = this.#allocate(size);
       this.#liveBytes -= size;
-      copyBytes(bytes, at, at + size, this.#slabOf(place).bytes, offsetOf(place));
-      moved(place);
+      copyBytes(bytes, at, at + size, this.#slabOf(pointer).bytes, offsetOf(pointer));
+      moved(pointer);
     }
   }
 
@@ -182,7 +192,7 @@ export class Records {
     this.#freeSlabs.push(number);
   }
 
-  #claim(size: number): number {
+  #allocate(size: number): number {
     const isAlone = size > SHARED_BYTES_MAX;
     if (!isAlone && (this.#last < 0 || this.#slabs[this.#last].used + size > SLAB_BYTES)) {
       if (this.#slabs[this.#last]?.live === 0) this.#free(this.#last);
@@ -203,8 +213,8 @@ export class Records {
     return number;
   }
 
-  #slabOf(place: number): Slab {
-    return this.#slabs[slabNumberOf(place)];
+  #slabOf(pointer: number): Slab {
+    return this.#slabs[slabNumberOf(pointer)];
   }
 
   #numberOf(actor: ActorId): number {
@@ -225,8 +235,8 @@ export class Records {
     return this.#at - from;
   }
 
-  #nameLength(bytes: Buffer, place: number): number {
-    this.#at = offsetOf(place) + 1;
+  #nameLength(bytes: Buffer, pointer: number): number {
+    this.#at = offsetOf(pointer) + 1;
     return this.#length(bytes);
   }
 
@@ -238,7 +248,7 @@ export class Records {
   #view({ bytes, memory }: Slab): Buffer {
     const length = this.#length(bytes);
     this.#at += length;
-    return length === 0 ? NOTHING : new BufferView(memory, this.#at - length, length);
+    return length === 0 ? EMPTY : new BufferView(memory, this.#at - length, length);
   }
 
   #double({ view }: Slab): number {
@@ -256,12 +266,12 @@ export class Records {
   }
 }
 
-function slabNumberOf(place: number): number {
-  return (place / SLAB_BYTES) | 0;
+function slabNumberOf(pointer: number): number {
+  return (pointer / SLAB_BYTES) | 0;
 }
 
-function offsetOf(place: number): number {
-  return place & (SLAB_BYTES - 1);
+function offsetOf(pointer: number): number {
+  return pointer & (SLAB_BYTES - 1);
 }
 
 function lengthBytes(length: number): number {

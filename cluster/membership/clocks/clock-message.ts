@@ -1,15 +1,14 @@
 /**
- * The clocks of a node, as it tells them: `QUERY_KIND.clock`. Little-endian.
+ * The messages of `QUERY_KIND.clock`, in which nodes report their clocks. Little-endian.
  *
  * ```
- *   question:  time of counters, µs u64 | leaps
- *   answer:    wall clock, µs u64 | time of counters, µs u64 | leaps
+ *   request:   hybrid clock, µs u64 | leaps
+ *   response:  wall clock, µs u64 | hybrid clock, µs u64 | leaps
  *   leaps:     count u8 | for each: from u64, to u64
  * ```
  *
- * The greetings of a handshake tell what the question says. So no node writes anything over a link before it knows the time.
- *
- * Readers pass over what follows.
+ * The handshake carries the same fields as the request, so a node knows a peer's time before it writes over the link.
+ * Decoders ignore trailing bytes.
  */
 
 import { type FieldReader, FieldWriter, MalformedFields, readFields } from '../../bytes/byte-fields.js';
@@ -19,13 +18,13 @@ import type { WireOptions } from '../../wire/wire-options.js';
 const TIME_BYTES = 9;
 const LEAP_BYTES = 16;
 
-/** The time of a node's counters, and in which steps it has followed that of others. */
-export interface ToldTime {
+/** A node's hybrid clock time, and the forward jumps that it made to catch up with other nodes. */
+export interface ReportedTime {
   readonly us: number;
   readonly leaps: readonly Leap[];
 }
 
-export interface ToldClocks extends ToldTime {
+export interface ReportedClocks extends ReportedTime {
   readonly wallUs: number;
 }
 
@@ -38,25 +37,28 @@ export function encodeClocks(wallMs: number, clock: HybridClock): Buffer {
   return writeTime(new FieldWriter().u64(wallUs), clock).finish();
 }
 
-/** Undefined: the bytes are none. */
-export function decodeTime(bytes: Buffer): ToldTime | undefined {
+/** Returns undefined if the message is malformed. */
+export function decodeTime(bytes: Buffer): ReportedTime | undefined {
   return readFields(bytes, readTime);
 }
 
-/** Undefined: the bytes are none. */
-export function decodeClocks(bytes: Buffer): ToldClocks | undefined {
+/** Returns undefined if the message is malformed. */
+export function decodeClocks(bytes: Buffer): ReportedClocks | undefined {
   return readFields(bytes, (reader) => ({ wallUs: reader.u64(), ...readTime(reader) }));
 }
 
-/** Tells the time in handshakes, and follows that of others. `met` is called after each, before anything else comes over the link. */
-export function tellingTime(clock: HybridClock, met: () => void): NonNullable<WireOptions['news']> {
+/**
+ * Exchanges hybrid clock times in the handshake, and advances `clock` to the peer's. `onHandshake` is called before any
+ * other message arrives on the link.
+ */
+export function clockHandshake(clock: HybridClock, onHandshake: () => void): NonNullable<WireOptions['extension']> {
   return {
-    tell: () => encodeTime(clock),
-    hear: (bytes) => {
-      const told = decodeTime(bytes);
-      if (told !== undefined) clock.follow(told.us, told.leaps);
-      met();
-      return bytes.subarray(told === undefined ? bytes.length : TIME_BYTES + told.leaps.length * LEAP_BYTES);
+    encode: () => encodeTime(clock),
+    receive: (bytes) => {
+      const reported = decodeTime(bytes);
+      if (reported !== undefined) clock.follow(reported.us, reported.leaps);
+      onHandshake();
+      return bytes.subarray(reported === undefined ? bytes.length : TIME_BYTES + reported.leaps.length * LEAP_BYTES);
     },
   };
 }
@@ -67,7 +69,7 @@ function writeTime(writer: FieldWriter, clock: HybridClock): FieldWriter {
   return writer;
 }
 
-function readTime(reader: FieldReader): ToldTime {
+function readTime(reader: FieldReader): ReportedTime {
   const us = reader.u64();
   const count = reader.u8();
   if (us > COUNTER_MAX || count > LEAPS_MAX) throw new MalformedFields('the time is impossible');

@@ -1,22 +1,22 @@
 /**
- * What measuring and ordinary drift explain. A wall clock that is off by more from the median of all that are known is not gone by; one
- * that was is gone by again once it is off by half of this.
+ * The skew that measurement error and normal drift can explain. A wall clock further than this from the median is
+ * distrusted until it is back within half this value.
  */
-export const CLOCK_OFF_US = 500_000;
+export const SKEW_US_MAX = 500_000;
 
-/** So often a node looks whether its own wall clock was set. */
-export const LOOK_MS = 250;
-/** So often it asks others for theirs, and so many of them at a time, in turn. */
+/** How often a node checks whether its system clock was changed. */
+export const CHECK_MS = 250;
+/** How often a node polls peers' clocks, and how many peers per round (round-robin). */
 export const ROUND_MS = 2_000;
-export const ASKED_A_ROUND = 3;
-/** Of each other node the last few answers are kept: the one that took the least time tells most. */
-export const ANSWERS_KEPT = 4;
-/** What a node has told longer ago says nothing of its clock. All are asked in less, up to 200 nodes. */
-export const ANSWER_US_MAX = 150_000_000;
+export const PEERS_PER_ROUND = 3;
+/** Clock samples kept per peer. The one with the shortest round trip is the most accurate. */
+export const SAMPLES_KEPT = 4;
+/** Older samples are ignored. In clusters of up to 200 nodes, every peer is polled within this time. */
+export const SAMPLE_TTL_US = 150_000_000;
 
-/** A node that starts waits so long, at the most, for so many others to tell it the time. */
-export const FIRST_ANSWERS_MS = 500;
-export const ASKED_FIRST = 9;
+/** At startup: the timeout for fetching the time from peers, and the maximum peers queried. */
+export const STARTUP_TIMEOUT_MS = 500;
+export const STARTUP_PEERS_MAX = 9;
 
-/** A wrong clock is logged again after so long. */
-export const LOG_AGAIN_US = 600_000_000;
+/** Interval between repeated log lines about a wrong clock. */
+export const LOG_PERIOD_US = 600_000_000;

@@ -1,41 +1,42 @@
 /**
- * The wall clock that a node goes by: its machine's own, unless that is off from the median of all clocks that the node knows. It runs
- * by the monotonic clock, so that a machine's clock that is set shows at most after the others were asked about it.
+ * The node's wall clock. It follows the system clock, unless that deviates from the median of all known clocks. It
+ * advances with the monotonic clock, so a jump of the system clock takes effect only after a comparison with the peers'
+ * clocks.
  *
- * Where as many clocks say one thing as another, or none is heard of, a node goes on by what it went by before.
+ * If the clocks are evenly split, or no peer has reported, the node keeps its previous time source.
  */
 import type { Clock } from '../../ports/clock.js';
 import type { NodeId } from '../../ring/ring.js';
-import { ANSWER_US_MAX, ANSWERS_KEPT, CLOCK_OFF_US } from './limits.js';
+import { SAMPLE_TTL_US, SAMPLES_KEPT, SKEW_US_MAX } from './limits.js';
 
-/** A clock that another node has told. */
-interface Answer {
-  /** Its wall clock, ahead of the monotonic one of this node. */
+/** One reading of a peer's clock. */
+interface Sample {
+  /** The peer's wall clock minus the local monotonic clock. */
   readonly offsetUs: number;
   readonly roundTripUs: number;
-  /** When it came, on the monotonic clock. */
+  /** Monotonic time of arrival. */
   readonly atUs: number;
 }
 
-/** What a node makes of its machine's clock. `undecided`: the clocks differ, and no majority says the same. */
+/** The assessment of the system clock. 'undecided' means that the nodes' clocks differ and no majority agrees. */
 export type ClockVerdict = 'right' | 'wrong' | 'undecided';
 
-/** Readings of a clock of whole ms are this far apart at the most. */
-const GRAIN_US = 2_000;
+/** Maximum difference between readings that millisecond resolution can explain. */
+const RESOLUTION_US = 2_000;
 
 export class WallClock implements Clock {
-  readonly #answers = new Map<NodeId, readonly Answer[]>();
-  /** Ahead of the monotonic clock. */
+  readonly #samples = new Map<NodeId, readonly Sample[]>();
+  /** This clock's offset from the monotonic clock. */
   #offsetUs: number;
-  #ownUs: number;
-  #goesByOwn = true;
+  #systemOffsetUs: number;
+  #usesSystemClock = true;
   #isUndecided = false;
   #hasOthers = false;
-  #isSure = true;
+  #isConfirmed = true;
 
   constructor(private readonly machine: Clock) {
-    this.#ownUs = this.#readMachine();
-    this.#offsetUs = this.#ownUs;
+    this.#systemOffsetUs = this.#readMachine();
+    this.#offsetUs = this.#systemOffsetUs;
   }
 
   /** HOT PATH. */
@@ -50,84 +51,85 @@ export class WallClock implements Clock {
 
   get verdict(): ClockVerdict {
     if (this.#isUndecided) return 'undecided';
-    return this.#goesByOwn ? 'right' : 'wrong';
+    return this.#usesSystemClock ? 'right' : 'wrong';
   }
 
-  /** How far the machine's clock is ahead of what this node goes by, in ms. */
+  /** How far the system clock is ahead of this clock, in ms. */
   get machineAheadMs(): number {
-    return Math.round((this.#ownUs - this.#offsetUs) / 1000);
+    return Math.round((this.#systemOffsetUs - this.#offsetUs) / 1000);
   }
 
-  /** How far the clock of another node is ahead of what this one goes by, in ms; undefined: it has not told. */
+  /** How far a peer's clock is ahead of this clock, in ms. Undefined if the peer has not reported. */
   aheadMs(node: NodeId): number | undefined {
-    const answers = this.#answers.get(node);
-    return answers && Math.round((bestOf(answers) - this.#offsetUs) / 1000);
+    const samples = this.#samples.get(node);
+    return samples && Math.round((bestOf(samples) - this.#offsetUs) / 1000);
   }
 
   /**
-   * The time by which nothing may be destroyed that has not expired: that of this clock, or 1970 while no other node has agreed to it
-   * since the start, or since the machine's clock was set.
+   * The clock to use for deleting expired data. It returns 0 (1970), so that nothing is deleted, until a peer has
+   * confirmed the time after startup or after a jump of the system clock.
    */
-  readonly sure: Clock = {
-    nowMs: () => (this.#isSure ? this.nowMs() : 0),
+  readonly confirmed: Clock = {
+    nowMs: () => (this.#isConfirmed ? this.nowMs() : 0),
     monotonicUs: () => this.monotonicUs(),
   };
 
-  /** There are other nodes, who may know better. */
-  awaitOthers(): void {
+  /** Marks the time as unconfirmed until a peer reports its clock. */
+  expectPeers(): void {
     this.#hasOthers = true;
-    this.#isSure = false;
-    this.look();
+    this.#isConfirmed = false;
+    this.check();
   }
 
-  /** What the machine's clock shows: this is told to others. */
+  /** The raw system time, which is reported to peers. */
   machineMs(): number {
     return this.machine.nowMs();
   }
 
-  /** Another node has told its wall clock, in answer to a question of `askedUs` (monotonic). */
-  heard(node: NodeId, wallUs: number, askedUs: number): void {
+  /** Records a peer's wall clock, from the response to a query sent at `sentUs` (monotonic). */
+  addSample(node: NodeId, wallUs: number, sentUs: number): void {
     const nowUs = this.machine.monotonicUs();
-    const answer = { offsetUs: Math.round(wallUs - (askedUs + nowUs) / 2), roundTripUs: nowUs - askedUs, atUs: nowUs };
-    // Those that both can't be true were before the clock was set.
-    const before = (this.#answers.get(node) ?? []).filter(
-      (each) => Math.abs(each.offsetUs - answer.offsetUs) <= (each.roundTripUs + answer.roundTripUs) / 2 + GRAIN_US,
+    const sample = { offsetUs: Math.round(wallUs - (sentUs + nowUs) / 2), roundTripUs: nowUs - sentUs, atUs: nowUs };
+    // Drop samples that contradict the new one: they predate a change of the peer's clock.
+    const before = (this.#samples.get(node) ?? []).filter(
+      (each) =>
+        Math.abs(each.offsetUs - sample.offsetUs) <= (each.roundTripUs + sample.roundTripUs) / 2 + RESOLUTION_US,
     );
-    this.#answers.set(node, [answer, ...before].slice(0, ANSWERS_KEPT));
-    this.look();
+    this.#samples.set(node, [sample, ...before].slice(0, SAMPLES_KEPT));
+    this.check();
   }
 
-  /** The node is in the cluster no more. */
-  forget(node: NodeId): void {
-    this.#answers.delete(node);
+  /** Drops the samples of a node that has left the cluster. */
+  removePeer(node: NodeId): void {
+    this.#samples.delete(node);
   }
 
-  /** Looks at the machine's clock, and decides anew what to go by. */
-  look(): void {
+  /** Reads the system clock and re-evaluates which time source to use. */
+  check(): void {
     const readUs = this.#readMachine();
-    if (Math.abs(readUs - this.#ownUs) > GRAIN_US) this.#ownUs = readUs;
-    const others = this.#heardOfLate();
-    // Alone it can only tell that its own clock is where the others were.
-    const [lower, upper] = middleOf(others.length === 0 ? [this.#offsetUs] : [this.#ownUs, ...others]);
-    this.#isUndecided = upper - lower > CLOCK_OFF_US;
-    if (!this.#isUndecided && !(this.#goesByOwn && others.length === 0)) {
+    if (Math.abs(readUs - this.#systemOffsetUs) > RESOLUTION_US) this.#systemOffsetUs = readUs;
+    const others = this.#recentOffsets();
+    // Without peer samples, the system clock can only be compared with the last agreed offset.
+    const [lower, upper] = mediansOf(others.length === 0 ? [this.#offsetUs] : [this.#systemOffsetUs, ...others]);
+    this.#isUndecided = upper - lower > SKEW_US_MAX;
+    if (!this.#isUndecided && !(this.#usesSystemClock && others.length === 0)) {
       const middleUs = Math.round((lower + upper) / 2);
-      const offUs = Math.abs(this.#ownUs - middleUs);
-      this.#goesByOwn = offUs <= (this.#goesByOwn ? CLOCK_OFF_US : CLOCK_OFF_US / 2);
-      if (Math.abs(this.#offsetUs - middleUs) > CLOCK_OFF_US / 2) this.#offsetUs = middleUs;
+      const skewUs = Math.abs(this.#systemOffsetUs - middleUs);
+      this.#usesSystemClock = skewUs <= (this.#usesSystemClock ? SKEW_US_MAX : SKEW_US_MAX / 2);
+      if (Math.abs(this.#offsetUs - middleUs) > SKEW_US_MAX / 2) this.#offsetUs = middleUs;
     }
     const wasUs = this.#offsetUs;
-    if (this.#goesByOwn) this.#offsetUs = this.#ownUs;
+    if (this.#usesSystemClock) this.#offsetUs = this.#systemOffsetUs;
     if (!this.#hasOthers) return;
-    if (this.#isUndecided) this.#isSure = false;
-    else if (others.length > 0) this.#isSure = true;
-    else if (Math.abs(this.#offsetUs - wasUs) > CLOCK_OFF_US) this.#isSure = false;
+    if (this.#isUndecided) this.#isConfirmed = false;
+    else if (others.length > 0) this.#isConfirmed = true;
+    else if (Math.abs(this.#offsetUs - wasUs) > SKEW_US_MAX) this.#isConfirmed = false;
   }
 
-  #heardOfLate(): number[] {
-    const sinceUs = this.machine.monotonicUs() - ANSWER_US_MAX;
-    return [...this.#answers.values()].flatMap((answers) =>
-      (answers[0]?.atUs ?? 0) < sinceUs ? [] : [bestOf(answers)],
+  #recentOffsets(): number[] {
+    const sinceUs = this.machine.monotonicUs() - SAMPLE_TTL_US;
+    return [...this.#samples.values()].flatMap((samples) =>
+      (samples[0]?.atUs ?? 0) < sinceUs ? [] : [bestOf(samples)],
     );
   }
 
@@ -136,15 +138,15 @@ export class WallClock implements Clock {
   }
 }
 
-/** The two in the middle; of an odd number both are the same. */
-function middleOf(offsets: readonly number[]): [number, number] {
+/** Returns the lower and upper median, which are equal for an odd count. */
+function mediansOf(offsets: readonly number[]): [number, number] {
   const sorted = [...offsets].sort((a, b) => a - b);
   const lower = sorted[Math.floor((sorted.length - 1) / 2)] ?? 0;
   return [lower, sorted[Math.floor(sorted.length / 2)] ?? lower];
 }
 
-function bestOf(answers: readonly Answer[]): number {
-  let best = answers[0];
-  for (const answer of answers) if (best === undefined || answer.roundTripUs < best.roundTripUs) best = answer;
+function bestOf(samples: readonly Sample[]): number {
+  let best = samples[0];
+  for (const sample of samples) if (best === undefined || sample.roundTripUs < best.roundTripUs) best = sample;
   return best?.offsetUs ?? 0;
 }

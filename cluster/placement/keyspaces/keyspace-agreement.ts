@@ -1,29 +1,29 @@
 /**
- * Checks whether all nodes have the same keyspaces. Each node reads them from its own configuration, so they can
- * differ. N, R and W then depend on the coordinator, and R + W > N may hold nowhere. This can't be refused, because a
- * change of the configuration reaches one node after the other. But it is reported.
+ * Checks that all nodes have the same keyspace configuration. If they differ, N, R and W depend on the coordinator, and
+ * R + W > N may not hold. A mismatch is reported but not rejected, because configuration changes roll out one node at a
+ * time.
  *
- * Asked on each new link. If a node is restarted with other keyspaces, its links are new too:
+ * The query is sent on every new link, which also covers a node that restarts with different keyspaces.
  *
  * ```
- *   question   digest 32: SHA-256 of the asker's rows (`keyspaceText`)
- *   answer     u8 1: the same rows
- *              u8 2, the rows of the one that was asked
+ *   request    digest 32: SHA-256 of the requester's keyspaces (`keyspaceText`)
+ *   response   u8 1: they match
+ *              u8 2, followed by the responder's keyspaces
  * ```
  */
 import { createHash } from 'node:crypto';
 import type { Log } from '../../ports/log.js';
 import type { NodeId } from '../../ring/ring.js';
 import type { Peer } from '../../wire/peer.js';
-import { ask } from '../../wire/peer-calls.js';
-import { type AnswerQuery, QUERY_KIND } from '../../wire/queries.js';
+import { queryPeer } from '../../wire/peer-calls.js';
+import { QUERY_KIND, type QueryResponder } from '../../wire/queries.js';
 import { keyspaceDifference, keyspaceText } from './keyspace-text.js';
 import type { KeyspaceRow } from './keyspaces.js';
 import { KEYSPACE_DIFFERENCE_CHARS_MAX } from './limits.js';
 
 const SAME = 1;
 const OTHER = 2;
-/** Most bytes that are read of a peer's keyspaces. No configuration has more. */
+/** Maximum bytes read from a peer's keyspace text. No configuration is larger. */
 const TEXT_BYTES_MAX = 256 * 1024;
 
 export class KeyspaceAgreement {
@@ -38,28 +38,28 @@ export class KeyspaceAgreement {
     this.#digest = createHash('sha256').update(this.#text, 'latin1').digest();
   }
 
-  /** The nodes that had different keyspaces when they last told them, with the differences. */
+  /** The peers whose last reported keyspaces differ from this node's, each with a description of the difference. */
   differences(): ReadonlyMap<NodeId, string> {
     return this.#differences;
   }
 
-  /** Answers `QUERY_KIND.keyspaces`. */
-  readonly answer: AnswerQuery = (_from, body, answer) => {
-    if (body.equals(this.#digest)) answer(Buffer.of(SAME));
-    else answer(Buffer.concat([Buffer.of(OTHER), Buffer.from(this.#text, 'latin1')]));
+  /** Handles `QUERY_KIND.keyspaces`. */
+  readonly respond: QueryResponder = (_from, body, reply) => {
+    if (body.equals(this.#digest)) reply(Buffer.of(SAME));
+    else reply(Buffer.concat([Buffer.of(OTHER), Buffer.from(this.#text, 'latin1')]));
   };
 
   /** Compares the keyspaces with a peer on a new link. Never rejects. */
   async compare(peer: Peer): Promise<void> {
-    let answer: Buffer | string = 'timeout';
-    while (answer === 'timeout') answer = await ask(peer, QUERY_KIND.keyspaces, this.#digest);
-    if (typeof answer === 'string' || answer.length === 0) return;
-    const isSame = answer.readUInt8(0) === SAME;
-    this.#learn(peer, isSame ? '' : keyspaceDifference(this.#text, answer.toString('latin1', 1, TEXT_BYTES_MAX)));
+    let reply: Buffer | string = 'timeout';
+    while (reply === 'timeout') reply = await queryPeer(peer, QUERY_KIND.keyspaces, this.#digest);
+    if (typeof reply === 'string' || reply.length === 0) return;
+    const isSame = reply.readUInt8(0) === SAME;
+    this.#record(peer, isSame ? '' : keyspaceDifference(this.#text, reply.toString('latin1', 1, TEXT_BYTES_MAX)));
   }
 
-  #learn({ id, address }: Peer, whole: string): void {
-    const rows = whole.slice(0, KEYSPACE_DIFFERENCE_CHARS_MAX);
+  #record({ id, address }: Peer, difference: string): void {
+    const rows = difference.slice(0, KEYSPACE_DIFFERENCE_CHARS_MAX);
     const before = this.#differences.get(id) ?? '';
     if (rows === before) return;
     const fields = { node: id, peer: `${address.host}:${address.port}`, rows };

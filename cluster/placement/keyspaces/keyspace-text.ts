@@ -12,7 +12,7 @@ import type { KeyspaceRow } from './keyspaces.js';
 
 const LINE = /^("(?:[^"\\]|\\.)*") (.*)$/;
 
-/** All fields of all rows. */
+/** Serializes all settings of all keyspaces. */
 export function keyspaceText(rows: readonly KeyspaceRow[]): string {
   return rows
     .map(
@@ -37,7 +37,7 @@ export function keyspaceDifference(here: string, there: string): string {
     if (own === undefined) differences.push(`${prefix} is there only`);
     else if (other === undefined) differences.push(`${prefix} is here only`);
     else if (own !== other)
-      differences.push(`${prefix} has ${beyond(own, other)} here and ${beyond(other, own)} there`);
+      differences.push(`${prefix} has ${settingsNotIn(own, other)} here and ${settingsNotIn(other, own)} there`);
   }
   if (differences.length === 0 && here !== there) differences.push('rows that can not be read');
   return differences.join('; ').replace(/[^\x20-\x7e]/g, '?');
@@ -53,9 +53,9 @@ function settingsByPrefix(text: string): Map<string, string> {
 }
 
 /** The settings of one row that another row does not have. */
-function beyond(row: string, other: string): string {
+function settingsNotIn(row: string, other: string): string {
   const known = new Set(other.split(' '));
   const settings = row.split(' ').filter((setting) => !known.has(setting));
-  // Only that one is left out of a row.
+  // `strict=no` is the only setting that the text omits.
   return settings.join(' ') || 'strict=no';
 }

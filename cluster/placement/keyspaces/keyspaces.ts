@@ -1,24 +1,30 @@
-import { type KeyMark, ownerKey } from '../../ring/address.js';
+import { type KeyCursor, ownerKey } from '../../ring/address.js';
 
-/** The number of replicas and answers, and the treatment of concurrent writes, for all keys with one prefix. */
+/** The replication factor, quorum sizes and conflict handling for all keys with one prefix. */
 export interface KeyspaceRow {
   /** Binary string. A key belongs to the longest matching prefix. '' is the default keyspace. */
   readonly prefix: string;
   readonly n: number;
   readonly r: number;
   readonly w: number;
-  /** Whether other nodes may stand in for those of the first N that can't be reached, for reads and writes. */
+  /** Whether fallbacks may replace unreachable primaries for reads and writes (sloppy quorum). */
   readonly sloppy: boolean;
-  /** What a write without a token does: it replaces what the coordinator has seen, or adds a sibling. */
+  /**
+   * How a write without a context token behaves: 'newest' replaces the coordinator's versions, and 'siblings' adds a
+   * sibling.
+   */
   readonly reconcile: 'newest' | 'siblings';
   readonly durability: 'buffer' | 'log' | 'fsync-one' | 'fsync';
-  /** What this node's configuration asks for. Which keys are strict is [shared by all nodes](../../strict/README.md). */
+  /**
+   * Whether this node's configuration requests strict mode. The effective setting is
+   * [cluster-wide](../../strict/README.md).
+   */
   readonly strict?: boolean;
 }
 
 /** The configured keyspaces. A small cluster may have fewer replicas than N; the `Placement` says how many. */
 export class Keyspaces {
-  /** Each N that a keyspace has, in ascending order. */
+  /** The distinct values of N across all keyspaces, in ascending order. */
   readonly ns: readonly number[];
   readonly #rows: readonly KeyspaceRow[];
   readonly #default: KeyspaceRow;
@@ -41,8 +47,8 @@ export class Keyspaces {
     return this.#default;
   }
 
-  /** The keyspace of a row: that of its owner. */
-  ofRow(row: KeyMark): KeyspaceRow {
+  /** Returns the keyspace of the key that a row belongs to. */
+  ofRow(row: KeyCursor): KeyspaceRow {
     return this.#onlyDefault ? this.#default : this.of(ownerKey(row));
   }
 

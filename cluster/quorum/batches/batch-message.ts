@@ -8,7 +8,7 @@ import type { NodeId } from '../../ring/ring.js';
 import { BUFFER, type Durability, FSYNC, LOG } from '../../storage/cache/waiters.js';
 import type { ObjectBytes } from '../../versioning/codec.js';
 import { siblingsOffset } from '../../versioning/encoded.js';
-import { keyFault } from '../../wire/limits.js';
+import { keyError } from '../../wire/limits.js';
 import { QUERY_KIND } from '../../wire/queries.js';
 import { OBJECT, readAddress, writeAddress } from '../../wire/row-fields.js';
 import type { FinalRow } from '../write-all.js';
@@ -16,7 +16,7 @@ import type { FinalRow } from '../write-all.js';
 /** A key that a batch has read without a quorum, and has not written. */
 export interface ReadKey {
   readonly address: Address;
-  /** On the wire only its start, up to the end of the clock. */
+  /** Only the object's prefix, up to the end of its vector clock, is sent. */
   readonly object: ObjectBytes | null;
 }
 
@@ -27,16 +27,16 @@ export interface ReceiptList {
   readonly confirmed: number;
   readonly firstId: number;
   readonly lastId: number;
-  /** For each request: `id u64 | length u32 | reply`. An empty reply was too long. */
+  /** For each request: `id u64 | length u32 | reply`. A reply that was too long is left empty. */
   bytes: Buffer;
 }
 
 export interface BatchContent {
   readonly rows: readonly FinalRow[];
   readonly reads: readonly ReadKey[];
-  /** Without rows they only announce that these requests may take effect through ordinary puts. */
+  /** In a batch without rows, receipts only announce that these requests may take effect through ordinary puts. */
   readonly receipts: readonly ReceiptList[];
-  /** Whether a replica must refuse it if that holds a version of one of its keys that the leader has not seen. */
+  /** Whether a replica must reject the batch if it holds a version of any key that the leader has not seen. */
   readonly isChecked: boolean;
   /** `whole`: a crash must leave all rows or none. `bulk`: they may bypass the journal. */
   readonly storage: 'whole' | 'separable' | 'bulk';
@@ -46,7 +46,7 @@ export const EMPTY_BATCH: BatchContent = { rows: [], reads: [], receipts: [], is
 
 export interface BatchMessage extends BatchContent {
   readonly id: number;
-  /** The number of the leader's present period of eligibility. */
+  /** The leader's current eligibility epoch. */
   readonly epoch: number;
   readonly durability: Durability;
   /** Earlier batches of this leader that W replicas have. */
@@ -54,8 +54,8 @@ export interface BatchMessage extends BatchContent {
 }
 
 /**
- * The response is an index of this list. After the first two the replica has accepted the batch, and will complete it if the leader does not.
- * After the others it has kept nothing.
+ * A replica responds with an index into this list. The first two mean that it accepted the batch and will complete it
+ * if the leader does not. The others mean that it stored nothing.
  */
 export const VERDICTS = ['stored', 'store failed', 'stale', 'ineligible', 'fenced', 'declined'] as const;
 export type BatchVerdict = (typeof VERDICTS)[number];
@@ -68,7 +68,10 @@ const RECEIPTS = listOf(
 );
 const MEMORY = Buffer.allocUnsafeSlow(256 * 1024);
 
-/** Encodes a batch once for all replicas. The result adds each one's `committed`; its bytes are valid until the next call of either. */
+/**
+ * Encodes a batch once for all replicas. The returned function appends one replica's `committed` ids. The buffer is
+ * shared, and valid only until the next call of either function.
+ */
 export function batchEncoder(
   { rows, reads, receipts, isChecked, storage }: BatchContent,
   id: number,
@@ -95,7 +98,7 @@ export function batchEncoder(
   };
 }
 
-/** The result has slices of `body`. Throws `MalformedFields`. */
+/** The result references `body` without copying. Throws `MalformedFields`. */
 export function decodeBatch(body: Buffer, partitionCount: number): BatchMessage {
   const reader = new FieldReader(body);
   const message = {
@@ -115,7 +118,7 @@ export function decodeBatch(body: Buffer, partitionCount: number): BatchMessage 
 
 function readKey(reader: FieldReader, partitionCount: number): Address {
   const address = readAddress(reader, partitionCount);
-  const fault = keyFault(address.db, address.key.length);
+  const fault = keyError(address.db, address.key.length);
   if (fault !== undefined) throw new MalformedFields(fault);
   return address;
 }

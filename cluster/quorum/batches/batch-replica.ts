@@ -1,6 +1,6 @@
 /** HOT PATH. A replica's side of the commit: checks and applies the batches of leaders, and completes those that a leader has left unfinished. */
 
-import { readable } from '../../bytes/byte-fields.js';
+import { tryDecode } from '../../bytes/byte-fields.js';
 import { copyOf } from '../../bytes/short-bytes.js';
 import type { Timer } from '../../ports/timers.js';
 import { isElement } from '../../ring/address.js';
@@ -9,9 +9,9 @@ import { STORED, type WriteWaiter } from '../../storage/cache/waiters.js';
 import { mergeTogether, whenKnown } from '../../storage/replica/when-known.js';
 import { hasSeenSiblings, highestCounter } from '../../versioning/encoded.js';
 import { rowGroupOf } from '../../versioning/row-group.js';
-import type { AnswerQuery } from '../../wire/queries.js';
+import type { QueryResponder } from '../../wire/queries.js';
+import { rejectsCounter } from '../counter-overflow.js';
 import type { QuorumDependencies } from '../dependencies.js';
-import { refusesTime } from '../impossible-time.js';
 import { type FinalRow, writeAll } from '../write-all.js';
 import { type BatchMessage, type BatchVerdict, decodeBatch, type ReadKey, VERDICTS } from './batch-message.js';
 import { TAIL_MS_MAX } from './limits.js';
@@ -41,14 +41,14 @@ export class BatchReplica {
   ) {}
 
   /** Serves `QUERY_KIND.batch`. */
-  readonly answer: AnswerQuery = (leader, body, answer) => {
+  readonly answer: QueryResponder = (leader, body, answer) => {
     const { replica, routes } = this.node;
     const respond = (verdict: BatchVerdict): void => answer(RESPONSES[VERDICTS.indexOf(verdict)]);
-    const batch = readable(() => decodeBatch(copyOf(body), routes.partitionCount));
+    const batch = tryDecode(() => decodeBatch(copyOf(body), routes.partitionCount));
     if (batch === undefined) return respond('declined');
     for (const id of batch.committed) this.#end(leader, id, COMMITTED);
-    for (const { address } of batch.rows) replica.ahead.expectRow(address);
-    replica.ahead.fetch();
+    for (const { address } of batch.rows) replica.prefetcher.expectRow(address);
+    replica.prefetcher.fetch();
     // As in a quorum read, a many-row collection is represented by its header.
     const checks = batch.isChecked ? [...batch.rows.filter(({ address }) => !isElement(address)), ...batch.reads] : [];
     const decide = (refusal: BatchVerdict | 'unloaded' | undefined): void => {
@@ -71,8 +71,8 @@ export class BatchReplica {
     { epoch, receipts, rows }: BatchMessage,
     checks: readonly ReadKey[],
   ): BatchVerdict | 'unloaded' | undefined {
-    const { hybridClock, leads, replica } = this.node;
-    if (leads.hasEnded(leader, epoch)) return 'ineligible';
+    const { hybridClock, leaders, replica } = this.node;
+    if (leaders.hasEnded(leader, epoch)) return 'ineligible';
     if (receipts.some((list) => this.receipts.isFenced(list))) return 'fenced';
     for (const { address, object } of checks) {
       if (!replica.serves(address.partition)) return 'declined';
@@ -82,12 +82,12 @@ export class BatchReplica {
     }
     let counter = 0;
     for (const { object } of rows) counter = Math.max(counter, highestCounter(object));
-    if ((rows.length > 0 && replica.isDiskShort) || refusesTime(this.node, counter, leader)) return 'declined';
+    if ((rows.length > 0 && replica.isDiskShort) || rejectsCounter(this.node, counter, leader)) return 'declined';
     hybridClock.observe(counter);
     return undefined;
   }
 
-  /** Writes all tails to W replicas, because their leaders may have failed. */
+  /** Writes all accepted but unconfirmed batches to W replicas, because their leaders may have failed. */
   completeTails(): Promise<unknown>[] {
     return [...this.#tails].flatMap(([leader, tails]) =>
       Array.from(tails, ([id, tail]) => this.#complete(leader, id, tail)),
@@ -99,7 +99,7 @@ export class BatchReplica {
   }
 
   #accept(leader: NodeId, batch: BatchMessage, respond: (verdict: BatchVerdict) => void): void {
-    const { leads, replica, world } = this.node;
+    const { leaders, replica, world } = this.node;
     const { id, rows, receipts, durability, storage } = batch;
     if (rows.length === 0) {
       for (const list of receipts) this.receipts.keep(leader, list, false);
@@ -107,27 +107,27 @@ export class BatchReplica {
       return;
     }
     const tails = this.#tails.get(leader) ?? new Map<number, Tail>();
-    const tail = tails.get(id) ?? { rows, epoch: leads.lastIn, isOverdue: false, isCommitted: undefined };
+    const tail = tails.get(id) ?? { rows, epoch: leaders.epoch, isOverdue: false, isCommitted: undefined };
     this.#tails.set(leader, tails.set(id, tail));
-    if (!leads.isStopped) this.#timer ??= world.timers.every(TAIL_MS_MAX / 2, () => this.#completeOverdue());
+    if (!leaders.isStopped) this.#timer ??= world.timers.every(TAIL_MS_MAX / 2, () => this.#completeOverdue());
     for (const list of receipts) this.receipts.keep(leader, list, this.#complete.bind(this, leader, id, tail));
 
     const group = rowGroupOf(rows, storage === 'whole');
     const waiter: WriteWaiter = { stored: (failure) => respond(failure === undefined ? 'stored' : 'store failed') };
-    replica.ahead.again();
+    replica.prefetcher.rewind();
     const inMemory =
-      storage !== 'bulk' && replica.takesAtOnce ? replica.mergeInMemory(group, durability, waiter) : undefined;
+      storage !== 'bulk' && replica.canBuffer ? replica.mergeInMemory(group, durability, waiter) : undefined;
     if ((inMemory ?? mergeTogether(replica, group, durability, waiter)) === STORED) respond('stored');
   }
 
   #complete(leader: NodeId, id: number, tail: Tail): Promise<boolean> {
-    const { leads } = this.node;
+    const { leaders } = this.node;
     tail.isCommitted ??= new Promise((resolve) => writeAll(this.node, tail.rows, 'part', resolve)).then(
       async (failure) => {
         this.#end(leader, id, tail.isCommitted);
-        await leads.whenBack();
+        await leaders.whenReconfirmed();
         // While this node was ineligible, a leader may have gone on without these rows, and the replies would be wrong.
-        return failure === undefined && leads.isInEpoch(tail.epoch);
+        return failure === undefined && leaders.isInEpoch(tail.epoch);
       },
     );
     return tail.isCommitted;

@@ -1,4 +1,7 @@
-/** HOT PATH. What the batches of this leader share: which replicas they can go to, and the commits that these have yet to learn of. */
+/**
+ * HOT PATH. Sends a leader's batches: chooses their replicas, and tracks the commit notices that each replica has yet
+ * to receive.
+ */
 
 import { addTo } from '../../bytes/add-to.js';
 import type { KeyspaceRow } from '../../placement/keyspaces/keyspaces.js';
@@ -15,7 +18,7 @@ import { type BatchContent, batchEncoder, EMPTY_BATCH, type ReadKey } from './ba
 import { BATCH_MESSAGE_BYTES_MAX, BATCH_ROWS_MAX, COMMIT_NOTICE_MS } from './limits.js';
 
 const NO_IDS: readonly number[] = [];
-/** The fields of a row, or the clock of a key that was read. */
+/** Estimated size of a row's fixed fields, or of the vector clock of a key that was read. */
 const KEY_OVERHEAD_BYTES = 256;
 const IGNORE_RESPONSE: QueryHandler = { forwardReplied: () => undefined, failed: () => undefined };
 
@@ -34,16 +37,19 @@ export class BatchSender {
     readonly node: QuorumDependencies,
     readonly self: NodeId,
     /** Whether every node speaks protocol 13. */
-    readonly isOn: () => boolean,
+    readonly isEnabled: () => boolean,
   ) {}
 
   /** Whether one other primary's acceptance can replace the quorum read of these keys. */
-  canCheck({ r, w }: KeyspaceRow, { isPrimary, n, ownPlace, targets, written }: Placement): boolean {
-    if (!isPrimary || written > n || Math.min(r, n) !== 2 || w < 2 || !this.isOn()) return false;
-    return this.node.leads.hasAll(targets[ownPlace]) && countReachable(targets, 0, n) >= Math.min(w, n);
+  canCheck({ r, w }: KeyspaceRow, { isPrimary, n, ownPosition, targets, written }: Placement): boolean {
+    if (!isPrimary || written > n || Math.min(r, n) !== 2 || w < 2 || !this.isEnabled()) return false;
+    return this.node.leaders.isNodeCaughtUp(targets[ownPosition]) && countReachable(targets, 0, n) >= Math.min(w, n);
   }
 
-  /** Undefined: the keys differ in their replicas or settings, no other primary is reachable, or the batch is too large. */
+  /**
+   * Returns undefined if the keys have different replicas or settings, no other primary is reachable, or the batch is
+   * too large.
+   */
   routeOf({ rows, reads, receipts, isChecked }: BatchContent): BatchRoute | undefined {
     const { keyspaces, replica, routes } = this.node;
     const { address: first } = rows[0] ?? reads[0];
@@ -60,12 +66,12 @@ export class BatchSender {
     for (const { object } of rows) bytes += object.length;
     for (const list of receipts) bytes += list.bytes.length;
     if (bytes > BATCH_MESSAGE_BYTES_MAX) return undefined;
-    if (rows.length > 0 && (!replica.takesAtOnce || unreachableQuorum(this.node, first))) return undefined;
+    if (rows.length > 0 && (!replica.canBuffer || unreachableQuorum(this.node, first))) return undefined;
     const peers = reachablePeers(targets.slice(0, n));
     return peers.length === 0 ? undefined : { keyspace, placement, peers };
   }
 
-  /** The first nodes that would get puts of this key. */
+  /** Returns the first N reachable peers in the key's preference list that satisfy `isWitness`. */
   witnessesOf(address: Address, isWitness: (peer: Peer) => boolean): BatchRoute {
     const placement = placementOf(this.node, address);
     return {
@@ -75,7 +81,7 @@ export class BatchSender {
     };
   }
 
-  /** `handler` is called after this returns. */
+  /** `handler` is never called synchronously. */
   send(
     peers: readonly Peer[],
     content: BatchContent,
@@ -90,16 +96,16 @@ export class BatchSender {
     const deferring: QueryHandler = {
       forwardReplied: (peer, body) => handler.forwardReplied(peer, body),
       failed: (peer, fault) =>
-        isSending ? world.timers.endOfTurn(() => handler.failed(peer, 'refused')) : handler.failed(peer, fault),
+        isSending ? world.timers.endOfTick(() => handler.failed(peer, 'refused')) : handler.failed(peer, fault),
     };
     for (const peer of peers) peer.query(deferring, bytesWith(this.#committed.get(peer)?.splice(0) ?? NO_IDS));
     isSending = false;
   }
 
   noteCommitted(peers: readonly Peer[], id: number): void {
-    const { leads, world } = this.node;
+    const { leaders, world } = this.node;
     for (const peer of peers) addTo(this.#committed, peer, id);
-    if (!leads.isStopped) this.#timer ??= world.timers.after(COMMIT_NOTICE_MS, () => this.#sendNotices());
+    if (!leaders.isStopped) this.#timer ??= world.timers.after(COMMIT_NOTICE_MS, () => this.#sendNotices());
   }
 
   stop(): void {
@@ -108,7 +114,7 @@ export class BatchSender {
 
   #sendNotices(): void {
     const peers = [...this.#committed].flatMap(([peer, ids]) => (ids.length > 0 ? peer : []));
-    this.send(peers, EMPTY_BATCH, 0, this.node.leads.lastIn, BUFFER, IGNORE_RESPONSE);
+    this.send(peers, EMPTY_BATCH, 0, this.node.leaders.epoch, BUFFER, IGNORE_RESPONSE);
     this.#committed.clear();
     this.#timer = undefined;
   }

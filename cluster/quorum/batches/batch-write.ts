@@ -6,23 +6,23 @@ import { REFUSED, STORED, type WriteWaiter } from '../../storage/cache/waiters.j
 import { rowGroupOf } from '../../versioning/row-group.js';
 import { IGNORE_RESULT } from '../../wire/ignore-result.js';
 import type { Peer, QueryHandler } from '../../wire/peer.js';
-import type { CallFault } from '../../wire/peer-calls.js';
+import type { CallError } from '../../wire/peer-calls.js';
 import type { QuorumDependencies } from '../dependencies.js';
 import { type DurabilityPlan, durabilityPlan } from '../durability.js';
 import { placementOf } from '../key-placement.js';
 import { QUORUM_FAILED, QUORUM_MET, Tally } from '../tally.js';
 import { type WriteProgress, writeAll } from '../write-all.js';
-import type { WriteAge } from '../writes-in-flight.js';
+import type { WriteGeneration } from '../writes-in-flight.js';
 import { type BatchContent, type BatchVerdict, VERDICTS } from './batch-message.js';
 import type { BatchRoute, BatchSender } from './batch-sender.js';
 import { BATCH_RESENDS_MAX } from './limits.js';
 
-/** Why no replica has accepted a batch. With `declined` none has objected to its content. */
+/** Why no replica accepted a batch. `declined` means that none objected to its content. */
 export type BatchRefusal = Exclude<BatchVerdict, 'stored' | 'store failed'>;
 
 /** Either `refused` is called, or the other methods. For a batch without rows that is only `done`. */
 export interface BatchListener {
-  /** `mayBeApplied`: a replica has not responded. */
+  /** `mayBeApplied` is true if a replica did not respond and may have accepted the batch. */
   refused(refusal: BatchRefusal, mayBeApplied: boolean): void;
   /** Must call `merge`. If that returns true the local replica has the rows; otherwise `progressed` follows. */
   store(merge: () => boolean): void;
@@ -40,11 +40,11 @@ export class BatchWrite implements QueryHandler, WriteWaiter {
   readonly #tally = new Tally(false);
   readonly #startedUs: number;
   readonly #bytes: number;
-  readonly #age: WriteAge;
-  /** `rewriting`: it is accepted, and ordinary puts finish it. */
+  readonly #generation: WriteGeneration;
+  /** `rewriting` means that the batch was accepted and is being completed with ordinary puts. */
   #state: 'sent' | 'accepted' | 'rewriting' | 'ended' = 'sent';
   #awaitedPeers: number;
-  /** The peers that have not stored it, and have not been repaired yet. */
+  /** Peers that did not store the batch and still need repair. */
   readonly #lacking: Peer[] = [];
   #refusal: BatchRefusal = 'declined';
   #mayBeApplied = false;
@@ -58,14 +58,14 @@ export class BatchWrite implements QueryHandler, WriteWaiter {
     private readonly content: BatchContent,
     private readonly listener: BatchListener,
   ) {
-    const { hybridClock, leads, world, writes } = sender.node;
+    const { hybridClock, leaders, world, writes } = sender.node;
     this.#node = sender.node;
     this.#id = hybridClock.next();
-    this.#epoch = leads.lastIn;
+    this.#epoch = leaders.epoch;
     this.#plan = durabilityPlan(route.keyspace);
     this.#startedUs = world.clock.monotonicUs();
     this.#bytes = content.rows.reduce((sum, { object }) => sum + object.length, 0);
-    this.#age = writes.awaits();
+    this.#generation = writes.track();
     this.#awaitedPeers = route.peers.length;
   }
 
@@ -81,7 +81,7 @@ export class BatchWrite implements QueryHandler, WriteWaiter {
     this.#responded(peer, VERDICTS[body[0]] ?? 'declined');
   }
 
-  failed(peer: Peer, fault: CallFault): void {
+  failed(peer: Peer, fault: CallError): void {
     this.#mayBeApplied ||= fault !== 'refused' && this.#bytes > 0;
     const isSlow = fault === 'timeout' && this.#state === 'sent' && peer.reachable();
     if (isSlow && this.#resends++ < BATCH_RESENDS_MAX) this.#send([peer]);
@@ -100,14 +100,14 @@ export class BatchWrite implements QueryHandler, WriteWaiter {
   }
 
   #responded(peer: Peer, verdict: BatchVerdict): void {
-    const { leads, writes } = this.#node;
+    const { leaders, writes } = this.#node;
     const isLast = --this.#awaitedPeers === 0;
     if (verdict === 'stored') this.#tally.count();
     else {
       this.#tally.discard();
       this.#lacking.push(peer);
     }
-    if (verdict === 'ineligible') leads.wasRefused();
+    if (verdict === 'ineligible') leaders.writeRejected();
     if (this.#state === 'sent') {
       if (verdict === 'stored' || verdict === 'store failed') this.#accept();
       else {
@@ -141,15 +141,15 @@ export class BatchWrite implements QueryHandler, WriteWaiter {
   #merge(): boolean {
     const { counters, replica } = this.#node;
     const { rows, storage } = this.content;
-    if (!replica.takesAtOnce) return false;
+    if (!replica.canBuffer) return false;
     const group = rowGroupOf(rows, storage === 'whole');
     const { local } = this.#plan;
-    const answer =
+    const result =
       storage === 'bulk' ? replica.writeTogether(group, true, local, this) : replica.mergeInMemory(group, local, this);
-    if (answer === undefined || answer === REFUSED) return false;
+    if (result === undefined || result === REFUSED) return false;
     counters.coordinated_puts += rows.length;
-    this.#isStoredLocally = answer === STORED;
-    if (answer === STORED) this.#tally.count();
+    this.#isStoredLocally = result === STORED;
+    if (result === STORED) this.#tally.count();
     this.#isMerged = true;
     return true;
   }
@@ -179,7 +179,7 @@ export class BatchWrite implements QueryHandler, WriteWaiter {
     this.#state = 'ended';
     counters.batches_refused++;
     this.listener.refused(this.#refusal, this.#mayBeApplied);
-    writes.isAnswered(this.#age);
+    writes.complete(this.#generation);
   }
 
   #end(unwritten: Failure | undefined): void {
@@ -191,11 +191,11 @@ export class BatchWrite implements QueryHandler, WriteWaiter {
     (this.#bytes > 0 ? putLatency : getLatency).record(nowUs - this.#startedUs);
     if (this.#bytes > 0 && failure === undefined) {
       counters.batches_committed++;
-      writes.took(nowUs - this.#startedUs, nowUs);
+      writes.recordLatency(nowUs - this.#startedUs, nowUs);
       this.sender.noteCommitted(this.route.peers, this.#id);
     }
     this.listener.done(failure);
-    writes.isAnswered(this.#age);
+    writes.complete(this.#generation);
   }
 }
 

@@ -1,7 +1,7 @@
 /** A larger batch is written as ordinary puts. */
 export const BATCH_ROWS_MAX = 8_192;
 export const BATCH_MESSAGE_BYTES_MAX = 4 * 2 ** 20;
-/** How often an undecided batch is sent again to replicas that are reachable but have timed out. */
+/** Maximum resends of an undecided batch to replicas that timed out but are still reachable. */
 export const BATCH_RESENDS_MAX = 8;
 /** Replicas learn of a commit with the next batch, or after this time. */
 export const COMMIT_NOTICE_MS = 100;
@@ -10,7 +10,7 @@ export const TAIL_MS_MAX = 2_000;
 
 /** Receipts that their origin has not confirmed, and fences, are kept for at least this long. */
 export const RECEIPT_MS = 90_000;
-/** Bytes of unconfirmed receipts per leader and origin, and what those of one batch count besides their bytes. */
+/** Maximum bytes of unconfirmed receipts per leader and origin, and the overhead charged per batch. */
 export const RECEIPT_BYTES_MAX = 8 * 2 ** 20;
 export const RECEIPT_OVERHEAD_BYTES = 256;
 /** A longer reply is not replicated. */

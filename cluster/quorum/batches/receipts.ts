@@ -1,12 +1,15 @@
-/** What this node knows of forwarded requests, as their leader or as a replica. An origin that has lost a reply asks for it. */
+/**
+ * Records the outcomes of forwarded requests at their leader and its replicas, so that an origin node can recover a
+ * lost reply.
+ */
 
 import { addTo } from '../../bytes/add-to.js';
-import { FieldWriter, readable, readFields } from '../../bytes/byte-fields.js';
+import { FieldWriter, readFields, tryDecode } from '../../bytes/byte-fields.js';
 import { BYTES, decode, encode, fieldsOf, NODE_ID, oneOf, restOf, U32, U64, type ValueOf } from '../../bytes/codecs.js';
 import { copyOf } from '../../bytes/short-bytes.js';
 import type { Timer } from '../../ports/timers.js';
 import type { NodeId } from '../../ring/ring.js';
-import type { AnswerQuery } from '../../wire/queries.js';
+import type { QueryResponder } from '../../wire/queries.js';
 import type { QuorumDependencies } from '../dependencies.js';
 import type { ReceiptList } from './batch-message.js';
 import { RECEIPT_BYTES_MAX, RECEIPT_MS, RECEIPT_OVERHEAD_BYTES } from './limits.js';
@@ -21,11 +24,11 @@ export interface Ticket {
 /** A request of another node that must take effect at most once. */
 export interface TrackedRequest extends Ticket {
   readonly origin: NodeId;
-  /** `peersKnownTo` the origin when the request arrived. */
+  /** The value of `peersKnownTo(origin)` when the request arrived. */
   readonly peersKnown: number;
   /** Writes the reply of its latest run, or nothing if that is longer than about `RECEIPT_REPLY_BYTES_MAX`. */
   writeReply(to: FieldWriter): void;
-  /** Is called when its job has ended, and must call `Receipts.end`. */
+  /** Called when the request's job has ended. Must call `Receipts.end`. */
   end(): void;
 }
 
@@ -52,9 +55,9 @@ interface ReceiptLog {
 
 /** The requests of one origin. */
 class OriginState {
-  /** Those that this node runs, with the reports that wait for their end. */
+  /** Requests running on this node, by id, each with the callback of an outcome query that waits for it. */
   readonly running = new Map<number, (() => void) | undefined>();
-  /** Those that this node must not apply, and since when. */
+  /** Requests that this node must not apply, by id, with the time at which they were fenced. */
   readonly fenced = new Map<number, number>();
   /** By leader. */
   readonly logs = new Map<NodeId, ReceiptLog>();
@@ -70,7 +73,10 @@ export class Receipts {
     this.#timer = node.world.timers.every(RECEIPT_MS, () => this.#expire());
   }
 
-  /** At the leader. False: the request is fenced, and must be declined. Otherwise `end` must follow. */
+  /**
+   * Registers a request at its leader. Returns false if it is fenced and must be declined; otherwise the caller must
+   * call `end` later.
+   */
   begin({ origin, id }: TrackedRequest): boolean {
     const { fenced, running } = this.#of(origin);
     if (fenced.size > 0 && fenced.has(id)) return false;
@@ -126,10 +132,10 @@ export class Receipts {
   }
 
   /** Serves `QUERY_KIND.outcome`. */
-  readonly answer: AnswerQuery = (origin, body, answer) => {
-    const query = readable(() => decode(OUTCOME_QUERY, body));
-    if (query === undefined) answer(Buffer.alloc(0));
-    else void this.report(origin, query.leader, query.id).then((report) => answer(encode(REPORT, report)));
+  readonly answer: QueryResponder = (origin, body, respond) => {
+    const query = tryDecode(() => decode(OUTCOME_QUERY, body));
+    if (query === undefined) respond(Buffer.alloc(0));
+    else void this.report(origin, query.leader, query.id).then((report) => respond(encode(REPORT, report)));
   };
 
   stop(): void {
@@ -167,7 +173,7 @@ export function encodeReceipts(requests: readonly TrackedRequest[], withReplies 
       lastId = Math.max(lastId, request.id);
       const { length } = writer.u64(request.id).u32(0);
       if (withReplies) request.writeReply(writer);
-      writer.lengthBefore(length);
+      writer.patchLength(length);
     }
     lists.push({ origin, confirmed: own[own.length - 1].confirmed, firstId, lastId, bytes: writer.finish() });
   }

@@ -5,7 +5,7 @@ import type { Placement } from '../../placement/placement.js';
 import type { Address } from '../../ring/address.js';
 import type { NodeId } from '../../ring/ring.js';
 import { type LiveClaim, SEPARATOR } from './claims.js';
-import type { KnowsLeads, ProgramKey } from './knows-leads.js';
+import type { LeaderView, ProgramKey } from './leader-view.js';
 import { CLAIM } from './limits.js';
 import { PrefixTraffic } from './prefix-traffic.js';
 
@@ -16,13 +16,13 @@ export interface ClaimDependencies {
   readonly placementOf: (address: Address) => Placement;
   /** Whether every node understands claims. */
   readonly isUpgraded: () => boolean;
-  /** Whether this replica has a collection of `CLAIM.heavyRows` under the prefix. */
+  /** Whether this replica has a collection of at least `CLAIM.heavyRows` rows under the prefix. */
   readonly hasHeavyKeys: (prefix: string) => boolean;
   readonly strict: () => { covers(address: Address): boolean; overlaps(prefix: string): boolean };
 }
 
-interface Claimant extends Pick<KnowsLeads, 'leadOf'> {
-  readonly isWhole: boolean;
+interface Claimant extends Pick<LeaderView, 'leaderOf'> {
+  readonly isCaughtUp: boolean;
   readonly claimed: readonly string[];
   claimOn(placement: Placement, address: Address): LiveClaim | undefined;
   setClaims(prefixes: readonly string[]): void;
@@ -31,7 +31,7 @@ interface Claimant extends Pick<KnowsLeads, 'leadOf'> {
 export class ClaimPolicy {
   /** How many programs of the current window began with the same keys. */
   readonly #counts = new Map<string, number>();
-  /** Both by prefix: the keys of a frequent program, and the last use of an own claim. */
+  /** Both by prefix: the keys of a frequent program, and when this node last used its claim. */
   readonly #candidates = new Map<string, readonly Address[]>();
   #usedMs = new Map<string, number>();
   readonly #traffic = new PrefixTraffic();
@@ -44,32 +44,32 @@ export class ClaimPolicy {
   #nextChangeMs = 0;
 
   constructor(
-    private readonly around: ClaimDependencies,
-    private readonly leads: Claimant,
+    private readonly deps: ClaimDependencies,
+    private readonly leaders: Claimant,
   ) {}
 
   /** HOT PATH. */
   noteJob(address: Address, isReceived: boolean): void {
     if (++this.#jobs < CLAIM.sampleEvery) return;
     this.#jobs = 0;
-    const placement = this.around.placementOf(address);
+    const placement = this.deps.placementOf(address);
     const prefix = address.key.slice(0, address.key.indexOf(SEPARATOR) + 1);
-    if (prefix === '' || prefix.length > CLAIM.keyBytesMax || !placement.isPrimary || !this.around.isUpgraded()) return;
-    const claim = this.leads.claimOn(placement, address);
-    if (claim !== undefined && (claim.node !== this.around.self || claim.prefix !== prefix)) return;
+    if (prefix === '' || prefix.length > CLAIM.keyBytesMax || !placement.isPrimary || !this.deps.isUpgraded()) return;
+    const claim = this.leaders.claimOn(placement, address);
+    if (claim !== undefined && (claim.node !== this.deps.self || claim.prefix !== prefix)) return;
     if (claim !== undefined && !isReceived) this.#usedMs.set(prefix, this.#nowMs);
     this.#traffic.add(
       prefix,
-      isReceived ? 'received' : this.leads.leadOf(placement, address)?.peer ? 'forwarded' : 'local',
+      isReceived ? 'received' : this.leaders.leaderOf(placement, address)?.peer ? 'forwarded' : 'local',
     );
   }
 
   /** HOT PATH. */
   noteProgram(keys: readonly ProgramKey[]): void {
-    if (keys.length < 2 || !this.around.isUpgraded()) return;
+    if (keys.length < 2 || !this.deps.isUpgraded()) return;
     for (const { address } of keys) {
-      const claim = this.leads.claimOn(this.around.placementOf(address), address);
-      if (claim?.node === this.around.self) this.#usedMs.set(claim.prefix, this.#nowMs);
+      const claim = this.leaders.claimOn(this.deps.placementOf(address), address);
+      if (claim?.node === this.deps.self) this.#usedMs.set(claim.prefix, this.#nowMs);
       if (claim !== undefined) return;
     }
     const declared = keys.filter(({ isGuess }) => isGuess !== true).map(({ address }) => address);
@@ -90,7 +90,7 @@ export class ClaimPolicy {
       this.#counts.clear();
       this.#windowEndMs = nowMs + CLAIM.windowMs;
     }
-    const { claimed, isWhole } = this.leads;
+    const { claimed, isCaughtUp } = this.leaders;
     if (nowMs < this.#nextChangeMs) return;
     const busy = nowMs < this.#trafficEndMs ? [] : this.#reviewTraffic(nowMs, claimed);
     if (claimed.length + this.#candidates.size + busy.length === 0) return;
@@ -98,15 +98,15 @@ export class ClaimPolicy {
     const kept = claimed.filter((prefix) => nowMs - usedMs(prefix) < CLAIM.idleMs && this.#isAllowed(prefix));
     const ofPrograms = [...this.#candidates].filter(([, keys]) => this.#wouldHelp(keys)).map(([prefix]) => prefix);
     const added = [...new Set([...ofPrograms, ...busy])]
-      .filter((prefix) => isWhole && this.#isAllowed(prefix))
+      .filter((prefix) => isCaughtUp && this.#isAllowed(prefix))
       .slice(0, CLAIM.perNodeMax - kept.length);
     this.#candidates.clear();
     this.#usedMs = new Map(kept.map((prefix) => [prefix, usedMs(prefix)]));
     if (added.length === 0 && kept.length === claimed.length) return;
     this.#nextChangeMs = nowMs + CLAIM.changeMs;
-    this.around.counters.prefix_claims += added.length;
-    this.around.counters.prefix_releases += claimed.length - kept.length;
-    this.leads.setClaims([...kept, ...added]);
+    this.deps.counters.prefix_claims += added.length;
+    this.deps.counters.prefix_releases += claimed.length - kept.length;
+    this.leaders.setClaims([...kept, ...added]);
   }
 
   /** Returns the prefixes to claim, and marks as idle those that other origins now use more. Each is considered at most once in `idleMs`. */
@@ -118,9 +118,11 @@ export class ClaimPolicy {
       if (nowMs - ms > CLAIM.idleMs && !claimed.includes(prefix)) considered.delete(prefix);
     for (const prefix of shared)
       if (considered.has(prefix) && claimed.includes(prefix)) this.#usedMs.set(prefix, Number.NEGATIVE_INFINITY);
-    const fresh = own.filter((prefix) => this.leads.isWhole && !considered.has(prefix) && !claimed.includes(prefix));
+    const fresh = own.filter(
+      (prefix) => this.leaders.isCaughtUp && !considered.has(prefix) && !claimed.includes(prefix),
+    );
     for (const prefix of fresh) considered.set(prefix, nowMs);
-    return fresh.filter((prefix) => !this.around.hasHeavyKeys(prefix));
+    return fresh.filter((prefix) => !this.deps.hasHeavyKeys(prefix));
   }
 
   /** Whether no claim covers the keys, they have several leaders, and a claim would move one of them here. */
@@ -128,24 +130,24 @@ export class ClaimPolicy {
     const leaders = new Set<NodeId | undefined>();
     let moves = false;
     for (const address of keys) {
-      const placement = this.around.placementOf(address);
-      if (this.leads.claimOn(placement, address) !== undefined) return false;
-      const leader = this.leads.leadOf(placement)?.id;
+      const placement = this.deps.placementOf(address);
+      if (this.leaders.claimOn(placement, address) !== undefined) return false;
+      const leader = this.leaders.leaderOf(placement)?.id;
       leaders.add(leader);
-      moves ||= placement.isPrimary && leader !== this.around.self;
+      moves ||= placement.isPrimary && leader !== this.deps.self;
     }
     return moves && leaders.size > 1;
   }
 
   /** Only the claimant checks the quorums, so nodes agree on the leader even while their configurations differ. */
   #isAllowed(prefix: string): boolean {
-    const { keyspaces, strict } = this.around;
+    const { keyspaces, strict } = this.deps;
     const rows = [keyspaces.of(prefix), ...keyspaces.rows().filter((row) => row.prefix.startsWith(prefix))];
     return prefix !== '' && rows.every(({ n, r, w }) => r + w > n) && !strict().overlaps(prefix);
   }
 }
 
-/** The longest one that ends with the separator, or ''. */
+/** Returns the longest common prefix that ends with the separator, or ''. */
 function commonPrefix(keys: readonly Address[]): string {
   let common = keys[0].key;
   for (const { key } of keys) while (!key.startsWith(common)) common = common.slice(0, -1);

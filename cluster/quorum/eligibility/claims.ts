@@ -3,13 +3,13 @@ import type { Placement } from '../../placement/placement.js';
 import type { Target } from '../../placement/target.js';
 import type { NodeId } from '../../ring/ring.js';
 
-/** Every claimed prefix ends with it. */
+/** Every claimed prefix ends with this character. */
 export const SEPARATOR = ':';
 
 export interface Claim {
   /** Binary string. It applies to all databases. */
   readonly prefix: string;
-  /** The hybrid time at which it was made. */
+  /** The hybrid time at which the claim was made. */
   readonly number: number;
 }
 
@@ -52,6 +52,6 @@ export class ClaimIndex {
 }
 
 export function primaryOf({ targets, n }: Placement, node: NodeId): Target | undefined {
-  for (let place = 0; place < n; place++) if (targets[place].id === node) return targets[place];
+  for (let position = 0; position < n; position++) if (targets[position].id === node) return targets[position];
   return undefined;
 }

@@ -1,34 +1,51 @@
 import assert from 'node:assert/strict';
 import { SILENT_MAX_MS } from '../../wire/limits.js';
 
-/** A node that has stood still for so long may be out: others may say so after `SILENT_MAX_MS`. */
-export const STANDSTILL_MS = 600;
-export const STANDSTILL_LOOK_MS = 100;
-/** What it has read is good for so long. If that took longer, it reads anew; on a busy machine it may always do, so not for ever. */
+/**
+ * After a stall of this length a node must assume that it may be ineligible. Peers can revoke it after `SILENT_MAX_MS`.
+ */
+export const STALL_MS = 600;
+export const STALL_CHECK_MS = 100;
+/**
+ * A leader repeats a read that took longer than this. Attempts are limited, because every read may be that slow on a
+ * busy machine.
+ */
 export const READ_FRESH_MS = 200;
 export const READ_TRIES_MAX = 3;
-/** For how long another node may answer until it does not count as reached. */
+/** Timeout of a reachability probe. */
 export const REACH_MS_MAX = 300;
-/** How often it is asked whether somebody reaches a node whose link is lost. */
-export const LOST_AGAIN_MS = 200;
-/** When a node is told again that could not answer. */
-export const TELL_AGAIN_MS = 5;
-/** After this time without an answer of all others, whoever has asked for a change is told to ask again: so nobody gives it up unknown. */
+/** Interval for asking peers whether they can reach a node whose link is lost. */
+export const LINK_POLL_MS = 200;
+/** Delay before retrying a failed announcement. */
+export const ANNOUNCE_RETRY_MS = 5;
+/**
+ * Maximum time a request waits for peers to confirm this node's view. It is then declined, so that its origin retries
+ * instead of timing out with an unknown outcome.
+ */
 export const WAIT_TO_LEAD_MS = 200;
-/** How often two nodes compare the members before one leads. A difference that stays is not to stop it for ever. */
-export const COMPARED_MAX = 5;
-/** For how long transactions keep keys that another node is to lead, and how long that one waits for all that is under way. */
-export const HAND_OVER_MS = 1_000;
-export const HAND_OVER_MS_MAX = 5_000;
-/** For how long others lead the keys of a node whose store fails, or whose batch is undecided. */
-export const STEP_BACK_MS = 2_000;
-/** A node that is back leads again after this time: its new links may not last. */
-export const COME_IN_MS = 300;
+/**
+ * Maximum membership syncs with a peer per announcement, so that a persistent difference cannot block leadership
+ * indefinitely.
+ */
+export const MEMBERSHIP_SYNCS_MAX = 5;
+/**
+ * During a leadership transfer: the time after which transaction locks are revoked, and the maximum wait for all
+ * in-flight work.
+ */
+export const TRANSFER_REVOKE_MS = 1_000;
+export const TRANSFER_MS_MAX = 5_000;
+/** How long a node stays ineligible after a store failure or an undecided batch. */
+export const STEP_DOWN_MS = 2_000;
+/** Delay before a returning node becomes eligible, because its new links may be unstable. */
+export const ELIGIBLE_DELAY_MS = 300;
 
-assert(STANDSTILL_MS < SILENT_MAX_MS && READ_FRESH_MS < REACH_MS_MAX);
+assert(STALL_MS < SILENT_MAX_MS && READ_FRESH_MS < REACH_MS_MAX);
 
-/** For this long after a leader was asked for locks, it certainly still grants them, and for as long again to cover a commit. */
-export const HELD_MS = 200;
+/**
+ * Locks are guaranteed to be valid for this long after they were requested from the leader, plus the same again to
+ * cover a commit.
+ */
+export const LOCK_LEASE_MS = 200;
 
 export const CLAIM = {
   /** A prefix is claimed after `programs` programs within `windowMs` whose first `sameKeys` declared keys are equal. */

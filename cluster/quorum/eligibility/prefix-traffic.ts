@@ -1,7 +1,10 @@
 /** Finds the key prefixes whose jobs nearly all come from this node's clients, and those for which that has ended. Pure. */
 import { CLAIM } from './limits.js';
 
-/** A job of an own client that runs here or at another leader, or a job from another origin. */
+/**
+ * `local` and `forwarded` jobs come from this node's clients, and run here or at another leader. `received` jobs come
+ * from other nodes.
+ */
 type JobRoute = 'local' | 'forwarded' | 'received';
 
 export class PrefixTraffic {

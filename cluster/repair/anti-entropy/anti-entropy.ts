@@ -1,6 +1,6 @@
 /**
- * Keeps the replicas of a partition equal, whatever was missed (Dynamo §4.7). Every `periodMs` this node compares its
- * trees with those of a random other node, and repairs what differs. One exchange runs at a time.
+ * Anti-entropy (Dynamo §4.7). Every `periodMs` this node compares its Merkle trees with those of a random peer, and
+ * repairs the differences. One exchange runs at a time.
  */
 import { Pause } from '../../background/pause.js';
 import type { BackgroundTask } from '../../background/task.js';
@@ -11,15 +11,15 @@ import type { Peer } from '../../wire/peer.js';
 import { QUERY_KIND, type Queries } from '../../wire/queries.js';
 import { Exchange, type ExchangeReport, nodesSharingTrees, sharedTrees } from './exchange.js';
 import type { ExchangeNode } from './exchange-node.js';
-import { LeafKeyAnswers } from './leaf-keys.js';
+import { LeafKeyServer } from './leaf-keys.js';
 import { HASH_BYTES } from './merkle-tree.js';
-import { answerTreeNodes } from './tree-nodes.js';
+import { serveTreeNodes } from './tree-nodes.js';
 
-/** The last exchange of a partition that this node began. */
+/** The latest exchange that this node initiated for a partition. */
 export interface LastExchange {
   readonly peer: NodeId;
   readonly atMs: number;
-  /** Keys that it repaired there and here, and keys that it could not repair. */
+  /** Numbers of keys pushed to the peer, pulled from it, and left unrepaired. */
   readonly pushed: number;
   readonly pulled: number;
   readonly failed: number;
@@ -27,7 +27,7 @@ export interface LastExchange {
 
 export interface PartitionSync {
   readonly partition: Partition;
-  /** Whether its trees are complete. */
+  /** Whether the partition's Merkle trees are fully built. */
   readonly built: boolean;
   /** Keys in the trees, including tombstones. */
   readonly keys: number;
@@ -56,11 +56,10 @@ export class AntiEntropy implements BackgroundTask {
     this.#pause = new Pause(node.world.timers);
   }
 
-  /** Lets this node answer its peers. */
-  answerOn(queries: Queries): void {
-    const { world, replica, forest, governor } = this.node;
-    queries.on(QUERY_KIND.treeNodes, answerTreeNodes(forest));
-    queries.on(QUERY_KIND.leafKeys, new LeafKeyAnswers(world, replica, forest, governor).answer);
+  registerQueries(queries: Queries): void {
+    const { world, replica, forest, throttle } = this.node;
+    queries.on(QUERY_KIND.treeNodes, serveTreeNodes(forest));
+    queries.on(QUERY_KIND.leafKeys, new LeafKeyServer(world, replica, forest, throttle).answer);
   }
 
   start(): void {
@@ -80,7 +79,7 @@ export class AntiEntropy implements BackgroundTask {
     await this.#running;
   }
 
-  /** The state of each partition, or of one. */
+  /** Returns the sync state of all partitions, or just of `only`. */
   status(only?: Partition): PartitionSync[] {
     const { forest } = this.node;
     const partitions = Array.from({ length: forest.partitionCount }, (_, i) => i as Partition);
@@ -102,8 +101,8 @@ export class AntiEntropy implements BackgroundTask {
   }
 
   /**
-   * Compares all rows that this node and another one share, also those that were written just now, and repairs what differs. Resolves to whether
-   * they are the same then. Never rejects.
+   * Compares and repairs all rows shared with `peer`, including recent writes. Resolves to whether all were compared
+   * and repaired. Never rejects.
    */
   async compareAll(peer: Peer): Promise<boolean> {
     const all = sharedTrees(this.node, peer.id, undefined, true).length;
@@ -141,11 +140,11 @@ export class AntiEntropy implements BackgroundTask {
     const shared = sharedTrees(this.node, peer.id, only);
     const report = await new Exchange(this.node, peer, this.#pause, recentMs).run(shared);
     this.#waiting--;
-    this.#note(report);
+    this.#record(report);
     return report;
   }
 
-  #note({ peer, atMs, partitions, fault }: ExchangeReport): void {
+  #record({ peer, atMs, partitions, fault }: ExchangeReport): void {
     const { counters, world } = this.node;
     let repaired = 0;
     for (const [partition, totals] of partitions) {
@@ -155,7 +154,7 @@ export class AntiEntropy implements BackgroundTask {
     if (fault === undefined) counters.exchanges++;
     else counters.exchanges_broken_off++;
     const level = repaired > 0 ? 'info' : 'debug';
-    world.log[level]({ node: peer, repaired, ...(fault !== undefined && { fault }) }, 'exchanged with a node');
+    world.log[level]({ node: peer, repaired, ...(fault !== undefined && { fault }) }, 'anti-entropy exchange ended');
   }
 
   #root(partition: Partition): string {

@@ -1,25 +1,25 @@
 /**
- * A node that was away may lack what was acknowledged meanwhile. It has missed nothing any more once it has taken the hints of, and compared its rows
- * with, all nodes of the ring but W - 1: each acknowledged write is on W of them.
+ * Catch-up after downtime. Every acknowledged write is on W nodes, so a node is caught up once it has received the
+ * hints of, and run anti-entropy with, all but W - 1 nodes of the ring.
  */
 
 import { Pause } from '../../background/pause.js';
 import type { BackgroundTask } from '../../background/task.js';
 import type { Timers } from '../../ports/timers.js';
-import type { Leads } from '../../quorum/eligibility/leads.js';
-import { ASK_OWED } from '../../quorum/eligibility/leads-message.js';
+import { HINT_COUNT_QUERY } from '../../quorum/eligibility/eligibility-message.js';
+import type { LeaderSelection } from '../../quorum/eligibility/leader-selection.js';
 import type { NodeId } from '../../ring/ring.js';
 import type { Peer } from '../../wire/peer.js';
-import { ask } from '../../wire/peer-calls.js';
+import { queryPeer } from '../../wire/peer-calls.js';
 import { QUERY_KIND } from '../../wire/queries.js';
-import { CATCH_UP_AGAIN_MS } from './limits.js';
+import { CATCH_UP_RETRY_MS } from './limits.js';
 
-interface CatchUpParts {
+interface CatchUpDependencies {
   readonly timers: Timers;
-  readonly leads: Leads;
+  readonly leaders: LeaderSelection;
   readonly others: { values(): Iterable<Peer> };
   readonly memberCount: () => number;
-  /** The lowest W of more than 1 that a keyspace has. */
+  /** The lowest W above 1 among the keyspaces. */
   readonly writersMin: number;
   /** Compares all rows that this node and another one share, and repairs what differs. Resolves to whether they are the same now. */
   readonly compare: (peer: Peer) => Promise<boolean>;
@@ -30,12 +30,12 @@ export class CatchUp implements BackgroundTask {
   #running: Promise<void> | undefined;
   #isStopped = false;
 
-  constructor(private readonly around: CatchUpParts) {
-    this.#pause = new Pause(around.timers);
+  constructor(private readonly deps: CatchUpDependencies) {
+    this.#pause = new Pause(deps.timers);
   }
 
   start(): void {
-    this.around.leads.onComingIn(() => this.#begin());
+    this.deps.leaders.onEligible(() => this.#begin());
     this.#begin();
   }
 
@@ -53,35 +53,35 @@ export class CatchUp implements BackgroundTask {
   }
 
   async #run(): Promise<void> {
-    const { leads } = this.around;
+    const { leaders } = this.deps;
     let caughtUp: number | undefined;
-    // It may be out by then, and begins anew when it comes in again.
-    while (leads.lastIn !== caughtUp && !this.#isStopped) {
-      const since = leads.lastIn;
-      if (!(await this.#hasMetEnough(since))) continue;
-      leads.becameWhole(since);
+    // This node may be revoked meanwhile. Each new eligibility epoch needs a new catch-up.
+    while (leaders.epoch !== caughtUp && !this.#isStopped) {
+      const since = leaders.epoch;
+      if (!(await this.#syncWithEnough(since))) continue;
+      leaders.markCaughtUp(since);
       caughtUp = since;
     }
   }
 
-  /** False: this node was out again meanwhile, or it stops. */
-  async #hasMetEnough(since: number): Promise<boolean> {
-    const { leads, memberCount, others, writersMin } = this.around;
-    const met = new Set<NodeId>();
-    while (leads.lastIn === since) {
+  /** Returns false if a new epoch has started or the node is stopping. */
+  async #syncWithEnough(since: number): Promise<boolean> {
+    const { leaders, memberCount, others, writersMin } = this.deps;
+    const synced = new Set<NodeId>();
+    while (leaders.epoch === since) {
       for (const peer of others.values()) {
-        if (peer.reachable() && !met.has(peer.id) && (await this.#meets(peer))) met.add(peer.id);
-        if (this.#isStopped || leads.lastIn !== since) return false;
+        if (peer.reachable() && !synced.has(peer.id) && (await this.#syncWith(peer))) synced.add(peer.id);
+        if (this.#isStopped || leaders.epoch !== since) return false;
       }
-      if (met.size + 1 >= memberCount() - writersMin + 1) return true;
-      if (!(await this.#pause.sleep(CATCH_UP_AGAIN_MS))) return false;
+      if (synced.size + 1 >= memberCount() - writersMin + 1) return true;
+      if (!(await this.#pause.sleep(CATCH_UP_RETRY_MS))) return false;
     }
     return false;
   }
 
-  async #meets(peer: Peer): Promise<boolean> {
-    const owed = await ask(peer, QUERY_KIND.leads, ASK_OWED);
-    if (typeof owed === 'string' || owed.length !== 4 || owed.readUInt32LE(0) > 0) return false;
-    return this.around.compare(peer);
+  async #syncWith(peer: Peer): Promise<boolean> {
+    const hintCount = await queryPeer(peer, QUERY_KIND.leaders, HINT_COUNT_QUERY);
+    if (typeof hintCount === 'string' || hintCount.length !== 4 || hintCount.readUInt32LE(0) > 0) return false;
+    return this.deps.compare(peer);
   }
 }

@@ -1,4 +1,4 @@
-import type { Governor } from '../../background/governor.js';
+import type { Throttle } from '../../background/throttle.js';
 import type { Counters } from '../../counters.js';
 import type { PeerSet } from '../../membership/peers.js';
 import type { Routes } from '../../placement/routes.js';
@@ -7,7 +7,7 @@ import type { Replica } from '../../storage/replica/replica.js';
 import type { HybridClock } from '../../versioning/hybrid-clock.js';
 import type { MerkleForest } from './merkle-forest.js';
 
-/** What anti-entropy needs of its node. */
+/** The parts of a node that anti-entropy depends on. */
 export interface ExchangeNode {
   readonly world: World;
   readonly replica: Replica;
@@ -16,5 +16,5 @@ export interface ExchangeNode {
   readonly routes: Routes;
   readonly hybridClock: HybridClock;
   readonly counters: Counters;
-  readonly governor: Governor;
+  readonly throttle: Throttle;
 }

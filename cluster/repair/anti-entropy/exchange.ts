@@ -6,12 +6,12 @@
 import type { Pause } from '../../background/pause.js';
 import { type Placement, roleAt } from '../../placement/placement.js';
 import { StoreError } from '../../ports/store.js';
-import { compareMarks, type KeyMark } from '../../ring/address.js';
+import { compareCursors, type KeyCursor } from '../../ring/address.js';
 import type { NodeId } from '../../ring/ring.js';
 import type { Partition } from '../../ring/slots.js';
 import type { Peer } from '../../wire/peer.js';
 import { compareTrees, type SharedTree } from './comparison.js';
-import { ExchangeFault, type ExchangeFaultReason } from './exchange-fault.js';
+import { ExchangeError, type ExchangeErrorReason } from './exchange-error.js';
 import type { ExchangeNode } from './exchange-node.js';
 import { pageUnits } from './leaf-keys.js';
 import { type LeafKeys, type LeafPage, readLeafPage } from './leaf-page.js';
@@ -29,20 +29,20 @@ export interface RepairTotals {
 
 export interface ExchangeReport {
   readonly peer: NodeId;
-  /** When it ended, ms since 1970. */
+  /** End time, in Unix ms. */
   readonly atMs: number;
   /** By partition. Partitions that could not be compared are missing. */
   readonly partitions: ReadonlyMap<Partition, RepairTotals>;
   /** The trees that could be compared. */
   readonly trees: readonly SharedTree[];
-  /** Undefined if it ran to its end. */
-  readonly fault: ExchangeFaultReason | 'store' | undefined;
+  /** Why the exchange was aborted, or undefined if it completed. */
+  readonly fault: ExchangeErrorReason | 'store' | undefined;
 }
 
 /**
- * The trees that this node and `peer` share: those of each N for which both hold the partition and are sent its puts. A
- * node that is still receiving the partition is left to the transfer, which compares at its end. Otherwise the same
- * rows would be sent twice. `alsoUnbuilt`: those too that can't be compared yet.
+ * Returns the trees for which both this node and `peer` are a primary or a retiring holder. Receivers are excluded,
+ * because rebalancing would send the same rows and ends with its own comparison. `alsoUnbuilt` includes trees that
+ * cannot be compared yet.
  */
 export function sharedTrees(
   { routes, forest }: ExchangeNode,
@@ -55,7 +55,7 @@ export function sharedTrees(
     for (const partition of routes.own(n)) {
       if ((only !== undefined && partition !== only) || !(alsoUnbuilt || forest.isBuilt(partition))) continue;
       const placement = routes.placement(partition, n);
-      if (isCompared(placement, placement.ownPlace) && comparedNodes(placement).includes(peer)) {
+      if (isCompared(placement, placement.ownPosition) && comparedNodes(placement).includes(peer)) {
         shared.push({ n, partition });
       }
     }
@@ -63,15 +63,15 @@ export function sharedTrees(
   return shared.sort((a, b) => a.partition - b.partition || a.n - b.n);
 }
 
-function isCompared(placement: Placement, place: number): boolean {
-  const role = place < 0 ? 'fallback' : roleAt(placement, place);
+function isCompared(placement: Placement, position: number): boolean {
+  const role = position < 0 ? 'fallback' : roleAt(placement, position);
   return role === 'primary' || role === 'retiring';
 }
 
 /** The nodes that hold the partition and are sent its puts. */
 function comparedNodes(placement: Placement): NodeId[] {
   const { targets, written } = placement;
-  return targets.slice(0, written).flatMap(({ id }, place) => (isCompared(placement, place) ? [id] : []));
+  return targets.slice(0, written).flatMap(({ id }, position) => (isCompared(placement, position) ? [id] : []));
 }
 
 /** The nodes that share trees with this one. */
@@ -81,7 +81,7 @@ export function nodesSharingTrees({ routes, forest }: ExchangeNode, only?: Parti
     for (const partition of routes.own(n)) {
       if ((only !== undefined && partition !== only) || !forest.isBuilt(partition)) continue;
       const placement = routes.placement(partition, n);
-      if (isCompared(placement, placement.ownPlace)) for (const id of comparedNodes(placement)) nodes.add(id);
+      if (isCompared(placement, placement.ownPosition)) for (const id of comparedNodes(placement)) nodes.add(id);
     }
   }
   return nodes;
@@ -93,7 +93,7 @@ export class Exchange {
   readonly #partitions = new Map<Partition, RepairTotals>();
   #trees: readonly SharedTree[] = [];
 
-  /** `recentMs`: writes that arrived here within this time are left for another exchange. 0: none are. */
+  /** Local versions younger than `recentMs` are left for a later exchange. Pass 0 to include all. */
   constructor(
     private readonly node: ExchangeNode,
     private readonly peer: Peer,
@@ -110,7 +110,7 @@ export class Exchange {
     try {
       await this.#run(shared);
     } catch (error) {
-      if (error instanceof ExchangeFault) fault = error.reason;
+      if (error instanceof ExchangeError) fault = error.reason;
       else if (error instanceof StoreError) fault = 'store';
       else throw error;
     }
@@ -125,10 +125,10 @@ export class Exchange {
     for (const leaves of differing) await this.#exchangeLeaves(leaves);
   }
 
-  /** Goes through the keys of these leaves in order, a page of each node at a time. */
+  /** Compares and repairs the keys of these leaves in order, one page from each node at a time. */
   async #exchangeLeaves(leaves: LeafKeys): Promise<void> {
     const { hybridClock, replica, forest } = this.node;
-    let after: KeyMark | undefined;
+    let after: KeyCursor | undefined;
     for (;;) {
       await this.#treePeer.admit(pageUnits(forest, leaves.partition));
       const ours = await readLeafPage(replica, forest, leaves, after, undefined);
@@ -140,7 +140,7 @@ export class Exchange {
     }
   }
 
-  /** Repairs some keys at a time, with a limit on their bytes. */
+  /** Repairs keys in batches limited by count and size. */
   async #repair(partition: Partition, found: readonly Difference[]): Promise<void> {
     let slice: Difference[] = [];
     let bytes = 0;
@@ -151,7 +151,7 @@ export class Exchange {
       await this.#treePeer.admit(slice.length);
       const outcomes = await Promise.all(slice.map((each) => repair(this.node, this.peer, partition, each)));
       for (const outcome of outcomes) this.#count(partition, outcome);
-      if (!this.peer.reachable()) throw new ExchangeFault('unreachable');
+      if (!this.peer.reachable()) throw new ExchangeError('unreachable');
       slice = [];
       bytes = 0;
     }
@@ -167,7 +167,7 @@ export class Exchange {
   }
 }
 
-/** Keys behind the end of the peer's page come with the next one. */
-function rowsUpTo({ rows }: LeafPage, upTo: KeyMark | undefined): LeafPage['rows'] {
-  return upTo === undefined ? rows : rows.filter((row) => compareMarks(row, upTo) <= 0);
+/** Drops the rows past the end of the peer's page. They are compared with its next page. */
+function rowsUpTo({ rows }: LeafPage, upTo: KeyCursor | undefined): LeafPage['rows'] {
+  return upTo === undefined ? rows : rows.filter((row) => compareCursors(row, upTo) <= 0);
 }

@@ -1,30 +1,30 @@
 /**
- * The question for the keys of leaves (`QUERY_KIND.leafKeys`) and its answer.
+ * The query that lists the keys in Merkle tree leaves (`QUERY_KIND.leafKeys`).
  *
  * ```
- *   question:  TREE_VERSION u8 | n u8 | partition u16 | leaves, 128 bytes | after: mark | up to: mark
- *   answer:    0 u8: busy, ask again
- *              1 u8 | up to: mark | count u32 | count x ( db u8 | key | fingerprint u32 | counter u64 | bytes u32 )
- *   mark:      0 u8: none | 1 u8 | db u8 | key          key: length u32, then the bytes
+ *   request:   TREE_VERSION u8 | n u8 | partition u16 | leaves, 128 bytes | after: cursor | up to: cursor
+ *   response:  0 u8: busy, retry
+ *              1 u8 | up to: cursor | count u32 | count x ( db u8 | key | fingerprint u32 | counter u64 | bytes u32 )
+ *   cursor:    0 u8: none | 1 u8 | db u8 | key          key: length u32, then the bytes
  * ```
  *
- * An empty answer means that the question was malformed or about trees of another version, or that the store could not
- * be read. Each page needs a scan. So one is read at a time, when the governor allows it.
+ * An empty response means a malformed request, another tree version, or a store error. Each page needs a scan, so pages
+ * are served one at a time, subject to the background throttle.
  */
 
-import { within } from '../../background/deadline.js';
-import type { Governor } from '../../background/governor.js';
-import { readable } from '../../bytes/byte-fields.js';
+import { withTimeout } from '../../background/deadline.js';
+import type { Throttle } from '../../background/throttle.js';
+import { tryDecode } from '../../bytes/byte-fields.js';
 import { decode, encode, fieldsOf, listOf, prefixed, rawOf, TEXT, U8, U32, U64 } from '../../bytes/codecs.js';
 import { StoreError } from '../../ports/store.js';
 import type { World } from '../../ports/world.js';
-import { compareMarks, type KeyMark } from '../../ring/address.js';
+import { compareCursors, type KeyCursor } from '../../ring/address.js';
 import type { Partition } from '../../ring/slots.js';
 import type { Replica } from '../../storage/replica/replica.js';
-import type { AnswerQuery } from '../../wire/queries.js';
-import { MARK, PARTITION } from '../../wire/row-fields.js';
+import type { QueryResponder } from '../../wire/queries.js';
+import { PARTITION, SCAN_CURSOR } from '../../wire/row-fields.js';
 import { LEAF_SET_BYTES, type LeafKeys, type LeafPage, type LeafRow, LeafSet, readLeafPage } from './leaf-page.js';
-import { ANSWER_WAIT_MS, PAGE_KEYS } from './limits.js';
+import { PAGE_KEYS, THROTTLE_WAIT_MS } from './limits.js';
 import type { MerkleForest } from './merkle-forest.js';
 import { TREE_VERSION } from './merkle-tree.js';
 
@@ -32,76 +32,78 @@ const BUSY = 0;
 const PAGE = 1;
 const NOTHING = Buffer.alloc(0);
 
-interface LeafQuestion extends LeafKeys {
-  readonly after: KeyMark | undefined;
-  readonly upTo: KeyMark | undefined;
+interface LeafRequest extends LeafKeys {
+  readonly after: KeyCursor | undefined;
+  readonly upTo: KeyCursor | undefined;
 }
 
-const QUESTION = prefixed(
+const REQUEST = prefixed(
   TREE_VERSION,
-  fieldsOf({ n: U8, partition: PARTITION, leaves: rawOf(LEAF_SET_BYTES), after: MARK, upTo: MARK }),
+  fieldsOf({ n: U8, partition: PARTITION, leaves: rawOf(LEAF_SET_BYTES), after: SCAN_CURSOR, upTo: SCAN_CURSOR }),
 );
 const ROW = fieldsOf<LeafRow>({ db: U8, key: TEXT, fingerprint: U32, counter: U64, bytes: U32 });
-const ANSWER = prefixed(PAGE, fieldsOf<LeafPage>({ upTo: MARK, rows: listOf(ROW) }));
+const RESPONSE = prefixed(PAGE, fieldsOf<LeafPage>({ upTo: SCAN_CURSOR, rows: listOf(ROW) }));
 
-export function encodeLeafQuestion(
+export function encodeLeafRequest(
   { n, partition, leaves }: LeafKeys,
-  after: KeyMark | undefined,
-  upTo: KeyMark | undefined,
+  after: KeyCursor | undefined,
+  upTo: KeyCursor | undefined,
 ): Buffer {
-  return encode(QUESTION, { n, partition, leaves: leaves.bytes, after, upTo });
+  return encode(REQUEST, { n, partition, leaves: leaves.bytes, after, upTo });
 }
 
-/** Undefined if the answer is invalid. */
-export function decodeLeafAnswer(answer: Buffer): LeafPage | 'busy' | undefined {
+/** Returns undefined if the response is invalid. */
+export function decodeLeafResponse(answer: Buffer): LeafPage | 'busy' | undefined {
   if (answer.length === 1 && answer[0] === BUSY) return 'busy';
-  const page = readable(() => decode(ANSWER, answer));
-  return page?.rows.every((row, at, rows) => at === 0 || compareMarks(rows[at - 1], row) < 0) ? page : undefined;
+  const page = tryDecode(() => decode(RESPONSE, answer));
+  return page?.rows.every((row, at, rows) => at === 0 || compareCursors(rows[at - 1], row) < 0) ? page : undefined;
 }
 
-/** Answers `QUERY_KIND.leafKeys` from a replica. */
-export class LeafKeyAnswers {
+/** Serves `QUERY_KIND.leafKeys` from the local replica. */
+export class LeafKeyServer {
   readonly #timers: World['timers'];
   readonly #replica: Replica;
   readonly #forest: MerkleForest;
-  readonly #governor: Governor;
-  /** The governor's permission for the next page. If it comes too late for one question, the next one uses it. */
+  readonly #throttle: Throttle;
+  /**
+   * The pending throttle permit for the next page. If it arrives too late for one request, the next request uses it.
+   */
   #admission: Promise<boolean> | undefined;
-  #answering = false;
+  #isServing = false;
 
-  constructor(world: Pick<World, 'timers'>, replica: Replica, forest: MerkleForest, governor: Governor) {
+  constructor(world: Pick<World, 'timers'>, replica: Replica, forest: MerkleForest, throttle: Throttle) {
     this.#timers = world.timers;
     this.#replica = replica;
     this.#forest = forest;
-    this.#governor = governor;
+    this.#throttle = throttle;
   }
 
-  readonly answer: AnswerQuery = (_from, body, answer) => {
-    const question = decodeLeafQuestion(this.#forest, body);
-    if (question === undefined) answer(NOTHING);
-    else if (this.#answering) answer(Buffer.of(BUSY));
-    else void this.#answer(question, answer);
+  readonly answer: QueryResponder = (_from, body, answer) => {
+    const request = decodeLeafRequest(this.#forest, body);
+    if (request === undefined) answer(NOTHING);
+    else if (this.#isServing) answer(Buffer.of(BUSY));
+    else void this.#respond(request, answer);
   };
 
-  async #answer(question: LeafQuestion, answer: (reply: Buffer) => void): Promise<void> {
-    this.#answering = true;
+  async #respond(request: LeafRequest, answer: (reply: Buffer) => void): Promise<void> {
+    this.#isServing = true;
     try {
-      const admitted = await this.#admitted(question.partition);
+      const admitted = await this.#admitted(request.partition);
       if (admitted === 'timeout') return answer(Buffer.of(BUSY));
       if (!admitted) return answer(NOTHING);
-      const { after, upTo } = question;
-      answer(encode(ANSWER, await readLeafPage(this.#replica, this.#forest, question, after, upTo)));
+      const { after, upTo } = request;
+      answer(encode(RESPONSE, await readLeafPage(this.#replica, this.#forest, request, after, upTo)));
     } catch (error) {
       if (!(error instanceof StoreError)) throw error;
       answer(NOTHING);
     } finally {
-      this.#answering = false;
+      this.#isServing = false;
     }
   }
 
   async #admitted(partition: Partition): Promise<boolean | 'timeout'> {
-    this.#admission ??= this.#governor.admit('exchange', pageUnits(this.#forest, partition));
-    const outcome = await within(this.#timers, ANSWER_WAIT_MS, this.#admission);
+    this.#admission ??= this.#throttle.admit('exchange', pageUnits(this.#forest, partition));
+    const outcome = await withTimeout(this.#timers, THROTTLE_WAIT_MS, this.#admission);
     if (outcome !== 'timeout') this.#admission = undefined;
     return outcome;
   }
@@ -112,8 +114,8 @@ export function pageUnits(forest: MerkleForest, partition: Partition): number {
   return Math.min(PAGE_KEYS, forest.keys(partition)) + 1;
 }
 
-function decodeLeafQuestion(forest: MerkleForest, body: Buffer): LeafQuestion | undefined {
-  const question = readable(() => decode(QUESTION, body));
-  if (question === undefined || question.partition >= forest.partitionCount) return undefined;
-  return { ...question, leaves: new LeafSet(Buffer.from(question.leaves)) };
+function decodeLeafRequest(forest: MerkleForest, body: Buffer): LeafRequest | undefined {
+  const request = tryDecode(() => decode(REQUEST, body));
+  if (request === undefined || request.partition >= forest.partitionCount) return undefined;
+  return { ...request, leaves: new LeafSet(Buffer.from(request.leaves)) };
 }

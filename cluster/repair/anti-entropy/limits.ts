@@ -1,35 +1,31 @@
 import assert from 'node:assert/strict';
 
-/** Most nodes of trees in one question. Each is answered with up to 32 hashes of 8 bytes. */
+/** Maximum tree nodes per request. The response has up to 32 hashes of 8 bytes for each. */
 export const TREE_NODES_MAX = 512;
 
-/**
- * A page ends after this many keys, this many bytes of records read, or this many bytes of the answer; the bytes are
- * approximate.
- */
+/** Page limits: keys scanned, record bytes read, and response bytes. The byte limits are approximate. */
 export const PAGE_KEYS = 1_024;
 export const PAGE_RECORD_BYTES = 4 * 1024 * 1024;
-export const PAGE_ANSWER_BYTES = 128 * 1024;
+export const PAGE_RESPONSE_BYTES = 128 * 1024;
 
 /**
- * How long a question for a page waits for the governor. Then the answer is "busy", and the question is repeated after
- * the pause.
+ * How long a page request waits for the throttle before it gets "busy", and how long the requester then waits to retry.
  */
-export const ANSWER_WAIT_MS = 200;
+export const THROTTLE_WAIT_MS = 200;
 export const BUSY_PAUSE_MS = 100;
-/** After this many answers "busy" in a row the peer is left for another exchange. */
+/** The exchange is aborted after this many consecutive "busy" responses. */
 export const BUSY_MAX = 300;
 
-/** Leaves that differ are compared again after this time. Writes that were under way have arrived by then. */
-export const SETTLE_MS = 500;
-/** Versions written within this time are left for another exchange, because they may still be under way. */
+/** Delay before differing leaves are compared again, so that in-flight writes can arrive. */
+export const RECHECK_MS = 500;
+/** Versions younger than this may still be replicating, and are left for a later exchange. */
 export const RECENT_MS = 2_000;
 
-/** How many keys are repaired at a time, and about how many bytes of their objects. */
+/** Maximum keys, and approximate object bytes, per repair batch. */
 export const REPAIR_KEYS = 32;
 export const REPAIR_BYTES = 4 * 1024 * 1024;
 
-assert(ANSWER_WAIT_MS < SETTLE_MS && SETTLE_MS < RECENT_MS);
+assert(THROTTLE_WAIT_MS < RECHECK_MS && RECHECK_MS < RECENT_MS);
 
 /** The retry interval of a node's catch-up, while too few peers are reachable or in agreement. */
-export const CATCH_UP_AGAIN_MS = 200;
+export const CATCH_UP_RETRY_MS = 200;

@@ -1,11 +1,11 @@
 /**
- * HOT PATH (`changed`). The Merkle trees of a node: one for each partition and N.
+ * HOT PATH (`changed`). The Merkle trees of a node: one per partition and replication factor N.
  *
- * Keyspaces differ in N, so a node may be a primary of some keys of a partition and not of others. So each key is in
- * the tree of its own N. Nodes at places i and j of a preference list compare the trees with N > max(i, j): these have
- * the keys of which both are primaries.
+ * Keyspaces differ in N, so a node may be a primary for only some keys of a partition. Each key therefore belongs to
+ * the tree for its N. Nodes at positions i and j of a preference list compare the trees with N > max(i, j), whose keys
+ * they both replicate.
  *
- * The trees of a partition can be used once they are complete: after all records were found.
+ * A partition's trees are usable once all its records have been scanned.
  *
  * ```
  *   nothing --begin--> building --complete--> built
@@ -14,7 +14,7 @@
  * ```
  */
 import type { Keyspaces } from '../../placement/keyspaces/keyspaces.js';
-import type { Address, KeyMark } from '../../ring/address.js';
+import type { Address, KeyCursor } from '../../ring/address.js';
 import type { Partition } from '../../ring/slots.js';
 import type { ObservedKey, RecordObserver } from '../../storage/cache/record-observer.js';
 import { versionFingerprint } from '../../versioning/encoded.js';
@@ -28,13 +28,13 @@ const BUILT = 2;
 const EMPTY = new MerkleTree();
 
 export class MerkleForest implements RecordObserver {
-  /** Each N that a keyspace has, in ascending order. */
+  /** The distinct replication factors of all keyspaces, ascending. */
   readonly ns: readonly number[];
 
   /** Whether all keys have the same N, so that no key needs to be checked. */
-  readonly #isOne: boolean;
+  readonly #hasSingleN: boolean;
   readonly #states: Uint8Array;
-  /** By the index of the N in `ns`, then by partition. A tree is made with its first key. */
+  /** Indexed by the position of N in `ns`, then by partition. Trees are created lazily. */
   readonly #trees: (MerkleTree | undefined)[];
 
   constructor(
@@ -42,7 +42,7 @@ export class MerkleForest implements RecordObserver {
     private readonly keyspaces: Keyspaces,
   ) {
     this.ns = keyspaces.ns;
-    this.#isOne = keyspaces.ns.length === 1;
+    this.#hasSingleN = keyspaces.ns.length === 1;
     this.#states = new Uint8Array(partitionCount);
     this.#trees = new Array(this.ns.length * partitionCount).fill(undefined);
   }
@@ -72,7 +72,7 @@ export class MerkleForest implements RecordObserver {
   found(address: Address, record: Buffer): void {
     const { partition } = address;
     if (this.isBuilt(partition)) return;
-    this.#treeOf(partition, this.#placeOf(address)).add(keyHash(address), versionFingerprint(record) | 0);
+    this.#treeOf(partition, this.#nIndexOf(address)).add(keyHash(address), versionFingerprint(record) | 0);
   }
 
   complete(partition: Partition): void {
@@ -88,29 +88,29 @@ export class MerkleForest implements RecordObserver {
   changed(key: ObservedKey, before: number, after: number): void {
     if (this.#states[key.partition] === NOTHING) return;
     if (key.keyHash === 0) key.keyHash = keyHash(key);
-    const tree = this.#treeOf(key.partition, this.#isOne ? 0 : this.#placeOf(key));
+    const tree = this.#treeOf(key.partition, this.#hasSingleN ? 0 : this.#nIndexOf(key));
     if (before !== 0 && after !== 0) tree.replace(key.keyHash, before, after);
     else if (after !== 0) tree.add(key.keyHash, after);
     else if (before !== 0) tree.remove(key.keyHash, before);
   }
 
   near(key: ObservedKey): number {
-    const place = this.#isOne ? 0 : this.#placeOf(key);
-    return this.#trees[this.#index(place, key.partition)]?.look(key.keyHash) ?? 0;
+    const nIndex = this.#hasSingleN ? 0 : this.#nIndexOf(key);
+    return this.#trees[this.#index(nIndex, key.partition)]?.prefetch(key.keyHash) ?? 0;
   }
 
   /** The N of the trees that contain this key. */
-  nOf(row: KeyMark): number {
+  nOf(row: KeyCursor): number {
     return this.keyspaces.ofRow(row).n;
   }
 
   /** The index in `ns` of the N of the trees that contain this key. */
-  #placeOf(row: KeyMark): number {
+  #nIndexOf(row: KeyCursor): number {
     return this.ns.indexOf(this.nOf(row));
   }
 
-  #treeOf(partition: Partition, place: number): MerkleTree {
-    const index = this.#index(place, partition);
+  #treeOf(partition: Partition, nIndex: number): MerkleTree {
+    const index = this.#index(nIndex, partition);
     let tree = this.#trees[index];
     if (tree === undefined) {
       tree = new MerkleTree();
@@ -120,10 +120,10 @@ export class MerkleForest implements RecordObserver {
   }
 
   #clear(partition: Partition): void {
-    for (let place = 0; place < this.ns.length; place++) this.#trees[this.#index(place, partition)] = undefined;
+    for (let nIndex = 0; nIndex < this.ns.length; nIndex++) this.#trees[this.#index(nIndex, partition)] = undefined;
   }
 
-  #index(place: number, partition: Partition): number {
-    return place * this.partitionCount + partition;
+  #index(nIndex: number, partition: Partition): number {
+    return nIndex * this.partitionCount + partition;
   }
 }

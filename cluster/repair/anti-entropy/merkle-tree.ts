@@ -1,5 +1,6 @@
 /**
- * HOT PATH (`add`, `remove`, `replace`). The Merkle tree of one partition, for the keys of one N: three levels, of which the leaves and the root are kept.
+ * HOT PATH (`add`, `remove`, `replace`). The Merkle tree of one partition and N. It has three levels; only the leaves
+ * and the root are stored.
  *
  * ```
  *                    root                        XOR of the inner nodes
@@ -8,12 +9,12 @@
  *   leaf 0 1 .. 31  ...  leaf 992 .. 1023        XOR over the keys of mix(key hash, version fingerprint): 64 bits
  * ```
  *
- * XOR takes a version out as it puts it in, so that a write changes a leaf and the root in O(1) without knowing the leaf's other keys.
- * Inner nodes are made when they are asked for. 1024 leaves of 8 bytes: 8 KiB.
+ * XOR is its own inverse, so a write updates a leaf and the root in O(1) without reading the leaf's other keys. Inner
+ * nodes are computed on demand. 1024 leaves of 8 bytes take 8 KiB.
  */
 
 import { writeU32 } from '../../bytes/words.js';
-import type { KeyMark } from '../../ring/address.js';
+import type { KeyCursor } from '../../ring/address.js';
 import { FIRST_DB_COUNT } from '../../storage/disk/layout.js';
 
 export const FANOUT = 32;
@@ -23,11 +24,14 @@ export const HASH_BYTES = 8;
 /** The version of the hashes. Trees of another version can't be compared. Raise it with each change below. */
 export const TREE_VERSION = 1;
 
-const WORDS_A_LEAF = 2;
+const WORDS_PER_LEAF = 2;
 const LEAF_MASK = LEAF_COUNT - 1;
 
-/** 32 bits (signed, never 0) of a key, a binary string, and its database: FNV-1a, then the finish of MurmurHash3. */
-export function keyHash({ db, key }: KeyMark): number {
+/**
+ * Hashes a key (a binary string) and its database to a non-zero signed 32-bit value: FNV-1a with the MurmurHash3
+ * finalizer.
+ */
+export function keyHash({ db, key }: KeyCursor): number {
   let hash = 0x811c9dc5 ^ (db + FIRST_DB_COUNT * key.length);
   for (let i = 0; i < key.length; i++) hash = Math.imul(hash ^ key.charCodeAt(i), 0x01000193);
   hash = Math.imul(hash ^ (hash >>> 16), 0x85ebca6b);
@@ -41,14 +45,14 @@ export function leafOf(hash: number): number {
 }
 
 export class MerkleTree {
-  readonly #leaves = new Int32Array(LEAF_COUNT * WORDS_A_LEAF);
+  readonly #leaves = new Int32Array(LEAF_COUNT * WORDS_PER_LEAF);
 
-  /** The hash of the root. It is kept, because every exchange asks for it. */
+  /** The root hash, maintained incrementally because every exchange requests it. */
   #low = 0;
   #high = 0;
   #keys = 0;
 
-  /** Keys whose versions are in. */
+  /** The number of keys in the tree. */
   get keys(): number {
     return this.#keys;
   }
@@ -68,12 +72,12 @@ export class MerkleTree {
   /** Replaces the version of a key. */
   replace(hash: number, before: number, after: number): void {
     const low = lowOf(hash, before) ^ lowOf(hash, after);
-    this.#put(leafOf(hash) * WORDS_A_LEAF, low, highOf(hash, before) ^ highOf(hash, after));
+    this.#put(leafOf(hash) * WORDS_PER_LEAF, low, highOf(hash, before) ^ highOf(hash, after));
   }
 
-  /** A part of the leaf of the keys with this hash. */
-  look(hash: number): number {
-    return this.#leaves[leafOf(hash) * WORDS_A_LEAF] ?? 0;
+  /** Reads one word of the leaf for this hash, to bring it into the CPU cache. */
+  prefetch(hash: number): number {
+    return this.#leaves[leafOf(hash) * WORDS_PER_LEAF] ?? 0;
   }
 
   /** Writes the 8 bytes of the root. */
@@ -93,7 +97,7 @@ export class MerkleTree {
   }
 
   #toggle(hash: number, fingerprint: number): void {
-    this.#put(leafOf(hash) * WORDS_A_LEAF, lowOf(hash, fingerprint), highOf(hash, fingerprint));
+    this.#put(leafOf(hash) * WORDS_PER_LEAF, lowOf(hash, fingerprint), highOf(hash, fingerprint));
   }
 
   #put(at: number, low: number, high: number): void {
@@ -106,7 +110,7 @@ export class MerkleTree {
   #writeXor(from: number, to: number, out: Buffer, at: number): void {
     let low = 0;
     let high = 0;
-    for (let word = from * WORDS_A_LEAF; word < to * WORDS_A_LEAF; word += WORDS_A_LEAF) {
+    for (let word = from * WORDS_PER_LEAF; word < to * WORDS_PER_LEAF; word += WORDS_PER_LEAF) {
       low ^= this.#leaves[word];
       high ^= this.#leaves[word + 1];
     }
@@ -124,7 +128,7 @@ function highOf(hash: number, fingerprint: number): number {
   return mix(hash ^ 0x5bd1e995, fingerprint ^ 0x2545f491);
 }
 
-/** 32 bits of two words: multiplications and shifts as in MurmurHash3 and xxHash. */
+/** Mixes two words into 32 bits, with multiplications and shifts as in MurmurHash3 and xxHash. */
 function mix(a: number, b: number): number {
   let hash = a ^ Math.imul(b, 0x9e3779b1);
   hash = Math.imul(hash ^ (hash >>> 15), 0x85ebca77) ^ b;

@@ -1,16 +1,16 @@
 import type { Pause } from '../../background/pause.js';
-import { compareMarks, type KeyMark } from '../../ring/address.js';
+import { compareCursors, type KeyCursor } from '../../ring/address.js';
 import type { Peer } from '../../wire/peer.js';
-import { ask } from '../../wire/peer-calls.js';
+import { queryPeer } from '../../wire/peer-calls.js';
 import { QUERY_KIND } from '../../wire/queries.js';
-import { ExchangeFault } from './exchange-fault.js';
+import { ExchangeError } from './exchange-error.js';
 import type { ExchangeNode } from './exchange-node.js';
-import { decodeLeafAnswer, encodeLeafQuestion } from './leaf-keys.js';
+import { decodeLeafResponse, encodeLeafRequest } from './leaf-keys.js';
 import type { LeafKeys, LeafPage } from './leaf-page.js';
 import { BUSY_MAX, BUSY_PAUSE_MS } from './limits.js';
-import { decodeTreeAnswer, encodeTreeQuestion, type TreeNodes } from './tree-nodes.js';
+import { decodeTreeResponse, encodeTreeRequest, type TreeNodes } from './tree-nodes.js';
 
-/** The other node of an exchange: sends it questions about its trees. Rejects with `ExchangeFault`. */
+/** Queries the Merkle trees of the peer in an exchange. Methods reject with `ExchangeError`. */
 export class TreePeer {
   constructor(
     private readonly node: ExchangeNode,
@@ -18,55 +18,53 @@ export class TreePeer {
     private readonly pause: Pause,
   ) {}
 
-  /** The hashes of these nodes in its trees, at most TREE_NODES_MAX. Undefined for a tree that can't be used. */
-  async treeNodes(asked: readonly TreeNodes[]): Promise<(Buffer | undefined)[]> {
-    await this.admit(asked.length);
-    const answer = await this.#ask(QUERY_KIND.treeNodes, encodeTreeQuestion(asked));
-    const hashes = decodeTreeAnswer(asked, answer);
-    if (hashes === undefined) throw new ExchangeFault('malformed');
+  /** Fetches the hashes of up to TREE_NODES_MAX tree nodes. An entry is undefined if its tree is not usable. */
+  async treeNodes(requested: readonly TreeNodes[]): Promise<(Buffer | undefined)[]> {
+    await this.admit(requested.length);
+    const response = await this.#query(QUERY_KIND.treeNodes, encodeTreeRequest(requested));
+    const hashes = decodeTreeResponse(requested, response);
+    if (hashes === undefined) throw new ExchangeError('malformed');
     return hashes;
   }
 
-  /** The versions that it holds of the keys between two marks. A page may end before the second mark. */
-  async leafPage(leaves: LeafKeys, after: KeyMark | undefined, upTo: KeyMark | undefined): Promise<LeafPage> {
-    const question = encodeLeafQuestion(leaves, after, upTo);
+  /** Fetches the peer's key versions between two cursors. The page may end before `upTo`. */
+  async leafPage(leaves: LeafKeys, after: KeyCursor | undefined, upTo: KeyCursor | undefined): Promise<LeafPage> {
+    const request = encodeLeafRequest(leaves, after, upTo);
     for (let tries = 0; tries < BUSY_MAX; tries++) {
-      const page = decodeLeafAnswer(await this.#ask(QUERY_KIND.leafKeys, question));
-      if (page === undefined) throw new ExchangeFault('malformed');
+      const page = decodeLeafResponse(await this.#query(QUERY_KIND.leafKeys, request));
+      if (page === undefined) throw new ExchangeError('malformed');
       if (page !== 'busy') {
-        if (!isBetween(page, after, upTo)) throw new ExchangeFault('malformed');
+        if (!isBetween(page, after, upTo)) throw new ExchangeError('malformed');
         return page;
       }
-      if (!(await this.pause.sleep(BUSY_PAUSE_MS))) throw new ExchangeFault('stopped');
+      if (!(await this.pause.sleep(BUSY_PAUSE_MS))) throw new ExchangeError('stopped');
     }
-    throw new ExchangeFault('busy');
+    throw new ExchangeError('busy');
   }
 
-  /** Waits for this node's own governor. */
+  /** Waits for the local background throttle. */
   async admit(units: number): Promise<void> {
-    if (!(await this.node.governor.admit('exchange', units))) throw new ExchangeFault('stopped');
+    if (!(await this.node.throttle.admit('exchange', units))) throw new ExchangeError('stopped');
   }
 
-  async #ask(kind: number, question: Buffer): Promise<Buffer> {
-    const answer = await ask(this.peer, kind, question);
+  async #query(kind: number, request: Buffer): Promise<Buffer> {
+    const response = await queryPeer(this.peer, kind, request);
     const { counters } = this.node;
-    counters.exchange_tree_bytes += question.length;
-    if (typeof answer === 'string') throw new ExchangeFault(answer);
-    counters.exchange_tree_bytes += answer.length;
-    if (answer.length === 0) throw new ExchangeFault('declined');
-    return answer;
+    counters.exchange_tree_bytes += request.length;
+    if (typeof response === 'string') throw new ExchangeError(response);
+    counters.exchange_tree_bytes += response.length;
+    if (response.length === 0) throw new ExchangeError('declined');
+    return response;
   }
 }
 
-/**
- * Whether a page has only keys that were asked for. Then the next page begins further on, and no key is in two pages.
- */
-function isBetween({ rows, upTo: end }: LeafPage, after: KeyMark | undefined, upTo: KeyMark | undefined): boolean {
+/** Whether the page lies within the requested range. This guarantees that paging advances and no key appears twice. */
+function isBetween({ rows, upTo: end }: LeafPage, after: KeyCursor | undefined, upTo: KeyCursor | undefined): boolean {
   const first = rows[0];
   const last = rows.at(-1);
   if (end === undefined && upTo !== undefined) return false;
-  if (end !== undefined && after !== undefined && compareMarks(end, after) <= 0) return false;
-  if (end !== undefined && upTo !== undefined && compareMarks(end, upTo) > 0) return false;
-  if (first !== undefined && after !== undefined && compareMarks(first, after) <= 0) return false;
-  return last === undefined || end === undefined || compareMarks(last, end) <= 0;
+  if (end !== undefined && after !== undefined && compareCursors(end, after) <= 0) return false;
+  if (end !== undefined && upTo !== undefined && compareCursors(end, upTo) > 0) return false;
+  if (first !== undefined && after !== undefined && compareCursors(first, after) <= 0) return false;
+  return last === undefined || end === undefined || compareCursors(last, end) <= 0;
 }

@@ -1,4 +1,4 @@
-import type { Governor } from '../../background/governor.js';
+import type { Throttle } from '../../background/throttle.js';
 import type { Counters } from '../../counters.js';
 import type { PeerSet } from '../../membership/peers.js';
 import type { Keyspaces } from '../../placement/keyspaces/keyspaces.js';
@@ -20,15 +20,17 @@ export interface HandoffNode {
   readonly routes: Routes;
   readonly keyspaces: Keyspaces;
   readonly counters: Counters;
-  readonly governor: Governor;
+  readonly throttle: Throttle;
 }
 
-/** Whether this node keeps the key for itself: it is a primary, will be one, or has not handed the key over yet. */
+/** Whether this node is a primary, receiver or retiring holder of the key, rather than a fallback. */
 export function ownsKey({ routes, keyspaces }: HandoffNode, address: Address): boolean {
   return routes.placement(address.partition, keyspaces.ofRow(address).n).isOwn;
 }
 
-/** How safe a copy must be at another node before it is removed here: as the keyspace asks, and at least in the log. */
+/**
+ * The durability required at the target before the local object may be removed: that of the keyspace, but at least LOG.
+ */
 export function handoffDurability({ keyspaces }: HandoffNode, address: Address): Durability {
   return durabilityPlan(keyspaces.ofRow(address)).remote === FSYNC ? FSYNC : LOG;
 }

@@ -5,21 +5,21 @@ import type { NodeId } from '../../ring/ring.js';
 import { BUFFER, type Durability } from '../../storage/replica/replica.js';
 import { HINT_OVERHEAD_BYTES } from './limits.js';
 
-/** Says that `target` has missed writes of a key. The object itself is in this node's replica. */
+/** Records that `target` has missed writes of a key. The object itself is in the local replica. */
 export class Hint {
-  /** Rises with each write that the target has missed. */
+  /** Incremented for each write that the target misses. */
   version = 0;
-  /** How safe the hint's row is in the store. BUFFER: it is not there yet. */
+  /** The durability that the hint's row has reached. BUFFER means not stored yet. */
   durable: Durability = BUFFER;
 
   constructor(
     readonly target: NodeId,
     readonly address: Address,
-    /** Since when the target has missed writes of the key, by the wall clock. */
+    /** Wall-clock time of the first missed write. */
     readonly sinceMs: number,
   ) {}
 
-  /** The memory of the hint, for `hint-bytes-max`. The object is not included. */
+  /** Memory charged against `hint-bytes-max`, excluding the object. */
   get bytes(): number {
     return HINT_OVERHEAD_BYTES + this.address.key.length;
   }
@@ -29,14 +29,14 @@ export class Hint {
 export interface HintTotals {
   readonly target: NodeId;
   readonly count: number;
-  /** Bytes of the hints. The objects belong to the replica. */
+  /** Memory used by the hints, excluding their objects. */
   readonly bytes: number;
-  /** Since when the oldest hint has waited, in ms of the wall clock. 0: there is none. */
+  /** Wall-clock creation time of the oldest hint, or 0 if there is none. */
   readonly oldestMs: number;
 }
 
 class HintsOfTarget {
-  readonly byPlace = new Map<string, Hint>();
+  readonly byKey = new Map<string, Hint>();
   bytes = 0;
 }
 
@@ -48,10 +48,10 @@ export class HintIndex {
   constructor(private readonly bytesMax: number) {}
 
   find(target: NodeId, address: Address): Hint | undefined {
-    return this.#targets.get(target)?.byPlace.get(placeOf(address));
+    return this.#targets.get(target)?.byKey.get(indexKeyOf(address));
   }
 
-  /** Adds a new hint. Returns false if there is no room. */
+  /** Adds a new hint. Returns false if it would exceed the memory limit. */
   add(hint: Hint): boolean {
     if (this.bytes + hint.bytes > this.bytesMax) return false;
     let hints = this.#targets.get(hint.target);
@@ -59,7 +59,7 @@ export class HintIndex {
       hints = new HintsOfTarget();
       this.#targets.set(hint.target, hints);
     }
-    hints.byPlace.set(placeOf(hint.address), hint);
+    hints.byKey.set(indexKeyOf(hint.address), hint);
     hints.bytes += hint.bytes;
     this.bytes += hint.bytes;
     this.count++;
@@ -69,32 +69,31 @@ export class HintIndex {
   /** Removes a hint. Returns whether it was there. */
   remove(hint: Hint): boolean {
     const hints = this.#targets.get(hint.target);
-    const place = placeOf(hint.address);
-    if (hints?.byPlace.get(place) !== hint) return false;
-    hints.byPlace.delete(place);
+    const indexKey = indexKeyOf(hint.address);
+    if (hints?.byKey.get(indexKey) !== hint) return false;
+    hints.byKey.delete(indexKey);
     hints.bytes -= hint.bytes;
     this.bytes -= hint.bytes;
     this.count--;
-    if (hints.byPlace.size === 0) this.#targets.delete(hint.target);
+    if (hints.byKey.size === 0) this.#targets.delete(hint.target);
     return true;
   }
 
   /** Whether any node has missed writes of the key. */
   isHinted(address: Address): boolean {
     if (this.count === 0) return false;
-    const place = placeOf(address);
-    for (const hints of this.#targets.values()) if (hints.byPlace.has(place)) return true;
+    const indexKey = indexKeyOf(address);
+    for (const hints of this.#targets.values()) if (hints.byKey.has(indexKey)) return true;
     return false;
   }
 
   /** All hints. The set may change during the iteration. */
   *all(): Iterable<Hint> {
-    for (const { byPlace } of this.#targets.values()) yield* byPlace.values();
+    for (const { byKey } of this.#targets.values()) yield* byKey.values();
   }
 
-  /** How many hints there are for a node. */
   countOf(target: NodeId): number {
-    return this.#targets.get(target)?.byPlace.size ?? 0;
+    return this.#targets.get(target)?.byKey.size ?? 0;
   }
 
   /**
@@ -102,20 +101,20 @@ export class HintIndex {
    * iteration.
    */
   of(target: NodeId): Iterable<Hint> {
-    return this.#targets.get(target)?.byPlace.values() ?? [];
+    return this.#targets.get(target)?.byKey.values() ?? [];
   }
 
-  /** The totals for each node. Looks at every hint. */
+  /** Returns the totals per target node. Scans all hints. */
   totals(): HintTotals[] {
-    return [...this.#targets].map(([target, { byPlace, bytes }]) => {
+    return [...this.#targets].map(([target, { byKey, bytes }]) => {
       let oldestMs = Number.POSITIVE_INFINITY;
-      for (const { sinceMs } of byPlace.values()) oldestMs = Math.min(oldestMs, sinceMs);
-      return { target, count: byPlace.size, bytes, oldestMs };
+      for (const { sinceMs } of byKey.values()) oldestMs = Math.min(oldestMs, sinceMs);
+      return { target, count: byKey.size, bytes, oldestMs };
     });
   }
 }
 
 /** One string that identifies a key of a partition. It has only characters up to 255, so that each takes one byte. */
-function placeOf({ partition, db, key }: Address): string {
+function indexKeyOf({ partition, db, key }: Address): string {
   return String.fromCharCode(partition >>> 8, partition & 0xff, db) + key;
 }

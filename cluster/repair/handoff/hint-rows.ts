@@ -1,7 +1,7 @@
 /**
- * The rows of the hints in the store: kind hint, `hintKey` -> since when, u64 ms. Group commit: one batch is with the store at
- * a time; what comes while it is under way shares the next one. Batches take effect in their order, so that a hint
- * that is deleted and kept again is there in the end.
+ * Persists hints as store rows: `hintKey` -> creation time, u64 ms. Uses group commit: one batch is written at a time,
+ * while new changes collect in the next. Batches apply in order, so a hint that is deleted and then added again
+ * survives.
  */
 
 import { pagesOf } from '../../background/store-pages.js';
@@ -19,7 +19,7 @@ import {
   LOG,
   PENDING,
   STORED,
-  type StoreAnswer,
+  type StoreResult,
   type WriteWaiter,
 } from '../../storage/replica/replica.js';
 import { Hint } from './hint-index.js';
@@ -40,7 +40,7 @@ export class HintRows {
   readonly #queue: Batch[] = [];
   /** The batch in which a hint's row waits to be written. */
   readonly #queuedIn = new Map<Hint, Batch>();
-  #flying: Batch | undefined;
+  #inFlight: Batch | undefined;
   #scheduled = false;
   #retryMs = 0;
   #retryTimer: Timer | undefined;
@@ -55,43 +55,43 @@ export class HintRows {
   ) {}
 
   /**
-   * Stores the row of `hint` as safely as asked. Returns STORED if it is done; otherwise `waiter` is called when it is.
+   * Stores the hint with the given durability. Returns STORED if that is already met; otherwise calls `waiter` later.
    */
-  put(hint: Hint, durability: Durability, waiter: WriteWaiter): StoreAnswer {
+  put(hint: Hint, durability: Durability, waiter: WriteWaiter): StoreResult {
     const queuedIn = this.#queuedIn.get(hint);
     if (hint.durable >= durability && (hint.durable >= LOG || queuedIn !== undefined)) return STORED;
     const batch = queuedIn ?? this.#change(hint, 'put');
     this.#queuedIn.set(hint, batch);
     if (durability >= LOG) batch.waiters.push(waiter);
     if (durability === FSYNC) batch.sync = true;
-    // If somebody waits, a store that has just failed is tried again at once.
+    // Skip the retry backoff if a caller is waiting for this write.
     if (durability >= LOG || this.#retryTimer === undefined) this.#schedule();
     return durability >= LOG ? PENDING : STORED;
   }
 
   /**
-   * Deletes the row of `hint` in the background. A row that was never written leaves no trace, however long the store
-   * fails.
+   * Deletes the hint's row in the background. A row that was never written is just dequeued, so it uses no memory
+   * during a store outage.
    */
   delete(hint: Hint): void {
     this.#queuedIn.get(hint)?.changes.delete(hint);
     this.#queuedIn.delete(hint);
-    if (hint.durable === BUFFER && this.#flying?.changes.has(hint) !== true) return;
+    if (hint.durable === BUFFER && this.#inFlight?.changes.has(hint) !== true) return;
     this.#change(hint, 'delete');
     if (this.#retryTimer === undefined) this.#schedule();
   }
 
-  /** Passes all rows to `take`, some at a time. Rejects with `StoreError`. */
-  async load(take: (hints: readonly Hint[]) => void): Promise<void> {
+  /** Passes all stored hints to `onPage`, page by page. Rejects with `StoreError`. */
+  async load(onPage: (hints: readonly Hint[]) => void): Promise<void> {
     for await (const rows of pagesOf(this.store, kindRange(STORAGE_KIND.hint), LOAD_ROWS)) {
-      take(rows.flatMap(({ key, value }) => this.#read(key, value)));
+      onPage(rows.flatMap(({ key, value }) => this.#read(key, value)));
     }
   }
 
-  /** Tries once to write the remaining rows. If the store fails, they are lost; nobody was told that they are safe. */
+  /** Tries once to write the remaining rows. If that fails they are lost, but none was acknowledged as durable. */
   async stop(): Promise<void> {
     this.#endRetry();
-    if (this.#flying !== undefined || this.#queue.length > 0) {
+    if (this.#inFlight !== undefined || this.#queue.length > 0) {
       const idle = new Promise<void>((resolve) => this.#idle.push(resolve));
       this.#schedule();
       await idle;
@@ -100,13 +100,13 @@ export class HintRows {
   }
 
   #read(key: Buffer, value: Buffer): Hint[] {
-    const place = readHintKey(key);
-    if (place === undefined || value.length !== SINCE_BYTES) {
+    const parsed = readHintKey(key);
+    if (parsed === undefined || value.length !== SINCE_BYTES) {
       this.world.log.error({ key: key.toString('hex') }, 'a stored hint is damaged');
       return [];
     }
-    if (this.#target !== place.target) this.#target = place.target;
-    const hint = new Hint(this.#target, place.address, readU64(value, 0));
+    if (this.#target !== parsed.target) this.#target = parsed.target;
+    const hint = new Hint(this.#target, parsed.address, readU64(value, 0));
     hint.durable = LOG;
     return [hint];
   }
@@ -127,14 +127,14 @@ export class HintRows {
   }
 
   #schedule(): void {
-    if (this.#scheduled || this.#flying !== undefined) return;
+    if (this.#scheduled || this.#inFlight !== undefined) return;
     this.#scheduled = true;
-    this.world.timers.endOfTurn(this.#start);
+    this.world.timers.endOfTick(this.#start);
   }
 
   readonly #start = (): void => {
     this.#scheduled = false;
-    if (this.#flying !== undefined) return;
+    if (this.#inFlight !== undefined) return;
     const batch = this.#queue.shift();
     if (batch === undefined) return;
     const writes: StoreWrite[] = [];
@@ -142,15 +142,15 @@ export class HintRows {
       writes.push({ key: hintKey(hint), value: change === 'put' ? sinceOf(hint) : undefined });
       this.#queuedIn.delete(hint);
     }
-    this.#flying = batch;
+    this.#inFlight = batch;
     if (writes.length > 0) this.store.write(writes, batch.sync, this.#finish);
     else this.#finish(undefined);
   };
 
   readonly #finish = (error: StoreError | undefined): void => {
-    const batch = this.#flying;
+    const batch = this.#inFlight;
     if (batch === undefined) return;
-    this.#flying = undefined;
+    this.#inFlight = undefined;
     if (error === undefined) this.#succeeded(batch);
     else this.#failed(batch, error);
     if (this.#retryTimer === undefined && this.#queue.length > 0) this.#schedule();
@@ -169,7 +169,7 @@ export class HintRows {
     for (const waiter of batch.waiters) waiter.stored(undefined);
   }
 
-  /** Tells all that wait. The rows stay at the head of the queue, because their order must not change. */
+  /** Fails all waiters, and puts the batch back at the front of the queue to preserve the order of changes. */
   #failed(batch: Batch, error: StoreError): void {
     const waiters = [batch, ...this.#queue].flatMap((queued) => queued.waiters.splice(0));
     this.#queue.unshift(batch);

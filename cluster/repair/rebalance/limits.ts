@@ -1,51 +1,47 @@
 import assert from 'node:assert/strict';
 
-/** Partitions that are pulled at a time. */
+/** Maximum partitions pulled concurrently. */
 export const PULLS_MAX = 4;
-/** Rows that are merged in one go. */
+/** Rows merged per batch. */
 export const MERGE_ROWS = 64;
-/** How many partitions are compared with the primaries, and declared, at a time. */
-export const CHECK_PLACES = 64;
+/** Maximum received partitions that are verified and announced together. */
+export const VERIFY_BATCH_SIZE = 64;
 /**
- * A received partition is compared only after this part of `transfer-settle-ms`, so that others have heard that the
- * node should hold it.
+ * Verification waits for `transfer-settle-ms` divided by this, so that other nodes have learned of the new receiver.
  */
-export const CHECKS_A_RETIREMENT = 6;
+export const VERIFY_DELAY_DIVISOR = 6;
 
-/**
- * How often to look for something to receive, while there is something and while there is not. Declarations are at most
- * as frequent as the first.
- */
+/** Poll intervals with and without partitions to receive. The first also limits how often ownership is announced. */
 export const BUSY_PERIOD_MS = 250;
 export const IDLE_PERIOD_MS = 1_000;
 
-/** After a failed pull or comparison a partition rests for this time, doubled after each further failure. */
+/** Bounds of the exponential backoff after a failed pull or verification. */
 export const RETRY_MIN_MS = 500;
 export const RETRY_MAX_MS = 10_000;
 
-/**
- * The time between giving up a partition and dropping its first row. Nodes that have not heard of it may still ask for
- * it.
- */
+/** Delay between releasing a partition and dropping its rows. Nodes with an outdated view may still read it. */
 export const DROP_AFTER_MS = 5_000;
-/** How often to look for partitions that can be given up, and for rows that can be dropped. */
+/** Poll interval for partitions to release and rows to drop. */
 export const RETIRE_PERIOD_MS = 1_000;
-/** How many partitions one declaration gives up. */
-export const RETIRE_PLACES = 256;
-/** How many places are cleared at a time. */
-export const CLEARINGS_MAX = 4;
-/** Rows that are dropped in one go. */
+/** Maximum partitions released in one announcement. */
+export const RETIRE_BATCH_SIZE = 256;
+/** Maximum replication groups cleaned up concurrently. */
+export const CLEANUP_CONCURRENCY = 4;
+/** Rows dropped per batch. */
 export const DROP_ROWS = 64;
 
-/** How long a leaving node waits for nodes that it has hints for. Anti-entropy then brings them what they miss. */
+/**
+ * How long a leaving node waits to deliver hints to unreachable nodes. After that it leaves their repair to
+ * anti-entropy.
+ */
 export const HINTS_WAIT_MS = 60_000;
 
-/** After this time the log names a node that is down and should take over from this one, ... */
+/** Delay before the first warning about a down node that blocks rebalancing. */
 export const AWAITED_LOG_AFTER_MS = 5_000;
-/** ... and again after each further period. */
+/** Interval between further warnings. */
 export const AWAITED_LOG_PERIOD_MS = 60_000;
 
-/** Over how many seconds the rate of a transfer is measured. */
+/** The window over which transfer rates are measured. */
 export const RATE_SECONDS = 10;
 
 assert(RETRY_MIN_MS < RETRY_MAX_MS);

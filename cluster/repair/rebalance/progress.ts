@@ -6,25 +6,25 @@ import { RATE_SECONDS } from './limits.js';
 export interface TransferProgress {
   readonly direction: 'incoming' | 'outgoing';
   readonly peer: NodeId;
-  /** A partition counts once for each N that keyspaces have. */
+  /** A partition counts once per distinct replication factor N. */
   readonly partitionsDone: number;
   readonly partitionsTotal: number;
-  /** Keys and bytes: in all, and a second. */
+  /** Keys and bytes transferred, in total and per second. */
   readonly keys: number;
   readonly bytes: number;
   readonly keysPerSecond: number;
   readonly bytesPerSecond: number;
-  /** The time until all are done, at the pace so far. Undefined: not known yet. */
+  /** Estimated remaining time at the average rate so far, or undefined if unknown. */
   readonly etaSeconds: number | undefined;
-  /** By the wall clock, in ms. */
+  /** Wall-clock time. */
   readonly startedMs: number;
-  /** Since when this node waits for the other one, which is down (wall clock, ms). Undefined: it does not wait. */
+  /** Wall-clock time since which this node has waited for the peer to come up, or undefined if it is not waiting. */
   readonly waitsSinceMs: number | undefined;
 }
 
 const US_PER_S = 1_000_000;
 
-/** What was moved in the last seconds: a bucket for each second of the monotonic clock. */
+/** A sliding-window rate, with one bucket per second of the monotonic clock. */
 class Rate {
   readonly #sums = new Float64Array(RATE_SECONDS);
   readonly #seconds = new Float64Array(RATE_SECONDS).fill(-1);
@@ -37,7 +37,7 @@ class Rate {
     this.#sums[at] = (this.#sums[at] ?? 0) + amount;
   }
 
-  /** The rate for each second. `sinceUs`: when the transfer began. */
+  /** `sinceUs` is the start time of the transfer. */
   perSecond(nowUs: number, sinceUs: number): number {
     const second = Math.floor(nowUs / US_PER_S);
     let sum = 0;
@@ -49,7 +49,7 @@ class Rate {
 }
 
 /** The transfers to or from one other node, beginning with the first page. */
-class Course {
+class PeerProgress {
   keys = 0;
   bytes = 0;
   readonly done = new Set<number>();
@@ -63,70 +63,70 @@ class Course {
 }
 
 /** All transfers of one direction. */
-export class Courses {
-  readonly #courses = new Map<NodeId, Course>();
+export class ProgressTracker {
+  readonly #byPeer = new Map<NodeId, PeerProgress>();
 
   constructor(private readonly direction: TransferProgress['direction']) {}
 
   /** A page was moved to or from `peer`. */
   moved(peer: NodeId, keys: number, bytes: number, now: { nowMs: number; nowUs: number }): void {
-    const course = this.#begin(peer, now);
-    course.keys += keys;
-    course.bytes += bytes;
-    course.keyRate.add(keys, now.nowUs);
-    course.byteRate.add(bytes, now.nowUs);
+    const progress = this.#begin(peer, now);
+    progress.keys += keys;
+    progress.bytes += bytes;
+    progress.keyRate.add(keys, now.nowUs);
+    progress.byteRate.add(bytes, now.nowUs);
   }
 
   /** A partition was moved completely. */
-  done(peer: NodeId, place: number, now: { nowMs: number; nowUs: number }): void {
-    this.#begin(peer, now).done.add(place);
+  done(peer: NodeId, group: number, now: { nowMs: number; nowUs: number }): void {
+    this.#begin(peer, now).done.add(group);
   }
 
   /**
-   * The progress of all transfers. `left`: what is still to be moved. `waits`: since when this node waits for nodes
-   * that are down. Finished transfers are forgotten.
+   * Reports all active transfers and discards finished ones. `left` has the remaining group ids per peer, and `waits`
+   * the peers that are down.
    */
   report(
     left: ReadonlyMap<NodeId, ReadonlySet<number>>,
     now: { nowMs: number; nowUs: number },
     waits: ReadonlyMap<NodeId, { readonly sinceMs: number }> = new Map(),
   ): TransferProgress[] {
-    for (const [peer, places] of left) if (places.size > 0) this.#begin(peer, now);
-    const told: TransferProgress[] = [];
-    for (const [peer, course] of this.#courses) {
-      const waiting = [...(left.get(peer) ?? [])].filter((place) => !course.done.has(place)).length;
+    for (const [peer, groups] of left) if (groups.size > 0) this.#begin(peer, now);
+    const reports: TransferProgress[] = [];
+    for (const [peer, progress] of this.#byPeer) {
+      const waiting = [...(left.get(peer) ?? [])].filter((group) => !progress.done.has(group)).length;
       if ((left.get(peer)?.size ?? 0) === 0) {
-        this.#courses.delete(peer);
+        this.#byPeer.delete(peer);
         continue;
       }
-      told.push({
+      reports.push({
         direction: this.direction,
         peer,
-        partitionsDone: course.done.size,
-        partitionsTotal: course.done.size + waiting,
-        keys: course.keys,
-        bytes: course.bytes,
-        keysPerSecond: course.keyRate.perSecond(now.nowUs, course.startedUs),
-        bytesPerSecond: course.byteRate.perSecond(now.nowUs, course.startedUs),
-        etaSeconds: waits.has(peer) ? undefined : etaSeconds(course, waiting, now.nowUs),
-        startedMs: course.startedMs,
+        partitionsDone: progress.done.size,
+        partitionsTotal: progress.done.size + waiting,
+        keys: progress.keys,
+        bytes: progress.bytes,
+        keysPerSecond: progress.keyRate.perSecond(now.nowUs, progress.startedUs),
+        bytesPerSecond: progress.byteRate.perSecond(now.nowUs, progress.startedUs),
+        etaSeconds: waits.has(peer) ? undefined : etaSeconds(progress, waiting, now.nowUs),
+        startedMs: progress.startedMs,
         waitsSinceMs: waits.get(peer)?.sinceMs,
       });
     }
-    return told;
+    return reports;
   }
 
-  #begin(peer: NodeId, { nowMs, nowUs }: { nowMs: number; nowUs: number }): Course {
-    let course = this.#courses.get(peer);
-    if (course === undefined) {
-      course = new Course(nowMs, nowUs);
-      this.#courses.set(peer, course);
+  #begin(peer: NodeId, { nowMs, nowUs }: { nowMs: number; nowUs: number }): PeerProgress {
+    let progress = this.#byPeer.get(peer);
+    if (progress === undefined) {
+      progress = new PeerProgress(nowMs, nowUs);
+      this.#byPeer.set(peer, progress);
     }
-    return course;
+    return progress;
   }
 }
 
-function etaSeconds({ done, startedUs }: Course, waiting: number, nowUs: number): number | undefined {
+function etaSeconds({ done, startedUs }: PeerProgress, waiting: number, nowUs: number): number | undefined {
   if (waiting === 0) return 0;
   if (done.size === 0) return undefined;
   return Math.ceil((((nowUs - startedUs) / US_PER_S) * waiting) / done.size);

@@ -1,75 +1,74 @@
 /**
- * Which nodes hold a place, which should hold it, and who gives it to whom. Pure.
+ * Computes which nodes hold a replication group, which should hold it, and which transfers it to which. Pure.
  *
  * ```
- *   list of the partition:   A    B    D    C    E  | leaving: L        N = 3
- *   wanted                   A    B    D                                the first N of the ring's list
- *   holders                  A    B         C                           who has said so
- *   primaries                A    B         C                           the first N holders: they serve
- *   receivers                          D                                wanted, not among the primaries
- *   displaced                               C                           primaries, not wanted: the k-th gives to the k-th receiver
+ *   preference list:   A    B    D    C    E  | leaving: L        N = 3
+ *   wanted             A    B    D                                the first N of the list
+ *   holders            A    B         C                           have announced ownership
+ *   primaries          A    B         C                           the first N holders: they serve requests
+ *   receivers                    D                                wanted, but not primaries
+ *   displaced                         C                           primaries, but not wanted: the k-th sends to the k-th receiver
  * ```
  */
 
 import type { Membership } from '../../membership/membership.js';
-import { type Places, placesOf } from '../../placement/placement.js';
+import { assignRoles, type NodesByRole } from '../../placement/placement.js';
 import type { NodeId } from '../../ring/ring.js';
 import type { Partition } from '../../ring/slots.js';
 
 /** A partition, restricted to keys whose keyspace has this N. */
-export interface Place {
+export interface ReplicationGroup {
   readonly partition: Partition;
   readonly n: number;
 }
 
-/** The roles of nodes for a place, each in the order of the preference list. */
-export interface Roles extends Places {
+/** The nodes in each role for a replication group, in preference list order. */
+export interface Roles extends NodesByRole {
   readonly displaced: readonly NodeId[];
-  /** Whether no node holds the place, as far as this node knows. */
+  /** Whether no node is known to hold the group. */
   readonly isLost: boolean;
 }
 
-export function rolesOf(membership: Membership, { partition, n }: Place): Roles {
+export function rolesOf(membership: Membership, { partition, n }: ReplicationGroup): Roles {
   const members = membership.members();
   const listed = membership.ring().preferenceList(partition);
   const ids = new Set(listed);
   const leaving = membership.nodes().flatMap(({ id }) => (ids.has(id) ? [] : [id]));
   const holds = (id: NodeId): boolean => membership.holds(id, partition, n);
-  const places = placesOf([...listed, ...leaving.sort()], members.length, n, holds);
+  const positions = assignRoles([...listed, ...leaving.sort()], members.length, n, holds);
   const wanted = wantedOf(membership, { partition, n });
   return {
-    ...places,
-    displaced: places.primaries.filter((id) => !wanted.includes(id)),
-    isLost: !places.primaries.some(holds),
+    ...positions,
+    displaced: positions.primaries.filter((id) => !wanted.includes(id)),
+    isLost: !positions.primaries.some(holds),
   };
 }
 
-/** The nodes that should hold the place. */
-function wantedOf(membership: Membership, { partition, n }: Place): readonly NodeId[] {
+/** The nodes to which the ring assigns the group. */
+function wantedOf(membership: Membership, { partition, n }: ReplicationGroup): readonly NodeId[] {
   return membership.ring().firstOf(partition, n);
 }
 
-/** Whether this node should hold the place, and does not hold it yet. */
-export function isToReceive(membership: Membership, place: Place): boolean {
+/** Whether the group is assigned to this node, which does not hold it yet. */
+export function mustReceive(membership: Membership, group: ReplicationGroup): boolean {
   const { id } = membership.self;
-  // For most places this node has nothing to do.
-  return wantedOf(membership, place).includes(id) && !membership.holds(id, place.partition, place.n);
+  return wantedOf(membership, group).includes(id) && !membership.holds(id, group.partition, group.n);
 }
 
 /**
- * The nodes that still have to take over a place which this node should not hold. []: it may give the place up.
- * Undefined: it must keep it.
+ * Returns the nodes that must take over the group before this node may release it. Returns undefined if this node does
+ * not hold the group, or must keep it.
  */
-export function awaitedFor(membership: Membership, place: Place): readonly NodeId[] | undefined {
-  const { partition, n } = place;
+export function awaitedFor(membership: Membership, group: ReplicationGroup): readonly NodeId[] | undefined {
+  const { partition, n } = group;
   const { id } = membership.self;
   if (!membership.holds(id, partition, n)) return undefined;
-  const wanted = wantedOf(membership, place);
+  const wanted = wantedOf(membership, group);
   if (wanted.length === 0 || wanted.includes(id)) return undefined;
   return wanted.filter((other) => !membership.holds(other, partition, n));
 }
 
-/** The nodes from which a receiver may take the place. The one that it displaces comes first. */
+/** The nodes from which receiver `id` may pull the group, starting with the one that it displaces. */
 export function sourcesOf({ receivers, displaced, primaries, isLost }: Roles, id: NodeId): NodeId[] {
   if (isLost) return [];
   const own = displaced[receivers.indexOf(id)];
@@ -78,19 +77,19 @@ export function sourcesOf({ receivers, displaced, primaries, isLost }: Roles, id
 }
 
 /**
- * Whether a copy has every write that `w` nodes have acknowledged, after it was made equal to those of `met`. It has
- * them if it came completely from the node that it displaces (`source`), or if it has met so many nodes that at least
- * one of any W is among them.
+ * Whether a receiver has every acknowledged write after syncing with the nodes in `synced`. That is so if it pulled
+ * everything from the node that it displaces and synced with it, or synced with enough primaries to overlap every write
+ * quorum.
  */
-export function isWhole(
+export function isComplete(
   roles: Roles,
   id: NodeId,
   { n, w }: { n: number; w: number },
   source: NodeId | '',
-  met: ReadonlySet<NodeId>,
+  synced: ReadonlySet<NodeId>,
 ): boolean {
   const own = roles.displaced[roles.receivers.indexOf(id)];
-  if (own !== undefined && own === source && met.has(own)) return true;
+  if (own !== undefined && own === source && synced.has(own)) return true;
   const others = roles.primaries.filter((primary) => primary !== id);
-  return others.filter((primary) => met.has(primary)).length >= Math.min(others.length, Math.max(1, n - w + 1));
+  return others.filter((primary) => synced.has(primary)).length >= Math.min(others.length, Math.max(1, n - w + 1));
 }

@@ -1,21 +1,21 @@
 /**
- * Stores the progress of transfers: a row `transfer` of kind meta for each partition and N (in place of the database).
- * It exists while this node receives the place, or still has to remove it.
+ * Persists transfer progress in one `transfer` metadata row per replication group; the key's database field holds N.
+ * The row exists while this node receives or cleans up the group.
  *
  * ```
- *   state u8 | keys u64 | bytes u64 | began u64 ms | source | mark u8: 0, none; 1: db u8 | key
+ *   state u8 | keys u64 | bytes u64 | began u64 ms | source | cursor u8: 0, none; 1: db u8 | key
  *   source, key: length u32, then that many bytes
  * ```
  *
- * The row is written after the rows that it counts. So a crash never loses rows that it says are there.
+ * Progress is written after the data that it covers, so it is never ahead of the data after a crash.
  */
 
 import { pagesOf } from '../../background/store-pages.js';
-import { readable } from '../../bytes/byte-fields.js';
+import { tryDecode } from '../../bytes/byte-fields.js';
 import { type Codec, decode, encode, enumOf, fieldsOf, TEXT, U64 } from '../../bytes/codecs.js';
 import type { Log } from '../../ports/log.js';
 import type { Store } from '../../ports/store.js';
-import type { KeyMark } from '../../ring/address.js';
+import type { KeyCursor } from '../../ring/address.js';
 import type { NodeId } from '../../ring/ring.js';
 import {
   kindRange,
@@ -26,32 +26,39 @@ import {
   storedPartition,
 } from '../../storage/disk/layout.js';
 import { writeRows } from '../../storage/disk/store-calls.js';
-import { MARK } from '../../wire/row-fields.js';
-import type { Place } from './roles.js';
+import { SCAN_CURSOR } from '../../wire/row-fields.js';
+import type { ReplicationGroup } from './roles.js';
 
-/** Append-only: a number never gets another meaning. */
+/** The indexes are stored on disk: only append new states. */
 const STATES = ['receiving', 'received', 'departing'] as const;
 
 /**
- * receiving: rows come from another node. received: all have come, but were not compared yet. departing: rows that no
+ * `receiving`: rows are being pulled. `received`: all were pulled, but not yet verified. `departing`: rows that no
  * longer belong here are being removed.
  */
 export type TransferState = (typeof STATES)[number];
 
-export interface TransferRow extends Place {
+export interface TransferRow extends ReplicationGroup {
   readonly state: TransferState;
-  /** Keys and bytes of the rows that came. */
+  /** Keys and bytes received so far. */
   readonly keys: number;
   readonly bytes: number;
   readonly beganMs: number;
-  /** The node from which all rows came. '': none yet, or several. */
+  /** The node that supplied all rows, or '' if there is none yet or there were several. */
   readonly source: NodeId | '';
-  /** Where to continue. */
-  readonly mark: KeyMark | undefined;
+  /** The key after which the pull resumes. */
+  readonly cursor: KeyCursor | undefined;
 }
 
 const SOURCE = TEXT as Codec<TransferRow['source']>;
-const VALUE = fieldsOf({ state: enumOf(STATES), keys: U64, bytes: U64, beganMs: U64, source: SOURCE, mark: MARK });
+const VALUE = fieldsOf({
+  state: enumOf(STATES),
+  keys: U64,
+  bytes: U64,
+  beganMs: U64,
+  source: SOURCE,
+  cursor: SCAN_CURSOR,
+});
 const NAME = 'transfer';
 const SCAN_ROWS = 256;
 
@@ -62,27 +69,27 @@ export class TransferRows {
 
   /** Loads the rows of earlier runs. Rejects with `StoreError`. */
   async load(log: Log): Promise<void> {
-    for (const row of await read(this.store, log)) this.#rows.set(numberOf(row), row);
+    for (const row of await read(this.store, log)) this.#rows.set(groupIdOf(row), row);
   }
 
-  of(place: Place): TransferRow | undefined {
-    return this.#rows.get(numberOf(place));
+  of(group: ReplicationGroup): TransferRow | undefined {
+    return this.#rows.get(groupIdOf(group));
   }
 
   all(): TransferRow[] {
     return [...this.#rows.values()];
   }
 
-  /** Rejects with `StoreError`. The copy in memory is changed in any case. */
+  /** Rejects with `StoreError`, but updates the in-memory state even then. */
   put(...rows: readonly TransferRow[]): Promise<void> {
-    for (const row of rows) this.#rows.set(numberOf(row), row);
+    for (const row of rows) this.#rows.set(groupIdOf(row), row);
     return this.#write(rows.map((row) => ({ key: keyOf(row), value: encode(VALUE, row) })));
   }
 
-  /** Rejects with `StoreError`. The copy in memory is changed in any case. */
-  delete(places: readonly Place[]): Promise<void> {
-    for (const place of places) this.#rows.delete(numberOf(place));
-    return this.#write(places.map((place) => ({ key: keyOf(place), value: undefined })));
+  /** Rejects with `StoreError`, but updates the in-memory state even then. */
+  delete(groups: readonly ReplicationGroup[]): Promise<void> {
+    for (const group of groups) this.#rows.delete(groupIdOf(group));
+    return this.#write(groups.map((group) => ({ key: keyOf(group), value: undefined })));
   }
 
   async #write(writes: Parameters<typeof writeRows>[1]): Promise<void> {
@@ -90,8 +97,11 @@ export class TransferRows {
   }
 }
 
-/** Starts all transfers to this node from the beginning, because its rows were set aside. Rejects with `StoreError`. */
-export async function forgetReceived(store: Store, log: Log): Promise<void> {
+/**
+ * Restarts all incoming transfers from the beginning, because this node's rows were quarantined. Rejects with
+ * `StoreError`.
+ */
+export async function resetIncomingTransfers(store: Store, log: Log): Promise<void> {
   const rows = (await read(store, log)).filter(({ state }) => state !== 'departing');
   if (rows.length === 0) return;
   await writeRows(
@@ -101,8 +111,8 @@ export async function forgetReceived(store: Store, log: Log): Promise<void> {
   );
 }
 
-/** One number for each place. N is below 256. */
-export function numberOf({ partition, n }: Place): number {
+/** A unique id for a replication group. N is below 256. */
+export function groupIdOf({ partition, n }: ReplicationGroup): number {
   return partition * 256 + n;
 }
 
@@ -111,14 +121,14 @@ async function read(store: Store, log: Log): Promise<TransferRow[]> {
   for await (const rows of pagesOf(store, kindRange(STORAGE_KIND.meta), SCAN_ROWS)) {
     for (const { key, value } of rows) {
       if (storedKey(key) !== NAME) continue;
-      const row = readable(() => decode(VALUE, value));
+      const row = tryDecode(() => decode(VALUE, value));
       if (row !== undefined) found.push({ partition: storedPartition(key), n: storedDb(key), ...row });
-      else log.error({ partition: storedPartition(key) }, 'a stored mark of a transfer is damaged');
+      else log.error({ partition: storedPartition(key) }, 'stored transfer progress is damaged');
     }
   }
   return found;
 }
 
-function keyOf({ partition, n }: Place): Buffer {
+function keyOf({ partition, n }: ReplicationGroup): Buffer {
   return storageKey(STORAGE_KIND.meta, partition, n, NAME);
 }

@@ -1,17 +1,17 @@
 /**
- * Forgets versions of dead keys early when keys are evicted, because the cache would soon contain nothing else. It
- * forgets them within seconds, once all primaries hold them and no other node has anything of the key (README.md). Elsewhere they only
- * leave memory.
+ * Reaps tombstones before the grace period ends when eviction is on, because they would otherwise fill the cache. They
+ * are reaped within seconds, once all primaries hold them and no other node has the key (README.md). Without eviction,
+ * tombstones are only unloaded from memory.
  */
 
-import type { Governor } from '../../background/governor.js';
 import { BackgroundLoop } from '../../background/loop.js';
+import type { Throttle } from '../../background/throttle.js';
 import { addTo } from '../../bytes/add-to.js';
 import type { Keyspaces } from '../../placement/keyspaces/keyspaces.js';
 import { StoreError } from '../../ports/store.js';
 import type { World } from '../../ports/world.js';
 import type { Partition } from '../../ring/slots.js';
-import type { DeadVersion } from '../../storage/cache/dead-versions.js';
+import type { TombstoneVersion } from '../../storage/cache/cached-tombstones.js';
 import { ENTRY_OVERHEAD_BYTES } from '../../storage/cache/limits.js';
 import { isLiveRecord } from '../../storage/cache/record.js';
 import type { Replica } from '../../storage/replica/replica.js';
@@ -19,24 +19,23 @@ import {
   EARLY_IDLE_MS,
   EARLY_ROUND_MS,
   EARLY_SHARE_MAX,
-  EXPIRED_A_UNIT,
+  EXPIRED_PER_UNIT,
   STORED_DEAD_MIN,
   STORED_DEAD_SHARE,
 } from './limits.js';
-import { cutToQuestions } from './reap-question.js';
-import type { ReapingRounds } from './rounds.js';
+import { splitIntoRequests } from './reap-request.js';
+import type { ReapingRounds } from './reaping-rounds.js';
 
 export class EarlyReaper extends BackgroundLoop {
   readonly #clock: World['clock'];
 
-  /** `isOn`: whether keys are being evicted now. */
   constructor(
     { clock, timers }: Pick<World, 'clock' | 'timers'>,
     private readonly replica: Replica,
     private readonly keyspaces: Keyspaces,
     private readonly rounds: ReapingRounds,
-    private readonly governor: Governor,
-    private readonly isOn: () => boolean,
+    private readonly throttle: Throttle,
+    private readonly isEvicting: () => boolean,
   ) {
     super(timers);
     this.#clock = clock;
@@ -45,92 +44,102 @@ export class EarlyReaper extends BackgroundLoop {
   protected async run(): Promise<void> {
     let tidiedUs = this.#clock.monotonicUs();
     for (let pauseMs = EARLY_ROUND_MS; await this.pause.sleep(pauseMs); ) {
-      const isOn = this.isOn();
-      pauseMs = isOn ? Math.max(EARLY_ROUND_MS, (await this.#goRound()) / 1000 / EARLY_SHARE_MAX) : EARLY_IDLE_MS;
+      const isEvicting = this.isEvicting();
+      pauseMs = isEvicting
+        ? Math.max(EARLY_ROUND_MS, (await this.#runRound()) / 1000 / EARLY_SHARE_MAX)
+        : EARLY_IDLE_MS;
       try {
-        await (isOn ? this.#fetchStored() : this.#letLeave());
-        if (isOn && this.#clock.monotonicUs() - tidiedUs < EARLY_IDLE_MS * 1000) continue;
+        await (isEvicting ? this.#fetchStored() : this.#unloadDead());
+        if (isEvicting && this.#clock.monotonicUs() - tidiedUs < EARLY_IDLE_MS * 1000) continue;
         tidiedUs = this.#clock.monotonicUs();
-        await this.#tidy(isOn);
+        await this.#tidy(isEvicting);
       } catch (error) {
-        // Whoever reads or writes keys reports it.
+        // Store errors are reported by the read and write paths.
         if (!(error instanceof StoreError)) throw error;
         pauseMs = EARLY_IDLE_MS;
       }
     }
   }
 
-  async #letLeave(): Promise<void> {
-    for (let isOver = false; !isOver; ) isOver = this.replica.space.dead.leave() || !(await this.pause.sleep(0));
+  async #unloadDead(): Promise<void> {
+    for (let isDone = false; !isDone; )
+      isDone = this.replica.space.tombstones.dropUnused() || !(await this.pause.sleep(0));
   }
 
-  /** Frees the memory that dead versions have needed. Left to itself, the journal would keep them for two minutes. */
-  async #tidy(isOn: boolean): Promise<void> {
+  /**
+   * Reclaims the memory that tombstones used. Forces a checkpoint if needed, because the journal would otherwise pin
+   * them for two minutes.
+   */
+  async #tidy(isEvicting: boolean): Promise<void> {
     const { space } = this.replica;
-    if (space.dead.waitForJournal && !this.pause.isStopped) {
+    if (space.tombstones.needsCheckpoint && !this.pause.isStopped) {
       await this.replica.flush();
-      // It lets go of its entries some at a time.
-      if (!isOn && (await this.pause.sleep(EARLY_ROUND_MS))) await this.#letLeave();
+      // The journal releases its entries gradually, so wait before unloading.
+      if (!isEvicting && (await this.pause.sleep(EARLY_ROUND_MS))) await this.#unloadDead();
     }
     while (space.shrink()) if (!(await this.pause.sleep(0))) return;
   }
 
-  /** Brings dead versions back that have left memory before they could be forgotten. They would take room from keys until the grace is over. */
+  /**
+   * Reloads tombstones that left memory before they could be reaped. They would otherwise take space from live keys
+   * until the grace period ends.
+   */
   async #fetchStored(): Promise<void> {
     const replica = this.replica;
     const { counts, scans, space } = replica;
-    const partitions = this.rounds.firstOf().filter((partition) => replica.serves(partition));
-    // Those that are here go first. If they can't, because a node is away, neither can others.
-    const found = partitions.reduce((sum, partition) => sum + space.dead.foundIn(partition), 0);
-    let roomBytes = replica.memoryBytesMax * STORED_DEAD_SHARE - found * ENTRY_OVERHEAD_BYTES;
+    const partitions = this.rounds.ownPartitions().filter((partition) => replica.serves(partition));
+    // Tombstones already in memory count against the budget. If a down node prevents reaping them, loading more would
+    // not help.
+    const found = partitions.reduce((sum, partition) => sum + space.tombstones.foundIn(partition), 0);
+    let budgetBytes = replica.memoryBytesMax * STORED_DEAD_SHARE - found * ENTRY_OVERHEAD_BYTES;
     for (const partition of partitions) {
-      if (roomBytes <= 0 || this.pause.isStopped) return;
-      if (counts.dead([partition]) < space.dead.foundIn(partition) + STORED_DEAD_MIN) continue;
+      if (budgetBytes <= 0 || this.pause.isStopped) return;
+      if (counts.dead([partition]) < space.tombstones.foundIn(partition) + STORED_DEAD_MIN) continue;
       await scans.scanPartition(partition, async (rows) => {
         for (const { address, record } of rows) {
           if (isLiveRecord(record)) continue;
-          roomBytes -= ENTRY_OVERHEAD_BYTES + address.key.length + record.length;
-          if (!space.remembers(address)) replica.load(address, { loaded: () => undefined });
+          budgetBytes -= ENTRY_OVERHEAD_BYTES + address.key.length + record.length;
+          if (!space.isCached(address)) replica.load(address, { loaded: () => undefined });
         }
-        return roomBytes > 0 && this.#admit(rows.length);
+        return budgetBytes > 0 && this.#admit(rows.length);
       });
     }
   }
 
-  /** Returns how long it has searched. */
-  async #goRound(): Promise<number> {
+  /** Reaps the tombstones found in memory. Returns the time spent scanning, in µs. */
+  async #runRound(): Promise<number> {
     const isWanted = (partition: Partition): boolean =>
       this.replica.serves(partition) && this.rounds.isFirstPrimary(partition);
     let busyUs = 0;
     for (;;) {
       const startedUs = this.#clock.monotonicUs();
-      const some = this.replica.space.dead.look(isWanted);
+      const batch = this.replica.space.tombstones.scanStep(isWanted);
       busyUs += this.#clock.monotonicUs() - startedUs;
-      if (some === undefined) return busyUs;
-      if (!(await this.#admit(some.length))) return busyUs;
-      // Together, so that one batch removes their rows from the store.
-      await Promise.all(Array.from(byPartition(some), ([partition, versions]) => this.#reap(partition, versions)));
+      if (batch === undefined) return busyUs;
+      if (!(await this.#admit(batch.length))) return busyUs;
+      // Reap concurrently, so that the deletions share one store batch.
+      await Promise.all(Array.from(byPartition(batch), ([partition, versions]) => this.#reap(partition, versions)));
     }
   }
 
-  /** A node that holds more than it may does not wait for the governor: dead versions would come faster than they go. */
+  /** Bypasses the throttle while over the memory limit, or tombstones would accumulate faster than they are reaped. */
   #admit(versions: number): Promise<boolean> {
     const { memoryBytesMax, space } = this.replica;
     if (versions === 0 || space.bytes > memoryBytesMax) return this.pause.sleep(0);
-    return this.governor.admit('reaping', Math.ceil(versions / EXPIRED_A_UNIT));
+    return this.throttle.admit('reaping', Math.ceil(versions / EXPIRED_PER_UNIT));
   }
 
-  async #reap(partition: Partition, versions: readonly DeadVersion[]): Promise<void> {
+  async #reap(partition: Partition, versions: readonly TombstoneVersion[]): Promise<void> {
     for (const n of this.keyspaces.ns) {
       const ofN = versions.filter(({ address }) => this.keyspaces.ofRow(address).n === n);
-      // Together, so that they share their syncs.
-      await Promise.all(Array.from(cutToQuestions(ofN), (some) => this.rounds.reap(partition, n, some, true)));
+      // Send concurrently, so that the requests share fsyncs.
+      await Promise.all(Array.from(splitIntoRequests(ofN), (batch) => this.rounds.reap(partition, n, batch, true)));
     }
   }
 }
 
-function byPartition(versions: readonly DeadVersion[]): Map<Partition, DeadVersion[]> {
-  const byPartition = new Map<Partition, DeadVersion[]>();
+function byPartition(versions: readonly TombstoneVersion[]): Map<Partition, TombstoneVersion[]> {
+  const byPartition = new Map<Partition, TombstoneVersion[]>();
   for (const version of versions) {
     addTo(byPartition, version.address.partition, version);
   }

@@ -1,18 +1,19 @@
 /**
- * Deletes the rows of collections that are no more, and of elements that have expired by themselves. Nobody sees them: the key was deleted, has
- * expired, or holds something else. It is done by the lead of the key, in its turn, and in the background. What was added elsewhere since stays.
+ * Deletes expired elements, and the element rows of collections that were deleted, expired or overwritten. Clients
+ * already cannot see these rows. The key's leader sweeps them in the background, locking the key for each step.
+ * Elements added concurrently on other nodes survive.
  */
 
-import type { Governor } from '../../background/governor.js';
 import { BackgroundLoop } from '../../background/loop.js';
+import type { Throttle } from '../../background/throttle.js';
 import { addTo } from '../../bytes/add-to.js';
 import { supersededRows } from '../../collections/conversion.js';
 import { DELETED, hiddenBy } from '../../collections/element-rows.js';
 import type { KeyCommand } from '../../collections/key-command.js';
 import type { LargeCollections } from '../../collections/large-collections.js';
-import { AHEAD_MS_MAX, ROWS_AT_ONCE } from '../../collections/limits.js';
+import { GROWTH_ROWS_PER_STEP, STAGED_MS_MAX } from '../../collections/limits.js';
 import { storeFailure } from '../../collections/row-source.js';
-import { sweepCounters, without } from '../../collections/rows-over.js';
+import { sweepCounters, withoutObsolete } from '../../collections/row-tombstones.js';
 import type { Executor } from '../../executor/executor.js';
 import { CommandsJob } from '../../executor/jobs.js';
 import type { LockDependencies } from '../../executor/lock-set.js';
@@ -22,21 +23,21 @@ import type { QuorumDependencies } from '../../quorum/dependencies.js';
 import { GetOperation } from '../../quorum/get.js';
 import { isLeader } from '../../quorum/key-placement.js';
 import { replicate } from '../../quorum/replicate.js';
-import { madeRow, type RowPut } from '../../quorum/row-put.js';
+import { finalRow, type RowPut } from '../../quorum/row-put.js';
 import type { Address } from '../../ring/address.js';
 import { isLiveRecord } from '../../storage/cache/record.js';
-import { tidiedValue } from '../../updates/one-value.js';
+import { normalizedValue } from '../../updates/strict-value.js';
 import { clockIn, decodeObject, type ObjectBytes } from '../../versioning/codec.js';
 import { decodeCollection, decodeSeen } from '../../versioning/collection.js';
 import { newestKind, newestLiveSibling } from '../../versioning/encoded.js';
 import { foldSiblings } from '../../versioning/folded.js';
 import { COLLECTION, LARGE } from '../../versioning/kinds.js';
-import { decodeHead } from '../../versioning/large-collection.js';
+import { decodeHeader } from '../../versioning/large-collection.js';
 import { type Dot, hasSeen, isLive, type VersionVector } from '../../versioning/object.js';
-import { waits } from '../../versioning/rows-ahead.js';
+import { awaitsHeader } from '../../versioning/staged-rows.js';
 import {
-  REMAINS_LOOK_MS,
-  SHORT_SHARE,
+  DELETED_POLL_MS,
+  LOW_MEMORY_SHARE,
   STOP_MS_MAX,
   SWEEP_FULL_PERIOD_MS,
   SWEEP_PAUSE_MS,
@@ -45,7 +46,7 @@ import {
 
 const NOTHING: VersionVector = new Map();
 
-/** Where a sweep goes on, and whether it has just deleted rows. */
+/** The element at which the sweep resumes, and whether the last step deleted rows. */
 interface Step {
   readonly from: string;
   readonly hasDeleted: boolean;
@@ -53,7 +54,7 @@ interface Step {
 
 const FIRST_STEP: Step = { from: '', hasDeleted: false };
 
-/** Opens the collection and does nothing. A job that finds it empty deletes the key. */
+/** A no-op command that loads the collection. Its job deletes the key if the collection is empty. */
 const OPEN_ONLY: KeyCommand = {
   bytes: Buffer.alloc(0),
   argumentCount: 0,
@@ -70,29 +71,32 @@ interface SweepLocks extends Pick<LockDependencies, 'strict' | 'table'> {
 }
 
 export class ElementSweep extends BackgroundLoop {
-  /** The heads of large collections that hide nothing which is still there. */
-  #looked = new Map<string, Buffer>();
+  /** The header with which each large collection was last swept. An unchanged header needs no new sweep. */
+  #sweptHeaders = new Map<string, Buffer>();
 
   constructor(
     private readonly node: QuorumDependencies,
     private readonly large: LargeCollections,
     private readonly locks: SweepLocks,
-    private readonly governor: Governor,
+    private readonly throttle: Throttle,
   ) {
     super(node.world.timers);
   }
 
   protected async run(): Promise<void> {
     await this.node.replica.whenWarm();
-    const sweeps = Promise.all([this.#sweepAll(), this.#sweepRemains(), this.#sweepExpired()]);
-    // The turn of a key never comes if a transaction has it while this node stops.
+    const sweeps = Promise.all([this.#sweepAll(), this.#sweepDeleted(), this.#sweepExpired()]);
+    // Bound the wait at shutdown: a transaction may never release a lock that the sweep is waiting for.
     await Promise.race([sweeps, this.pause.whenStoppedFor(STOP_MS_MAX)]);
   }
 
-  /** Deletes elements that have expired. If each replica let go of them by itself, they would not agree on what the collection has. */
+  /**
+   * Deletes expired elements through the leader. If each replica dropped them independently, replicas would disagree on
+   * the collection's contents.
+   */
   async #sweepExpired(): Promise<void> {
     const { expired } = this.node.replica;
-    while (await this.pause.sleep(REMAINS_LOOK_MS)) {
+    while (await this.pause.sleep(DELETED_POLL_MS)) {
       const byOwner = new Map<string, Address[]>();
       for (const element of expired.takeElements()) {
         const { owner } = element;
@@ -100,10 +104,10 @@ export class ElementSweep extends BackgroundLoop {
       }
       for (const elements of byOwner.values()) {
         const [{ owner }] = elements;
-        for (let at = 0; at < elements.length && this.#isLead(owner); at += ROWS_AT_ONCE) {
-          const some = elements.slice(at, at + ROWS_AT_ONCE);
-          if (!(await this.governor.admit('expiry', some.length))) return;
-          await this.#withLock(owner, () => this.#deleteExpired(some));
+        for (let at = 0; at < elements.length && this.#isLeader(owner); at += GROWTH_ROWS_PER_STEP) {
+          const batch = elements.slice(at, at + GROWTH_ROWS_PER_STEP);
+          if (!(await this.throttle.admit('expiry', batch.length))) return;
+          await this.#withLock(owner, () => this.#deleteExpired(batch));
         }
       }
     }
@@ -115,21 +119,21 @@ export class ElementSweep extends BackgroundLoop {
     const rows = elements.flatMap((address): RowPut[] => {
       const object = replica.peek(address);
       if (!object || !isLiveRecord(object) || newestLiveSibling(object, nowMs) >= 0) return [];
-      // What comes in meanwhile stays.
+      // The context covers only the expired version, so concurrent writes survive.
       return [{ address, context: decodeObject(object).clock, written: [DELETED] }];
     });
     if (rows.length > 0) await new Promise((resolve) => replicate(this.node, rows, {}, resolve));
   }
 
   /** Deletes the rows of collections that were just deleted. */
-  async #sweepRemains(): Promise<void> {
-    const { remains } = this.large;
-    while (await this.pause.sleep(REMAINS_LOOK_MS)) {
-      for (const [name, owner] of remains) {
+  async #sweepDeleted(): Promise<void> {
+    const { pendingSweeps } = this.large;
+    while (await this.pause.sleep(DELETED_POLL_MS)) {
+      for (const [name, owner] of pendingSweeps) {
         if (this.pause.isStopped) return;
         // A key that is deleted again during its sweep rejoins the queue.
-        remains.delete(name);
-        if (this.#isLead(owner)) await this.#sweep(owner);
+        pendingSweeps.delete(name);
+        if (this.#isLeader(owner)) await this.#sweep(owner);
       }
     }
   }
@@ -140,56 +144,56 @@ export class ElementSweep extends BackgroundLoop {
       waitedMs += SWEEP_FULL_PERIOD_MS;
       const isDue = waitedMs >= SWEEP_PERIOD_MS;
       if (!isDue && space.bytes < space.bytesMax) continue;
-      this.large.tidy();
+      this.large.prune();
       const owners = elements.owners();
       const names = new Set(owners.map(({ name }) => name));
-      this.#looked = new Map([...this.#looked].filter(([name]) => names.has(name)));
+      this.#sweptHeaders = new Map([...this.#sweptHeaders].filter(([name]) => names.has(name)));
       for (const owner of owners) {
-        if (this.#isLead(owner) && !(await this.#isTidyHere(owner))) await this.#sweep(owner);
+        if (this.#isLeader(owner) && !(await this.#isCleanLocally(owner))) await this.#sweep(owner);
         if (this.pause.isStopped) return;
       }
       if (!isDue) continue;
       waitedMs = 0;
-      // The head of a large collection is left where all elements have expired.
-      for (const owner of elements.takeEmptied()) if (this.#isLead(owner)) await this.#deleteIfEmpty(owner);
+      // A large collection whose elements have all expired still has a header to delete.
+      for (const owner of elements.takeEmptied()) if (this.#isLeader(owner)) await this.#deleteIfEmpty(owner);
     }
   }
 
   /** Whether the local replica has a live header, and nothing that it hides. The check does not count as a use of the key for eviction. */
-  async #isTidyHere(owner: Address): Promise<boolean> {
+  async #isCleanLocally(owner: Address): Promise<boolean> {
     const { replica, world } = this.node;
-    const looked = this.#looked.get(owner.name);
+    const sweptHeader = this.#sweptHeaders.get(owner.name);
 
     return new Promise((resolve) => {
-      replica.glance(owner, {
-        loaded: (_failure, head) => {
+      replica.readWithoutCaching(owner, {
+        loaded: (_failure, header) => {
           const nowMs = world.clock.nowMs();
-          const [newest] = head === undefined ? [] : foldSiblings(decodeObject(head).siblings, nowMs);
+          const [newest] = header === undefined ? [] : foldSiblings(decodeObject(header).siblings, nowMs);
           if (newest?.kind !== LARGE || !isLive(newest, nowMs)) return resolve(false);
           const { elements } = replica;
-          elements.hide(owner, decodeHead(newest.value).hidden);
+          elements.hide(owner, decodeHeader(newest.value).hidden);
           // The extent is only known if no row has siblings or is hidden in part. Then the counts prove that a sweep would find nothing.
           const isClean = elements.extent(owner, replica.flushedUpTo(owner.db)) !== undefined;
-          resolve(!elements.areHidden(owner) && (isClean || looked?.equals(newest.value) === true));
+          resolve(!elements.hasHidden(owner) && (isClean || sweptHeader?.equals(newest.value) === true));
         },
       });
     });
   }
 
-  /** To delete rows is part of what a client has asked for, and frees memory. So only the search for them waits for the governor. */
+  /** Only scanning is throttled. Deleting rows is not, because it completes a client's command and frees memory. */
   async #sweep(owner: Address): Promise<void> {
     const { replica, world } = this.node;
     const { space } = replica;
     let pauseMs = SWEEP_PAUSE_MS;
     for (let step: Step | undefined = FIRST_STEP; step !== undefined; ) {
-      const isShort = space.bytes > space.bytesMax * SHORT_SHARE;
-      if (isShort || step.hasDeleted) await this.pause.sleep(isShort ? SWEEP_PAUSE_MS : pauseMs);
-      else if (!(await this.governor.admit('flushing', ROWS_AT_ONCE))) return;
+      const isMemoryLow = space.bytes > space.bytesMax * LOW_MEMORY_SHARE;
+      if (isMemoryLow || step.hasDeleted) await this.pause.sleep(isMemoryLow ? SWEEP_PAUSE_MS : pauseMs);
+      else if (!(await this.throttle.admit('flushing', GROWTH_ROWS_PER_STEP))) return;
       if (this.pause.isStopped) return;
       const from: string = step.from;
       step = await this.#withLock(owner, async () => {
         const beganUs = world.clock.monotonicUs();
-        const next = await this.#deleteSome(owner, from);
+        const next = await this.#deletePage(owner, from);
         // Commands on a new value of the key get at least half of the time.
         const tookMs = this.locks.table.isAwaited(owner.name) ? (world.clock.monotonicUs() - beganUs) / 1000 : 0;
         pauseMs = Math.max(SWEEP_PAUSE_MS, tookMs);
@@ -198,18 +202,21 @@ export class ElementSweep extends BackgroundLoop {
     }
   }
 
-  #isLead(owner: Address): boolean {
+  #isLeader(owner: Address): boolean {
     return isLeader(this.node, owner);
   }
 
-  /** Runs `use` while the key is locked. Undefined: this node may lack committed writes of a strict key. */
+  /**
+   * Runs `use` with the key locked. Returns undefined instead if the key is strict and this node may lack committed
+   * writes.
+   */
   async #withLock<T>(owner: Address, use: () => Promise<T>): Promise<T | undefined> {
     const { strict, table } = this.locks;
     const isStrict = strict.covers(owner);
-    if (isStrict && !(await strict.touch(owner))) return this.#giveUp(owner);
+    if (isStrict && !(await strict.touch(owner))) return this.#abort(owner);
     await new Promise<void>((resolve) => table.lock(owner.name, resolve));
     try {
-      return isStrict && !strict.leads(owner) ? this.#giveUp(owner) : await use();
+      return isStrict && !strict.isLeader(owner) ? this.#abort(owner) : await use();
     } finally {
       table.unlock(owner.name);
     }
@@ -222,48 +229,54 @@ export class ElementSweep extends BackgroundLoop {
     return new Promise((resolve) => executor.submit(new CommandsJob(owner, [OPEN_ONLY], resolve), owner));
   }
 
-  /** The row of a strict key. Undefined: it is not in memory, or has expired without a deletion so far. */
+  /**
+   * Returns the header row of a strict key, or undefined if it is not in memory, or has expired but is not yet deleted.
+   */
   #decidedRow(owner: Address): ObjectBytes | null | undefined {
-    const head = this.node.replica.peek(owner);
-    if (!head) return head;
-    return tidiedValue(head, this.node.world.clock.nowMs()) === undefined ? Buffer.from(head) : undefined;
+    const header = this.node.replica.peek(owner);
+    if (!header) return header;
+    return normalizedValue(header, this.node.world.clock.nowMs()) === undefined ? Buffer.from(header) : undefined;
   }
 
-  /** Deletes some rows, from an element on. Returns where to go on. Undefined: there is no more. */
-  async #deleteSome(owner: Address, from: string): Promise<Step | undefined> {
+  /**
+   * Deletes the obsolete rows of one page, starting at element `from`. Returns the next step, or undefined if the sweep
+   * has ended.
+   */
+  async #deletePage(owner: Address, from: string): Promise<Step | undefined> {
     const node = this.node;
     const keyspace = node.keyspaces.ofRow(owner);
     const isStrict = this.locks.strict.covers(owner);
-    let head = isStrict ? this.#decidedRow(owner) : await this.#read(owner, keyspace);
-    // Where nothing says that the collection is no more, a replica may have missed its head, and have its elements. So all are asked.
-    if (head !== undefined && !isStrict && !isProof(head))
-      head = await this.#read(owner, { ...keyspace, r: keyspace.n, sloppy: false });
-    // Too few can tell.
-    if (head === undefined) return this.#giveUp(owner);
-    const hidden = hiddenBy(head, node.world.clock.nowMs()) ?? NOTHING;
-    const isOver = this.#overBy(owner, head, hidden, from === '');
-    if (isOver === undefined) return undefined;
-    // Commands wait for this turn, and an earlier sweep may have left a million tombstones here.
-    const page = await node.replica.elements.page(owner, from, ROWS_AT_ONCE).catch(storeFailure);
-    if ('code' in page) return this.#giveUp(owner);
+    let header = isStrict ? this.#decidedRow(owner) : await this.#read(owner, keyspace);
+    // A replica may have the elements but have missed the header. Unless the row is conclusive, read all N replicas.
+    if (header !== undefined && !isStrict && !isConclusive(header))
+      header = await this.#read(owner, { ...keyspace, r: keyspace.n, sloppy: false });
+    // The header could not be determined.
+    if (header === undefined) return this.#abort(owner);
+    const hidden = hiddenBy(header, node.world.clock.nowMs()) ?? NOTHING;
+    const isObsolete = this.#obsoleteFilter(owner, header, hidden, from === '');
+    if (isObsolete === undefined) return undefined;
+    // Read only one page: commands are waiting for the lock, and an earlier sweep may have left a million tombstones
+    // here.
+    const page = await node.replica.elements.page(owner, from, GROWTH_ROWS_PER_STEP).catch(storeFailure);
+    if ('code' in page) return this.#abort(owner);
     const mint = sweepCounters(node.hybridClock);
     const rows: RowPut[] = [];
     for (const { name, object } of page.elements) {
-      const left = without((dot) => isOver(dot, name), object, mint);
-      if (left !== undefined) rows.push(madeRow(owner.element(name), left));
+      const left = withoutObsolete((dot) => isObsolete(dot, name), object, mint);
+      if (left !== undefined) rows.push(finalRow(owner.element(name), left));
     }
     const failure = await new Promise((resolve) => replicate(node, rows, { merges: true }, resolve));
-    if (failure !== undefined) return this.#giveUp(owner);
+    if (failure !== undefined) return this.#abort(owner);
     return page.next === undefined ? undefined : { from: page.next, hasDeleted: rows.length > 0 };
   }
 
-  /** The next sweep goes through all rows again. */
-  #giveUp(owner: Address): undefined {
-    this.#looked.delete(owner.name);
+  /** Aborts the sweep of a key, so that the next sweep rescans all its rows. */
+  #abort(owner: Address): undefined {
+    this.#sweptHeaders.delete(owner.name);
     return undefined;
   }
 
-  /** The key's own row. Undefined: too few replicas have answered. */
+  /** Reads the key's header row. Returns undefined if the quorum read fails. */
   #read(owner: Address, keyspace: KeyspaceRow): Promise<ObjectBytes | null | undefined> {
     return new Promise((resolve) => {
       const done = (_state: undefined, failure: Failure | undefined, object: ObjectBytes | undefined): void =>
@@ -272,21 +285,25 @@ export class ElementSweep extends BackgroundLoop {
     });
   }
 
-  /** Which elements are no more, as the row of their key says. Undefined: all are there. */
-  #overBy(
+  /**
+   * Returns a predicate for the element writes that the header makes obsolete, or undefined if there is nothing to
+   * sweep.
+   */
+  #obsoleteFilter(
     owner: Address,
-    head: ObjectBytes | null,
+    header: ObjectBytes | null,
     hidden: VersionVector,
     isFirst: boolean,
   ): ((dot: Dot, name: string) => boolean) | undefined {
     const { hybridClock, replica, world } = this.node;
     const nowMs = world.clock.nowMs();
-    // Counters may be far from the time of day.
+    // Counters may differ widely from wall-clock time, so get their age from the hybrid clock.
     const ageMs = (counter: number): number => hybridClock.ageMs(counter);
-    const isLate = (dot: Dot): boolean => waits(hidden, dot) && ageMs(dot.counter) > AHEAD_MS_MAX;
-    const [newest] = head === null ? [] : foldSiblings(decodeObject(head).siblings, nowMs);
+    const isLate = (dot: Dot): boolean => awaitsHeader(hidden, dot) && ageMs(dot.counter) > STAGED_MS_MAX;
+    const [newest] = header === null ? [] : foldSiblings(decodeObject(header).siblings, nowMs);
     if (newest === undefined) {
-      // Grown rows keep their old dots, so only the newest row tells how long the header has been missing.
+      // Rows created by splitting a one-row collection keep their old dots, so only the newest row shows how long the
+      // header has been missing.
       const newestRow = Math.max(0, ...replica.elements.clock(owner).values());
       return () => ageMs(newestRow) > SWEEP_PERIOD_MS;
     }
@@ -302,23 +319,25 @@ export class ElementSweep extends BackgroundLoop {
     if (kind === LARGE) {
       const { elements } = replica;
       const areLate = [...elements.clock(owner)].some(([actor, counter]) => isLate({ actor, counter }));
-      // What comes later is not hidden.
-      const isTidy = this.#looked.get(owner.name)?.equals(value) === true && !(areLate && elements.areHidden(owner));
+      // An unchanged header does not hide rows that were written after the last sweep.
+      const isTidy =
+        this.#sweptHeaders.get(owner.name)?.equals(value) === true && !(areLate && elements.hasHidden(owner));
       if (isFirst && isTidy) return undefined;
-      // A head that comes half-way may hide rows that were passed.
-      if (isFirst) this.#looked.set(owner.name, Buffer.from(value));
+      // Record the header only in the first step: one that arrives mid-sweep may hide rows that were already scanned.
+      if (isFirst) this.#sweptHeaders.set(owner.name, Buffer.from(value));
       return (written) => hasSeen(hidden, written) || isLate(written);
     }
-    if (head === null || kind !== COLLECTION) return (written) => written.counter < dot.counter || isLate(written);
-    // Rows that have grown elsewhere keep their old dots, and may arrive before their header. So age proves nothing here.
+    if (header === null || kind !== COLLECTION) return (written) => written.counter < dot.counter || isLate(written);
+    // If another node has split this collection into rows, they keep their old dots and may arrive before their header.
+    // Age therefore proves nothing here.
     const { clock, elements } = decodeCollection(value);
-    const superseded = supersededRows(clockIn(head), clock, replica.elements.clock(owner));
+    const superseded = supersededRows(clockIn(header), clock, replica.elements.clock(owner));
     const names = new Set(elements.map(({ name }) => name));
     return (written, name) => (hasSeen(superseded, written) && !names.has(name)) || isLate(written);
   }
 }
 
 /** Whether the row proves the state of a large collection. Replicas with no row, or with a one-row collection, may have missed its header. */
-function isProof(head: ObjectBytes | null): boolean {
-  return head !== null && newestKind(head) !== COLLECTION;
+function isConclusive(header: ObjectBytes | null): boolean {
+  return header !== null && newestKind(header) !== COLLECTION;
 }

@@ -1,95 +1,105 @@
 import assert from 'node:assert/strict';
 
-/** Most keys, and about the most bytes of keys, in one question about reaping. One key of any length always fits. */
+/** Maximum keys, and approximate key bytes, per reap request. A single key of any length is always allowed. */
 export const REAP_KEYS_MAX = 128;
 export const REAP_KEY_BYTES_MAX = 64 * 1024;
 
-/** A scan begins this often: a part of the grace, within these limits. */
-export const SCANS_A_GRACE = 24;
+/** Reaper scans per tombstone grace period, and the bounds of the scan interval. */
+export const SCANS_PER_GRACE = 24;
 export const SCAN_PERIOD_MIN_MS = 1_000;
 export const SCAN_PERIOD_MAX_MS = 3_600_000;
 
-/** Signs of life are written this often: a part of the grace, within these limits. */
-export const SIGNS_A_GRACE = 10;
-export const SIGN_PERIOD_MIN_MS = 100;
-export const SIGN_PERIOD_MAX_MS = 10_000;
+/** Disk heartbeats per tombstone grace period, and the bounds of their interval. */
+export const HEARTBEATS_PER_GRACE = 10;
+export const HEARTBEAT_PERIOD_MIN_MS = 100;
+export const HEARTBEAT_PERIOD_MAX_MS = 10_000;
 
 assert(SCAN_PERIOD_MIN_MS < SCAN_PERIOD_MAX_MS);
-assert(SIGN_PERIOD_MIN_MS < SIGN_PERIOD_MAX_MS);
+assert(HEARTBEAT_PERIOD_MIN_MS < HEARTBEAT_PERIOD_MAX_MS);
 
-/**
- * How often to look for expired values. Removing this many from memory takes about as long as other work with one key.
- */
+/** Interval of the sweep for expired values. */
 export const EXPIRY_SWEEP_MS = 5_000;
-/** The same while somebody wants to hear of them. */
-export const EXPIRY_HEARD_MS = 400;
-export const EXPIRED_A_UNIT = 8;
-/** Of so many expired keys a node remembers that clients were told of them, and so many bytes of keys go into a message to another node. */
-export const EXPIRED_TOLD_MAX = 50_000;
-export const EXPIRED_TOLD_BYTES = 64 * 1024;
+/**
+ * The sweep interval while clients listen for expiries, and the number of expired values that count as one throttle
+ * unit.
+ */
+export const EXPIRY_SWEEP_FAST_MS = 400;
+export const EXPIRED_PER_UNIT = 8;
+/** Maximum announced expiries remembered for deduplication, and maximum key bytes per report to another node. */
+export const EXPIRED_NOTIFIED_MAX = 50_000;
+export const EXPIRED_REPORT_BYTES = 64 * 1024;
 
 /**
- * Where keys are evicted, dead versions are gone through this often. One is forgotten in the second round that finds it: by then no older
- * value is on its way between two nodes.
+ * Interval of early reaping when eviction is on. A tombstone is reaped in the second round that finds it, when no older
+ * value can still be in flight.
  */
 export const EARLY_ROUND_MS = 500;
-/** For so long each node that is asked must have reached all others. */
-export const IN_REACH_MS = 3_000;
-/** Where keys are not evicted: how often dead versions are gone through, to let those leave memory that nobody has used meanwhile. */
+/** Early reaping requires every participant to have been connected to all peers for this long. */
+export const STABLE_LINK_MS = 3_000;
+/** Without eviction, the interval at which unused tombstones are unloaded from memory. */
 export const EARLY_IDLE_MS = 10_000;
-/** If a partition has so many more dead versions than memory has of it, a round fetches some from the store: up to this share of the memory. */
+/**
+ * Early reaping reloads a partition's tombstones if at least this many are only on disk, using at most the given
+ * fraction of memory.
+ */
 export const STORED_DEAD_MIN = 256;
 export const STORED_DEAD_SHARE = 0.25;
-/** So much of the time at the most the entries are looked at for that. */
+/** Maximum fraction of time that early reaping spends scanning. */
 export const EARLY_SHARE_MAX = 0.05;
 
 /**
- * A node notes at most this often that it forgets deletions. And what others forgot within so long of its last sign of life a node had
- * still: it said so then, and deletions are older than the grace when they are forgotten. A loss of power takes signs of that long.
+ * The resolution limits how often a node stores its reap time. The slack covers heartbeats lost in a power failure: a
+ * returning node is assumed to know of tombstones reaped that soon after its last heartbeat, because it had confirmed
+ * them and they were older than the grace period.
  */
-const FORGOTTEN_GRAINS_A_GRACE = 100;
-const FORGOTTEN_GRAIN_MAX_MS = 10_000;
-const SIGNS_LOST_PARTS = 20;
-const SIGNS_LOST_MAX_MS = 60_000;
+const REAP_TIMES_PER_GRACE = 100;
+const REAP_TIME_RESOLUTION_MAX_MS = 10_000;
+const HEARTBEAT_SLACK_DIVISOR = 20;
+const HEARTBEAT_SLACK_MAX_MS = 60_000;
 
-export function forgottenGrainMs(graceMs: number): number {
-  return partOfGrace(graceMs, FORGOTTEN_GRAINS_A_GRACE, 0, FORGOTTEN_GRAIN_MAX_MS);
+export function reapTimeResolutionMs(graceMs: number): number {
+  return partOfGrace(graceMs, REAP_TIMES_PER_GRACE, 0, REAP_TIME_RESOLUTION_MAX_MS);
 }
 
-export function signsLostMs(graceMs: number): number {
-  return partOfGrace(graceMs, SIGNS_LOST_PARTS, 0, SIGNS_LOST_MAX_MS);
+export function heartbeatSlackMs(graceMs: number): number {
+  return partOfGrace(graceMs, HEARTBEAT_SLACK_DIVISOR, 0, HEARTBEAT_SLACK_MAX_MS);
 }
 
-/** A part of `durationMs`, within limits. */
-export function partOfGrace(graceMs: number, parts: number, minMs: number, maxMs: number): number {
-  return Math.min(maxMs, Math.max(minMs, Math.floor(graceMs / parts)));
+/** Returns `graceMs / divisor`, clamped to the given bounds. */
+export function partOfGrace(graceMs: number, divisor: number, minMs: number, maxMs: number): number {
+  return Math.min(maxMs, Math.max(minMs, Math.floor(graceMs / divisor)));
 }
 
-/** How many rows one batch sets aside, drops or merges back. */
-export const ASIDE_ROWS = 256;
-/** To merge back or drop this many takes about as long as other work with one key: no other node takes part. */
-export const SETTLED_A_UNIT = 8;
+/** Rows quarantined, dropped or merged back per batch. */
+export const QUARANTINE_BATCH_SIZE = 256;
+/** Quarantined rows that count as one throttle unit. They are cheap, because no other node is involved. */
+export const QUARANTINED_PER_UNIT = 8;
 
-/** For so long after its start a node awaits what all others say. Then most are enough. */
+/** How long after startup validation waits for all primaries to respond. After that a majority is enough. */
 export const ALL_AWAITED_MS = 1_000;
-/** For so long writes wait for that too. Then they are taken apart from what was there. */
+/**
+ * How long after startup writes wait for validation. After that the old rows are quarantined, so that writes can
+ * proceed.
+ */
 export const WRITES_WAIT_MS = 2_000;
 
-/** How often a node that has yet to settle partitions asks the others, and how often it logs that it waits. */
-export const SETTLE_PERIOD_MS = 1_000;
-/** Where all nodes start together, they reach each other soon. */
-export const SETTLE_SOON_MS = 50;
-export const SETTLE_SOON_ROUNDS = 40;
+/** Interval at which a node with unvalidated partitions queries its peers. */
+export const VALIDATE_PERIOD_MS = 1_000;
+/** The first rounds use a shorter interval, because nodes that start together connect quickly. */
+export const VALIDATE_FAST_MS = 50;
+export const VALIDATE_FAST_ROUNDS = 40;
 export const WAITING_LOG_PERIOD_MS = 60_000;
 
-/** How often a node looks for elements of collections that are no more. */
+/** Interval of the full sweep for elements of deleted collections. */
 export const SWEEP_PERIOD_MS = 10_000;
-/** How soon it looks for those of one that was just deleted, and from which share of a cache's `maxmemory` on it looks at full speed. */
-export const REMAINS_LOOK_MS = 100;
-export const SHORT_SHARE = 0.8;
+/**
+ * Poll interval for newly deleted collections, and the fraction of `maxmemory` above which the sweep is not throttled.
+ */
+export const DELETED_POLL_MS = 100;
+export const LOW_MEMORY_SHARE = 0.8;
 /** The sweep interval while writers wait for free space: a collection may have expired or been replaced. */
 export const SWEEP_FULL_PERIOD_MS = 500;
-/** The pause after rows that it has deleted. */
+/** The sweep's minimum pause after a step that deleted rows. */
 export const SWEEP_PAUSE_MS = 1;
 /** How long a stopping node waits for the sweep. */
 export const STOP_MS_MAX = 1_000;

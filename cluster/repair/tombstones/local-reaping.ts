@@ -1,6 +1,6 @@
-/** The part of each replica in reaping. It is the same for the node that asks and for those that are asked. */
+/** A replica's side of the tombstone reaping protocol. The initiating node runs the same code for its own replica. */
 
-import { readable } from '../../bytes/byte-fields.js';
+import { tryDecode } from '../../bytes/byte-fields.js';
 import type { Counters } from '../../counters.js';
 import type { Keyspaces } from '../../placement/keyspaces/keyspaces.js';
 import type { Routes } from '../../placement/routes.js';
@@ -11,32 +11,32 @@ import type { Partition } from '../../ring/slots.js';
 import type { Replica } from '../../storage/replica/replica.js';
 import { newestLiveSibling, versionFingerprint } from '../../versioning/encoded.js';
 import type { HybridClock } from '../../versioning/hybrid-clock.js';
-import type { AnswerQuery } from '../../wire/queries.js';
-import { isReapable } from './age.js';
-import type { Forgotten } from './forgotten.js';
+import type { QueryResponder } from '../../wire/queries.js';
 import {
   type Candidate,
-  decodeReapQuestion,
+  decodeReapRequest,
   ROUND_ABSENT,
   ROUND_DROP,
   ROUND_DROP_YOUNG,
   ROUND_HELD,
   ROUND_HELD_YOUNG,
   ROUNDS,
-} from './reap-question.js';
+} from './reap-request.js';
+import type { ReapTimes } from './reap-times.js';
+import { isReapable } from './reapable.js';
 
-/** What a node has to know before versions that are not old are forgotten. */
+/** The extra safeguards needed to reap tombstones before the grace period ends. */
 export interface EarlyReaping {
-  /** See `areInReach`. */
-  readonly isInReach: () => boolean;
-  /** Whether a copy that this node held may be on its way to the primaries. */
-  readonly isHandedOver: (address: Address) => boolean;
-  /** Makes what the store has safe from a loss of power. Gives the error if it fails. */
+  /** See `stable-links.ts`. */
+  readonly areLinksStable: () => boolean;
+  /** Whether this node may be sending an orphan of the key to the primaries. */
+  readonly isHandingOff: (address: Address) => boolean;
+  /** Syncs the store to disk. Resolves with the error if that fails. */
   readonly sync: () => Promise<StoreError | undefined>;
 }
 
 export class LocalReaping {
-  /** `ageMs`: see `reapingAgeMs`. Without `early` only what is old may go. */
+  /** For `ageMs`, see `reapingAgeMs`. Without `early`, only tombstones of that age can be reaped. */
   constructor(
     private readonly clock: Clock,
     private readonly hybridClock: HybridClock,
@@ -44,31 +44,32 @@ export class LocalReaping {
     private readonly routes: Routes,
     private readonly keyspaces: Keyspaces,
     private readonly counters: Counters,
-    private readonly forgotten: Forgotten,
+    private readonly reapTimes: ReapTimes,
     private readonly ageMs: number,
     private readonly early?: EarlyReaping,
   ) {}
 
   /**
-   * This node's answer for each candidate of a round. In the rounds that drop keys, a yes means that the key has left
-   * memory and store.
+   * Runs one round locally and returns a result per candidate. In a drop round, true means that the key was removed
+   * from memory and store.
    */
-  async ask(round: number, partition: Partition, candidates: readonly Candidate[]): Promise<boolean[]> {
+  async runRound(round: number, partition: Partition, candidates: readonly Candidate[]): Promise<boolean[]> {
     const isOld = round === ROUND_HELD || round === ROUND_DROP;
-    const isRefused = !this.#mayReap(partition) || !(isOld || this.early?.isInReach() === true);
+    const isRefused = !this.#mayReap(partition) || !(isOld || this.early?.areLinksStable() === true);
     const drops = round === ROUND_DROP || round === ROUND_DROP_YOUNG;
-    if (isRefused || (drops && !(await this.#noteForgotten(partition)))) return candidates.map(() => false);
-    const answers = await this.#answerAll(round, candidates);
+    if (isRefused || (drops && !(await this.#recordReapTime(partition)))) return candidates.map(() => false);
+    const answers = await this.#handleAll(round, candidates);
     if (isOld || round === ROUND_DROP_YOUNG || !answers.includes(true)) return answers;
-    // The others forget the deletion once this node has said yes. A loss of power must not leave it with an older value then. What is old
-    // needs no sync: a node whose disk is as it was before the grace starts over.
+    // Peers reap the tombstone once this node confirms, so sync first: a power failure must not revert it to an older
+    // value. Old tombstones need no sync, because a node whose disk state predates the grace period is validated at
+    // startup.
     const fault = await this.early?.sync();
     return fault === undefined ? answers : candidates.map(() => false);
   }
 
-  async #noteForgotten(partition: Partition): Promise<boolean> {
+  async #recordReapTime(partition: Partition): Promise<boolean> {
     try {
-      await this.forgotten.note(partition);
+      await this.reapTimes.record(partition);
       return true;
     } catch (error) {
       if (error instanceof StoreError) return false;
@@ -76,60 +77,56 @@ export class LocalReaping {
     }
   }
 
-  #answerAll(round: number, candidates: readonly Candidate[]): Promise<boolean[]> {
+  #handleAll(round: number, candidates: readonly Candidate[]): Promise<boolean[]> {
     return Promise.all(
       candidates.map(
         (candidate) =>
           new Promise<boolean>((resolve) => {
-            this.#whenKnown(candidate, (held) => this.#answerOne(round, candidate, held, resolve));
+            this.#whenLoaded(candidate, (held) => this.#handleOne(round, candidate, held, resolve));
           }),
       ),
     );
   }
 
-  /** Answers `QUERY_KIND.reap`. */
-  readonly answer: AnswerQuery = (_from, body, answer) => {
-    const question = readable(() => decodeReapQuestion(body));
-    if (
-      question === undefined ||
-      !ROUNDS.includes(question.round) ||
-      question.partition >= this.routes.partitionCount
-    ) {
-      answer(Buffer.alloc(0));
+  /** Serves `QUERY_KIND.reap`. */
+  readonly answer: QueryResponder = (_from, body, respond) => {
+    const request = tryDecode(() => decodeReapRequest(body));
+    if (request === undefined || !ROUNDS.includes(request.round) || request.partition >= this.routes.partitionCount) {
+      respond(Buffer.alloc(0));
       return;
     }
-    const { round, partition, candidates } = question;
-    this.ask(round, partition, candidates).then((yes) => answer(Buffer.from(yes.map(Number))));
+    const { round, partition, candidates } = request;
+    this.runRound(round, partition, candidates).then((yes) => respond(Buffer.from(yes.map(Number))));
   };
 
-  /** The node that asks may not have heard yet that the partition moves. */
+  /** Checked on each replica, because the initiator may not know yet that the partition is moving. */
   #mayReap(partition: Partition): boolean {
-    return this.replica.serves(partition) && !this.routes.inMotion(partition, this.keyspaces.ns);
+    return this.replica.serves(partition) && !this.routes.isMoving(partition, this.keyspaces.ns);
   }
 
-  /** `held`: what this node has of the key. Undefined: it could not be read. */
-  #answerOne(
+  /** `held` is the local object: null if absent, undefined if it could not be read. */
+  #handleOne(
     round: number,
     candidate: Candidate,
     held: Buffer | null | undefined,
-    answer: (yes: boolean) => void,
+    respond: (yes: boolean) => void,
   ): void {
     const { address } = candidate;
     if (round === ROUND_ABSENT) {
-      answer(held === null && this.replica.isStored(address) && this.early?.isHandedOver(address) === false);
+      respond(held === null && this.replica.isStored(address) && this.early?.isHandingOff(address) === false);
       return;
     }
     const isVersion = held != null && versionFingerprint(held) === candidate.fingerprint;
     const isYoung = round === ROUND_HELD_YOUNG || round === ROUND_DROP_YOUNG;
     const nowMs = this.clock.nowMs();
-    const mayGo =
+    const canReap =
       isVersion &&
       (isYoung
         ? newestLiveSibling(held, nowMs) < 0 && this.replica.isStored(address)
         : isReapable(held, nowMs, this.hybridClock, this.ageMs));
     const drops = round === ROUND_DROP || round === ROUND_DROP_YOUNG;
-    if (!mayGo || !drops) answer(mayGo);
-    else if (!this.#dropOne(candidate, answer)) answer(false);
+    if (!canReap || !drops) respond(canReap);
+    else if (!this.#dropOne(candidate, respond)) respond(false);
   }
 
   #dropOne({ address, fingerprint }: Candidate, done: (left: boolean) => void): boolean {
@@ -140,13 +137,13 @@ export class LocalReaping {
     return dropped;
   }
 
-  /** Calls `take` once, in the turn in which the state of the key is certain. */
-  #whenKnown({ address }: Candidate, take: (held: Buffer | null | undefined) => void): void {
+  /** Loads the key if necessary, and calls `callback` in the same tick, while the result is still current. */
+  #whenLoaded({ address }: Candidate, callback: (held: Buffer | null | undefined) => void): void {
     const known = this.replica.peek(address);
-    if (known !== undefined) take(known);
+    if (known !== undefined) callback(known);
     else {
       this.replica.load(address, {
-        loaded: (failure, object) => take(failure === undefined ? (object ?? null) : undefined),
+        loaded: (failure, object) => callback(failure === undefined ? (object ?? null) : undefined),
       });
     }
   }

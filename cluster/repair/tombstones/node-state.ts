@@ -1,114 +1,115 @@
 /**
- * What nodes tell each other so that one that was away can find out who knows what was deleted meanwhile. Times are those of
- * counters, in ms; little-endian.
+ * The uptime and reaping history that a returning node requests from its peers, to find out whether it has missed
+ * deletions. Times are hybrid clock ms; little-endian.
  *
  * ```
- *   question:  kind u8
- *   answer:    born u64 | for each partition: away from u64, serves since u64 (0: it does not)
- *              | for each partition: forgot u64
+ *   request:   kind u8
+ *   response:  created u64 | for each partition: down since u64, serving since u64 (0: not serving)
+ *              | for each partition: last reaped u64
  * ```
  */
 
 import { readU64, writeU64 } from '../../bytes/words.js';
 import type { Partition } from '../../ring/slots.js';
 import type { HybridClock } from '../../versioning/hybrid-clock.js';
-import type { AnswerQuery } from '../../wire/queries.js';
-import { signsLostMs } from './limits.js';
+import type { QueryResponder } from '../../wire/queries.js';
+import { heartbeatSlackMs } from './limits.js';
 
-/** The past of a node, for one partition. */
+/** A node's history for one partition. */
 export interface NodeState {
-  /** When its data folder was made. */
+  /** When the node's data directory was created. */
   readonly bornMs: number;
-  /** When it went away. If it did so several times, the one that matters most. */
-  readonly awayFromMs: number;
-  /** Since when it has been back with a valid copy. Undefined: it is not yet. */
+  /** When the node went down. Of several outages, the most significant one counts. */
+  readonly downSinceMs: number;
+  /** When the node resumed serving with validated data, or undefined if it has not yet. */
   readonly servesSinceMs: number | undefined;
-  /** When it last forgot deletions; 0: never. */
-  readonly forgotMs: number;
+  /** When the node last reaped tombstones, or 0 if never. */
+  readonly reapedMs: number;
 }
 
 const HEADER_BYTES = 8;
 const ENTRY_BYTES = 16;
-const FORGOT_BYTES = 8;
+const REAPED_BYTES = 8;
 
-/** Answers `QUERY_KIND.nodeState`. */
-export function answerNodeState(partitionCount: number, stateOf: (partition: Partition) => NodeState): AnswerQuery {
+/** Serves `QUERY_KIND.nodeState`. */
+export function serveNodeState(partitionCount: number, stateOf: (partition: Partition) => NodeState): QueryResponder {
   return (_from, _body, answer) => {
-    const reply = Buffer.alloc(HEADER_BYTES + partitionCount * (ENTRY_BYTES + FORGOT_BYTES));
+    const reply = Buffer.alloc(HEADER_BYTES + partitionCount * (ENTRY_BYTES + REAPED_BYTES));
     for (let partition = 0; partition < partitionCount; partition++) {
-      const { bornMs, awayFromMs, servesSinceMs = 0, forgotMs } = stateOf(partition as Partition);
+      const { bornMs, downSinceMs, servesSinceMs = 0, reapedMs } = stateOf(partition as Partition);
       writeU64(reply, 0, bornMs);
-      writeU64(reply, HEADER_BYTES + partition * ENTRY_BYTES, awayFromMs);
+      writeU64(reply, HEADER_BYTES + partition * ENTRY_BYTES, downSinceMs);
       writeU64(reply, HEADER_BYTES + partition * ENTRY_BYTES + 8, servesSinceMs);
-      writeU64(reply, HEADER_BYTES + partitionCount * ENTRY_BYTES + partition * FORGOT_BYTES, forgotMs);
+      writeU64(reply, HEADER_BYTES + partitionCount * ENTRY_BYTES + partition * REAPED_BYTES, reapedMs);
     }
     answer(reply);
   };
 }
 
-/** The part of an answer that is about one partition. Undefined if the answer is invalid. */
+/** Extracts one partition's state from a response. Returns undefined if the response is invalid. */
 export function readNodeState(answer: Buffer, partition: Partition, partitionCount: number): NodeState | undefined {
-  const forgotAt = HEADER_BYTES + partitionCount * ENTRY_BYTES;
-  if (answer.length < forgotAt + partitionCount * FORGOT_BYTES) return undefined;
+  const reapedAt = HEADER_BYTES + partitionCount * ENTRY_BYTES;
+  if (answer.length < reapedAt + partitionCount * REAPED_BYTES) return undefined;
   const at = HEADER_BYTES + partition * ENTRY_BYTES;
   const servesSinceMs = readU64(answer, at + 8);
   return {
     bornMs: readU64(answer, 0),
-    awayFromMs: readU64(answer, at),
+    downSinceMs: readU64(answer, at),
     servesSinceMs: servesSinceMs === 0 ? undefined : servesSinceMs,
-    forgotMs: readU64(answer, forgotAt + partition * FORGOT_BYTES),
+    reapedMs: readU64(answer, reapedAt + partition * REAPED_BYTES),
   };
 }
 
-/** How long a node has served between `sinceMs`, when this node went away, and now. */
+/** How long a peer has served the partition since this node went down at `sinceMs`. */
 export function servedMs(
-  { awayFromMs, servesSinceMs }: NodeState,
+  { downSinceMs, servesSinceMs }: NodeState,
   sinceMs: number,
   clock: Pick<HybridClock, 'nowMs' | 'spanMs'>,
 ): number {
-  const before = Math.max(0, clock.spanMs(sinceMs, awayFromMs));
+  const before = Math.max(0, clock.spanMs(sinceMs, downSinceMs));
   const after =
     servesSinceMs === undefined ? 0 : Math.max(0, clock.spanMs(Math.max(sinceMs, servesSinceMs), clock.nowMs()));
   return before + after;
 }
 
-/** What to do with what this node had: wait, take it for valid, or take the copy of the node with this index instead. */
+/** What to do with the local data: wait, accept it as valid, or replace it with that of the peer at this index. */
 export type Verdict = 'wait' | 'valid' | number;
 
-export interface Absence {
-  /** What a node had then it still has. */
+export interface Downtime {
+  /** The time up to which the local data is known to be current. */
   readonly sinceMs: number;
   readonly graceMs: number;
-  /** Whether all others have had the time to answer: then most of the primaries are enough, with this node. */
-  readonly isOver: boolean;
+  /** Whether all peers have had time to respond. A majority of the primaries, counting this node, is then enough. */
+  readonly acceptsMajority: boolean;
 }
 
 /**
- * Whether a deletion can have been forgotten while this node was away. That takes all primaries, so that each of them knows
- * of it, and one would be enough to ask. But their folders may be older copies, as this one's: so most have to say the same.
- *
- * `others`: the other primaries. Undefined for those that did not answer.
+ * Decides whether tombstones may have been reaped while this node was down. Reaping involves all primaries, so one
+ * response would normally suffice. A majority is required because peers, too, may have been restored from older
+ * backups.
+ * @param others the states of the other primaries; undefined for those that did not respond
  */
 export function judge(
   others: readonly (NodeState | undefined)[],
-  { sinceMs, graceMs, isOver }: Absence,
+  { sinceMs, graceMs, acceptsMajority }: Downtime,
   clock: Pick<HybridClock, 'nowMs' | 'spanMs'>,
 ): Verdict {
   let source = -1;
   let longestMs = -1;
   let mustWait = false;
   let answered = 0;
-  let sure = 1;
+  let confirmations = 1;
   for (const [at, state] of others.entries()) {
     if (state === undefined) continue;
     answered++;
-    // A younger folder replaced a disk, and knows nothing of the time before. What this node has may be the last copy.
+    // A peer whose disk was replaced since knows nothing of earlier deletions, and this node may have the last copy of
+    // the data.
     if (state.bornMs > sinceMs) continue;
     const ms = servedMs(state, sinceMs, clock);
-    const { forgotMs, servesSinceMs } = state;
-    const mayLack = clock.spanMs(sinceMs, forgotMs) > signsLostMs(graceMs);
+    const { reapedMs, servesSinceMs } = state;
+    const mayLack = clock.spanMs(sinceMs, reapedMs) > heartbeatSlackMs(graceMs);
     if (!mayLack) {
-      sure++;
+      confirmations++;
     } else if (servesSinceMs === undefined) {
       mustWait = true;
     } else if (ms > longestMs) {
@@ -118,6 +119,6 @@ export function judge(
   }
   if (source >= 0) return source;
   if (mustWait) return 'wait';
-  const isEnough = answered === others.length || (isOver && sure * 2 > others.length + 1);
+  const isEnough = answered === others.length || (acceptsMajority && confirmations * 2 > others.length + 1);
   return isEnough ? 'valid' : 'wait';
 }

@@ -5,14 +5,11 @@ import { STORAGE_KIND, storageKey } from '../../storage/disk/layout.js';
 import { readRow, writeRows } from '../../storage/disk/store-calls.js';
 
 /**
- * Rows of kind meta, each a time for one partition (u64 ms, of counters):
- *
- * | key     | since when |
- * |---|---|
- * | settled | the partition has been served again, after this node had been away for too long |
- * | apart   | what was there before is set aside, or merged back |
- * | until   | what is set aside was not kept up to date any more |
- * | forgot  | this node has forgotten no deletion of the partition; at most some seconds behind |
+ * Metadata rows that store one timestamp per partition (u64, hybrid clock ms):
+ * - `settled`: when the partition was validated after a long downtime.
+ * - `apart`: when its old rows were quarantined or accepted as valid.
+ * - `until`: the time up to which its quarantined rows were current.
+ * - `forgot`: when this node last reaped tombstones in it; may lag by a few seconds.
  */
 export type PartitionTime = 'settled' | 'apart' | 'until' | 'forgot';
 
@@ -34,13 +31,13 @@ export class PartitionTimes {
     }
   }
 
-  /** 0: none was noted. */
+  /** Returns 0 if no time was recorded. */
   of(partition: Partition): number {
     return this.#times.get(partition) ?? 0;
   }
 
-  /** Rejects with `StoreError`; then they are as before. */
-  async note(partitions: readonly Partition[], ms: number, sync: boolean): Promise<void> {
+  /** Rejects with `StoreError`, leaving the times unchanged. */
+  async record(partitions: readonly Partition[], ms: number, sync: boolean): Promise<void> {
     const value = Buffer.alloc(8);
     writeU64(value, 0, ms);
     const rows = partitions.map((partition) => ({ key: this.#keyOf(partition), value }));

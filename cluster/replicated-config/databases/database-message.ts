@@ -1,16 +1,15 @@
 /**
- * The bytes in which nodes tell each other of the databases, and in which a node keeps them. Little-endian.
+ * The wire and disk encoding of the databases' flush and swap state. Little-endian.
  *
  * ```
- *   state      watermark u64, by stored database, 16 times | stamp u64 | node 20 | stored database u8, by client's number, 16 times
- *   rest       watermark u64, 112 times | stored database u8, 112 times: the same of all further databases
- *   question   when u8: 0, answer at once; 1, once what is new of it is on disk | state of the asker | rest
- *   answer     verdict u8 | counter u64: the highest that the one that was asked knows of | its state, after it has taken that of
- *              the asker | rest
- *   row        state | swept u64, by stored database, 16 times | rest | swept u64, 112 times
+ *   state      16 × watermark u64, by stored database | stamp u64 | node 20 | 16 × stored database u8, by client-visible number
+ *   rest       112 × watermark u64 | 112 × stored database u8: the same for the remaining databases
+ *   request    when u8: 0, respond immediately; 1, once the merged state is on disk | sender's state | rest
+ *   response   verdict u8 | counter u64: the responder's highest | its merged state | rest
+ *   row        state | 16 × swept u64, by stored database | rest | 112 × swept u64
  * ```
  *
- * A row in a data directory of format 7 may end before the rest. Readers skip trailing bytes.
+ * A row in a data directory of format 7 may end before `rest`. Readers skip trailing bytes.
  */
 
 import { type FieldReader, FieldWriter, MalformedFields, readFields } from '../../bytes/byte-fields.js';
@@ -22,63 +21,66 @@ import { type DatabaseState, highestStamp } from './database-state.js';
 
 const NODE_ID_BYTES = 20;
 const REST_COUNT = DB_COUNT - FIRST_DB_COUNT;
-/** The stored databases behind the first ones, as long as none of them was swapped. */
+/** The default, unswapped mapping of the databases after the first 16. */
 const UNMOVED: readonly number[] = Array.from({ length: REST_COUNT }, (_, at) => FIRST_DB_COUNT + at);
 
-/** When a question is to be answered. */
-export const AT_ONCE = 0;
+/** When the receiver should respond. */
+export const IMMEDIATELY = 0;
 export const ONCE_STORED = 1;
 
-/** The verdict: the state was accepted, or could not be stored. Append-only. Retired: 1. */
-export const TAKEN = 0;
+/** Response verdicts. Part of the wire format: only append new ones, and do not reuse 1. */
+export const ACCEPTED = 0;
 export const NOT_STORED = 2;
 
-export interface DatabaseQuestion {
+export interface DatabaseRequest {
   readonly when: number;
   readonly state: DatabaseState;
 }
 
-export interface DatabaseAnswer {
+export interface DatabaseResponse {
   readonly verdict: number;
   readonly counter: number;
   readonly state: DatabaseState;
 }
 
-/** What a node keeps: the state, and up to where it has swept its own store. */
-export interface KeptDatabases {
+/** The persisted state, and the watermark up to which each database has been swept locally. */
+export interface StoredDatabases {
   readonly state: DatabaseState;
   readonly swept: readonly number[];
 }
 
-export function encodeQuestion({ when, state }: DatabaseQuestion): Buffer {
+export function encodeDatabaseRequest({ when, state }: DatabaseRequest): Buffer {
   return writeRest(writeFirst(new FieldWriter().u8(when), state), state).finish();
 }
 
-/** Undefined: the bytes are none. */
-export function decodeQuestion(bytes: Buffer): DatabaseQuestion | undefined {
-  return readFields(bytes, (reader) => ({ when: reader.u8(), state: possible(readRest(reader, readFirst(reader))) }));
-}
-
-export function encodeAnswer({ verdict, counter, state }: DatabaseAnswer): Buffer {
-  return writeRest(writeFirst(new FieldWriter().u8(verdict).u64(counter), state), state).finish();
-}
-
-/** Undefined: the bytes are none. */
-export function decodeAnswer(bytes: Buffer): DatabaseAnswer | undefined {
+/** Returns undefined if the bytes are malformed. */
+export function decodeDatabaseRequest(bytes: Buffer): DatabaseRequest | undefined {
   return readFields(bytes, (reader) => ({
-    verdict: reader.u8(),
-    counter: reader.u64(),
-    state: possible(readRest(reader, readFirst(reader))),
+    when: reader.u8(),
+    state: checkStamps(readRest(reader, readFirst(reader))),
   }));
 }
 
-export function encodeRow({ state, swept }: KeptDatabases): Buffer {
+export function encodeResponse({ verdict, counter, state }: DatabaseResponse): Buffer {
+  return writeRest(writeFirst(new FieldWriter().u8(verdict).u64(counter), state), state).finish();
+}
+
+/** Returns undefined if the bytes are malformed. */
+export function decodeResponse(bytes: Buffer): DatabaseResponse | undefined {
+  return readFields(bytes, (reader) => ({
+    verdict: reader.u8(),
+    counter: reader.u64(),
+    state: checkStamps(readRest(reader, readFirst(reader))),
+  }));
+}
+
+export function encodeRow({ state, swept }: StoredDatabases): Buffer {
   const writer = writeCounters(writeFirst(new FieldWriter(), state), swept.slice(0, FIRST_DB_COUNT));
   return writeCounters(writeRest(writer, state), swept.slice(FIRST_DB_COUNT)).finish();
 }
 
-/** Undefined: the bytes are none. */
-export function decodeRow(bytes: Buffer): KeptDatabases | undefined {
+/** Returns undefined if the bytes are malformed. */
+export function decodeRow(bytes: Buffer): StoredDatabases | undefined {
   return readFields(bytes, (reader) => {
     const first = readFirst(reader);
     const swept = readCounters(reader, FIRST_DB_COUNT);
@@ -101,7 +103,7 @@ function writeCounters(writer: FieldWriter, counters: readonly number[]): FieldW
   return writer;
 }
 
-/** What is told of the first 16 databases. */
+/** Reads the state of the first 16 databases. */
 function readFirst(reader: FieldReader): DatabaseState {
   const watermarks = readCounters(reader, FIRST_DB_COUNT);
   const stamp = reader.u64();
@@ -109,17 +111,17 @@ function readFirst(reader: FieldReader): DatabaseState {
   return { watermarks, order: { stamp, node, stored: [...reader.raw(FIRST_DB_COUNT)] } };
 }
 
-function possible(state: DatabaseState): DatabaseState {
+function checkStamps(state: DatabaseState): DatabaseState {
   if (highestStamp(state) > COUNTER_MAX) throw new MalformedFields('the time of a flush is impossible');
   return state;
 }
 
 function readRest(reader: FieldReader, first: DatabaseState): DatabaseState {
-  const isTold = !reader.isAtEnd();
+  const hasRest = !reader.isAtEnd();
   const watermarks = [...first.watermarks, ...readRestOfCounters(reader)];
-  const stored = [...first.order.stored, ...(isTold ? reader.raw(REST_COUNT) : UNMOVED)];
+  const stored = [...first.order.stored, ...(hasRest ? reader.raw(REST_COUNT) : UNMOVED)];
   const isPermutation = new Set(stored).size === DB_COUNT && stored.every((db) => db < DB_COUNT);
-  if (!isPermutation) throw new MalformedFields('the order of databases is not one');
+  if (!isPermutation) throw new MalformedFields('the database order is not a permutation');
   return { watermarks, order: { ...first.order, stored } };
 }
 

@@ -1,7 +1,7 @@
 /**
- * What nodes tell each other about the databases: up to when each was flushed, and which stored database belongs to
- * each number. Pure. Two states are joined by the higher watermark of each database and by the later order. So it does
- * not matter who hears what from whom, how often and in which order.
+ * The replicated state of the databases: each one's flush watermark, and the mapping from client-visible numbers to
+ * stored databases. A merge takes the higher watermarks and the newer mapping, so updates can arrive in any order, any
+ * number of times. Pure.
  */
 
 import { DB_COUNT } from '../../ring/address.js';
@@ -9,16 +9,16 @@ import type { NodeId } from '../../ring/ring.js';
 
 /** Which stored database belongs to each number that clients use. */
 export interface DatabaseOrder {
-  /** Hybrid time of the swap that made it; 0: there was no swap. */
+  /** Hybrid time of the latest swap, or 0 if there was none. */
   readonly stamp: number;
-  /** The node that made it. If two orders have the same stamp, the one from the higher id counts as later. */
+  /** The node that ran the swap. The higher id wins if stamps are equal. */
   readonly node: NodeId;
-  /** A permutation: the stored database for each number of the clients. */
+  /** A permutation: the stored database for each client-visible number. */
   readonly stored: readonly number[];
 }
 
 export interface DatabaseState {
-  /** For each stored database: what was written with a counter up to this one is deleted. 0: never flushed. */
+  /** For each stored database, the counter up to which writes are flushed, or 0 if it was never flushed. */
   readonly watermarks: readonly number[];
   readonly order: DatabaseOrder;
 }
@@ -67,7 +67,7 @@ export function highestStamp({ watermarks, order }: DatabaseState): number {
   return Math.max(order.stamp, ...watermarks);
 }
 
-/** A number that differs where two states do, but for a rare chance. */
+/** A checksum of the state. Different states rarely collide. */
 export function stampOf({ watermarks, order }: DatabaseState): number {
   return watermarks.reduce((sum, counter) => (sum + counter) % STAMPS, order.stamp % STAMPS);
 }

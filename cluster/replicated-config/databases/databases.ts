@@ -1,6 +1,4 @@
-/**
- * FLUSHDB, FLUSHALL and SWAPDB (README.md): what this node knows of the databases, and how all nodes learn the same.
- */
+/** Implements FLUSHDB, FLUSHALL and SWAPDB, and replicates their state to all nodes (README.md). */
 
 import type { Counters } from '../../counters.js';
 import type { Failure } from '../../failure.js';
@@ -10,22 +8,22 @@ import type { Timer } from '../../ports/timers.js';
 import type { World } from '../../ports/world.js';
 import { DB_COUNT } from '../../ring/address.js';
 import type { NodeId } from '../../ring/ring.js';
-import { KeptRow } from '../../storage/disk/kept-row.js';
+import { DurableRow } from '../../storage/disk/durable-row.js';
 import type { Replica } from '../../storage/replica/replica.js';
 import { COUNTERS_PER_MS, type HybridClock } from '../../versioning/hybrid-clock.js';
 import type { Peer } from '../../wire/peer.js';
-import { type AnswerQuery, QUERY_KIND } from '../../wire/queries.js';
+import { QUERY_KIND, type QueryResponder } from '../../wire/queries.js';
 import {
-  AT_ONCE,
-  type DatabaseAnswer,
-  decodeAnswer,
-  decodeQuestion,
-  encodeAnswer,
-  encodeQuestion,
-  type KeptDatabases,
+  ACCEPTED,
+  type DatabaseResponse,
+  decodeDatabaseRequest,
+  decodeResponse,
+  encodeDatabaseRequest,
+  encodeResponse,
+  IMMEDIATELY,
   NOT_STORED,
   ONCE_STORED,
-  TAKEN,
+  type StoredDatabases,
 } from './database-message.js';
 import { DATABASE_ROW } from './database-row.js';
 import {
@@ -39,7 +37,7 @@ import {
 } from './database-state.js';
 import { AHEAD_MS, RETRY_MS } from './limits.js';
 
-export interface DatabasesParts {
+export interface DatabasesDependencies {
   readonly world: World;
   readonly store: Store;
   readonly peers: PeerSet;
@@ -56,41 +54,40 @@ export interface Unswept {
   readonly upTo: number;
 }
 
-/** The result of telling a peer. */
-type Told = DatabaseAnswer | 'unreachable' | 'refused';
+type SyncResult = DatabaseResponse | 'unreachable' | 'refused';
 
 export class Databases {
-  /** Nodes that know the same have the same stamp. */
+  /** A checksum of the state, equal on nodes that are in sync. */
   stamp = 0;
-  /** The same, if that is on the disk; else undefined. */
+  /** Equals `stamp` once the current state is on disk; undefined until then. */
   storedStamp: number | undefined;
-  readonly #parts: DatabasesParts;
-  readonly #row: KeptRow<KeptDatabases>;
+  readonly #deps: DatabasesDependencies;
+  readonly #row: DurableRow<StoredDatabases>;
   #state: DatabaseState;
   /** The latest state on disk. */
   #stored: DatabaseState;
   #swept: readonly number[];
   #retry: Timer | undefined;
-  #flushedHere: () => void = () => undefined;
+  #onFlushed: () => void = () => undefined;
   #changed: () => void = () => undefined;
   #stopped = false;
 
-  /** `kept`: what the store of this node had. Its flushes are valid from now on. */
-  constructor(parts: DatabasesParts, kept: KeptDatabases) {
-    this.#parts = parts;
-    this.#state = kept.state;
-    this.#stored = kept.state;
-    this.#swept = kept.swept;
-    this.#row = new KeptRow(
-      parts.store,
+  /** `loaded` is the state read from this node's store. Its flushes take effect immediately. */
+  constructor(deps: DatabasesDependencies, loaded: StoredDatabases) {
+    this.#deps = deps;
+    this.#state = loaded.state;
+    this.#stored = loaded.state;
+    this.#swept = loaded.swept;
+    this.#row = new DurableRow(
+      deps.store,
       DATABASE_ROW,
       () => ({ state: this.#state, swept: this.#swept }),
-      (now) => this.#keptOnDisk(now.state),
+      (now) => this.#onStored(now.state),
     );
-    this.#apply(kept.state);
+    this.#apply(loaded.state);
   }
 
-  /** HOT PATH. The stored database that clients mean by `number` now. */
+  /** HOT PATH. Maps a client-visible database number to its stored database. */
   stored(number: number): number {
     return this.#state.order.stored[number] ?? number;
   }
@@ -107,7 +104,7 @@ export class Databases {
 
   /** Calls `callback` when a flush is on disk here, so that its rows may be swept. */
   onFlushed(callback: () => void): void {
-    this.#flushedHere = callback;
+    this.#onFlushed = callback;
   }
 
   /** Calls `callback` when databases have been flushed or swapped here. */
@@ -120,8 +117,8 @@ export class Databases {
     return this.#stored.watermarks.flatMap((upTo, db) => (upTo > (this.#swept[db] ?? 0) ? [{ db, upTo }] : []));
   }
 
-  /** The store has nothing left that was written up to these watermarks. */
-  async sweptAll(databases: readonly Unswept[]): Promise<void> {
+  /** Records that all rows up to these watermarks have been removed from the store. */
+  async markSwept(databases: readonly Unswept[]): Promise<void> {
     this.#swept = this.#swept.map((before, db) => databases.find((each) => each.db === db)?.upTo ?? before);
     await this.#save();
   }
@@ -131,44 +128,44 @@ export class Databases {
    * with the watermark once all reachable nodes have it on disk. The number of keys makes no difference.
    */
   async flush(dbs: readonly number[]): Promise<Failure | number> {
-    await this.#hearAll();
-    const { counters, hybridClock } = this.#parts;
+    await this.#pullFromAll();
+    const { counters, hybridClock } = this.#deps;
     hybridClock.observe(hybridClock.nowUs() + AHEAD_MS * COUNTERS_PER_MS);
     const upTo = hybridClock.next();
     this.#adopt(flushed(this.#state, dbs, upTo));
     counters.flushes++;
-    return (await this.#tellAll()) ?? upTo;
+    return (await this.#pushToAll()) ?? upTo;
   }
 
   /** Swaps the databases that clients mean by the numbers `a` and `b`. Resolves as `flush` does. */
   async swap(a: number, b: number): Promise<Failure | undefined> {
-    await this.#hearAll();
-    const { counters, hybridClock, self } = this.#parts;
+    await this.#pullFromAll();
+    const { counters, hybridClock, self } = this.#deps;
     this.#adopt(swapped(this.#state, a, b, hybridClock.next(), self));
     counters.database_swaps++;
-    return this.#tellAll();
+    return this.#pushToAll();
   }
 
   /**
-   * Must be called first on each new link. What this node knows is then sent before anything else, so the peer answers
-   * nothing that was flushed. And what the peer knows arrives before its other answers.
+   * Exchanges state with a peer. Must be the first request on each new link, so that both nodes know of all flushes
+   * before any data is returned.
    */
   greet(peer: Peer): void {
-    this.#ask(peer, AT_ONCE, () => undefined);
+    this.#sync(peer, IMMEDIATELY, () => undefined);
   }
 
-  /** Answers `QUERY_KIND.databases`. */
-  readonly answer: AnswerQuery = (from, body, answer) => {
-    const question = decodeQuestion(body);
-    if (question === undefined) {
+  /** Serves `QUERY_KIND.databases`. */
+  readonly answer: QueryResponder = (from, body, answer) => {
+    const request = decodeDatabaseRequest(body);
+    if (request === undefined) {
       answer(Buffer.alloc(0));
       return;
     }
-    this.#take(question.state, from);
-    if (question.when === AT_ONCE || this.#stored === this.#state) {
-      answer(this.#answer(TAKEN));
+    this.#merge(request.state, from);
+    if (request.when === IMMEDIATELY || this.#stored === this.#state) {
+      answer(this.#response(ACCEPTED));
     } else {
-      void this.#save().then((error) => answer(this.#answer(error === undefined ? TAKEN : NOT_STORED)));
+      void this.#save().then((error) => answer(this.#response(error === undefined ? ACCEPTED : NOT_STORED)));
     }
   };
 
@@ -178,69 +175,72 @@ export class Databases {
     await this.#row.idle();
   }
 
-  #answer(verdict: number): Buffer {
-    return encodeAnswer({ verdict, counter: this.#parts.hybridClock.last, state: this.#state });
+  #response(verdict: number): Buffer {
+    return encodeResponse({ verdict, counter: this.#deps.hybridClock.last, state: this.#state });
   }
 
-  /** Asks all reachable peers what they know and how far their clocks are. */
-  async #hearAll(): Promise<void> {
-    for (const [, told] of await this.#askAll(AT_ONCE)) {
-      if (typeof told !== 'string') this.#parts.hybridClock.observe(told.counter);
+  /** Merges the state and the hybrid clock of every reachable peer. */
+  async #pullFromAll(): Promise<void> {
+    for (const [, result] of await this.#syncAll(IMMEDIATELY)) {
+      if (typeof result !== 'string') this.#deps.hybridClock.observe(result.counter);
     }
   }
 
   /** Stores this node's state on its own disk and at all reachable peers. */
-  async #tellAll(): Promise<Failure | undefined> {
-    const [error, told] = await Promise.all([this.#save(), this.#askAll(ONCE_STORED)]);
+  async #pushToAll(): Promise<Failure | undefined> {
+    const [error, result] = await Promise.all([this.#save(), this.#syncAll(ONCE_STORED)]);
     if (error !== undefined) return { code: 'StoreFailed', reason: error.message };
-    for (const [peer, each] of told) {
-      if (each === 'unreachable' || (typeof each !== 'string' && each.verdict === TAKEN)) continue;
-      const reason = `${nameOf(peer)} has yet to take it: ${reasonOf(each)}`;
+    for (const [peer, each] of result) {
+      if (each === 'unreachable' || (typeof each !== 'string' && each.verdict === ACCEPTED)) continue;
+      const reason = `${nameOf(peer)} has not stored the change yet: ${reasonOf(each)}`;
       return { code: 'OutcomeUnknown', reason };
     }
     return undefined;
   }
 
-  #askAll(when: number): Promise<[Peer, Told][]> {
-    const asked: Promise<[Peer, Told]>[] = [];
-    for (const peer of this.#parts.peers.values()) {
+  #syncAll(when: number): Promise<[Peer, SyncResult][]> {
+    const pending: Promise<[Peer, SyncResult]>[] = [];
+    for (const peer of this.#deps.peers.values()) {
       if (!peer.reachable()) continue;
-      asked.push(new Promise((resolve) => this.#ask(peer, when, (told) => resolve([peer, told]))));
+      pending.push(new Promise((resolve) => this.#sync(peer, when, (result) => resolve([peer, result]))));
     }
-    return Promise.all(asked);
+    return Promise.all(pending);
   }
 
   /**
-   * Tells the peer this node's state, and takes the peer's. Repeats this while the peer can be reached and has not
-   * answered. Uses only callbacks, so that what the peer says is in effect before its next answer is read.
+   * Exchanges state with a peer, retrying timeouts while it is reachable. Uses callbacks rather than promises, so that
+   * the peer's state is applied before its next response is read.
    */
-  #ask(peer: Peer, when: number, done: (told: Told) => void): void {
-    const question = Buffer.concat([Buffer.of(QUERY_KIND.databases), encodeQuestion({ when, state: this.#state })]);
+  #sync(peer: Peer, when: number, done: (result: SyncResult) => void): void {
+    const request = Buffer.concat([
+      Buffer.of(QUERY_KIND.databases),
+      encodeDatabaseRequest({ when, state: this.#state }),
+    ]);
     peer.query(
       {
         forwardReplied: (_peer, body) => {
-          const answer = decodeAnswer(body);
-          if (answer !== undefined) this.#take(answer.state, peer.id);
+          const answer = decodeResponse(body);
+          if (answer !== undefined) this.#merge(answer.state, peer.id);
           done(answer ?? 'refused');
         },
         failed: (_peer, reason) => {
-          if (reason === 'timeout' && peer.reachable() && !this.#stopped) this.#ask(peer, when, done);
+          if (reason === 'timeout' && peer.reachable() && !this.#stopped) this.#sync(peer, when, done);
           else done(reason === 'refused' ? 'refused' : 'unreachable');
         },
       },
-      question,
+      request,
     );
   }
 
-  /** Takes what a peer knows, and passes on what is new. */
-  #take(state: DatabaseState, source: NodeId): void {
+  /** Merges a peer's state, and forwards any change to the other peers. */
+  #merge(state: DatabaseState, source: NodeId): void {
     const joined = joinStates(this.#state, state);
     if (joined === this.#state) return;
     this.#adopt(joined);
     void this.#save();
-    // The node that told it may not reach all nodes that this one reaches.
-    for (const peer of this.#parts.peers.values()) {
-      if (peer.id !== source && peer.reachable()) this.#ask(peer, AT_ONCE, () => undefined);
+    // The source may not reach all of this node's peers.
+    for (const peer of this.#deps.peers.values()) {
+      if (peer.id !== source && peer.reachable()) this.#sync(peer, IMMEDIATELY, () => undefined);
     }
   }
 
@@ -250,16 +250,16 @@ export class Databases {
     this.#apply(state);
     const dbs = state.watermarks.flatMap((upTo, db) => (upTo > watermarkOf(before, db) ? [db] : []));
     if (state.order !== before.order) {
-      this.#parts.world.log.info({ order: movedIn(state.order.stored) }, 'databases were swapped');
+      this.#deps.world.log.info({ order: movedIn(state.order.stored) }, 'databases were swapped');
     }
     if (dbs.length > 0 || state.order !== before.order) this.#changed();
     if (dbs.length > 0)
-      this.#parts.world.log.info({ dbs: dbs.length === DB_COUNT ? 'all' : dbs.join(' ') }, 'databases were flushed');
+      this.#deps.world.log.info({ dbs: dbs.length === DB_COUNT ? 'all' : dbs.join(' ') }, 'databases were flushed');
   }
 
-  /** The clock goes first, so that each new dot is above the watermark. */
+  /** Advances the clock before applying the watermarks, so that every new dot is above them. */
   #apply(state: DatabaseState): void {
-    const { hybridClock, replica } = this.#parts;
+    const { hybridClock, replica } = this.#deps;
     this.stamp = stampOf(state);
     this.storedStamp = state === this.#stored ? this.stamp : undefined;
     hybridClock.observe(highestStamp(state));
@@ -269,22 +269,25 @@ export class Databases {
   async #save(): Promise<StoreError | undefined> {
     const error = await this.#row.save();
     if (error !== undefined) {
-      this.#parts.world.log.error({ reason: error.message }, 'what is known of the databases could not be stored');
+      this.#deps.world.log.error(
+        { reason: error.message },
+        'the flush and swap state of the databases could not be stored',
+      );
       this.#retryLater();
     }
     return error;
   }
 
-  #keptOnDisk(state: DatabaseState): void {
+  #onStored(state: DatabaseState): void {
     const before = this.#stored;
     this.#stored = state;
     if (state === this.#state) this.storedStamp = this.stamp;
-    if (state.watermarks !== before.watermarks) this.#flushedHere();
+    if (state.watermarks !== before.watermarks) this.#onFlushed();
   }
 
   #retryLater(): void {
     if (this.#retry !== undefined || this.#stopped) return;
-    this.#retry = this.#parts.world.timers.after(RETRY_MS, () => {
+    this.#retry = this.#deps.world.timers.after(RETRY_MS, () => {
       this.#retry = undefined;
       if (this.#stored !== this.#state) void this.#save();
     });
@@ -295,8 +298,8 @@ function nameOf({ address }: Peer): string {
   return `${address.host}:${address.port}`;
 }
 
-function reasonOf(told: Exclude<Told, 'unreachable'>): string {
-  return typeof told === 'string' ? 'it has too much to do' : 'its store failed';
+function reasonOf(result: Exclude<SyncResult, 'unreachable'>): string {
+  return typeof result === 'string' ? 'it is overloaded' : 'its store failed';
 }
 
 /** The databases that were swapped: `3:5` means that number 3 is the stored database 5. */

@@ -1,9 +1,10 @@
 /**
- * Frees the space of flushed data. Goes through all partitions of the flushed databases, in the background, and removes
- * what no client can see any more. After a restart it continues.
+ * Reclaims the space of flushed data in the background, by scanning the flushed databases in every partition. Resumes
+ * after a restart.
  */
-import type { Governor } from '../../background/governor.js';
+
 import { BackgroundLoop } from '../../background/loop.js';
+import type { Throttle } from '../../background/throttle.js';
 import type { Counters } from '../../counters.js';
 import { StoreError } from '../../ports/store.js';
 import type { World } from '../../ports/world.js';
@@ -12,25 +13,25 @@ import type { Partition } from '../../ring/slots.js';
 import type { FlushedRows } from '../../storage/replica/flushed-rows.js';
 import type { Replica } from '../../storage/replica/replica.js';
 import type { Databases, Unswept } from './databases.js';
-import { SWEEP_AGAIN_MS, SWEEP_KEYS } from './limits.js';
+import { SWEEP_KEYS, SWEEP_RETRY_MS } from './limits.js';
 
-export interface SweepParts {
+export interface SweepDependencies {
   readonly world: Pick<World, 'timers' | 'log'>;
   readonly replica: Replica;
-  readonly governor: Governor;
+  readonly throttle: Throttle;
   readonly counters: Counters;
   readonly partitionCount: number;
 }
 
 export class FlushSweep extends BackgroundLoop {
-  readonly #parts: SweepParts;
+  readonly #deps: SweepDependencies;
   readonly #databases: Databases;
   #partitionsLeft = 0;
   #wake: (() => void) | undefined;
 
-  constructor(parts: SweepParts, databases: Databases) {
-    super(parts.world.timers);
-    this.#parts = parts;
+  constructor(deps: SweepDependencies, databases: Databases) {
+    super(deps.world.timers);
+    this.#deps = deps;
     this.#databases = databases;
     databases.onFlushed(() => this.#wakeUp());
   }
@@ -44,11 +45,11 @@ export class FlushSweep extends BackgroundLoop {
 
   /** Partitions that are still to be swept. 0: no flushed data are left here. */
   get partitionsLeft(): number {
-    return this.#databases.unswept().length === 0 ? 0 : this.#partitionsLeft || this.#parts.partitionCount;
+    return this.#databases.unswept().length === 0 ? 0 : this.#partitionsLeft || this.#deps.partitionCount;
   }
 
   protected async run(): Promise<void> {
-    const { replica } = this.#parts;
+    const { replica } = this.#deps;
     await replica.whenWarm();
     while (!this.pause.isStopped) {
       const unswept = this.#databases.unswept();
@@ -56,19 +57,19 @@ export class FlushSweep extends BackgroundLoop {
         await new Promise<void>((resolve) => {
           this.#wake = resolve;
         });
-      else if (await this.#sweepAll(unswept)) await this.#databases.sweptAll(unswept);
+      else if (await this.#sweepAll(unswept)) await this.#databases.markSwept(unswept);
     }
   }
 
-  /** Returns whether nothing is left. */
+  /** Returns whether the sweep completed. */
   async #sweepAll(unswept: readonly Unswept[]): Promise<boolean> {
-    const { partitionCount } = this.#parts;
+    const { partitionCount } = this.#deps;
     const dbs = unswept.map(({ db }) => db);
     const elements = dbs.map(elementsOf);
     for (this.#partitionsLeft = partitionCount; this.#partitionsLeft > 0; this.#partitionsLeft--) {
       const partition = (partitionCount - this.#partitionsLeft) as Partition;
       while (!((await this.#sweepOne(partition, dbs)) && (await this.#sweepOne(partition, elements)))) {
-        if (this.pause.isStopped || !(await this.pause.sleep(SWEEP_AGAIN_MS))) return false;
+        if (this.pause.isStopped || !(await this.pause.sleep(SWEEP_RETRY_MS))) return false;
       }
     }
     return true;
@@ -76,14 +77,14 @@ export class FlushSweep extends BackgroundLoop {
 
   /** Returns whether nothing of these databases is left in the partition. */
   async #sweepOne(partition: Partition, dbs: readonly number[]): Promise<boolean> {
-    const { governor, replica, world } = this.#parts;
+    const { throttle, replica, world } = this.#deps;
     const rows = replica.flushedRows();
     let isClean = true;
-    const takeKeys = async (keys: readonly Address[], looked: number): Promise<boolean> => {
-      if (!(await governor.admit('flushing', looked))) this.pause.stop();
+    const takeKeys = async (keys: readonly Address[], scanned: number): Promise<boolean> => {
+      if (!(await throttle.admit('flushing', scanned))) this.pause.stop();
       for (let at = 0; at < keys.length && !this.pause.isStopped; at += SWEEP_KEYS) {
         const slice = keys.slice(at, at + SWEEP_KEYS);
-        const gone = await Promise.all(slice.map((each) => this.#letGo(rows, each)));
+        const gone = await Promise.all(slice.map((each) => this.#sweepKey(rows, each)));
         isClean &&= gone.every(Boolean);
       }
       return !this.pause.isStopped;
@@ -92,15 +93,15 @@ export class FlushSweep extends BackgroundLoop {
       await rows.scan(partition, dbs, takeKeys);
     } catch (error) {
       if (!(error instanceof StoreError)) throw error;
-      world.log.error({ reason: error.message }, 'what was flushed could not be swept');
+      world.log.error({ reason: error.message }, 'flushed data could not be swept');
       return false;
     }
     return isClean && !this.pause.isStopped;
   }
 
-  /** Removes the flushed part of a key. Resolves when the store has done so; false: not possible now. */
-  #letGo(rows: FlushedRows, address: Address): Promise<boolean> {
-    const { counters, replica } = this.#parts;
+  /** Removes the flushed siblings of a key. Resolves to true once that is stored, or to false if it must be retried. */
+  #sweepKey(rows: FlushedRows, address: Address): Promise<boolean> {
+    const { counters, replica } = this.#deps;
     return new Promise((resolve) => {
       const stored = (failure: unknown): void => {
         if (failure === undefined) counters.flushed_keys++;

@@ -5,13 +5,13 @@
 import type { Address } from '../../ring/address.js';
 import type { NodeId } from '../../ring/ring.js';
 import type { CollectionType } from '../../versioning/collection.js';
-import { FORGET_MS, TELL_AGAIN_MS } from './limits.js';
-import { nameOf } from './line.js';
-import type { WaiterAtKey, WaiterAtSet } from './message.js';
+import type { WaiterAtKey, WaiterAtSet } from './blocking-message.js';
+import { RENEW_MS, WAITER_TTL_MS } from './limits.js';
+import { nameOf } from './wait-queue.js';
 
-interface Lines {
-  enter(node: NodeId, places: readonly WaiterAtKey[]): void;
-  leave(node: NodeId, places: readonly WaiterAtKey[]): void;
+interface Queues {
+  enter(node: NodeId, entries: readonly WaiterAtKey[]): void;
+  leave(node: NodeId, entries: readonly WaiterAtKey[]): void;
 }
 
 interface KeySet {
@@ -27,9 +27,9 @@ interface Member {
   readonly id: number;
   readonly type: CollectionType;
   readonly set: KeySet;
-  /** The keys whose lines it has entered. */
+  /** The keys whose wait queues this waiter has entered. */
   readonly entered: Set<Address>;
-  heardUs: number;
+  renewedUs: number;
 }
 
 export class KeySets {
@@ -39,7 +39,7 @@ export class KeySets {
   readonly #members = new Map<string, Member>();
 
   constructor(
-    private readonly lines: Lines,
+    private readonly queues: Queues,
     private readonly mayHold: (address: Address) => boolean,
     private readonly decode: (keys: string) => readonly Address[],
   ) {}
@@ -51,14 +51,14 @@ export class KeySets {
   enter(node: NodeId, { id, type, keys }: WaiterAtSet, nowUs: number): void {
     const set = this.#sets.get(keys) ?? this.#add(keys);
     const name = nameOf(node, id);
-    // Its keys change when leaders do, or when databases are swapped.
+    // A waiter's key set changes when leaders change or databases are swapped.
     if (this.#members.get(name)?.set !== set) this.leave(node, id);
-    const member = this.#members.get(name) ?? { node, id, type, set, entered: new Set(), heardUs: nowUs };
-    member.heardUs = nowUs;
+    const member = this.#members.get(name) ?? { node, id, type, set, entered: new Set(), renewedUs: nowUs };
+    member.renewedUs = nowUs;
     set.usedUs = nowUs;
     this.#members.set(name, member);
     set.members.add(member);
-    for (const address of set.active) this.#enterLine(member, address);
+    for (const address of set.active) this.#enterQueue(member, address);
   }
 
   leave(node: NodeId, id: number): void {
@@ -67,15 +67,15 @@ export class KeySets {
     if (member === undefined) return;
     this.#members.delete(name);
     member.set.members.delete(member);
-    for (const address of member.entered) this.lines.leave(node, [{ id, type: member.type, address }]);
+    for (const address of member.entered) this.queues.leave(node, [{ id, type: member.type, address }]);
   }
 
-  /** Puts all waiters for this key into its line, which orders them by arrival. */
+  /** Puts all waiters for this key into its wait queue, which orders them by arrival. */
   activate(name: string): void {
     for (const [set, address] of this.#byKey.get(name) ?? []) {
       if (set.active.has(address)) continue;
       set.active.add(address);
-      for (const member of set.members) this.#enterLine(member, address);
+      for (const member of set.members) this.#enterQueue(member, address);
     }
   }
 
@@ -83,13 +83,13 @@ export class KeySets {
     for (const name of this.#byKey.keys()) this.activate(name);
   }
 
-  /** Drops silent waiters and unused sets, and checks which keys are active. */
+  /** Drops expired waiters and unused sets, and rechecks which keys are active. */
   sweep(nowUs: number): void {
-    for (const { node, id, heardUs } of this.#members.values()) {
-      if (nowUs - heardUs > FORGET_MS * 1000) this.leave(node, id);
+    for (const { node, id, renewedUs } of this.#members.values()) {
+      if (nowUs - renewedUs > WAITER_TTL_MS * 1000) this.leave(node, id);
     }
     for (const [keys, set] of this.#sets) {
-      if (set.members.size === 0 && nowUs - set.usedUs > 2 * TELL_AGAIN_MS * 1000) {
+      if (set.members.size === 0 && nowUs - set.usedUs > 2 * RENEW_MS * 1000) {
         this.#remove(keys, set);
         continue;
       }
@@ -99,9 +99,9 @@ export class KeySets {
     }
   }
 
-  #enterLine({ node, id, type, entered }: Member, address: Address): void {
+  #enterQueue({ node, id, type, entered }: Member, address: Address): void {
     entered.add(address);
-    this.lines.enter(node, [{ id, type, address }]);
+    this.queues.enter(node, [{ id, type, address }]);
   }
 
   #add(keys: string): KeySet {

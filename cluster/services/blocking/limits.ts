@@ -1,20 +1,26 @@
 import assert from 'node:assert/strict';
 
-/** How often a node tells the leads again who waits. So a lost message costs no more than this. */
-export const TELL_AGAIN_MS = 1_000;
-/** A lead forgets those of whom it has heard nothing for so long. */
-export const FORGET_MS = 5_000;
-/** How often a lead looks whether the node whose client it has called can still be reached. If not, it calls the next one. */
-export const CALL_LOOK_MS = 250;
-/** How many of those who only read are called at a time. */
-export const READERS_CALLED_MAX = 16;
-/** How long a client may be on its way into the lines of its keys before it counts as waiting. */
+/**
+ * Interval at which a node re-registers its blocked clients with the leaders. It bounds the delay caused by a lost
+ * message.
+ */
+export const RENEW_MS = 1_000;
+/** A leader drops a waiter whose registration has not been renewed within this time. */
+export const WAITER_TTL_MS = 5_000;
+/**
+ * During a wake-up, the interval at which the leader checks that the client's node is reachable. If it is not, the next
+ * client is woken.
+ */
+export const WAKE_CHECK_MS = 250;
+/** Maximum stream readers woken concurrently. */
+export const READER_WAKE_CONCURRENCY = 16;
+/** Maximum wait for leaders to acknowledge a registration. After that the client counts as blocked anyway. */
 export const ENTER_MS_MAX = 1_000;
-/** Keys are told in messages of about this length. */
+/** Approximate maximum size of a registration message. */
 export const MESSAGE_BYTES = 256 * 1024;
-/** A waiter with this many keys registers them as sets. */
+/** A waiter with at least this many keys registers them as one set per leader. */
 export const SET_KEYS_MIN = 9;
-/** How long the end of such a wait may go unreported, so that it shares a message with the client's next wait. */
+/** How long deregistering a key set may be delayed, so that it can share a message with the client's next wait. */
 export const LEAVE_DELAY_MS = 50;
 
-assert(FORGET_MS > 2 * TELL_AGAIN_MS);
+assert(WAITER_TTL_MS > 2 * RENEW_MS);

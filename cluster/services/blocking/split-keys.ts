@@ -1,7 +1,7 @@
-/** The keys of a waiter with many keys, at its own node: one encoded set per leader. */
-import { type Address, compareMarks } from '../../ring/address.js';
+/** Splits the keys of a client that is blocked on many keys into one encoded set per leader. */
+import { type Address, compareCursors } from '../../ring/address.js';
 import type { NodeId } from '../../ring/ring.js';
-import { encodeKeys } from './message.js';
+import { encodeKeys } from './blocking-message.js';
 
 export type KeysByLeader = ReadonlyMap<NodeId, string>;
 
@@ -24,7 +24,7 @@ export class KeySplitter {
     for (const leader of new Set(leaders)) {
       if (leader === undefined) continue;
       // Sorted, so that workers that shuffle their queues share a set.
-      sets.set(leader, encodeKeys(addresses.filter((_, at) => leaders[at] === leader).sort(compareMarks)));
+      sets.set(leader, encodeKeys(addresses.filter((_, at) => leaders[at] === leader).sort(compareCursors)));
     }
     this.#known.set(addresses, { leaders, sets });
     return sets;

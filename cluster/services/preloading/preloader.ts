@@ -1,16 +1,17 @@
 /**
- * Loading a million elements takes seconds. So long sorted sets, and long hashes and sets that commands iterate over, are loaded before a
- * command needs them (see the table in `README.md`). No reply depends on this: a batch still checks a collection against the replica.
+ * Loads large collections before a command needs them, since loading a million elements takes seconds. This applies to
+ * sorted sets, and to hashes and sets that commands iterate over (see the table in `README.md`). It is only an
+ * optimization: each command batch still validates the collection against the replica.
  */
 
 import { encode } from '../../bytes/codecs.js';
-import { isSameSummary } from '../../collections/agreement.js';
-import type { Preloading } from '../../collections/background-work.js';
-import type { KeyHeld } from '../../collections/data-type.js';
-import { hideUnder, keyHeld } from '../../collections/key-held.js';
+import type { KeyState } from '../../collections/data-type.js';
+import { hideByHeader, keyStateOf } from '../../collections/key-state.js';
 import type { LargeCollections } from '../../collections/large-collections.js';
-import { OPEN_IDLE_MS } from '../../collections/limits.js';
+import { LOADED_IDLE_MS } from '../../collections/limits.js';
 import type { ManyRows } from '../../collections/many-rows.js';
+import type { Preloading } from '../../collections/preloading.js';
+import { isSameSummary } from '../../collections/replica-sync.js';
 import { collectionQuery } from '../../collections/summary-message.js';
 import type { Failure } from '../../failure.js';
 import type { Store } from '../../ports/store.js';
@@ -25,44 +26,44 @@ import { CHANGED_MAX, ChangedRows } from '../../storage/counts/changed-rows.js';
 import type { Summary } from '../../storage/counts/tally.js';
 import type { ObjectBytes } from '../../versioning/codec.js';
 import { LARGE } from '../../versioning/kinds.js';
-import { ask } from '../../wire/peer-calls.js';
+import { queryPeer } from '../../wire/peer-calls.js';
 import { QUERY_KIND } from '../../wire/queries.js';
 import {
-  AHEAD_PAUSE_MS,
-  AHEAD_SHARE_MAX,
-  KEPT_CHANGED_SHARE,
-  KEPT_GROWN_MAX,
-  KEPT_LOOK_MS,
-  KEPT_TIMES_SMALL,
-  KEPT_TOLD_LOOKS,
+  ANNOUNCE_GROWTH_MAX,
+  PRELOAD_PAUSE_MS,
+  PRELOAD_SHARE_MAX,
+  PRELOAD_SIZE_FACTOR,
+  REFRESH_MS,
+  REFRESHES_PER_ANNOUNCEMENT,
+  RELOAD_CHANGED_SHARE,
 } from './limits.js';
 import type { SavedCollection, Saving } from './saved-collections.js';
 import { readList, readPieces, removeAll, SAVED_MAX, saveAll, unsaved, writeList } from './saved-collections.js';
 
 const STOPPING: Failure = { code: 'Overloaded', reason: 'the node is stopping' };
 
-interface Kept {
+interface Preloaded {
   readonly rows: ManyRows;
-  /** Its size at the last announcement. */
+  /** Collection size at the last announcement. */
   size: number;
 }
 
 /** A load that is queued or running. */
 interface Load {
-  /** Whether it restores the elements that an orderly stop has saved, which is fast. */
+  /** Whether the load restores elements saved at a clean shutdown, which is fast. */
   readonly isRestore: boolean;
   isAwaited: boolean;
-  /** Starts it if necessary. Resolves when the collection is cached, or will not be. */
+  /** Starts the load if necessary. Resolves when the collection is cached or the load is abandoned. */
   readonly finish: () => Promise<void>;
 }
 
 export class Preloader implements Preloading {
-  /** Whether it still loads collections that this node led when it crashed. */
+  /** True while reloading the collections that this node was leader of when it crashed. */
   isRecovering = false;
   readonly #node: QuorumDependencies;
   readonly #large: LargeCollections;
-  /** Both by address name. */
-  readonly #kept = new Map<string, Kept>();
+  /** Both maps are keyed by address name. */
+  readonly #preloaded = new Map<string, Preloaded>();
   readonly #loads = new Map<string, Load>();
   /** The collections that this node will lead once it has received their partition, and whether they are loaded by now. */
   readonly #due = new Map<Partition, Map<string, Address>>();
@@ -72,8 +73,8 @@ export class Preloader implements Preloading {
   #store: Store | undefined;
   /** The headers in the stored list, by address name. */
   #listed = new Map<string, Buffer>();
-  /** The long collections that this node leads, as of the last `note`. */
-  #long: Address[] = [];
+  /** Large collections that this node was leader of at the last `recordLarge`. */
+  #ledLarge: Address[] = [];
   /** Lets a stopping node skip the wait for a count. */
   #abandonCount: (() => void) | undefined;
   #timer: Timer | undefined;
@@ -87,18 +88,18 @@ export class Preloader implements Preloading {
   }
 
   get #elementsMin(): number {
-    return this.#large.options.oneRowElementsMax * KEPT_TIMES_SMALL;
+    return this.#large.options.oneRowElementsMax * PRELOAD_SIZE_FACTOR;
   }
 
-  /** HOT PATH. A collection was cached, or has changed. */
+  /** HOT PATH. Called when a collection is cached or changed. Keeps it preloaded if it qualifies. */
   consider(rows: ManyRows): void {
-    const { address, changed, charged, head, runs } = rows;
-    if (runs !== undefined || charged < this.#elementsMin || head.type === 'array') return;
-    if (head.type !== 'zset' && !rows.isUsedWhole) return;
-    changed.most = changedMax(charged);
-    if (this.#kept.get(address.name)?.rows === rows) return;
-    this.#kept.set(address.name, { rows, size: charged });
-    if (!this.#isStopped) this.#timer ??= this.#node.world.timers.every(KEPT_LOOK_MS, () => this.#tick());
+    const { address, changed, charged, header, runs } = rows;
+    if (runs !== undefined || charged < this.#elementsMin || header.type === 'array') return;
+    if (header.type !== 'zset' && !rows.isFullyUsed) return;
+    changed.limit = changedMax(charged);
+    if (this.#preloaded.get(address.name)?.rows === rows) return;
+    this.#preloaded.set(address.name, { rows, size: charged });
+    if (!this.#isStopped) this.#timer ??= this.#node.world.timers.every(REFRESH_MS, () => this.#tick());
   }
 
   isRestoring({ name }: Address): boolean {
@@ -109,14 +110,14 @@ export class Preloader implements Preloading {
     return this.isRestoring(address) ? this.whenLoaded(address) : undefined;
   }
 
-  /** Hurries a background load. Undefined: there is none. */
+  /** Unthrottles the key's background load and waits for it. Returns undefined if there is no such load. */
   whenLoaded({ name }: Address): Promise<void> | undefined {
     const load = this.#loads.get(name);
     if (load !== undefined) load.isAwaited = true;
     return load?.finish();
   }
 
-  /** This node would lead the key next. */
+  /** Preloads a collection for which this node would be the next leader. */
   preload(address: Address): void {
     const { name, partition } = address;
     const cached = this.#large.cache.get(address);
@@ -128,7 +129,10 @@ export class Preloader implements Preloading {
     }
   }
 
-  /** This node has received all rows of a partition. False: it is loading what it will lead there, and must be asked again. */
+  /**
+   * Called once all rows of a partition have arrived. Returns false while its collections are still being preloaded;
+   * the caller must retry.
+   */
   isReadyFor(partition: Partition): boolean {
     const due = this.#due.get(partition);
     if (due !== undefined) {
@@ -146,65 +150,76 @@ export class Preloader implements Preloading {
   async recover(store: Store): Promise<void> {
     const { identity, replica, routes } = this.#node;
     this.#store = store;
-    const all = (await this.#logged(readList(store))) ?? [];
+    const all = (await this.#logStoreError(readList(store))) ?? [];
     for (const saved of all) {
-      const { address, head, pieces, summary } = saved;
-      // Only the counts of an orderly stop prove that no row has changed since.
-      if (pieces > 0 && identity.left !== undefined && isSameSummary(summary, replica.elements.knownSummary(address))) {
+      const { address, header, pieces, summary } = saved;
+      // Only the counts saved at a clean shutdown prove that no row has changed since.
+      if (
+        pieces > 0 &&
+        identity.shutdownState !== undefined &&
+        isSameSummary(summary, replica.elements.knownSummary(address))
+      ) {
         const changed = this.#follow(address, summary);
         this.#enqueue(address, true, () => this.#restore(store, saved, changed));
       } else if (routes.isFirst(address.partition)) {
-        if (head.length > 0) this.#loadSoon(address);
-        else this.#queue = this.#queue.then(() => this.#logged(this.#count(address)));
+        if (header.length > 0) this.#loadSoon(address);
+        else this.#queue = this.#queue.then(() => this.#logStoreError(this.#count(address)));
         this.isRecovering = true;
       }
     }
     void this.#queue.then(() => {
       this.isRecovering = false;
     });
-    if (all.length > 0) this.#queue = this.#queue.then(() => this.#logged(removeAll(store)));
+    if (all.length > 0) this.#queue = this.#queue.then(() => this.#logStoreError(removeAll(store)));
   }
 
-  /** Resolves to the function that saves the collections. That may take long, and nothing is lost without it. */
+  /** Resolves to a function that saves the collections. Saving can be slow, and skipping it loses no data. */
   async stop(): Promise<() => Promise<void>> {
     this.#isStopped = true;
     this.#timer?.stop();
     this.#abandonCount?.();
     await Promise.all([this.#queue, this.#refreshing]);
     const saving: Saving[] = [];
-    for (const { rows } of [...this.#kept.values()].slice(0, SAVED_MAX)) {
-      const { address, expiries, headValue, type, value } = rows;
+    for (const { rows } of [...this.#preloaded.values()].slice(0, SAVED_MAX)) {
+      const { address, expiries, headerValue, type, value } = rows;
       const summary = (await this.#refresh(rows)) ? this.#node.replica.elements.knownSummary(address) : undefined;
       // Field expiries are not saved.
       if (summary === undefined || Number.isFinite(expiries.firstMs) || rows.changed.size > 0) continue;
       this.#large.cache.remove(address);
-      saving.push({ address, head: headValue, summary, packed: type.packed?.(value) });
+      saving.push({ address, header: headerValue, summary, packed: type.packed?.(value) });
     }
     return async () => {
       const store = this.#store;
-      const areSome = saving.length > 0 || this.#listed.size > 0;
-      if (areSome && store?.room.isShort === false) await this.#logged(saveAll(store, this.#node.world.clock, saving));
+      const hasAny = saving.length > 0 || this.#listed.size > 0;
+      if (hasAny && store?.diskSpace.isLow === false)
+        await this.#logStoreError(saveAll(store, this.#node.world.clock, saving));
     };
   }
 
-  /** Lists the long collections in case this node crashes: those that it keeps loaded, and those that it would only have to count. */
+  /**
+   * Persists the list of large collections for crash recovery: the preloaded ones, and those that only need their
+   * elements counted.
+   */
   note(): void {
     const { replica, routes } = this.#node;
-    const isLong = (owner: Address): boolean => (replica.elements.knownSummary(owner)?.count ?? 0) >= this.#elementsMin;
-    this.#long = replica.elements.owners().filter((owner) => routes.isFirst(owner.partition) && isLong(owner));
+    const isLarge = (owner: Address): boolean =>
+      (replica.elements.knownSummary(owner)?.count ?? 0) >= this.#elementsMin;
+    this.#ledLarge = replica.elements.owners().filter((owner) => routes.isFirst(owner.partition) && isLarge(owner));
     this.#updateList();
   }
 
   #updateList(): void {
     const store = this.#store;
-    if (store?.room.isShort !== false || this.#isStopped) return;
+    if (store?.diskSpace.isLow !== false || this.#isStopped) return;
     const all = [
-      ...Array.from(this.#kept.values(), ({ rows }) => ({ address: rows.address, head: rows.headValue })),
-      ...this.#long.filter(({ name }) => !this.#kept.has(name)).map((address) => ({ address, head: Buffer.alloc(0) })),
+      ...Array.from(this.#preloaded.values(), ({ rows }) => ({ address: rows.address, header: rows.headerValue })),
+      ...this.#ledLarge
+        .filter(({ name }) => !this.#preloaded.has(name))
+        .map((address) => ({ address, header: Buffer.alloc(0) })),
     ];
-    if (all.every(({ address, head }) => this.#listed.get(address.name)?.equals(head) === true)) return;
-    this.#listed = new Map(all.map(({ address, head }) => [address.name, head]));
-    this.#queue = this.#queue.then(() => this.#logged(writeList(store, all.map(unsaved))));
+    if (all.every(({ address, header }) => this.#listed.get(address.name)?.equals(header) === true)) return;
+    this.#listed = new Map(all.map(({ address, header }) => [address.name, header]));
+    this.#queue = this.#queue.then(() => this.#logStoreError(writeList(store, all.map(unsaved))));
   }
 
   #loadSoon(address: Address): void {
@@ -226,13 +241,13 @@ export class Preloader implements Preloading {
     const { cache } = this.#large;
     let running: Promise<void> | undefined;
     const run = async (): Promise<void> => {
-      const rows = await this.#logged(read(load));
+      const rows = await this.#logStoreError(read(load));
       const held = rows && (await this.#header(address));
       const isCurrent = rows !== undefined && held !== undefined && (await this.#large.catchUp(rows, held)) === true;
       this.#loads.delete(address.name);
       if (!isCurrent || cache.get(address) !== undefined || !rows.belongsTo(held, this.#node.replica.elements)) return;
       this.#node.replica.elements.follow(address, rows.changed);
-      rows.isUsedWhole = true;
+      rows.isFullyUsed = true;
       this.#large.checkIn(rows, true);
     };
     const load: Load = { isRestore, isAwaited: false, finish: () => (running ??= run()) };
@@ -246,11 +261,11 @@ export class Preloader implements Preloading {
     const held = this.#isStopped ? undefined : await this.#header(address);
     const own = replica.elements.knownSummary(address);
     if (held === undefined || own === undefined || own.count < this.#elementsMin) return undefined;
-    if (this.#large.cache.elements + own.count > this.#large.options.loadedElementsMax * AHEAD_SHARE_MAX)
+    if (this.#large.cache.elements + own.count > this.#large.options.loadedElementsMax * PRELOAD_SHARE_MAX)
       return undefined;
     const pause = async (): Promise<Failure | undefined> => {
-      if (load.isAwaited) await new Promise<void>((resolve) => world.timers.endOfTurn(resolve));
-      else await sleep(world.timers, AHEAD_PAUSE_MS);
+      if (load.isAwaited) await new Promise<void>((resolve) => world.timers.endOfTick(resolve));
+      else await sleep(world.timers, PRELOAD_PAUSE_MS);
       return this.#isStopped ? STOPPING : undefined;
     };
     const rows = this.#large.create({ address, held }, pause, this.#follow(address, own));
@@ -258,10 +273,10 @@ export class Preloader implements Preloading {
   }
 
   async #restore(store: Store, saved: SavedCollection, changed: ChangedRows): Promise<ManyRows | undefined> {
-    const { address, head, summary } = saved;
+    const { address, header, summary } = saved;
     const held = await this.#header(address);
     const fits = this.#large.cache.elements + summary.count <= this.#large.options.loadedElementsMax;
-    if (held?.newest?.value.equals(head) !== true || !fits) return undefined;
+    if (held?.newest?.value.equals(header) !== true || !fits) return undefined;
     const rows = this.#large.create({ address, held }, undefined, changed);
     const packed = rows.type.packed?.(rows.value);
     return packed !== undefined && (await readPieces(store, saved, packed)) ? rows : undefined;
@@ -269,45 +284,45 @@ export class Preloader implements Preloading {
 
   #follow(address: Address, { count }: Summary): ChangedRows {
     const changed = new ChangedRows();
-    changed.most = changedMax(count);
+    changed.limit = changedMax(count);
     this.#node.replica.elements.follow(address, changed, true);
     return changed;
   }
 
-  /** The key at the local replica. Undefined: it holds no many-row collection. */
-  #header(address: Address): Promise<KeyHeld | undefined> {
+  /** Reads the key from the local replica. Resolves to undefined unless it is a many-row collection. */
+  #header(address: Address): Promise<KeyState | undefined> {
     const { replica, world } = this.#node;
     return new Promise((resolve) => {
       const loaded = (_failure: Failure | undefined, object: ObjectBytes | undefined): void => {
         const served = object && replica.serves(address.partition) ? Buffer.from(object) : null;
-        const held = keyHeld(this.#node, address, served, world.clock.nowMs());
-        hideUnder(replica.elements, address, held);
+        const held = keyStateOf(this.#node, address, served, world.clock.nowMs());
+        hideByHeader(replica.elements, address, held);
         resolve(held.newest?.kind === LARGE ? held : undefined);
       };
-      replica.glance(address, { loaded });
+      replica.readWithoutCaching(address, { loaded });
     });
   }
 
   #tick(): void {
-    for (const [name, { rows }] of this.#kept)
-      if (this.#large.cache.get(rows.address) !== rows) this.#kept.delete(name);
-    if (++this.#ticks % KEPT_TOLD_LOOKS === 0) {
+    for (const [name, { rows }] of this.#preloaded)
+      if (this.#large.cache.get(rows.address) !== rows) this.#preloaded.delete(name);
+    if (++this.#ticks % REFRESHES_PER_ANNOUNCEMENT === 0) {
       this.#updateList();
-      for (const kept of this.#kept.values()) this.#announce(kept);
+      for (const preloaded of this.#preloaded.values()) this.#announce(preloaded);
     }
     this.#refreshing ??= this.#refreshAll().then(() => {
       this.#refreshing = undefined;
     });
-    if (this.#kept.size > 0) return;
+    if (this.#preloaded.size > 0) return;
     this.#timer?.stop();
     this.#timer = undefined;
   }
 
   async #refreshAll(): Promise<void> {
     const { elements } = this.#node.replica;
-    for (const { rows } of [...this.#kept.values()]) {
+    for (const { rows } of [...this.#preloaded.values()]) {
       const { address, changed, size } = rows;
-      // Rows that arrive with a new header are not among the changed ones.
+      // `changed` does not include rows that arrive with a new header, so compare the count too.
       const isCurrent = changed.size === 0 && elements.knownSummary(address)?.count === size;
       if (!isCurrent || !elements.isFollowed(address, changed)) await this.#refresh(rows);
     }
@@ -325,33 +340,36 @@ export class Preloader implements Preloading {
     return isCurrent === true;
   }
 
-  /** Has the next leader, and the nodes that receive the partition, preload the collection. */
-  #announce(kept: Kept): void {
+  /** Asks the next leader, and any nodes receiving the partition, to preload the collection. */
+  #announce(preloaded: Preloaded): void {
     const node = this.#node;
-    const { address, charged, idleSinceMs } = kept.rows;
-    // They could not keep up with a collection that is being filled.
-    const isFilling = charged - kept.size > KEPT_GROWN_MAX;
-    kept.size = charged;
+    const { address, charged, idleSinceMs } = preloaded.rows;
+    // Other nodes could not keep up with a collection that is growing fast.
+    const isFilling = charged - preloaded.size > ANNOUNCE_GROWTH_MAX;
+    preloaded.size = charged;
     const nowMs = node.world.clock.nowMs();
-    if (isFilling || nowMs - (idleSinceMs ?? nowMs) > OPEN_IDLE_MS || !isLeader(node, address)) return;
+    if (isFilling || nowMs - (idleSinceMs ?? nowMs) > LOADED_IDLE_MS || !isLeader(node, address)) return;
     const { targets, n, receivers } = placementOf(node, address);
     const next = targets.slice(0, n).find(({ peer }) => peer?.reachable() === true);
-    const question = encode(collectionQuery(node.routes.partitionCount), { kind: 'ahead', owner: address });
+    const query = encode(collectionQuery(node.routes.partitionCount), { kind: 'ahead', owner: address });
     for (const target of [next, ...targets.slice(n, n + receivers)]) {
-      if (target?.peer?.reachable() === true) void ask(target.peer, QUERY_KIND.collection, question);
+      if (target?.peer?.reachable() === true) void queryPeer(target.peer, QUERY_KIND.collection, query);
     }
   }
 
   /** Resolves to undefined if the store fails. */
-  #logged<T>(work: Promise<T>): Promise<T | undefined> {
+  #logStoreError<T>(work: Promise<T>): Promise<T | undefined> {
     return work.catch((error: unknown) => {
       if (!(error instanceof StoreError)) throw error;
-      this.#node.world.log.warn({ reason: error.message }, 'a long collection will be opened from its rows');
+      this.#node.world.log.warn(
+        { reason: error.message },
+        'preloading failed: a large collection will be loaded from its rows',
+      );
       return undefined;
     });
   }
 }
 
 function changedMax(count: number): number {
-  return Math.max(CHANGED_MAX, count * KEPT_CHANGED_SHARE);
+  return Math.max(CHANGED_MAX, count * RELOAD_CHANGED_SHARE);
 }

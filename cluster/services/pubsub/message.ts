@@ -1,13 +1,13 @@
 /**
- * What nodes send each other for publish and subscribe: the bodies of `QUERY_KIND.messages`. Little-endian; append-only.
+ * Wire format of pub/sub traffic between nodes: the bodies of `QUERY_KIND.messages`. Little-endian; append-only.
  *
  * ```
- *   tell      u8 1 | process u32 | part u8 | (kind u8 | clients u32 | name length u32, name) × n     answer: one byte
- *   greet     u8 2                                                                                  answer: process u32
- *   publish   u8 3 | (kind u8 | channel length u32 | message length u32 | channel | message) × n     answer: one byte
+ *   update    u8 1 | process u32 | part u8 | (kind u8 | clients u32 | name length u32, name) × n     response: one byte
+ *   greet     u8 2                                                                                  response: process u32
+ *   publish   u8 3 | (kind u8 | channel length u32 | message length u32 | channel | message) × n     response: one byte
  * ```
  *
- * `process` is another number in each life of a node. An empty answer says that the question could not be taken.
+ * `process` identifies the node's incarnation. An empty response means that the request was rejected.
  */
 
 import { MalformedFields } from '../../bytes/byte-fields.js';
@@ -17,70 +17,79 @@ import { QUERY_KIND } from '../../wire/queries.js';
 import { BATCH_BYTES_KEPT } from './limits.js';
 import { type ChannelKind, TOPIC_KINDS, type TopicCount } from './topics.js';
 
-const CODES = { tell: 1, greet: 2, publish: 3 } as const;
-/** Append-only. `first` to `last`: all that there is. `change`: since then, or meanwhile. */
+const CODES = { update: 1, greet: 2, publish: 3 } as const;
+/**
+ * Append-only. The parts `first` to `last` form a full snapshot. A `change` is an incremental update, sent during or
+ * after the snapshot.
+ */
 const PARTS = ['change', 'first', 'further', 'last'] as const;
 const ENTRY_BYTES = 9;
-/** The kind of the question, and the code. */
-const HEAD = Buffer.of(QUERY_KIND.messages, CODES.publish);
+/** The query kind and the message code. */
+const HEADER = Buffer.of(QUERY_KIND.messages, CODES.publish);
 
 export type Part = (typeof PARTS)[number];
 
-/** What a node has subscribers for. */
-export interface Told {
+/** A node's subscriber counts, by topic. */
+export interface SubscriptionUpdate {
   readonly process: number;
   readonly part: Part;
   readonly topics: readonly TopicCount[];
 }
 
-/** Takes the messages of a batch, in their order. `message` is good only during the call. */
-export type TakeMessage = (kind: ChannelKind, channel: string, message: Buffer) => void;
+/** Receives the messages of a batch in order. `message` is valid only during the call. */
+export type MessageHandler = (kind: ChannelKind, channel: string, message: Buffer) => void;
 
 const TOPIC = fieldsOf<TopicCount>({ kind: enumOf(TOPIC_KINDS), count: U32, name: TEXT });
-const TOLD = prefixed(CODES.tell, fieldsOf<Told>({ process: U32, part: enumOf(PARTS), topics: restOf(TOPIC) }));
+const UPDATE = prefixed(
+  CODES.update,
+  fieldsOf<SubscriptionUpdate>({ process: U32, part: enumOf(PARTS), topics: restOf(TOPIC) }),
+);
 
 export const GREETING = Buffer.of(CODES.greet);
 
-export function encodeTold(told: Told): Buffer {
-  return encode(TOLD, told);
+export function encodeUpdate(update: SubscriptionUpdate): Buffer {
+  return encode(UPDATE, update);
 }
 
-/** Returns what was told, or what else it was. Messages go to `take`. Throws `MalformedFields`. */
-export function readMessage(body: Buffer, take: TakeMessage): Told | 'greeting' | 'messages' {
+/**
+ * Returns the decoded subscription update, or else the type of the request. Published messages are passed to
+ * `onMessage`. Throws `MalformedFields`.
+ */
+export function readMessage(body: Buffer, onMessage: MessageHandler): SubscriptionUpdate | 'greeting' | 'messages' {
   const code = body[0];
   if (code === CODES.greet) return 'greeting';
   if (code === CODES.publish) {
-    readBatch(body, take);
+    readBatch(body, onMessage);
     return 'messages';
   }
-  return decode(TOLD, body);
+  return decode(UPDATE, body);
 }
 
 /** HOT PATH. */
-function readBatch(body: Buffer, take: TakeMessage): void {
+function readBatch(body: Buffer, onMessage: MessageHandler): void {
   for (let at = 1; at < body.length; ) {
-    if (at + ENTRY_BYTES > body.length) throw new MalformedFields('a message is cut off');
+    if (at + ENTRY_BYTES > body.length) throw new MalformedFields('a message is truncated');
     const kind = TOPIC_KINDS[body[at] ?? 0];
     const channelEnd = at + ENTRY_BYTES + readU32(body, at + 1);
     const end = channelEnd + readU32(body, at + 5);
-    if (end > body.length) throw new MalformedFields('a message is cut off');
-    if (kind === undefined || kind === 'pattern') throw new MalformedFields('a message is for no channel');
-    take(kind, body.toString('latin1', at + ENTRY_BYTES, channelEnd), body.subarray(channelEnd, end));
+    if (end > body.length) throw new MalformedFields('a message is truncated');
+    if (kind === undefined || kind === 'pattern') throw new MalformedFields('a message has an invalid channel kind');
+    onMessage(kind, body.toString('latin1', at + ENTRY_BYTES, channelEnd), body.subarray(channelEnd, end));
     at = end;
   }
 }
 
-/** HOT PATH. Collects messages as a question to a node. */
+/** HOT PATH. Encodes published messages into one query for a peer. */
 export class MessageBatch {
-  #bytes = Buffer.allocUnsafe(HEAD.length);
-  #length = HEAD.length;
+  #bytes = Buffer.allocUnsafe(HEADER.length);
+  #length = HEADER.length;
 
   constructor() {
-    HEAD.copy(this.#bytes);
+    HEADER.copy(this.#bytes);
   }
 
   get isEmpty(): boolean {
-    return this.#length === HEAD.length;
+    return this.#length === HEADER.length;
   }
 
   get length(): number {
@@ -100,15 +109,15 @@ export class MessageBatch {
     this.#length = end;
   }
 
-  /** The question. It is good until the next call of `add`, and the batch is empty. */
+  /** Returns the encoded query and empties the batch. The buffer is valid until the next `add`. */
   take(): Buffer {
-    const question = this.#bytes.subarray(0, this.#length);
-    this.#length = HEAD.length;
+    const query = this.#bytes.subarray(0, this.#length);
+    this.#length = HEADER.length;
     if (this.#bytes.length > BATCH_BYTES_KEPT) {
-      this.#bytes = Buffer.allocUnsafe(HEAD.length);
-      HEAD.copy(this.#bytes);
+      this.#bytes = Buffer.allocUnsafe(HEADER.length);
+      HEADER.copy(this.#bytes);
     }
-    return question;
+    return query;
   }
 
   #grow(needed: number): void {

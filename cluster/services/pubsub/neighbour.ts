@@ -1,60 +1,62 @@
 /**
- * What this node knows of the subscribers of another one, and the messages for them.
+ * Pub/sub state for one peer: its known subscriptions and its outgoing messages.
  *
  * ```
- *   link up ── greet ──> its process number          told, from the first part to the last, by that process
- *                              └──────────── both: sure ─────────────┘   it gets only what somebody there wants
- *                                            else: not sure              it gets all messages
+ *   in sync       the incarnation that answered the greeting has sent a full snapshot    send only subscribed messages
+ *   not in sync   any other state                                                        send all messages
  * ```
  */
 import type { Timers } from '../../ports/timers.js';
 import type { Peer } from '../../wire/peer.js';
-import type { Told } from './message.js';
+import type { SubscriptionUpdate } from './message.js';
 import { Outbox } from './outbox.js';
 import { type ChannelKind, type Compile, TopicCounts } from './topics.js';
 
 export class Neighbour {
   readonly peer: Peer;
   readonly outbox: Outbox;
-  /** Whether its link to this node has stood. */
+  /** Whether the peer has ever connected to this node and greeted it. */
   hasGreeted = false;
   readonly #compile: Compile;
-  /** How many subscribers it has told of. */
+  /** Subscriber counts reported by the peer. */
   topics: TopicCounts;
-  /** The life of the node that has told, and whether it has told all. */
-  #toldBy: number | undefined;
-  #isWhole = false;
-  /** The life of the node at the other end of this node's link. */
+  /** The peer incarnation that reported `topics`, and whether its snapshot is complete. */
+  #updatedBy: number | undefined;
+  #isComplete = false;
+  /** The peer incarnation that this node is connected to. */
   #process: number | undefined;
 
-  /** `answered` is called when there may be room for further messages. */
-  constructor(peer: Peer, timers: Timers, compile: Compile, answered: () => void) {
+  /** `onAck` is called when the outbox may have capacity again. */
+  constructor(peer: Peer, timers: Timers, compile: Compile, onAck: () => void) {
     this.peer = peer;
-    this.outbox = new Outbox(peer, timers, answered);
+    this.outbox = new Outbox(peer, timers, onAck);
     this.#compile = compile;
     this.topics = new TopicCounts(compile);
   }
 
-  /** The node has answered a greeting; undefined: its link is lost. */
-  linkedTo(process: number | undefined): void {
+  /** Records the incarnation from the peer's greeting response. Pass undefined when the link is lost. */
+  setIncarnation(process: number | undefined): void {
     this.#process = process;
   }
 
-  hear({ process, part, topics }: Told): void {
-    if (process !== this.#toldBy || part === 'first') {
-      this.#toldBy = process;
-      this.#isWhole = false;
+  applyUpdate({ process, part, topics }: SubscriptionUpdate): void {
+    if (process !== this.#updatedBy || part === 'first') {
+      this.#updatedBy = process;
+      this.#isComplete = false;
       this.topics = new TopicCounts(this.#compile);
     }
     for (const topic of topics) this.topics.set(topic);
-    if (part === 'last') this.#isWhole = true;
+    if (part === 'last') this.#isComplete = true;
   }
 
-  /** HOT PATH. Sends the message if somebody there may want it. Returns how often it is received there, as far as is known. */
+  /**
+   * HOT PATH. Sends the message if the peer may have subscribers for it. Returns the known number of receivers on the
+   * peer.
+   */
   publish(kind: ChannelKind, channel: string, message: Buffer): number {
     const receivers = this.topics.receivers(kind, channel);
-    const isSure = this.#isWhole && this.#process === this.#toldBy;
-    if (!isSure || receivers > 0) this.outbox.add(kind, channel, message);
+    const isSynced = this.#isComplete && this.#process === this.#updatedBy;
+    if (!isSynced || receivers > 0) this.outbox.add(kind, channel, message);
     return this.peer.reachable() ? receivers : 0;
   }
 }

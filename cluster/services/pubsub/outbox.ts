@@ -1,31 +1,31 @@
-/** HOT PATH. The messages for one other node: those of a turn are one frame, and each is sent once. */
+/** HOT PATH. Outgoing messages for one peer, batched into one frame per tick and sent at most once. */
 import type { Timers } from '../../ports/timers.js';
 import type { Peer, QueryHandler } from '../../wire/peer.js';
-import { BATCH_BYTES_MAX, UNANSWERED_BYTES_MAX } from './limits.js';
+import { BATCH_BYTES_MAX, UNACKED_BYTES_MAX } from './limits.js';
 import { MessageBatch } from './message.js';
 import type { ChannelKind } from './topics.js';
 
 export class Outbox implements QueryHandler {
   readonly #batch = new MessageBatch();
   #isScheduled = false;
-  /** The lengths of frames that are not answered yet. Answers come in the order of the frames. */
-  readonly #unanswered: number[] = [];
-  #unansweredBytes = 0;
-  readonly #atEndOfTurn = (): void => {
+  /** Lengths of the unacknowledged frames. Acknowledgements arrive in send order. */
+  readonly #unacked: number[] = [];
+  #unackedBytes = 0;
+  readonly #atEndOfTick = (): void => {
     this.#isScheduled = false;
     this.#send();
   };
 
-  /** `answered` is called when there may be room again. */
+  /** `onAck` is called when the outbox may have capacity again. */
   constructor(
     private readonly peer: Pick<Peer, 'query'>,
-    private readonly timers: Pick<Timers, 'endOfTurn'>,
-    private readonly answered: () => void,
+    private readonly timers: Pick<Timers, 'endOfTick'>,
+    private readonly onAck: () => void,
   ) {}
 
-  /** Whether the node does not keep up. */
+  /** Whether the peer has fallen too far behind. */
   get isFull(): boolean {
-    return this.#unansweredBytes + this.#batch.length > UNANSWERED_BYTES_MAX;
+    return this.#unackedBytes + this.#batch.length > UNACKED_BYTES_MAX;
   }
 
   add(kind: ChannelKind, channel: string, message: Buffer): void {
@@ -33,25 +33,25 @@ export class Outbox implements QueryHandler {
     if (this.#batch.length >= BATCH_BYTES_MAX) this.#send();
     else if (!this.#isScheduled) {
       this.#isScheduled = true;
-      this.timers.endOfTurn(this.#atEndOfTurn);
+      this.timers.endOfTick(this.#atEndOfTick);
     }
   }
 
   forwardReplied(): void {
-    this.#unansweredBytes -= this.#unanswered.shift() ?? 0;
-    this.answered();
+    this.#unackedBytes -= this.#unacked.shift() ?? 0;
+    this.onAck();
   }
 
-  /** The messages are lost, or nobody knows. They are not sent again: nobody is to get one twice. */
+  /** The messages may or may not have arrived. They are not resent, because delivery is at most once. */
   failed(): void {
     this.forwardReplied();
   }
 
   #send(): void {
     if (this.#batch.isEmpty) return;
-    const question = this.#batch.take();
-    this.#unanswered.push(question.length);
-    this.#unansweredBytes += question.length;
-    this.peer.query(this, question);
+    const query = this.#batch.take();
+    this.#unacked.push(query.length);
+    this.#unackedBytes += query.length;
+    this.peer.query(this, query);
   }
 }

@@ -1,14 +1,14 @@
-/** What somebody can subscribe to, and how many have. */
+/** Pub/sub topics (channels, patterns and shard channels) and their subscriber counts. */
 
-/** Append-only: their places are their numbers on the wire. */
+/** Append-only: the index is the wire code. */
 export const TOPIC_KINDS = ['channel', 'pattern', 'shard'] as const;
 
-/** `shard`: a channel of `SPUBLISH`. It has nothing to do with other channels, nor with patterns. */
+/** `shard` is an `SPUBLISH` channel. Shard channels have their own namespace and never match patterns. */
 export type TopicKind = (typeof TOPIC_KINDS)[number];
-/** What a message can be sent to. */
+/** The topic kinds that can be published to. */
 export type ChannelKind = Exclude<TopicKind, 'pattern'>;
 
-/** Names have one character for each byte. */
+/** `name` is a binary string (one character per byte). */
 export interface Topic {
   readonly kind: TopicKind;
   readonly name: string;
@@ -19,7 +19,7 @@ export interface TopicCount extends Topic {
   readonly count: number;
 }
 
-/** Makes a test for channels of a pattern. */
+/** Compiles a pattern into a predicate on channel names. */
 export type Compile = (pattern: string) => (channel: string) => boolean;
 
 /** Which topics the clients of one node have subscribed to. */
@@ -49,7 +49,7 @@ export class TopicCounts {
     return (kind === 'pattern' ? this.#patterns : this.#counts[kind]).keys();
   }
 
-  /** HOT PATH. How often a message to the channel is received there. */
+  /** HOT PATH. Returns the number of subscriptions that match the channel. */
   receivers(kind: ChannelKind, channel: string): number {
     let sum = this.#counts[kind].get(channel) ?? 0;
     if (kind === 'channel' && this.#patterns.size > 0) {

@@ -2,8 +2,8 @@
  * Counts the keys of the whole cluster. Each partition is counted by the first reachable node that serves it.
  *
  * ```
- *   question:  kind u8 | db u8 | bit i of the rest: partition i is asked for
- *   answer:    count u64
+ *   query:     kind u8 | db u8 | bitmap of the partitions to count
+ *   response:  count u64
  * ```
  */
 
@@ -14,34 +14,34 @@ import type { QuorumDependencies } from '../../quorum/dependencies.js';
 import type { Partition } from '../../ring/slots.js';
 import type { Replica } from '../../storage/replica/replica.js';
 import type { Peer, QueryHandler } from '../../wire/peer.js';
-import { type AnswerQuery, QUERY_KIND } from '../../wire/queries.js';
+import { QUERY_KIND, type QueryResponder } from '../../wire/queries.js';
 
 const DB_BYTES = 1;
-const QUESTION_HEADER_BYTES = 1 + DB_BYTES;
-const ANSWER_BYTES = 8;
+const QUERY_HEADER_BYTES = 1 + DB_BYTES;
+const RESPONSE_BYTES = 8;
 
 /**
  * Counts the live keys of database `db`. If a node fails meanwhile, the next reachable node counts in its place.
  * `missing` is the number of partitions that no reachable node holds; they are not counted.
  */
 export function countKeys(node: QuorumDependencies, db: number, done: (count: number, missing: number) => void): void {
-  new KeyCount(node, db, done).ask(allPartitions(node));
+  new KeyCount(node, db, done).request(allPartitions(node));
 }
 
 /** Answers `QUERY_KIND.countKeys` from `replica`. */
-export function answerKeyCount(replica: Replica): AnswerQuery {
-  return (_from, body, answer) => {
+export function keyCountHandler(replica: Replica): QueryResponder {
+  return (_from, body, respond) => {
     if (body.length < DB_BYTES) {
-      answer(Buffer.alloc(0));
+      respond(Buffer.alloc(0));
       return;
     }
     const partitions: Partition[] = [];
     for (let bit = 0; bit < (body.length - DB_BYTES) * 8; bit++) {
       if ((body.readUInt8(DB_BYTES + (bit >> 3)) & (1 << (bit & 7))) !== 0) partitions.push(bit as Partition);
     }
-    const reply = Buffer.alloc(ANSWER_BYTES);
+    const reply = Buffer.alloc(RESPONSE_BYTES);
     writeU64(reply, 0, replica.counts.live(body.readUInt8(0), partitions));
-    answer(reply);
+    respond(reply);
   };
 }
 
@@ -57,9 +57,9 @@ class KeyCount {
     private readonly done: (count: number, missing: number) => void,
   ) {}
 
-  ask(partitions: readonly Partition[]): void {
+  request(partitions: readonly Partition[]): void {
     const byTarget = new Map<Target, Partition[]>();
-    // A primary for the least N is also one for every other N.
+    // A primary for the smallest N is also a primary for every larger N.
     const [leastN = 1] = this.node.keyspaces.ns;
     for (const partition of partitions) {
       const { targets } = this.node.routes.placement(partition, leastN);
@@ -68,11 +68,11 @@ class KeyCount {
       else addTo(byTarget, target, partition);
     }
     this.#outstanding++;
-    for (const [target, asked] of byTarget) this.#askOne(target, asked);
-    this.#settle();
+    for (const [target, requested] of byTarget) this.#requestFrom(target, requested);
+    this.#finishOne();
   }
 
-  #askOne(target: Target, partitions: readonly Partition[]): void {
+  #requestFrom(target: Target, partitions: readonly Partition[]): void {
     if (target.peer === undefined) {
       this.#count += this.node.replica.counts.live(this.db, partitions);
       return;
@@ -80,31 +80,31 @@ class KeyCount {
     this.#outstanding++;
     const handler: QueryHandler = {
       forwardReplied: (_peer: Peer, body: Buffer) => {
-        if (body.length === ANSWER_BYTES) this.#count += readU64(body, 0);
+        if (body.length === RESPONSE_BYTES) this.#count += readU64(body, 0);
         else this.#missing += partitions.length;
-        this.#settle();
+        this.#finishOne();
       },
       failed: () => {
         this.#failed.push(target);
-        this.ask(partitions);
-        this.#settle();
+        this.request(partitions);
+        this.#finishOne();
       },
     };
-    target.peer.query(handler, question(this.db, partitions, this.node.routes.partitionCount));
+    target.peer.query(handler, encodeQuery(this.db, partitions, this.node.routes.partitionCount));
   }
 
-  #settle(): void {
+  #finishOne(): void {
     this.#outstanding--;
     if (this.#outstanding === 0) this.done(this.#count, this.#missing);
   }
 }
 
-function question(db: number, partitions: readonly Partition[], partitionCount: number): Buffer {
-  const body = Buffer.alloc(QUESTION_HEADER_BYTES + Math.ceil(partitionCount / 8));
+function encodeQuery(db: number, partitions: readonly Partition[], partitionCount: number): Buffer {
+  const body = Buffer.alloc(QUERY_HEADER_BYTES + Math.ceil(partitionCount / 8));
   body[0] = QUERY_KIND.countKeys;
   body[1] = db;
   for (const partition of partitions) {
-    const at = QUESTION_HEADER_BYTES + (partition >> 3);
+    const at = QUERY_HEADER_BYTES + (partition >> 3);
     body[at] = body.readUInt8(at) | (1 << (partition & 7));
   }
   return body;

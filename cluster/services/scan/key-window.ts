@@ -1,15 +1,18 @@
 /**
- * Keys of a partition in the order of their hashes, a stretch of them. The store has them in another order, so that a
- * node reads all keys of the partition to find the next few; a window keeps more than those, for the next question. It
- * may name keys that are gone, and never lacks one that is there: whether a key is there is asked of the replica each time.
+ * A window caches a range of a partition's keys in hash order. The store sorts keys differently, so finding the next
+ * few by hash means reading the whole partition; the window keeps extra keys for later queries. It may list deleted
+ * keys but never omits a live one, so each key is checked against the replica when used.
  */
-import { HASH_MAX } from './place.js';
+import { HASH_MAX } from './scan-position.js';
 
-/** A builder takes so many times as much before it sorts and lets go of what is too much: the sorting is done within a turn. */
+/**
+ * Factor by which a builder may exceed its limits before it sorts and trims. Small enough for the sort to fit in one
+ * tick.
+ */
 const SLACK = 1.25;
 
-/** The hashes that a window is about: above `after`, up to `upTo`. */
-interface Stretch {
+/** The hash range (`after`, `upTo`]. */
+interface HashRange {
   readonly after: number;
   readonly upTo: number;
 }
@@ -20,7 +23,10 @@ export interface HashedKey {
   readonly key: string;
 }
 
-/** Takes keys in any order, and keeps those that are next behind `after`: so many, or of so many bytes, and all with the last hash. */
+/**
+ * Accepts keys in any order and keeps those with the lowest hashes above `after`, up to `keysMax` or `bytesMax`. Keys
+ * that share the last hash are all kept.
+ */
 export class WindowBuilder {
   #upTo = HASH_MAX;
   #rows: HashedKey[] = [];
@@ -36,16 +42,16 @@ export class WindowBuilder {
     if (hash <= this.after || hash > this.#upTo) return;
     this.#rows.push({ hash, key });
     this.#bytes += key.length;
-    if (this.#rows.length > SLACK * this.keysMax || this.#bytes > SLACK * this.bytesMax) this.#cut();
+    if (this.#rows.length > SLACK * this.keysMax || this.#bytes > SLACK * this.bytesMax) this.#trim();
   }
 
   finish(): KeyWindow {
-    this.#cut();
+    this.#trim();
     return new KeyWindow({ after: this.after, upTo: this.#upTo }, this.#rows, this.#bytes);
   }
 
-  #cut(): void {
-    this.#rows = inOrder(this.#rows);
+  #trim(): void {
+    this.#rows = sortUnique(this.#rows);
     this.#bytes = 0;
     let end = 0;
     for (const [index, { hash, key }] of this.#rows.entries()) {
@@ -65,13 +71,13 @@ export class KeyWindow {
   readonly upTo: number;
   bytes: number;
   #rows: HashedKey[];
-  /** Keys that have come since, in no order. */
-  readonly #late = new Map<string, number>();
-  /** Keys that have gone since. */
-  readonly #gone = new Set<string>();
+  /** Keys added since `#rows` was sorted. */
+  readonly #added = new Map<string, number>();
+  /** Keys removed since `#rows` was sorted. */
+  readonly #removed = new Set<string>();
 
-  /** `rows` in the order of their hashes. */
-  constructor({ after, upTo }: Stretch, rows: HashedKey[], bytes: number) {
+  /** `rows` must be sorted by hash. */
+  constructor({ after, upTo }: HashRange, rows: HashedKey[], bytes: number) {
     this.after = after;
     this.upTo = upTo;
     this.#rows = rows;
@@ -79,56 +85,55 @@ export class KeyWindow {
   }
 
   get size(): number {
-    return this.#rows.length + this.#late.size;
+    return this.#rows.length + this.#added.size;
   }
 
-  /** Whether the window has the keys that are next behind `after`. */
-  reaches(after: number): boolean {
+  /** Whether the window contains the keys that directly follow hash `after`. */
+  covers(after: number): boolean {
     return after >= this.after && (after < this.upTo || this.upTo === HASH_MAX);
   }
 
-  /** A key has come. */
   add(hash: number, key: string): void {
-    this.#gone.delete(key);
-    if (hash <= this.after || hash > this.upTo || this.#late.has(key)) return;
-    this.#late.set(key, hash);
+    this.#removed.delete(key);
+    if (hash <= this.after || hash > this.upTo || this.#added.has(key)) return;
+    this.#added.set(key, hash);
     this.bytes += key.length;
   }
 
-  /** The key has no value now: it need not be asked about again. */
-  leave(key: string): void {
-    this.#gone.add(key);
+  /** Drops a key that no longer has a value, so it is not checked again. */
+  remove(key: string): void {
+    this.#removed.add(key);
   }
 
-  /** The next `count` keys behind `after`, and those that share the hash of the last of them. */
+  /** Returns the next `count` keys above hash `after`, plus any that share the last key's hash. */
   next(after: number, count: number): readonly HashedKey[] {
-    this.#tidy();
+    this.#applyChanges();
     const rows = this.#rows;
-    const start = firstBehind(rows, after);
+    const start = firstAfter(rows, after);
     let end = Math.min(rows.length, start + count);
     while (end > start && end < rows.length && rows[end]?.hash === rows[end - 1]?.hash) end++;
     return rows.slice(start, end);
   }
 
-  #tidy(): void {
-    const gone = this.#gone;
-    if (this.#late.size === 0 && gone.size === 0) return;
-    const late = Array.from(this.#late, ([key, hash]) => ({ hash, key }));
-    const all = late.length === 0 ? this.#rows : inOrder([...this.#rows, ...late]);
-    this.#rows = gone.size === 0 ? all : all.filter(({ key }) => !gone.has(key));
-    this.#late.clear();
-    gone.clear();
+  #applyChanges(): void {
+    const removed = this.#removed;
+    if (this.#added.size === 0 && removed.size === 0) return;
+    const added = Array.from(this.#added, ([key, hash]) => ({ hash, key }));
+    const all = added.length === 0 ? this.#rows : sortUnique([...this.#rows, ...added]);
+    this.#rows = removed.size === 0 ? all : all.filter(({ key }) => !removed.has(key));
+    this.#added.clear();
+    removed.clear();
     this.bytes = this.#rows.reduce((bytes, { key }) => bytes + key.length, 0);
   }
 }
 
-/** By hash, then key; each key once. */
-function inOrder(rows: HashedKey[]): HashedKey[] {
+/** Sorts by hash, then by key, and removes duplicates. */
+function sortUnique(rows: HashedKey[]): HashedKey[] {
   rows.sort((a, b) => a.hash - b.hash || (a.key < b.key ? -1 : a.key > b.key ? 1 : 0));
   return rows.filter(({ key }, index) => index === 0 || key !== rows[index - 1]?.key);
 }
 
-function firstBehind(rows: readonly HashedKey[], after: number): number {
+function firstAfter(rows: readonly HashedKey[], after: number): number {
   let low = 0;
   let high = rows.length;
   while (low < high) {

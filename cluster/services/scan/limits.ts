@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict';
 
-/** Most keys of a window, and most bytes of these keys. */
+/** Maximum number of keys in a window, and their maximum total size. */
 export const WINDOW_KEYS_MAX = 16_384;
 export const WINDOW_BYTES_MAX = 2 * 1024 * 1024;
 /**
- * Most bytes of all windows of a node. Beyond that, windows that were not used for longest are dropped, until the
- * second figure is free again.
+ * Memory limit for all windows of a node. Above it, the least recently used windows are dropped until usage falls to
+ * `WINDOWS_SHARE_KEPT` of the limit.
  */
 export const WINDOWS_BYTES_MAX = 32 * 1024 * 1024;
 export const WINDOWS_SHARE_KEPT = 0.75;
@@ -14,52 +14,52 @@ export const WINDOW_KEY_OVERHEAD_BYTES = 80;
 /** A window that was not used for this long is dropped. */
 export const WINDOW_IDLE_US = 30_000_000;
 export const WINDOW_SWEEP_MS = 5_000;
-/** Most windows that wait to be made. A question that needs one more must be repeated. */
+/** Maximum windows waiting to be built. A query that needs another one must be retried. */
 export const WINDOWS_WAITING_MAX = 64;
 
-/** Most partitions in one question, and most rows for each of them. */
-export const QUESTION_PLACES_MAX = 128;
+/** Maximum partitions per query, and maximum rows per partition. */
+export const QUERY_PARTITIONS_MAX = 128;
 export const PAGE_ROWS_MAX = 1_024;
-/** How many keys without a value one page may skip. It is more if the page should have more rows. */
-export const NAMES_A_PAGE = 512;
-/** An answer ends with the row that exceeds this. */
-export const ANSWER_BYTES = 512 * 1024;
-/** After this time the question must be repeated, because it must end before the request timeout. */
-export const ANSWER_WAIT_MS = 100;
+/** Number of deleted keys that one page may skip. Larger pages may skip more. */
+export const SKIPS_PER_PAGE = 512;
+/** A response ends with the first row that takes it past this size. */
+export const RESPONSE_BYTES = 512 * 1024;
+/** Maximum wait before responding that the query must be retried. Must be below the request timeout. */
+export const RESPONSE_WAIT_MS = 100;
 /** How many keys are read from the store at a time, for a page. */
 export const STORE_READS_MAX = 32;
 
-/**
- * Most keys for all steps that begin in one turn of the event loop, and for all that are under way. Each step counts at
- * least the third figure.
- */
-export const WALK_KEYS_A_TURN = 10_000;
-export const WALK_KEYS_AT_ONCE = 40_000;
-export const WALK_KEYS_LEAST = 250;
+/** Key budgets for scan steps: started per tick, and in flight. Each step is charged at least `WALK_KEYS_MIN`. */
+export const WALK_KEYS_PER_TICK = 10_000;
+export const WALK_KEYS_IN_FLIGHT_MAX = 40_000;
+export const WALK_KEYS_MIN = 250;
 
-/** A walk fails if this many questions in a row bring no progress. */
-export const FRUITLESS_MAX = 300;
+/** A scan fails after this many consecutive queries without progress. */
+export const STALLS_MAX = 300;
 /**
- * A step ends after reading this many keys for each one that it should return (and at least the second figure), or this
- * many partitions.
+ * Work limits for a step: keys examined per key requested (but at least `EXAMINED_MIN` in total), and partitions
+ * visited.
  */
-export const LOOKED_A_KEY_MAX = 10;
-export const LOOKED_MIN = 1_000;
-export const PARTITIONS_A_STEP = 1_024;
-/** Partitions differ in size. For a whole one, a step asks for this many times the average. */
+export const EXAMINED_PER_KEY_MAX = 10;
+export const EXAMINED_MIN = 1_000;
+export const PARTITIONS_PER_STEP = 1_024;
+/** Partitions differ in size, so a step that wants a whole partition requests this multiple of the average. */
 export const ROWS_SLACK = 1.5;
-/** Chance chooses again among this many keys, because keys behind a gap are found more often. */
+/**
+ * A random key is picked from this many consecutive keys, to reduce the bias towards keys that follow a gap in the
+ * hashes.
+ */
 export const RANDOM_KEYS = 16;
 /** How many keys that differ between replicas are read at a time. */
-export const DOUBTFUL_READS_MAX = 64;
+export const UNCERTAIN_READS_MAX = 64;
 
 /**
- * How long a node still shows the keys that another one coordinates now. Scans of all nodes should end within this
- * time.
+ * How long a node keeps reporting a partition's keys after another node takes over as coordinator. A scan of all nodes
+ * should finish within this time.
  */
 export const LED_MEMORY_US = 600_000_000;
 /** How often a node notes which partitions it coordinates. */
-export const LED_LOOK_MS = 1_000;
+export const LED_POLL_MS = 1_000;
 /** Nodes that were not reached within this time after the start count as down. */
 export const UNREACHED_US = 60_000_000;
 

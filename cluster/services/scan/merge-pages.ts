@@ -1,16 +1,19 @@
-/** What several replicas say of the next keys of a partition, made one. Pure. */
+/** Merges the scan pages that several replicas returned for a partition. Pure functions. */
 import type { ScanPage, ScanRow } from './page.js';
 
-/** What one node said. `standing` tells as what it counts for the keyspace of a key. */
-export interface HeardPage {
+/** One node's page. `role` returns that node's role in the given key's keyspace. */
+export interface ReceivedPage {
   readonly page: ScanPage;
-  readonly standing: (key: string) => HolderRole;
+  readonly role: (key: string) => HolderRole;
 }
 
-/** A fallback may hold what the primaries have forgotten for good, so that it is not believed alone; others do not count. */
+/**
+ * A fallback may hold a key whose tombstone the primaries have reaped, so it is not trusted alone. Nodes with role
+ * `none` are ignored.
+ */
 export type HolderRole = 'primary' | 'fallback' | 'none';
 
-/** `isCertain` false: the replicas differ; a read has to tell whether the key is there. */
+/** `isCertain` is false if the replicas disagree. A read must then decide whether the key exists. */
 export interface MergedKey {
   readonly hash: number;
   readonly key: string;
@@ -18,30 +21,33 @@ export interface MergedKey {
 }
 
 export interface MergedPage {
-  /** Keys that are there, and those that may be, in the order of their hashes. */
+  /** Keys that exist or may exist, in hash order. */
   readonly keys: readonly MergedKey[];
-  /** How many keys the replicas spoke of. */
-  readonly looked: number;
-  /** Nothing is said of keys behind this hash. */
+  /** Number of distinct keys the replicas reported. */
+  readonly examined: number;
+  /** Highest hash that the page covers. */
   readonly upTo: number;
 }
 
 interface Tally {
   readonly hash: number;
-  /** Whether anybody says so. */
+  /** Whether any replica reports the key as live. */
   live: boolean;
-  /** How many primaries say so. */
+  /** Number of primaries that report the key as live. */
   livePrimaries: number;
 }
 
-/** The keys up to the hash that all pages reach. A key is uncertain unless all primaries show it: one may have seen its deletion. */
-export function mergePages(heard: readonly HeardPage[]): MergedPage {
-  const upTo = Math.min(...heard.map(({ page }) => page.upTo));
+/**
+ * Merges keys up to the highest hash that all pages cover. A key is uncertain unless all responding primaries report
+ * it, since one may have seen its deletion.
+ */
+export function mergePages(received: readonly ReceivedPage[]): MergedPage {
+  const upTo = Math.min(...received.map(({ page }) => page.upTo));
   const tallies = new Map<string, Tally>();
-  for (const { page, standing } of heard) {
+  for (const { page, role } of received) {
     for (const row of page.rows) {
       if (row.hash > upTo) break;
-      count(tallies, row, standing(row.key));
+      count(tallies, row, role(row.key));
     }
   }
   const keys: MergedKey[] = [];
@@ -50,22 +56,23 @@ export function mergePages(heard: readonly HeardPage[]): MergedPage {
       keys.push({
         hash,
         key,
-        isCertain: livePrimaries === heard.length || (livePrimaries > 0 && livePrimaries === primariesFor(key, heard)),
+        isCertain:
+          livePrimaries === received.length || (livePrimaries > 0 && livePrimaries === primariesFor(key, received)),
       });
   }
   keys.sort((a, b) => a.hash - b.hash || (a.key < b.key ? -1 : 1));
-  return { keys, looked: tallies.size, upTo };
+  return { keys, examined: tallies.size, upTo };
 }
 
-function primariesFor(key: string, heard: readonly HeardPage[]): number {
-  return heard.filter(({ standing }) => standing(key) === 'primary').length;
+function primariesFor(key: string, received: readonly ReceivedPage[]): number {
+  return received.filter(({ role }) => role(key) === 'primary').length;
 }
 
-function count(tallies: Map<string, Tally>, row: ScanRow, standing: HolderRole): void {
-  if (standing === 'none') return;
+function count(tallies: Map<string, Tally>, row: ScanRow, role: HolderRole): void {
+  if (role === 'none') return;
   const known = tallies.get(row.key);
   const tally = known ?? { hash: row.hash, live: false, livePrimaries: 0 };
   if (known === undefined) tallies.set(row.key, tally);
   tally.live ||= row.isLive;
-  if (row.isLive && standing === 'primary') tally.livePrimaries++;
+  if (row.isLive && role === 'primary') tally.livePrimaries++;
 }

@@ -1,85 +1,88 @@
 /**
- * The question for the next keys of partitions (`QUERY_KIND.scan`) and its answer. Little-endian.
+ * Wire format of `QUERY_KIND.scan`, which requests the next keys of several partitions. Little-endian.
  *
  * ```
- *   question:  db u8 | rows u16: wanted of each partition | count u16 | count x ( partition u16 | after u64 )
- *   answer:    for each partition of the question, in its order:
- *              0 u8: this node can't tell
+ *   query:     db u8 | rows per partition u16 | count u16 | count x ( partition u16 | after u64 )
+ *   response:  for each requested partition, in order:
+ *              0 u8: this node cannot serve the partition
  *              1 u8 | up to u64 | count u32 | count x ( hash u64 | state u8 | key )
- *              (empty: the question was malformed)
- *   state:     0: a read would not show the key, though it has a value; 1: it is there
+ *              (empty if the query was malformed)
+ *   state:     0: the key has a value that a read would not return; 1: the key is live
  *   key:       length u32, then that many bytes
  * ```
  *
- * A page tells of all keys with a value whose hashes are above `after`, up to `up to`, in the order of their hashes; one that ends where it began says
- * that the node needs more time: it is to be asked again.
+ * A page lists, in hash order, every key that has a value and a hash in (`after`, `up to`]. An empty range means that
+ * the node needs more time and the query must be retried.
  */
 
-import { readable, readFields } from '../../bytes/byte-fields.js';
+import { readFields, tryDecode } from '../../bytes/byte-fields.js';
 import { decode, encode, FLAG, fieldsOf, listOf, maybe, restOf, TEXT, U8, U16, U64 } from '../../bytes/codecs.js';
 import { DB_COUNT } from '../../ring/address.js';
 import { PARTITION } from '../../wire/row-fields.js';
-import { PAGE_ROWS_MAX, QUESTION_PLACES_MAX } from './limits.js';
-import type { ScanPlace } from './place.js';
+import { PAGE_ROWS_MAX, QUERY_PARTITIONS_MAX } from './limits.js';
+import type { ScanPosition } from './scan-position.js';
 
-export interface ScanQuestion {
+export interface ScanQuery {
   readonly db: number;
   /** From 1 to PAGE_ROWS_MAX. */
   readonly rows: number;
-  readonly places: readonly ScanPlace[];
+  readonly positions: readonly ScanPosition[];
 }
 
-/** What one replica says of a key. */
+/** One replica's view of a key. */
 export interface ScanRow {
   readonly hash: number;
   /** Binary string. */
   readonly key: string;
-  /** Whether a read of this copy alone would show a value. */
+  /** Whether a read of this replica alone would return a value. */
   readonly isLive: boolean;
 }
 
 export interface ScanPage {
-  /** In the order of their hashes. */
+  /** Sorted by hash. */
   readonly rows: readonly ScanRow[];
-  /** The page tells of all keys up to this hash. */
+  /** Highest hash that the page covers. */
   readonly upTo: number;
 }
 
-const PLACE = fieldsOf<ScanPlace>({ partition: PARTITION, after: U64 });
-const QUESTION = fieldsOf<ScanQuestion>({ db: U8, rows: U16, places: listOf(PLACE, U16) });
+const POSITION = fieldsOf<ScanPosition>({ partition: PARTITION, after: U64 });
+const QUERY = fieldsOf<ScanQuery>({ db: U8, rows: U16, positions: listOf(POSITION, U16) });
 const ROW = fieldsOf<ScanRow>({ hash: U64, isLive: FLAG, key: TEXT });
-const ANSWER = restOf(maybe(fieldsOf<ScanPage>({ upTo: U64, rows: listOf(ROW) })));
+const RESPONSE = restOf(maybe(fieldsOf<ScanPage>({ upTo: U64, rows: listOf(ROW) })));
 
-/** The body of the question, without its kind. */
-export function encodeScanQuestion(question: ScanQuestion): Buffer {
-  return encode(QUESTION, question);
+/** Encodes the query body, without the kind byte. */
+export function encodeScanQuery(query: ScanQuery): Buffer {
+  return encode(QUERY, query);
 }
 
-/** Undefined: no such question. */
-export function decodeScanQuestion(body: Buffer, partitionCount: number): ScanQuestion | undefined {
-  const question = readable(() => decode(QUESTION, body));
-  if (question === undefined) return undefined;
-  const { db, rows, places } = question;
-  if (db >= DB_COUNT || rows < 1 || rows > PAGE_ROWS_MAX || places.length > QUESTION_PLACES_MAX) return undefined;
-  return places.every(({ partition }) => partition < partitionCount) ? question : undefined;
+/** Returns undefined if the query is malformed. */
+export function decodeScanQuery(body: Buffer, partitionCount: number): ScanQuery | undefined {
+  const query = tryDecode(() => decode(QUERY, body));
+  if (query === undefined) return undefined;
+  const { db, rows, positions } = query;
+  if (db >= DB_COUNT || rows < 1 || rows > PAGE_ROWS_MAX || positions.length > QUERY_PARTITIONS_MAX) return undefined;
+  return positions.every(({ partition }) => partition < partitionCount) ? query : undefined;
 }
 
-/** `pages`: one for each place of the question; undefined: this node can't tell. */
-export function encodeScanAnswer(pages: readonly (ScanPage | undefined)[]): Buffer {
-  return encode(ANSWER, pages);
+/** `pages` has one entry per requested position, undefined where this node cannot serve the partition. */
+export function encodeScanResponse(pages: readonly (ScanPage | undefined)[]): Buffer {
+  return encode(RESPONSE, pages);
 }
 
-/** A page for each of the places, or undefined for one that the node can't tell; undefined: no such answer. */
-export function decodeScanAnswer(
-  answer: Buffer,
-  places: readonly ScanPlace[],
+/**
+ * Returns one page per position, undefined where the node could not serve it. Returns undefined if the response is
+ * malformed.
+ */
+export function decodeScanResponse(
+  response: Buffer,
+  positions: readonly ScanPosition[],
 ): readonly (ScanPage | undefined)[] | undefined {
-  const pages = readFields(answer, ANSWER.read);
-  if (pages?.length !== places.length) return undefined;
-  return pages.every((page, at) => page === undefined || isOrdered(page, places[at])) ? pages : undefined;
+  const pages = readFields(response, RESPONSE.read);
+  if (pages?.length !== positions.length) return undefined;
+  return pages.every((page, at) => page === undefined || isOrdered(page, positions[at])) ? pages : undefined;
 }
 
-function isOrdered({ rows, upTo }: ScanPage, { after }: ScanPlace): boolean {
+function isOrdered({ rows, upTo }: ScanPage, { after }: ScanPosition): boolean {
   return (
     upTo >= after && rows.every(({ hash }, at) => hash >= (at === 0 ? after + 1 : rows[at - 1].hash) && hash <= upTo)
   );

@@ -1,164 +1,164 @@
 /**
- * Asks the replicas of several partitions for the next keys of each. It asks all primaries. Once enough have answered
- * for each kind of keyspace, it merges their pages. If too few primaries can be reached, other nodes stand in for them,
- * as for a get. If there are still too few, the result is the failure of a get, not a shorter list.
+ * A wave queries the primaries of several partitions in parallel for their next keys, and merges the pages once every
+ * keyspace class has a read quorum. Fallbacks replace unreachable primaries, as for a get. Without a quorum, the result
+ * is a read failure rather than an incomplete list.
  */
 
 import { addTo } from '../../bytes/add-to.js';
 import type { Failure } from '../../failure.js';
 import { isReachable, type Target } from '../../placement/target.js';
 import type { ReadDependencies } from '../../quorum/dependencies.js';
-import { ask } from '../../wire/peer-calls.js';
+import { queryPeer } from '../../wire/peer-calls.js';
 import { QUERY_KIND } from '../../wire/queries.js';
-import { type Electorate, electorateOf, type VoterClass, voterClassOf } from './electorate.js';
-import { type HeardPage, type HolderRole, type MergedPage, mergePages } from './merge-pages.js';
-import { decodeScanAnswer, encodeScanQuestion, type ScanPage, type ScanQuestion } from './page.js';
-import type { ScanPlace } from './place.js';
-import type { ScanAnswers } from './scan-answers.js';
+import { type HolderRole, type MergedPage, mergePages, type ReceivedPage } from './merge-pages.js';
+import { decodeScanResponse, encodeScanQuery, type ScanPage, type ScanQuery } from './page.js';
+import type { ScanPosition } from './scan-position.js';
+import { type QuorumClass, quorumClassOf, type ScanQuorum, scanQuorumOf } from './scan-quorum.js';
+import type { ScanResponder } from './scan-responder.js';
 
-/** The state of one place of the question. */
-interface Poll {
-  readonly place: ScanPlace;
+/** Quorum state for one position of the query. */
+interface PartitionRead {
+  readonly position: ScanPosition;
   /** One for each class of keyspaces. */
-  readonly electorates: readonly Electorate[];
-  readonly asked: Set<Target>;
-  readonly heard: Map<Target, ScanPage>;
+  readonly quorums: readonly ScanQuorum[];
+  readonly queried: Set<Target>;
+  readonly received: Map<Target, ScanPage>;
   /** Nodes that need more time. */
   readonly late: Set<Target>;
   outstanding: number;
   outcome: MergedPage | Failure | undefined;
 }
 
-/** The result for each place of the question, in order. */
+/** The result for each position of the query, in order. */
 export type WaveOutcome = readonly (MergedPage | Failure)[];
 
-/** Asks the replicas. If a page ends where it began, ask again. Never rejects. */
-export function askWave(
+/** Queries the replicas. A page that covers an empty hash range means the caller must retry. Never rejects. */
+export function runWave(
   node: ReadDependencies,
-  answers: ScanAnswers,
-  classes: readonly VoterClass[],
-  question: ScanQuestion,
+  responder: ScanResponder,
+  classes: readonly QuorumClass[],
+  query: ScanQuery,
 ): Promise<WaveOutcome> {
-  return new Promise((resolve) => new ScanWave(node, answers, classes, question, resolve).start());
+  return new Promise((resolve) => new ScanWave(node, responder, classes, query, resolve).start());
 }
 
 class ScanWave {
-  readonly #polls: readonly Poll[];
-  #open: number;
+  readonly #reads: readonly PartitionRead[];
+  #pending: number;
 
   constructor(
     private readonly node: ReadDependencies,
-    private readonly answers: ScanAnswers,
-    private readonly classes: readonly VoterClass[],
-    private readonly question: ScanQuestion,
+    private readonly responder: ScanResponder,
+    private readonly classes: readonly QuorumClass[],
+    private readonly query: ScanQuery,
     private readonly done: (outcome: WaveOutcome) => void,
   ) {
-    this.#polls = question.places.map((place) => ({
-      place,
-      electorates: classes.map((kind) => electorateOf(kind, node.routes.placement(place.partition, kind.n))),
-      asked: new Set(),
-      heard: new Map(),
+    this.#reads = query.positions.map((position) => ({
+      position,
+      quorums: classes.map((kind) => scanQuorumOf(kind, node.routes.placement(position.partition, kind.n))),
+      queried: new Set(),
+      received: new Map(),
       late: new Set(),
       outstanding: 0,
       outcome: undefined,
     }));
-    this.#open = this.#polls.length;
+    this.#pending = this.#reads.length;
   }
 
   start(): void {
-    this.#ask(this.#polls, primariesOf);
+    this.#send(this.#reads, primariesOf);
   }
 
-  /** Asks the nodes that `voters` returns for each poll, with one question for each node. */
-  #ask(polls: readonly Poll[], voters: (poll: Poll) => readonly Target[]): void {
-    const byTarget = new Map<Target, Poll[]>();
-    for (const poll of polls) {
-      for (const target of voters(poll)) {
-        poll.asked.add(target);
-        poll.outstanding++;
-        addTo(byTarget, target, poll);
+  /** Queries the nodes that `targetsOf` returns for each read, with one query per node. */
+  #send(reads: readonly PartitionRead[], targetsOf: (read: PartitionRead) => readonly Target[]): void {
+    const byTarget = new Map<Target, PartitionRead[]>();
+    for (const read of reads) {
+      for (const target of targetsOf(read)) {
+        read.queried.add(target);
+        read.outstanding++;
+        addTo(byTarget, target, read);
       }
     }
-    for (const [target, asked] of byTarget) void this.#askOne(target, asked);
-    for (const poll of polls) if (poll.outstanding === 0) this.#advance(poll);
+    for (const [target, queried] of byTarget) void this.#sendTo(target, queried);
+    for (const read of reads) if (read.outstanding === 0) this.#advance(read);
   }
 
-  async #askOne(target: Target, polls: readonly Poll[]): Promise<void> {
-    const places = polls.map(({ place }) => place);
-    const pages = await this.#pagesOf(target, { ...this.question, places });
-    for (const [index, poll] of polls.entries()) {
-      poll.outstanding--;
+  async #sendTo(target: Target, reads: readonly PartitionRead[]): Promise<void> {
+    const positions = reads.map(({ position }) => position);
+    const pages = await this.#pagesOf(target, { ...this.query, positions });
+    for (const [index, read] of reads.entries()) {
+      read.outstanding--;
       const page = pages?.[index];
-      if (page !== undefined && page.upTo === poll.place.after) poll.late.add(target);
-      else if (page !== undefined) poll.heard.set(target, page);
-      this.#advance(poll);
+      if (page !== undefined && page.upTo === read.position.after) read.late.add(target);
+      else if (page !== undefined) read.received.set(target, page);
+      this.#advance(read);
     }
   }
 
-  async #pagesOf({ peer }: Target, question: ScanQuestion): Promise<readonly (ScanPage | undefined)[] | undefined> {
-    if (peer === undefined) return this.answers.pages(question);
-    const answer = await ask(peer, QUERY_KIND.scan, encodeScanQuestion(question));
-    return typeof answer === 'string' ? undefined : decodeScanAnswer(answer, question.places);
+  async #pagesOf({ peer }: Target, query: ScanQuery): Promise<readonly (ScanPage | undefined)[] | undefined> {
+    if (peer === undefined) return this.responder.pages(query);
+    const response = await queryPeer(peer, QUERY_KIND.scan, encodeScanQuery(query));
+    return typeof response === 'string' ? undefined : decodeScanResponse(response, query.positions);
   }
 
-  #advance(poll: Poll): void {
-    if (poll.outcome !== undefined) return;
-    const { electorates, heard, late, outstanding, place } = poll;
-    if (electorates.every((electorate) => votes(electorate, heard) >= electorate.needed)) {
-      this.#settle(poll, this.#merged(poll));
+  #advance(read: PartitionRead): void {
+    if (read.outcome !== undefined) return;
+    const { quorums, received, late, outstanding, position } = read;
+    if (quorums.every((quorum) => responseCount(quorum, received) >= quorum.needed)) {
+      this.#finish(read, this.#merged(read));
     } else if (outstanding === 0) {
-      const lacking = electorates.find(
-        (electorate) => votes(electorate, heard) + votes(electorate, late) < electorate.needed,
+      const lacking = quorums.find(
+        (quorum) => responseCount(quorum, received) + responseCount(quorum, late) < quorum.needed,
       );
-      if (lacking === undefined) this.#settle(poll, { keys: [], looked: 0, upTo: place.after });
-      else if (standInsOf(poll).length > 0) this.#ask([poll], standInsOf);
+      if (lacking === undefined) this.#finish(read, { keys: [], examined: 0, upTo: position.after });
+      else if (fallbacksOf(read).length > 0) this.#send([read], fallbacksOf);
       else {
         this.node.counters.read_quorum_failures++;
-        const answered = votes(lacking, heard) + votes(lacking, late);
-        this.#settle(poll, { code: 'ReadQuorumNotMet', answered, needed: lacking.needed });
+        const answered = responseCount(lacking, received) + responseCount(lacking, late);
+        this.#finish(read, { code: 'ReadQuorumNotMet', answered, needed: lacking.needed });
       }
     }
   }
 
-  #merged({ electorates, heard }: Poll): MergedPage {
+  #merged({ quorums, received }: PartitionRead): MergedPage {
     const { keyspaces } = this.node;
-    const pages = Array.from(heard, ([target, page]): HeardPage => {
-      const standings = electorates.map((electorate) => standingOf(electorate, target));
-      return { page, standing: (key) => standings[voterClassOf(this.classes, keyspaces, key)] ?? 'none' };
+    const pages = Array.from(received, ([target, page]): ReceivedPage => {
+      const roles = quorums.map((quorum) => roleOf(quorum, target));
+      return { page, role: (key) => roles[quorumClassOf(this.classes, keyspaces, key)] ?? 'none' };
     });
     return mergePages(pages);
   }
 
-  #settle(poll: Poll, outcome: MergedPage | Failure): void {
-    poll.outcome = outcome;
-    this.#open--;
-    if (this.#open === 0) this.done(this.#polls.flatMap((settled) => settled.outcome ?? []));
+  #finish(read: PartitionRead, outcome: MergedPage | Failure): void {
+    read.outcome = outcome;
+    this.#pending--;
+    if (this.#pending === 0) this.done(this.#reads.flatMap((read) => read.outcome ?? []));
   }
 }
 
-function primariesOf({ electorates }: Poll): readonly Target[] {
-  const primaries = new Set(electorates.flatMap((electorate) => electorate.primaries));
+function primariesOf({ quorums }: PartitionRead): readonly Target[] {
+  const primaries = new Set(quorums.flatMap((quorum) => quorum.primaries));
   return [...primaries].filter(isReachable);
 }
 
-/** As many other nodes as answers are missing. */
-function standInsOf({ electorates, asked, heard, late }: Poll): readonly Target[] {
-  const standIns = new Set<Target>();
-  for (const electorate of electorates) {
-    const missing = electorate.needed - votes(electorate, heard) - votes(electorate, late);
-    const others = electorate.fallbacks.filter((target) => isReachable(target) && !asked.has(target));
-    for (const target of others.slice(0, Math.max(0, missing))) standIns.add(target);
+/** Picks one fallback for each missing response. */
+function fallbacksOf({ quorums, queried, received, late }: PartitionRead): readonly Target[] {
+  const chosen = new Set<Target>();
+  for (const quorum of quorums) {
+    const missing = quorum.needed - responseCount(quorum, received) - responseCount(quorum, late);
+    const others = quorum.fallbacks.filter((target) => isReachable(target) && !queried.has(target));
+    for (const target of others.slice(0, Math.max(0, missing))) chosen.add(target);
   }
-  return [...standIns];
+  return [...chosen];
 }
 
-/** How many nodes that count have answered. */
-function votes({ primaries, fallbacks }: Electorate, answered: { has(target: Target): boolean }): number {
+/** Number of responses that count towards the quorum. */
+function responseCount({ primaries, fallbacks }: ScanQuorum, answered: { has(target: Target): boolean }): number {
   const count = (targets: readonly Target[]) => targets.filter((target) => answered.has(target)).length;
   return count(primaries) + count(fallbacks);
 }
 
-function standingOf({ primaries, fallbacks }: Electorate, target: Target): HolderRole {
+function roleOf({ primaries, fallbacks }: ScanQuorum, target: Target): HolderRole {
   if (primaries.includes(target)) return 'primary';
   return fallbacks.includes(target) ? 'fallback' : 'none';
 }

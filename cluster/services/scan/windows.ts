@@ -1,4 +1,7 @@
-/** The windows of a node. They are made on demand, one at a time, and kept for a while. */
+/**
+ * A node's cache of key windows (see `key-window.ts`). Windows are built on demand, one at a time, and dropped when
+ * idle.
+ */
 
 import type { Log } from '../../ports/log.js';
 import { StoreError } from '../../ports/store.js';
@@ -20,18 +23,18 @@ import {
   WINDOWS_SHARE_KEPT,
   WINDOWS_WAITING_MAX,
 } from './limits.js';
-import type { HashOf, ScanPlace } from './place.js';
+import type { HashOf, ScanPosition } from './scan-position.js';
 
-interface Kept {
-  readonly drawer: number;
+interface CachedWindow {
+  readonly bucket: number;
   readonly window: KeyWindow;
   usedUs: number;
 }
 
-/** The windows of one database of a partition, and those that are being made, which must also learn of new keys. */
-interface Drawer {
-  readonly kept: Kept[];
-  readonly making: WindowBuilder[];
+/** The windows for one database and partition, including those still being built, which must also see new keys. */
+interface Bucket {
+  readonly cached: CachedWindow[];
+  readonly builders: WindowBuilder[];
 }
 
 export class KeyWindows {
@@ -40,11 +43,11 @@ export class KeyWindows {
   readonly #log: Log;
   readonly #replica: Replica;
   readonly #hashOf: HashOf;
-  readonly #drawers = new Map<number, Drawer>();
-  /** By their text; the store is read for one of them at a time. */
-  readonly #wanted = new Map<string, Promise<KeyWindow | undefined>>();
+  readonly #buckets = new Map<number, Bucket>();
+  /** Pending builds, by database and position. Only one reads the store at a time. */
+  readonly #pending = new Map<string, Promise<KeyWindow | undefined>>();
   #last: Promise<unknown> = Promise.resolve();
-  /** At least what the windows that are kept took when they were made. */
+  /** Upper bound on the total size of the cached windows, each measured when it was built. */
   #bytes = 0;
   #sweep: Timer | undefined;
   #stopped = false;
@@ -55,45 +58,45 @@ export class KeyWindows {
     this.#log = world.log;
     this.#replica = replica;
     this.#hashOf = hashOf;
-    replica.onKeyCame((address) => this.#came(address));
+    replica.onKeyAdded((address) => this.#onKeyAdded(address));
   }
 
-  /** The window for the place, if there is one. */
-  find(db: number, { partition, after }: ScanPlace): KeyWindow | undefined {
-    const kept = this.#drawers.get(drawerOf(partition, db))?.kept.find(({ window }) => window.reaches(after));
-    if (kept === undefined) return undefined;
-    kept.usedUs = this.#clock.monotonicUs();
-    return kept.window;
+  /** Returns the cached window that covers the position, if any. */
+  find(db: number, { partition, after }: ScanPosition): KeyWindow | undefined {
+    const cached = this.#buckets.get(bucketOf(partition, db))?.cached.find(({ window }) => window.covers(after));
+    if (cached === undefined) return undefined;
+    cached.usedUs = this.#clock.monotonicUs();
+    return cached.window;
   }
 
   /**
-   * Resolves with the window when it is made. Undefined: the store could not be read, as the log says. 'late': not now.
-   * Never rejects.
+   * Resolves to the new window, to undefined if the store read failed (which is logged), or to 'late' if the caller
+   * must retry. Never rejects.
    */
-  make(db: number, place: ScanPlace): Promise<KeyWindow | 'late' | undefined> {
-    const name = `${db} ${place.partition} ${place.after}`;
-    const wanted = this.#wanted.get(name);
-    if (wanted !== undefined) return wanted;
-    if (this.#stopped || this.#wanted.size >= WINDOWS_WAITING_MAX) return Promise.resolve('late');
-    const made = this.#last.then(() => this.find(db, place) ?? this.#make(db, place));
-    this.#last = made;
-    this.#wanted.set(name, made);
-    return made.finally(() => this.#wanted.delete(name));
+  build(db: number, position: ScanPosition): Promise<KeyWindow | 'late' | undefined> {
+    const name = `${db} ${position.partition} ${position.after}`;
+    const pending = this.#pending.get(name);
+    if (pending !== undefined) return pending;
+    if (this.#stopped || this.#pending.size >= WINDOWS_WAITING_MAX) return Promise.resolve('late');
+    const built = this.#last.then(() => this.find(db, position) ?? this.#build(db, position));
+    this.#last = built;
+    this.#pending.set(name, built);
+    return built.finally(() => this.#pending.delete(name));
   }
 
-  /** Forgets all windows, and makes no more. */
+  /** Drops all windows and stops building new ones. */
   stop(): void {
     this.#stopped = true;
     this.#sweep?.stop();
-    this.#drawers.clear();
+    this.#buckets.clear();
   }
 
-  async #make(db: number, { partition, after }: ScanPlace): Promise<KeyWindow | undefined> {
+  async #build(db: number, { partition, after }: ScanPosition): Promise<KeyWindow | undefined> {
     if (this.#stopped) return undefined;
     const builder = new WindowBuilder(after, WINDOW_KEYS_MAX, WINDOW_BYTES_MAX);
-    const number = drawerOf(partition, db);
-    const drawer = this.#drawer(number);
-    drawer.making.push(builder);
+    const number = bucketOf(partition, db);
+    const bucket = this.#bucket(number);
+    bucket.builders.push(builder);
     try {
       await this.#replica.scans.scanDatabase(partition, db, (rows) => {
         for (const { address, record } of rows)
@@ -102,34 +105,34 @@ export class KeyWindows {
       });
       if (this.#stopped) return undefined;
       const window = builder.finish();
-      this.#keep(drawer, number, window);
+      this.#keep(bucket, number, window);
       return window;
     } catch (error) {
       if (!(error instanceof StoreError)) throw error;
       this.#log.error({ partition, reason: error.message }, 'the keys of a partition could not be read');
       return undefined;
     } finally {
-      drawer.making.splice(drawer.making.indexOf(builder), 1);
-      this.#tidy(number);
+      bucket.builders.splice(bucket.builders.indexOf(builder), 1);
+      this.#dropIfEmpty(number);
     }
   }
 
-  /** HOT PATH if there are windows. Otherwise it costs next to nothing. */
-  #came({ partition, db, key }: Address): void {
-    if (this.#drawers.size === 0 || isElement({ db })) return;
-    const drawer = this.#drawers.get(drawerOf(partition, db));
-    if (drawer === undefined) return;
+  /** HOT PATH while any window exists. Adds a newly created key to its partition's windows. */
+  #onKeyAdded({ partition, db, key }: Address): void {
+    if (this.#buckets.size === 0 || isElement({ db })) return;
+    const bucket = this.#buckets.get(bucketOf(partition, db));
+    if (bucket === undefined) return;
     const hash = this.#hashOf(key);
-    for (const builder of drawer.making) builder.add(hash, key);
-    for (const { window } of drawer.kept) window.add(hash, key);
-    const grown = drawer.kept.find(
+    for (const builder of bucket.builders) builder.add(hash, key);
+    for (const { window } of bucket.cached) window.add(hash, key);
+    const grown = bucket.cached.find(
       ({ window }) => window.size > 2 * WINDOW_KEYS_MAX || window.bytes > 2 * WINDOW_BYTES_MAX,
     );
     if (grown !== undefined) this.#drop(grown);
   }
 
-  #keep(drawer: Drawer, number: number, window: KeyWindow): void {
-    drawer.kept.push({ drawer: number, window, usedUs: this.#clock.monotonicUs() });
+  #keep(bucket: Bucket, number: number, window: KeyWindow): void {
+    bucket.cached.push({ bucket: number, window, usedUs: this.#clock.monotonicUs() });
     this.#bytes += memoryOf(window);
     if (this.#bytes > WINDOWS_BYTES_MAX) this.#shrink();
     this.#sweep ??= this.#timers.after(WINDOW_SWEEP_MS, () => this.#sweepIdle());
@@ -138,9 +141,9 @@ export class KeyWindows {
   #shrink(): void {
     const newestFirst = this.#all().sort((a, b) => b.usedUs - a.usedUs);
     let bytes = 0;
-    for (const kept of newestFirst) {
-      const more = memoryOf(kept.window);
-      if (bytes + more > WINDOWS_BYTES_MAX * WINDOWS_SHARE_KEPT) this.#drop(kept);
+    for (const cached of newestFirst) {
+      const more = memoryOf(cached.window);
+      if (bytes + more > WINDOWS_BYTES_MAX * WINDOWS_SHARE_KEPT) this.#drop(cached);
       else bytes += more;
     }
     this.#bytes = bytes;
@@ -148,33 +151,34 @@ export class KeyWindows {
 
   #sweepIdle(): void {
     const idleSinceUs = this.#clock.monotonicUs() - WINDOW_IDLE_US;
-    for (const kept of this.#all()) if (kept.usedUs < idleSinceUs) this.#drop(kept);
+    for (const cached of this.#all()) if (cached.usedUs < idleSinceUs) this.#drop(cached);
     const all = this.#all();
     this.#bytes = all.reduce((bytes, { window }) => bytes + memoryOf(window), 0);
     this.#sweep = all.length === 0 ? undefined : this.#timers.after(WINDOW_SWEEP_MS, () => this.#sweepIdle());
   }
 
-  #all(): Kept[] {
-    return [...this.#drawers.values()].flatMap(({ kept }) => kept);
+  #all(): CachedWindow[] {
+    return [...this.#buckets.values()].flatMap(({ cached }) => cached);
   }
 
-  #drop(kept: Kept): void {
-    const drawer = this.#drawer(kept.drawer);
-    drawer.kept.splice(drawer.kept.indexOf(kept), 1);
-    this.#tidy(kept.drawer);
+  #drop(cached: CachedWindow): void {
+    const bucket = this.#bucket(cached.bucket);
+    bucket.cached.splice(bucket.cached.indexOf(cached), 1);
+    this.#dropIfEmpty(cached.bucket);
   }
 
-  #drawer(number: number): Drawer {
-    const known = this.#drawers.get(number);
+  #bucket(number: number): Bucket {
+    const known = this.#buckets.get(number);
     if (known !== undefined) return known;
-    const drawer = { kept: [], making: [] };
-    this.#drawers.set(number, drawer);
-    return drawer;
+    const bucket = { cached: [], builders: [] };
+    this.#buckets.set(number, bucket);
+    return bucket;
   }
 
-  #tidy(number: number): void {
-    const drawer = this.#drawers.get(number);
-    if (drawer !== undefined && drawer.kept.length === 0 && drawer.making.length === 0) this.#drawers.delete(number);
+  #dropIfEmpty(number: number): void {
+    const bucket = this.#buckets.get(number);
+    if (bucket !== undefined && bucket.cached.length === 0 && bucket.builders.length === 0)
+      this.#buckets.delete(number);
   }
 }
 
@@ -182,6 +186,6 @@ function memoryOf(window: KeyWindow): number {
   return WINDOW_OVERHEAD_BYTES + window.bytes + window.size * WINDOW_KEY_OVERHEAD_BYTES;
 }
 
-function drawerOf(partition: Partition, db: number): number {
+function bucketOf(partition: Partition, db: number): number {
   return partition * DB_COUNT + db;
 }

@@ -1,4 +1,4 @@
-/** Tells which keys are written, wherever that is. The clients that want to know are the server's. */
+/** Reports the keys written on any node, for `CLIENT TRACKING`. The server layer manages the tracking clients. */
 
 import type { PeerSet } from '../../membership/peers.js';
 import type { Timer, Timers } from '../../ports/timers.js';
@@ -6,124 +6,125 @@ import { isElement, ownerOf } from '../../ring/address.js';
 import type { WrittenRow } from '../../storage/replica/record-writer.js';
 import type { Replica } from '../../storage/replica/replica.js';
 import type { Peer } from '../../wire/peer.js';
-import { ask } from '../../wire/peer-calls.js';
-import { type AnswerQuery, QUERY_KIND } from '../../wire/queries.js';
-import { Askers } from './askers.js';
-import { ASK_AGAIN_MS } from './limits.js';
-import { ASK_ME, readNews, WHAT_IS_NEW } from './news.js';
+import { queryPeer } from '../../wire/peer-calls.js';
+import { QUERY_KIND, type QueryResponder } from '../../wire/queries.js';
+import { POLL_MS } from './limits.js';
+import { WriteSubscribers } from './write-subscribers.js';
+import { decodeWrittenKeys, NOTIFY, POLL } from './written-keys.js';
 
 const NOTHING = Buffer.alloc(0);
 const DONE = Buffer.of(0);
 
 export interface WriteListener {
   /**
-   * A key was written, of whatever database: its name, with one character for each byte. Each replica tells. `version`: the
-   * same from all that hold the same; 0: not known.
+   * Called by each replica when a key (binary string) is written in any database. Replicas with the same data report
+   * the same `version`; 0 means unknown.
    */
   written(name: string, version: number): void;
-  /** Any key may have been: databases were flushed or swapped here, or what another node had to tell is lost. */
+  /** Called when any key may have changed: databases were flushed or swapped locally, or a peer's updates were lost. */
   allWritten(cause: 'flush' | 'doubt'): void;
 }
 
 export class Tracking {
-  readonly #askers: Askers;
+  readonly #subscribers: WriteSubscribers;
   #listener: WriteListener | undefined;
-  #heard: Promise<unknown> = Promise.resolve();
-  #asksAgain: Timer | undefined;
+  #subscribed: Promise<unknown> = Promise.resolve();
+  #pollTimer: Timer | undefined;
 
   /**
-   * To be made before all that asks peers for keys when a link comes up: so a peer tells of each write that comes after
-   * the first answer of it.
+   * Construct this before any component that reads keys from a peer when its link comes up. The subscription then
+   * reaches the peer first, so no write after such a read is missed.
    */
   constructor(
     private readonly timers: Timers,
     private readonly replica: Pick<Replica, 'onKeyWritten'>,
     private readonly peers: PeerSet,
   ) {
-    this.#askers = new Askers(
+    this.#subscribers = new WriteSubscribers(
       timers,
       (node) => {
         const peer = peers.get(node);
-        if (peer?.reachable() === true) void ask(peer, QUERY_KIND.written, Buffer.of(ASK_ME));
+        if (peer?.reachable() === true) void queryPeer(peer, QUERY_KIND.written, Buffer.of(NOTIFY));
       },
       () => this.#listen(),
     );
     peers.onAdded((peer) => {
       peer.onReachableChange((reachable) => {
         if (this.#listener === undefined) return;
-        if (reachable) void this.#ask(peer);
+        if (reachable) void this.#poll(peer);
         else this.#listener.allWritten('doubt');
       });
     });
     peers.onRemoved(() => this.#listener?.allWritten('doubt'));
   }
 
-  /** Resolves when `listener` hears of all writes from now on, at any node that can be reached. */
+  /** Resolves once `listener` is subscribed to writes on all reachable nodes. */
   begin(listener: WriteListener): Promise<unknown> {
-    if (this.#listener !== undefined) return this.#heard;
+    if (this.#listener !== undefined) return this.#subscribed;
     this.#listener = listener;
     this.#listen();
-    this.#asksAgain = this.timers.every(ASK_AGAIN_MS, () => void this.#askAll());
-    this.#heard = this.#askAll(true);
-    return this.#heard;
+    this.#pollTimer = this.timers.every(POLL_MS, () => void this.#pollAll());
+    this.#subscribed = this.#pollAll(true);
+    return this.#subscribed;
   }
 
   /** Resolves when the listener was notified of every write that a reachable node had applied before this call. */
   catchUp(): Promise<unknown> {
-    return this.#listener === undefined ? Promise.resolve() : this.#askAll();
+    return this.#listener === undefined ? Promise.resolve() : this.#pollAll();
   }
 
-  /** Nobody wants to know any more. */
+  /** Removes the listener and stops polling. */
   end(): void {
     this.#listener = undefined;
-    this.#asksAgain?.stop();
-    this.#asksAgain = undefined;
+    this.#pollTimer?.stop();
+    this.#pollTimer = undefined;
     this.#listen();
   }
 
-  /** Databases were flushed or swapped here. */
+  /** Called when databases are flushed or swapped locally. */
   allWritten(): void {
     this.#listener?.allWritten('flush');
-    this.#askers.allWritten();
+    this.#subscribers.allWritten();
   }
 
-  readonly answer: AnswerQuery = (from, body, answer) => {
-    if (body[0] === WHAT_IS_NEW) return answer(this.#askers.answer(from));
+  readonly answer: QueryResponder = (from, body, answer) => {
+    if (body[0] === POLL) return answer(this.#subscribers.respond(from));
     const peer = this.peers.get(from);
-    if (body[0] === ASK_ME && peer !== undefined && this.#listener !== undefined) void this.#ask(peer);
-    answer(body[0] === ASK_ME ? DONE : NOTHING);
+    if (body[0] === NOTIFY && peer !== undefined && this.#listener !== undefined) void this.#poll(peer);
+    answer(body[0] === NOTIFY ? DONE : NOTHING);
   };
 
   stop(): void {
     this.end();
-    this.#askers.stop();
+    this.#subscribers.stop();
   }
 
   #listen(): void {
-    const isWanted = this.#listener !== undefined || !this.#askers.isEmpty;
+    const isWanted = this.#listener !== undefined || !this.#subscribers.isEmpty;
     this.replica.onKeyWritten('tracking', isWanted ? this.#written : undefined);
   }
 
-  /** HOT PATH while somebody wants to know. */
+  /** HOT PATH while tracking is active. */
   readonly #written = (row: WrittenRow, isSameVersion: boolean): void => {
     const name = isElement(row) ? ownerOf(row).key : row.key;
-    // Who has written a key hears nothing of that version, but it hears that the key has expired.
+    // A client is not notified of a version that it wrote itself. Expiry keeps the version, so report 0 to notify that
+    // client too.
     const version = isSameVersion ? 0 : row.fingerprint >>> 0;
     this.#listener?.written(name, version);
-    this.#askers.written(name, version);
+    this.#subscribers.written(name, version);
   };
 
-  #askAll(isBeginning = false): Promise<unknown> {
+  #pollAll(isInitial = false): Promise<unknown> {
     const reachable = [...this.peers.values()].filter((peer) => peer.reachable());
-    return Promise.all(reachable.map((peer) => this.#ask(peer, isBeginning)));
+    return Promise.all(reachable.map((peer) => this.#poll(peer, isInitial)));
   }
 
-  /** What gets lost with an answer may be anything. `isBeginning`: what was written before does not matter. */
-  async #ask(peer: Peer, isBeginning = false): Promise<void> {
-    const answer = await ask(peer, QUERY_KIND.written, Buffer.of(WHAT_IS_NEW));
-    const keys = typeof answer === 'string' ? undefined : readNews(answer);
+  /** A lost response invalidates all keys, except on the initial poll, when earlier writes do not matter. */
+  async #poll(peer: Peer, isInitial = false): Promise<void> {
+    const answer = await queryPeer(peer, QUERY_KIND.written, Buffer.of(POLL));
+    const keys = typeof answer === 'string' ? undefined : decodeWrittenKeys(answer);
     if (keys === undefined) {
-      if (!isBeginning) this.#listener?.allWritten('doubt');
+      if (!isInitial) this.#listener?.allWritten('doubt');
       return;
     }
     for (const [name, version] of keys) this.#listener?.written(name, version);

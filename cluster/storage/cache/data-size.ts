@@ -2,9 +2,9 @@ import type { Address } from '../../ring/address.js';
 import type { Partition } from '../../ring/slots.js';
 import { ENTRY_OVERHEAD_BYTES } from './limits.js';
 
-/** How many bytes a node holds in all, in memory or not: keys, records of dead ones too, and their bookkeeping. */
+/** Total size of a node's data, cached or not: keys, records (including tombstones) and per-entry overhead. */
 export class DataSize {
-  /** Of the partitions that are counted, or are being counted. */
+  /** Covers only the partitions whose counting has begun. */
   bytes = 0;
   readonly #bytes: Float64Array;
   readonly #isCounted: Uint8Array;
@@ -14,7 +14,7 @@ export class DataSize {
     this.#isCounted = new Uint8Array(partitionCount);
   }
 
-  /** Starts at nothing; whoever scans the partition tells what he has `found`. */
+  /** Resets the partition to zero. The partition scan then reports each record through `found`. */
   begin(partition: Partition): void {
     this.suspend(partition);
     this.#isCounted[partition] = 1;
@@ -27,12 +27,12 @@ export class DataSize {
     this.#isCounted[partition] = 0;
   }
 
-  /** A key with a record of so many bytes was there at `begin`. */
+  /** Counts a record that existed at `begin`. */
   found({ partition, key }: Address, recordBytes: number): void {
     this.changed(partition, ENTRY_OVERHEAD_BYTES + key.length + recordBytes);
   }
 
-  /** HOT PATH. The partition takes so many bytes more, or less. */
+  /** HOT PATH. Adjusts the partition's size by `bytes`, which may be negative. */
   changed(partition: Partition, bytes: number): void {
     if (this.#isCounted[partition] === 0) return;
     this.#bytes[partition] = (this.#bytes[partition] ?? 0) + bytes;

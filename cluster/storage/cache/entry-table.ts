@@ -1,123 +1,124 @@
 /**
- * HOT PATH. All entries in memory, as rows of numbers, so that the garbage collector does not have to look at a million
- * objects. The numbers of an entry are in one cache line, its key and record in another.
+ * HOT PATH. Stores all cache entries as rows of integers in typed arrays, so the garbage collector need not trace
+ * millions of objects. An entry's fields share one CPU cache line; its key and record are in another.
  */
-import type { Address, RowMark } from '../../ring/address.js';
-import { AT, Entry, FLAGS, HASH, KEY_BYTES, PLACE, RECORD_BYTES, ROW_WORDS, SLAB, TAKEN } from './entry.js';
-import { ENTRY_BLOCK_SHIFT, NEAR_ROWS_MAX } from './limits.js';
-import { type PieceOwner, RecordMemory } from './record-memory.js';
+import type { Address, RowCursor } from '../../ring/address.js';
+import { AT, Entry, FLAGS, HASH, IN_USE, KEY_BYTES, PARTITION_DB, RECORD_BYTES, ROW_WORDS, SLAB } from './entry.js';
+import { ENTRY_BLOCK_SHIFT, PREFETCH_ROWS_MAX } from './limits.js';
+import { type ChunkOwner, RecordMemory } from './record-memory.js';
 
-/** The id that stands for no entry. */
 export const NO_ENTRY = -1;
 /** The part of an id that is the row within its block. */
 const ID_MASK = (1 << ENTRY_BLOCK_SHIFT) - 1;
 const NO_ROWS = new Int32Array(0);
 const BLOCK_WORDS = (ID_MASK + 1) * ROW_WORDS;
-/** Stands for each block that was given back: all its rows are free. */
-const GIVEN_BACK = new Int32Array(BLOCK_WORDS);
-/** Longer keys are compared as text. */
+/** Shared placeholder for released blocks. All its rows read as free. */
+const RELEASED_BLOCK = new Int32Array(BLOCK_WORDS);
+/** Keys longer than this are compared as strings rather than byte by byte. */
 const COMPARED_MAX = 64;
 
-export class EntryTable implements PieceOwner {
+export class EntryTable implements ChunkOwner {
   /** All ids are below this. */
   end = 0;
   readonly memory = new RecordMemory(this);
   readonly #blocks: Int32Array[] = [];
-  /** By block: its first free row, and how many are taken. Each free row has the number of the next one. */
+  /** Per block: the head of its free list, and the number of rows in use. Each free row stores the id of the next. */
   readonly #free: number[] = [];
-  readonly #taken: number[] = [];
-  /** No block before this one has a free row. The first ones are filled first, so that the last ones can become empty. */
-  #firstWithRoom = 0;
-  /** See `bringNear`. */
-  #seen = 0;
+  readonly #used: number[] = [];
+  /** No earlier block has a free row. Early blocks are filled first, so that later ones can drain and be released. */
+  #firstFreeBlock = 0;
+  /** See `prefetch`. */
+  #prefetchSink = 0;
 
-  /** Adds an entry without a record. `recordBytes`: what its record will take, where others are added before that. */
+  /**
+   * Adds an entry without a record. `recordBytes` reserves space for the record, in case other entries are added before
+   * it is written.
+   */
   add(address: Address, hash: number, recordBytes = 0): Entry {
     const { key } = address;
-    const entry = this.at(this.#takeRow());
+    const entry = this.at(this.#allocateRow());
     const { length } = key;
     const at = this.memory.allocate(entry.id, length + recordBytes);
     const bytes = this.memory.bytesOf(this.memory.slab);
     if (length > COMPARED_MAX) bytes.write(key, at, 'latin1');
     else for (let i = 0; i < length; i++) bytes[at + i] = key.charCodeAt(i);
-    entry.begin(address, hash, this.memory.slab, at, length);
+    entry.init(address, hash, this.memory.slab, at, length);
     return entry.withAddress(address);
   }
 
   /** Removes an entry. Its id may be reused at once. */
   remove({ id }: Entry): void {
     const row = this.#blockOf(id);
-    const at = atOf(id);
+    const at = offsetOf(id);
     this.memory.release(row[at + SLAB], row[at + AT]);
     row[at + FLAGS] = 0;
     const block = id >>> ENTRY_BLOCK_SHIFT;
     row[at + SLAB] = this.#free[block];
     this.#free[block] = id;
-    this.#taken[block]--;
-    if (block < this.#firstWithRoom) this.#firstWithRoom = block;
+    this.#used[block]--;
+    if (block < this.#firstFreeBlock) this.#firstFreeBlock = block;
   }
 
-  /** Of the rows. */
+  /** Memory used by the rows, excluding keys and records. */
   get bytes(): number {
-    return this.#blocks.filter((block) => block !== GIVEN_BACK).length * GIVEN_BACK.byteLength;
+    return this.#blocks.filter((block) => block !== RELEASED_BLOCK).length * RELEASED_BLOCK.byteLength;
   }
 
-  /** Gives back the memory of blocks without entries, but for the one that is still growing. */
+  /** Releases empty blocks, except the last one, which is still growing. */
   shrink(): void {
     for (let block = 0; block < this.end >>> ENTRY_BLOCK_SHIFT; block++) {
-      if (this.#taken[block] === 0) this.#blocks[block] = GIVEN_BACK;
+      if (this.#used[block] === 0) this.#blocks[block] = RELEASED_BLOCK;
     }
   }
 
   hashOf(id: number): number {
-    return this.#blockOf(id)[atOf(id) + HASH];
+    return this.#blockOf(id)[offsetOf(id) + HASH];
   }
 
-  isTaken(id: number): boolean {
-    return (this.#blockOf(id)[atOf(id) + FLAGS] & TAKEN) !== 0;
+  isUsed(id: number): boolean {
+    return (this.#blockOf(id)[offsetOf(id) + FLAGS] & IN_USE) !== 0;
   }
 
   at(id: number): Entry {
-    return new Entry(id, this.#blockOf(id), atOf(id), this.memory);
+    return new Entry(id, this.#blockOf(id), offsetOf(id), this.memory);
   }
 
-  /** As `at`, for loops over many entries: reuses `entry` for this id. Nobody else may keep that object. */
+  /** Like `at`, but reuses `entry` to avoid allocating in loops. No other code may hold a reference to `entry`. */
   moveTo(id: number, entry: Entry): Entry {
-    entry.moveTo(id, this.#blockOf(id), atOf(id));
+    entry.moveTo(id, this.#blockOf(id), offsetOf(id));
     return entry;
   }
 
-  /** An entry object for `moveTo`. It belongs to no id yet. */
+  /** Returns an unbound entry object for use with `moveTo`. */
   walker(): Entry {
     return new Entry(NO_ENTRY, NO_ROWS, 0, this.memory);
   }
 
-  /** Whether the entry is that of this address. */
-  isOf(id: number, { db, key }: Address): boolean {
+  matches(id: number, { db, key }: Address): boolean {
     const row = this.#blockOf(id);
-    const at = atOf(id);
+    const at = offsetOf(id);
     const { length } = key;
-    if (row[at + KEY_BYTES] !== length || row[at + PLACE] >>> 16 !== db) return false;
+    if (row[at + KEY_BYTES] !== length || row[at + PARTITION_DB] >>> 16 !== db) return false;
     const bytes = this.memory.bytesOf(row[at + SLAB]);
     const from = row[at + AT];
     if (length > COMPARED_MAX) return bytes.toString('latin1', from, from + length) === key;
-    // From the end, because keys of one kind often have the same beginning.
+    // Compare from the end, because keys often share a prefix.
     for (let i = length - 1; i >= 0; i--) if (key.charCodeAt(i) !== bytes[from + i]) return false;
     return true;
   }
 
-  /** Negative if the entry comes before this place. */
-  compare(id: number, { partition, db, key }: RowMark): number {
+  /** Returns a negative number if the entry sorts before the given address. */
+  compare(id: number, { partition, db, key }: RowCursor): number {
     const row = this.#blockOf(id);
-    const at = atOf(id);
-    const ofPlace = (row[at + PLACE] & 0xffff) - partition || (row[at + PLACE] >>> 16) - db;
-    if (ofPlace !== 0) return ofPlace;
+    const at = offsetOf(id);
+    const prefixOrder = (row[at + PARTITION_DB] & 0xffff) - partition || (row[at + PARTITION_DB] >>> 16) - db;
+    if (prefixOrder !== 0) return prefixOrder;
     const bytes = this.memory.bytesOf(row[at + SLAB]);
     const from = row[at + AT];
     const length = Math.min(row[at + KEY_BYTES], key.length);
     for (let i = 0; i < length; i++) {
-      const ofByte = bytes[from + i] - key.charCodeAt(i);
-      if (ofByte !== 0) return ofByte;
+      const byteOrder = bytes[from + i] - key.charCodeAt(i);
+      if (byteOrder !== 0) return byteOrder;
     }
     return row[at + KEY_BYTES] - key.length;
   }
@@ -127,55 +128,55 @@ export class EntryTable implements PieceOwner {
    * the processor can wait for many reads at the same time. The returned value depends on everything that was read, so
    * that V8 does not remove the reads.
    */
-  bringNear(ids: ArrayLike<number>, from: number, to: number): number {
-    let seen = this.#bringRowsNear(ids, from, to);
+  prefetch(ids: ArrayLike<number>, from: number, to: number): number {
+    let seen = this.#prefetchRows(ids, from, to);
     for (let i = from; i < to; i++) {
       const id = ids[i];
       if (id === NO_ENTRY) continue;
       const row = this.#blockOf(id);
-      const at = atOf(id);
-      seen ^= this.memory.bringNear(row[at + SLAB], row[at + AT], row[at + KEY_BYTES] + row[at + RECORD_BYTES]);
+      const at = offsetOf(id);
+      seen ^= this.memory.prefetch(row[at + SLAB], row[at + AT], row[at + KEY_BYTES] + row[at + RECORD_BYTES]);
     }
     return seen;
   }
 
-  /** As `bringNear`, for a loop that needs only the rows. To be called at each index of the loop. */
-  walkNear(ids: ArrayLike<number>, place: number): void {
-    if (place % NEAR_ROWS_MAX !== 0) return;
-    this.#seen ^= this.#bringRowsNear(ids, place, Math.min(place + NEAR_ROWS_MAX, ids.length));
+  /** Like `prefetch`, for a loop that needs only the rows. Call on every iteration. */
+  prefetchInLoop(ids: ArrayLike<number>, index: number): void {
+    if (index % PREFETCH_ROWS_MAX !== 0) return;
+    this.#prefetchSink ^= this.#prefetchRows(ids, index, Math.min(index + PREFETCH_ROWS_MAX, ids.length));
   }
 
   isAt(id: number, slab: number, at: number): boolean {
     const row = this.#blockOf(id);
-    const from = atOf(id);
-    return (row[from + FLAGS] & TAKEN) !== 0 && row[from + SLAB] === slab && row[from + AT] === at;
+    const from = offsetOf(id);
+    return (row[from + FLAGS] & IN_USE) !== 0 && row[from + SLAB] === slab && row[from + AT] === at;
   }
 
   moved(id: number, slab: number, at: number): void {
     const row = this.#blockOf(id);
-    row[atOf(id) + SLAB] = slab;
-    row[atOf(id) + AT] = at;
+    row[offsetOf(id) + SLAB] = slab;
+    row[offsetOf(id) + AT] = at;
   }
 
-  #bringRowsNear(ids: ArrayLike<number>, from: number, to: number): number {
+  #prefetchRows(ids: ArrayLike<number>, from: number, to: number): number {
     let seen = 0;
     for (let i = from; i < to; i++) {
       const id = ids[i];
-      if (id !== NO_ENTRY) seen ^= this.#blockOf(id)[atOf(id)];
+      if (id !== NO_ENTRY) seen ^= this.#blockOf(id)[offsetOf(id)];
     }
     return seen;
   }
 
-  #takeRow(): number {
+  #allocateRow(): number {
     const free = this.#free;
-    let block = this.#firstWithRoom;
+    let block = this.#firstFreeBlock;
     while (block < free.length && free[block] === NO_ENTRY) block++;
-    this.#firstWithRoom = block;
+    this.#firstFreeBlock = block;
     if (block === free.length) return this.#newRow();
-    if (this.#blocks[block] === GIVEN_BACK) this.#renew(block);
+    if (this.#blocks[block] === RELEASED_BLOCK) this.#reallocate(block);
     const id = free[block];
-    free[block] = this.#blocks[block][atOf(id) + SLAB];
-    this.#taken[block]++;
+    free[block] = this.#blocks[block][offsetOf(id) + SLAB];
+    this.#used[block]++;
     return id;
   }
 
@@ -183,16 +184,16 @@ export class EntryTable implements PieceOwner {
     if ((this.end & ID_MASK) === 0) {
       this.#blocks.push(new Int32Array(BLOCK_WORDS));
       this.#free.push(NO_ENTRY);
-      this.#taken.push(0);
+      this.#used.push(0);
     }
-    this.#taken[this.end >>> ENTRY_BLOCK_SHIFT]++;
+    this.#used[this.end >>> ENTRY_BLOCK_SHIFT]++;
     return this.end++;
   }
 
-  #renew(block: number): void {
+  #reallocate(block: number): void {
     const rows = new Int32Array(BLOCK_WORDS);
     const first = block << ENTRY_BLOCK_SHIFT;
-    for (let row = 0; row <= ID_MASK; row++) rows[atOf(row) + SLAB] = row < ID_MASK ? first + row + 1 : NO_ENTRY;
+    for (let row = 0; row <= ID_MASK; row++) rows[offsetOf(row) + SLAB] = row < ID_MASK ? first + row + 1 : NO_ENTRY;
     this.#blocks[block] = rows;
     this.#free[block] = first;
   }
@@ -202,6 +203,6 @@ export class EntryTable implements PieceOwner {
   }
 }
 
-function atOf(id: number): number {
+function offsetOf(id: number): number {
   return (id & ID_MASK) * ROW_WORDS;
 }

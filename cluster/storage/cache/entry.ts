@@ -1,4 +1,4 @@
-/** HOT PATH. One key in memory. */
+/** HOT PATH. The cache entry of one key. */
 
 import { copyBytes, textOf } from '../../bytes/short-bytes.js';
 import { Address } from '../../ring/address.js';
@@ -9,44 +9,44 @@ import type { RecordMemory } from './record-memory.js';
 import type { ObservedKey } from './record-observer.js';
 import { BUFFER, type Durability, FSYNC } from './waiters.js';
 
-/** The generation of an entry that is in no row of the journal. */
-export const SETTLED = 0;
+/** The `generation` of an entry that has no record in the journal. */
+export const CHECKPOINTED = 0;
 
-export const NOT_FLYING = -1;
-/** Versions are small integers, which are only compared with that of the record on its way to the store. */
+export const NOT_IN_FLIGHT = -1;
+/** Versions wrap to stay small integers. They are only compared with the version being written to the store. */
 const VERSION_MASK = 0x3fffffff;
 
 /** `queuedIn` of an entry that is in no batch. */
 export const IN_NO_BATCH = 0;
 
-/** The words of a row. There are as many as fit into a cache line. */
+/** Number of 32-bit words per row: exactly one CPU cache line. */
 export const ROW_WORDS = 16;
-/** The place of key and record, which follow each other: a slab of the record memory, and a position in it. */
+/** Location of the key and the record that follows it: a `RecordMemory` slab and an offset in it. */
 export const SLAB = 0;
 export const AT = 1;
 export const KEY_BYTES = 2;
-/** -1: there is no record. */
+/** Holds -1 if there is no record. */
 export const RECORD_BYTES = 3;
-/** Partition, and the database above it. */
-export const PLACE = 4;
+/** The partition in the low 16 bits, the database in the high 16. */
+export const PARTITION_DB = 4;
 export const FLAGS = 5;
 const GENERATION = 6;
 const VERSION = 7;
-const FLYING_VERSION = 8;
+const IN_FLIGHT_VERSION = 8;
 const QUEUED_IN = 9;
 const KEY_HASH = 10;
 const FINGERPRINT = 11;
-/** Only needed when the entry is removed. It is last, because a row may begin in the middle of a cache line. */
+/** Placed near the end because it is needed mainly on removal, and a row may straddle two cache lines. */
 export const HASH = 12;
-/** In whole seconds since 1970, unsigned. Only valid with its flag. */
+/** Unix time in seconds, unsigned. Valid only if the `EXPIRES` flag is set. */
 const EXPIRY = 13;
 const BACKLOG_INDEX = 14;
 const EXPIRY_MAX = 2 ** 32 - 1;
 
 const NO_RECORD = -1;
 
-// Flags. A standing and a durability need two bits each.
-const STANDING = 0b11;
+// Flags. Liveness and durability take two bits each.
+const LIVENESS = 0b11;
 const DURABLE_SHIFT = 2;
 const DURABLE = 0b11 << DURABLE_SHIFT;
 const REFERENCED = 1 << 4;
@@ -54,20 +54,19 @@ const PINNED = 1 << 5;
 const LOADING = 1 << 6;
 const FLUSH_LATER = 1 << 7;
 const IN_FLUSH_LIST = 1 << 8;
-/** The row is in use. */
-export const TAKEN = 1 << 9;
+export const IN_USE = 1 << 9;
 const EXPIRES = 1 << 10;
 const WAS_DEAD = 1 << 11;
-const IN_UNSETTLED = 1 << 12;
-/** The bits above all flags. */
+const IN_PENDING = 1 << 12;
+/** The LRU/LFU value is stored in the bits above the flags. */
 const USAGE_SHIFT = 16;
 const FLAGS_MASK = (1 << USAGE_SHIFT) - 1;
 
 /**
- * All that the replica knows of one key: a look at its row in the `EntryTable`, cheap to make, and good until the entry leaves memory.
+ * A lightweight view of one key's row in the `EntryTable`, valid until the entry is removed from the cache.
  *
- * Its record is *dirty* while `durable` is BUFFER: then it waits either for the next flush (`flushLater`) or in a batch (`queuedIn`), or
- * is on its way to the store (`flyingVersion`).
+ * The record is dirty while `durable` is BUFFER. It is then waiting for the next flush (`flushLater`), queued in a
+ * batch (`queuedIn`), or being written to the store (`inFlightVersion`).
  */
 export class Entry implements ObservedKey {
   private knownAddress: Address | undefined = undefined;
@@ -79,7 +78,7 @@ export class Entry implements ObservedKey {
     private readonly memory: RecordMemory,
   ) {}
 
-  /** For the table: moves this object to another row. */
+  /** For `EntryTable` only. Points this view at another row. */
   moveTo(id: number, row: Int32Array, from: number): void {
     this.id = id;
     this.row = row;
@@ -87,18 +86,18 @@ export class Entry implements ObservedKey {
     this.knownAddress = undefined;
   }
 
-  /** Saves decoding the key. */
+  /** Supplies the address, to avoid decoding the key later. */
   withAddress(address: Address): this {
     this.knownAddress = address;
     return this;
   }
 
   get partition(): Partition {
-    return (this.row[this.from + PLACE] & 0xffff) as Partition;
+    return (this.row[this.from + PARTITION_DB] & 0xffff) as Partition;
   }
 
   get db(): number {
-    return this.row[this.from + PLACE] >>> 16;
+    return this.row[this.from + PARTITION_DB] >>> 16;
   }
 
   get address(): Address {
@@ -114,22 +113,22 @@ export class Entry implements ObservedKey {
     return this.address.key;
   }
 
-  /** The hash by which the key is found. */
+  /** The key's hash in the `KeyIndex`. */
   get hash(): number {
     return this.row[this.from + HASH];
   }
 
-  /** Undefined: the key does not exist, unless it is being loaded. The next record may overwrite its bytes. */
+  /** Undefined if the key does not exist or is still loading. The next write may overwrite the returned bytes. */
   get record(): Buffer | undefined {
     const bytes = this.row[this.from + RECORD_BYTES];
-    return bytes === NO_RECORD ? undefined : this.look(bytes);
+    return bytes === NO_RECORD ? undefined : this.recordView(bytes);
   }
 
   get hasRecord(): boolean {
     return this.row[this.from + RECORD_BYTES] !== NO_RECORD;
   }
 
-  /** 0: there is no record, or it is empty. */
+  /** 0 if the record is missing or empty. */
   get recordBytes(): number {
     return Math.max(0, this.row[this.from + RECORD_BYTES]);
   }
@@ -148,7 +147,7 @@ export class Entry implements ObservedKey {
     copyBytes(this.memory.bytesOf(row[from + SLAB]), row[from + AT], row[from + AT] + this.keyBytes, target, at);
   }
 
-  /** Writes the key and, behind it, the record. */
+  /** Copies the key, followed by the record. */
   copyTo(target: Buffer, at: number): void {
     const { row, from } = this;
     const start = row[from + AT];
@@ -157,35 +156,35 @@ export class Entry implements ObservedKey {
     copyBytes(source, start, start + bytes, target, at);
   }
 
-  get standing(): Liveness {
-    return (this.row[this.from + FLAGS] & STANDING) as Liveness;
+  get liveness(): Liveness {
+    return (this.row[this.from + FLAGS] & LIVENESS) as Liveness;
   }
 
-  /** Belongs to an earlier record. */
-  set standing(standing: Liveness) {
-    this.row[this.from + FLAGS] = (this.row[this.from + FLAGS] & ~(STANDING | WAS_DEAD)) | standing;
+  /** Also clears `wasDead`, which described the previous record. */
+  set liveness(liveness: Liveness) {
+    this.row[this.from + FLAGS] = (this.row[this.from + FLAGS] & ~(LIVENESS | WAS_DEAD)) | liveness;
   }
 
-  /** When the first of its values expires, in whole seconds and at most in 2106. 0: never. */
+  /** Earliest expiry of the key's values, rounded down to seconds and capped at the year 2106. 0 if none expires. */
   get expiresMs(): number {
-    return this.is(EXPIRES) ? (this.row[this.from + EXPIRY] >>> 0) * 1000 : 0;
+    return this.hasFlag(EXPIRES) ? (this.row[this.from + EXPIRY] >>> 0) * 1000 : 0;
   }
 
   set expiresMs(ms: number) {
-    this.mark(EXPIRES, ms !== 0);
+    this.setFlag(EXPIRES, ms !== 0);
     if (ms !== 0) this.row[this.from + EXPIRY] = Math.min(Math.max(1, Math.floor(ms / 1000)), EXPIRY_MAX);
   }
 
-  /** Marks that the present record was found dead. */
+  /** Whether a tombstone scan has already seen the current record. */
   get wasDead(): boolean {
-    return this.is(WAS_DEAD);
+    return this.hasFlag(WAS_DEAD);
   }
 
-  set wasDead(is: boolean) {
-    this.mark(WAS_DEAD, is);
+  set wasDead(value: boolean) {
+    this.setFlag(WAS_DEAD, value);
   }
 
-  /** When or how often the key was used: 16 bits that `Usage` reads. */
+  /** The 16-bit LRU or LFU value, interpreted by `Usage`. */
   get usage(): number {
     return this.row[this.from + FLAGS] >>> USAGE_SHIFT;
   }
@@ -194,7 +193,7 @@ export class Entry implements ObservedKey {
     this.row[this.from + FLAGS] = (this.row[this.from + FLAGS] & FLAGS_MASK) | (usage << USAGE_SHIFT);
   }
 
-  /** How safe the record is in the store, in the journal or in its own row. */
+  /** The durability level that the record has reached, in the journal or in its own store row. */
   get durable(): Durability {
     return ((this.row[this.from + FLAGS] & DURABLE) >> DURABLE_SHIFT) as Durability;
   }
@@ -205,57 +204,57 @@ export class Entry implements ObservedKey {
 
   /** For the CLOCK rule: whether the key was looked up since the hand last passed. */
   get referenced(): boolean {
-    return this.is(REFERENCED);
+    return this.hasFlag(REFERENCED);
   }
 
-  set referenced(is: boolean) {
-    this.mark(REFERENCED, is);
+  set referenced(value: boolean) {
+    this.setFlag(REFERENCED, value);
   }
 
   /** Keeps the entry in memory while callbacks that rely on it run. */
   get pinned(): boolean {
-    return this.is(PINNED);
+    return this.hasFlag(PINNED);
   }
 
-  set pinned(is: boolean) {
-    this.mark(PINNED, is);
+  set pinned(value: boolean) {
+    this.setFlag(PINNED, value);
   }
 
   /** The record is being read from the store. */
   get loading(): boolean {
-    return this.is(LOADING);
+    return this.hasFlag(LOADING);
   }
 
-  set loading(is: boolean) {
-    this.mark(LOADING, is);
+  set loading(value: boolean) {
+    this.setFlag(LOADING, value);
   }
 
   get flushLater(): boolean {
-    return this.is(FLUSH_LATER);
+    return this.hasFlag(FLUSH_LATER);
   }
 
-  set flushLater(is: boolean) {
-    this.mark(FLUSH_LATER, is);
+  set flushLater(value: boolean) {
+    this.setFlag(FLUSH_LATER, value);
   }
 
   get inFlushList(): boolean {
-    return this.is(IN_FLUSH_LIST);
+    return this.hasFlag(IN_FLUSH_LIST);
   }
 
-  set inFlushList(is: boolean) {
-    this.mark(IN_FLUSH_LIST, is);
+  set inFlushList(value: boolean) {
+    this.setFlag(IN_FLUSH_LIST, value);
   }
 
-  /** Whether `UnsettledElements` lists it. */
-  get inUnsettled(): boolean {
-    return this.is(IN_UNSETTLED);
+  /** Whether the entry is listed in `PendingElements`. */
+  get inPending(): boolean {
+    return this.hasFlag(IN_PENDING);
   }
 
-  set inUnsettled(is: boolean) {
-    this.mark(IN_UNSETTLED, is);
+  set inPending(value: boolean) {
+    this.setFlag(IN_PENDING, value);
   }
 
-  /** While `inUnsettled`: its index among the elements that are not sorted yet, or -1. */
+  /** While `inPending` is set: the entry's index in the unsorted backlog, or -1 once sorted. */
   get backlogIndex(): number {
     return this.row[this.from + BACKLOG_INDEX];
   }
@@ -264,7 +263,10 @@ export class Entry implements ObservedKey {
     this.row[this.from + BACKLOG_INDEX] = index;
   }
 
-  /** The generation of the journal with its latest journaled record. SETTLED: only its own row in the store exists. */
+  /**
+   * The journal generation that holds the key's latest journaled record, or CHECKPOINTED if the key is only in its own
+   * store row.
+   */
   get generation(): number {
     return this.row[this.from + GENERATION];
   }
@@ -273,7 +275,7 @@ export class Entry implements ObservedKey {
     this.row[this.from + GENERATION] = generation;
   }
 
-  /** The number of the batch in which it waits, or IN_NO_BATCH. */
+  /** Number of the write batch that the entry is queued in, or IN_NO_BATCH. */
   get queuedIn(): number {
     return this.row[this.from + QUEUED_IN];
   }
@@ -282,18 +284,18 @@ export class Entry implements ObservedKey {
     this.row[this.from + QUEUED_IN] = batch;
   }
 
-  /** Rises with each record. */
+  /** Incremented whenever the record changes. */
   get version(): number {
     return this.row[this.from + VERSION];
   }
 
-  /** The version that is being written to the store; a later one has to wait for its own batch. NOT_FLYING: none. */
-  get flyingVersion(): number {
-    return this.row[this.from + FLYING_VERSION];
+  /** The version being written to the store, or NOT_IN_FLIGHT. A newer version must wait for a later batch. */
+  get inFlightVersion(): number {
+    return this.row[this.from + IN_FLIGHT_VERSION];
   }
 
-  set flyingVersion(version: number) {
-    this.row[this.from + FLYING_VERSION] = version;
+  set inFlightVersion(version: number) {
+    this.row[this.from + IN_FLIGHT_VERSION] = version;
   }
 
   get keyHash(): number {
@@ -317,23 +319,23 @@ export class Entry implements ObservedKey {
     return ENTRY_OVERHEAD_BYTES + this.keyBytes + this.recordBytes;
   }
 
-  /** For the table: the row is this entry's from now on. */
-  begin({ partition, db }: Address, hash: number, slab: number, at: number, keyBytes: number): void {
+  /** For `EntryTable` only. Initializes the row for a new entry. */
+  init({ partition, db }: Address, hash: number, slab: number, at: number, keyBytes: number): void {
     const { row, from } = this;
     for (let word = from; word < from + ROW_WORDS; word++) row[word] = 0;
     row[from + SLAB] = slab;
     row[from + AT] = at;
     row[from + KEY_BYTES] = keyBytes;
     row[from + RECORD_BYTES] = NO_RECORD;
-    row[from + PLACE] = partition | (db << 16);
-    row[from + FLAGS] = TAKEN | (FSYNC << DURABLE_SHIFT);
+    row[from + PARTITION_DB] = partition | (db << 16);
+    row[from + FLAGS] = IN_USE | (FSYNC << DURABLE_SHIFT);
     row[from + HASH] = hash;
-    row[from + FLYING_VERSION] = NOT_FLYING;
+    row[from + IN_FLIGHT_VERSION] = NOT_IN_FLIGHT;
   }
 
   /**
-   * Memory for the next record, to be filled at once. If the length is the same, it is the memory of the previous
-   * record, so that overwriting makes no garbage. So nobody may use a record after the turn in which they got it.
+   * Returns the buffer for a new record, which the caller must fill immediately. A record of the same length is
+   * overwritten in place to avoid garbage, so records must not be used after the tick in which they were read.
    */
   replaceRecord(bytes: number): Buffer {
     const { row, from, memory } = this;
@@ -341,25 +343,25 @@ export class Entry implements ObservedKey {
     const before = row[from + RECORD_BYTES];
     const keyBytes = row[from + KEY_BYTES];
     if (before !== bytes) {
-      // A new key needs no second piece, because it was the last thing that was written.
+      // A new key is usually the latest allocation, so its chunk can be extended in place.
       if (before !== NO_RECORD || !memory.extend(row[from + SLAB], row[from + AT], keyBytes + bytes)) {
         this.moveKey(keyBytes + bytes);
       }
       row[from + RECORD_BYTES] = bytes;
     }
-    return this.look(bytes);
+    return this.recordView(bytes);
   }
 
-  /** The key no longer exists, and the memory of its record is free. */
+  /** Marks the key as absent and frees its record. */
   clearRecord(): void {
     this.row[this.from + VERSION] = (this.version + 1) & VERSION_MASK;
     if (this.hasRecord) this.moveKey(this.keyBytes);
     this.row[this.from + RECORD_BYTES] = NO_RECORD;
-    this.standing = DEAD;
+    this.liveness = DEAD;
     this.expiresMs = 0;
   }
 
-  /** Moves the key to another piece of this length, and frees the previous one. */
+  /** Moves the key to a new chunk of the given size and frees the old one. */
   private moveKey(bytes: number): void {
     const { row, from, memory } = this;
     const at = memory.allocate(this.id, bytes);
@@ -373,29 +375,31 @@ export class Entry implements ObservedKey {
 
   /** Whether the entry may be removed from memory. */
   isEvictable(): boolean {
-    // A list that contains its id would find another entry there.
-    return this.generation === SETTLED && !this.pinned && !this.inFlushList && this.isAtRest();
+    // Ids are reused, so a list that still holds this id would end up pointing at a different entry.
+    return this.generation === CHECKPOINTED && !this.pinned && !this.inFlushList && this.isAtRest();
   }
 
-  /** Whether the store has the record, in the journal or in its own row, and nothing is under way. */
+  /** Whether the record is persisted, in the journal or its own row, with no read or write pending. */
   isAtRest(): boolean {
     return (
-      this.durable !== BUFFER && !this.loading && this.queuedIn === IN_NO_BATCH && this.flyingVersion === NOT_FLYING
+      this.durable !== BUFFER &&
+      !this.loading &&
+      this.queuedIn === IN_NO_BATCH &&
+      this.inFlightVersion === NOT_IN_FLIGHT
     );
   }
 
-  /** At the record, of so many bytes. */
-  private look(bytes: number): Buffer {
+  private recordView(bytes: number): Buffer {
     const { row, from } = this;
-    return this.memory.look(row[from + SLAB], row[from + AT] + row[from + KEY_BYTES], bytes);
+    return this.memory.view(row[from + SLAB], row[from + AT] + row[from + KEY_BYTES], bytes);
   }
 
-  private is(flag: number): boolean {
+  private hasFlag(flag: number): boolean {
     return (this.row[this.from + FLAGS] & flag) !== 0;
   }
 
-  private mark(flag: number, is: boolean): void {
+  private setFlag(flag: number, value: boolean): void {
     const at = this.from + FLAGS;
-    this.row[at] = is ? this.row[at] | flag : this.row[at] & ~flag;
+    this.row[at] = value ? this.row[at] | flag : this.row[at] & ~flag;
   }
 }

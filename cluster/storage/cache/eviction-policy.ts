@@ -1,4 +1,4 @@
-/** Which keys go when a node holds more than it may, as Redis names it. */
+/** The `maxmemory-policy` values, named as in Redis. */
 export const EVICTION_POLICIES = [
   'noeviction',
   'allkeys-lru',
@@ -11,7 +11,7 @@ export const EVICTION_POLICIES = [
 ] as const;
 export type EvictionPolicy = (typeof EVICTION_POLICIES)[number];
 
-/** Whether only keys with an expiry go. */
+/** Whether the policy evicts only keys with an expiry. */
 export function isVolatile(policy: EvictionPolicy): boolean {
   return policy.startsWith('volatile-');
 }

@@ -1,18 +1,18 @@
 /**
- * HOT PATH (`mayHave`). Which keys may be in the store though they are not in memory: a Bloom filter (Bloom, 1970) in blocks of one line of
- * the processor's cache (Putze, Sanders and Singler, 2007). It never says no of a key that was added. Keys can't be taken out again.
+ * HOT PATH (`mayHave`). A Bloom filter (Bloom, 1970) of the keys that are in the store but not cached, with blocks that
+ * fit in a CPU cache line (Putze, Sanders and Singler, 2007). It has no false negatives, and keys cannot be removed.
  *
  * ```
- *   layers   | 256 keys | 1,024 keys | 4,096 keys | ...     the last one takes further keys; it is followed by a larger one
- *   block    8 words, of which each key sets one bit        16 bits a key where a layer is full: of other keys one in a hundred seems to be there
+ *   layers   | 256 keys | 1,024 keys | 4,096 keys | ...     keys go into the last layer; when it fills, a larger one is added
+ *   block    8 words; each key sets one bit per word        a full layer has 16 bits per key and 1 % false positives
  * ```
  */
-const WORDS_A_BLOCK = 8;
+const WORDS_PER_BLOCK = 8;
 const FIRST_KEYS = 2 ** 8;
 const GROWTH = 4;
-const KEYS_A_BLOCK = 16;
-const BYTES_PER_KEY = (WORDS_A_BLOCK * Int32Array.BYTES_PER_ELEMENT) / KEYS_A_BLOCK;
-/** Odd numbers without a pattern: one for the place of a bit in each word. */
+const KEYS_PER_BLOCK = 16;
+const BYTES_PER_KEY = (WORDS_PER_BLOCK * Int32Array.BYTES_PER_ELEMENT) / KEYS_PER_BLOCK;
+/** Arbitrary odd multipliers, one per word, that select the bit to set. */
 const FACTORS = new Int32Array([
   0x2c9277b5, 0x5f356495, 0x11a8cd8d, 0x7b1f0e63, 0x36e2f1a9, 0x4d07c5bf, 0x19d3ab47, 0x638ef5d1,
 ]);
@@ -25,18 +25,18 @@ class Layer {
   keys = 0;
 
   constructor(keysMax: number) {
-    const blocks = keysMax / KEYS_A_BLOCK;
+    const blocks = keysMax / KEYS_PER_BLOCK;
     this.keysMax = keysMax;
-    this.#words = new Int32Array(blocks * WORDS_A_BLOCK);
+    this.#words = new Int32Array(blocks * WORDS_PER_BLOCK);
     this.#mask = blocks - 1;
   }
 
-  /** Adds a key, if it does not seem to be there already. */
+  /** Adds a key. It counts towards `keys` only if it sets a new bit. */
   add(hash: number): void {
     const words = this.#words;
     const block = this.#blockOf(hash);
     let missing = 0;
-    for (let word = 0; word < WORDS_A_BLOCK; word++) {
+    for (let word = 0; word < WORDS_PER_BLOCK; word++) {
       const bit = bitOf(hash, word);
       const before = words[block + word] ?? 0;
       missing |= ~before & bit;
@@ -47,7 +47,7 @@ class Layer {
 
   mayHave(hash: number): boolean {
     const block = this.#blockOf(hash);
-    for (let word = 0; word < WORDS_A_BLOCK; word++) {
+    for (let word = 0; word < WORDS_PER_BLOCK; word++) {
       if (((this.#words[block + word] ?? 0) & bitOf(hash, word)) === 0) return false;
     }
     return true;
@@ -55,7 +55,7 @@ class Layer {
 
   #blockOf(hash: number): number {
     const mixed = Math.imul(hash ^ (hash >>> 15), 0x45d9f3b5);
-    return ((mixed ^ (mixed >>> 13)) & this.#mask) * WORDS_A_BLOCK;
+    return ((mixed ^ (mixed >>> 13)) & this.#mask) * WORDS_PER_BLOCK;
   }
 }
 
@@ -63,14 +63,14 @@ export class KeyFilter {
   readonly #bytesMax: () => number;
   #bytes = 0;
   readonly #layers: Layer[] = [];
-  /** There is no room for further keys: any may have been added. */
+  /** True once the memory budget is exhausted. `mayHave` then returns true for every key. */
   isFull = false;
 
   constructor(bytesMax: () => number) {
     this.#bytesMax = bytesMax;
   }
 
-  /** @param hash 32 bits of a key, the same each time. */
+  /** @param hash a stable 32-bit hash of the key. */
   add(hash: number): void {
     if (this.isFull) return;
     const last = this.#layers.at(-1);
@@ -93,7 +93,7 @@ export class KeyFilter {
     this.#layers.push(layer);
   }
 
-  /** False: the key was never added. */
+  /** Returns false only if the key was never added. */
   mayHave(hash: number): boolean {
     for (const layer of this.#layers) if (layer.mayHave(hash)) return true;
     return this.isFull;

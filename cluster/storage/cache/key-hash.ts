@@ -36,18 +36,18 @@ export class KeyHash {
     let v2 = v0 ^ 0x6c796765;
     let v3 = v1 ^ 0x74656462;
     const bytesLeft = (end - start) % WORD_BYTES;
-    const wholeEnd = end - bytesLeft;
+    const alignedEnd = end - bytesLeft;
     // The last word has the remaining bytes, and the length in its highest byte.
     let last = (end - start) << 24;
-    for (let i = bytesLeft - 1; i >= 0; i--) last |= (bytes[wholeEnd + i] ?? 0) << (i * 8);
-    const lastRound = wholeEnd + WORD_BYTES * (1 + FINAL_ROUNDS);
+    for (let i = bytesLeft - 1; i >= 0; i--) last |= (bytes[alignedEnd + i] ?? 0) << (i * 8);
+    const lastRound = alignedEnd + WORD_BYTES * (1 + FINAL_ROUNDS);
     for (let at = start; at < lastRound; at += WORD_BYTES) {
       let word = 0;
-      if (at < wholeEnd) {
+      if (at < alignedEnd) {
         word =
           (bytes[at] ?? 0) | ((bytes[at + 1] ?? 0) << 8) | ((bytes[at + 2] ?? 0) << 16) | ((bytes[at + 3] ?? 0) << 24);
-      } else if (at === wholeEnd) word = last;
-      else if (at === wholeEnd + WORD_BYTES) v2 ^= 0xff;
+      } else if (at === alignedEnd) word = last;
+      else if (at === alignedEnd + WORD_BYTES) v2 ^= 0xff;
       v3 ^= word;
       v0 = (v0 + v1) | 0;
       v1 = ((v1 << 5) | (v1 >>> 27)) ^ v0;

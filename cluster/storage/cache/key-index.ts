@@ -1,24 +1,24 @@
 /**
- * HOT PATH. Finds the entry of a key, in a hash table with open addressing. The slots contain the hashes, so a search
- * reads only the entry of its own key.
+ * HOT PATH. An open-addressing hash table from keys to entry ids. Slots store the hashes, so a lookup reads only the
+ * matching entry.
  *
  * ```
- *   slots   | hash i32 | id + 1 i32 |  0: free     a power of two of them, at most half of them taken
+ *   slots   | hash i32 | id + 1 i32 |  0: free     the slot count is a power of two; the load factor is at most 0.5
  * ```
  *
- * The table is split into parts by the highest bits of the hash, and each part grows by itself. Moving a million keys
- * at once would hold up everybody.
+ * The table is split into parts by the top bits of the hash, and each part resizes independently. Rehashing a million
+ * keys at once would block the event loop.
  */
 import type { Address } from '../../ring/address.js';
 import { type EntryTable, NO_ENTRY } from './entry-table.js';
 import { KeyHash } from './key-hash.js';
 import { SHRUNK_SLOTS_MAX } from './limits.js';
 
-const WORDS_A_SLOT = 2;
+const WORDS_PER_SLOT = 2;
 const PARTS = 256;
 const PART_SHIFT = 24;
 const FIRST_SLOTS = 8;
-/** A part shrinks if it has so many slots for each key. */
+/** A part shrinks when it has more slots per key than this. */
 const SPARSE_SLOTS = 8;
 
 export class KeyIndex {
@@ -27,7 +27,7 @@ export class KeyIndex {
   readonly #entries: EntryTable;
   readonly #hash: KeyHash;
   readonly #parts = Array.from({ length: PARTS }, () => new Part());
-  /** A key that is not here is looked for, then in the filter, and then it is added: all by its hash. */
+  /** Caches the last hash, because a miss needs it three times: for the lookup, the Bloom filter and the insert. */
   #hashed: Address | undefined;
   #lastHash = 0;
 
@@ -42,9 +42,9 @@ export class KeyIndex {
     const { slots, mask } = this.#partOf(hash);
     let slot = hash & mask;
     for (;;) {
-      const taken = slots[slot * WORDS_A_SLOT + 1];
-      if (taken === 0) return NO_ENTRY;
-      if (slots[slot * WORDS_A_SLOT] === hash && this.#entries.isOf(taken - 1, address)) return taken - 1;
+      const idPlusOne = slots[slot * WORDS_PER_SLOT + 1];
+      if (idPlusOne === 0) return NO_ENTRY;
+      if (slots[slot * WORDS_PER_SLOT] === hash && this.#entries.matches(idPlusOne - 1, address)) return idPlusOne - 1;
       slot = (slot + 1) & mask;
     }
   }
@@ -61,12 +61,12 @@ export class KeyIndex {
     this.size--;
   }
 
-  /** Of the slots. */
+  /** Memory used by the slots. */
   get bytes(): number {
     return this.#parts.reduce((sum, { slots }) => sum + slots.byteLength, 0);
   }
 
-  /** Makes some parts smaller that are mostly free. Answers whether there may be more. */
+  /** Shrinks some sparse parts. Returns whether more work may remain. */
   shrink(): boolean {
     let slots = 0;
     for (const part of this.#parts) {
@@ -76,12 +76,12 @@ export class KeyIndex {
     return false;
   }
 
-  /** The hash of the key `bytes[start .. end)` in a database, for `KeysAhead`. */
+  /** The hash of the key `bytes[start .. end)` in a database, for `KeyPrefetcher`. */
   hashOf(db: number, bytes: Buffer, start: number, end: number): number {
     return this.#hash.ofBytes(bytes, start, end) ^ db;
   }
 
-  /** The same hash, from an address. */
+  /** Like `hashOf`, for an address. */
   hashOfAddress(address: Address): number {
     if (address !== this.#hashed) {
       this.#hashed = address;
@@ -90,20 +90,23 @@ export class KeyIndex {
     return this.#lastHash;
   }
 
-  /** Reads the slot where a hash would be found first. */
+  /** Prefetches the home slot of a hash by reading it. */
   peek(hash: number): number {
     const { slots, mask } = this.#partOf(hash);
-    return slots[(hash & mask) * WORDS_A_SLOT];
+    return slots[(hash & mask) * WORDS_PER_SLOT];
   }
 
-  /** The id of an entry with this hash, or NO_ENTRY. Most likely it is the entry of the key that the hash came from. */
-  likely(hash: number): number {
+  /**
+   * Returns the id of an entry with this hash, or NO_ENTRY. Keys are not compared, so it may rarely be another key's
+   * entry.
+   */
+  findByHash(hash: number): number {
     const { slots, mask } = this.#partOf(hash);
     let slot = hash & mask;
     for (;;) {
-      const taken = slots[slot * WORDS_A_SLOT + 1];
-      if (taken === 0) return NO_ENTRY;
-      if (slots[slot * WORDS_A_SLOT] === hash) return taken - 1;
+      const idPlusOne = slots[slot * WORDS_PER_SLOT + 1];
+      if (idPlusOne === 0) return NO_ENTRY;
+      if (slots[slot * WORDS_PER_SLOT] === hash) return idPlusOne - 1;
       slot = (slot + 1) & mask;
     }
   }
@@ -114,55 +117,55 @@ export class KeyIndex {
 }
 
 class Part {
-  slots = new Int32Array(FIRST_SLOTS * WORDS_A_SLOT);
+  slots = new Int32Array(FIRST_SLOTS * WORDS_PER_SLOT);
   mask = FIRST_SLOTS - 1;
   #size = 0;
 
-  add(taken: number, hash: number): void {
+  add(idPlusOne: number, hash: number): void {
     if (this.#size * 2 > this.mask) this.#resize(2 * (this.mask + 1));
-    this.#take(taken, hash);
+    this.#insert(idPlusOne, hash);
     this.#size++;
   }
 
-  remove(taken: number, hash: number): void {
+  remove(idPlusOne: number, hash: number): void {
     const { slots, mask } = this;
     let slot = hash & mask;
-    while (slots[slot * WORDS_A_SLOT + 1] !== taken) {
-      if (slots[slot * WORDS_A_SLOT + 1] === 0) throw new Error('an entry that is not in the index was to leave it');
+    while (slots[slot * WORDS_PER_SLOT + 1] !== idPlusOne) {
+      if (slots[slot * WORDS_PER_SLOT + 1] === 0) throw new Error('cannot remove an entry that is not in the index');
       slot = (slot + 1) & mask;
     }
     this.#free(slot);
     this.#size--;
   }
 
-  #take(taken: number, hash: number): void {
+  #insert(idPlusOne: number, hash: number): void {
     const { slots, mask } = this;
     let slot = hash & mask;
-    while (slots[slot * WORDS_A_SLOT + 1] !== 0) slot = (slot + 1) & mask;
-    slots[slot * WORDS_A_SLOT] = hash;
-    slots[slot * WORDS_A_SLOT + 1] = taken;
+    while (slots[slot * WORDS_PER_SLOT + 1] !== 0) slot = (slot + 1) & mask;
+    slots[slot * WORDS_PER_SLOT] = hash;
+    slots[slot * WORDS_PER_SLOT + 1] = idPlusOne;
   }
 
-  /** Moves up entries behind a slot that is free now, if they belong further forward. */
+  /** Backward-shift deletion: moves later entries of the probe sequence into the freed slot. */
   #free(freed: number): void {
     const { slots, mask } = this;
     let hole = freed;
     let slot = freed;
     for (;;) {
       slot = (slot + 1) & mask;
-      const taken = slots[slot * WORDS_A_SLOT + 1];
-      if (taken === 0) break;
-      const hash = slots[slot * WORDS_A_SLOT];
-      // Compares how far the entry and the free slot are from the entry's best place.
+      const idPlusOne = slots[slot * WORDS_PER_SLOT + 1];
+      if (idPlusOne === 0) break;
+      const hash = slots[slot * WORDS_PER_SLOT];
+      // Skip the entry if moving it would put it before its home slot.
       if (((slot - hash) & mask) < ((slot - hole) & mask)) continue;
-      slots[hole * WORDS_A_SLOT] = hash;
-      slots[hole * WORDS_A_SLOT + 1] = taken;
+      slots[hole * WORDS_PER_SLOT] = hash;
+      slots[hole * WORDS_PER_SLOT + 1] = idPlusOne;
       hole = slot;
     }
-    slots[hole * WORDS_A_SLOT + 1] = 0;
+    slots[hole * WORDS_PER_SLOT + 1] = 0;
   }
 
-  /** Returns how many slots it had, or 0 if it stays as it is. */
+  /** Returns the previous slot count, or 0 if the part was not resized. */
   shrink(): number {
     const before = this.mask + 1;
     let slots = before;
@@ -174,10 +177,10 @@ class Part {
 
   #resize(slots: number): void {
     const before = this.slots;
-    this.slots = new Int32Array(slots * WORDS_A_SLOT);
+    this.slots = new Int32Array(slots * WORDS_PER_SLOT);
     this.mask = slots - 1;
-    for (let at = 0; at < before.length; at += WORDS_A_SLOT) {
-      if (before[at + 1] !== 0) this.#take(before[at + 1], before[at]);
+    for (let at = 0; at < before.length; at += WORDS_PER_SLOT) {
+      if (before[at + 1] !== 0) this.#insert(before[at + 1], before[at]);
     }
   }
 }

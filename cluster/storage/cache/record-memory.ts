@@ -1,34 +1,34 @@
 /**
- * HOT PATH. Memory for keys and records, outside V8's heap. Pieces are cut from slabs one after the other, and their
- * memory is never reused. So code that still looks at a removed record finds its bytes unchanged. A slab with little
- * left in use is emptied, and the garbage collector frees it.
+ * HOT PATH. A slab allocator for keys and records, outside V8's heap. Chunks are allocated sequentially and never
+ * reused, so a stale view of a removed record still sees the same bytes. A sparse slab is compacted by moving its live
+ * chunks out, and is then garbage collected.
  *
  * ```
- *   slab    | piece | piece | ...  free |
- *   piece   | entry i32 | bytes u32 | bytes |
+ *   slab    | chunk | chunk | ...  free |
+ *   chunk   | entry i32 | bytes u32 | bytes |
  * ```
  */
 import { BufferView } from '../../bytes/buffer-view.js';
 import { readU32, readWord, writeU32 } from '../../bytes/words.js';
-import { SLAB_BYTES, SLAB_LEFT_MIN, SLABS_EMPTIED_MAX } from './limits.js';
+import { SLAB_BYTES, SLAB_LIVE_SHARE_MIN, SLABS_COMPACTED_MAX } from './limits.js';
 
 const HEADER_BYTES = 8;
-/** Longer pieces have a slab of their own. */
-const CUT_BYTES_MAX = 4096;
+/** Larger chunks get a dedicated slab. */
+const SHARED_CHUNK_BYTES_MAX = 4096;
 
 const NOTHING: Buffer = Buffer.alloc(0);
 
-/** Knows where the pieces of entries are. */
-export interface PieceOwner {
-  /** Whether this piece still belongs to the entry. */
+/** Tracks the location of each entry's chunk. */
+export interface ChunkOwner {
+  /** Whether this chunk still belongs to the entry. */
   isAt(entry: number, slab: number, at: number): boolean;
-  /** The piece was moved to this place. */
+  /** Called when compaction moves the entry's chunk. */
   moved(entry: number, slab: number, at: number): void;
 }
 
 class Slab {
   used = 0;
-  /** Bytes of the pieces in use. */
+  /** Bytes of the chunks in use. */
   live = 0;
   isListed = false;
 
@@ -41,65 +41,65 @@ class Slab {
 export class RecordMemory {
   /** Bytes of all slabs. */
   bytes = 0;
-  /** The slab of the last allocated piece. `allocate` returns the position in it. */
+  /** Slab of the most recently allocated chunk. `allocate` returns the offset within it. */
   slab = 0;
 
-  readonly #owner: PieceOwner;
+  readonly #owner: ChunkOwner;
   readonly #slabs: (Slab | undefined)[] = [];
   /** The memory of each slab, by its number. */
   readonly #bytes: Buffer[] = [];
   readonly #memory: ArrayBufferLike[] = [];
   readonly #freeNumbers: number[] = [];
-  /** Slabs with so few pieces in use that they should be emptied. */
+  /** Slabs waiting to be compacted. */
   readonly #sparse: Slab[] = [];
   #open: Slab;
-  #isEmptying = false;
-  /** The slice that was read last, and its position: an operation reads the same record again and again. */
-  #seen: Buffer = NOTHING;
-  #seenIn: Buffer = NOTHING;
-  #seenAt = 0;
+  #isCompacting = false;
+  /** Caches the last view, because an operation reads the same record repeatedly. */
+  #lastView: Buffer = NOTHING;
+  #lastViewSlab: Buffer = NOTHING;
+  #lastViewAt = 0;
 
-  constructor(owner: PieceOwner) {
+  constructor(owner: ChunkOwner) {
     this.#owner = owner;
     this.#open = this.#add(SLAB_BYTES);
   }
 
-  /** The memory of a slab. */
   bytesOf(slab: number): Buffer {
     return this.#bytes[slab];
   }
 
-  /** The bytes of a slab from `at` on. */
-  look(slab: number, at: number, bytes: number): Buffer {
+  /** Returns a view into a slab, without copying. */
+  view(slab: number, at: number, bytes: number): Buffer {
     const held = this.#bytes[slab];
-    if (this.#seenIn === held && this.#seenAt === at && this.#seen.length === bytes) return this.#seen;
-    this.#seenIn = held;
-    this.#seenAt = at;
+    if (this.#lastViewSlab === held && this.#lastViewAt === at && this.#lastView.length === bytes)
+      return this.#lastView;
+    this.#lastViewSlab = held;
+    this.#lastViewAt = at;
     // `subarray` would ask the engine for the underlying memory each time.
-    this.#seen = new BufferView(this.#memory[slab], at, bytes);
-    return this.#seen;
+    this.#lastView = new BufferView(this.#memory[slab], at, bytes);
+    return this.#lastView;
   }
 
-  /** Allocates a piece for the entry. Returns its position in `slab`. Other pieces may move. */
+  /** Allocates a chunk for the entry and returns its offset in `slab`. May move other chunks. */
   allocate(entry: number, bytes: number): number {
     const needed = HEADER_BYTES + bytes;
-    if (needed > CUT_BYTES_MAX) {
-      this.emptySparse();
+    if (needed > SHARED_CHUNK_BYTES_MAX) {
+      this.compactSparse();
       const own = this.#add(needed);
       this.slab = own.number;
-      return this.#cut(own, entry, bytes);
+      return this.#allocateIn(own, entry, bytes);
     }
     while (this.#open.used + needed > SLAB_BYTES) this.#openNext();
     this.slab = this.#open.number;
-    return this.#cut(this.#open, entry, bytes);
+    return this.#allocateIn(this.#open, entry, bytes);
   }
 
-  /** Whether the piece at `at` has so many bytes. If not, it is extended where there is room behind it. */
+  /** Grows the chunk at `at` in place, if needed and possible. Returns whether it now holds `bytes` bytes. */
   extend(slab: number, at: number, bytes: number): boolean {
     const open = this.#open;
     const before = readU32(this.#bytes[slab], at - 4);
     if (bytes <= before) return true;
-    if (slab !== open.number || bytes > CUT_BYTES_MAX - HEADER_BYTES) return false;
+    if (slab !== open.number || bytes > SHARED_CHUNK_BYTES_MAX - HEADER_BYTES) return false;
     if (at + before !== open.used || at + bytes > SLAB_BYTES) return false;
     open.used += bytes - before;
     open.live += bytes - before;
@@ -107,25 +107,21 @@ export class RecordMemory {
     return true;
   }
 
-  /**
-   * Prefetches the beginning and the end of a piece: see `EntryTable.bringNear`. The processor fetches the rest by
-   * itself.
-   */
-  bringNear(slab: number, at: number, length: number): number {
+  /** Prefetches both ends of a chunk (see `EntryTable.prefetch`). The CPU fetches the rest by itself. */
+  prefetch(slab: number, at: number, length: number): number {
     const bytes = this.#bytes[slab];
     return bytes[at] ^ bytes[at + length - 1];
   }
 
-  /** Frees a piece. */
   release(slab: number, at: number): void {
     const held = this.#slabOf(slab);
     held.live -= HEADER_BYTES + readU32(held.bytes, at - 4);
-    if (held !== this.#open) this.#look(held);
+    if (held !== this.#open) this.#checkUsage(held);
   }
 
   #slabOf(number: number): Slab {
     const slab = this.#slabs[number];
-    if (slab === undefined) throw new Error('a piece of memory was looked for in a slab that has gone');
+    if (slab === undefined) throw new Error('a chunk refers to a slab that was freed');
     return slab;
   }
 
@@ -139,7 +135,7 @@ export class RecordMemory {
     return slab;
   }
 
-  #cut(slab: Slab, entry: number, bytes: number): number {
+  #allocateIn(slab: Slab, entry: number, bytes: number): number {
     const at = slab.used;
     writeU32(slab.bytes, at, entry);
     writeU32(slab.bytes, at + 4, bytes);
@@ -151,30 +147,30 @@ export class RecordMemory {
   #openNext(): void {
     const full = this.#open;
     this.#open = this.#add(SLAB_BYTES);
-    this.#look(full);
-    this.emptySparse();
+    this.#checkUsage(full);
+    this.compactSparse();
   }
 
   get hasSparse(): boolean {
     return this.#sparse.length > 0;
   }
 
-  /** Empties some sparse slabs. Each call empties at least as many as can become sparse with one new slab. */
-  emptySparse(): void {
-    if (this.#isEmptying) return;
-    this.#isEmptying = true;
-    for (let count = 0; count < SLABS_EMPTIED_MAX; count++) {
+  /** Compacts a bounded number of sparse slabs: at least as many as can become sparse while one new slab fills. */
+  compactSparse(): void {
+    if (this.#isCompacting) return;
+    this.#isCompacting = true;
+    for (let count = 0; count < SLABS_COMPACTED_MAX; count++) {
       const sparse = this.#sparse.pop();
       if (sparse === undefined) break;
-      if (this.#slabs[sparse.number] === sparse) this.#empty(sparse);
+      if (this.#slabs[sparse.number] === sparse) this.#compact(sparse);
     }
-    this.#isEmptying = false;
+    this.#isCompacting = false;
   }
 
-  /** Frees a slab that is no longer used, and notes one that is worth emptying. */
-  #look(slab: Slab): void {
+  /** Frees the slab if it is unused, or queues it for compaction if it is sparse. */
+  #checkUsage(slab: Slab): void {
     if (slab.live === 0) this.#drop(slab);
-    else if (slab.live < slab.used * SLAB_LEFT_MIN && !slab.isListed) {
+    else if (slab.live < slab.used * SLAB_LIVE_SHARE_MIN && !slab.isListed) {
       slab.isListed = true;
       this.#sparse.push(slab);
     }
@@ -188,7 +184,7 @@ export class RecordMemory {
     this.bytes -= bytes.length;
   }
 
-  #empty(slab: Slab): void {
+  #compact(slab: Slab): void {
     const { bytes, number, used } = slab;
     for (let at = HEADER_BYTES; at <= used; ) {
       const entry = readWord(bytes, at - HEADER_BYTES);

@@ -8,24 +8,23 @@ export interface ObservedKey extends Pick<Address, 'partition' | 'db' | 'key'> {
 }
 
 /**
- * Is told all records of a replica, including tombstones. For each partition this starts with the existing ones:
- * `begin`, `found` for each, `complete`. From `begin` on it is also told every change, during the call that makes it.
+ * Observes all records of a replica, including tombstones. Each partition starts with a scan of its existing records:
+ * `begin`, `found` for each, then `complete`. From `begin` on, every change is also reported synchronously.
  */
 export interface RecordObserver {
-  /** The records of the partition are told from now on. Earlier ones no longer count. */
+  /** Starts observing the partition. Discard anything reported for it earlier. */
   begin(partition: Partition): void;
   /**
-   * A record that existed at `begin`, valid only during the call. It may have changed since; then the change was told
-   * too.
+   * Reports a record that existed at `begin`, valid only during the call. Later changes to it are reported separately.
    */
   found(address: Address, record: Buffer): void;
-  /** All existing records have been told. */
+  /** All existing records of the partition have been reported. */
   complete(partition: Partition): void;
-  /** No more records are told for now, and those since `begin` are incomplete. Another `begin` follows. */
+  /** Stops reporting until the next `begin`. The records reported so far are incomplete. */
   suspend(partition: Partition): void;
   /**
-   * HOT PATH. Prefetches what `changed` will change for the key. Returns a value that depends on it: see
-   * `EntryTable.bringNear`.
+   * HOT PATH. Prefetches the memory that `changed` will update for the key. Returns a value read from it (see
+   * `EntryTable.prefetch`).
    */
   near(key: ObservedKey): number;
   /**

@@ -1,5 +1,6 @@
 /**
- * A record is what a replica keeps of a key: the object, followed by the note. The note is never replicated or hashed.
+ * A record is a replica's stored form of a key: the object followed by a trailer. The trailer is never replicated or
+ * hashed.
  *
  * ```
  *   0                 length - 8         length
@@ -11,17 +12,17 @@
 
 import { copyShort, readWord } from '../../bytes/words.js';
 import { ACTOR_BYTES } from '../../versioning/actor.js';
-import { objectFault, siblingExpiryMs } from '../../versioning/codec.js';
+import { objectError, siblingExpiryMs } from '../../versioning/codec.js';
 import { newestLiveSibling } from '../../versioning/encoded.js';
 
-export const RECORD_NOTE_BYTES = ACTOR_BYTES;
+export const RECORD_TRAILER_BYTES = ACTOR_BYTES;
 
-/** The first six bytes of an actor are its life, the last two its epoch. */
+/** An actor id is a six-byte incarnation followed by a two-byte epoch. */
 const HIGH_OFFSET = 4;
 
-/** Whether the note of `record` has the life of `actor`. Then the node has held the key since its start. */
-export function noteIsOfLife(record: Buffer, actor: Buffer): boolean {
-  const at = record.length - RECORD_NOTE_BYTES;
+/** Whether the trailer has the same incarnation as `actor`, meaning that the current process wrote it. */
+export function trailerHasIncarnation(record: Buffer, actor: Buffer): boolean {
+  const at = record.length - RECORD_TRAILER_BYTES;
   return (
     readWord(record, at) === readWord(actor, 0) &&
     record[at + HIGH_OFFSET] === actor[HIGH_OFFSET] &&
@@ -29,34 +30,33 @@ export function noteIsOfLife(record: Buffer, actor: Buffer): boolean {
   );
 }
 
-/** Whether the note of `record` is `actor` itself. */
-export function noteIsActor(record: Buffer, actor: Buffer): boolean {
-  const at = record.length - RECORD_NOTE_BYTES;
+export function trailerIsActor(record: Buffer, actor: Buffer): boolean {
+  const at = record.length - RECORD_TRAILER_BYTES;
   return (
     readWord(record, at) === readWord(actor, 0) && readWord(record, at + HIGH_OFFSET) === readWord(actor, HIGH_OFFSET)
   );
 }
 
-/** The note of `record`: a slice of it. */
-export function noteOf(record: Buffer): Buffer {
-  return record.subarray(record.length - RECORD_NOTE_BYTES);
+/** Returns the trailer without copying. */
+export function trailerOf(record: Buffer): Buffer {
+  return record.subarray(record.length - RECORD_TRAILER_BYTES);
 }
 
 /**
- * Writes the note of `record`. It keeps the note of the replaced record (perhaps in the same memory) if that has the
- * life of `actor`. Otherwise it writes `actor`.
+ * Writes the trailer of `record`. Keeps the trailer of `replaced`, which may share its memory, if that has the
+ * incarnation of `actor`. Otherwise writes `actor`.
  */
-export function fillNote(record: Buffer, replaced: Buffer | undefined, actor: Buffer): void {
-  const at = record.length - RECORD_NOTE_BYTES;
-  const kept = replaced !== undefined && noteIsOfLife(replaced, actor);
-  const note = kept ? replaced : actor;
-  const from = kept ? replaced.length - RECORD_NOTE_BYTES : 0;
-  copyShort(note, from, record, at, RECORD_NOTE_BYTES);
+export function fillTrailer(record: Buffer, replaced: Buffer | undefined, actor: Buffer): void {
+  const at = record.length - RECORD_TRAILER_BYTES;
+  const kept = replaced !== undefined && trailerHasIncarnation(replaced, actor);
+  const trailer = kept ? replaced : actor;
+  const from = kept ? replaced.length - RECORD_TRAILER_BYTES : 0;
+  copyShort(trailer, from, record, at, RECORD_TRAILER_BYTES);
 }
 
-/** Writes `actor` as the note of `record`, whatever was there. */
-export function renewNote(record: Buffer, actor: Buffer): void {
-  copyShort(actor, 0, record, record.length - RECORD_NOTE_BYTES, RECORD_NOTE_BYTES);
+/** Overwrites the trailer with `actor` unconditionally. */
+export function resetTrailer(record: Buffer, actor: Buffer): void {
+  copyShort(actor, 0, record, record.length - RECORD_TRAILER_BYTES, RECORD_TRAILER_BYTES);
 }
 
 /**
@@ -68,7 +68,7 @@ export const DEAD = 0;
 export const LIVE = 1;
 export const EXPIRING = 2;
 
-export function standingOf(record: Buffer): Liveness {
+export function livenessOf(record: Buffer): Liveness {
   const at = newestLiveSibling(record, 0);
   if (at < 0) return DEAD;
   return siblingExpiryMs(record, at) === 0 ? LIVE : EXPIRING;
@@ -79,8 +79,8 @@ export function isLiveRecord(record: Buffer): boolean {
   return newestLiveSibling(record, 0) >= 0;
 }
 
-/** Why `record` from a store is invalid. Undefined if it is valid. */
-export function recordFault(record: Buffer): string | undefined {
-  if (record.length < RECORD_NOTE_BYTES) return 'shorter than a note';
-  return objectFault(record.subarray(0, record.length - RECORD_NOTE_BYTES));
+/** Returns why a stored record is invalid, or undefined if it is valid. */
+export function recordError(record: Buffer): string | undefined {
+  if (record.length < RECORD_TRAILER_BYTES) return 'shorter than the record trailer';
+  return objectError(record.subarray(0, record.length - RECORD_TRAILER_BYTES));
 }

@@ -1,18 +1,17 @@
 import type { Random } from '../../ports/random.js';
 import type { Address } from '../../ring/address.js';
+import { CachedTombstones } from './cached-tombstones.js';
 import type { DataSize } from './data-size.js';
-import { DeadVersions } from './dead-versions.js';
 import type { ObjectCache } from './object-cache.js';
 import { Victims } from './victims.js';
 
-/** How much room the keys of a node take, how they are used, and which of them may go. */
+/** A replica's interface for eviction: data size, key usage and eviction candidates. */
 export class Space {
-  /** With more bytes than this writers wait. */
+  /** Data size above which writes wait. */
   bytesMax = Number.POSITIVE_INFINITY;
   /** Finds keys that may be evicted. */
   readonly victims: Victims;
-  /** Versions of keys that are no more. */
-  readonly dead: DeadVersions;
+  readonly tombstones: CachedTombstones;
   readonly #cache: ObjectCache;
   readonly #size: DataSize;
 
@@ -20,34 +19,33 @@ export class Space {
     this.#cache = cache;
     this.#size = size;
     this.victims = new Victims(cache, random);
-    this.dead = new DeadVersions(cache);
+    this.tombstones = new CachedTombstones(cache);
   }
 
-  /** What this node holds in all, in memory or not, as far as it is counted. */
+  /** Total data size, cached or not, of the partitions counted so far. */
   get bytes(): number {
     return this.#size.bytes;
   }
 
-  /** Whether it is noted how often keys are used, and not when. */
-  set goesByFrequency(goes: boolean) {
-    this.#cache.usage.isByFrequency = goes;
+  /** Whether to track access frequency (LFU) instead of recency (LRU). */
+  set isLfu(isLfu: boolean) {
+    this.#cache.usage.isLfu = isLfu;
   }
 
-  /** Gives back some of the memory that entries have needed which are gone. Answers whether there may be more. */
+  /** Releases some of the memory left over from removed entries. Returns whether more work may remain. */
   shrink(): boolean {
     const { index, table } = this.#cache;
     const { memory } = table;
     table.shrink();
-    memory.emptySparse();
+    memory.compactSparse();
     return index.shrink() || memory.hasSparse;
   }
 
-  /** Whether the key is in memory. */
-  remembers(address: Address): boolean {
+  isCached(address: Address): boolean {
     return this.#cache.find(address) !== undefined;
   }
 
-  /** How often the key was used, from 0 to 255, where that is noted; 0: it is not in memory. */
+  /** Returns the key's LFU counter (0 to 255), or 0 if it is not cached. Meaningful only in LFU mode. */
   frequencyOf(address: Address): number {
     const entry = this.#cache.find(address);
     return entry === undefined ? 0 : this.#cache.usage.frequency(entry.usage);

@@ -1,50 +1,50 @@
 /**
- * HOT PATH. When or how often a key was used, in the 16 bits that its entry has for it:
+ * HOT PATH. Encodes a key's access recency or frequency in 16 bits of its entry:
  *
  * ```
- *   by time        quarters of a second u16          they begin anew after 4.5 hours: see `aged`
- *   by frequency   minutes u8 | logarithm u8         as Redis has it: each use counts less than the one before, and less with time
+ *   LRU   quarter seconds u16            wraps after 4.5 hours: see `aged`
+ *   LFU   minutes u8 | log counter u8    as in Redis: grows logarithmically and decays over time
  * ```
  */
 const TICKS = 2 ** 16;
 const TICK_US = 250_000;
-const TICKS_A_MINUTE = 60_000_000 / TICK_US;
+const TICKS_PER_MINUTE = 60_000_000 / TICK_US;
 const IDLE_MAX = TICKS / 2;
 const MINUTES = 2 ** 8;
 const COUNT_MAX = 255;
-/** A new key may stay for a while though it was used once. */
-const COUNT_FIRST = 5;
+/** Initial LFU counter, which keeps a new key from being evicted immediately. */
+const COUNT_INITIAL = 5;
 const LOG_FACTOR = 10;
 
 export class Usage {
-  isByFrequency = false;
+  isLfu = false;
   #ticks = 0;
-  #chance = 1;
+  #seed = 1;
 
   /** To be called four times a second. */
   set nowUs(us: number) {
     this.#ticks = Math.floor(us / TICK_US);
   }
 
-  /** Of a key that has just come. */
-  get first(): number {
-    return this.isByFrequency ? this.#packed(COUNT_FIRST) : this.#ticks % TICKS;
+  /** The usage value for a new key. */
+  get initial(): number {
+    return this.isLfu ? this.#packed(COUNT_INITIAL) : this.#ticks % TICKS;
   }
 
-  /** After one more use. */
+  /** Returns the usage value after one more access. */
   used(usage: number): number {
-    if (!this.isByFrequency) return this.#ticks % TICKS;
+    if (!this.isLfu) return this.#ticks % TICKS;
     const count = this.#count(usage);
-    const rises = count < COUNT_MAX && this.#draw() * (Math.max(0, count - COUNT_FIRST) * LOG_FACTOR + 1) < 1;
+    const rises = count < COUNT_MAX && this.#random() * (Math.max(0, count - COUNT_INITIAL) * LOG_FACTOR + 1) < 1;
     return this.#packed(rises ? count + 1 : count);
   }
 
-  /** The more the sooner the key may go. */
+  /** Returns the eviction score. Higher scores are evicted first. */
   idleness(usage: number): number {
-    return this.isByFrequency ? COUNT_MAX - this.#count(usage) : this.#idleTicks(usage);
+    return this.isLfu ? COUNT_MAX - this.#count(usage) : this.#idleTicks(usage);
   }
 
-  /** How often it was used, from 0 to 255. */
+  /** Returns the LFU counter, from 0 to 255. */
   frequency(usage: number): number {
     return this.#count(usage);
   }
@@ -53,25 +53,25 @@ export class Usage {
     return (this.#ticks - usage + TICKS) % TICKS;
   }
 
-  /** The same, so that it is still right in some hours. Every entry needs that now and then. */
+  /** Refreshes a usage value so that it survives clock wraparound. Must be applied to every entry periodically. */
   aged(usage: number): number {
-    if (this.isByFrequency) return this.#packed(this.#count(usage));
+    if (this.isLfu) return this.#packed(this.#count(usage));
     return this.#idleTicks(usage) > IDLE_MAX ? (this.#ticks - IDLE_MAX + TICKS) % TICKS : usage;
   }
 
   #packed(count: number): number {
-    return ((Math.floor(this.#ticks / TICKS_A_MINUTE) % MINUTES) << 8) | count;
+    return ((Math.floor(this.#ticks / TICKS_PER_MINUTE) % MINUTES) << 8) | count;
   }
 
-  /** One less for each minute since it was used. */
+  /** The LFU counter, decayed by one per idle minute. */
   #count(usage: number): number {
-    const minutes = (Math.floor(this.#ticks / TICKS_A_MINUTE) - (usage >>> 8) + MINUTES) % MINUTES;
+    const minutes = (Math.floor(this.#ticks / TICKS_PER_MINUTE) - (usage >>> 8) + MINUTES) % MINUTES;
     return Math.max(0, (usage & COUNT_MAX) - minutes);
   }
 
-  /** From 0 to 1, as evenly as this needs it (Numerical Recipes). */
-  #draw(): number {
-    this.#chance = (Math.imul(this.#chance, 1_664_525) + 1_013_904_223) >>> 0;
-    return this.#chance / 2 ** 32;
+  /** A cheap pseudo-random number in [0, 1), from the generator in Numerical Recipes. */
+  #random(): number {
+    this.#seed = (Math.imul(this.#seed, 1_664_525) + 1_013_904_223) >>> 0;
+    return this.#seed / 2 ** 32;
   }
 }

@@ -6,19 +6,19 @@ import { SPILLED_KEYS_MAX, VICTIM_DRAWS, VICTIM_SAMPLES, VICTIM_SEARCH_STEPS, VI
 import type { ObjectCache } from './object-cache.js';
 import { DEAD, EXPIRING } from './record.js';
 
-/** A key that may go. */
+/** A candidate for eviction. */
 export interface Victim {
   readonly address: Address;
-  /** Good for this turn. */
+  /** Valid only in this tick. */
   readonly record: Buffer;
-  /** What it takes in all. */
+  /** Total size of the entry. */
   readonly bytes: number;
 }
 
-/** A live key that the cache dropped for lack of room. Only the store has it, so sampling cannot find it. */
+/** A live key that was dropped from the full cache. Only the store has it, so sampling cannot find it. */
 type Spilled = Pick<Entry, 'address' | 'bytes' | 'expiresMs' | 'usage'>;
 
-/** Finds keys that may be evicted, as Redis does: of a few that chance chooses the one that was not used for longest. */
+/** Chooses keys to evict as Redis does: samples a few at random and picks the best for the policy. */
 export class Victims {
   readonly #cache: ObjectCache;
   readonly #random: Random;
@@ -31,7 +31,7 @@ export class Victims {
     this.#entry = cache.table.walker();
   }
 
-  /** undefined: none was found, though there may be some. */
+  /** Returns undefined if sampling finds no candidate, although some may exist. */
   choose(policy: EvictionPolicy): Victim | undefined {
     const { table } = this.#cache;
     let best: number | undefined;
@@ -52,13 +52,13 @@ export class Victims {
   /** From now on, remembers the spilled keys that the policy may evict. */
   trackSpilled(policy: EvictionPolicy): void {
     const track = (entry: Entry): void => {
-      if (!this.#mayGo(entry.id, isVolatile(policy))) return;
+      if (!this.#isCandidate(entry.id, isVolatile(policy))) return;
       const { address, bytes, expiresMs, usage } = entry;
       this.#spilled.delete(address.name);
       if (this.#spilled.size < SPILLED_KEYS_MAX) this.#spilled.set(address.name, { address, bytes, expiresMs, usage });
     };
     this.#spilled.clear();
-    this.#cache.spills = policy === 'noeviction' ? undefined : track;
+    this.#cache.onSpilled = policy === 'noeviction' ? undefined : track;
   }
 
   /** Compares the next spilled key, round robin, with a sampled one. Returns and forgets it if it should be evicted instead. */
@@ -73,27 +73,30 @@ export class Victims {
     return undefined;
   }
 
-  /** Looks at all entries, and gives up to `most` keys, the one that should go first at the front. `goesOn` lets others have their turn. */
-  async search(policy: EvictionPolicy, most: number, goesOn: () => Promise<boolean>): Promise<Address[]> {
+  /**
+   * Scans all entries and returns up to `limit` keys, best victim first. `pause` yields to the event loop; if it
+   * returns false, the search is aborted.
+   */
+  async search(policy: EvictionPolicy, limit: number, pause: () => Promise<boolean>): Promise<Address[]> {
     const { table } = this.#cache;
-    const isOfExpiring = isVolatile(policy);
+    const volatileOnly = isVolatile(policy);
     let best: { readonly address: Address; readonly rank: number }[] = [];
     for (let from = 0; from < table.end; from += VICTIM_SEARCH_STEPS) {
-      if (from > 0 && !(await goesOn())) return [];
+      if (from > 0 && !(await pause())) return [];
       for (let id = from; id < Math.min(table.end, from + VICTIM_SEARCH_STEPS); id++) {
-        if (!this.#mayGo(id, isOfExpiring)) continue;
+        if (!this.#isCandidate(id, volatileOnly)) continue;
         const entry = table.moveTo(id, this.#entry);
         best.push({ address: entry.address, rank: this.#rank(policy, entry) });
       }
-      best = best.sort((a, b) => b.rank - a.rank).slice(0, most);
+      best = best.sort((a, b) => b.rank - a.rank).slice(0, limit);
     }
     return best.map(({ address }) => address);
   }
 
-  /** The key, if it is in memory and may go. */
+  /** Returns the key as a victim if it is cached and the policy allows evicting it. */
   at(address: Address, policy: EvictionPolicy): Victim | undefined {
     const entry = this.#cache.find(address);
-    if (entry === undefined || !this.#mayGo(entry.id, isVolatile(policy))) return undefined;
+    if (entry === undefined || !this.#isCandidate(entry.id, isVolatile(policy))) return undefined;
     const { record, bytes } = entry;
     return record && { address, record, bytes };
   }
@@ -104,26 +107,26 @@ export class Victims {
   }
 
   /**
-   * An entry that may go, each as likely as any other. Only where few may is it the next one from some place on: one behind a long gap, as dead
-   * keys leave it, would come again and again.
+   * Picks a candidate uniformly at random. Linear probing is only a fallback for when candidates are rare, because it
+   * favours entries that follow a long run of tombstones.
    */
-  #sample(isOfExpiring: boolean): number | undefined {
+  #sample(volatileOnly: boolean): number | undefined {
     const { table } = this.#cache;
     if (table.end === 0) return undefined;
     let id = 0;
     for (let step = 0; step < VICTIM_DRAWS + VICTIM_STEPS; step++) {
       id = step < VICTIM_DRAWS ? this.#random.below(table.end) : (id + 1) % table.end;
-      if (this.#mayGo(id, isOfExpiring)) return id;
+      if (this.#isCandidate(id, volatileOnly)) return id;
     }
     return undefined;
   }
 
-  #mayGo(id: number, isOfExpiring: boolean): boolean {
+  #isCandidate(id: number, volatileOnly: boolean): boolean {
     const { table } = this.#cache;
-    if (!table.isTaken(id)) return false;
+    if (!table.isUsed(id)) return false;
     const entry = table.moveTo(id, this.#entry);
-    const { standing } = entry;
-    // A collection goes as a whole, by its head.
-    return !isElement(entry) && !entry.loading && standing !== DEAD && (!isOfExpiring || standing === EXPIRING);
+    const { liveness } = entry;
+    // Elements are not evicted individually. A collection is evicted through its header.
+    return !isElement(entry) && !entry.loading && liveness !== DEAD && (!volatileOnly || liveness === EXPIRING);
   }
 }

@@ -1,4 +1,4 @@
-/** How callers and the replica report results of reads and writes to each other. */
+/** Callback and result types for reads and writes on the local replica. */
 import type { Failure } from '../../failure.js';
 import type { ObjectBytes } from '../../versioning/codec.js';
 
@@ -9,8 +9,8 @@ export const LOG = 1;
 export const FSYNC = 2;
 
 /**
- * The results of `store` and `merge`: done, without a callback; `WriteWaiter.stored` will be called; or it will be
- * called with a failure, and nothing was changed.
+ * Results of `store` and `merge`. STORED: finished, with no callback. PENDING: `WriteWaiter.stored` will be called.
+ * REFUSED: nothing changed, and the callback will get a failure.
  */
 export const STORED = 0;
 export const PENDING = 1;
@@ -21,11 +21,13 @@ export interface WriteWaiter {
 }
 
 export interface LoadWaiter {
-  /** `object` is undefined if the key does not exist. The note may follow its bytes. Valid only in this turn. */
+  /**
+   * `object` is undefined if the key does not exist. It may include the record trailer, and is valid only in this tick.
+   */
   loaded(failure: Failure | undefined, object: ObjectBytes | undefined): void;
 }
 
-export type StoreAnswer = typeof STORED | typeof PENDING | typeof REFUSED;
+export type StoreResult = typeof STORED | typeof PENDING | typeof REFUSED;
 
 /** A write for a key that is being read from the store. */
 export interface HeldWrite {

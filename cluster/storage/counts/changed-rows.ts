@@ -1,12 +1,12 @@
-import { elementName, type KeyMark } from '../../ring/address.js';
+import { elementName, type KeyCursor } from '../../ring/address.js';
 export const CHANGED_MAX = 10_000;
 
-/** The names of the rows of a collection that have changed, for somebody who has its elements in memory. */
+/** Tracks the names of a collection's changed rows, so that an in-memory copy of the collection can be updated. */
 export class ChangedRows {
   names = new Set<string>();
-  /** More are not remembered one by one. */
-  most = CHANGED_MAX;
-  /** Set while the follower stores its own rows, which it has in memory already. */
+  /** Maximum number of names to track. */
+  limit = CHANGED_MAX;
+  /** Set while the in-memory copy writes its own changes, which need no tracking. */
   isMuted = false;
   readonly has = (name: string): boolean => this.names.has(name);
   readonly add = (name: string): void => void this.names.add(name);
@@ -20,8 +20,8 @@ export class ChangedRows {
     this.names = new Set();
   }
 
-  /** Adds the name of an element. False: there are too many now. */
-  takes(element: KeyMark): boolean {
-    return this.isMuted || this.names.add(elementName(element)).size <= this.most;
+  /** Adds an element's name. Returns false once the limit is exceeded. */
+  tryAdd(element: KeyCursor): boolean {
+    return this.isMuted || this.names.add(elementName(element)).size <= this.limit;
   }
 }

@@ -5,62 +5,62 @@ import type { Partition } from '../../ring/slots.js';
 import type { Entry } from '../cache/entry.js';
 import type { ObjectCache } from '../cache/object-cache.js';
 import type { LoadWaiter } from '../cache/waiters.js';
-import type { ExpiryPlace } from '../disk/layout.js';
-import { EXPIRED_AT_ONCE, EXPIRED_LOOK_STEPS } from './limits.js';
-import { StoredExpiries } from './stored-expiries.js';
+import type { ExpiryKey } from '../disk/layout.js';
+import { ExpiryIndex } from './expiry-index.js';
+import { EXPIRED_BATCH_SIZE, EXPIRED_SCAN_STEPS } from './limits.js';
 
-/** What it takes of a replica. */
-interface ExpiringCopies {
-  letGoOfExpired(entry: Entry): void;
+/** The part of the replica that active expiry needs. */
+interface ExpiringReplica {
+  dropExpired(entry: Entry): void;
   load(address: Address, waiter: LoadWaiter): void;
   peek(address: Address): unknown;
   serves(partition: Partition): boolean;
 }
 
-/** Finds the values of a node whose time is over, a few at a time, and lets go of them. */
+/** Active expiry: finds a node's expired values incrementally and drops them. */
 export class ExpiredValues {
-  readonly stored: StoredExpiries;
+  readonly stored: ExpiryIndex;
   readonly #clock: World['clock'];
   readonly #cache: ObjectCache;
-  readonly #replica: ExpiringCopies;
-  /** The id that is looked at next; 0: a round begins. */
+  readonly #replica: ExpiringReplica;
+  /** Next entry id to check; 0 at the start of a pass. */
   #next = 0;
-  /** Elements of collections whose time is over: `takeElements`. */
+  /** Expired collection elements, for `takeElements`. */
   #elements = new Map<string, Address>();
-  /** What `firstExpiryMs` of the cache will be after the round. */
+  /** Earliest remaining expiry seen in this pass. Merged into the cache's `firstExpiryMs` when the pass ends. */
   #firstMs = Number.POSITIVE_INFINITY;
 
   constructor(
     { clock, timers }: Pick<World, 'clock' | 'timers'>,
     store: Store,
     cache: ObjectCache,
-    replica: ExpiringCopies,
+    replica: ExpiringReplica,
   ) {
-    this.stored = new StoredExpiries(store, timers);
+    this.stored = new ExpiryIndex(store, timers);
     this.#clock = clock;
     this.#cache = cache;
     this.#replica = replica;
-    cache.leavesExpiring = (entry) => this.stored.add(entry.address, entry.expiresMs);
+    cache.onExpiringRemoved = (entry) => this.stored.add(entry.address, entry.expiresMs);
   }
 
   /**
-   * Looks on through the entries in memory. Gives the ids of some whose time is over; undefined: it has been round all. Where nothing
-   * can have expired it looks at none.
+   * Advances the cache scan and returns the ids of expired entries. Returns undefined at the end of a pass, or
+   * immediately if nothing can have expired.
    */
-  look(): readonly number[] | undefined {
+  scanStep(): readonly number[] | undefined {
     const { table } = this.#cache;
     const nowMs = this.#clock.nowMs();
     if (this.#next === 0) {
       if (this.#cache.firstExpiryMs > nowMs) return undefined;
-      // What is written from now on counts for the round after this one.
+      // Writes during this pass lower the value again, for the next pass.
       this.#cache.firstExpiryMs = Number.POSITIVE_INFINITY;
     }
     const found: number[] = [];
     const entry = table.walker();
-    const end = Math.min(table.end, this.#next + EXPIRED_LOOK_STEPS);
-    while (this.#next < end && found.length < EXPIRED_AT_ONCE) {
+    const end = Math.min(table.end, this.#next + EXPIRED_SCAN_STEPS);
+    while (this.#next < end && found.length < EXPIRED_BATCH_SIZE) {
       const id = this.#next++;
-      if (!table.isTaken(id)) continue;
+      if (!table.isUsed(id)) continue;
       const { expiresMs } = table.moveTo(id, entry);
       if (expiresMs === 0) continue;
       if (expiresMs <= nowMs) found.push(id);
@@ -73,31 +73,31 @@ export class ExpiredValues {
     return undefined;
   }
 
-  /** Lets go of what has expired of these entries, or of those that have their ids by now. */
-  letGo(ids: readonly number[]): void {
+  /** Drops the expired values of these entries. It is harmless if an id has since been reused. */
+  drop(ids: readonly number[]): void {
     const { table } = this.#cache;
     for (const id of ids) {
-      if (!table.isTaken(id)) continue;
+      if (!table.isUsed(id)) continue;
       const entry = table.at(id);
-      if (entry.expiresMs !== 0) this.#replica.letGoOfExpired(entry);
-      // One of several values may have to stay, or the store was still being asked.
+      if (entry.expiresMs !== 0) this.#replica.dropExpired(entry);
+      // An expiry can remain if a sibling had to be kept, or the entry was still loading.
       if (entry.expiresMs === 0) continue;
       this.#firstMs = Math.min(this.#firstMs, entry.expiresMs);
       if (isElement(entry)) this.#elements.set(entry.address.name, entry.address);
     }
   }
 
-  /** The elements of collections that were found since the last call. They are found again until somebody has deleted them. */
+  /** Returns the expired elements found since the last call. Each pass finds them again until they are deleted. */
   takeElements(): readonly Address[] {
     const elements = [...this.#elements.values()];
     if (elements.length > 0) this.#elements = new Map();
     return elements;
   }
 
-  /** As `letGo`, for keys that the store alone has. Answers whether that is done of all of them. Rejects with `StoreError`. */
-  async letGoOfStored(places: readonly ExpiryPlace[]): Promise<boolean> {
+  /** Like `drop`, for uncached keys. Returns whether all of them were processed. Rejects with `StoreError`. */
+  async dropStored(expiries: readonly ExpiryKey[]): Promise<boolean> {
     const done = await Promise.all(
-      places.map(
+      expiries.map(
         ({ address }) =>
           new Promise<boolean>((resolve) => {
             if (!this.#replica.serves(address.partition)) return resolve(false);
@@ -110,7 +110,7 @@ export class ExpiredValues {
           }),
       ),
     );
-    await this.stored.remove(places.filter((_, at) => done[at]));
+    await this.stored.remove(expiries.filter((_, at) => done[at]));
     return done.every(Boolean);
   }
 }

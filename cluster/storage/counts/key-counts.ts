@@ -2,17 +2,17 @@ import { DB_COUNT, elementsOf } from '../../ring/address.js';
 import type { Partition } from '../../ring/slots.js';
 import { DEAD, EXPIRING, type Liveness } from '../cache/record.js';
 
-/** The counts for others. They are estimates until the replica is `warm`. */
-export type KeyFigures = Pick<KeyCounts, 'dbEnd' | 'live' | 'expiring' | 'dead' | 'isEmpty' | 'hasNone'>;
+/** Read-only view of the counts. They are estimates until the replica is `warm`. */
+export type KeyStats = Pick<KeyCounts, 'dbEnd' | 'live' | 'expiring' | 'dead' | 'isEmpty' | 'hasNoLiveKeys'>;
 
-/** Live keys, those among them that expire, and dead ones: nothing but tombstones. */
+/** Counts of live keys, of live keys with an expiry, and of dead keys, which have only tombstones. */
 export interface KeyTally {
   live: number;
   expiring: number;
   dead: number;
 }
 
-/** Each stored database has a tally of its owners, and one of their elements. */
+/** Each stored database has two tallies: top-level keys and collection elements. */
 const KINDS = 2;
 const TALLIES = KINDS * DB_COUNT;
 
@@ -21,42 +21,42 @@ const COUNTING = 1;
 const COUNTED = 2;
 
 /**
- * How many keys each partition has, by database, and how many elements of collections, kept up to date from the moment that the
- * partition's scan began. What a flush
- * has done away with is not counted; see `clear`.
+ * Counts keys and collection elements by partition and database, from the start of each partition's scan. Flushed keys
+ * are excluded (see `clear`).
  *
- * Until a partition is counted, what was `recalled` of it is shown where that is more: nobody relies on it.
+ * Until a partition is fully counted, the count restored from the previous run is reported if it is higher. That
+ * estimate is informational only.
  */
 export class KeyCounts {
-  /** Nothing was ever counted in databases from this one on. */
+  /** One more than the highest database number counted so far. */
   dbEnd = 0;
   readonly #counted: Tallies;
-  readonly #recalled: Tallies;
+  readonly #restored: Tallies;
   readonly #states: Uint8Array;
-  /** 1: keys that were written after a flush may be missing. */
-  readonly #isRough: Uint8Array;
+  /** 1 if the tally may be missing keys written after a flush. */
+  readonly #isInexact: Uint8Array;
   readonly #partitionCount: number;
 
   constructor(partitionCount: number) {
     this.#partitionCount = partitionCount;
     this.#counted = new Tallies(partitionCount);
-    this.#recalled = new Tallies(partitionCount);
+    this.#restored = new Tallies(partitionCount);
     this.#states = new Uint8Array(partitionCount);
-    this.#isRough = new Uint8Array(partitionCount * TALLIES);
+    this.#isInexact = new Uint8Array(partitionCount * TALLIES);
   }
 
   /** Starts at zero. The scan of the partition adds what it has `found`. */
   begin(partition: Partition): void {
     this.#counted.clearPartition(partition, this.dbEnd);
-    // What was flushed before is not found.
-    for (let at: number = partition; at < this.#isRough.length; at += this.#partitionCount) this.#isRough[at] = 0;
+    // The scan skips flushed keys, so the new counts will be exact.
+    for (let at: number = partition; at < this.#isInexact.length; at += this.#partitionCount) this.#isInexact[at] = 0;
     this.#states[partition] = COUNTING;
   }
 
-  /** A key in this state existed at `begin`. */
-  found(partition: Partition, db: number, standing: Liveness): void {
-    this.#see(db);
-    this.#counted.add(this.#at(partition, db), standing, 1);
+  /** Counts a key that existed at `begin`. */
+  found(partition: Partition, db: number, liveness: Liveness): void {
+    this.#extendDbEnd(db);
+    this.#counted.add(this.#at(partition, db), liveness, 1);
   }
 
   /** All existing keys have been found. */
@@ -71,12 +71,12 @@ export class KeyCounts {
   }
 
   /** HOT PATH. A key in this state has appeared (1) or disappeared (-1). */
-  add(partition: Partition, db: number, standing: Liveness, change: 1 | -1): void {
-    this.#see(db);
+  add(partition: Partition, db: number, liveness: Liveness, change: 1 | -1): void {
+    this.#extendDbEnd(db);
     const state = this.#states[partition];
     const at = this.#at(partition, db);
-    if (state !== UNCOUNTED) this.#counted.add(at, standing, change);
-    if (state !== COUNTED) this.#recalled.add(at, standing, change);
+    if (state !== UNCOUNTED) this.#counted.add(at, liveness, change);
+    if (state !== COUNTED) this.#restored.add(at, liveness, change);
   }
 
   /**
@@ -92,12 +92,12 @@ export class KeyCounts {
     return this.#sum('live', db, partitions);
   }
 
-  /** Those of `live` whose newest value has an expiry. */
+  /** Number of live keys whose newest value has an expiry. */
   expiring(db: number, partitions: readonly Partition[]): number {
     return this.#sum('expiring', db, partitions);
   }
 
-  /** Keys and elements in these partitions, of all databases, of which nothing is left but tombstones. */
+  /** Number of keys and elements that have only tombstones, in these partitions and all databases. */
   dead(partitions: readonly Partition[]): number {
     let dead = 0;
     for (let db = 0; db < this.dbEnd; db++) {
@@ -106,10 +106,10 @@ export class KeyCounts {
     return dead;
   }
 
-  /** Whether the partition certainly holds only dead keys of the database. */
-  hasNone(db: number, partition: Partition): boolean {
+  /** Whether the partition is known to have no live key in the database. */
+  hasNoLiveKeys(db: number, partition: Partition): boolean {
     const at = this.#at(partition, db);
-    return this.#states[partition] === COUNTED && this.#isRough[at] === 0 && this.#counted.live[at] === 0;
+    return this.#states[partition] === COUNTED && this.#isInexact[at] === 0 && this.#counted.live[at] === 0;
   }
 
   /**
@@ -118,73 +118,73 @@ export class KeyCounts {
    */
   clear(db: number): void {
     this.#counted.clearDatabase(db);
-    this.#recalled.clearDatabase(db);
+    this.#restored.clearDatabase(db);
     const from = this.#at(0, db);
-    this.#isRough.fill(1, from, from + KINDS * this.#partitionCount);
+    this.#isInexact.fill(1, from, from + KINDS * this.#partitionCount);
   }
 
-  /** The figures of a partition's database as they are now, for `correct`. */
+  /** Returns the current raw counts, to pass to `correct` later. */
   tally(partition: Partition, db: number): KeyTally {
     return this.#counted.tally(this.#at(partition, db));
   }
 
-  /** Corrects the counts: at the moment when they were `then`, they should have been `found`. */
-  correct(partition: Partition, db: number, then: KeyTally, found: KeyTally): void {
+  /** Adjusts the counts after a recount: when they read `before`, the true values were `found`. */
+  correct(partition: Partition, db: number, before: KeyTally, found: KeyTally): void {
     if (this.#states[partition] === UNCOUNTED) return;
-    this.#see(db);
+    this.#extendDbEnd(db);
     const at = this.#at(partition, db);
     const now = this.#counted.tally(at);
     this.#counted.set(at, {
-      live: now.live + found.live - then.live,
-      expiring: now.expiring + found.expiring - then.expiring,
-      dead: now.dead + found.dead - then.dead,
+      live: now.live + found.live - before.live,
+      expiring: now.expiring + found.expiring - before.expiring,
+      dead: now.dead + found.dead - before.dead,
     });
-    this.#isRough[at] = 0;
+    this.#isInexact[at] = 0;
   }
 
-  /** What is shown of a partition's database, for `recall` after the next start. */
-  shown(partition: Partition, db: number): KeyTally {
+  /** Returns the counts as reported to users, to be saved and passed to `restore` at the next start. */
+  reported(partition: Partition, db: number): KeyTally {
     return {
-      live: this.#shown('live', partition, db),
-      expiring: this.#shown('expiring', partition, db),
-      dead: this.#shown('dead', partition, db),
+      live: this.#reported('live', partition, db),
+      expiring: this.#reported('expiring', partition, db),
+      dead: this.#reported('dead', partition, db),
     };
   }
 
-  /** The counts from the end of the last run, or shortly before. */
-  recall(partition: Partition, db: number, tally: KeyTally): void {
-    this.#see(db);
-    this.#recalled.set(this.#at(partition, db), tally);
+  /** Restores the counts last saved by the previous run. */
+  restore(partition: Partition, db: number, tally: KeyTally): void {
+    this.#extendDbEnd(db);
+    this.#restored.set(this.#at(partition, db), tally);
   }
 
   /**
-   * Databases one after the other, each followed by its elements: most clusters use one, whose figures then lie together in the
-   * processor's cache.
+   * Tallies are laid out by database, keys before elements. Most clusters use one database, whose counts are then
+   * contiguous in the CPU cache.
    */
   #at(partition: Partition | 0, db: number): number {
     const tally = db < DB_COUNT ? KINDS * db : KINDS * (db - DB_COUNT) + 1;
     return tally * this.#partitionCount + partition;
   }
 
-  #see(db: number): void {
+  #extendDbEnd(db: number): void {
     if (db >= this.dbEnd) this.dbEnd = Math.max(this.dbEnd, (db % DB_COUNT) + 1);
   }
 
-  #sum(figure: keyof KeyTally, db: number, partitions: readonly Partition[]): number {
+  #sum(stat: keyof KeyTally, db: number, partitions: readonly Partition[]): number {
     let total = 0;
-    for (const partition of partitions) total += this.#shown(figure, partition, db);
+    for (const partition of partitions) total += this.#reported(stat, partition, db);
     return total;
   }
 
-  /** Keys that a flush left out of the count may be subtracted from it. A negative count means none. */
-  #shown(figure: keyof KeyTally, partition: Partition, db: number): number {
+  /** Clamps at zero, because deleting keys that a flush left uncounted can make a count negative. */
+  #reported(stat: keyof KeyTally, partition: Partition, db: number): number {
     const at = this.#at(partition, db);
-    const counted = Math.max(0, this.#counted[figure][at] ?? 0);
-    return this.#states[partition] === COUNTED ? counted : Math.max(counted, this.#recalled[figure][at] ?? 0);
+    const counted = Math.max(0, this.#counted[stat][at] ?? 0);
+    return this.#states[partition] === COUNTED ? counted : Math.max(counted, this.#restored[stat][at] ?? 0);
   }
 }
 
-/** By database and, within it, by partition. */
+/** Counter arrays, indexed by database and then by partition. */
 class Tallies {
   readonly live: Int32Array;
   readonly expiring: Int32Array;
@@ -198,13 +198,13 @@ class Tallies {
     this.dead = new Int32Array(partitionCount * TALLIES);
   }
 
-  add(at: number, standing: Liveness, change: 1 | -1): void {
-    if (standing === DEAD) {
+  add(at: number, liveness: Liveness, change: 1 | -1): void {
+    if (liveness === DEAD) {
       this.dead[at] = (this.dead[at] ?? 0) + change;
       return;
     }
     this.live[at] = (this.live[at] ?? 0) + change;
-    if (standing === EXPIRING) this.expiring[at] = (this.expiring[at] ?? 0) + change;
+    if (liveness === EXPIRING) this.expiring[at] = (this.expiring[at] ?? 0) + change;
   }
 
   tally(at: number): KeyTally {
@@ -226,15 +226,15 @@ class Tallies {
   }
 
   clearPartition(partition: Partition, dbEnd: number): void {
-    for (const figures of [this.live, this.expiring, this.dead]) {
+    for (const counts of [this.live, this.expiring, this.dead]) {
       for (let at: number = partition; at < KINDS * dbEnd * this.#partitionCount; at += this.#partitionCount)
-        figures[at] = 0;
+        counts[at] = 0;
     }
   }
 
   clearDatabase(db: number): void {
-    for (const figures of [this.live, this.expiring, this.dead]) {
-      figures.fill(0, KINDS * db * this.#partitionCount, KINDS * (db + 1) * this.#partitionCount);
+    for (const counts of [this.live, this.expiring, this.dead]) {
+      counts.fill(0, KINDS * db * this.#partitionCount, KINDS * (db + 1) * this.#partitionCount);
     }
   }
 }

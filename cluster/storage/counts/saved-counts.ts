@@ -1,14 +1,14 @@
 /**
- * How many keys a node had, in its store: it takes some time to count them anew after a start, and a `DBSIZE` of next to nothing looks
- * like lost data meanwhile.
+ * Persists a node's key counts. Recounting after a start takes time, during which a near-zero `DBSIZE` would look like
+ * data loss.
  *
  * ```
- *   flushed up to, 16 × u64                                                     by database
- *   C × | partition u16 | db u8 | live u32 | expiring u32 | dead u32 |          where there is anything
+ *   flush watermarks, 16 × u64                                                  by database
+ *   C × | partition u16 | db u8 | live u32 | expiring u32 | dead u32 |          non-empty tallies only
  * ```
  *
- * Of further databases it is not kept up to where they were flushed: after a crash in the minute of a flush they are counted too high
- * until they have been counted anew.
+ * Watermarks of higher databases are not saved. After a crash within a minute of a flush, their counts are too high
+ * until recounted.
  */
 
 import { readU16, readU32, readU64, writeU16, writeU32, writeU64 } from '../../bytes/words.js';
@@ -49,7 +49,7 @@ export class SavedCounts {
     this.#partitionCount = partitionCount;
   }
 
-  /** Saves them again and again: a crash finds them nearly right. */
+  /** Saves the counts periodically, so that they are nearly current after a crash. */
   start(): void {
     this.#timer ??= this.#timers.every(COUNTS_SAVED_MS, () => void this.save());
   }
@@ -58,19 +58,19 @@ export class SavedCounts {
     this.#timer?.stop();
   }
 
-  /** To be called once the watermarks are known. What can't be read is counted as if it had never been saved. */
-  recall(): Promise<void> {
+  /** Call once the watermarks are known. An unreadable row is treated as missing. */
+  restore(): Promise<void> {
     return new Promise((resolve) => {
       this.#store.get(ROW_KEY, (_error, row) => {
-        if (row !== undefined) this.#take(row);
+        if (row !== undefined) this.#decode(row);
         resolve();
       });
     });
   }
 
-  /** Never rejects: a store that can't write has worse to tell. */
+  /** Never rejects: a failing store is reported by more important writes. */
   save(): Promise<void> {
-    const row = this.#row();
+    const row = this.#encode();
     if (this.#saved?.equals(row) === true) return Promise.resolve();
     return new Promise((resolve) => {
       this.#store.write([{ key: ROW_KEY, value: row }], false, (error) => {
@@ -80,25 +80,25 @@ export class SavedCounts {
     });
   }
 
-  #take(row: Buffer): void {
+  #decode(row: Buffer): void {
     for (let at = HEADER_BYTES; at + TALLY_BYTES <= row.length; at += TALLY_BYTES) {
       const partition = readU16(row, at);
       const db = row.readUInt8(at + 2);
-      // Flushed since: what is there now is nothing of that.
+      // The saved counts are obsolete if the database has been flushed since.
       const isFlushed = db < FIRST_DB_COUNT && readU64(row, db * 8) !== this.#watermarks.of(db);
       if (isFlushed || db >= DB_COUNT || partition >= this.#partitionCount) continue;
       const tally = { live: readU32(row, at + 3), expiring: readU32(row, at + 7), dead: readU32(row, at + 11) };
-      this.#counts.recall(partition as Partition, db, tally);
+      this.#counts.restore(partition as Partition, db, tally);
     }
   }
 
-  #row(): Buffer {
+  #encode(): Buffer {
     const header = Buffer.alloc(HEADER_BYTES);
     const parts = [header];
     for (let db = 0; db < FIRST_DB_COUNT; db++) writeU64(header, db * 8, this.#watermarks.of(db));
     for (let db = 0; db < this.#counts.dbEnd; db++) {
       for (let partition = 0; partition < this.#partitionCount; partition++) {
-        const { live, expiring, dead } = this.#counts.shown(partition as Partition, db);
+        const { live, expiring, dead } = this.#counts.reported(partition as Partition, db);
         if (live === 0 && dead === 0) continue;
         const tally = Buffer.allocUnsafe(TALLY_BYTES);
         writeU16(tally, 0, partition);

@@ -1,50 +1,50 @@
-/** The count and the sum of a collection's rows. */
+/** The count and checksum of a collection's rows. */
 
-/** The elements that live and are not hidden: how many, and the sum of their names and versions. */
+/** The number of visible live elements, and a checksum of their names and versions. */
 export interface Summary {
   readonly count: number;
   readonly sum: number;
 }
 
-/** `more`: how many elements the rows have beside the first of each (`runs.ts`). */
+/** `extra` is the number of elements beyond one per row (see `runs.ts`). */
 export interface Counted extends Summary {
-  readonly more?: number;
+  readonly extra?: number;
 }
 
-/** Counts elements that live: those of a snapshot, and what has changed since. */
+/** Counts live elements as a snapshot total plus the changes since. */
 export class Tally {
-  /** How many elements have come to life since this was made, less those that have died. */
+  /** Net number of elements added since this tally was created. */
   #changes = 0;
-  /** How many lived then, if `#flushes` is still right; undefined: not known. */
+  /** Element count when this tally was created, or undefined if unknown. Valid only while `#flushes` is current. */
   #before: number | undefined;
-  /** The sum of the elements that have come to life or died since this was made, and that of those that lived then. */
+  /** Checksum of the elements added or removed since this tally was created, and of the initial elements. */
   #sumOfChanges = 0;
   #sumBefore = 0;
-  /** The same for `Counted.more`. */
-  #moreOfChanges = 0;
-  #moreBefore = 0;
-  /** How often the database had been flushed when that was found out. */
+  /** Net change and initial value of `Counted.extra`. */
+  #extraOfChanges = 0;
+  #extraBefore = 0;
+  /** The database's flush count when the initial values were determined. */
   #flushes = 0;
 
-  /** `term`: of the element's sum. */
-  add(change: 1 | -1, term: number, more: number): void {
+  /** `term` is the element's contribution to the checksum. */
+  add(change: 1 | -1, term: number, extra: number): void {
     this.#changes += change;
-    this.#moreOfChanges += change * more;
+    this.#extraOfChanges += change * extra;
     this.#sumOfChanges ^= term;
   }
 
-  /** To be called when a snapshot is made. What that calls gets what the snapshot had. */
-  snapshot(): (had: Counted, flushes: number) => void {
-    const [changesThen, sumThen, moreThen] = [this.#changes, this.#sumOfChanges, this.#moreOfChanges];
-    return ({ count, sum, more = 0 }, flushes) => {
-      this.#moreBefore = more - moreThen;
+  /** Call when taking a snapshot. Returns a callback that takes the totals found in that snapshot. */
+  snapshot(): (counted: Counted, flushes: number) => void {
+    const [changesThen, sumThen, extraThen] = [this.#changes, this.#sumOfChanges, this.#extraOfChanges];
+    return ({ count, sum, extra = 0 }, flushes) => {
+      this.#extraBefore = extra - extraThen;
       this.#before = count - changesThen;
       this.#sumBefore = sum ^ sumThen;
       this.#flushes = flushes;
     };
   }
 
-  /** `flushes`: how often the database was flushed. Undefined: not known. */
+  /** Returns undefined if the count is unknown or predates a flush. `flushes` is the database's current flush count. */
   summary(flushes: number): Summary | undefined {
     if (this.#before === undefined || this.#flushes !== flushes) return undefined;
     return { count: this.#before + this.#changes, sum: (this.#sumBefore ^ this.#sumOfChanges) >>> 0 };
@@ -52,10 +52,10 @@ export class Tally {
 
   counted(flushes: number): Required<Counted> | undefined {
     const summary = this.summary(flushes);
-    return summary && { ...summary, more: this.#moreBefore + this.#moreOfChanges };
+    return summary && { ...summary, extra: this.#extraBefore + this.#extraOfChanges };
   }
 
-  /** As `summary`, without the sum. */
+  /** Like `summary`, without the checksum. */
   count(flushes: number): number | undefined {
     return this.#before === undefined || this.#flushes !== flushes ? undefined : this.#before + this.#changes;
   }

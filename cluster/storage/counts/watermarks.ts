@@ -1,5 +1,5 @@
 /**
- * HOT PATH. The counter up to which each database was flushed. Everything that a replica shows and takes is filtered by
+ * HOT PATH. The write counter up to which each database has been flushed. The replica filters all reads and writes by
  * it.
  */
 import { DB_COUNT, elementsOf } from '../../ring/address.js';
@@ -7,14 +7,14 @@ import type { ObjectBytes } from '../../versioning/codec.js';
 import { isFlushed, survivorsOf } from '../../versioning/flushed.js';
 
 export class Watermarks {
-  /** By database, and again for the elements of each; 0: never flushed. */
+  /** Indexed by database, with a second range for collection elements. 0 if never flushed. */
   readonly #upTo = new Float64Array(2 * DB_COUNT);
 
   of(db: number): number {
     return this.#upTo[db] ?? 0;
   }
 
-  /** Notes that the database was flushed up to `upTo`, and its elements with it. Returns whether that was new. */
+  /** Raises the watermark of a database and its elements. Returns whether it changed. */
   raise(db: number, upTo: number): boolean {
     if (upTo <= this.of(db)) return false;
     this.#upTo[db] = upTo;
@@ -22,13 +22,13 @@ export class Watermarks {
     return true;
   }
 
-  /** Whether nothing is left of the object. */
+  /** Whether a flush covers every version of the object. */
   isFlushed(db: number, object: ObjectBytes): boolean {
     const upTo = this.of(db);
     return upTo !== 0 && isFlushed(object, upTo);
   }
 
-  /** What is left of the object: all of it, a part, or undefined. See `survivorsOf`. */
+  /** Returns the object without its flushed versions, or undefined if none remain. */
   survivorsOf(db: number, object: ObjectBytes): ObjectBytes | undefined {
     const upTo = this.of(db);
     return upTo === 0 ? object : survivorsOf(object, upTo);

@@ -1,4 +1,4 @@
-/** For stores that keep some rows elsewhere than in the inner store. A batch then has several parts. */
+/** Helpers for stores that split a write batch between an inner store and their own files. */
 import type { Store, StoreError, StoreWrite } from '../../ports/store.js';
 import { STORAGE_KIND, storageKey } from './layout.js';
 
@@ -8,7 +8,7 @@ const SYNCED = Buffer.from([1]);
 type Done = (error: StoreError | undefined) => void;
 
 /** Waits for all parts of a batch. Calls `done` once, with the first failure if there is one. */
-export class BatchEnd {
+export class BatchCompletion {
   readonly #done: Done;
   #missing = 0;
   #error: StoreError | undefined;
@@ -22,19 +22,19 @@ export class BatchEnd {
     this.#done = done;
   }
 
-  /** Adds a part that ends later than this call. */
+  /** Adds a part and returns its completion callback, which must be called asynchronously. */
   part(): Done {
     this.#missing++;
     return this.#ended;
   }
 }
 
-/** The inner store as a part of batches. It takes part in each synced batch, even if it gets no row from it. */
+/** The inner store's part of each batch. A synced batch also syncs the inner store, even if it has no rows for it. */
 export class InnerPart {
   readonly #inner: Store;
   /**
-   * The number of batches that it got, and up to which of them it has synced. The first one stands for what an earlier,
-   * killed process may have left.
+   * Sequence numbers of the last batch written and the last synced. Batch 1 represents unsynced writes that a killed
+   * process may have left.
    */
   #writes = 1;
   #synced = 0;
@@ -51,9 +51,9 @@ export class InnerPart {
     });
   }
 
-  /** Syncs everything that it got, if something is not synced yet. */
-  sync(outcome: BatchEnd): void {
-    // An empty batch would not reach the disk.
+  /** Syncs the inner store if it has unsynced writes. */
+  sync(outcome: BatchCompletion): void {
+    // Write a dummy row, because an empty batch would not trigger a sync.
     if (this.#synced < this.#writes) this.write([{ key: SYNCED_KEY, value: SYNCED }], true, outcome.part());
   }
 }

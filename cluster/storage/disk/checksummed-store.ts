@@ -1,6 +1,6 @@
 /**
- * HOT PATH (`write`). A store that never gives a value that was not written: each value carries a checksum of its own. RocksDB
- * checks its tables and its log by itself; value files have no other.
+ * HOT PATH (`write`). A store wrapper that detects corruption by appending a checksum to each value. RocksDB verifies
+ * its own tables and log, but value files have no other protection.
  *
  * ```
  *   +--------------------+-------------+
@@ -8,14 +8,14 @@
  *   +--------------------+-------------+
  * ```
  *
- * Whether the rows of a folder have checksums is said by a row of kind meta, `checksums`, which is written before any other.
- * Folders of earlier versions lack it and go on without.
+ * The meta row `checksums`, written before any other row, marks a data directory as checksummed. Directories created by
+ * older versions lack it and keep running without checksums.
  */
 import { crc32 } from 'node:zlib';
 import { partOf } from '../../bytes/short-bytes.js';
 import { writeU32 } from '../../bytes/words.js';
 import {
-  type Room,
+  type DiskSpace,
   type Store,
   StoreError,
   type StoreRow,
@@ -25,43 +25,45 @@ import {
 import { STORAGE_KIND, storageKey } from './layout.js';
 
 const CRC_BYTES = 4;
-/** Memory for one batch; that of a batch which needs more than the second figure is not kept. */
+/** Minimum size of the batch buffer, and the largest size kept for reuse. */
 const MEMORY_BYTES_MIN = 64 * 1024;
 const MEMORY_BYTES_KEPT = 8 * 1024 * 1024;
-const MARK_KEY = storageKey(STORAGE_KIND.meta, 0, 0, 'checksums');
-const MARK = Buffer.from([1]);
+const MARKER_KEY = storageKey(STORAGE_KIND.meta, 0, 0, 'checksums');
+const MARKER = Buffer.from([1]);
 const FIRST_KEY = Buffer.alloc(1, 0);
 const LAST_KEY = Buffer.alloc(1, 0xff);
 const DAMAGED = Buffer.alloc(0);
 const NO_BYTES = Buffer.alloc(0);
 
-/** `inner` with checksums, or as it is where it has rows without. Rejects with `StoreError`. */
+/** Wraps `inner` with checksums, unless it already has rows without them. Rejects with `StoreError`. */
 export async function withChecksums(inner: Store): Promise<Store> {
   return (await isChecksummed(inner)) ? new ChecksummedStore(inner) : inner;
 }
 
-/** Whether the rows of `inner` have checksums; from now on they do if there are none yet. Rejects with `StoreError`. */
+/**
+ * Returns whether the rows of `inner` have checksums, enabling them if the store is empty. Rejects with `StoreError`.
+ */
 export async function isChecksummed(inner: Store): Promise<boolean> {
-  if ((await read(inner, MARK_KEY)) !== undefined) return true;
+  if ((await read(inner, MARKER_KEY)) !== undefined) return true;
   if (!(await isEmpty(inner))) return false;
-  await mark(inner);
+  await writeMarker(inner);
   return true;
 }
 
 class ChecksummedStore implements Store {
-  readonly room: Room;
+  readonly diskSpace: DiskSpace;
   readonly #inner: Store;
   #memory = NO_BYTES;
 
   constructor(inner: Store) {
     this.#inner = inner;
-    this.room = inner.room;
+    this.diskSpace = inner.diskSpace;
   }
 
   get(key: Buffer, done: (error: StoreError | undefined, value: Buffer | undefined) => void): void {
     this.#inner.get(key, (error, stored) => {
       if (error !== undefined || stored === undefined) return done(error, stored);
-      const value = checked(key, stored);
+      const value = verify(key, stored);
       return value === undefined ? done(damagedError(key), undefined) : done(undefined, value);
     });
   }
@@ -84,7 +86,9 @@ class ChecksummedStore implements Store {
     this.#inner.write(rows, sync, done);
   }
 
-  /** Memory for the values with their checksums: the store behind copies them within its call, so it may be the same each time. */
+  /**
+   * Returns a buffer for the values and checksums. It can be reused, because the inner store copies them synchronously.
+   */
   #memoryFor(writes: readonly StoreWrite[]): Buffer {
     let bytes = 0;
     for (const { value } of writes) if (value !== undefined) bytes += value.length + CRC_BYTES;
@@ -94,12 +98,12 @@ class ChecksummedStore implements Store {
     return this.#memory;
   }
 
-  scan(from: Buffer, to: Buffer, isBack?: boolean): StoreScan {
-    const scan = this.#inner.scan(from, to, isBack);
+  scan(from: Buffer, to: Buffer, isReverse?: boolean): StoreScan {
+    const scan = this.#inner.scan(from, to, isReverse);
     return {
       next: async (count) => {
         const rows: StoreRow[] = await scan.next(count);
-        return rows.map(({ key, value }) => ({ key, value: checked(key, value) ?? DAMAGED }));
+        return rows.map(({ key, value }) => ({ key, value: verify(key, value) ?? DAMAGED }));
       },
       close: () => scan.close(),
     };
@@ -110,13 +114,13 @@ class ChecksummedStore implements Store {
   }
 }
 
-/** Whether a value, as the store behind was given it, has the checksum that it should. */
+/** Whether a raw value from the inner store has a valid checksum. */
 export function hasChecksum(key: Buffer, stored: Buffer): boolean {
-  return checked(key, stored) !== undefined;
+  return verify(key, stored) !== undefined;
 }
 
-/** The value without its checksum, or undefined where that is not its checksum. */
-function checked(key: Buffer, stored: Buffer): Buffer | undefined {
+/** Returns the value without its checksum, or undefined on a mismatch. */
+function verify(key: Buffer, stored: Buffer): Buffer | undefined {
   const length = stored.length - CRC_BYTES;
   if (length < 0) return undefined;
   const value = stored.subarray(0, length);
@@ -137,9 +141,9 @@ function read(store: Store, key: Buffer): Promise<Buffer | undefined> {
   });
 }
 
-function mark(store: Store): Promise<void> {
+function writeMarker(store: Store): Promise<void> {
   return new Promise((resolve, reject) => {
-    const writes = [{ key: MARK_KEY, value: MARK }];
+    const writes = [{ key: MARKER_KEY, value: MARKER }];
     store.write(writes, true, (error) => (error === undefined ? resolve() : reject(error)));
   });
 }

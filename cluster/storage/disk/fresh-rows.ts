@@ -1,10 +1,10 @@
 /**
- * Rows that are in value files, but not in RocksDB yet (see `value-log.ts`). While a key is here, its writes come here
- * too, until everything is settled. Long values are references here as well.
+ * Rows that are in value files but not yet in RocksDB (see `value-log.ts`). Once a key is here, its later writes go
+ * here too until they are all checkpointed. As in RocksDB, large values are held as references.
  */
 import type { StoreRow, StoreWrite } from '../../ports/store.js';
 
-/** What RocksDB should have for a key. Undefined: nothing. */
+/** The value to write to RocksDB, or undefined for a deletion. */
 export interface Stored {
   readonly value: Buffer | undefined;
 }
@@ -12,9 +12,9 @@ export interface Stored {
 export class FreshRow {
   /** The storage key, as a binary string. */
   readonly name: string;
-  /** Undefined: nothing was written yet, so the row in RocksDB counts. */
+  /** Undefined until a write completes. Reads then use the row in RocksDB. */
   latest: Stored | undefined;
-  /** How many users still need this row: batches under way, and the collector while it moves the value. */
+  /** Reference count, held by in-flight batches and by the garbage collector while it moves the value. */
   holders = 0;
 
   constructor(name: string) {
@@ -22,8 +22,8 @@ export class FreshRow {
   }
 }
 
-/** A row at the moment when it began to be settled. */
-export interface SettledRow {
+/** A row and its value at the start of a checkpoint. */
+export interface RowSnapshot {
   readonly row: FreshRow;
   readonly latest: Stored;
 }
@@ -40,7 +40,7 @@ export class FreshRows {
     return this.#rows.size === 0 ? undefined : this.#rows.get(nameOf(key));
   }
 
-  /** The row of this key. It stays until it is released. */
+  /** Returns the key's row, creating it if needed, and pins it until `release`. */
   hold(key: Buffer): FreshRow {
     const name = nameOf(key);
     let row = this.#rows.get(name);
@@ -58,8 +58,8 @@ export class FreshRows {
   }
 
   /** All rows that were written. */
-  written(): SettledRow[] {
-    const rows: SettledRow[] = [];
+  written(): RowSnapshot[] {
+    const rows: RowSnapshot[] = [];
     for (const row of this.#rows.values()) {
       const { latest } = row;
       if (latest !== undefined) rows.push({ row, latest });
@@ -67,8 +67,8 @@ export class FreshRows {
     return rows;
   }
 
-  /** RocksDB has these rows now. */
-  settled(rows: readonly SettledRow[]): void {
+  /** Drops rows that RocksDB now has, unless they are pinned or have changed since. */
+  checkpointed(rows: readonly RowSnapshot[]): void {
     for (const { row, latest } of rows) {
       if (row.latest === latest && row.holders === 0) this.#rows.delete(row.name);
     }
@@ -87,41 +87,41 @@ export class FreshRows {
 }
 
 /** The write that puts the row into RocksDB. */
-export function writeOf({ row, latest }: SettledRow): StoreWrite {
+export function writeOf({ row, latest }: RowSnapshot): StoreWrite {
   return { key: Buffer.from(row.name, 'latin1'), value: latest.value };
 }
 
-/** Merges the rows of a scan with others. For equal keys the others count. */
+/** Merges a store scan with overlay rows (`others`). The overlay wins for equal keys. */
 export class MergedRows {
   readonly #next: (count: number) => Promise<StoreRow[]>;
   readonly #others: readonly StoreWrite[];
   #nextOther = 0;
   #rows: StoreRow[] = [];
   #nextRow = 0;
-  #isMore = true;
-  readonly #isBack: boolean;
+  #hasMore = true;
+  readonly #isReverse: boolean;
 
-  /** `others` must be in the order of the scan: that of their keys, or `isBack`, from the last one back. */
-  constructor(next: (count: number) => Promise<StoreRow[]>, others: readonly StoreWrite[], isBack = false) {
+  /** `others` must be sorted in the direction of the scan. */
+  constructor(next: (count: number) => Promise<StoreRow[]>, others: readonly StoreWrite[], isReverse = false) {
     this.#next = next;
     this.#others = others;
-    this.#isBack = isBack;
+    this.#isReverse = isReverse;
   }
 
-  /** Up to `count` further rows. Fewer means that this was the end. */
+  /** Returns up to `count` more rows. Fewer means that the scan has ended. */
   async take(count: number): Promise<StoreRow[]> {
     if (this.#others.length === 0) return this.#next(count);
     const taken: StoreRow[] = [];
     while (taken.length < count) {
-      if (this.#nextRow === this.#rows.length && this.#isMore) {
+      if (this.#nextRow === this.#rows.length && this.#hasMore) {
         this.#rows = await this.#next(count);
         this.#nextRow = 0;
-        this.#isMore = this.#rows.length === count;
+        this.#hasMore = this.#rows.length === count;
       }
       const row = this.#rows[this.#nextRow];
       const other = this.#others[this.#nextOther];
       if (row === undefined && other === undefined) break;
-      const order = compare(row, other, this.#isBack);
+      const order = compare(row, other, this.#isReverse);
       if (order <= 0) this.#nextRow++;
       if (order >= 0) this.#nextOther++;
       if (order < 0 && row !== undefined) taken.push(row);
@@ -132,10 +132,10 @@ export class MergedRows {
 }
 
 /** A missing row sorts last. */
-function compare(row: StoreRow | undefined, other: StoreWrite | undefined, isBack: boolean): number {
+function compare(row: StoreRow | undefined, other: StoreWrite | undefined, isReverse: boolean): number {
   if (row === undefined) return 1;
   if (other === undefined) return -1;
-  return isBack ? Buffer.compare(other.key, row.key) : Buffer.compare(row.key, other.key);
+  return isReverse ? Buffer.compare(other.key, row.key) : Buffer.compare(row.key, other.key);
 }
 
 function nameOf(key: Buffer): string {

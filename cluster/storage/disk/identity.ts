@@ -1,37 +1,41 @@
 /**
- * Who this data folder is. Rows of kind meta:
+ * The identity and uptime history of a data directory, stored in meta rows:
  *
- * | key        | value | |
- * |---|---|---|
- * | partitions | u32   | fixed for the cluster's life |
- * | counter    | u64, … | a counter that was given out, at most some seconds behind the last one (`counter-mark.ts`) |
- * | born       | u64 ms | when the folder was made |
- * | alive      | u64 ms | the last sign of life: written every few seconds while the node runs, and when it meets another |
- * | left       | u64 ms, … | what an orderly stop has left for the next start, which takes it away. Only good while `alive` has the same time: earlier versions do not know it |
- * | gap        | u64 ms, u64 ms | from when to when this node was away; of several gaps the longest that is recent |
- * | aside      | u8, u64 ms, u64 ms | there while partitions have to be settled (see `repair/tombstones/`). 1: some have data of before; 2: what is left of that is set aside. Since when the node was away, and when it found that |
+ * ```
+ *   partitions  u32                 partition count, fixed for the lifetime of the cluster
+ *   counter     u64, …              an issued counter, at most seconds behind the latest (counter-watermark.ts)
+ *   born        u64 ms              when the directory was created
+ *   alive       u64 ms              last heartbeat, written every few seconds and on meeting a peer
+ *   left        u64 ms, …           state from a clean shutdown, deleted at the next start. Valid only if
+ *                                   its time equals `alive`, because older versions do not delete it
+ *   gap         u64 ms, u64 ms      start and end of the longest recent downtime
+ *   aside       u8, u64 ms, u64 ms  present while partitions need validation (repair/tombstones/): state
+ *                                   (1: old data still in place, 2: quarantined), downtime start, detection time
+ * ```
  *
- * Times are those of counters (`cluster/versioning/hybrid-clock.ts`): no wall clock can make a node seem to have been away.
+ * Times come from the hybrid clock (`cluster/versioning/hybrid-clock.ts`), so a wall clock jump cannot look like
+ * downtime.
  *
- * An actor names one unbroken memory, so each start is a new life: what was acknowledged from memory may be gone, and
- * the folder may be an earlier copy of the one that was left, with whatever marks an orderly stop has put there. Going
- * on under the old actor would make other replicas take the rewritten history for one that they had seen (riak_kv#679).
- * A new life can't give out a dot again, so nothing waits for `counter` to be stored. It is there for a clock that was
- * set back while the node was down: new writes still count as newer. It is not ahead of use: then each crash of a node
- * that crashes at every start would carry its counters further into the future.
+ * Every start uses a new actor id, because an actor must never lose its own writes. Writes acknowledged from memory may
+ * be gone, and even a cleanly shut down directory may be a restored older copy. With the old actor, other replicas
+ * would mistake new writes for ones they had already seen (riak_kv#679).
+ *
+ * A new actor cannot reissue a dot, so writes never wait for `counter` to be stored. That row only keeps new writes
+ * newer if the clock was set back during downtime. It is not reserved ahead of use, or a crash loop would push the
+ * counters ever further into the future.
  */
 
 import { readU64, writeU64 } from '../../bytes/words.js';
 import { type Store, StoreError } from '../../ports/store.js';
 import type { World } from '../../ports/world.js';
-import { type ActorId, actorBytes, LIFE_BYTES, makeActor, nextEpoch } from '../../versioning/actor.js';
-import { COUNTER_KEY, type CounterMark, decodeMark, encodeMark } from './counter-mark.js';
+import { type ActorId, actorBytes, INCARNATION_BYTES, makeActor, nextEpoch } from '../../versioning/actor.js';
+import { COUNTER_KEY, type CounterWatermark, decodeWatermark, encodeWatermark } from './counter-watermark.js';
 import { STORAGE_KIND, storageKey } from './layout.js';
 import { readRow, writeRows } from './store-calls.js';
 
 type IdentityWorld = Pick<World, 'random' | 'clock' | 'log'>;
 
-/** How much time is between two times. */
+/** Returns the time elapsed between two timestamps. */
 type SpanMs = (fromMs: number, toMs: number) => number;
 
 const KEY = {
@@ -39,83 +43,90 @@ const KEY = {
   counter: COUNTER_KEY,
   born: metaKey('born'),
   alive: metaKey('alive'),
-  left: metaKey('left'),
+  shutdownState: metaKey('left'),
   gap: metaKey('gap'),
-  aside: metaKey('aside'),
+  quarantine: metaKey('aside'),
 } as const;
 
-/** Counters are µs. */
-const MARK_EVERY_US = 5_000_000;
-const ASIDE_MOVING = 1;
-const ASIDE_MOVED = 2;
-const ASIDE_BYTES = 17;
+/** Interval between saves of the counter. Counters are in µs. */
+const COUNTER_SAVE_US = 5_000_000;
+const QUARANTINE_MOVING = 1;
+const QUARANTINE_MOVED = 2;
+const QUARANTINE_BYTES = 17;
 const TIME_BYTES = 8;
 
 /** A time during which this node did not run, in ms. */
-export interface Gap {
+export interface Downtime {
   readonly fromMs: number;
   readonly toMs: number;
 }
 
-/** This node was away for too long, and has yet to settle partitions. */
-export interface Aside {
-  /** Whether some have data of before in their place. */
+/** Set when the node was down too long and must still validate its partitions. */
+export interface Quarantine {
+  /** Whether some partitions still have unvalidated old data outside the quarantine. */
   readonly moving: boolean;
-  /** The last sign of life before. */
+  /** The last heartbeat before the downtime. */
   readonly sinceMs: number;
-  /** The start that found that the node had been away. */
+  /** Time of the startup that detected the downtime. */
   readonly foundMs: number;
 }
 
 export class Identity {
-  /** Counters of earlier runs are at most this. After a crash, those of the last seconds may be higher. */
+  /** Upper bound on the counters of earlier runs, except those issued in the last seconds before a crash. */
   readonly counterFloor: number;
-  /** When this folder was made, ms. */
+  /** When the data directory was created. */
   readonly bornMs: number;
-  /** The absence that other nodes should know of: the last one, or a longer one that ended recently. */
-  readonly gap: Gap;
-  /** What `close` has got, if nothing has used the folder since, and nothing has to be settled. */
-  readonly left: Buffer | undefined;
+  /** The downtime to report to peers: the latest one, or a longer one that ended recently. */
+  readonly gap: Downtime;
+  /** The state passed to `close`, provided that the directory has not been used since and needs no validation. */
+  readonly shutdownState: Buffer | undefined;
 
   readonly #store: Store;
   readonly #world: IdentityWorld;
   #actor: ActorId;
   #actorBytes: Buffer;
-  #aside: Aside | undefined;
-  /** Objects have left the store since the epoch began. */
-  #left = false;
-  #marked: number;
-  #marking = false;
+  #quarantine: Quarantine | undefined;
+  /** Set when objects have been removed from the store during the current epoch. */
+  #needsNewEpoch = false;
+  #savedCounter: number;
+  #isSavingCounter = false;
   #saving: Promise<void> = Promise.resolve();
-  #besideCounter: () => Omit<CounterMark, 'counter'> = () => ({ wallMs: undefined, leaps: [] });
+  #clockState: () => Omit<CounterWatermark, 'counter'> = () => ({ wallMs: undefined, leaps: [] });
 
-  private constructor(store: Store, world: IdentityWorld, counterFloor: number, past: Past, left: Buffer | undefined) {
+  private constructor(
+    store: Store,
+    world: IdentityWorld,
+    counterFloor: number,
+    history: NodeHistory,
+    shutdownState: Buffer | undefined,
+  ) {
     this.#store = store;
     this.#world = world;
-    this.#actor = makeActor(world.random.bytes(LIFE_BYTES), 0);
+    this.#actor = makeActor(world.random.bytes(INCARNATION_BYTES), 0);
     this.#actorBytes = actorBytes(this.#actor);
     this.counterFloor = counterFloor;
-    this.#marked = counterFloor;
-    this.bornMs = past.bornMs;
-    this.gap = past.gap;
-    this.left = left;
-    this.#aside = past.aside;
+    this.#savedCounter = counterFloor;
+    this.bornMs = history.bornMs;
+    this.gap = history.gap;
+    this.shutdownState = shutdownState;
+    this.#quarantine = history.quarantine;
   }
 
   /**
-   * Makes this folder someone new: nothing may be minted, and nobody told of it, before `saved`. A node whose last sign of life
-   * is `awayMaxMs` ago has to settle its partitions: `aside` says so. Rejects with `StoreError`: where the store fails, or was written
-   * for another partition count. `world.clock` tells the time of counters, `spanMs` how much of it has passed.
+   * Opens the directory under a new actor id. Do not mint dots or announce the node before `saved` resolves. Sets
+   * `quarantine` if the last heartbeat is at least `downtimeMaxMs` old. `world.clock` must report hybrid clock time,
+   * and `spanMs` measures intervals on it. Rejects with `StoreError` if the store fails or has a different partition
+   * count.
    */
   static async open(
     store: Store,
     world: IdentityWorld,
     partitionCount: number,
-    awayMaxMs = Number.POSITIVE_INFINITY,
+    downtimeMaxMs = Number.POSITIVE_INFINITY,
     spanMs: SpanMs = (fromMs, toMs) => toMs - fromMs,
   ): Promise<Identity> {
-    const [partitions, mark, left, ...times] = await Promise.all(
-      [KEY.partitions, KEY.counter, KEY.left, KEY.born, KEY.alive, KEY.gap, KEY.aside].map((key) =>
+    const [partitions, mark, shutdownState, ...times] = await Promise.all(
+      [KEY.partitions, KEY.counter, KEY.shutdownState, KEY.born, KEY.alive, KEY.gap, KEY.quarantine].map((key) =>
         readRow(store, key),
       ),
     );
@@ -125,165 +136,177 @@ export class Identity {
           `the number is fixed for the cluster's life`,
       );
     }
-    const floor = decodeMark(mark).counter;
+    const floor = decodeWatermark(mark).counter;
     const nowMs = world.clock.nowMs();
-    const past = recall(times, nowMs, awayMaxMs, spanMs);
+    const history = decodeHistory(times, nowMs, downtimeMaxMs, spanMs);
     const [, alive] = times;
-    const isLeft =
-      past.aside === undefined && left !== undefined && alive?.equals(left.subarray(0, TIME_BYTES)) === true;
-    const self = new Identity(store, world, floor, past, isLeft ? left.subarray(TIME_BYTES) : undefined);
-    // One batch: that the node was away may not be forgotten once it has given a sign of life.
+    const isCleanStart =
+      history.quarantine === undefined &&
+      shutdownState !== undefined &&
+      alive?.equals(shutdownState.subarray(0, TIME_BYTES)) === true;
+    const self = new Identity(
+      store,
+      world,
+      floor,
+      history,
+      isCleanStart ? shutdownState.subarray(TIME_BYTES) : undefined,
+    );
+    // Use one batch, so that the new heartbeat is never stored without the record of the downtime.
     const rows = [
       { key: KEY.partitions, value: u32(partitionCount) },
       { key: KEY.counter, value: mark ?? u64(floor) },
-      { key: KEY.born, value: u64(past.bornMs) },
+      { key: KEY.born, value: u64(history.bornMs) },
       { key: KEY.alive, value: u64(nowMs) },
-      ...(left === undefined ? [] : [{ key: KEY.left, value: undefined }]),
-      { key: KEY.gap, value: Buffer.concat([u64(past.gap.fromMs), u64(past.gap.toMs)]) },
-      { key: KEY.aside, value: asideValue(past.aside) },
+      ...(shutdownState === undefined ? [] : [{ key: KEY.shutdownState, value: undefined }]),
+      { key: KEY.gap, value: Buffer.concat([u64(history.gap.fromMs), u64(history.gap.toMs)]) },
+      { key: KEY.quarantine, value: encodeQuarantine(history.quarantine) },
     ];
     self.#saving = writeRows(store, rows, true);
-    // Whoever needs it to be saved hears of it.
+    // Avoid an unhandled rejection. Callers get the error from `saved`.
     self.#saving.catch(() => undefined);
     world.log.info({ actor: self.actor }, 'data folder opened');
     return self;
   }
 
-  /** Resolves when what is known of this folder is on the disk. Rejects with `StoreError`. */
+  /** Resolves when the identity rows are durable. Rejects with `StoreError`. */
   saved(): Promise<void> {
     return this.#saving;
   }
 
   /** The actor under which this node mints dots now. */
   get actor(): ActorId {
-    if (this.#left) this.#beginEpoch();
+    if (this.#needsNewEpoch) this.#beginEpoch();
     return this.#actor;
   }
 
-  /** HOT PATH. The bytes of `actor`: another buffer in another epoch. */
+  /** HOT PATH. `actor` as bytes. Each epoch has a new buffer. */
   get actorBytes(): Buffer {
-    if (this.#left) this.#beginEpoch();
+    if (this.#needsNewEpoch) this.#beginEpoch();
     return this.#actorBytes;
   }
 
-  /** Undefined: there is nothing to settle. */
-  get aside(): Aside | undefined {
-    return this.#aside;
+  /** Undefined if no partition needs validation. */
+  get quarantine(): Quarantine | undefined {
+    return this.#quarantine;
   }
 
   /**
-   * Objects leave the store for whose keys this actor may have minted: the next dot is minted in a new epoch, which begins
-   * when it is asked for.
+   * Call when removing objects that may carry this actor's dots. The next dot is then minted in a new epoch, which
+   * starts lazily.
    */
-  objectsLeave(): void {
-    this.#left = true;
+  requireNewEpoch(): void {
+    this.#needsNewEpoch = true;
   }
 
-  /** From now on this is kept with each mark of the counters. */
-  keepWithCounter(beside: () => Omit<CounterMark, 'counter'>): void {
-    this.#besideCounter = beside;
+  /** Registers the source of the clock state that is saved with the counter. */
+  saveWithCounter(clockState: () => Omit<CounterWatermark, 'counter'>): void {
+    this.#clockState = clockState;
   }
 
-  /** Marks `counter` now, behind: what is kept with it has changed. */
-  markCounter(counter: number): void {
-    if (!this.#marking) this.#mark(counter);
+  /** Saves `counter` in the background now, because the accompanying clock state has changed. */
+  saveCounter(counter: number): void {
+    if (!this.#isSavingCounter) this.#writeCounter(counter);
   }
 
-  /** HOT PATH. Notes that `counter` was given out; now and then it is marked on disk, behind. */
+  /** HOT PATH. Records that `counter` was issued, and periodically saves it in the background. */
   noteCounter(counter: number): void {
-    if (counter - this.#marked >= MARK_EVERY_US && !this.#marking) this.#mark(counter);
+    if (counter - this.#savedCounter >= COUNTER_SAVE_US && !this.#isSavingCounter) this.#writeCounter(counter);
   }
 
-  /** Writes a sign of life, behind. */
+  /** Writes a heartbeat in the background. */
   markAlive(): void {
     this.#store.write([{ key: KEY.alive, value: u64(this.#world.clock.nowMs()) }], false, (error) => {
-      if (error !== undefined) this.#world.log.warn({ reason: error.message }, 'a sign of life could not be stored');
+      if (error !== undefined) this.#world.log.warn({ reason: error.message }, 'the heartbeat could not be stored');
     });
   }
 
-  /** All data of before are set aside, or hold. Rejects with `StoreError`. */
-  async asideMoved(): Promise<void> {
-    if (this.#aside === undefined) return;
-    this.#aside = { ...this.#aside, moving: false };
-    await writeRows(this.#store, [{ key: KEY.aside, value: asideValue(this.#aside) }], true);
+  /** Records that all old data has been either quarantined or validated. Rejects with `StoreError`. */
+  async markQuarantined(): Promise<void> {
+    if (this.#quarantine === undefined) return;
+    this.#quarantine = { ...this.#quarantine, moving: false };
+    await writeRows(this.#store, [{ key: KEY.quarantine, value: encodeQuarantine(this.#quarantine) }], true);
   }
 
-  /** All partitions are settled. Rejects with `StoreError`. */
-  async asideGone(): Promise<void> {
-    this.#aside = undefined;
-    await writeRows(this.#store, [{ key: KEY.aside, value: undefined }], true);
+  /** Records that all partitions are validated. Rejects with `StoreError`. */
+  async endQuarantine(): Promise<void> {
+    this.#quarantine = undefined;
+    await writeRows(this.#store, [{ key: KEY.quarantine, value: undefined }], true);
   }
 
   /**
-   * The last act of a node, after the replica has closed and no further dot will be minted. `counter` is the last one given
-   * out. `left` is for the next start. Rejects with `StoreError`.
+   * The final step of a shutdown, after the replica has closed. Saves the last issued `counter`, and `shutdownState`
+   * for the next start. Rejects with `StoreError`.
    */
-  close(counter: number, left?: Buffer): Promise<void> {
+  close(counter: number, shutdownState?: Buffer): Promise<void> {
     const alive = u64(this.#world.clock.nowMs());
     const rows = [
-      { key: KEY.counter, value: encodeMark({ counter, ...this.#besideCounter() }) },
+      { key: KEY.counter, value: encodeWatermark({ counter, ...this.#clockState() }) },
       { key: KEY.alive, value: alive },
-      ...(left === undefined || this.#aside !== undefined
+      ...(shutdownState === undefined || this.#quarantine !== undefined
         ? []
-        : [{ key: KEY.left, value: Buffer.concat([alive, left]) }]),
+        : [{ key: KEY.shutdownState, value: Buffer.concat([alive, shutdownState]) }]),
     ];
     return writeRows(this.#store, rows, true);
   }
 
   #beginEpoch(): void {
-    this.#left = false;
-    this.#actor = nextEpoch(this.#actor) ?? makeActor(this.#world.random.bytes(LIFE_BYTES), 0);
+    this.#needsNewEpoch = false;
+    this.#actor = nextEpoch(this.#actor) ?? makeActor(this.#world.random.bytes(INCARNATION_BYTES), 0);
     this.#actorBytes = actorBytes(this.#actor);
-    this.#world.log.debug({ actor: this.#actor }, 'a new epoch');
+    this.#world.log.debug({ actor: this.#actor }, 'started a new actor epoch');
   }
 
-  #mark(counter: number): void {
-    this.#marking = true;
-    const value = encodeMark({ counter, ...this.#besideCounter() });
+  #writeCounter(counter: number): void {
+    this.#isSavingCounter = true;
+    const value = encodeWatermark({ counter, ...this.#clockState() });
     this.#store.write([{ key: KEY.counter, value }], false, (error) => {
-      this.#marking = false;
-      // Not tried again at once: a store that can't write has more to say than this.
-      this.#marked = counter;
+      this.#isSavingCounter = false;
+      // Advance even on failure, so that a failing store is not retried on every write.
+      this.#savedCounter = counter;
       if (error !== undefined)
-        this.#world.log.warn({ reason: error.message }, 'the mark of counters could not be stored');
+        this.#world.log.warn({ reason: error.message }, 'the counter watermark could not be stored');
     });
   }
 }
 
-/** What a folder tells of its node's past. */
-interface Past {
+interface NodeHistory {
   readonly bornMs: number;
-  readonly gap: Gap;
-  readonly aside: Aside | undefined;
+  readonly gap: Downtime;
+  readonly quarantine: Quarantine | undefined;
 }
 
-/** `times`: the rows born, alive, gap, aside. */
-function recall(times: readonly (Buffer | undefined)[], nowMs: number, awayMaxMs: number, spanMs: SpanMs): Past {
-  const [born, alive, gapRow, asideRow] = times;
+/** `times` holds the rows born, alive, gap and aside, in that order. */
+function decodeHistory(
+  times: readonly (Buffer | undefined)[],
+  nowMs: number,
+  downtimeMaxMs: number,
+  spanMs: SpanMs,
+): NodeHistory {
+  const [born, alive, gapRow, quarantineRow] = times;
   const aliveMs = alive === undefined ? nowMs : Math.min(nowMs, readU64(alive, 0));
-  const away = spanMs(aliveMs, nowMs) >= awayMaxMs;
-  let gap: Gap = { fromMs: aliveMs, toMs: nowMs };
+  const isStale = spanMs(aliveMs, nowMs) >= downtimeMaxMs;
+  let gap: Downtime = { fromMs: aliveMs, toMs: nowMs };
   if (gapRow !== undefined) {
     const earlier = { fromMs: readU64(gapRow, 0), toMs: readU64(gapRow, 8) };
-    const isRecent = spanMs(earlier.toMs, nowMs) < awayMaxMs;
+    const isRecent = spanMs(earlier.toMs, nowMs) < downtimeMaxMs;
     if (isRecent && spanMs(earlier.fromMs, earlier.toMs) > spanMs(gap.fromMs, gap.toMs)) gap = earlier;
   }
-  let aside: Aside | undefined;
-  if (asideRow !== undefined) {
-    const moving = away || asideRow.readUInt8(0) === ASIDE_MOVING;
-    // Earlier versions moved all before they went on.
-    const isFound = !away && asideRow.length >= ASIDE_BYTES;
-    aside = { moving, sinceMs: readU64(asideRow, 1), foundMs: isFound ? readU64(asideRow, 9) : nowMs };
-  } else if (away) {
-    aside = { moving: true, sinceMs: aliveMs, foundMs: nowMs };
+  let quarantine: Quarantine | undefined;
+  if (quarantineRow !== undefined) {
+    const moving = isStale || quarantineRow.readUInt8(0) === QUARANTINE_MOVING;
+    // Older versions stored no detection time, because they quarantined everything during startup.
+    const isFound = !isStale && quarantineRow.length >= QUARANTINE_BYTES;
+    quarantine = { moving, sinceMs: readU64(quarantineRow, 1), foundMs: isFound ? readU64(quarantineRow, 9) : nowMs };
+  } else if (isStale) {
+    quarantine = { moving: true, sinceMs: aliveMs, foundMs: nowMs };
   }
-  return { bornMs: born === undefined ? nowMs : readU64(born, 0), gap, aside };
+  return { bornMs: born === undefined ? nowMs : readU64(born, 0), gap, quarantine };
 }
 
-function asideValue(aside: Aside | undefined): Buffer | undefined {
-  if (aside === undefined) return undefined;
-  const state = Buffer.of(aside.moving ? ASIDE_MOVING : ASIDE_MOVED);
-  return Buffer.concat([state, u64(aside.sinceMs), u64(aside.foundMs)]);
+function encodeQuarantine(quarantine: Quarantine | undefined): Buffer | undefined {
+  if (quarantine === undefined) return undefined;
+  const state = Buffer.of(quarantine.moving ? QUARANTINE_MOVING : QUARANTINE_MOVED);
+  return Buffer.concat([state, u64(quarantine.sinceMs), u64(quarantine.foundMs)]);
 }
 
 function metaKey(name: string): Buffer {

@@ -1,5 +1,6 @@
 /**
- * The keys of the store. A partition of one kind is one contiguous range: it can be scanned, sent and dropped whole.
+ * The layout of storage keys. Within a kind, each partition is a contiguous range, so it can be scanned, sent or
+ * dropped as a unit.
  *
  * ```
  *   0      1               3      4
@@ -8,7 +9,7 @@
  *   +------+---------------+------+---------
  * ```
  *
- * Hints lie by the node that they are for, so that those of one node are a contiguous range:
+ * Hints are sorted by target node, so each node's hints are contiguous:
  *
  * ```
  *   0      1           21              23     24
@@ -17,7 +18,7 @@
  *   +------+-----------+---------------+------+---------
  * ```
  *
- * Expiries lie by their time, so that what has expired comes first:
+ * Expiry rows are sorted by time, so expired keys come first:
  *
  * ```
  *   0      1             5               7      8
@@ -31,12 +32,13 @@ import type { NodeId } from '../../ring/ring.js';
 import type { Partition } from '../../ring/slots.js';
 
 /**
- * The layout that this code writes; the number stands in the store (see `upgrade.ts`). A folder that began with one below 7 may lack checksums,
- * and may have journal rows in RocksDB. 8 brought nothing but the number: commit 89bfc78 takes all folders of 7 for its own, and drops the
- * collections in them. In 9 the header of a collection may have a second clock (`cluster/versioning/large-collection.ts`).
+ * The disk format version that this code writes, recorded in the store (see `upgrade.ts`). A directory created before
+ * version 7 may lack checksums and may have journal rows in RocksDB. Version 8 only locks out commit 89bfc78, which
+ * accepts any version 7 directory and drops its collections. In version 9, a collection header may have a second clock
+ * (`cluster/versioning/large-collection.ts`).
  */
 export const DISK_FORMAT = 9;
-/** The lowest that this code reads. */
+/** The oldest disk format that this code can read. */
 export const DISK_FORMAT_MIN = 7;
 
 /** On-disk kinds. Append-only: a number is never given another meaning. Retired: 7, a saved Merkle tree. */
@@ -56,12 +58,18 @@ export const STORAGE_KIND = {
 export type StorageKind = (typeof STORAGE_KIND)[keyof typeof STORAGE_KIND];
 
 const STORAGE_KEY_HEADER_BYTES = 4;
-/** The number of a row that the journal shows first where the store has lost what it was given last; all others are above it. */
+/**
+ * Number of the marker row that a journal scan returns first if the store lost its latest writes. Real rows have higher
+ * numbers.
+ */
 export const LOSS_ROW = 0;
-/** The stored databases that come first in each message and row that lists all databases: see `databases/database-message.ts`. */
+/**
+ * Number of databases in the leading section of messages and rows that list all databases (see
+ * `databases/database-message.ts`).
+ */
 export const FIRST_DB_COUNT = 16;
 
-/** The byte `db` of a key is below that: stored databases, then the elements of each (`Address`). */
+/** Exclusive upper bound of the `db` byte: the stored databases, followed by their element ranges (see `Address`). */
 const DB_END = 2 * DB_COUNT;
 
 const PARTITION_OFFSET = 1;
@@ -74,18 +82,18 @@ const HINT_KEY_HEADER_BYTES = HINT_PARTITION_OFFSET + 3;
 const EXPIRY_PARTITION_OFFSET = 5;
 const EXPIRY_KEY_HEADER_BYTES = EXPIRY_PARTITION_OFFSET + 3;
 
-/** A key that a node has missed writes of. */
-export interface HintPlace {
+/** Identifies a hint: `target` missed writes to `address`. */
+export interface HintKey {
   readonly target: NodeId;
   readonly address: Address;
 }
 
-/** The storage key of what is held at an address. */
+/** Returns the storage key of an address's record. */
 export function dataKey({ partition, db, key }: Address): Buffer {
   return storageKey(STORAGE_KIND.data, partition, db, key);
 }
 
-/** As `dataKey`, for a key of so many bytes, which the caller writes to its end. */
+/** Like `dataKey`, but leaves the last `keyBytes` bytes for the caller to fill with the key. */
 export function emptyDataKey({ partition, db }: Pick<Address, 'partition' | 'db'>, keyBytes: number): Buffer {
   const bytes = Buffer.allocUnsafe(STORAGE_KEY_HEADER_BYTES + keyBytes);
   writeHeader(bytes, STORAGE_KIND.data, partition, db);
@@ -109,7 +117,7 @@ export function journalRowKey(number: number): Buffer {
   return key;
 }
 
-/** Whether `key`, read from a store that may be damaged, can be that of a journal row. */
+/** Whether `key`, which may come from a corrupt store, is a well-formed journal row key. */
 export function isJournalRowKey(key: Buffer): boolean {
   return key.length === JOURNAL_KEY_BYTES && key[0] === STORAGE_KIND.journal;
 }
@@ -119,7 +127,10 @@ export function journalRowNumber(key: Buffer): number {
   return key.readUIntBE(JOURNAL_KEY_BYTES - 6, 6);
 }
 
-/** The first key of a database of a partition, or past its last: with `db` one higher. Behind DB_END comes the next partition. */
+/**
+ * Returns the lowest storage key of a partition's database. Pass `db + 1` for the upper bound; DB_END rolls over to the
+ * next partition.
+ */
 export function storageBound(kind: StorageKind, partition: number, db: number): Buffer {
   const bytes = Buffer.allocUnsafe(STORAGE_KEY_HEADER_BYTES);
   writeHeader(bytes, kind, db === DB_END ? partition + 1 : partition, db);
@@ -141,7 +152,7 @@ export function storedPartition(key: Buffer): Partition {
   return key.readUInt16BE(PARTITION_OFFSET) as Partition;
 }
 
-/** What `dataKey` was made from. The kinds that are laid out in the same way have addresses too. */
+/** The inverse of `dataKey`. Also works for other kinds with the same layout. */
 export function storedAddress(key: Buffer): Address {
   return addressAt(key, PARTITION_OFFSET);
 }
@@ -156,14 +167,13 @@ export function storedKey(key: Buffer): string {
   return key.toString('latin1', STORAGE_KEY_HEADER_BYTES);
 }
 
-/** A key of which the store alone has values that expire, the first of them in this second since 1970. */
-export interface ExpiryPlace {
+/** An entry of the expiry index: an uncached key and its earliest expiry, as Unix time. */
+export interface ExpiryKey {
   readonly seconds: number;
   readonly address: Address;
 }
 
-/** The storage key of a row that says so. */
-export function expiryKey({ seconds, address }: ExpiryPlace): Buffer {
+export function expiryKey({ seconds, address }: ExpiryKey): Buffer {
   const { partition, db, key } = address;
   const bytes = Buffer.allocUnsafe(EXPIRY_KEY_HEADER_BYTES + key.length);
   bytes[0] = STORAGE_KIND.expiry;
@@ -174,8 +184,8 @@ export function expiryKey({ seconds, address }: ExpiryPlace): Buffer {
   return bytes;
 }
 
-/** What `expiryKey` wrote; undefined: it is too short for that. */
-export function readExpiryKey(bytes: Buffer): ExpiryPlace | undefined {
+/** The inverse of `expiryKey`. Returns undefined if the key is too short. */
+export function readExpiryKey(bytes: Buffer): ExpiryKey | undefined {
   if (bytes.length < EXPIRY_KEY_HEADER_BYTES) return undefined;
   return {
     seconds: bytes.readUInt32BE(1),
@@ -183,14 +193,13 @@ export function readExpiryKey(bytes: Buffer): ExpiryPlace | undefined {
   };
 }
 
-/** The bounds of all expiries from this second up to that one: from (inclusive), to (exclusive). */
+/** Returns the storage key range for expiries in [`fromSeconds`, `toSeconds`). */
 export function expiryRange(fromSeconds: number, toSeconds: number): { from: Buffer; to: Buffer } {
   const address = NO_ADDRESS;
   return { from: expiryKey({ seconds: fromSeconds, address }), to: expiryKey({ seconds: toSeconds, address }) };
 }
 
-/** The storage key of the hint that `target` has missed writes of a key. */
-export function hintKey({ target, address }: HintPlace): Buffer {
+export function hintKey({ target, address }: HintKey): Buffer {
   const { partition, db, key } = address;
   const bytes = Buffer.allocUnsafe(HINT_KEY_HEADER_BYTES + key.length);
   bytes[0] = STORAGE_KIND.hint;
@@ -201,8 +210,8 @@ export function hintKey({ target, address }: HintPlace): Buffer {
   return bytes;
 }
 
-/** What `hintKey` wrote; undefined: it is too short for that. */
-export function readHintKey(bytes: Buffer): HintPlace | undefined {
+/** The inverse of `hintKey`. Returns undefined if the key is too short. */
+export function readHintKey(bytes: Buffer): HintKey | undefined {
   if (bytes.length < HINT_KEY_HEADER_BYTES) return undefined;
   return {
     target: bytes.toString('hex', 1, 1 + NODE_ID_BYTES) as NodeId,
@@ -210,7 +219,7 @@ export function readHintKey(bytes: Buffer): HintPlace | undefined {
   };
 }
 
-/** The address at the end of a storage key, from its partition on. */
+/** Decodes the address that starts at offset `at` of a storage key. */
 function addressAt(bytes: Buffer, at: number): Address {
   const partition = bytes.readUInt16BE(at) as Partition;
   return new Address(partition, bytes.readUInt8(at + 2), bytes.toString('latin1', at + 3));

@@ -3,18 +3,18 @@ import type { Timers } from '../../ports/timers.js';
 import { isJournalRowKey } from './layout.js';
 
 /**
- * What survives the death of a process: the rows as the operating system has them, and as the disk has them. Keys are
- * binary strings.
+ * The simulated state that outlives a process: `rows` models the OS page cache, `synced` the disk. Keys are binary
+ * strings.
  */
 export interface MemoryDisk {
   readonly rows: Map<string, Buffer>;
-  /** Writes since the last synced batch, in order. They are in `rows`, and are lost with the power. */
+  /** Writes since the last synced batch, in order. They are in `rows`, but a power failure loses them. */
   readonly unsynced: StoreWrite[];
   readonly synced: Map<string, Buffer>;
 }
 
 export interface MemoryStoreOptions {
-  /** What an earlier store has left. If absent, an empty disk. */
+  /** The disk of a previous store. Defaults to an empty one. */
   readonly disk?: MemoryDisk;
   /** How long the next read or write takes, in ms; 0 if absent. */
   readonly latencyMs?: () => number;
@@ -27,12 +27,11 @@ interface QueuedWrite {
 }
 
 /**
- * A deterministic `Store` in memory, for tests and the simulator. All answers come through the given timers. A batch
- * takes effect as a whole when its `done` is called. A synced batch also syncs everything before it, as RocksDB's log
- * does.
+ * A deterministic in-memory `Store` for tests and the simulator. All callbacks run through the given timers. A batch
+ * takes effect atomically when its `done` is called. As in RocksDB, a synced batch also syncs all earlier ones.
  */
 export class MemoryStore implements Store {
-  readonly room = { isShort: false };
+  readonly diskSpace = { isLow: false };
   /** While set, every read and scan fails with this reason. */
   failReads: string | undefined;
   /** While set, every write fails with this reason and changes nothing. */
@@ -68,9 +67,9 @@ export class MemoryStore implements Store {
     if (this.#queue.length === 1) this.#later(() => this.#finishWrite());
   }
 
-  scan(from: Buffer, to: Buffer, isBack = false): StoreScan {
+  scan(from: Buffer, to: Buffer, isReverse = false): StoreScan {
     const keys = this.#keysBetween(from.toString('latin1'), to.toString('latin1'));
-    if (isBack) keys.reverse();
+    if (isReverse) keys.reverse();
     const rows = keys.map((key) => ({ key, value: this.#disk.rows.get(key) ?? Buffer.alloc(0) }));
     let at = 0;
     const next = (count: number) =>
@@ -100,23 +99,23 @@ export class MemoryStore implements Store {
   }
 
   /**
-   * Ends the process, or turns off the power. This store answers nothing any more. Returns what the next store will
-   * find: after the death of the process all batches whose `done` was called; after a loss of power only the synced
-   * ones. `begun`: the part of the batch under way that the system has, too.
+   * Simulates a crash, after which no callback runs. Returns the surviving disk: all acknowledged batches after a
+   * process crash, only synced ones after a power failure. `begun` selects a part of the in-flight batch that also
+   * reached the OS.
    */
   crash(lost: 'process' | 'power', begun?: 'journal' | 'others'): MemoryDisk {
     this.#state = 'crashed';
-    const [underWay] = this.#queue;
-    if (begun !== undefined && underWay !== undefined) {
-      const writes = underWay.writes.filter(({ key }) => isJournalRowKey(key) === (begun === 'journal'));
-      this.#apply({ ...underWay, writes, sync: false });
+    const [inFlight] = this.#queue;
+    if (begun !== undefined && inFlight !== undefined) {
+      const writes = inFlight.writes.filter(({ key }) => isJournalRowKey(key) === (begun === 'journal'));
+      this.#apply({ ...inFlight, writes, sync: false });
     }
     this.#queue.length = 0;
     if (lost === 'process') return this.#disk;
     return { rows: new Map(this.#disk.synced), unsynced: [], synced: this.#disk.synced };
   }
 
-  /** What the next store finds after an orderly end. */
+  /** The disk to pass to the next store after a clean shutdown. */
   get disk(): MemoryDisk {
     return this.#disk;
   }

@@ -1,57 +1,60 @@
 /**
- * HOT PATH (`wait`). Numbered files in a folder of their own, which are only appended to and removed whole. What comes while a write is
- * under way leaves together with the next one; a full file is followed by another, and so is one that could not be written.
+ * HOT PATH (`wait`). A directory of numbered, append-only files that are deleted only as a whole. Appends that arrive
+ * during a write are grouped into the next one. A new file is started when the current one is full or a write to it
+ * fails.
  */
 import * as fs from 'node:fs';
 import { open, rm } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { atEndOfTurn } from '../../ports/node-timers.js';
+import { atEndOfTick } from '../../ports/node-timers.js';
 import { StoreError } from '../../ports/store.js';
+import type { InlineWriteLimiter } from './inline-write-limiter.js';
 import { syncHandle, syncPath } from './node-sync.js';
-import type { WritePace } from './write-pace.js';
 
 const NUMBER_DIGITS = 12;
-const LOT_BYTES = 64 * 1024;
-/** The memory of a lot that needed more is not kept: twice the longest batch of the replica. */
-const LOT_BYTES_KEPT = 8 * 1024 * 1024;
+const BUFFER_BYTES = 64 * 1024;
+/** Largest buffer kept for reuse: twice the replica's maximum batch size. */
+const BUFFER_BYTES_KEPT = 8 * 1024 * 1024;
 const UNSYNCED = -1;
-/** Written again at once after a sync that failed. */
-const AGAIN_BYTES = 1024 * 1024;
+/** Chunk size for rewriting a file after a failed sync. */
+const REWRITE_CHUNK_BYTES = 1024 * 1024;
 
 /**
- * Hears where in which file the lot begins. With an error and a file it was written, and may not survive a loss of power; with neither
- * there was nothing to write.
+ * Receives the file and offset at which the buffer was written. If both `error` and `file` are set, the data was
+ * written but not synced. If neither is, there was nothing to write.
  */
 export type Appended<F> = (error: StoreError | undefined, file: F | undefined, from: number) => void;
 
 export class AppendedFile {
-  /** Of what was written whole. */
+  /** Bytes appended by completed writes. */
   bytes = 0;
-  /** How many of these are safe from a loss of power. Of what an earlier start has written nobody knows. */
+  /** Bytes known to be synced. Data from an earlier run is assumed to be unsynced. */
   syncedBytes = UNSYNCED;
-  /** A sync has failed: Linux takes what it could not write for written, and the next sync would pass it over. */
-  isDoubtful = false;
+  /**
+   * After a failed sync, Linux marks the unwritten pages clean and the next sync skips them, so they must be rewritten.
+   */
+  hasFailedSync = false;
   isRemoved = false;
-  /** Reads and syncs that are under way: until they end the handle stays. */
+  /** Number of reads and syncs in flight. The handle must stay open until they finish. */
   users = 0;
 
   constructor(
     readonly number: number,
     readonly path: string,
-    /** Undefined: it is not open, and only read. */
+    /** Undefined if the file is closed, in which case it is never appended to again. */
     public handle: number | undefined,
   ) {}
 }
 
-/** Rows that are written at once, and who waits for them. */
-export class Lot<F> {
+/** Rows to append in one write, and the callbacks waiting for it. */
+export class AppendBuffer<F> {
   readonly waiting: Appended<F>[] = [];
-  bytes = Buffer.allocUnsafeSlow(LOT_BYTES);
+  bytes = Buffer.allocUnsafeSlow(BUFFER_BYTES);
   length = 0;
   sync = false;
 
-  /** Makes room for so many bytes behind all others, and gives where they begin. `bytes` may be another buffer afterwards. */
-  take(count: number): number {
+  /** Reserves `count` bytes at the end and returns their offset. May reallocate `bytes`. */
+  reserve(count: number): number {
     const at = this.length;
     const end = at + count;
     if (end > this.bytes.length) {
@@ -67,53 +70,53 @@ export class Lot<F> {
     this.waiting.length = 0;
     this.length = 0;
     this.sync = false;
-    if (this.bytes.length > LOT_BYTES_KEPT) this.bytes = Buffer.allocUnsafeSlow(LOT_BYTES);
+    if (this.bytes.length > BUFFER_BYTES_KEPT) this.bytes = Buffer.allocUnsafeSlow(BUFFER_BYTES);
   }
 }
 
-/** What one kind of files has of its own. */
-export interface FileKind<F extends AppendedFile, L extends Lot<F>> {
-  /** With the dot. */
+/** Settings and hooks for one kind of file. */
+export interface FileKind<F extends AppendedFile, L extends AppendBuffer<F>> {
+  /** Includes the leading dot. */
   readonly extension: string;
-  /** A file with so much in it is followed by another. */
+  /** Size at which a new file is started. */
   readonly fileBytes: number;
-  /** If given, the main thread writes short lots that need no sync, as long as the disk takes them quickly. */
-  readonly pace?: WritePace;
-  makeLot(): L;
+  /** If set, small unsynced writes are made synchronously on the main thread, as long as they stay fast. */
+  readonly inlineLimiter?: InlineWriteLimiter;
+  makeBuffer(): L;
   makeFile(number: number, path: string, handle: number | undefined): F;
-  /** The lot is the first one of a new file. */
-  begins?(lot: L): void;
-  wrote?(file: F, lot: L): void;
+  /** Called with the first buffer of a new file. */
+  onNewFile?(buffer: L): void;
+  wrote?(file: F, buffer: L): void;
 }
 
-export class AppendedFiles<F extends AppendedFile, L extends Lot<F>> {
-  /** In the order of their numbers. */
+export class AppendedFiles<F extends AppendedFile, L extends AppendBuffer<F>> {
+  /** Sorted by file number. */
   readonly all: F[];
-  readonly #folder: string;
+  readonly #dir: string;
   readonly #kind: FileKind<F, L>;
-  /** The last of them, as long as it can be appended to. */
+  /** The file being appended to, if any. */
   #open: F | undefined;
   #newestNumber: number;
   #next: L;
   #spare: L;
   #isWriting = false;
   #isClosed = false;
-  /** How often files came to be there, and up to which of these times that is on the disk. */
-  #made = 1;
-  #madeSynced = 0;
-  /** Resolves when nothing is synced behind the writes any more. */
-  #syncingBehind: Promise<unknown> = Promise.resolve();
+  /** Count of file creations, and how many of them a directory sync has made durable. */
+  #created = 1;
+  #createdSynced = 0;
+  /** Resolves when all background syncs have finished. */
+  #backgroundSyncs: Promise<unknown> = Promise.resolve();
   #whenIdle: (() => void) | undefined;
 
-  /** Makes the folder if it is not there. New files have higher numbers than `after`. Throws StoreError. */
-  constructor(folder: string, kind: FileKind<F, L>, after: number) {
-    this.#folder = folder;
+  /** Creates the directory if needed. New files are numbered above `after`. Throws StoreError. */
+  constructor(dir: string, kind: FileKind<F, L>, after: number) {
+    this.#dir = dir;
     this.#kind = kind;
-    this.#next = kind.makeLot();
-    this.#spare = kind.makeLot();
+    this.#next = kind.makeBuffer();
+    this.#spare = kind.makeBuffer();
     try {
-      fs.mkdirSync(folder, { recursive: true });
-      const numbers = fs.readdirSync(folder).flatMap((name) => this.#numberOf(name));
+      fs.mkdirSync(dir, { recursive: true });
+      const numbers = fs.readdirSync(dir).flatMap((name) => this.#numberOf(name));
       this.all = numbers
         .sort((one, other) => one - other)
         .map((number) => kind.makeFile(number, this.#pathOf(number), undefined));
@@ -123,62 +126,64 @@ export class AppendedFiles<F extends AppendedFile, L extends Lot<F>> {
     this.#newestNumber = Math.max(after, this.all.at(-1)?.number ?? 0);
   }
 
-  /** What is written next: rows are added to it before `wait` is called. */
-  get lot(): L {
+  /** The buffer for the next write. Add rows to it, then call `wait`. */
+  get buffer(): L {
     return this.#next;
   }
 
-  /** The number of the newest file that there was. */
+  /** The highest file number used so far. */
   get newestNumber(): number {
     return this.#newestNumber;
   }
 
-  /** Whether something may still be appended to it. */
+  /** Whether the file may still be appended to. */
   isOpen(file: AppendedFile): boolean {
     return file === this.#open;
   }
 
-  /** What is written from now on begins a new file. Not while something is being written. */
-  beginAnew(): void {
+  /** Makes the next write start a new file. Does nothing while a write is in flight. */
+  rotate(): void {
     if (!this.#isWriting) this.#open = undefined;
   }
 
-  /** `done` hears when the lot is written. `sync`: it, and all before it, are to survive a loss of power. */
+  /**
+   * Writes the current buffer and then calls `done`. With `sync`, this and all earlier writes are made durable first.
+   */
   wait(sync: boolean, done: Appended<F>): void {
     if (this.#isClosed) {
       queueMicrotask(() => done(new StoreError('the store is closed'), undefined, 0));
       return;
     }
-    const lot = this.#next;
-    lot.waiting.push(done);
-    if (sync) lot.sync = true;
+    const buffer = this.#next;
+    buffer.waiting.push(done);
+    if (sync) buffer.sync = true;
     if (!this.#isWriting) this.#write();
   }
 
-  /** Makes all that was appended safe from a loss of power; what is appended meanwhile does not wait for it. */
-  syncBehind(done: (error: StoreError | undefined) => void): void {
+  /** Syncs everything appended so far, without blocking later appends. */
+  syncInBackground(done: (error: StoreError | undefined) => void): void {
     this.wait(false, (error) => {
       if (error !== undefined) return done(error);
       const synced = this.#syncAll().then(
         () => done(undefined),
-        (fault) => done(storeError(fault)),
+        (failure) => done(storeError(failure)),
       );
-      this.#syncingBehind = Promise.all([this.#syncingBehind, synced]).then(() => undefined);
+      this.#backgroundSyncs = Promise.all([this.#backgroundSyncs, synced]).then(() => undefined);
     });
   }
 
-  /** Takes a file away that nobody needs. Rejects where that fails: it can be tried again. */
+  /** Deletes an obsolete file. Rejects on failure, and may be retried. */
   async remove(file: F): Promise<void> {
     file.isRemoved = true;
     await rm(file.path, { force: true });
     this.all.splice(this.all.indexOf(file), 1);
-    // Only this gives its room back, which takes too long for a turn.
+    // Closing the handle is what frees the disk space, which is too slow to do synchronously.
     const { handle } = file;
     file.handle = undefined;
     if (handle !== undefined) await closeHandle(handle);
   }
 
-  /** Takes nothing more, and waits for what is under way. */
+  /** Rejects further appends and waits for those in flight. */
   async end(): Promise<void> {
     this.#isClosed = true;
     if (this.#isWriting) {
@@ -186,11 +191,11 @@ export class AppendedFiles<F extends AppendedFile, L extends Lot<F>> {
         this.#whenIdle = resolve;
       });
     }
-    await this.#syncingBehind;
+    await this.#backgroundSyncs;
     this.#open = undefined;
   }
 
-  /** After `end`. */
+  /** Call after `end`. */
   close(): void {
     for (const file of this.all.splice(0)) {
       if (file.handle !== undefined) fs.closeSync(file.handle);
@@ -199,117 +204,120 @@ export class AppendedFiles<F extends AppendedFile, L extends Lot<F>> {
   }
 
   #write(): void {
-    const lot = this.#next;
+    const buffer = this.#next;
     this.#next = this.#spare;
-    this.#spare = lot;
+    this.#spare = buffer;
     this.#isWriting = true;
     const file = this.#open;
-    if (lot.length === 0) this.#written(lot, undefined, 0);
-    else if (file === undefined || file.bytes >= this.#kind.fileBytes) this.#begin(lot);
-    else if (!this.#putAtOnce(file, lot)) this.#put(file, lot, 0);
+    if (buffer.length === 0) this.#written(buffer, undefined, 0);
+    else if (file === undefined || file.bytes >= this.#kind.fileBytes) this.#createFile(buffer);
+    else if (!this.#tryWriteInline(file, buffer)) this.#put(file, buffer, 0);
   }
 
-  /** Returns false if the pool has to write the lot. */
-  #putAtOnce(file: F, lot: L): boolean {
-    const { pace } = this.#kind;
-    // A write may have to wait for a sync of its file.
-    if (pace === undefined || lot.sync || file.users > 0) return false;
+  /** Returns false if the write must go to the thread pool. */
+  #tryWriteInline(file: F, buffer: L): boolean {
+    const { inlineLimiter } = this.#kind;
+    // A write can block behind a sync of the same file.
+    if (inlineLimiter === undefined || buffer.sync || file.users > 0) return false;
     const beganMs = performance.now();
-    if (!pace.allows(lot.length, beganMs)) return false;
-    const written = writeNow(file, lot);
-    pace.wrote(beganMs, performance.now());
-    // Whoever waits must not hear of it during his call.
-    if (written === lot.length) atEndOfTurn(() => this.#appended(file, lot), true);
-    else this.#put(file, lot, written);
+    if (!inlineLimiter.allows(buffer.length, beganMs)) return false;
+    const written = writeNow(file, buffer);
+    inlineLimiter.wrote(beganMs, performance.now());
+    // Defer, because callbacks must not run synchronously within `wait`.
+    if (written === buffer.length) atEndOfTick(() => this.#appended(file, buffer), true);
+    else this.#put(file, buffer, written);
     return true;
   }
 
-  #begin(lot: L): void {
+  #createFile(buffer: L): void {
     const number = ++this.#newestNumber;
     const path = this.#pathOf(number);
     fs.open(path, 'wx+', (error, handle) => {
-      if (error !== null) return this.#failed(lot, error);
+      if (error !== null) return this.#failed(buffer, error);
       const file = this.#kind.makeFile(number, path, handle);
-      this.#kind.begins?.(lot);
+      this.#kind.onNewFile?.(buffer);
       this.all.push(file);
       this.#open = file;
-      this.#made++;
-      this.#put(file, lot, 0);
+      this.#created++;
+      this.#put(file, buffer, 0);
     });
   }
 
-  #put(file: F, lot: L, from: number): void {
-    const { bytes, length } = lot;
+  #put(file: F, buffer: L, from: number): void {
+    const { bytes, length } = buffer;
     fs.write(file.handle ?? -1, bytes, from, length - from, file.bytes + from, (error, written) => {
-      if (error !== null) return this.#takeBack(file, lot, error);
-      if (from + written < length) return this.#put(file, lot, from + written);
-      this.#appended(file, lot);
+      if (error !== null) return this.#rollBack(file, buffer, error);
+      if (from + written < length) return this.#put(file, buffer, from + written);
+      this.#appended(file, buffer);
     });
   }
 
-  #appended(file: F, lot: L): void {
+  #appended(file: F, buffer: L): void {
     const at = file.bytes;
-    file.bytes += lot.length;
-    this.#kind.wrote?.(file, lot);
-    this.#written(lot, file, at);
+    file.bytes += buffer.length;
+    this.#kind.wrote?.(file, buffer);
+    this.#written(buffer, file, at);
   }
 
-  #written(lot: L, file: F | undefined, at: number): void {
-    if (!lot.sync) {
-      this.#finish(lot, undefined, file, at);
+  #written(buffer: L, file: F | undefined, at: number): void {
+    if (!buffer.sync) {
+      this.#finish(buffer, undefined, file, at);
       return;
     }
     this.#syncAll().then(
-      () => this.#finish(lot, undefined, file, at),
-      // What was written is there for the next start, whoever is told that it failed.
-      (error) => this.#failed(lot, error, file, at),
+      () => this.#finish(buffer, undefined, file, at),
+      // Pass the location despite the error, because the next start will still find the data.
+      (error) => this.#failed(buffer, error, file, at),
     );
   }
 
-  /** Of what is written by now; further lots may be written, and files removed, meanwhile. */
+  /** Syncs the data written so far. Appends and file removals may continue meanwhile. */
   async #syncAll(): Promise<void> {
-    const made = this.#made;
+    const created = this.#created;
     for (const file of this.all.filter(({ bytes, syncedBytes }) => syncedBytes < bytes)) {
-      const { bytes, isDoubtful } = file;
+      const { bytes, hasFailedSync } = file;
       file.users++;
       try {
-        // Of a file of an earlier start `bytes` says nothing.
+        // `bytes` is not tracked for files from an earlier run.
         const end = bytes > 0 || file === this.#open ? bytes : Number.POSITIVE_INFINITY;
-        if (isDoubtful) await writeAgain(file.path, Math.max(0, file.syncedBytes), end);
+        if (hasFailedSync) await rewrite(file.path, Math.max(0, file.syncedBytes), end);
         await (file === this.#open && file.handle !== undefined ? syncHandle(file.handle) : syncPath(file.path));
-        if (file.isDoubtful && !isDoubtful) throw new Error(`another sync of ${file.path} has failed`);
-        file.isDoubtful = false;
+        if (file.hasFailedSync && !hasFailedSync) throw new Error(`another sync of ${file.path} has failed`);
+        file.hasFailedSync = false;
       } catch (error) {
-        file.isDoubtful = true;
+        file.hasFailedSync = true;
         if (!file.isRemoved) throw error;
       } finally {
         file.users--;
       }
       file.syncedBytes = Math.max(file.syncedBytes, bytes);
     }
-    if (this.#madeSynced >= made) return;
-    await syncPath(this.#folder);
-    if (this.#madeSynced === 0) await syncPath(dirname(this.#folder));
-    this.#madeSynced = Math.max(this.#madeSynced, made);
+    if (this.#createdSynced >= created) return;
+    await syncPath(this.#dir);
+    if (this.#createdSynced === 0) await syncPath(dirname(this.#dir));
+    this.#createdSynced = Math.max(this.#createdSynced, created);
   }
 
-  /** What was written of the lot goes again, as it failed. A file that is empty then is used again: a full disk would get one for each lot. */
-  #takeBack(file: F, lot: L, error: Error): void {
-    fs.ftruncate(file.handle ?? -1, file.bytes, (fault) => {
-      if (fault === null && file.bytes === 0) this.#finish(lot, storeError(error), undefined, 0);
-      else this.#failed(lot, error);
+  /**
+   * Truncates a partial write. If that leaves the file empty, it is reused; otherwise a full disk would get a new file
+   * per attempt.
+   */
+  #rollBack(file: F, buffer: L, error: Error): void {
+    fs.ftruncate(file.handle ?? -1, file.bytes, (failure) => {
+      if (failure === null && file.bytes === 0) this.#finish(buffer, storeError(error), undefined, 0);
+      else this.#failed(buffer, error);
     });
   }
 
-  /** The next lot begins a new file: nobody knows what the disk has of this one. */
-  #failed(lot: L, error: unknown, file?: F, at = 0): void {
+  /** Abandons the current file, whose on-disk state is unknown. The next write starts a new one. */
+  #failed(buffer: L, error: unknown, file?: F, at = 0): void {
     this.#open = undefined;
-    this.#finish(lot, storeError(error), file, at);
+    this.#finish(buffer, storeError(error), file, at);
   }
 
-  #finish(lot: L, error: StoreError | undefined, file: F | undefined, at: number): void {
-    const waiting = lot.waiting.splice(0);
-    lot.clear();
+  #finish(buffer: L, error: StoreError | undefined, file: F | undefined, at: number): void {
+    const waiting = buffer.waiting.splice(0);
+    buffer.clear();
     this.#isWriting = false;
     if (this.#next.waiting.length > 0) this.#write();
     else this.#whenIdle?.();
@@ -323,12 +331,12 @@ export class AppendedFiles<F extends AppendedFile, L extends Lot<F>> {
   }
 
   #pathOf(number: number): string {
-    return join(this.#folder, `${String(number).padStart(NUMBER_DIGITS, '0')}${this.#kind.extension}`);
+    return join(this.#dir, `${String(number).padStart(NUMBER_DIGITS, '0')}${this.#kind.extension}`);
   }
 }
 
-/** Returns how many bytes were written. After an error none: the pool tries again, and deals with a failure. */
-function writeNow(file: AppendedFile, { bytes, length }: Pick<Lot<unknown>, 'bytes' | 'length'>): number {
+/** Returns the number of bytes written, or 0 on error. The thread pool then retries and handles any failure. */
+function writeNow(file: AppendedFile, { bytes, length }: Pick<AppendBuffer<unknown>, 'bytes' | 'length'>): number {
   try {
     return fs.writeSync(file.handle ?? -1, bytes, 0, length, file.bytes);
   } catch {
@@ -336,11 +344,14 @@ function writeNow(file: AppendedFile, { bytes, length }: Pick<Lot<unknown>, 'byt
   }
 }
 
-/** Has the system write what a file has from `from` to `end`; behind that it may be appended to meanwhile. */
-async function writeAgain(path: string, from: number, end: number): Promise<void> {
+/**
+ * Rewrites the range from `from` to `end`, so that the OS marks it dirty again. Appends past `end` may continue
+ * meanwhile.
+ */
+async function rewrite(path: string, from: number, end: number): Promise<void> {
   const handle = await open(path, 'r+');
   try {
-    const bytes = Buffer.allocUnsafeSlow(AGAIN_BYTES);
+    const bytes = Buffer.allocUnsafeSlow(REWRITE_CHUNK_BYTES);
     for (let at = from; at < end; ) {
       const { bytesRead } = await handle.read(bytes, 0, Math.min(bytes.length, end - at), at);
       if (bytesRead === 0) return;

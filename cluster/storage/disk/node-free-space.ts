@@ -1,4 +1,7 @@
-/** How much room a disk has. The blocks that the system counts may be far shorter than `bsize`, which says how much to read at a time. */
+/**
+ * Measures free disk space. Block counts are in units of `frsize`, which may be much smaller than `bsize`, the
+ * preferred I/O size.
+ */
 import { execFile } from 'node:child_process';
 import type { StatsFs } from 'node:fs';
 import { statfs } from 'node:fs/promises';
@@ -11,24 +14,26 @@ interface Space {
   readonly allBytes: number;
 }
 
-/** Only a later Node.js tells the length of a block. */
+/** Only newer Node.js versions report `frsize`. */
 type Stats = Pick<StatsFs, 'bsize' | 'blocks' | 'bavail'> & { readonly frsize?: number };
 
-/** Tells the free space of the disk on which `folder` is. Rejects where the system can't tell. `ask`: for tests. */
-export function spaceOf(folder: string, ask: (folder: string) => Promise<Stats> = statfs): () => Promise<Space> {
-  let told: Promise<number | undefined> | undefined;
+/**
+ * Returns a function that measures the disk containing `dir`, and rejects if the OS cannot. Tests override `readStats`.
+ */
+export function spaceOf(dir: string, readStats: (dir: string) => Promise<Stats> = statfs): () => Promise<Space> {
+  let blockSize: Promise<number | undefined> | undefined;
   return async () => {
-    const { frsize, bsize, blocks, bavail } = await ask(folder);
-    told ??= frsize === undefined ? blockBytes(folder) : Promise.resolve(frsize);
-    const block = (await told) ?? bsize;
+    const { frsize, bsize, blocks, bavail } = await readStats(dir);
+    blockSize ??= frsize === undefined ? blockBytes(dir) : Promise.resolve(frsize);
+    const block = (await blockSize) ?? bsize;
     return { freeBytes: bavail * block, allBytes: blocks * block };
   };
 }
 
-/** As the program of GNU and busybox says; undefined: it is another one, or not there. */
-async function blockBytes(folder: string): Promise<number | undefined> {
+/** Gets the block size from GNU or BusyBox `stat`. Returns undefined if neither is available. */
+async function blockBytes(dir: string): Promise<number | undefined> {
   try {
-    const { stdout } = await run('stat', ['-f', '-c', '%S', folder]);
+    const { stdout } = await run('stat', ['-f', '-c', '%S', dir]);
     return Number(stdout) || undefined;
   } catch {
     return undefined;

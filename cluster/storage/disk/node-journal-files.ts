@@ -1,13 +1,13 @@
 /**
- * HOT PATH (`append`). Rows of the journal in files of their own, which are only appended to, and removed whole once nobody needs a row of
- * them any more. RocksDB would write each of these rows three times, and sort and compress what nobody will ever look for.
+ * HOT PATH (`append`). Stores journal rows in append-only files, each deleted once all its rows are obsolete. RocksDB
+ * would write each row three times, and sort and compress data that is never looked up.
  *
  * ```
  *   file     000000000017.journal | row | row | ...        the next file has the next number; a start begins a new one
  *   row      | length of the value u32 | storage key 9 | check u32 | value |       little-endian
  * ```
  *
- * `check` is the CRC-32 of what stands before it: where it does not fit, or the file ends within a row, nothing more can be read of the file.
+ * `check` is the CRC-32 of the preceding header fields. Reading a file stops at a CRC mismatch or a truncated row.
  */
 import { readdirSync } from 'node:fs';
 import { open } from 'node:fs/promises';
@@ -17,38 +17,38 @@ import { copyBytes, partOf } from '../../bytes/short-bytes.js';
 import { writeU32 } from '../../bytes/words.js';
 import type { Log } from '../../ports/log.js';
 import { StoreError, type StoreRow } from '../../ports/store.js';
+import { InlineWriteLimiter } from './inline-write-limiter.js';
 import { JOURNAL_KEY_BYTES, journalRowKey, journalRowNumber } from './layout.js';
-import { AppendedFile, AppendedFiles, Lot, reasonOf } from './node-appended-files.js';
-import { WritePace } from './write-pace.js';
+import { AppendBuffer, AppendedFile, AppendedFiles, reasonOf } from './node-appended-files.js';
 
 const CHECKED_BYTES = 4 + JOURNAL_KEY_BYTES;
 const HEADER_BYTES = CHECKED_BYTES + 4;
 const FILE_BYTES = 32 * 1024 * 1024;
 const EXTENSION = '.journal';
-/** How many of the newest files are read ahead. Most of the time they have all of the journal that is needed. */
+/** Number of newest files to read ahead at startup. They usually hold the entire live journal. */
 const FILES_AHEAD = 4;
 const NO_BYTES = Buffer.alloc(0);
 const UNKNOWN = Number.POSITIVE_INFINITY;
 
 type Done = (error: StoreError | undefined) => void;
 
-/** The place of a row: the number of its file, and its own number. */
-interface RowPlace {
+/** A file number and a row number. */
+interface RowPosition {
   readonly file: number;
   readonly row: number;
 }
 
 class JournalFile extends AppendedFile {
-  /** The highest number of a row. 0: the file has none. */
+  /** Highest row number in the file, or 0 if it is empty. */
   lastRow = this.handle === undefined ? UNKNOWN : 0;
 }
 
-class JournalLot extends Lot<JournalFile> {
+class JournalBuffer extends AppendBuffer<JournalFile> {
   firstRow = 0;
   lastRow = 0;
 
   add(key: Buffer, value: Buffer): void {
-    const at = this.take(HEADER_BYTES + value.length);
+    const at = this.reserve(HEADER_BYTES + value.length);
     const { bytes } = this;
     writeU32(bytes, at, value.length);
     copyBytes(key, 0, key.length, bytes, at + 4);
@@ -59,75 +59,72 @@ class JournalLot extends Lot<JournalFile> {
   }
 }
 
-/** The contents of files, by path. Undefined: the file still has to be read. */
+/** Read-ahead file contents, by path. A promise resolves to undefined if its read failed. */
 export type FilesAhead = Map<string, Promise<Buffer | undefined>>;
 
-/**
- * Begins to read the newest files in `folder` before it is known which are needed. The start of the node has to wait
- * for other things meanwhile.
- */
-export function readJournalAhead(folder: string): FilesAhead {
+/** Starts reading the newest journal files speculatively, to overlap with other startup work. */
+export function readJournalAhead(dir: string): FilesAhead {
   const ahead: FilesAhead = new Map();
   let before: Promise<unknown> = Promise.resolve();
-  for (const name of journalNames(folder).slice(-FILES_AHEAD)) {
-    const path = join(folder, name);
-    const reading = before.then(() => readAtOnce(path)).catch(() => undefined);
+  for (const name of journalNames(dir).slice(-FILES_AHEAD)) {
+    const path = join(dir, name);
+    const reading = before.then(() => readWholeFile(path)).catch(() => undefined);
     ahead.set(path, reading);
     before = reading;
   }
   return ahead;
 }
 
-/** The names in the order of their numbers. */
-function journalNames(folder: string): string[] {
+/** Returns the file names, oldest first. */
+function journalNames(dir: string): string[] {
   try {
-    return readdirSync(folder)
+    return readdirSync(dir)
       .filter((name) => name.endsWith(EXTENSION))
       .sort();
   } catch {
-    // The folder does not exist yet.
+    // The directory does not exist yet.
     return [];
   }
 }
 
 export class JournalFiles {
-  readonly #folder: string;
+  readonly #dir: string;
   readonly #flushOthers: () => Promise<void>;
   readonly #log: Log;
-  readonly #files: AppendedFiles<JournalFile, JournalLot>;
-  #forgotten: RowPlace;
+  readonly #files: AppendedFiles<JournalFile, JournalBuffer>;
+  #trimmedTo: RowPosition;
   #sweeping: Promise<void> | undefined;
   #ahead: FilesAhead;
 
   /**
-   * Creates the folder if necessary. `forgotten`: rows up to this one are no longer needed. `flushOthers` resolves when
-   * the rows that replaced forgotten ones are safe from a loss of power and from damage of the store's log. Only then are
-   * files removed. `ahead`: the result of `readJournalAhead` for `folder`. Throws StoreError.
+   * Creates the directory if needed. Rows up to `trimmedTo` are obsolete. Before files are deleted, `flushOthers` must
+   * make the rows that replaced them safe from power failure and from corruption of the store's log. `ahead` comes from
+   * `readJournalAhead`. Throws StoreError.
    */
   constructor(
-    folder: string,
-    forgotten: RowPlace,
+    dir: string,
+    trimmedTo: RowPosition,
     flushOthers: () => Promise<void>,
     log: Log,
     ahead: FilesAhead = new Map(),
   ) {
     this.#ahead = ahead;
-    this.#folder = folder;
+    this.#dir = dir;
     this.#log = log;
-    this.#forgotten = forgotten;
+    this.#trimmedTo = trimmedTo;
     this.#flushOthers = flushOthers;
     const kind = {
       extension: EXTENSION,
       fileBytes: FILE_BYTES,
-      pace: new WritePace(),
-      makeLot: () => new JournalLot(),
+      inlineLimiter: new InlineWriteLimiter(),
+      makeBuffer: () => new JournalBuffer(),
       makeFile: (number: number, path: string, handle: number | undefined) => new JournalFile(number, path, handle),
-      begins: (lot: JournalLot) => this.#limitOld(lot.firstRow),
-      wrote: (file: JournalFile, lot: JournalLot) => {
-        file.lastRow = lot.lastRow;
+      onNewFile: (buffer: JournalBuffer) => this.#limitOld(buffer.firstRow),
+      wrote: (file: JournalFile, buffer: JournalBuffer) => {
+        file.lastRow = buffer.lastRow;
       },
     };
-    this.#files = new AppendedFiles(folder, kind, forgotten.file);
+    this.#files = new AppendedFiles(dir, kind, trimmedTo.file);
   }
 
   /**
@@ -135,7 +132,7 @@ export class JournalFiles {
    * loss of power.
    */
   append(key: Buffer, value: Buffer, sync: boolean, done: Done): void {
-    this.#files.lot.add(key, value);
+    this.#files.buffer.add(key, value);
     this.#files.wait(sync, done);
   }
 
@@ -145,42 +142,42 @@ export class JournalFiles {
   }
 
   /** As `sync`, but rows that are appended meanwhile do not wait for it. */
-  syncBehind(done: Done): void {
-    this.#files.syncBehind(done);
+  syncInBackground(done: Done): void {
+    this.#files.syncInBackground(done);
   }
 
   /**
-   * The place up to which rows with at most this number reach, without forgotten ones. Undefined: there are none. The
-   * row itself may be missing, if it could not be written.
+   * Returns the position to trim to in order to drop all rows up to `row`, or undefined if there is nothing to trim.
+   * `row` itself may be missing if its write failed.
    */
-  placeOf(row: number): RowPlace | undefined {
-    const files = this.#files.all.filter((one) => !this.#isOver(one));
+  positionOf(row: number): RowPosition | undefined {
+    const files = this.#files.all.filter((one) => !this.#isObsolete(one));
     const file = files.find(({ lastRow }) => lastRow >= row) ?? files.at(-1);
-    if (file === undefined || (file.number === this.#forgotten.file && row <= this.#forgotten.row)) return undefined;
+    if (file === undefined || (file.number === this.#trimmedTo.file && row <= this.#trimmedTo.row)) return undefined;
     return { file: file.number, row };
   }
 
   /**
-   * Rows up to this place are no longer needed. The caller has recorded that elsewhere, so they are not read again
-   * after a restart.
+   * Marks rows up to this position as obsolete. The caller must have persisted the position, so that a restart skips
+   * them.
    */
-  forget(upTo: RowPlace): void {
-    this.#forgotten = upTo;
+  trim(upTo: RowPosition): void {
+    this.#trimmedTo = upTo;
     this.#sweep();
   }
 
   /**
-   * All rows that are not forgotten, in order. If a file is damaged from some point on, a row without a value stands
-   * for the rest. Rejects with `StoreError`.
+   * Yields all untrimmed rows in order. The corrupt tail of a file is reported as one row with an empty value. Rejects
+   * with `StoreError`.
    */
   async *rows(): AsyncGenerator<StoreRow> {
-    const files = this.#files.all.filter(({ number }) => number >= this.#forgotten.file);
+    const files = this.#files.all.filter(({ number }) => number >= this.#trimmedTo.file);
     // Reads each file while the previous one is processed.
     let next = this.#read(files[0]);
     for (const [index, file] of files.entries()) {
       const bytes = await next;
       next = this.#read(files[index + 1]);
-      const from = file.number === this.#forgotten.file ? this.#forgotten.row : 0;
+      const from = file.number === this.#trimmedTo.file ? this.#trimmedTo.row : 0;
       let lastRow = 0;
       let at = 0;
       for (let row = rowAt(bytes, at); row !== undefined; row = rowAt(bytes, at)) {
@@ -211,7 +208,7 @@ export class JournalFiles {
     const ahead = this.#ahead.get(path) ?? Promise.resolve(undefined);
     this.#ahead.delete(path);
     const reading = ahead
-      .then((bytes) => bytes ?? readAtOnce(path))
+      .then((bytes) => bytes ?? readWholeFile(path))
       .catch((error: unknown) => {
         throw new StoreError(`the journal file ${path} can't be read: ${reasonOf(error)}`);
       });
@@ -220,8 +217,8 @@ export class JournalFiles {
   }
 
   /**
-   * New rows begin with this number. So files of an earlier start end below it: rows that have it or a higher number there
-   * were damaged, and do not count.
+   * Caps the files of earlier runs below `firstRow`, the first new row number. Any higher-numbered rows in them were
+   * corrupt and are ignored.
    */
   #limitOld(firstRow: number): void {
     for (const old of this.#files.all) {
@@ -229,16 +226,16 @@ export class JournalFiles {
     }
   }
 
-  #isOver(file: JournalFile): boolean {
-    const { file: number, row } = this.#forgotten;
+  #isObsolete(file: JournalFile): boolean {
+    const { file: number, row } = this.#trimmedTo;
     return file.number < number || (file.number === number && file.lastRow <= row);
   }
 
   #sweep(): void {
     if (this.#sweeping !== undefined) return;
-    const over = this.#files.all.filter((file) => !this.#files.isOpen(file) && this.#isOver(file));
-    if (over.length === 0) return;
-    this.#sweeping = this.#remove(over).finally(() => {
+    const obsolete = this.#files.all.filter((file) => !this.#files.isOpen(file) && this.#isObsolete(file));
+    if (obsolete.length === 0) return;
+    this.#sweeping = this.#remove(obsolete).finally(() => {
       this.#sweeping = undefined;
     });
   }
@@ -248,12 +245,9 @@ export class JournalFiles {
       await this.#flushOthers();
       for (const file of files) await this.#files.remove(file);
     } catch (error) {
-      // The next sweep tries again. Until then the files only take up room.
+      // The next sweep retries. Until then the files only waste space.
       const { length: count } = files;
-      this.#log.warn(
-        { folder: this.#folder, count, reason: reasonOf(error) },
-        'old journal files could not be removed',
-      );
+      this.#log.warn({ folder: this.#dir, count, reason: reasonOf(error) }, 'old journal files could not be removed');
     }
   }
 }
@@ -268,8 +262,8 @@ function rowAt(bytes: Buffer, at: number): StoreRow | undefined {
   return { key: bytes.subarray(at + 4, at + CHECKED_BYTES), value: bytes.subarray(valueAt, end) };
 }
 
-/** As `readFile`, which needs a round trip to a thread for each half MiB. */
-async function readAtOnce(path: string): Promise<Buffer> {
+/** Like `readFile`, but avoids its thread pool round trip for every 512 KiB. */
+async function readWholeFile(path: string): Promise<Buffer> {
   const handle = await open(path);
   try {
     const { size } = await handle.stat();

@@ -1,25 +1,26 @@
 /**
- * HOT PATH (`write`). A store whose journal rows are in files of their own, `node-journal-files.ts`; all others are `inner`'s.
+ * HOT PATH (`write`). A store wrapper that keeps journal rows in separate files (`node-journal-files.ts`) and all other
+ * rows in `inner`.
  *
- * That journal rows were deleted is a row of `inner`, kind meta, `journal files`: the place of the last of them. So it is there exactly if
- * all is that was written to `inner` before it, whatever a crash or a loss of power takes: the rows that took the place of journal rows.
- * Journal rows are deleted in their order, and read by scans alone. What else is in a batch takes effect before its deletions.
+ * Deleting journal rows writes a trim watermark to `inner`, the meta row `journal files`. It therefore survives a crash
+ * only if all earlier writes to `inner` do, including the checkpointed rows. Journal rows must be deleted in order, and
+ * can be read only by scans. A batch's other writes take effect before its journal deletions.
  */
 import { join } from 'node:path';
 import type { Log } from '../../ports/log.js';
-import type { Room, Store, StoreError, StoreRow, StoreScan, StoreWrite } from '../../ports/store.js';
-import { BatchEnd, InnerPart } from './batch-parts.js';
-import { markBytes, readMark } from './file-mark.js';
+import type { DiskSpace, Store, StoreError, StoreRow, StoreScan, StoreWrite } from '../../ports/store.js';
+import { BatchCompletion, InnerPart } from './batch-parts.js';
+import { decodeFileWatermark, encodeFileWatermark } from './file-watermark.js';
 import { isJournalRowKey, journalRowKey, journalRowNumber, LOSS_ROW, STORAGE_KIND, storageKey } from './layout.js';
 import { type FilesAhead, JournalFiles, readJournalAhead } from './node-journal-files.js';
-import { NotedMark } from './node-noted-mark.js';
+import { TrimFile } from './node-trim-file.js';
 import { readRow, writeRows } from './store-calls.js';
 
-const FORGOTTEN_KEY = storageKey(STORAGE_KIND.meta, 0, 0, 'journal files');
-/** Is there from a loss on until all that the journal has is written again. */
+const TRIMMED_KEY = storageKey(STORAGE_KIND.meta, 0, 0, 'journal files');
+/** Present from the detection of lost writes until the whole journal has been replayed. */
 const LOSS_KEY = storageKey(STORAGE_KIND.meta, 0, 0, 'log loss');
 const LOSS = Buffer.from([1]);
-const FOLDER = 'journal';
+const SUBDIR = 'journal';
 const OLD_ROWS = 256;
 
 type Done = (error: StoreError | undefined) => void;
@@ -27,25 +28,24 @@ type Done = (error: StoreError | undefined) => void;
 /** Makes everything in a store safe from a loss of power, without delaying its writes. */
 export interface InnerSync {
   /**
-   * Syncs the files that the store has besides its log. Otherwise a loss of power could take them, and leave later
-   * writes.
+   * Syncs the store's files other than its log. Otherwise a power failure could lose their data but keep later writes.
    */
   files(done: Done): void;
-  /** Makes everything else safe, from damage of the store's log too. */
+  /** Makes all other data durable, even against corruption of the store's log. */
   flush(): Promise<void>;
 }
 
 /** Begins to read the journal's files below `dir`, for `withJournalFiles`, while the rest of the store is opened. */
 export function journalAhead(dir: string): FilesAhead {
-  return readJournalAhead(join(dir, FOLDER));
+  return readJournalAhead(join(dir, SUBDIR));
 }
 
-/** Has the journal begin with `LOSS_ROW` until all of it is settled. Rejects with `StoreError`. */
-function noteLoss(inner: Store): Promise<void> {
+/** Makes journal scans start with `LOSS_ROW` until the journal is fully checkpointed. Rejects with `StoreError`. */
+function recordLoss(inner: Store): Promise<void> {
   return writeRows(inner, [{ key: LOSS_KEY, value: LOSS }], true);
 }
 
-/** @param inner has its files in `dir`. Those of the journal are in a folder below, because they belong together. */
+/** @param inner a store in `dir`. The journal goes in a subdirectory, because the two must stay together. */
 export async function withJournalFiles(
   inner: Store,
   dir: string,
@@ -53,37 +53,34 @@ export async function withJournalFiles(
   log: Log,
   ahead?: FilesAhead,
 ): Promise<Store> {
-  const mark = readMark(await readRow(inner, FORGOTTEN_KEY));
-  const noted = new NotedMark(dir);
-  if (noted.isBehind(mark)) {
-    log.error(
-      { folder: dir },
-      'the store has lost what it was given last; what the journal has of it is written again',
-    );
-    await noteLoss(inner);
+  const watermark = decodeFileWatermark(await readRow(inner, TRIMMED_KEY));
+  const trimFile = new TrimFile(dir);
+  if (trimFile.isAheadOf(watermark)) {
+    log.error({ folder: dir }, 'the store has lost its latest writes; replaying those that are in the journal');
+    await recordLoss(inner);
   }
-  const { file, upTo: row } = mark;
-  const files = new JournalFiles(join(dir, FOLDER), { file, row }, () => syncInner.flush(), log, ahead);
+  const { file, upTo: row } = watermark;
+  const files = new JournalFiles(join(dir, SUBDIR), { file, row }, () => syncInner.flush(), log, ahead);
   const hasLoss = (await readRow(inner, LOSS_KEY)) !== undefined;
-  return new JournaledStore(inner, files, noted, syncInner, hasLoss);
+  return new JournaledStore(inner, files, trimFile, syncInner, hasLoss);
 }
 
 class JournaledStore implements Store {
-  readonly room: Room;
+  readonly diskSpace: DiskSpace;
   readonly #inner: Store;
   readonly #innerPart: InnerPart;
   readonly #files: JournalFiles;
-  readonly #noted: NotedMark;
+  readonly #trimFile: TrimFile;
   readonly #syncInner: InnerSync;
-  /** Whether `inner` has journal rows of an earlier version. */
+  /** Whether `inner` holds journal rows written by an older version. */
   #hasOld = false;
   readonly #hasLoss: boolean;
 
-  constructor(inner: Store, files: JournalFiles, noted: NotedMark, syncInner: InnerSync, hasLoss: boolean) {
-    this.#noted = noted;
+  constructor(inner: Store, files: JournalFiles, trimFile: TrimFile, syncInner: InnerSync, hasLoss: boolean) {
+    this.#trimFile = trimFile;
     this.#hasLoss = hasLoss;
     this.#inner = inner;
-    this.room = inner.room;
+    this.diskSpace = inner.diskSpace;
     this.#innerPart = new InnerPart(inner);
     this.#files = files;
     this.#syncInner = syncInner;
@@ -97,9 +94,9 @@ class JournaledStore implements Store {
     const others: StoreWrite[] = [];
     const oldDeletions: StoreWrite[] = [];
     let deletedTo = 0;
-    const outcome = new BatchEnd((error) => {
+    const outcome = new BatchCompletion((error) => {
       if (error !== undefined || deletedTo === 0) done(error);
-      else this.#forget(deletedTo, oldDeletions, sync, done);
+      else this.#trim(deletedTo, oldDeletions, sync, done);
     });
     let hasRows = false;
     for (const write of writes) {
@@ -121,41 +118,40 @@ class JournaledStore implements Store {
   }
 
   /**
-   * Forgets journal rows. Later journal rows, or rows that `inner` has in files, may have replaced them, so these are
-   * synced first. Otherwise `inner` could have the deletion on disk already, and a loss of power would take both the
-   * old and the new rows.
+   * Trims the journal. First syncs the later journal rows and value files that may supersede the trimmed rows.
+   * Otherwise the trim could reach the disk first, and a power failure would lose both versions.
    */
-  #forget(upTo: number, oldDeletions: readonly StoreWrite[], sync: boolean, done: Done): void {
-    const place = this.#files.placeOf(upTo);
-    const mark = place && { file: place.file, upTo: place.row };
-    const write = (fault: StoreError | undefined): void => {
-      if (fault !== undefined) {
-        done(fault);
+  #trim(upTo: number, oldDeletions: readonly StoreWrite[], sync: boolean, done: Done): void {
+    const position = this.#files.positionOf(upTo);
+    const watermark = position && { file: position.file, upTo: position.row };
+    const write = (failure: StoreError | undefined): void => {
+      if (failure !== undefined) {
+        done(failure);
         return;
       }
-      const row = mark === undefined ? [] : [{ key: FORGOTTEN_KEY, value: markBytes(mark) }];
+      const row = watermark === undefined ? [] : [{ key: TRIMMED_KEY, value: encodeFileWatermark(watermark) }];
       this.#innerPart.write([...oldDeletions, ...row], sync, (error) => {
-        if (error === undefined && place !== undefined) this.#files.forget(place);
+        if (error === undefined && position !== undefined) this.#files.trim(position);
         done(error);
       });
     };
-    const synced = new BatchEnd((fault) => {
-      // Not earlier: to a start that finds only this mark `inner` seems to have lost something.
-      if (fault === undefined && mark !== undefined) this.#noted.write(mark, write);
-      else write(fault);
+    const synced = new BatchCompletion((failure) => {
+      // Write the file as late as possible: a restart that finds it ahead of `inner` assumes lost writes.
+      if (failure === undefined && watermark !== undefined) this.#trimFile.write(watermark, write);
+      else write(failure);
     });
-    this.#files.syncBehind(synced.part());
+    this.#files.syncInBackground(synced.part());
     this.#syncInner.files(synced.part());
   }
 
-  scan(from: Buffer, to: Buffer, isBack?: boolean): StoreScan {
-    const scan = this.#inner.scan(from, to, isBack);
+  scan(from: Buffer, to: Buffer, isReverse?: boolean): StoreScan {
+    const scan = this.#inner.scan(from, to, isReverse);
     return from[0] === STORAGE_KIND.journal ? this.#journalScan(scan) : scan;
   }
 
   async close(): Promise<void> {
     await this.#files.close();
-    this.#noted.close();
+    this.#trimFile.close();
     await this.#inner.close();
   }
 
@@ -180,10 +176,10 @@ class JournaledStore implements Store {
 
   async *#journalRows(old: StoreScan): AsyncGenerator<StoreRow> {
     if (this.#hasLoss) yield { key: journalRowKey(LOSS_ROW), value: LOSS };
-    // What an earlier version has left in `inner`.
-    for (let some = await old.next(OLD_ROWS); some.length > 0; some = await old.next(OLD_ROWS)) {
+    // Journal rows that an older version wrote to `inner`.
+    for (let page = await old.next(OLD_ROWS); page.length > 0; page = await old.next(OLD_ROWS)) {
       this.#hasOld = true;
-      yield* some;
+      yield* page;
     }
     yield* this.#files.rows();
   }

@@ -1,16 +1,13 @@
-/**
- * HOT PATH (`read`). Reads from more files than a process can have open. If too many are open, it closes the one that
- * was used least recently, and opens it again when it is read.
- */
+/** HOT PATH (`read`). An LRU cache of file handles, for reading from more files than a process can keep open. */
 import * as fs from 'node:fs';
 import { StoreError } from '../../ports/store.js';
 import { type AppendedFile, reasonOf } from './node-appended-files.js';
 
-/** After these errors the process only lacks resources for now. After others the bytes are lost. */
-const PASSING = new Set(['EMFILE', 'ENFILE', 'ENOMEM']);
+/** Errors that indicate a temporary lack of resources. Any other read error counts as corruption. */
+const TRANSIENT = new Set(['EMFILE', 'ENFILE', 'ENOMEM']);
 
 export class OpenFiles {
-  /** In the order of their last use. */
+  /** Least recently used first. */
   readonly #files = new Set<AppendedFile>();
   readonly #opening = new Map<AppendedFile, Promise<void>>();
   readonly #openMax: number;
@@ -21,7 +18,7 @@ export class OpenFiles {
     this.#openMax = openMax;
   }
 
-  /** Notes that an open file is used. */
+  /** Marks an open file as most recently used. */
   use(file: AppendedFile): void {
     this.#files.delete(file);
     this.#files.add(file);
@@ -29,7 +26,7 @@ export class OpenFiles {
   }
 
   /** The caller closes the file itself. */
-  forget(file: AppendedFile): void {
+  untrack(file: AppendedFile): void {
     this.#files.delete(file);
   }
 
@@ -57,7 +54,7 @@ export class OpenFiles {
     });
   }
 
-  /** Opens the file once for all who ask meanwhile. */
+  /** Concurrent callers share one open call. */
   #open(file: AppendedFile): Promise<void> {
     let opening = this.#opening.get(file);
     if (opening === undefined) {
@@ -87,6 +84,6 @@ export class OpenFiles {
 }
 
 function readError({ path }: AppendedFile, error: unknown): StoreError {
-  const isPassing = PASSING.has((error as NodeJS.ErrnoException).code ?? '');
-  return new StoreError(`${isPassing ? '' : 'Corruption: '}${path} can't be read: ${reasonOf(error)}`);
+  const isTransient = TRANSIENT.has((error as NodeJS.ErrnoException).code ?? '');
+  return new StoreError(`${isTransient ? '' : 'Corruption: '}${path} can't be read: ${reasonOf(error)}`);
 }

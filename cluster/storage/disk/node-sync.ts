@@ -1,4 +1,4 @@
-/** Syncs files: when these resolve, the data survive a loss of power. */
+/** Wrappers for fsync. Once they complete, the data survives a power failure. */
 import { closeSync, fdatasync, fsyncSync, openSync } from 'node:fs';
 import { open } from 'node:fs/promises';
 
@@ -9,7 +9,7 @@ export function syncHandle(handle: number): Promise<void> {
   });
 }
 
-/** Syncs a file, or the list of files in a folder. */
+/** Syncs a file or a directory. */
 export async function syncPath(path: string): Promise<void> {
   const handle = await open(path, 'r');
   try {
@@ -19,8 +19,8 @@ export async function syncPath(path: string): Promise<void> {
   }
 }
 
-/** As `syncPath` for a folder, but blocks. */
-export function syncFolder(path: string): void {
+/** Blocking version of `syncPath`, for a directory. */
+export function syncDir(path: string): void {
   const handle = openSync(path, 'r');
   try {
     fsyncSync(handle);

@@ -1,68 +1,68 @@
 /**
- * HOT PATH (`append`, `read`). Batches that have long values, in files of their own.
+ * HOT PATH (`append`, `read`). Append-only files for write batches that contain large values.
  *
  * ```
- *   file     000000000017.values | row | row | ...         the next file has the next number; a start begins a new one
- *   row      | length of the value u32 | length of the key u32 | rows of the batch behind it u32 | check of the key u32 | check u32 |
- *            | storage key | value |                       little-endian; a deletion has the length 0xffffffff and no value
+ *   file     000000000017.values | row | row | ...         numbered consecutively; each startup begins a new file
+ *   row      | value length u32 | key length u32 | remaining rows in the batch u32 | key CRC u32 | check u32 |
+ *            | storage key | value |                       little-endian; a deletion has length 0xffffffff and no value
  * ```
  *
- * `check` is the CRC-32 of what stands before it: with it the next row can be found. The values have checksums in themselves
+ * `check` is the CRC-32 of the preceding header fields, which locate the next row. Values carry their own checksums
  * (`checksummed-store.ts`).
  */
 import { stat } from 'node:fs/promises';
 import { crc32 } from 'node:zlib';
 import { StoreError, type StoreWrite } from '../../ports/store.js';
-import { type Appended, AppendedFile, AppendedFiles, Lot, storeError } from './node-appended-files.js';
+import { AppendBuffer, type Appended, AppendedFile, AppendedFiles, storeError } from './node-appended-files.js';
 import { OpenFiles } from './node-open-files.js';
-import type { ValuePlace } from './value-place.js';
+import type { ValueLocation } from './value-location.js';
 
 const KEY_LENGTH_OFFSET = 4;
-const BEHIND_OFFSET = 8;
+const REMAINING_OFFSET = 8;
 const KEY_CHECK_OFFSET = 12;
 const CHECK_OFFSET = 16;
 const HEADER_BYTES = 20;
 const DELETED = 0xffff_ffff;
 const FILE_BYTES = 64 * 1024 * 1024;
 const OPEN_MAX = 256;
-/** One that nobody writes to any more need not be full to be looked through for room. */
-const LONG_FILE_BYTES = 4 * 1024 * 1024;
-/** What is read at once in search of rows, and how much of it where the last value was longer than the third figure. */
+/** An idle file of at least this size is rotated before it is full, so that it can be garbage collected. */
+const LARGE_FILE_BYTES = 4 * 1024 * 1024;
+/** Read size for scanning a file. The narrow size is used after a value larger than `WIDE_VALUE_BYTES`. */
 export const WINDOW_BYTES = 256 * 1024;
 const NARROW_WINDOW_BYTES = 4 * 1024;
 const WIDE_VALUE_BYTES = 32 * 1024;
 
 export class ValueFile extends AppendedFile {
-  /** It has rows that can't be found: it stays. */
+  /** True if corruption makes some rows impossible to locate. Such a file is never deleted. */
   isDamaged = false;
 }
 
 /** A row that was found in a file. */
 export interface FoundRow {
   readonly key: Buffer;
-  /** Undefined: the key was deleted. */
-  readonly place: ValuePlace | undefined;
+  /** Undefined for a deletion. */
+  readonly location: ValueLocation | undefined;
   /** How many rows of its batch follow. */
-  readonly behind: number;
-  /** As far as it was read. */
+  readonly remaining: number;
+  /** The part of the value that lies within the read window. */
   readonly value: Buffer;
 }
 
-/** Where a batch is, and its values are, in its lot. */
+/** Offsets of a batch and its values within the append buffer. */
 interface AppendedBatch {
   readonly offsets: readonly number[];
   readonly begin: number;
   readonly end: number;
 }
 
-class ValueLot extends Lot<ValueFile> {
-  /** Gives where the value begins. */
-  add(key: Buffer, value: Buffer | undefined, behind: number): number {
-    const at = this.take(HEADER_BYTES + key.length + (value?.length ?? 0));
+class ValueBuffer extends AppendBuffer<ValueFile> {
+  /** Returns the offset of the value. */
+  add(key: Buffer, value: Buffer | undefined, remaining: number): number {
+    const at = this.reserve(HEADER_BYTES + key.length + (value?.length ?? 0));
     const { bytes } = this;
     bytes.writeUInt32LE(value?.length ?? DELETED, at);
     bytes.writeUInt32LE(key.length, at + KEY_LENGTH_OFFSET);
-    bytes.writeUInt32LE(behind, at + BEHIND_OFFSET);
+    bytes.writeUInt32LE(remaining, at + REMAINING_OFFSET);
     bytes.writeUInt32LE(crc32(key), at + KEY_CHECK_OFFSET);
     bytes.writeUInt32LE(crc32(bytes.subarray(at, at + CHECK_OFFSET)), at + CHECK_OFFSET);
     const valueAt = at + HEADER_BYTES + key.length;
@@ -73,20 +73,20 @@ class ValueLot extends Lot<ValueFile> {
 }
 
 export class ValueFiles {
-  readonly #files: AppendedFiles<ValueFile, ValueLot>;
+  readonly #files: AppendedFiles<ValueFile, ValueBuffer>;
   readonly #byNumber = new Map<number, ValueFile>();
   readonly #open: OpenFiles;
 
   /**
-   * Makes the folder if it is not there. New files have higher numbers than `after`. One with `fileBytes` in it is followed by another.
-   * `openMax`: how many stay open. Throws StoreError.
+   * Creates the directory if needed. New files are numbered above `after` and rotated at `fileBytes`. At most `openMax`
+   * stay open. Throws StoreError.
    */
-  constructor(folder: string, after: number, fileBytes = FILE_BYTES, openMax = OPEN_MAX) {
+  constructor(dir: string, after: number, fileBytes = FILE_BYTES, openMax = OPEN_MAX) {
     this.#open = new OpenFiles((file) => this.#files.isOpen(file), openMax);
     const kind = {
       extension: '.values',
       fileBytes,
-      makeLot: () => new ValueLot(),
+      makeBuffer: () => new ValueBuffer(),
       makeFile: (number: number, path: string, handle: number | undefined) => {
         const file = new ValueFile(number, path, handle);
         this.#byNumber.set(number, file);
@@ -94,10 +94,10 @@ export class ValueFiles {
         return file;
       },
     };
-    this.#files = new AppendedFiles(folder, kind, after);
+    this.#files = new AppendedFiles(dir, kind, after);
   }
 
-  /** What the disk has of it. Rejects with `StoreError`. */
+  /** Returns the file's size on disk. Rejects with `StoreError`. */
   async sizeOf({ path }: ValueFile): Promise<number> {
     try {
       return (await stat(path)).size;
@@ -106,72 +106,72 @@ export class ValueFiles {
     }
   }
 
-  /** In the order of their numbers. */
+  /** Sorted by file number. */
   get all(): readonly ValueFile[] {
     return this.#files.all;
   }
 
-  /** The number of the newest file that there was. */
+  /** The highest file number used so far. */
   get newestNumber(): number {
     return this.#files.newestNumber;
   }
 
   /**
-   * Writes a batch behind all others; it is copied. `done` hears where its lot begins. `sync`: it, and all before it, are to survive a
-   * loss of power.
+   * Copies and appends a batch. The returned offsets are relative to the file offset passed to `done`. With `sync`,
+   * this and all earlier batches are made durable.
    */
   append(writes: readonly StoreWrite[], sync: boolean, done: Appended<ValueFile>): AppendedBatch {
-    const { lot } = this.#files;
-    const begin = lot.length;
-    let behind = writes.length;
-    const offsets = writes.map(({ key, value }) => lot.add(key, value, --behind));
-    const end = lot.length;
+    const { buffer } = this.#files;
+    const begin = buffer.length;
+    let remaining = writes.length;
+    const offsets = writes.map(({ key, value }) => buffer.add(key, value, --remaining));
+    const end = buffer.length;
     this.#files.wait(sync, done);
     return { offsets, begin, end };
   }
 
-  /** Makes all that was appended safe from a loss of power. */
+  /** Syncs everything appended so far. */
   sync(done: (error: StoreError | undefined) => void): void {
     this.#files.wait(true, done);
   }
 
-  /** As `sync`, but what is appended meanwhile does not wait for it. */
-  syncBehind(done: (error: StoreError | undefined) => void): void {
-    this.#files.syncBehind(done);
+  /** Like `sync`, without blocking later appends. */
+  syncInBackground(done: (error: StoreError | undefined) => void): void {
+    this.#files.syncInBackground(done);
   }
 
   /** Reads a value; the buffer belongs to the caller. */
-  read(place: ValuePlace, done: (error: StoreError | undefined, value: Buffer | undefined) => void): void {
-    const file = this.#byNumber.get(place.file);
+  read(location: ValueLocation, done: (error: StoreError | undefined, value: Buffer | undefined) => void): void {
+    const file = this.#byNumber.get(location.file);
     if (file === undefined) {
-      queueMicrotask(() => done(missingError(place), undefined));
+      queueMicrotask(() => done(missingError(location), undefined));
       return;
     }
-    const value = Buffer.allocUnsafeSlow(place.length);
-    this.#open.read(file, value, place.at, (error, bytesRead) => {
+    const value = Buffer.allocUnsafeSlow(location.length);
+    this.#open.read(file, value, location.at, (error, bytesRead) => {
       if (error !== undefined) done(error, undefined);
-      else if (bytesRead < value.length) done(cutError(file), undefined);
+      else if (bytesRead < value.length) done(truncatedError(file), undefined);
       else done(undefined, value);
     });
   }
 
   /** As `read`. Rejects with `StoreError`. */
-  readWhole(place: ValuePlace): Promise<Buffer> {
-    return this.load(place, Buffer.allocUnsafeSlow(place.length));
+  readAsync(location: ValueLocation): Promise<Buffer> {
+    return this.load(location, Buffer.allocUnsafeSlow(location.length));
   }
 
-  /** Reads a value into `memory`, which has room for it. Rejects with `StoreError`. */
-  async load(place: ValuePlace, memory: Buffer): Promise<Buffer> {
-    const file = this.#byNumber.get(place.file);
-    if (file === undefined) throw missingError(place);
-    const value = memory.subarray(0, place.length);
-    if ((await this.#fill(file, value, place.at)) < value.length) throw cutError(file);
+  /** Reads a value into `memory`, which must be large enough. Rejects with `StoreError`. */
+  async load(location: ValueLocation, memory: Buffer): Promise<Buffer> {
+    const file = this.#byNumber.get(location.file);
+    if (file === undefined) throw missingError(location);
+    const value = memory.subarray(0, location.length);
+    if ((await this.#fill(file, value, location.at)) < value.length) throw truncatedError(file);
     return value;
   }
 
   /**
-   * The rows of a file from this byte on, as many at once as fit into `windowBytes`, whose memory is used again for the next. What a
-   * file ends with and is not whole is no row. Where one can't be read, none behind it is found, and the file is damaged. Rejects with `StoreError`.
+   * Yields a file's rows from offset `from`, one read window at a time. The window's memory is reused. A truncated last
+   * row is ignored; a corrupt row ends the scan and marks the file as damaged. Rejects with `StoreError`.
    */
   async *rows(file: ValueFile, from: number, windowBytes = Number.POSITIVE_INFINITY): AsyncGenerator<FoundRow[]> {
     const size = await this.sizeOf(file);
@@ -186,40 +186,40 @@ export class ValueFiles {
       at += next;
       if (file.isDamaged || at + needed > size) return;
       if (needed > window.length) window = Buffer.allocUnsafeSlow(needed);
-      const isWide = (rows.at(-1)?.place?.length ?? 0) > WIDE_VALUE_BYTES;
+      const isWide = (rows.at(-1)?.location?.length ?? 0) > WIDE_VALUE_BYTES;
       wanted = isWide ? Math.max(needed, Math.min(NARROW_WINDOW_BYTES, window.length)) : window.length;
     }
   }
 
-  /** Takes a file away that nobody needs. Rejects where that fails: it can be tried again. */
+  /** Deletes an obsolete file. Rejects on failure, and may be retried. */
   async remove(file: ValueFile): Promise<void> {
-    this.#open.forget(file);
+    this.#open.untrack(file);
     await this.#files.remove(file);
     this.#byNumber.delete(file.number);
   }
 
-  /** Whether something may still be appended to it. */
+  /** Whether the file may still be appended to. */
   isOpen(file: ValueFile): boolean {
     return this.#files.isOpen(file);
   }
 
-  /** Whether the open file has much in it, though it is not full. */
-  get isOpenLong(): boolean {
+  /** Whether the file being appended to has reached `LARGE_FILE_BYTES`. */
+  get isOpenFileLarge(): boolean {
     const last = this.all.at(-1);
-    return last !== undefined && this.isOpen(last) && last.bytes >= LONG_FILE_BYTES;
+    return last !== undefined && this.isOpen(last) && last.bytes >= LARGE_FILE_BYTES;
   }
 
-  /** What is written from now on begins a new file. Not while something is being written. */
-  beginAnew(): void {
-    this.#files.beginAnew();
+  /** Makes the next write start a new file. Does nothing while a write is in flight. */
+  rotate(): void {
+    this.#files.rotate();
   }
 
-  /** Takes nothing more, and waits for what is being written. */
+  /** Rejects further appends and waits for those in flight. */
   end(): Promise<void> {
     return this.#files.end();
   }
 
-  /** After `end`, and when nobody reads any more. */
+  /** Call after `end`, once all reads have finished. */
   close(): void {
     this.#files.close();
   }
@@ -231,17 +231,17 @@ export class ValueFiles {
   }
 }
 
-function missingError({ file }: ValuePlace): StoreError {
+function missingError({ file }: ValueLocation): StoreError {
   return new StoreError(`Corruption: the value file with the number ${file} is missing`);
 }
 
-function cutError({ path }: ValueFile): StoreError {
+function truncatedError({ path }: ValueFile): StoreError {
   return new StoreError(`Corruption: ${path} ends within a value`);
 }
 
 /**
- * The rows whose headers and keys are in `bytes`, which stand at `at` in a file of `size` bytes: where the next one begins, and how many
- * bytes of it there have to be.
+ * Parses the rows whose header and key are in `bytes`, read at offset `at` of a file of `size` bytes. Also returns the
+ * offset of the next row and the bytes needed to parse it.
  */
 function rowsIn(
   bytes: Buffer,
@@ -264,8 +264,13 @@ function rowsIn(
     const end = valueAt + (length === DELETED ? 0 : length);
     needed = end - next;
     if (at + end > size) break;
-    const place = length === DELETED ? undefined : { file: file.number, at: at + valueAt, length };
-    rows.push({ key, place, behind: bytes.readUInt32LE(next + BEHIND_OFFSET), value: bytes.subarray(valueAt, end) });
+    const location = length === DELETED ? undefined : { file: file.number, at: at + valueAt, length };
+    rows.push({
+      key,
+      location,
+      remaining: bytes.readUInt32LE(next + REMAINING_OFFSET),
+      value: bytes.subarray(valueAt, end),
+    });
     next = end;
     needed = HEADER_BYTES;
   }

@@ -1,28 +1,30 @@
 /**
- * If RocksDB can't write a table or a log, it takes no writes any more. After some errors it can go on as soon as their cause is gone, as
- * with a full disk. After others only a new process can open the folder: it can't even be closed.
+ * Recovers from RocksDB background errors, which disable writes. After some errors, such as a full disk, RocksDB can
+ * resume once the cause is gone. After a fatal error it cannot even be closed, and the process must restart.
  */
 import { open, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { BackgroundError, RocksDatabase } from '@harperfast/rocksdb-js';
 import type { Log } from '../../ports/log.js';
 
-const LOOK_MS = 1_000;
+const RETRY_MS = 1_000;
 const FATAL = 3;
-/** What the process or the disk can have again. RocksDB tells an error in words only. */
-const PASSING = /Too many open files|Cannot allocate memory|No space left|Disk quota exceeded/;
-/** What RocksDB needs at once is less than this. */
-const FILES = 32;
-const TRIED_BYTES = 1024 * 1024;
+/** Matches temporary resource shortages. RocksDB reports errors only as text. */
+const TRANSIENT = /Too many open files|Cannot allocate memory|No space left|Disk quota exceeded/;
+/** File handles and disk space to probe for: more than RocksDB needs immediately. */
+const PROBE_FILES = 32;
+const PROBE_BYTES = 1024 * 1024;
 
-/** Has RocksDB go on when it can. `lost` is called when a new process could open the folder, and this one can't write to it. */
+/**
+ * Resumes RocksDB after errors when possible. Calls `lost` when this process cannot resume but a restart would succeed.
+ */
 export function recover(db: RocksDatabase, dir: string, log: Log, lost: () => void): void {
-  /** The worst error that it has not got over yet. */
+  /** The most severe unresolved error. */
   let worst: BackgroundError | undefined;
-  const look = async ({ severity, message }: BackgroundError): Promise<boolean> => {
+  const tryResume = async ({ severity, message }: BackgroundError): Promise<boolean> => {
     if (!db.isOpen()) return true;
     if (severity >= FATAL) {
-      if (!PASSING.test(message) || !(await hasResources(dir))) return false;
+      if (!TRANSIENT.test(message) || !(await hasResources(dir))) return false;
       log.error({ folder: dir }, 'the store has to be opened by a new process');
       lost();
       return true;
@@ -35,30 +37,30 @@ export function recover(db: RocksDatabase, dir: string, log: Log, lost: () => vo
     log.info({ folder: dir }, 'the store takes writes again');
     return true;
   };
-  const again = (): void => {
+  const scheduleRetry = (): void => {
     setTimeout(async () => {
       const error = worst;
-      const isOver = error === undefined || (await look(error));
-      // Meanwhile a worse one may have come.
-      if (isOver && worst === error) worst = undefined;
-      else again();
-    }, LOOK_MS).unref();
+      const isResolved = error === undefined || (await tryResume(error));
+      // A more severe error may have arrived meanwhile.
+      if (isResolved && worst === error) worst = undefined;
+      else scheduleRetry();
+    }, RETRY_MS).unref();
   };
   db.on('error', (error: BackgroundError) => {
     if (!error.writesDisabled || error.severity <= (worst?.severity ?? -1)) return;
     log.error({ folder: dir, reason: error.message }, 'the store takes no writes');
-    const isLooking = worst !== undefined;
+    const isRetrying = worst !== undefined;
     worst = error;
-    if (!isLooking) again();
+    if (!isRetrying) scheduleRetry();
   });
 }
 
-/** Whether there are files to open, and room on the disk. */
+/** Probes whether file handles and disk space are available. */
 async function hasResources(dir: string): Promise<boolean> {
   const path = join(dir, 'tried');
-  const opened = await Promise.allSettled(Array.from({ length: FILES }, () => open(dir)));
+  const opened = await Promise.allSettled(Array.from({ length: PROBE_FILES }, () => open(dir)));
   try {
-    await writeFile(path, Buffer.alloc(TRIED_BYTES), { flush: true });
+    await writeFile(path, Buffer.alloc(PROBE_BYTES), { flush: true });
     return opened.every(({ status }) => status === 'fulfilled');
   } catch {
     return false;

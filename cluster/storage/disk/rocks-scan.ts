@@ -1,26 +1,30 @@
 /**
- * Reads rows of RocksDB in their order, and goes on behind a damaged block of a table: other nodes can only replace what is known to be
- * missing.
+ * Range scans over RocksDB. A forward scan continues past a corrupt table block, so that repair can find out which rows
+ * are missing.
  */
 import type { RocksDatabase } from '@harperfast/rocksdb-js';
 import type { StoreRow } from '../../ports/store.js';
 
-/** The binding has room for bounds of this length. */
+/** Maximum length of a range bound in the RocksDB binding. */
 const BOUND_BYTES_MAX = 2_000;
-/** So many bytes of a key, behind those that it shares with the end, are looked at to find where a damaged block ends. */
+/**
+ * Key bytes, after the prefix shared with the upper bound, used in the binary search for the end of a corrupt block.
+ */
 const SEARCHED_BYTES = 32;
 const DAMAGED = Buffer.alloc(0);
 
 export class RocksScan {
   readonly #db: RocksDatabase;
   readonly #to: Buffer;
-  /** Rows before this one are not given. */
+  /** Lower bound of the rows still to return. */
   #from: Buffer;
   #rows: Iterator<unknown>;
-  /** Whether the binding gives no row outside them. Then no key has to be compared here. */
+  /** Whether the binding enforces the exact bounds, so that keys need no comparison here. */
   #areBoundsExact: boolean;
 
-  /** Shows the rows of this moment, those behind damage as they are when it is met. */
+  /**
+   * Scans a snapshot taken now. Rows after a corrupt block come from a new snapshot, taken when the block is reached.
+   */
   constructor(db: RocksDatabase, from: Buffer, to: Buffer) {
     this.#db = db;
     this.#from = from;
@@ -29,7 +33,9 @@ export class RocksScan {
     this.#areBoundsExact = from.length <= BOUND_BYTES_MAX && to.length <= BOUND_BYTES_MAX;
   }
 
-  /** Up to `count` rows. What is damaged is one row without a value. Throws what RocksDB says if it can't read. */
+  /**
+   * Returns up to `count` rows. A corrupt block yields one row with an empty value. Other RocksDB errors are thrown.
+   */
   take(count: number): StoreRow[] {
     const taken: StoreRow[] = [];
     while (taken.length < count) {
@@ -57,25 +63,25 @@ export class RocksScan {
       if (!isCorruption(error)) throw error;
       const key = this.#from;
       this.#areBoundsExact = false;
-      this.#from = this.#readableBehind(key);
+      this.#from = this.#firstReadableAfter(key);
       this.#rows = this.#rowsFrom(this.#from);
       return { key, value: DAMAGED };
     }
   }
 
-  /** From where on rows can be read again. Every place before that, from `damaged` on, leads into the damaged block. */
-  #readableBehind(damaged: Buffer): Buffer {
+  /** Binary-searches for the first key after `damaged` at which a seek no longer hits the corrupt block. */
+  #firstReadableAfter(damaged: Buffer): Buffer {
     let shared = 0;
     while (shared < this.#to.length && damaged[shared] === this.#to[shared]) shared++;
     const bytes = shared + SEARCHED_BYTES;
     let below = numberOf(damaged, bytes);
-    let sound = numberOf(this.#to, bytes);
-    while (sound - below > 1n) {
-      const middle = (below + sound) / 2n;
-      if (this.#isReadable(keyOf(middle, bytes))) sound = middle;
+    let readable = numberOf(this.#to, bytes);
+    while (readable - below > 1n) {
+      const middle = (below + readable) / 2n;
+      if (this.#isReadable(keyOf(middle, bytes))) readable = middle;
       else below = middle;
     }
-    return keyOf(sound, bytes);
+    return keyOf(readable, bytes);
   }
 
   #isReadable(from: Buffer): boolean {
@@ -98,13 +104,12 @@ export class RocksScan {
   }
 }
 
-/** Reads rows from the last one back. */
-export class RocksScanBack {
+export class RocksReverseScan {
   readonly #from: Buffer;
   readonly #to: Buffer;
   readonly #rows: Iterator<unknown>;
 
-  /** Shows the rows of this moment. */
+  /** Scans a snapshot taken now. */
   constructor(db: RocksDatabase, from: Buffer, to: Buffer) {
     this.#from = from;
     this.#to = to;
@@ -114,7 +119,7 @@ export class RocksScanBack {
       [Symbol.iterator]();
   }
 
-  /** Up to `count` rows. Throws what RocksDB says if it can't read, or meets damage. */
+  /** Returns up to `count` rows. Throws on any RocksDB error, including corruption. */
   take(count: number): StoreRow[] {
     const taken: StoreRow[] = [];
     while (taken.length < count) {
@@ -131,7 +136,7 @@ export class RocksScanBack {
   }
 }
 
-/** A bound that the binding has room for, and that leaves out nothing below `to`. */
+/** Returns an upper bound that is at least `to` and short enough for the binding. */
 function boundAbove(to: Buffer): Buffer {
   if (to.length <= BOUND_BYTES_MAX) return to;
   return keyOf(numberOf(to, BOUND_BYTES_MAX) + 1n, BOUND_BYTES_MAX);

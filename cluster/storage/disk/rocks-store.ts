@@ -3,57 +3,61 @@ import { resolve as absolute, join } from 'node:path';
 import { RocksDatabase, Store as RocksKeys, Transaction } from '@harperfast/rocksdb-js';
 import { copyOf } from '../../bytes/short-bytes.js';
 import type { Log } from '../../ports/log.js';
-import { atEndOfTurn } from '../../ports/node-timers.js';
+import { atEndOfTick } from '../../ports/node-timers.js';
 import { type Store, StoreError, type StoreScan, type StoreWrite } from '../../ports/store.js';
 import { reasonOf } from './node-appended-files.js';
-import { DiskRoom } from './node-disk-room.js';
+import { DiskReserve } from './node-disk-reserve.js';
 import { recover } from './rocks-recovery.js';
-import { RocksScan, RocksScanBack } from './rocks-scan.js';
+import { RocksReverseScan, RocksScan } from './rocks-scan.js';
 
 const MIB = 1024 * 1024;
-/** For what RocksDB says of itself, in the file `LOG`: warnings. */
+/** Level of RocksDB's own `LOG` file: warnings. */
 const LOG_LEVEL = 2;
-/** What a start says there of a log file that it could not read to its end. */
+/** The message that RocksDB logs at startup when it drops the corrupt tail of a write-ahead log. */
 const LOSS = /\.log: dropping \d+ bytes; .*/;
 const OPTIONS = {
   encoding: 'binary',
   keyEncoding: 'binary',
   writeBufferSize: 8 * MIB,
-  // One is filled while the other becomes a table.
+  // One memtable takes writes while the other is flushed.
   maxWriteBufferNumber: 2,
-  // What is in tables is kept in memory to find conflicts between transactions. There is only one at a time.
+  // RocksDB retains flushed memtables to detect transaction conflicts. That is unnecessary with one transaction at a
+  // time.
   maxWriteBufferSizeToMaintain: 1,
   infoLogLevel: LOG_LEVEL,
   maxLogFileSize: MIB,
 } as const;
 /** For all stores of the process. */
 const PROCESS_OPTIONS = {
-  // Small: the object cache stands above it.
+  // Kept small, because the object cache serves most reads.
   blockCacheSize: 8 * MIB,
   // There is one transaction at a time.
   commitThreads: 1,
   occValidation: 'serial',
 } as const;
 const TABLES_MAX = 512;
-/** Keys that are read by one thread, one after the other. */
+/** Maximum keys per multi-get. One thread reads them sequentially. */
 const READS_MAX = 16;
-/** Of longer ones the binding takes one at a time. */
+/** The binding's multi-get does not accept longer keys. */
 const SHORT_KEY_BYTES_MAX = 2_000;
 
-/** The folders that are open. The binding itself would open one twice. */
+/** Directories open in this process. The binding does not prevent opening one twice. */
 const OPEN_DIRS = new Set<string>();
 
-/** Hands RocksDB the keys as they are. The binding would copy them to memory that is too short for some. */
+/** Passes keys to RocksDB unchanged. By default the binding copies them into a buffer that is too small for some. */
 class PlainKeys extends RocksKeys {
   override encodeKey(key: Parameters<RocksKeys['encodeKey']>[0]): ReturnType<RocksKeys['encodeKey']> {
     return key as ReturnType<RocksKeys['encodeKey']>;
   }
 
-  /** A scan gets its rows in the binding's own memory, and copies them. Memory of their own for each key and value takes longer than all else. */
-  override getRange(...asked: Parameters<RocksKeys['getRange']>): ReturnType<RocksKeys['getRange']> {
+  /**
+   * Makes scans copy rows out of the binding's shared buffer. A native allocation for each key and value would dominate
+   * the scan time.
+   */
+  override getRange(...args: Parameters<RocksKeys['getRange']>): ReturnType<RocksKeys['getRange']> {
     this.decoderCopies = true;
     try {
-      return super.getRange(...asked);
+      return super.getRange(...args);
     } finally {
       this.decoderCopies = false;
     }
@@ -61,20 +65,20 @@ class PlainKeys extends RocksKeys {
 
   override readKey: RocksKeys['readKey'] = (source, start, end = source.length) => copyOf(source, start, end);
 
-  /** One without an end was too long for that memory, and has its own. */
+  /** A value without `end` was too large for the shared buffer and needs no copy. */
   override decodeValue(value: Buffer & { readonly end?: number }): Buffer {
     return value.end === undefined ? value : copyOf(value, 0, value.end);
   }
 }
 
 /**
- * Opens (and creates, if its parent folder is there) the RocksDB in `dir`. Rejects with `StoreError`: in particular
- * when another process has it open. `tablesMax`: how many tables stay open.
+ * Opens or creates the RocksDB in `dir`, whose parent must exist. At most `tablesMax` table files stay open. Rejects
+ * with `StoreError`, for example if another process has it open.
  */
 export async function openRocksStore(
   dir: string,
   tablesMax = TABLES_MAX,
-  roomChanged: RoomChanged = () => undefined,
+  onSpaceChange: SpaceListener = () => undefined,
 ): Promise<RocksStore> {
   const path = absolute(dir);
   if (OPEN_DIRS.has(path)) throw new StoreError(`the data folder ${dir} is in use by another process: this one`);
@@ -82,7 +86,7 @@ export async function openRocksStore(
     RocksDatabase.config(PROCESS_OPTIONS);
     const db = RocksDatabase.open(new PlainKeys(path, { ...OPTIONS, maxOpenFiles: tablesMax }));
     OPEN_DIRS.add(path);
-    return new RocksStore(path, db, LOSS.exec(readFileSync(join(path, 'LOG'), 'latin1'))?.[0], roomChanged);
+    return new RocksStore(path, db, LOSS.exec(readFileSync(join(path, 'LOG'), 'latin1'))?.[0], onSpaceChange);
   } catch (error) {
     const isLocked = (error as NodeJS.ErrnoException).code === 'ERR_DATABASE_LOCKED';
     const what = isLocked ? 'is in use by another process' : "can't be opened";
@@ -90,8 +94,8 @@ export async function openRocksStore(
   }
 }
 
-/** Is told when the disk gets short of room, and when that is over. */
-type RoomChanged = (isShort: boolean) => void;
+/** Called when disk space becomes low and when it recovers. */
+type SpaceListener = (isShort: boolean) => void;
 
 /** A key that waits to be read with others. */
 interface QueuedRead {
@@ -107,31 +111,31 @@ interface QueuedBatch {
 }
 
 export class RocksStore implements Store {
-  /** Absolute. */
+  /** An absolute path. */
   readonly dir: string;
-  /** What RocksDB says of a damaged log, of which it has lost the end; undefined: nothing. */
+  /** RocksDB's message if it dropped the corrupt tail of a write-ahead log at startup. */
   readonly loss: string | undefined;
   readonly #db: RocksDatabase;
-  readonly room: DiskRoom;
-  /** One at a time is with RocksDB: of two with a key in common it would refuse one. */
+  readonly diskSpace: DiskReserve;
+  /** Batches are committed one at a time, because concurrent transactions on the same key would conflict. */
   #writing = false;
   readonly #queue: QueuedBatch[] = [];
   #reads: QueuedRead[] = [];
   #running = 0;
   #closed = false;
   #whenIdle: (() => void) | undefined;
-  /** Why nothing is written any more. */
-  #fault: StoreError | undefined;
+  /** Once set, all writes fail with this error. */
+  #fatalError: StoreError | undefined;
 
-  constructor(dir: string, db: RocksDatabase, loss: string | undefined, roomChanged: RoomChanged) {
+  constructor(dir: string, db: RocksDatabase, loss: string | undefined, onSpaceChange: SpaceListener) {
     this.dir = dir;
     this.loss = loss;
     const tableBytes = () => (db.isOpen() ? (db.getDBIntProperty('rocksdb.total-sst-files-size') ?? 0) : 0);
-    this.room = new DiskRoom(dir, tableBytes, roomChanged);
+    this.diskSpace = new DiskReserve(dir, tableBytes, onSpaceChange);
     this.#db = db;
   }
 
-  /** Has RocksDB go on when it can, after errors in the background. `lost` is called when only a new process can open the folder. */
+  /** Enables automatic recovery from background errors. `lost` is called when recovery needs a process restart. */
   recover(log: Log, lost: () => void): void {
     recover(this.#db, this.dir, log, lost);
   }
@@ -144,7 +148,7 @@ export class RocksStore implements Store {
     this.#begin();
     this.#reads.push({ key, done });
     if (this.#reads.length >= READS_MAX) this.#read();
-    else if (this.#reads.length === 1) atEndOfTurn(this.#read);
+    else if (this.#reads.length === 1) atEndOfTick(this.#read);
   }
 
   write(writes: readonly StoreWrite[], sync: boolean, done: (error: StoreError | undefined) => void): void {
@@ -157,14 +161,14 @@ export class RocksStore implements Store {
     else void this.#write({ writes, sync, done });
   }
 
-  scan(from: Buffer, to: Buffer, isBack = false): StoreScan {
+  scan(from: Buffer, to: Buffer, isReverse = false): StoreScan {
     if (this.#closed) return { next: () => Promise.reject(closedError()), close: () => Promise.resolve() };
     this.#begin();
-    const rows = isBack ? new RocksScanBack(this.#db, from, to) : new RocksScan(this.#db, from, to);
+    const rows = isReverse ? new RocksReverseScan(this.#db, from, to) : new RocksScan(this.#db, from, to);
     return {
       next: (count) =>
         new Promise((resolve, reject) => {
-          // The binding reads here and not in a thread: others get their turn in between.
+          // The binding scans on the main thread, so yield to the event loop between pages.
           setImmediate(() => {
             try {
               resolve(rows.take(count));
@@ -181,22 +185,25 @@ export class RocksStore implements Store {
   }
 
   /**
-   * Makes what was acknowledged safe from a loss of power, without holding up writes. Once that has failed nothing is written any more:
-   * Linux tells of a failed sync once, so that the next one would seem to work. Rejects with `StoreError`.
+   * Syncs the write-ahead log without blocking writes. A failure disables all further writes, because Linux reports a
+   * failed sync only once and a retry would appear to succeed. Rejects with `StoreError`.
    */
   async syncLog(): Promise<void> {
-    if (this.#fault !== undefined) throw this.#fault;
+    if (this.#fatalError !== undefined) throw this.#fatalError;
     try {
       await this.#db.syncWal();
     } catch (error) {
-      this.#fault ??= new StoreError(
-        `the store could not be synced, and takes nothing until a restart: ${reasonOf(error)}`,
+      this.#fatalError ??= new StoreError(
+        `the store could not be synced, and rejects writes until a restart: ${reasonOf(error)}`,
       );
-      throw this.#fault;
+      throw this.#fatalError;
     }
   }
 
-  /** Has all that was acknowledged in tables: no damage of the log can take it any more. Holds up no writes. Rejects with `StoreError`. */
+  /**
+   * Flushes all acknowledged writes to table files, where log corruption cannot affect them. Does not block writes.
+   * Rejects with `StoreError`.
+   */
   async flush(): Promise<void> {
     try {
       await this.#db.flush();
@@ -205,7 +212,7 @@ export class RocksStore implements Store {
     }
   }
 
-  /** Waits for running reads and scans too: the native side must not lose its database under them. */
+  /** Waits for running reads and scans too, because native code must not use a closed database. */
   async close(): Promise<void> {
     this.#closed = true;
     if (this.#running > 0) {
@@ -221,7 +228,7 @@ export class RocksStore implements Store {
     }
   }
 
-  /** The keys of a turn go to a thread together: the way there and back costs more than a read. */
+  /** Sends the reads of one tick to a thread together, because the round trip costs more than a read. */
   readonly #read = (): void => {
     const reads = this.#reads;
     if (reads.length === 0) return;
@@ -236,7 +243,7 @@ export class RocksStore implements Store {
     try {
       values = await this.#db.getManyBinary(reads.map(({ key }) => key));
     } catch {
-      // One that can't be read is no fault of the others.
+      // Retry individually, so that one unreadable key does not fail the others.
       for (const read of reads) void this.#readOne(read);
       return;
     }
@@ -248,33 +255,33 @@ export class RocksStore implements Store {
 
   async #readOne({ key, done }: QueuedRead): Promise<void> {
     let value: Buffer | undefined;
-    let fault: StoreError | undefined;
+    let failure: StoreError | undefined;
     try {
       value = (await this.#db.getBinary(key)) as Buffer | undefined;
     } catch (error) {
-      fault = new StoreError(reasonOf(error));
+      failure = new StoreError(reasonOf(error));
     }
     this.#end();
-    done(fault, value);
+    done(failure, value);
   }
 
   async #write({ writes, sync, done }: QueuedBatch): Promise<void> {
     this.#writing = true;
-    let fault = this.#fault;
+    let failure = this.#fatalError;
     try {
-      if (fault === undefined) await this.#commit(writes);
-      if (fault === undefined && sync) await this.syncLog();
+      if (failure === undefined) await this.#commit(writes);
+      if (failure === undefined && sync) await this.syncLog();
     } catch (error) {
-      fault = new StoreError(reasonOf(error));
+      failure = new StoreError(reasonOf(error));
     }
     this.#writing = false;
     const next = this.#queue.shift();
     if (next !== undefined) void this.#write(next);
     this.#end();
-    done(fault);
+    done(failure);
   }
 
-  /** Copies the rows within the call. */
+  /** Copies the rows synchronously, so the caller may reuse its buffers. */
   async #commit(writes: readonly StoreWrite[]): Promise<void> {
     if (writes.length === 0) return;
     const transaction = new Transaction(this.#db.store, { disableSnapshot: true });

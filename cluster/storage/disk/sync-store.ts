@@ -1,6 +1,6 @@
 /** Makes a store durable, and notes the time in the row `synced` of kind meta, in ms since 1970 (f64). */
 import type { Store, StoreError } from '../../ports/store.js';
-import { KeptRow } from './kept-row.js';
+import { DurableRow } from './durable-row.js';
 import { STORAGE_KIND, storageKey } from './layout.js';
 import { writeRows } from './store-calls.js';
 
@@ -12,9 +12,12 @@ export function syncStore(store: Pick<Store, 'write'>, nowMs: number): Promise<v
   return writeRows(store, [{ key: ROW_KEY, value: timeValue(nowMs) }], true);
 }
 
-/** The same for those who ask often: there is one sync at a time, and who asks meanwhile shares the next one. Gives the error if it fails. */
+/**
+ * Returns a coalescing version of `syncStore` for frequent callers: calls made during a sync share the next one. It
+ * resolves to the error on failure.
+ */
 export function sharedSync(store: Store, nowMs: () => number): () => Promise<StoreError | undefined> {
-  const row = new KeptRow(store, { key: ROW_KEY, encode: timeValue }, nowMs, () => undefined);
+  const row = new DurableRow(store, { key: ROW_KEY, encode: timeValue }, nowMs, () => undefined);
   return () => row.save();
 }
 

@@ -1,91 +1,99 @@
 /**
- * Gives back the room of long values that were overwritten or deleted. Files are looked through in turn: whether a row of one is still
- * needed is asked of RocksDB, so that nothing about it has to survive a crash. Where at most half of a file is, that is written again,
- * behind all others, and the file goes.
+ * Garbage collection for value files. Files are scanned round robin, and RocksDB is asked whether each value is still
+ * referenced, so no collector state has to survive a crash. If at most half of a file is live, its live values are
+ * appended again and the file is deleted.
  *
- * For each byte that is written to value files one is looked through, so that they take two to three times what is needed; after
- * writes of other kinds one file at a time, until each was looked at once.
+ * One byte is scanned for each byte written to value files, which keeps them at two to three times the live size. After
+ * other writes, a timer scans one file at a time until each has been checked once.
  */
 import type { Log } from '../../ports/log.js';
 import type { Store, StoreError, StoreWrite } from '../../ports/store.js';
 import type { Timer, Timers } from '../../ports/timers.js';
 import { type FoundRow, type ValueFile, type ValueFiles, WINDOW_BYTES } from './node-value-files.js';
-import type { Readings } from './readings.js';
+import type { ReaderTracker } from './reader-tracker.js';
 import { readRow, writeRows } from './store-calls.js';
-import { isLong, type ValueLog } from './value-log.js';
-import { isSamePlace, readReference, type ValuePlace } from './value-place.js';
+import { isSameLocation, readReference, type ValueLocation } from './value-location.js';
+import { isLargeValue, type ValueLog } from './value-log.js';
 
-/** A file that was left after a few rows counts as so many bytes. */
-const LOOK_BYTES_MIN = 1024 * 1024;
-/** So many of the newest files wait until nothing long is written: most of what they have may be overwritten soon. */
+/** Minimum budget charged per file, even if its scan stops early. */
+const SCAN_BYTES_MIN = 1024 * 1024;
+/**
+ * Number of newest files skipped while large values are being written, since much of their data may soon be
+ * overwritten.
+ */
 const YOUNG_FILES = 3;
-/** Between one look at some rows and the next, and between one file and the next where nothing long is written. */
+/** Pause between read windows (`PAUSE_MS`). Without large writes, one file is scanned every `ROUND_PERIOD_MS`. */
 const PAUSE_MS = 5;
-/** With more than this to look through there is no pause but that for what else the turn has to do, and more is read at once. */
-const HURRY_BYTES = 128 * 1024 * 1024;
-const HURRIED_WINDOW_BYTES = 4 * 1024 * 1024;
+/** With a larger scan backlog, the collector reads bigger windows and only yields instead of pausing. */
+const URGENT_BYTES = 128 * 1024 * 1024;
+const URGENT_WINDOW_BYTES = 4 * 1024 * 1024;
 const ROUND_PERIOD_MS = 10_000;
-/** Values that are written again at once: so many, or of so many bytes. */
+/** Limits for one batch of relocated values. */
 const MOVE_ROWS = 64;
 const MOVE_BYTES = 1024 * 1024;
 
-/** What is looked through, and who may need it. */
-export interface Collected {
+export interface CollectorDependencies {
   readonly inner: Store;
   readonly files: ValueFiles;
   readonly values: ValueLog;
-  readonly readings: Readings;
-  /** Makes what `inner` was given safe from a loss of power and from damage of its log. */
+  readonly readerTracker: ReaderTracker;
+  /** Makes all writes to `inner` safe from power failure and log corruption. */
   readonly flushInner: () => Promise<void>;
 }
 
-interface PlacedRow {
+interface LocatedRow {
   readonly key: Buffer;
-  readonly place: ValuePlace;
+  readonly location: ValueLocation;
 }
 
 export class ValueCollector {
-  /** Rows of kind data were written since the last round began. An earlier start may have left some that it did not look at. */
+  /**
+   * Whether data rows were written since the last round began. Initially true, because an earlier run may have left
+   * garbage.
+   */
   hasChanged = true;
-  /** Resolves when the files that nobody needs any more are gone. */
+  /** Resolves when all pending file deletions have finished. */
   removed: Promise<unknown> = Promise.resolve();
-  readonly #collected: Collected;
+  readonly #deps: CollectorDependencies;
   readonly #timers: Timers;
   readonly #log: Log;
   readonly #round: Timer;
-  /** The file that was looked through last; 0: a round has ended. */
+  /** Number of the last file scanned; 0 between rounds. */
   #last = 0;
-  /** Something was written to value files since the round's timer ran last, and not in the time before that. */
+  /**
+   * `#hasGrown`: value files were written in the current timer period. `#isQuiet`: they were written in neither this
+   * period nor the previous one.
+   */
   #hasGrown = false;
   #isQuiet = true;
-  /** How many bytes may be looked through. */
-  #allowance = 0;
+  /** Bytes that the collector may still scan. */
+  #budgetBytes = 0;
   #working: Promise<void> | undefined;
   #pause: { readonly timer: Timer; readonly end: () => void } | undefined;
   #isClosed = false;
 
-  constructor(collected: Collected, timers: Timers, log: Log) {
-    this.#collected = collected;
+  constructor(deps: CollectorDependencies, timers: Timers, log: Log) {
+    this.#deps = deps;
     this.#timers = timers;
     this.#log = log;
     this.#round = timers.every(ROUND_PERIOD_MS, () => {
       this.#isQuiet = !this.#hasGrown;
       this.#hasGrown = false;
       if (!this.hasChanged && this.#last === 0) return;
-      this.#allowance = Math.max(1, this.#allowance);
+      this.#budgetBytes = Math.max(1, this.#budgetBytes);
       this.#begin();
     });
   }
 
-  /** HOT PATH. So many bytes were written to value files. */
+  /** HOT PATH. Adds bytes written to value files to the scan budget. */
   written(bytes: number): void {
     this.#hasGrown = true;
     this.#isQuiet = false;
-    this.#allowance += bytes;
-    if (this.#allowance > 0) this.#begin();
+    this.#budgetBytes += bytes;
+    if (this.#budgetBytes > 0) this.#begin();
   }
 
-  /** Ends what is under way, as soon as it can be left. */
+  /** Stops collecting at the next safe point. */
   async close(): Promise<void> {
     this.#isClosed = true;
     this.#round.stop();
@@ -102,56 +110,56 @@ export class ValueCollector {
   }
 
   async #work(): Promise<void> {
-    while (this.#allowance > 0 && !this.#isClosed) {
+    while (this.#budgetBytes > 0 && !this.#isClosed) {
       const file = this.#next() ?? (this.hasChanged ? this.#next() : undefined);
       if (file === undefined) {
-        this.#allowance = 0;
+        this.#budgetBytes = 0;
         break;
       }
       try {
-        const bytes = await this.#lookThrough(file);
-        // Not in one with the line above: what is written meanwhile counts too.
-        this.#allowance -= Math.max(LOOK_BYTES_MIN, bytes);
+        const bytes = await this.#collect(file);
+        // Keep this separate from the `await`, or `-=` would discard budget added during the scan.
+        this.#budgetBytes -= Math.max(SCAN_BYTES_MIN, bytes);
       } catch (error) {
-        this.#allowance = 0;
+        this.#budgetBytes = 0;
         this.hasChanged = true;
         const { message: reason } = error as StoreError;
-        this.#log.warn({ file: file.path, reason }, 'a value file could not be looked through for room to give back');
+        this.#log.warn({ file: file.path, reason }, 'garbage collection could not scan a value file');
       }
     }
   }
 
-  /** The next file that is due. Undefined: the round is at its end. */
+  /** Returns the next file to scan, or undefined at the end of a round. */
   #next(): ValueFile | undefined {
-    const { files, values } = this.#collected;
-    // What is not settled may have taken the place of values that RocksDB still names.
+    const { files, values } = this.#deps;
+    // Rows not yet checkpointed may supersede values that RocksDB still references, so they need another round.
     if (this.#last === 0) this.hasChanged = !values.fresh.isEmpty;
-    if (this.#isQuiet && files.isOpenLong) files.beginAnew();
+    if (this.#isQuiet && files.isOpenFileLarge) files.rotate();
     const full = files.all.filter((file) => !files.isOpen(file) && !file.isDamaged && !file.isRemoved);
-    const due = (this.#isQuiet ? full : full.slice(0, -YOUNG_FILES)).filter((file) => values.isSettled(file));
+    const due = (this.#isQuiet ? full : full.slice(0, -YOUNG_FILES)).filter((file) => values.isCheckpointed(file));
     const next = due.find((file) => file.number > this.#last);
     this.#last = next?.number ?? 0;
-    // The others are due later.
-    if (next === undefined && (due.length < full.length || files.isOpenLong)) this.hasChanged = true;
+    // Skipped files need another round.
+    if (next === undefined && (due.length < full.length || files.isOpenFileLarge)) this.hasChanged = true;
     return next;
   }
 
-  /** Removes the file if at most half of it is needed. Gives how many bytes it has looked through. Rejects with `StoreError`. */
-  async #lookThrough(file: ValueFile): Promise<number> {
-    const { files } = this.#collected;
+  /** Collects the file if at most half of it is live. Returns the bytes scanned. Rejects with `StoreError`. */
+  async #collect(file: ValueFile): Promise<number> {
+    const { files } = this.#deps;
     const size = await files.sizeOf(file);
-    const needed: PlacedRow[] = [];
+    const needed: LocatedRow[] = [];
     let neededBytes = 0;
     let end = 0;
-    const windowBytes = this.#isHurried() ? HURRIED_WINDOW_BYTES : WINDOW_BYTES;
+    const windowBytes = this.#isUrgent() ? URGENT_WINDOW_BYTES : WINDOW_BYTES;
     for await (const rows of files.rows(file, 0, windowBytes)) {
-      for (const row of await this.#named(rows.flatMap(placedRow))) {
-        needed.push({ key: Buffer.from(row.key), place: row.place });
-        neededBytes += row.place.length;
+      for (const row of await this.#referenced(rows.flatMap(locatedRow))) {
+        needed.push({ key: Buffer.from(row.key), location: row.location });
+        neededBytes += row.location.length;
       }
-      end = rows.at(-1)?.place?.at ?? end;
+      end = rows.at(-1)?.location?.at ?? end;
       if (neededBytes > size / 2) return end;
-      await this.#rest();
+      await this.#sleep();
       if (this.#isClosed) return end;
     }
     if (file.isDamaged)
@@ -161,52 +169,53 @@ export class ValueCollector {
     return size;
   }
 
-  /** Those that RocksDB has references to. */
-  async #named(rows: readonly PlacedRow[]): Promise<PlacedRow[]> {
-    const stored = await Promise.all(rows.map(({ key }) => readRow(this.#collected.inner, key)));
-    return rows.filter(({ place }, index) => {
+  /** Returns the rows that RocksDB still references. */
+  async #referenced(rows: readonly LocatedRow[]): Promise<LocatedRow[]> {
+    const stored = await Promise.all(rows.map(({ key }) => readRow(this.#deps.inner, key)));
+    return rows.filter(({ location }, index) => {
       const value = stored[index];
-      return value !== undefined && isSamePlace(readReference(value), place);
+      return value !== undefined && isSameLocation(readReference(value), location);
     });
   }
 
-  /** Whether RocksDB has references to none of them any more. */
-  async #moveAll(rows: readonly PlacedRow[]): Promise<boolean> {
+  /** Relocates the rows. Returns whether all their old locations are now unreferenced. */
+  async #moveAll(rows: readonly LocatedRow[]): Promise<boolean> {
     if (rows.length === 0) return true;
-    let some: PlacedRow[] = [];
+    let batch: LocatedRow[] = [];
     let bytes = 0;
     for (const row of rows) {
-      some.push(row);
-      bytes += row.place.length;
-      if (bytes < MOVE_BYTES && some.length < MOVE_ROWS && row !== rows.at(-1)) continue;
-      await this.#move(some, bytes);
-      await this.#rest();
+      batch.push(row);
+      bytes += row.location.length;
+      if (bytes < MOVE_BYTES && batch.length < MOVE_ROWS && row !== rows.at(-1)) continue;
+      await this.#move(batch, bytes);
+      await this.#sleep();
       if (this.#isClosed) return false;
-      some = [];
+      batch = [];
       bytes = 0;
     }
-    await this.#collected.values.settle();
-    return (await this.#named(rows)).length === 0;
+    await this.#deps.values.checkpoint();
+    return (await this.#referenced(rows)).length === 0;
   }
 
-  /** Writes the values of those keys again, behind all others, that still have them. */
-  async #move(rows: readonly PlacedRow[], bytes: number): Promise<void> {
-    const { inner, files, values } = this.#collected;
+  /** Appends the values that are still current to the newest file. */
+  async #move(rows: readonly LocatedRow[], bytes: number): Promise<void> {
+    const { inner, files, values } = this.#deps;
     const held = new Map(rows.map((row) => [row, values.fresh.hold(row.key)]));
     try {
-      // RocksDB may have been given something about these keys that it has not done yet. From now on that goes to the files.
+      // Wait for writes to these keys that RocksDB has queued. Later writes go to the files, because the keys are now
+      // held.
       await writeRows(inner, [], false);
       const memory = Buffer.allocUnsafeSlow(bytes);
-      const writes = new Map<PlacedRow, StoreWrite>();
+      const writes = new Map<LocatedRow, StoreWrite>();
       let used = 0;
-      // All at once: one after the other they would take a turn each.
-      const loading = (await this.#named(rows)).map(async (row) => {
+      // Load in parallel, since sequential reads would take a tick each.
+      const loading = (await this.#referenced(rows)).map(async (row) => {
         const from = used;
-        used += row.place.length;
-        writes.set(row, { key: row.key, value: await files.load(row.place, memory.subarray(from)) });
+        used += row.location.length;
+        writes.set(row, { key: row.key, value: await files.load(row.location, memory.subarray(from)) });
       });
       await Promise.all(loading);
-      // Those of which something later is on its way, or there, are not needed any more once that is settled.
+      // Skip keys with a newer write, finished or in flight. Its checkpoint makes the old value obsolete.
       for (const [row, { holders, latest }] of held) if (holders > 1 || latest !== undefined) writes.delete(row);
       if (writes.size > 0)
         await writeRows({ write: (...batch) => values.append(...batch) }, [...writes.values()], false);
@@ -215,14 +224,14 @@ export class ValueCollector {
     }
   }
 
-  /** Behind all who read now. */
+  /** Deletes the file once its current readers have finished. */
   async #remove(file: ValueFile): Promise<void> {
-    const { files, readings, flushInner } = this.#collected;
-    // A loss of power, or a damaged log, may else bring references to it back.
+    const { files, readerTracker, flushInner } = this.#deps;
+    // Otherwise a power failure or log corruption could restore references to the file.
     await flushInner();
     file.isRemoved = true;
-    const removed = readings
-      .behind(file.number)
+    const removed = readerTracker
+      .waitForReaders(file.number)
       .then(() => files.remove(file))
       .catch((error: Error) => {
         file.isRemoved = false;
@@ -231,18 +240,18 @@ export class ValueCollector {
     this.removed = Promise.all([this.removed, removed]).then(() => undefined);
   }
 
-  #isHurried(): boolean {
-    return this.#allowance > HURRY_BYTES;
+  #isUrgent(): boolean {
+    return this.#budgetBytes > URGENT_BYTES;
   }
 
-  #rest(): Promise<void> {
+  #sleep(): Promise<void> {
     if (this.#isClosed) return Promise.resolve();
     return new Promise((resolve) => {
-      this.#pause = { timer: this.#timers.after(this.#isHurried() ? 0 : PAUSE_MS, resolve), end: resolve };
+      this.#pause = { timer: this.#timers.after(this.#isUrgent() ? 0 : PAUSE_MS, resolve), end: resolve };
     });
   }
 }
 
-function placedRow({ key, place }: FoundRow): PlacedRow[] {
-  return place !== undefined && isLong(key, place.length) ? [{ key, place }] : [];
+function locatedRow({ key, location }: FoundRow): LocatedRow[] {
+  return location !== undefined && isLargeValue(key, location.length) ? [{ key, location }] : [];
 }

@@ -1,67 +1,71 @@
 /**
- * HOT PATH (`append`). What is written with long values is in value files at once, and in RocksDB about a second later:
+ * HOT PATH (`append`). Batches with large values are written to value files immediately, and checkpointed to RocksDB
+ * about a second later:
  *
  * ```
- *   batch --> value file, done --(about a second)--> the file is synced --> RocksDB gets references to the values, and the mark
- *                └ until then its rows are fresh: they count instead of what RocksDB has
+ *   batch --> value file, done --(about a second)--> file synced --> references and watermark written to RocksDB
+ *                └ until then its rows are "fresh" and override RocksDB
  * ```
  *
- * The mark is a row of kind meta, `value files`: up to where the rows of the files are settled. A start takes those behind it for fresh ones.
- * So RocksDB never names a value that a loss of power can take, and names the one before until then. As the last row of a key has to
- * win, nothing about a key that has a fresh row may be written past the files.
+ * The watermark, the meta row `value files`, is the position up to which the files are checkpointed. Startup reloads
+ * the rows after it as fresh. RocksDB thus never references an unsynced value, and keeps the previous one until the
+ * sync. To preserve write order, all writes to a key with a fresh row must also go to the files.
  */
 import type { Log } from '../../ports/log.js';
 import type { Store, StoreError, StoreWrite } from '../../ports/store.js';
 import type { Timer, Timers } from '../../ports/timers.js';
-import { BatchEnd, type InnerPart } from './batch-parts.js';
+import { BatchCompletion, type InnerPart } from './batch-parts.js';
 import { hasChecksum } from './checksummed-store.js';
-import { type FileMark, markBytes, readMark } from './file-mark.js';
+import { decodeFileWatermark, encodeFileWatermark, type FileWatermark } from './file-watermark.js';
 import { type FreshRow, FreshRows, type Stored, writeOf } from './fresh-rows.js';
 import { STORAGE_KIND, storageKey } from './layout.js';
 import type { FoundRow, ValueFile, ValueFiles } from './node-value-files.js';
 import { readRow, writeRows } from './store-calls.js';
-import { referenceTo } from './value-place.js';
+import { referenceTo } from './value-location.js';
 
-const MARK_KEY = storageKey(STORAGE_KIND.meta, 0, 0, 'value files');
-/** Longer values of kind data go to files: what is not journaled either (`replica/limits.ts`). */
-const SHORT_BYTES_MAX = 2048;
-/** Fresh rows are settled after this long, or with so many bytes of them; with more than the third figure writers wait for the disk. */
-const SETTLE_AFTER_MS = 1_000;
-const SETTLE_BYTES = 32 * 1024 * 1024;
+const WATERMARK_KEY = storageKey(STORAGE_KIND.meta, 0, 0, 'value files');
+/** Larger data values go to value files. Matches `JOURNALED_RECORD_MAX`, above which records bypass the journal. */
+const INLINE_BYTES_MAX = 2048;
+/**
+ * A checkpoint is triggered by this delay or by `CHECKPOINT_BYTES` of fresh rows. Above `FRESH_BYTES_MAX`, writers wait
+ * for a sync.
+ */
+const CHECKPOINT_AFTER_MS = 1_000;
+const CHECKPOINT_BYTES = 32 * 1024 * 1024;
 const FRESH_BYTES_MAX = 128 * 1024 * 1024;
-/** References that RocksDB gets at once: more would take too long of a turn. */
-const SETTLE_ROWS = 256;
+/** Rows per RocksDB write during a checkpoint. More would block the event loop too long. */
+const CHECKPOINT_ROWS = 256;
 
 type Done = (error: StoreError | undefined) => void;
 
-/** HOT PATH. Whether a value of this length belongs into a value file. */
-export function isLong(key: Buffer, length: number): boolean {
-  return length > SHORT_BYTES_MAX && key[0] === STORAGE_KIND.data;
+/** HOT PATH. Whether a value of this length belongs in a value file. */
+export function isLargeValue(key: Buffer, length: number): boolean {
+  return length > INLINE_BYTES_MAX && key[0] === STORAGE_KIND.data;
 }
 
-/** Up to where the rows of value files are settled, as `store` has it. Rejects with `StoreError`. */
-export async function settledTo(store: Store): Promise<FileMark> {
-  return readMark(await readRow(store, MARK_KEY));
+/** Reads the position up to which value files are checkpointed. Rejects with `StoreError`. */
+export async function readCheckpoint(store: Store): Promise<FileWatermark> {
+  return decodeFileWatermark(await readRow(store, WATERMARK_KEY));
 }
 
-/** A row on its way to a file. */
-class LeavingRow {
+/** A row that is being appended to a value file. */
+class PendingRow {
   readonly row: FreshRow;
   readonly #offset: number;
   readonly #length: number;
-  /** Of a value that is not long. */
+  /** Set only for small values, which RocksDB stores inline. */
   readonly #value: Buffer | undefined;
 
-  /** `offset`: of the value, in its lot. */
+  /** `offset` is the value's position in the append buffer. */
   constructor(row: FreshRow, { key, value }: StoreWrite, offset: number) {
     this.row = row;
     this.#offset = offset;
     const length = value?.length ?? 0;
-    this.#length = isLong(key, length) ? length : 0;
+    this.#length = isLargeValue(key, length) ? length : 0;
     this.#value = this.#length === 0 && value !== undefined ? Buffer.from(value) : undefined;
   }
 
-  /** The lot begins at `from`. */
+  /** `from` is the file offset at which the append buffer was written. */
   storedIn(file: ValueFile, from: number): Stored {
     if (this.#length === 0) return { value: this.#value };
     return { value: referenceTo({ file: file.number, at: from + this.#offset, length: this.#length }) };
@@ -74,14 +78,14 @@ export class ValueLog {
   readonly #inner: InnerPart;
   readonly #timers: Timers;
   readonly #log: Log;
-  /** Up to where `fresh` and RocksDB have the rows of the files, and up to where RocksDB alone has. */
-  #end: FileMark;
-  #settledTo: FileMark;
+  /** The end of the appended rows, and the position up to which they are checkpointed. */
+  #end: FileWatermark;
+  #checkpointedTo: FileWatermark;
   #freshBytes = 0;
-  #settling: Promise<void> | undefined;
+  #checkpointing: Promise<void> | undefined;
   #timer: Timer | undefined;
-  /** Why RocksDB did not take fresh rows the last time. */
-  #fault: StoreError | undefined;
+  /** The error of the last checkpoint, if it failed. */
+  #lastError: StoreError | undefined;
 
   constructor(files: ValueFiles, inner: InnerPart, timers: Timers, log: Log) {
     this.#files = files;
@@ -89,33 +93,34 @@ export class ValueLog {
     this.#timers = timers;
     this.#log = log;
     this.#end = { file: files.newestNumber + 1, upTo: 0 };
-    this.#settledTo = this.#end;
+    this.#checkpointedTo = this.#end;
   }
 
-  /** Takes what is behind `mark`, which an earlier start has not settled, for fresh. Rejects with `StoreError`. */
-  async recover(mark: FileMark): Promise<void> {
+  /** Reloads the rows after `watermark`, which the previous run did not checkpoint. Rejects with `StoreError`. */
+  async recover(watermark: FileWatermark): Promise<void> {
     for (const file of this.#files.all) {
-      if (file.number < mark.file) file.syncedBytes = file.bytes;
-      else await this.#recoverFile(file, file.number === mark.file ? mark.upTo : 0);
+      if (file.number < watermark.file) file.syncedBytes = file.bytes;
+      else await this.#recoverFile(file, file.number === watermark.file ? watermark.upTo : 0);
     }
-    if (!this.fresh.isEmpty) this.#settledTo = mark;
+    if (!this.fresh.isEmpty) this.#checkpointedTo = watermark;
     this.#schedule();
   }
 
-  /** Writes a batch behind all others; it is copied. It counts, whole, when `done` is called. */
+  /** Copies and appends a batch. It takes effect atomically by the time `done` is called. */
   append(writes: readonly StoreWrite[], sync: boolean, done: Done): void {
-    const isTooMuch = this.#freshBytes > FRESH_BYTES_MAX;
-    if (isTooMuch && this.#fault !== undefined) {
-      const fault = this.#fault;
-      queueMicrotask(() => done(fault));
+    const isBacklogged = this.#freshBytes > FRESH_BYTES_MAX;
+    if (isBacklogged && this.#lastError !== undefined) {
+      const failure = this.#lastError;
+      queueMicrotask(() => done(failure));
       return;
     }
-    const outcome = new BatchEnd(done);
+    const outcome = new BatchCompletion(done);
     const written = outcome.part();
-    const { offsets, begin, end } = this.#files.append(writes, sync || isTooMuch, (error, file, from) => {
-      // Also where it could not be synced: the next start would find it, and take it for later than what was written past the files.
+    const { offsets, begin, end } = this.#files.append(writes, sync || isBacklogged, (error, file, from) => {
+      // Apply the rows even if the sync failed. Otherwise the next start would find them and let them override newer
+      // writes made directly to RocksDB.
       if (file !== undefined) {
-        for (const leaving of rows) leaving.row.latest = leaving.storedIn(file, from);
+        for (const pending of rows) pending.row.latest = pending.storedIn(file, from);
         this.#end = { file: file.number, upTo: from + end };
         this.#freshBytes += end - begin;
         this.#schedule();
@@ -123,36 +128,36 @@ export class ValueLog {
       for (const { row } of rows) this.fresh.release(row);
       written(error);
     });
-    const rows = writes.map((write, i) => new LeavingRow(this.fresh.hold(write.key), write, offsets[i] ?? 0));
+    const rows = writes.map((write, i) => new PendingRow(this.fresh.hold(write.key), write, offsets[i] ?? 0));
     if (sync) this.#inner.sync(outcome);
   }
 
-  /** Makes the files safe from a loss of power. Only what is fresh may not be. */
+  /** Syncs the value files. Only fresh rows can be unsynced. */
   sync(done: Done): void {
     this.#files.sync(done);
   }
 
-  /** As `sync`, but what is written meanwhile does not wait for it. */
-  syncBehind(done: Done): void {
+  /** Like `sync`, without blocking later writes. */
+  syncInBackground(done: Done): void {
     if (this.fresh.isEmpty) queueMicrotask(() => done(undefined));
-    else this.#files.syncBehind(done);
+    else this.#files.syncInBackground(done);
   }
 
-  /** Whether RocksDB has all that counts of the rows of this file. */
-  isSettled(file: ValueFile): boolean {
-    return file.number < this.#settledTo.file || (this.fresh.isEmpty && !this.#files.isOpen(file));
+  /** Whether all rows of this file have been checkpointed to RocksDB. */
+  isCheckpointed(file: ValueFile): boolean {
+    return file.number < this.#checkpointedTo.file || (this.fresh.isEmpty && !this.#files.isOpen(file));
   }
 
-  /** Has RocksDB take all that is fresh now. Does not reject: what fails is tried again. */
-  async settle(): Promise<void> {
-    await this.#settling;
-    await this.#settle();
+  /** Checkpoints all fresh rows now. Never rejects: a failure is retried later. */
+  async checkpoint(): Promise<void> {
+    await this.#checkpointing;
+    await this.#checkpoint();
   }
 
-  /** Settles all that was appended. What fails is found in the files by the next start. */
+  /** Checkpoints everything appended. On failure, the next start recovers the rows from the files. */
   async close(): Promise<void> {
-    await new Promise<void>((resolve) => this.#files.syncBehind(() => resolve()));
-    await this.settle();
+    await new Promise<void>((resolve) => this.#files.syncInBackground(() => resolve()));
+    await this.checkpoint();
     this.#timer?.stop();
   }
 
@@ -161,8 +166,8 @@ export class ValueLog {
     for await (const rows of this.#files.rows(file, from)) {
       for (const row of rows) {
         batch.push(row);
-        if (row.behind > 0) continue;
-        if (batch.every(isSound)) this.#freshen(batch);
+        if (row.remaining > 0) continue;
+        if (batch.every(isIntact)) this.#addFresh(batch);
         batch = [];
       }
     }
@@ -170,57 +175,60 @@ export class ValueLog {
       this.#log.error({ file: file.path }, 'a value file is damaged; what was written last may be lost');
   }
 
-  #freshen(batch: readonly FoundRow[]): void {
-    for (const { key, place, value } of batch) {
+  #addFresh(batch: readonly FoundRow[]): void {
+    for (const { key, location, value } of batch) {
       const row = this.fresh.hold(key);
-      row.latest = { value: place && (isLong(key, value.length) ? referenceTo(place) : Buffer.from(value)) };
+      row.latest = {
+        value: location && (isLargeValue(key, value.length) ? referenceTo(location) : Buffer.from(value)),
+      };
       this.fresh.release(row);
     }
   }
 
   #schedule(): void {
-    if (this.fresh.isEmpty || this.#settling !== undefined) return;
-    if (this.#freshBytes > SETTLE_BYTES && this.#fault === undefined) this.#settle();
-    else this.#timer ??= this.#timers.after(SETTLE_AFTER_MS, () => this.#settle());
+    if (this.fresh.isEmpty || this.#checkpointing !== undefined) return;
+    if (this.#freshBytes > CHECKPOINT_BYTES && this.#lastError === undefined) this.#checkpoint();
+    else this.#timer ??= this.#timers.after(CHECKPOINT_AFTER_MS, () => this.#checkpoint());
   }
 
-  #settle(): Promise<void> {
+  #checkpoint(): Promise<void> {
     this.#timer?.stop();
     this.#timer = undefined;
-    this.#settling ??= this.#settleRows().finally(() => {
-      this.#settling = undefined;
+    this.#checkpointing ??= this.#checkpointRows().finally(() => {
+      this.#checkpointing = undefined;
       this.#schedule();
     });
-    return this.#settling;
+    return this.#checkpointing;
   }
 
-  async #settleRows(): Promise<void> {
+  async #checkpointRows(): Promise<void> {
     const rows = this.fresh.written();
     if (rows.length === 0) return;
     const end = this.#end;
     const bytes = this.#freshBytes;
     try {
       await new Promise<void>((resolve, reject) => {
-        this.#files.syncBehind((error) => (error === undefined ? resolve() : reject(error)));
+        this.#files.syncInBackground((error) => (error === undefined ? resolve() : reject(error)));
       });
-      for (let at = 0; at < rows.length; at += SETTLE_ROWS) {
-        await writeRows(this.#inner, rows.slice(at, at + SETTLE_ROWS).map(writeOf), false);
+      for (let at = 0; at < rows.length; at += CHECKPOINT_ROWS) {
+        await writeRows(this.#inner, rows.slice(at, at + CHECKPOINT_ROWS).map(writeOf), false);
       }
-      // Only now may these keys be written past the files: a start that does not find the mark has their rows win.
-      await writeRows(this.#inner, [{ key: MARK_KEY, value: markBytes(end) }], false);
-      this.fresh.settled(rows);
-      this.#settledTo = end;
+      // These keys may bypass the files only once the watermark is written. Without it, a restart would replay their
+      // old rows over newer ones.
+      await writeRows(this.#inner, [{ key: WATERMARK_KEY, value: encodeFileWatermark(end) }], false);
+      this.fresh.checkpointed(rows);
+      this.#checkpointedTo = end;
       this.#freshBytes -= bytes;
-      this.#fault = undefined;
+      this.#lastError = undefined;
     } catch (error) {
-      const fault = error as StoreError;
-      if (this.#fault === undefined)
-        this.#log.warn({ reason: fault.message }, 'long values could not be settled; it is tried again');
-      this.#fault = fault;
+      const failure = error as StoreError;
+      if (this.#lastError === undefined)
+        this.#log.warn({ reason: failure.message }, 'large values could not be checkpointed; retrying');
+      this.#lastError = failure;
     }
   }
 }
 
-function isSound({ key, place, value }: FoundRow): boolean {
-  return place === undefined || hasChecksum(key, value);
+function isIntact({ key, location, value }: FoundRow): boolean {
+  return location === undefined || hasChecksum(key, value);
 }

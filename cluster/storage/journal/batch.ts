@@ -1,17 +1,17 @@
 import type { WriteWaiter } from '../cache/waiters.js';
 import { BATCH_BYTES_MAX, BATCH_ROWS_MAX } from './limits.js';
 
-/** Numbers of batches start again after this many, because entries have 31 bits for them. */
+/** Batch numbers wrap at this value, because entries store them in 31 bits. */
 export const BATCH_NUMBERS = 2 ** 30;
 
 /** Rows for one write of the store. */
 export class Batch {
-  /** Ids of entries. One may occur twice. */
+  /** Entry ids, possibly with duplicates. */
   readonly entries: number[] = [];
   readonly waiters: WriteWaiter[] = [];
   sync = false;
-  /** Whether entries are there that the store must get together. If it fails, they are written together again. */
-  isWhole = false;
+  /** Whether the batch has entries that must be stored atomically. If the write fails, they are retried together. */
+  isAtomic = false;
   bytes = 0;
 
   /** Numbers rise by one from batch to batch, starting with 1. */
@@ -29,7 +29,7 @@ export class Batch {
     this.entries.length = 0;
     this.waiters.length = 0;
     this.sync = false;
-    this.isWhole = false;
+    this.isAtomic = false;
     this.bytes = 0;
   }
 
@@ -39,6 +39,6 @@ export class Batch {
     for (const waiter of later.waiters) this.waiters.push(waiter);
     this.bytes += later.bytes;
     this.sync ||= later.sync;
-    this.isWhole ||= later.isWhole;
+    this.isAtomic ||= later.isAtomic;
   }
 }

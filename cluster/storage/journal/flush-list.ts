@@ -1,41 +1,41 @@
 /**
- * HOT PATH. The entries that wait for a flush. Each waits for about the flush period after it was changed. So a key
- * that is written again meanwhile goes to the store once, and a flush is spread over time as its writes were.
+ * HOT PATH. Dirty entries waiting for a write-behind flush. Each waits about one flush period, so repeated writes to a
+ * key are coalesced and flushing is spread over time like the writes themselves.
  *
  * ```
- *   add --> newest lot --> lots that grow older, one a tick --(the period is over)--> due --> take
+ *   add --> newest bucket --> older buckets, one per tickMs --(flush period elapsed)--> due --> take
  * ```
  */
 import type { Entry } from '../cache/entry.js';
 import type { EntryTable } from '../cache/entry-table.js';
-import { BATCH_ROWS_MAX, FLUSH_LOTS_MAX, FLUSH_TICK_MIN_MS, GATHER_TURNS, GATHERED_ROWS_MIN } from './limits.js';
+import { BATCH_ROWS_MAX, FLUSH_BUCKETS_MAX, FLUSH_TICK_MIN_MS, GATHER_STEPS, GATHERED_ROWS_MIN } from './limits.js';
 
 export class FlushList {
-  /** `grow` is to be called this often. */
+  /** Interval at which `advance` must be called. */
   readonly tickMs: number;
-  readonly #lotsMax: number;
+  readonly #bucketsMax: number;
   readonly #entries: EntryTable;
   readonly #walker: Entry;
-  /** The ids of the newest lot. */
+  /** Entry ids in the newest bucket. */
   #newest: number[] = [];
-  /** The older lots, oldest first. */
+  /** The older buckets, oldest first. */
   #older: number[][] = [];
   #due: number[] = [];
   #taken = 0;
-  /** How many due entries one turn should take. */
+  /** Number of due entries to take per event loop tick. */
   sliceRows = 0;
 
-  /** `passed` is called for entries that another batch has taken already, when they leave the list. */
+  /** `onSkipped` is called when an entry leaves the list without a flush, because another batch already took it. */
   constructor(
     entries: EntryTable,
     periodMs: number,
-    private readonly passed: (entry: Entry) => void,
+    private readonly onSkipped: (entry: Entry) => void,
   ) {
     this.#entries = entries;
     this.#walker = entries.walker();
-    const ticks = Math.max(1, Math.min(FLUSH_LOTS_MAX, Math.floor(periodMs / FLUSH_TICK_MIN_MS)));
+    const ticks = Math.max(1, Math.min(FLUSH_BUCKETS_MAX, Math.floor(periodMs / FLUSH_TICK_MIN_MS)));
     this.tickMs = periodMs / ticks;
-    this.#lotsMax = ticks - 1;
+    this.#bucketsMax = ticks - 1;
   }
 
   get hasDue(): boolean {
@@ -49,24 +49,24 @@ export class FlushList {
     this.#newest.push(entry.id);
   }
 
-  /** Must be called once in each tick. */
-  grow(): void {
+  /** Ages the buckets. Call once every `tickMs`. */
+  advance(): void {
     this.#older.push(this.#newest);
     this.#newest = [];
     if (this.hasDue) return;
-    const lots = this.#older.splice(0, this.#older.length - this.#lotsMax);
-    // Copying thousands of entries to another list takes a while.
-    this.#becomeDue(lots.length === 1 ? (lots[0] ?? []) : lots.flat());
+    const buckets = this.#older.splice(0, this.#older.length - this.#bucketsMax);
+    // Avoid copying thousands of ids when only one bucket is due.
+    this.#becomeDue(buckets.length === 1 ? (buckets[0] ?? []) : buckets.flat());
   }
 
-  /** The next due entry that no batch has taken yet. Valid until the next call. Undefined: there is none. */
+  /** Returns the next due entry that no batch has taken, if any. It is valid until the next call. */
   take(): Entry | undefined {
     while (this.hasDue) {
-      this.#entries.walkNear(this.#due, this.#taken);
+      this.#entries.prefetchInLoop(this.#due, this.#taken);
       const entry = this.#entries.moveTo(this.#due[this.#taken++], this.#walker);
       entry.inFlushList = false;
       if (!entry.flushLater) {
-        this.passed(entry);
+        this.onSkipped(entry);
         continue;
       }
       entry.flushLater = false;
@@ -75,8 +75,7 @@ export class FlushList {
     return undefined;
   }
 
-  /** Makes all entries due now. */
-  hurry(): void {
+  makeAllDue(): void {
     this.#becomeDue([...this.#due.slice(this.#taken), ...this.#older.flat(), ...this.#newest]);
     this.#older = [];
     this.#newest = [];
@@ -85,10 +84,10 @@ export class FlushList {
   #becomeDue(ids: number[]): void {
     this.#due = ids;
     this.#taken = 0;
-    this.sliceRows = Math.min(BATCH_ROWS_MAX, Math.max(GATHERED_ROWS_MIN, Math.ceil(ids.length / GATHER_TURNS)));
+    this.sliceRows = Math.min(BATCH_ROWS_MAX, Math.max(GATHERED_ROWS_MIN, Math.ceil(ids.length / GATHER_STEPS)));
   }
 
-  /** Visits each entry that waits for a flush once. The entry is valid until the next one. */
+  /** Visits each waiting entry once. The entry is valid only during the callback. */
   forEach(visit: (entry: Entry) => void): void {
     const walker = this.#entries.walker();
     const visitWaiting = (id: number): void => {
@@ -96,7 +95,7 @@ export class FlushList {
       if (entry.flushLater) visit(entry);
     };
     for (let i = this.#taken; i < this.#due.length; i++) visitWaiting(this.#due[i]);
-    for (const lot of this.#older) lot.forEach(visitWaiting);
+    for (const bucket of this.#older) bucket.forEach(visitWaiting);
     this.#newest.forEach(visitWaiting);
   }
 }

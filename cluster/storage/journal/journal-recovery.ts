@@ -1,12 +1,12 @@
 /**
- * After a crash: finds what is still in the journal. If memory can't hold all of it, writes the oldest records to the
- * keys' own rows.
+ * Reads the journal after a crash. If it does not fit in memory, the oldest records are checkpointed to their keys' own
+ * rows.
  */
 
 import type { Log } from '../../ports/log.js';
 import type { Store, StoreWrite } from '../../ports/store.js';
 import { joinBytes } from '../../versioning/encoded.js';
-import { noteOf, RECORD_NOTE_BYTES, recordFault } from '../cache/record.js';
+import { RECORD_TRAILER_BYTES, recordError, trailerOf } from '../cache/record.js';
 import {
   dataKey,
   isJournalRowKey,
@@ -30,20 +30,22 @@ import { type RecoveredRow, RecoveredRows } from './recovered-rows.js';
 
 export interface RecoveryBounds {
   readonly partitionCount: number;
-  /** As for the replica. The rows may take the journal's share of it. 0: all rows are settled. */
+  /**
+   * The replica's memory limit, of which recovered rows may use the journal's share. With 0, all rows are checkpointed.
+   */
   readonly memoryBytesMax: number;
-  /** Rows of this many bytes are settled at a time. */
+  /** Bytes of journal rows to checkpoint at a time. */
   readonly windowBytes?: number;
 }
 
 /**
- * Reads the journal in `store`, before anything else reads or writes records. The rows stay in the store, and the
- * replica settles them later. Only if they need more memory than allowed are the oldest settled here. This can be
- * interrupted anywhere and repeated: rows are settled in order, and deleted in order once their records are written.
- * Damaged rows are logged and left out. Rejects with `StoreError`.
+ * Reads the journal. Must run before any other access to records. Rows stay in the store for the replica to checkpoint
+ * later; only the oldest rows that exceed the memory limit are checkpointed here. Safe to interrupt and repeat, because
+ * rows are checkpointed in order and deleted only afterwards. Corrupt rows are logged and skipped. Rejects with
+ * `StoreError`.
  *
- * If the store has lost its latest writes (`LOSS_ROW`), rows are back that were settled before, and a key may have a later
- * record among the store's long values. Then all rows are settled here, and merged with what the store has.
+ * If the store lost its latest writes (`LOSS_ROW`), rows that were already checkpointed reappear, and a key may have a
+ * newer record in the value files. All rows are then checkpointed here, merged with the stored records.
  */
 export async function recoverJournal(store: Store, log: Log, bounds: RecoveryBounds): Promise<RecoveredRows> {
   const { partitionCount, memoryBytesMax, windowBytes = RECOVERY_WINDOW_BYTES } = bounds;
@@ -54,7 +56,7 @@ export async function recoverJournal(store: Store, log: Log, bounds: RecoveryBou
   let held: RecoveredRow[] = [];
   let heldBytes = 0;
   let read = 0;
-  const settleOldest = async (): Promise<void> => {
+  const checkpointOldest = async (): Promise<void> => {
     const window = new Window(log, hasLoss);
     let rows = 0;
     for (; rows < held.length && window.bytes < windowBytes && heldBytes > heldBytesMax; rows++) {
@@ -63,7 +65,7 @@ export async function recoverJournal(store: Store, log: Log, bounds: RecoveryBou
       window.take(row);
       heldBytes -= row.bytes.length;
     }
-    await window.settle(store, held.slice(0, rows));
+    await window.checkpoint(store, held.slice(0, rows));
     held = held.slice(rows);
   };
   try {
@@ -83,14 +85,14 @@ export async function recoverJournal(store: Store, log: Log, bounds: RecoveryBou
         heldBytes += value.length;
       }
       read += rows.length;
-      while (heldBytes >= heldBytesMax + windowBytes) await settleOldest();
+      while (heldBytes >= heldBytesMax + windowBytes) await checkpointOldest();
       if (rows.length < RECOVERY_ROWS) break;
       if (read % RECOVERY_LOG_ROWS === 0) log.info({ rows: read }, 'reading the journal');
     }
   } finally {
     await scan.close();
   }
-  while (heldBytes > heldBytesMax) await settleOldest();
+  while (heldBytes > heldBytesMax) await checkpointOldest();
   if (hasLoss) await writeRows(store, [{ key: journalRowKey(LOSS_ROW), value: undefined }], true);
   if (read > 0) log.info({ rows: read, held: held.length, heldBytes }, 'the journal was read');
   return new RecoveredRows(partitionCount, held, log);
@@ -102,12 +104,12 @@ class Window {
   bytes = 0;
   /** By storage key, as a binary string. An empty record means that the key was removed. */
   readonly latest = new Map<string, Buffer>();
-  /** The objects of keys that were removed, as they were until then, if the store may have later ones. */
+  /** In merge mode, the objects that removed keys had before their removal. */
   readonly #removed = new Map<string, Buffer>();
   readonly #log: Log;
   readonly #isMerged: boolean;
 
-  /** `isMerged`: the store may have later records. */
+  /** `isMerged` enables merge mode, for when the store may have newer records. */
   constructor(log: Log, isMerged: boolean) {
     this.#log = log;
     this.#isMerged = isMerged;
@@ -116,7 +118,7 @@ class Window {
   take(row: RecoveredRow): void {
     this.bytes += row.bytes.length;
     const fault = readJournalRow(row.bytes, (address, record) => {
-      const damage = record.length === 0 ? undefined : recordFault(record);
+      const damage = record.length === 0 ? undefined : recordError(record);
       if (damage !== undefined) {
         this.#log.error({ key: address.key, fault: damage }, 'a journaled record is damaged');
         return;
@@ -129,7 +131,7 @@ class Window {
   }
 
   /** Writes the records, then deletes `rows`, from which they came. */
-  async settle(store: Store, rows: readonly RecoveredRow[]): Promise<void> {
+  async checkpoint(store: Store, rows: readonly RecoveredRow[]): Promise<void> {
     let writes: StoreWrite[] = [];
     let bytes = 0;
     for (const [name, record] of this.latest) {
@@ -163,19 +165,19 @@ class Window {
   }
 }
 
-/** With what the store has of the key, unless that is part of what was `removed`. */
+/** Merges a write with the key's stored record, unless `removed` already covers that record. */
 async function mergedWith(store: Store, write: StoreWrite, removed: Buffer | undefined): Promise<StoreWrite> {
   const { key, value } = write;
-  // What can't be read is written anew.
+  // An unreadable row is simply overwritten.
   const stored = await readRow(store, key).catch(() => undefined);
-  if (stored === undefined || recordFault(stored) !== undefined) return write;
+  if (stored === undefined || recordError(stored) !== undefined) return write;
   if (removed !== undefined && joinBytes(removed, objectIn(stored)) === removed) return write;
-  // It may have been written again since, past the journal.
+  // The key may have been rewritten after its removal, bypassing the journal.
   if (value === undefined) return { key, value: stored };
   const joined = joinBytes(objectIn(stored), objectIn(value));
-  return { key, value: Buffer.concat([joined, noteOf(value)]) };
+  return { key, value: Buffer.concat([joined, trailerOf(value)]) };
 }
 
 function objectIn(record: Buffer): Buffer {
-  return record.subarray(0, record.length - RECORD_NOTE_BYTES);
+  return record.subarray(0, record.length - RECORD_TRAILER_BYTES);
 }

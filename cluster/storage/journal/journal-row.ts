@@ -87,7 +87,7 @@ export function findJournalRecords(
     const keyAt = at + RECORD_HEADER_BYTES;
     const keyEnd = keyAt + readU32(row, at + 3);
     const end = keyEnd + readU32(row, at + 7);
-    if (end > length) return 'a record that is cut off';
+    if (end > length) return 'a truncated record';
     found(readU16(row, at), row[at + 2], at, keyAt, keyEnd);
     at = end;
   }

@@ -1,28 +1,27 @@
 /**
- * HOT PATH. Writes reach the store as *journal rows*: one for a batch, so that a batch costs the store one row and not one
- * for each key. A key's own row in the store is written later, when the journal is *settled*, and once for
- * however many times the key was written meanwhile. Until then the record stays in memory, and the journal holds it for the
- * case of a crash (`journal-recovery.ts`).
+ * HOT PATH. The write-ahead journal. Each write batch is stored as one *journal row* instead of one row per key. A
+ * later *checkpoint* writes each key's own row once, however often the key changed. Until then the record stays in
+ * memory, and the journal is read only after a crash (`journal-recovery.ts`).
  *
- * The journal is cut into generations:
+ * The journal is divided into generations:
  *
  * ```
- *   open       takes the rows of new batches                     full or old --> resting
- *   resting    its keys may still be written again               the next is full or old --> settling
- *   settling   keys that were not journaled again get their own rows, then its journal rows are deleted, oldest first
+ *   open           receives new batches                     when full or old --> resting
+ *   resting        its keys may still be overwritten        when the next is full or old --> checkpointing
+ *   checkpointing  keys not journaled since get their own rows, then its journal rows are deleted, oldest first
  * ```
  *
- * An entry's `generation` is the one that holds its latest journaled record; 0: no journal row of it is left anywhere. Only
- * then may its record go out of memory, and only then may its own row be written past the journal: a row of the journal that
- * is older than the key's own row would undo it at a recovery.
+ * An entry's `generation` holds its latest journaled record, and is 0 once no journal row mentions the key. Only then
+ * may the entry be evicted or its writes bypass the journal, because recovery would replay an old journal row over the
+ * key's newer row.
  */
 
 import type { StoreWrite } from '../../ports/store.js';
-import { compareMarks, isElement } from '../../ring/address.js';
+import { compareCursors, isElement } from '../../ring/address.js';
 import type { Partition } from '../../ring/slots.js';
-import { type Entry, IN_NO_BATCH, NOT_FLYING, SETTLED } from '../cache/entry.js';
+import { CHECKPOINTED, type Entry, IN_NO_BATCH, NOT_IN_FLIGHT } from '../cache/entry.js';
 import type { EntryTable } from '../cache/entry-table.js';
-import { NEAR_RECORDS_MAX } from '../cache/limits.js';
+import { PREFETCH_RECORDS_MAX } from '../cache/limits.js';
 import { BUFFER } from '../cache/waiters.js';
 import { emptyDataKey, journalRowKey } from '../disk/layout.js';
 import { JournalRowWriter } from './journal-row.js';
@@ -32,23 +31,23 @@ import {
   GENERATIONS_MAX,
   JOURNAL_BYTES_MAX,
   JOURNALED_RECORD_MAX,
-  RELEASED_AT_ONCE,
-  SORTED_AT_ONCE,
+  RELEASED_PER_STEP,
+  SORT_BATCH_SIZE,
   TRIM_ROWS,
 } from './limits.js';
 import type { RecoveredRows } from './recovered-rows.js';
 
 const FIRST_GENERATION = 1;
-/** Lists of entries for each partition. */
-const LISTS = 2;
+/** One list for top-level keys and one for collection elements. */
+const LISTS_PER_PARTITION = 2;
 
 class Generation {
   readonly number: number;
-  /** When it took its first row. Before that: when it was opened. */
+  /** Time of the generation's first row, or of its creation while it is empty. */
   openedUs: number;
   /**
-   * The ids of entries whose latest record was journaled here, by `listOf`. Those that were journaled again later are
-   * still included.
+   * Ids of the entries journaled in this generation, indexed by `listOf`. Includes entries that have since moved to a
+   * later generation.
    */
   readonly entries: number[][];
   /** The numbers of its rows, in ascending order. */
@@ -60,7 +59,7 @@ class Generation {
     this.openedUs = openedUs;
     this.rows = [...rows];
     this.bytes = bytes;
-    this.entries = Array.from({ length: LISTS * partitionCount }, () => []);
+    this.entries = Array.from({ length: LISTS_PER_PARTITION * partitionCount }, () => []);
   }
 
   isEmpty(): boolean {
@@ -70,14 +69,14 @@ class Generation {
 
 /** The parts of the replica that the journal uses. */
 export interface JournalOwner {
-  /** Is told each entry that the journal has no more rows about. */
-  settled(entry: Entry): void;
+  /** Called when an entry no longer has any record in the journal. */
+  checkpointed(entry: Entry): void;
   /** Creates the entries of a partition that exist only as recovered rows so far. The journal adopts each of them. */
-  bringIn(partition: Partition): void;
+  restore(partition: Partition): void;
 }
 
-/** One step of settling: rows for the store, and what to do when it has them. */
-export interface SettleStep {
+/** One step of a checkpoint: its row count, and the callback for when its store write finishes. */
+export interface CheckpointStep {
   readonly rows: number;
   readonly done: (failed: boolean) => void;
 }
@@ -94,34 +93,34 @@ export class Journal {
   readonly #entries: EntryTable;
   readonly #walker: Entry;
   /** The generation of the row that is being written. */
-  #making: Generation | undefined;
-  /** See `EntryTable.bringNear`. */
-  #seen = 0;
+  #rowGeneration: Generation | undefined;
+  /** See `EntryTable.prefetch`. */
+  #prefetchSink = 0;
   /** Oldest first; the last is open. */
   readonly #generations: Generation[];
   /** Generations whose rows are deleted, and whose entries are not released yet. */
   readonly #ended: Generation[] = [];
   #nextRow = 1;
-  /** Generations up to this number are settled without pauses. */
+  /** Generations up to this number are checkpointed without a resting period. */
   #urgentTo = 0;
-  // For the oldest generation while it settles: since when, the present list and how many of its entries were looked at, the rest of
-  // these, entries to check again, and how many of its journal rows are deleted.
-  #settlingSinceUs: number | undefined;
+  // Checkpoint progress of the oldest generation: start time, current list and offset, ids still to write, ids to
+  // revisit, and journal rows deleted.
+  #checkpointSinceUs: number | undefined;
   #list = 0;
-  #looked = 0;
-  #left: number[] = [];
-  #again: number[] = [];
+  #listOffset = 0;
+  #pending: number[] = [];
+  #deferred: number[] = [];
   #trimmed = 0;
   #stepping = false;
   /**
-   * Entries whose latest journal row the store did not take. An earlier row, in a generation that is being settled, may
-   * be all that it has of them.
+   * Entries whose latest journal write failed. They block trimming, because their only stored record may be in the
+   * generation being checkpointed.
    */
-  readonly #refused = new Set<number>();
+  readonly #failedIds = new Set<number>();
 
   /**
-   * The store has only the journal rows `recovered`, which are the first generation. `memoryBytesMax`: the limit for
-   * the entries in it.
+   * `recovered` must hold all journal rows in the store; they form the first generation. `memoryBytesMax` limits the
+   * memory of journaled entries.
    */
   constructor(
     entries: EntryTable,
@@ -142,24 +141,24 @@ export class Journal {
     if (!recovered.isEmpty) this.#begin(nowUs);
   }
 
-  /** A new entry whose latest record is in a recovered row. */
+  /** Registers a new entry whose latest record is in a recovered row. */
   adopt(entry: Entry): void {
     const [recovered] = this.#generations;
-    if (recovered?.number !== FIRST_GENERATION) throw new Error('the recovered rows are settled');
+    if (recovered?.number !== FIRST_GENERATION) throw new Error('the recovered rows are already checkpointed');
     entry.generation = FIRST_GENERATION;
     this.memoryBytes += entry.bytes;
     recovered.entries[listOf(entry)]?.push(entry.id);
   }
 
   /**
-   * Whether the journal has reached its limit for rows or for the memory of entries. Other keys are then written to
-   * their own rows at once.
+   * Whether the journal has reached its disk or memory limit. Keys not yet in it are then written directly to their own
+   * rows.
    */
   isFull(): boolean {
     return this.fillsMemory() || this.rowBytes >= JOURNAL_BYTES_MAX;
   }
 
-  /** Whether its entries take all the memory that they may. */
+  /** Whether journaled entries have reached their memory limit. */
   fillsMemory(): boolean {
     return this.memoryBytes >= this.#memoryBytesMax();
   }
@@ -171,25 +170,25 @@ export class Journal {
     return bytes;
   }
 
-  /** Has the next record of the entry journaled, however long it is, and however full the journal. Not one that `passes`. */
+  /** Forces the entry's next record into the journal, even if the record is large or the journal is full. */
   claim(entry: Entry): void {
-    if (entry.generation === SETTLED) this.#enlist(entry, this.#taking());
+    if (entry.generation === CHECKPOINTED) this.#enlist(entry, this.#currentGeneration());
   }
 
   /**
-   * Adds the present records of the entries `ids`, from index `from` on, to the journal row that is being written. This
-   * may take several turns. Long records, those that pass, and all if the journal is full, go to their own rows in `writes`,
-   * which are valid in this turn.
+   * Appends the current records of `ids`, from index `from`, to the journal row under construction, which may span
+   * several ticks. A key not yet in the journal bypasses it if the record is large or removed, or the journal is full.
+   * Its own row is added to `writes`, valid only in this tick.
    */
   append(ids: readonly number[], from: number, writes: StoreWrite[], nowUs: number): void {
-    const generation = this.#making ?? this.#beginRow(nowUs);
+    const generation = this.#rowGeneration ?? this.#beginRow(nowUs);
     const longest = this.isFull() ? -1 : JOURNALED_RECORD_MAX;
     const entry = this.#walker;
-    for (let place = from; place < ids.length; place++) {
-      if ((place - from) % NEAR_RECORDS_MAX === 0)
-        this.#seen ^= this.#entries.bringNear(ids, place, Math.min(place + NEAR_RECORDS_MAX, ids.length));
-      this.#entries.moveTo(ids[place], entry);
-      if (entry.generation === SETTLED && (!entry.hasRecord || entry.recordBytes > longest)) {
+    for (let index = from; index < ids.length; index++) {
+      if ((index - from) % PREFETCH_RECORDS_MAX === 0)
+        this.#prefetchSink ^= this.#entries.prefetch(ids, index, Math.min(index + PREFETCH_RECORDS_MAX, ids.length));
+      this.#entries.moveTo(ids[index], entry);
+      if (entry.generation === CHECKPOINTED && (!entry.hasRecord || entry.recordBytes > longest)) {
         writes.push(ownRow(entry));
         continue;
       }
@@ -200,8 +199,8 @@ export class Journal {
 
   /** Adds the finished journal row to `writes`, if there is anything in it. */
   endRow(writes: StoreWrite[], nowUs: number): void {
-    const generation = this.#making;
-    this.#making = undefined;
+    const generation = this.#rowGeneration;
+    this.#rowGeneration = undefined;
     if (generation === undefined || this.#writer.length === 0) return;
     const value = this.#writer.bytes();
     if (generation.isEmpty()) generation.openedUs = nowUs;
@@ -210,131 +209,128 @@ export class Journal {
     generation.bytes += value.length;
   }
 
-  /** Whether there is something to release. */
+  /** Whether `release` has work to do. */
   get hasEnded(): boolean {
     return this.#ended.length > 0;
   }
 
   /**
-   * Releases some of the entries of which the store has no more journal rows. A generation has hundreds of thousands, and
-   * nearly all may be elements of one collection, in one partition. Until then they count as journaled, which does no harm.
+   * Unpins a limited number of entries from a trimmed generation. It may have hundreds of thousands, nearly all in one
+   * partition. The rest still count as journaled, which is harmless.
    */
   release(): void {
     const [ended] = this.#ended;
     const entry = this.#walker;
-    for (let released = 0; ended !== undefined && released < RELEASED_AT_ONCE; ) {
+    for (let released = 0; ended !== undefined && released < RELEASED_PER_STEP; ) {
       const last = ended.entries.at(-1);
       if (last === undefined) {
         this.#ended.shift();
         return;
       }
-      const ids = last.splice(-RELEASED_AT_ONCE);
+      const ids = last.splice(-RELEASED_PER_STEP);
       if (last.length === 0) ended.entries.pop();
       released += ids.length;
-      for (let place = 0; place < ids.length; place++) {
-        this.#entries.walkNear(ids, place);
-        this.#entries.moveTo(ids[place], entry);
+      for (let index = 0; index < ids.length; index++) {
+        this.#entries.prefetchInLoop(ids, index);
+        this.#entries.moveTo(ids[index], entry);
         if (entry.generation !== ended.number) continue;
         if (entry.queuedIn !== IN_NO_BATCH) {
-          // It may have been claimed: then it must not go past the journal.
-          this.#enlist(entry, this.#taking());
+          // A queued entry may have been passed to `claim`, so it must not bypass the journal.
+          this.#enlist(entry, this.#currentGeneration());
           continue;
         }
-        entry.generation = SETTLED;
+        entry.generation = CHECKPOINTED;
         this.memoryBytes -= entry.bytes;
-        this.#owner.settled(entry);
+        this.#owner.checkpointed(entry);
       }
     }
   }
 
   /** Notes that the memory of an entry has changed from `bytesBefore`. */
   resized(entry: Entry, bytesBefore: number): void {
-    if (entry.generation !== SETTLED) this.memoryBytes += entry.bytes - bytesBefore;
+    if (entry.generation !== CHECKPOINTED) this.memoryBytes += entry.bytes - bytesBefore;
   }
 
-  /** Settles everything that is journaled so far without pauses. Returns whether there is anything. */
-  hurry(nowUs: number): boolean {
+  /** Makes everything journaled so far due for a checkpoint. Returns whether there is any work. */
+  forceCheckpoint(nowUs: number): boolean {
     if (!this.#open().isEmpty()) this.#begin(nowUs);
     this.#urgentTo = this.#open().number - 1;
-    return this.isSettling();
+    return this.isCheckpointing();
   }
 
   /**
-   * Whether a step is due, or will be after the running writes. Not before all recovered rows have become entries,
-   * because they are the oldest.
+   * Whether a checkpoint is in progress or due. False until all recovered rows have been restored as entries, since
+   * they must be checkpointed first.
    */
-  isSettling(): boolean {
-    if (!this.#recovered.isTaken) return false;
+  isCheckpointing(): boolean {
+    if (!this.#recovered.isDrained) return false;
     return this.#generations.length > 2 || this.#generations[0].number <= this.#urgentTo;
   }
 
   /**
-   * Whether the oldest generation is further settled than necessary. It may take as long as the open one needs to fill,
-   * or the age of a generation. Settling it at once would be a burst that takes time from clients.
+   * Whether the checkpoint is ahead of schedule. It is spread over the time that the open generation takes to fill or
+   * age out, to avoid a burst that would slow clients.
    */
   isAhead(nowUs: number): boolean {
-    this.#settlingSinceUs ??= nowUs;
+    this.#checkpointSinceUs ??= nowUs;
     const open = this.#open();
-    const done = this.#list / (LISTS * this.#partitionCount);
+    const done = this.#list / (LISTS_PER_PARTITION * this.#partitionCount);
     if (this.#generations.length > GENERATIONS_MAX || done === 1) return false;
-    const due = Math.max(open.bytes / GENERATION_BYTES, (nowUs - this.#settlingSinceUs) / GENERATION_AGE_US);
+    const due = Math.max(open.bytes / GENERATION_BYTES, (nowUs - this.#checkpointSinceUs) / GENERATION_AGE_US);
     return done > due;
   }
 
-  /** Closes the open generation if it is old. Without new writes it would stay open for ever. */
-  turnOver(nowUs: number): void {
-    this.#turnOver(nowUs);
+  /** Closes the open generation if it is old. Without new writes, nothing else would close it. */
+  rotateIfDue(nowUs: number): void {
+    this.#rotateIfDue(nowUs);
   }
 
-  /** Adds the next step of settling, up to `rowsMax` rows, to `writes`. Undefined: nothing can be done now. */
-  addSettleStep(writes: StoreWrite[], rowsMax: number): SettleStep | undefined {
+  /** Adds up to `rowsMax` checkpoint rows to `writes`. Returns undefined if no step is possible now. */
+  addCheckpointStep(writes: StoreWrite[], rowsMax: number): CheckpointStep | undefined {
     const [oldest] = this.#generations;
-    if (oldest === undefined || this.#stepping || !this.isSettling()) return undefined;
+    if (oldest === undefined || this.#stepping || !this.isCheckpointing()) return undefined;
     const taken = this.#take(oldest, rowsMax);
     if (taken.length === 0) return undefined;
     for (const id of taken) writes.push(ownRow(this.#entries.at(id)));
     return this.#step(taken.length, (failed) => {
-      if (failed) for (const id of taken) this.#again.push(id);
+      if (failed) for (const id of taken) this.#deferred.push(id);
     });
   }
 
   /**
-   * Adds the deletion of journal rows to `writes`, once the store has all of their keys in own rows or in later journal
-   * rows. So no batch with entries may be under way. Undefined: it is too early.
+   * Adds deletions of journal rows to `writes`, once all their keys are checkpointed or in later journal rows. No batch
+   * with entries may be in flight. Returns undefined if it is too early.
    */
-  addTrimStep(writes: StoreWrite[]): SettleStep | undefined {
+  addTrimStep(writes: StoreWrite[]): CheckpointStep | undefined {
     const [oldest] = this.#generations;
-    if (oldest === undefined || this.#stepping || !this.isSettling()) return undefined;
-    if (this.#list < oldest.entries.length || this.#refused.size > 0) return undefined;
+    if (oldest === undefined || this.#stepping || !this.isCheckpointing()) return undefined;
+    if (this.#list < oldest.entries.length || this.#failedIds.size > 0) return undefined;
     // Dirty entries must be journaled again first. They then belong to a later generation.
-    const isOwed = (id: number): boolean => this.#entries.at(id).generation === oldest.number;
-    if (this.#left.some(isOwed) || this.#again.some(isOwed)) return undefined;
-    this.#left = [];
-    this.#again = [];
+    const isPending = (id: number): boolean => this.#entries.at(id).generation === oldest.number;
+    if (this.#pending.some(isPending) || this.#deferred.some(isPending)) return undefined;
+    this.#pending = [];
+    this.#deferred = [];
     return this.#trim(oldest, writes);
   }
 
-  /**
-   * Reports whether the store has taken the present records of the entries `ids`. If not, they must be written again,
-   * dirty or not.
-   */
+  /** Records the outcome of writing the entries `ids`. After a failure they must be rewritten, even if not dirty. */
   wrote(ids: readonly number[], failed: boolean): void {
     if (failed) {
-      for (const id of ids) if (this.#entries.at(id).generation !== SETTLED) this.#refused.add(id);
-    } else if (this.#refused.size > 0) {
-      for (const id of ids) this.#refused.delete(id);
+      for (const id of ids) if (this.#entries.at(id).generation !== CHECKPOINTED) this.#failedIds.add(id);
+    } else if (this.#failedIds.size > 0) {
+      for (const id of ids) this.#failedIds.delete(id);
     }
   }
 
   /**
-   * Visits each entry of the partition whose own row in the store may be out of date, except dirty ones and elements. The entry is valid
-   * until the next one.
+   * Visits the partition's entries that await a checkpoint, except dirty ones and elements. The entry is valid only
+   * during the callback.
    */
-  forEachUnsettled(partition: Partition, visit: (entry: Entry) => void): void {
-    this.#owner.bringIn(partition);
+  forEachPending(partition: Partition, visit: (entry: Entry) => void): void {
+    this.#owner.restore(partition);
     const entry = this.#entries.walker();
     for (const { entries, number } of this.#generations) {
-      for (const id of entries[LISTS * partition]) {
+      for (const id of entries[LISTS_PER_PARTITION * partition]) {
         this.#entries.moveTo(id, entry);
         if (entry.generation === number && entry.durable !== BUFFER) visit(entry);
       }
@@ -342,21 +338,24 @@ export class Journal {
   }
 
   #beginRow(nowUs: number): Generation {
-    this.#turnOver(nowUs);
+    this.#rotateIfDue(nowUs);
     this.#writer.begin();
-    this.#making = this.#open();
-    return this.#making;
+    this.#rowGeneration = this.#open();
+    return this.#rowGeneration;
   }
 
   #enlist(entry: Entry, generation: Generation): void {
-    if (entry.generation === SETTLED) this.memoryBytes += entry.bytes;
+    if (entry.generation === CHECKPOINTED) this.memoryBytes += entry.bytes;
     entry.generation = generation.number;
     generation.entries[listOf(entry)].push(entry.id);
   }
 
-  /** The generation that takes the next record: a row that is being made goes to one that may be closed by now. */
-  #taking(): Generation {
-    return this.#making ?? this.#open();
+  /**
+   * The generation for the next record. A row under construction keeps its generation, even if that has since been
+   * closed.
+   */
+  #currentGeneration(): Generation {
+    return this.#rowGeneration ?? this.#open();
   }
 
   #open(): Generation {
@@ -365,10 +364,10 @@ export class Journal {
     return open;
   }
 
-  #turnOver(nowUs: number): void {
+  #rotateIfDue(nowUs: number): void {
     const open = this.#open();
     if (open.isEmpty()) {
-      // An empty one begins with its first row.
+      // An empty generation is never closed, so force a checkpoint of the older ones after an idle period.
       if (this.#generations.length > 1 && nowUs - open.openedUs >= GENERATION_AGE_US) this.#urgentTo = open.number - 1;
       return;
     }
@@ -383,41 +382,44 @@ export class Journal {
   #take(oldest: Generation, rowsMax: number): number[] {
     const taken: number[] = [];
     while (taken.length < rowsMax) {
-      const id = this.#left.pop();
+      const id = this.#pending.pop();
       if (id === undefined) {
-        if (!this.#lookAtMore(oldest)) break;
+        if (!this.#loadNextChunk(oldest)) break;
       } else if (this.#entries.at(id).generation === oldest.number) {
-        if (this.#isUnderWay(id)) this.#again.push(id);
+        if (this.#isUnwritten(id)) this.#deferred.push(id);
         else taken.push(id);
       }
     }
-    if (taken.length === 0 && this.#list >= oldest.entries.length && this.#again.length > 0) {
-      this.#left = this.#again.filter((id) => this.#entries.at(id).generation === oldest.number);
-      this.#again = [];
-      if (this.#left.every((id) => this.#isUnderWay(id))) [this.#again, this.#left] = [this.#left, []];
+    if (taken.length === 0 && this.#list >= oldest.entries.length && this.#deferred.length > 0) {
+      this.#pending = this.#deferred.filter((id) => this.#entries.at(id).generation === oldest.number);
+      this.#deferred = [];
+      if (this.#pending.every((id) => this.#isUnwritten(id))) [this.#deferred, this.#pending] = [this.#pending, []];
       else return this.#take(oldest, rowsMax);
     }
     return taken;
   }
 
-  /** Whether its record, or its latest one, still has to be journaled. */
-  #isUnderWay(id: number): boolean {
-    const { durable, flyingVersion } = this.#entries.at(id);
-    return durable === BUFFER || flyingVersion !== NOT_FLYING;
+  /** Whether the entry is dirty or has a write in flight. */
+  #isUnwritten(id: number): boolean {
+    const { durable, inFlightVersion } = this.#entries.at(id);
+    return durable === BUFFER || inFlightVersion !== NOT_IN_FLIGHT;
   }
 
-  /** Returns whether there are more. A partition with a large collection has too many to be sorted at once. */
-  #lookAtMore(oldest: Generation): boolean {
+  /**
+   * Sorts the next chunk of ids into `#pending`, or returns false if none remain. A partition with a large collection
+   * has too many to sort at once.
+   */
+  #loadNextChunk(oldest: Generation): boolean {
     const entries = oldest.entries[this.#list];
     if (entries === undefined) return false;
-    const some = entries.slice(this.#looked, this.#looked + SORTED_AT_ONCE);
-    this.#looked += some.length;
-    if (this.#looked === entries.length) {
+    const chunk = entries.slice(this.#listOffset, this.#listOffset + SORT_BATCH_SIZE);
+    this.#listOffset += chunk.length;
+    if (this.#listOffset === entries.length) {
       this.#list++;
-      this.#looked = 0;
+      this.#listOffset = 0;
     }
     // In reverse order, because `#take` pops.
-    this.#left = this.#byKeyDescending(some.filter((id) => this.#entries.at(id).generation === oldest.number));
+    this.#pending = this.#byKeyDescending(chunk.filter((id) => this.#entries.at(id).generation === oldest.number));
     return true;
   }
 
@@ -426,14 +428,14 @@ export class Journal {
       const { db, key } = this.#entries.at(id);
       return { id, db, key };
     });
-    return keys.sort((a, b) => compareMarks(b, a)).map(({ id }) => id);
+    return keys.sort((a, b) => compareCursors(b, a)).map(({ id }) => id);
   }
 
   /**
    * All entries of the generation have their own rows. So its journal rows are deleted, oldest first, because a later
    * row may replace an earlier one.
    */
-  #trim(oldest: Generation, writes: StoreWrite[]): SettleStep {
+  #trim(oldest: Generation, writes: StoreWrite[]): CheckpointStep {
     const rows = oldest.rows.slice(this.#trimmed, this.#trimmed + TRIM_ROWS);
     for (const row of rows) writes.push({ key: journalRowKey(row), value: undefined });
     return this.#step(rows.length, (failed) => {
@@ -447,11 +449,11 @@ export class Journal {
     this.#generations.shift();
     this.#list = 0;
     this.#trimmed = 0;
-    this.#settlingSinceUs = undefined;
+    this.#checkpointSinceUs = undefined;
     this.#ended.push(oldest);
   }
 
-  #step(rows: number, done: (failed: boolean) => void): SettleStep {
+  #step(rows: number, done: (failed: boolean) => void): CheckpointStep {
     this.#stepping = true;
     return {
       rows,
@@ -463,9 +465,12 @@ export class Journal {
   }
 }
 
-/** Elements of collections, of which a partition can have hundreds of thousands, lie behind its other keys, as in the store. */
+/**
+ * Elements, of which a partition can have hundreds of thousands, are listed after its other keys, matching the store's
+ * order.
+ */
 function listOf(entry: Entry): number {
-  return LISTS * entry.partition + (isElement(entry) ? 1 : 0);
+  return LISTS_PER_PARTITION * entry.partition + (isElement(entry) ? 1 : 0);
 }
 
 function ownRow(entry: Entry): StoreWrite {

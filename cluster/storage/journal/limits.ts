@@ -1,59 +1,79 @@
 import assert from 'node:assert/strict';
 
-/** A batch that is full is closed, and the next one begun: what one store call may take out of a turn. */
+/** Limits of one write batch. They bound how long a store call blocks the event loop. */
 export const BATCH_ROWS_MAX = 1024;
 export const BATCH_BYTES_MAX = 4 * 1024 * 1024;
 
-/** The flush period is cut into so many parts, none of them shorter: what became dirty in one of them is flushed together. */
-export const FLUSH_LOTS_MAX = 10;
+/**
+ * Maximum number, and minimum duration, of the buckets in a flush period. Entries dirtied within one bucket are flushed
+ * together.
+ */
+export const FLUSH_BUCKETS_MAX = 10;
 export const FLUSH_TICK_MIN_MS = 100;
-/** Of what is due together one turn gathers this part, but not fewer entries than this, nor many more bytes; then comes a pause. */
-export const GATHER_TURNS = 32;
+/**
+ * A flush gathers its due entries in about `GATHER_STEPS` steps. The other constants set each step's minimum rows,
+ * approximate maximum bytes and following pause.
+ */
+export const GATHER_STEPS = 32;
 export const GATHERED_ROWS_MIN = 64;
 export const GATHERED_BYTES_MAX = 512 * 1024;
 export const GATHER_PAUSE_MS = 1;
 
-/** A longer record is not journaled where it can go to its own row at once: its bytes cost more than its row. */
+/**
+ * Larger records bypass the journal when possible, because writing their bytes twice costs more than a separate row.
+ */
 export const JOURNALED_RECORD_MAX = 2048;
-/** A generation of the journal with so many bytes or of this age is closed. There are up to three, and as much to read after a crash. */
+/**
+ * A journal generation is closed at this size or age. There are normally up to three, all of which are read after a
+ * crash.
+ */
 export const GENERATION_BYTES = 32 * 1024 * 1024;
 export const GENERATION_AGE_US = 30_000_000;
-/** With so much in the journal other keys are not journaled, and it is settled: a start after a crash has to read it before it answers. */
+/**
+ * At this size the journal admits no new keys and is checkpointed. This bounds crash recovery, which reads it before
+ * serving requests.
+ */
 export const JOURNAL_BYTES_MAX = 112 * 1024 * 1024;
-/** Share of memoryBytesMax that records may take which the journal holds; beyond, others are not journaled and it is settled. */
+/** Fraction of `memoryBytesMax` for journaled records. Above it, the journal admits no new keys and is checkpointed. */
 export const JOURNAL_SHARE_MAX = 0.6;
-/** With more generations than this the journal is settled as fast as the clients allow; else as fast as the open one fills. */
+/**
+ * With more generations than this, checkpointing runs as fast as client load allows. Otherwise it matches the rate at
+ * which the open generation fills.
+ */
 export const GENERATIONS_MAX = 3;
-/** Rows of one step of settling, and the pause between two steps; rows of one step while memory or somebody waits for it. */
-export const SETTLE_ROWS_MAX = 128;
-export const SETTLE_PAUSE_MS = 2;
-/** The pause where settling is ahead: the keys that are written meanwhile need no row of their own. */
-export const SETTLE_AHEAD_PAUSE_MS = 20;
-export const HURRIED_ROWS_MAX = 1024;
-/** Entries that are sorted together before they get their own rows, which the store takes faster in their order. */
-export const SORTED_AT_ONCE = 4096;
-/** Journal rows that one step deletes: each step may have the store sync the others. */
+/**
+ * Rows per checkpoint step, and the pause between steps. `URGENT_ROWS_MAX` applies when memory is full or a caller is
+ * waiting.
+ */
+export const CHECKPOINT_ROWS_MAX = 128;
+export const CHECKPOINT_PAUSE_MS = 2;
+/** Pause while the checkpoint is ahead of schedule. Keys overwritten meanwhile drop out of this checkpoint. */
+export const CHECKPOINT_AHEAD_PAUSE_MS = 20;
+export const URGENT_ROWS_MAX = 1024;
+/** Entries sorted together during a checkpoint. The store writes sorted rows faster. */
+export const SORT_BATCH_SIZE = 4096;
+/** Journal rows deleted per step. Large, because each step may trigger a sync. */
 export const TRIM_ROWS = 4096;
-/** Entries that are let go of in one turn, about, once their generation has no rows any more, and the pause after them. */
-export const RELEASED_AT_ONCE = 1024;
+/** Approximate entries unpinned per step after their generation is trimmed, and the pause between steps. */
+export const RELEASED_PER_STEP = 1024;
 export const RELEASE_PAUSE_MS = 1;
 
-/** Journal rows that a recovery takes at once, and after how many it says how far it is. */
+/** Journal rows per read during recovery, and rows between progress log lines. */
 export const RECOVERY_ROWS = 16;
 export const RECOVERY_LOG_ROWS = 1024;
-/** Where not all rows fit into memory the oldest are settled: rows of so many bytes at once, of their latest records. */
+/** Bytes of journal rows that recovery checkpoints at a time when the journal does not fit in memory. */
 export const RECOVERY_WINDOW_BYTES = 32 * 1024 * 1024;
-/** Recovered records that are brought into memory at once where nobody waits for them, and the pause after them. */
-export const BROUGHT_IN_MAX = 512;
-export const BRING_IN_PAUSE_MS = 1;
+/** Recovered records restored to the cache per background step, and the pause between steps. */
+export const RESTORED_PER_STEP = 512;
+export const RESTORE_PAUSE_MS = 1;
 
-/** A failed write of the object buffer is tried again after this long, twice as long after each further failure. */
+/** Bounds of the exponential backoff after a failed store write. */
 export const RETRY_MIN_MS = 100;
 export const RETRY_MAX_MS = 5_000;
-/** A failing store is logged this often at most. */
+/** Minimum interval between log lines about a failing store. */
 export const FAILURE_LOG_PERIOD_US = 10_000_000;
 
 assert(RETRY_MIN_MS < RETRY_MAX_MS);
 assert(GATHERED_ROWS_MIN <= BATCH_ROWS_MAX);
-assert(GATHER_TURNS * GATHER_PAUSE_MS < FLUSH_TICK_MIN_MS);
+assert(GATHER_STEPS * GATHER_PAUSE_MS < FLUSH_TICK_MIN_MS);
 assert(GENERATIONS_MAX * GENERATION_BYTES < JOURNAL_BYTES_MAX);

@@ -3,17 +3,17 @@ import type { Timer, Timers } from '../../ports/timers.js';
 import type { Address } from '../../ring/address.js';
 import type { Partition } from '../../ring/slots.js';
 import type { ObjectCache } from '../cache/object-cache.js';
-import { recordFault } from '../cache/record.js';
+import { recordError } from '../cache/record.js';
 import { LOG } from '../cache/waiters.js';
 import type { Journal } from './journal.js';
-import { BRING_IN_PAUSE_MS, BROUGHT_IN_MAX } from './limits.js';
+import { RESTORE_PAUSE_MS, RESTORED_PER_STEP } from './limits.js';
 import type { RecoveredRows } from './recovered-rows.js';
 
 /**
- * Makes entries again of what the journal held when the node crashed: of a key as soon as anything asks for it, of the others behind.
- * They are then as they were: the journal has them, and their own rows in the store may be behind.
+ * Rebuilds cache entries from the journal after a crash: on demand for requested keys, in the background for the rest.
+ * The restored entries are journaled but not checkpointed, as before the crash.
  *
- * No key may come into memory, or be read from the store, before its record is brought in: its own row may be older than the journal.
+ * A key must be restored before it is cached or read from the store, because its own row may be older than the journal.
  */
 export class RecoveredEntries {
   readonly #log: Log;
@@ -38,12 +38,12 @@ export class RecoveredEntries {
 
   /** Begins to restore all entries. Calls `done` at the end. */
   start(done: () => void): void {
-    if (this.#rows.isTaken) {
+    if (this.#rows.isDrained) {
       done();
       return;
     }
-    this.#timer = this.#timers.after(BRING_IN_PAUSE_MS, () => {
-      this.#rows.takeNext(BROUGHT_IN_MAX, this.#add);
+    this.#timer = this.#timers.after(RESTORE_PAUSE_MS, () => {
+      this.#rows.takeNext(RESTORED_PER_STEP, this.#add);
       this.start(done);
     });
   }
@@ -52,29 +52,29 @@ export class RecoveredEntries {
   finish(): Promise<void> {
     return new Promise((resolve) => {
       const step = (): void => {
-        this.#rows.takeNext(BROUGHT_IN_MAX, this.#add);
-        if (this.#rows.isTaken) resolve();
-        else this.#timers.endOfTurn(step);
+        this.#rows.takeNext(RESTORED_PER_STEP, this.#add);
+        if (this.#rows.isDrained) resolve();
+        else this.#timers.endOfTick(step);
       };
       step();
     });
   }
 
-  /** HOT PATH. Restores the entry of a key. Returns whether any entries were restored; these may be others. */
-  bringIn(address: Address): boolean {
-    return !this.#rows.isTaken && this.#rows.takeKey(address, this.#add);
+  /** HOT PATH. Restores a key's entry. Returns whether any entry was restored, possibly only for other keys. */
+  restore(address: Address): boolean {
+    return !this.#rows.isDrained && this.#rows.takeKey(address, this.#add);
   }
 
-  bringInPartition(partition: Partition): void {
+  restorePartition(partition: Partition): void {
     this.#rows.takePartition(partition, this.#add);
   }
 
-  /** Resolves when the entries of a partition are restored. Others have their turn between. Undefined: they are already. */
-  restored(partition: Partition): Promise<void> | undefined {
-    if (this.#rows.takePartition(partition, this.#add, BROUGHT_IN_MAX)) return undefined;
+  /** Restores a partition's entries, yielding between steps. Returns undefined if that finished synchronously. */
+  whenRestored(partition: Partition): Promise<void> | undefined {
+    if (this.#rows.takePartition(partition, this.#add, RESTORED_PER_STEP)) return undefined;
     return new Promise((resolve) => {
       const step = (): void => {
-        if (this.#rows.takePartition(partition, this.#add, BROUGHT_IN_MAX)) resolve();
+        if (this.#rows.takePartition(partition, this.#add, RESTORED_PER_STEP)) resolve();
         else this.#timers.after(0, step);
       };
       this.#timers.after(0, step);
@@ -88,7 +88,7 @@ export class RecoveredEntries {
   /** The latest record of a key comes first. Earlier ones are ignored. */
   readonly #add = (address: Address, record: Buffer): void => {
     if (this.#cache.find(address) !== undefined) return;
-    const fault = record.length === 0 ? undefined : recordFault(record);
+    const fault = record.length === 0 ? undefined : recordError(record);
     if (fault !== undefined) {
       this.#log.error({ key: address.key, fault }, 'a journaled record is damaged');
       return;

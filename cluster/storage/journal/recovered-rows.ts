@@ -10,34 +10,32 @@ export interface RecoveredRow {
 }
 
 /**
- * The least number of lists of records over all partitions. A power of two, like the number of partitions. With a
- * million records, a request then has to wait for only a few.
+ * Minimum number of hash chains over all partitions; a power of two, like the partition count. Even with a million
+ * records, a request then restores only a few.
  */
 const LISTS_MIN = 262_144;
-/** How many last bytes of a key determine its list. Shorter keys are all in the first list of their partition. */
-const TELLING_BYTES = 3;
+/** Number of trailing key bytes that are hashed. Shorter keys all go in their partition's first chain. */
+const HASHED_BYTES = 3;
 
 /**
- * The journal rows that are left in the store after a crash, and the positions of each key's records in them. The
- * records of a partition are in several lists, by key. Records are not read before they are taken, because the start of
- * the node waits for this.
+ * The journal rows found after a crash, with a chained hash index from keys to their records. Records are decoded only
+ * when taken, because building the index delays startup.
  */
 export class RecoveredRows {
   /** The numbers of the rows, in ascending order. */
   readonly numbers: readonly number[];
   readonly bytes: number;
-  readonly #listsAPartition: number;
-  /** How many of the first records are still to be taken in order. */
-  #left = 0;
-  /** Undefined: all records of that row were taken. */
+  readonly #listsPerPartition: number;
+  /** Number of records that `takeNext` has yet to visit. */
+  #remaining = 0;
+  /** A row is set to undefined once all its records are taken. */
   readonly #rows: (RecoveredRow | undefined)[];
   /**
-   * Records are numbered from 1 in the order in which they were written. `#last` has the last untaken record of each
-   * list. For each record the others have the previous one in the same list, its row, and its position. 0: there is
-   * none.
+   * Records are numbered from 1 in write order; 0 means none. `#last` holds the newest untaken record of each chain.
+   * The other arrays hold each record's predecessor in the chain, its row and its offset.
    */
   #last: Uint32Array;
-  #before: Uint32Array;
+  #previous: Uint32Array;
   #row: Uint32Array;
   #at: Uint32Array;
 
@@ -46,64 +44,62 @@ export class RecoveredRows {
     this.numbers = rows.map(({ number }) => number);
     this.bytes = rows.reduce((sum, row) => sum + row.bytes.length, 0);
     this.#rows = [...rows];
-    this.#listsAPartition = Math.ceil(LISTS_MIN / partitionCount);
-    this.#last = new Uint32Array(rows.length === 0 ? 0 : partitionCount * this.#listsAPartition);
-    // The most that can be there. Untouched memory costs nothing.
-    const room = 1 + Math.ceil(this.bytes / JOURNALED_BYTES_MIN);
-    this.#before = new Uint32Array(room);
-    this.#row = new Uint32Array(room);
-    this.#at = new Uint32Array(room);
+    this.#listsPerPartition = Math.ceil(LISTS_MIN / partitionCount);
+    this.#last = new Uint32Array(rows.length === 0 ? 0 : partitionCount * this.#listsPerPartition);
+    // Allocate for the worst case. Untouched pages cost nothing.
+    const capacity = 1 + Math.ceil(this.bytes / JOURNALED_BYTES_MIN);
+    this.#previous = new Uint32Array(capacity);
+    this.#row = new Uint32Array(capacity);
+    this.#at = new Uint32Array(capacity);
     let count = 0;
     for (const [index, row] of rows.entries()) {
       const { bytes } = row;
       const fault = findJournalRecords(bytes, (partition, _db, at, keyAt, keyEnd) => {
         if (partition >= partitionCount) {
-          log.error({ row: row.number, partition, fault: 'no such place' }, 'a journaled record is damaged');
+          log.error({ row: row.number, partition, fault: 'no such partition' }, 'a journaled record is damaged');
           return;
         }
-        const list = this.#listOf(partition, sumOfBytes(bytes, keyAt, keyEnd));
+        const list = this.#listOf(partition, hashOfBytes(bytes, keyAt, keyEnd));
         count++;
-        this.#before[count] = this.#last[list];
+        this.#previous[count] = this.#last[list];
         this.#row[count] = index;
         this.#at[count] = at;
         this.#last[list] = count;
       });
       if (fault !== undefined) log.error({ row: row.number, fault }, 'a journal row is damaged');
     }
-    this.#left = count;
+    this.#remaining = count;
   }
 
-  /** Whether there are rows. */
   get isEmpty(): boolean {
     return this.numbers.length === 0;
   }
 
   /** HOT PATH. Whether all records were taken. */
-  get isTaken(): boolean {
-    return this.#left === 0;
+  get isDrained(): boolean {
+    return this.#remaining === 0;
   }
 
   /**
-   * Passes on the records of a key, the latest first, and some of other keys. Returns whether there were any.
-   * `takeNext` may pass them on once more, this function not.
+   * Visits all records in the key's hash chain, newest first, and empties the chain. Returns whether there were any.
+   * `takeNext` may visit them again.
    */
   takeKey({ partition, key }: Address, visit: VisitRecord): boolean {
-    return !this.isTaken && this.#take(this.#listOf(partition, sumOfText(key)), visit);
+    return !this.isDrained && this.#take(this.#listOf(partition, hashOfText(key)), visit);
   }
 
   /**
-   * Passes on the records of a partition, and stops after about `count`. For each key the latest comes first, as in `takeKey`. Returns whether none is
-   * left.
+   * Visits a partition's records, newest first for each key, stopping after about `count`. Returns true if none remain.
    */
   takePartition(partition: Partition, visit: VisitRecord, count = Number.POSITIVE_INFINITY): boolean {
-    if (this.isTaken) return true;
+    if (this.isDrained) return true;
     let taken = 0;
     const counting: VisitRecord = (address, record) => {
       taken++;
       visit(address, record);
     };
     const first = this.#listOf(partition, 0);
-    for (let list = first; list < first + this.#listsAPartition; list++) {
+    for (let list = first; list < first + this.#listsPerPartition; list++) {
       if (taken >= count) return false;
       this.#take(list, counting);
     }
@@ -111,57 +107,56 @@ export class RecoveredRows {
   }
 
   /**
-   * Passes on up to `count` of the latest records, of any keys, and forgets them. In the order of memory this is many
-   * times faster.
+   * Visits and drops up to `count` of the newest records. This sequential order is much faster than following chains.
    */
   takeNext(count: number, visit: VisitRecord): void {
-    for (let taken = 0; taken < count && this.#left > 0; taken++) {
-      const at = this.#row[this.#left];
+    for (let taken = 0; taken < count && this.#remaining > 0; taken++) {
+      const at = this.#row[this.#remaining];
       const row = this.#rows[at];
-      if (row !== undefined) readJournalRecord(row.bytes, this.#at[this.#left], visit);
-      this.#left--;
-      if (this.#row[this.#left] !== at) this.#rows[at] = undefined;
+      if (row !== undefined) readJournalRecord(row.bytes, this.#at[this.#remaining], visit);
+      this.#remaining--;
+      if (this.#row[this.#remaining] !== at) this.#rows[at] = undefined;
     }
-    if (this.isTaken) this.#letGo();
+    if (this.isDrained) this.#free();
   }
 
   /** The lists of a partition are next to each other. */
   #listOf(partition: number, sum: number): number {
-    return partition * this.#listsAPartition + (sum & (this.#listsAPartition - 1));
+    return partition * this.#listsPerPartition + (sum & (this.#listsPerPartition - 1));
   }
 
   #take(list: number, visit: VisitRecord): boolean {
     let record = this.#last[list];
     if (record === 0) return false;
     this.#last[list] = 0;
-    for (; record !== 0; record = this.#before[record]) {
+    for (; record !== 0; record = this.#previous[record]) {
       const row = this.#rows[this.#row[record]];
       if (row !== undefined) readJournalRecord(row.bytes, this.#at[record], visit);
     }
     return true;
   }
 
-  #letGo(): void {
+  #free(): void {
     this.#rows.length = 0;
-    this.#last = this.#before = this.#row = this.#at = new Uint32Array(0);
+    this.#last = this.#previous = this.#row = this.#at = new Uint32Array(0);
   }
 }
 
 /** Combines the bytes in which keys often differ: the last ones, and one from the middle. */
-function sumOf(last: number, before: number, beforeThat: number, middle: number): number {
+function hashOf(last: number, before: number, beforeThat: number, middle: number): number {
   return Math.imul(last | (before << 8) | (beforeThat << 16) | (middle << 24), 0x9e3779b1) >>> 16;
 }
 
-function sumOfBytes(bytes: Buffer, at: number, end: number): number {
+function hashOfBytes(bytes: Buffer, at: number, end: number): number {
   const length = end - at;
-  if (length < TELLING_BYTES) return 0;
-  return sumOf(bytes[end - 1], bytes[end - 2], bytes[end - 3], bytes[at + (length >>> 1)]);
+  if (length < HASHED_BYTES) return 0;
+  return hashOf(bytes[end - 1], bytes[end - 2], bytes[end - 3], bytes[at + (length >>> 1)]);
 }
 
-/** As `sumOf`, for a key as a binary string. */
-function sumOfText(key: string): number {
+/** Like `hashOfBytes`, for a binary string. */
+function hashOfText(key: string): number {
   const { length } = key;
-  if (length < TELLING_BYTES) return 0;
+  if (length < HASHED_BYTES) return 0;
   const middle = key.charCodeAt(length >>> 1);
-  return sumOf(key.charCodeAt(length - 1), key.charCodeAt(length - 2), key.charCodeAt(length - 3), middle);
+  return hashOf(key.charCodeAt(length - 1), key.charCodeAt(length - 2), key.charCodeAt(length - 3), middle);
 }

@@ -1,16 +1,16 @@
 /**
- * HOT PATH. Group commit: the store writes one batch at a time. All writes of a turn, and those that come while a batch
- * is being written, share the next one. A batch contains a key once, with its latest record, however many wait for it.
- * The journal decides what a batch puts into the store.
+ * HOT PATH. Group commit: the store writes one batch at a time. All writes of a tick, and those that arrive while a
+ * batch is in flight, share the next batch. A batch holds only the latest record of each key. The journal decides which
+ * store rows a batch becomes.
  *
  * ```
- *   now():    entry --------------------> queue of batches --(end of turn, previous batch done)--> journal row --> store
- *   together(): several entries --------> one of these batches
- *   later():  entry --> flush list --(dirty for flushPeriodMs)--> gathered, some a turn --^             settled rows --^
+ *   writeNow:       entry --> batch queue --(end of tick, previous batch done)--> journal row --> store
+ *   writeTogether:  several entries --> one batch of that queue
+ *   writeLater:     entry --> flush list --(dirty for flushPeriodMs)--> gathered in steps --> journal row
  * ```
  *
- * A flush is prepared over several turns, with pauses in between. If the node worked for some milliseconds without a
- * pause, it would keep its processor from others: a client, or another node of the cluster.
+ * A flush is gathered over several ticks, with pauses. Working for milliseconds without a pause would starve a client
+ * or node that shares the CPU.
  */
 import type { Failure } from '../../failure.js';
 import type { LatencyRecorder } from '../../ports/latency.js';
@@ -19,7 +19,7 @@ import type { Timer } from '../../ports/timers.js';
 import type { World } from '../../ports/world.js';
 import { isElement } from '../../ring/address.js';
 import type { Partition } from '../../ring/slots.js';
-import { type Entry, IN_NO_BATCH, NOT_FLYING, SETTLED } from '../cache/entry.js';
+import { CHECKPOINTED, type Entry, IN_NO_BATCH, NOT_IN_FLIGHT } from '../cache/entry.js';
 import type { ObjectCache } from '../cache/object-cache.js';
 import {
   BUFFER,
@@ -28,23 +28,23 @@ import {
   LOG,
   PENDING,
   STORED,
-  type StoreAnswer,
+  type StoreResult,
   type WriteWaiter,
 } from '../cache/waiters.js';
 import { BATCH_NUMBERS, Batch } from './batch.js';
 import { FlushList } from './flush-list.js';
-import type { Journal, SettleStep } from './journal.js';
+import type { CheckpointStep, Journal } from './journal.js';
 import {
+  CHECKPOINT_AHEAD_PAUSE_MS,
+  CHECKPOINT_PAUSE_MS,
+  CHECKPOINT_ROWS_MAX,
   FAILURE_LOG_PERIOD_US,
   GATHER_PAUSE_MS,
   GATHERED_BYTES_MAX,
-  HURRIED_ROWS_MAX,
   RELEASE_PAUSE_MS,
   RETRY_MAX_MS,
   RETRY_MIN_MS,
-  SETTLE_AHEAD_PAUSE_MS,
-  SETTLE_PAUSE_MS,
-  SETTLE_ROWS_MAX,
+  URGENT_ROWS_MAX,
 } from './limits.js';
 
 export class WriteQueue {
@@ -70,15 +70,15 @@ export class WriteQueue {
    */
   #gathered: Batch | undefined;
   #gatherTimer: Timer | undefined;
-  #flying: Batch | undefined;
+  #inFlight: Batch | undefined;
   #startedUs = 0;
 
-  #settleTimer: Timer | undefined;
+  #checkpointTimer: Timer | undefined;
   #releaseTimer: Timer | undefined;
-  /** Callbacks that wait until the journal is settled. */
+  /** Callbacks waiting for the journal to be fully checkpointed. */
   #draining: ((failure: Failure | undefined) => void)[] = [];
   #scheduled = false;
-  /** Whether the time has come for what nobody waits for. */
+  /** Whether queued batches are due even if they have no waiters. */
   #isFlushDue = false;
   #stopped = false;
   #retryMs = 0;
@@ -98,7 +98,7 @@ export class WriteQueue {
     this.#store = store;
     this.#latency = world.latencies.recorder('store write');
     this.#walker = cache.table.walker();
-    this.#flushList = new FlushList(cache.table, flushPeriodMs, (entry) => this.settled(entry));
+    this.#flushList = new FlushList(cache.table, flushPeriodMs, (entry) => this.checkpointed(entry));
     this.#flushTimer = world.timers.every(this.#flushList.tickMs, () => this.#flushTick());
   }
 
@@ -107,10 +107,7 @@ export class WriteQueue {
     return this.#retryMs > 0;
   }
 
-  /**
-   * Notes a new record. `bytesBefore` is the memory that the entry counted before. Must be followed by `now` or
-   * `later`.
-   */
+  /** Marks the entry as dirty. `bytesBefore` is its previous size. Must be followed by `writeNow` or `writeLater`. */
   changed(entry: Entry, bytesBefore: number): void {
     this.#journal.resized(entry, bytesBefore);
     if (entry.durable === BUFFER) {
@@ -128,30 +125,30 @@ export class WriteQueue {
     const { bytes } = entry;
     this.#cache.clearRecord(entry);
     this.changed(entry, bytes);
-    this.now(entry, LOG, waiter);
+    this.writeNow(entry, LOG, waiter);
   }
 
-  /** Called by the journal when it has no more rows about the entry. */
-  settled(entry: Entry): void {
-    this.#cache.elements.look(entry);
-    if (!entry.hasRecord && entry.isEvictable()) this.#cache.forget(entry);
+  /** Cleans up an entry that may no longer have any record in the journal. */
+  checkpointed(entry: Entry): void {
+    this.#cache.elements.removeIfStored(entry);
+    if (!entry.hasRecord && entry.isEvictable()) this.#cache.removeAbsent(entry);
   }
 
   /** Writes the entry with a flush, after about the flush period. */
-  later(entry: Entry): void {
+  writeLater(entry: Entry): void {
     if (entry.queuedIn === IN_NO_BATCH && !entry.flushLater) this.#flushList.add(entry);
   }
 
-  /** Memory is short, so everything that waits for its flush is written now. */
-  hurry(): void {
+  /** Flushes all waiting entries early. Called when memory is low. */
+  flushSoon(): void {
     if (this.#flushList.hasDue) return;
-    this.#flushList.hurry();
+    this.#flushList.makeAllDue();
     this.#isFlushDue = true;
     this.#schedule();
   }
 
   /** Writes the entry with the next batch. `waiter` is called when that is done. */
-  now(entry: Entry, durability: Durability, waiter: WriteWaiter): void {
+  writeNow(entry: Entry, durability: Durability, waiter: WriteWaiter): void {
     const batch = this.#queuedIn(entry) ?? this.#enqueue(entry);
     if (durability === FSYNC) batch.sync = true;
     batch.waiters.push(waiter);
@@ -159,11 +156,10 @@ export class WriteQueue {
   }
 
   /**
-   * Writes entries so that the store gets all of their present records or none: in one row of the journal. Also if this
-   * fails at first, and if some of them are written again meanwhile. `ids` are theirs. Without a waiter this may take
-   * until the next flush.
+   * Writes the current records of the entries `ids` atomically, in one journal row. Atomicity holds across retries and
+   * later overwrites. Without a waiter, the write may be deferred to the next flush.
    */
-  together(ids: readonly number[], durability: Durability, waiter: WriteWaiter | undefined): void {
+  writeTogether(ids: readonly number[], durability: Durability, waiter: WriteWaiter | undefined): void {
     const batch = this.#batchFor(ids);
     const entry = this.#walker;
     for (const id of ids) {
@@ -171,53 +167,53 @@ export class WriteQueue {
       this.#journal.claim(entry);
       if (entry.queuedIn !== batch.number) this.#add(entry, batch);
     }
-    batch.isWhole = true;
+    batch.isAtomic = true;
     if (durability === FSYNC) batch.sync = true;
     if (waiter !== undefined) batch.waiters.push(waiter);
     if (waiter !== undefined || (batch.isFull() && this.#retryTimer === undefined)) this.#schedule();
   }
 
   /**
-   * For a write that changed nothing. Returns STORED if the record is as safe as asked; otherwise the waiter is called
-   * when it is.
+   * For a write that changed nothing. Returns STORED if the record already has the requested durability; otherwise
+   * calls the waiter once it does.
    */
-  whenDurable(entry: Entry, durability: Durability, waiter: WriteWaiter): StoreAnswer {
+  whenDurable(entry: Entry, durability: Durability, waiter: WriteWaiter): StoreResult {
     if (durability <= entry.durable) return STORED;
-    const flying = entry.flyingVersion === entry.version ? this.#flying : undefined;
-    if (flying !== undefined && (durability === LOG || flying.sync)) flying.waiters.push(waiter);
-    else this.now(entry, durability, waiter);
+    const inFlight = entry.inFlightVersion === entry.version ? this.#inFlight : undefined;
+    if (inFlight !== undefined && (durability === LOG || inFlight.sync)) inFlight.waiters.push(waiter);
+    else this.writeNow(entry, durability, waiter);
     return PENDING;
   }
 
   /**
-   * Visits once each entry of the partition whose own row in the store may be older than its record, except elements, which `ObjectCache`
-   * has in their order. The entry is valid until the next one.
+   * Visits once each entry of the partition whose store row may be stale. Skips elements, which `ObjectCache` indexes
+   * separately. The entry is valid only during the callback.
    */
-  forEachUnsettled(partition: Partition, visit: (entry: Entry) => void): void {
+  forEachPending(partition: Partition, visit: (entry: Entry) => void): void {
     const { table } = this.#cache;
     const visitOwn = (entry: Entry): void => {
-      // The journal shows entries that only wait to be synced.
+      // Entries that only await a sync are visited through the journal below.
       if (entry.partition === partition && !isElement(entry) && entry.durable === BUFFER) visit(entry);
     };
     this.#flushList.forEach(visitOwn);
     const walker = table.walker();
     for (const batch of this.#queue) for (const id of batch.entries) visitOwn(table.moveTo(id, walker));
-    // An entry may be there twice, if somebody began to wait for it after it was gathered.
-    for (const id of new Set((this.#flying ?? this.#gathered)?.entries)) {
+    // An entry appears twice if a writer started waiting for it after it was gathered.
+    for (const id of new Set((this.#inFlight ?? this.#gathered)?.entries)) {
       const entry = table.moveTo(id, walker);
       if (entry.queuedIn === IN_NO_BATCH && !entry.flushLater) visitOwn(entry);
     }
-    this.#journal.forEachUnsettled(partition, visit);
+    this.#journal.forEachPending(partition, visit);
   }
 
   /** Writes everything to the store now, and waits until each key has its own row. Returns the first failure. */
   async flush(): Promise<Failure | undefined> {
     const failure = await this.writeDirty();
-    if (failure !== undefined || !this.#journal.hurry(this.#world.clock.monotonicUs())) return failure;
+    if (failure !== undefined || !this.#journal.forceCheckpoint(this.#world.clock.monotonicUs())) return failure;
     return new Promise((resolve) => {
       this.#draining.push(resolve);
-      this.#settleTimer?.stop();
-      this.#settleTimer = undefined;
+      this.#checkpointTimer?.stop();
+      this.#checkpointTimer = undefined;
       this.#schedule();
     });
   }
@@ -228,16 +224,16 @@ export class WriteQueue {
     this.#flushTimer.stop();
     this.#gatherTimer?.stop();
     this.#retryTimer?.stop();
-    this.#settleTimer?.stop();
+    this.#checkpointTimer?.stop();
     this.#releaseTimer?.stop();
   }
 
   /** Writes everything that is dirty now, if only to the journal. Returns the first failure. */
   writeDirty(): Promise<Failure | undefined> {
-    this.#flushList.hurry();
+    this.#flushList.makeAllDue();
     for (let entry = this.#flushList.take(); entry !== undefined; entry = this.#flushList.take()) this.#enqueue(entry);
     return new Promise((resolve) => {
-      const batches = [this.#flying, this.#gathered, ...this.#queue].filter((batch) => batch !== undefined);
+      const batches = [this.#inFlight, this.#gathered, ...this.#queue].filter((batch) => batch !== undefined);
       let left = batches.length;
       let failed: Failure | undefined;
       if (left === 0) resolve(undefined);
@@ -280,27 +276,30 @@ export class WriteQueue {
     batch.bytes += entry.bytes;
   }
 
-  /** The batch in which some of the entries wait already, or the last one. If they wait in several, these become one. */
+  /**
+   * Returns the batch that already holds some of the entries, merging batches if there are several. Defaults to the
+   * last batch.
+   */
   #batchFor(ids: readonly number[]): Batch {
     if (this.#queue.length === 0) return this.#lastBatch();
     let found: Batch | undefined;
     for (const id of ids) {
       const batch = this.#queuedIn(this.#cache.table.moveTo(id, this.#walker));
       if (batch === undefined || batch === found) continue;
-      found = found === undefined ? batch : this.#joined(found, batch);
+      found = found === undefined ? batch : this.#mergeBatches(found, batch);
     }
     return found ?? this.#lastBatch();
   }
 
   /** Moves everything from the later one of two waiting batches to the earlier one. */
-  #joined(one: Batch, other: Batch): Batch {
-    const [earlier, later] = this.#queue.indexOf(one) < this.#queue.indexOf(other) ? [one, other] : [other, one];
-    for (const id of later.entries) {
+  #mergeBatches(one: Batch, other: Batch): Batch {
+    const [earlier, newer] = this.#queue.indexOf(one) < this.#queue.indexOf(other) ? [one, other] : [other, one];
+    for (const id of newer.entries) {
       const entry = this.#cache.table.moveTo(id, this.#walker);
-      if (entry.queuedIn === later.number) entry.queuedIn = earlier.number;
+      if (entry.queuedIn === newer.number) entry.queuedIn = earlier.number;
     }
-    earlier.join(later);
-    later.clear();
+    earlier.join(newer);
+    newer.clear();
     return earlier;
   }
 
@@ -325,17 +324,17 @@ export class WriteQueue {
   }
 
   #schedule(): void {
-    if (this.#scheduled || this.#flying !== undefined) return;
+    if (this.#scheduled || this.#inFlight !== undefined) return;
     this.#scheduled = true;
-    this.#world.timers.endOfTurn(this.#start, true);
+    this.#world.timers.endOfTick(this.#start, true);
   }
 
   readonly #start = (): void => {
     this.#scheduled = false;
-    if (this.#flying !== undefined) return;
+    if (this.#inFlight !== undefined) return;
     const queued = this.#isDue() ? this.#nextBatch() : undefined;
     if (this.#queue.length === 0) this.#isFlushDue = false;
-    // Only those in the queue have numbers, which follow each other: see `#queuedIn`.
+    // Only queued batches get numbers, because `#queuedIn` needs them to be consecutive.
     const batch = this.#gathered ?? queued ?? new Batch(IN_NO_BATCH);
     const from = this.#gathered?.entries.length ?? 0;
     if (queued !== undefined && batch !== queued) batch.join(queued);
@@ -355,7 +354,7 @@ export class WriteQueue {
       this.#trim();
       return;
     }
-    this.#flying = batch;
+    this.#inFlight = batch;
     this.#startedUs = nowUs;
     this.#store.write(writes, batch.sync, this.#finish);
     this.#checkpoint();
@@ -369,20 +368,21 @@ export class WriteQueue {
   #append(ids: readonly number[], from: number, writes: StoreWrite[], nowUs: number): void {
     this.#journal.append(ids, from, writes, nowUs);
     const entry = this.#walker;
-    for (let place = from; place < ids.length; place++) {
-      this.#cache.table.moveTo(ids[place], entry);
+    for (let index = from; index < ids.length; index++) {
+      this.#cache.table.moveTo(ids[index], entry);
       entry.queuedIn = IN_NO_BATCH;
-      entry.flyingVersion = entry.version;
+      entry.inFlightVersion = entry.version;
     }
   }
 
   /** Moves some journaled records to their own rows, in a separate store call, so that journal writes do not wait for it. */
   #checkpoint(): void {
-    if (this.#settleTimer !== undefined || this.#retryTimer !== undefined || !this.#journal.isSettling()) return;
+    if (this.#checkpointTimer !== undefined || this.#retryTimer !== undefined || !this.#journal.isCheckpointing())
+      return;
     const writes: StoreWrite[] = [];
     this.#writeStep(
       writes,
-      this.#journal.addSettleStep(writes, this.#isHurried() ? HURRIED_ROWS_MAX : SETTLE_ROWS_MAX),
+      this.#journal.addCheckpointStep(writes, this.#isUrgent() ? URGENT_ROWS_MAX : CHECKPOINT_ROWS_MAX),
     );
   }
 
@@ -391,12 +391,12 @@ export class WriteQueue {
    * first.
    */
   #trim(): void {
-    if (this.#settleTimer !== undefined || this.#retryTimer !== undefined) return;
+    if (this.#checkpointTimer !== undefined || this.#retryTimer !== undefined) return;
     const writes: StoreWrite[] = [];
     this.#writeStep(writes, this.#journal.addTrimStep(writes));
   }
 
-  #writeStep(writes: readonly StoreWrite[], step: SettleStep | undefined): void {
+  #writeStep(writes: readonly StoreWrite[], step: CheckpointStep | undefined): void {
     if (step === undefined) return;
     this.#store.write(writes, false, (error) => {
       if (error !== undefined) this.#failed(error);
@@ -405,7 +405,7 @@ export class WriteQueue {
     });
   }
 
-  #isHurried(): boolean {
+  #isUrgent(): boolean {
     return this.#draining.length > 0 || this.#journal.fillsMemory();
   }
 
@@ -425,27 +425,27 @@ export class WriteQueue {
   }
 
   readonly #finish = (error: StoreError | undefined): void => {
-    const batch = this.#flying;
+    const batch = this.#inFlight;
     if (batch === undefined) return;
-    this.#flying = undefined;
+    this.#inFlight = undefined;
     this.batches++;
     this.rows += batch.entries.length;
     this.#latency.record(this.#world.clock.monotonicUs() - this.#startedUs);
     this.#journal.wrote(batch.entries, error !== undefined);
     const entry = this.#walker;
     const { entries } = batch;
-    for (let place = 0; place < entries.length; place++) {
-      this.#cache.table.walkNear(entries, place);
-      this.#cache.table.moveTo(entries[place], entry);
-      const isCurrent = entry.flyingVersion === entry.version;
-      entry.flyingVersion = NOT_FLYING;
+    for (let index = 0; index < entries.length; index++) {
+      this.#cache.table.prefetchInLoop(entries, index);
+      this.#cache.table.moveTo(entries[index], entry);
+      const isCurrent = entry.inFlightVersion === entry.version;
+      entry.inFlightVersion = NOT_IN_FLIGHT;
       if (!isCurrent) continue;
       if (error !== undefined) this.#keepDirty(entry);
       else this.#stored(entry, batch.sync ? FSYNC : LOG);
     }
     if (error === undefined) this.#recovered();
     else this.#failed(error);
-    if (error !== undefined && batch.isWhole) this.together(entries, BUFFER, undefined);
+    if (error !== undefined && batch.isAtomic) this.writeTogether(entries, BUFFER, undefined);
     const failure = failureOf(error);
     this.#finishStep(undefined, failure);
     this.#trim();
@@ -454,21 +454,21 @@ export class WriteQueue {
     else if (this.#flushList.hasDue) this.#gatherSoon();
   };
 
-  /** Plans the next step: at once if somebody waits for it, otherwise after the clients have had their turn. */
-  #finishStep(step: SettleStep | undefined, failure: Failure | undefined): void {
+  /** Schedules the next checkpoint step: immediately if urgent, otherwise after a pause for client work. */
+  #finishStep(step: CheckpointStep | undefined, failure: Failure | undefined): void {
     if (step !== undefined) {
       this.rows += step.rows;
       step.done(failure !== undefined);
       if (this.#journal.hasEnded) this.#releaseSoon();
     }
-    if (failure !== undefined || !this.#journal.isSettling()) {
+    if (failure !== undefined || !this.#journal.isCheckpointing()) {
       if (this.#draining.length > 0) for (const resolve of this.#draining.splice(0)) resolve(failure);
       return;
     }
-    if (this.#isHurried()) {
+    if (this.#isUrgent()) {
       this.#schedule();
     } else if (step !== undefined) {
-      this.#rest();
+      this.#pauseCheckpoint();
     }
   }
 
@@ -481,22 +481,22 @@ export class WriteQueue {
     });
   }
 
-  /** Waits until the next step is due, or somebody waits for it. */
-  #rest(): void {
+  /** Pauses until the next checkpoint step is due. `flush` cancels the pause. */
+  #pauseCheckpoint(): void {
     const isAhead = !this.#journal.isFull() && this.#journal.isAhead(this.#world.clock.monotonicUs());
-    this.#settleTimer = this.#world.timers.after(isAhead ? SETTLE_AHEAD_PAUSE_MS : SETTLE_PAUSE_MS, () => {
-      this.#settleTimer = undefined;
-      if (isAhead) this.#rest();
+    this.#checkpointTimer = this.#world.timers.after(isAhead ? CHECKPOINT_AHEAD_PAUSE_MS : CHECKPOINT_PAUSE_MS, () => {
+      this.#checkpointTimer = undefined;
+      if (isAhead) this.#pauseCheckpoint();
       else this.#schedule();
     });
   }
 
   /**
-   * An entry that only had to be synced is written again if it is in the journal, because that journal row may soon be
-   * deleted.
+   * Requeues an entry after a failed write. A journaled entry that only needed a sync is requeued too, because its old
+   * journal row may soon be deleted.
    */
   #keepDirty(entry: Entry): void {
-    if (entry.durable === BUFFER || entry.generation !== SETTLED) this.later(entry);
+    if (entry.durable === BUFFER || entry.generation !== CHECKPOINTED) this.writeLater(entry);
   }
 
   #stored(entry: Entry, durability: Durability): void {
@@ -505,17 +505,17 @@ export class WriteQueue {
       this.dirtyEntries--;
     }
     if (entry.durable < durability) entry.durable = durability;
-    this.settled(entry);
+    this.checkpointed(entry);
   }
 
   #flushTick(): void {
     if (this.#retryTimer !== undefined) return;
     const nowUs = this.#world.clock.monotonicUs();
-    this.#journal.turnOver(nowUs);
-    if (this.#journal.isFull()) this.#journal.hurry(nowUs);
-    this.#flushList.grow();
+    this.#journal.rotateIfDue(nowUs);
+    if (this.#journal.isFull()) this.#journal.forceCheckpoint(nowUs);
+    this.#flushList.advance();
     this.#isFlushDue = this.#queue.length > 0;
-    if (this.#flushList.hasDue || this.#isFlushDue || this.#journal.isSettling()) this.#schedule();
+    if (this.#flushList.hasDue || this.#isFlushDue || this.#journal.isCheckpointing()) this.#schedule();
   }
 
   #failed(error: StoreError): void {

@@ -1,131 +1,130 @@
-/**
- * The elements of collections that a replica holds, in their order and counted: rows of the store, and those in memory that it lacks so far.
- */
+/** Range reads and counts of a replica's collection elements. Merges the store's rows with newer records in memory. */
 
 import type { Clock } from '../../ports/clock.js';
 import { type Store, StoreError, type StoreWrite } from '../../ports/store.js';
-import { type Address, compareMarks, elementName, isElement } from '../../ring/address.js';
+import { type Address, compareCursors, elementName, isElement } from '../../ring/address.js';
 import type { Partition } from '../../ring/slots.js';
 import type { ObjectBytes } from '../../versioning/codec.js';
 import { dotAt, newestDot, newestLiveSibling, siblingsOffset, versionFingerprint } from '../../versioning/encoded.js';
 import { withoutExpired } from '../../versioning/expired.js';
 import type { Dot, VersionVector } from '../../versioning/object.js';
-import { isHidden } from '../../versioning/rows-ahead.js';
+import { isHidden } from '../../versioning/staged-rows.js';
 import type { Entry } from '../cache/entry.js';
 import { ENTRY_OVERHEAD_BYTES } from '../cache/limits.js';
 import type { ObjectCache } from '../cache/object-cache.js';
-import { isLiveRecord, recordFault } from '../cache/record.js';
+import { isLiveRecord, recordError } from '../cache/record.js';
 import type { RecordObserver } from '../cache/record-observer.js';
 import type { ChangedRows } from '../counts/changed-rows.js';
-import { type Collections, type Extent, type HiddenRows, termOf } from '../counts/collections.js';
-import { isPlain, moreIn } from '../counts/runs.js';
+import { type CollectionCounts, checksumTerm, type Extent, type HiddenRows } from '../counts/collection-counts.js';
+import { extraElementsIn, isPlain } from '../counts/runs.js';
 import type { Summary } from '../counts/tally.js';
 import type { Watermarks } from '../counts/watermarks.js';
 import { MergedRows } from '../disk/fresh-rows.js';
 import { dataKey, STORAGE_KIND, storageKey, storedAddress, storedDb } from '../disk/layout.js';
-import { ELEMENTS_AT_ONCE_MIN, PAGE_ROWS_MAX, SCAN_ROWS, UNSETTLED_ELEMENTS_MAX } from './limits.js';
+import { ELEMENTS_PER_READ_MIN, PAGE_ROWS_MAX, PENDING_ELEMENTS_MAX, SCAN_ROWS } from './limits.js';
 
-/** Elements by name. */
+/** A range of elements, by name. */
 export interface ElementRange {
-  /** The first name that may be in it; absent: any. */
+  /** Inclusive lower bound; unbounded if absent. */
   readonly from?: string;
-  /** The first name behind it; absent: none. */
+  /** Exclusive upper bound; unbounded if absent. */
   readonly to?: string;
-  /** Whether the last one comes first. */
-  readonly isBack?: boolean;
-  /** Whether hidden ones are left out. */
-  readonly isShown?: boolean;
-  /** How many elements are wanted at most, from 1 on. */
-  readonly most: number;
+  readonly isReverse?: boolean;
+  /** Whether to skip hidden elements. */
+  readonly visibleOnly?: boolean;
+  /** Maximum number of elements; at least 1. */
+  readonly limit: number;
 }
 
 export interface Element {
   readonly name: string;
-  /** The note may follow its bytes. */
+  /** May include the record trailer. */
   readonly object: ObjectBytes;
 }
 
-interface Parts {
+interface Dependencies {
   readonly clock: Clock;
   readonly store: Store;
   readonly cache: ObjectCache;
   readonly watermarks: Watermarks;
-  readonly collections: Collections;
-  /** Has in memory what a crash has left of the partition in the journal. */
-  readonly bringIn: (partition: Partition) => void;
-  /** The same over several ticks, and sorts the partition's elements in memory. Undefined: that is done. */
-  readonly restored: (partition: Partition) => Promise<void> | undefined;
+  readonly collections: CollectionCounts;
+  /** Restores the partition's journaled records to the cache after a crash. */
+  readonly restore: (partition: Partition) => void;
+  /**
+   * Like `restore`, but spread over several ticks, and also sorts the pending elements. Returns undefined if there is
+   * nothing to wait for.
+   */
+  readonly whenRestored: (partition: Partition) => Promise<void> | undefined;
 }
 
-/** Nothing has expired before that. */
+/** A time at which nothing has expired. */
 const NEVER_MS = 0;
-/** Stands for a plain row in memory that lives, where nobody wants to see it: its fingerprint, and the dot of its last write. */
+/**
+ * When only counting, a live plain row in memory is copied as a stub: its fingerprint and the dot of its last write.
+ */
 const FINGERPRINT_BYTES = 4;
-const MARK_BYTES = 20;
+const STUB_BYTES = 20;
 
 export class Elements {
-  readonly #parts: Parts;
+  readonly #deps: Dependencies;
   readonly #walker: Entry;
-  /** Counts that are under way, by the name of the owner's address. */
+  /** Counts in progress, by the owner's address name. */
   readonly #counts = new Map<string, Promise<void>>();
 
-  constructor(parts: Parts) {
-    this.#parts = parts;
-    this.#walker = parts.cache.table.walker();
+  constructor(deps: Dependencies) {
+    this.#deps = deps;
+    this.#walker = deps.cache.table.walker();
   }
 
   /**
-   * The first elements of a range, or the last ones, as they are at the call, without what is flushed meanwhile. It takes as long as there
-   * are elements to give, and deleted ones between them; not those at the ends of the collection. Where thousands were deleted just now,
-   * what is behind them is given as it is a little later. Rejects with `StoreError`.
+   * Reads a range of elements from a snapshot, omitting any that are flushed during the read. The cost grows with the
+   * elements returned and the tombstones between them, but not with tombstones at the ends of the collection. After
+   * thousands of recent tombstones, the read continues on a newer snapshot. Rejects with `StoreError`.
    */
   async read(owner: Address, range: ElementRange): Promise<Element[]> {
     const elements: Element[] = [];
-    const restored = this.#parts.restored(owner.partition);
-    if (restored !== undefined) await restored;
-    const nowMs = this.#parts.clock.nowMs();
+    const whenRestored = this.#deps.whenRestored(owner.partition);
+    if (whenRestored !== undefined) await whenRestored;
+    const nowMs = this.#deps.clock.nowMs();
     let rest: ElementRange | undefined = range;
-    while (rest !== undefined && elements.length < range.most) {
-      const next: ElementRange = { ...rest, most: range.most - elements.length };
+    while (rest !== undefined && elements.length < range.limit) {
+      const next: ElementRange = { ...rest, limit: range.limit - elements.length };
       rest = await this.#walk(owner, next, nowMs, Buffer.from, (name, record) => {
         elements.push({ name, object: withoutExpired(record, nowMs) });
-        return elements.length < range.most;
+        return elements.length < range.limit;
       });
     }
     return elements;
   }
 
-  /**
-   * As `read`, but it ends early after many deleted elements. `next`: the name at which to go on. Undefined: there
-   * are no more.
-   */
-  async page(owner: Address, from: string, most: number): Promise<{ elements: Element[]; next: string | undefined }> {
+  /** Like `read`, but stops early after many tombstones. `next` is the name to resume at, or undefined at the end. */
+  async page(owner: Address, from: string, limit: number): Promise<{ elements: Element[]; next: string | undefined }> {
     const elements: Element[] = [];
-    await this.#parts.restored(owner.partition);
-    const nowMs = this.#parts.clock.nowMs();
+    await this.#deps.whenRestored(owner.partition);
+    const nowMs = this.#deps.clock.nowMs();
     const take = (name: string, record: Buffer): boolean =>
-      elements.push({ name, object: withoutExpired(record, nowMs) }) < most;
-    const rest = await this.#walk(owner, { from, most }, nowMs, Buffer.from, take, PAGE_ROWS_MAX);
-    return { elements, next: elements.length < most ? rest?.from : `${elements[most - 1].name}\0` };
+      elements.push({ name, object: withoutExpired(record, nowMs) }) < limit;
+    const rest = await this.#walk(owner, { from, limit }, nowMs, Buffer.from, take, PAGE_ROWS_MAX);
+    return { elements, next: elements.length < limit ? rest?.from : `${elements[limit - 1].name}\0` };
   }
 
-  /** The key's own row hides the elements whose last write `hidden` has seen: they do not count. */
+  /** Hides the elements whose last write is covered by `hidden`, which comes from the key's own row. */
   hide(owner: Address, hidden: VersionVector): void {
-    this.#parts.collections.hideByHead(owner, hidden);
+    this.#deps.collections.hideByHeader(owner, hidden);
   }
 
   /**
-   * How many elements live that are not hidden, with those that have expired in the last seconds. Where nobody knows, because the node has just
-   * started or the database was flushed, they are counted once. Rejects with `StoreError`.
+   * Returns the number of visible live elements, including those that expired in the last few seconds. Scans the
+   * collection once if the count is unknown, as after a start or flush. Rejects with `StoreError`.
    */
   async count(owner: Address): Promise<number> {
     return (await this.summary(owner)).count;
   }
 
-  /** As `count`, with the sum that tells whether another replica has the same. */
+  /** Like `count`, plus the checksum used to compare replicas. */
   async summary(owner: Address): Promise<Summary> {
     for (;;) {
-      const known = this.#parts.collections.summary(owner);
+      const known = this.#deps.collections.summary(owner);
       if (known !== undefined) return known;
       const count = this.#counts.get(owner.name) ?? this.#count(owner).finally(() => this.#counts.delete(owner.name));
       this.#counts.set(owner.name, count);
@@ -134,65 +133,70 @@ export class Elements {
   }
 
   async #count(owner: Address): Promise<void> {
-    const restored = this.#parts.restored(owner.partition);
-    if (restored !== undefined) await restored;
-    await this.#walk(owner, { most: Number.POSITIVE_INFINITY }, NEVER_MS, markOf, () => true);
+    const whenRestored = this.#deps.whenRestored(owner.partition);
+    if (whenRestored !== undefined) await whenRestored;
+    await this.#walk(owner, { limit: Number.POSITIVE_INFINITY }, NEVER_MS, stubOf, () => true);
   }
 
   /** The collections that have elements here. */
   owners(): Address[] {
-    return this.#parts.collections.owners();
+    return this.#deps.collections.owners();
   }
 
   /** The collections that have lost their last element here since the last call. */
   takeEmptied(): readonly Address[] {
-    return this.#parts.collections.takeEmptied();
+    return this.#deps.collections.takeEmptied();
   }
 
   /** Whether there are hidden elements, as far as is known. */
-  areHidden(owner: Address): boolean {
-    const { collections } = this.#parts;
+  hasHidden(owner: Address): boolean {
+    const { collections } = this.#deps;
     return collections.count(owner) !== collections.summary(owner)?.count;
   }
 
-  /** What deleted collections have left at this replica. */
+  /** Returns the totals of the rows that deleted collections have left on this replica. */
   hiddenRows(): HiddenRows {
-    return this.#parts.collections.hiddenRows();
+    return this.#deps.collections.hiddenRows();
   }
 
   /** About how many bytes the rows of a collection take, without hidden ones. */
   bytesOf(owner: Address): number {
-    return this.#parts.collections.bytesOf(owner);
+    return this.#deps.collections.bytesOf(owner);
   }
 
   /** The summary as it is now, if it is known. */
   knownSummary(owner: Address): Summary | undefined {
-    return this.#parts.collections.summary(owner);
+    return this.#deps.collections.summary(owner);
   }
 
-  /** Of a list or a stream, as it is now. Undefined: only a reader of all rows can tell. */
+  /** Returns the current extent of a list or stream, or undefined if only a full scan can determine it. */
   extent(owner: Address, flushedUpTo: number): Extent | undefined {
-    return this.#parts.collections.extent(owner, flushedUpTo);
+    return this.#deps.collections.extent(owner, flushedUpTo);
   }
 
-  /** From now on `names` gets the rows of the collection that change here, instead of what was given before with the same `isAhead`. */
-  follow(owner: Address, names: ChangedRows, isAhead = false): void {
-    this.#parts.collections.follow(owner, names, isAhead);
+  /**
+   * Starts recording the collection's changed rows in `names`, replacing any earlier tracker with the same `isPreload`.
+   */
+  follow(owner: Address, names: ChangedRows, isPreload = false): void {
+    this.#deps.collections.follow(owner, names, isPreload);
   }
 
   /** Whether `names` has all rows that have changed since `follow`. */
   isFollowed(owner: Address, names: ChangedRows): boolean {
-    return this.#parts.collections.isFollowed(owner, names);
+    return this.#deps.collections.isFollowed(owner, names);
   }
 
-  /** The newest writes of elements that live or were written since the start, by actor. All of them once the summary is known. */
+  /**
+   * Returns the highest write counter, by actor, of elements that are live or were written since startup. Complete once
+   * the summary is known.
+   */
   clock(owner: Address): VersionVector {
-    return this.#parts.collections.clock(owner);
+    return this.#deps.collections.clock(owner);
   }
 
-  /** `observer`, which hears all that is there, with a count of elements beside it. */
+  /** Wraps `observer` so that the warm-up scan also counts collection elements. */
   counting(observer: RecordObserver): Pick<RecordObserver, 'begin' | 'found' | 'complete' | 'suspend'> {
-    const { collections } = this.#parts;
+    const { collections } = this.#deps;
     return {
       begin: (partition) => {
         observer.begin(partition);
@@ -201,12 +205,12 @@ export class Elements {
       found: (address, record) => {
         observer.found(address, record);
         if (!isElement(address)) return;
-        const living = this.#living(address.db, record);
+        const live = this.#liveRecord(address.db, record);
         const bytes = ENTRY_OVERHEAD_BYTES + address.key.length + record.length;
-        collections.wrote(address, newestDot(record), living !== undefined, bytes);
-        if (living === undefined) return;
-        collections.noteRun(address, newestDot(living), living);
-        collections.found(address, versionFingerprint(living), moreIn(living));
+        collections.wrote(address, newestDot(record), live !== undefined, bytes);
+        if (live === undefined) return;
+        collections.noteRun(address, newestDot(live), live);
+        collections.found(address, versionFingerprint(live), extraElementsIn(live));
       },
       complete: (partition) => {
         observer.complete(partition);
@@ -220,9 +224,9 @@ export class Elements {
   }
 
   /**
-   * Passes on the elements of a range that live and have not expired by `nowMs`, until `take` returns false. Those in memory are copied by
-   * `copy` at once. What this tells of the whole collection is noted. Resolves to the rest of the range, if it has not read all of it.
-   * `rowsMax`: about so many rows are looked at, on the way forward.
+   * Calls `take` for each element in the range that is live at `nowMs`, until it returns false. Cached records are
+   * snapshotted up front with `copy`. Updates the collection's counts and bounds from what it finds. Resolves to the
+   * remaining range if it was cut short. `rowsMax` roughly limits the rows examined by a forward scan.
    */
   async #walk(
     owner: Address,
@@ -232,141 +236,146 @@ export class Elements {
     take: (name: string, record: Buffer) => boolean,
     rowsMax = Number.POSITIVE_INFINITY,
   ): Promise<ElementRange | undefined> {
-    const { from = '', to, isBack = false, isShown = false, most } = range;
-    const { bringIn, collections, store } = this.#parts;
-    bringIn(owner.partition);
+    const { from = '', to, isReverse = false, visibleOnly = false, limit } = range;
+    const { restore, collections, store } = this.#deps;
+    restore(owner.partition);
     if (collections.count(owner) === 0) return undefined;
     const { first, last } = collections.span(owner) ?? {};
     const isFromFirst = from === '' || (first !== undefined && from <= first);
     const isToLast = to === undefined || (last !== undefined && to > last);
     const low = owner.element(isFromFirst ? (first ?? '') : from);
-    const behindLast = last === undefined ? owner.behindElements() : owner.element(`${last}\0`);
-    const high = isToLast ? behindLast : owner.element(to);
-    if (compareMarks(low, high) >= 0) return undefined;
-    // No other turn of the event loop may run between these and the snapshot of the store.
+    const afterLast = last === undefined ? owner.afterElements() : owner.element(`${last}\0`);
+    const high = isToLast ? afterLast : owner.element(to);
+    if (compareCursors(low, high) >= 0) return undefined;
+    // Do not yield to the event loop between here and the store snapshot.
     const read = collections.read(owner);
-    // Of all elements their clock is known then, too.
+    // A known summary implies that the elements' clock is complete too.
     const isCounted = collections.summary(owner) !== undefined;
-    const wants = (dot: Dot): boolean => !isShown || !isHidden(read.hidden, dot);
-    const { writes, end, cutAt } = this.#unsettled(low, high, isBack, most, nowMs, wants, copy);
-    const scan = store.scan(isBack && end ? end : dataKey(low), !isBack && end ? behind(end) : dataKey(high), isBack);
-    const rows = new MergedRows((count) => scan.next(count), writes, isBack);
-    const all = { count: 0, sum: 0, more: 0 };
-    const shown = { ...all };
+    const wants = (dot: Dot): boolean => !visibleOnly || !isHidden(read.hidden, dot);
+    const { writes, end, cutAt } = this.#pending(low, high, isReverse, limit, nowMs, wants, copy);
+    const scan = store.scan(
+      isReverse && end ? end : dataKey(low),
+      !isReverse && end ? keyAfter(end) : dataKey(high),
+      isReverse,
+    );
+    const rows = new MergedRows((count) => scan.next(count), writes, isReverse);
+    const all = { count: 0, sum: 0, extra: 0 };
+    const visible = { ...all };
     let nearest: string | undefined;
     let farthest: string | undefined;
     let isRead = false;
     try {
-      let size = Math.min(SCAN_ROWS, Math.max(ELEMENTS_AT_ONCE_MIN, most));
-      for (let looked = 0; !isRead; ) {
+      let size = Math.min(SCAN_ROWS, Math.max(ELEMENTS_PER_READ_MIN, limit));
+      for (let examined = 0; !isRead; ) {
         const found = await rows.take(size);
         for (const { key, value } of found) {
-          const isMark = value.length === MARK_BYTES;
-          const record = isMark ? value : this.#living(storedDb(key), soundRecord(key, value));
+          const isStub = value.length === STUB_BYTES;
+          const record = isStub ? value : this.#liveRecord(storedDb(key), checkedRecord(key, value));
           if (record === undefined) continue;
           const address = storedAddress(key);
           const name = elementName(address);
-          const dot = isMark ? dotAt(record, FINGERPRINT_BYTES) : newestDot(record);
+          const dot = isStub ? dotAt(record, FINGERPRINT_BYTES) : newestDot(record);
           if (!isCounted) {
-            const term = termOf(address, isMark ? record.readUInt32LE(0) : versionFingerprint(record));
-            if (!isMark) collections.wrote(address, dot, true);
-            if (!isMark) collections.noteRun(address, dot, record);
-            const more = isMark ? 0 : moreIn(record);
-            countIn(all, term, more);
-            if (!isHidden(read.hidden, dot)) countIn(shown, term, more);
+            const term = checksumTerm(address, isStub ? record.readUInt32LE(0) : versionFingerprint(record));
+            if (!isStub) collections.wrote(address, dot, true);
+            if (!isStub) collections.noteRun(address, dot, record);
+            const extra = isStub ? 0 : extraElementsIn(record);
+            countIn(all, term, extra);
+            if (!isHidden(read.hidden, dot)) countIn(visible, term, extra);
           }
           nearest ??= name;
           farthest = name;
-          const isWanted = wants(dot) && (isMark || newestLiveSibling(record, nowMs) >= 0);
+          const isWanted = wants(dot) && (isStub || newestLiveSibling(record, nowMs) >= 0);
           if (isWanted && !take(name, record)) return undefined;
         }
         isRead = found.length < size;
-        looked += size;
-        if (!isRead && looked >= rowsMax)
+        examined += size;
+        if (!isRead && examined >= rowsMax)
           return { ...range, from: `${elementName(storedAddress(found[size - 1].key))}\0` };
         size = Math.min(SCAN_ROWS, 2 * size);
       }
     } finally {
       await scan.close();
       const isAll = isRead && end === undefined;
-      // Where nothing was found, nothing lives up to where it has read.
-      const reached = isRead ? (cutAt ?? (isBack ? from : to)) : undefined;
-      const [least, greatest] = isBack ? [farthest, nearest ?? reached] : [nearest ?? reached, farthest];
+      // If no live element was found, the bound can move to where the scan ended.
+      const reached = isRead ? (cutAt ?? (isReverse ? from : to)) : undefined;
+      const [least, greatest] = isReverse ? [farthest, nearest ?? reached] : [nearest ?? reached, farthest];
       collections.end(owner, read, {
         all: !isCounted && isAll && isFromFirst && isToLast ? all : undefined,
-        shown,
-        first: isFromFirst && (isAll || !isBack) ? least : undefined,
-        last: isToLast && (isAll || isBack) ? greatest : undefined,
+        visible,
+        first: isFromFirst && (isAll || !isReverse) ? least : undefined,
+        last: isToLast && (isAll || isReverse) ? greatest : undefined,
       });
     }
     if (cutAt === undefined) return undefined;
-    // Where none was found, the next part begins at the last one that was looked at, as the collection does now.
-    const isBehind = isBack === (nearest === undefined);
-    const next = isBehind ? `${cutAt}\0` : cutAt;
-    return isBack ? { ...range, to: next } : { ...range, from: next };
+    // If no live element was found, resume at `cutAt` inclusive, which is now the collection's bound. Otherwise resume
+    // just past it.
+    const isAfter = isReverse === (nearest === undefined);
+    const next = isAfter ? `${cutAt}\0` : cutAt;
+    return isReverse ? { ...range, to: next } : { ...range, from: next };
   }
 
   /**
-   * Those in memory that the store may lack. `end`: the storage key of the last one, if there may be more, because as many live as are
-   * wanted, or because too many do not; then it is `cutAt` this name.
+   * Collects the cached elements that may be newer than the store. If it stops early, `end` is the last storage key
+   * collected. If the reason was too many rows rather than reaching `limit`, `cutAt` is that element's name.
    */
-  #unsettled(
+  #pending(
     low: Address,
     high: Address,
-    isBack: boolean,
-    most: number,
+    isReverse: boolean,
+    limit: number,
     nowMs: number,
     wants: (dot: Dot) => boolean,
     copy: (record: Buffer) => Buffer,
   ): { writes: StoreWrite[]; end?: Buffer; cutAt?: string } {
-    const { cache, collections } = this.#parts;
+    const { cache, collections } = this.#deps;
     const writes: StoreWrite[] = [];
-    let left = most;
-    for (const id of cache.elements.between(low, high, isBack)) {
+    let left = limit;
+    for (const id of cache.elements.between(low, high, isReverse)) {
       const { db, key: rowKey, partition, record } = cache.table.moveTo(id, this.#walker);
-      const living = this.#living(db, record);
+      const live = this.#liveRecord(db, record);
       const key = storageKey(STORAGE_KIND.data, partition, db, rowKey);
-      writes.push({ key, value: living && copy(living) });
-      if (living !== undefined) {
-        const dot = newestDot(living);
+      writes.push({ key, value: live && copy(live) });
+      if (live !== undefined) {
+        const dot = newestDot(live);
         collections.wrote({ partition, db, key: rowKey }, dot, true);
-        if (wants(dot) && newestLiveSibling(living, nowMs) >= 0 && --left === 0) return { writes, end: key };
+        if (wants(dot) && newestLiveSibling(live, nowMs) >= 0 && --left === 0) return { writes, end: key };
       }
-      if (writes.length === UNSETTLED_ELEMENTS_MAX && most < Number.POSITIVE_INFINITY) {
+      if (writes.length === PENDING_ELEMENTS_MAX && limit < Number.POSITIVE_INFINITY) {
         return { writes, end: key, cutAt: elementName(storedAddress(key)) };
       }
     }
     return { writes };
   }
 
-  /** What flushes have left of an element, if that lives. */
-  #living(db: number, record: Buffer | undefined): Buffer | undefined {
-    const left = record && this.#parts.watermarks.survivorsOf(db, record);
+  /** Returns the record without its flushed versions, or undefined if the result is not live. */
+  #liveRecord(db: number, record: Buffer | undefined): Buffer | undefined {
+    const left = record && this.#deps.watermarks.survivorsOf(db, record);
     return left !== undefined && isLiveRecord(left) ? left : undefined;
   }
 }
 
-/** Throws `StoreError` if it is damaged: a range without it would be wrong. */
-function soundRecord(key: Buffer, record: Buffer): Buffer {
-  const fault = recordFault(record);
-  if (fault === undefined) return record;
-  throw new StoreError(`the row ${key.toString('hex')} is damaged: ${fault}`);
+/** Throws `StoreError` for a corrupt record, because skipping it would return a wrong range. */
+function checkedRecord(key: Buffer, record: Buffer): Buffer {
+  const error = recordError(record);
+  if (error === undefined) return record;
+  throw new StoreError(`the row ${key.toString('hex')} is damaged: ${error}`);
 }
 
-function countIn(counted: { count: number; sum: number; more: number }, term: number, more: number): void {
+function countIn(counted: { count: number; sum: number; extra: number }, term: number, extra: number): void {
   counted.count++;
   counted.sum ^= term;
-  counted.more += more;
+  counted.extra += extra;
 }
 
-function markOf(record: Buffer): Buffer {
+function stubOf(record: Buffer): Buffer {
   if (!isPlain(record)) return Buffer.from(record);
-  const mark = Buffer.alloc(MARK_BYTES);
-  mark.writeUInt32LE(versionFingerprint(record), 0);
-  record.copy(mark, FINGERPRINT_BYTES, siblingsOffset(record));
-  return mark;
+  const stub = Buffer.alloc(STUB_BYTES);
+  stub.writeUInt32LE(versionFingerprint(record), 0);
+  record.copy(stub, FINGERPRINT_BYTES, siblingsOffset(record));
+  return stub;
 }
 
-function behind(key: Buffer): Buffer {
+function keyAfter(key: Buffer): Buffer {
   return Buffer.concat([key, Buffer.alloc(1)]);
 }

@@ -6,7 +6,7 @@ import type { Address } from '../../ring/address.js';
 import type { Partition } from '../../ring/slots.js';
 import type { Entry } from '../cache/entry.js';
 import type { ObjectCache } from '../cache/object-cache.js';
-import { DEAD, EXPIRING, standingOf } from '../cache/record.js';
+import { DEAD, EXPIRING, livenessOf } from '../cache/record.js';
 import type { WriteWaiter } from '../cache/waiters.js';
 import type { KeyCounts, KeyTally } from '../counts/key-counts.js';
 import type { Watermarks } from '../counts/watermarks.js';
@@ -16,15 +16,18 @@ import { scanMerged } from './partition-scan.js';
 /** The parts of the replica that this needs. */
 interface Removal {
   /** The entries of a partition whose own rows in the store may be out of date. */
-  unsettledOf(partition: Partition): readonly Entry[];
-  /** Removes a record of which nothing is left. */
-  leave(entry: Entry, waiter: WriteWaiter): void;
-  /** Replaces a record by what is left of it. */
+  pendingOf(partition: Partition): readonly Entry[];
+  /** Removes a record whose versions were all flushed. */
+  removeFlushed(entry: Entry, waiter: WriteWaiter): void;
+  /** Replaces a partly flushed record with its surviving versions. */
   replace(entry: Entry, record: Buffer, waiter: WriteWaiter): void;
 }
 
-/** `going`: the waiter is called when the store has done it. `busy`: the key is being written; ask again later. */
-export type Sweeping = 'clean' | 'going' | 'busy' | 'not in memory';
+/**
+ * `going`: the removal has started, and the waiter is called when it is stored. `busy`: the key is being written; retry
+ * later.
+ */
+export type SweepResult = 'clean' | 'going' | 'busy' | 'not in memory';
 
 export class FlushedRows {
   readonly #store: Store;
@@ -44,64 +47,64 @@ export class FlushedRows {
   }
 
   /**
-   * Finds the keys of these databases that were flushed completely or in part. Passes them on some at a time, with the
-   * number of keys that it has read; `takeKeys` returns whether to go on. It counts the other keys meanwhile, and
-   * corrects the replica's counts. Only to be called when the replica is warm. Rejects with `StoreError`.
+   * Finds the fully or partly flushed keys of these databases. `takeKeys` receives them in batches, with the number of
+   * keys examined, and returns whether to continue. Also recounts the surviving keys and corrects the replica's counts.
+   * Call only once the replica is warm. Rejects with `StoreError`.
    */
   async scan(
     partition: Partition,
     dbs: readonly number[],
-    takeKeys: (keys: readonly Address[], looked: number) => Promise<boolean>,
+    takeKeys: (keys: readonly Address[], examined: number) => Promise<boolean>,
   ): Promise<void> {
     const from = storageBound(STORAGE_KIND.data, partition, Math.min(...dbs));
     const to = storageBound(STORAGE_KIND.data, partition, Math.max(...dbs) + 1);
-    // No other turn of the event loop may run between this and the snapshot of the store.
+    // Do not yield to the event loop between here and the store snapshot.
     const recounts = new Map(dbs.map((db) => [db, this.#recount(partition, db)]));
-    const unsettled = this.#removal.unsettledOf(partition).filter((entry) => recounts.has(entry.db));
-    let isWhole = true;
-    await scanMerged(this.#store, this.#log, from, to, unsettled, async (rows) => {
+    const pending = this.#removal.pendingOf(partition).filter((entry) => recounts.has(entry.db));
+    let isComplete = true;
+    await scanMerged(this.#store, this.#log, from, to, pending, async (rows) => {
       const keys: Address[] = [];
       for (const { address, record } of rows) {
         const { db } = address;
         const recount = recounts.get(db);
         if (recount === undefined) continue;
-        const left = this.#watermarks.survivorsOf(db, record);
-        if (left !== undefined) count(recount.found, record);
-        if (left !== record) keys.push(address);
+        const survivors = this.#watermarks.survivorsOf(db, record);
+        if (survivors !== undefined) count(recount.found, record);
+        if (survivors !== record) keys.push(address);
       }
-      isWhole = await takeKeys(keys, rows.length);
-      return isWhole;
+      isComplete = await takeKeys(keys, rows.length);
+      return isComplete;
     });
-    if (!isWhole) return;
-    for (const [db, { upTo, then, found }] of recounts) {
+    if (!isComplete) return;
+    for (const [db, { upTo, before, found }] of recounts) {
       // If another flush has reset the counts meanwhile, its own scan corrects them.
-      if (this.#watermarks.of(db) === upTo) this.#counts.correct(partition, db, then, found);
+      if (this.#watermarks.of(db) === upTo) this.#counts.correct(partition, db, before, found);
     }
   }
 
-  #recount(partition: Partition, db: number): { upTo: number; then: KeyTally; found: KeyTally } {
-    const then = this.#counts.tally(partition, db);
-    return { upTo: this.#watermarks.of(db), then, found: { live: 0, expiring: 0, dead: 0 } };
+  #recount(partition: Partition, db: number): { upTo: number; before: KeyTally; found: KeyTally } {
+    const before = this.#counts.tally(partition, db);
+    return { upTo: this.#watermarks.of(db), before, found: { live: 0, expiring: 0, dead: 0 } };
   }
 
   /** Removes the flushed part of a key. */
-  sweep(address: Address, waiter: WriteWaiter): Sweeping {
+  sweep(address: Address, waiter: WriteWaiter): SweepResult {
     const entry = this.#cache.find(address);
     if (entry === undefined || entry.loading) return 'not in memory';
     const { record } = entry;
     if (record === undefined) return 'clean';
-    const left = this.#watermarks.survivorsOf(address.db, record);
-    if (left === record) return 'clean';
+    const survivors = this.#watermarks.survivorsOf(address.db, record);
+    if (survivors === record) return 'clean';
     if (!entry.isAtRest()) return 'busy';
-    if (left === undefined) this.#removal.leave(entry, waiter);
-    else this.#removal.replace(entry, left, waiter);
+    if (survivors === undefined) this.#removal.removeFlushed(entry, waiter);
+    else this.#removal.replace(entry, survivors, waiter);
     return 'going';
   }
 }
 
 function count(tally: KeyTally, record: Buffer): void {
-  const standing = standingOf(record);
-  if (standing === DEAD) tally.dead++;
+  const liveness = livenessOf(record);
+  if (liveness === DEAD) tally.dead++;
   else tally.live++;
-  if (standing === EXPIRING) tally.expiring++;
+  if (liveness === EXPIRING) tally.expiring++;
 }

@@ -6,19 +6,19 @@ import type { Address } from '../../ring/address.js';
 import type { ObjectBytes } from '../../versioning/codec.js';
 import type { Entry } from '../cache/entry.js';
 import type { ObjectCache } from '../cache/object-cache.js';
-import { recordFault } from '../cache/record.js';
+import { recordError } from '../cache/record.js';
 import {
   type HeldOperation,
   type HeldWrite,
   LOG,
   type LoadWaiter,
   STORED,
-  type StoreAnswer,
+  type StoreResult,
 } from '../cache/waiters.js';
 import type { Watermarks } from '../counts/watermarks.js';
 import { dataKey } from '../disk/layout.js';
 import { FAILURE_LOG_PERIOD_US } from '../journal/limits.js';
-import type { EndOfTurn } from './end-of-turn.js';
+import type { EndOfTick } from './end-of-tick.js';
 import { HELD_SHARE_MAX, LOADS_MAX } from './limits.js';
 
 const TOO_MANY_LOADS: Failure = { code: 'Overloaded', reason: 'too many keys are being read from the store' };
@@ -39,31 +39,34 @@ export class KeyLoader {
   readonly #world: Pick<World, 'clock' | 'log'>;
   readonly #store: Store;
   readonly #cache: ObjectCache;
-  readonly #endOfTurn: EndOfTurn;
-  readonly #apply: (entry: Entry, write: HeldWrite) => StoreAnswer;
+  readonly #endOfTick: EndOfTick;
+  readonly #apply: (entry: Entry, write: HeldWrite) => StoreResult;
   readonly #watermarks: Watermarks;
-  readonly #lost: () => void;
+  readonly #onDataLoss: () => void;
   readonly #latency: LatencyRecorder;
   #loggedUs: number | undefined;
   #whenIdle: (() => void)[] = [];
   /** By the id of the entry: the operations that wait for its record, in order. */
   readonly #waiting = new Map<number, HeldOperation[]>();
 
-  /** `apply` runs a waiting write on an entry that is loaded. `lost` hears that what the store had of a key is damaged, and replaced. */
+  /**
+   * `apply` runs a waiting write once its entry is loaded. `onDataLoss` is called when a corrupt stored record is about
+   * to be overwritten.
+   */
   constructor(
     world: Pick<World, 'clock' | 'latencies' | 'log'>,
     store: Store,
     cache: ObjectCache,
-    endOfTurn: EndOfTurn,
-    apply: (entry: Entry, write: HeldWrite) => StoreAnswer,
+    endOfTick: EndOfTick,
+    apply: (entry: Entry, write: HeldWrite) => StoreResult,
     watermarks: Watermarks,
-    lost: () => void,
+    onDataLoss: () => void,
   ) {
-    this.#lost = lost;
+    this.#onDataLoss = onDataLoss;
     this.#world = world;
     this.#store = store;
     this.#cache = cache;
-    this.#endOfTurn = endOfTurn;
+    this.#endOfTick = endOfTick;
     this.#apply = apply;
     this.#watermarks = watermarks;
     this.#latency = world.latencies.recorder('store read');
@@ -75,15 +78,15 @@ export class KeyLoader {
     if (entry?.loading === true) {
       this.#waiting.get(entry.id)?.push({ kind: 'load', waiter });
     } else if (entry !== undefined || this.#cache.isAbsent(address)) {
-      this.#endOfTurn.add(() => this.#answerKnown(address, waiter));
+      this.#endOfTick.add(() => this.#replyFromCache(address, waiter));
     } else if (this.loadsInFlight >= LOADS_MAX) {
-      this.#endOfTurn.add(() => waiter.loaded(TOO_MANY_LOADS, undefined));
+      this.#endOfTick.add(() => waiter.loaded(TOO_MANY_LOADS, undefined));
     } else {
       this.#start(address, { kind: 'load', waiter });
     }
   }
 
-  /** Keeps a write until its key is loaded. Returns the reason if that is not possible. */
+  /** Queues a write until its key is loaded. Returns a failure if a limit is exceeded. */
   hold(address: Address, write: HeldWrite): Failure | undefined {
     const { length } = write.bytes;
     // One write must always be accepted, however small the limit.
@@ -122,12 +125,13 @@ export class KeyLoader {
   }
 
   #loaded(entry: Entry, error: StoreError | undefined, value: Buffer | undefined): void {
-    // Emptied because outgrown tables of the map still point to the array, and would keep the waiters alive until a full collection.
+    // Empty the array: V8's old backing tables of the map still reference it, and would keep the waiters alive until a
+    // full GC.
     const operations = this.#waiting.get(entry.id)?.splice(0) ?? [];
     this.#waiting.delete(entry.id);
-    const fault = error?.message ?? (value && recordFault(value));
-    if (fault !== undefined) {
-      this.#unread(entry, operations, fault, error?.isDamage !== false);
+    const reason = error?.message ?? (value && recordError(value));
+    if (reason !== undefined) {
+      this.#loadFailed(entry, operations, reason, error?.isCorruption !== false);
       return;
     }
     entry.pinned = true;
@@ -140,41 +144,44 @@ export class KeyLoader {
     entry.pinned = false;
   }
 
-  /** Where the row is damaged, what is written takes its place. Nobody may take the key for absent before that. */
-  #unread(entry: Entry, operations: readonly HeldOperation[], fault: string, isDamaged: boolean): void {
+  /**
+   * Handles a failed read. A waiting write replaces a corrupt row. Reads before that write fail, so that the key does
+   * not appear absent.
+   */
+  #loadFailed(entry: Entry, operations: readonly HeldOperation[], reason: string, isDamaged: boolean): void {
     let failed = operations;
     if (isDamaged && operations.some(({ kind }) => kind !== 'load')) {
-      this.#lost();
+      this.#onDataLoss();
       entry.pinned = true;
       entry.loading = false;
       failed = operations.filter((operation) => {
-        const isAnswered = operation.kind !== 'load' || entry.hasRecord;
-        if (isAnswered) this.#run(entry, operation);
-        return !isAnswered;
+        const canRun = operation.kind !== 'load' || entry.hasRecord;
+        if (canRun) this.#run(entry, operation);
+        return !canRun;
       });
       entry.pinned = false;
     }
-    // Nothing was written, or it had been flushed.
+    // No write was waiting, or a database flush discarded it.
     if (!entry.hasRecord) this.#cache.remove(entry);
-    this.#fail(failed, fault, isDamaged);
+    this.#fail(failed, reason, isDamaged);
   }
 
   #run(entry: Entry, operation: HeldOperation): void {
     if (operation.kind === 'load') {
-      operation.waiter.loaded(undefined, this.#shown(entry));
+      operation.waiter.loaded(undefined, this.#survivors(entry));
       return;
     }
     this.heldBytes -= operation.bytes.length;
     if (this.#apply(entry, operation) === STORED) operation.waiter.stored(undefined);
   }
 
-  #fail(operations: readonly HeldOperation[], reason: string, isDamage: boolean): void {
+  #fail(operations: readonly HeldOperation[], reason: string, isCorruption: boolean): void {
     const nowUs = this.#world.clock.monotonicUs();
     if (this.#loggedUs === undefined || nowUs - this.#loggedUs >= FAILURE_LOG_PERIOD_US) {
       this.#loggedUs = nowUs;
       this.#world.log.error({ reason }, 'the store could not read');
     }
-    const failure: Failure = { code: 'StoreFailed', reason, isDamage };
+    const failure: Failure = { code: 'StoreFailed', reason, isCorruption };
     for (const operation of operations) {
       if (operation.kind === 'load') {
         operation.waiter.loaded(failure, undefined);
@@ -185,12 +192,12 @@ export class KeyLoader {
     }
   }
 
-  #shown({ db, record }: Entry): ObjectBytes | undefined {
+  #survivors({ db, record }: Entry): ObjectBytes | undefined {
     return record && this.#watermarks.survivorsOf(db, record);
   }
 
   /** The key was in the cache when it was asked for, but may have been evicted since. */
-  #answerKnown(address: Address, waiter: LoadWaiter): void {
+  #replyFromCache(address: Address, waiter: LoadWaiter): void {
     const entry = this.#cache.find(address);
     if (entry?.loading === true || (entry === undefined && !this.#cache.isAbsent(address))) {
       this.load(address, waiter);
@@ -198,7 +205,7 @@ export class KeyLoader {
     }
     const wasPinned = entry?.pinned ?? false;
     if (entry !== undefined) entry.pinned = true;
-    waiter.loaded(undefined, entry && this.#shown(entry));
+    waiter.loaded(undefined, entry && this.#survivors(entry));
     if (entry !== undefined) entry.pinned = wasPinned;
   }
 }

@@ -1,38 +1,50 @@
 import assert from 'node:assert/strict';
 import { JOURNAL_SHARE_MAX } from '../journal/limits.js';
-/** Share of memoryBytesMax that records may take which can't leave memory, dirty or in the journal: beyond, writers wait for the store. */
-export const HELD_FAST_SHARE_MAX = 0.8;
-/** Share that dirty records may take: beyond, writes are refused. */
+/**
+ * Fraction of `memoryBytesMax` for records that cannot be evicted because they are dirty or journaled. Above it,
+ * writers wait for the store.
+ */
+export const PINNED_SHARE_MAX = 0.8;
+/** Fraction of `memoryBytesMax` for dirty records. Above it, writes are rejected. */
 export const DIRTY_SHARE_MAX = 1;
 
-/** Keys that may be on their way from the store at once, and the share of memoryBytesMax for writes that wait for them. */
+/** Maximum concurrent key loads, and the fraction of `memoryBytesMax` for writes that wait for them. */
 export const LOADS_MAX = 65_536;
 export const HELD_SHARE_MAX = 0.25;
 
-/** Rows that a scan of the store gives at once, and the pause of the warm-up after them. */
+/** Rows per page of a store scan, and the warm-up's pause between pages. */
 export const SCAN_ROWS = 256;
 export const WARM_PAUSE_MS = 1;
-/** The same where all that is left to read is held back. */
-export const HELD_BACK_PAUSE_MS = 50;
-/** How often it is looked whether the filter of keys in the store is full, how long to wait where renewing it was of no use, and the pause after some rows. */
-export const FILTER_LOOK_MS = 60_000;
-export const FILTER_USELESS_LOOKS = 60;
+/** The warm-up's pause when all remaining partitions are blocked awaiting validation. */
+export const GATED_PAUSE_MS = 50;
+/**
+ * For Bloom filter rebuilds: the interval between overflow checks, the checks skipped after a failed rebuild, and the
+ * pause between pages.
+ */
+export const FILTER_POLL_MS = 60_000;
+export const FILTER_BACKOFF_POLLS = 60;
 export const FILTER_PAUSE_MS = 10;
-/** So many entries that the store lacks are taken from memory in one turn, for a scan that shows them with its rows. */
-export const UNSETTLED_A_PART = 1_024;
-/** Rows of elements that are read at once, at the least: some may be deleted. */
-export const ELEMENTS_AT_ONCE_MIN = 16;
-/** Of a range that has more elements which the store lacks, so many are looked at in one turn. */
-export const UNSETTLED_ELEMENTS_MAX = 4_096;
-/** A page of elements ends after so many rows, also if all were deleted. */
+/** Maximum uncheckpointed entries that a scan copies from memory in one tick. */
+export const PENDING_PER_PART = 1_024;
+/** Minimum element rows per store read, since some may be tombstones. */
+export const ELEMENTS_PER_READ_MIN = 16;
+/** Maximum uncheckpointed elements that a range read examines in one tick. */
+export const PENDING_ELEMENTS_MAX = 4_096;
+/** Maximum rows examined for a page of elements, even if all are tombstones. */
 export const PAGE_ROWS_MAX = 2_048;
-/** So many rows that are written together are a lot, if their collection has so many. */
-export const LOT_ROWS_MIN = 64;
-export const LOT_COLLECTION_MIN = 8_192;
-/** A scan for a lot reads up to so many times as many rows. Where more lie between its rows, each is loaded. */
-export const LOT_SCANNED_TIMES = 3;
-/** While so many bytes of lots wait for the store, further ones go through the journal. */
-export const PASSING_BYTES_MAX = 4 * 1024 * 1024;
-/** More than the time between two looks at the clock: a value that expires later can't have expired. */
+/** Minimum rows in a write, and in its collection, for it to be a bulk write. */
+export const BULK_ROWS_MIN = 64;
+export const BULK_COLLECTION_MIN = 8_192;
+/**
+ * A bulk write scans at most this multiple of its row count to find the old records. If its rows are sparser, each is
+ * loaded individually.
+ */
+export const BULK_SCAN_FACTOR = 3;
+/** Maximum bytes of bulk writes in flight. Further writes go through the journal. */
+export const BULK_BYTES_MAX = 4 * 1024 * 1024;
+/**
+ * Exceeds the update interval of the cached time, so a value that expires further ahead than this cannot have expired
+ * yet.
+ */
 export const SOON_MS = 3_000;
-assert(JOURNAL_SHARE_MAX < HELD_FAST_SHARE_MAX && HELD_FAST_SHARE_MAX < DIRTY_SHARE_MAX);
+assert(JOURNAL_SHARE_MAX < PINNED_SHARE_MAX && PINNED_SHARE_MAX < DIRTY_SHARE_MAX);

@@ -1,27 +1,29 @@
 import type { Log } from '../../ports/log.js';
 import type { Store, StoreRow } from '../../ports/store.js';
-import { type Address, compareMarks } from '../../ring/address.js';
+import { type Address, compareCursors } from '../../ring/address.js';
 import type { Entry } from '../cache/entry.js';
-import { recordFault } from '../cache/record.js';
+import { recordError } from '../cache/record.js';
 import { storedAddress } from '../disk/layout.js';
 import { SCAN_ROWS } from './limits.js';
 
 /** A key of a partition, as it was when the scan began. */
 export interface ScannedRow {
   readonly address: Address;
-  /** The object, then the note. It never changes. */
+  /** The object and its trailer. A copy that later writes do not change. */
   readonly record: Buffer;
 }
 
-/** Takes rows in the order of (db, key). All rows of a part are as they were at one moment. Returning false ends the scan. */
+/**
+ * Receives rows in (db, key) order. Rows with the same `part` come from one snapshot. Returning false ends the scan.
+ */
 export type TakeRows = (rows: readonly ScannedRow[], part: number) => boolean | Promise<boolean>;
 
-/** What a scan shows of a record. Undefined: nothing. */
-export type ShownRecord = (db: number, record: Buffer) => Buffer | undefined;
+/** Returns the part of a record that a scan should yield, or undefined to skip it. */
+export type RecordFilter = (db: number, record: Buffer) => Buffer | undefined;
 
 /**
- * The rows of the store between `from` and `to`, combined with the entries that the store may not have yet. `dirty`
- * must be those of the moment of the call. Rejects with `StoreError`.
+ * Scans the store from `from` to `to`, overlaid with the `dirty` entries, which must be collected in the same tick as
+ * this call. Rejects with `StoreError`.
  */
 export async function scanMerged(
   store: Store,
@@ -30,7 +32,7 @@ export async function scanMerged(
   to: Buffer,
   dirty: readonly Entry[],
   takeRows: (rows: readonly ScannedRow[]) => Promise<boolean>,
-  shown: ShownRecord = (_db, record) => record,
+  filter: RecordFilter = (_db, record) => record,
 ): Promise<void> {
   const over = overlay(dirty);
   const scan = store.scan(from, to);
@@ -43,19 +45,19 @@ export async function scanMerged(
         const here = readRow(row, log);
         if (here === undefined) continue;
         let next = over[at];
-        while (next !== undefined && compareMarks(next.address, here.address) < 0) {
-          take(next, rows, shown);
+        while (next !== undefined && compareCursors(next.address, here.address) < 0) {
+          take(next, rows, filter);
           next = over[++at];
         }
-        if (next !== undefined && compareMarks(next.address, here.address) === 0) {
-          take(next, rows, shown);
+        if (next !== undefined && compareCursors(next.address, here.address) === 0) {
+          take(next, rows, filter);
           at++;
         } else {
-          take(here, rows, shown);
+          take(here, rows, filter);
         }
       }
       const ended = stored.length < SCAN_ROWS;
-      if (ended) for (const row of over.slice(at)) take(row, rows, shown);
+      if (ended) for (const row of over.slice(at)) take(row, rows, filter);
       if (rows.length > 0 && !(await takeRows(rows))) return;
       if (ended) return;
     }
@@ -64,9 +66,9 @@ export async function scanMerged(
   }
 }
 
-/** The row. Undefined, with a line in the log, if it is damaged. */
+/** Decodes a stored row. Logs an error and returns undefined if it is corrupt. */
 export function readRow(row: StoreRow, log: Log): ScannedRow | undefined {
-  const fault = recordFault(row.value);
+  const fault = recordError(row.value);
   if (fault === undefined) return { address: storedAddress(row.key), record: row.value };
   log.error({ key: row.key.toString('hex'), fault }, 'a stored record is damaged');
   return undefined;
@@ -81,10 +83,10 @@ interface OverlayRow {
 /** Copies the rows at once, because entries and records change during the scan. */
 function overlay(dirty: readonly Entry[]): OverlayRow[] {
   const rows = dirty.map(({ address, record }) => ({ address, record: record && Buffer.from(record) }));
-  return rows.sort((a, b) => compareMarks(a.address, b.address));
+  return rows.sort((a, b) => compareCursors(a.address, b.address));
 }
 
-function take(row: OverlayRow, rows: ScannedRow[], shown: ShownRecord): void {
-  const record = row.record && shown(row.address.db, row.record);
+function take(row: OverlayRow, rows: ScannedRow[], filter: RecordFilter): void {
+  const record = row.record && filter(row.address.db, row.record);
   if (record !== undefined) rows.push({ address: row.address, record });
 }

@@ -2,7 +2,7 @@
 
 import { copyBytes } from '../../bytes/short-bytes.js';
 import type { Clock } from '../../ports/clock.js';
-import { type Address, isElement, type KeyMark, type RowMark } from '../../ring/address.js';
+import { type Address, isElement, type KeyCursor, type RowCursor } from '../../ring/address.js';
 import { decodeSeen } from '../../versioning/collection.js';
 import {
   clockHasActor,
@@ -22,53 +22,63 @@ import {
 } from '../../versioning/encoded.js';
 import { firstExpiryMs, withoutExpired } from '../../versioning/expired.js';
 import { LARGE } from '../../versioning/kinds.js';
-import { decodeHead } from '../../versioning/large-collection.js';
+import { decodeHeader } from '../../versioning/large-collection.js';
 import type { RowGroup } from '../../versioning/row-group.js';
 import type { DataSize } from '../cache/data-size.js';
 import type { Entry } from '../cache/entry.js';
 import { ENTRY_OVERHEAD_BYTES } from '../cache/limits.js';
 import type { ObjectCache } from '../cache/object-cache.js';
-import { DEAD, EXPIRING, fillNote, isLiveRecord, RECORD_NOTE_BYTES, renewNote, standingOf } from '../cache/record.js';
+import {
+  DEAD,
+  EXPIRING,
+  fillTrailer,
+  isLiveRecord,
+  livenessOf,
+  RECORD_TRAILER_BYTES,
+  resetTrailer,
+} from '../cache/record.js';
 import type { RecordObserver } from '../cache/record-observer.js';
-import { BUFFER, type Durability, PENDING, STORED, type StoreAnswer, type WriteWaiter } from '../cache/waiters.js';
-import type { Collections } from '../counts/collections.js';
-import type { ExpiryFigures } from '../counts/expiry-figures.js';
+import { BUFFER, type Durability, PENDING, STORED, type StoreResult, type WriteWaiter } from '../cache/waiters.js';
+import type { CollectionCounts } from '../counts/collection-counts.js';
+import type { ExpiryStats } from '../counts/expiry-stats.js';
 import type { KeyCounts } from '../counts/key-counts.js';
-import { moreIn } from '../counts/runs.js';
+import { extraElementsIn } from '../counts/runs.js';
 import type { Watermarks } from '../counts/watermarks.js';
 import type { Identity } from '../disk/identity.js';
 import type { Journal } from '../journal/journal.js';
 import type { WriteQueue } from '../journal/write-queue.js';
-import { HELD_FAST_SHARE_MAX } from './limits.js';
+import { PINNED_SHARE_MAX } from './limits.js';
 
 /** With `BUFFER` a write is acknowledged before the store has it. */
-const NOBODY_WAITS = { stored: (): void => undefined };
+const NO_WAITER = { stored: (): void => undefined };
 
-/** Is told when a key appears at this node, or is live again. */
-export type KeyCame = (address: Address) => void;
+/** Called when a key is created on this node or becomes live again. */
+export type KeyAdded = (address: Address) => void;
 
-/** `fingerprint`: that of its new record. */
-export type WrittenRow = KeyMark & { readonly fingerprint: number };
+/** `fingerprint` identifies the row's new version. */
+export type WrittenRow = KeyCursor & { readonly fingerprint: number };
 
-/** `isSameVersion`: nobody has written it. A value that has expired has left it. `record` is good during the call. */
-export type KeyWritten = (row: WrittenRow & RowMark, isSameVersion: boolean, record: Buffer) => void;
+/**
+ * `isSameVersion` is true if there was no new write, only the removal of an expired value. `record` is valid only
+ * during the call.
+ */
+export type KeyWritten = (row: WrittenRow & RowCursor, isSameVersion: boolean, record: Buffer) => void;
 
-/** The parts that write records, and those that count them. */
-export interface RecordKeepers {
+export interface WriterDependencies {
   readonly clock: Clock;
   readonly identity: Identity;
   readonly observer: RecordObserver;
   readonly cache: ObjectCache;
   readonly watermarks: Watermarks;
   readonly counts: KeyCounts;
-  readonly collections: Collections;
+  readonly collections: CollectionCounts;
   readonly size: DataSize;
-  readonly expiry: ExpiryFigures;
+  readonly expiry: ExpiryStats;
   readonly journal: Journal;
   readonly queue: WriteQueue;
 }
 
-/** Replaces records: in memory at once, and in the store as the durability asks. */
+/** Updates records: in memory immediately, and in the store according to the requested durability. */
 export class RecordWriter {
   readonly #clock: Clock;
   readonly #identity: Identity;
@@ -76,83 +86,83 @@ export class RecordWriter {
   readonly #cache: ObjectCache;
   readonly #watermarks: Watermarks;
   readonly #counts: KeyCounts;
-  readonly #collections: Collections;
+  readonly #collections: CollectionCounts;
   readonly #size: DataSize;
-  readonly #expiry: ExpiryFigures;
+  readonly #expiry: ExpiryStats;
   readonly #journal: Journal;
   readonly #queue: WriteQueue;
-  /** Is told each key that this node did not hold before, or only as dead, during the call that brings it. */
-  keyCame: KeyCame = () => undefined;
-  /** Is told each row that is written, during the call that writes it. Undefined: nobody wants to know. */
+  /** Called synchronously when a key that was absent or deleted is written. */
+  keyAdded: KeyAdded = () => undefined;
+  /** Called synchronously for each written row. Undefined if there are no listeners. */
   #keyWritten: KeyWritten | undefined;
-  readonly #hearers = new Map<string, KeyWritten>();
+  readonly #listeners = new Map<string, KeyWritten>();
 
-  constructor(keepers: RecordKeepers) {
-    this.#clock = keepers.clock;
-    this.#identity = keepers.identity;
-    this.#observer = keepers.observer;
-    this.#cache = keepers.cache;
-    this.#watermarks = keepers.watermarks;
-    this.#counts = keepers.counts;
-    this.#collections = keepers.collections;
-    this.#size = keepers.size;
-    this.#expiry = keepers.expiry;
-    this.#journal = keepers.journal;
-    this.#queue = keepers.queue;
+  constructor(deps: WriterDependencies) {
+    this.#clock = deps.clock;
+    this.#identity = deps.identity;
+    this.#observer = deps.observer;
+    this.#cache = deps.cache;
+    this.#watermarks = deps.watermarks;
+    this.#counts = deps.counts;
+    this.#collections = deps.collections;
+    this.#size = deps.size;
+    this.#expiry = deps.expiry;
+    this.#journal = deps.journal;
+    this.#queue = deps.queue;
   }
 
-  /** From now on `written` hears of each row that is written, for that purpose. Undefined: nobody does. */
-  hear(purpose: string, written: KeyWritten | undefined): void {
-    if (written === undefined) this.#hearers.delete(purpose);
-    else this.#hearers.set(purpose, written);
-    const [first, ...others] = this.#hearers.values();
+  /** Sets the write listener registered under `purpose`, or removes it if `written` is undefined. */
+  setListener(purpose: string, written: KeyWritten | undefined): void {
+    if (written === undefined) this.#listeners.delete(purpose);
+    else this.#listeners.set(purpose, written);
+    const [first, ...others] = this.#listeners.values();
     this.#keyWritten =
       first === undefined || others.length === 0
         ? first
         : (key, isSameVersion, record) => {
-            for (const hearer of this.#hearers.values()) hearer(key, isSameVersion, record);
+            for (const listener of this.#listeners.values()) listener(key, isSameVersion, record);
           };
   }
 
-  isHeard(purpose: string): boolean {
-    return this.#hearers.has(purpose);
+  hasListener(purpose: string): boolean {
+    return this.#listeners.has(purpose);
   }
 
-  /** Whether a write may be acknowledged before the store has it. Not while too much is being written. */
-  get takesAtOnce(): boolean {
+  /** Whether a write may be acknowledged before it is stored. False while the store is backlogged or failing. */
+  get canBuffer(): boolean {
     // An entry may count twice: in the journal, and as dirty again.
     const held = this.#queue.dirtyBytes + this.#journal.memoryBytes;
-    return held < this.#cache.bytesMax * HELD_FAST_SHARE_MAX && !this.#queue.isFailing;
+    return held < this.#cache.bytesMax * PINNED_SHARE_MAX && !this.#queue.isFailing;
   }
 
   /** Replaces the record of `entry` by a copy of `object`, without bytes past `length`. */
-  install(entry: Entry, object: Buffer, length: number, durability: Durability, waiter: WriteWaiter): StoreAnswer {
+  install(entry: Entry, object: Buffer, length: number, durability: Durability, waiter: WriteWaiter): StoreResult {
     this.#put(entry, entry.record, object, length);
     if (durability === BUFFER) {
-      if (this.takesAtOnce) {
-        this.#queue.later(entry);
+      if (this.canBuffer) {
+        this.#queue.writeLater(entry);
         return STORED;
       }
-      this.#queue.hurry();
+      this.#queue.flushSoon();
     }
-    this.#queue.now(entry, durability, waiter);
+    this.#queue.writeNow(entry, durability, waiter);
     return PENDING;
   }
 
-  /** Keeps the record as it is, but from now on it is this actor that has held the key. */
-  renewNote(entry: Entry, actor: Buffer): void {
+  /** Sets the record's trailer to `actor`, leaving the object unchanged. */
+  resetTrailer(entry: Entry, actor: Buffer): void {
     const { record } = entry;
     if (record === undefined) return;
-    // What was flushed is not counted any more.
+    // Do not reinstall a flushed record, which would count it again.
     if (!this.#watermarks.isFlushed(entry.db, record)) {
-      this.install(entry, Buffer.from(record), objectLength(record), BUFFER, NOBODY_WAITS);
+      this.install(entry, Buffer.from(record), objectLength(record), BUFFER, NO_WAITER);
     }
-    renewNote(entry.record ?? record, actor);
+    resetTrailer(entry.record ?? record, actor);
   }
 
   /**
-   * Writes objects of several keys in one step. `entries`: the ids of their entries. `merges`: they are merged into what is
-   * held; otherwise they replace it.
+   * Writes several keys in one step. `entries` are their entry ids. With `merges`, the objects are merged into the
+   * existing records instead of replacing them.
    */
   writeTogether(
     entries: readonly number[],
@@ -160,97 +170,97 @@ export class RecordWriter {
     merges: boolean,
     durability: Durability,
     waiter: WriteWaiter,
-  ): StoreAnswer {
-    const { objects, isWhole } = rows;
-    const isAtOnce = durability === BUFFER && this.takesAtOnce;
+  ): StoreResult {
+    const { objects, isAtomic } = rows;
+    const isBuffered = durability === BUFFER && this.canBuffer;
     const changed: number[] = [];
     for (let index = 0; index < entries.length; index++) {
       const entry = this.#cache.table.at(entries[index]).withAddress(rows.addresses[index]);
       const { record } = entry;
       const object = merges ? this.#merged(entry, record, objects[index]) : objects[index];
-      // It was flushed since it was made.
+      // The database was flushed after the object was created.
       if (object === undefined || this.#watermarks.isFlushed(entry.db, object)) continue;
       if (object === record && durability <= entry.durable) continue;
       if (object !== record) this.#put(entry, record, object, objectLength(object));
-      if (isAtOnce && !isWhole) this.#queue.later(entry);
+      if (isBuffered && !isAtomic) this.#queue.writeLater(entry);
       else changed.push(entry.id);
     }
     if (changed.length === 0) return STORED;
-    this.#queue.together(changed, durability, isAtOnce ? undefined : waiter);
-    return isAtOnce ? STORED : PENDING;
+    this.#queue.writeTogether(changed, durability, isBuffered ? undefined : waiter);
+    return isBuffered ? STORED : PENDING;
   }
 
   /**
-   * Counts an element of a lot in place of `replaced`, its record so far. Returns its new record, which the caller writes. Undefined: nothing
-   * changes. `merges`: as for `writeTogether`.
+   * Does the bookkeeping for one element of a bulk write, whose current record is `replaced`. Returns the new record
+   * for the caller to store, or undefined if nothing changes. For `merges`, see `writeTogether`.
    */
-  pass(address: Address, replaced: Buffer | undefined, given: Buffer, merges: boolean): Buffer | undefined {
+  prepareBulkRow(address: Address, replaced: Buffer | undefined, given: Buffer, merges: boolean): Buffer | undefined {
     const { partition, db, key } = address;
     const object = merges ? this.#merged(address, replaced, given) : given;
     if (object === undefined || object === replaced || this.#watermarks.isFlushed(db, object)) return undefined;
-    const record = Buffer.allocUnsafe(objectLength(object) + RECORD_NOTE_BYTES);
+    const record = Buffer.allocUnsafe(objectLength(object) + RECORD_TRAILER_BYTES);
     this.#fill(record, replaced, object);
     const row = { partition, db, key, keyHash: 0, fingerprint: versionFingerprint(record) | 0 };
     const fingerprint = replaced === undefined ? 0 : versionFingerprint(replaced) | 0;
     const bytes = ENTRY_OVERHEAD_BYTES + key.length + record.length;
     this.#observer.changed(row, fingerprint, row.fingerprint);
     if (replaced !== undefined) {
-      if (!this.#watermarks.isFlushed(db, replaced)) this.#counts.add(partition, db, standingOf(replaced), -1);
+      if (!this.#watermarks.isFlushed(db, replaced)) this.#counts.add(partition, db, livenessOf(replaced), -1);
       this.#countElement(address, replaced, -1, 0);
     }
-    this.#counts.add(partition, db, standingOf(record), 1);
+    this.#counts.add(partition, db, livenessOf(record), 1);
     this.#countElement(address, record, 1, bytes);
     this.#size.changed(partition, replaced === undefined ? bytes : record.length - replaced.length);
     this.#keyWritten?.(row, fingerprint === row.fingerprint, record);
     return record;
   }
 
-  /** `record` has room for `object` and a note. */
+  /** `record` must be sized for `object` plus the trailer. */
   #fill(record: Buffer, replaced: Buffer | undefined, object: Buffer): void {
-    const length = record.length - RECORD_NOTE_BYTES;
-    fillNote(record, replaced, this.#identity.actorBytes);
+    const length = record.length - RECORD_TRAILER_BYTES;
+    fillTrailer(record, replaced, this.#identity.actorBytes);
     copyBytes(object, 0, length, record, 0);
   }
 
-  /** Replaces the record in memory, which is `replaced`. The queue must be told to write it. */
+  /** Replaces the entry's current record, `replaced`, in memory. The caller must queue the write. */
   #put(entry: Entry, replaced: Buffer | undefined, object: Buffer, length: number): void {
     const isHeld = replaced !== undefined && !this.#watermarks.isFlushed(entry.db, replaced);
-    if (isHeld && entry.standing === EXPIRING && !isElement(entry)) this.#expiry.leaves(entry, replaced, object);
+    if (isHeld && entry.liveness === EXPIRING && !isElement(entry)) this.#expiry.recordRemoval(entry, replaced, object);
     const fingerprint = fingerprintOf(entry, replaced);
     const bytesBefore = entry.bytes;
-    this.#leaves(entry, isHeld);
-    const record = entry.replaceRecord(length + RECORD_NOTE_BYTES);
+    this.#beforeReplace(entry, isHeld);
+    const record = entry.replaceRecord(length + RECORD_TRAILER_BYTES);
     this.#fill(record, replaced, object);
-    this.#came(entry, record, fingerprint, bytesBefore);
+    this.#afterReplace(entry, record, fingerprint, bytesBefore);
   }
 
   /**
-   * Replaces the record of `entry` by the result of `encodeReplacing`. `current`: what flushes have left of it. Only
-   * for a write with BUFFER, while `takesAtOnce`. Returns the object.
+   * Replaces the entry's record with the result of `encodeReplacing`, and returns the new object. `current` is the old
+   * record without flushed versions. Only for BUFFER writes while `canBuffer` is true.
    */
   replace(entry: Entry, current: Buffer | undefined, actor: Buffer, counter: number, written: Written): Buffer {
     const replaced = entry.record;
     const inPlace =
-      replaced === undefined || (replaced === current && entry.standing !== EXPIRING && clockHasActor(current, actor));
+      replaced === undefined || (replaced === current && entry.liveness !== EXPIRING && clockHasActor(current, actor));
     if (!inPlace) {
       const object = encodeReplacing(current, actor, counter, written);
-      this.install(entry, object, object.length, BUFFER, NOBODY_WAITS);
+      this.install(entry, object, object.length, BUFFER, NO_WAITER);
       return object;
     }
-    // It is made in its final place, because copying it would take longer.
+    // Encode directly into the cache's memory to avoid a copy.
     const fingerprint = fingerprintOf(entry, replaced);
     const bytesBefore = entry.bytes;
-    this.#leaves(entry, replaced !== undefined);
-    const record = entry.replaceRecord(replacingBytes(replaced, actor, written) + RECORD_NOTE_BYTES);
-    fillNote(record, replaced, this.#identity.actorBytes);
+    this.#beforeReplace(entry, replaced !== undefined);
+    const record = entry.replaceRecord(replacingBytes(replaced, actor, written) + RECORD_TRAILER_BYTES);
+    fillTrailer(record, replaced, this.#identity.actorBytes);
     writeReplacing(record, replaced, actor, counter, written);
-    this.#came(entry, record, fingerprint, bytesBefore);
-    this.#queue.later(entry);
+    this.#afterReplace(entry, record, fingerprint, bytesBefore);
+    this.#queue.writeLater(entry);
     return record;
   }
 
   /** Merges `object` into the record of `entry` (Dynamo §4.4). */
-  merge(entry: Entry, object: Buffer, durability: Durability, waiter: WriteWaiter): StoreAnswer {
+  merge(entry: Entry, object: Buffer, durability: Durability, waiter: WriteWaiter): StoreResult {
     const { record } = entry;
     const joined = this.#merged(entry, record, object);
     // The database was flushed while the write waited.
@@ -259,71 +269,73 @@ export class RecordWriter {
     return this.install(entry, joined, objectLength(joined), durability, waiter);
   }
 
-  /** `record`, the entry's, merged with `object`: the record itself if that adds nothing. Undefined: `object` was flushed. */
-  #merged(entry: KeyMark, record: Buffer | undefined, object: Buffer): Buffer | undefined {
+  /**
+   * Merges `object` into `record`. Returns `record` itself if nothing changes, or undefined if `object` was flushed.
+   */
+  #merged(entry: KeyCursor, record: Buffer | undefined, object: Buffer): Buffer | undefined {
     const { db } = entry;
     const survivors = this.#watermarks.survivorsOf(db, object);
     if (survivors === undefined) return undefined;
     // A replica that is behind must not bring back an expired value that this one has removed.
-    const stays = isElement(entry) || firstExpiryMs(survivors) === 0;
-    const incoming = stays ? survivors : withoutExpired(survivors, this.#clock.nowMs());
+    const skipsExpiry = isElement(entry) || firstExpiryMs(survivors) === 0;
+    const incoming = skipsExpiry ? survivors : withoutExpired(survivors, this.#clock.nowMs());
     const local = record && this.#watermarks.survivorsOf(db, record);
     return local === undefined ? incoming : joinBytes(local, incoming);
   }
 
   /**
-   * Removes the expired values of the entry, and keeps their tombstones. Not those of elements: replicas would differ in how many there are.
-   * The lead of their key deletes them (`element-sweep.ts`).
+   * Replaces the entry's expired values with tombstones. Elements are skipped, because replicas would then disagree on
+   * the count; the key's leader deletes them (`element-sweep.ts`).
    */
-  letGoOfExpired(entry: Entry): void {
+  dropExpired(entry: Entry): void {
     const { record } = entry;
     if (record === undefined || entry.loading) return;
     if (this.#watermarks.isFlushed(entry.db, record)) {
-      // It leaves as a whole, and need not be looked for again.
+      // The flush sweep will remove the record, so expiry scans can skip it.
       entry.expiresMs = 0;
       return;
     }
     const left = isElement(entry) ? record : withoutExpired(record, this.#clock.nowMs());
-    if (left !== record) this.install(entry, left, objectLength(left), BUFFER, NOBODY_WAITS);
+    if (left !== record) this.install(entry, left, objectLength(left), BUFFER, NO_WAITER);
   }
 
   /**
-   * Removes a record of which flushes have left nothing, if nothing is under way. Its actor may continue: see
-   * `replicated-config/databases/`.
+   * Removes a fully flushed record. The entry must have no I/O pending. No new actor epoch is needed (see
+   * `replicated-config/databases/`).
    */
-  leave(entry: Entry, waiter: WriteWaiter): void {
+  removeFlushed(entry: Entry, waiter: WriteWaiter): void {
     const { record } = entry;
-    this.#gone(entry, record);
+    this.#recordRemoval(entry, record);
     this.#queue.remove(entry, waiter);
   }
 
-  /** Removes a record although it may hold something, if nothing is under way. */
+  /** Removes a record even if it still holds data. The entry must have no I/O pending. */
   drop(entry: Entry, record: Buffer, waiter: WriteWaiter): void {
-    this.#gone(entry, record);
-    this.#counts.add(entry.partition, entry.db, entry.standing, -1);
+    this.#recordRemoval(entry, record);
+    this.#counts.add(entry.partition, entry.db, entry.liveness, -1);
     if (isElement(entry)) this.#countElement(entry.address, entry.record, -1, 0, entry.fingerprint);
-    if (entry.standing === EXPIRING && !isElement(entry)) this.#expiry.leaves(entry, record, undefined);
+    if (entry.liveness === EXPIRING && !isElement(entry)) this.#expiry.recordRemoval(entry, record, undefined);
     this.#queue.remove(entry, waiter);
   }
 
-  /** `isHeld`: the key has a record that was not flushed. */
-  #leaves(entry: Entry, isHeld: boolean): void {
-    if (isHeld) this.#counts.add(entry.partition, entry.db, entry.standing, -1);
+  /** Removes the old record from the counts. `isHeld` is true if one exists and was not flushed. */
+  #beforeReplace(entry: Entry, isHeld: boolean): void {
+    if (isHeld) this.#counts.add(entry.partition, entry.db, entry.liveness, -1);
     if (isElement(entry)) this.#countElement(entry.address, entry.record, -1, 0, entry.fingerprint);
-    if (!isHeld || entry.standing === DEAD) this.keyCame(entry.address);
+    if (!isHeld || entry.liveness === DEAD) this.keyAdded(entry.address);
   }
 
-  /** The entry has a new record. The previous one had this fingerprint. */
-  #came(entry: Entry, record: Buffer, fingerprint: number, bytesBefore: number): void {
+  /** Updates counts and listeners for the entry's new record. `fingerprint` is that of the previous record. */
+  #afterReplace(entry: Entry, record: Buffer, fingerprint: number, bytesBefore: number): void {
     entry.fingerprint = versionFingerprint(record) | 0;
     this.#observer.changed(entry, fingerprint, entry.fingerprint);
     this.#cache.wrote(entry, record, bytesBefore);
     this.#queue.changed(entry, bytesBefore);
-    this.#counts.add(entry.partition, entry.db, entry.standing, 1);
+    this.#counts.add(entry.partition, entry.db, entry.liveness, 1);
     if (isElement(entry)) this.#countElement(entry.address, record, 1, entry.bytes, entry.fingerprint);
-    else if (entry.standing === DEAD) this.#hideElements(entry, record);
+    else if (entry.liveness === DEAD) this.#hideElements(entry, record);
     else if (siblingCount(record) === 1 && newestKind(record) === LARGE)
-      this.#collections.hide(entry, decodeHead(storedValue(record, siblingsOffset(record))).hidden);
+      this.#collections.hide(entry, decodeHeader(storedValue(record, siblingsOffset(record))).hidden);
     this.#size.changed(entry.partition, fingerprint === 0 ? entry.bytes : entry.bytes - bytesBefore);
     if (this.#keyWritten !== undefined) this.#keyWritten(entry, fingerprint === entry.fingerprint, record);
   }
@@ -333,20 +345,29 @@ export class RecordWriter {
     const left = record && this.#watermarks.survivorsOf(row.db, record);
     if (left === undefined) return;
     const dot = newestDot(left);
-    const lives = isLiveRecord(left);
-    if (change === 1) this.#collections.wrote(row, dot, lives, bytes);
-    if (!lives) return;
+    const isLive = isLiveRecord(left);
+    if (change === 1) this.#collections.wrote(row, dot, isLive, bytes);
+    if (!isLive) return;
     if (change === 1) this.#collections.noteRun(row, dot, left);
-    this.#collections.add(row, change, (left === record && fingerprint) || versionFingerprint(left), dot, moreIn(left));
+    this.#collections.add(
+      row,
+      change,
+      (left === record && fingerprint) || versionFingerprint(left),
+      dot,
+      extraElementsIn(left),
+    );
   }
 
-  /** The deletion of a collection says what it has seen. The elements that are left of it do not count any more. */
+  /**
+   * A collection's tombstone carries a version vector of the writes it deletes. Hides the remaining elements that it
+   * covers.
+   */
   #hideElements(entry: Entry, record: Buffer): void {
     const seen = siblingCount(record) === 0 ? record.subarray(0, 0) : siblingValue(record, siblingsOffset(record));
     if (seen.length > 0) this.#collections.hide(entry, decodeSeen(seen));
   }
 
-  #gone(entry: Entry, record: Buffer | undefined): void {
+  #recordRemoval(entry: Entry, record: Buffer | undefined): void {
     this.#observer.changed(entry, fingerprintOf(entry, record), 0);
     if (record !== undefined) this.#size.changed(entry.partition, -entry.bytes);
     entry.fingerprint = 0;

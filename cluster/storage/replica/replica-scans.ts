@@ -1,6 +1,6 @@
 import type { Store } from '../../ports/store.js';
 import type { World } from '../../ports/world.js';
-import { compareMarks, DB_COUNT, isElement, type KeyMark } from '../../ring/address.js';
+import { compareCursors, DB_COUNT, isElement, type KeyCursor } from '../../ring/address.js';
 import { type Partition, partitionOf, type Slot, slotOf } from '../../ring/slots.js';
 import type { Entry } from '../cache/entry.js';
 import type { ObjectCache } from '../cache/object-cache.js';
@@ -8,14 +8,14 @@ import { isLiveRecord } from '../cache/record.js';
 import type { Watermarks } from '../counts/watermarks.js';
 import { STORAGE_KIND, storageBound, storageKey } from '../disk/layout.js';
 import type { WriteQueue } from '../journal/write-queue.js';
-import { UNSETTLED_A_PART } from './limits.js';
+import { PENDING_PER_PART } from './limits.js';
 import { type ScannedRow, scanMerged, type TakeRows } from './partition-scan.js';
 
-/** The first entries of a range that the store may lack. */
-interface Unsettled {
+/** The first entries of a range that may be newer than their store rows. */
+interface PendingEntries {
   readonly entries: readonly Entry[];
-  /** Where the others begin, if there are more. */
-  readonly rest: KeyMark | undefined;
+  /** The key to resume at, if there are more entries. */
+  readonly rest: KeyCursor | undefined;
 }
 
 /**
@@ -27,17 +27,17 @@ export class ReplicaScans {
   readonly #cache: ObjectCache;
   readonly #queue: WriteQueue;
   readonly #watermarks: Watermarks;
-  readonly #bringIn: (partition: Partition) => void;
+  readonly #restore: (partition: Partition) => void;
   readonly #partitionCount: number;
 
-  /** `bringIn` has in memory what a crash has left of the partition in the journal. */
+  /** `restore` loads a partition's journaled records into the cache after a crash. */
   constructor(
     store: Store,
     world: Pick<World, 'log' | 'timers'>,
     cache: ObjectCache,
     queue: WriteQueue,
     watermarks: Watermarks,
-    bringIn: (partition: Partition) => void,
+    restore: (partition: Partition) => void,
     partitionCount: number,
   ) {
     this.#store = store;
@@ -45,17 +45,17 @@ export class ReplicaScans {
     this.#cache = cache;
     this.#queue = queue;
     this.#watermarks = watermarks;
-    this.#bringIn = bringIn;
+    this.#restore = restore;
     this.#partitionCount = partitionCount;
   }
 
   /**
-   * Passes on all records of a partition, in the order of (db, key), some at a time. It includes tombstones and excludes flushed data. With
-   * `after` it begins behind this key. Where the store lacks very many, those that come later are as they are a little later. Rejects with
-   * `StoreError`.
+   * Passes a partition's records to `takeRows` in batches, in (db, key) order, starting past `after` if given. Includes
+   * tombstones and excludes flushed data. If many records are not checkpointed yet, the scan uses several successive
+   * snapshots. Rejects with `StoreError`.
    */
-  scanPartition(partition: Partition, takeRows: TakeRows, after?: KeyMark): Promise<void> {
-    const from = after === undefined ? { db: 0, key: '' } : behind(after);
+  scanPartition(partition: Partition, takeRows: TakeRows, after?: KeyCursor): Promise<void> {
+    const from = after === undefined ? { db: 0, key: '' } : keyAfter(after);
     return this.#scan(partition, from, { db: 2 * DB_COUNT, key: '' }, takeRows);
   }
 
@@ -83,18 +83,21 @@ export class ReplicaScans {
   }
 
   /** Entries of a partition that the store may not have yet. */
-  unsettledOf(partition: Partition): Entry[] {
+  pendingOf(partition: Partition): Entry[] {
     const { elements, table } = this.#cache;
-    const unsettled: Entry[] = [];
-    this.#queue.forEachUnsettled(partition, ({ id }) => unsettled.push(table.at(id)));
-    for (const id of elements.of(partition)) unsettled.push(table.at(id));
-    return unsettled;
+    const pending: Entry[] = [];
+    this.#queue.forEachPending(partition, ({ id }) => pending.push(table.at(id)));
+    for (const id of elements.of(partition)) pending.push(table.at(id));
+    return pending;
   }
 
-  /** In parts, because a partition with a large collection has hundreds of thousands of entries that the store lacks. */
-  async #scan(partition: Partition, from: KeyMark, to: KeyMark, takeRows: TakeRows): Promise<void> {
-    const shown = (db: number, record: Buffer): Buffer | undefined => this.#watermarks.survivorsOf(db, record);
-    const bound = ({ db, key }: KeyMark): Buffer =>
+  /**
+   * Scans in parts, because a partition with a large collection can have hundreds of thousands of uncheckpointed
+   * entries.
+   */
+  async #scan(partition: Partition, from: KeyCursor, to: KeyCursor, takeRows: TakeRows): Promise<void> {
+    const survivors = (db: number, record: Buffer): Buffer | undefined => this.#watermarks.survivorsOf(db, record);
+    const bound = ({ db, key }: KeyCursor): Buffer =>
       key === '' ? storageBound(STORAGE_KIND.data, partition, db) : storageKey(STORAGE_KIND.data, partition, db, key);
     let isWanted = true;
     let part = 0;
@@ -102,46 +105,46 @@ export class ReplicaScans {
       isWanted = await takeRows(rows, part);
       return isWanted;
     };
-    this.#bringIn(partition);
-    for (let begin: KeyMark | undefined = from; begin !== undefined && isWanted; ) {
+    this.#restore(partition);
+    for (let begin: KeyCursor | undefined = from; begin !== undefined && isWanted; ) {
       const sorting = isElement(to) ? this.#cache.elements.prepare(partition, this.#world.timers) : undefined;
       if (sorting !== undefined) await sorting;
-      // No other turn of the event loop may run between this and the snapshot of the store.
-      const { entries, rest }: Unsettled = this.#unsettled(partition, begin, to);
-      await scanMerged(this.#store, this.#world.log, bound(begin), bound(rest ?? to), entries, take, shown);
+      // Do not yield to the event loop between here and the store snapshot.
+      const { entries, rest }: PendingEntries = this.#pending(partition, begin, to);
+      await scanMerged(this.#store, this.#world.log, bound(begin), bound(rest ?? to), entries, take, survivors);
       begin = rest;
       part++;
     }
   }
 
-  /** Elements, which come behind all other keys, are in order already. */
-  #unsettled(partition: Partition, from: KeyMark, to: KeyMark): Unsettled {
+  /** Collects top-level keys first, then elements, which are already sorted. */
+  #pending(partition: Partition, from: KeyCursor, to: KeyCursor): PendingEntries {
     const { elements, table } = this.#cache;
-    const found = from.db < DB_COUNT ? this.#unsettledKeys(partition, from, to) : { entries: [], rest: undefined };
+    const found = from.db < DB_COUNT ? this.#pendingKeys(partition, from, to) : { entries: [], rest: undefined };
     if (found.rest !== undefined) return found;
     const entries = [...found.entries];
     for (const id of elements.between({ partition, ...from }, { partition, ...to }, false)) {
       const entry = table.at(id);
-      if (entries.length >= UNSETTLED_A_PART) return { entries, rest: { db: entry.db, key: entry.key } };
+      if (entries.length >= PENDING_PER_PART) return { entries, rest: { db: entry.db, key: entry.key } };
       entries.push(entry);
     }
     return { entries, rest: undefined };
   }
 
-  #unsettledKeys(partition: Partition, from: KeyMark, to: KeyMark): Unsettled {
-    let first: (KeyMark & { readonly id: number })[] = [];
-    let rest: KeyMark | undefined;
-    const cut = (): void => {
-      first.sort(compareMarks);
-      rest = first[UNSETTLED_A_PART] ?? rest;
-      first = first.slice(0, UNSETTLED_A_PART);
+  #pendingKeys(partition: Partition, from: KeyCursor, to: KeyCursor): PendingEntries {
+    let first: (KeyCursor & { readonly id: number })[] = [];
+    let rest: KeyCursor | undefined;
+    const trim = (): void => {
+      first.sort(compareCursors);
+      rest = first[PENDING_PER_PART] ?? rest;
+      first = first.slice(0, PENDING_PER_PART);
     };
-    this.#queue.forEachUnsettled(partition, ({ id, db, key }) => {
+    this.#queue.forEachPending(partition, ({ id, db, key }) => {
       const mark = { id, db, key };
-      if (compareMarks(mark, from) < 0 || compareMarks(mark, rest ?? to) >= 0) return;
-      if (first.push(mark) === 2 * UNSETTLED_A_PART) cut();
+      if (compareCursors(mark, from) < 0 || compareCursors(mark, rest ?? to) >= 0) return;
+      if (first.push(mark) === 2 * PENDING_PER_PART) trim();
     });
-    cut();
+    trim();
     return { entries: first.map(({ id }) => this.#cache.table.at(id)), rest };
   }
 
@@ -158,7 +161,7 @@ export class ReplicaScans {
   }
 }
 
-/** The first place behind a key. */
-function behind({ db, key }: KeyMark): KeyMark {
+/** Returns the smallest key greater than the given one. */
+function keyAfter({ db, key }: KeyCursor): KeyCursor {
   return { db, key: `${key}\0` };
 }

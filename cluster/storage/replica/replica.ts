@@ -1,8 +1,8 @@
 /**
- * HOT PATH. A node's copy of its partitions: the records in memory, and the way of each to the store and back.
+ * HOT PATH. The local replica of a node's partitions: a write-back record cache in front of the store.
  *
- * A record that is here is the latest; what is not here is known to be absent or has to be loaded. A write
- * changes memory at once and then, as its durability asks, waits for the store.
+ * A cached record is always the latest. An uncached key is either known to be absent or must be loaded. A write updates
+ * memory immediately, then waits for the store if its durability level requires it.
  */
 
 import type { Failure } from '../../failure.js';
@@ -25,22 +25,22 @@ import {
 import { firstExpiryMs } from '../../versioning/expired.js';
 import { COLLECTION } from '../../versioning/kinds.js';
 import type { RowGroup } from '../../versioning/row-group.js';
-import { boundCache } from '../cache/bound-cache.js';
 import { DataSize } from '../cache/data-size.js';
 import type { Entry } from '../cache/entry.js';
-import { KeysAhead } from '../cache/keys-ahead.js';
+import { KeyPrefetcher } from '../cache/key-prefetcher.js';
 import { ENTRIES_MAX } from '../cache/limits.js';
 import { ObjectCache } from '../cache/object-cache.js';
 import {
   EXPIRING,
   isLiveRecord,
-  noteIsActor,
-  noteIsOfLife,
-  noteOf,
-  RECORD_NOTE_BYTES,
-  recordFault,
+  RECORD_TRAILER_BYTES,
+  recordError,
+  trailerHasIncarnation,
+  trailerIsActor,
+  trailerOf,
 } from '../cache/record.js';
 import { type RecordObserver, UNOBSERVED } from '../cache/record-observer.js';
+import { resizeCache } from '../cache/resize-cache.js';
 import { Space } from '../cache/space.js';
 import {
   type Durability,
@@ -50,14 +50,14 @@ import {
   PENDING,
   REFUSED,
   STORED,
-  type StoreAnswer,
+  type StoreResult,
   type WriteWaiter,
 } from '../cache/waiters.js';
-import { Collections } from '../counts/collections.js';
+import { CollectionCounts } from '../counts/collection-counts.js';
 import { ExpiredValues } from '../counts/expired-values.js';
-import { ExpiryFigures } from '../counts/expiry-figures.js';
-import { decodeKept, encodeKept } from '../counts/kept-counts.js';
-import { KeyCounts, type KeyFigures } from '../counts/key-counts.js';
+import { ExpiryStats } from '../counts/expiry-stats.js';
+import { KeyCounts, type KeyStats } from '../counts/key-counts.js';
+import { decodeCollectionCounts, encodeCollectionCounts } from '../counts/saved-collection-counts.js';
 import { SavedCounts } from '../counts/saved-counts.js';
 import { Watermarks } from '../counts/watermarks.js';
 import type { Identity } from '../disk/identity.js';
@@ -67,39 +67,39 @@ import { JOURNAL_SHARE_MAX, JOURNALED_RECORD_MAX } from '../journal/limits.js';
 import { RecoveredEntries } from '../journal/recovered-entries.js';
 import type { RecoveredRows } from '../journal/recovered-rows.js';
 import { WriteQueue } from '../journal/write-queue.js';
+import { BulkWriteStore } from './bulk-write-store.js';
+import { BulkWrites, type StoredRows } from './bulk-writes.js';
 import { Elements } from './elements.js';
-import { EndOfTurn } from './end-of-turn.js';
-import { FilterRenewal } from './filter-renewal.js';
+import { EndOfTick } from './end-of-tick.js';
+import { FilterRebuilder } from './filter-rebuilder.js';
 import { FlushedRows } from './flushed-rows.js';
 import { KeyLoader } from './key-loader.js';
-import { DIRTY_SHARE_MAX, HELD_FAST_SHARE_MAX, SOON_MS } from './limits.js';
-import { Lots, type StoredRows } from './lots.js';
-import { PassingRows } from './passing-rows.js';
-import { type KeyCame, type KeyWritten, RecordWriter } from './record-writer.js';
+import { DIRTY_SHARE_MAX, PINNED_SHARE_MAX, SOON_MS } from './limits.js';
+import { type KeyAdded, type KeyWritten, RecordWriter } from './record-writer.js';
 import { ReplicaScans } from './replica-scans.js';
 import { WarmUp } from './warm-up.js';
 
-export type { Durability, LoadWaiter, StoreAnswer, WriteWaiter } from '../cache/waiters.js';
+export type { Durability, LoadWaiter, StoreResult, WriteWaiter } from '../cache/waiters.js';
 export { BUFFER, FSYNC, LOG, PENDING, REFUSED, STORED } from '../cache/waiters.js';
-export type { KeyCame } from './record-writer.js';
-export { RECORD_NOTE_BYTES };
+export type { KeyAdded } from './record-writer.js';
+export { RECORD_TRAILER_BYTES };
 
 type ReplicaWorld = Pick<World, 'clock' | 'timers' | 'random' | 'latencies' | 'log'>;
 
 export interface ReplicaOptions {
   readonly partitionCount: number;
-  /** Bound of the object cache and buffer, keys and bookkeeping included. */
+  /** Memory limit for the cache and write buffer, including keys and overhead. */
   readonly memoryBytesMax: number;
   readonly flushPeriodMs: number;
-  /** What clients do not know: so they can't choose keys that are slow to find. */
+  /** Hash key that keeps clients from choosing colliding keys. */
   readonly secret: string;
-  /** By which values that have expired are let go of for good; not given: that of the world. */
+  /** Clock that decides when expired values are permanently dropped. Defaults to `world.clock`. */
   readonly expiryClock?: Clock;
-  /** Whether reads of the store have to wait where they are of this partition; not given: nowhere. */
-  readonly isHeldBack?: (partition: Partition) => boolean;
+  /** Whether store reads of the partition are blocked (see `GatedStore`). Defaults to never. */
+  readonly isGated?: (partition: Partition) => boolean;
 }
 
-/** Figures for INFO. Bytes and entries are of this moment, the others since the start. */
+/** Statistics for INFO. Byte and entry counts are current values; event counts are totals since startup. */
 export interface ReplicaStats {
   readonly entries: number;
   readonly bytes: number;
@@ -114,7 +114,7 @@ export interface ReplicaStats {
   readonly journalBytes: number;
   readonly storeFailures: number;
   readonly refusedWrites: number;
-  /** Whether writes that need more room are refused. */
+  /** Whether writes that need more disk space are rejected. */
   readonly isDiskShort: boolean;
   readonly warm: boolean;
 }
@@ -125,13 +125,13 @@ export const DISK_FULL: Failure = {
   code: 'StoreFailed',
   reason: 'ENOSPC: the disk is nearly full, and takes only deletions',
   wroteNothing: true,
-  lacksRoom: true,
+  isDiskFull: true,
 };
 const CLOSED: Failure = { code: 'StoreFailed', reason: 'the node is stopping' };
 
 export class Replica {
   readonly #world: ReplicaWorld;
-  readonly #store: PassingRows;
+  readonly #store: BulkWriteStore;
   readonly #identity: Identity;
   readonly #cache: ObjectCache;
   readonly #walker: Entry;
@@ -141,34 +141,32 @@ export class Replica {
   readonly #queue: WriteQueue;
   readonly #warmUp: WarmUp;
   readonly #loader: KeyLoader;
-  readonly #endOfTurn: EndOfTurn;
+  readonly #endOfTick: EndOfTick;
   readonly #writer: RecordWriter;
   readonly #withheld = new Set<Partition>();
   readonly #counts: KeyCounts;
-  readonly #collections: Collections;
+  readonly #collections: CollectionCounts;
   readonly #size: DataSize;
   readonly #savedCounts: SavedCounts;
-  readonly #filterRenewal: FilterRenewal;
-  /** How many keys there are. */
-  readonly counts: KeyFigures;
-  /** Of keys that expire. */
-  readonly expiry: ExpiryFigures;
-  /** Lets go of values whose time is over. */
+  readonly #filterRebuilder: FilterRebuilder;
+  readonly counts: KeyStats;
+  readonly expiry: ExpiryStats;
+  /** Finds and drops expired values. */
   readonly expired: ExpiredValues;
-  /** How much room keys take, and which may go. */
+  /** Data size and eviction candidates. */
   readonly space: Space;
   readonly scans: ReplicaScans;
-  /** Of collections, in order. */
+  /** Ordered access to collection elements. */
   readonly elements: Elements;
-  readonly lots: Lots;
-  /** To be told of keys that requests will ask for soon, where there are several of them. */
-  readonly ahead: KeysAhead;
-  /** What expires later can't have expired. */
+  readonly bulk: BulkWrites;
+  /** Prefetches the keys of a batch of upcoming requests. */
+  readonly prefetcher: KeyPrefetcher;
+  /** A value with a later expiry cannot have expired yet, so reading it needs no clock check. */
   #soonMs = Number.POSITIVE_INFINITY;
   #refusedWrites = 0;
   #closed = false;
 
-  /** `recovered`: what a crash has left in the journal of `disk`. */
+  /** `recovered` holds the journal rows found in `disk` after a crash. */
   constructor(
     world: ReplicaWorld,
     disk: Store,
@@ -178,22 +176,22 @@ export class Replica {
     observer: RecordObserver = UNOBSERVED,
   ) {
     const { partitionCount, memoryBytesMax, flushPeriodMs, secret, expiryClock = world.clock } = options;
-    const { isHeldBack = () => false } = options;
+    const { isGated = () => false } = options;
     this.#world = world;
-    const store = new PassingRows(world, disk);
+    const store = new BulkWriteStore(world, disk);
     this.#store = store;
     this.#identity = identity;
     this.#cache = new ObjectCache(partitionCount, memoryBytesMax, secret);
     this.#walker = this.#cache.table.walker();
-    this.ahead = new KeysAhead(this.#cache.table, this.#cache.index, this.#cache.next, observer);
+    this.prefetcher = new KeyPrefetcher(this.#cache.table, this.#cache.index, this.#cache.next, observer);
     this.#counts = new KeyCounts(partitionCount);
     this.counts = this.#counts;
-    this.#collections = new Collections(partitionCount);
+    this.#collections = new CollectionCounts(partitionCount);
     this.#size = new DataSize(partitionCount);
     this.space = new Space(this.#cache, this.#size, world.random);
     this.#savedCounts = new SavedCounts(world, store, this.#counts, this.#watermarks, partitionCount);
-    this.#filterRenewal = new FilterRenewal(world, store, this.#cache, partitionCount);
-    this.expiry = new ExpiryFigures(
+    this.#filterRebuilder = new FilterRebuilder(world, store, this.#cache, partitionCount);
+    this.expiry = new ExpiryStats(
       () => world.clock.nowMs(),
       (db) => this.#cache.entriesOf(db),
     );
@@ -203,8 +201,8 @@ export class Replica {
       () => this.#cache.bytesMax * JOURNAL_SHARE_MAX,
       world.clock.monotonicUs(),
       {
-        settled: (entry) => this.#queue.settled(entry),
-        bringIn: (partition) => this.#recovered.bringInPartition(partition),
+        checkpointed: (entry) => this.#queue.checkpointed(entry),
+        restore: (partition) => this.#recovered.restorePartition(partition),
       },
       recovered,
     );
@@ -217,7 +215,7 @@ export class Replica {
       this.#cache,
       this.#queue,
       this.#watermarks,
-      (partition) => this.#recovered.bringInPartition(partition),
+      (partition) => this.#recovered.restorePartition(partition),
       partitionCount,
     );
     this.#writer = new RecordWriter({
@@ -233,24 +231,24 @@ export class Replica {
       journal: this.#journal,
       queue: this.#queue,
     });
-    this.lots = new Lots({
+    this.bulk = new BulkWrites({
       cache: this.#cache,
       collections: this.#collections,
       space: this.space,
       store,
       writer: this.#writer,
-      bringIn: (address) => this.#recovered.bringIn(address),
-      keep: (rows, merges, durability, waiter) => this.#keepTogether(rows, merges, durability, waiter),
+      restore: (address) => this.#recovered.restore(address),
+      writeCached: (rows, merges, durability, waiter) => this.#writeCached(rows, merges, durability, waiter),
     });
-    this.#endOfTurn = new EndOfTurn(world.timers);
+    this.#endOfTick = new EndOfTick(world.timers);
     this.#loader = new KeyLoader(
       world,
       store,
       this.#cache,
-      this.#endOfTurn,
+      this.#endOfTick,
       (entry, write) => this.#applyHeld(entry, write),
       this.#watermarks,
-      () => identity.objectsLeave(),
+      () => identity.requireNewEpoch(),
     );
     this.expired = new ExpiredValues({ ...world, clock: expiryClock }, store, this.#cache, this);
     this.elements = new Elements({
@@ -259,8 +257,9 @@ export class Replica {
       cache: this.#cache,
       watermarks: this.#watermarks,
       collections: this.#collections,
-      bringIn: (partition) => this.#recovered.bringInPartition(partition),
-      restored: (partition) => this.#recovered.restored(partition)?.then(() => sorted(partition)) ?? sorted(partition),
+      restore: (partition) => this.#recovered.restorePartition(partition),
+      whenRestored: (partition) =>
+        this.#recovered.whenRestored(partition)?.then(() => sorted(partition)) ?? sorted(partition),
     });
     this.#warmUp = new WarmUp(
       world,
@@ -273,56 +272,60 @@ export class Replica {
       this.#watermarks,
       this.expired.stored,
       partitionCount,
-      isHeldBack,
+      isGated,
       recovered.isEmpty,
     );
   }
 
   /**
-   * Takes note of how many keys there were when this node ran last, for as long as they are not counted. To be called when it is known
-   * what was flushed, and before `start`.
+   * Restores the counts from the previous run, for use until the warm-up recounts. Call after the flush watermarks are
+   * known and before `start`.
    */
-  recallCounts(): Promise<void> {
-    const { left } = this.#identity;
-    for (const kept of left === undefined ? [] : decodeKept(left)) {
-      if (kept.flushedUpTo === this.flushedUpTo(kept.owner.db)) this.#collections.recall(kept);
+  restoreCounts(): Promise<void> {
+    const { shutdownState } = this.#identity;
+    for (const saved of shutdownState === undefined ? [] : decodeCollectionCounts(shutdownState)) {
+      if (saved.flushedUpTo === this.flushedUpTo(saved.owner.db)) this.#collections.restore(saved);
     }
-    return this.#savedCounts.recall();
+    return this.#savedCounts.restore();
   }
 
-  /** Begins to read what is stored, behind. It takes the processor, and clients are served without: whoever opens a node does all else first. */
+  /**
+   * Starts background recovery and warm-up. They are CPU-heavy and not needed to serve clients, so call this last
+   * during startup.
+   */
   start(): void {
     this.#recovered.start(() => this.#warmUp.start());
     this.#savedCounts.start();
-    this.#filterRenewal.start();
+    this.#filterRebuilder.start();
   }
 
-  /** Ends that, wherever it is. Whoever waits for `whenWarm` waits no more. */
+  /** Stops the background work and resolves pending `whenWarm` calls. */
   async stop(): Promise<void> {
     this.expired.stored.stop();
     this.#recovered.stop();
     this.#savedCounts.stop();
-    await Promise.all([this.#filterRenewal.stop(), this.#warmUp.stop()]);
+    await Promise.all([this.#filterRebuilder.stop(), this.#warmUp.stop()]);
   }
 
   /**
-   * The object if known without the store (the note may follow its bytes), without the values that have expired; null: known to be
-   * absent; undefined: ask `load`.
-   * Its bytes are good for this turn: a later write of the key may take their place.
+   * Returns the key's object without reading the store: null if it is known to be absent, undefined if `load` is
+   * needed. Expired values are removed. The bytes may include the record trailer and are valid only in this tick, since
+   * a write may overwrite them.
    */
   peek(address: Address): ObjectBytes | null | undefined {
-    const entry = this.#cache.glimpse(address);
+    const entry = this.#cache.peek(address);
     if (entry === undefined) {
-      // Left to `load`, which answers later, it would be known to the next request of the same turn, which would run first.
-      if (this.#recovered.bringIn(address)) return this.peek(address);
+      // Restore now. `load` would restore it too but respond later, letting the next request in this tick overtake this
+      // one.
+      if (this.#recovered.restore(address)) return this.peek(address);
       return this.#cache.isAbsent(address) ? null : undefined;
     }
     if (entry.loading) return undefined;
     entry.referenced = true;
     entry.usage = this.#cache.usage.used(entry.usage);
     let { record } = entry;
-    if (entry.standing === EXPIRING && record !== undefined && firstExpiryMs(record) <= this.#soonMs) {
-      this.letGoOfExpired(entry);
+    if (entry.liveness === EXPIRING && record !== undefined && firstExpiryMs(record) <= this.#soonMs) {
+      this.dropExpired(entry);
       record = entry.record;
     }
     return record === undefined ? null : (this.#watermarks.survivorsOf(address.db, record) ?? null);
@@ -330,79 +333,77 @@ export class Replica {
 
   /** Whether the key is being read from the store, so that operations on it wait. */
   isLoading(address: Address): boolean {
-    return this.#loader.loadsInFlight > 0 && this.#cache.glimpse(address)?.loading === true;
+    return this.#loader.loadsInFlight > 0 && this.#cache.peek(address)?.loading === true;
   }
 
-  /** Lets go of what has expired by now of the entry. */
-  letGoOfExpired(entry: Entry): void {
-    if (!this.#closed) this.#writer.letGoOfExpired(entry);
+  /** Drops the entry's expired values. */
+  dropExpired(entry: Entry): void {
+    if (!this.#closed) this.#writer.dropExpired(entry);
   }
 
-  /** To be called some times a second: most reads of keys with an expiry then need not look at the clock. */
-  noteTime(): void {
+  /** Call several times per second. The cached time lets most reads of expiring keys skip the clock. */
+  updateTime(): void {
     const { clock } = this.#world;
     this.#cache.usage.nowUs = clock.monotonicUs();
     this.#soonMs = clock.nowMs() + SOON_MS;
   }
 
-  /** `versionFingerprint` of the object that `peek` just gave for the key: worked out once for each record. */
+  /** Returns the `versionFingerprint` of an object just returned by `peek`. Cached per record. */
   fingerprint(address: Address, object: ObjectBytes): number {
-    const entry = this.#cache.glimpse(address);
+    const entry = this.#cache.peek(address);
     if (entry === undefined || !entry.isRecord(object)) return versionFingerprint(object);
     if (entry.fingerprint === 0) entry.fingerprint = versionFingerprint(object) | 0;
     return entry.fingerprint >>> 0;
   }
 
   /**
-   * Reads the key from the store into the cache. The waiter is called exactly once, later; while it runs, `peek` of the
-   * key is certain. Loads of one key share a read.
+   * Loads the key into the cache. The waiter is called exactly once, asynchronously. After a successful load, `peek`
+   * knows the key for the duration of that call. Concurrent loads share one read.
    */
   load(address: Address, waiter: LoadWaiter): void {
-    if (this.#closed) this.#endOfTurn.add(() => waiter.loaded(CLOSED, undefined));
+    if (this.#closed) this.#endOfTick.add(() => waiter.loaded(CLOSED, undefined));
     else {
-      this.#recovered.bringIn(address);
+      this.#recovered.restore(address);
       this.#loader.load(address, waiter);
     }
   }
 
   /**
-   * The actor to mint a dot under for the key whose object is `object`, as `peek` just gave it. An actor may mint for a
-   * key only while this node has held the key without a gap since the actor's first dot there; the note says since when.
+   * Returns the actor for the key's next dot, given its object from `peek`. An actor may mint for a key only if this
+   * node has held the key continuously since that actor's first dot on it, which the record trailer tracks.
    */
   mintingActor(object: ObjectBytes | null): Buffer {
     const actor = this.#identity.actorBytes;
-    if (object === null || noteIsActor(object, actor)) return actor;
-    return noteIsOfLife(object, actor) ? noteOf(object) : actor;
+    if (object === null || trailerIsActor(object, actor)) return actor;
+    return trailerHasIncarnation(object, actor) ? trailerOf(object) : actor;
   }
 
   /**
-   * From now on this node mints for these keys under a new actor. What somebody may yet write under the present one then stands
-   * beside it, and does not count as replaced. All keys must be known without the store.
+   * Switches these keys to a new actor, so that a late write under the old actor becomes a sibling instead of appearing
+   * superseded. All keys must be known to `peek`.
    */
-  mintAnew(addresses: readonly Address[]): void {
-    this.#identity.objectsLeave();
+  renewActor(addresses: readonly Address[]): void {
+    this.#identity.requireNewEpoch();
     for (const address of addresses) {
       const entry = this.#cache.find(address);
-      if (entry !== undefined && !entry.loading) this.#writer.renewNote(entry, this.#identity.actorBytes);
+      if (entry !== undefined && !entry.loading) this.#writer.resetTrailer(entry, this.#identity.actorBytes);
     }
   }
 
-  /**
-   * Replaces what is held of a key by `object`, which was made from what `peek` gave in this turn, and is copied.
-   */
-  store(address: Address, object: Buffer, durability: Durability, waiter: WriteWaiter): StoreAnswer {
+  /** Replaces the key's object with a copy of `object`, which must derive from a `peek` in this tick. */
+  store(address: Address, object: Buffer, durability: Durability, waiter: WriteWaiter): StoreResult {
     const refused = this.#refusal();
     if (refused !== undefined) return this.#refuse(refused, waiter);
     const entry = this.#known(address);
-    if (this.#store.room.isShort && grows(entry, object)) return this.#refuse(DISK_FULL, waiter);
+    if (this.#store.diskSpace.isLow && grows(entry, object)) return this.#refuse(DISK_FULL, waiter);
     if (entry === undefined)
       return this.#hold(address, { kind: 'store', bytes: Buffer.from(object), durability, waiter });
     return this.#writer.install(entry, object, object.length, durability, waiter);
   }
 
   /**
-   * Replaces `current`, as `peek` just gave it, by what `encodeReplacing` makes of it, with the durability BUFFER, while this
-   * `takesAtOnce`. Gives the object: its bytes are good for this turn.
+   * Replaces `current`, just returned by `peek`, with the result of `encodeReplacing`, at BUFFER durability. Requires
+   * `canBuffer`. The returned object is valid only in this tick.
    */
   replace(
     address: Address,
@@ -412,30 +413,29 @@ export class Replica {
     written: Written,
   ): ObjectBytes {
     const entry = this.#known(address);
-    if (entry === undefined) throw new Error('a key was replaced that is not known');
+    if (entry === undefined) throw new Error('cannot replace a key that is not loaded');
     return this.#writer.replace(entry, current ?? undefined, actor, counter, written);
   }
 
   /**
-   * Merges `object`, which came from elsewhere, into the key's record. A record that must be read first is; writes to
-   * one key take effect in the order of the calls. `object` is copied.
+   * Merges a copy of a remote `object` into the key's record, loading the record first if needed. Writes to one key
+   * take effect in call order.
    */
-  merge(address: Address, object: Buffer, durability: Durability, waiter: WriteWaiter): StoreAnswer {
-    // Flushed before it came: there is nothing to keep.
+  merge(address: Address, object: Buffer, durability: Durability, waiter: WriteWaiter): StoreResult {
+    // A flush already covers the object, so there is nothing to store.
     if (this.#watermarks.isFlushed(address.db, object)) return STORED;
     const refused = this.#refusal();
     if (refused !== undefined) return this.#refuse(refused, waiter);
     const entry = this.#known(address);
-    if (this.#store.room.isShort && grows(entry, object)) return this.#refuse(DISK_FULL, waiter);
+    if (this.#store.diskSpace.isLow && grows(entry, object)) return this.#refuse(DISK_FULL, waiter);
     if (entry !== undefined) return this.#writer.merge(entry, object, durability, waiter);
     return this.#hold(address, { kind: 'merge', bytes: Buffer.from(object), durability, waiter });
   }
 
   /**
-   * Writes objects of several keys in one step: nobody reads some of them without the others. If they are whole, neither does
-   * a start after a crash. `merges`: they came from elsewhere, as for `merge`; otherwise they replace what is held, as for
-   * `store`. Undefined: nothing was written, because some of the keys must be loaded first (`whenKnown`). `stored`: what `lots.read` has
-   * just found.
+   * Writes several keys so that readers see all or none. If the group is marked atomic, that also holds after a crash.
+   * `merges` selects the behaviour of `merge` instead of `store`. `stored` is the result of `bulk.read`. Returns
+   * undefined, without writing, if some keys must be loaded first (see `whenKnown`).
    */
   writeTogether(
     rows: RowGroup,
@@ -443,64 +443,64 @@ export class Replica {
     durability: Durability,
     waiter: WriteWaiter,
     stored?: StoredRows,
-  ): StoreAnswer | undefined {
+  ): StoreResult | undefined {
     const refused = this.#refusal();
     if (refused !== undefined) return this.#refuse(refused, waiter);
-    if (this.lots.isLot(rows)) return this.lots.write(rows, merges, durability, waiter, stored);
-    return this.#keepTogether(rows, merges, durability, waiter);
+    if (this.bulk.isBulk(rows)) return this.bulk.write(rows, merges, durability, waiter, stored);
+    return this.#writeCached(rows, merges, durability, waiter);
   }
 
-  /** As `writeTogether` with `merges`, while this `takesAtOnce`. The rows stay in memory, however many they are. */
-  mergeInMemory(rows: RowGroup, durability: Durability, waiter: WriteWaiter): StoreAnswer | undefined {
-    return this.#keepTogether(rows, true, durability, waiter);
+  /** Like a merging `writeTogether`, but never uses a bulk write, so the rows stay cached. Requires `canBuffer`. */
+  mergeInMemory(rows: RowGroup, durability: Durability, waiter: WriteWaiter): StoreResult | undefined {
+    return this.#writeCached(rows, true, durability, waiter);
   }
 
-  #keepTogether(rows: RowGroup, merges: boolean, durability: Durability, waiter: WriteWaiter): StoreAnswer | undefined {
+  #writeCached(rows: RowGroup, merges: boolean, durability: Durability, waiter: WriteWaiter): StoreResult | undefined {
     const { addresses, objects } = rows;
     const pinned: number[] = [];
     const entries: number[] = [];
-    let hasRoom = true;
+    let hasSpace = true;
     for (let index = 0; index < addresses.length; index++) {
-      // The keys come first, and then the records.
-      const entry = this.#known(addresses[index], objects[index].length + RECORD_NOTE_BYTES);
+      // Reserve space for the record, because all keys are allocated before any record is written.
+      const entry = this.#known(addresses[index], objects[index].length + RECORD_TRAILER_BYTES);
       if (entry === undefined) break;
-      if (this.#store.room.isShort && grows(entry, objects[index])) hasRoom = false;
+      if (this.#store.diskSpace.isLow && grows(entry, objects[index])) hasSpace = false;
       entries.push(entry.id);
-      // A new entry may push others out of memory.
+      // Pin the entry, because adding the next one could evict it.
       if (entry.pinned) continue;
       entry.pinned = true;
       pinned.push(entry.id);
     }
-    let answer: StoreAnswer | undefined;
-    if (!hasRoom) answer = this.#refuse(DISK_FULL, waiter);
+    let result: StoreResult | undefined;
+    if (!hasSpace) result = this.#refuse(DISK_FULL, waiter);
     else if (entries.length === addresses.length) {
-      answer = this.#writer.writeTogether(entries, rows, merges, durability, waiter);
+      result = this.#writer.writeTogether(entries, rows, merges, durability, waiter);
     }
     for (const id of pinned) this.#cache.table.moveTo(id, this.#walker).pinned = false;
-    return answer;
+    return result;
   }
 
   /**
-   * Takes the record of a key out of this node, memory and store, if it still has `fingerprint` (of its version): the copy
-   * was handed to its owners, or was a tombstone past its grace. `waiter` hears when the store has done it. Answers
-   * whether it is being done: not where the record is another by now, is not known without the store (`load` it), or is
-   * not in the store yet (ask again later). Where this actor may have minted for the key, the next dot begins a new epoch.
+   * Removes the key's record from memory and the store if it still has the version `fingerprint`. Used after handoff
+   * and for reaping tombstones. `waiter` is called once the removal is stored. Returns false if the record has changed,
+   * is not cached (`load` it), or is not persisted yet (retry later). If the current actor may have minted for the key,
+   * the next dot starts a new epoch.
    */
   drop(address: Address, fingerprint: number, waiter: WriteWaiter): boolean {
     const entry = this.#cache.find(address);
     const record = entry?.record;
     if (this.#closed || entry === undefined || record === undefined || !entry.isAtRest()) return false;
     if (versionFingerprint(record) !== fingerprint || this.#watermarks.isFlushed(address.db, record)) return false;
-    // Whoever mints for a key under an actor has its note there: a note of an earlier epoch says that this one has not.
-    if (noteIsActor(record, this.#identity.actorBytes)) this.#identity.objectsLeave();
+    // An actor that mints for a key is named in its trailer. A trailer from an earlier epoch shows that the current
+    // actor has not.
+    if (trailerIsActor(record, this.#identity.actorBytes)) this.#identity.requireNewEpoch();
     this.#writer.drop(entry, record, waiter);
     return true;
   }
 
   /**
-   * The database is flushed up to this counter: from now on nothing that was written before is shown, taken or counted.
-   * What is in memory and in the store leaves later (`flushedRows`). The counters of dots to come must be above. Takes no longer
-   * with more keys.
+   * Flushes the database in constant time: writes up to `counter` are no longer returned, accepted or counted. Their
+   * records are removed later (see `flushedRows`). Future dots must have higher counters.
    */
   flushUpTo(db: number, counter: number): void {
     if (!this.#watermarks.raise(db, counter)) return;
@@ -508,109 +508,106 @@ export class Replica {
     this.#collections.flushed(db);
   }
 
-  /** The counter up to which the database was flushed; 0: never. */
+  /** Returns the database's flush watermark, or 0 if it was never flushed. */
   flushedUpTo(db: number): number {
     return this.#watermarks.of(db);
   }
 
-  /** Whether the store has what memory knows of the key, be it that there is nothing, and no write is under way. */
+  /** Whether the key's current state, including a removal, is persisted with no write in flight. */
   isStored(address: Address): boolean {
     return this.#cache.find(address)?.isAtRest() !== false;
   }
 
-  /** HOT PATH. What flushes have left of an object that came from elsewhere; undefined: nothing. */
+  /** HOT PATH. Returns a remote object without its flushed versions, or undefined if none remain. */
   survivorsOf(db: number, object: ObjectBytes): ObjectBytes | undefined {
     return this.#watermarks.survivorsOf(db, object);
   }
 
-  /** What has been flushed, and has yet to leave this node. */
+  /** Returns a sweeper for the flushed records still on this node. */
   flushedRows(): FlushedRows {
     return new FlushedRows(this.#store, this.#world.log, this.#cache, this.#counts, this.#watermarks, {
-      unsettledOf: (partition) => this.scans.unsettledOf(partition),
-      leave: (entry, waiter) => this.#writer.leave(entry, waiter),
+      pendingOf: (partition) => this.scans.pendingOf(partition),
+      removeFlushed: (entry, waiter) => this.#writer.removeFlushed(entry, waiter),
       replace: (entry, record, waiter) => this.#writer.install(entry, record, objectLength(record), LOG, waiter),
     });
   }
 
   /**
-   * HOT PATH. Whether this copy of the partition may stand for what this node has acknowledged. One that may not takes
-   * writes, but is not read: it would show keys as absent that this node once held.
+   * HOT PATH. Whether the local replica of the partition may serve reads. An incomplete one still accepts writes, but
+   * would report keys that this node has acknowledged as absent.
    */
   serves(partition: Partition): boolean {
     return this.#withheld.size === 0 || !this.#withheld.has(partition);
   }
 
-  /** The copy of the partition is incomplete (or, with `serves`, no longer is). */
+  /** Enables or disables reads of the partition, depending on whether it is complete. */
   setServes(partition: Partition, serves: boolean): void {
     if (serves) this.#withheld.delete(partition);
     else this.#withheld.add(partition);
   }
 
-  /**
-   * What is held of a key, as for `load`, but the cache stays as it is: for who looks through many keys. The waiter may be
-   * called within the call.
-   */
-  glance(address: Address, waiter: LoadWaiter): void {
-    this.#recovered.bringIn(address);
+  /** Like `load`, but does not fill the cache, which suits scans. The waiter may be called synchronously. */
+  readWithoutCaching(address: Address, waiter: LoadWaiter): void {
+    this.#recovered.restore(address);
     const entry = this.#cache.find(address);
-    const give = (record: Buffer | undefined): void =>
+    const deliver = (record: Buffer | undefined): void =>
       waiter.loaded(undefined, record && this.#watermarks.survivorsOf(address.db, record));
-    if (entry !== undefined && !entry.loading) give(entry.record);
-    else if (entry === undefined && this.#cache.isAbsent(address)) give(undefined);
+    if (entry !== undefined && !entry.loading) deliver(entry.record);
+    else if (entry === undefined && this.#cache.isAbsent(address)) deliver(undefined);
     else if (entry !== undefined || this.#closed) this.load(address, waiter);
     else {
       this.#store.get(dataKey(address), (error, value) => {
-        const fault = error?.message ?? (value && recordFault(value));
-        // Somebody else may have brought it into memory meanwhile, and changed it there.
-        if (this.#cache.find(address) !== undefined) this.glance(address, waiter);
-        else if (fault !== undefined) waiter.loaded({ code: 'StoreFailed', reason: fault }, undefined);
-        else give(value);
+        const reason = error?.message ?? (value && recordError(value));
+        // Another operation may have cached and changed the key during the read.
+        if (this.#cache.find(address) !== undefined) this.readWithoutCaching(address, waiter);
+        else if (reason !== undefined) waiter.loaded({ code: 'StoreFailed', reason }, undefined);
+        else deliver(value);
       });
     }
   }
 
-  /** From now on `came` hears of each key that this node did not hold before, within the call that brings it. */
-  onKeyCame(came: KeyCame): void {
-    this.#writer.keyCame = came;
+  /** Sets the listener that is called synchronously when a key is created on this node. */
+  onKeyAdded(listener: KeyAdded): void {
+    this.#writer.keyAdded = listener;
   }
 
-  /** From now on `written` hears of each row that is written, within the call, for that purpose. Undefined: nobody does. */
+  /** Sets the listener for `purpose`, called synchronously for each written row. Undefined removes it. */
   onKeyWritten(purpose: 'waiting' | 'tracking' | 'sizes', written: KeyWritten | undefined): void {
-    this.#writer.hear(purpose, written);
+    this.#writer.setListener(purpose, written);
   }
 
-  /** Whether somebody hears of each write because clients cache keys. */
+  /** Whether writes are being tracked for client-side caching. */
   get isTracked(): boolean {
-    return this.#writer.isHeard('tracking');
+    return this.#writer.hasListener('tracking');
   }
 
-  /** What objects in memory may take, keys and bookkeeping included. */
+  /** Memory limit of the cache, including keys and overhead. */
   get memoryBytesMax(): number {
     return this.#cache.bytesMax;
   }
 
-  /** Holds from now on; what is too much leaves memory a bit in each turn. */
-  boundMemory(bytesMax: number): void {
-    boundCache(this.#cache, bytesMax, this.#world.timers, () => this.#closed);
+  /** Changes the cache limit. Any excess is evicted gradually. */
+  setMemoryLimit(bytesMax: number): void {
+    resizeCache(this.#cache, bytesMax, this.#world.timers, () => this.#closed);
   }
 
   /**
-   * HOT PATH. Whether so much waits for the store, or for keys to be evicted, that further writes had better wait too, before they
-   * would be refused. Not where the store fails: others can take them.
+   * HOT PATH. Backpressure: whether writes should wait for the store or for eviction to catch up, rather than risk
+   * rejection. A failing store does not count, because other replicas can take the writes.
    */
-  get isBehind(): boolean {
+  get isBacklogged(): boolean {
     if (this.#size.bytes >= this.space.bytesMax) return true;
-    return this.#queue.dirtyBytes >= this.memoryBytesMax * HELD_FAST_SHARE_MAX && !this.#queue.isFailing;
+    return this.#queue.dirtyBytes >= this.memoryBytesMax * PINNED_SHARE_MAX && !this.#queue.isFailing;
   }
 
-  /** HOT PATH. Whether writes that need more room are refused. */
+  /** HOT PATH. Whether writes that need more disk space are rejected. */
   get isDiskShort(): boolean {
-    return this.#store.room.isShort;
+    return this.#store.diskSpace.isLow;
   }
 
-  /** HOT PATH. Whether a write of a key that `peek` knows is STORED at once where its durability is BUFFER. */
-  get takesAtOnce(): boolean {
-    return this.#writer.takesAtOnce && this.#refusal() === undefined && !this.#store.room.isShort;
+  /** HOT PATH. Whether a BUFFER write to a key known to `peek` would return STORED immediately. */
+  get canBuffer(): boolean {
+    return this.#writer.canBuffer && this.#refusal() === undefined && !this.#store.diskSpace.isLow;
   }
 
   /** Whether all stored keys have been counted. */
@@ -625,11 +622,11 @@ export class Replica {
 
   /** Writes all that is dirty now. Returns the first failure. */
   async writeDirty(): Promise<Failure | undefined> {
-    const [ofEntries, ofLots] = await Promise.all([this.#queue.writeDirty(), this.#store.whenWritten()]);
-    return ofEntries ?? ofLots;
+    const [queueFailure, bulkFailure] = await Promise.all([this.#queue.writeDirty(), this.#store.whenWritten()]);
+    return queueFailure ?? bulkFailure;
   }
 
-  /** Writes all that is dirty now, and settles the journal. Rejects with `StoreError`. */
+  /** Writes all dirty records and checkpoints the journal. Rejects with `StoreError`. */
   async flush(): Promise<void> {
     await this.#recovered.finish();
     const failure = (await this.#queue.flush()) ?? (await this.#store.whenWritten());
@@ -637,8 +634,8 @@ export class Replica {
   }
 
   /**
-   * Refuses further writes and loads, and flushes. Rejects with `StoreError` if something could not be written. An orderly
-   * stop is `close()`, then `identity.close()`, then `store.close()`.
+   * Rejects further writes and loads, then flushes. Rejects with `StoreError` if something could not be written. A
+   * clean shutdown is `close()`, then `identity.close()`, then `store.close()`.
    */
   async close(): Promise<void> {
     this.#closed = true;
@@ -653,11 +650,11 @@ export class Replica {
     }
   }
 
-  /** What the next start need not count. To be called after `close`. */
-  keptCounts(): Buffer | undefined {
+  /** Returns the encoded collection counts for the next start. Call after `close`. */
+  countsToSave(): Buffer | undefined {
     const isStored = this.#queue.dirtyEntries === 0 && this.#store.isEmpty;
-    const kept = isStored ? this.#collections.kept((db) => this.flushedUpTo(db)) : [];
-    return kept.length === 0 ? undefined : encodeKept(kept);
+    const saved = isStored ? this.#collections.toSaved((db) => this.flushedUpTo(db)) : [];
+    return saved.length === 0 ? undefined : encodeCollectionCounts(saved);
   }
 
   stats(): ReplicaStats {
@@ -680,11 +677,14 @@ export class Replica {
     };
   }
 
-  /** The entry of a key of which it is known what is stored, made if the key is absent, and good until the next look; undefined: it must be loaded. */
+  /**
+   * Returns the key's entry, creating one if the key is known to be absent, or undefined if it must be loaded. Valid
+   * until the next lookup.
+   */
   #known(address: Address, recordBytes = 0): Entry | undefined {
-    const entry = this.#cache.glimpse(address);
+    const entry = this.#cache.peek(address);
     if (entry !== undefined) return entry.loading ? undefined : entry;
-    if (this.#recovered.bringIn(address)) return this.#known(address, recordBytes);
+    if (this.#recovered.restore(address)) return this.#known(address, recordBytes);
     return this.#cache.isAbsent(address) ? this.#cache.add(address, recordBytes) : undefined;
   }
 
@@ -692,43 +692,43 @@ export class Replica {
     if (this.#closed) return CLOSED;
     const { dirtyBytes, dirtyEntries } = this.#queue;
     if (dirtyBytes < this.memoryBytesMax * DIRTY_SHARE_MAX && dirtyEntries < ENTRIES_MAX) return undefined;
-    // Others can take what this node can't; where the store is only slow, they are as busy.
+    // If the store is failing, other nodes can take the write. If it is only slow, they are probably overloaded too.
     return this.#queue.isFailing ? CAN_NOT_WRITE : TOO_MUCH_DIRTY;
   }
 
   #refuse(failure: Failure, waiter: WriteWaiter): typeof REFUSED {
     this.#refusedWrites++;
-    this.#endOfTurn.add(() => waiter.stored(failure));
+    this.#endOfTick.add(() => waiter.stored(failure));
     return REFUSED;
   }
 
-  /** A write to a key that has to be read first. */
-  #hold(address: Address, write: HeldWrite): StoreAnswer {
+  /** Queues a write until its key is loaded. */
+  #hold(address: Address, write: HeldWrite): StoreResult {
     const refused = this.#loader.hold(address, write);
     return refused === undefined ? PENDING : this.#refuse(refused, write.waiter);
   }
 
-  #applyHeld(entry: Entry, { kind, bytes, durability, waiter }: HeldWrite): StoreAnswer {
+  #applyHeld(entry: Entry, { kind, bytes, durability, waiter }: HeldWrite): StoreResult {
     if (kind === 'merge') return this.#writer.merge(entry, bytes, durability, waiter);
-    // Flushed while it waited.
+    // The database was flushed while the write waited.
     if (this.#watermarks.isFlushed(entry.db, bytes)) return STORED;
     return this.#writer.install(entry, bytes, bytes.length, durability, waiter);
   }
 }
 
-/** Whether `object` may need more room than what is held of its key. */
+/** Whether writing `object` may need more disk space than the key's current record. */
 function grows(entry: Entry | undefined, object: ObjectBytes): boolean {
   if (!isLiveRecord(object)) return false;
   const held = entry?.record;
   if (held === undefined) return true;
-  const more = bytesSaid(object) - bytesSaid(held);
-  // A long value gets room of its own before that of the old one is given back. Only to remove elements is worth that.
-  const isRemoval = more < 0 && newestKind(object) === COLLECTION;
-  return more > 0 || (objectLength(object) > JOURNALED_RECORD_MAX && !isRemoval);
+  const growth = payloadBytes(object) - payloadBytes(held);
+  // A large value is appended before the old one's space is reclaimed. Allow that only when it removes elements.
+  const isRemoval = growth < 0 && newestKind(object) === COLLECTION;
+  return growth > 0 || (objectLength(object) > JOURNALED_RECORD_MAX && !isRemoval);
 }
 
-/** Without clocks: whoever removes an element may have to add itself to them. */
-function bytesSaid(object: ObjectBytes): number {
+/** The object's size without version vectors, which can grow even when a write only removes elements. */
+function payloadBytes(object: ObjectBytes): number {
   const bytes = objectLength(object) - clockEntryCount(object) * CLOCK_ENTRY_BYTES;
   return newestKind(object) === COLLECTION ? bytes - clockBytes(storedValue(object, siblingsOffset(object))) : bytes;
 }

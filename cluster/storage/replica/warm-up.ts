@@ -7,31 +7,29 @@ import { firstExpiryMs } from '../../versioning/expired.js';
 import type { DataSize } from '../cache/data-size.js';
 import type { Entry } from '../cache/entry.js';
 import type { ObjectCache } from '../cache/object-cache.js';
-import { standingOf } from '../cache/record.js';
+import { livenessOf } from '../cache/record.js';
 import type { RecordObserver } from '../cache/record-observer.js';
 import { LOG } from '../cache/waiters.js';
+import type { ExpiryIndex } from '../counts/expiry-index.js';
 import type { KeyCounts } from '../counts/key-counts.js';
-import type { StoredExpiries } from '../counts/stored-expiries.js';
 import type { Watermarks } from '../counts/watermarks.js';
 import { kindRange, partitionRange, STORAGE_KIND } from '../disk/layout.js';
 import { RETRY_MAX_MS, RETRY_MIN_MS } from '../journal/limits.js';
 import type { WriteQueue } from '../journal/write-queue.js';
-import { HELD_BACK_PAUSE_MS, SCAN_ROWS, WARM_PAUSE_MS } from './limits.js';
+import { GATED_PAUSE_MS, SCAN_ROWS, WARM_PAUSE_MS } from './limits.js';
 import { readRow } from './partition-scan.js';
 
 type WarmUpObserver = Pick<RecordObserver, 'begin' | 'found' | 'complete' | 'suspend'>;
 
 /**
- * Reads the store once, behind, after the start: counts the keys, tells the observer of all records (flushed ones too, as they
- * leave the store later), and fills the cache
- * while there is room. One partition after the other, each from a snapshot of its own. Clients write meanwhile. So, for a
- * partition:
+ * Scans the store once in the background after startup. It counts the keys, reports every record to the observer
+ * (including flushed ones, whose removal is reported later), and fills the cache while there is space. Each partition
+ * is read from its own snapshot while clients keep writing, so:
  *
- * - the keys that are dirty when its snapshot is taken count, and are told, as they are in memory, and not as they are in
- *   the snapshot;
- * - every later write changes the count by the difference to the record before it, and is told as that difference;
- * - a row goes into the cache only while nothing of the partition has been evicted since the snapshot: what is not in
- *   the cache then can't have been written since, and the row is the latest record.
+ * - keys that are dirty at the snapshot are counted and reported from memory instead;
+ * - each later write is counted and reported as a change from the previous record;
+ * - a row is cached only if nothing in its partition was evicted since the snapshot, which proves that the row is
+ *   current.
  */
 export class WarmUp {
   warm = false;
@@ -44,16 +42,18 @@ export class WarmUp {
   readonly #queue: WriteQueue;
   readonly #observer: WarmUpObserver;
   readonly #watermarks: Watermarks;
-  readonly #expiries: StoredExpiries;
-  readonly #isHeldBack: (partition: Partition) => boolean;
+  readonly #expiries: ExpiryIndex;
+  readonly #isGated: (partition: Partition) => boolean;
   readonly #mayBeEmpty: boolean;
   #running: Promise<void> | undefined;
   readonly #waiting: (() => void)[] = [];
   #pause: { readonly timer: Timer; readonly resolve: () => void } | undefined;
   #stopped = false;
-  readonly #left: Set<Partition>;
+  readonly #remaining: Set<Partition>;
 
-  /** `isHeldBack`: whether reads of the partition have to wait. `mayBeEmpty`: the store may have no rows at all, so it is worth checking. */
+  /**
+   * `isGated` returns whether reads of a partition are blocked. `mayBeEmpty` enables a quick check for an empty store.
+   */
   constructor(
     world: Pick<World, 'timers' | 'log'>,
     store: Store,
@@ -63,9 +63,9 @@ export class WarmUp {
     queue: WriteQueue,
     observer: WarmUpObserver,
     watermarks: Watermarks,
-    expiries: StoredExpiries,
+    expiries: ExpiryIndex,
     partitionCount: number,
-    isHeldBack: (partition: Partition) => boolean,
+    isGated: (partition: Partition) => boolean,
     mayBeEmpty: boolean,
   ) {
     this.#world = world;
@@ -77,13 +77,13 @@ export class WarmUp {
     this.#observer = observer;
     this.#watermarks = watermarks;
     this.#expiries = expiries;
-    this.#left = new Set(Array.from({ length: partitionCount }, (_, partition) => partition as Partition));
-    this.#isHeldBack = isHeldBack;
+    this.#remaining = new Set(Array.from({ length: partitionCount }, (_, partition) => partition as Partition));
+    this.#isGated = isGated;
     this.#mayBeEmpty = mayBeEmpty;
   }
 
   start(): void {
-    // What was written before this has no row of its own yet.
+    // Keys already in the cache may have no store row yet, so they rule out the empty-store shortcut.
     this.#running = this.#run(this.#mayBeEmpty && this.#cache.entries === 0);
   }
 
@@ -111,16 +111,16 @@ export class WarmUp {
       try {
         if (!emptyChecked) await this.#tryEmpty();
         emptyChecked = true;
-        while (!this.#stopped && this.#left.size > 0) {
+        while (!this.#stopped && this.#remaining.size > 0) {
           const next = this.#next();
           if (next === undefined) {
-            await this.#sleep(HELD_BACK_PAUSE_MS);
+            await this.#sleep(GATED_PAUSE_MS);
             continue;
           }
           await this.#scanPartition(next);
-          if (!this.#stopped) this.#left.delete(next);
+          if (!this.#stopped) this.#remaining.delete(next);
         }
-        this.warm = this.#left.size === 0;
+        this.warm = this.#remaining.size === 0;
       } catch (error) {
         if (!(error instanceof StoreError)) throw error;
         this.#world.log.error({ reason: error.message, retryMs }, 'the warm-up could not read the store');
@@ -133,7 +133,7 @@ export class WarmUp {
   }
 
   #next(): Partition | undefined {
-    for (const partition of this.#left) if (!this.#isHeldBack(partition)) return partition;
+    for (const partition of this.#remaining) if (!this.#isGated(partition)) return partition;
     return undefined;
   }
 
@@ -141,7 +141,10 @@ export class WarmUp {
     for (const resolve of this.#waiting.splice(0)) resolve();
   }
 
-  /** Tests and first starts usually have a new folder. One read then replaces a scan of each partition. */
+  /**
+   * Shortcut for an empty data directory, common in tests and first starts: one read replaces a scan of every
+   * partition.
+   */
   async #tryEmpty(): Promise<void> {
     const { from, to } = kindRange(STORAGE_KIND.data);
     const scan = this.#store.scan(from, to);
@@ -158,18 +161,18 @@ export class WarmUp {
       this.#cache.endFill(partition);
       this.#complete(partition);
     });
-    this.#left.clear();
+    this.#remaining.clear();
   }
 
   async #scanPartition(partition: Partition): Promise<void> {
     const { from, to } = partitionRange(STORAGE_KIND.data, partition);
-    // No other turn of the event loop may run between the snapshot and this.
+    // Do not yield to the event loop between taking the snapshot and counting the dirty keys.
     const scan = this.#store.scan(from, to);
     this.#begin(partition);
-    const dirty = this.#takeDirty(partition);
-    let whole = false;
+    const dirty = this.#countDirty(partition);
+    let isComplete = false;
     try {
-      whole = await this.#takeAll(scan, partition, dirty);
+      isComplete = await this.#readAll(scan, partition, dirty);
     } catch (error) {
       this.#suspend(partition);
       throw error;
@@ -177,7 +180,7 @@ export class WarmUp {
       await scan.close();
     }
     if (this.#stopped) return;
-    if (whole) this.#cache.endFill(partition);
+    if (isComplete) this.#cache.endFill(partition);
     this.#complete(partition);
   }
 
@@ -200,56 +203,56 @@ export class WarmUp {
   }
 
   /** Returns the address names of the partition's dirty keys. */
-  #takeDirty(partition: Partition): Set<string> {
+  #countDirty(partition: Partition): Set<string> {
     const dirty = new Set<string>();
     const take = (entry: Entry): void => {
       dirty.add(addressName(entry.db, entry.key));
       const { address, record } = entry;
       if (record === undefined) return;
       const { db } = address;
-      if (!this.#watermarks.isFlushed(db, record)) this.#counts.found(partition, db, entry.standing);
+      if (!this.#watermarks.isFlushed(db, record)) this.#counts.found(partition, db, entry.liveness);
       this.#observer.found(address, record);
       this.#size.found(address, record.length);
     };
-    this.#queue.forEachUnsettled(partition, take);
+    this.#queue.forEachPending(partition, take);
     for (const id of this.#cache.elements.of(partition)) take(this.#cache.table.at(id));
     return dirty;
   }
 
-  /** Whether every row is in the cache now, or was left out of it. */
-  async #takeAll(scan: StoreScan, partition: Partition, dirty: ReadonlySet<string>): Promise<boolean> {
-    let whole = true;
+  /** Returns whether every row is now in the cache or in the Bloom filter. */
+  async #readAll(scan: StoreScan, partition: Partition, dirty: ReadonlySet<string>): Promise<boolean> {
+    let isComplete = true;
     while (!this.#stopped) {
       const rows = await scan.next(SCAN_ROWS);
       for (const stored of rows) {
         const row = readRow(stored, this.#world.log);
         if (row === undefined) {
-          whole = false;
+          isComplete = false;
           continue;
         }
         const { address, record } = row;
-        // Most of a million rows belong to partitions without dirty keys. No string is made for those.
+        // Most partitions have no dirty keys, so check the size first to avoid building a name for each row.
         if (dirty.size === 0 || !dirty.has(address.name)) {
           const { db } = address;
-          if (!this.#watermarks.isFlushed(db, record)) this.#counts.found(partition, db, standingOf(record));
+          if (!this.#watermarks.isFlushed(db, record)) this.#counts.found(partition, db, livenessOf(record));
           this.#observer.found(address, record);
           this.#size.found(address, record.length);
         }
         if (this.#fill(address, record)) continue;
-        this.#cache.leaveOut(address);
+        this.#cache.markUncached(address);
         const expiresMs = firstExpiryMs(record);
         if (expiresMs !== 0) this.#expiries.add(address, expiresMs);
       }
-      if (rows.length < SCAN_ROWS) return whole;
+      if (rows.length < SCAN_ROWS) return isComplete;
       await this.#sleep(WARM_PAUSE_MS);
     }
     return false;
   }
 
   #fill(address: Address, record: Buffer): boolean {
-    if (!this.#cache.isUnbroken(address.partition)) return false;
+    if (!this.#cache.isIntact(address.partition)) return false;
     if (this.#cache.find(address) !== undefined) return true;
-    if (!this.#cache.hasRoomToWarm()) return false;
+    if (!this.#cache.canWarmMore()) return false;
     const entry = this.#cache.add(address);
     this.#cache.setRecord(entry, record);
     entry.durable = LOG;
@@ -257,7 +260,7 @@ export class WarmUp {
   }
 
   #forAll(visit: (partition: Partition) => void): void {
-    for (const partition of this.#left) visit(partition);
+    for (const partition of this.#remaining) visit(partition);
   }
 
   #sleep(delayMs: number): Promise<void> {

@@ -1,17 +1,19 @@
 import type { Failure } from '../../failure.js';
 import type { Address } from '../../ring/address.js';
 import type { RowGroup } from '../../versioning/row-group.js';
-import { type Durability, PENDING, STORED, type StoreAnswer, type WriteWaiter } from '../cache/waiters.js';
-import type { StoredRows } from './lots.js';
+import { type Durability, PENDING, STORED, type StoreResult, type WriteWaiter } from '../cache/waiters.js';
+import type { StoredRows } from './bulk-writes.js';
 import type { Replica } from './replica.js';
 
-/** How often keys are loaded that leave memory again while the others are. */
+/** Maximum load rounds, since loading some keys can evict others. */
 const TRIES_MAX = 8;
-export const NO_ROOM: Failure = { code: 'Overloaded', reason: 'the keys of one write do not fit into memory together' };
+export const KEYS_DO_NOT_FIT: Failure = {
+  code: 'Overloaded',
+  reason: 'the keys of one write do not fit into memory together',
+};
 
 /**
- * For a write of several keys: loads those that are not in memory. Calls `done` in a turn in which `peek` knows all of
- * them, or with the reason why that can't be.
+ * Loads the uncached keys of a multi-key write. Calls `done` at a moment when `peek` knows them all, or with a failure.
  */
 export function whenKnown(
   replica: Pick<Replica, 'peek' | 'load'>,
@@ -21,13 +23,13 @@ export function whenKnown(
 ): void {
   const unknown = addresses.filter((address) => replica.peek(address) === undefined);
   if (unknown.length === 0 || tries === 0) {
-    done(unknown.length === 0 ? undefined : NO_ROOM);
+    done(unknown.length === 0 ? undefined : KEYS_DO_NOT_FIT);
     return;
   }
   let missing = unknown.length;
   let failure: Failure | undefined;
-  const loaded = (fault: Failure | undefined): void => {
-    failure ??= fault;
+  const loaded = (error: Failure | undefined): void => {
+    failure ??= error;
     if (--missing > 0) return;
     if (failure === undefined) whenKnown(replica, addresses, done, tries - 1);
     else done(failure);
@@ -35,17 +37,17 @@ export function whenKnown(
   for (const address of unknown) replica.load(address, { loaded });
 }
 
-/** As `Replica.writeTogether` where it merges, whether or not the keys are in memory. The objects are copied. */
+/** Like a merging `Replica.writeTogether`, but loads the keys first if needed. The objects are copied. */
 export function mergeTogether(
   replica: Replica,
   rows: RowGroup,
   durability: Durability,
   waiter: WriteWaiter,
-): StoreAnswer {
-  const answer = replica.writeTogether(rows, true, durability, waiter);
-  if (answer !== undefined) return answer;
-  const { addresses, objects, isWhole } = rows;
-  const copies = { addresses, objects: objects.map((object) => Buffer.from(object)), isWhole };
+): StoreResult {
+  const result = replica.writeTogether(rows, true, durability, waiter);
+  if (result !== undefined) return result;
+  const { addresses, objects, isAtomic } = rows;
+  const copies = { addresses, objects: objects.map((object) => Buffer.from(object)), isAtomic };
   const merge = (stored?: StoredRows): boolean => {
     const later = replica.writeTogether(copies, true, durability, waiter, stored);
     if (later === STORED) waiter.stored(undefined);
@@ -53,9 +55,9 @@ export function mergeTogether(
   };
   const load = (): void =>
     whenKnown(replica, addresses, (failure) => {
-      if (failure !== undefined || !merge()) waiter.stored(failure ?? NO_ROOM);
+      if (failure !== undefined || !merge()) waiter.stored(failure ?? KEYS_DO_NOT_FIT);
     });
-  const isRead = replica.lots.read(copies, (stored) => {
+  const isRead = replica.bulk.read(copies, (stored) => {
     if (stored === undefined || !merge(stored)) load();
   });
   if (!isRead) load();

@@ -1,7 +1,6 @@
 /**
- * Tells when requests are due in an open loop, whatever became of earlier ones. A latency counts from that moment, not
- * from when the request could be sent. So a server that stalls is charged for every request that it delays (coordinated
- * omission).
+ * Schedules requests for an open-loop load, independently of earlier replies. Latency is measured from the scheduled
+ * time rather than the send time, which avoids coordinated omission.
  */
 export class Arrivals {
   readonly #startUs: number;
@@ -10,10 +9,8 @@ export class Arrivals {
   #nextUs: number;
 
   /**
-   * The first request is due at `startUs`; from then on there are this many a second on average.
-   *
-   * @param rate requests a second, or a function of the seconds since the start
-   * @param gapShare each gap between two requests, as a multiple of the mean gap; by default all are equal
+   * The first request is due at `startUs`. `rate` is the mean requests per second, or a function of elapsed seconds.
+   * `gapShare` returns each gap as a multiple of the mean, and defaults to even spacing.
    */
   constructor(startUs: number, rate: number | ((seconds: number) => number), gapShare: () => number = () => 1) {
     this.#startUs = startUs;
@@ -22,7 +19,7 @@ export class Arrivals {
     this.#gapShare = gapShare;
   }
 
-  /** The time at which the next request is due, if that is not after `nowUs`. */
+  /** Consumes the next arrival and returns its time, or undefined if it is not due yet. */
   take(nowUs: number): number | undefined {
     const dueUs = this.#nextUs;
     if (dueUs > nowUs) return undefined;
@@ -33,9 +30,8 @@ export class Arrivals {
 }
 
 /**
- * The gaps of a Poisson process, as of many independent clients: exponential with mean 1.
- *
- * @param random uniform from 0, included, to 1
+ * Generates Poisson inter-arrival gaps (exponential, mean 1), modelling many independent clients. `random` is uniform
+ * on [0, 1).
  */
 export function poissonGaps(random: () => number): () => number {
   return () => -Math.log(1 - random());

@@ -1,33 +1,35 @@
-import { type Answered, RequestPipe, requestOf } from './request-pipe.js';
+import { type OnReply, RequestPipe, requestOf } from './request-pipe.js';
 
 const PIPES = 8;
 const VALUE_BYTES = 100;
 const REFUSALS_MAX = 1000;
-/** A pause after a refusal, because nodes that do not see each other refuse at once. */
+/** Retry delay after an error, since nodes that cannot reach each other reject writes immediately. */
 const REFUSED_PAUSE_MS = 200;
-/** Stands in the place of a key's number for a `SELECT`. */
+/** Sentinel key index that tags a `SELECT` request. */
 const SELECT = -1;
 
 /** The keys with numbers from `from` up to `to` (not included), and how to write them. */
 export interface KeyRange {
   readonly from: number;
   readonly to: number;
-  /** 0 when not named. */
+  /** Defaults to 0. */
   readonly database?: number;
   readonly keyOf: (index: number) => string;
   readonly value: string;
-  /** Requests without an answer on each of the eight connections. */
+  /** In-flight requests per connection. */
   readonly inFlight: number;
 }
 
-/** Writes `count` keys through the nodes at `ports`. Each `round` has other values. Rejects as `fillKeys`. */
+/**
+ * Writes `count` keys through the nodes at `ports`, with different values for each `round`. Rejects like `fillKeys`.
+ */
 export function fill(ports: readonly number[], count: number, round: number): Promise<void> {
   return fillKeys(ports, {
     from: 0,
     to: count,
     keyOf: (index) => `background:${index}`,
     value: `${round}`.padEnd(VALUE_BYTES, 'x'),
-    // Few requests at a time, so that the governor does not remember long latencies from the fill.
+    // Keep concurrency low, so that the fill's latencies do not affect the background throttle.
     inFlight: 8,
   });
 }
@@ -48,10 +50,10 @@ export async function fillKeys(
   try {
     await new Promise<void>((resolve, reject) => {
       const send = (pipe: RequestPipe, index: number): void => pipe.send(requestOf('SET', keyOf(index), value), index);
-      const answered: Answered = (pipe, index, isError, reason) => {
+      const onReply: OnReply = (pipe, index, isError, reason) => {
         if (index === SELECT && !isError) return;
         if (isError && (reason === undefined || index === SELECT || ++refusals > REFUSALS_MAX)) {
-          // Requests under way on the other connections end with them.
+          // Stop sending. Requests in flight on other connections end when those close.
           next = to;
           reject(new Error(`a write was refused: ${reason ?? 'the connection is gone'}`));
           return;
@@ -69,7 +71,7 @@ export async function fillKeys(
       };
       const start = async (): Promise<void> => {
         for (let i = 0; i < PIPES; i++) {
-          const pipe = await RequestPipe.connect(ports[i % ports.length] ?? 0, answered);
+          const pipe = await RequestPipe.connect(ports[i % ports.length] ?? 0, onReply);
           pipes.push(pipe);
           if (database > 0) pipe.send(requestOf('SELECT', `${database}`), SELECT);
           for (let j = 0; j < inFlight && next < to; j++) send(pipe, next++);

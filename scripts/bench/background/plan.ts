@@ -1,51 +1,58 @@
-/** What is compared, and how background work comes about. */
+/** The settings and command-line options of the background work benchmark. */
 
 import { parseArgs } from 'node:util';
 import { HELP } from '../../harness/processes/command-line.js';
 
-/** How the background stands while the foreground is measured. */
+/** A background work configuration under which client latency is measured. */
 export interface Setting {
   readonly name: 'idle' | 'unthrottled' | 'governed';
-  /** Options of the nodes. */
   readonly nodeArgs: readonly string[];
   /** Whether there is background work at all. */
-  readonly works: boolean;
+  readonly hasWork: boolean;
 }
 
-const UNTHROTTLED_KEYS_A_SECOND = '1000000';
+const UNTHROTTLED_KEYS_PER_SECOND = '1000000';
 
 export const SETTINGS: readonly Setting[] = [
-  { name: 'idle', nodeArgs: [], works: false },
+  { name: 'idle', nodeArgs: [], hasWork: false },
   {
     name: 'unthrottled',
-    nodeArgs: ['--background-rate-min', UNTHROTTLED_KEYS_A_SECOND, '--background-rate-max', UNTHROTTLED_KEYS_A_SECOND],
-    works: true,
+    nodeArgs: [
+      '--background-rate-min',
+      UNTHROTTLED_KEYS_PER_SECOND,
+      '--background-rate-max',
+      UNTHROTTLED_KEYS_PER_SECOND,
+    ],
+    hasWork: true,
   },
-  { name: 'governed', nodeArgs: [], works: true },
+  { name: 'governed', nodeArgs: [], hasWork: true },
 ];
 
-/** `hints`: a node comes back to hints for every key; `exchange`: it comes back with an empty folder. */
+/**
+ * With `hints`, the restarted node receives every key by hinted handoff. With `exchange`, it starts empty and is
+ * repaired by anti-entropy.
+ */
 const WORKS = ['hints', 'exchange'] as const;
 export type Work = (typeof WORKS)[number];
 
-export interface Wishes {
+export interface Options {
   readonly work: Work;
   readonly keys: number;
-  /** How long the foreground is measured in each setting, at most. */
+  /** Maximum measurement time per setting. */
   readonly seconds: number;
-  /** Requests a second; undefined: half of what the cluster can take. */
+  /** Requests per second. Defaults to half the cluster's capacity. */
   readonly rate: number | undefined;
 }
 
 export const USAGE = `Usage: npm run background -- [--quick] [--work hints|exchange] [--keys N] [--seconds S] [--rate R]
-  --quick      about half a minute in all: fewer keys, a few seconds for each setting
-  --work W     hints: a node comes back to hints for every key (default); exchange: with an empty folder
-  --keys N     keys that it lacks (200000)
-  --seconds S  how long the foreground is measured in each setting, at most (60)
-  --rate R     requests a second of the foreground (half of what the cluster takes)`;
+  --quick      fewer keys and shorter runs, about 30 seconds in total
+  --work W     hints: hinted handoff of every key (default); exchange: anti-entropy repair of an empty node
+  --keys N     keys to repair (200000)
+  --seconds S  maximum measurement time per setting (60)
+  --rate R     client requests per second (half the cluster's capacity)`;
 
-/** Reads the command line; a text says what is wrong with it. */
-export function readWishes(argv: readonly string[]): Wishes | string {
+/** Parses the command line. Returns an error message if it is invalid. */
+export function parseOptions(argv: readonly string[]): Options | string {
   const values = parse(argv);
   if (typeof values === 'string') return values;
   const work = WORKS.find((known) => known === values.work);

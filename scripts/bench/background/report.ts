@@ -1,7 +1,7 @@
 import type { Histogram } from 'hdr-histogram-js';
 import { textTable } from '../throughput/text-table.js';
 
-/** What became of the foreground and of the background in one setting. */
+/** Client latencies and background progress measured in one setting. */
 export interface Outcome {
   readonly setting: string;
   readonly latencies: Pick<Histogram, 'getValueAtPercentile' | 'maxValue' | 'totalCount'>;
@@ -9,7 +9,7 @@ export interface Outcome {
   readonly seconds: number;
   /** Keys that background work handled. */
   readonly backgroundKeys: number;
-  readonly healing: 'none' | 'done' | 'unfinished';
+  readonly repair: 'none' | 'done' | 'unfinished';
 }
 
 const HEADER = ['background', 'p50', 'p99', 'p99.9', 'max', 'requests/s', 'errors', 'keys/s behind', 'healed'];
@@ -18,24 +18,24 @@ const HEADER = ['background', 'p50', 'p99', 'p99.9', 'max', 'requests/s', 'error
 export function outcomeTable(outcomes: readonly Outcome[]): string {
   return textTable(
     HEADER,
-    outcomes.map(({ setting, latencies, errors, seconds, backgroundKeys, healing }) => [
+    outcomes.map(({ setting, latencies, errors, seconds, backgroundKeys, repair }) => [
       setting,
       ...[50, 99, 99.9].map((percentile) => ms(latencies.getValueAtPercentile(percentile))),
       ms(latencies.maxValue),
       String(Math.round(latencies.totalCount / seconds)),
       String(errors),
       String(Math.round(backgroundKeys / seconds)),
-      healedText(healing, seconds),
+      repairText(repair, seconds),
     ]),
   );
 }
 
-function healedText(healing: Outcome['healing'], seconds: number): string {
-  if (healing === 'none') return 'nothing to heal';
-  return healing === 'done' ? `in ${seconds.toFixed(1)} s` : `not in ${seconds.toFixed(0)} s`;
+function repairText(repair: Outcome['repair'], seconds: number): string {
+  if (repair === 'none') return 'nothing to heal';
+  return repair === 'done' ? `in ${seconds.toFixed(1)} s` : `not in ${seconds.toFixed(0)} s`;
 }
 
-/** µs as ms, to print. */
+/** Formats a duration in µs as ms. */
 export function ms(us: number): string {
   return `${(us / 1000).toFixed(2)} ms`;
 }

@@ -3,26 +3,29 @@ import RedisParser from 'redis-parser';
 
 const HOST = '127.0.0.1';
 
-/** Hears of each request's end: `dueUs` (or what else it was that `send` was given), and with `isError` what the server said, if it did. */
-export type Answered = (pipe: RequestPipe, dueUs: number, isError: boolean, reason?: string) => void;
+/**
+ * Called when a request completes. `dueUs` is the value passed to `send`. `reason` is the server's error message, if
+ * any.
+ */
+export type OnReply = (pipe: RequestPipe, dueUs: number, isError: boolean, reason?: string) => void;
 
-/** Hears that a connection is gone, after all that was under way on it has ended. */
-export type Closed = (pipe: RequestPipe) => void;
+/** Called when a connection closes, after its in-flight requests have failed. */
+export type OnClose = (pipe: RequestPipe) => void;
 
-/** One connection to a node: any number of requests in flight, answered in their order. */
+/** A pipelined connection to a node. */
 export class RequestPipe {
   readonly #socket: Socket;
-  readonly #answered: Answered;
-  readonly #closed: Closed;
+  readonly #onReply: OnReply;
+  readonly #onClose: OnClose;
   #due: number[] = [];
   #head = 0;
   #unsent: string[] = [];
   #isClosed = false;
 
-  private constructor(socket: Socket, answered: Answered, closed: Closed) {
+  private constructor(socket: Socket, onReply: OnReply, onClose: OnClose) {
     this.#socket = socket;
-    this.#answered = answered;
-    this.#closed = closed;
+    this.#onReply = onReply;
+    this.#onClose = onClose;
     const parser = new RedisParser({
       returnReply: () => this.#end(false),
       returnError: ({ message }) => this.#end(true, message),
@@ -34,31 +37,29 @@ export class RequestPipe {
 
   static connect(
     port: number,
-    answered: Answered,
-    closed: Closed = () => undefined,
+    onReply: OnReply,
+    onClose: OnClose = () => undefined,
     host = HOST,
   ): Promise<RequestPipe> {
     return new Promise((resolve, reject) => {
       const socket = connect({ port, host, noDelay: true });
       socket.once('error', reject);
-      socket.once('connect', () => resolve(new RequestPipe(socket, answered, closed)));
+      socket.once('connect', () => resolve(new RequestPipe(socket, onReply, onClose)));
     });
   }
 
-  /** Whether the connection is gone. */
   get isClosed(): boolean {
     return this.#isClosed;
   }
 
-  /** Requests without an answer. */
   get inFlight(): number {
     return this.#due.length - this.#head;
   }
 
-  /** Adds a request to what the next `flush` sends. On a connection that is gone it fails at once. */
+  /** Queues a request for the next `flush`. Fails it immediately if the connection is closed. */
   send(request: string, dueUs: number): void {
     if (this.#isClosed) {
-      this.#answered(this, dueUs, true);
+      this.#onReply(this, dueUs, true);
       return;
     }
     this.#due.push(dueUs);
@@ -81,18 +82,18 @@ export class RequestPipe {
       this.#due = [];
       this.#head = 0;
     }
-    this.#answered(this, dueUs, isError, reason);
+    this.#onReply(this, dueUs, isError, reason);
   }
 
   #close(): void {
     this.#isClosed = true;
     this.#unsent = [];
     while (this.inFlight > 0) this.#end(true);
-    this.#closed(this);
+    this.#onClose(this);
   }
 }
 
-/** A command as a client sends it; the words are latin1. */
+/** Encodes a command as RESP. Arguments are latin1. */
 export function requestOf(...words: readonly string[]): string {
   return `*${words.length}\r\n${words.map((word) => `$${word.length}\r\n${word}\r\n`).join('')}`;
 }

@@ -1,18 +1,18 @@
-/** Along what the load grows. */
+/** The dimensions along which the benchmark scales its load. */
 import { KEYS, KIB, keysOf, type Load, MIB, PLAIN } from '../throughput/plan.js';
 
-/** One place on an axis. */
+/** One point on an axis. */
 export interface Step {
-  /** How far the axis has come here, e.g. `10 KiB`. */
+  /** The axis value for display, e.g. `10 KiB`. */
   readonly label: string;
   readonly load: Load;
-  /** Every one of the load's keys is there before it is measured; this many. */
+  /** Number of keys to write before measuring. */
   readonly keys: number;
 }
 
 export interface Axis {
   readonly name: AxisName;
-  /** What grows, in words. */
+  /** Display name of the quantity being scaled. */
   readonly title: string;
   readonly steps: readonly Step[];
 }
@@ -20,34 +20,31 @@ export interface Axis {
 export const AXIS_NAMES = ['keys', 'values', 'connections', 'pipelines'] as const;
 export type AxisName = (typeof AXIS_NAMES)[number];
 
-/** The figures of each axis, in its own unit: keys, bytes, connections, requests. */
-const FIGURES: Readonly<Record<AxisName, readonly number[]>> = {
+/** The steps of each axis, in keys, bytes, connections or requests. */
+const STEP_VALUES: Readonly<Record<AxisName, readonly number[]>> = {
   keys: [1_000, 10_000, 50_000, 200_000, 1_000_000, 5_000_000],
   values: [100, KIB, 10 * KIB, 100 * KIB, MIB],
   connections: [1, 10, 50, 200, 1_000, 5_000],
   pipelines: [1, 4, 16, 64, 256],
 };
 
-/** How far the axes go where nothing else is asked for. */
-export const MOST: Readonly<Record<AxisName, number>> = {
+/** The default upper limit of each axis. */
+export const DEFAULT_MAX: Readonly<Record<AxisName, number>> = {
   keys: 1_000_000,
   values: MIB,
   connections: 5_000,
   pipelines: 256,
 };
 
-/**
- * The axis up to `most` (in its own unit), which is its last step where it lies between two of them; the first step is there
- * whatever `most` is.
- */
-export function axisUpTo(name: AxisName, most: number): Axis {
-  const [least = 0, ...others] = FIGURES[name];
-  const figures = [least, ...others.filter((figure) => figure < most)];
-  if (most > least) figures.push(most);
-  return { ...MAKERS[name], name, steps: figures.map((figure) => MAKERS[name].step(figure)) };
+/** Builds an axis whose last step is `max`. The first step is always included. */
+export function axisUpTo(name: AxisName, max: number): Axis {
+  const [min = 0, ...others] = STEP_VALUES[name];
+  const values = [min, ...others.filter((value) => value < max)];
+  if (max > min) values.push(max);
+  return { ...MAKERS[name], name, steps: values.map((value) => MAKERS[name].step(value)) };
 }
 
-const MAKERS: Readonly<Record<AxisName, { readonly title: string; readonly step: (figure: number) => Step }>> = {
+const MAKERS: Readonly<Record<AxisName, { readonly title: string; readonly step: (value: number) => Step }>> = {
   keys: {
     title: 'keys of 100 bytes',
     step: (keys) => stepOf(countText(keys), { keys }),
@@ -67,9 +64,9 @@ const MAKERS: Readonly<Record<AxisName, { readonly title: string; readonly step:
   },
 };
 
-/** One for each step: see `Load`. */
+/** Each value size gets its own database (see `Load.database`). */
 function databaseOf(valueBytes: number): number {
-  return FIGURES.values.filter((figure) => figure < valueBytes).length;
+  return STEP_VALUES.values.filter((value) => value < valueBytes).length;
 }
 
 function stepOf(label: string, changes: Partial<Load>): Step {
@@ -81,19 +78,19 @@ function countText(count: number): string {
   return count.toLocaleString('en-US');
 }
 
-/** `100 B`, `10 KiB`, `1 MiB`. */
+/** Formats a size, e.g. `100 B`, `10 KiB`, `1 MiB`. */
 export function bytesText(bytes: number): string {
   if (bytes >= MIB) return `${shortened(bytes / MIB)} MiB`;
   return bytes >= KIB ? `${shortened(bytes / KIB)} KiB` : `${bytes} B`;
 }
 
-function shortened(figure: number): string {
-  return String(Math.round(figure * 10) / 10);
+function shortened(value: number): string {
+  return String(Math.round(value * 10) / 10);
 }
 
-/** So many requests a run has at least: some for each connection, but not more than 256 MiB of values. */
+/** Returns the minimum requests per run: several per connection, capped at 256 MiB of values. */
 export function requestsMin({ connections, pipeline, valueBytes }: Load): number {
-  const underWay = connections * pipeline;
-  const wanted = Math.max(Math.min(20_000, 1_000 * underWay), 2 * underWay);
+  const inFlight = connections * pipeline;
+  const wanted = Math.max(Math.min(20_000, 1_000 * inFlight), 2 * inFlight);
   return Math.max(200, Math.min(wanted, Math.floor((256 * MIB) / valueBytes)));
 }

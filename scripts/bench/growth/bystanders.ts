@@ -1,12 +1,15 @@
-/** Clients that write and read keys of their own while something else is measured: one at each node. */
+/**
+ * Bystander clients, one per node, that read and write unrelated keys to show how a measured command affects other
+ * clients.
+ */
 import { NodeClient } from '../../../server/client/node-client.js';
 import { pause } from '../../harness/processes/wait.js';
 
 const PERIOD_MS = 2;
-/** Enough that each node leads some. */
+/** Enough keys that every node is the leader for some. */
 const KEYS = 32;
 
-export interface Waits {
+export interface BystanderLatency {
   readonly p99Ms: number;
   readonly longestMs: number;
   /** How many requests got an error, or no answer. */
@@ -18,40 +21,40 @@ export function clientOf(port: number): Promise<NodeClient> {
 }
 
 /**
- * Begins to ask. Returns what ends it. Requests leave on time whether or not earlier ones are answered, so a node that stands still counts for as
- * long as it does.
+ * Starts the clients and returns a function that stops them. Requests are sent open-loop, so a stall is counted for its
+ * full duration.
  */
-export async function beginBystanders(ports: readonly number[]): Promise<() => Promise<Waits>> {
+export async function beginBystanders(ports: readonly number[]): Promise<() => Promise<BystanderLatency>> {
   const clients = await Promise.all(ports.map(clientOf));
-  const waitsMs: number[] = [];
-  const asked: Promise<void>[] = [];
+  const latenciesMs: number[] = [];
+  const requests: Promise<void>[] = [];
   let failed = 0;
-  let isOver = false;
-  const askOnce = async (client: NodeClient, count: number): Promise<void> => {
+  let isStopped = false;
+  const sendOne = async (client: NodeClient, count: number): Promise<void> => {
     const key = `bystander:${Math.floor(count / 2) % KEYS}`;
     const beganMs = performance.now();
     const reply = await client
-      .ask(...(count % 2 === 0 ? ['SET', key, 'value'] : ['GET', key]))
+      .call(...(count % 2 === 0 ? ['SET', key, 'value'] : ['GET', key]))
       .catch(() => new Error());
-    waitsMs.push(performance.now() - beganMs);
+    latenciesMs.push(performance.now() - beganMs);
     if (reply instanceof Error) failed++;
   };
-  const asking = (async () => {
-    for (let count = 0; !isOver; count++) {
-      asked.push(askOnce(clients[count % clients.length], count));
+  const sending = (async () => {
+    for (let count = 0; !isStopped; count++) {
+      requests.push(sendOne(clients[count % clients.length], count));
       await pause(PERIOD_MS);
     }
   })();
   return async () => {
-    isOver = true;
-    await asking;
-    await Promise.all(asked);
+    isStopped = true;
+    await sending;
+    await Promise.all(requests);
     for (const client of clients) client.close();
-    return waitsOf(waitsMs, failed);
+    return summarize(latenciesMs, failed);
   };
 }
 
-function waitsOf(waitsMs: readonly number[], failed: number): Waits {
-  const rising = waitsMs.toSorted((a, b) => a - b);
-  return { p99Ms: rising[Math.ceil(0.99 * rising.length) - 1] ?? 0, longestMs: rising.at(-1) ?? 0, failed };
+function summarize(latenciesMs: readonly number[], failed: number): BystanderLatency {
+  const sorted = latenciesMs.toSorted((a, b) => a - b);
+  return { p99Ms: sorted[Math.ceil(0.99 * sorted.length) - 1] ?? 0, longestMs: sorted.at(-1) ?? 0, failed };
 }

@@ -3,14 +3,12 @@
 /** If the ratio falls below this share of the previous step, it is a cliff. */
 const CLIFF_SHARE = 0.5;
 
-/**
- * The result of each step of an axis, in order: its ratio to redis-server, or undefined if it could not be measured.
- */
+/** The annotation of a step in the report. */
 export type Mark = 'cliff' | 'failed' | '';
 
 /**
- * Marks each step: `failed` where nothing was measured, `cliff` where the ratio is less than half of that of the last step before
- * that was measured.
+ * Marks a step `failed` if it has no ratio to redis-server, and `cliff` if its ratio is below half that of the previous
+ * measured step.
  */
 export function marksOf(ratios: readonly (number | undefined)[]): Mark[] {
   let before: number | undefined;

@@ -2,30 +2,30 @@
 import { readFileSync } from 'node:fs';
 import { connect, type Socket } from 'node:net';
 import { NAMES } from '../throughput/comparison.js';
-import type { Progress } from '../throughput/contest.js';
 import { processMemory } from '../throughput/memory.js';
+import type { Progress } from '../throughput/rounds.js';
 import { textTable } from '../throughput/text-table.js';
 import { bytesCell } from './report.js';
 import { SPARE_FILES, startTwo } from './two-servers.js';
 
 const HOST = '127.0.0.1';
-const AT_ONCE = 100;
+const CONNECT_BATCH_SIZE = 100;
 const READY_MS = 60_000;
 
-/** What the connections of one server came to. */
+/** Memory used by idle connections on one server. */
 export interface IdleCost {
   readonly name: string;
   readonly connections: number;
-  /** Of the process before and with them. */
+  /** Process RSS before and after opening the connections. */
   readonly beforeBytes: number;
   readonly withBytes: number;
 }
 
-/** Measures a node alone, then a redis-server, with up to `wanted` connections: as many as a process may have here. */
-export async function measureIdle(folder: string, wanted: number, progress: Progress): Promise<IdleCost[]> {
+/** Measures a single node and then redis-server, with `wanted` connections or as many as the open file limit allows. */
+export async function measureIdle(dir: string, wanted: number, progress: Progress): Promise<IdleCost[]> {
   const connections = Math.min(wanted, openFilesMax() - SPARE_FILES);
   progress(`${connections.toLocaleString('en-US')} idle connections`);
-  const { node, redis, stop } = await startTwo(folder, 'idle', connections);
+  const { node, redis, stop } = await startTwo(dir, 'idle', connections);
   const costs: IdleCost[] = [];
   for (const [name, server] of [
     ['a node alone', node],
@@ -44,7 +44,7 @@ export async function measureIdle(folder: string, wanted: number, progress: Prog
  * every server has some.
  */
 async function idleCost(name: string, port: number, pid: number, connections: number): Promise<IdleCost> {
-  const first = await openIdle(port, AT_ONCE);
+  const first = await openIdle(port, CONNECT_BATCH_SIZE);
   const beforeBytes = residentBytes(pid);
   const others = await openIdle(port, connections);
   const withBytes = residentBytes(pid);
@@ -64,17 +64,17 @@ export function idleTable(costs: readonly IdleCost[]): string {
   return textTable(['idle connections', 'count', 'before', 'with them', 'they take', 'bytes each'], rows);
 }
 
-/** Opens so many connections, a hundred at a time. */
+/** Opens `count` connections in batches. */
 export async function openIdle(port: number, count: number): Promise<Socket[]> {
   const sockets: Socket[] = [];
   while (sockets.length < count) {
-    const some = Array.from({ length: Math.min(AT_ONCE, count - sockets.length) }, () => connectedTo(port));
-    sockets.push(...(await Promise.all(some)));
+    const batch = Array.from({ length: Math.min(CONNECT_BATCH_SIZE, count - sockets.length) }, () => connectedTo(port));
+    sockets.push(...(await Promise.all(batch)));
   }
   return sockets;
 }
 
-/** How many files a process may open here; Node raises the soft limit to the hard one as it starts. */
+/** Returns the open file limit. Node raises the soft limit to the hard limit at startup. */
 export function openFilesMax(): number {
   const [, limit] = /^Max open files\s+(\d+)/m.exec(readFileSync('/proc/self/limits', 'latin1')) ?? [];
   return Number(limit ?? 1024);

@@ -1,47 +1,43 @@
-/**
- * How much memory a key takes in a node. Measures a node with two numbers of keys, and divides the difference. Garbage
- * is collected before each measurement.
- */
+/** Measures a node's memory per key from the difference between two key counts. Runs a GC before each sample. */
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { infoField, infoFields } from '../../harness/processes/ask.js';
 import { localNode } from '../../harness/processes/local-nodes.js';
 import { NodeProcess } from '../../harness/processes/node-process.js';
 import { freePorts } from '../../harness/processes/ports.js';
+import { infoField, infoFields } from '../../harness/processes/send-command.js';
 import { waitUntil } from '../../harness/processes/wait.js';
 import { fillKeys } from '../background/fill.js';
 import { collectGarbage, recorderFlags } from '../profile/recording.js';
-import type { Progress } from '../throughput/contest.js';
 import { processMemory } from '../throughput/memory.js';
+import type { Progress } from '../throughput/rounds.js';
 import { textTable } from '../throughput/text-table.js';
-import { benchmarkKey } from './growing-arena.js';
+import { benchmarkKey } from './axis-runner.js';
 
 const READY_MS = 60_000;
-const SETTLED_MS = 300_000;
+const WARM_TIMEOUT_MS = 300_000;
 const STOP_MS = 120_000;
 const VALUE_BYTES = 100;
 const IN_FLIGHT = 64;
-/** Of keys: the smaller of the two numbers is a quarter of the other. */
+/** The first sample's key count, as a fraction of the second's. */
 const SMALLER_SHARE = 0.25;
 /** More memory than a million keys need. */
-const ROOM = ['--maxmemory', '2gb', '--n', '1', '--r', '1', '--w', '1'];
-/** The longest possible period, so that nothing is written during the measurement. */
+const NODE_ARGS = ['--maxmemory', '2gb', '--n', '1', '--r', '1', '--w', '1'];
+/** Use the longest flush interval, so that nothing is flushed during the measurement. */
 const BUFFERED = ['--durability', 'buffer', '--object-flush-ms', '60000'];
 
-/** A process with so many keys. */
+/** A node's memory use at a given key count. */
 export interface KeyMemory {
   readonly keys: number;
-  /** Heap and buffers outside of it, without garbage. */
+  /** Heap plus off-heap buffers, after a GC. */
   readonly usedBytes: number;
-  /** What the system has given to the process. */
   readonly residentBytes: number;
-  /** What the node itself counts against `maxmemory`. */
+  /** Bytes that the node counts against `maxmemory`. */
   readonly countedBytes: number;
 }
 
 export type KeyMemoryCase = 'cache' | 'buffer';
 
-/** Bytes for each further key, between the two measurements. */
+/** Returns the marginal bytes per key between two samples. */
 export function perKey(few: KeyMemory, many: KeyMemory): Omit<KeyMemory, 'keys'> {
   const keys = many.keys - few.keys;
   return {
@@ -52,14 +48,14 @@ export function perKey(few: KeyMemory, many: KeyMemory): Omit<KeyMemory, 'keys'>
 }
 
 /**
- * Measures both cases with up to `keys` keys. For the buffered case it is at most a fifth, because they must all arrive
- * within a minute.
+ * Measures cached and buffered keys. The buffered case is capped at 200,000 keys, which must all be written within one
+ * flush interval.
  */
-export async function measureKeyMemory(folder: string, keys: number, progress: Progress) {
+export async function measureKeyMemory(dir: string, keys: number, progress: Progress) {
   const buffered = Math.min(keys, 200_000);
   return {
-    cache: await measure(folder, 'cache', keys, progress),
-    buffer: await measure(folder, 'buffer', buffered, progress),
+    cache: await measure(dir, 'cache', keys, progress),
+    buffer: await measure(dir, 'buffer', buffered, progress),
   };
 }
 
@@ -83,48 +79,48 @@ export function keyMemoryTable(measured: Readonly<Record<KeyMemoryCase, readonly
 }
 
 async function measure(
-  folder: string,
+  dir: string,
   which: KeyMemoryCase,
   keys: number,
   progress: Progress,
 ): Promise<[KeyMemory, KeyMemory]> {
   const [port = 0, peerPort = 0] = await freePorts(2);
-  const own = join(folder, `memory-${which}`);
-  const socketPath = join(folder, `${which}-recorder`);
-  const plain = localNode(own, { port, peerPort }, [...ROOM, ...(which === 'buffer' ? BUFFERED : [])]);
+  const own = join(dir, `memory-${which}`);
+  const socketPath = join(dir, `${which}-recorder`);
+  const plain = localNode(own, { port, peerPort }, [...NODE_ARGS, ...(which === 'buffer' ? BUFFERED : [])]);
   const node = new NodeProcess({ ...plain.start, runtimeFlags: recorderFlags(socketPath) });
   process.once('exit', () => node.signal('SIGKILL'));
   void node.launch();
   await node.ready(0, READY_MS);
-  const looks: KeyMemory[] = [];
+  const samples: KeyMemory[] = [];
   let from = 0;
   for (const to of [Math.round(keys * SMALLER_SHARE), keys]) {
     progress(`memory of a key in the ${which}: ${to.toLocaleString('en-US')} keys`);
     await fillKeys([port], { from, to, keyOf: benchmarkKey, value: 'x'.repeat(VALUE_BYTES), inFlight: IN_FLIGHT });
     from = to;
-    if (which === 'cache') await settled(node, socketPath);
-    looks.push(await look(node, socketPath, to));
+    if (which === 'cache') await restartAndWarm(node, socketPath);
+    samples.push(await sampleMemory(node, socketPath, to));
   }
   await node.stop(STOP_MS, () => undefined);
-  const [few, many] = looks;
-  if (few === undefined || many === undefined) throw new Error('there are two numbers of keys');
+  const [few, many] = samples;
+  if (few === undefined || many === undefined) throw new Error('expected two memory samples');
   return [few, many];
 }
 
-/** A node that has just read its keys from its store has them in the cache, and nothing else. */
-async function settled(node: NodeProcess, socketPath: string): Promise<void> {
+/** Restarts the node and waits until it has loaded its store, so that keys occupy only the cache. */
+async function restartAndWarm(node: NodeProcess, socketPath: string): Promise<void> {
   await node.stop(STOP_MS, () => undefined);
   rmSync(socketPath, { force: true });
   void node.launch();
   await node.ready(0, READY_MS);
   await waitUntil(
     'the node has read its store',
-    SETTLED_MS,
-    async () => (await infoField(node.port, 'dynamo', 'warm')) === '1' || 'it reads',
+    WARM_TIMEOUT_MS,
+    async () => (await infoField(node.port, 'dynamo', 'warm')) === '1' || 'still loading',
   );
 }
 
-async function look(node: NodeProcess, socketPath: string, keys: number): Promise<KeyMemory> {
+async function sampleMemory(node: NodeProcess, socketPath: string, keys: number): Promise<KeyMemory> {
   await collectGarbage(socketPath);
   const fields = await infoFields(node.port, 'memory');
   const counted = await infoField(node.port, 'dynamo', 'cached_bytes');

@@ -1,7 +1,8 @@
-/** The tables of what was measured. */
-import type { Run } from '../throughput/contest.js';
+/** Formats the growth benchmark's results. */
+
 import type { Test } from '../throughput/plan.js';
 import { cpuText, rateText } from '../throughput/report.js';
+import type { Run } from '../throughput/rounds.js';
 import { textTable } from '../throughput/text-table.js';
 import type { Axis } from './axes.js';
 import { type Mark, marksOf } from './cliffs.js';
@@ -12,11 +13,11 @@ const MIB = 1024 ** 2;
 export interface Outcome {
   readonly label: string;
   readonly test: Test;
-  /** Undefined: not measured; `fault` says why. */
+  /** Undefined if the run failed, with the reason in `fault`. */
   readonly cluster: Run | undefined;
   readonly redis: Run | undefined;
   readonly fault: string | undefined;
-  /** The largest node after the step, and redis-server; undefined where the system does not tell. */
+  /** RSS of the largest node and of redis-server after the step, if available. */
   readonly nodeBytes: number | undefined;
   readonly redisBytes: number | undefined;
 }
@@ -27,13 +28,13 @@ export function ratioOf({ cluster, redis }: Outcome): number | undefined {
   return cluster.operationsPerSecond / redis.operationsPerSecond;
 }
 
-/** Requests for a second of CPU time as a fraction of redis-server's: what other work on the machine changes least. */
+/** Requests per CPU second relative to redis-server. This is the metric least affected by other load on the machine. */
 function cpuRatioOf({ cluster, redis }: Outcome): number | undefined {
   if (cluster?.cpuUs === undefined || redis?.cpuUs === undefined) return undefined;
   return redis.cpuUs / cluster.cpuUs;
 }
 
-/** All outcomes of an axis with their marks; each test is held against itself. */
+/** Marks cliffs and failures, comparing each test only with its own earlier steps. */
 export function marked(outcomes: readonly Outcome[]): (Outcome & { readonly mark: Mark })[] {
   const marks = new Map<Outcome, Mark>();
   for (const test of new Set(outcomes.map((outcome) => outcome.test))) {
@@ -46,7 +47,7 @@ export function marked(outcomes: readonly Outcome[]): (Outcome & { readonly mark
   return outcomes.map((outcome) => ({ ...outcome, mark: marks.get(outcome) ?? '' }));
 }
 
-/** The table of an axis, with its title above it and what failed below it. */
+/** Formats an axis as a table, followed by any errors. */
 export function axisTable({ title }: Axis, outcomes: readonly Outcome[]): string {
   const header = [
     title,
@@ -58,24 +59,24 @@ export function axisTable({ title }: Axis, outcomes: readonly Outcome[]): string
   const all = marked(outcomes);
   const rows = all.map((outcome) => [
     `${outcome.label.padStart(width)}  ${outcome.test}`,
-    ...figures(outcome.cluster),
-    ...figures(outcome.redis),
+    ...runCells(outcome.cluster),
+    ...runCells(outcome.redis),
     ratioOf(outcome)?.toFixed(2) ?? '',
     cpuRatioOf(outcome)?.toFixed(2) ?? '',
     bytesCell(outcome.nodeBytes),
     bytesCell(outcome.redisBytes),
     outcome.mark.toUpperCase(),
   ]);
-  const faults = all.flatMap(({ label, test, fault }) => (fault === undefined ? [] : [`${label} ${test}: ${fault}`]));
-  return [textTable(header, rows), ...faults].join('\n');
+  const errors = all.flatMap(({ label, test, fault }) => (fault === undefined ? [] : [`${label} ${test}: ${fault}`]));
+  return [textTable(header, rows), ...errors].join('\n');
 }
 
-function figures(run: Run | undefined): string[] {
+function runCells(run: Run | undefined): string[] {
   if (run === undefined) return ['', '', '', ''];
   return [rateText(run), run.p50Ms.toFixed(2), run.p99Ms.toFixed(2), cpuText(run)];
 }
 
-/** `412 MiB`. */
+/** Formats a size, e.g. `412 MiB`. */
 export function bytesCell(bytes: number | undefined): string {
   return bytes === undefined ? '?' : `${Math.round(bytes / MIB)} MiB`;
 }

@@ -1,11 +1,11 @@
-/** What idle subscriptions cost a node, and how long it takes until all subscribers of a channel have a message; beside `redis-server`. */
+/** Measures memory per idle subscriber and message fan-out time, compared with `redis-server`. */
 import type { Socket } from 'node:net';
 import { join } from 'node:path';
 import { requestOf } from '../background/request-pipe.js';
 import { collectGarbage, recorderFlags } from '../profile/recording.js';
-import type { Progress } from '../throughput/contest.js';
 import { median } from '../throughput/median.js';
 import { processMemory } from '../throughput/memory.js';
+import type { Progress } from '../throughput/rounds.js';
 import { textTable } from '../throughput/text-table.js';
 import { openFilesMax, openIdle } from './idle.js';
 import { SPARE_FILES, startTwo } from './two-servers.js';
@@ -16,19 +16,15 @@ export interface SubscribersCost {
   readonly name: string;
   readonly subscribers: number;
   readonly bytesEach: number;
-  /** Until the last one has the message: the median of some. */
+  /** Median time until the last subscriber receives a message. */
   readonly allHaveItMs: number;
 }
 
-/** Measures a node alone, then a `redis-server`. */
-export async function measureSubscribers(
-  folder: string,
-  wanted: number,
-  progress: Progress,
-): Promise<SubscribersCost[]> {
+/** Measures a single node and then `redis-server`. */
+export async function measureSubscribers(dir: string, wanted: number, progress: Progress): Promise<SubscribersCost[]> {
   const count = Math.min(wanted, openFilesMax() - SPARE_FILES);
-  const recorder = join(folder, 'subscribers-recorder');
-  const { node, redis, stop } = await startTwo(folder, 'subscribers', count, recorderFlags(recorder));
+  const recorder = join(dir, 'subscribers-recorder');
+  const { node, redis, stop } = await startTwo(dir, 'subscribers', count, recorderFlags(recorder));
   const costs: SubscribersCost[] = [];
   for (const [name, server] of [
     ['a node alone', node],
@@ -41,14 +37,14 @@ export async function measureSubscribers(
     };
     const sockets = await openIdle(server.port, count);
     const before = await bytes();
-    const subscribed = sockets.map((socket) => heard(socket));
+    const subscribed = sockets.map((socket) => nextData(socket));
     for (const socket of sockets) socket.write(requestOf('SUBSCRIBE', 'news'));
     await Promise.all(subscribed);
     const bytesEach = ((await bytes()) - before) / count;
     const [publisher] = await openIdle(server.port, 1);
     const times: number[] = [];
     for (let at = 0; at < MESSAGES; at++) {
-      const all = sockets.map((socket) => heard(socket));
+      const all = sockets.map((socket) => nextData(socket));
       const sentMs = performance.now();
       publisher?.write(requestOf('PUBLISH', 'news', `message ${at}`));
       await Promise.all(all);
@@ -71,6 +67,6 @@ export function subscribersTable(costs: readonly SubscribersCost[]): string {
   return textTable(['subscribers of one channel', 'count', 'bytes each', 'ms until all have a message'], rows);
 }
 
-function heard(socket: Socket): Promise<unknown> {
+function nextData(socket: Socket): Promise<unknown> {
   return new Promise((resolve) => socket.once('data', resolve));
 }

@@ -14,18 +14,20 @@ interface TwoServers {
   readonly stop: () => void;
 }
 
-/** Starts a node alone and a `redis-server` that take so many connections. The node's data are in `folder`, under `name`. */
+/**
+ * Starts a single node and a `redis-server`, each accepting `connections` clients. The node's data goes in `dir/name`.
+ */
 export async function startTwo(
-  folder: string,
+  dir: string,
   name: string,
   connections: number,
   runtimeFlags: readonly string[] = [],
 ): Promise<TwoServers> {
   const options = ['--maxclients', String(connections + SPARE_FILES)];
   const [port = 0, peerPort = 0, redisPort = 0] = await freePorts(3);
-  const { start } = localNode(join(folder, name), { port, peerPort }, options);
+  const { start } = localNode(join(dir, name), { port, peerPort }, options);
   const node = new NodeProcess({ ...start, runtimeFlags });
-  const redis = RedisServer.launch(redisPort, folder, options);
+  const redis = RedisServer.launch(redisPort, dir, options);
   const stop = (): void => {
     node.signal('SIGKILL');
     redis.kill();

@@ -1,7 +1,7 @@
-/** Many connections to several servers. A lost connection is opened again, to the next server. */
+/** A connection pool across several servers. A lost connection reconnects to the next server. */
 
 import { pause } from '../../harness/processes/wait.js';
-import { type Answered, RequestPipe } from '../background/request-pipe.js';
+import { type OnReply, RequestPipe } from '../background/request-pipe.js';
 import type { Address } from './traffic.js';
 
 /** The pause between two attempts to reach a server. */
@@ -13,14 +13,14 @@ export class UnreachableError extends Error {}
 
 export class Connections {
   readonly #addresses: readonly Address[];
-  readonly #answered: Answered;
+  readonly #answered: OnReply;
   readonly #opened: (pipe: RequestPipe) => void;
   #open: RequestPipe[] = [];
-  #turn = 0;
+  #cursor = 0;
   #isClosed = false;
 
   /** @param opened is called for each new connection. */
-  constructor(addresses: readonly Address[], answered: Answered, opened: (pipe: RequestPipe) => void) {
+  constructor(addresses: readonly Address[], answered: OnReply, opened: (pipe: RequestPipe) => void) {
     this.#addresses = addresses;
     this.#answered = answered;
     this.#opened = opened;
@@ -33,32 +33,32 @@ export class Connections {
     for (let i = 0; i < count; i++) await this.#connectToAny(i);
   }
 
-  /** Those that stand. */
+  /** The open connections. */
   get pipes(): readonly RequestPipe[] {
     return this.#open;
   }
 
-  /** The next connection in turn. Undefined if all are lost. */
+  /** Returns the next connection round-robin, or undefined if none is open. */
   next(): RequestPipe | undefined {
     for (let tried = 0; tried < this.#open.length; tried++) {
-      const pipe = this.#open[this.#turn++ % this.#open.length];
+      const pipe = this.#open[this.#cursor++ % this.#open.length];
       if (pipe?.isClosed === false) return pipe;
     }
     return undefined;
   }
 
-  /** Sends what was given to them since the last time. */
+  /** Sends the queued requests on all connections. */
   flush(): void {
     for (const pipe of this.#open) pipe.flush();
   }
 
-  /** Waits until all that is under way has been answered, but no longer than `ms`. */
+  /** Waits up to `ms` for all in-flight requests to complete. */
   async answered(ms: number): Promise<void> {
     const endMs = performance.now() + ms;
     while (this.#open.some((pipe) => pipe.inFlight > 0) && performance.now() < endMs) await pause(DRAIN_CHECK_MS);
   }
 
-  /** Ends all; what is under way is lost. */
+  /** Closes all connections, abandoning in-flight requests. */
   close(): void {
     this.#isClosed = true;
     for (const pipe of this.#open) pipe.close();

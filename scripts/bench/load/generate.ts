@@ -1,4 +1,4 @@
-/** Runs the load generator in a process of its own: what happens here delays none of its requests. */
+/** Runs the load generator in a child process, so that work in this process cannot delay its requests. */
 import { spawn } from 'node:child_process';
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
@@ -6,10 +6,10 @@ import type { Report, Tally, Traffic } from './traffic.js';
 
 const PROGRAM = fileURLToPath(new URL('./generator.js', import.meta.url));
 
-/** The load could not be generated; the message is what the generator said of that. */
+/** The load generator failed. The message is its error output. */
 export class GeneratorError extends Error {}
 
-/** Gives what it measured; `measuring` is called when its warm-up is over. Rejects with `GeneratorError`. */
+/** Resolves to the generator's results, or rejects with `GeneratorError`. Calls `measuring` when the warm-up ends. */
 export function generate(traffic: Traffic, measuring: () => void = () => undefined): Promise<Tally> {
   return new Promise((resolve, reject) => {
     const child = spawn(process.execPath, [PROGRAM, JSON.stringify(traffic)], { stdio: ['ignore', 'pipe', 'pipe'] });

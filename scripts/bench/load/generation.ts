@@ -4,35 +4,35 @@ import { pause, waitUntil } from '../../harness/processes/wait.js';
 import { Arrivals, nowUs, poissonGaps } from '../background/arrivals.js';
 import type { RequestPipe } from '../background/request-pipe.js';
 import { Connections } from './connections.js';
-import { emptyHistogram, encode, record, SecondlyLatencies } from './latencies.js';
+import { emptyHistogram, encode, PerSecondLatencies, record } from './latencies.js';
 import { startMetronome } from './metronome.js';
 import { Requests } from './requests.js';
 import type { Tally, Traffic } from './traffic.js';
 
-/** How long the last requests are waited for. */
+/** Timeout for the requests still in flight at the end of a run. */
 const DRAIN_MS = 5000;
 const FILL_MS = 600_000;
-/** So many puts are under way on each connection while keys are written. */
+/** In-flight SETs per connection during the initial fill. */
 const FILL_DEPTH = 4;
 
 export class Generation {
   readonly #traffic: Traffic;
   readonly #requests: Requests;
   readonly #connections: Connections;
-  readonly #latencies = new SecondlyLatencies();
+  readonly #latencies = new PerSecondLatencies();
   readonly #lateness = emptyHistogram();
   /** Requests that are due from this time on are measured. */
   #fromUs = Number.POSITIVE_INFINITY;
   #untilUs = Number.POSITIVE_INFINITY;
   #refused = 0;
   #lost = 0;
-  /** Sends what is due, in an open loop. */
+  /** In open-loop mode, sends all requests that are due. */
   #sendDue: () => void = () => undefined;
   #willSend = false;
   /** Called at the end of each request, with the value that was passed when it was sent. */
   #ended: (pipe: RequestPipe, sentWith: number, isError: boolean) => void = () => undefined;
 
-  /** Hears of each connection that is made anew. */
+  /** Called for each new connection. */
   #opened: (pipe: RequestPipe) => void = () => undefined;
 
   constructor(traffic: Traffic) {
@@ -41,15 +41,15 @@ export class Generation {
     this.#connections = new Connections(
       traffic.addresses,
       (pipe, dueUs, isError) => {
-        this.#note(dueUs, isError, pipe.isClosed);
+        this.#recordResult(dueUs, isError, pipe.isClosed);
         this.#ended(pipe, dueUs, isError);
-        this.#sendThisTurn();
+        this.#sendThisTick();
       },
       (pipe) => this.#opened(pipe),
     );
   }
 
-  /** Runs it from end to end. `measuring` is called when the warm-up is over. */
+  /** Runs the fill, warm-up and measurement. Calls `measuring` when the warm-up ends. */
   async run(measuring: () => void): Promise<Tally> {
     const { connections, rate, warmUpSeconds, seconds, fill } = this.#traffic;
     await this.#connections.open(connections);
@@ -72,7 +72,7 @@ export class Generation {
     };
   }
 
-  /** The latencies by the second, as the text of a `.hlog` file; `startMs`: when measuring began, since the epoch. */
+  /** Returns per-second latencies in `.hlog` format. `startMs` is the Unix time at which measurement began. */
   log(startMs: number): string {
     return this.#latencies.log(startMs);
   }
@@ -83,7 +83,7 @@ export class Generation {
     let next = 0;
     let done = 0;
     const refused: number[] = [];
-    const sendOn = (pipe: RequestPipe): void => {
+    const sendNext = (pipe: RequestPipe): void => {
       if (pipe.isClosed) return;
       const index = refused.pop() ?? next++;
       if (index >= keys) return;
@@ -93,9 +93,9 @@ export class Generation {
     this.#ended = (pipe, index, isError) => {
       if (isError) refused.push(index);
       else done++;
-      sendOn(pipe);
+      sendNext(pipe);
     };
-    for (const pipe of this.#connections.pipes) for (let i = 0; i < FILL_DEPTH; i++) sendOn(pipe);
+    for (const pipe of this.#connections.pipes) for (let i = 0; i < FILL_DEPTH; i++) sendNext(pipe);
     await waitUntil('all keys are written', FILL_MS, () => done >= keys || `${done} of ${keys}`);
     this.#ended = () => undefined;
   }
@@ -104,21 +104,21 @@ export class Generation {
     const gaps = this.#traffic.arrivals === 'poisson' ? poissonGaps(Math.random) : undefined;
     const arrivals = new Arrivals(nowUs(), rate, gaps);
     this.#sendDue = () => {
-      const turnUs = nowUs();
-      for (let dueUs = arrivals.take(turnUs); dueUs !== undefined; dueUs = arrivals.take(turnUs)) this.#send(dueUs);
+      const tickUs = nowUs();
+      for (let dueUs = arrivals.take(tickUs); dueUs !== undefined; dueUs = arrivals.take(tickUs)) this.#send(dueUs);
       this.#connections.flush();
     };
     const stop = startMetronome(() => this.#sendDue());
     return () => {
-      // Requests that became due since the last tick belong to this one.
+      // Send the requests that became due since the last tick before stopping.
       this.#sendDue();
       this.#sendDue = () => undefined;
       return stop();
     };
   }
 
-  /** If answers arrive anyway, due requests need not wait for the next tick. */
-  #sendThisTurn(): void {
+  /** A reply has already woken the event loop, so send due requests without waiting for the metronome. */
+  #sendThisTick(): void {
     if (this.#willSend) return;
     this.#willSend = true;
     setImmediate(() => {
@@ -130,34 +130,34 @@ export class Generation {
   #send(dueUs: number): void {
     if (this.#isMeasured(dueUs)) record(this.#lateness, nowUs() - dueUs);
     const pipe = this.#connections.next();
-    if (pipe === undefined) this.#note(dueUs, true, true);
+    if (pipe === undefined) this.#recordResult(dueUs, true, true);
     else pipe.send(this.#requests.next(), dueUs);
   }
 
   #startClosedLoop(): () => Promise<unknown> {
     // This many requests could not be sent because there was no connection.
-    let held = 0;
-    const sendOn = (pipe: RequestPipe): void => {
-      // One that was made anew is taken instead.
+    let unsent = 0;
+    const sendNext = (pipe: RequestPipe): void => {
+      // If this connection has closed, use another.
       const open = pipe.isClosed ? this.#connections.next() : pipe;
-      if (open === undefined) held++;
+      if (open === undefined) unsent++;
       open?.send(this.#requests.next(), nowUs());
       open?.flush();
     };
-    this.#ended = sendOn;
+    this.#ended = sendNext;
     this.#opened = (pipe) => {
-      if (held === 0) return;
-      held--;
-      sendOn(pipe);
+      if (unsent === 0) return;
+      unsent--;
+      sendNext(pipe);
     };
-    for (const pipe of this.#connections.pipes) sendOn(pipe);
+    for (const pipe of this.#connections.pipes) sendNext(pipe);
     return async () => {
       this.#ended = () => undefined;
       this.#opened = () => undefined;
     };
   }
 
-  #note(dueUs: number, isError: boolean, isLost: boolean): void {
+  #recordResult(dueUs: number, isError: boolean, isLost: boolean): void {
     if (!this.#isMeasured(dueUs)) return;
     if (isLost) this.#lost++;
     else if (isError) this.#refused++;

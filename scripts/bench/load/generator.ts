@@ -1,10 +1,13 @@
-/** The process of a load generator: `node generator.js TRAFFIC`, TRAFFIC as JSON. Says on its standard output what it does. */
+/**
+ * The load generator process: `node generator.js TRAFFIC`, where TRAFFIC is JSON. Reports progress and results on
+ * stdout.
+ */
 import { writeFileSync } from 'node:fs';
 import { UnreachableError } from './connections.js';
 import { Generation } from './generation.js';
 import type { Report, Traffic } from './traffic.js';
 
-function say(report: Report): void {
+function emit(report: Report): void {
   process.stdout.write(`${JSON.stringify(report)}\n`);
 }
 
@@ -14,13 +17,13 @@ let startMs = 0;
 try {
   const tally = await generation.run(() => {
     startMs = Date.now();
-    say({ event: 'measuring' });
+    emit({ event: 'measuring' });
   });
   if (traffic.logPath !== undefined) writeFileSync(traffic.logPath, generation.log(startMs));
-  say({ event: 'done', tally });
+  emit({ event: 'done', tally });
 } catch (error) {
   if (!(error instanceof UnreachableError)) throw error;
   console.error(error.message);
-  // The connections that stand would keep it alive.
+  // Exit explicitly, because open connections would keep the process alive.
   process.exit(1);
 }

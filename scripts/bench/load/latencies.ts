@@ -1,4 +1,4 @@
-/** Latencies as HdrHistograms, by the second, and as a log that HdrHistogram's tools read. */
+/** Records latencies in per-second HdrHistograms and writes them in HdrHistogram's log format. */
 import {
   build,
   decodeFromCompressedBase64,
@@ -7,28 +7,28 @@ import {
   HistogramLogWriter,
 } from 'hdr-histogram-js';
 
-/** The unit of the log, by custom; its readers print milliseconds. */
-const NS_A_US = 1000;
-const NS_A_MS = 1_000_000;
+/** By convention, HdrHistogram logs store nanoseconds and readers display milliseconds. */
+const NS_PER_US = 1000;
+const NS_PER_MS = 1_000_000;
 const NS_MAX = 120_000_000_000;
-const MS_A_SECOND = 1000;
+const MS_PER_SECOND = 1000;
 
 export function emptyHistogram(): Histogram {
   return build({
-    lowestDiscernibleValue: NS_A_US,
+    lowestDiscernibleValue: NS_PER_US,
     highestTrackableValue: NS_MAX,
     numberOfSignificantValueDigits: 3,
     autoResize: false,
   });
 }
 
-/** Records `us`, which may not be told apart from nothing. */
+/** Records a latency, clamped to the histogram's range (at least 1 µs). */
 export function record(histogram: Histogram, us: number): void {
-  histogram.recordValue(Math.min(NS_MAX, Math.max(NS_A_US, Math.round(us * NS_A_US))));
+  histogram.recordValue(Math.min(NS_MAX, Math.max(NS_PER_US, Math.round(us * NS_PER_US))));
 }
 
 /** One histogram for each second, and one for all. */
-export class SecondlyLatencies {
+export class PerSecondLatencies {
   readonly all = emptyHistogram();
   readonly #seconds: Histogram[] = [];
 
@@ -48,33 +48,33 @@ export class SecondlyLatencies {
   /** The text of a `.hlog` file (format 1.3): a line for each second in which requests were due. */
   log(startMs: number): string {
     const lines: string[] = [];
-    // The writer leaves an empty line behind some comments, which not every reader likes.
+    // Trim the blank line that the writer adds after some comments, since some readers reject it.
     const writer = new HistogramLogWriter((text) => lines.push(text.trimEnd()));
     writer.outputLogFormatVersion();
     writer.outputComment('[Latencies in ns, counted from when a request was due]');
     writer.outputStartTime(startMs);
     writer.outputLegend();
     for (const [second, histogram] of this.#seconds.entries()) {
-      // Start times are those of the machine's clock, unless the log names a base for them.
-      const start = startMs / MS_A_SECOND + second;
-      if (histogram !== undefined) writer.outputIntervalHistogram(histogram, start, start + 1, NS_A_MS);
+      // Interval start times are absolute, because the log declares no base time.
+      const start = startMs / MS_PER_SECOND + second;
+      if (histogram !== undefined) writer.outputIntervalHistogram(histogram, start, start + 1, NS_PER_MS);
     }
     return `${lines.join('\n')}\n`;
   }
 }
 
-/** A histogram as text, and back. */
+/** Serializes a histogram as text. `decode` is the inverse. */
 export const encode = encodeIntoCompressedBase64;
 export function decode(text: string): Histogram {
   return decodeFromCompressedBase64(text);
 }
 
-/** In ms; 0 where nothing was recorded. */
+/** Returns the mean, or 0 for an empty histogram. */
 export function averageMs(histogram: Histogram): number {
-  return histogram.totalCount === 0 ? 0 : histogram.mean / NS_A_MS;
+  return histogram.totalCount === 0 ? 0 : histogram.mean / NS_PER_MS;
 }
 
-/** `percentile` from 0 to 100, in ms; 0 where nothing was recorded. */
+/** Returns the latency at `percentile` (0 to 100), or 0 for an empty histogram. */
 export function percentileMs(histogram: Histogram, percentile: number): number {
-  return histogram.totalCount === 0 ? 0 : histogram.getValueAtPercentile(percentile) / NS_A_MS;
+  return histogram.totalCount === 0 ? 0 : histogram.getValueAtPercentile(percentile) / NS_PER_MS;
 }

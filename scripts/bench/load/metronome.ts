@@ -1,13 +1,13 @@
 /**
- * Ticks more often than timers can (1 ms): another thread sleeps on a futex and wakes this one. A late tick adds to the
- * latencies of the requests that were due, so it must be small against them. But each tick costs about 60 µs of CPU
- * time, which the servers lack on a small machine.
+ * A timer finer than Node's 1 ms: a worker thread sleeps on a futex and wakes the main thread. The interval adds to
+ * measured latency, so it must be short, but each tick costs about 60 µs of CPU that the servers need on a small
+ * machine.
  */
 import { isMainThread, parentPort, Worker } from 'node:worker_threads';
 
 const TICK_MS = 0.5;
 
-/** Calls `tick` again and again. Call the returned function to stop. */
+/** Calls `tick` periodically until the returned function is called. */
 export function startMetronome(tick: () => void): () => Promise<unknown> {
   const worker = new Worker(new URL(import.meta.url));
   worker.on('message', tick);

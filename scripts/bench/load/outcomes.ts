@@ -1,4 +1,4 @@
-/** What a load met with, as a table and as a plot. */
+/** Formats load test results as a table and a plot. */
 import type { Histogram } from 'hdr-histogram-js';
 import { type Axis, colorOf, decadesAxis } from '../../harness/drawing/frame.js';
 import { svgOf } from '../../harness/drawing/plot.js';
@@ -7,7 +7,7 @@ import { textTable } from '../throughput/text-table.js';
 import { decode, percentileMs } from './latencies.js';
 import type { Tally } from './traffic.js';
 
-/** One run, by the name that it has in the table. */
+/** One run's results and its display name. */
 export interface Outcome {
   readonly name: string;
   readonly tally: Tally;
@@ -25,14 +25,14 @@ const HEADER = [
   'lost',
   'sent late, p99',
 ];
-/** As many points on a curve for each further nine of the percentile. */
-const POINTS_A_NINE = 30;
+/** Plot points per "nine" on the percentile axis (90, 99, 99.9, …). */
+const POINTS_PER_NINE = 30;
 const NINES_MIN = 3;
 const LEGEND_CHARACTERS = 26;
 
 /**
- * Percentiles of the latencies, counted from when requests were due, and by how much the generator itself was late. The median of the
- * seconds' p99s is what lasts, where the p99 of all is what happened once.
+ * Formats latency percentiles, measured from scheduled send times, and the generator's own lag. The median per-second
+ * p99 shows sustained latency, while the overall p99 also reflects one-off spikes.
  */
 export function outcomeTable(outcomes: readonly Outcome[]): string {
   return textTable(
@@ -52,7 +52,7 @@ export function outcomeTable(outcomes: readonly Outcome[]): string {
   );
 }
 
-/** The whole distribution of each run: latency over percentile, each nine as wide as the one before. */
+/** Plots each run's latency by percentile, with equal width for each "nine". */
 export function percentilePlot(title: string, outcomes: readonly Outcome[]): string {
   const histograms = outcomes.map(({ tally }) => decode(tally.latencies));
   const nines = Math.max(NINES_MIN, ...histograms.map(({ totalCount }) => Math.floor(Math.log10(totalCount + 1))));
@@ -69,30 +69,30 @@ export function percentilePlot(title: string, outcomes: readonly Outcome[]): str
 }
 
 /**
- * Points of latency (ms) over how seldom it is reached: x is 1 / (1 - quantile), 10 at p90, 1000 at p99.9. As far as there is
- * at least one latency beyond.
+ * Returns points with y in ms and x = 1 / (1 - quantile), so 10 is p90 and 1000 is p99.9. Stops at the highest
+ * percentile that the sample count supports.
  */
 export function percentileCurve(histogram: Histogram): { readonly x: number; readonly y: number }[] {
   if (histogram.totalCount === 0) return [];
-  const steps = Math.floor(Math.log10(histogram.totalCount) * POINTS_A_NINE);
+  const steps = Math.floor(Math.log10(histogram.totalCount) * POINTS_PER_NINE);
   return Array.from({ length: steps + 1 }, (_, step) => {
-    const x = 10 ** (step / POINTS_A_NINE);
+    const x = 10 ** (step / POINTS_PER_NINE);
     return { x, y: percentileMs(histogram, 100 * (1 - 1 / x)) };
   });
 }
 
 function percentileAxis(nines: number): Axis {
-  const marks = Array.from({ length: nines + 1 }, (_, k) => ({ value: 10 ** k, words: percentileWords(k) }));
-  return { title: 'percentile of requests', scale: 'logarithmic', low: 1, high: 10 ** nines, marks };
+  const ticks = Array.from({ length: nines + 1 }, (_, k) => ({ value: 10 ** k, label: percentileLabel(k) }));
+  return { title: 'percentile of requests', scale: 'logarithmic', low: 1, high: 10 ** nines, ticks };
 }
 
 /** 0 → `0`, 1 → `90`, 3 → `99.9`. */
-function percentileWords(nines: number): string {
+function percentileLabel(nines: number): string {
   if (nines === 0) return '0';
   return nines === 1 ? '90' : `99${nines === 2 ? '' : `.${'9'.repeat(nines - 2)}`}`;
 }
 
-/** Lines that fit the legend; a word is never cut. */
+/** Word-wraps text to the legend's width. */
 export function wrapped(words: string): string[] {
   const lines: string[] = [];
   for (const word of words.split(' ')) {

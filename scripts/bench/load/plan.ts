@@ -1,4 +1,4 @@
-/** What load to generate, read from the command line. */
+/** Command-line options of the load generator. */
 import { parseArgs } from 'node:util';
 import { HELP } from '../../harness/processes/command-line.js';
 import type { Address, Traffic } from './traffic.js';
@@ -7,44 +7,44 @@ const LOCALHOST = '127.0.0.1';
 
 export const USAGE = `Usage: npm run load -- --target NAME=PORT,HOST:PORT… [--target …] --rate R [options]
        npm run load -- --compare [--durability D] [--rate R] [options]
-  --target T       servers that run already, and a name for them; several targets take the load one after the other
-  --rate R         requests a second, whatever becomes of them (open loop). Without it: as many as they take (closed loop),
-                   and with --compare: half of what the cluster takes
-  --compare        three nodes of our own: quiet, with one killed, with one that heals, with one that joins; and redis-server
-  --durability D   of those nodes, as the node's option (buffer)
-  --connections C  over all servers of a target (200)
+  --target T       a named group of running servers; multiple targets are measured one after another
+  --rate R         requests per second (open loop). Defaults to a closed loop, or with --compare to half the
+                   cluster's capacity
+  --compare        measure redis-server and three local nodes: healthy, and during a failure, a repair and a join
+  --durability D   passed to the local nodes (buffer)
+  --connections C  total connections per target (200)
   --arrivals A     even or poisson (poisson)
-  --get-share G    share of gets, 0 to 1; the others are puts (0.5)
-  --keys K         how many different keys (100000)
-  --value-bytes B  (100)
-  --seconds S      how long it is measured (20)
-  --warm-up S      how long the same load runs before (3)
-  --fill           writes every key first
-  --out FOLDER     where NAME.hlog and percentiles.svg are written (load)
-  --quick          two seconds each of few keys: shows only that it works`;
+  --get-share G    fraction of GETs, 0 to 1; the rest are SETs (0.5)
+  --keys K         number of distinct keys (100000)
+  --value-bytes B  value size (100)
+  --seconds S      measurement time (20)
+  --warm-up S      warm-up time (3)
+  --fill           write every key first
+  --out FOLDER     directory for NAME.hlog and percentiles.svg (load)
+  --quick          smoke test: two-second runs with few keys`;
 
 export interface Target {
   readonly name: string;
   readonly addresses: readonly Address[];
 }
 
-export interface Wishes {
+export interface Options {
   readonly targets: readonly Target[];
   readonly isComparison: boolean;
   readonly durability: string;
   readonly traffic: Omit<Traffic, 'addresses' | 'logPath'>;
-  readonly folder: string;
+  readonly dir: string;
 }
 
-/** Reads the command line; a text says what is wrong with it. */
-export function readWishes(argv: readonly string[]): Wishes | string {
+/** Parses the command line. Returns an error message if it is invalid. */
+export function parseOptions(argv: readonly string[]): Options | string {
   const values = parse(argv);
   if (typeof values === 'string') return values;
   const targets: Target[] = [];
   for (const text of values.target) {
     const target = targetOf(text);
     if (target === undefined) return `--target: expected NAME=PORT,HOST:PORT…, not '${text}'`;
-    // Its latencies are written to a file of that name.
+    // Names must be unique, because each target's log file is named after it.
     if (targets.some(({ name }) => name === target.name)) return `--target: two of them are named '${target.name}'`;
     targets.push(target);
   }
@@ -60,15 +60,15 @@ export function readWishes(argv: readonly string[]): Wishes | string {
     getShare: Number(values['get-share']),
     valueBytes: Number(values['value-bytes']),
   };
-  const fault = faultOf(numbers);
-  if (fault !== undefined) return fault;
+  const error = rangeError(numbers);
+  if (error !== undefined) return error;
   const { rate, connections, keys, seconds, warmUp, getShare, valueBytes } = numbers;
   const mix = { keys, valueBytes, getShare };
   const traffic = { connections, mix, rate, arrivals, warmUpSeconds: warmUp, seconds, fill: values.fill } as const;
-  return { targets, isComparison: values.compare, durability: values.durability, traffic, folder: values.out };
+  return { targets, isComparison: values.compare, durability: values.durability, traffic, dir: values.out };
 }
 
-/** Each number with what it may be at least and at most. */
+/** Minimum and maximum of each numeric option. */
 const BOUNDS = {
   rate: [1, 1_000_000],
   connections: [1, 20_000],
@@ -78,23 +78,23 @@ const BOUNDS = {
   getShare: [0, 1],
   valueBytes: [0, 64 * 1024 * 1024],
 } as const;
-const WHOLE = new Set(['connections', 'keys', 'valueBytes']);
+const INTEGER_OPTIONS = new Set(['connections', 'keys', 'valueBytes']);
 
-function faultOf(numbers: Readonly<Record<keyof typeof BOUNDS, number | undefined>>): string | undefined {
+function rangeError(numbers: Readonly<Record<keyof typeof BOUNDS, number | undefined>>): string | undefined {
   for (const [name, [low, high]] of Object.entries(BOUNDS) as [keyof typeof BOUNDS, readonly [number, number]][]) {
     const value = numbers[name];
     if (value === undefined) continue;
-    if (value >= low && value <= high && (Number.isInteger(value) || !WHOLE.has(name))) continue;
+    if (value >= low && value <= high && (Number.isInteger(value) || !INTEGER_OPTIONS.has(name))) continue;
     return `--${name.replace(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`)}: expected ${low} to ${high}`;
   }
   return undefined;
 }
 
-/** `ours=7001,10.0.0.2:7002`; a name becomes that of a file. */
+/** Parses a target such as `ours=7001,10.0.0.2:7002`. The name must be usable as a file name. */
 function targetOf(text: string): Target | undefined {
-  const [, name = '', places = ''] = /^([\w.-]+)=(.+)$/.exec(text) ?? [];
-  const addresses = places.split(',').map((place) => {
-    const [, host = LOCALHOST, port = ''] = /^(?:(.+):)?(\d+)$/.exec(place) ?? [];
+  const [, name = '', endpoints = ''] = /^([\w.-]+)=(.+)$/.exec(text) ?? [];
+  const addresses = endpoints.split(',').map((endpoint) => {
+    const [, host = LOCALHOST, port = ''] = /^(?:(.+):)?(\d+)$/.exec(endpoint) ?? [];
     return { host, port: Number(port) };
   });
   const areValid = addresses.every(({ port }) => port >= 1 && port <= 65_535);

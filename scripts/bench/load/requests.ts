@@ -1,4 +1,4 @@
-/** The commands of a load, as they go over the wire. */
+/** Generates the RESP-encoded commands of a load. */
 import { requestOf } from '../background/request-pipe.js';
 import type { Mix } from './traffic.js';
 
@@ -9,26 +9,26 @@ export class Requests {
   readonly #value: string;
   readonly #random: () => number;
 
-  /** @param random uniform from 0, included, to 1 */
+  /** `random` is uniform on [0, 1). */
   constructor(mix: Mix, random: () => number) {
     this.#mix = mix;
     this.#value = 'x'.repeat(mix.valueBytes);
     this.#random = random;
   }
 
-  /** A get or a put of any key. */
+  /** Returns a GET or SET of a random key. */
   next(): string {
     const key = keyOf(Math.floor(this.#random() * this.#mix.keys));
     return this.#random() < this.#mix.getShare ? requestOf('GET', key) : requestOf('SET', key, this.#value);
   }
 
-  /** The put of one key, from 0. */
+  /** Returns a SET of the key with this zero-based index. */
   put(index: number): string {
     return requestOf('SET', keyOf(index), this.#value);
   }
 }
 
-/** The keys of `redis-benchmark -r`: the two can share a data set. */
+/** Uses the key format of `redis-benchmark -r`, so both tools can share a data set. */
 function keyOf(index: number): string {
   return `key:${String(index).padStart(KEY_DIGITS, '0')}`;
 }

@@ -1,4 +1,4 @@
-/** What a load generator is told to send, where, and for how long. */
+/** The load generator's input and output types. */
 
 /** Where a server listens. */
 export interface Address {
@@ -14,16 +14,15 @@ export interface Mix {
   readonly getShare: number;
 }
 
-/** A run of the generator, as it is handed to its process. */
+/** The configuration passed to the generator process. */
 export interface Traffic {
-  /** Connections are spread over them, and go on to the next one when theirs is lost. */
+  /** Connections are spread across these servers and fail over to the next one. */
   readonly addresses: readonly Address[];
   readonly connections: number;
   readonly mix: Mix;
-  /** Requests a second; undefined: a closed loop, in which each connection asks again as soon as it is answered. */
+  /** Requests per second, or undefined for a closed loop in which each reply triggers the next request. */
   readonly rate: number | undefined;
   readonly arrivals: 'even' | 'poisson';
-  /** Before it is measured. */
   readonly warmUpSeconds: number;
   readonly seconds: number;
   /** Whether every key is written first. */
@@ -32,20 +31,20 @@ export interface Traffic {
   readonly logPath: string | undefined;
 }
 
-/** What became of the requests that were due while it was measured. */
+/** Results for the requests scheduled during the measurement. */
 export interface Tally {
   readonly seconds: number;
-  /** Latencies of those answered, in ns: an HdrHistogram, compressed, in base64. */
+  /** Latencies of successful requests in ns, as a compressed base64 HdrHistogram. */
   readonly latencies: string;
-  /** The p99 of each second in which there were some, in ms. */
+  /** The p99 of each second that had requests. */
   readonly p99sMs: readonly number[];
-  /** By how much the generator itself was late to send them, likewise. */
+  /** The generator's own send delay, encoded like `latencies`. */
   readonly lateness: string;
-  /** Answered with an error. */
+  /** Number of error replies. */
   readonly refused: number;
-  /** Never answered: their connection was lost, or there was none. */
+  /** Number of requests without a reply, because their connection was lost or none was open. */
   readonly lost: number;
 }
 
-/** What the generator's process says, one a line. */
+/** One JSON line of the generator's output. */
 export type Report = { readonly event: 'measuring' } | { readonly event: 'done'; readonly tally: Tally };

@@ -1,13 +1,13 @@
 /** Sends requests to three nodes, one after the other, while V8 counts the calls in each node. */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { ask, request } from '../../harness/processes/ask.js';
 import { localNodes, startAll } from '../../harness/processes/local-nodes.js';
 import { NodeProcess } from '../../harness/processes/node-process.js';
 import { freePorts } from '../../harness/processes/ports.js';
+import { request, sendCommand } from '../../harness/processes/send-command.js';
 import { pause, waitUntil } from '../../harness/processes/wait.js';
 import { recorderFlags, startRecording, stopRecording } from '../profile/recording.js';
-import { Talk } from '../throughput/talk.js';
+import { ExpectClient } from '../throughput/expect-client.js';
 import { type Coverage, inAllRounds, passedFiles } from './passed-files.js';
 
 const NODES = 3;
@@ -15,24 +15,28 @@ const READY_MS = 120_000;
 const ROUNDS = 3;
 const REQUESTS = 600;
 
-/** Each gives the words of its request with this number. `tag` decides which node leads the key. */
+/** Builders for the nth request of each kind. The hash tag determines the key's leader. */
 export const REQUEST_KINDS = {
   SET: (tag: string, number: number) => `SET {${tag}}string value${number}`,
-  'HSET at another lead': (tag: string, number: number) => `HSET {${tag}}hash field value${number}`,
+  'HSET with a remote leader': (tag: string, number: number) => `HSET {${tag}}hash field value${number}`,
 } as const;
 
-/** For each of `REQUEST_KINDS`, in their order, the result of `passedFiles`. The nodes run `program`, with their data below `folder`. */
-export async function countPasses(program: string, folder: string): Promise<ReadonlyMap<string, number>[]> {
+/** Returns `passedFiles` for each of `REQUEST_KINDS`, in order. The nodes run `program`, with data under `dir`. */
+export async function countPasses(program: string, dir: string): Promise<ReadonlyMap<string, number>[]> {
   const ports = await freePorts(2 * NODES);
   const pairs = ports.slice(0, NODES).map((port, index) => ({ port, peerPort: ports[NODES + index] }));
-  const sockets = pairs.map((_, index) => join(folder, `recorder${index}`));
-  const nodes = localNodes(folder, pairs, []).map(
+  const sockets = pairs.map((_, index) => join(dir, `recorder${index}`));
+  const nodes = localNodes(dir, pairs, []).map(
     ({ start }, index) => new NodeProcess({ ...start, program, runtimeFlags: recorderFlags(sockets[index]) }),
   );
   try {
     await startAll(nodes, READY_MS);
     const { port } = nodes[0];
-    await waitUntil('keys are served', READY_MS, async () => (await ask(port, 'INCR', 'ready')) !== undefined || '');
+    await waitUntil(
+      'keys are served',
+      READY_MS,
+      async () => (await sendCommand(port, 'INCR', 'ready')) !== undefined || '',
+    );
     const tag = await tagLedElsewhere(port);
     const passes: ReadonlyMap<string, number>[] = [];
     for (const words of Object.values(REQUEST_KINDS)) {
@@ -50,10 +54,10 @@ export async function countPasses(program: string, folder: string): Promise<Read
   }
 }
 
-/** A hash tag whose keys the node at `port` does not lead: it is not the first of their owners. */
+/** Finds a hash tag whose leader (first owner) is not the node at `port`. */
 async function tagLedElsewhere(port: number): Promise<string> {
   for (let number = 0; ; number++) {
-    const owners = JSON.stringify(await ask(port, 'DYNAMO', 'OWNERS', `{${number}}`));
+    const owners = JSON.stringify(await sendCommand(port, 'DYNAMO', 'OWNERS', `{${number}}`));
     const first = /"127\.0\.0\.1:(\d+)"/.exec(owners)?.[1];
     if (first === undefined) throw new Error(`DYNAMO OWNERS names no node: ${owners}`);
     if (Number(first) !== port) return String(number);
@@ -61,11 +65,12 @@ async function tagLedElsewhere(port: number): Promise<string> {
 }
 
 async function send(port: number, words: (number: number) => string): Promise<void> {
-  const talk = await Talk.open(port);
+  const connection = await ExpectClient.open(port);
   try {
-    for (let number = 0; number < REQUESTS; number++) await talk.ask(request(words(number).split(' ')), /^[+:].*\r\n$/);
+    for (let number = 0; number < REQUESTS; number++)
+      await connection.send(request(words(number).split(' ')), /^[+:].*\r\n$/);
   } finally {
-    talk.close();
+    connection.close();
   }
 }
 

@@ -1,12 +1,12 @@
-/** `npm run passes`: how many source files a request passes in a cluster of three nodes. */
+/** `npm run passes`: counts the source files on a request's code path in a three-node cluster. */
 import { mkdtempSync, readFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { HELP, orUsage } from '../../harness/processes/command-line.js';
-import { endWith } from '../../harness/processes/end-with.js';
-import { PROGRAM_OF_MODULES } from '../../harness/processes/node-start.js';
-import { removeFolder } from '../../harness/processes/remove-folder.js';
+import { UNBUNDLED_PROGRAM } from '../../harness/processes/node-start.js';
+import { onExit } from '../../harness/processes/on-exit.js';
+import { removeDir } from '../../harness/processes/remove-dir.js';
 import { type BuiltRevision, buildRevision, RevisionError } from '../throughput/revision.js';
 import { textTable } from '../throughput/text-table.js';
 import { countPasses, REQUEST_KINDS } from './count-passes.js';
@@ -15,12 +15,12 @@ const USAGE = `Usage: npm run passes -- [--compare REV] [--files]
   --compare REV  builds this git revision too, and counts in both
   --files        lists the files, each with the number of its functions that run`;
 
-interface Wishes {
+interface Options {
   readonly compare?: string;
   readonly files?: boolean;
 }
 
-function readWishes(args: string[]): Wishes | string {
+function parseOptions(args: string[]): Options | string {
   if (args.includes(HELP)) return HELP;
   try {
     return parseArgs({ args, options: { compare: { type: 'string' }, files: { type: 'boolean' } } }).values;
@@ -29,23 +29,23 @@ function readWishes(args: string[]): Wishes | string {
   }
 }
 
-/** Files, those of them in the coordinator, functions that run, and lines of the files. */
-function figuresOf({ program }: BuiltRevision, files: ReadonlyMap<string, number>): number[] {
+/** Returns the counts of files, coordinator files, executed functions and source lines. */
+function statsOf({ program }: BuiltRevision, files: ReadonlyMap<string, number>): number[] {
   const names = [...files.keys()];
   const linesOf = (name: string): number =>
     readFileSync(join(dirname(program), '../..', name), 'utf8').split('\n').length - 1;
-  const sum = (figures: readonly number[]): number => figures.reduce((all, figure) => all + figure, 0);
+  const sum = (values: readonly number[]): number => values.reduce((all, value) => all + value, 0);
   const inCoordinator = names.filter((name) => /^cluster\/(coordinator|quorum|placement)\//.test(name));
   return [names.length, inCoordinator.length, sum([...files.values()]), sum(names.map(linesOf))];
 }
 
-async function run({ compare, files: listsFiles }: Wishes): Promise<void> {
-  const folder = mkdtempSync(join(tmpdir(), 'cartwheel-passes-'));
-  endWith(() => removeFolder(folder));
-  const trees: BuiltRevision[] = [{ name: 'this tree', program: PROGRAM_OF_MODULES }];
-  if (compare !== undefined) trees.unshift(await buildRevision(compare, join(folder, 'revision')));
+async function run({ compare, files: listsFiles }: Options): Promise<void> {
+  const dir = mkdtempSync(join(tmpdir(), 'cartwheel-passes-'));
+  onExit(() => removeDir(dir));
+  const trees: BuiltRevision[] = [{ name: 'this tree', program: UNBUNDLED_PROGRAM }];
+  if (compare !== undefined) trees.unshift(await buildRevision(compare, join(dir, 'revision')));
   const passes: ReadonlyMap<string, number>[][] = [];
-  for (const { program } of trees) passes.push(await countPasses(program, join(folder, `${passes.length}`)));
+  for (const { program } of trees) passes.push(await countPasses(program, join(dir, `${passes.length}`)));
   const kinds = Object.keys(REQUEST_KINDS);
   for (const [at, kind] of listsFiles === true ? kinds.entries() : []) {
     const names = [...new Set(passes.flatMap((tree) => [...tree[at].keys()]))].sort();
@@ -53,15 +53,15 @@ async function run({ compare, files: listsFiles }: Wishes): Promise<void> {
     console.log(`${textTable([kind, ...trees.map(({ name }) => name)], rows)}\n`);
   }
   const rows = kinds.flatMap((kind, at) =>
-    trees.map((tree, index) => [`${kind}, ${tree.name}`, ...figuresOf(tree, passes[index][at]).map(String)]),
+    trees.map((tree, index) => [`${kind}, ${tree.name}`, ...statsOf(tree, passes[index][at]).map(String)]),
   );
   console.log(textTable(['request', 'files', 'of the coordinator', 'functions', 'lines of the files'], rows));
 }
 
-const wishes = orUsage(readWishes(process.argv.slice(2)), USAGE);
-if (wishes !== undefined) {
+const options = orUsage(parseOptions(process.argv.slice(2)), USAGE);
+if (options !== undefined) {
   try {
-    await run(wishes);
+    await run(options);
   } catch (error) {
     if (!(error instanceof RevisionError)) throw error;
     console.error(error.message);

@@ -1,15 +1,15 @@
 /**
- * `npm run profile`: what a node's time and memory go to under load. Starts a cluster, drives it with redis-benchmark, and records
- * one node twice: its CPU time, then its allocations. Prints both by cost centre and by function, and keeps the recordings.
+ * `npm run profile`: starts a cluster, loads it with redis-benchmark, and profiles one node's CPU time and then its
+ * allocations. Prints both by cost centre and by function, and saves the profiles.
  */
 import { mkdirSync, mkdtempSync, readFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { orUsage } from '../../harness/processes/command-line.js';
-import { endWith } from '../../harness/processes/end-with.js';
-import { removeFolder } from '../../harness/processes/remove-folder.js';
+import { onExit } from '../../harness/processes/on-exit.js';
+import { removeDir } from '../../harness/processes/remove-dir.js';
 import { runLoad } from '../throughput/load-run.js';
-import { readWishes, USAGE, type Wishes } from './plan.js';
+import { type Options, parseOptions, USAGE } from './plan.js';
 import { ProfiledCluster } from './profiled-cluster.js';
 import { asCpuTime, centreTable, functionTable, idleShare, threadTable } from './report.js';
 import { type AllocationNode, allocationCosts, type CpuProfile, cpuCosts } from './self-costs.js';
@@ -18,26 +18,26 @@ import { MAIN_THREAD } from './threads.js';
 const TOP = 25;
 const PROBE_REQUESTS = 10_000;
 
-/** Runs all tests of the load at once, with so many requests each. Gives the least rate of them. */
-async function drive(port: number, { load }: Wishes, requests: number): Promise<number> {
+/** Runs all of the load's tests concurrently with `requests` requests each, and returns the lowest rate. */
+async function drive(port: number, { load }: Options, requests: number): Promise<number> {
   const measured = await Promise.all(load.tests.map((test) => runLoad(port, load, test, requests)));
   return Math.min(...measured.map(({ operationsPerSecond }) => operationsPerSecond));
 }
 
-async function profile(wishes: Wishes, cluster: ProfiledCluster): Promise<void> {
-  const { load, nodes, profiled, seconds, warmUpRequests } = wishes;
+async function profile(options: Options, cluster: ProfiledCluster): Promise<void> {
+  const { load, nodes, profiled, seconds, warmUpRequests } = options;
   progress(`starting ${nodes} nodes`);
   await cluster.start();
   progress('warming up');
-  // Reads have to find something.
+  // Write the keys first, so that reads hit.
   await runLoad(cluster.port, load, 'SET', warmUpRequests);
-  await drive(cluster.port, wishes, warmUpRequests);
-  const rate = await drive(cluster.port, wishes, PROBE_REQUESTS * Math.min(load.pipeline, 4));
+  await drive(cluster.port, options, warmUpRequests);
+  const rate = await drive(cluster.port, options, PROBE_REQUESTS * Math.min(load.pipeline, 4));
   const requestsEach = Math.max(PROBE_REQUESTS, Math.round(rate * seconds));
   const requests = requestsEach * load.tests.length;
-  const run = (): Promise<number> => drive(cluster.port, wishes, requestsEach);
-  const file = resolve(wishes.folder, `${load.name}-node${profiled + 1}`);
-  mkdirSync(resolve(wishes.folder), { recursive: true });
+  const run = (): Promise<number> => drive(cluster.port, options, requestsEach);
+  const file = resolve(options.dir, `${load.name}-node${profiled + 1}`);
+  mkdirSync(resolve(options.dir), { recursive: true });
   progress(`recording CPU time for ${requests} requests`);
   const threads = await cluster.record('cpu', `${file}.cpuprofile`, run);
   progress(`recording allocations for ${requests} requests`);
@@ -49,7 +49,7 @@ async function profile(wishes: Wishes, cluster: ProfiledCluster): Promise<void> 
   const cpu = { costs: asCpuTime(times, threads.get(MAIN_THREAD)), requests };
   const allocations = { costs: allocationCosts(heap.head), requests };
   console.log(
-    `\nNode ${profiled + 1} of ${nodes} (${wishes.nodeArgs.join(' ')}), ${load.name}, ${requests} requests\n`,
+    `\nNode ${profiled + 1} of ${nodes} (${options.nodeArgs.join(' ')}), ${load.name}, ${requests} requests\n`,
   );
   console.log(`${centreTable(cpu, allocations)}\nidle: ${idleShare(times)} of the time\n`);
   console.log(`${threadTable(threads, requests)}\n`);
@@ -62,15 +62,15 @@ function progress(text: string): void {
   console.error(`… ${text}`);
 }
 
-async function run(wishes: Wishes): Promise<void> {
-  const folder = mkdtempSync(join(tmpdir(), 'cartwheel-profile-'));
-  const cluster = await ProfiledCluster.make(folder, wishes);
-  endWith(() => {
+async function run(options: Options): Promise<void> {
+  const dir = mkdtempSync(join(tmpdir(), 'cartwheel-profile-'));
+  const cluster = await ProfiledCluster.make(dir, options);
+  onExit(() => {
     cluster.kill();
-    removeFolder(folder);
+    removeDir(dir);
   });
-  await profile(wishes, cluster);
+  await profile(options, cluster);
 }
 
-const wishes = orUsage(readWishes(process.argv.slice(2)), USAGE);
-if (wishes !== undefined) await run(wishes);
+const options = orUsage(parseOptions(process.argv.slice(2)), USAGE);
+if (options !== undefined) await run(options);

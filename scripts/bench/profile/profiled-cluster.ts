@@ -1,10 +1,10 @@
-/** A cluster on this machine, one node of which can be recorded. */
+/** A local cluster in which one node can be profiled. */
 import { join } from 'node:path';
 import { localNodes, startAll } from '../../harness/processes/local-nodes.js';
 import { NodeProcess } from '../../harness/processes/node-process.js';
-import { PROGRAM_OF_MODULES } from '../../harness/processes/node-start.js';
+import { UNBUNDLED_PROGRAM } from '../../harness/processes/node-start.js';
 import { freePorts } from '../../harness/processes/ports.js';
-import type { Wishes } from './plan.js';
+import type { Options } from './plan.js';
 import { type Recorded, recorderFlags, startRecording, stopRecording } from './recording.js';
 import { type ThreadTimes, threadTimes, timesBetween } from './threads.js';
 
@@ -22,23 +22,23 @@ export class ProfiledCluster {
     this.#socketPath = socketPath;
   }
 
-  /** The nodes, not yet started, with their data below `folder`. */
-  static async make(folder: string, { nodes: count, nodeArgs, profiled: index }: Wishes): Promise<ProfiledCluster> {
+  /** Creates the nodes, with data under `dir`, without starting them. */
+  static async make(dir: string, { nodes: count, nodeArgs, profiled: index }: Options): Promise<ProfiledCluster> {
     const ports = await freePorts(count * 2);
     const pairs = ports.slice(0, count).map((port, i) => ({ port, peerPort: ports[count + i] ?? 0 }));
-    const nodes = localNodes(folder, pairs, nodeArgs);
-    const socketPath = join(folder, 'recorder');
+    const nodes = localNodes(dir, pairs, nodeArgs);
+    const socketPath = join(dir, 'recorder');
     const plain = nodes[index];
     if (plain === undefined) throw new Error(`there is no node ${index}`);
     const profiled = new NodeProcess({
       ...plain.start,
-      program: PROGRAM_OF_MODULES,
+      program: UNBUNDLED_PROGRAM,
       runtimeFlags: recorderFlags(socketPath),
     });
     return new ProfiledCluster(nodes.with(index, profiled), profiled, socketPath);
   }
 
-  /** The port that clients ask: the first node's. */
+  /** The first node's client port, which receives the load. */
   get port(): number {
     return this.nodes[0]?.port ?? 0;
   }
@@ -47,7 +47,7 @@ export class ProfiledCluster {
     return startAll(this.nodes, READY_MS);
   }
 
-  /** Records the node into `file` while `load` runs; gives the CPU time of its threads meanwhile. */
+  /** Profiles the node into `file` while `load` runs, and returns the CPU time used by each thread. */
   async record(what: Recorded, file: string, load: () => Promise<unknown>): Promise<ThreadTimes> {
     const { pid = 0 } = this.#profiled;
     await startRecording(this.#socketPath, what);

@@ -1,15 +1,14 @@
 /**
- * Runs inside a node that is profiled, loaded by `node --import recorder.js?socket=PATH`: records CPU time, allocations or calls when it is
- * told to, on a Unix socket at PATH. A question is one line, `start cpu`, `stop cpu FILE`, `start allocations`,
- * `stop allocations FILE`, `start calls`, `stop calls FILE` or `collect garbage`; the answer is `ok`, or what went wrong.
- * FILE receives the recording, as Chrome's DevTools read it.
+ * Runs inside a profiled node, loaded by `node --import recorder.js?socket=PATH`. Accepts one-line commands on the Unix
+ * socket at PATH: `start cpu`, `stop cpu FILE`, `start allocations`, `stop allocations FILE`, `start calls`, `stop
+ * calls FILE` and `collect garbage`. Replies with `ok` or an error message. FILE is written in Chrome DevTools format.
  */
 import { writeFileSync } from 'node:fs';
 import { Session } from 'node:inspector';
 import { createServer, type Socket } from 'node:net';
 import { CPU_SAMPLE_US } from './recording.js';
 
-/** A sample for so many bytes on average: V8's own choice is 32 KiB, which sees few of the small objects of a short run. */
+/** Mean bytes between allocation samples. V8's default of 32 KiB misses most small objects in a short run. */
 const ALLOCATION_SAMPLE_BYTES = 4096;
 
 const session = new Session();
@@ -29,7 +28,7 @@ async function save(method: string, path: string): Promise<void> {
   writeFileSync(path, JSON.stringify('profile' in result ? result.profile : result));
 }
 
-const ORDERS: Readonly<Record<string, (path: string) => Promise<unknown>>> = {
+const COMMANDS: Readonly<Record<string, (path: string) => Promise<unknown>>> = {
   'start cpu': async () => {
     await post('Profiler.enable');
     await post('Profiler.setSamplingInterval', { interval: CPU_SAMPLE_US });
@@ -39,7 +38,7 @@ const ORDERS: Readonly<Record<string, (path: string) => Promise<unknown>>> = {
   'start allocations': () =>
     post('HeapProfiler.startSampling', {
       samplingInterval: ALLOCATION_SAMPLE_BYTES,
-      // What was collected meanwhile counts too: it is all that was allocated that is asked for, not what is left.
+      // Include collected objects, to measure total allocation rather than retained memory.
       includeObjectsCollectedByMajorGC: true,
       includeObjectsCollectedByMinorGC: true,
     }),
@@ -54,27 +53,27 @@ const ORDERS: Readonly<Record<string, (path: string) => Promise<unknown>>> = {
   'collect garbage': () => post('HeapProfiler.collectGarbage'),
 };
 
-async function obey(line: string): Promise<string> {
+async function execute(line: string): Promise<string> {
   const [verb, what, ...path] = line.split(' ');
-  const order = ORDERS[`${verb} ${what}`];
-  if (order === undefined) return `unknown: ${line}`;
+  const command = COMMANDS[`${verb} ${what}`];
+  if (command === undefined) return `unknown: ${line}`;
   try {
-    await order(path.join(' '));
+    await command(path.join(' '));
     return 'ok';
   } catch (error) {
     return error instanceof Error ? error.message : JSON.stringify(error);
   }
 }
 
-function answer(socket: Socket): void {
+function serve(socket: Socket): void {
   socket.setEncoding('utf8');
   socket.on('error', () => undefined);
   socket.once('data', (line: string) => {
-    void obey(line.trim()).then((text) => socket.end(`${text}\n`));
+    void execute(line.trim()).then((text) => socket.end(`${text}\n`));
   });
 }
 
 const path = new URL(import.meta.url).searchParams.get('socket');
 if (path === null) throw new Error('recorder.js needs ?socket=PATH');
-// The node must be able to end with this still listening.
-createServer(answer).listen(path).unref();
+// Unref the server, so that it does not keep the node from exiting.
+createServer(serve).listen(path).unref();

@@ -1,4 +1,4 @@
-/** Tells the recorder in a node what to do. */
+/** The client for `recorder.ts`, which runs inside a profiled node. */
 import { connect } from 'node:net';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 
@@ -7,37 +7,36 @@ export type Recorded = 'cpu' | 'allocations' | 'calls';
 
 const RECORDER = fileURLToPath(new URL('./recorder.js', import.meta.url));
 /** A profile of a long run takes seconds to be written. */
-const ANSWER_MS = 60_000;
+const REPLY_TIMEOUT_MS = 60_000;
 
-/** The flags for Node by which a node can be recorded, through a Unix socket at `socketPath`. */
+/** Returns the Node flags that load the recorder, listening on `socketPath`. */
 export function recorderFlags(socketPath: string): string[] {
   const url = pathToFileURL(RECORDER);
   url.searchParams.set('socket', socketPath);
   return ['--import', url.href];
 }
 
-/** Begins to record. */
 export function startRecording(socketPath: string, what: Recorded): Promise<void> {
-  return order(socketPath, `start ${what}`);
+  return sendCommand(socketPath, `start ${what}`);
 }
 
-/** Ends what was begun and writes it into `file`. */
+/** Stops recording and writes the profile to `file`. */
 export function stopRecording(socketPath: string, what: Recorded, file: string): Promise<void> {
-  return order(socketPath, `stop ${what} ${file}`);
+  return sendCommand(socketPath, `stop ${what} ${file}`);
 }
 
-/** Lets the node give back all memory that nothing refers to. */
+/** Forces a garbage collection in the node. */
 export function collectGarbage(socketPath: string): Promise<void> {
-  return order(socketPath, 'collect garbage');
+  return sendCommand(socketPath, 'collect garbage');
 }
 
-/** Rejects with what the recorder says is wrong, or when it does not answer. */
-function order(socketPath: string, line: string): Promise<void> {
+/** Rejects if the recorder reports an error or times out. */
+function sendCommand(socketPath: string, line: string): Promise<void> {
   return new Promise((resolve, reject) => {
     const socket = connect(socketPath, () => socket.write(`${line}\n`));
     let text = '';
     socket.setEncoding('utf8');
-    socket.setTimeout(ANSWER_MS, () => socket.destroy(new Error(`the recorder does not answer '${line}'`)));
+    socket.setTimeout(REPLY_TIMEOUT_MS, () => socket.destroy(new Error(`the recorder does not answer '${line}'`)));
     socket.on('data', (part: string) => {
       text += part;
     });

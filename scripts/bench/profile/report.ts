@@ -1,19 +1,19 @@
 /** The tables of a profile. */
 import { textTable } from '../throughput/text-table.js';
-import { type CallFrame, IDLE, placeOf } from './cost-centres.js';
+import { type CallFrame, IDLE, pathOf } from './cost-centres.js';
 import { type SelfCost, sumBy } from './self-costs.js';
 import type { ThreadTimes } from './threads.js';
 
-/** Costs that were recorded while this many requests were answered. */
+/** Recorded costs, and the number of requests served during the recording. */
 export interface Recording {
-  /** µs, idle time too, or bytes. */
+  /** In µs (including idle time) for CPU profiles, or bytes for allocation profiles. */
   readonly costs: readonly SelfCost[];
   readonly requests: number;
 }
 
 /**
- * Converts wall-clock time of the profiled thread into CPU time. On a busy machine a function takes longer than it
- * costs. Scales the times so that everything but idle time adds up to `cpuUs`. Unchanged if that is not known.
+ * Converts sampled wall time, which is inflated on a busy machine, to CPU time by scaling non-idle time to total
+ * `cpuUs`. Does not scale if `cpuUs` is unknown.
  */
 export function asCpuTime(costs: readonly SelfCost[], cpuUs: number | undefined): SelfCost[] {
   const busyUs = busyOf(costs).reduce((sum, { self }) => sum + self, 0);
@@ -46,7 +46,7 @@ export function idleShare(costs: readonly SelfCost[]): string {
   return percent(sums.get(IDLE) ?? 0, total(sums));
 }
 
-/** The functions that cost most by themselves, wherever they were called from. */
+/** Formats the functions with the highest self cost, summed over all callers. */
 export function functionTable({ costs, requests }: Recording, unit: string, count: number): string {
   const sums = sumBy(busyOf(costs), ({ frame }) => functionText(frame));
   const all = total(sums);
@@ -61,10 +61,10 @@ function busyOf(costs: readonly SelfCost[]): SelfCost[] {
   return costs.filter(({ centre }) => centre !== IDLE);
 }
 
-/** `applyPut  cluster/storage/replica/replica.js:120` */
+/** Formats a frame, e.g. `applyPut  cluster/storage/replica/replica.js:120`. */
 function functionText({ functionName, url, lineNumber }: CallFrame): string {
   const name = functionName === '' ? '(anonymous)' : functionName;
-  return url === '' ? `${name}  native` : `${name}  ${placeOf(url)}:${lineNumber + 1}`;
+  return url === '' ? `${name}  native` : `${name}  ${pathOf(url)}:${lineNumber + 1}`;
 }
 
 /** The CPU time of a process by thread. */

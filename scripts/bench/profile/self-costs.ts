@@ -1,7 +1,7 @@
-/** What each function costs by itself, from the recordings of V8's profilers. */
+/** Computes each function's self cost (excluding callees) from V8 profiles. */
 import { type CallFrame, centreOf, OTHER } from './cost-centres.js';
 
-/** What a function, called from a cost centre, costs by itself: µs or bytes. */
+/** A function's self cost within one cost centre, in µs or bytes. */
 export interface SelfCost {
   readonly frame: CallFrame;
   readonly centre: string;
@@ -15,24 +15,24 @@ export interface CpuProfile {
     readonly callFrame: CallFrame;
     readonly children?: readonly number[];
   }[];
-  /** Ids of nodes. */
+  /** The call tree node id of each sample. */
   readonly samples: readonly number[];
   /** µs since the sample before. */
   readonly timeDeltas: readonly number[];
 }
 
-/** A node of a `.heapprofile`: what was allocated by the function itself, in bytes. */
+/** A call tree node in a `.heapprofile`. `selfSize` is the bytes allocated by the function itself. */
 export interface AllocationNode {
   readonly callFrame: CallFrame;
   readonly selfSize: number;
   readonly children: readonly AllocationNode[];
 }
 
-/** µs of each node of the call tree that has any; the sum is the time recorded. */
+/** Returns the non-zero self times in µs, which add up to the recording's duration. */
 export function cpuCosts({ nodes, samples, timeDeltas }: CpuProfile): SelfCost[] {
   const selfUs = new Map<number, number>();
   for (const [index, id] of samples.entries()) {
-    // A sample stands for the time until the next one; clocks of several cores may disagree by a little.
+    // A sample covers the time until the next one. Clock skew between cores can make the delta negative.
     const us = Math.max(0, timeDeltas[index + 1] ?? 0);
     selfUs.set(id, (selfUs.get(id) ?? 0) + us);
   }
@@ -51,7 +51,7 @@ export function cpuCosts({ nodes, samples, timeDeltas }: CpuProfile): SelfCost[]
   return costs;
 }
 
-/** Bytes of each node of the call tree that has any; the sum is what was allocated, by the samples. */
+/** Returns the non-zero self allocations in bytes, which add up to the sampled total. */
 export function allocationCosts(head: AllocationNode): SelfCost[] {
   const costs: SelfCost[] = [];
   const walk = (node: AllocationNode, caller: string): void => {
@@ -63,7 +63,7 @@ export function allocationCosts(head: AllocationNode): SelfCost[] {
   return costs;
 }
 
-/** The sums by whatever `keyOf` tells apart. */
+/** Sums costs grouped by `keyOf`. */
 export function sumBy(costs: readonly SelfCost[], keyOf: (cost: SelfCost) => string): Map<string, number> {
   const sums = new Map<string, number>();
   for (const cost of costs) sums.set(keyOf(cost), (sums.get(keyOf(cost)) ?? 0) + cost.self);

@@ -1,8 +1,8 @@
 import type { Measurement } from './measurement.js';
 
 /**
- * Reads the output of `redis-benchmark --csv` (Redis 7.0): a header, then a row for each test, all fields quoted. Gives
- * the measurements by the test's name, e.g. `SET`; throws when there is no header that names the columns.
+ * Parses the output of `redis-benchmark --csv` (Redis 7.0): a header and one row per test, all fields quoted. Returns
+ * measurements by test name, e.g. `SET`. Throws if a required column is missing.
  */
 export function parseBenchmarkCsv(output: string): Map<string, Measurement> {
   const rows = output.split(/\r?\n/).filter((line) => line.startsWith('"'));
@@ -24,7 +24,7 @@ export function parseBenchmarkCsv(output: string): Map<string, Measurement> {
   );
 }
 
-/** The fields hold no quotes themselves. */
+/** Assumes that fields contain no quotes. */
 function fieldsOf(row: string): string[] {
   return row.slice(1, -1).split('","');
 }

@@ -1,10 +1,11 @@
-/** How the present tree stands against another revision of it. */
-import type { Bout, Run } from './contest.js';
+/** Compares the working tree's results with those of another revision. */
+
 import { median, medianRun } from './median.js';
 import { cpuText, rateText } from './report.js';
+import type { Run, TestRuns } from './rounds.js';
 import { textTable } from './text-table.js';
 
-/** One test under one load: the runs of the revision, of the present tree and of redis-server, of as many rounds. */
+/** Results of one test and load for the other revision, the working tree and redis-server, with one run per round. */
 export interface Comparison {
   readonly contender: string;
   readonly load: string;
@@ -14,18 +15,17 @@ export interface Comparison {
   readonly redis: readonly Run[];
 }
 
-/** A ratio in each round: the median of them, the least and the most. */
+/** The median and range of a ratio across rounds. */
 export interface Spread {
   readonly median: number;
-  readonly least: number;
-  readonly most: number;
+  readonly min: number;
+  readonly max: number;
 }
 
-/** Who takes part, by the names that a bout knows them by. */
+/** The target names that key `TestRuns.runs`. */
 export const NAMES = { revision: 'revision', present: 'present', redis: 'redis-server' } as const;
 
-/** A bout as a comparison. */
-export function comparisonOf(contender: string, { load, test, runs }: Bout): Comparison {
+export function comparisonOf(contender: string, { load, test, runs }: TestRuns): Comparison {
   const [revision = [], present = [], redis = []] = [NAMES.revision, NAMES.present, NAMES.redis].map((name) =>
     runs.get(name),
   );
@@ -33,22 +33,22 @@ export function comparisonOf(contender: string, { load, test, runs }: Bout): Com
 }
 
 /**
- * The present tree's figure over the revision's, round by round: what the machine did in a round weighs on both.
- * Undefined where a figure isn't known.
+ * Summarizes the ratio of working tree to revision. Ratios are taken per round, so machine noise affects both sides.
+ * Returns undefined if the metric is unavailable.
  */
 export function spreadOf(
   { revision, present }: Pick<Comparison, 'revision' | 'present'>,
-  figure: (run: Run) => number | undefined,
+  metric: (run: Run) => number | undefined,
 ): Spread | undefined {
   const ratios = present.flatMap((run, round) => {
-    const [after, before] = [run, revision[round]].map((one) => one && figure(one));
+    const [after, before] = [run, revision[round]].map((one) => one && metric(one));
     return after === undefined || before === undefined || before === 0 ? [] : [after / before];
   });
   if (ratios.length === 0) return undefined;
-  return { median: median(ratios), least: Math.min(...ratios), most: Math.max(...ratios) };
+  return { median: median(ratios), min: Math.min(...ratios), max: Math.max(...ratios) };
 }
 
-/** The comparisons as a table: medians, and the ratios with the least and the most of any round. */
+/** Formats the medians, and each ratio with its range across rounds. */
 export function comparisonTable(comparisons: readonly Comparison[], revisionName: string): string {
   const old = revisionName;
   const header = [
@@ -80,5 +80,5 @@ function rowOf(comparison: Comparison): string[] {
 
 function spreadCells(spread: Spread | undefined): string[] {
   if (spread === undefined) return ['?', ''];
-  return [spread.median.toFixed(3), `${spread.least.toFixed(3)}–${spread.most.toFixed(3)}`];
+  return [spread.median.toFixed(3), `${spread.min.toFixed(3)}–${spread.max.toFixed(3)}`];
 }

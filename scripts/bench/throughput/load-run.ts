@@ -1,22 +1,24 @@
 import { spawn } from 'node:child_process';
 import { SLOT_COUNT } from '../../../cluster/ring/slots.js';
 import { parseBenchmarkCsv } from './benchmark-csv.js';
-import { leadLast } from './lead-last.js';
 import type { Measurement } from './measurement.js';
 import { runMessages } from './message-load.js';
-import { isOfQueues, type Load, PLAIN, type Test } from './plan.js';
+import { isQueueTest, type Load, PLAIN, type Test } from './plan.js';
 import { type Meter, runQueue } from './queue-load.js';
+import { portsLeaderLast } from './replica-ports.js';
 import { runTransactions } from './transaction-load.js';
 
-/** redis-benchmark tries for ever when nobody listens, so every run is given an end. */
+/** Timeout per run, because redis-benchmark retries forever if no server is listening. */
 const RUN_MS_MAX = 600_000;
 
 const RELEASE = "if redis.call('get',KEYS[1]) == ARGV[1] then return redis.call('del',KEYS[1]) else return 0 end";
 
-/** Commands that redis-benchmark has no test for: it gets their words. It puts a random number into each key. */
-const BY_WORDS: Partial<Record<Test, readonly (string | number)[]>> = {
+/**
+ * Arguments of commands that redis-benchmark has no built-in test for. It replaces `__rand_int__` with a random number.
+ */
+const CUSTOM_COMMANDS: Partial<Record<Test, readonly (string | number)[]>> = {
   EVAL: ['EVAL', RELEASE, 1, 'lock:__rand_int__', 'me'],
-  // The list of redis-benchmark has the same lead.
+  // The hash tag gives the stream the same leader as redis-benchmark's list.
   XADD: ['XADD', 'stream:{mylist}', '*', 'field', 'x'.repeat(PLAIN.valueBytes)],
   MGET: ['MGET', ...Array.from({ length: 10 }, () => 'key:__rand_int__')],
 };
@@ -37,7 +39,7 @@ const KEY_OF: Partial<Record<Test, string>> = {
   ZPOPMIN: 'myzset',
 };
 
-/** What the output calls a test, where it is not the test's own name. */
+/** Tests that have a different name in redis-benchmark's output. */
 const SHOWN_AS: Partial<Record<Test, string>> = {
   MSET: 'MSET (10 keys)',
   LRANGE_100: 'LRANGE_100 (first 100 elements)',
@@ -45,9 +47,8 @@ const SHOWN_AS: Partial<Record<Test, string>> = {
 };
 
 /**
- * Runs redis-benchmark once against 127.0.0.1:`port` with `requests` requests of one test of the load, or sends as many
- * transactions, messages or jobs. A test of one key goes to a node that holds it and is not its lead.
- * Gives what it measured; rejects with what it printed when it fails.
+ * Runs one test against 127.0.0.1:`port`, with `requests` commands, transactions, messages or jobs. Single-key tests go
+ * to a replica that is not the key's leader. On failure, rejects with the tool's output.
  */
 export async function runLoad(
   port: number,
@@ -56,10 +57,10 @@ export async function runLoad(
   requests: number,
   meter: Meter = (part) => part(),
 ): Promise<Measurement> {
-  if (isOfQueues(test)) return runQueue(port, load, test, requests, meter);
+  if (isQueueTest(test)) return runQueue(port, load, test, requests, meter);
   const key = KEY_OF[test];
-  const [asked] = key === undefined ? [port] : await leadLast(port, key);
-  return meter(() => runRequests(asked, load, test, requests));
+  const [targetPort] = key === undefined ? [port] : await portsLeaderLast(port, key);
+  return meter(() => runRequests(targetPort, load, test, requests));
 }
 
 async function runRequests(port: number, load: Load, test: Test, requests: number): Promise<Measurement> {
@@ -67,7 +68,7 @@ async function runRequests(port: number, load: Load, test: Test, requests: numbe
   if (test === 'PUBLISH') return runMessages(port, load, requests);
   const { connections, valueBytes, pipeline } = load;
   const args = ['-p', port, '-c', connections, '-d', valueBytes, '-n', requests, '-P', pipeline, '--csv'];
-  const words = BY_WORDS[test];
+  const words = CUSTOM_COMMANDS[test];
   if (words === undefined) args.push('-t', test.toLowerCase());
   if (load.keys !== undefined) args.push('-r', randomKeys(load.keys, load.cluster));
   if (load.cluster) args.push('--cluster');
@@ -76,13 +77,13 @@ async function runRequests(port: number, load: Load, test: Test, requests: numbe
   if (words !== undefined) args.push(...words);
   const output = await run('redis-benchmark', args.map(String));
   const rows = parseBenchmarkCsv(output);
-  // Such a command is called by all its words.
+  // A custom command's row is named after its full command line, so take the first row.
   const measured = words === undefined ? rows.get(SHOWN_AS[test] ?? test) : [...rows.values()][0];
   if (measured === undefined) throw new Error(`redis-benchmark did not finish ${test}:\n${output}`);
   return measured;
 }
 
-/** `-r` for so many keys. With `--cluster`, redis-benchmark has as many as `-r` says in each slot. */
+/** Returns the `-r` value for `keys` keys in total. With `--cluster`, `-r` applies per slot. */
 export function randomKeys(keys: number, cluster: boolean): number {
   return cluster ? Math.ceil(keys / SLOT_COUNT) : keys;
 }

@@ -1,7 +1,7 @@
 import assert from 'node:assert';
-import type { Run } from './contest.js';
+import type { Run } from './rounds.js';
 
-/** The middle value; of an even number of values the mean of the middle two. Throws without values. */
+/** Returns the median, averaging the middle two of an even count. Throws on an empty array. */
 export function median(values: readonly number[]): number {
   const sorted = [...values].sort((a, b) => a - b);
   const upper = sorted[sorted.length >> 1];
@@ -10,7 +10,7 @@ export function median(values: readonly number[]): number {
   return (lower + upper) / 2;
 }
 
-/** Each figure's median on its own. */
+/** Returns the median of each metric independently. */
 export function medianRun(runs: readonly Run[]): Run {
   const cpuUs = runs.map((run) => run.cpuUs).filter((us) => us !== undefined);
   return {

@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 
 const KIB = 1024;
 
-/** Memory that a process holds now and has held at most, in bytes (Linux: VmRSS and VmHWM of /proc/PID/status). */
+/** Current and peak RSS in bytes (VmRSS and VmHWM in /proc/PID/status). */
 export interface ProcessMemory {
   readonly now: number;
   readonly most: number;
@@ -17,7 +17,7 @@ export function processMemory(pid: number): ProcessMemory | undefined {
   }
 }
 
-/** Reads the text of /proc/PID/status; undefined when it lacks the figures. */
+/** Parses /proc/PID/status. Returns undefined if either field is missing. */
 export function parseStatus(text: string): ProcessMemory | undefined {
   const now = kibibytes(text, 'VmRSS');
   const most = kibibytes(text, 'VmHWM');

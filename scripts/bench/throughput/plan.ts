@@ -1,8 +1,8 @@
-/** What is measured, and what has to be reached. */
+/** The benchmark's loads, cluster configurations and performance targets. */
 
 /**
- * As redis-benchmark calls them, but `MSET` and `MGET`, which are of ten keys, `EVAL`, which releases a lock, `XADD`, `EXEC` of two `SET`s,
- * and `PUBLISH`, which waits for the subscriber.
+ * Test names, mostly redis-benchmark's. `MSET` and `MGET` use ten keys, `EVAL` releases a lock, `EXEC` runs two `SET`s,
+ * and `PUBLISH` waits for delivery.
  */
 export type Test =
   | 'SET'
@@ -13,21 +13,21 @@ export type Test =
   | 'EVAL'
   | 'EXEC'
   | 'PUBLISH'
-  | (typeof OF_COLLECTIONS)[number]
+  | (typeof COLLECTION_TESTS)[number]
   | QueueTest;
 
-/** With BullMQ; a request is a job. */
-const OF_QUEUES = ['add', 'add-50', 'addBulk', 'process', 'process-3', 'priorities', 'delayed', 'first-due'] as const;
-export type QueueTest = (typeof OF_QUEUES)[number];
-/** So many jobs are due at once in `first-due`. */
+/** BullMQ tests, in which each job counts as one request. */
+const QUEUE_TESTS = ['add', 'add-50', 'addBulk', 'process', 'process-3', 'priorities', 'delayed', 'first-due'] as const;
+export type QueueTest = (typeof QUEUE_TESTS)[number];
+/** Number of jobs that are due simultaneously in `first-due`. */
 export const DUE_JOBS = 1_000;
 
-export function isOfQueues(test: Test): test is QueueTest {
-  return OF_QUEUES.some((one) => one === test);
+export function isQueueTest(test: Test): test is QueueTest {
+  return QUEUE_TESTS.some((one) => one === test);
 }
 
-/** They change one list, set, hash, sorted set or stream. */
-const OF_COLLECTIONS = [
+/** Tests that operate on a single list, set, hash, sorted set or stream. */
+const COLLECTION_TESTS = [
   'LPUSH',
   'RPUSH',
   'LPOP',
@@ -49,24 +49,24 @@ export interface Load {
   readonly pipeline: number;
   readonly connections: number;
   readonly valueBytes: number;
-  /** Of messages: so many a second are sent, at even distances. Undefined: each client sends the next one when the last has arrived. */
-  readonly aSecond?: number;
-  /** How many different keys; undefined: without `-r`, every command hits one key. */
+  /** For pub/sub, a fixed message rate. If undefined, each client publishes as soon as its previous message arrives. */
+  readonly perSecond?: number;
+  /** Number of distinct keys. If undefined, `-r` is omitted and every command uses one key. */
   readonly keys: number | undefined;
   readonly cluster: boolean;
-  /** Of redis-benchmark; with `cluster` it has one for each node in any case. */
+  /** redis-benchmark threads. In cluster mode it always uses one per node. */
   readonly threads: number;
   /**
-   * The database of the keys. Loads with long values have one of their own. The first long values of keys that had
-   * short ones are written to the journal, which is not what should be measured.
+   * The database to use. Loads with large values get their own, because first overwriting a small value with a large
+   * one goes through the journal and would skew the results.
    */
   readonly database: number;
-  /** Of queues: what BullMQ puts before its keys. */
+  /** The BullMQ key prefix, for queue loads. */
   readonly prefix?: string;
 }
 
 /** A cluster to measure. */
-export interface Contender {
+export interface ClusterConfig {
   readonly name: string;
   readonly nodeCount: number;
   readonly nodeArgs: readonly string[];
@@ -75,18 +75,18 @@ export interface Contender {
 export const KIB = 1024;
 export const MIB = KIB * KIB;
 
-/** Keys of loads that are not about their number. */
+/** The default key count. */
 export const KEYS = 100_000;
-/** There are fewer keys with long values, so that they fit into memory. */
+/** Caps the data set, so that loads with large values use fewer keys and fit in memory. */
 const DATA_BYTES = 48 * MIB;
 const BOTH = ['SET', 'GET'] as const;
 
-/** How many keys a load of such values has. */
+/** Returns the key count for a given value size. */
 export function keysOf(valueBytes: number): number {
   return Math.min(KEYS, Math.ceil(DATA_BYTES / valueBytes));
 }
 
-/** The load for everything that a test does not vary. */
+/** The default load, which the others modify. */
 export const PLAIN: Load = {
   name: 'plain',
   tests: BOTH,
@@ -101,8 +101,8 @@ export const PLAIN: Load = {
 const PIPELINED: Load = { ...PLAIN, name: '-P 16', pipeline: 16 };
 const HOT: Load = { ...PLAIN, name: 'one key', keys: undefined };
 const HOT_PIPELINED: Load = { ...PIPELINED, name: 'one key -P 16', keys: undefined };
-const BY_CLIENTS: Load = { ...PLAIN, name: '--cluster', cluster: true };
-const BY_CLIENTS_PIPELINED: Load = { ...PIPELINED, name: '--cluster -P 16', cluster: true };
+const CLUSTER_AWARE: Load = { ...PLAIN, name: '--cluster', cluster: true };
+const CLUSTER_AWARE_PIPELINED: Load = { ...PIPELINED, name: '--cluster -P 16', cluster: true };
 
 const COUNTERS: Load = { ...PLAIN, name: 'counters', tests: ['INCR'] };
 const COUNTERS_PIPELINED: Load = { ...COUNTERS, name: 'counters -P 16', pipeline: 16 };
@@ -111,19 +111,19 @@ const TEN_KEYS: Load = { ...PLAIN, name: 'ten keys', tests: ['MSET', 'MGET'] };
 const SCRIPTS: Load = { ...PLAIN, name: 'scripts', tests: ['EVAL'] };
 const TRANSACTIONS: Load = { ...PLAIN, name: 'transactions', tests: ['EXEC'] };
 const MESSAGES: Load = { ...PLAIN, name: 'messages', tests: ['PUBLISH'] };
-/** About half of what the cluster and redis-server can do: to compare how long a message takes. */
-const EVEN_MESSAGES: Load = { ...MESSAGES, name: 'even messages', aSecond: 8_000 };
+/** A fixed rate of about half of either server's capacity, for comparing delivery latency. */
+const EVEN_MESSAGES: Load = { ...MESSAGES, name: 'even messages', perSecond: 8_000 };
 
-/** As redis-benchmark does it by itself: all clients work on one collection. */
-const COLLECTIONS: Load = { ...PLAIN, name: 'collections', tests: OF_COLLECTIONS, keys: undefined };
+/** All clients use one collection, which is redis-benchmark's default. */
+const COLLECTIONS: Load = { ...PLAIN, name: 'collections', tests: COLLECTION_TESTS, keys: undefined };
 const COLLECTIONS_PIPELINED: Load = { ...COLLECTIONS, name: 'collections -P 16', pipeline: 16 };
 
-/** With the second prefix all keys of a queue have one lead. */
-const QUEUES = ['bull', '{bull}'].map((prefix): Load => ({ ...PLAIN, name: prefix, tests: OF_QUEUES, prefix }));
-/** Names that stand for several loads. */
+/** The `{bull}` hash tag gives all of a queue's keys the same leader. */
+const QUEUES = ['bull', '{bull}'].map((prefix): Load => ({ ...PLAIN, name: prefix, tests: QUEUE_TESTS, prefix }));
+/** Aliases for groups of loads. */
 export const GROUPS: ReadonlyMap<string, readonly Load[]> = new Map([['queues', [...QUEUES, SCRIPTS]]]);
 
-/** In this order, so that reads find the keys written. */
+/** The default loads, ordered so that keys are written before they are read. */
 export const LOADS: readonly Load[] = [
   PLAIN,
   PIPELINED,
@@ -150,10 +150,11 @@ export const LONG_LOADS: readonly Load[] = [
     database: index + 1,
   })),
 ];
-/** What runs before the loads: those of the keys that they use. */
+/** Returns the warm-up loads that cover the keys and commands of `loads`. */
 export function warmUpLoads(loads: readonly Load[]): Load[] {
   const queues = loads.filter(({ prefix }) => prefix !== undefined);
-  // Each node that gets a worker compiles the code of scripts for itself, and one job at a time passes other code than many.
+  // These two tests need their own warm-up: each node with a worker compiles scripts separately, and serial jobs take a
+  // different code path from concurrent ones.
   const own = ({ tests }: Load): Test[] => tests.filter((test) => test === 'add' || test === 'process-3');
   const jobs = queues.map((load): Load => ({ ...load, tests: ['process', ...own(load)] }));
   if (queues.length === loads.length) return jobs;
@@ -162,17 +163,17 @@ export function warmUpLoads(loads: readonly Load[]): Load[] {
   const [counters, collections] = [warming('INCR', ['INCR']), warming('LPUSH', ['LPUSH', 'LPOP', 'XADD'])];
   return [PIPELINED, PLAIN, ...counters, ...collections, ...loads.filter(({ cluster }) => cluster), ...jobs];
 }
-/** The first is for comparison with the second: the same number of threads, but through one node. */
+/** Loads for `--cluster`. The first is a baseline with the same thread count, sent through a single node. */
 export const CLUSTER_LOADS: readonly Load[] = [
   { ...PLAIN, name: '--threads 3', threads: 3 },
-  BY_CLIENTS,
-  BY_CLIENTS_PIPELINED,
+  CLUSTER_AWARE,
+  CLUSTER_AWARE_PIPELINED,
 ];
 
-const THREE = ['--n', '3', '--r', '2', '--w', '2'];
-export const CONTENDERS: readonly Contender[] = [
-  { name: 'buffer3', nodeCount: 3, nodeArgs: [...THREE, '--durability', 'buffer'] },
-  { name: 'log3', nodeCount: 3, nodeArgs: [...THREE, '--durability', 'log'] },
+const QUORUM_ARGS = ['--n', '3', '--r', '2', '--w', '2'];
+export const CLUSTER_CONFIGS: readonly ClusterConfig[] = [
+  { name: 'buffer3', nodeCount: 3, nodeArgs: [...QUORUM_ARGS, '--durability', 'buffer'] },
+  { name: 'log3', nodeCount: 3, nodeArgs: [...QUORUM_ARGS, '--durability', 'log'] },
   { name: 'single', nodeCount: 1, nodeArgs: ['--n', '1', '--r', '1', '--w', '1', '--durability', 'buffer'] },
 ];
 
@@ -193,14 +194,14 @@ const TARGETS: readonly Target[] = [
   { contender: 'buffer3', load: 'ten keys', test: 'MSET', ratio: 0.4 },
   { contender: 'buffer3', load: 'scripts', test: 'EVAL', ratio: 0.4 },
   ...QUEUES.flatMap(({ name }) =>
-    OF_QUEUES.filter((test) => test !== 'first-due').flatMap((test) =>
+    QUEUE_TESTS.filter((test) => test !== 'first-due').flatMap((test) =>
       ['buffer3', 'log3'].map((contender) => ({ contender, load: name, test, ratio: 0.3 })),
     ),
   ),
   { contender: 'buffer3', load: 'transactions', test: 'EXEC', ratio: 0.25 },
   { contender: 'buffer3', load: 'messages', test: 'PUBLISH', ratio: 0.5 },
   { contender: 'buffer3', load: 'counters -P 16', test: 'INCR', ratio: 0.16 },
-  ...OF_COLLECTIONS.flatMap((test): Target[] => [
+  ...COLLECTION_TESTS.flatMap((test): Target[] => [
     { contender: 'buffer3', load: 'collections', test, ratio: collectionRatio(test) },
     { contender: 'buffer3', load: 'collections -P 16', test, ratio: 0.15 },
     { contender: 'single', load: 'collections', test, ratio: 0.8 },
@@ -219,18 +220,18 @@ function collectionRatio(test: Test): number {
   return test.includes('POP') ? 0.4 : 0.45;
 }
 
-/** One hot key must not be slower than many keys through one node, and neither must clients that know the cluster. */
-const TWINS: Readonly<Record<string, string>> = {
+/** Hot-key and cluster-aware loads must meet the same targets as the corresponding default loads. */
+const BASELINE_LOADS: Readonly<Record<string, string>> = {
   [HOT.name]: PLAIN.name,
   [HOT_PIPELINED.name]: PIPELINED.name,
-  [BY_CLIENTS.name]: PLAIN.name,
-  [BY_CLIENTS_PIPELINED.name]: PIPELINED.name,
+  [CLUSTER_AWARE.name]: PLAIN.name,
+  [CLUSTER_AWARE_PIPELINED.name]: PIPELINED.name,
 };
 
-/** The share of redis-server's throughput that must be reached. Undefined: there is no target. */
+/** Returns the required fraction of redis-server's throughput, or undefined if there is no target. */
 export function targetRatio(contender: string, load: string, test: string): number | undefined {
-  const twin = TWINS[load] ?? load;
-  return TARGETS.find((row) => row.contender === contender && row.load === twin && row.test === test)?.ratio;
+  const baseline = BASELINE_LOADS[load] ?? load;
+  return TARGETS.find((row) => row.contender === contender && row.load === baseline && row.test === test)?.ratio;
 }
 
 export const IDLE_BYTES_MAX = 120 * MIB;

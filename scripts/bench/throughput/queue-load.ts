@@ -1,38 +1,38 @@
-/** Jobs of BullMQ, which is used as it comes. What prepares a run, and what clears its queue away, is not measured. */
+/** Job queue loads using unmodified BullMQ. Setup and teardown are not measured. */
 import { type Job, type JobsOptions, Queue, Worker } from 'bullmq';
 import { within } from '../../harness/processes/wait.js';
-import { leadLast } from './lead-last.js';
 import { type Measurement, measured } from './measurement.js';
 import { type Load, PLAIN, type QueueTest } from './plan.js';
+import { portsLeaderLast } from './replica-ports.js';
 
 const NAME = 'bench';
 const DATA = { text: 'x'.repeat(PLAIN.valueBytes) };
 const BULK_JOBS = 100;
 const PRIORITIES = 10;
-/** No job is taken from a worker that is only slow, and no run lasts longer. */
+/** The run timeout. Also the job lock duration, so that a slow worker never loses a job. */
 const RUN_MS_MAX = 600_000;
 
-/** Is given the part of a run that counts. */
+/** Wraps the measured part of a run. */
 export type Meter = (part: () => Promise<Measurement>) => Promise<Measurement>;
 
 type OptionsOf = (index: number) => JobsOptions;
-const USUAL: OptionsOf = () => ({});
+const DEFAULTS: OptionsOf = () => ({});
 const BY_PRIORITY: OptionsOf = (index) => ({ priority: 1 + (index % PRIORITIES) });
-/** Delayed jobs whose time has come when the worker starts. */
+/** Delayed jobs that are already due when the worker starts. */
 const DUE: OptionsOf = () => ({ delay: 1 });
 
 const RUNS: Readonly<Record<QueueTest, (run: QueueRun) => Promise<Measurement>>> = {
   add: (run) => run.add(1),
   'add-50': (run) => run.add(PLAIN.connections),
   addBulk: (run) => run.addBulk(),
-  process: (run) => run.process(USUAL, 1),
-  'process-3': (run) => run.process(USUAL, 3),
+  process: (run) => run.process(DEFAULTS, 1),
+  'process-3': (run) => run.process(DEFAULTS, 3),
   priorities: (run) => run.process(BY_PRIORITY, 1),
   delayed: (run) => run.process(DUE, 1),
   'first-due': (run) => run.firstDue(),
 };
 
-/** Runs a test with so many jobs on the server at 127.0.0.1:`port`, or on its cluster. Rejects with the first error that BullMQ tells. */
+/** Runs a test with `jobs` jobs on the server or cluster at 127.0.0.1:`port`. Rejects with BullMQ's first error. */
 export async function runQueue(
   port: number,
   load: Load,
@@ -40,7 +40,7 @@ export async function runQueue(
   jobs: number,
   meter: Meter,
 ): Promise<Measurement> {
-  const run = new QueueRun(await leadLast(port, 'bull'), load, jobs, meter);
+  const run = new QueueRun(await portsLeaderLast(port, 'bull'), load, jobs, meter);
   try {
     const measurement = await within(Promise.race([RUNS[test](run), run.failure]), RUN_MS_MAX);
     if (measurement === undefined) throw new Error(`${test} did not end within ${RUN_MS_MAX} ms`);
@@ -72,42 +72,42 @@ class QueueRun {
     this.#queue = new Queue(NAME, this.#at(0)).on('error', this.#fail);
   }
 
-  async add(atOnce: number): Promise<Measurement> {
+  async add(concurrency: number): Promise<Measurement> {
     await this.#queue.waitUntilReady();
     let left = this.#jobs;
-    return this.#timed(async (takenMs) => {
+    return this.#timed(async (latenciesMs) => {
       const lane = async (): Promise<void> => {
         while (left-- > 0) {
           const sentMs = performance.now();
           await this.#queue.add(NAME, DATA);
-          takenMs.push(performance.now() - sentMs);
+          latenciesMs.push(performance.now() - sentMs);
         }
       };
-      await Promise.all(Array.from({ length: atOnce }, lane));
+      await Promise.all(Array.from({ length: concurrency }, lane));
     });
   }
 
   async addBulk(): Promise<Measurement> {
     await this.#queue.waitUntilReady();
-    return this.#timed((takenMs) => this.#fill(USUAL, takenMs));
+    return this.#timed((latenciesMs) => this.#fill(DEFAULTS, latenciesMs));
   }
 
-  /** A job takes from its beginning until the server has noted its end. */
+  /** Measures each job from the start of processing until the server records its completion. */
   async process(optionsOf: OptionsOf, workerCount: number): Promise<Measurement> {
     await this.#fill(optionsOf, []);
     await this.#openWorkers(workerCount, () => Promise.resolve(performance.now()));
     return this.#timed(
-      (takenMs) =>
+      (latenciesMs) =>
         new Promise((resolve) => {
           const completed = (_: Job, beganMs: number): void => {
-            if (takenMs.push(performance.now() - beganMs) === this.#jobs) resolve();
+            if (latenciesMs.push(performance.now() - beganMs) === this.#jobs) resolve();
           };
           for (const worker of this.#workers) worker.on('completed', completed).run().catch(this.#fail);
         }),
     );
   }
 
-  /** All jobs count as having taken the time until the first begins. */
+  /** Measures the time until the first due job starts, and reports it as every job's latency. */
   async firstDue(): Promise<Measurement> {
     await this.#fill(DUE, []);
     await this.#openWorkers(1, () => Promise.resolve());
@@ -131,22 +131,22 @@ class QueueRun {
     return { prefix: this.#load.prefix, connection: { host: '127.0.0.1', port, maxRetriesPerRequest: null } };
   }
 
-  #timed(act: (takenMs: number[]) => Promise<void>): Promise<Measurement> {
+  #timed(act: (latenciesMs: number[]) => Promise<void>): Promise<Measurement> {
     return this.#meter(async () => {
-      const takenMs: number[] = [];
+      const latenciesMs: number[] = [];
       const beganMs = performance.now();
-      await act(takenMs);
-      return measured(takenMs, performance.now() - beganMs);
+      await act(latenciesMs);
+      return measured(latenciesMs, performance.now() - beganMs);
     });
   }
 
-  async #fill(optionsOf: OptionsOf, takenMs: number[]): Promise<void> {
+  async #fill(optionsOf: OptionsOf, latenciesMs: number[]): Promise<void> {
     for (let first = 0; first < this.#jobs; first += BULK_JOBS) {
       const length = Math.min(BULK_JOBS, this.#jobs - first);
       const bulk = Array.from({ length }, (_, index) => ({ name: NAME, data: DATA, opts: optionsOf(first + index) }));
       const sentMs = performance.now();
       await this.#queue.addBulk(bulk);
-      takenMs.push(...Array<number>(length).fill(performance.now() - sentMs));
+      latenciesMs.push(...Array<number>(length).fill(performance.now() - sentMs));
     }
   }
 

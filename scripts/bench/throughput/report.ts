@@ -1,8 +1,8 @@
-import type { Run } from './contest.js';
 import { targetRatio } from './plan.js';
+import type { Run } from './rounds.js';
 import { textTable } from './text-table.js';
 
-/** The medians of one test under one load, of a cluster and of redis-server measured in turn with it. */
+/** Median results of one test and load, for a cluster and for redis-server. */
 export interface Result {
   readonly contender: string;
   readonly load: string;
@@ -16,7 +16,7 @@ export function ratioOf(result: Result): number {
   return result.cluster.operationsPerSecond / result.redis.operationsPerSecond;
 }
 
-/** The results as a table, with the targets beside them. CPU is that of all nodes for each request. */
+/** Formats the results and their targets. CPU is per request, summed over all nodes. */
 export function resultTable(results: readonly Result[]): string {
   const header = [
     'cluster  load  test',
@@ -37,8 +37,8 @@ export function resultTable(results: readonly Result[]): string {
     const ratio = ratioOf(result);
     return [
       `${result.contender.padEnd(7)}  ${result.load.padEnd(15)}  ${result.test}`,
-      ...figures(result.cluster),
-      ...figures(result.redis),
+      ...runCells(result.cluster),
+      ...runCells(result.redis),
       ratio.toFixed(2),
       target?.toFixed(2) ?? '',
       target === undefined ? '' : verdict(ratio >= target),
@@ -47,7 +47,7 @@ export function resultTable(results: readonly Result[]): string {
   return textTable(header, rows);
 }
 
-function figures(run: Run): string[] {
+function runCells(run: Run): string[] {
   return [rateText(run), run.p50Ms.toFixed(2), run.p99Ms.toFixed(2), cpuText(run)];
 }
 
@@ -63,14 +63,14 @@ function verdict(reached: boolean): string {
   return reached ? 'reached' : 'MISSED';
 }
 
-/** The most that a node of a cluster held in memory, in bytes, before and after the load; undefined: not known here. */
+/** RSS of a cluster's largest node when idle and at its peak under load, if available. */
 export interface MemoryResult {
   readonly contender: string;
   readonly idleBytes: number | undefined;
   readonly loadedBytes: number | undefined;
 }
 
-/** The memory of the clusters as a table, against what they may hold at most. */
+/** Formats each cluster's memory use against the limits. */
 export function memoryTable(results: readonly MemoryResult[], idleMax: number, loadedMax: number): string {
   const rows = results.map((result) => [
     result.contender,

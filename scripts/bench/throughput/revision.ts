@@ -1,33 +1,33 @@
-/** Another revision of this project, compiled in a folder of its own. */
+/** Builds another git revision of this project in a separate directory. */
 import { spawn } from 'node:child_process';
 import { existsSync, readFileSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
-/** The folder of this project, from where this file is compiled to. */
+/** The project root, relative to this file's compiled location. */
 const ROOT = fileURLToPath(new URL('../../../../', import.meta.url));
 const LOCK = 'package-lock.json';
 const PACKAGES = 'node_modules';
 /** The module that exports `build`, in current and in older revisions. `npm run build` would reinstall the shared packages. */
 const SETUP_MODULES = ['./scripts/setup/setup.mjs', './scripts/setup.mjs'];
-/** The program of a node in single modules, which each revision has. */
+/** The unbundled server entry point, which exists in every revision. */
 const PROGRAM = 'dist/server/main.js';
 
 export interface BuiltRevision {
   /** The commit's short id. */
   readonly name: string;
-  /** Its compiled program of a node. */
+  /** Path of the compiled server entry point. */
   readonly program: string;
 }
 
-/** `revision` does not name a commit, or that one can't be built; the message says what happened. */
+/** The revision does not exist or cannot be built. */
 export class RevisionError extends Error {}
 
 /**
- * Checks `revision` (any name that git knows) out into `folder`, which must not exist, and compiles it there. The packages
- * are those of this tree where it runs with the same; otherwise npm installs its own.
+ * Checks out `revision` into `dir`, which must not exist, and builds it. Shares this tree's `node_modules` if the
+ * locked versions match, and otherwise runs `npm ci`.
  */
-export async function buildRevision(revision: string, folder: string): Promise<BuiltRevision> {
+export async function buildRevision(revision: string, dir: string): Promise<BuiltRevision> {
   const commit = await run(ROOT, 'git', [
     'rev-parse',
     '--verify',
@@ -37,28 +37,28 @@ export async function buildRevision(revision: string, folder: string): Promise<B
   ]).catch(() => {
     throw new RevisionError(`--compare: git knows no commit '${revision}'`);
   });
-  // A clone that shares the objects: unlike a worktree, nothing of it stays in the repository when this is killed.
-  await run(ROOT, 'git', ['clone', '--quiet', '--shared', '--no-checkout', ROOT, folder]);
-  await run(folder, 'git', ['checkout', '--quiet', '--detach', commit]);
-  await providePackages(folder);
-  const setup = SETUP_MODULES.find((path) => existsSync(join(folder, path)));
+  // Unlike a worktree, a shared clone leaves nothing in the repository if this process is killed.
+  await run(ROOT, 'git', ['clone', '--quiet', '--shared', '--no-checkout', ROOT, dir]);
+  await run(dir, 'git', ['checkout', '--quiet', '--detach', commit]);
+  await providePackages(dir);
+  const setup = SETUP_MODULES.find((path) => existsSync(join(dir, path)));
   if (setup === undefined) throw new RevisionError(`${revision} has no build script`);
-  await run(folder, process.execPath, ['--input-type=module', '--eval', `import { build } from '${setup}'; build();`]);
-  const program = join(folder, PROGRAM);
-  if (!existsSync(program)) throw new RevisionError(`${revision} has no program of a node`);
-  return { name: await run(folder, 'git', ['rev-parse', '--short', 'HEAD']), program };
+  await run(dir, process.execPath, ['--input-type=module', '--eval', `import { build } from '${setup}'; build();`]);
+  const program = join(dir, PROGRAM);
+  if (!existsSync(program)) throw new RevisionError(`${revision} has no server entry point`);
+  return { name: await run(dir, 'git', ['rev-parse', '--short', 'HEAD']), program };
 }
 
-async function providePackages(folder: string): Promise<void> {
-  const [own, its] = [ROOT, folder].map((place) => readFileSync(join(place, LOCK), 'utf8'));
-  if (lockedPackages(own ?? '') === lockedPackages(its ?? '')) {
-    symlinkSync(join(ROOT, PACKAGES), join(folder, PACKAGES), 'dir');
+async function providePackages(dir: string): Promise<void> {
+  const [own, theirs] = [ROOT, dir].map((root) => readFileSync(join(root, LOCK), 'utf8'));
+  if (lockedPackages(own ?? '') === lockedPackages(theirs ?? '')) {
+    symlinkSync(join(ROOT, PACKAGES), join(dir, PACKAGES), 'dir');
   } else {
-    await run(folder, 'npm', ['ci', '--no-audit', '--no-fund', '--loglevel=error']);
+    await run(dir, 'npm', ['ci', '--no-audit', '--no-fund', '--loglevel=error']);
   }
 }
 
-/** The packages that a lock file (version 2 or 3) names, with their versions, as a text to compare. */
+/** Returns the sorted packages and versions of a lock file (format 2 or 3), as a string for comparison. */
 export function lockedPackages(lockFile: string): string {
   const { packages } = JSON.parse(lockFile) as {
     readonly packages: Readonly<Record<string, { readonly version?: string }>>;
@@ -70,10 +70,10 @@ export function lockedPackages(lockFile: string): string {
     .join('\n');
 }
 
-/** Gives what a program printed, trimmed. */
-function run(folder: string, program: string, args: readonly string[]): Promise<string> {
+/** Runs a program and returns its trimmed stdout. */
+function run(dir: string, program: string, args: readonly string[]): Promise<string> {
   return new Promise((resolve, reject) => {
-    const child = spawn(program, args, { cwd: folder, stdio: ['ignore', 'pipe', 'pipe'] });
+    const child = spawn(program, args, { cwd: dir, stdio: ['ignore', 'pipe', 'pipe'] });
     const [output, errors] = [child.stdout, child.stderr].map((stream) => {
       const texts: string[] = [];
       stream.setEncoding('utf8').on('data', (text: string) => texts.push(text));

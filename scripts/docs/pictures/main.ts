@@ -1,4 +1,4 @@
-/** `npm run pictures`: makes the manual's pictures of the console, from a real cluster. */
+/** `npm run pictures`: takes the manual's console screenshots, using a real cluster. */
 import { mkdtempSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -7,36 +7,37 @@ import { parseArgs } from 'node:util';
 import type { Browser, Page } from 'playwright-core';
 import { openBrowser } from '../../harness/processes/browser.js';
 import { joiningNode, localNodes, type NodePorts, startAll } from '../../harness/processes/local-nodes.js';
-import { portFault } from '../../harness/processes/ports.js';
-import { removeFolder } from '../../harness/processes/remove-folder.js';
+import { listenError } from '../../harness/processes/ports.js';
+import { removeDir } from '../../harness/processes/remove-dir.js';
 import { pause } from '../../harness/processes/wait.js';
 import { Shop } from '../../harness/shop.js';
 
 const PICTURES = fileURLToPath(new URL('../../../../server/docs/pictures', import.meta.url));
 const READY_MS = 120_000;
-/** So that the charts have some steps. */
+/** How long to run traffic first, so that the charts have several data points. */
 const HISTORY_MS = 60_000;
 const VIEWS = ['cluster', 'load', 'top', 'keys&key=cart:42', 'queues'];
 const WIDTHS = [375, 820, 1280];
 
-const { values: wishes } = parseArgs({
+const { values: options } = parseArgs({
   options: {
     'base-port': { type: 'string', default: '7001' },
-    /** A folder for pictures of each view, at three widths, light and dark. */
+    /** Output directory for extra screenshots of every view, at three widths, in light and dark mode. */
     all: { type: 'string' },
   },
 });
 const ports = [0, 1, 2, 3].map((index): NodePorts => {
-  const port = Number(wishes['base-port']) + index;
+  const port = Number(options['base-port']) + index;
   return { port, peerPort: port + 10_000, consolePort: port + 1000 };
 });
 for (const port of ports.flatMap(Object.values)) {
-  if ((await portFault(port)) !== undefined) throw new Error(`Port ${port} is in use: choose others with --base-port`);
+  if ((await listenError(port)) !== undefined)
+    throw new Error(`Port ${port} is in use: choose others with --base-port`);
 }
 
-const folder = mkdtempSync(join(tmpdir(), 'cartwheel-pictures-'));
-const founders = localNodes(folder, ports.slice(0, 3), []);
-const fourth = joiningNode(folder, ports[3], ports.slice(0, 1), []);
+const dir = mkdtempSync(join(tmpdir(), 'cartwheel-pictures-'));
+const founders = localNodes(dir, ports.slice(0, 3), []);
+const fourth = joiningNode(dir, ports[3], ports.slice(0, 1), []);
 const browser = await openBrowser();
 let shop: Shop | undefined;
 try {
@@ -45,8 +46,8 @@ try {
   await shop.fill();
   void shop.work();
   await pause(HISTORY_MS);
-  const page = await pageOf(browser, 'cluster', 1100, 'light');
-  await picture(page, 'All is well', 'well');
+  const page = await openPage(browser, 'cluster', 1100, 'light');
+  await screenshot(page, 'All is well', 'well');
   void fourth.launch();
   await page
     .getByText(/[1-9]\d* of \d+ partitions/)
@@ -55,38 +56,38 @@ try {
   await page.locator('.beside').screenshot({ path: join(PICTURES, 'ring.png') });
   await page.getByText('No transfers').waitFor();
   await founders[2].kill();
-  await picture(page, 'kept as hints', 'node-down');
+  await screenshot(page, 'kept as hints', 'node-down');
   await page.goto(addressOf('keys&prefix=cart:&key=cart:42'));
-  await picture(page, '2 siblings', 'siblings');
-  if (wishes.all !== undefined) await pictureAll(wishes.all);
+  await screenshot(page, '2 siblings', 'siblings');
+  if (options.all !== undefined) await screenshotAll(options.all);
 } finally {
   shop?.close();
   await browser.close();
   await Promise.all([...founders, fourth].map((node) => node.kill()));
-  removeFolder(folder);
+  removeDir(dir);
 }
 
 function addressOf(view: string): string {
   return `http://127.0.0.1:${ports[0].consolePort}/#view=${view}`;
 }
 
-async function pageOf(of: Browser, view: string, width: number, colorScheme: 'light' | 'dark'): Promise<Page> {
+async function openPage(of: Browser, view: string, width: number, colorScheme: 'light' | 'dark'): Promise<Page> {
   const page = await of.newPage({ viewport: { width, height: 500 }, colorScheme });
   page.setDefaultTimeout(READY_MS);
   await page.goto(addressOf(view));
   return page;
 }
 
-/** Once the page shows `text`. */
-async function picture(page: Page, text: string, name: string): Promise<void> {
+/** Takes a screenshot once the page shows `text`. */
+async function screenshot(page: Page, text: string, name: string): Promise<void> {
   await page.getByText(text).waitFor();
   await page.screenshot({ path: join(PICTURES, `${name}.png`), fullPage: true });
 }
 
-async function pictureAll(into: string): Promise<void> {
+async function screenshotAll(outDir: string): Promise<void> {
   for (const scheme of ['light', 'dark'] as const) {
     for (const width of WIDTHS) {
-      const page = await pageOf(browser, 'cluster', width, scheme);
+      const page = await openPage(browser, 'cluster', width, scheme);
       for (const view of VIEWS) {
         await page.goto(addressOf(view));
         await page.locator(`nav [aria-current][href$=${view.split('&')[0]}]`).waitFor();
@@ -94,7 +95,7 @@ async function pictureAll(into: string): Promise<void> {
           .getByText(/Asking …|Counting …/)
           .first()
           .waitFor({ state: 'detached' });
-        await page.screenshot({ path: join(into, `${view.split('&')[0]}-${width}-${scheme}.png`), fullPage: true });
+        await page.screenshot({ path: join(outDir, `${view.split('&')[0]}-${width}-${scheme}.png`), fullPage: true });
       }
       await page.close();
     }

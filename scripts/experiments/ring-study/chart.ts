@@ -1,36 +1,39 @@
-/** The study as a drawing: efficiency over metadata, measured (lines) and as the paper's figure shows it (dashes). */
+/**
+ * Plots load balancing efficiency against metadata size: solid lines for our measurements, dashed lines for the Dynamo
+ * paper's.
+ */
 import type { Axis } from '../../harness/drawing/frame.js';
 import { type Curve, svgOf } from '../../harness/drawing/plot.js';
 import { FIGURE_8, NODES, PRIMARIES } from './paper.js';
 import type { Point, Study } from './study.js';
 
-/** The scale of the metadata is logarithmic; the paper's is not. */
+/** The metadata axis is logarithmic, unlike the paper's. */
 const METADATA: Axis = {
   title: 'metadata at each node: entries of its table (logarithmic)',
   scale: 'logarithmic',
   low: 30,
   high: 40_000,
-  marks: [30, 100, 300, 1_000, 3_000, 10_000, 30_000].map((value) => ({ value, words: value.toLocaleString('en') })),
+  ticks: [30, 100, 300, 1_000, 3_000, 10_000, 30_000].map((value) => ({ value, label: value.toLocaleString('en') })),
 };
 const EFFICIENCY: Axis = {
   title: '',
   scale: 'linear',
   low: 0.4,
   high: 1,
-  marks: [0.4, 0.5, 0.6, 0.7, 0.8, 0.9, 1].map((value) => ({ value, words: value.toFixed(1) })),
+  ticks: [0.4, 0.5, 0.6, 0.7, 0.8, 0.9, 1].map((value) => ({ value, label: value.toFixed(1) })),
 };
 
 const STRATEGIES = [
   { color: '#b3541e', lines: ['1: random tokens', 'ranges between them'] },
   { color: '#5b6c7d', lines: ['2: random tokens', 'equal partitions'] },
-  { color: '#0b6e4f', lines: ['3: Q/S tokens a node', 'as cartwheel claims'] },
+  { color: '#0b6e4f', lines: ['3: Q/S tokens per node', 'as used by Cartwheel'] },
 ] as const;
 
 /** @returns an SVG document */
 export function chartOf({ measured, seed, trials }: Study): string {
   const paper = STRATEGIES.map((_, k) =>
-    FIGURE_8.map(({ tokensEach, efficiencies }) => ({
-      metadata: NODES * tokensEach,
+    FIGURE_8.map(({ tokensPerNode, efficiencies }) => ({
+      metadata: NODES * tokensPerNode,
       efficiency: efficiencies[k] ?? 0,
     })),
   );
@@ -40,8 +43,8 @@ export function chartOf({ measured, seed, trials }: Study): string {
     x: METADATA,
     y: EFFICIENCY,
     curves: STRATEGIES.flatMap(({ color }, k) => [
-      { ...curve(paper[k] ?? [], color), isDashed: true, marks: 'hollow' as const },
-      { ...curve(measured[k] ?? [], color), marks: 'filled' as const },
+      { ...curve(paper[k] ?? [], color), isDashed: true, markers: 'hollow' as const },
+      { ...curve(measured[k] ?? [], color), markers: 'filled' as const },
     ]),
     legend: [
       ...STRATEGIES,

@@ -1,12 +1,12 @@
 /**
- * How evenly three ways to place partitions spread the load, against the metadata that each node keeps: Dynamo's figure 8.
+ * Reproduces figure 8 of the Dynamo paper: load balance versus per-node metadata size for three partitioning
+ * strategies.
  *
- *   npm run ring-study -- [--seed 1] [--trials 50] [--svg FILE]
+ * `npm run ring-study -- [--seed 1] [--trials 50] [--svg FILE]` prints a table and plots it in FILE (default:
+ * ./ring-study.svg). The same seed produces the same results.
  *
- *   npm run ring-study -- --scale [--partitions 4096] [--repeat 3]
- *
- * Prints a table and draws it into FILE (ring-study.svg in the current folder). The same seed gives the same figures.
- * With --scale: what membership costs with 10, 100 and 1,000 nodes.
+ * `npm run ring-study -- --scale [--partitions 4096] [--repeat 3]` measures membership overhead with 10, 100 and 1,000
+ * nodes.
  */
 import { writeFile } from 'node:fs/promises';
 import { resolve } from 'node:path';
@@ -32,11 +32,11 @@ async function runStudy({ seed, trials, svg }: Plan): Promise<void> {
   console.log(`${studyTable(result)}\n`);
   console.log(`Strategy 3 with each number of partitions:\n\n${partitionTable(result)}\n`);
   await writeFile(svg, chartOf(result));
-  console.log(`Drawn in ${resolve(svg)}`);
+  console.log(`Chart saved to ${resolve(svg)}`);
 }
 
 function runScale({ partitions, repeat }: Plan): void {
-  console.log(`Membership with ${partitions} partitions; times are the processor's, medians of ${repeat}\n`);
+  console.log(`Membership with ${partitions} partitions; times are CPU times, medians of ${repeat}\n`);
   console.log(
     '  history, holdings  what each node keeps and stores: an event for each node; for each node a bit for each partition',
   );

@@ -1,21 +1,21 @@
-/** What to study, read from the command line. */
+/** Command-line options of the ring study. */
 import { parseArgs } from 'node:util';
-import { partitionCountFault, SLOT_COUNT } from '../../../cluster/ring/slots.js';
+import { partitionCountError, SLOT_COUNT } from '../../../cluster/ring/slots.js';
 
 export interface Plan {
   readonly seed: number;
-  /** How many random rings each figure is the mean of. */
+  /** Number of random rings averaged for each result. */
   readonly trials: number;
-  /** The file to draw into. */
+  /** Output path of the chart. */
   readonly svg: string;
-  /** What membership costs with many nodes, in place of the study. */
+  /** Measure membership overhead in large clusters instead of load balance. */
   readonly scale: boolean;
   readonly partitions: number;
-  /** Each time is the median of so many. */
+  /** Number of repetitions per timing. The median is reported. */
   readonly repeat: number;
 }
 
-/** Throws `RangeError`, or the `TypeError` of `parseArgs`, where the arguments make no plan. */
+/** Throws `RangeError`, or the `TypeError` of `parseArgs`, if the arguments are invalid. */
 export function readPlan(args: readonly string[] = process.argv.slice(2)): Plan {
   const { values } = parseArgs({
     args: [...args],
@@ -29,8 +29,8 @@ export function readPlan(args: readonly string[] = process.argv.slice(2)): Plan 
     },
   });
   const partitions = numberIn('partitions', values.partitions, 1, SLOT_COUNT);
-  const fault = partitionCountFault(partitions);
-  if (fault !== undefined) throw new RangeError(`--partitions ${fault}`);
+  const error = partitionCountError(partitions);
+  if (error !== undefined) throw new RangeError(`--partitions ${error}`);
   return {
     seed: numberIn('seed', values.seed, 0, 2 ** 32 - 1),
     trials: numberIn('trials', values.trials, 1, 10_000),

@@ -1,6 +1,6 @@
 /**
- * How evenly the load falls on nodes with each of the paper's three strategies. Load is the share of the key space that a
- * node is one of the N primaries of: what it serves of very many requests for keys that are spread evenly.
+ * Computes per-node load under the Dynamo paper's three partitioning strategies. A node's load is the fraction of the
+ * key space for which it is one of the N primaries, i.e. its share of uniformly distributed requests.
  */
 import assert from 'node:assert';
 import { createHash } from 'node:crypto';
@@ -10,21 +10,21 @@ import type { Partition } from '../../../cluster/ring/slots.js';
 import type { Prng } from '../../../test/simulation/prng.js';
 
 export interface Token {
-  /** Where it lies on the ring: from 0 to 1, without 1. */
+  /** Position on the ring, in [0, 1). */
   readonly position: number;
-  /** The number of its node, from 0. */
+  /** Zero-based index of the node that owns the token. */
   readonly node: number;
 }
 
-/** The paper's load balancing efficiency: requests that a node serves on average / those of the hottest node. From 0 to 1. */
+/** The paper's load balancing efficiency: mean load divided by the load of the hottest node. Ranges from 0 to 1. */
 export function efficiencyOf(loads: readonly number[]): number {
   const total = loads.reduce((sum, load) => sum + load, 0);
   return total / loads.length / Math.max(...loads);
 }
 
-/** So many tokens for each node at random places, sorted by position. */
-export function randomTokens(nodeCount: number, tokensEach: number, prng: Prng): Token[] {
-  const tokens = Array.from({ length: nodeCount * tokensEach }, (_, k) => ({
+/** Returns `tokensPerNode` randomly placed tokens for each node, sorted by position. */
+export function randomTokens(nodeCount: number, tokensPerNode: number, prng: Prng): Token[] {
+  const tokens = Array.from({ length: nodeCount * tokensPerNode }, (_, k) => ({
     position: prng.next() / 2 ** 32,
     node: k % nodeCount,
   }));
@@ -49,9 +49,7 @@ export function loadsByTokenRanges(tokens: readonly Token[], nodeCount: number, 
 }
 
 /**
- * Strategy 2: the partitions are equal; the primaries of one are the first `n` nodes that a clockwise walk from its upper
- * end meets.
- *
+ * Strategy 2: equal-sized partitions. A partition's primaries are the first `n` nodes clockwise from its upper end.
  * @param tokens sorted by position
  */
 export function loadsByEqualPartitions(
@@ -70,8 +68,8 @@ export function loadsByEqualPartitions(
 }
 
 /**
- * Strategy 3, as this project has it: Q/S tokens a node by the claim, the primaries by the preference lists. The nodes
- * have joined one after another, as in a cluster that grew.
+ * Strategy 3, as Cartwheel implements it: `claim` assigns Q/S tokens per node, and the preference lists determine the
+ * primaries. Nodes join one at a time, as in a growing cluster.
  */
 export function loadsByClaim(nodeCount: number, n: number, partitionCount: number): number[] {
   const nodes = Array.from({ length: nodeCount }, (_, k) => nodeOf(k));
@@ -92,7 +90,7 @@ export function loadsByClaim(nodeCount: number, n: number, partitionCount: numbe
   return loads;
 }
 
-/** A node on a host of its own; its id depends on the number only. */
+/** Creates a node on its own host, with an id derived only from `number`. */
 function nodeOf(number: number): RingNode {
   const id = createHash('sha1').update(`node ${number}`).digest('hex') as NodeId;
   return { id, host: `host ${number}`, zone: '', weight: 1 };
@@ -102,7 +100,7 @@ function addTo(loads: number[], nodes: Iterable<number>, load: number): void {
   for (const node of nodes) loads[node] = (loads[node] ?? 0) + load;
 }
 
-/** The first `n` nodes on a walk that starts with the token at `from`; there must be so many. */
+/** Returns the first `n` distinct nodes clockwise from token index `from`. At least `n` nodes must own tokens. */
 function nodesFrom(tokens: readonly Token[], from: number, n: number): Set<number> {
   const met = new Set<number>();
   for (let step = 0; step < tokens.length && met.size < n; step++) {

@@ -1,13 +1,14 @@
-/** Efficiency against the size of the metadata, beside the paper's figure 8. */
+/** Computes load balancing efficiency by metadata size, and compares it with figure 8 of the Dynamo paper. */
 import { SLOT_COUNT } from '../../../cluster/ring/slots.js';
 import { Prng } from '../../../test/simulation/prng.js';
 import { textTable } from '../../bench/throughput/text-table.js';
 import { FIGURE_8, NODES, PARTITIONS_OF_STRATEGY_2, PRIMARIES } from './paper.js';
 import { efficiencyOf, loadsByClaim, loadsByEqualPartitions, loadsByTokenRanges, randomTokens } from './strategies.js';
 
-/** A place on a curve. */
 export interface Point {
-  /** Entries of the table that each node keeps: tokens with their holders (strategies 1 and 2) or partitions with theirs (3). */
+  /**
+   * Number of entries in each node's routing table: one per token (strategies 1 and 2) or per partition (strategy 3).
+   */
   readonly metadata: number;
   readonly efficiency: number;
 }
@@ -15,23 +16,23 @@ export interface Point {
 export interface Study {
   readonly seed: number;
   readonly trials: number;
-  /** Strategies 1, 2 and 3, by metadata; 3 has a point for each possible Q. */
+  /** The curves of strategies 1, 2 and 3, ordered by metadata size. Strategy 3 has a point for each possible Q. */
   readonly measured: readonly [readonly Point[], readonly Point[], readonly Point[]];
 }
 
-/** @param trials how many random rings of strategies 1 and 2 the mean is taken of; strategy 3 has no chance in it */
+/** @param trials number of random rings averaged for strategies 1 and 2; strategy 3 is deterministic */
 export function study(seed: number, trials: number): Study {
   const prng = new Prng(seed);
   const [first, second]: [Point[], Point[]] = [[], []];
-  for (const { tokensEach } of FIGURE_8) {
+  for (const { tokensPerNode } of FIGURE_8) {
     let byRanges = 0;
     let byPartitions = 0;
     for (let trial = 0; trial < trials; trial++) {
-      const tokens = randomTokens(NODES, tokensEach, prng);
+      const tokens = randomTokens(NODES, tokensPerNode, prng);
       byRanges += efficiencyOf(loadsByTokenRanges(tokens, NODES, PRIMARIES));
       byPartitions += efficiencyOf(loadsByEqualPartitions(tokens, NODES, PRIMARIES, PARTITIONS_OF_STRATEGY_2));
     }
-    const metadata = NODES * tokensEach;
+    const metadata = NODES * tokensPerNode;
     first.push({ metadata, efficiency: byRanges / trials });
     second.push({ metadata, efficiency: byPartitions / trials });
   }
@@ -42,12 +43,12 @@ export function study(seed: number, trials: number): Study {
   return { seed, trials, measured: [first, second, third] };
 }
 
-/** The number of partitions that this project would have with no more metadata than that: the greatest power of two. */
+/** Returns the largest valid partition count (a power of two) that does not exceed `metadata` entries. */
 export function partitionsWithin(metadata: number): number {
   return Math.min(SLOT_COUNT, 2 ** Math.floor(Math.log2(metadata)));
 }
 
-/** Each Q that has a token for every node. */
+/** Returns every partition count Q that gives each node at least one token. */
 function partitionCounts(): number[] {
   const counts: number[] = [];
   for (let count = 1; count <= SLOT_COUNT; count *= 2) if (count >= NODES) counts.push(count);
@@ -56,20 +57,20 @@ function partitionCounts(): number[] {
 
 export function studyTable({ measured }: Study): string {
   const [first, second, third] = measured;
-  const rows = FIGURE_8.map(({ tokensEach, efficiencies }, at) => {
-    const metadata = NODES * tokensEach;
+  const rows = FIGURE_8.map(({ tokensPerNode, efficiencies }, at) => {
+    const metadata = NODES * tokensPerNode;
     const partitions = partitionsWithin(metadata);
     const claimed = third.find((point) => point.metadata === partitions);
     const pairs = [first[at], second[at], claimed].flatMap((point, k) => [
       point?.efficiency.toFixed(3) ?? '',
       efficiencies[k]?.toFixed(2) ?? '',
     ]);
-    return [String(metadata), String(tokensEach), ...pairs.slice(0, 4), String(partitions), ...pairs.slice(4)];
+    return [String(metadata), String(tokensPerNode), ...pairs.slice(0, 4), String(partitions), ...pairs.slice(4)];
   });
   return textTable(['metadata', 'T', '1', 'paper', '2', 'paper', 'Q of 3', '3', 'paper'], rows);
 }
 
-/** Strategy 3 with each number of partitions. */
+/** Tabulates the efficiency of strategy 3 by partition count. */
 export function partitionTable({ measured: [, , third] }: Study): string {
   const rows = third.map(({ metadata, efficiency }) => [
     String(metadata),

@@ -1,20 +1,20 @@
-/** Bars in groups over a vertical axis, with a legend, as an SVG document. */
+/** Renders a grouped bar chart with a legend as an SVG document. */
 import {
   type Axis,
-  at,
   baseline,
   colorOf,
   DASHES,
   FRAME,
   type LegendEntry,
   legendOf,
-  sheetOf,
+  px,
+  svgDocument,
   text,
-  up,
   verticalAxis,
+  yPixel,
 } from './frame.js';
 
-/** The bars of one color, one for each group; undefined where there is none. */
+/** The bars of one color, with one value per group. An undefined value omits the bar. */
 export interface BarSeries {
   readonly name: string;
   readonly values: readonly (number | undefined)[];
@@ -24,30 +24,29 @@ export interface BarSeries {
 export interface Bars {
   readonly title: string;
   readonly subtitle: string;
-  /** What the groups are. */
-  readonly across: string;
+  readonly xLabel: string;
   readonly y: Axis;
-  /** From left to right. */
+  /** Group labels, from left to right. */
   readonly groups: readonly string[];
   readonly series: readonly BarSeries[];
 }
 
-/** What of a group's width its bars have, and what lies between two of them in pixels. */
+/** Fraction of a group's width taken by its bars, and the gap between bars in pixels. */
 const SHARE = 0.8;
 const GAP = 3;
 
 /** Draws the bars, each with its value above it. */
-export function barsSvgOf({ title, subtitle, across, y, groups, series }: Bars): string {
+export function barsSvgOf({ title, subtitle, xLabel, y, groups, series }: Bars): string {
   const groupWidth = (FRAME.right - FRAME.left) / groups.length;
   const barWidth = (groupWidth * SHARE) / series.length;
   const bars = series.flatMap(({ values, isDashed }, k) =>
     values.flatMap((value, group) => {
       if (value === undefined) return [];
       const left = FRAME.left + groupWidth * (group + (1 - SHARE) / 2) + k * barWidth;
-      const top = up(y, value);
+      const top = yPixel(y, value);
       const fill = isDashed === true ? `fill="#fff" stroke="${colorOf(k)}"${DASHES}` : `fill="${colorOf(k)}"`;
       return [
-        `<rect x="${at(left)}" y="${at(top)}" width="${at(barWidth - GAP)}" height="${at(FRAME.bottom - top)}" ${fill}/>`,
+        `<rect x="${px(left)}" y="${px(top)}" width="${px(barWidth - GAP)}" height="${px(FRAME.bottom - top)}" ${fill}/>`,
         text(left + (barWidth - GAP) / 2, top - 4, shortText(value), 'text-anchor="middle" font-size="10"'),
       ];
     }),
@@ -55,16 +54,16 @@ export function barsSvgOf({ title, subtitle, across, y, groups, series }: Bars):
   const names = groups.map((name, group) =>
     text(FRAME.left + (group + 0.5) * groupWidth, FRAME.bottom + 20, name, 'text-anchor="middle"'),
   );
-  return sheetOf(title, subtitle, [
+  return svgDocument(title, subtitle, [
     ...verticalAxis(y),
-    ...baseline(across),
+    ...baseline(xLabel),
     ...bars,
     ...names,
     ...legendOf(legendOfSeries(series)),
   ]);
 }
 
-/** An entry for each, in its color. */
+/** Returns one legend entry per series, in the series' color. */
 export function legendOfSeries(series: readonly BarSeries[]): LegendEntry[] {
   return series.map(({ name, isDashed }, k) => ({ color: colorOf(k), lines: [name], isDashed: isDashed === true }));
 }

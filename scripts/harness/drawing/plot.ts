@@ -1,15 +1,15 @@
 /** A plot of curves over two axes, with a legend, as an SVG document. */
 import {
   type Axis,
-  across,
-  at,
   DASHES,
   horizontalAxis,
   type LegendEntry,
   legendOf,
-  sheetOf,
-  up,
+  px,
+  svgDocument,
   verticalAxis,
+  xPixel,
+  yPixel,
 } from './frame.js';
 
 export interface Point {
@@ -21,8 +21,8 @@ export interface Curve {
   readonly color: string;
   readonly points: readonly Point[];
   readonly isDashed?: boolean;
-  /** Points are marked with a circle. */
-  readonly marks?: 'filled' | 'hollow';
+  /** Style of the circle drawn at each point. No circles if omitted. */
+  readonly markers?: 'filled' | 'hollow';
 }
 
 export interface Plot {
@@ -36,20 +36,20 @@ export interface Plot {
 
 /** Draws the plot. Points beyond an axis are drawn at its end. */
 export function svgOf({ title, subtitle, x, y, curves, legend }: Plot): string {
-  return sheetOf(title, subtitle, [
+  return svgDocument(title, subtitle, [
     ...verticalAxis(y),
     ...horizontalAxis(x),
-    ...curves.map((curve) => drawn(curve, x, y)),
+    ...curves.map((curve) => drawCurve(curve, x, y)),
     ...legendOf(legend),
   ]);
 }
 
-function drawn({ color, points, isDashed, marks }: Curve, x: Axis, y: Axis): string {
-  const places = points.map((point) => [at(across(x, point.x)), at(up(y, point.y))] as const);
-  const fill = marks === 'hollow' ? '#fff' : color;
-  const circles = marks === undefined ? [] : places;
+function drawCurve({ color, points, isDashed, markers }: Curve, x: Axis, y: Axis): string {
+  const coordinates = points.map((point) => [px(xPixel(x, point.x)), px(yPixel(y, point.y))] as const);
+  const fill = markers === 'hollow' ? '#fff' : color;
+  const circles = markers === undefined ? [] : coordinates;
   const dashes = isDashed ? DASHES : '';
-  const path = places.map(([left, top]) => `${left},${top}`).join(' ');
+  const path = coordinates.map(([left, top]) => `${left},${top}`).join(' ');
   return [
     `<polyline points="${path}" fill="none" stroke="${color}" stroke-width="2"${dashes}/>`,
     ...circles.map(([left, top]) => `<circle cx="${left}" cy="${top}" r="4" fill="${fill}" stroke="${color}"/>`),

@@ -1,19 +1,19 @@
-/** For programs with command line options. */
+/** Shared handling of `--help` and usage errors for scripts. */
 
-/** The result of reading a command line that asks for help. */
+/** Returned by an option parser when the user asked for help. */
 export const HELP = '--help';
 
 /**
- * Returns `wishes`, unless there is nothing to do but to show `usage`. That is if the user asked for it, or if `wishes`
- * is an error text. The text is then shown first, and the exit code is 1.
+ * Returns the parsed `options`. If they are `HELP` or an error message, prints `usage` and returns undefined instead.
+ * An error message is printed first and sets the exit code to 1.
  */
-export function orUsage<T extends object>(wishes: T | string, usage: string): T | undefined {
-  if (typeof wishes === 'object') return wishes;
-  if (wishes === HELP) {
+export function orUsage<T extends object>(options: T | string, usage: string): T | undefined {
+  if (typeof options === 'object') return options;
+  if (options === HELP) {
     console.log(usage);
     return undefined;
   }
-  console.error(`${wishes}\n\n${usage}`);
+  console.error(`${options}\n\n${usage}`);
   process.exitCode = 1;
   return undefined;
 }

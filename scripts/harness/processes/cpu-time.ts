@@ -1,16 +1,16 @@
 import { readFileSync } from 'node:fs';
 
-/** Linux tells times to programs in hundredths of a second, whatever its own clock is (USER_HZ). */
-const US_A_TICK = 10_000;
-/** Fields 14 and 15 of proc(5), counted from the third, which follows the program's name. */
+/** Linux reports CPU times in hundredths of a second (USER_HZ), regardless of the kernel's tick rate. */
+const US_PER_TICK = 10_000;
+/** Indexes of utime and stime (fields 14 and 15 in proc(5)), relative to field 3, the first after the program name. */
 const USER_FIELD = 14 - 3;
 const SYSTEM_FIELD = 15 - 3;
-/** The same two of children that have ended are the next. */
-const ENDED = 2;
+/** Offset from utime and stime to cutime and cstime, the CPU times of exited children. */
+const CHILDREN_OFFSET = 2;
 
 /**
- * The CPU time that all threads of the processes have taken since they started, in µs; undefined where there is no /proc,
- * or one of them is gone. To be told in steps of 10 ms.
+ * Returns the total CPU time of all threads of the processes in µs, with a resolution of 10 ms. Returns undefined if
+ * /proc is unavailable or a process has exited.
  */
 export function cpuTimeUs(pids: readonly number[]): number | undefined {
   try {
@@ -24,19 +24,19 @@ export function cpuTimeUs(pids: readonly number[]): number | undefined {
   }
 }
 
-/** The CPU time of all children of this process that have ended, in µs; undefined where there is no /proc. */
-export function endedChildrenUs(): number | undefined {
+/** Returns the CPU time of this process's exited children in µs, or undefined if /proc is unavailable. */
+export function exitedChildrenUs(): number | undefined {
   try {
-    return parseStat(readFileSync('/proc/self/stat', 'utf8'), ENDED);
+    return parseStat(readFileSync('/proc/self/stat', 'utf8'), CHILDREN_OFFSET);
   } catch {
     return undefined;
   }
 }
 
-/** User and system time of the text of /proc/PID/stat, in µs; undefined when it lacks the figures. */
-export function parseStat(text: string, further = 0): number | undefined {
-  // The name stands in brackets and may hold spaces and brackets itself.
+/** Parses /proc/PID/stat and returns user plus system time in µs, or undefined if the fields are missing. */
+export function parseStat(text: string, fieldOffset = 0): number | undefined {
+  // The program name is in parentheses and may itself contain spaces and parentheses.
   const fields = text.slice(text.lastIndexOf(')') + 2).split(' ');
-  const us = (Number(fields[USER_FIELD + further]) + Number(fields[SYSTEM_FIELD + further])) * US_A_TICK;
+  const us = (Number(fields[USER_FIELD + fieldOffset]) + Number(fields[SYSTEM_FIELD + fieldOffset])) * US_PER_TICK;
   return Number.isFinite(us) ? us : undefined;
 }

@@ -3,73 +3,73 @@ import { existsSync, mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { NodeProcess } from './node-process.js';
 
-/** How far a peer port lies above the port for clients when they are not chosen one by one. */
+/** Default offset from a node's client port to its peer port. */
 export const PEER_PORT_OFFSET = 10_000;
 export const CONSOLE_PORT_OFFSET = 1000;
 const SECRET_BYTES = 32;
 
-/** Where one node of a cluster on this machine listens. */
+/** The listening ports of a local node. */
 export interface NodePorts {
   readonly port: number;
   readonly peerPort: number;
-  /** Not given: it serves no console. */
+  /** If omitted, the console is disabled. */
   readonly consolePort?: number;
 }
 
 /**
- * The processes, not yet started, of a cluster on 127.0.0.1. Below `folder` are the data of each node in a folder
- * named after its port, `PORT.log`, and the cluster's secret.
- *
- * @param args further options for every node
+ * Creates the node processes of a cluster on 127.0.0.1, without starting them. `dir` holds the cluster secret and, for
+ * each node, the data directory `PORT` and the log `PORT.log`.
+ * @param args additional options for every node
  */
-export function localNodes(folder: string, ports: readonly NodePorts[], args: readonly string[]): NodeProcess[] {
+export function localNodes(dir: string, ports: readonly NodePorts[], args: readonly string[]): NodeProcess[] {
   const peers = ports.map(({ port, peerPort }) => `127.0.0.1:${port}@${peerPort}`).join(',');
-  return ports.map((own) => localNode(folder, own, ['--peers', peers, ...args]));
+  return ports.map((nodePorts) => localNode(dir, nodePorts, ['--peers', peers, ...args]));
 }
 
 /**
- * The process, not yet started, of a node that joins a cluster whose data are below `folder`.
- *
- * @param seeds nodes of the cluster
- * @param args further options, e.g. `--replace ID`
+ * Creates, without starting it, a node that will join the local cluster stored in `dir`.
+ * @param seeds existing members of the cluster
+ * @param args additional options, e.g. `--replace ID`
  */
 export function joiningNode(
-  folder: string,
+  dir: string,
   ports: NodePorts,
   seeds: readonly NodePorts[],
   args: readonly string[],
 ): NodeProcess {
   const addresses = seeds.map(({ peerPort }) => `127.0.0.1:${peerPort}`).join(',');
-  return localNode(folder, ports, ['--seeds', addresses, ...args]);
+  return localNode(dir, ports, ['--seeds', addresses, ...args]);
 }
 
-/** The process, not yet started, of a node that has the cluster's secret and knows nobody. */
-export function localNode(folder: string, ports: NodePorts, args: readonly string[]): NodeProcess {
+/** Creates, without starting it, a node that has the cluster secret. Peers or seeds must be given in `args`. */
+export function localNode(dir: string, ports: NodePorts, args: readonly string[]): NodeProcess {
   const { port, peerPort, consolePort } = ports;
   return new NodeProcess({
     port,
     args: [
-      ...['--peer-port', `${peerPort}`, '--dir', join(folder, `${port}`)],
+      ...['--peer-port', `${peerPort}`, '--dir', join(dir, `${port}`)],
       ...(consolePort === undefined ? [] : ['--console-port', `${consolePort}`]),
-      // The secret itself is not on the command line, where every user of the machine could read it.
-      ...['--cluster-secret-file', clusterSecretFile(folder), ...args],
+      // Pass the secret in a file, because any user of the machine can read a command line.
+      ...['--cluster-secret-file', clusterSecretFile(dir), ...args],
     ],
     environment: {},
-    logPath: join(folder, `${port}.log`),
+    logPath: join(dir, `${port}.log`),
   });
 }
 
-/** The file with the secret of the cluster whose data are in `folder`: made up once, readable by its owner only. */
-function clusterSecretFile(folder: string): string {
-  const path = join(folder, 'cluster-secret');
+/** Returns the path of the cluster's secret file, generating it on first use with owner-only permissions. */
+function clusterSecretFile(dir: string): string {
+  const path = join(dir, 'cluster-secret');
   if (!existsSync(path)) {
-    mkdirSync(folder, { recursive: true });
+    mkdirSync(dir, { recursive: true });
     writeFileSync(path, `${randomBytes(SECRET_BYTES).toString('base64url')}\n`, { mode: 0o600 });
   }
   return path;
 }
 
-/** Starts all nodes and waits until each answers and sees all others. Rejects with the log of one that does not. */
+/**
+ * Starts all nodes and waits until each responds and is connected to all others. If a node exits, rejects with its log.
+ */
 export async function startAll(nodes: readonly NodeProcess[], deadlineMs: number): Promise<void> {
   for (const node of nodes) void node.launch();
   await Promise.all(nodes.map((node) => node.ready(nodes.length - 1, deadlineMs)));

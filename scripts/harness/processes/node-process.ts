@@ -2,46 +2,45 @@ import assert from 'node:assert';
 import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
 import { closeSync, mkdirSync, openSync, readFileSync } from 'node:fs';
 import { dirname, relative, sep } from 'node:path';
-import { ask, connectedPeers } from './ask.js';
 import { NODE_PROGRAM, nodeStart } from './node-start.js';
+import { connectedPeers, sendCommand } from './send-command.js';
 import { waitUntil, within } from './wait.js';
 
-/** What one node is started with. */
-export interface NodeStart {
+export interface LaunchOptions {
   readonly port: number;
-  /** The further command line, `--port` not included. */
+  /** Command-line arguments other than `--port`. */
   readonly args: readonly string[];
   readonly environment: Readonly<Record<string, string>>;
-  /** Receives what the node prints; appended to. */
+  /** File that the node's stdout and stderr are appended to. */
   readonly logPath: string;
-  /** Another compiled `server/main.js` than this project's own. */
+  /** Path of a compiled `server/main.js` to run instead of this checkout's build. */
   readonly program?: string;
-  /** For Node, besides the flags of the program's first line. */
+  /** Node.js flags in addition to those in the program's shebang line. */
   readonly runtimeFlags?: readonly string[];
 }
 
-/** How a process ended: one of the two is set. */
-export interface ProcessEnd {
+/** How a process exited. Exactly one of the two fields is non-null. */
+export interface ExitStatus {
   readonly code: number | null;
   readonly signal: NodeJS.Signals | null;
 }
 
 interface Run {
   readonly child: ChildProcess;
-  readonly ended: Promise<ProcessEnd>;
+  readonly ended: Promise<ExitStatus>;
 }
 
-/** A node that was to be ready has ended: its log says why. `setup.mjs` knows it by its name. */
+/** Thrown when a node exits before becoming ready. `setup.mjs` recognizes this error by its `name`. */
 class NodeEnded extends Error {
   override readonly name = 'NodeEnded';
 }
 
 /** One node as a child process, which can be stopped or killed and started again. */
 export class NodeProcess {
-  readonly start: NodeStart;
+  readonly start: LaunchOptions;
   #run: Run | undefined;
 
-  constructor(start: NodeStart) {
+  constructor(start: LaunchOptions) {
     this.start = start;
   }
 
@@ -54,28 +53,32 @@ export class NodeProcess {
   }
 
   /**
-   * What a person types in `folder` to start the node by hand: files below it are named from there. Without the environment, which only
-   * makes a start faster.
+   * Returns the shell command that starts the node manually from `dir`, with paths under `dir` made relative. Omits the
+   * environment variables, which only speed up startup.
    */
-  commandLine(folder: string): string {
+  commandLine(dir: string): string {
     const words = ['node', ...this.#command()];
-    return words.map((word) => (word.startsWith(folder + sep) ? relative(folder, word) : word)).join(' ');
+    return words.map((word) => (word.startsWith(dir + sep) ? relative(dir, word) : word)).join(' ');
   }
 
-  /** Starts the process; it isn't ready yet. Gives what ends with it. Must not be called while it runs. */
-  launch(): Promise<ProcessEnd> {
-    assert(this.#run === undefined, 'the node runs already');
+  /**
+   * Starts the process without waiting for it to be ready. The promise resolves when it exits. Must not be called while
+   * the process is running.
+   */
+  launch(): Promise<ExitStatus> {
+    assert(this.#run === undefined, 'the node is already running');
     mkdirSync(dirname(this.start.logPath), { recursive: true });
     const log = openSync(this.start.logPath, 'a');
     const [program = '', ...args] = [...diesWithParent(), process.execPath, ...this.#command()];
     const child = spawn(program, args, {
       stdio: ['ignore', log, log],
       env: { ...process.env, ...nodeStart(this.start.program).environment, ...this.start.environment },
-      // A process group of its own: Ctrl-C is for the parent, which then stops its nodes in order.
+      // Use a separate process group, so that Ctrl-C reaches only the parent, which then shuts its nodes down
+      // gracefully.
       detached: true,
     });
     closeSync(log);
-    const ended = new Promise<ProcessEnd>((resolve) => {
+    const ended = new Promise<ExitStatus>((resolve) => {
       child.on('error', () => resolve({ code: 127, signal: null }));
       child.on('exit', (code, signal) => resolve({ code, signal }));
     });
@@ -87,36 +90,36 @@ export class NodeProcess {
     return ended;
   }
 
-  /** Waits until the node answers PING and has a connection to `peers` others. Rejects when it ends before. */
+  /** Waits until the node answers PING and is connected to `peers` other nodes. Rejects if it exits first. */
   async ready(peers: number, deadlineMs: number): Promise<void> {
     const run = this.#run;
-    assert(run, 'the node does not run');
-    let end: ProcessEnd | undefined;
+    assert(run, 'the node is not running');
+    let end: ExitStatus | undefined;
     void run.ended.then((value) => {
       end = value;
     });
     await waitUntil(`node ${this.port} is ready`, deadlineMs, async () => {
       if (end !== undefined) return true;
-      const pong = await ask(this.port, 'PING');
+      const pong = await sendCommand(this.port, 'PING');
       if (pong !== 'PONG') return `PING was answered with ${String(pong)}`;
       const connected = await connectedPeers(this.port);
       return connected >= peers || `it sees ${connected} of ${peers} peers`;
     });
-    if (end !== undefined) throw new NodeEnded(`node ${this.port} ended with ${endText(end)}:\n${this.logTail()}`);
+    if (end !== undefined) throw new NodeEnded(`node ${this.port} ended with ${exitText(end)}:\n${this.logTail()}`);
   }
 
-  /** Resolves with how the process ends that runs now. */
-  ended(): Promise<ProcessEnd> {
-    assert(this.#run, 'the node does not run');
+  /** Resolves with the exit status of the running process. */
+  ended(): Promise<ExitStatus> {
+    assert(this.#run, 'the node is not running');
     return this.#run.ended;
   }
 
-  /** Sends a signal if the process runs. */
+  /** Does nothing if the process is not running. */
   signal(signal: NodeJS.Signals): void {
     this.#run?.child.kill(signal);
   }
 
-  /** Ends the process at once and waits until it's gone. */
+  /** Sends SIGKILL and waits for the process to exit. */
   async kill(): Promise<void> {
     const run = this.#run;
     run?.child.kill('SIGKILL');
@@ -124,21 +127,21 @@ export class NodeProcess {
   }
 
   /**
-   * Asks the process to stop and waits; kills it after `deadlineMs`. Gives how it ended, undefined when it did not run;
-   * `late` is called when it has to be killed.
+   * Sends SIGTERM and waits. After `deadlineMs`, calls `onTimeout` and sends SIGKILL. Returns the exit status, or
+   * undefined if the process was not running.
    */
-  async stop(deadlineMs: number, late: () => void): Promise<ProcessEnd | undefined> {
+  async stop(deadlineMs: number, onTimeout: () => void): Promise<ExitStatus | undefined> {
     const run = this.#run;
     if (run === undefined) return undefined;
     run.child.kill('SIGTERM');
     const end = await within(run.ended, deadlineMs);
     if (end !== undefined) return end;
-    late();
+    onTimeout();
     run.child.kill('SIGKILL');
     return run.ended;
   }
 
-  /** The words after the name of Node's own program. */
+  /** Returns the arguments for the `node` executable. */
   #command(): string[] {
     const { program = NODE_PROGRAM, runtimeFlags = [], args } = this.start;
     return [...nodeStart(program).flags, ...runtimeFlags, program, '--port', String(this.port), ...args];
@@ -150,16 +153,16 @@ export class NodeProcess {
   }
 }
 
-/** `exit code 1` or `SIGKILL`. */
-export function endText(end: ProcessEnd): string {
+/** Formats an exit status, e.g. `exit code 1` or `SIGKILL`. */
+export function exitText(end: ExitStatus): string {
   return end.signal ?? `exit code ${end.code}`;
 }
 
 let deathWrapper: readonly string[] | undefined;
 
 /**
- * Words to put before a command so that the system kills it with the thread that started it, should that be killed
- * itself. Only Linux has it (prctl PR_SET_PDEATHSIG), through util-linux's setpriv; elsewhere there are none.
+ * Returns a command prefix that makes the kernel kill the child when the parent thread dies. Uses util-linux's setpriv
+ * (prctl PR_SET_PDEATHSIG), so the prefix is empty on systems other than Linux.
  */
 function diesWithParent(): readonly string[] {
   if (deathWrapper === undefined) {

@@ -1,34 +1,34 @@
 import { readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 
-/** The program of a node as users start it: its modules bundled. */
+/** The bundled server, as users run it. */
 export const NODE_PROGRAM = fileURLToPath(new URL('../../../program/main.js', import.meta.url));
 
-/** The same of single modules: slower to start, and a profile tells them apart. */
-export const PROGRAM_OF_MODULES = fileURLToPath(new URL('../../../server/main.js', import.meta.url));
+/** The unbundled server. It starts more slowly, but profiles show the individual modules. */
+export const UNBUNDLED_PROGRAM = fileURLToPath(new URL('../../../server/main.js', import.meta.url));
 
-/** How Node is to be started for a program. */
-export interface NodeStartWords {
+/** Environment variables and Node.js flags needed to run a program. */
+export interface RuntimeSettings {
   readonly environment: Readonly<Record<string, string>>;
   readonly flags: readonly string[];
 }
 
 /**
- * The environment and the flags for Node that stand at the head of the program, which is their only home: whoever starts it by
- * `cartwheel` gets them from there, and so does everything that starts it as a child.
+ * Reads the environment variables and Node.js flags from the program's shebang. They are defined only there, so the
+ * `cartwheel` command and child processes use the same settings.
  */
-export function nodeStart(program = NODE_PROGRAM): NodeStartWords {
-  return startOf(readFileSync(program, 'utf8').split('\n', 2).join('\n'));
+export function nodeStart(program = NODE_PROGRAM): RuntimeSettings {
+  return parseShebang(readFileSync(program, 'utf8').split('\n', 2).join('\n'));
 }
 
-/** The flags of `nodeStart` alone: enough for what does not run for long. */
+/** Returns only the flags from `nodeStart`, which suffice for short-lived processes. */
 export function nodeFlags(program = NODE_PROGRAM): readonly string[] {
   return nodeStart(program).flags;
 }
 
 /** `#! … NAME=value node --a --b=1 …` → `{ NAME: 'value' }` and `['--a', '--b=1']`; a plain `#!/usr/bin/env node` has neither. */
-export function startOf(head: string): NodeStartWords {
-  const [, settings = '', flags = ''] = /^#!.*?((?:\w+=\S+ )*)node((?: --\S+)*)/s.exec(head) ?? [];
+export function parseShebang(header: string): RuntimeSettings {
+  const [, settings = '', flags = ''] = /^#!.*?((?:\w+=\S+ )*)node((?: --\S+)*)/s.exec(header) ?? [];
   const pairs = wordsOf(settings).map((word): [string, string] => {
     const nameLength = word.indexOf('=');
     return [word.slice(0, nameLength), word.slice(nameLength + 1)];

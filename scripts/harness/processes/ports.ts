@@ -15,8 +15,8 @@ const PORT_MIN = 16_384;
 const PORT_END = 32_000;
 const ATTEMPTS_MAX = 1000;
 
-/** Undefined if this machine can listen on `port`. Otherwise the system's error code, such as `EADDRINUSE`. */
-export function portFault(port: number): Promise<string | undefined> {
+/** Tries to listen on `port`. Returns undefined on success, otherwise the error code, such as `EADDRINUSE`. */
+export function listenError(port: number): Promise<string | undefined> {
   return new Promise((resolve) => {
     const server = createServer();
     server.once('error', (error: NodeJS.ErrnoException) => resolve(error.code ?? error.message));
@@ -25,12 +25,11 @@ export function portFault(port: number): Promise<string | undefined> {
 }
 
 /**
- * Reserves a port for this process, among all processes that use this function, until it ends or closes the socket.
- * Undefined if another process has it. While a node is not running, nobody listens on its port, and another test could
- * take it. So the owner holds the UDP port of the same number. Nothing else uses that, and the system frees it when the
- * process ends.
+ * Reserves a TCP port against other processes that use this function, by binding the UDP port of the same number. This
+ * stops another test from taking the port while its node is down. The reservation lasts until the socket is closed or
+ * the process exits. Returns undefined if the port is already reserved.
  */
-function take(port: number): Promise<Socket | undefined> {
+function reserve(port: number): Promise<Socket | undefined> {
   return new Promise((resolve) => {
     const socket = createSocket('udp4').unref();
     socket.once('error', () => socket.close(() => resolve(undefined)));
@@ -38,39 +37,36 @@ function take(port: number): Promise<Socket | undefined> {
   });
 }
 
-/** Reserves all of these ports, or none. Nobody may listen on them. */
-async function takeAll(ports: readonly number[]): Promise<boolean> {
-  const taken: Socket[] = [];
+/** Reserves all of the ports or none. Fails if any is already reserved or has a listener. */
+async function reserveAll(ports: readonly number[]): Promise<boolean> {
+  const reserved: Socket[] = [];
   for (const port of ports) {
-    const socket = await take(port);
-    if (socket !== undefined) taken.push(socket);
-    if (socket === undefined || (await portFault(port)) !== undefined) {
-      for (const each of taken) each.close();
+    const socket = await reserve(port);
+    if (socket !== undefined) reserved.push(socket);
+    if (socket === undefined || (await listenError(port)) !== undefined) {
+      for (const each of reserved) each.close();
       return false;
     }
   }
   return true;
 }
 
-/**
- * Returns the first of `count` consecutive ports that are free in the sense of `freePorts`, and so are the ports
- * `offsets` above each of them.
- */
-export async function freePortsInRow(count: number, ...offsets: number[]): Promise<number> {
+/** Reserves `count` consecutive free ports, plus the same range at each of `offsets`. Returns the first port. */
+export async function freePortRange(count: number, ...offsets: number[]): Promise<number> {
   for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
     const first = randomInt(PORT_MIN, PORT_END - Math.max(...offsets) - count);
-    const row = Array.from({ length: count }, (_, index) => first + index);
-    if (await takeAll(row.flatMap((port) => [port, ...offsets.map((offset) => port + offset)]))) return first;
+    const range = Array.from({ length: count }, (_, index) => first + index);
+    if (await reserveAll(range.flatMap((port) => [port, ...offsets.map((offset) => port + offset)]))) return first;
   }
   throw new Error(`no ${count} free ports in a row from ${PORT_MIN} to ${PORT_END}`);
 }
 
-/** Returns `count` different free ports. No other process gets them before this one ends. */
+/** Returns `count` distinct free ports, which stay reserved until this process exits. */
 export async function freePorts(count: number): Promise<number[]> {
   const ports = new Set<number>();
   for (let attempt = 0; ports.size < count && attempt < ATTEMPTS_MAX; attempt++) {
     const port = randomInt(PORT_MIN, PORT_END);
-    if (await takeAll([port])) ports.add(port);
+    if (await reserveAll([port])) ports.add(port);
   }
   if (ports.size < count) throw new Error(`no ${count} free ports from ${PORT_MIN} to ${PORT_END}`);
   return [...ports];

@@ -1,8 +1,8 @@
 import { type ChildProcess, spawn } from 'node:child_process';
-import { ask } from './ask.js';
+import { sendCommand } from './send-command.js';
 import { waitUntil } from './wait.js';
 
-/** A redis-server on 127.0.0.1 that stores nothing: what clusters are measured against. */
+/** A redis-server on 127.0.0.1 with persistence disabled, used as the baseline for comparisons. */
 export class RedisServer {
   readonly port: number;
   readonly #child: ChildProcess;
@@ -12,9 +12,9 @@ export class RedisServer {
     this.#child = child;
   }
 
-  /** Starts it, with `folder` as its own and further options; it isn't ready yet. */
-  static launch(port: number, folder: string, options: readonly string[] = []): RedisServer {
-    const args = ['--port', port, '--bind', '127.0.0.1', '--save', '', '--appendonly', 'no', '--dir', folder];
+  /** Starts the server in `dir`, without waiting for it to be ready. */
+  static launch(port: number, dir: string, options: readonly string[] = []): RedisServer {
+    const args = ['--port', port, '--bind', '127.0.0.1', '--save', '', '--appendonly', 'no', '--dir', dir];
     return new RedisServer(port, spawn('redis-server', [...args.map(String), ...options], { stdio: 'ignore' }));
   }
 
@@ -22,15 +22,15 @@ export class RedisServer {
     return this.#child.pid;
   }
 
-  /** Waits until it answers. Rejects where there is no such program. */
+  /** Waits until the server answers PING. Rejects if redis-server is not installed. */
   async ready(deadlineMs: number): Promise<void> {
     const failed = new Promise<never>((_, reject) => this.#child.once('error', reject));
-    const answers = waitUntil(
+    const responds = waitUntil(
       'redis-server is ready',
       deadlineMs,
-      async () => (await ask(this.port, 'PING')) === 'PONG' || 'no PONG',
+      async () => (await sendCommand(this.port, 'PING')) === 'PONG' || 'no PONG',
     );
-    await Promise.race([answers, failed]);
+    await Promise.race([responds, failed]);
   }
 
   kill(): void {

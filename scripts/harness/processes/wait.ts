@@ -1,4 +1,4 @@
-/** A condition did not come true in time; the message says which, and what was the last obstacle. */
+/** A condition was not met in time. The message names the condition and why its last check failed. */
 export class DeadlineError extends Error {}
 
 const PAUSE_MS_MIN = 20;
@@ -7,8 +7,8 @@ const PAUSE_MS_MAX = 400;
 const PAUSE_FACTOR = 20;
 
 /**
- * Waits until `condition` gives true, asking every `pollMs` if that is given. A text in place of true says what is still missing, and so
- * does an error that it throws; the last one is part of the message when `deadlineMs` are over (DeadlineError).
+ * Polls `condition` until it returns true, every `pollMs` if given. The condition explains a failed check by returning
+ * a string or throwing. After `deadlineMs`, throws a `DeadlineError` that includes the last explanation.
  */
 export async function waitUntil(
   what: string,
@@ -19,7 +19,7 @@ export async function waitUntil(
   const endMs = performance.now() + deadlineMs;
   for (;;) {
     const startMs = performance.now();
-    const missing = await obstacle(condition);
+    const missing = await unmetReason(condition);
     if (missing === undefined) return;
     if (performance.now() >= endMs) throw new DeadlineError(`${what}: not within ${deadlineMs} ms; ${missing}`);
     const slowedMs = PAUSE_FACTOR * (performance.now() - startMs);
@@ -27,7 +27,7 @@ export async function waitUntil(
   }
 }
 
-async function obstacle(condition: () => Promise<true | string> | true | string): Promise<string | undefined> {
+async function unmetReason(condition: () => Promise<true | string> | true | string): Promise<string | undefined> {
   try {
     const met = await condition();
     return met === true ? undefined : met;
@@ -36,14 +36,14 @@ async function obstacle(condition: () => Promise<true | string> | true | string)
   }
 }
 
-/** Gives what `promise` gives, or undefined after `deadlineMs`. */
+/** Resolves with the result of `promise`, or with undefined after `deadlineMs`. */
 export async function within<T>(promise: Promise<T>, deadlineMs: number): Promise<T | undefined> {
   let timer: NodeJS.Timeout | undefined;
-  const late = new Promise<undefined>((resolve) => {
+  const timeout = new Promise<undefined>((resolve) => {
     timer = setTimeout(() => resolve(undefined), deadlineMs);
   });
   try {
-    return await Promise.race([promise, late]);
+    return await Promise.race([promise, timeout]);
   } finally {
     clearTimeout(timer);
   }

@@ -5,9 +5,7 @@ const COMMAND_TIMEOUT_MS = 5000;
 const CONNECT_TIMEOUT_MS = 2000;
 const RECONNECT_MS = 100;
 
-/**
- * An unmodified client for each node. It never repeats a failed command, because the caller records how each one ended.
- */
+/** One stock ioredis client per node. Failed commands are never retried, because the caller records each outcome. */
 export class Clients {
   readonly #clients = new Map<number, Redis>();
   readonly transfers = new TransferGate();
@@ -20,7 +18,7 @@ export class Clients {
     this.#clients.set(port, clientOf(port));
   }
 
-  /** Closes the client of a node that is gone for good. */
+  /** Closes the client of a node that was permanently removed. */
   remove(port: number): void {
     this.#clients.get(port)?.disconnect();
     this.#clients.delete(port);
@@ -45,7 +43,7 @@ function clientOf(port: number): Redis {
     enableOfflineQueue: false,
     autoResendUnfulfilledCommands: false,
   });
-  // Nodes come and go, and failed commands report that themselves.
+  // Connection errors are expected, and also surface as failed commands.
   client.on('error', () => undefined);
   return client;
 }

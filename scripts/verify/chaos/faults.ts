@@ -1,21 +1,21 @@
-/** The faults that a node can suffer for a while. */
+/** Temporary faults that can be injected into a node. */
 import type { Prng } from '../../../test/simulation/prng.js';
-import { ask } from '../../harness/processes/ask.js';
+import { sendCommand } from '../../harness/processes/send-command.js';
 import type { Target } from './target.js';
 
-/** One fault: `begin`, a while, `end`. Both resolve when it is done. */
+/** `begin` injects the fault and `end` removes it. Each resolves once its step is complete. */
 export interface Fault {
   readonly text: string;
   readonly begin: () => Promise<unknown>;
   readonly end: () => Promise<unknown>;
 }
 
-export type FaultMaker = (target: Target, others: readonly Target[], ms: number, prng: Prng) => Fault;
+export type FaultFactory = (target: Target, others: readonly Target[], ms: number, prng: Prng) => Fault;
 
 interface FaultKind {
-  /** How often it is chosen, relative to the others. */
+  /** Relative probability of choosing this fault. */
   readonly weight: number;
-  readonly make: FaultMaker;
+  readonly make: FaultFactory;
 }
 
 const KINDS: readonly FaultKind[] = [
@@ -24,12 +24,12 @@ const KINDS: readonly FaultKind[] = [
   { weight: 4, make: freeze },
   { weight: 4, make: dropLink },
   { weight: 2, make: isolate },
-  { weight: 1, make: storeFails },
-  { weight: 2, make: wrongClock },
+  { weight: 1, make: failStore },
+  { weight: 2, make: skewClock },
 ];
 
-/** Chooses a fault for `target`. `ms`: how long it will last. */
-export function drawFault(target: Target, others: readonly Target[], ms: number, prng: Prng): Fault {
+/** Picks a random fault for `target` that will last `ms`. */
+export function randomFault(target: Target, others: readonly Target[], ms: number, prng: Prng): Fault {
   let draw = prng.below(KINDS.reduce((sum, { weight }) => sum + weight, 0));
   for (const { weight, make } of KINDS) {
     draw -= weight;
@@ -58,37 +58,40 @@ function dropLink({ port }: Target, others: readonly Target[], ms: number, prng:
   const peer = prng.pick(others);
   const direction = prng.pick(['in', 'out', 'both']);
   const begin = () => dropPeer(port, peer.id, direction, ms);
-  return { text: `drop ${direction} ${peer.port}`, begin, end: nothing };
+  return { text: `drop ${direction} ${peer.port}`, begin, end: noop };
 }
 
 function isolate({ port }: Target, others: readonly Target[], ms: number, prng: Prng): Fault {
   const direction = prng.pick(['in', 'out', 'both']);
   const begin = () => Promise.all(others.map(({ id }) => dropPeer(port, id, direction, ms)));
-  return { text: `drop ${direction} all`, begin, end: nothing };
+  return { text: `drop ${direction} all`, begin, end: noop };
 }
 
-/** Does nothing if the node does not know the peer, because that has left or has just joined. */
+/**
+ * Drops traffic on a peer link. Does nothing if the node does not know the peer, which may have left or only just
+ * joined.
+ */
 async function dropPeer(port: number, id: string, direction: string, ms: number): Promise<void> {
   try {
-    await ask(port, 'DEBUG', 'PEER-DROP', id, direction, String(ms));
+    await sendCommand(port, 'DEBUG', 'PEER-DROP', id, direction, String(ms));
   } catch (error) {
     if (!(error instanceof Error && error.message.includes('no other node has this id'))) throw error;
   }
 }
 
-function storeFails({ port }: Target, _others: readonly Target[], ms: number, prng: Prng): Fault {
+function failStore({ port }: Target, _others: readonly Target[], ms: number, prng: Prng): Fault {
   const direction = prng.pick(['reads', 'writes', 'both']);
-  const begin = () => ask(port, 'DEBUG', 'STORE-FAIL', direction, String(ms));
-  return { text: `store fails (${direction})`, begin, end: nothing };
+  const begin = () => sendCommand(port, 'DEBUG', 'STORE-FAIL', direction, String(ms));
+  return { text: `store fails (${direction})`, begin, end: noop };
 }
 
-/** Minutes or years off, and right again; where the node was started anew meanwhile it is right already. */
-function wrongClock({ port }: Target, _others: readonly Target[], _ms: number, prng: Prng): Fault {
+/** Skews the node's clock by minutes or years. A restart of the node also resets the skew. */
+function skewClock({ port }: Target, _others: readonly Target[], _ms: number, prng: Prng): Fault {
   const aheadMs = prng.pick([-1, 1]) * prng.pick([600_000, 100_000_000_000]);
-  const set = (ms: number) => ask(port, 'DEBUG', 'CLOCK-AHEAD', String(ms));
+  const set = (ms: number) => sendCommand(port, 'DEBUG', 'CLOCK-AHEAD', String(ms));
   return { text: `clock ${aheadMs} ms off`, begin: () => set(aheadMs), end: () => set(0) };
 }
 
-async function nothing(): Promise<void> {
-  // The node ends this fault by itself.
+async function noop(): Promise<void> {
+  // The fault expires on the node automatically.
 }

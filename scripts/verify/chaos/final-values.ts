@@ -1,17 +1,20 @@
-/** Reads all keys at the end. */
+/** Reads the final state of all keys after a chaos run. */
 import type { Redis } from 'ioredis';
 import { pause } from '../../harness/processes/wait.js';
 import { Clients, readContextReply } from './clients.js';
 import type { Ledger } from './ledger.js';
 import type { FinalState } from './verdict.js';
-import { TALLY_FIELD } from './workload.js';
+import { COUNTER_FIELD } from './workload.js';
 
 const READERS = 32;
 const READ_ATTEMPTS_MAX = 100;
-const READ_AGAIN_MS = 100;
-const KEYS_A_READ = 100;
+const RETRY_DELAY_MS = 100;
+const KEYS_PER_READ = 100;
 
-/** The siblings of each key, each key asked through another node, and what is shown of it through every node. */
+/**
+ * Returns each key's siblings, read through one node chosen round-robin, and its plain value as read through every
+ * node.
+ */
 export async function finalValues(
   ports: readonly number[],
   keys: readonly string[],
@@ -22,15 +25,15 @@ export async function finalValues(
   const readSome = async (first: number): Promise<void> => {
     for (let at = first; at < keys.length; at += READERS) {
       const key = keys[at] ?? '';
-      const reply = await again((attempt) => clientAt(clients, at + attempt).call('GET', key, 'CONTEXT'));
+      const reply = await withRetries((attempt) => clientAt(clients, at + attempt).call('GET', key, 'CONTEXT'));
       siblings.set(key, readContextReply(reply).siblings);
     }
   };
   const readAllThrough = async (port: number): Promise<void> => {
-    for (let at = 0; at < keys.length; at += KEYS_A_READ) {
-      const some = keys.slice(at, at + KEYS_A_READ);
-      const values = await again(() => clientOf(clients, port).mget(some));
-      for (const [index, key] of some.entries()) shown.get(key)?.set(port, values[index] ?? null);
+    for (let at = 0; at < keys.length; at += KEYS_PER_READ) {
+      const batch = keys.slice(at, at + KEYS_PER_READ);
+      const values = await withRetries(() => clientOf(clients, port).mget(batch));
+      for (const [index, key] of batch.entries()) shown.get(key)?.set(port, values[index] ?? null);
     }
   };
   try {
@@ -44,15 +47,15 @@ export async function finalValues(
   );
 }
 
-/** The members of all sets and the sums in all hashes, by key, as each node shows them. */
+/** Reads the members of every set and the counter field of every hash, through every node. */
 export async function finalCollections(ports: readonly number[], ledger: Ledger) {
   return {
     sets: await throughEachNode(ports, ledger.setKeys(), (client, key) => client.smembers(key)),
-    sums: await throughEachNode(ports, ledger.hashKeys(), (client, key) => client.hget(key, TALLY_FIELD)),
+    sums: await throughEachNode(ports, ledger.hashKeys(), (client, key) => client.hget(key, COUNTER_FIELD)),
   };
 }
 
-/** What `read` gives of each key through every node, by port. */
+/** Calls `read` for each key through every node. Returns the results by key and port. */
 async function throughEachNode<T>(
   ports: readonly number[],
   keys: readonly string[],
@@ -63,7 +66,7 @@ async function throughEachNode<T>(
   try {
     for (const key of keys) {
       const values = new Map<number, T>();
-      for (const port of ports) values.set(port, await again(() => read(clientOf(clients, port), key)));
+      for (const port of ports) values.set(port, await withRetries(() => read(clientOf(clients, port), key)));
       shown.set(key, values);
     }
   } finally {
@@ -85,14 +88,14 @@ function clientOf(clients: Clients, port: number) {
   return client;
 }
 
-/** Tries until it succeeds, with pauses. Rejects with the last error. */
-async function again<T>(read: (attempt: number) => Promise<T>): Promise<T> {
+/** Tries `read` up to `READ_ATTEMPTS_MAX` times, with pauses. Rejects with the last error. */
+async function withRetries<T>(read: (attempt: number) => Promise<T>): Promise<T> {
   for (let attempt = 1; ; attempt++) {
     try {
       return await read(attempt);
     } catch (error) {
       if (attempt >= READ_ATTEMPTS_MAX) throw error;
-      await pause(READ_AGAIN_MS);
+      await pause(RETRY_DELAY_MS);
     }
   }
 }

@@ -1,21 +1,24 @@
 import type { NodePorts } from '../../harness/processes/local-nodes.js';
 import type { NodeProcess } from '../../harness/processes/node-process.js';
 import { Clients } from './clients.js';
-import { type Hears, Target } from './target.js';
+import { type ExitListener, Target } from './target.js';
 
-/** The nodes under chaos, and a client for each. */
+/** The nodes of a chaos run, with a client for each. */
 export class Fleet {
-  readonly folder: string;
+  readonly dir: string;
   readonly clients = new Clients([]);
   readonly #targets = new Map<number, Target>();
   readonly #nowMs: () => number;
-  readonly #hears: Hears;
+  readonly #listener: ExitListener;
 
-  /** `folder`: of the whole cluster. `nowMs`: time since the run began. `died` hears of an end that nobody asked for. */
-  constructor(folder: string, nowMs: () => number, died: (text: string) => void, print: (line: string) => void) {
-    this.folder = folder;
+  /**
+   * `dir` is the cluster's root directory. `nowMs` returns the time since the run began. `died` is called when a node
+   * exits unexpectedly.
+   */
+  constructor(dir: string, nowMs: () => number, died: (text: string) => void, print: (line: string) => void) {
+    this.dir = dir;
     this.#nowMs = nowMs;
-    this.#hears = {
+    this.#listener = {
       died,
       left: (target) => {
         print(`${target.port}: has left`);
@@ -24,7 +27,7 @@ export class Fleet {
     };
   }
 
-  /** In the order in which they were added. */
+  /** All nodes, in the order they were added. */
   get targets(): readonly Target[] {
     return [...this.#targets.values()];
   }
@@ -33,30 +36,30 @@ export class Fleet {
     return this.targets.map(({ process }) => process);
   }
 
-  /** Those that were not asked to leave. */
+  /** The nodes that were not asked to leave. */
   get staying(): readonly Target[] {
     return this.targets.filter(({ isLeaving }) => !isLeaving);
   }
 
-  /** Those that stay and suffer nothing. */
-  get free(): readonly Target[] {
-    return this.staying.filter(({ suffering }) => suffering === undefined);
+  /** The nodes that are not leaving and have no active fault. */
+  get healthy(): readonly Target[] {
+    return this.staying.filter(({ activeFault }) => activeFault === undefined);
   }
 
   at(port: number): Target | undefined {
     return this.#targets.get(port);
   }
 
-  /** Starts a node; it is not ready yet. */
+  /** Starts a node without waiting for it to be ready. */
   add(process: NodeProcess, ports: NodePorts): Target {
-    const target = new Target(process, ports, this.folder, this.#nowMs, this.#hears);
+    const target = new Target(process, ports, this.dir, this.#nowMs, this.#listener);
     this.#targets.set(target.port, target);
     this.clients.add(target.port);
     target.launch();
     return target;
   }
 
-  /** Forgets a node that has ended for good. */
+  /** Removes a node that has exited permanently. */
   remove(target: Target): void {
     this.#targets.delete(target.port);
     this.clients.remove(target.port);

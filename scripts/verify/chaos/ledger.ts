@@ -1,38 +1,38 @@
 /**
- * What the clients asked for and what they were told: every write with a name of its own, the time at which it was begun,
- * and when and how it ended. Nothing here is known from the nodes but their replies.
+ * The client-side history of a chaos run: each write's unique id, start time, end time and outcome. It is based only on
+ * the replies that clients received.
  */
 
 /**
  * How a write ended. `without effect`: a delete that found nothing to delete. `unknown`: it may have taken effect, or still
  * take effect at any later time.
  */
-export type Outcome = 'under way' | 'acknowledged' | 'without effect' | 'refused' | 'unknown';
+export type Outcome = 'in flight' | 'acknowledged' | 'without effect' | 'refused' | 'unknown';
 
-/** `fleeting`: a SET of a value that expires soon. `add`: an INCRBY. `move`: two of them as one step. */
+/** `fleeting`: a SET with a short TTL. `add`: an INCRBY. `move`: an atomic transfer between two counters. */
 export type WriteKind = 'set' | 'fleeting' | 'delete' | 'add' | 'move';
 
 export interface Write {
-  /** Different for each write; the first word of the value that it writes. */
+  /** Unique id, which is also the prefix of the written value. */
   readonly id: string;
   readonly key: string;
   readonly kind: WriteKind;
   readonly port: number;
   readonly startMs: number;
   outcome: Outcome;
-  /** When the reply came; Infinity where the outcome is unknown: it may end at any time. */
+  /** When the reply arrived. Infinity if the outcome is unknown, since the write may take effect at any later time. */
   endMs: number;
 }
 
-/** A write to a cart, which replaces what the client was shown by that and a change. */
+/** A write that replaces the cart versions its client read with their merged, modified contents. */
 export interface CartWrite extends Write {
-  /** What it leaves in the cart; an item that it adds has the name of the write. */
+  /** The cart's contents after the write. A newly added item is named after the write's id. */
   readonly items: readonly string[];
-  /** Items that its client had been shown and takes out. */
+  /** Items that the client had read and is removing. */
   readonly removed: readonly string[];
 }
 
-/** What is added to a number. */
+/** An increment of a counter. */
 export interface Addition extends Write {
   readonly amount: number;
 }
@@ -43,10 +43,10 @@ export interface Transfer extends Write {
   readonly amount: number;
 }
 
-/** What a plain GET showed. */
+/** The result of a plain GET. */
 export interface Read {
   readonly key: string;
-  /** Of the write that it saw; undefined: there was nothing. */
+  /** Id of the write whose value was returned, or undefined if the key was missing. */
   readonly id: string | undefined;
   readonly port: number;
   readonly startMs: number;
@@ -54,13 +54,13 @@ export interface Read {
 }
 
 export class Ledger {
-  /** Of plain keys, in the order of their answers. */
+  /** Reads of plain keys, in reply order. */
   readonly reads: Read[] = [];
   readonly transfers: Transfer[] = [];
-  /** Members that clients were about to take out of sets, by the names of the writes that had added them. */
-  readonly takenOut = new Set<string>();
+  /** Set members that a client tried to remove, identified by the id of the write that added them. */
+  readonly removedMembers = new Set<string>();
   readonly #members = new Map<string, Write[]>();
-  readonly #tallies = new Map<string, Addition[]>();
+  readonly #hashAdditions = new Map<string, Addition[]>();
   readonly #additions = new Map<string, Addition[]>();
   readonly #writes = new Map<string, Write[]>();
   readonly #carts = new Map<string, CartWrite[]>();
@@ -75,12 +75,12 @@ export class Ledger {
     return [...this.#carts.keys()];
   }
 
-  /** Keys that hold numbers, which clients only add to. */
-  countedKeys(): readonly string[] {
+  /** Counter keys, which clients only increment. */
+  counterKeys(): readonly string[] {
     return [...this.#additions.keys()];
   }
 
-  /** Keys between which amounts are moved. */
+  /** The keys involved in transfers. */
   accounts(): readonly string[] {
     return [...new Set(this.transfers.flatMap(({ key, to }) => [key, to]))];
   }
@@ -93,13 +93,13 @@ export class Ledger {
     return this.#members.get(key) ?? [];
   }
 
-  /** Hashes with one field that clients count in. */
+  /** Hashes with a single counter field. */
   hashKeys(): readonly string[] {
-    return [...this.#tallies.keys()];
+    return [...this.#hashAdditions.keys()];
   }
 
-  talliesIn(key: string): readonly Addition[] {
-    return this.#tallies.get(key) ?? [];
+  hashAdditionsTo(key: string): readonly Addition[] {
+    return this.#hashAdditions.get(key) ?? [];
   }
 
   additionsTo(key: string): readonly Addition[] {
@@ -114,28 +114,28 @@ export class Ledger {
     return this.#carts.get(key) ?? [];
   }
 
-  /** A client is about to set or delete a plain key. */
+  /** Records the start of a SET or DEL on a plain key. */
   begin(key: string, kind: WriteKind, port: number, startMs: number): Write {
     const write: Write = { ...this.#base(key, port, startMs), kind };
     append(this.#writes, write);
     return write;
   }
 
-  /** A client is about to add a member to a set. */
+  /** Records the start of an SADD. */
   beginMember(key: string, port: number, startMs: number): Write {
     const write: Write = { ...this.#base(key, port, startMs), kind: 'set' };
     append(this.#members, write);
     return write;
   }
 
-  /** A client is about to add to a number: a key's own, or that of a hash's field. */
+  /** Records the start of an increment of a counter key or, with `isInHash`, of a hash field. */
   beginAddition(key: string, amount: number, port: number, startMs: number, isInHash = false): Addition {
     const addition = { ...this.#base(key, port, startMs), kind: 'add' as const, amount };
-    append(isInHash ? this.#tallies : this.#additions, addition);
+    append(isInHash ? this.#hashAdditions : this.#additions, addition);
     return addition;
   }
 
-  /** A client is about to move another amount than anybody before. */
+  /** Records the start of a transfer and assigns it a unique amount. */
   beginTransfer(from: string, to: string, port: number, startMs: number): Transfer {
     const amount = this.transfers.length + 1;
     const transfer = { ...this.#base(from, port, startMs), kind: 'move' as const, to, amount };
@@ -144,8 +144,8 @@ export class Ledger {
   }
 
   /**
-   * A client that was shown `items` is about to write a cart: without those that it takes out, or, where it takes out none,
-   * with one more.
+   * Records the start of a cart write by a client that read `items`. The write drops the `removed` items, or adds one
+   * new item if `removed` is empty.
    */
   beginCart(
     key: string,
@@ -164,7 +164,7 @@ export class Ledger {
 
   #base(key: string, port: number, startMs: number): Omit<Write, 'kind'> {
     const id = `w${(this.#count++).toString(36)}`;
-    return { id, key, port, startMs, outcome: 'under way', endMs: Number.POSITIVE_INFINITY };
+    return { id, key, port, startMs, outcome: 'in flight', endMs: Number.POSITIVE_INFINITY };
   }
 }
 
@@ -174,17 +174,17 @@ function append<W extends Write>(byKey: Map<string, W[]>, write: W): void {
   else writes.push(write);
 }
 
-/** The value of a write: its name, and what else it has to say. */
+/** Builds a value from a write's id and a payload. */
 export function valueFrom(id: string, rest: string): string {
   return `${id}.${rest}`;
 }
 
-/** The name of the write that a value comes from. */
+/** Extracts the write id from a value. */
 export function idIn(value: string): string {
   return value.split('.', 1)[0] ?? '';
 }
 
-/** The items of a cart's value. */
+/** Extracts the items from a cart value. */
 export function itemsIn(value: string): string[] {
   return value
     .slice(value.indexOf('.') + 1)

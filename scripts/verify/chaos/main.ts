@@ -1,18 +1,20 @@
 /**
- * Lets clients write to a cluster of real processes while nodes are killed, stopped, frozen, cut off and emptied, and then
- * judges whether the promises were kept. `workload.ts` says what is written, `schedule.ts` what is done to the nodes,
- * `verdict.ts` what must hold at the end.
+ * Runs clients against a cluster of real processes while nodes are killed, stopped, frozen, partitioned and wiped, then
+ * checks the cluster's guarantees. `workload.ts` defines the clients, `schedule.ts` the faults, and `verdict.ts` the
+ * invariants.
  *
- *   npm run chaos -- --minutes 5              five nodes, about five minutes in all
- *   npm run chaos -- --rolling                nodes go away one after the other, for longer than deletes are remembered too
- *   npm run chaos -- --pauses                 several nodes at once stand still for a moment; no read may go back in time
- *   npm run chaos -- --elastic                nodes join, leave and are replaced besides
- *   npm run chaos -- --leads                  one thing at a time, while clients move money, append and take locks
- *   npm run chaos -- --strict                 strict keys under all of that: locks, money, and the checks of one server
- *   npm run chaos -- --minutes 5 --seed 7     the faults and keys of that seed (their timing is the machine's)
- *   npm run chaos -- --keep                   keeps data and logs, and says where they are
+ * ```
+ * npm run chaos -- --minutes 5            five nodes, about five minutes in total
+ * npm run chaos -- --rolling              rolling outages, some longer than the tombstone grace period
+ * npm run chaos -- --pauses               brief stalls of several nodes; no read may be stale
+ * npm run chaos -- --elastic              nodes also join, leave and are replaced
+ * npm run chaos -- --leads                one fault at a time, with transfers, appends and locks
+ * npm run chaos -- --strict               strict keys under all faults must behave as on one server
+ * npm run chaos -- --minutes 5 --seed 7   the seed fixes faults and keys, but not their timing
+ * npm run chaos -- --keep                 keeps data and logs, and prints their location
+ * ```
  *
- * Exits with 1 when a promise was broken.
+ * Exits with 1 if a guarantee was violated.
  */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -20,17 +22,17 @@ import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { freePorts } from '../../harness/processes/ports.js';
 import { ELASTIC } from './elastic.js';
-import { LEADS } from './leads.js';
 import type { Mode } from './mode.js';
 import { PAUSES } from './pauses.js';
 import { reportOf } from './report.js';
 import { ROLLING } from './rolling.js';
 import { runChaos } from './run-chaos.js';
 import { faultsMode } from './schedule.js';
+import { SINGLE_LEADER } from './single-leader.js';
 import { STRICT } from './strict.js';
 
-const MS_A_MINUTE = 60_000;
-const MODES = { elastic: ELASTIC, rolling: ROLLING, pauses: PAUSES, leads: LEADS, strict: STRICT };
+const MS_PER_MINUTE = 60_000;
+const MODES = { elastic: ELASTIC, rolling: ROLLING, pauses: PAUSES, leads: SINGLE_LEADER, strict: STRICT };
 const NODES_MIN = 3;
 const NODES_MAX = 16;
 
@@ -50,7 +52,7 @@ function readPlan() {
     },
   });
   return {
-    durationMs: numberIn('minutes', values.minutes, 0.1, 10_000) * MS_A_MINUTE,
+    durationMs: numberIn('minutes', values.minutes, 0.1, 10_000) * MS_PER_MINUTE,
     seed: Math.trunc(numberIn('seed', values.seed, 0, 2 ** 32 - 1)),
     nodeCount: Math.trunc(numberIn('nodes', values.nodes, NODES_MIN, NODES_MAX)),
     mode: modeOf(values, !values['keep-disks']),
@@ -58,12 +60,12 @@ function readPlan() {
   };
 }
 
-function modeOf(asked: Readonly<Record<keyof typeof MODES, boolean>>, emptiesFolders: boolean): Mode {
-  const [first, second] = Object.entries(MODES).filter(([name]) => asked[name as keyof typeof MODES]);
+function modeOf(flags: Readonly<Record<keyof typeof MODES, boolean>>, wipesDisks: boolean): Mode {
+  const [first, second] = Object.entries(MODES).filter(([name]) => flags[name as keyof typeof MODES]);
   if (first !== undefined && second !== undefined) {
-    throw new RangeError(`--${first[0]} and --${second[0]} are runs of their own`);
+    throw new RangeError(`--${first[0]} and --${second[0]} cannot be combined`);
   }
-  return first?.[1] ?? faultsMode(emptiesFolders);
+  return first?.[1] ?? faultsMode(wipesDisks);
 }
 
 function numberIn(name: string, text: string, low: number, high: number): number {
@@ -79,15 +81,15 @@ async function main(): Promise<void> {
     port: numbers[2 * at] ?? 0,
     peerPort: numbers[2 * at + 1] ?? 0,
   }));
-  const folder = mkdtempSync(join(tmpdir(), 'cartwheel-chaos-'));
+  const dir = mkdtempSync(join(tmpdir(), 'cartwheel-chaos-'));
   try {
     console.log(`seed ${plan.seed}, nodes ${ports.map(({ port }) => port).join(' ')}`);
-    const result = await runChaos({ ...plan, ports, folder, print: (line) => console.log(line) });
+    const result = await runChaos({ ...plan, ports, dir, print: (line) => console.log(line) });
     console.log(`\n${reportOf(result).join('\n')}`);
     process.exitCode = result.violations.length === 0 ? 0 : 1;
   } finally {
-    if (keep) console.log(`data and logs are in ${folder}`);
-    else rmSync(folder, { recursive: true, force: true });
+    if (keep) console.log(`data and logs are in ${dir}`);
+    else rmSync(dir, { recursive: true, force: true });
   }
 }
 

@@ -2,38 +2,44 @@ import type { Prng } from '../../../test/simulation/prng.js';
 import type { Fleet } from './fleet.js';
 import type { Mix } from './workload.js';
 
-/** What one kind of run has of its own. */
+/** The configuration of one kind of chaos run. */
 export interface Mode {
   readonly name: string;
-  /** Options of every node. */
+  /** Command-line options for every node. */
   readonly nodeArgs: readonly string[];
   readonly mix: Mix;
-  /** What is kept free at the end of a run for what is under way, for healing and for reading. */
-  readonly settleMs: number;
-  /** Whether no read may go back in time: nothing happens that lets stand-ins answer, which may have missed a write. */
+  /** Time reserved at the end of a run for active faults to finish, for convergence and for the final reads. */
+  readonly cooldownMs: number;
+  /**
+   * Whether to check for stale reads. Valid only if no fault makes fallbacks serve reads, since they may have missed
+   * writes.
+   */
   readonly readsInOrder?: boolean;
-  /** Whether nothing happens that gives a key two leads. Then the clients of `lead-workload.ts` and `twin-workload.ts` work too. */
-  readonly hasOneLead?: boolean;
-  /** Whether the clients of `strict-workload.ts` work too. Then the others are few. */
+  /** True if no fault can give a key two leaders. Enables `leader-workload.ts` and `differential-workload.ts`. */
+  readonly hasOneLeader?: boolean;
+  /** Enables `strict-workload.ts` and reduces the regular workload to one worker. */
   readonly isStrict?: boolean;
-  /** Does things to the nodes until the time is over and all of it has ended; gives how often each kind was done. */
-  readonly disturb: (stage: Stage) => Promise<ReadonlyMap<string, number>>;
+  /** Injects faults until the deadline and waits for them to end. Returns the count of each kind. */
+  readonly injectFaults: (context: RunContext) => Promise<ReadonlyMap<string, number>>;
 }
 
-/** Where a mode plays. */
-export interface Stage {
+/** The environment in which a mode injects its faults. */
+export interface RunContext {
   readonly fleet: Fleet;
   readonly prng: Prng;
-  /** Since the run began. */
+  /** Returns the time since the run began. */
   readonly nowMs: () => number;
-  /** When the last thing is begun at the latest. */
+  /** Deadline for starting new faults, on the `nowMs` clock. */
   readonly untilMs: number;
-  /** Resolves when the cluster has healed; rejects when it does not in time. */
-  readonly healed: () => Promise<void>;
+  /** Resolves once the cluster has converged. Rejects on timeout. */
+  readonly converged: () => Promise<void>;
   readonly print: (line: string) => void;
 }
 
-/** For the nodes of every mode; what a mode says otherwise comes later and wins. Replicas are compared often and copies given up soon, so that much can happen in a short run. */
+/**
+ * Base node options for all modes, which a mode can override by appending its own. Anti-entropy runs often and moved
+ * partitions are released early, so that a short run covers more.
+ */
 export const NODE_ARGS: readonly string[] = [
   ...['--enable-debug-command', 'local', '--keyspace', 'cart: reconcile=siblings'],
   ...['--exchange-period-ms', '2000', '--transfer-settle-ms', '2000'],

@@ -1,39 +1,40 @@
 /**
- * Several nodes at once stand still for a moment, as by the collector of garbage, a busy hypervisor or a slow disk: for so short a time that
- * no other notices, and nobody stands in for them. So whoever is asked must show what was written last.
+ * Chaos mode that briefly stalls several nodes at once, as GC pauses, a busy hypervisor or a slow disk would. The
+ * stalls are too short to trigger failure detection, so no fallbacks are used and every read must return the latest
+ * write.
  */
 import { pause } from '../../harness/processes/wait.js';
-import { type Mode, NODE_ARGS, type Stage } from './mode.js';
-import { SHARED_KEYS_ALONE } from './workload.js';
+import { type Mode, NODE_ARGS, type RunContext } from './mode.js';
+import { SHARED_KEYS_ONLY } from './workload.js';
 
-const STILL_MS_MIN = 50;
-const STILL_MS_MAX = 400;
-const BETWEEN_MS_MAX = 600;
+const STALL_MS_MIN = 50;
+const STALL_MS_MAX = 400;
+const GAP_MS_MAX = 600;
 
 export const PAUSES: Mode = {
-  name: `several nodes at once stand still for ${STILL_MS_MIN} to ${STILL_MS_MAX} ms`,
+  name: `several nodes at once stall for ${STALL_MS_MIN} to ${STALL_MS_MAX} ms`,
   nodeArgs: NODE_ARGS,
-  mix: SHARED_KEYS_ALONE,
-  settleMs: 5_000,
+  mix: SHARED_KEYS_ONLY,
+  cooldownMs: 5_000,
   readsInOrder: true,
-  disturb: pauseNodes,
+  injectFaults: pauseNodes,
 };
 
-async function pauseNodes({ fleet, nowMs, untilMs, prng }: Stage): Promise<ReadonlyMap<string, number>> {
+async function pauseNodes({ fleet, nowMs, untilMs, prng }: RunContext): Promise<ReadonlyMap<string, number>> {
   let count = 0;
   while (nowMs() < untilMs) {
-    const still = fleet.targets.filter(() => prng.chance(0.5));
-    count += still.length;
+    const stalled = fleet.targets.filter(() => prng.chance(0.5));
+    count += stalled.length;
     await Promise.all(
-      still.map(async (target) => {
-        target.suffering = 'SIGSTOP';
+      stalled.map(async (target) => {
+        target.activeFault = 'SIGSTOP';
         target.process.signal('SIGSTOP');
-        await pause(prng.between(STILL_MS_MIN, STILL_MS_MAX));
+        await pause(prng.between(STALL_MS_MIN, STALL_MS_MAX));
         target.process.signal('SIGCONT');
-        target.suffering = undefined;
+        target.activeFault = undefined;
       }),
     );
-    await pause(prng.below(BETWEEN_MS_MAX));
+    await pause(prng.below(GAP_MS_MAX));
   }
   return new Map([['short pauses', count]]);
 }

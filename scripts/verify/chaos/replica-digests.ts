@@ -1,49 +1,49 @@
-/** Whether replicas are equal, byte for byte: each node is asked for the digests of what it itself holds. */
+/** Checks that replicas are byte-identical by comparing the digests of each node's local data. */
 import calculateSlot from 'cluster-key-slot';
-import { ask } from '../../harness/processes/ask.js';
+import { sendCommand } from '../../harness/processes/send-command.js';
 
-const KEYS_A_QUESTION = 200;
-const NOTHING = /^0+$/;
+const KEYS_PER_REQUEST = 200;
+const EMPTY_DIGEST = /^0+$/;
 
-/** A key whose replicas differ, and what each primary holds, by port. */
+/** A key whose replicas differ, with each primary's digest by port. */
 export interface Difference {
   readonly key: string;
   readonly digests: ReadonlyMap<number, string>;
 }
 
-/** Which nodes are the primaries of each slot, by the ports of their clients. */
+/** The primaries of each slot, identified by client port. */
 export class Primaries {
-  readonly #ofSlot: readonly (readonly number[])[];
+  readonly #bySlot: readonly (readonly number[])[];
 
-  /** All of it, for comparison. */
+  /** The serialized mapping, for comparing the views of two nodes. */
   readonly text: string;
-  /** Of the slot that has the fewest, how many. */
-  readonly least: number;
+  /** The smallest number of primaries of any slot. */
+  readonly countMin: number;
 
-  private constructor(ofSlot: readonly (readonly number[])[], text: string) {
-    this.#ofSlot = ofSlot;
+  private constructor(bySlot: readonly (readonly number[])[], text: string) {
+    this.#bySlot = bySlot;
     this.text = text;
-    this.least = Math.min(...ofSlot.map((ports) => ports.length));
+    this.countMin = Math.min(...bySlot.map((ports) => ports.length));
   }
 
-  /** Asks the node at `port`, which must reach all others: else it names fallbacks too. */
+  /** Queries the node at `port`. It must be able to reach all other nodes, or its reply will include fallbacks. */
   static async of(port: number): Promise<Primaries> {
-    const reply = await ask(port, 'CLUSTER', 'SLOTS');
+    const reply = await sendCommand(port, 'CLUSTER', 'SLOTS');
     if (!Array.isArray(reply)) throw new Error(`port ${port} answers CLUSTER SLOTS with ${String(reply)}`);
-    const ofSlot: (readonly number[])[] = [];
+    const bySlot: (readonly number[])[] = [];
     for (const [first, last, ...nodes] of reply) {
       const ports = nodes.map((node: readonly unknown[]) => Number(node[1]));
-      for (let slot = Number(first); slot <= Number(last); slot++) ofSlot[slot] = ports;
+      for (let slot = Number(first); slot <= Number(last); slot++) bySlot[slot] = ports;
     }
-    return new Primaries(ofSlot, JSON.stringify(ofSlot));
+    return new Primaries(bySlot, JSON.stringify(bySlot));
   }
 
   of(key: string): readonly number[] {
-    return this.#ofSlot[calculateSlot(key)] ?? [];
+    return this.#bySlot[calculateSlot(key)] ?? [];
   }
 }
 
-/** The keys among `keys` whose primaries do not all hold the same. Rejects where a node does not answer. */
+/** Returns the keys whose primaries have different digests. Rejects if a node does not respond. */
 export async function differences(primaries: Primaries, keys: readonly string[]): Promise<Difference[]> {
   const keysOf = new Map<number, string[]>();
   for (const key of keys) {
@@ -56,10 +56,10 @@ export async function differences(primaries: Primaries, keys: readonly string[])
   const found = new Map<string, Map<number, string>>(keys.map((key) => [key, new Map()]));
   await Promise.all(
     [...keysOf].map(async ([port, own]) => {
-      for (let at = 0; at < own.length; at += KEYS_A_QUESTION) {
-        const some = own.slice(at, at + KEYS_A_QUESTION);
-        const digests = await digestsAt(port, some);
-        for (const [index, key] of some.entries()) found.get(key)?.set(port, digests[index] ?? '');
+      for (let at = 0; at < own.length; at += KEYS_PER_REQUEST) {
+        const batch = own.slice(at, at + KEYS_PER_REQUEST);
+        const digests = await digestsAt(port, batch);
+        for (const [index, key] of batch.entries()) found.get(key)?.set(port, digests[index] ?? '');
       }
     }),
   );
@@ -67,13 +67,14 @@ export async function differences(primaries: Primaries, keys: readonly string[])
 }
 
 async function digestsAt(port: number, keys: readonly string[]): Promise<string[]> {
-  const reply = await ask(port, 'DEBUG', 'DIGEST-VALUE', ...keys);
+  const reply = await sendCommand(port, 'DEBUG', 'DIGEST-VALUE', ...keys);
   if (!Array.isArray(reply)) throw new Error(`port ${port} answers DEBUG DIGEST-VALUE with ${String(reply)}`);
   return reply.map(String);
 }
 
-/** A difference in a sentence. */
 export function differenceText({ key, digests }: Difference): string {
-  const held = [...digests].map(([port, digest]) => `${port} ${NOTHING.test(digest) ? 'nothing' : digest.slice(0, 8)}`);
+  const held = [...digests].map(
+    ([port, digest]) => `${port} ${EMPTY_DIGEST.test(digest) ? 'nothing' : digest.slice(0, 8)}`,
+  );
   return `replicas differ: ${key}: ${held.join(', ')}`;
 }

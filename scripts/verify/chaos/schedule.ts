@@ -1,14 +1,14 @@
 /**
- * When what happens to which node, drawn from the seed: faults that end again, several at a time, and changes of the
- * members amid them. Some nodes are always left alone, so that W of them can take writes; a node suffers one fault at a time.
+ * The seeded fault schedule: overlapping temporary faults, mixed with membership changes. Each node has at most one
+ * fault at a time, and enough nodes are spared for W of them to accept writes.
  *
- * The loss of a disk (a folder that is emptied, a node that is dead for good) comes only when all faults are over and the
- * cluster has healed, and nothing else happens before it has healed again: with W = 2 an acknowledged write is on the disks of two
- * nodes when its client hears of it, and one of them may lose it. The next one may only once the write is on another again.
+ * A disk loss (a wiped data directory or a permanently dead node) happens only after all faults have ended and the
+ * cluster has converged, and nothing else happens until it converges again. With W = 2 an acknowledged write is on two
+ * disks, so it survives one loss, but must be re-replicated before the next.
  */
 import { pause } from '../../harness/processes/wait.js';
-import { drawFault, type Fault } from './faults.js';
-import { type Mode, NODE_ARGS, type Stage } from './mode.js';
+import { type Fault, randomFault } from './faults.js';
+import { type Mode, NODE_ARGS, type RunContext } from './mode.js';
 import type { Target } from './target.js';
 import { ALL_KEYS } from './workload.js';
 
@@ -17,55 +17,55 @@ const PAUSE_MS_MAX = 2500;
 const FAULT_MS_MIN = 200;
 const FAULT_MS_MAX = 6000;
 const LOSS_PERIOD_MS = 20_000;
-/** The least time that refilling a lost disk takes; the first one gets this long. */
+/** Minimum time to recover from a disk loss, used as the estimate for the first loss. */
 const LOSS_MS = 15_000;
 const CHANGE_PERIOD_MS = 7000;
-/** How many nodes are always left alone. */
+/** Number of nodes that are always kept free of faults. */
 const SPARED = 2;
 
-/** What can happen besides faults. */
-export interface Happenings {
-  /** Each of these destroys the disk of a node, and resolves when the node or its successor is up. May be empty. */
-  readonly losses: readonly Happening[];
-  /** Each of these begins a change of the members. May be empty. */
-  readonly changes: readonly Happening[];
+/** Events other than temporary faults. */
+export interface ChaosEvents {
+  /** Events that destroy a node's disk. Each resolves when the node or its replacement is up. May be empty. */
+  readonly losses: readonly ChaosEvent[];
+  /** Events that start a membership change. May be empty. */
+  readonly changes: readonly ChaosEvent[];
 }
 
-export interface Happening {
-  /** In the plural, for the report. */
+export interface ChaosEvent {
+  /** Plural label for the report. */
   readonly name: string;
-  /** Whether there are nodes for it now. */
-  readonly isPossible: (stage: Stage) => boolean;
-  readonly run: (stage: Stage) => Promise<void>;
+  /** Whether the cluster currently has suitable nodes for this event. */
+  readonly isPossible: (context: RunContext) => boolean;
+  readonly run: (context: RunContext) => Promise<void>;
 }
 
-/** A node dies with its disk, and comes back with an empty one. */
-export const EMPTIED: Happening = {
+/** Kills a node and restarts it with an empty data directory. */
+export const DISK_WIPE: ChaosEvent = {
   name: 'emptied folders',
-  isPossible: (stage) => withSeeds(stage).length > 0,
-  run: emptyFolder,
+  isPossible: (context) => withSeeds(context).length > 0,
+  run: wipeDisk,
 };
 
-/** Random faults. `emptiesFolders`: whether data folders are emptied too. */
-export function faultsMode(emptiesFolders: boolean): Mode {
-  const happenings = { losses: emptiesFolders ? [EMPTIED] : [], changes: [] };
+/** The default mode: random faults, plus disk wipes if `wipesDisks` is set. */
+export function faultsMode(wipesDisks: boolean): Mode {
+  const events = { losses: wipesDisks ? [DISK_WIPE] : [], changes: [] };
   return {
-    name: `nodes are killed, stopped, frozen, cut off${emptiesFolders ? ' and emptied' : ''}`,
+    name: `nodes are killed, stopped, frozen, cut off${wipesDisks ? ' and emptied' : ''}`,
     nodeArgs: NODE_ARGS,
     mix: ALL_KEYS,
-    settleMs: 15_000,
-    disturb: (stage) => runSchedule(stage, happenings),
+    cooldownMs: 15_000,
+    injectFaults: (context) => runSchedule(context, events),
   };
 }
 
-/** Runs faults and happenings until the time is over and all have ended. Returns how often each thing was done. */
-export function runSchedule(stage: Stage, happenings: Happenings): Promise<ReadonlyMap<string, number>> {
-  return new Schedule(stage, happenings).run();
+/** Runs faults and events until the deadline and waits for them to end. Returns the count of each kind. */
+export function runSchedule(context: RunContext, events: ChaosEvents): Promise<ReadonlyMap<string, number>> {
+  return new Schedule(context, events).run();
 }
 
 class Schedule {
-  readonly #stage: Stage;
-  readonly #happenings: Happenings;
+  readonly #context: RunContext;
+  readonly #events: ChaosEvents;
   readonly #counts = new Map<string, number>();
   readonly #running = new Set<Promise<void>>();
   #failure: unknown;
@@ -73,72 +73,72 @@ class Schedule {
   #lostMs: number;
   #changedMs: number;
 
-  constructor(stage: Stage, happenings: Happenings) {
-    this.#stage = stage;
-    this.#happenings = happenings;
-    this.#lostMs = stage.nowMs();
-    this.#changedMs = stage.nowMs();
+  constructor(context: RunContext, events: ChaosEvents) {
+    this.#context = context;
+    this.#events = events;
+    this.#lostMs = context.nowMs();
+    this.#changedMs = context.nowMs();
   }
 
   async run(): Promise<ReadonlyMap<string, number>> {
-    const { nowMs, untilMs, prng } = this.#stage;
+    const { nowMs, untilMs, prng } = this.#context;
     while (nowMs() < untilMs && this.#failure === undefined) {
       await pause(prng.between(PAUSE_MS_MIN, PAUSE_MS_MAX));
-      const loss = this.#drawn(this.#happenings.losses);
+      const loss = this.#pickEvent(this.#events.losses);
       if (loss && nowMs() - this.#lostMs >= LOSS_PERIOD_MS && nowMs() + this.#lossMs <= untilMs) {
-        await this.#lose(loss);
+        await this.#runDiskLoss(loss);
         continue;
       }
-      const change = this.#drawn(this.#happenings.changes);
+      const change = this.#pickEvent(this.#events.changes);
       if (change && nowMs() - this.#changedMs >= CHANGE_PERIOD_MS) {
         this.#changedMs = nowMs();
         this.#count(change.name);
-        this.#keep(change.run(this.#stage));
+        this.#track(change.run(this.#context));
       }
-      this.#strike();
+      this.#injectRandomFault();
     }
-    await this.#finished();
+    await this.#drain();
     return this.#counts;
   }
 
-  #drawn(happenings: readonly Happening[]): Happening | undefined {
-    const possible = happenings.filter(({ isPossible }) => isPossible(this.#stage));
-    return possible.length === 0 ? undefined : this.#stage.prng.pick(possible);
+  #pickEvent(events: readonly ChaosEvent[]): ChaosEvent | undefined {
+    const possible = events.filter(({ isPossible }) => isPossible(this.#context));
+    return possible.length === 0 ? undefined : this.#context.prng.pick(possible);
   }
 
-  async #lose(loss: Happening): Promise<void> {
-    const { nowMs, healed } = this.#stage;
+  async #runDiskLoss(loss: ChaosEvent): Promise<void> {
+    const { nowMs, converged } = this.#context;
     const beganMs = nowMs();
-    await this.#finished();
-    await healed();
+    await this.#drain();
+    await converged();
     this.#count(loss.name);
-    await loss.run(this.#stage);
-    await healed();
+    await loss.run(this.#context);
+    await converged();
     this.#lostMs = nowMs();
     this.#lossMs = this.#lostMs - beganMs;
   }
 
-  /** Lets a node suffer a fault for a while, if enough others are left. */
-  #strike(): void {
-    const { fleet, prng, print } = this.#stage;
-    if (fleet.free.length <= SPARED) return;
-    const calm = fleet.targets.filter(({ suffering }) => suffering === undefined);
-    const target = prng.pick(calm);
-    const others = calm.filter((other) => other !== target);
+  /** Injects a temporary fault into a random node, provided that enough healthy nodes remain. */
+  #injectRandomFault(): void {
+    const { fleet, prng, print } = this.#context;
+    if (fleet.healthy.length <= SPARED) return;
+    const healthy = fleet.targets.filter(({ activeFault }) => activeFault === undefined);
+    const target = prng.pick(healthy);
+    const others = healthy.filter((other) => other !== target);
     this.#count('faults');
     const ms = prng.between(FAULT_MS_MIN, FAULT_MS_MAX);
-    this.#keep(suffer(target, drawFault(target, others, ms, prng), ms, print));
+    this.#track(injectFault(target, randomFault(target, others, ms, prng), ms, print));
   }
 
-  #keep(task: Promise<void>): void {
-    const kept = task.catch((error: unknown) => {
+  #track(task: Promise<void>): void {
+    const tracked = task.catch((error: unknown) => {
       this.#failure ??= error;
     });
-    this.#running.add(kept);
-    void kept.finally(() => this.#running.delete(kept));
+    this.#running.add(tracked);
+    void tracked.finally(() => this.#running.delete(tracked));
   }
 
-  async #finished(): Promise<void> {
+  async #drain(): Promise<void> {
     await Promise.all(this.#running);
     if (this.#failure !== undefined) throw this.#failure;
   }
@@ -148,32 +148,40 @@ class Schedule {
   }
 }
 
-export async function suffer(target: Target, fault: Fault, ms: number, print: (line: string) => void): Promise<void> {
-  target.suffering = fault.text;
+export async function injectFault(
+  target: Target,
+  fault: Fault,
+  ms: number,
+  print: (line: string) => void,
+): Promise<void> {
+  target.activeFault = fault.text;
   print(`${target.port}: ${fault.text} for ${ms} ms`);
   await fault.begin();
   await pause(ms);
   await fault.end();
-  // A node that is starting needs a moment before it can take the next fault.
-  await target.back();
-  target.suffering = undefined;
+  // Wait for a restarting node to respond before making it available for the next fault.
+  await target.waitUntilUp();
+  target.activeFault = undefined;
 }
 
-/** Without its folder a node finds the cluster only by those that its options name. They may have left. */
-function withSeeds({ fleet }: Stage): Target[] {
-  const names = ({ process }: Target, other: Target): boolean =>
+/**
+ * Returns the nodes that can rejoin after a wipe. A wiped node knows only the peers on its command line, and those may
+ * have left.
+ */
+function withSeeds({ fleet }: RunContext): Target[] {
+  const hasSeed = ({ process }: Target, other: Target): boolean =>
     process.start.args.join().includes(`${other.ports.peerPort}`);
-  return fleet.staying.filter((target) => fleet.staying.some((other) => other !== target && names(target, other)));
+  return fleet.staying.filter((target) => fleet.staying.some((other) => other !== target && hasSeed(target, other)));
 }
 
-async function emptyFolder(stage: Stage): Promise<void> {
-  const { prng, print, healed } = stage;
-  const target = prng.pick(withSeeds(stage));
+async function wipeDisk(context: RunContext): Promise<void> {
+  const { prng, print, converged } = context;
+  const target = prng.pick(withSeeds(context));
   print(`${target.port}: kill -9, and its data folder is emptied`);
-  target.suffering = 'emptied';
+  target.activeFault = 'emptied';
   await target.kill();
-  target.emptyFolder();
+  target.wipeData();
   target.launch();
-  await healed();
-  target.suffering = undefined;
+  await converged();
+  target.activeFault = undefined;
 }

@@ -1,6 +1,7 @@
 /**
- * Clients of strict keys. Fifty take locks by `SET NX PX`. Others move money, set and get values, and append to strings in transactions. No fault
- * excuses anything; the simulator's checkers judge.
+ * Workload for strict keys. Fifty clients take locks with `SET NX PX`. The others transfer money, set and get values,
+ * and append to strings in transactions. The simulator's checkers verify the history, and allow no anomaly under any
+ * fault.
  */
 import type { Redis } from 'ioredis';
 import { grouped, type Holding, sharedLocks } from '../../../test/simulation/lead-record.js';
@@ -16,7 +17,7 @@ import { pause } from '../../harness/processes/wait.js';
 import type { Clients } from './clients.js';
 import { saysNothingWritten } from './errors.js';
 import { moveByExec, moveByScript } from './transfers.js';
-import type { Tally } from './workload.js';
+import type { ClientStats } from './workload.js';
 
 export const PREFIX = 'strict:';
 
@@ -26,52 +27,55 @@ const OTHERS = 12;
 const THINK_MS_MAX = 60;
 const HOLD_MS_MAX = 30;
 const LOCK_MS = 3_000;
-/** For so long after it has asked, a holder relies on its lock. The clocks of nodes may differ by the rest. */
-const SURE_MS = 2_000;
-/** After this long the clients take other strings, so that these stay short. */
-const KEYS_MS = 10_000;
+/**
+ * How long a client relies on a lock, counted from its request. The rest of `LOCK_MS` is a margin for clock skew
+ * between nodes.
+ */
+const LOCK_VALIDITY_MS = 2_000;
+/** Clients switch to new keys at this interval, to keep strings short. */
+const KEY_ROTATION_MS = 10_000;
 const KEYS = 4;
 const LOCKS = Array.from({ length: KEYS }, (_, at) => `${PREFIX}lock:${at}`);
-/** A missing one has no money, so the sum is 0. */
+/** A missing account has a balance of 0, so the balances must always sum to 0. */
 const ACCOUNTS = Array.from({ length: 6 }, (_, at) => `${PREFIX}purse:${at}`);
 const RELEASE = "if redis.call('GET', KEYS[1]) == ARGV[1] then redis.call('DEL', KEYS[1]) end";
 
 export class StrictWorkload {
-  readonly #lanes: Promise<unknown>;
-  readonly #holdings: (Holding & { readonly fence: number | undefined })[] = [];
+  readonly #workers: Promise<unknown>;
+  readonly #lockHolds: (Holding & { readonly fence: number | undefined })[] = [];
   readonly #registers: RegisterUse[] = [];
   readonly #lists: ListsUse[] = [];
-  readonly #wrong: string[] = [];
+  readonly #failures: string[] = [];
   #moves = 0;
   #sums = 0;
   #lastToken = 0;
-  #isOver = false;
+  #isStopped = false;
 
-  /** The clients begin at once. */
+  /** Starts the clients immediately. */
   constructor(
     private readonly clients: Clients,
-    private readonly tally: Tally,
+    private readonly tally: ClientStats,
     private readonly nowMs: () => number,
     prng: Prng,
   ) {
-    this.#lanes = Promise.all([
-      ...Array.from({ length: LOCKERS }, () => this.#lane(prng.fork(), LOCKER_THINKS_MS_MAX, [this.#lock])),
+    this.#workers = Promise.all([
+      ...Array.from({ length: LOCKERS }, () => this.#worker(prng.fork(), LOCKER_THINKS_MS_MAX, [this.#lock])),
       ...Array.from({ length: OTHERS }, () =>
-        this.#lane(prng.fork(), THINK_MS_MAX, [this.#move, this.#sum, this.#register, this.#register, this.#append]),
+        this.#worker(prng.fork(), THINK_MS_MAX, [this.#move, this.#sum, this.#register, this.#register, this.#append]),
       ),
     ]);
   }
 
   async stop(): Promise<void> {
-    this.#isOver = true;
-    await this.#lanes;
+    this.#isStopped = true;
+    await this.#workers;
   }
 
-  /** How often each thing was acknowledged. */
+  /** Returns the number of acknowledged operations of each kind. */
   done(): ReadonlyMap<string, number> {
     const doneOf = (all: readonly Timed[]): number => all.filter(({ outcome }) => outcome === 'done').length;
     return new Map([
-      ['locks', this.#holdings.length],
+      ['locks', this.#lockHolds.length],
       ['transfers', this.#moves],
       ['sums', this.#sums],
       ['gets and sets', doneOf(this.#registers)],
@@ -79,7 +83,7 @@ export class StrictWorkload {
     ]);
   }
 
-  /** For a cluster that has healed. */
+  /** Checks the history against the final state. Call only after the cluster has converged. */
   async violations(): Promise<string[]> {
     const [client] = this.clients.connected();
     const final = new Map<string, readonly string[]>();
@@ -88,42 +92,43 @@ export class StrictWorkload {
     }
     this.#checkSum(await client.mget(ACCOUNTS));
     await pause(LOCK_MS);
-    for (const key of LOCKS) if ((await client.set(key, 'last', 'NX')) === null) this.#wrong.push(`stuck: ${key}`);
+    for (const key of LOCKS) if ((await client.set(key, 'last', 'NX')) === null) this.#failures.push(`stuck: ${key}`);
     const idle = [...this.done()].flatMap(([what, count]) => (count > 0 ? [] : `no ${what} were acknowledged`));
     return [
-      ...this.#wrong,
-      ...sharedLocks(this.#holdings),
-      ...this.#fallingFences(),
+      ...this.#failures,
+      ...sharedLocks(this.#lockHolds),
+      ...this.#fenceViolations(),
       ...wrongRegisters(this.#registers),
       ...wrongLists(this.#lists, final),
       ...idle,
     ];
   }
 
-  async #lane(
+  async #worker(
     prng: Prng,
     thinkMsMax: number,
-    acts: readonly ((client: Redis, prng: Prng) => Promise<void>)[],
+    actions: readonly ((client: Redis, prng: Prng) => Promise<void>)[],
   ): Promise<void> {
-    while (!this.#isOver) {
+    while (!this.#isStopped) {
       await pause(prng.below(thinkMsMax));
       const connected = this.clients.connected();
-      if (connected.length > 0) await prng.pick(acts).call(this, prng.pick(connected), prng);
+      if (connected.length > 0) await prng.pick(actions).call(this, prng.pick(connected), prng);
     }
   }
 
   async #lock(client: Redis, prng: Prng): Promise<void> {
     const [key, value] = [prng.pick(LOCKS), this.#token()];
-    const { by, start, end, outcome, told } = await this.#timed(client, () =>
+    const { by, start, end, outcome, reply } = await this.#timed(client, () =>
       client.set(key, value, 'PX', LOCK_MS, 'NX'),
     );
-    if (told === 'OK') {
+    if (reply === 'OK') {
       const fence = await this.#timed(client, () => client.call('DYNAMO', 'FENCE', key, value));
       await pause(prng.below(HOLD_MS_MAX));
-      const untilUs = Math.min(this.#nowUs, start + SURE_MS * 1000);
-      if (untilUs > end) this.#holdings.push({ key, by, fromUs: end, untilUs, fence: Number(fence.told) || undefined });
+      const untilUs = Math.min(this.#nowUs, start + LOCK_VALIDITY_MS * 1000);
+      if (untilUs > end)
+        this.#lockHolds.push({ key, by, fromUs: end, untilUs, fence: Number(fence.reply) || undefined });
     }
-    if (told === 'OK' || outcome === 'unknown') await this.#timed(client, () => client.eval(RELEASE, 1, key, value));
+    if (reply === 'OK' || outcome === 'unknown') await this.#timed(client, () => client.eval(RELEASE, 1, key, value));
   }
 
   async #move(client: Redis, prng: Prng): Promise<void> {
@@ -135,20 +140,20 @@ export class StrictWorkload {
   }
 
   async #sum(client: Redis): Promise<void> {
-    const { told } = await this.#timed(client, () => client.mget(ACCOUNTS));
-    if (told !== undefined) this.#checkSum(told);
+    const { reply } = await this.#timed(client, () => client.mget(ACCOUNTS));
+    if (reply !== undefined) this.#checkSum(reply);
   }
 
   #checkSum(values: readonly (string | null)[]): void {
     const sum = values.reduce((all, value) => all + Number(value), 0);
     this.#sums++;
-    if (sum !== 0) this.#wrong.push(`wrong sum: ${sum} at ${this.#nowUs} µs`);
+    if (sum !== 0) this.#failures.push(`wrong sum: ${sum} at ${this.#nowUs} µs`);
   }
 
   async #register(client: Redis, prng: Prng): Promise<void> {
     const [key, token, writes] = [this.#key('value', prng), this.#token(), prng.chance(0.4)];
     const ended = await this.#timed(client, () => (writes ? client.set(key, token) : client.get(key)));
-    this.#registers.push({ ...ended, key, writes, value: writes ? token : (ended.told ?? '') });
+    this.#registers.push({ ...ended, key, writes, value: writes ? token : (ended.reply ?? '') });
   }
 
   async #append(client: Redis, prng: Prng): Promise<void> {
@@ -158,39 +163,39 @@ export class StrictWorkload {
       ...keys.map((key) => ['get', key]),
       ...Array.from(added, ([key, token]) => ['append', key, `${token} `]),
     ];
-    const { told, ...ended } = await this.#timed(client, async () => {
+    const { reply, ...ended } = await this.#timed(client, async () => {
       const replies = (await client.multi(commands).exec()) ?? [];
       for (const [error] of replies) if (error !== null) throw error;
       return replies;
     });
-    this.#lists.push({ ...ended, seen: new Map(keys.map((key, at) => [key, tokensOf(told?.[at][1])])), added });
+    this.#lists.push({ ...ended, seen: new Map(keys.map((key, at) => [key, tokensOf(reply?.[at][1])])), added });
   }
 
-  #fallingFences(): string[] {
-    const fenced = this.#holdings
+  #fenceViolations(): string[] {
+    const fenced = this.#lockHolds
       .filter(({ fence }) => fence !== undefined)
       .sort((one, other) => one.fromUs - other.fromUs);
-    return [...grouped(fenced, ({ key }) => key).values()].flatMap((its) =>
-      its.flatMap(({ key, fromUs, fence = 0 }, at) =>
-        fence > (its[at - 1]?.fence ?? 0) ? [] : `a lower number: ${key} at ${fromUs} µs`,
+    return [...grouped(fenced, ({ key }) => key).values()].flatMap((holds) =>
+      holds.flatMap(({ key, fromUs, fence = 0 }, at) =>
+        fence > (holds[at - 1]?.fence ?? 0) ? [] : `fencing token did not increase: ${key} at ${fromUs} µs`,
       ),
     );
   }
 
   #key(kind: string, prng: Prng): string {
-    return `${PREFIX}${kind}:${Math.floor(this.nowMs() / KEYS_MS)}:${prng.below(KEYS)}`;
+    return `${PREFIX}${kind}:${Math.floor(this.nowMs() / KEY_ROTATION_MS)}:${prng.below(KEYS)}`;
   }
 
   #token(): string {
     return `${++this.#lastToken}`;
   }
 
-  async #timed<T>(client: Redis, ask: () => Promise<T>): Promise<Timed & { readonly told?: T }> {
+  async #timed<T>(client: Redis, send: () => Promise<T>): Promise<Timed & { readonly reply?: T }> {
     const [by, start] = [`${client.options.port}`, this.#nowUs];
     this.tally.ops++;
     try {
-      const told = await ask();
-      return { by, start, end: this.#nowUs, outcome: 'done', told };
+      const reply = await send();
+      return { by, start, end: this.#nowUs, outcome: 'done', reply };
     } catch (error) {
       const message = error instanceof Error ? error.message : String(error);
       this.tally.failed(message);

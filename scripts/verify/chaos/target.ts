@@ -1,96 +1,96 @@
 import assert from 'node:assert';
 import { cpSync, renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { ask } from '../../harness/processes/ask.js';
 import type { NodePorts } from '../../harness/processes/local-nodes.js';
-import { endText, type NodeProcess } from '../../harness/processes/node-process.js';
+import { exitText, type NodeProcess } from '../../harness/processes/node-process.js';
+import { sendCommand } from '../../harness/processes/send-command.js';
 
 const STOP_MS = 60_000;
 const READY_MS = 120_000;
 
-/** Is told how a node ends. */
-export interface Hears {
-  /** The node ended unexpectedly. */
+/** Callbacks for a node that exits without being killed or stopped. */
+export interface ExitListener {
+  /** The node exited unexpectedly. */
   readonly died: (text: string) => void;
-  /** The node has left the cluster as asked, and ended. */
+  /** The node left the cluster as requested, and exited. */
   readonly left: (target: Target) => void;
 }
 
-/** A node under chaos. It ends only when it is killed or stopped, or was asked to leave the cluster. */
+/** A node in a chaos run. It should exit only when it is killed, stopped or asked to leave the cluster. */
 export class Target {
   readonly process: NodeProcess;
   readonly ports: NodePorts;
-  #suffering: string | undefined;
-  #calmSinceMs = 0;
-  readonly #folder: string;
+  #activeFault: string | undefined;
+  #healthySinceMs = 0;
+  readonly #dir: string;
   readonly #nowMs: () => number;
-  readonly #hears: Hears;
-  #isToEnd = false;
+  readonly #listener: ExitListener;
+  #isExitExpected = false;
   #isLeaving = false;
   #hasLeft = false;
   #id = '';
 
-  /** `folder`: of the whole cluster. `nowMs`: time since the run began. */
-  constructor(process: NodeProcess, ports: NodePorts, folder: string, nowMs: () => number, hears: Hears) {
+  /** `dir` is the cluster's root directory. `nowMs` returns the time since the run began. */
+  constructor(process: NodeProcess, ports: NodePorts, dir: string, nowMs: () => number, listener: ExitListener) {
     this.process = process;
     this.ports = ports;
-    this.#folder = join(folder, `${process.port}`);
+    this.#dir = join(dir, `${process.port}`);
     this.#nowMs = nowMs;
-    this.#hears = hears;
+    this.#listener = listener;
   }
 
-  /** The present fault; undefined: none. */
-  get suffering(): string | undefined {
-    return this.#suffering;
+  /** Description of the current fault, or undefined if there is none. */
+  get activeFault(): string | undefined {
+    return this.#activeFault;
   }
 
-  set suffering(what: string | undefined) {
-    this.#suffering = what;
-    this.#calmSinceMs = this.#nowMs();
+  set activeFault(fault: string | undefined) {
+    this.#activeFault = fault;
+    this.#healthySinceMs = this.#nowMs();
   }
 
-  /** Since when the node has had no fault, in ms since the run began. Infinity during a fault. */
-  get calmSinceMs(): number {
-    return this.#suffering === undefined ? this.#calmSinceMs : Number.POSITIVE_INFINITY;
+  /** When the node's last fault ended, in ms since the run began. Infinity during a fault. */
+  get healthySinceMs(): number {
+    return this.#activeFault === undefined ? this.#healthySinceMs : Number.POSITIVE_INFINITY;
   }
 
   get port(): number {
     return this.process.port;
   }
 
-  /** The node's own id, once it has answered. */
+  /** The node's id. Available once `ready` has resolved. */
   get id(): string {
     assert(this.#id !== '', `the id of ${this.port} is not known yet`);
     return this.#id;
   }
 
-  /** Whether it was asked to leave the cluster. */
+  /** Whether the node was asked to leave the cluster. */
   get isLeaving(): boolean {
     return this.#isLeaving;
   }
 
-  /** Whether it has left and ended by itself, as expected. */
+  /** Whether the node has left the cluster and exited cleanly. */
   get hasLeft(): boolean {
     return this.#hasLeft;
   }
 
-  /** Does nothing once it has left. */
+  /** Starts the process, unless the node has left the cluster. */
   launch(): void {
     if (this.#hasLeft) return;
-    this.#isToEnd = false;
+    this.#isExitExpected = false;
     void this.process.launch().then((end) => {
-      if (this.#isToEnd) return;
+      if (this.#isExitExpected) return;
       if (!this.#isLeaving || end.code !== 0) {
-        this.#hears.died(`node ${this.port} ended by itself (${endText(end)}):\n${this.process.logTail()}`);
+        this.#listener.died(`node ${this.port} exited unexpectedly (${exitText(end)}):\n${this.process.logTail()}`);
         return;
       }
       this.#hasLeft = true;
-      this.#hears.left(this);
+      this.#listener.left(this);
     });
   }
 
-  /** Waits until it answers again, or has left. */
-  async back(): Promise<void> {
+  /** Waits until the node responds again or has left the cluster. */
+  async waitUntilUp(): Promise<void> {
     try {
       if (!this.#hasLeft) await this.ready(0);
     } catch (error) {
@@ -98,51 +98,50 @@ export class Target {
     }
   }
 
-  /** Waits until it answers and is connected to `peers` others. */
+  /** Waits until the node responds and is connected to `peers` other nodes. */
   async ready(peers: number): Promise<void> {
     await this.process.ready(peers, READY_MS);
-    this.#id = String(await ask(this.port, 'CLUSTER', 'MYID'));
+    this.#id = String(await sendCommand(this.port, 'CLUSTER', 'MYID'));
   }
 
-  /** Asks it to leave the cluster; it ends once it has handed everything over. */
+  /** Asks the node to leave the cluster. It exits once it has handed off all its data. */
   async leave(): Promise<void> {
     this.#isLeaving = true;
-    await ask(this.port, 'DYNAMO', 'LEAVE');
+    await sendCommand(this.port, 'DYNAMO', 'LEAVE');
   }
 
   async kill(): Promise<void> {
-    this.#isToEnd = true;
+    this.#isExitExpected = true;
     await this.process.kill();
   }
 
-  /** Stops the node in order. Rejects if it does not end properly. */
+  /** Shuts the node down gracefully. Rejects on a timeout or a non-zero exit code. */
   async stop(): Promise<void> {
-    this.#isToEnd = true;
-    let isLate = false;
+    this.#isExitExpected = true;
+    let timedOut = false;
     const end = await this.process.stop(STOP_MS, () => {
-      isLate = true;
+      timedOut = true;
     });
-    if (isLate) throw new Error(`node ${this.port} did not stop within ${STOP_MS} ms`);
+    if (timedOut) throw new Error(`node ${this.port} did not stop within ${STOP_MS} ms`);
     if (end?.code !== 0) throw new Error(`node ${this.port} did not stop cleanly:\n${this.process.logTail()}`);
   }
 
-  /** Loses all its data. */
-  emptyFolder(): void {
-    rmSync(this.#folder, { recursive: true, force: true });
+  wipeData(): void {
+    rmSync(this.#dir, { recursive: true, force: true });
   }
 
-  /** Keeps a copy of its data as they are now. It must not run. */
-  copyFolder(): void {
-    cpSync(this.#folder, this.#copy, { recursive: true });
+  /** Copies the data directory. The node must be stopped. */
+  backUpData(): void {
+    cpSync(this.#dir, this.#backupDir, { recursive: true });
   }
 
-  /** Has the data of the copy again, and nothing of what came after. It must not run. */
-  restoreFolder(): void {
-    this.emptyFolder();
-    renameSync(this.#copy, this.#folder);
+  /** Replaces the data directory with the backup. The node must be stopped. */
+  restoreData(): void {
+    this.wipeData();
+    renameSync(this.#backupDir, this.#dir);
   }
 
-  get #copy(): string {
-    return `${this.#folder}.copy`;
+  get #backupDir(): string {
+    return `${this.#dir}.copy`;
   }
 }

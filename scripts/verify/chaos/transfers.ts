@@ -1,9 +1,9 @@
-/** Moves amounts from one account to another, in one step. */
+/** Atomic money transfers between two accounts. */
 import type { Redis } from 'ioredis';
 
 const SCRIPT = `redis.call('DECRBY', KEYS[1], ARGV[1]) return redis.call('INCRBY', KEYS[2], ARGV[1])`;
 
-/** By `MULTI` and `EXEC`. Rejects with the first error. */
+/** Transfers with `MULTI` and `EXEC`. Rejects with the first error. */
 export async function moveByExec(client: Redis, from: string, to: string, amount: number): Promise<void> {
   const replies = await client.multi().decrby(from, amount).incrby(to, amount).exec();
   for (const [error] of replies ?? []) if (error !== null) throw error;
@@ -13,23 +13,25 @@ export async function moveByScript(client: Redis, from: string, to: string, amou
   await client.eval(SCRIPT, 2, from, to, amount);
 }
 
-/** A part of a transaction can remain if several nodes die at once. So that happens between transfers. */
+/**
+ * Suspends transfers while several nodes are killed at once, because that can leave a transaction partially applied.
+ */
 export class TransferGate {
-  readonly #underWay = new Set<Promise<unknown>>();
+  readonly #inFlight = new Set<Promise<unknown>>();
   #isClosed = false;
 
   /** Runs a transfer, unless the gate is closed. */
   async pass(transfer: () => Promise<unknown>): Promise<void> {
     if (this.#isClosed) return;
     const running = transfer();
-    this.#underWay.add(running);
-    await running.finally(() => this.#underWay.delete(running));
+    this.#inFlight.add(running);
+    await running.finally(() => this.#inFlight.delete(running));
   }
 
-  async between(happens: () => Promise<unknown>): Promise<void> {
+  async whileClosed(action: () => Promise<unknown>): Promise<void> {
     this.#isClosed = true;
-    await Promise.allSettled(this.#underWay);
-    await happens();
+    await Promise.allSettled(this.#inFlight);
+    await action();
     this.#isClosed = false;
   }
 }

@@ -1,18 +1,18 @@
 /**
- * The clients: lanes that each send one command after the other, through whichever node is connected, and write down what
- * became of it.
+ * The main chaos workload. Each worker sends one command at a time through a random connected node and records the
+ * outcome.
  *
- * | keys | written by | what for |
+ * | keys | written by | purpose |
  * |---|---|---|
- * | `once:…` | one SET ever | no later write hides a loss |
- * | `set:…` | SETs of one lane, one after the other | the last value is known |
- * | `shared:…` | SETs and DELs of all lanes | concurrent writes |
- * | `cart:…` | SETs with context tokens of all lanes | siblings, merged by clients; items are added and taken out |
- * | `count:…` | INCRBYs of all lanes | what is added everywhere adds up |
- * | `account:…` | amounts that all lanes move from one to another, by `MULTI` and by a script | transactions are one step |
- * | `set-of:…` | SADDs and SREMs of all lanes | no member is lost, while small sets become large |
- * | `tally:…` | HINCRBYs of all lanes | what is added to a field adds up |
- * | `churn:…` | SETs, DELs and SETs that expire, of one lane, one after the other, for some seconds | deletes that are forgotten while nodes are away |
+ * | `once:…` | a single SET | no later write can hide a loss |
+ * | `set:…` | sequential SETs of one worker | the last value is known |
+ * | `shared:…` | SETs and DELs of all workers | concurrent writes |
+ * | `cart:…` | SETs with context tokens of all workers | client-side sibling merges |
+ * | `count:…` | INCRBYs of all workers | no increment is lost |
+ * | `account:…` | transfers of all workers, by `MULTI` or script | transactions are atomic |
+ * | `set-of:…` | SADDs and SREMs of all workers | no member is lost as sets grow large |
+ * | `tally:…` | HINCRBYs of all workers | no field increment is lost |
+ * | `churn:…` | one worker's SETs, DELs and expiring SETs | tombstones reaped during outages |
  */
 import type { Redis } from 'ioredis';
 import type { Prng } from '../../../test/simulation/prng.js';
@@ -22,27 +22,30 @@ import { type ErrorKind, errorKind, saysNothingWritten } from './errors.js';
 import { idIn, itemsIn, type Ledger, valueFrom, type Write } from './ledger.js';
 import { moveByExec, moveByScript } from './transfers.js';
 
-const SET_KEYS_A_LANE = 20;
+const SET_KEYS_PER_WORKER = 20;
 const SHARED_KEYS = 60;
 const CART_KEYS = 60;
 const COUNT_KEYS = 12;
 const SETS = 6;
-/** So that sets become large soon. */
+/** Bytes of padding per member, so that sets quickly become large collections. */
 const MEMBER_PADDING = 60;
 const AMOUNT_MAX = 9;
 const ACCOUNTS = 8;
 const CART_ITEMS_MAX = 16;
-const CHURN_KEYS_A_LANE = 10;
-/** After this long, lanes leave their churned keys as they are, but for reads, and take others: what comes back stays to be seen. */
+const CHURN_KEYS_PER_WORKER = 10;
+/**
+ * Workers switch to new churn keys at this interval and only read the old ones, so that a resurrected value stays
+ * visible.
+ */
 const CHURN_MS = 8000;
 const PADDING_MAX = 300;
 const LONG_PADDING = 20_000;
 const THINK_MS_MAX = 30;
-const NOBODY_CONNECTED_MS = 50;
-/** The field of a hash that clients count in. */
-export const TALLY_FIELD = 'sum';
-/** When the value of a fleeting write expires. */
-export const FLEETING_MS = 300;
+const RECONNECT_WAIT_MS = 50;
+/** The hash field that clients increment. */
+export const COUNTER_FIELD = 'sum';
+/** TTL of a `fleeting` write. */
+export const SHORT_TTL_MS = 300;
 
 const STEPS = [
   ...(['once', 'set', 'shared', 'delete shared', 'cart', 'add', 'read', 'move', 'move by script'] as const),
@@ -51,10 +54,10 @@ const STEPS = [
 ];
 type Step = (typeof STEPS)[number];
 
-/** What clients do, and how often: percentages. */
+/** The percentage of each kind of operation in a workload. */
 export type Mix = Readonly<Partial<Record<Step, number>>>;
 
-/** Keys of every kind, new ones all the time. */
+/** Keys of every kind, with new keys created continuously. */
 export const ALL_KEYS: Mix = {
   ...{ gather: 8, 'take out': 2, tally: 3 },
   ...{ once: 13, set: 10, shared: 10, 'delete shared': 3, cart: 20, add: 10, read: 13 },
@@ -67,82 +70,85 @@ export const FEW_KEYS: Mix = {
 };
 
 /** A few keys that are written, deleted and read through all nodes. */
-export const SHARED_KEYS_ALONE: Mix = { shared: 45, 'delete shared': 5, read: 50 };
+export const SHARED_KEYS_ONLY: Mix = { shared: 45, 'delete shared': 5, read: 50 };
 
-/** What the clients have seen, for the report. */
-export class Tally {
+/** Client-side statistics for the report. */
+export class ClientStats {
   ops = 0;
   acknowledged = 0;
   readonly errors = new Map<ErrorKind, number>();
-  /** The first message of each kind of error that is not allowed. */
-  readonly strange: string[] = [];
-  /** The longest time until a reply that was no error, and when it was asked for. Both in ms; the latter since the start. */
+  /** The first ten error messages that no fault explains. */
+  readonly unexpected: string[] = [];
+  /** The highest latency of a successful request, and when that request was sent, in ms since the run began. */
   longestMs = 0;
   longestAtMs = 0;
-  /** The same of requests to nodes that suffered nothing themselves meanwhile. */
-  longestCalmMs = 0;
-  longestCalmAtMs = 0;
+  /** Like `longestMs`, but only for nodes that had no fault during the request. */
+  longestHealthyMs = 0;
+  longestHealthyAtMs = 0;
 
   failed(message: string): void {
     const kind = errorKind(message);
     this.errors.set(kind, (this.errors.get(kind) ?? 0) + 1);
-    if (kind.allowed === undefined && this.strange.length < 10) this.strange.push(message);
+    if (kind.allowed === undefined && this.unexpected.length < 10) this.unexpected.push(message);
   }
 }
 
 export class Workload {
-  readonly tally = new Tally();
+  readonly tally = new ClientStats();
   readonly ledger: Ledger;
   readonly #clients: Clients;
   readonly #nowMs: () => number;
-  readonly #calmSinceMs: (port: number) => number;
-  #isOver = false;
-  #lanes: Promise<unknown> = Promise.resolve();
+  readonly #healthySinceMs: (port: number) => number;
+  #isStopped = false;
+  #workers: Promise<unknown> = Promise.resolve();
   #onceCount = 0;
 
-  /** `nowMs`: time since the run began. `calmSinceMs`: since when a node suffers nothing; Infinity while it does. */
-  constructor(ledger: Ledger, clients: Clients, nowMs: () => number, calmSinceMs: (port: number) => number) {
+  /**
+   * `nowMs` returns the time since the run began. `healthySinceMs` returns when a node's last fault ended, or Infinity
+   * during a fault.
+   */
+  constructor(ledger: Ledger, clients: Clients, nowMs: () => number, healthySinceMs: (port: number) => number) {
     this.ledger = ledger;
     this.#clients = clients;
     this.#nowMs = nowMs;
-    this.#calmSinceMs = calmSinceMs;
+    this.#healthySinceMs = healthySinceMs;
   }
 
-  start(laneCount: number, mix: Mix, prng: Prng): void {
-    const lanes = Array.from({ length: laneCount }, (_, index) => this.#lane(index, mix, prng.fork()));
-    this.#lanes = Promise.all(lanes);
+  start(workerCount: number, mix: Mix, prng: Prng): void {
+    const workers = Array.from({ length: workerCount }, (_, index) => this.#worker(index, mix, prng.fork()));
+    this.#workers = Promise.all(workers);
   }
 
-  /** Sends no more commands, and waits for those under way. Rejects when a lane has broken down. */
+  /** Stops sending commands and waits for those in flight. Rejects if a worker threw. */
   async stop(): Promise<void> {
-    this.#isOver = true;
-    await this.#lanes;
+    this.#isStopped = true;
+    await this.#workers;
   }
 
-  async #lane(index: number, mix: Mix, prng: Prng): Promise<void> {
-    while (!this.#isOver) {
+  async #worker(index: number, mix: Mix, prng: Prng): Promise<void> {
+    while (!this.#isStopped) {
       const clients = this.#clients.connected();
       if (clients.length === 0) {
-        await pause(NOBODY_CONNECTED_MS);
+        await pause(RECONNECT_WAIT_MS);
         continue;
       }
-      await this.#step(drawStep(mix, prng), index, prng.pick(clients), prng);
+      await this.#step(pickStep(mix, prng), index, prng.pick(clients), prng);
       await pause(prng.below(THINK_MS_MAX));
     }
   }
 
-  #step(step: Step, lane: number, client: Redis, prng: Prng): Promise<unknown> {
+  #step(step: Step, worker: number, client: Redis, prng: Prng): Promise<unknown> {
     switch (step) {
       case 'once':
         return this.#set(client, `once:${this.#onceCount++}`, prng);
       case 'set':
-        return this.#set(client, `set:${lane}:${prng.below(SET_KEYS_A_LANE)}`, prng);
+        return this.#set(client, `set:${worker}:${prng.below(SET_KEYS_PER_WORKER)}`, prng);
       case 'shared':
         return this.#set(client, sharedKey(prng), prng);
       case 'delete shared':
         return this.#delete(client, sharedKey(prng));
       case 'cart':
-        return this.#shop(client, `cart:${prng.below(CART_KEYS)}`, prng);
+        return this.#updateCart(client, `cart:${prng.below(CART_KEYS)}`, prng);
       case 'add':
         return this.#add(client, `count:${prng.below(COUNT_KEYS)}`, prng.between(1, AMOUNT_MAX));
       case 'read':
@@ -154,17 +160,17 @@ export class Workload {
       case 'gather':
         return this.#gather(client, `set-of:${prng.below(SETS)}`);
       case 'take out':
-        return this.#takeOut(client, `set-of:${prng.below(SETS)}`, prng);
+        return this.#removeMember(client, `set-of:${prng.below(SETS)}`, prng);
       case 'tally':
-        return this.#tallyUp(client, `tally:${prng.below(COUNT_KEYS)}`, prng.between(1, AMOUNT_MAX));
+        return this.#incrementField(client, `tally:${prng.below(COUNT_KEYS)}`, prng.between(1, AMOUNT_MAX));
       case 'churn':
-        return this.#set(client, this.#churnKey(lane, prng), prng);
+        return this.#set(client, this.#churnKey(worker, prng), prng);
       case 'delete churn':
-        return this.#delete(client, this.#churnKey(lane, prng));
+        return this.#delete(client, this.#churnKey(worker, prng));
       case 'fleeting churn':
-        return this.#setFleeting(client, this.#churnKey(lane, prng));
+        return this.#setWithTtl(client, this.#churnKey(worker, prng));
       case 'read churn':
-        return this.#read(client, this.#oldChurnKey(lane, prng));
+        return this.#read(client, this.#oldChurnKey(worker, prng));
     }
   }
 
@@ -174,9 +180,9 @@ export class Workload {
     await this.#write(write, () => client.set(key, valueFrom(write.id, 'x'.repeat(padding))));
   }
 
-  async #setFleeting(client: Redis, key: string): Promise<void> {
+  async #setWithTtl(client: Redis, key: string): Promise<void> {
     const write = this.ledger.begin(key, 'fleeting', portOf(client), this.#nowMs());
-    await this.#write(write, () => client.set(key, valueFrom(write.id, ''), 'PX', FLEETING_MS));
+    await this.#write(write, () => client.set(key, valueFrom(write.id, ''), 'PX', SHORT_TTL_MS));
   }
 
   async #add(client: Redis, key: string, amount: number): Promise<void> {
@@ -189,17 +195,17 @@ export class Workload {
     await this.#write(write, () => client.sadd(key, memberOf(write.id)));
   }
 
-  async #takeOut(client: Redis, key: string, prng: Prng): Promise<void> {
-    const there = this.ledger.membersOf(key).filter(({ outcome }) => outcome === 'acknowledged');
-    if (there.length === 0) return;
-    const { id } = prng.pick(there);
-    this.ledger.takenOut.add(id);
+  async #removeMember(client: Redis, key: string, prng: Prng): Promise<void> {
+    const added = this.ledger.membersOf(key).filter(({ outcome }) => outcome === 'acknowledged');
+    if (added.length === 0) return;
+    const { id } = prng.pick(added);
+    this.ledger.removedMembers.add(id);
     await this.#measured(portOf(client), () => client.srem(key, memberOf(id)));
   }
 
-  async #tallyUp(client: Redis, key: string, amount: number): Promise<void> {
+  async #incrementField(client: Redis, key: string, amount: number): Promise<void> {
     const addition = this.ledger.beginAddition(key, amount, portOf(client), this.#nowMs(), true);
-    await this.#write(addition, () => client.hincrby(key, TALLY_FIELD, amount));
+    await this.#write(addition, () => client.hincrby(key, COUNTER_FIELD, amount));
   }
 
   async #move(client: Redis, move: typeof moveByExec, prng: Prng): Promise<void> {
@@ -216,7 +222,7 @@ export class Workload {
   }
 
   /** Reads a cart and writes it back changed, once or twice: the second time with the token of the first reply. */
-  async #shop(client: Redis, key: string, prng: Prng): Promise<void> {
+  async #updateCart(client: Redis, key: string, prng: Prng): Promise<void> {
     const read = await this.#measured(portOf(client), () => client.call('GET', key, 'CONTEXT'));
     if (read === undefined) return;
     let { token, siblings } = readContextReply(read.reply);
@@ -233,7 +239,7 @@ export class Workload {
     }
   }
 
-  /** A plain read of a key that was written: the value must be one that was written to it. */
+  /** Runs a plain GET and checks that the returned value was written to this key. */
   async #read(client: Redis, key: string): Promise<void> {
     const startMs = this.#nowMs();
     const read = await this.#measured(portOf(client), () => client.get(key));
@@ -251,16 +257,16 @@ export class Workload {
     return `once:${prng.below(this.#onceCount)}`;
   }
 
-  #churnKey(lane: number, prng: Prng): string {
-    return churnKey(lane, Math.floor(this.#nowMs() / CHURN_MS), prng);
+  #churnKey(worker: number, prng: Prng): string {
+    return churnKey(worker, Math.floor(this.#nowMs() / CHURN_MS), prng);
   }
 
-  /** One that is churned now, or that was. */
-  #oldChurnKey(lane: number, prng: Prng): string {
-    return churnKey(lane, prng.below(Math.floor(this.#nowMs() / CHURN_MS) + 1), prng);
+  /** Picks a churn key from the current or an earlier generation. */
+  #oldChurnKey(worker: number, prng: Prng): string {
+    return churnKey(worker, prng.below(Math.floor(this.#nowMs() / CHURN_MS) + 1), prng);
   }
 
-  /** Runs a write and writes down how it ended; gives the reply where it was acknowledged. */
+  /** Runs a write and records its outcome. Returns the reply if the write was acknowledged. */
   async #write(write: Write, run: () => Promise<unknown>): Promise<unknown> {
     const done = await this.#measured(write.port, run, (message) => {
       write.outcome = saysNothingWritten(message) ? 'refused' : 'unknown';
@@ -286,9 +292,9 @@ export class Workload {
         this.tally.longestMs = tookMs;
         this.tally.longestAtMs = startMs;
       }
-      if (tookMs > this.tally.longestCalmMs && this.#calmSinceMs(port) <= startMs) {
-        this.tally.longestCalmMs = tookMs;
-        this.tally.longestCalmAtMs = startMs;
+      if (tookMs > this.tally.longestHealthyMs && this.#healthySinceMs(port) <= startMs) {
+        this.tally.longestHealthyMs = tookMs;
+        this.tally.longestHealthyAtMs = startMs;
       }
       return { reply };
     } catch (error) {
@@ -300,7 +306,7 @@ export class Workload {
   }
 }
 
-function drawStep(mix: Mix, prng: Prng): Step {
+function pickStep(mix: Mix, prng: Prng): Step {
   let draw = prng.below(100);
   for (const step of STEPS) {
     draw -= mix[step] ?? 0;
@@ -317,8 +323,8 @@ function sharedKey(prng: Prng): string {
   return `shared:${prng.below(SHARED_KEYS)}`;
 }
 
-function churnKey(lane: number, generation: number, prng: Prng): string {
-  return `churn:${generation}:${lane}:${prng.below(CHURN_KEYS_A_LANE)}`;
+function churnKey(worker: number, generation: number, prng: Prng): string {
+  return `churn:${generation}:${worker}:${prng.below(CHURN_KEYS_PER_WORKER)}`;
 }
 
 function portOf(client: Redis): number {

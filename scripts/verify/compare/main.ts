@@ -1,12 +1,14 @@
 /**
- * Compares random commands with redis-server, reply by reply, for as long as you like.
+ * Sends random commands to a cluster and to redis-server, and compares every reply.
  *
- *   npm run compare -- --minutes 30               with seeds from 1 (or from --seed), each in all kinds
- *   npm run compare -- --kind in-turn             one by one, each to the next of three nodes, with N=R=W=3
- *   npm run compare -- --kind pipelines/3         all of a sequence in one write to one node, in RESP3
- *   npm run compare -- --kind one-by-one/2 --seed 7 --path 12:3:1   one sequence, as a failure tells
+ * ```
+ * npm run compare -- --minutes 30         all kinds, with seeds counting up from 1 (or --seed)
+ * npm run compare -- --kind in-turn       one command at a time, round-robin over three nodes, N=R=W=3
+ * npm run compare -- --kind pipelines/3   each sequence as one pipeline to one node, in RESP3
+ * npm run compare -- --kind one-by-one/2 --seed 7 --path 12:3:1   replays a reported failure
+ * ```
  *
- * What differs is shrunk to the shortest sequence that differs still. Exits with 1 when anything did.
+ * A mismatch is shrunk to the shortest sequence that reproduces it. Exits with 1 on any mismatch.
  */
 import { compareOneByOne, comparePipelines, type RandomRuns } from '../../../test/commands/compare-random.js';
 import { Comparison } from '../../../test/commands/comparison.js';
@@ -14,24 +16,24 @@ import { RedisProcess } from '../../../test/commands/redis-process.js';
 import { TestCluster } from '../../../test/integration/processes.js';
 import { type Kind, nameOf, type Plan, readPlan } from './plan.js';
 
-const MS_A_MINUTE = 60_000;
-/** A slow machine answers late, which is no difference; and all replicas answer all, so that it does not matter who is asked. */
-const PATIENT = ['--request-timeout-ms', '10000', '--peer-timeout-ms', '8000'];
-const NODE_ARGS = ['--n', '3', '--r', '3', '--w', '3', ...PATIENT, '--login-delay-max-ms', '0'];
+const MS_PER_MINUTE = 60_000;
+/** Long timeouts keep a slow machine from causing false mismatches. With N = R = W, every node gives the same reply. */
+const LONG_TIMEOUTS = ['--request-timeout-ms', '10000', '--peer-timeout-ms', '8000'];
+const NODE_ARGS = ['--n', '3', '--r', '3', '--w', '3', ...LONG_TIMEOUTS, '--login-delay-max-ms', '0'];
 
 interface Targets {
   readonly one: Comparison;
-  readonly inTurn: Comparison;
+  readonly roundRobin: Comparison;
 }
 
-function run({ one, inTurn }: Targets, { way, resp }: Kind, wishes: Omit<RandomRuns, 'resp'>): Promise<void> {
-  if (way === 'pipelines') return comparePipelines(one, { ...wishes, resp });
-  return compareOneByOne(way === 'in-turn' ? inTurn : one, { ...wishes, resp });
+function run({ one, roundRobin }: Targets, { sendMode, resp }: Kind, options: Omit<RandomRuns, 'resp'>): Promise<void> {
+  if (sendMode === 'pipelines') return comparePipelines(one, { ...options, resp });
+  return compareOneByOne(sendMode === 'in-turn' ? roundRobin : one, { ...options, resp });
 }
 
-/** Gives how many seeds differed. */
+/** Returns the number of runs that found a mismatch. */
 async function compareAll(targets: Targets, { minutes, seed: first, path, kinds, runs }: Plan): Promise<number> {
-  const endMs = performance.now() + minutes * MS_A_MINUTE;
+  const endMs = performance.now() + minutes * MS_PER_MINUTE;
   let differed = 0;
   let sequences = 0;
   for (let seed = first; seed === first || (path === undefined && performance.now() < endMs); seed++) {
@@ -59,7 +61,7 @@ async function main(plan: Plan): Promise<void> {
       const [first = 0, ...others] = cluster.ports;
       const targets = {
         one: new Comparison(redis.port, first),
-        inTurn: new Comparison(redis.port, first, ...others),
+        roundRobin: new Comparison(redis.port, first, ...others),
       };
       process.exitCode = (await compareAll(targets, plan)) === 0 ? 0 : 1;
     } finally {

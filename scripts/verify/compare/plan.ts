@@ -1,28 +1,28 @@
-/** What to compare, read from the command line. */
+/** Command-line options of `npm run compare`. */
 import { parseArgs } from 'node:util';
 
-export const WAYS = ['one-by-one', 'pipelines', 'in-turn'] as const;
-export type Way = (typeof WAYS)[number];
-/** A way and a version of the protocol, as in `pipelines/3`. */
+export const SEND_MODES = ['one-by-one', 'pipelines', 'in-turn'] as const;
+export type SendMode = (typeof SEND_MODES)[number];
+/** A send mode and a protocol version, e.g. `pipelines/3`. */
 export interface Kind {
-  readonly way: Way;
+  readonly sendMode: SendMode;
   readonly resp: 2 | 3;
 }
 
 export interface Plan {
-  /** Till when new runs begin; one run of each kind when the path of a failure is given. */
+  /** How long to keep starting new runs. Ignored if `path` is given, in which case each kind runs once. */
   readonly minutes: number;
   readonly seed: number;
   readonly path?: string;
   readonly kinds: readonly Kind[];
-  /** Sequences of commands for each seed. */
+  /** Number of command sequences per seed. */
   readonly runs: number;
 }
 
 const MINUTES_MAX = 100_000;
 const RUNS_MAX = 1_000_000;
 
-/** Throws `RangeError`, or the `TypeError` of `parseArgs`, where the arguments make no plan. */
+/** Throws `RangeError`, or the `TypeError` of `parseArgs`, if the arguments are invalid. */
 export function readPlan(): Plan {
   const { values } = parseArgs({
     options: {
@@ -33,12 +33,12 @@ export function readPlan(): Plan {
       runs: { type: 'string', default: '20' },
     },
   });
-  const kinds = WAYS.flatMap((way): Kind[] => [
-    { way, resp: 2 },
-    { way, resp: 3 },
-  ]).filter((kind) => values.kind === undefined || nameOf(kind) === values.kind || kind.way === values.kind);
+  const kinds = SEND_MODES.flatMap((sendMode): Kind[] => [
+    { sendMode, resp: 2 },
+    { sendMode, resp: 3 },
+  ]).filter((kind) => values.kind === undefined || nameOf(kind) === values.kind || kind.sendMode === values.kind);
   if (kinds.length === 0)
-    throw new RangeError(`--kind must be one of ${WAYS.join(', ')}, or one of them with /2 or /3`);
+    throw new RangeError(`--kind must be one of ${SEND_MODES.join(', ')}, or one of them with /2 or /3`);
   return {
     minutes: numberIn('minutes', values.minutes, 0, MINUTES_MAX),
     seed: Math.trunc(numberIn('seed', values.seed, -(2 ** 31), 2 ** 31 - 1)),
@@ -48,8 +48,8 @@ export function readPlan(): Plan {
   };
 }
 
-export function nameOf({ way, resp }: Kind): string {
-  return `${way}/${resp}`;
+export function nameOf({ sendMode, resp }: Kind): string {
+  return `${sendMode}/${resp}`;
 }
 
 function numberIn(name: string, text: string, min: number, max: number): number {

@@ -1,15 +1,17 @@
 /**
- * Attacks a cluster of its own on this machine with clients that do not behave, and tells what became of it.
+ * Starts a local cluster, attacks it with misbehaving clients, and reports the results.
  *
- *   npm run fuzz                                    a minute on the port for clients, a minute on the peer port
- *   npm run fuzz -- --minutes 30 --port peer        longer, one of them
- *   npm run fuzz -- --seed 7 --port resp            the same attacks again
- *   npm run fuzz -- --seed 7 --port resp --first 812   from the attack of that number on
- *   npm run fuzz -- --port resp --only costly           only attacks of such names
- *   npm run fuzz -- --port resp --redis             the same attacks on two redis-servers too: what clients beside them see of those,
- *                                                   and of two nodes that are let alone meanwhile
+ * ```
+ * npm run fuzz                                       one minute each on the client port and the peer port
+ * npm run fuzz -- --minutes 30 --port peer           a longer run on one port
+ * npm run fuzz -- --seed 7 --port resp               replays the attacks of a seed
+ * npm run fuzz -- --seed 7 --port resp --first 812   starts at attack number 812
+ * npm run fuzz -- --port resp --only costly          only attacks with matching names
+ * npm run fuzz -- --port resp --redis                also attacks two redis-servers, and reports what regular
+ *                                                    clients see on them and on two unattacked nodes
+ * ```
  *
- * Exits with 1 when a node died, answered wrongly, or took more than it may.
+ * Exits with 1 if a node crashed, replied incorrectly or exceeded a resource limit.
  */
 import { type CampaignOptions, runCampaign } from '../../../test/fuzz/campaign.js';
 import { besideRedis } from '../../../test/fuzz/redis-control.js';
@@ -17,7 +19,7 @@ import { besideText, reportText } from '../../../test/fuzz/report-text.js';
 import { readFuzzPlan } from './plan.js';
 
 const MB = 1024 * 1024;
-/** How often a progress line is written where each stays, as in a log. */
+/** Interval between progress lines when stderr is not a terminal. */
 const LOGGED_PROGRESS_MS = 10_000;
 
 async function run(options: CampaignOptions): Promise<boolean> {
@@ -26,7 +28,7 @@ async function run(options: CampaignOptions): Promise<boolean> {
     ...options,
     onProgress: ({ attacks, answered, rssBytes }) => {
       const memory = rssBytes.map((bytes) => Math.round(bytes / MB)).join(' and ');
-      const line = `${options.port}: ${attacks} attacks, ${answered} answers beside them, ${memory} MiB`;
+      const line = `${options.port}: ${attacks} attacks, ${answered} replies to regular clients, ${memory} MiB`;
       if (process.stderr.isTTY) process.stderr.write(`\r${line}   `);
       else if (performance.now() - writtenMs >= LOGGED_PROGRESS_MS) {
         writtenMs = performance.now();
@@ -41,13 +43,13 @@ async function run(options: CampaignOptions): Promise<boolean> {
 
 try {
   const { campaigns, withRedis } = readFuzzPlan();
-  let isSound = true;
+  let hasPassed = true;
   for (const options of campaigns) {
-    isSound = (await run(options)) && isSound;
+    hasPassed = (await run(options)) && hasPassed;
     if (!withRedis || options.port !== 'resp') continue;
     for (const { server, beside } of await besideRedis(options)) console.log(besideText(server, beside));
   }
-  process.exitCode = isSound ? 0 : 1;
+  process.exitCode = hasPassed ? 0 : 1;
 } catch (error) {
   if (!(error instanceof RangeError || (error instanceof TypeError && 'code' in error))) throw error;
   console.error(error.message);

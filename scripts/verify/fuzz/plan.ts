@@ -1,19 +1,19 @@
-/** What to run, read from the command line. */
+/** Command-line options of `npm run fuzz`. */
 import { randomInt } from 'node:crypto';
 import { parseArgs } from 'node:util';
 import type { AttackedPort, CampaignOptions } from '../../../test/fuzz/campaign.js';
 
-const MS_A_MINUTE = 60_000;
+const MS_PER_MINUTE = 60_000;
 const SEED_END = 2 ** 32;
 const PORTS = ['resp', 'peer'] as const satisfies readonly AttackedPort[];
 
 export interface FuzzPlan {
   readonly campaigns: readonly CampaignOptions[];
-  /** Whether redis-servers are attacked in the same way. */
+  /** Whether to run the same attacks against redis-server for comparison. */
   readonly withRedis: boolean;
 }
 
-/** Throws `RangeError`, or the `TypeError` of `parseArgs`, where the arguments make no plan. */
+/** Throws `RangeError`, or the `TypeError` of `parseArgs`, if the arguments are invalid. */
 export function readFuzzPlan(): FuzzPlan {
   const { values } = parseArgs({
     options: {
@@ -31,7 +31,7 @@ export function readFuzzPlan(): FuzzPlan {
   const minutes = Number(values.minutes);
   if (!(minutes > 0)) throw new RangeError(`--minutes must be a number above 0, and is '${values.minutes}'`);
   const first = numberIn('first', values.first, 0, Number.MAX_SAFE_INTEGER);
-  const durationMs = Math.round(minutes * MS_A_MINUTE);
+  const durationMs = Math.round(minutes * MS_PER_MINUTE);
   const campaigns = ports.map((port) => ({ seed, port, first, only: values.only, durationMs }));
   return { campaigns, withRedis: values.redis };
 }

@@ -1,10 +1,12 @@
 /**
- * Records what Redis and Valkey answer to the cases in test/commands/recorded, for commands that Debian's redis-server
- * does not have.
+ * Records the replies of Redis and Valkey to the cases in test/commands/recorded, which cover commands that Debian's
+ * redis-server lacks.
  *
- *   npm run record -- --redis PATH --valkey PATH        the programs redis-server and valkey-server
- *   npm run record -- --redis PATH --only field-expiry  one file, one server
- *   npm run record -- --redis PATH --only saved         test/commands/saved: an RDB file with each type of value
+ * ```
+ * npm run record -- --redis PATH --valkey PATH        paths of redis-server and valkey-server
+ * npm run record -- --redis PATH --only field-expiry  one file, one server
+ * npm run record -- --redis PATH --only saved         test/commands/saved: an RDB file with every data type
+ * ```
  */
 import { writeFileSync } from 'node:fs';
 import { parseArgs } from 'node:util';
@@ -16,7 +18,7 @@ import { MODELS, type ModelName } from '../../../test/commands/recorded/recorded
 import { pathOf, type Recording, recordedStep, textOfRecording } from '../../../test/commands/recorded/recording.js';
 import { RedisProcess } from '../../../test/commands/redis-process.js';
 import { pipelineOf } from '../../../test/commands/request.js';
-import { infoField } from '../../harness/processes/ask.js';
+import { infoField } from '../../harness/processes/send-command.js';
 import { recordSavedFile } from './saved-file.js';
 
 async function repliesTo(steps: Case, port: number, resp: 2 | 3): Promise<string[]> {
@@ -49,7 +51,7 @@ async function record(file: string, model: ModelName, port: number, version: str
   if (Object.keys(families).length === 0) return;
   const path = pathOf(file, model);
   writeFileSync(path, textOfRecording({ version, families }));
-  console.log(`${path} is written.`);
+  console.log(`Wrote ${path}.`);
 }
 
 const { values } = parseArgs({

@@ -1,18 +1,21 @@
 /**
- * Runs clusters in simulated time and checks what they promise.
+ * Runs clusters in simulated time and checks their guarantees.
  *
- *   npm run simulate -- --seed 7                 one run; add --trace to see all that happens
- *   npm run simulate -- --seeds 3000             three thousand runs, from seed 1 (or from --seed), on all cores
- *   npm run simulate -- --minutes 10 --nodes 5   longer, larger (without --nodes the seed decides)
- *   npm run simulate -- --faults kill,stall --durability log   only these (without, the seed decides)
- *   npm run simulate -- --faults join,leave,forget,replace,kill
- *   npm run simulate -- --only strict --seeds 100 only strict keys, under faults that overlap
- *   npm run simulate -- --only leads --seeds 100  only transfers, appends, increments and locks, while nodes join, leave and are away
- *   npm run simulate -- --only once --seeds 10000 short runs that check exactly-once effects around faults
- *   npm run simulate -- --nodes 100              ten minutes of light load: a few clients read and write all along, about
- *                                                a dozen requests a second; a few nodes join, leave and crash
+ * ```
+ * npm run simulate -- --seed 7                   one run; add --trace to print every event
+ * npm run simulate -- --seeds 3000               3,000 runs from seed 1 (or --seed), on all cores
+ * npm run simulate -- --minutes 10 --nodes 5     longer and larger (by default the seed picks the size)
+ * npm run simulate -- --faults kill,stall --durability log   fixed instead of picked by the seed
+ * npm run simulate -- --faults join,leave,forget,replace,kill
+ * npm run simulate -- --only strict --seeds 100  strict keys under overlapping faults
+ * npm run simulate -- --only leads --seeds 100   transfers, appends, increments and locks, while nodes
+ *                                                join, leave and go down
+ * npm run simulate -- --only once --seeds 10000  short runs that check exactly-once effects around faults
+ * npm run simulate -- --nodes 100                ten minutes at about a dozen requests per second, while a
+ *                                                few nodes join, leave and crash
+ * ```
  *
- * Exits with 1 when a run violates a promise.
+ * Exits with 1 if a run violates a guarantee.
  */
 import { replayCommand } from '../../../test/simulation/replay.js';
 import type { SimulationOptions, SimulationResult } from '../../../test/simulation/simulation.js';
@@ -48,7 +51,7 @@ async function runInWorker(run: SimulationOptions): Promise<SimulationResult> {
 async function runMany({ first, count, options }: Plan): Promise<boolean> {
   const tally = new Tally(count, options);
   await runAll(seeds(first, count, options), (result) => {
-    tally.take(result);
+    tally.add(result);
     if (result.violations.length > 0) report(result, { ...options, seed: result.seed });
     process.stderr.write(`\r${tally.bar()}`);
   });
@@ -70,8 +73,8 @@ function report(result: SimulationResult, options: SimulationOptions, wasPrinted
 
 try {
   const plan = readPlan();
-  const kept = await (plan.count === 1 ? runOne(plan) : runMany(plan));
-  process.exitCode = kept ? 0 : 1;
+  const hasPassed = await (plan.count === 1 ? runOne(plan) : runMany(plan));
+  process.exitCode = hasPassed ? 0 : 1;
 } catch (error) {
   if (!(error instanceof RangeError || (error instanceof TypeError && 'code' in error))) throw error;
   console.error(error.message);

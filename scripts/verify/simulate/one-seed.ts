@@ -7,34 +7,35 @@ import { simulateStrict } from '../../../test/simulation/strict.js';
 import { SCENES, simulateTransfers } from '../../../test/simulation/transfers.js';
 import { TROUBLES, type TroubleKind } from '../../../test/simulation/troubles.js';
 
-/** Of the runs that look at one thing. */
-const SMALL_MS_MAX = 5_000;
+/** Maximum simulated duration of the runs that focus on a single feature. */
+const FOCUSED_MS_MAX = 5_000;
 const COLLECTIONS_MS_MAX = 3_000;
-/** These take several times as long as the other runs, so not each seed has them. */
-const SEEDS_A_TRANSFER = 8;
-const SEEDS_A_COLLECTION = 32;
-const SEEDS_OF_LEADS = 4;
+/** These simulations are several times slower than the others, so they run only once per this many seeds. */
+const SEEDS_PER_TRANSFER_RUN = 8;
+const SEEDS_PER_COLLECTION_RUN = 32;
+const SEEDS_PER_LEADER_RUN = 4;
 
-const ALONE = { leads: simulateLeads, once: simulateOnce, strict: simulateStrict };
+const FOCUSED_RUNS = { leads: simulateLeads, once: simulateOnce, strict: simulateStrict };
 
 /**
- * All runs of a seed: under faults of every kind, and, unless some were chosen, under short pauses, where reads show the last
- * value. Some seeds also run transactions in one of their scenes, or collections under one kind of trouble.
+ * Runs all simulations of a seed: one under every kind of fault and, unless `faults` is set, one that checks for stale
+ * reads under short pauses. Some seeds also run a transaction scenario, collections under one kind of fault, or the
+ * leader simulation.
  */
 export async function runSeed(options: SimulationOptions): Promise<SimulationResult> {
-  if (options.only !== undefined) return runOnly(ALONE[options.only], options);
+  if (options.only !== undefined) return runOnly(FOCUSED_RUNS[options.only], options);
   const result = await simulate(options);
   if (result.violations.length > 0 || options.faults !== undefined) return result;
   const { seed } = options;
-  const durationMs = Math.min(options.durationMs, SMALL_MS_MAX);
+  const durationMs = Math.min(options.durationMs, FOCUSED_MS_MAX);
   const rising = await simulateRising({ seed, durationMs });
-  const scene = turnOf(Object.values(SCENES), seed, SEEDS_A_TRANSFER);
-  const transfers = scene && (await simulateTransfers({ seed, durationMs, ...scene }));
-  const trouble = turnOf(Object.keys(TROUBLES) as TroubleKind[], seed, SEEDS_A_COLLECTION);
+  const scenario = pickForSeed(Object.values(SCENES), seed, SEEDS_PER_TRANSFER_RUN);
+  const transfers = scenario && (await simulateTransfers({ seed, durationMs, ...scenario }));
+  const fault = pickForSeed(Object.keys(TROUBLES) as TroubleKind[], seed, SEEDS_PER_COLLECTION_RUN);
   const collectionsMs = Math.min(durationMs, COLLECTIONS_MS_MAX);
-  const collections = trouble && (await simulateCollections({ seed, durationMs: collectionsMs, troubles: [trouble] }));
-  const leads = seed % SEEDS_OF_LEADS === 1 ? await simulateLeads({ seed, durationMs }) : undefined;
-  const others = [rising, transfers, collections, leads].filter((each) => each !== undefined);
+  const collections = fault && (await simulateCollections({ seed, durationMs: collectionsMs, troubles: [fault] }));
+  const leaders = seed % SEEDS_PER_LEADER_RUN === 1 ? await simulateLeads({ seed, durationMs }) : undefined;
+  const others = [rising, transfers, collections, leaders].filter((each) => each !== undefined);
   return {
     ...result,
     violations: others.flatMap(({ violations }) => violations),
@@ -50,7 +51,7 @@ async function runOnly(
   return { ...result, seed, simulatedMs: durationMs, summary: `${done} requests took effect` };
 }
 
-/** Every so many seeds one of `all`, each in its turn. */
-function turnOf<T>(all: readonly T[], seed: number, seedsEach: number): T | undefined {
-  return seed % seedsEach === 0 ? all[(seed / seedsEach) % all.length] : undefined;
+/** For every `period`-th seed, picks an element of `all` round-robin. Returns undefined for other seeds. */
+function pickForSeed<T>(all: readonly T[], seed: number, period: number): T | undefined {
+  return seed % period === 0 ? all[(seed / period) % all.length] : undefined;
 }

@@ -1,21 +1,21 @@
-/** What to run, read from the command line. */
+/** Command-line options of `npm run simulate`. */
 import { parseArgs } from 'node:util';
 import { FAULT_KINDS, type FaultKind } from '../../../test/simulation/faults.js';
 import type { SimulationOptions } from '../../../test/simulation/simulation.js';
 
-const MS_A_MINUTE = 60_000;
+const MS_PER_MINUTE = 60_000;
 const MINUTES_DEFAULT = '1';
-const MINUTES_OF_LARGE = '10';
-/** With many seeds each run is short: faults meet in the first seconds or not at all. */
-const MINUTES_OF_MANY = '0.1';
+const LARGE_CLUSTER_MINUTES = '10';
+/** With many seeds, each run is kept short, because faults interact within the first seconds or not at all. */
+const MULTI_SEED_MINUTES = '0.1';
 const NODES_MAX = 100;
-/** More nodes than this are a run of its own kind: light load, nothing slow, and nodes that come and go now and then. */
-const NODES_USUAL = 20;
-const LARGE_PACE = 20;
+/** Larger clusters use the `LARGE` options: light load, no slowdowns, and occasional joins, leaves and crashes. */
+const SMALL_CLUSTER_NODES_MAX = 20;
+const LARGE_TIME_SCALE = 20;
 const DURABILITIES = ['buffer', 'log', 'fsync-one', 'fsync'] as const;
 
 const LARGE: Partial<SimulationOptions> = {
-  pace: LARGE_PACE,
+  pace: LARGE_TIME_SCALE,
   gentle: true,
   isLarge: true,
   durability: 'log',
@@ -32,7 +32,7 @@ export interface Plan {
   readonly options: Omit<SimulationOptions, 'seed' | 'print'>;
 }
 
-/** Throws `RangeError`, or the `TypeError` of `parseArgs`, where the arguments make no plan. */
+/** Throws `RangeError`, or the `TypeError` of `parseArgs`, if the arguments are invalid. */
 export function readPlan(): Plan {
   const { values } = parseArgs({
     options: {
@@ -54,15 +54,16 @@ export function readPlan(): Plan {
   if (values.only !== only) throw new RangeError(`--only takes leads, once or strict, and not '${values.only}'`);
   const count = numberIn('seeds', values.seeds, 1, 1e9);
   const nodes = values.nodes === undefined ? undefined : numberIn('nodes', values.nodes, 1, NODES_MAX);
-  const isLarge = nodes !== undefined && nodes > NODES_USUAL;
-  const minutes = values.minutes ?? (isLarge ? MINUTES_OF_LARGE : count > 1 ? MINUTES_OF_MANY : MINUTES_DEFAULT);
-  const durationMs = Math.round(Number(minutes) * MS_A_MINUTE) || numberIn('minutes', minutes, 1, 1e5);
+  const isLarge = nodes !== undefined && nodes > SMALL_CLUSTER_NODES_MAX;
+  const minutes =
+    values.minutes ?? (isLarge ? LARGE_CLUSTER_MINUTES : count > 1 ? MULTI_SEED_MINUTES : MINUTES_DEFAULT);
+  const durationMs = Math.round(Number(minutes) * MS_PER_MINUTE) || numberIn('minutes', minutes, 1, 1e5);
   return {
     first: numberIn('seed', values.seed, 0, 2 ** 32 - 1),
     count,
     trace: values.trace,
     options: {
-      durationMs: isLarge ? durationMs / LARGE_PACE : durationMs,
+      durationMs: isLarge ? durationMs / LARGE_TIME_SCALE : durationMs,
       ...(nodes !== undefined && { nodes }),
       ...(isLarge && LARGE),
       ...(durability !== undefined && { durability }),

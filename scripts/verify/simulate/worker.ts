@@ -1,4 +1,4 @@
-/** A process that runs one seed after another for `workers.ts`: takes the options of a run, gives its result. */
+/** Child process of `workers.ts`. Receives the options of one run at a time and sends back its result. */
 import type { SimulationOptions } from '../../../test/simulation/simulation.js';
 import { runSeed } from './one-seed.js';
 
@@ -10,5 +10,5 @@ process.on('message', (options: SimulationOptions) => {
     },
   );
 });
-// Whoever asked is gone.
+// Exit when the parent disconnects.
 process.on('disconnect', () => process.exit());

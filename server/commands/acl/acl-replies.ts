@@ -1,4 +1,4 @@
-/** How `ACL` describes users and what was denied: the shapes of Redis 7.0. */
+/** Builds the replies of `ACL GETUSER` and `ACL LOG` in the format of Redis 7.0. */
 import type { LogEntry } from '../../acl/access-log.js';
 import type { Selector } from '../../acl/selector.js';
 import type { User } from '../../acl/user.js';

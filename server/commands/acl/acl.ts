@@ -1,18 +1,15 @@
-/**
- * `ACL`: the users, shown and changed as in Redis 7.0. All names and rules have one character for each
- * byte.
- */
+/** The `ACL` command, compatible with Redis 7.0. Names and rules are latin1, with one character per byte. */
 import { randomBytes } from 'node:crypto';
-import { UNKNOWN_BYTES_MAX } from '../../acl/limits.js';
+import { UNKNOWN_NAME_BYTES_MAX } from '../../acl/limits.js';
 import { denialOf } from '../../acl/permission.js';
 import { CATEGORIES, isCategory } from '../../protocol/catalog/categories.js';
 import { allFrom } from '../arguments/secret-arguments.js';
 import { integerOf, keyword } from '../arguments/words.js';
 import { type Call, type CommandRow, runSubcommand } from '../command.js';
 import { fail, wrongArity } from '../command-error.js';
-import { answerOnceTold } from '../errors.js';
+import { replyAfterBroadcast } from '../errors.js';
 import { binary, OK, respond } from '../reply.js';
-import { HELP_ROW, subcommandFault } from '../subcommand-help.js';
+import { HELP_ROW, subcommandError } from '../subcommand-help.js';
 import { logEntryReply, userReply } from './acl-replies.js';
 
 const NO_FILE =
@@ -48,38 +45,41 @@ function getUser({ server, args, slot }: Call) {
 }
 
 function setUser(call: Call) {
-  // The rules are applied in one piece, and each key pattern is compared with all before it.
+  // The rules are applied without yielding, and each key pattern is compared with all earlier ones.
   const { server, connection, args } = call;
   const [name = '', ...rules] = args.slice(2).map(textOf);
   const refusal = server.access.setUser(name, rules, connection);
   if (refusal !== undefined) fail(`ERR ${refusal}`, 'latin1');
-  answerOnceTold(call, server.access.tell([name]));
+  replyAfterBroadcast(call, server.access.replicate([name]));
 }
 
 function deleteUsers(call: Call) {
   const { server, connection, args } = call;
   const names = args.slice(2).map(textOf);
   if (names.includes(server.access.users.default.name)) fail("ERR The 'default' user cannot be removed");
-  // Other nodes may have a user whom this one does not know. All remember the name.
-  const told = names.filter((name) => server.access.users.find(name) !== undefined || name.length <= UNKNOWN_BYTES_MAX);
+  // Also replicate the deletion of unknown users, which other nodes may have. Every node stores the name, so its length
+  // is limited.
+  const replicated = names.filter(
+    (name) => server.access.users.find(name) !== undefined || name.length <= UNKNOWN_NAME_BYTES_MAX,
+  );
   const count = server.access.deleteUsers(names, connection);
-  answerOnceTold(call, server.access.tell(told), count);
+  replyAfterBroadcast(call, server.access.replicate(replicated), count);
 }
 
 function categories({ server, args, slot }: Call) {
-  if (args.length > 3) fail(subcommandFault(args), 'latin1');
+  if (args.length > 3) fail(subcommandError(args), 'latin1');
   if (args[2] === undefined) return respond(slot, CATEGORIES);
   const category = textOf(args[2]).toLowerCase();
   if (!isCategory(category)) fail(`ERR Unknown category '${textOf(args[2])}'`, 'latin1');
   const commands = server.access.users.catalogue.all.filter(
-    (command) => command.isOwn && command.categories.has(category),
+    (command) => command.isImplemented && command.categories.has(category),
   );
   const names = commands.map(({ fullName }) => fullName);
   respond(slot, names);
 }
 
 function log({ server, args, slot }: Call) {
-  if (args.length > 3) fail(subcommandFault(args), 'latin1');
+  if (args.length > 3) fail(subcommandError(args), 'latin1');
   if (keyword(args[2]) === 'RESET') {
     server.access.log.reset();
     return respond(slot, OK);
@@ -91,7 +91,7 @@ function log({ server, args, slot }: Call) {
 }
 
 function generatePassword({ args, slot }: Call) {
-  if (args.length > 3) fail(subcommandFault(args), 'latin1');
+  if (args.length > 3) fail(subcommandError(args), 'latin1');
   const bits = args[2] === undefined ? PASSWORD_BITS : integerOf(args[2]);
   if (bits <= 0n || bits > PASSWORD_BITS_MAX) fail(BITS_REFUSED);
   const digits = Math.ceil(Number(bits) / BITS_PER_DIGIT);
@@ -101,11 +101,11 @@ function generatePassword({ args, slot }: Call) {
 function load(call: Call) {
   const { server, connection } = call;
   if (server.config.aclfile === '') fail(NO_FILE);
-  const fault = server.access.reload(connection);
-  if (fault !== undefined) fail(`ERR ${fault}`, 'latin1');
+  const error = server.access.reload(connection);
+  if (error !== undefined) fail(`ERR ${error}`, 'latin1');
   const names = server.access.users.all().map(({ name }) => name);
-  answerOnceTold(call, server.access.tell(names, true));
-  server.access.configured();
+  replyAfterBroadcast(call, server.access.replicate(names, true));
+  server.access.markPersisted();
 }
 
 function save({ server, slot }: Call) {
@@ -116,17 +116,17 @@ function save({ server, slot }: Call) {
     server.log.error({ reason: String(error), path: server.config.aclfile }, 'the ACL file could not be written');
     fail(NOT_SAVED);
   }
-  server.access.configured();
+  server.access.markPersisted();
   respond(slot, OK);
 }
 
-/** Tells whether a user may run a request. Commands that only Redis has count as unknown. */
+/** Reports whether a user may run a request. Redis commands that Cartwheel lacks count as unknown. */
 function dryRun({ server, args, slot }: Call) {
   const user = server.access.users.find(textOf(args[2]));
   if (user === undefined) fail(`ERR User '${textOf(args[2])}' not found`, 'latin1');
   const request = args.slice(3);
   const command = server.commands.resolve(request) ?? fail(`ERR Command '${textOf(args[3])}' not found`, 'latin1');
-  if (!command.takes(request.length)) fail(wrongArity(command.fullName));
+  if (!command.matchesArity(request.length)) fail(wrongArity(command.fullName));
   const denial = denialOf(user, command, request);
   if (denial === undefined) return respond(slot, OK);
   const action =
@@ -141,7 +141,7 @@ const subcommands: readonly CommandRow[] = [
   {
     name: 'cat',
     complexity: 'O(N) where N is the number of commands',
-    summary: 'Lists the categories, or the commands of this server in one',
+    summary: 'Lists the ACL categories, or the commands in a category',
     run: categories,
   },
   {
@@ -150,20 +150,20 @@ const subcommands: readonly CommandRow[] = [
     summary: 'Removes users and closes their connections, on all nodes',
     run: deleteUsers,
   },
-  { name: 'dryrun', summary: 'Tells whether a user may run a command, without running it', run: dryRun },
-  { name: 'genpass', summary: 'Draws a password', run: generatePassword },
-  { name: 'getuser', complexity: PER_RULE, summary: 'Tells the rules of a user', run: getUser },
-  { name: 'list', complexity: PER_USER, summary: 'Tells the rules of all users', run: list },
+  { name: 'dryrun', summary: 'Checks whether a user may run a command, without running it', run: dryRun },
+  { name: 'genpass', summary: 'Generates a random password', run: generatePassword },
+  { name: 'getuser', complexity: PER_RULE, summary: 'Returns the rules of a user', run: getUser },
+  { name: 'list', complexity: PER_USER, summary: 'Lists the rules of all users', run: list },
   {
     name: 'load',
     complexity: PER_USER,
-    summary: 'Reads the ACL file of this node anew, for all nodes',
+    summary: 'Reloads the ACL file of this node and applies it to all nodes',
     run: load,
   },
   {
     name: 'log',
     complexity: 'O(N) where N is the number of entries shown',
-    summary: 'Tells what was denied of late on this node',
+    summary: 'Lists recent denials on this node',
     run: log,
   },
   {
@@ -175,12 +175,12 @@ const subcommands: readonly CommandRow[] = [
   {
     name: 'setuser',
     complexity: PER_RULE,
-    summary: 'Makes a user or changes its rules, on all nodes',
+    summary: 'Creates a user or changes its rules, on all nodes',
     secretArguments: allFrom(2),
     run: setUser,
   },
   { name: 'users', complexity: PER_USER, summary: 'Lists the users', run: users },
-  { name: 'whoami', summary: 'Tells the user of this connection', run: whoAmI },
+  { name: 'whoami', summary: 'Returns the user of this connection', run: whoAmI },
   HELP_ROW,
 ];
 
@@ -188,7 +188,7 @@ export const aclCommands: readonly CommandRow[] = [
   {
     name: 'acl',
     complexity: 'Depends on subcommand.',
-    summary: 'About users, who may do what',
+    summary: 'Manages users and their permissions',
     subcommands,
     run: runSubcommand,
   },

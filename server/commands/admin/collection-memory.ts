@@ -1,22 +1,25 @@
-/** The bytes that Redis 7.0 would need for a collection. Exact for packed ones, an estimate for the others, as in Redis. */
+/**
+ * Computes the memory that Redis 7.0 would use for a collection. As in Redis, this is exact for packed encodings and an
+ * estimate otherwise.
+ */
 import { type Collection, decodeCollection } from '../../../cluster/versioning/collection.js';
 import { parseInteger } from '../../../cluster/versioning/decimal.js';
-import { arrayUsage } from '../arrays/slices.js';
+import { arrayUsage } from '../arrays/arinfo.js';
 import { allocated, OBJECT_BYTES, stringBytes, TABLE_ENTRY_BYTES } from './redis-memory.js';
 
-/** Bytes of Redis's own structures. */
+/** Sizes of Redis's internal structures. */
 const TABLE_BYTES = 56;
 const POINTER_BYTES = 8;
 const TABLE_SLOTS_MIN = 4;
 const LIST_BYTES = 40;
 const LIST_NODE_BYTES = 40;
 const SORTED_SET_BYTES = 16 + 32 + 640;
-/** An element of a sorted set, of which some are linked on several levels. */
-const RANKED_BYTES = 45;
+/** Average size of a skip list node, allowing for nodes with several levels. */
+const SKIPLIST_NODE_BYTES = 45;
 const INTSET_HEADER_BYTES = 8;
 const LISTPACK_FRAME_BYTES = 7;
 const LIST_NODE_CONTENT_MAX = 8192;
-/** Longest texts and largest bits of integers, with the bytes that say so in a listpack. */
+/** Listpack encodings: [length limit, header bytes] for strings, and [bits, encoded bytes] for integers. */
 const TEXT_HEADERS = [
   [64, 1],
   [4096, 2],
@@ -30,52 +33,55 @@ const INTEGER_BYTES = [
   [64, 9],
 ] as const;
 
-/** What `MEMORY USAGE` counts besides the key. `encoding`: as `OBJECT ENCODING` tells it. `all`: how many elements there are, if these are only some. */
-export function collectionUsage(stored: Buffer, encoding: string, all = 0): number {
+/**
+ * Returns the `MEMORY USAGE` of a collection, excluding its key. `encoding` is as in `OBJECT ENCODING`. `totalCount` is
+ * the full element count if `stored` is only a sample.
+ */
+export function collectionUsage(stored: Buffer, encoding: string, totalCount = 0): number {
   const { type, elements } = decodeCollection(stored);
-  const count = Math.max(all, elements.length);
+  const count = Math.max(totalCount, elements.length);
   const scaled = (bytes: number): number => Math.round((bytes * count) / Math.max(1, elements.length));
   if (type === 'array') return scaled(arrayUsage(elements));
-  const words = elements.flatMap((element) => wordsOf(type, element));
+  const entries = elements.flatMap((element) => entriesOf(type, element));
   switch (encoding) {
     case 'intset':
-      return OBJECT_BYTES + allocated(INTSET_HEADER_BYTES + count * integerWidth(words));
+      return OBJECT_BYTES + allocated(INTSET_HEADER_BYTES + count * integerWidth(entries));
     case 'listpack':
-      return OBJECT_BYTES + allocated(LISTPACK_FRAME_BYTES + scaled(sum(words.map(packedBytes))));
+      return OBJECT_BYTES + allocated(LISTPACK_FRAME_BYTES + scaled(sum(entries.map(packedBytes))));
     case 'quicklist': {
-      const bytes = scaled(sum(words.map(packedBytes)));
+      const bytes = scaled(sum(entries.map(packedBytes)));
       const nodes = Math.max(1, Math.ceil(bytes / LIST_NODE_CONTENT_MAX));
       return OBJECT_BYTES + LIST_BYTES + nodes * (LIST_NODE_BYTES + allocated(LISTPACK_FRAME_BYTES + bytes / nodes));
     }
   }
   const slots = 2 ** Math.ceil(Math.log2(Math.max(TABLE_SLOTS_MIN, count)));
   const table = OBJECT_BYTES + TABLE_BYTES + slots * POINTER_BYTES + count * TABLE_ENTRY_BYTES;
-  const texts = type === 'zset' ? elements.map(({ name }) => Buffer.from(name, 'latin1')) : words;
+  const texts = type === 'zset' ? elements.map(({ name }) => Buffer.from(name, 'latin1')) : entries;
   const strings = scaled(sum(texts.map(({ length }) => stringBytes(length, 0))));
-  return table + strings + (type === 'zset' ? SORTED_SET_BYTES + count * RANKED_BYTES : 0);
+  return table + strings + (type === 'zset' ? SORTED_SET_BYTES + count * SKIPLIST_NODE_BYTES : 0);
 }
 
-function wordsOf(type: Collection['type'], { name, value }: Collection['elements'][number]): Buffer[] {
+function entriesOf(type: Collection['type'], { name, value }: Collection['elements'][number]): Buffer[] {
   if (type === 'list') return [value];
   const own = Buffer.from(name, 'latin1');
   if (type === 'set') return [own];
   return [own, type === 'hash' ? value : Buffer.from(String(value.readDoubleLE(0)), 'latin1')];
 }
 
-/** An element of a listpack, which also ends with its length. */
-function packedBytes(word: Buffer): number {
-  const integer = parseInteger(word);
+/** Returns the size of a listpack entry, including its trailing length field. */
+function packedBytes(entry: Buffer): number {
+  const integer = parseInteger(entry);
   const bytes =
     integer === undefined || BigInt.asIntN(64, integer) !== integer
-      ? word.length + (TEXT_HEADERS.find(([below]) => word.length < below)?.[1] ?? 0)
+      ? entry.length + (TEXT_HEADERS.find(([below]) => entry.length < below)?.[1] ?? 0)
       : integer >= 0n && integer < 128n
         ? 1
         : (INTEGER_BYTES.find(([bits]) => BigInt.asIntN(bits, integer) === integer)?.[1] ?? 0);
   return bytes + (bytes < 128 ? 1 : bytes < 16_383 ? 2 : 3);
 }
 
-function integerWidth(words: readonly Buffer[]): number {
-  const integers = words.map((word) => parseInteger(word) ?? 0n);
+function integerWidth(entries: readonly Buffer[]): number {
+  const integers = entries.map((entry) => parseInteger(entry) ?? 0n);
   return [2, 4].find((width) => integers.every((each) => BigInt.asIntN(8 * width, each) === each)) ?? 8;
 }
 

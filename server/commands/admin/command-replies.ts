@@ -1,24 +1,25 @@
-/** How `COMMAND` describes commands: the shapes of Redis 7.0, made from the rows. */
+/** Builds the replies of `COMMAND` from the command definitions, in the format of Redis 7.0. */
 
 import type { Command } from '../../protocol/catalog/command-table.js';
 import type { ArgumentRow, KeySpec } from '../../protocol/catalog/described-command.js';
 import { binary, type Fields, type Reply, setOf, simple } from '../reply.js';
 
-/** One command of `COMMAND INFO`. */
+/** Returns a command's entry in `COMMAND INFO`. */
 export function infoReply(command: Command): Reply {
   const { row } = command;
   const { keys } = row;
-  // Where a call counts its keys, or as many words follow them, nobody can say in advance which they are.
-  const places = keys?.countAt === undefined && keys?.limit === undefined ? keys : undefined;
+  // Key positions are not fixed if the command takes a key count, or if its keys are followed by an equal number of
+  // other arguments.
+  const fixedKeys = keys?.countAt === undefined && keys?.limit === undefined ? keys : undefined;
   const specs = keys === undefined ? [] : (keys.parts ?? [keys]);
   const subcommands = command.subcommands?.all ?? [];
   return [
     command.fullName,
     row.arity,
     statuses(row.flags),
-    places?.first ?? 0,
-    places?.last ?? 0,
-    places?.step ?? 0,
+    fixedKeys?.first ?? 0,
+    fixedKeys?.last ?? 0,
+    fixedKeys?.step ?? 0,
     statuses(row.categories),
     setOf(row.tips ?? []),
     setOf(specs.map(keySpecReply)),

@@ -1,27 +1,27 @@
 import { readFileSync } from 'node:fs';
 import { audit } from '../../../cluster/ports/log.js';
 import { DEFAULT_USER } from '../../acl/user-store.js';
-import { usualName } from '../../config/option-aliases.js';
-import { withoutEffect } from '../../config/redis-options.js';
+import { canonicalName } from '../../config/option-aliases.js';
+import { ignoredOptionsMessage } from '../../config/redis-options.js';
 import { replaceFile } from '../../config/replace-file.js';
 import { rewrittenConfig } from '../../config/rewrite-config.js';
-import { readable } from '../../config/text-lines.js';
+import { decodeUtf8 } from '../../config/text-lines.js';
 import type { ClientConnection } from '../../net/connection/connection.js';
 import { compileGlob } from '../../protocol/catalog/glob.js';
 import { secretValues } from '../arguments/secret-arguments.js';
 import { type Call, type CommandRow, runSubcommand } from '../command.js';
 import { fail, SYNTAX_ERROR } from '../command-error.js';
-import { answerOnceTold } from '../errors.js';
+import { replyAfterBroadcast } from '../errors.js';
 import { binary, OK, respond } from '../reply.js';
 import type { Server } from '../server.js';
 import { HELP_ROW } from '../subcommand-help.js';
 
 function get({ server, args, slot }: Call) {
-  const asked = args.slice(2).map((argument) => argument.toString('latin1'));
-  const names = new Map(asked.filter((text) => !isPattern(text)).map((name) => [name.toLowerCase(), name]));
-  const patterns = [...new Set(asked.filter(isPattern))].map(compileGlob);
+  const requested = args.slice(2).map((argument) => argument.toString('latin1'));
+  const names = new Map(requested.filter((text) => !isPattern(text)).map((name) => [name.toLowerCase(), name]));
+  const patterns = [...new Set(requested.filter(isPattern))].map(compileGlob);
   const shown = server.settings.shown((name) => names.has(name) || patterns.some((matches) => matches(name)));
-  // As in Redis, an option that was asked for by its name is shown with the letters of the question.
+  // As in Redis, an option requested by its exact name is echoed in the client's letter case.
   respond(slot, new Map(shown.map(([name, value]) => [names.get(name) ?? name, binary(value)])));
 }
 
@@ -45,11 +45,11 @@ function set(call: Call) {
         : `ERR CONFIG SET failed (possibly related to argument '${name}') - ${reason}`;
     fail(text, 'latin1');
   }
-  const names = new Set(pairs.map(([name]) => usualName(name.toLowerCase())));
+  const names = new Set(pairs.map(([name]) => canonicalName(name.toLowerCase())));
   auditChange(server, connection, names);
-  server.insight.history.marks.changed(names);
-  const told = names.has('requirepass') ? server.access.tell([DEFAULT_USER]) : undefined;
-  answerOnceTold(call, told);
+  server.insight.history.marks.recordConfigChange(names);
+  const broadcast = names.has('requirepass') ? server.access.replicate([DEFAULT_USER]) : undefined;
+  replyAfterBroadcast(call, broadcast);
 }
 
 /** Logs who has changed which options, and their new values. Secrets are hidden as in `CONFIG GET`. */
@@ -58,10 +58,16 @@ function auditChange(
   { login, address }: ClientConnection,
   names: ReadonlySet<string>,
 ): void {
-  const values = settings.shown((name) => names.has(name)).map(([name, value]) => `${name} ${readable(value)}`);
+  const values = settings.shown((name) => names.has(name)).map(([name, value]) => `${name} ${decodeUtf8(value)}`);
   const { foreign } = settings.config;
-  const inVain = withoutEffect(Object.fromEntries(Object.entries(foreign).filter(([name]) => names.has(name))));
-  const fields = { ...audit(login.user.name, address, 'options set'), options: values.join(', '), reason: inVain };
+  const noEffectReason = ignoredOptionsMessage(
+    Object.fromEntries(Object.entries(foreign).filter(([name]) => names.has(name))),
+  );
+  const fields = {
+    ...audit(login.user.name, address, 'options set'),
+    options: values.join(', '),
+    reason: noEffectReason,
+  };
   log.info(fields, 'the options of this node have changed');
 }
 
@@ -76,14 +82,14 @@ function rewrite({ server, slot }: Call) {
   const users = access.users.declarations();
   try {
     const content = readFileSync(config.configFile, 'latin1');
-    // What `requirepass` says counts for nothing beside a line for that user.
-    const isSaid = users.some((user) => user.startsWith(`${DEFAULT_USER} `));
+    // A `user default` directive overrides `requirepass`, so that option is then omitted.
+    const declaresDefault = users.some((user) => user.startsWith(`${DEFAULT_USER} `));
     const rewritten =
       config.aclfile === ''
-        ? rewrittenConfig(content, isSaid ? { ...config, requirepass: '' } : config, users)
+        ? rewrittenConfig(content, declaresDefault ? { ...config, requirepass: '' } : config, users)
         : rewrittenConfig(content, config, undefined);
     replaceFile(config.configFile, Buffer.from(rewritten, 'latin1'));
-    if (config.aclfile === '') access.configured();
+    if (config.aclfile === '') access.markPersisted();
   } catch (error) {
     const reason = error instanceof Error ? systemReason(error) : String(error);
     log.error({ file: config.configFile, reason }, 'CONFIG REWRITE has failed');
@@ -93,7 +99,7 @@ function rewrite({ server, slot }: Call) {
   respond(slot, OK);
 }
 
-/** `ENOENT: no such file or directory, open …` as the C library says it. */
+/** Extracts the strerror text from a Node error such as `ENOENT: no such file or directory, open …`. */
 function systemReason({ message }: Error): string {
   const reason = /^\w+: ([^,]*)/.exec(message)?.[1] ?? message;
   return reason.charAt(0).toUpperCase() + reason.slice(1);
@@ -103,20 +109,20 @@ const subcommands: readonly CommandRow[] = [
   {
     name: 'get',
     complexity: 'O(N) where N is the number of options',
-    summary: 'Tells the options whose names match a pattern',
+    summary: 'Returns the options whose names match a pattern',
     run: get,
   },
   {
     name: 'set',
     complexity: 'O(N) where N is the number of options',
-    summary: 'Changes options of this node, all that are given or none',
+    summary: 'Atomically changes options of this node',
     secretArguments: secretValues,
     run: set,
   },
-  { name: 'resetstat', summary: 'Sets all counts and latencies of this node back', run: resetStatistics },
+  { name: 'resetstat', summary: 'Resets the counters and latency statistics of this node', run: resetStatistics },
   {
     name: 'rewrite',
-    summary: 'Writes the options as they stand now to the configuration file, which keeps its comments and its order',
+    summary: 'Writes the current options to the configuration file, preserving its comments and order',
     run: rewrite,
   },
   HELP_ROW,
@@ -126,7 +132,7 @@ export const configCommands: readonly CommandRow[] = [
   {
     name: 'config',
     complexity: 'Depends on subcommand.',
-    summary: 'About the options of this node',
+    summary: 'Manages the configuration of this node',
     subcommands,
     run: runSubcommand,
   },

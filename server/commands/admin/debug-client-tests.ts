@@ -1,6 +1,6 @@
 /**
- * Subcommands of `DEBUG` that test suites of clients and tools use, with the replies of Redis 7.0. None of them causes
- * a fault.
+ * The `DEBUG` subcommands used by the test suites of clients and tools, with the replies of Redis 7.0. None of them
+ * injects a fault.
  */
 import { dumpedValue } from '../../datatypes/rdb/stored-value.js';
 import type { ReplyBuffer } from '../../protocol/resp/reply-buffer.js';
@@ -8,25 +8,28 @@ import { keyAt } from '../arguments/key-argument.js';
 import { keyword } from '../arguments/words.js';
 import { always, type Call, refuse } from '../command.js';
 import { fail } from '../command-error.js';
-import { readWhole } from '../key-access.js';
-import { encodingOf } from '../keys/encoding.js';
-import { idleSeconds, referencesTo, shownOf } from '../keys/object.js';
+import { readComplete } from '../key-access.js';
+import { idleSeconds, referencesTo, visibleValueOf } from '../keys/object.js';
+import { encodingOf } from '../keys/object-encoding.js';
 import { runDirectly } from '../program.js';
 import { double, OK, type Reply, respond, setOf, simple, verbatim } from '../reply.js';
 
-/** The bytes of a payload around the value: its type, its version and its checksum. */
+/** Overhead of a `DUMP` payload: the type, RDB version and checksum. */
 const PAYLOAD_FRAME_BYTES = 11;
-/** Redis's clock for accesses counts seconds in 24 bits. */
-const LRU_CLOCK_TURN_S = 2 ** 24;
-const MS_A_SECOND = 1000;
+/** Redis's LRU clock counts seconds in 24 bits. */
+const LRU_CLOCK_WRAP_S = 2 ** 24;
+const MS_PER_SECOND = 1000;
 
 const PROTOCOL_REFUSED =
   'ERR Wrong protocol type name. Please use one of the following: string|integer|double|bignum|null|array|set|map|attrib|push|verbatim|true|false';
-/** The reply of type double. Parsed from a string, because a linter would take the number for a constant. */
+/**
+ * The value of `DEBUG PROTOCOL double`. Parsed from a string, because the linter would flag the literal as an
+ * approximation of π.
+ */
 const DOUBLE = Number('3.141');
 const NEEDS_RESP3 = 'ERR RESP2 is not supported by this command';
 
-/** One reply of each type, with the values of Redis. */
+/** A sample reply of each RESP type, with the same values as Redis. */
 const PROTOCOL_REPLIES: ReadonlyMap<string, Reply> = new Map<string, Reply>([
   ['STRING', 'Hello World'],
   ['INTEGER', 12345],
@@ -70,7 +73,7 @@ export function protocol({ args, slot }: Call) {
   respond(slot, PROTOCOL_REPLIES.get(type));
 }
 
-/** `DEBUG ERROR text` answers with that error, which counts as any other. */
+/** `DEBUG ERROR text` replies with that error, which is counted in the error statistics. */
 export function error({ server, args, slot }: Call) {
   refuse(server, slot, args[2]?.toString('latin1') ?? '', 'latin1');
 }
@@ -81,10 +84,13 @@ export function log({ server, args, slot }: Call) {
   respond(slot, OK);
 }
 
-/** Accepted without effect: keys expire on time anyway, and there are no cron jobs or packed lists. */
+/**
+ * No-op handler for subcommands that tune active expiry, cron or list packing. Keys expire on time anyway, and the
+ * other two don't exist here.
+ */
 export const accepted = always(OK);
 
-/** `DEBUG RELOAD` and `DEBUG LOADAOF` write everything to the disk. It is not read back. */
+/** `DEBUG RELOAD` and `DEBUG LOADAOF` flush all data to disk, but do not reload it. */
 export function reload({ server, args, slot }: Call) {
   if (!args.slice(2).every((word) => ['MERGE', 'NOFLUSH', 'NOSAVE'].includes(keyword(word)))) {
     fail('ERR DEBUG RELOAD only supports the MERGE, NOFLUSH and NOSAVE options.');
@@ -95,14 +101,14 @@ export function reload({ server, args, slot }: Call) {
   );
 }
 
-/** `DEBUG OBJECT key` tells what `OBJECT` tells, and no address in memory. */
+/** `DEBUG OBJECT key` returns the same information as `OBJECT`, with a dummy memory address. */
 export function object(call: Call) {
   const { server } = call;
   const address = keyAt(call, 2);
   runDirectly(call, function* (keys) {
-    const shown = shownOf(server, address, yield* readWhole(keys, address)) ?? fail('ERR no such key');
+    const shown = visibleValueOf(server, address, yield* readComplete(keys, address)) ?? fail('ERR no such key');
     const idleS = idleSeconds(server, shown);
-    const lru = (Math.trunc(server.clock.nowMs() / MS_A_SECOND) - idleS) % LRU_CLOCK_TURN_S;
+    const lru = (Math.trunc(server.clock.nowMs() / MS_PER_SECOND) - idleS) % LRU_CLOCK_WRAP_S;
     const serialized = dumpedValue(shown, server.clock.nowMs()).length - PAYLOAD_FRAME_BYTES;
     const encoding = encodingOf(shown, server.config.foreign);
     return simple(

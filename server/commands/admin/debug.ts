@@ -1,5 +1,6 @@
 /**
- * `DEBUG` causes faults, for tests of clusters. As in Redis it is one command, and its first argument says what to do.
+ * `DEBUG` injects faults for cluster tests. As in Redis, it is a single command rather than a container, and dispatches
+ * on its first argument.
  */
 import { createHash } from 'node:crypto';
 import type { ObjectBytes } from '../../../cluster/versioning/codec.js';
@@ -10,7 +11,7 @@ import { always, type Call, type CommandRow, refuse } from '../command.js';
 import { fail } from '../command-error.js';
 import { failureText } from '../errors.js';
 import { OK, respond, simple } from '../reply.js';
-import { subcommandFault } from '../subcommand-help.js';
+import { subcommandError } from '../subcommand-help.js';
 import { accepted, error, log, object, protocol, reload } from './debug-client-tests.js';
 
 const NOT_ALLOWED =
@@ -20,7 +21,7 @@ const FAULT_MS_MAX = 3_600_000;
 /** A hundred years. */
 const CLOCK_AHEAD_MS_MAX = 3_155_760_000_000n;
 const BAD_FAULT_MS = `ERR a fault lasts from 0 to ${FAULT_MS_MAX} milliseconds`;
-const MS_A_SECOND = 1000;
+const MS_PER_SECOND = 1000;
 const NO_OBJECT = '0'.repeat(40);
 
 const HELP_LINES: readonly string[] = [
@@ -28,52 +29,52 @@ const HELP_LINES: readonly string[] = [
   'CHANGE-REPL-ID, PAUSE-CRON <0|1>, QUICKLIST-PACKED-THRESHOLD <bytes>, SET-ACTIVE-EXPIRE <0|1>',
   '    Accepted for test suites; they change nothing here.',
   'CLOCK-AHEAD <milliseconds>',
-  "    Sets this machine's clock so far ahead of the time, or behind, as far as the server can see. 0: right again.",
+  "    Offset the server's clock by <milliseconds>, which may be negative. 0 resets it.",
   'DIGEST-VALUE <key> [<key> ...]',
-  '    Output a hex signature of what this node itself holds of each key; all zeros where it holds nothing.',
+  '    Output a hex signature of the local replica of each key; all zeros if there is none.',
   'ERROR <text>',
-  '    Answers with that error.',
+  '    Reply with that error.',
   'LOADAOF, RELOAD [MERGE] [NOFLUSH] [NOSAVE]',
-  '    Waits until the disk has all that was acknowledged.',
+  '    Wait until all acknowledged writes are on disk.',
   'LOG <text>',
-  '    Writes the text to the log.',
+  '    Write the text to the log.',
   'OBJECT <key>',
-  '    Tells how Redis would keep the value.',
+  '    Show how Redis would store the value.',
   'PEER-DROP <node-id> <in|out|both> <milliseconds>',
-  '    Let nothing come in from that node, go out to it, or neither, for so long. What is sent meanwhile arrives later.',
+  '    Block traffic from that node, to it, or both, for <milliseconds>. Blocked data is delivered afterwards.',
   'PROTOCOL <type>',
-  '    Answers with a value of that type of RESP.',
+  '    Reply with a value of that RESP type.',
   'SLEEP <seconds>',
   '    Stop the server for <seconds>. Decimals allowed.',
   'STORE-FAIL <reads|writes|both> <milliseconds>',
-  '    Let all reads or writes of the store fail for so long.',
+  '    Make all reads or writes of the store fail for <milliseconds>.',
   'HELP',
   '    Prints this help.',
 ];
 
 interface Subcommand {
-  /** Number of words, including `DEBUG` and the subcommand. Negative: at least so many. */
-  readonly words: number;
+  /** Number of arguments, including `DEBUG` and the subcommand. A negative value -N means at least N. */
+  readonly arity: number;
   readonly run: (call: Call, faults: FaultInjection) => void;
 }
 
 const SUBCOMMANDS: ReadonlyMap<string, Subcommand> = new Map([
-  ['HELP', { words: 2, run: always(HELP_LINES.map(simple)) }],
-  ['CHANGE-REPL-ID', { words: 2, run: accepted }],
-  ['ERROR', { words: 3, run: error }],
-  ['LOADAOF', { words: 2, run: reload }],
-  ['LOG', { words: 3, run: log }],
-  ['OBJECT', { words: 3, run: object }],
-  ['PAUSE-CRON', { words: 3, run: accepted }],
-  ['PROTOCOL', { words: 3, run: protocol }],
-  ['QUICKLIST-PACKED-THRESHOLD', { words: 3, run: accepted }],
-  ['RELOAD', { words: -2, run: reload }],
-  ['SET-ACTIVE-EXPIRE', { words: 3, run: accepted }],
-  ['SLEEP', { words: 3, run: sleep }],
-  ['DIGEST-VALUE', { words: -3, run: digestValue }],
-  ['CLOCK-AHEAD', { words: 3, run: clockAhead }],
-  ['PEER-DROP', { words: 5, run: peerDrop }],
-  ['STORE-FAIL', { words: 4, run: storeFail }],
+  ['HELP', { arity: 2, run: always(HELP_LINES.map(simple)) }],
+  ['CHANGE-REPL-ID', { arity: 2, run: accepted }],
+  ['ERROR', { arity: 3, run: error }],
+  ['LOADAOF', { arity: 2, run: reload }],
+  ['LOG', { arity: 3, run: log }],
+  ['OBJECT', { arity: 3, run: object }],
+  ['PAUSE-CRON', { arity: 3, run: accepted }],
+  ['PROTOCOL', { arity: 3, run: protocol }],
+  ['QUICKLIST-PACKED-THRESHOLD', { arity: 3, run: accepted }],
+  ['RELOAD', { arity: -2, run: reload }],
+  ['SET-ACTIVE-EXPIRE', { arity: 3, run: accepted }],
+  ['SLEEP', { arity: 3, run: sleep }],
+  ['DIGEST-VALUE', { arity: -3, run: digestValue }],
+  ['CLOCK-AHEAD', { arity: 3, run: clockAhead }],
+  ['PEER-DROP', { arity: 5, run: peerDrop }],
+  ['STORE-FAIL', { arity: 4, run: storeFail }],
 ]);
 
 function debug(call: Call) {
@@ -84,15 +85,15 @@ function debug(call: Call) {
   const subcommand = SUBCOMMANDS.get(keyword(args[1]));
   const fits =
     subcommand !== undefined &&
-    (subcommand.words < 0 ? args.length >= -subcommand.words : args.length === subcommand.words);
-  if (!fits) fail(subcommandFault(args), 'latin1');
+    (subcommand.arity < 0 ? args.length >= -subcommand.arity : args.length === subcommand.arity);
+  if (!fits) fail(subcommandError(args), 'latin1');
   subcommand.run(call, faults);
 }
 
-/** Blocks the whole process, as in Redis. An argument that is no number counts as 0, as there. */
+/** Blocks the whole process. As in Redis, a non-numeric argument counts as 0. */
 function sleep({ args, slot }: Call) {
   const seconds = Number.parseFloat(args[2]?.toString('latin1') ?? '');
-  if (seconds > 0) Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, seconds * MS_A_SECOND);
+  if (seconds > 0) Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, seconds * MS_PER_SECOND);
   respond(slot, OK);
 }
 
@@ -107,7 +108,7 @@ function peerDrop({ server, args, slot }: Call, faults: FaultInjection) {
     fail('ERR the direction must be in, out or both');
   }
   if (ms === undefined) fail(BAD_FAULT_MS);
-  server.log.warn({ node: peer.id, direction, ms }, 'DEBUG drops what passes between this node and a peer');
+  server.log.warn({ node: peer.id, direction, ms }, 'DEBUG blocks traffic between this node and a peer');
   faults.dropPeer(peer.id, direction, ms);
   respond(slot, OK);
 }
@@ -139,7 +140,10 @@ function faultMs(argument: Buffer | undefined): number | undefined {
   return ms === undefined || ms < 0n || ms > BigInt(FAULT_MS_MAX) ? undefined : Number(ms);
 }
 
-/** Equal replicas have equal bytes, so equal digests. */
+/**
+ * Replies with a digest of each key's local replica. Replicas that are in sync are byte-identical, so their digests
+ * match.
+ */
 function digestValue(call: Call) {
   const { server, connection, args, slot } = call;
   const { replica } = server.node;
@@ -172,7 +176,7 @@ export const debugCommands: readonly CommandRow[] = [
     name: 'debug',
     isForSystem: true,
     complexity: 'Depends on subcommand.',
-    summary: 'Causes faults for tests; `DEBUG HELP` lists them. Only with `enable-debug-command`',
+    summary: 'Injects faults for tests; `DEBUG HELP` lists them. Requires `enable-debug-command`',
     run: debug,
   },
 ];

@@ -1,4 +1,4 @@
-/** Commands for whole databases: emptying and swapping them. */
+/** `FLUSHDB`, `FLUSHALL` and `SWAPDB`. */
 import type { Failure } from '../../../cluster/failure.js';
 import { DB_COUNT } from '../../../cluster/ring/address.js';
 import type { ClientConnection } from '../../net/connection/connection.js';
@@ -10,18 +10,18 @@ import { respondWith } from '../errors.js';
 import { OK, respond } from '../reply.js';
 
 /**
- * `SYNC` and `ASYNC` do the same: nobody sees the keys after the reply, and their space is given back in the
+ * `SYNC` and `ASYNC` behave the same: the keys are invisible after the reply, and their space is reclaimed in the
  * background.
  */
-function takesMode(args: readonly Buffer[]): boolean {
+function hasValidMode(args: readonly Buffer[]): boolean {
   if (args.length === 1) return true;
   return args.length === 2 && ['ASYNC', 'SYNC'].includes(keyword(args[1]));
 }
 
 function flush(call: Call, dbsOf: (connection: ClientConnection) => readonly number[]) {
   const { server, connection, args } = call;
-  if (!takesMode(args)) fail(SYNTAX_ERROR);
-  alone(call, () => server.node.databases.flush(dbsOf(connection)));
+  if (!hasValidMode(args)) fail(SYNTAX_ERROR);
+  changeDatabases(call, () => server.node.databases.flush(dbsOf(connection)));
 }
 
 function swap(call: Call) {
@@ -34,13 +34,13 @@ function swap(call: Call) {
     respond(slot, OK);
     return;
   }
-  alone(call, () => server.node.databases.swap(first, second));
+  changeDatabases(call, () => server.node.databases.swap(first, second));
 }
 
 /** Runs `change` after all earlier commands of the connection are answered, and before all later ones. */
-function alone(call: Call, change: () => Promise<Failure | number | undefined>) {
+function changeDatabases(call: Call, change: () => Promise<Failure | number | undefined>) {
   const { server, connection, slot } = call;
-  connection.requests.runAlone(slot, () => {
+  connection.requests.runExclusive(slot, () => {
     const failureOf = (outcome: Failure | number | undefined) => (typeof outcome === 'object' ? outcome : undefined);
     void server.node.strict
       .atVoters(() => change().then(failureOf))
@@ -48,7 +48,7 @@ function alone(call: Call, change: () => Promise<Failure | number | undefined>) 
   });
 }
 
-/** Reads an integer of 32 bits, as Redis does. */
+/** Parses a database index as a 32-bit integer, as Redis does. */
 function indexOf(argument: Buffer | undefined): number | undefined {
   const db = argument && parseInt64(argument);
   return db === undefined || db < INT32_MIN || db > INT32_MAX ? undefined : Number(db);
@@ -62,19 +62,19 @@ export const flushCommands: readonly CommandRow[] = [
   {
     name: 'flushdb',
     complexity: FLUSH_COST,
-    summary: 'Empty the database on all nodes. A node that can not be reached follows when it is back',
+    summary: 'Empties the database on all nodes. An unreachable node catches up when it returns',
     run: (call) => flush(call, ({ db }) => [db]),
   },
   {
     name: 'flushall',
     complexity: FLUSH_COST,
-    summary: 'Empty all databases on all nodes. A node that can not be reached follows when it is back',
+    summary: 'Empties all databases on all nodes. An unreachable node catches up when it returns',
     run: (call) => flush(call, () => ALL_DATABASES),
   },
   {
     name: 'swapdb',
     complexity: 'O(N) where N is the number of nodes',
-    summary: 'Swap two databases for all clients of all nodes. Of two swaps at the same time the later one counts',
+    summary: 'Swaps two databases on all nodes. Of two concurrent swaps, the later one wins',
     run: swap,
   },
 ];

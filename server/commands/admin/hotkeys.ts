@@ -1,6 +1,6 @@
-/** `HOTKEYS`, with the words of Redis 8.8. */
+/** `HOTKEYS`, with the syntax and messages of Redis 8.8. */
 import { SLOT_COUNT } from '../../../cluster/ring/slots.js';
-import { HotKeys, type HotKeysChoice } from '../../monitoring/node/hot-keys.js';
+import { HotKeys, type HotKeysOptions } from '../../monitoring/node/hot-keys.js';
 import { keyword, parseInt64 } from '../arguments/words.js';
 import { type Call, type CommandRow, runSubcommand } from '../command.js';
 import { fail, SYNTAX_ERROR } from '../command-error.js';
@@ -16,8 +16,8 @@ const COUNT_DEFAULT = 10;
 const COUNT_MAX = 64;
 const DURATION_MAX = 1_000_000;
 
-/** What a request asks for. */
-function choiceOf(args: readonly Buffer[]): HotKeysChoice {
+/** Parses the arguments of `HOTKEYS START`. */
+function parseOptions(args: readonly Buffer[]): HotKeysOptions {
   const number = (at: number): number => Number(parseInt64(args[at] ?? Buffer.alloc(0)) ?? Number.NaN);
   if (keyword(args[2]) !== 'METRICS' || args.length === 3) fail('ERR METRICS parameter is required');
   const metricCount = number(3);
@@ -61,7 +61,7 @@ function choiceOf(args: readonly Buffer[]): HotKeysChoice {
 
 function start({ server, args, slot }: Call) {
   if (server.hotKeys?.isOn) fail(IN_PROGRESS);
-  const choice = choiceOf(args);
+  const choice = parseOptions(args);
   server.hotKeys = new HotKeys(choice, server.clock, server.times);
   respond(slot, OK);
 }
@@ -82,19 +82,22 @@ function get({ server, slot }: Call) {
   respond(slot, server.hotKeys && [reportOf(server.hotKeys)]);
 }
 
-/** The fields in the order of Redis. Those of slots and of samples are there where some were chosen. */
+/**
+ * Builds the `HOTKEYS GET` reply in Redis's field order. The slot and sample fields appear only if those options were
+ * given.
+ */
 function reportOf(hotKeys: HotKeys): Reply {
-  const { choice, all, chosen, sampled } = hotKeys;
-  const { metrics, slots, sample } = choice;
+  const { options, all, selected, sampled } = hotKeys;
+  const { metrics, slots, sample } = options;
   const [byTime, byBytes] = [metrics.includes('us'), metrics.includes('bytes')];
-  const areChosen = slots.length > 0;
-  const areSampled = areChosen && sample > 1;
+  const hasSlotFilter = slots.length > 0;
+  const areSampled = hasSlotFilter && sample > 1;
   const times: [string, number, boolean][] = [
     ['sampled-commands-selected-slots-us', sampled.us, areSampled],
-    ['all-commands-selected-slots-us', chosen.us, areChosen],
+    ['all-commands-selected-slots-us', selected.us, hasSlotFilter],
     ['all-commands-all-slots-us', all.us, true],
     ['net-bytes-sampled-commands-selected-slots', sampled.bytes, areSampled],
-    ['net-bytes-all-commands-selected-slots', chosen.bytes, areChosen],
+    ['net-bytes-all-commands-selected-slots', selected.bytes, hasSlotFilter],
     ['net-bytes-all-commands-all-slots', all.bytes, true],
     ['collection-start-time-unix-ms', hotKeys.startedMs, true],
     ['collection-duration-ms', hotKeys.durationMs, true],
@@ -102,20 +105,20 @@ function reportOf(hotKeys: HotKeys): Reply {
     ['total-cpu-time-sys-ms', 0, byTime],
     ['total-net-bytes', sampled.bytes, byBytes],
   ];
-  const told = times.filter(([, , isTold]) => isTold);
+  const included = times.filter(([, , isIncluded]) => isIncluded);
   const hottest = (metric: 'us' | 'bytes'): Reply =>
     hotKeys.hottest(metric).flatMap(([key, sum]) => [binary(key), sum]);
   return {
     'tracking-active': hotKeys.isOn ? 1 : 0,
     'sample-ratio': sample,
     'selected-slots': rangesOf(slots),
-    ...Object.fromEntries(told.map(([name, value]) => [name, Math.round(value)])),
+    ...Object.fromEntries(included.map(([name, value]) => [name, Math.round(value)])),
     ...(byTime && { 'by-cpu-time-us': hottest('us') }),
     ...(byBytes && { 'by-net-bytes': hottest('bytes') }),
   };
 }
 
-/** `[first, last]` or `[only]` for each run of slots. */
+/** Returns `[first, last]` for each range of consecutive slots, or `[slot]` for a single one. */
 function rangesOf(slots: readonly number[]): Reply {
   const ranges: [number, number][] = slots.length === 0 ? [[0, SLOT_COUNT - 1]] : [];
   for (const slot of slots) {
@@ -127,10 +130,10 @@ function rangesOf(slots: readonly number[]): Reply {
 }
 
 const subcommands: readonly CommandRow[] = [
-  { name: 'start', summary: 'Begins to count how much time and traffic each key takes', run: start },
-  { name: 'stop', summary: 'Ends the count, which GET still tells', run: stop },
-  { name: 'get', summary: 'Tells the keys that take most', run: get },
-  { name: 'reset', summary: 'Forgets what was counted', run: reset },
+  { name: 'start', summary: 'Starts tracking the time and network traffic of each key', run: start },
+  { name: 'stop', summary: 'Stops tracking; GET still returns the results', run: stop },
+  { name: 'get', summary: 'Returns the hottest keys', run: get },
+  { name: 'reset', summary: 'Discards the results', run: reset },
   HELP_ROW,
 ];
 
@@ -138,7 +141,7 @@ export const hotKeysCommands: readonly CommandRow[] = [
   {
     name: 'hotkeys',
     complexity: 'Depends on subcommand.',
-    summary: 'About the keys that take most of the time and the traffic of this node',
+    summary: 'Finds the keys that use the most time and network traffic on this node',
     subcommands,
     run: runSubcommand,
   },

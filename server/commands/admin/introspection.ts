@@ -60,7 +60,7 @@ function getKeys({ server, args, slot }: Call, withFlags = false) {
   const command = server.commands.resolve(inner) ?? fail('ERR Invalid command specified');
   const { keys } = command.row;
   if (keys === undefined || keys.flags[0] === 'not_key') fail('ERR The command has no key arguments');
-  const positions = command.takes(inner.length) ? keyPositions(command.row, inner) : undefined;
+  const positions = command.matchesArity(inner.length) ? keyPositions(command.row, inner) : undefined;
   if (positions === undefined) fail('ERR Invalid number of arguments specified for command');
   if (positions.length === 0 && !command.row.flags.includes('no_mandatory_keys')) {
     fail('ERR Invalid arguments specified for command');
@@ -78,13 +78,18 @@ const WHOLE_COMMAND: CommandRow['arguments'] = [
 
 const subcommands: readonly CommandRow[] = [
   { name: 'count', summary: 'Counts the commands of this server', run: count },
-  { name: 'info', complexity: PER_COMMAND, summary: 'Describes commands for programs', run: info },
-  { name: 'docs', complexity: PER_COMMAND, summary: 'Describes commands for people', run: docs },
+  {
+    name: 'info',
+    complexity: PER_COMMAND,
+    summary: 'Returns the arity, flags and key positions of commands',
+    run: info,
+  },
+  { name: 'docs', complexity: PER_COMMAND, summary: 'Returns the documentation of commands', run: docs },
   { name: 'list', complexity: PER_COMMAND, summary: 'Lists the names of commands', run: list },
   {
     name: 'getkeys',
     complexity: 'O(N) where N is the number of arguments',
-    summary: 'Tells which arguments of a command are keys',
+    summary: 'Extracts the keys from a command',
     arguments: WHOLE_COMMAND,
     takesMany: true,
     run: (call) => getKeys(call),
@@ -92,7 +97,7 @@ const subcommands: readonly CommandRow[] = [
   {
     name: 'getkeysandflags',
     complexity: 'O(N) where N is the number of arguments',
-    summary: 'Tells which arguments of a command are keys, and what it does with them',
+    summary: 'Extracts the keys and their access flags from a command',
     arguments: WHOLE_COMMAND,
     takesMany: true,
     run: (call) => getKeys(call, true),
@@ -104,7 +109,7 @@ export const introspectionCommands: readonly CommandRow[] = [
   {
     name: 'command',
     complexity: PER_COMMAND,
-    summary: 'About the commands of this server',
+    summary: 'Describes the commands of this server',
     subcommands,
     run: all,
   },

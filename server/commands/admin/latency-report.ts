@@ -8,8 +8,8 @@ const MINUTE_S = 60;
 const HOUR_S = 3600;
 const DAY_S = 86_400;
 
-/** Redis's words for when nothing is watched. */
-const NOT_WATCHING =
+/** Redis's reply when latency monitoring is disabled. */
+const MONITOR_DISABLED =
   "I'm sorry, Dave, I can't do that. Latency monitoring is disabled in this Redis instance. You may use \"CONFIG SET latency-monitor-threshold <milliseconds>.\" in order to enable it. If we weren't in a deep space mission I'd suggest to take a look at https://redis.io/topics/latency-monitor.\n";
 const NO_SPIKES =
   'Dave, no latency spike was observed during the lifetime of this Redis instance, not in the slightest bit. I honestly think you ought to sit down calmly, take a stress pill, and think things over.\n';
@@ -31,12 +31,12 @@ const ADVICE: ReadonlyMap<string, string> = new Map([
   ],
 ]);
 
-/** The graph of one event, in Redis's form. */
+/** Renders the graph of one event in Redis's format. */
 export function latencyGraph({ event, spikes, maxMs }: SpikeSeries, nowS: number): string {
   const times = spikes.map(({ ms }) => ms);
-  const head = `${event} - high ${Math.max(...times)} ms, low ${Math.min(...times)} ms (all time high ${maxMs} ms)`;
+  const header = `${event} - high ${Math.max(...times)} ms, low ${Math.min(...times)} ms (all time high ${maxMs} ms)`;
   const samples = spikes.map(({ atS, ms }) => ({ value: ms, label: ageLabel(nowS - atS) }));
-  return `${head}\n${'-'.repeat(COLUMNS)}\n${sparkLine(samples, COLUMNS)}`;
+  return `${header}\n${'-'.repeat(COLUMNS)}\n${sparkLine(samples, COLUMNS)}`;
 }
 
 function ageLabel(ageS: number): string {
@@ -46,9 +46,9 @@ function ageLabel(ageS: number): string {
   return `${Math.trunc(ageS / DAY_S)}d`;
 }
 
-/** What was seen, and what may help. */
+/** Summarizes the recorded latency spikes and adds advice for each event. */
 export function latencyDoctor(all: readonly SpikeSeries[], isWatching: boolean): string {
-  if (all.length === 0) return isWatching ? NO_SPIKES : NOT_WATCHING;
+  if (all.length === 0) return isWatching ? NO_SPIKES : MONITOR_DISABLED;
   const findings = all.map((series, at) => `${at + 1}. ${finding(series)}\n`);
   const advice = all.flatMap(({ event }) => {
     const text = ADVICE.get(event);

@@ -1,4 +1,4 @@
-import { COMMAND_PREFIX } from '../../monitoring/node/latency-book.js';
+import { COMMAND_PREFIX } from '../../monitoring/node/latency-registry.js';
 import type { Command } from '../../protocol/catalog/command-table.js';
 import { type Call, type CommandRow, runSubcommand } from '../command.js';
 import { fail } from '../command-error.js';
@@ -8,10 +8,11 @@ import { latencyDoctor, latencyGraph } from './latency-report.js';
 
 function histogram(call: Call) {
   const { server, args, slot } = call;
-  const wanted = args.length > 2 ? named(args.slice(2), server.commands.findFull.bind(server.commands)) : undefined;
+  const wanted =
+    args.length > 2 ? findCommands(args.slice(2), server.commands.findFull.bind(server.commands)) : undefined;
   const commands = [...(wanted ?? server.commands.withSubcommands())];
   const rows = commands.flatMap((command) => {
-    const buckets = server.latency.known(COMMAND_PREFIX + command.fullName)?.cumulativeCounts() ?? [];
+    const buckets = server.latency.find(COMMAND_PREFIX + command.fullName)?.cumulativeCounts() ?? [];
     if (buckets.length === 0) return [];
     const counts = new Map(buckets.map(({ upToUs, count }) => [upToUs, count]));
     return [[binary(command.fullName), { calls: buckets.at(-1)?.count ?? 0, histogram_usec: counts }] as const];
@@ -19,8 +20,8 @@ function histogram(call: Call) {
   respond(slot, new Map(rows));
 }
 
-/** The commands with these names. A container stands for its subcommands, as in Redis. Unknown names are left out. */
-function named(names: readonly Buffer[], find: (name: string) => Command | undefined): Command[] {
+/** Looks up commands by name, skipping unknown ones. As in Redis, a container command includes its subcommands. */
+function findCommands(names: readonly Buffer[], find: (name: string) => Command | undefined): Command[] {
   return names.flatMap((name) => {
     const command = find(name.toString('latin1'));
     if (command === undefined) return [];
@@ -49,14 +50,14 @@ function graph({ server, args, slot }: Call) {
 }
 
 function doctor({ server, slot }: Call) {
-  respond(slot, verbatim(latencyDoctor(server.spikes.all(), server.spikes.isWatching)));
+  respond(slot, verbatim(latencyDoctor(server.spikes.all(), server.spikes.isEnabled)));
 }
 
 function reset(call: Call) {
   const { server, args, slot } = call;
   const { spikes } = server;
   const events = args.length === 2 ? spikes.all().map(({ event }) => event) : args.slice(2).map(latin1);
-  respond(slot, events.filter((event) => spikes.forget(event)).length);
+  respond(slot, events.filter((event) => spikes.reset(event)).length);
 }
 
 function latin1(bytes: Buffer): string {
@@ -69,18 +70,18 @@ const subcommands: readonly CommandRow[] = [
   {
     name: 'histogram',
     complexity: 'O(N) where N is the number of commands with latencies',
-    summary: 'Tells how many calls took how long, in powers of two',
+    summary: 'Returns cumulative latency histograms of commands, in power-of-two buckets',
     run: histogram,
   },
-  { name: 'latest', summary: 'Tells the last time that each event took long, and the longest', run: latest },
+  { name: 'latest', summary: 'Returns the latest and the highest latency spike of each event', run: latest },
   {
     name: 'history',
-    summary: 'Tells when an event took long, and how long, a line a second at the most',
+    summary: 'Returns the latency spikes of an event, at most one per second',
     run: history,
   },
-  { name: 'graph', summary: 'Draws when an event took long, and how long', run: graph },
-  { name: 'doctor', summary: 'Tells people which events took long, and what may help', run: doctor },
-  { name: 'reset', summary: 'Forgets what was noted of events', run: reset },
+  { name: 'graph', summary: 'Draws a graph of the latency spikes of an event', run: graph },
+  { name: 'doctor', summary: 'Returns a human-readable latency report with advice', run: doctor },
+  { name: 'reset', summary: 'Discards recorded latency spikes', run: reset },
   HELP_ROW,
 ];
 
@@ -88,7 +89,7 @@ export const latencyCommands: readonly CommandRow[] = [
   {
     name: 'latency',
     complexity: 'Depends on subcommand.',
-    summary: 'About how long commands take',
+    summary: 'Reports command latencies and latency spikes',
     subcommands,
     run: runSubcommand,
   },

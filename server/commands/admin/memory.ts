@@ -2,28 +2,28 @@ import { getHeapSpaceStatistics, getHeapStatistics } from 'node:v8';
 import { integerOf, keyword } from '../arguments/words.js';
 import { always, type Call, type CommandRow, runSubcommand } from '../command.js';
 import { fail, SYNTAX_ERROR } from '../command-error.js';
-import { encodingOf } from '../keys/encoding.js';
-import { describing } from '../keys/object.js';
+import { describeHandler } from '../keys/object.js';
+import { encodingOf } from '../keys/object-encoding.js';
 import { double, OK, respond, verbatim } from '../reply.js';
 import type { Server } from '../server.js';
 import { HELP_ROW } from '../subcommand-help.js';
 import { collectionUsage } from './collection-memory.js';
 import { keyUsage, valueUsage } from './redis-memory.js';
 
-/** Below this there is nothing to find out. */
-const LITTLE_BYTES = 5 * 1024 * 1024;
-/** Redis's words, where there is as little to tell. */
-const NEXT_TO_EMPTY =
+/** `MEMORY DOCTOR` makes no diagnosis for a smaller dataset. */
+const DOCTOR_BYTES_MIN = 5 * 1024 * 1024;
+/** Redis's `MEMORY DOCTOR` replies for when there is nothing to report. */
+const NEARLY_EMPTY =
   "Hi Sam, this instance is empty or is using very little memory, my issues detector can't be used in these conditions. Please, leave for your mission on Earth and fill it with some data. The new Sam and I will be back to our programming as soon as I finished rebooting.\n";
 const NOTHING_FOUND =
   "Hi Sam, I can't find any memory issue in your instance. I can only account for what occurs on this base.\n";
 const PERCENT = 100;
-/** Figures of these names are no numbers of bytes or keys. */
-const NO_BYTES = /ratio$|percentage$|^fragmentation$/;
+/** The `MEMORY STATS` fields that are ratios, and so are sent as doubles. */
+const DOUBLE_FIELDS = /ratio$|percentage$|^fragmentation$/;
 const HIGH_SHARE = 0.9;
 const HIGH_RSS_RATIO = 3;
 
-const usageOfKey = describing(({ server, args }, shown) => {
+const usageOfKey = describeHandler(({ server, args }, shown) => {
   const { value, isCollection, count } = shown;
   const encoding = encodingOf(shown, server.config.foreign);
   const bytes = isCollection ? collectionUsage(value, encoding, count) : valueUsage(value.length, encoding === 'int');
@@ -35,7 +35,7 @@ function usage(call: Call) {
   usageOfKey(call);
 }
 
-/** The number makes no difference: `server/datatypes/sample.ts` says how many elements are looked at. */
+/** Validates `SAMPLES` but ignores its value. The sample size is fixed in `server/datatypes/sample.ts`. */
 function checkSamples(args: readonly Buffer[]): void {
   for (let at = 3; at < args.length; at += 2) {
     const count = args[at + 1];
@@ -45,11 +45,11 @@ function checkSamples(args: readonly Buffer[]): void {
   }
 }
 
-/** The fields of Redis, in its order. */
+/** `MEMORY STATS`, with the same fields and order as Redis. */
 function stats({ server, slot }: Call) {
   const { used, peak, startup, allocated, resident, dataset, overhead, clients } = server.memory.measure();
   const keys = server.node.replica.stats().entries;
-  const figures: Readonly<Record<string, number>> = {
+  const fields: Readonly<Record<string, number>> = {
     'peak.allocated': peak,
     'total.allocated': used,
     'startup.allocated': startup,
@@ -78,18 +78,18 @@ function stats({ server, slot }: Call) {
     fragmentation: resident / used,
     'fragmentation.bytes': resident - used,
   };
-  const rows = Object.entries(figures);
-  respond(slot, new Map(rows.map(([name, value]) => [name, NO_BYTES.test(name) ? double(value) : value])));
+  const rows = Object.entries(fields);
+  respond(slot, new Map(rows.map(([name, value]) => [name, DOUBLE_FIELDS.test(name) ? double(value) : value])));
 }
 
 function doctor({ server, slot }: Call) {
   respond(slot, verbatim(findings(server)));
 }
 
-/** What may be wrong with the memory, for people. */
+/** Returns the `MEMORY DOCTOR` report. */
 function findings(server: Server): string {
   const { used, resident, dataset } = server.memory.measure();
-  if (dataset < LITTLE_BYTES) return NEXT_TO_EMPTY;
+  if (dataset < DOCTOR_BYTES_MIN) return NEARLY_EMPTY;
   const { replica } = server.node;
   const found: string[] = [];
   if (replica.stats().dirtyBytes > replica.memoryBytesMax * HIGH_SHARE) {
@@ -107,7 +107,7 @@ function findings(server: Server): string {
   return `${found.map((text) => `- ${text}`).join('\n')}\n`;
 }
 
-/** The collector runs when it needs to; nothing is kept back that could be given up by order. */
+/** `MEMORY PURGE` is a no-op: the garbage collector runs as needed, and there is nothing to release on demand. */
 const purge = always(OK);
 
 function mallocStats({ slot }: Call) {
@@ -119,11 +119,11 @@ function mallocStats({ slot }: Call) {
 }
 
 const subcommands: readonly CommandRow[] = [
-  { name: 'usage', summary: 'Tells how many bytes Redis would need for a key and its value', run: usage },
-  { name: 'stats', summary: 'Tells what the memory of this node is used for', run: stats },
-  { name: 'doctor', summary: 'Tells people what may be wrong with the memory of this node', run: doctor },
-  { name: 'purge', summary: 'Accepted: memory is given back without being told to', run: purge },
-  { name: 'malloc-stats', summary: 'Tells what V8 says of its heap', run: mallocStats },
+  { name: 'usage', summary: 'Returns how many bytes Redis would need for a key and its value', run: usage },
+  { name: 'stats', summary: 'Returns the memory usage of this node in detail', run: stats },
+  { name: 'doctor', summary: 'Reports possible memory problems of this node', run: doctor },
+  { name: 'purge', summary: 'Has no effect: memory is released automatically', run: purge },
+  { name: 'malloc-stats', summary: 'Returns V8 heap statistics', run: mallocStats },
   HELP_ROW,
 ];
 
@@ -131,7 +131,7 @@ export const memoryCommands: readonly CommandRow[] = [
   {
     name: 'memory',
     complexity: 'Depends on subcommand.',
-    summary: 'About the memory of this node',
+    summary: 'Reports the memory usage of this node',
     subcommands,
     run: runSubcommand,
   },

@@ -1,6 +1,8 @@
-/** `SAVE` and similar commands. Writes are stored as they come; these commands wait until the disk has them. */
+/**
+ * `SAVE` and related commands. Writes are persisted continuously, so these commands only flush pending writes to disk.
+ */
 
-import { reasonOf } from '../../migration/to-redis/faults.js';
+import { reasonOf } from '../../migration/to-redis/errors.js';
 import { keyword } from '../arguments/words.js';
 import { type Call, type CommandRow, refuse } from '../command.js';
 import { fail, SYNTAX_ERROR } from '../command-error.js';
@@ -20,24 +22,24 @@ function save({ server, slot }: Call) {
 function saveInBackground({ server, args, slot }: Call) {
   if (args.length === 2 && keyword(args[1]) === 'CANCEL') {
     const why = server.saves.isRunning
-      ? "can't be cancelled: it only brings to the disk what is written"
+      ? "can't be cancelled: it only flushes pending writes to disk"
       : 'is currently not in progress or scheduled';
     fail(`ERR Background saving ${why}`);
   }
   if (args.length > 2 || (args.length === 2 && keyword(args[1]) !== 'SCHEDULE')) fail(SYNTAX_ERROR);
   if (server.saves.isRunning) fail(ALREADY_RUNNING);
-  begin(server);
+  startSave(server);
   respond(slot, simple('Background saving started'));
 }
 
-/** There is no append-only file. This makes sure that everything is on disk, which is what clients want from it. */
+/** There is no append-only file, so `BGREWRITEAOF` just flushes to disk, which is what clients use it for. */
 function rewriteLog({ server, slot }: Call) {
   const isBusy = server.saves.isRunning;
-  if (!isBusy) begin(server);
+  if (!isBusy) startSave(server);
   respond(slot, simple(`Background append only file rewriting ${isBusy ? 'scheduled' : 'started'}`));
 }
 
-function begin(server: Server): void {
+function startSave(server: Server): void {
   server.saves.save().catch((error: unknown) => server.log.error({ reason: reasonOf(error) }, 'a save has failed'));
 }
 
@@ -51,10 +53,14 @@ export const persistenceCommands: readonly CommandRow[] = [
   {
     name: 'save',
     complexity: PER_WRITE,
-    summary: 'Waits until the disk of this node has all that it has acknowledged. Other commands go on meanwhile',
+    summary: 'Waits until all writes acknowledged by this node are on its disk. Does not block other commands',
     run: save,
   },
-  { name: 'bgsave', summary: 'Starts what SAVE does, and does not wait for it', run: saveInBackground },
-  { name: 'bgrewriteaof', summary: 'Starts what SAVE does: there is no append-only file', run: rewriteLog },
-  { name: 'lastsave', summary: 'Tells when the last SAVE or BGSAVE ended, or when the node started', run: lastSave },
+  { name: 'bgsave', summary: 'Runs SAVE in the background', run: saveInBackground },
+  { name: 'bgrewriteaof', summary: 'Runs SAVE in the background: there is no append-only file', run: rewriteLog },
+  {
+    name: 'lastsave',
+    summary: 'Returns the time of the last successful SAVE or BGSAVE, or else of the node start',
+    run: lastSave,
+  },
 ];

@@ -1,13 +1,13 @@
-/** The bytes that Redis 7.0 would need for a string key. Tools use them to compare keys. */
+/** Computes the memory that Redis 7.0 would use for a string key. Tools use this to compare key sizes. */
 
-/** Bytes of Redis's own structures: the head of an object, an entry of the hash table. */
+/** Sizes of Redis's object header and hash table entry. */
 export const OBJECT_BYTES = 16;
 export const TABLE_ENTRY_BYTES = 24;
-/** A value up to this length is stored together with the head of its object. */
+/** A value up to this length shares an allocation with its object header (embstr). */
 const EMBEDDED_BYTES_MAX = 44;
 const EMBEDDED_HEADER_BYTES = 3;
 const TERMINATOR_BYTES = 1;
-/** Headers of strings, by the shortest string that needs them. Values never have the first kind. */
+/** SDS header sizes, by exclusive length limit. Values never use the smallest header. */
 const HEADERS: readonly (readonly [lengthBelow: number, bytes: number])[] = [
   [32, 1],
   [256, 3],
@@ -17,14 +17,14 @@ const HEADERS: readonly (readonly [lengthBelow: number, bytes: number])[] = [
 /** Size classes of the allocator: 8, 16, 32 … 128, then four for each doubling. */
 const SMALLEST_BYTES = 8;
 const QUANTUM_BYTES = 16;
-const CLASSES_A_DOUBLING = 4;
+const CLASSES_PER_DOUBLING = 4;
 
-/** What `MEMORY USAGE` counts for a key of this length. */
+/** Returns the `MEMORY USAGE` of a key name of this length. */
 export function keyUsage(keyBytes: number): number {
   return TABLE_ENTRY_BYTES + stringBytes(keyBytes, keyBytes === 0 ? 1 : 0);
 }
 
-/** What it counts for a string as a value. */
+/** Returns the `MEMORY USAGE` of a string value. */
 export function valueUsage(bytes: number, isInteger: boolean): number {
   if (isInteger) return OBJECT_BYTES;
   if (bytes <= EMBEDDED_BYTES_MAX) {
@@ -33,15 +33,15 @@ export function valueUsage(bytes: number, isInteger: boolean): number {
   return OBJECT_BYTES + stringBytes(bytes, 1);
 }
 
-/** @param leastKind index of the shortest header that may be used. */
-export function stringBytes(length: number, leastKind: number): number {
-  const header = HEADERS.slice(leastKind).find(([lengthBelow]) => length < lengthBelow)?.[1] ?? 0;
+/** @param headerIndexMin index in `HEADERS` of the smallest header that may be used */
+export function stringBytes(length: number, headerIndexMin: number): number {
+  const header = HEADERS.slice(headerIndexMin).find(([lengthBelow]) => length < lengthBelow)?.[1] ?? 0;
   return allocated(header + length + TERMINATOR_BYTES);
 }
 
 export function allocated(bytes: number): number {
   if (bytes <= SMALLEST_BYTES) return SMALLEST_BYTES;
   const doubling = 2 ** Math.ceil(Math.log2(bytes));
-  const step = Math.max(QUANTUM_BYTES, doubling / 2 / CLASSES_A_DOUBLING);
+  const step = Math.max(QUANTUM_BYTES, doubling / 2 / CLASSES_PER_DOUBLING);
   return Math.ceil(bytes / step) * step;
 }

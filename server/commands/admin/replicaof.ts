@@ -1,24 +1,26 @@
-/** `REPLICAOF`, `ROLE`, and `DYNAMO FOLLOW`, by which `cartwheel follow` tells the cluster what it copies. */
+/**
+ * `REPLICAOF`, `ROLE`, and `DYNAMO FOLLOW`, which `cartwheel follow` uses to register its source and report progress.
+ */
 
-import type { FollowedSource, FollowNote, KeyspaceRule } from '../../migration/from-redis/following.js';
+import type { FollowedSource, FollowProgress, KeyspaceRule } from '../../migration/from-redis/following.js';
 import { linkState, offsetOf } from '../../migration/from-redis/link-state.js';
 import { refusalText } from '../../migration/from-redis/refused-keys.js';
 import type { ArgumentRow } from '../../protocol/catalog/described-command.js';
 import { keyword, parseInt64 } from '../arguments/words.js';
 import { type Call, type CommandRow, refuse } from '../command.js';
 import { fail, NOT_AN_INTEGER, SYNTAX_ERROR, wrongArity } from '../command-error.js';
-import { answerOnceTold } from '../errors.js';
-import { isOfCluster } from '../replication/own-addresses.js';
+import { replyAfterBroadcast } from '../errors.js';
+import { isClusterAddress } from '../replication/cluster-addresses.js';
 import { OK, type Reply, respond, simple } from '../reply.js';
 import type { Server } from '../server.js';
 
 const PORT_MAX = 65_535n;
 const HAS_KEYS =
-  'ERR this cluster has keys. Say REPLACE behind the port if they may go, or MERGE if those that the source does not have are to stay';
-/** For `cartwheel follow`. */
-const HAS_KEYS_FOR_PROGRAM =
+  'ERR this cluster has keys. Add REPLACE after the port to delete them, or MERGE to keep those that the source does not have';
+/** The variant of `HAS_KEYS` for `cartwheel follow`. */
+const HAS_KEYS_FOR_CLI =
   'ERR this cluster has keys: --replace deletes them, --merge keeps those that the source does not have';
-const OF_CLUSTER = 'ERR this address is of this cluster, which can not copy itself. Name the server that has the keys';
+const OWN_ADDRESS = 'ERR this address is of this cluster, which can not copy itself. Name the server that has the keys';
 const TAKEN_OVER = 'ERR the cluster does not follow this any more';
 
 /** `REPLICAOF host port [MERGE | REPLACE]` and `REPLICAOF NO ONE`. */
@@ -26,13 +28,13 @@ function replicaof(call: Call): void {
   const { server, args } = call;
   if (args.length === 3 && keyword(args[1]) === 'NO' && keyword(args[2]) === 'ONE') {
     warnIfOutOfSync(server);
-    answerOnceTold(call, server.following.source && server.following.end());
+    replyAfterBroadcast(call, server.following.source && server.following.end());
     return;
   }
-  begin(call, 1, server.node.membership.self.id, () => OK);
+  startReplication(call, 1, server.node.membership.self.id, () => OK);
 }
 
-/** The note is deleted when following ends, so the log keeps what it said. */
+/** The progress report is deleted when replication ends, so log any problems in it first. */
 function warnIfOutOfSync({ following: { source, note }, clock, log }: Server): void {
   if (source?.by === undefined || linkState(note, clock.nowMs()) === 'following') return;
   const refused = (note?.refused?.keys ?? []).map((key) => refusalText(...key)).join('; ');
@@ -42,8 +44,11 @@ function warnIfOutOfSync({ following: { source, note }, clock, log }: Server): v
   );
 }
 
-/** What the arguments from `at` on say. `by`: the node that copies by itself. */
-function begin(call: Call, at: number, by: string | undefined, reply: () => Reply) {
+/**
+ * Starts replication from `host port [MERGE | REPLACE]` at argument index `at`. `by` is the id of the node that runs
+ * the replication, or undefined if `cartwheel follow` does.
+ */
+function startReplication(call: Call, at: number, by: string | undefined, reply: () => Reply) {
   const { server, args, slot, connection } = call;
   const port = args[at + 1] && parseInt64(args[at + 1]);
   const option = keyword(args[at + 2]);
@@ -59,10 +64,10 @@ function begin(call: Call, at: number, by: string | undefined, reply: () => Repl
     respond(slot, simple('OK Already connected to specified master'));
     return;
   }
-  connection.requests.runAlone(slot, () => {
+  connection.requests.runExclusive(slot, () => {
     const mayReplace = option !== '' || source !== undefined;
-    void faultOf(server, next, mayReplace).then((fault) => {
-      if (fault !== undefined) return refuse(server, slot, fault);
+    void startError(server, next, mayReplace).then((error) => {
+      if (error !== undefined) return refuse(server, slot, error);
       return server.following.begin(next).then((failure) => {
         if (failure !== undefined && failure.code !== 'OutcomeUnknown')
           return refuse(server, slot, `ERR ${failure.code}`);
@@ -76,15 +81,15 @@ function isSame(source: FollowedSource | undefined, { host, port, by, merges }: 
   return source?.host === host && source.port === port && source.by === by && source.merges === merges;
 }
 
-/** Why the cluster does not begin to copy that. */
-async function faultOf(
+/** Returns the error that prevents replication from this source, if any. */
+async function startError(
   server: Server,
   { host, port, by }: Omit<FollowedSource, 'id'>,
   mayReplace: boolean,
 ): Promise<string | undefined> {
-  if (await isOfCluster(server, host, port)) return OF_CLUSTER;
+  if (await isClusterAddress(server, host, port)) return OWN_ADDRESS;
   if (mayReplace || (await countKeys(server)) === 0) return undefined;
-  return by === undefined ? HAS_KEYS_FOR_PROGRAM : HAS_KEYS;
+  return by === undefined ? HAS_KEYS_FOR_CLI : HAS_KEYS;
 }
 
 async function countKeys({ node, config }: Server): Promise<number> {
@@ -95,7 +100,7 @@ async function countKeys({ node, config }: Server): Promise<number> {
   return sum;
 }
 
-/** `role`: as a Redis that is a replica says it. */
+/** `ROLE`. While the cluster replicates from another server, it replies like a Redis replica. */
 function role({ server, slot }: Call) {
   const { source, note } = server.following;
   if (source === undefined) return respond(slot, ['master', 0, []]);
@@ -106,47 +111,53 @@ function role({ server, slot }: Call) {
 }
 
 /**
- * `DYNAMO FOLLOW`: what the cluster follows, and the last note. `BEGIN host port [MERGE | REPLACE]`: answers an id. `AS id [use]`: this connection
- * copies. `NOTE id text`: how far that is.
+ * `DYNAMO FOLLOW` without arguments returns the replication source and the latest progress report.
+ * - `BEGIN host port [MERGE | REPLACE]` starts replication and returns its id.
+ * - `AS id [use]` marks this connection as a replication writer.
+ * - `NOTE id text` reports progress.
  */
 function follow(call: Call) {
   const { server, connection, args, slot } = call;
   const { following } = server;
-  const word = keyword(args[2]);
-  if (word === '' && args.length === 2) {
+  const action = keyword(args[2]);
+  if (action === '' && args.length === 2) {
     const state = { source: following.source, note: following.note, keyspaces: keyspaceRules(server) };
     respond(slot, Buffer.from(JSON.stringify(state)));
-  } else if (word === 'BEGIN') {
-    begin(call, 3, undefined, () => following.id ?? '');
-  } else if (args.length < 4 || !['AS', 'NOTE'].includes(word)) {
+  } else if (action === 'BEGIN') {
+    startReplication(call, 3, undefined, () => following.id ?? '');
+  } else if (args.length < 4 || !['AS', 'NOTE'].includes(action)) {
     refuse(server, slot, SYNTAX_ERROR);
   } else if (args[3].toString() !== following.id) {
     refuse(server, slot, TAKEN_OVER);
-  } else if (word === 'AS') {
+  } else if (action === 'AS') {
     connection.follows = following.id;
-    connection.followsFor = args[4]?.toString();
+    connection.followPurpose = args[4]?.toString();
     closeReplaced(call);
     respond(slot, OK);
   } else {
-    const note = noteIn(args[4]);
+    const note = parseNote(args[4]);
     if (note === undefined) fail(SYNTAX_ERROR);
-    // The copying process may run on a machine with another clock.
+    // Use this node's time, because the replicating process may run on a machine with a different clock.
     const atMs = note.atMs === 0 ? 0 : server.clock.nowMs();
-    answerOnceTold(call, following.tell({ ...note, atMs }));
+    replyAfterBroadcast(call, following.saveProgress({ ...note, atMs }));
   }
 }
 
-/** Requests that are still queued on a connection that the copying process has lost must not run after those of its new one. */
+/**
+ * Closes the replicating process's previous connection, so that requests still queued on it can't run after those of
+ * the new one.
+ */
 function closeReplaced({ server, connection }: Call): void {
-  if (connection.followsFor === undefined) return;
+  if (connection.followPurpose === undefined) return;
   for (const other of [...server.clients]) {
-    if (other !== connection && other.followsFor === connection.followsFor) other.close('the copy has reconnected');
+    if (other !== connection && other.followPurpose === connection.followPurpose)
+      other.close('the copy has reconnected');
   }
 }
 
-/** Longest prefix first. Empty if no keyspace needs special handling. */
+/** Returns the keyspace rules, longest prefix first, or an empty array if no keyspace is strict or keeps siblings. */
 function keyspaceRules({ node }: Server): KeyspaceRule[] {
-  const strict = node.strict.figures().keyspaces.map(({ prefix }) => prefix);
+  const strict = node.strict.stats().keyspaces.map(({ prefix }) => prefix);
   const rules = node.keyspaces.rows().map((row) => ({
     prefix: row.prefix,
     isStrict: row.strict === true || strict.includes(row.prefix),
@@ -155,17 +166,17 @@ function keyspaceRules({ node }: Server): KeyspaceRule[] {
   return rules.some(({ isStrict, keepsSiblings }) => isStrict || keepsSiblings) ? rules : [];
 }
 
-function noteIn(text: Buffer | undefined): FollowNote | undefined {
+function parseNote(text: Buffer | undefined): FollowProgress | undefined {
   try {
     const note: unknown = JSON.parse(String(text));
-    return typeof note === 'object' && note !== null && 'links' in note ? (note as FollowNote) : undefined;
+    return typeof note === 'object' && note !== null && 'links' in note ? (note as FollowProgress) : undefined;
   } catch {
     return undefined;
   }
 }
 
-const SUMMARY = 'Has the whole cluster copy a running Redis, and take what is written there, until NO ONE is named';
-/** What becomes of the keys that the cluster has. */
+const SUMMARY = 'Makes the whole cluster replicate from a running Redis, until REPLICAOF NO ONE';
+/** The argument that says how to treat the cluster's existing keys. */
 const OPTIONS: readonly ArgumentRow[] = [
   {
     name: 'keys',
@@ -179,13 +190,13 @@ const OPTIONS: readonly ArgumentRow[] = [
 ];
 
 export const replicaofCommands: readonly CommandRow[] = [
-  { name: 'role', summary: 'Tells whether the cluster follows another server, and how far it is', run: role },
-  { name: 'replicaof', arity: -3, summary: SUMMARY, ownArguments: OPTIONS, run: replicaof },
-  { name: 'slaveof', arity: -3, summary: SUMMARY, ownArguments: OPTIONS, run: replicaof },
+  { name: 'role', summary: 'Returns whether the cluster replicates from another server, and its progress', run: role },
+  { name: 'replicaof', arity: -3, summary: SUMMARY, extraArguments: OPTIONS, run: replicaof },
+  { name: 'slaveof', arity: -3, summary: SUMMARY, extraArguments: OPTIONS, run: replicaof },
 ];
 
 export const followSubcommand: Pick<CommandRow, 'name' | 'summary' | 'run'> = {
   name: 'follow',
-  summary: 'For `cartwheel follow`: tells what the cluster copies, and how far that is',
+  summary: 'Used by `cartwheel follow` to manage the replication source and progress',
   run: follow,
 };

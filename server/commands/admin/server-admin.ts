@@ -2,17 +2,20 @@ import { keyword } from '../arguments/words.js';
 import { type Call, type CommandRow, refuse } from '../command.js';
 import { fail, SYNTAX_ERROR } from '../command-error.js';
 import { respond } from '../reply.js';
-import { isToldOfNodeBy } from '../scan-scope.js';
+import { isNodeScopedFor } from '../scan-scope.js';
 
 function time({ server, slot }: Call) {
   const nowMs = server.clock.nowMs();
   respond(slot, [String(Math.trunc(nowMs / 1000)), String(Math.trunc((nowMs % 1000) * 1000))]);
 }
 
-/** As it is between earlier and later requests; an incomplete count is an error, not a number. */
+/**
+ * `DBSIZE` runs after the connection's earlier requests and before its later ones. It fails rather than return an
+ * incomplete count.
+ */
 function databaseSize({ server, connection, slot }: Call) {
-  connection.requests.runAlone(slot, () => {
-    if (isToldOfNodeBy('dbsize', server, connection)) {
+  connection.requests.runExclusive(slot, () => {
+    if (isNodeScopedFor('dbsize', server, connection)) {
       respond(slot, server.node.countLedKeys(connection.db));
       return;
     }
@@ -25,27 +28,27 @@ function databaseSize({ server, connection, slot }: Call) {
   });
 }
 
-/** `FAILOVER` asks for nothing more: other nodes take over in any case. */
-const SHUTDOWN_WORDS = ['SAVE', 'NOSAVE', 'NOW', 'FORCE', 'ABORT', 'SAFE', 'FAILOVER'];
+/** `FAILOVER` has no effect, because other nodes always take over. */
+const SHUTDOWN_OPTIONS = ['SAVE', 'NOSAVE', 'NOW', 'FORCE', 'ABORT', 'SAFE', 'FAILOVER'];
 
 function shutDown({ server, connection, args, slot }: Call) {
   const options = new Set(args.slice(1).map(keyword));
-  const isKnown = [...options].every((option) => SHUTDOWN_WORDS.includes(option));
+  const isKnown = [...options].every((option) => SHUTDOWN_OPTIONS.includes(option));
   const isContradiction = options.has('SAVE') && options.has('NOSAVE');
   if (!isKnown || isContradiction || (options.has('ABORT') && args.length > 2)) fail(SYNTAX_ERROR);
   if (options.has('ABORT')) fail('ERR No shutdown in progress.');
-  // As a primary of a Valkey Cluster does.
+  // Reject `SAFE`, as a Valkey Cluster primary does.
   if (options.has('SAFE') && !options.has('FORCE')) {
     fail('ERR SHUTDOWN SAFE is refused by a node that has slots. Leave out SAFE, or add FORCE.');
   }
-  // Success has no answer but the end of the connection.
+  // On success there is no reply: the connection just closes.
   connection.replies.setMode('off', slot);
   slot.complete();
   server.shutDown();
 }
 
 export const serverCommands: readonly CommandRow[] = [
-  { name: 'time', summary: 'Tells the time of this node in seconds and microseconds', run: time },
+  { name: 'time', summary: 'Returns the time of this node in seconds and microseconds', run: time },
   {
     name: 'dbsize',
     tips: [],
@@ -56,7 +59,7 @@ export const serverCommands: readonly CommandRow[] = [
   {
     name: 'shutdown',
     complexity: 'O(N) where N is the number of writes not yet stored',
-    summary: 'Stores what is not yet stored and stops this node',
+    summary: 'Flushes pending writes to disk and stops this node',
     run: shutDown,
   },
 ];

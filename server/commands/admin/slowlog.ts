@@ -2,13 +2,13 @@ import { keyword, parseInt64 } from '../arguments/words.js';
 import { type Call, type CommandRow, type Handler, runSubcommand } from '../command.js';
 import { fail } from '../command-error.js';
 import { binary, OK, type Reply, respond } from '../reply.js';
-import { HELP_ROW, subcommandFault } from '../subcommand-help.js';
+import { HELP_ROW, subcommandError } from '../subcommand-help.js';
 
 const COUNT_DEFAULT = 10;
 const MS_PER_S = 1000;
 
 function get({ server, args, slot }: Call) {
-  if (args.length > 3) fail(subcommandFault(args), 'latin1');
+  if (args.length > 3) fail(subcommandError(args), 'latin1');
   const count = args[2] === undefined ? BigInt(COUNT_DEFAULT) : parseInt64(args[2]);
   if (count === undefined || count < -1n) fail('ERR count should be greater than or equal to -1');
   const { slowLog } = server;
@@ -34,8 +34,11 @@ function reset({ server, slot }: Call) {
 const LOGS = ['SLOW', 'LARGE-REQUEST', 'LARGE-REPLY'];
 const NO_SUCH_LOG = 'ERR type should be one of the following: slow, large-request, large-reply';
 
-/** A handler of `SLOWLOG` for the log that the argument at `at` names. `empty`: the answer of those that are empty. */
-function ofLog(at: number, run: Handler, empty: Reply): Handler {
+/**
+ * Adapts a `SLOWLOG` handler for `COMMANDLOG`, whose argument `at` names the log. The other two logs always reply with
+ * `empty`.
+ */
+function commandLogHandler(at: number, run: Handler, empty: Reply): Handler {
   return (call) => {
     const { args, slot } = call;
     const log = keyword(args[at]);
@@ -48,16 +51,16 @@ function ofLog(at: number, run: Handler, empty: Reply): Handler {
 const logSubcommands: readonly CommandRow[] = [
   {
     name: 'get',
-    complexity: 'O(N) where N is the number of entries that are told',
-    summary: 'Tells the last requests that took long. The logs of long requests and replies are empty',
-    run: ofLog(3, get, []),
+    complexity: 'O(N) where N is the number of entries returned',
+    summary: 'Returns the latest slow requests. The large-request and large-reply logs are always empty',
+    run: commandLogHandler(3, get, []),
   },
-  { name: 'len', summary: 'Counts the entries of a log', run: ofLog(2, length, 0) },
+  { name: 'len', summary: 'Counts the entries of a log', run: commandLogHandler(2, length, 0) },
   {
     name: 'reset',
     complexity: 'O(N) where N is the number of entries of the log',
     summary: 'Empties a log',
-    run: ofLog(2, reset, OK),
+    run: commandLogHandler(2, reset, OK),
   },
   HELP_ROW,
 ];
@@ -65,8 +68,8 @@ const logSubcommands: readonly CommandRow[] = [
 const subcommands: readonly CommandRow[] = [
   {
     name: 'get',
-    complexity: 'O(N) where N is the number of entries that are told',
-    summary: 'Tells the last requests that took long, from their arrival to their answer',
+    complexity: 'O(N) where N is the number of entries returned',
+    summary: 'Returns the latest slow requests, timed from arrival to reply',
     run: get,
   },
   { name: 'len', summary: 'Counts the entries of the slow log', run: length },
@@ -83,14 +86,14 @@ export const slowlogCommands: readonly CommandRow[] = [
   {
     name: 'slowlog',
     complexity: 'Depends on subcommand.',
-    summary: 'About requests that took long',
+    summary: 'Manages the log of slow requests',
     subcommands,
     run: runSubcommand,
   },
   {
     name: 'commandlog',
     complexity: 'Depends on subcommand.',
-    summary: 'About requests that took long, as Valkey names them',
+    summary: 'Manages the log of slow requests, with the syntax of Valkey',
     subcommands: logSubcommands,
     run: runSubcommand,
   },

@@ -1,4 +1,4 @@
-/** Numbers with a fraction, as `strtod` in C reads them. */
+/** Parses floating-point arguments like C's `strtod`. */
 import { binaryText } from '../../../cluster/bytes/short-bytes.js';
 import { safeInteger } from '../../../cluster/versioning/counter-add.js';
 
@@ -9,37 +9,40 @@ const INFINITE = /^([+-]?)inf(?:inity)?$/i;
 const NOT_ZERO = /^[+-]?(?:0x[0.]*[1-9a-f]|[0.]*[1-9])/i;
 const BLANKS = /^[ \t-\r]+/;
 
-/** Undefined if Redis answers `NOT_A_FLOAT`: also where a number is too great or too small for 64 bits. */
+/** Returns undefined where Redis replies `NOT_A_FLOAT`, including on overflow or underflow of a double. */
 export function parseDouble(argument: Buffer): number | undefined {
   const integer = safeInteger(argument);
   if (integer !== undefined) return integer;
   const text = binaryText(argument);
-  const value = numberIn(text);
+  const value = parseNumber(text);
   if (value === undefined) return undefined;
   const isOutOfRange = value === 0 ? NOT_ZERO.test(text) : !Number.isFinite(value) && !INFINITE.test(text);
   return isOutOfRange ? undefined : value;
 }
 
-/** As `parseDouble`, but as lax as Redis is with the bounds of a range: blanks, no text at all, and numbers out of range. */
+/**
+ * Lenient `parseDouble` for range bounds. Like Redis, accepts leading whitespace, an empty string and out-of-range
+ * numbers.
+ */
 export function parseBound(argument: Buffer): number | undefined {
   const integer = safeInteger(argument);
   if (integer !== undefined) return integer;
   const whole = binaryText(argument);
   if (DECIMAL.test(whole)) return Number(whole);
-  // In C a text ends with a NUL byte.
+  // A C string ends at the first NUL byte.
   const [text = ''] = whole.split('\0', 1);
-  return text === '' ? 0 : numberIn(text.replace(BLANKS, ''));
+  return text === '' ? 0 : parseNumber(text.replace(BLANKS, ''));
 }
 
-function numberIn(text: string): number | undefined {
+function parseNumber(text: string): number | undefined {
   if (DECIMAL.test(text)) return Number(text);
   const infinite = INFINITE.exec(text);
   if (infinite !== null) return infinite[1] === '-' ? Number.NEGATIVE_INFINITY : Number.POSITIVE_INFINITY;
   const hexadecimal = HEXADECIMAL.exec(text);
   if (hexadecimal === null) return undefined;
   const [, sign, whole = '', fraction = '', onlyFraction = '', exponent = '0'] = hexadecimal;
-  const places = fraction + onlyFraction;
-  const value = Number(BigInt(`0x${whole}${places}`)) * 2 ** (Number(exponent) - 4 * places.length);
+  const decimals = fraction + onlyFraction;
+  const value = Number(BigInt(`0x${whole}${decimals}`)) * 2 ** (Number(exponent) - 4 * decimals.length);
   if (Number.isNaN(value)) return undefined;
   return sign === '-' ? -value : value;
 }

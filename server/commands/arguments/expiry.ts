@@ -1,4 +1,4 @@
-/** Expiry times: as commands give them, and as the store keeps them (absolute ms, 0 for never). */
+/** Converts expiry arguments to the stored form: absolute time in ms, or 0 for no expiry. */
 
 import { fail } from '../command-error.js';
 import { integerOf } from './words.js';
@@ -10,8 +10,9 @@ const MS_IN_SECOND = 1000n;
 const LATEST_MS = BigInt(Number.MAX_SAFE_INTEGER);
 
 /**
- * The absolute time in ms of an expiry argument. Undefined if it overflows 64 bits as in Redis (`invalid expire time`).
- * Times before 1970 become 1, the earliest time that the store can keep. So does what is over at once: a transaction goes by a time of its own.
+ * Converts an expiry argument to an absolute time in ms. Returns undefined on 64-bit overflow (Redis's `invalid expire
+ * time`). Times before 1970 become 1, the earliest storable time. So does a TTL of zero or less, because a transaction
+ * checks expiry against its own timestamp rather than `nowMs`.
  */
 export function absoluteExpiryMs(
   value: bigint,
@@ -27,21 +28,25 @@ export function absoluteExpiryMs(
 }
 
 /** An expiry as given after an option such as `PXAT`, or by a command such as `PSETEX`. */
-export interface GivenExpiry {
+export interface ExpiryArgument {
   readonly argument: Buffer;
   readonly unit: ExpiryUnit;
   readonly isAbsolute: boolean;
 }
 
-/** The absolute time in ms of an expiry that must be positive. */
-export function positiveExpiryMs({ argument, unit, isAbsolute }: GivenExpiry, command: string, nowMs: number): number {
+/** Like `absoluteExpiryMs`, but fails the command if the argument is not positive or overflows. */
+export function positiveExpiryMs(
+  { argument, unit, isAbsolute }: ExpiryArgument,
+  command: string,
+  nowMs: number,
+): number {
   const value = integerOf(argument);
   const expiryMs = value <= 0n ? undefined : absoluteExpiryMs(value, unit, isAbsolute, nowMs);
   return expiryMs ?? fail(`ERR invalid expire time in '${command}' command`);
 }
 
 /** Options that are followed by an expiry. */
-export const EXPIRY_OPTIONS: ReadonlyMap<string, Omit<GivenExpiry, 'argument'>> = new Map([
+export const EXPIRY_OPTIONS: ReadonlyMap<string, Omit<ExpiryArgument, 'argument'>> = new Map([
   ['EX', { unit: 'seconds', isAbsolute: false }],
   ['PX', { unit: 'milliseconds', isAbsolute: false }],
   ['EXAT', { unit: 'seconds', isAbsolute: true }],

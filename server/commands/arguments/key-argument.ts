@@ -6,13 +6,13 @@ import { fail } from '../command-error.js';
 
 const TOO_LONG_FOR_REDIS = 'ERR string exceeds maximum allowed size (proto-max-bulk-len)';
 
-/** HOT PATH. The address of the key in the argument at `at`. */
+/** HOT PATH. Checks the length of the key `args[at]` and returns its address. */
 export function keyAt(call: Call, at: number): Address {
   checkKey(call, call.args[at]);
   return call.connection.addressOf(call.args[at]);
 }
 
-/** The addresses of the keys from `first` to before `end`. */
+/** Returns the addresses of the key arguments from `first` up to `end` (exclusive). */
 export function keysAt(call: Call, first: number, end?: number): Address[] {
   checkKeys(call, first);
   return call.args.slice(first, end).map((key) => call.connection.addressOf(key));
@@ -44,7 +44,7 @@ function longestOf(args: readonly Buffer[], first: number, step: number): Buffer
   return longest;
 }
 
-/** Checks the length that an update would give a string. */
+/** Checks the length that a string would have after an update. */
 export function checkLength({ server }: Call, length: number): void {
   const { valueMaxLen: max, protoMaxBulkLen } = server.config;
   if (length > protoMaxBulkLen) fail(TOO_LONG_FOR_REDIS);

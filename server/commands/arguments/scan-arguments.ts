@@ -5,29 +5,30 @@ import { keyword, parseInt64 } from './words.js';
 
 export const INVALID_CURSOR = 'ERR invalid cursor';
 
-const COUNT_USUAL = 10;
+const COUNT_DEFAULT = 10;
 const ANY = '*';
 const CURSOR_MAX = 2n ** 64n - 1n;
-/** What C's `strtoul` accepts as a number, without leading blanks. An empty text is 0. */
+/** The number syntax of C's `strtoul`, without leading whitespace. An empty string is 0. */
 const CURSOR = /^(?:[+-]?\d+)?$/;
-/**
- * Longer cursors are refused, even if they consist of zeros, which Redis skips: reading them would take ever longer.
- */
+/** Bounds the time spent parsing a cursor. Unlike in Redis, leading zeros count towards the limit. */
 const CURSOR_BYTES_MAX = 4096;
 
 export interface ScanOptions {
-  /** For binary strings. */
+  /** The `MATCH` filter. `name` is a binary string. */
   readonly matches: (name: string) => boolean;
   readonly count: number;
-  /** In upper case. */
+  /** The `TYPE` filter, in upper case. */
   readonly type: string | undefined;
-  /** Whether to tell of the whole cluster, whatever `scan-scope` says. */
-  readonly isOfCluster: boolean;
-  /** `NOVALUES` and `NOSCORES`: only the names of elements. */
-  readonly isAlone: boolean;
+  /** `SCOPE CLUSTER`: scan the entire cluster, regardless of `scan-scope`. */
+  readonly isClusterWide: boolean;
+  /** `NOVALUES` or `NOSCORES`: return element names only. */
+  readonly namesOnly: boolean;
 }
 
-/** Undefined: it is no cursor. A cursor above all of ours stays above them, even if it is rounded. */
+/**
+ * Returns undefined for an invalid cursor. A huge cursor is rounded to a double, but stays larger than any cursor we
+ * issue.
+ */
 export function parseCursor(argument: Buffer): number | undefined {
   // A C string ends at a NUL byte.
   const end = argument.indexOf(0);
@@ -37,28 +38,31 @@ export function parseCursor(argument: Buffer): number | undefined {
   if (!CURSOR.test(text)) return undefined;
   const value = BigInt(text.replace(/^\+/, ''));
   const magnitude = value < 0n ? -value : value;
-  // C negates an unsigned number in this way.
+  // A negative cursor wraps around, as with `strtoul`.
   return magnitude > CURSOR_MAX ? undefined : Number(BigInt.asUintN(64, value));
 }
 
-/** The options from `first` on, or the error in Redis's words. `of`: `keys`, or the option that leaves only the names of elements. */
+/**
+ * Parses the options from index `first`, or returns Redis's error text. `variant` is `keys` for `SCAN`, otherwise the
+ * command's names-only option, such as `NOVALUES`.
+ */
 export function parseScanOptions(
   args: readonly Buffer[],
   first: number,
-  of: string,
-  countUsual = COUNT_USUAL,
+  variant: string,
+  defaultCount = COUNT_DEFAULT,
 ): ScanOptions | string {
   let matches = filterOf(ANY);
-  let count = countUsual;
+  let count = defaultCount;
   let type: string | undefined;
-  let isOfCluster = false;
-  let isAlone = false;
-  const isOfKeys = of === 'keys';
+  let isClusterWide = false;
+  let namesOnly = false;
+  const isKeyScan = variant === 'keys';
   for (let i = first; i < args.length; i += 2) {
     const value = args[i + 1];
     const option = keyword(args[i]);
-    if (option === of) {
-      isAlone = true;
+    if (option === variant) {
+      namesOnly = true;
       i--;
       continue;
     }
@@ -70,15 +74,15 @@ export function parseScanOptions(
       count = Number(number);
     } else if (option === 'MATCH') {
       matches = filterOf(value.toString('latin1'));
-    } else if (option === 'TYPE' && isOfKeys) {
+    } else if (option === 'TYPE' && isKeyScan) {
       type = keyword(value);
-    } else if (option === 'SCOPE' && isOfKeys && keyword(value) === 'CLUSTER') {
-      isOfCluster = true;
+    } else if (option === 'SCOPE' && isKeyScan && keyword(value) === 'CLUSTER') {
+      isClusterWide = true;
     } else {
       return SYNTAX_ERROR;
     }
   }
-  return { matches, count, type, isOfCluster, isAlone };
+  return { matches, count, type, isClusterWide, namesOnly };
 }
 
 export function filterOf(pattern: string): (name: string) => boolean {

@@ -1,9 +1,9 @@
 import type { CommandRow } from '../command.js';
-import { arrayAggregateCommands } from './aggregate.js';
-import { arrayCursorCommands } from './cursor.js';
-import { arrayElementCommands } from './elements.js';
-import { arrayGrepCommands } from './grep.js';
-import { arrayInfoCommands } from './slices.js';
+import { arrayGrepCommands } from './argrep.js';
+import { arrayInfoCommands } from './arinfo.js';
+import { arrayCursorCommands } from './arinsert-arring.js';
+import { arrayAggregateCommands } from './arop.js';
+import { arrayElementCommands } from './arset-arget-ardel.js';
 
 /** All commands on arrays. */
 export const arrayCommands: readonly CommandRow[] = [

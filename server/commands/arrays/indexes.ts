@@ -1,4 +1,4 @@
-/** Indexes of arrays in arguments and in replies. */
+/** Parses array indexes from arguments and writes them to replies. */
 import type { Element } from '../../../cluster/versioning/collection.js';
 import { indexOfName, parseIndex } from '../../datatypes/array-names.js';
 import type { ReplyBuffer } from '../../protocol/resp/reply-buffer.js';
@@ -8,8 +8,15 @@ import { fail } from '../command-error.js';
 export const INVALID_INDEX = 'ERR invalid array index';
 const INT64_MAX = 2n ** 63n - 1n;
 
-/** The arguments from `first` on, each `step`th one, before `end`. Undefined: one of them is no index. */
-export function indexesIn(args: readonly Buffer[], first: number, step = 1, end = args.length): bigint[] | undefined {
+/**
+ * Parses every `step`th argument from `first` up to `end` (exclusive). Returns undefined if any is not a valid index.
+ */
+export function parseIndexes(
+  args: readonly Buffer[],
+  first: number,
+  step = 1,
+  end = args.length,
+): bigint[] | undefined {
   const indexes: bigint[] = [];
   for (let at = first; at < end; at += step) {
     const index = parseIndex(args[at]);
@@ -19,25 +26,24 @@ export function indexesIn(args: readonly Buffer[], first: number, step = 1, end 
   return indexes;
 }
 
-/** Both ends count. It goes backwards if `start` is the higher one. */
+/** An inclusive range, descending if `start` is greater than `end`. */
 export interface IndexRange {
   readonly start: bigint;
   readonly end: bigint;
 }
 
-/** The two arguments behind the key. */
-export function rangeIn(args: readonly Buffer[]): IndexRange {
-  const [start, end] = indexesIn(args, 2, 1, 4) ?? [];
+/** Parses the `start end` arguments after the key. */
+export function parseIndexRange(args: readonly Buffer[]): IndexRange {
+  const [start, end] = parseIndexes(args, 2, 1, 4) ?? [];
   return start === undefined || end === undefined ? fail(INVALID_INDEX) : { start, end };
 }
 
-/** What follows `LIMIT`. */
-export function limitOf(argument: Buffer): number {
+export function parseLimit(argument: Buffer): number {
   const limit = integerOf(argument);
   return limit > 0n ? Number(limit) : fail('ERR LIMIT must be positive');
 }
 
-/** The integers of RESP have a sign, so higher ones are big numbers. */
+/** RESP integers are signed 64-bit, so larger indexes are sent as big numbers. */
 export function writeIndex(out: ReplyBuffer, index: bigint): void {
   if (index <= INT64_MAX) out.integer(index);
   else out.bigNumber(index);

@@ -1,42 +1,45 @@
-/** Reads the regular expressions of Redis: the extended ones of POSIX, with what the library TRE adds but for its approximate matches. */
+/**
+ * Parses Redis's regular expression syntax: POSIX extended, plus the extensions of the TRE library except approximate
+ * matching.
+ */
 import type { ByteSet, Regex } from './regex-automaton.js';
-import { ANY, ASSERTIONS, CLASSES, ESCAPED_SETS, inBothCases, setOf, without } from './regex-bytes.js';
+import { ANY, ASSERTIONS, CLASSES, complement, ESCAPED_SETS, inBothCases, setOf } from './regex-classes.js';
 
 const REPEATS_MAX = 255;
-const ALWAYS = Number.POSITIVE_INFINITY;
+const UNBOUNDED = Number.POSITIVE_INFINITY;
 const REPEATS: ReadonlyMap<string, readonly [min: number, max: number]> = new Map([
-  ['*', [0, ALWAYS]],
-  ['+', [1, ALWAYS]],
+  ['*', [0, UNBOUNDED]],
+  ['+', [1, UNBOUNDED]],
   ['?', [0, 1]],
 ]);
-const NOTHING: Regex = { kind: 'sequence', parts: [] };
+const EMPTY: Regex = { kind: 'sequence', parts: [] };
 const APPROXIMATE = /^\{[\d,]*[-+#~ <][^}]*\}/;
 
-/** Its message is the reply. */
-class Refusal extends Error {}
+/** A parse error whose message is sent to the client. */
+class RegexError extends Error {}
 
-function invalid(reason: string): Refusal {
-  return new Refusal(`ERR invalid regular expression: ${reason}`);
+function invalid(reason: string): RegexError {
+  return new RegexError(`ERR invalid regular expression: ${reason}`);
 }
 
-/** `pattern`: a binary string. Returns the expression, or the text of an error. */
+/** Parses the binary string `pattern`. Returns the syntax tree or an error message. */
 export function parseRegex(pattern: string, ignoresCase: boolean): Regex | string {
   if (pattern === '') return 'ERR regular expression is empty';
   try {
-    return new Parser(pattern, ignoresCase).whole();
+    return new Parser(pattern, ignoresCase).parse();
   } catch (error) {
-    if (error instanceof Refusal) return error.message;
+    if (error instanceof RegexError) return error.message;
     throw error;
   }
 }
 
 class Parser {
-  /** What is not read yet. */
+  /** The unparsed remainder of the pattern. */
   #rest: string;
   #ignoresCase: boolean;
   #depth = 0;
   #groups = 0;
-  /** The highest group that is referred to. */
+  /** The highest group number used in a backreference. */
   #reference: number | undefined;
 
   constructor(pattern: string, ignoresCase: boolean) {
@@ -44,35 +47,38 @@ class Parser {
     this.#ignoresCase = ignoresCase;
   }
 
-  whole(): Regex {
+  parse(): Regex {
     const regex = this.#choice();
     if (this.#reference === undefined) return regex;
     if (this.#reference > this.#groups) throw invalid('Invalid back reference');
-    throw new Refusal('ERR regular expression backreferences are not supported');
+    throw new RegexError('ERR regular expression backreferences are not supported');
   }
 
-  /** Reads what fits, which begins with `^`. Returns all of it and its groups, or nothing. */
+  /**
+   * Consumes a match of `pattern`, which must be anchored with `^`. Returns the match and its groups, or an empty
+   * array.
+   */
   #take(pattern: RegExp): readonly (string | undefined)[] {
     const found = pattern.exec(this.#rest) ?? [];
     this.#rest = this.#rest.slice(found[0]?.length);
     return found;
   }
 
-  #skips(text: string): boolean {
-    const isThere = this.#rest.startsWith(text);
-    if (isThere) this.#rest = this.#rest.slice(text.length);
-    return isThere;
+  #accept(text: string): boolean {
+    const isPresent = this.#rest.startsWith(text);
+    if (isPresent) this.#rest = this.#rest.slice(text.length);
+    return isPresent;
   }
 
   #choice(): Regex {
     const parts = [this.#sequence()];
-    while (this.#skips('|')) parts.push(this.#sequence());
+    while (this.#accept('|')) parts.push(this.#sequence());
     return parts.length === 1 ? parts[0] : { kind: 'choice', parts };
   }
 
   #sequence(): Regex {
     const parts: Regex[] = [];
-    // Outside of a group `)` is a byte like any other.
+    // Outside a group, `)` is a literal.
     while (this.#rest !== '' && this.#rest[0] !== '|' && !(this.#rest[0] === ')' && this.#depth > 0)) {
       parts.push(this.#repeats(this.#atom()));
     }
@@ -83,35 +89,36 @@ class Parser {
     let part = atom;
     while (/^[*+?{]/.test(this.#rest)) {
       const [min, max] = REPEATS.get(this.#take(/^[*+?]/)[0] ?? '') ?? this.#bounds();
-      // Whether it takes as little as it can makes no difference to whether it fits.
-      if (!this.#skips('?') && /^[*+]/.test(this.#rest)) throw invalid('Invalid use of repetition operators');
+      // Ignore the lazy modifier `?`: it does not affect whether the expression matches.
+      if (!this.#accept('?') && /^[*+]/.test(this.#rest)) throw invalid('Invalid use of repetition operators');
       part = { kind: 'repeat', part, min, max };
     }
     return part;
   }
 
   #bounds(): readonly [min: number, max: number] {
-    if (APPROXIMATE.test(this.#rest)) throw new Refusal('ERR approximate regular expressions are not supported');
-    const [all, least = '', comma, most = ''] = this.#take(/^\{(\d*)(,?)(\d*)/);
+    if (APPROXIMATE.test(this.#rest)) throw new RegexError('ERR approximate regular expressions are not supported');
+    const [all, minText = '', comma, maxText = ''] = this.#take(/^\{(\d*)(,?)(\d*)/);
     if (all === '{' && this.#rest === '') throw invalid("Missing '}'");
-    const min = Number(least);
-    const max = comma === '' ? min : most === '' ? ALWAYS : Number(most);
+    const min = Number(minText);
+    const max = comma === '' ? min : maxText === '' ? UNBOUNDED : Number(maxText);
     if (min > max) throw invalid('Invalid contents of {}');
-    if (Math.max(min, Number(most)) > REPEATS_MAX) throw invalid(`Maximum repetition in {} larger than ${REPEATS_MAX}`);
+    if (Math.max(min, Number(maxText)) > REPEATS_MAX)
+      throw invalid(`Maximum repetition in {} larger than ${REPEATS_MAX}`);
     if (this.#rest === '') throw invalid("Missing '}'");
-    if (all === '{' || !this.#skips('}')) throw invalid('Invalid contents of {}');
+    if (all === '{' || !this.#accept('}')) throw invalid('Invalid contents of {}');
     return [min, max];
   }
 
   #atom(): Regex {
-    if (/^[*+?{]/.test(this.#rest)) return NOTHING;
-    if (this.#skips('(?')) return this.#withOptions();
-    if (this.#skips('(')) {
+    if (/^[*+?{]/.test(this.#rest)) return EMPTY;
+    if (this.#accept('(?')) return this.#withOptions();
+    if (this.#accept('(')) {
       this.#groups++;
       return this.#group();
     }
-    if (this.#skips('[')) return { kind: 'byte', set: this.#bracket() };
-    if (this.#skips('.')) return { kind: 'byte', set: ANY };
+    if (this.#accept('[')) return { kind: 'byte', set: this.#bracket() };
+    if (this.#accept('.')) return { kind: 'byte', set: ANY };
     const [token = ''] = this.#take(/^\\?./s);
     const holds = ASSERTIONS.get(token);
     if (holds !== undefined) return { kind: 'assert', holds };
@@ -123,15 +130,15 @@ class Parser {
     this.#depth++;
     const inner = this.#choice();
     this.#depth--;
-    if (!this.#skips(')')) throw invalid("Missing ')'");
+    if (!this.#accept(')')) throw invalid("Missing ')'");
     return inner;
   }
 
-  /** `(?i)` for the rest of its group, `(?i:…)` for a group of its own, and the comment `(?#…)`. */
+  /** Parses inline flags and comments: `(?i)` (applies to the rest of the enclosing group), `(?i:…)` and `(?#…)`. */
   #withOptions(): Regex {
     const [, on = '', off = '', end] = this.#take(/^([inrU]*)(?:-([-inrU]*))?(:|\)|#[^)]*\))/);
     if (end === undefined) throw invalid('Invalid regexp');
-    if (on.includes('n')) throw new Refusal('ERR the option (?n) of regular expressions is not supported');
+    if (on.includes('n')) throw new RegexError('ERR the option (?n) of regular expressions is not supported');
     const before = this.#ignoresCase;
     this.#ignoresCase = (before || on.includes('i')) && !off.includes('i');
     const inner = end === ':' ? this.#group() : this.#choice();
@@ -154,7 +161,7 @@ class Parser {
     }
     if (!/\d/.test(letter)) return { kind: 'byte', set: setOf((byte) => byte === letter.charCodeAt(0)) };
     this.#reference = Math.max(this.#reference ?? 0, Number(letter));
-    return NOTHING;
+    return EMPTY;
   }
 
   #literal(char: string): Regex {
@@ -166,13 +173,13 @@ class Parser {
     return this.#ignoresCase ? inBothCases(set) : set;
   }
 
-  /** A `]` that comes first is a byte, and so is any backslash. */
+  /** Parses a bracket expression. A leading `]` and all backslashes are literals. */
   #bracket(): ByteSet {
-    const isNegated = this.#skips('^');
+    const isNegated = this.#accept('^');
     const items = [this.#bracketItem(true)];
-    while (!this.#skips(']')) items.push(this.#bracketItem(false));
+    while (!this.#accept(']')) items.push(this.#bracketItem(false));
     const set = this.#cased(setOf((byte) => items.some((has) => has(byte))));
-    return isNegated ? without(set) : set;
+    return isNegated ? complement(set) : set;
   }
 
   #bracketItem(isFirst: boolean): (byte: number) => boolean {
@@ -184,7 +191,7 @@ class Parser {
       return (byte) => byte >= low && byte <= high;
     }
     if (/^\[[.=]/.test(this.#rest)) throw invalid('Unknown collating element');
-    if (this.#skips('[:')) {
+    if (this.#accept('[:')) {
       const set = CLASSES.get(this.#take(/^([^:]*):\]/)[1] ?? '');
       if (set === undefined) throw invalid('Unknown character class name');
       return (byte) => set[byte] === 1;

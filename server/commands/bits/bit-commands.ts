@@ -1,14 +1,14 @@
 /** Single bits of strings: GETBIT, SETBIT, BITCOUNT, BITPOS. */
 
-import { setBitChange } from '../../../cluster/updates/string-operations.js';
+import { setBitUpdate } from '../../../cluster/updates/string-operations.js';
 import { checkKey, checkLength } from '../arguments/key-argument.js';
 import { integerOf, keyword, parseInt64 } from '../arguments/words.js';
 import type { CommandRow, Handler } from '../command.js';
 import { fail, NOT_AN_INTEGER, SYNTAX_ERROR } from '../command-error.js';
-import { integerAnswer, readString, updateKey } from '../single-key.js';
+import { integerResponse, readString, updateKey } from '../single-key.js';
 import { type IndexRange, indexRange, isReversed } from '../strings/index-range.js';
 import { parseBitOffset } from './bit-offset.js';
-import { bitAt, countBits, findBit } from './bits.js';
+import { bitAt, countBits, findBit } from './bit-search.js';
 
 const getBit: Handler = (call) => {
   const { server, args } = call;
@@ -23,20 +23,20 @@ const setBit: Handler = (call) => {
   if (bit !== 0n && bit !== 1n) fail('ERR bit is not an integer or out of range');
   checkKey(call, args[1]);
   checkLength(call, Math.floor(offset / 8) + 1);
-  updateKey(call, setBitChange(offset, bit === 1n ? 1 : 0), integerAnswer);
+  updateKey(call, setBitUpdate(offset, bit === 1n ? 1 : 0), integerResponse);
 };
 
 const bitCount: Handler = (call) => {
   const { args } = call;
   readString(call, (value) => {
-    // Redis checks the arguments only if there is something to count.
+    // Redis validates the arguments only if the key exists.
     if (value === undefined) return 0;
-    const range = args.length === 2 ? wholeOf(value) : countedRange(args, value.length);
+    const range = args.length === 2 ? fullRange(value) : countedRange(args, value.length);
     return range === undefined ? 0 : countBits(value, range);
   });
 };
 
-/** The bits that `BITCOUNT key start end [unit]` counts in a value of this length (undefined: none). */
+/** Parses the range of `BITCOUNT key start end [unit]` into bit offsets. Returns undefined if it is empty. */
 function countedRange(args: readonly Buffer[], byteLength: number): IndexRange | undefined {
   if (args.length !== 4 && args.length !== 5) fail(SYNTAX_ERROR);
   const [start, end] = [parseInt64(args[2]), parseInt64(args[3])];
@@ -54,17 +54,15 @@ const bitPos: Handler = (call) => {
   readString(call, (value) => {
     // A missing key counts as endless zeros. As in Redis, further arguments are not checked.
     if (value === undefined) return bit === 1 ? -1 : 0;
-    const range = args.length === 3 ? wholeOf(value) : searchedRange(args, value.length);
+    const range = args.length === 3 ? fullRange(value) : searchedRange(args, value.length);
     const found = range === undefined ? -1 : findBit(value, bit, range);
-    // If the range has no end, zeros follow the last byte.
-    const isBehind = found < 0 && bit === 0 && args.length < 5 && range !== undefined;
-    return isBehind ? value.length * 8 : found;
+    // Without an explicit end, the string is treated as padded with zeros.
+    const isPastEnd = found < 0 && bit === 0 && args.length < 5 && range !== undefined;
+    return isPastEnd ? value.length * 8 : found;
   });
 };
 
-/**
- * The bits that `BITPOS key bit start [end [unit]]` searches in a value of this length (undefined: none).
- */
+/** Parses the range of `BITPOS key bit start [end [unit]]` into bit offsets. Returns undefined if it is empty. */
 function searchedRange(args: readonly Buffer[], byteLength: number): IndexRange | undefined {
   const start = parseInt64(args[3]);
   if (args.length > 6) fail(SYNTAX_ERROR);
@@ -88,11 +86,10 @@ function bitRange(start: bigint, end: bigint, byteLength: number, unitBits: 1 | 
   return range && { first: range.first * unitBits, last: (range.last + 1) * unitBits - 1 };
 }
 
-function wholeOf(value: Buffer): IndexRange | undefined {
+function fullRange(value: Buffer): IndexRange | undefined {
   return value.length === 0 ? undefined : { first: 0, last: value.length * 8 - 1 };
 }
 
-/** GETBIT, SETBIT, BITCOUNT, BITPOS. */
 export const bitCommands: readonly CommandRow[] = [
   {
     name: 'setbit',

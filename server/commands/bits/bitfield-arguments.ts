@@ -8,8 +8,8 @@ const BAD_TYPE = 'ERR Invalid bitfield type. Use something like i16 u8. Note tha
 const BAD_OVERFLOW = 'ERR Invalid OVERFLOW type specified';
 const FIRST_STEP = 2;
 const ARGUMENTS_MAX = 16_384;
-const SIGNED = 105; // i
-const UNSIGNED = 117; // u
+const SIGNED = 105; // ASCII `i`
+const UNSIGNED = 117; // ASCII `u`
 const SIGNED_BITS_MAX = 64n;
 const UNSIGNED_BITS_MAX = 63n;
 
@@ -23,12 +23,12 @@ const OVERFLOWS: ReadonlyMap<string, BitfieldStep['overflow']> = new Map([
   ['SAT', 'sat'],
   ['FAIL', 'fail'],
 ]);
-/** Number of arguments after each word. */
+/** Number of arguments of each subcommand. */
 const ARGUMENT_COUNTS = { get: 2, set: 3, incrby: 3 } as const;
 
-/** The steps of `BITFIELD key …`. As in Redis, the first wrong argument decides the error. */
+/** Parses the subcommands of `BITFIELD key …`. As in Redis, the first invalid argument determines the error. */
 export function parseBitfieldArguments(server: Server, args: readonly Buffer[]): BitfieldStep[] {
-  // All of them are one change of one key, and so one turn of the event loop.
+  // All subcommands run as a single update that blocks the event loop, so their number is limited.
   if (args.length > ARGUMENTS_MAX) fail(`ERR BITFIELD takes at most ${ARGUMENTS_MAX - 1} arguments`);
   const steps: BitfieldStep[] = [];
   let overflow: BitfieldStep['overflow'] = 'wrap';
@@ -37,9 +37,9 @@ export function parseBitfieldArguments(server: Server, args: readonly Buffer[]):
     const word = keyword(args[at]);
     const left = args.length - at - 1;
     if (word === 'OVERFLOW' && left >= 1) {
-      const said = OVERFLOWS.get(keyword(args[at + 1]));
-      if (said === undefined) fail(BAD_OVERFLOW);
-      overflow = said;
+      const mode = OVERFLOWS.get(keyword(args[at + 1]));
+      if (mode === undefined) fail(BAD_OVERFLOW);
+      overflow = mode;
       at += 2;
       continue;
     }
@@ -65,7 +65,7 @@ function parseType(argument: Buffer): { signed: boolean; bits: number } | undefi
   return { signed, bits: Number(bits) };
 }
 
-/** Whether `BITFIELD` with these arguments only reads. Looks at the words only. */
+/** Whether this `BITFIELD` call is read-only. Checks the subcommand names, not their arguments. */
 export function onlyReads(args: readonly Buffer[]): boolean {
   let at = FIRST_STEP;
   while (at < args.length) {

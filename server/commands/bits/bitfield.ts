@@ -3,9 +3,9 @@
 import {
   applyBitfield,
   type BitfieldStep,
-  bitfieldChange,
+  bitfieldUpdate,
   bytesNeeded,
-  decodeBitfieldAnswer,
+  decodeBitfieldResults,
 } from '../../../cluster/updates/bitfield.js';
 import { checkKey, checkLength } from '../arguments/key-argument.js';
 import type { Call, CommandRow, Handler } from '../command.js';
@@ -13,7 +13,7 @@ import { fail } from '../command-error.js';
 import { readString, updateKey } from '../single-key.js';
 import { onlyReads, parseBitfieldArguments } from './bitfield-arguments.js';
 
-const NOTHING = Buffer.alloc(0);
+const EMPTY = Buffer.alloc(0);
 
 const bitField: Handler = (call) => {
   const { server, args } = call;
@@ -21,7 +21,7 @@ const bitField: Handler = (call) => {
   if (steps.every(({ kind }) => kind === 'get')) return readFields(call, steps);
   checkKey(call, args[1]);
   checkLength(call, bytesNeeded(steps));
-  updateKey(call, bitfieldChange(steps), (_applied, answer = NOTHING) => decodeBitfieldAnswer(answer));
+  updateKey(call, bitfieldUpdate(steps), (_applied, answer = EMPTY) => decodeBitfieldResults(answer));
 };
 
 const bitFieldRo: Handler = (call) => {
@@ -32,10 +32,9 @@ const bitFieldRo: Handler = (call) => {
 };
 
 function readFields(call: Call, steps: readonly BitfieldStep[]): void {
-  readString(call, (value) => decodeBitfieldAnswer(applyBitfield(value, steps).answer));
+  readString(call, (value) => decodeBitfieldResults(applyBitfield(value, steps).response));
 }
 
-/** BITFIELD, BITFIELD_RO. */
 export const bitfieldCommands: readonly CommandRow[] = [
   {
     name: 'bitfield',

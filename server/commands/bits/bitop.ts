@@ -6,32 +6,33 @@ import type { CommandRow, Handler } from '../command.js';
 import { fail, SYNTAX_ERROR } from '../command-error.js';
 import { DELETE, putString, readRow, update } from '../key-access.js';
 import { type Program, runAtomically } from '../program.js';
-import { shownString } from '../shown-sibling.js';
 import { contextOfPlainPut } from '../strings/put-string.js';
-import { COMBINATIONS } from './combination.js';
+import { visibleString } from '../visible-sibling.js';
+import { BITOP_OPERATORS } from './bitop-operators.js';
 
 const FIRST_SOURCE = 3;
-const NOTHING = Buffer.alloc(0);
+const EMPTY = Buffer.alloc(0);
 
 /** Writes the result under the first key as `SET` does, or deletes that key if the result is empty. */
 const bitOp: Handler = (call) => {
   const { server, args } = call;
   const operation = keyword(args[1]);
-  const combination = COMBINATIONS.get(operation);
+  const combination = BITOP_OPERATORS.get(operation);
   if (combination === undefined) fail(SYNTAX_ERROR);
-  const isOne = args.length === FIRST_SOURCE + 1;
-  if (combination.sources === 'one' && !isOne) fail(`ERR BITOP ${operation} must be called with a single source key.`);
-  if (combination.sources === 'several' && isOne) {
+  const hasOneSource = args.length === FIRST_SOURCE + 1;
+  if (combination.sources === 'one' && !hasOneSource)
+    fail(`ERR BITOP ${operation} must be called with a single source key.`);
+  if (combination.sources === 'several' && hasOneSource) {
     fail(`ERR BITOP ${operation} must be called with at least two source keys.`);
   }
   const [target, ...sources] = keysAt(call, 2);
   const program: Program = function* (keys) {
     const combined = combination.begin();
     for (const source of sources) {
-      const value = shownString(server, source, yield* readRow(keys, source));
+      const value = visibleString(server, source, yield* readRow(keys, source));
       server.statistics.countLookup(value !== undefined);
       if (typeof value === 'string') fail(value);
-      combined.add(value ?? NOTHING);
+      combined.add(value ?? EMPTY);
       yield;
     }
     const value = combined.result();
@@ -42,12 +43,11 @@ const bitOp: Handler = (call) => {
   runAtomically(call, sources, program, [target]);
 };
 
-/** BITOP. */
 export const bitopCommands: readonly CommandRow[] = [
   {
     name: 'bitop',
     complexity: 'O(N)',
-    summary: 'Perform bitwise operations between strings. It is one step',
+    summary: 'Atomically perform bitwise operations between strings',
     run: bitOp,
   },
 ];

@@ -1,32 +1,32 @@
-/** Bitwise operations on strings of any length. Zeros follow the end of a shorter string. Pure functions. */
+/** Pure bitwise operations on strings of any length. Shorter strings are zero-padded. */
 
 export type BitwiseOperation = 'and' | 'or' | 'xor';
 
 const WORD_BYTES = Int32Array.BYTES_PER_ELEMENT;
-/** Aligned memory: pieces of unaligned strings are copied here and then handled as whole words. */
+/** Unaligned strings are copied here in chunks, so that they can be processed as 32-bit words. */
 const scratch = new Int32Array(4096);
 const scratchBytes = Buffer.from(scratch.buffer);
 
-/** A copy of `value` for `bitwiseInto`, aligned to whole words. */
-export function copyOf(value: Buffer): Buffer {
+/** Returns a word-aligned copy of `value` for `bitwiseInto`. */
+export function alignedCopy(value: Buffer): Buffer {
   const copy = Buffer.allocUnsafeSlow(value.length);
   value.copy(copy);
   return copy;
 }
 
 /**
- * Combines `value` into `total`, which comes from `copyOf` or from this function, and is overwritten. The result is as
- * long as the longer of both. The order of several strings makes no difference. No memory is needed for each string: a
- * request may have a thousand strings of 1 MiB.
+ * Combines `value` into `total` in place. `total` must come from `alignedCopy` or from this function. The result has
+ * the length of the longer operand, and operand order does not matter. Avoids allocating per operand, since a request
+ * may combine a thousand 1 MiB strings.
  */
 export function bitwiseInto(operation: BitwiseOperation, total: Buffer, value: Buffer): Buffer {
-  if (value.length > total.length) return bitwiseInto(operation, copyOf(value), total);
+  if (value.length > total.length) return bitwiseInto(operation, alignedCopy(value), total);
   const words = new Int32Array(total.buffer, total.byteOffset, Math.floor(total.length / WORD_BYTES));
   for (let at = 0; at < value.length; at += scratchBytes.length) {
     const count = value.copy(scratchBytes, 0, at, at + scratchBytes.length);
-    const whole = Math.floor(count / WORD_BYTES);
-    putWords(operation, words, at / WORD_BYTES, whole);
-    for (let i = whole * WORD_BYTES; i < count; i++) {
+    const wordCount = Math.floor(count / WORD_BYTES);
+    putWords(operation, words, at / WORD_BYTES, wordCount);
+    for (let i = wordCount * WORD_BYTES; i < count; i++) {
       total[at + i] = combined(operation, total[at + i] ?? 0, scratchBytes[i] ?? 0);
     }
   }
@@ -36,7 +36,7 @@ export function bitwiseInto(operation: BitwiseOperation, total: Buffer, value: B
 
 /** Inverts each bit. */
 export function bitwiseNot(value: Buffer): Buffer {
-  const result = copyOf(value);
+  const result = alignedCopy(value);
   const words = new Int32Array(result.buffer, 0, Math.floor(result.length / WORD_BYTES));
   for (let at = 0; at < words.length; at++) words[at] = ~(words[at] ?? 0);
   for (let at = words.length * WORD_BYTES; at < result.length; at++) result[at] = ~(result[at] ?? 0);

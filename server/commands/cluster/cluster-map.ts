@@ -1,7 +1,7 @@
 /**
- * The cluster as Redis Cluster would describe it. Clients that know the slots then find the coordinators by themselves:
- * the node that coordinates a slot now is its master, the other nodes that hold its keys are the replicas, and those
- * that still receive them are replicas that are loading.
+ * Describes the cluster in Redis Cluster terms, so that cluster clients route requests straight to coordinators. A
+ * slot's current coordinator is shown as its master, the other nodes that hold it as replicas, and nodes still
+ * receiving it as loading replicas.
  */
 
 import type { ClientPorts } from '../../../cluster/membership/client-ports.js';
@@ -11,23 +11,23 @@ import type { Placement } from '../../../cluster/placement/placement.js';
 import type { NodeId } from '../../../cluster/ring/ring.js';
 import { type Partition, SLOT_COUNT, type Slot, slotsOf } from '../../../cluster/ring/slots.js';
 
-/** What this node knows. */
+/** This node's view of the cluster. */
 interface ClusterView {
   readonly self: Member;
-  /** Including those that are leaving. */
+  /** All nodes, including those that are leaving. */
   readonly members: readonly Member[];
   readonly partitionCount: number;
   /** The default keyspace. Its W says how many nodes a write needs. */
   readonly keyspace: Pick<KeyspaceRow, 'w' | 'sloppy'>;
   /** The nodes that serve the keys of the default keyspace. */
   placement(partition: Partition): ShownPlacement;
-  /** Whether this node reaches that one. True for itself. */
+  /** Whether node `id` is reachable. True for the local node. */
   isReachable(id: NodeId): boolean;
-  /** When this node last heard from that one, in ms since 1970. 0: never, or itself. */
-  heardMs(id: NodeId): number;
-  /** The host that clients are told for this node, if it is not that of the membership. '': the one that they use already. */
+  /** Unix time in ms of the last message from node `id`. 0 if there was none, and for the local node. */
+  lastSeenMs(id: NodeId): number;
+  /** Overrides the host advertised for this node. An empty string makes clients keep their current host. */
   readonly ownHost?: string | undefined;
-  /** The ports for clients of that node. Without it, the port from the membership counts. */
+  /** Returns a node's client ports. Defaults to the port in the membership. */
   portsOf?(member: Member): ClientPorts;
 }
 
@@ -40,7 +40,7 @@ export interface ShownNode {
   readonly member: Member;
   readonly host: string;
   readonly isReachable: boolean;
-  readonly heardMs: number;
+  readonly lastSeenMs: number;
   readonly ports: ClientPorts;
 }
 
@@ -50,7 +50,7 @@ interface SlotRange {
   readonly last: Slot;
   /** The first reachable node that serves these slots. */
   readonly master: ShownNode;
-  /** The other primaries, in the order in which they serve. Unreachable ones are included. */
+  /** The other primaries, reachable or not, in preference-list order. */
   readonly replicas: readonly ShownNode[];
   /** Nodes that will be primaries, but do not hold the keys yet. */
   readonly receivers: readonly ShownNode[];
@@ -78,7 +78,7 @@ export function clusterMap(view: ClusterView): ClusterMap {
     const { id } = member;
     const ports = view.portsOf?.(member) ?? { plain: member.port, tls: 0 };
     const host = (id === view.self.id ? view.ownHost : undefined) ?? member.host;
-    shown.set(id, { member, host, isReachable: view.isReachable(id), heardMs: view.heardMs(id), ports });
+    shown.set(id, { member, host, isReachable: view.isReachable(id), lastSeenMs: view.lastSeenMs(id), ports });
   }
   const { w, sloppy } = view.keyspace;
   const ranges: SlotRange[] = [];
@@ -107,18 +107,18 @@ function haveSameServers(a: SlotRange, b: SlotRange): boolean {
   return a.master === b.master && haveSameOrder(a.replicas, b.replicas);
 }
 
-/** Joins neighbouring ranges if `areOne` says so. */
-function joinRanges(ranges: readonly SlotRange[], areOne: (a: SlotRange, b: SlotRange) => boolean): SlotRange[] {
+/** Merges adjacent ranges for which `canJoin` is true. */
+function joinRanges(ranges: readonly SlotRange[], canJoin: (a: SlotRange, b: SlotRange) => boolean): SlotRange[] {
   const joined: SlotRange[] = [];
   for (const range of ranges) {
     const before = joined.at(-1);
-    if (before !== undefined && areOne(before, range)) joined[joined.length - 1] = { ...before, last: range.last };
+    if (before !== undefined && canJoin(before, range)) joined[joined.length - 1] = { ...before, last: range.last };
     else joined.push(range);
   }
   return joined;
 }
 
-/** Ranges of slots, regardless of which nodes still receive them. */
+/** Returns slot ranges merged by master and replicas, ignoring nodes still receiving data. */
 export function servedRanges(map: ClusterMap): SlotRange[] {
   return joinRanges(map.ranges, haveSameServers);
 }
@@ -145,39 +145,39 @@ function byId(a: ShownNode, b: ShownNode): number {
 }
 
 /**
- * `CLUSTER NODES`, a line for each node:
+ * Formats `CLUSTER NODES`, one line per node: `id host:port@peerport flags master ping-sent pong-received epoch
+ * link-state slots…`
  *
- *   id host:port@peerport flags master ping-sent pong-received epoch link-state slots…
- *
- * A line can't say that a node is master of some slots and replica of others, so that all are masters: one that still
- * receives, or has handed everything over, is a master without slots. Anything that a node sends counts as a pong; pings
- * are not shown and there are no epochs: zeros.
+ * The format has one role per node, so every node is a master, without slots if it serves none. Any message counts as a
+ * pong. Ping times and epochs are always 0.
  */
 export function nodesText(map: ClusterMap, isSecure = false): string {
   const rangesOf = new Map<ShownNode, string[]>(map.nodes.map((node) => [node, []]));
-  for (const { first, last, master } of joinRanges(map.ranges, haveOneMaster)) {
+  for (const { first, last, master } of joinRanges(map.ranges, haveSameMaster)) {
     rangesOf.get(master)?.push(first === last ? `${first}` : `${first}-${last}`);
   }
   return map.nodes.map((node) => `${nodeLine(node, map.self, isSecure, rangesOf.get(node) ?? [])}\n`).join('');
 }
 
-/** The port for a client with TLS or without. As in Redis, it is the other port if there is no such one. */
+/**
+ * Returns the TLS or plain port to match the client. As in Redis, falls back to the other port if that one is disabled.
+ */
 export function portFor({ ports }: ShownNode, isSecure: boolean): number {
   const [wanted, other] = isSecure ? [ports.tls, ports.plain] : [ports.plain, ports.tls];
   return wanted === 0 ? other : wanted;
 }
 
 /** Whether both have the same master. Replicas are not compared, because they are not shown. */
-function haveOneMaster(a: SlotRange, b: SlotRange): boolean {
+function haveSameMaster(a: SlotRange, b: SlotRange): boolean {
   return a.master === b.master;
 }
 
 function nodeLine(node: ShownNode, self: Member, isSecure: boolean, ranges: readonly string[]): string {
-  const { member, host, isReachable, heardMs } = node;
+  const { member, host, isReachable, lastSeenMs } = node;
   const flags = [member.id === self.id ? ['myself'] : [], 'master', isReachable ? [] : ['fail?']].flat();
   const address = `${host}:${portFor(node, isSecure)}@${member.peerPort}`;
   const link = isReachable ? 'connected' : 'disconnected';
-  return [member.id, address, flags.join(','), '-', 0, heardMs, 0, link, ...ranges].join(' ');
+  return [member.id, address, flags.join(','), '-', 0, lastSeenMs, 0, link, ...ranges].join(' ');
 }
 
 /**

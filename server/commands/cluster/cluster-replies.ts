@@ -1,14 +1,14 @@
-/** `CLUSTER SLOTS` and `CLUSTER SHARDS` as Redis 7.0 shapes them. */
+/** Replies of `CLUSTER SLOTS` and `CLUSTER SHARDS` in the Redis 7.0 format. */
 import type { ReplyBuffer } from '../../protocol/resp/reply-buffer.js';
 import { type Reply, writeReply } from '../reply.js';
 import { type ClusterMap, portFor, type ShownNode, servedRanges, shardsOf } from './cluster-map.js';
 
 /**
- * `[first, last, master, replica…]` for each range. As in Redis, it has no replicas that are unreachable or still
- * receive data. `isSecure`: the client uses TLS.
+ * Writes `[first, last, master, replica…]` per range. Like Redis, omits unreachable and loading replicas. `isSecure`
+ * means the client uses TLS.
  */
 export function writeSlots(out: ReplyBuffer, map: ClusterMap, isSecure = false): void {
-  // `[host, port, id, further names]`. A node has only one name here.
+  // `[host, port, id, other endpoints]`. The last is always empty.
   const nodeReply = (node: ShownNode): Reply => [node.host, portFor(node, isSecure), node.member.id, {}];
   const ranges = servedRanges(map).map(({ first, last, master, replicas }) => {
     const shown = [master, ...replicas.filter((replica) => replica.isReachable)];
@@ -33,7 +33,7 @@ export function writeShards(out: ReplyBuffer, map: ClusterMap): void {
   writeReply(out, shards);
 }
 
-/** A link in each direction for each other node, as there are in Redis. */
+/** The `CLUSTER LINKS` entries for a peer: one per direction, as in Redis. */
 export function linksTo({ id, sinceMs }: { readonly id: string; readonly sinceMs: number }): Reply[] {
   return ['to', 'from'].map((direction) => ({
     direction,

@@ -1,4 +1,4 @@
-/** `CLUSTER`, and what cluster clients send beside it: `READONLY`, `READWRITE`, `ASKING`. */
+/** `CLUSTER`, `READONLY`, `READWRITE` and `ASKING`. */
 import { SLOT_COUNT, type Slot, slotOf } from '../../../cluster/ring/slots.js';
 import { integerOf } from '../arguments/words.js';
 import { always, type Call, type CommandRow, refuse, runSubcommand } from '../command.js';
@@ -6,12 +6,12 @@ import { fail } from '../command-error.js';
 import { failureText } from '../errors.js';
 import { binary, OK, respond, verbatim } from '../reply.js';
 import { HELP_ROW } from '../subcommand-help.js';
-import { byItselfRows } from './by-itself.js';
+import { mapOf } from './advertised-map.js';
 import { infoText, nodesText } from './cluster-map.js';
-import { forgetRow, meetRow } from './cluster-members.js';
 import { linksTo, writeShards, writeSlots } from './cluster-replies.js';
-import { knownNodeId } from './elastic.js';
-import { mapOf } from './shown-map.js';
+import { forgetRow, meetRow } from './meet-forget.js';
+import { knownNodeId } from './membership-changes.js';
+import { slotAdminStubs } from './slot-admin-stubs.js';
 import { slotStatsRow } from './slot-stats.js';
 
 function runSlots({ server, connection, slot }: Call): void {
@@ -58,7 +58,7 @@ function runKeySlot({ args, slot }: Call): void {
   respond(slot, slotOf(args[2]));
 }
 
-/** What this node itself holds, as in Redis: not what is in the whole cluster. */
+/** Counts local keys only, as in Redis. */
 function runCountKeysInSlot({ server, connection, args, slot }: Call): void {
   const clusterSlot = slotArgument(args[2], 'ERR Invalid slot');
   server.node.replica.scans.countKeysInSlot(connection.db, clusterSlot).then(
@@ -87,7 +87,7 @@ function scanFailure(error: unknown): string {
   return failureText({ code: 'StoreFailed', reason: error instanceof Error ? error.message : String(error) });
 }
 
-/** Nodes do not report each other as failed: each goes by what it sees itself. */
+/** Always 0: failure detection is local, and nodes exchange no failure reports. */
 function runCountFailureReports(call: Call): void {
   knownNodeId(call);
   respond(call.slot, 0);
@@ -104,7 +104,7 @@ function runReadwrite({ connection, slot }: Call): void {
   respond(slot, OK);
 }
 
-/** `ASK` is never answered, so that there is nothing to prepare for. */
+/** A no-op, because Cartwheel never sends `ASK` redirects. */
 const runAsking = always(OK);
 
 const SUBCOMMANDS: readonly CommandRow[] = [
@@ -163,12 +163,12 @@ const SUBCOMMANDS: readonly CommandRow[] = [
     summary: 'Get array of Cluster slot to node mappings',
     run: runSlots,
   },
-  { name: 'myshardid', summary: 'Tells the shard of the node, which is its id', run: runMyId },
-  { name: 'links', summary: 'Tells of the links to other nodes', run: runLinks },
-  { name: 'replicas', summary: 'Tells no replicas: all nodes are masters', run: runReplicas },
-  { name: 'slaves', summary: 'Tells no replicas: all nodes are masters', run: runReplicas },
+  { name: 'myshardid', summary: 'Returns the shard id, which equals the node id', run: runMyId },
+  { name: 'links', summary: 'Lists the links to other nodes', run: runLinks },
+  { name: 'replicas', summary: 'Returns an empty list: all nodes are masters', run: runReplicas },
+  { name: 'slaves', summary: 'Returns an empty list: all nodes are masters', run: runReplicas },
   slotStatsRow,
-  ...byItselfRows,
+  ...slotAdminStubs,
   HELP_ROW,
 ];
 

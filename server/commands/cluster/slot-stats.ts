@@ -1,4 +1,4 @@
-/** `CLUSTER SLOT-STATS`: how many keys each slot has of which this node is the master, and what its commands have taken. */
+/** `CLUSTER SLOT-STATS`: key counts and resource usage of the slots whose master is this node. */
 
 import { partitionOf, SLOT_COUNT, type Slot, slotOf } from '../../../cluster/ring/slots.js';
 import { isLiveRecord } from '../../../cluster/storage/cache/record.js';
@@ -7,24 +7,23 @@ import { type Call, type CommandRow, refuse } from '../command.js';
 import { fail } from '../command-error.js';
 import { failureText } from '../errors.js';
 import { respond } from '../reply.js';
-import { subcommandFault } from '../subcommand-help.js';
-import { mapOf } from './shown-map.js';
+import { subcommandError } from '../subcommand-help.js';
+import { mapOf } from './advertised-map.js';
 
 const KEY_COUNT = 'key-count';
 const NO_SLOT = 'ERR Invalid or out of range slot';
 
-/** Which slots are told, and in which order. */
-interface Wanted {
+/** Which slots to report, and in what order. */
+interface SlotQuery {
   readonly first: number;
   readonly last: number;
   readonly limit: number;
-  /** Absent: by their numbers. */
+  /** If absent, slots are sorted by number. */
   readonly order?: 'ASC' | 'DESC';
   readonly metric?: string;
 }
 
-/** What a request asks for. */
-function wantedOf(args: readonly Buffer[], metrics: readonly string[]): Wanted {
+function parseQuery(args: readonly Buffer[], metrics: readonly string[]): SlotQuery {
   const form = keyword(args[2]);
   if (form === 'SLOTSRANGE' && args.length === 5) {
     const [first, last] = args.slice(3).map(parseInt64);
@@ -32,13 +31,13 @@ function wantedOf(args: readonly Buffer[], metrics: readonly string[]): Wanted {
     if (first > last) fail(`ERR Start slot number ${first} is greater than end slot number ${last}`);
     return { first: Number(first), last: Number(last), limit: SLOT_COUNT };
   }
-  return form === 'ORDERBY' && args.length > 3 ? ordered(args, metrics) : fail(subcommandFault(args.slice(0, 2)));
+  return form === 'ORDERBY' && args.length > 3 ? parseOrderBy(args, metrics) : fail(subcommandError(args.slice(0, 2)));
 }
 
 /** `ORDERBY metric [LIMIT count] [ASC|DESC]` */
-function ordered(args: readonly Buffer[], metrics: readonly string[]): Wanted {
+function parseOrderBy(args: readonly Buffer[], metrics: readonly string[]): SlotQuery {
   let limit: number | undefined;
-  let order: Wanted['order'];
+  let order: SlotQuery['order'];
   for (let at = 4; at < args.length; at++) {
     const option = keyword(args[at]);
     if (option === 'LIMIT' && args[at + 1] !== undefined && limit === undefined) {
@@ -62,13 +61,13 @@ function isSlot(number: bigint | undefined): number is bigint {
 
 function runSlotStats(call: Call): void {
   const { server, args } = call;
-  const wanted = wantedOf(args, [KEY_COUNT, ...Object.keys(server.times.slotLoads?.metrics ?? {})]);
-  void answer(call, wanted);
+  const query = parseQuery(args, [KEY_COUNT, ...Object.keys(server.times.slotStats?.metrics ?? {})]);
+  void replyWithStats(call, query);
 }
 
-async function answer(
+async function replyWithStats(
   { server, connection, slot }: Call,
-  { first, last, limit, order, metric }: Wanted,
+  { first, last, limit, order, metric }: SlotQuery,
 ): Promise<void> {
   const { self, ranges } = mapOf(server, connection);
   const counts = new Map<Slot, number>();
@@ -84,11 +83,11 @@ async function answer(
     return;
   }
   const sign = order === 'ASC' ? 1 : order === 'DESC' ? -1 : 0;
-  const loads = Object.entries(server.times.slotLoads?.metrics ?? {});
+  const loads = Object.entries(server.times.slotStats?.metrics ?? {});
   const ranking = loads.find(([name]) => name === metric)?.[1];
   const rank = (at: Slot): number => Math.round(ranking?.[at] ?? counts.get(at) ?? 0);
-  const told = [...counts].sort(([a], [b]) => sign * (rank(a) - rank(b)) || a - b).slice(0, limit);
-  const rows = told.map(([number, count]) => {
+  const selected = [...counts].sort(([a], [b]) => sign * (rank(a) - rank(b)) || a - b).slice(0, limit);
+  const rows = selected.map(([number, count]) => {
     const amounts = Object.fromEntries(loads.map(([name, bySlot]) => [name, Math.round(bySlot[number])]));
     return [number, { [KEY_COUNT]: count, ...amounts }];
   });
@@ -117,6 +116,6 @@ async function countKeys(
 export const slotStatsRow: CommandRow = {
   name: 'slot-stats',
   complexity: 'O(N) where N is the number of local keys in these slots',
-  summary: 'Tells the keys, the time and the traffic of the slots of which this node is the master',
+  summary: 'Returns key counts, time and traffic for the slots whose master is this node',
   run: runSlotStats,
 };

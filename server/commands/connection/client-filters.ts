@@ -1,5 +1,5 @@
-/** Which connections `CLIENT LIST` tells of and `CLIENT KILL` closes: the options of Redis 8.8 and Valkey 9.1, each with its `NOT-`. */
-import { flagsOf } from '../../net/connection/client-line.js';
+/** The filters of `CLIENT LIST` and `CLIENT KILL` in Redis 8.8 and Valkey 9.1, including their `NOT-` forms. */
+import { flagsOf } from '../../net/connection/client-info.js';
 import type { ClientConnection } from '../../net/connection/connection.js';
 import { integerOf, keyword, parseInt64 } from '../arguments/words.js';
 import { fail, SYNTAX_ERROR } from '../command-error.js';
@@ -7,26 +7,26 @@ import type { Server } from '../server.js';
 
 type Filter = (client: ClientConnection) => boolean;
 
-/** There are no masters and no replicas. */
+/** The master and replica types are accepted but match no client. */
 const CLIENT_TYPES: ReadonlySet<string> = new Set(['NORMAL', 'MASTER', 'PRIMARY', 'REPLICA', 'SLAVE', 'PUBSUB']);
-/** Those that Redis and Valkey know. */
+/** The client flags defined by Redis and Valkey. */
 const FLAGS = /^[OPbtRBrxceTUNSMIAudCkiE]+$/;
 const CAPABILITIES = /^r+$/;
 const NOT = 'NOT-';
 const US_PER_S = 1_000_000;
 
-/** Makes a filter of a value. `option`: with its `NOT-`. */
+/** Builds a filter from an option's value. `option` includes any `NOT-` prefix. */
 type FilterMaker = (value: Buffer, server: Server, option: string) => Filter;
 
-function textual(of: (client: ClientConnection) => string): FilterMaker {
+function textFilter(of: (client: ClientConnection) => string): FilterMaker {
   return (value) => {
     const text = value.toString('latin1');
     return (client) => of(client) === text;
   };
 }
 
-/** Each letter must be there. */
-function lettered(known: RegExp, what: string, of: (client: ClientConnection) => string): FilterMaker {
+/** Matches clients that have every given letter. */
+function letterFilter(known: RegExp, what: string, of: (client: ClientConnection) => string): FilterMaker {
   return (value, _server, option) => {
     const text = value.toString('latin1');
     const where = option.startsWith(NOT) ? `the ${option}` : 'the provided';
@@ -35,8 +35,8 @@ function lettered(known: RegExp, what: string, of: (client: ClientConnection) =>
   };
 }
 
-/** A time of at least so many seconds. */
-function aged(name: string, sinceUs: (client: ClientConnection) => number): FilterMaker {
+/** Matches clients whose `sinceUs` timestamp is at least the given number of seconds old. */
+function ageFilter(name: string, sinceUs: (client: ClientConnection) => number): FilterMaker {
   return (value, { clock }) => {
     const seconds = integerOf(value, `ERR ${name} is not an integer or out of range`);
     if (seconds < 1n) fail(`ERR ${name} should be greater than 0`);
@@ -62,14 +62,14 @@ const MAKERS: ReadonlyMap<string, FilterMaker> = new Map<string, FilterMaker>([
       return ({ login }) => login.user.name === name;
     },
   ],
-  ['ADDR', textual(({ address }) => address)],
-  ['LADDR', textual(({ localAddress }) => localAddress)],
-  ['IP', textual(({ address }) => address.replace(/:\d+$/, '').replace(/^\[(.*)\]$/, '$1'))],
-  ['NAME', textual(({ name }) => name)],
-  ['LIB-NAME', textual(({ libraryName }) => libraryName)],
-  ['LIB-VER', textual(({ libraryVersion }) => libraryVersion)],
-  ['FLAGS', lettered(FLAGS, 'flags', flagsOf)],
-  ['CAPA', lettered(CAPABILITIES, 'capa', ({ capabilities }) => capabilities)],
+  ['ADDR', textFilter(({ address }) => address)],
+  ['LADDR', textFilter(({ localAddress }) => localAddress)],
+  ['IP', textFilter(({ address }) => address.replace(/:\d+$/, '').replace(/^\[(.*)\]$/, '$1'))],
+  ['NAME', textFilter(({ name }) => name)],
+  ['LIB-NAME', textFilter(({ libraryName }) => libraryName)],
+  ['LIB-VER', textFilter(({ libraryVersion }) => libraryVersion)],
+  ['FLAGS', letterFilter(FLAGS, 'flags', flagsOf)],
+  ['CAPA', letterFilter(CAPABILITIES, 'capa', ({ capabilities }) => capabilities)],
   [
     'DB',
     (value, { config }, option) => {
@@ -82,23 +82,23 @@ const MAKERS: ReadonlyMap<string, FilterMaker> = new Map<string, FilterMaker>([
     },
   ],
 ]);
-/** They have no `NOT-`. */
+/** Filters without a `NOT-` form. */
 const AGES: ReadonlyMap<string, FilterMaker> = new Map([
-  ['MAXAGE', aged('maxage', ({ createdUs }) => createdUs)],
-  ['IDLE', aged('idle', ({ lastInteractionUs }) => lastInteractionUs)],
+  ['MAXAGE', ageFilter('maxage', ({ createdUs }) => createdUs)],
+  ['IDLE', ageFilter('idle', ({ lastInteractionUs }) => lastInteractionUs)],
 ]);
 
-/** `LIST` also takes ids such as there never are, and wants none that is no number. */
+/** Unlike `KILL`, `LIST` accepts ids below 1, and its id list may end only at a known option. */
 const RULES = {
-  LIST: { skipsMe: false, leastId: -(2n ** 63n), noId: 'ERR Invalid client ID', mayEndIds: isOption },
-  KILL: { skipsMe: true, leastId: 1n, noId: 'ERR client-id should be greater than 0', mayEndIds: () => true },
+  LIST: { skipsMe: false, minId: -(2n ** 63n), invalidIdError: 'ERR Invalid client ID', mayEndIds: isOption },
+  KILL: { skipsMe: true, minId: 1n, invalidIdError: 'ERR client-id should be greater than 0', mayEndIds: () => true },
 } as const;
 type Rules = (typeof RULES)[keyof typeof RULES];
 
-/** The clients that fit all options in `args`. */
+/** Returns the clients that match all filters in `args`. */
 export function filteredClients(
   server: Server,
-  asker: ClientConnection,
+  caller: ClientConnection,
   args: readonly Buffer[],
   command: keyof typeof RULES,
 ): ClientConnection[] {
@@ -125,7 +125,7 @@ export function filteredClients(
     filters.push(bare === option ? filter : not(filter));
   }
   return [...server.clients].filter(
-    (client) => !(skipsMe && client === asker) && filters.every((matches) => matches(client)),
+    (client) => !(skipsMe && client === caller) && filters.every((matches) => matches(client)),
   );
 }
 
@@ -133,13 +133,13 @@ function not(filter: Filter): Filter {
   return (client) => !filter(client);
 }
 
-/** All ids from there up to the next option. */
-function idsFrom(args: readonly Buffer[], from: number, { leastId, noId, mayEndIds }: Rules): bigint[] {
+/** Parses client ids from index `from` up to the next option. */
+function idsFrom(args: readonly Buffer[], from: number, { minId, invalidIdError, mayEndIds }: Rules): bigint[] {
   const ids: bigint[] = [];
   for (const argument of args.slice(from)) {
     const id = parseInt64(argument);
     if (id === undefined && ids.length > 0 && mayEndIds(argument)) break;
-    if (id === undefined || id < leastId) fail(noId);
+    if (id === undefined || id < minId) fail(invalidIdError);
     ids.push(id);
   }
   return ids;

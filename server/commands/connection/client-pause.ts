@@ -4,12 +4,12 @@ import { integerOf, keyword } from '../arguments/words.js';
 import type { Call, CommandRow } from '../command.js';
 import { fail } from '../command-error.js';
 import { OK, respond } from '../reply.js';
-import { subcommandFault } from '../subcommand-help.js';
+import { subcommandError } from '../subcommand-help.js';
 
 const MODE_REFUSED = 'ERR CLIENT PAUSE mode must be WRITE or ALL';
 
 function pause({ server, args, slot }: Call) {
-  if (args.length > 4) fail(subcommandFault(args), 'latin1');
+  if (args.length > 4) fail(subcommandError(args), 'latin1');
   const mode = args[3] === undefined ? 'ALL' : keyword(args[3]);
   if (mode !== 'ALL' && mode !== 'WRITE') fail(MODE_REFUSED);
   const ms = integerOf(args[2], 'ERR timeout is not an integer or out of range');
@@ -24,21 +24,21 @@ function unpause({ server, slot }: Call) {
 }
 
 function unblock({ server, args, slot }: Call) {
-  if (args.length > 4) fail(subcommandFault(args), 'latin1');
+  if (args.length > 4) fail(subcommandError(args), 'latin1');
   const reason = args[3] === undefined ? 'TIMEOUT' : keyword(args[3]);
   if (reason !== 'TIMEOUT' && reason !== 'ERROR') fail('ERR CLIENT UNBLOCK reason should be TIMEOUT or ERROR');
   const id = integerOf(args[2]);
   const block = server.clients.byId(Number(id))?.block;
-  const ends = block?.mayEnd === true && block.end === undefined;
+  const ends = block?.canUnblock === true && block.end === undefined;
   if (ends) block.end = reason === 'ERROR' ? 'error' : 'timeout';
   respond(slot, ends ? 1 : 0);
-  if (ends) block.ended?.();
+  if (ends) block.onUnblocked?.();
 }
 
 export const pauseSubcommands: readonly CommandRow[] = [
   {
     name: 'pause',
-    summary: 'Lets all commands that clients send to this node wait for a time, or only those that write',
+    summary: 'Pauses all client commands on this node, or only writes',
     run: pause,
   },
   {
@@ -47,5 +47,5 @@ export const pauseSubcommands: readonly CommandRow[] = [
     summary: 'Ends a pause',
     run: unpause,
   },
-  { name: 'unblock', summary: 'Ends the wait of a client: in WAIT, BLPOP and their like', run: unblock },
+  { name: 'unblock', summary: 'Unblocks a client blocked in a command such as WAIT or BLPOP', run: unblock },
 ];

@@ -1,6 +1,6 @@
-import { clientLine } from '../../net/connection/client-line.js';
+import { formatClientInfo } from '../../net/connection/client-info.js';
 import type { ClientConnection } from '../../net/connection/connection.js';
-import { isPrintableWord, nameRefusal } from '../arguments/printable-word.js';
+import { clientNameError, isPrintableWord } from '../arguments/client-name.js';
 import { keyword } from '../arguments/words.js';
 import { type Call, type CommandRow, type Handler, runSubcommand } from '../command.js';
 import { fail, SYNTAX_ERROR } from '../command-error.js';
@@ -8,20 +8,20 @@ import { OK, respond, verbatim } from '../reply.js';
 import { HELP_ROW } from '../subcommand-help.js';
 import { filteredClients } from './client-filters.js';
 import { pauseSubcommands } from './client-pause.js';
-import { trackingSubcommands } from './tracking.js';
+import { trackingSubcommands } from './client-tracking.js';
 
 function id({ connection, slot }: Call) {
   respond(slot, connection.id);
 }
 
 function info({ server, connection, slot }: Call) {
-  respond(slot, verbatim(`${clientLine(connection, server.clock.monotonicUs())}\n`));
+  respond(slot, verbatim(`${formatClientInfo(connection, server.clock.monotonicUs())}\n`));
 }
 
 function list({ server, connection, args, slot }: Call) {
   const listed = filteredClients(server, connection, args, 'LIST');
   const nowUs = server.clock.monotonicUs();
-  respond(slot, verbatim(listed.map((client) => `${clientLine(client, nowUs)}\n`).join('')));
+  respond(slot, verbatim(listed.map((client) => `${formatClientInfo(client, nowUs)}\n`).join('')));
 }
 
 function kill(call: Call) {
@@ -52,7 +52,7 @@ function getName({ connection, slot }: Call) {
 
 function setName({ connection, args, slot }: Call) {
   const name = args[2]?.toString('latin1') ?? '';
-  const refusal = nameRefusal(name);
+  const refusal = clientNameError(name);
   if (refusal !== undefined) fail(refusal);
   connection.name = name;
   respond(slot, OK);
@@ -72,13 +72,13 @@ function setInfo({ connection, args, slot }: Call) {
   respond(slot, OK);
 }
 
-/** No client is sent elsewhere, whatever it can do. */
-function claim({ connection, args, slot }: Call) {
+/** `CLIENT CAPA`. The `redirect` capability is recorded but has no effect. */
+function capa({ connection, args, slot }: Call) {
   if (args.slice(2).some((capability) => keyword(capability) === 'REDIRECT')) connection.capabilities = 'r';
   respond(slot, OK);
 }
 
-function beSource({ args, slot }: Call) {
+function importSource({ args, slot }: Call) {
   if (keyword(args[2]) !== 'OFF') fail('ERR Server is not in import mode');
   respond(slot, OK);
 }
@@ -91,7 +91,10 @@ function reply({ connection, args, slot }: Call) {
   slot.complete();
 }
 
-/** A setting that is kept and shown, but has no other effect: no client is evicted, and reads leave no trace. */
+/**
+ * Handles an ON/OFF flag that is stored and displayed but has no effect: clients are never evicted, and reads do not
+ * update access times.
+ */
 function onOff(set: (connection: ClientConnection, on: boolean) => void): Handler {
   return ({ connection, args, slot }) => {
     const word = keyword(args[2]);
@@ -104,30 +107,30 @@ function onOff(set: (connection: ClientConnection, on: boolean) => void): Handle
 const PER_CLIENT = 'O(N) where N is the number of clients';
 
 const subcommands: readonly CommandRow[] = [
-  { name: 'id', summary: 'Tells the number of this connection', run: id },
+  { name: 'id', summary: 'Returns the id of this connection', run: id },
   { name: 'info', summary: 'Describes this connection', run: info },
   { name: 'list', complexity: PER_CLIENT, summary: 'Describes the connections of this node', run: list },
   { name: 'kill', complexity: PER_CLIENT, summary: 'Closes connections of this node', run: kill },
-  { name: 'getname', summary: 'Tells the name of this connection', run: getName },
+  { name: 'getname', summary: 'Returns the name of this connection', run: getName },
   { name: 'setname', summary: 'Names this connection', run: setName },
-  { name: 'setinfo', summary: 'Tells which library the client uses', run: setInfo },
+  { name: 'setinfo', summary: 'Sets the name or version of the client library', run: setInfo },
   { name: 'reply', summary: 'Chooses whether commands are answered', run: reply },
   {
     name: 'no-evict',
-    summary: 'Accepted for clients that ask: no client is ever evicted',
+    summary: 'Accepted for compatibility: clients are never evicted',
     run: onOff((connection, on) => {
       connection.isNoEvict = on;
     }),
   },
   {
     name: 'no-touch',
-    summary: 'Accepted for clients that ask: reading a key leaves no trace',
+    summary: 'Accepted for compatibility: has no effect on reads',
     run: onOff((connection, on) => {
       connection.isNoTouch = on;
     }),
   },
-  { name: 'capa', summary: 'Tells what the client can do: it may be sent to another node', run: claim },
-  { name: 'import-source', summary: 'Refused but for OFF: keys are imported as others are written', run: beSource },
+  { name: 'capa', summary: 'Declares client capabilities, such as support for redirects', run: capa },
+  { name: 'import-source', summary: 'Accepts only OFF: imports use ordinary writes', run: importSource },
   ...trackingSubcommands,
   ...pauseSubcommands,
   HELP_ROW,
@@ -137,7 +140,7 @@ export const clientCommands: readonly CommandRow[] = [
   {
     name: 'client',
     complexity: 'Depends on subcommand.',
-    summary: 'About the connections of this node',
+    summary: 'A container for client connection commands',
     subcommands,
     run: runSubcommand,
   },

@@ -1,16 +1,16 @@
-import type { LoginVerdict } from '../../acl/access-control.js';
+import type { LoginResult } from '../../acl/access-control.js';
 import { DEFAULT_USER } from '../../acl/user-store.js';
 import type { ClientConnection } from '../../net/connection/connection.js';
-import type { ReplySlot } from '../../net/connection/reply-line.js';
+import type { ReplySlot } from '../../net/connection/reply-queue.js';
 import type { RespVersion } from '../../protocol/resp/reply-buffer.js';
 import { announcedMode } from '../announced-mode.js';
+import { clientNameError } from '../arguments/client-name.js';
 import { databaseOf } from '../arguments/database-argument.js';
-import { nameRefusal } from '../arguments/printable-word.js';
 import { afterAuth, allFrom } from '../arguments/secret-arguments.js';
 import { integerOf, keyword } from '../arguments/words.js';
-import { behindOthers } from '../behind-others.js';
 import { type Call, type CommandRow, refuse } from '../command.js';
 import { fail, wrongArity } from '../command-error.js';
+import { withBarrier } from '../pipeline-barrier.js';
 import { OK, respond, simple } from '../reply.js';
 import type { Server } from '../server.js';
 
@@ -27,7 +27,7 @@ function ping({ connection, args, slot }: Call) {
   if (args.length > 2) fail(wrongArity('ping'));
   const [, message] = args;
   if (connection.subscriptions !== undefined && connection.resp === 2) {
-    // As a message, because a client that has subscribed expects nothing else.
+    // Use the pub/sub message format, the only one a subscribed RESP2 client expects.
     respond(slot, ['pong', message ?? '']);
   } else respond(slot, message ?? PONG);
 }
@@ -41,21 +41,21 @@ function auth({ server, connection, args, slot }: Call) {
   if (args.length === 2 && server.access.users.default.needsNoPassword) fail(NO_PASSWORD_SET);
   const name = args.length === 2 ? DEFAULT_USER : (args[1]?.toString('latin1') ?? '');
   const password = args[args.length - 1] ?? Buffer.alloc(0);
-  const answer = (verdict: LoginVerdict) => {
+  const reply = (verdict: LoginResult) => {
     if (verdict !== 'welcome') return refuse(server, slot, refusalOf(verdict));
     respond(slot, OK);
   };
-  const verdict = server.access.logIn(connection, name, password, args[0]?.toString('latin1') ?? '', answer);
-  if (verdict !== 'later') answer(verdict);
+  const verdict = server.access.logIn(connection, name, password, args[0]?.toString('latin1') ?? '', reply);
+  if (verdict !== 'later') reply(verdict);
 }
 
-function refusalOf(verdict: Exclude<LoginVerdict, 'welcome'>): string {
+function refusalOf(verdict: Exclude<LoginResult, 'welcome'>): string {
   return verdict === 'wrong' ? WRONG_PASSWORD : TOO_MANY_LOGINS;
 }
 
 function hello(call: Call) {
   const { connection, args } = call;
-  // Each AUTH is a login of its own, and all of them run in one turn.
+  // Each AUTH option is a separate login attempt and all run in one tick, so limit their number.
   if (args.length > HELLO_ARGUMENTS_MAX) fail(`ERR HELLO takes at most ${HELLO_ARGUMENTS_MAX - 1} arguments`);
   let resp = connection.resp;
   if (args[1] !== undefined) {
@@ -64,11 +64,11 @@ function hello(call: Call) {
     if (version !== 2n && version !== 3n) fail('NOPROTO unsupported protocol version');
     resp = version === 2n ? 2 : 3;
   }
-  takeOptions(call, 2, resp);
+  applyHelloOptions(call, 2, resp);
 }
 
-/** Applies the options in order, beginning at `from`, as Redis does. So those before a bad one have taken effect. */
-function takeOptions(call: Call, from: number, resp: RespVersion) {
+/** Applies `HELLO` options in order from index `from`. As in Redis, options before an invalid one still take effect. */
+function applyHelloOptions(call: Call, from: number, resp: RespVersion) {
   const { server, connection, args, slot } = call;
   for (let at = from; at < args.length; ) {
     const option = keyword(args[at]);
@@ -78,14 +78,14 @@ function takeOptions(call: Call, from: number, resp: RespVersion) {
       const command = args[0]?.toString('latin1') ?? '';
       const verdict = server.access.logIn(connection, first.toString('latin1'), second, command, (late) => {
         if (late !== 'welcome') refuse(server, slot, refusalOf(late));
-        else takeOptions(call, next, resp);
+        else applyHelloOptions(call, next, resp);
       });
       if (verdict === 'later') return;
       if (verdict !== 'welcome') return refuse(server, slot, refusalOf(verdict));
       at = next;
     } else if (option === 'SETNAME' && first !== undefined) {
       const name = first.toString('latin1');
-      const refusal = nameRefusal(name);
+      const refusal = clientNameError(name);
       if (refusal !== undefined) return refuse(server, slot, refusal);
       connection.name = name;
       at += 2;
@@ -95,10 +95,10 @@ function takeOptions(call: Call, from: number, resp: RespVersion) {
   }
   if (!connection.login.isAuthenticated) return refuse(server, slot, HELLO_NEEDS_LOGIN);
   connection.resp = resp;
-  greet(server, connection, slot, resp);
+  writeHello(server, connection, slot, resp);
 }
 
-function greet(server: Server, connection: ClientConnection, slot: ReplySlot, resp: RespVersion): void {
+function writeHello(server: Server, connection: ClientConnection, slot: ReplySlot, resp: RespVersion): void {
   slot.out.resp = resp;
   respond(slot, {
     server: 'redis',
@@ -130,7 +130,7 @@ function reset({ server, connection, slot }: Call) {
   connection.subscriptions?.end();
   server.tracking.end(connection);
   connection.replies.setMode('on', slot);
-  server.access.begin(connection.login);
+  server.access.resetLogin(connection.login);
   slot.out.resp = 2;
   respond(slot, simple('RESET'));
 }
@@ -145,17 +145,17 @@ export const connectionCommands: readonly CommandRow[] = [
     name: 'auth',
     summary: 'Logs in as a user of this node',
     secretArguments: allFrom(1),
-    run: behindOthers(auth),
+    run: withBarrier(auth),
   },
-  { name: 'ping', summary: 'Answers PONG, or the message', run: ping },
-  { name: 'echo', summary: 'Answers the message', run: echo },
+  { name: 'ping', summary: 'Returns PONG, or the message', run: ping },
+  { name: 'echo', summary: 'Returns the message', run: echo },
   {
     name: 'hello',
-    summary: 'Chooses the version of the protocol and tells about the server',
+    summary: 'Selects the protocol version and returns server information',
     secretArguments: afterAuth,
-    run: behindOthers(hello),
+    run: withBarrier(hello),
   },
   { name: 'quit', summary: 'Closes the connection after all replies are sent', run: quit },
-  { name: 'reset', summary: 'Resets the connection to the state of a new one', run: behindOthers(reset) },
+  { name: 'reset', summary: 'Resets the connection to the state of a new one', run: withBarrier(reset) },
   { name: 'select', summary: 'Chooses the database of this connection, also in a cluster', run: select },
 ];

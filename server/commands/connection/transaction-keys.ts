@@ -5,13 +5,13 @@ import { type DescribedCommand, keyPositions } from '../../protocol/catalog/desc
 import { keyword } from '../arguments/words.js';
 import type { Server } from '../server.js';
 
-/** Where the commands name another database: `SELECT` for all that follow, the others for their second key. */
+/** Index of the database argument of `SELECT` and `MOVE`. */
 const DATABASE_WORD = { select: 1, move: 2 } as const;
 
-/** For these the old value makes no difference, for `SET` only without options. */
+/** Commands that overwrite a key without reading it. `SET` qualifies only without options. */
 const OVERWRITING: readonly string[] = ['set', 'mset', 'setex', 'psetex'];
 
-/** Whether one of the requests is about keys that it does not name, such as `FLUSHALL` or `KEYS`. */
+/** Whether any request accesses keys that it does not name, as `FLUSHALL` and `KEYS` do. */
 export function hasUnnamedKeys(server: Server, requests: readonly (readonly Buffer[])[]): boolean {
   return requests.some((args) => {
     const row = server.commands.resolve(args)?.row;
@@ -19,16 +19,16 @@ export function hasUnnamedKeys(server: Server, requests: readonly (readonly Buff
   });
 }
 
-/** The keys that the requests of a transaction name. */
+/** Returns the keys a transaction needs: the watched keys and those named by its requests. */
 export function keysOf(
   server: Server,
   connection: ClientConnection,
   requests: readonly (readonly Buffer[])[],
   watched: readonly WatchedKey[],
 ): WantedKey[] {
-  const { own } = connection;
+  const { clusterSession } = connection;
   const wanted = watched.map(({ number, address }) => ({
-    address: address.in(own.storedDatabase(number)),
+    address: address.in(clusterSession.storedDatabase(number)),
     reads: true,
   }));
   let { db } = connection;
@@ -37,7 +37,7 @@ export function keysOf(
     if (row === undefined) continue;
     if (row.name === 'select') db = databaseIn(server, connection, args[DATABASE_WORD.select]) ?? db;
     for (const at of keyPositions(row, args) ?? []) {
-      const address = own.addressOf(db, args[at]);
+      const address = clusterSession.addressOf(db, args[at]);
       wanted.push({ address, reads: !OVERWRITING.includes(row.name) || (row.name === 'set' && args.length > 3) });
       const elsewhere = otherDatabase(server, connection, row, args);
       if (elsewhere !== undefined) wanted.push({ address: address.in(elsewhere), reads: true });
@@ -59,9 +59,13 @@ function otherDatabase(
   return word < 0 ? undefined : databaseIn(server, connection, args[word + 1]);
 }
 
-function databaseIn(server: Server, { own }: ClientConnection, argument: Buffer | undefined): number | undefined {
+function databaseIn(
+  server: Server,
+  { clusterSession }: ClientConnection,
+  argument: Buffer | undefined,
+): number | undefined {
   const number = Number(argument?.toString('latin1'));
   return Number.isInteger(number) && number >= 0 && number < server.config.databases
-    ? own.storedDatabase(number)
+    ? clusterSession.storedDatabase(number)
     : undefined;
 }

@@ -1,4 +1,4 @@
-/** `WAIT` and `WAITAOF`: how many replicas hold the latest writes of this connection, and on how many disks these are. */
+/** `WAIT` and `WAITAOF`: wait until this connection's latest writes are replicated or synced to disk. */
 import type { Block } from '../../net/connection/client-state.js';
 import { integerOf, parseInt64 } from '../arguments/words.js';
 import { type Call, type CommandRow, finish, type Handler } from '../command.js';
@@ -9,8 +9,8 @@ import type { Reply } from '../reply.js';
 const wait: Handler = (call) => {
   const { args } = call;
   const replicas = integerOf(args[1]);
-  // One more is the node that coordinates.
-  waitForCopies(call, args[2], Number(replicas) + 1, false, (held) => Math.max(0, held - 1));
+  // Add one for the coordinator, which plays the role of Redis's master.
+  waitForReplicas(call, args[2], Number(replicas) + 1, false, (held) => Math.max(0, held - 1));
 };
 
 const waitaof: Handler = (call) => {
@@ -19,36 +19,36 @@ const waitaof: Handler = (call) => {
   if (local < 0n || local > 1n) fail('ERR value is out of range, value must between 0 and 1');
   const replicas = parseInt64(args[2]);
   if (replicas === undefined || replicas < 0n) fail('ERR value is out of range, must be positive');
-  // No copy is the master's: any of them is the local one, and the others are replicas.
+  // There is no master, so any one copy counts as local and the rest as replicas.
   const copies = replicas === 0n ? Number(local) : Number(replicas) + 1;
-  waitForCopies(call, args[3], copies, true, (held) => [Math.min(1, held), Math.max(0, held - 1)]);
+  waitForReplicas(call, args[3], copies, true, (held) => [Math.min(1, held), Math.max(0, held - 1)]);
 };
 
-/** Answers with `reply` when there are as many copies, or the time is over. `isSafe`: only those on disks count. */
-function waitForCopies(
+/** Replies once `copies` nodes hold the writes, or on timeout. With `mustBeSynced`, only copies on disk count. */
+function waitForReplicas(
   call: Call,
   timeout: Buffer,
   copies: number,
-  isSafe: boolean,
+  mustBeSynced: boolean,
   reply: (held: number) => Reply,
 ): void {
   const { server, connection } = call;
   const timeoutMs = integerOf(timeout, 'ERR timeout is not an integer or out of range');
   if (timeoutMs < 0n) fail('ERR timeout is negative');
-  const block: Block = { end: undefined, mayEnd: true };
+  const block: Block = { end: undefined, canUnblock: true };
   const { requests } = connection;
   requests.suspend();
   connection.block = block;
-  requests.hearEnd();
+  requests.watchDisconnect();
   const isInTransaction = connection.executing > 0;
   const until = {
     isInTransaction,
-    // There it looks once and does not wait, as in Redis.
-    copies: isInTransaction ? 0 : copies,
+    // Inside a transaction, check once without blocking, as Redis does.
+    replicas: isInTransaction ? 0 : copies,
     timeoutMs: Number(timeoutMs),
-    isOver: () => connection.isClosed || block.end !== undefined,
+    isCancelled: () => connection.isClosed || block.end !== undefined,
   };
-  void server.node.heldWrites(connection.own, until, isSafe).then((held) => {
+  void server.node.heldWrites(connection.clusterSession, until, mustBeSynced).then((held) => {
     connection.block = undefined;
     requests.resumeWith(() => {
       if (block.end === 'error') finish(call, new CommandError(UNBLOCKED));
@@ -57,7 +57,7 @@ function waitForCopies(
   });
 }
 
-/** `WAIT` and `WAITAOF`. They have no tips to ask all nodes: only the connection's own node knows its writes. */
+/** Omits Redis's command tips to fan out to all nodes: only the connection's own node knows its writes. */
 export const waitCommands: readonly CommandRow[] = [
   {
     name: 'wait',

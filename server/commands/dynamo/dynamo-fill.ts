@@ -1,5 +1,5 @@
-/** `DYNAMO EMPTY` and `DYNAMO FILL`: many strings at once for a database that was empty, as `cartwheel import` writes them. */
-import type { Gap } from '../../../cluster/services/fill-gaps.js';
+/** `DYNAMO EMPTY` and `DYNAMO FILL`: bulk-load strings into an empty database, for `cartwheel import`. */
+import type { BackfillRow } from '../../../cluster/services/backfill.js';
 import { checkKeys, checkValues } from '../arguments/key-argument.js';
 import { parseInt64 } from '../arguments/words.js';
 import { type Handler, refuse } from '../command.js';
@@ -8,12 +8,12 @@ import { respondWith } from '../errors.js';
 import { respond } from '../reply.js';
 
 const FIRST_KEY = 3;
-/** A key, its value, and when it expires. */
+/** Arguments per entry: key, value and expiry. */
 const STEP = 3;
-const NOT_COUNTED = 'TRYAGAIN not all nodes have told whether they have keys';
-const ASIDE = 'ERR keyspace events are on: use RESTORE';
+const NOT_COUNTED = 'TRYAGAIN not all nodes have reported whether they have keys';
+const EVENTS_ENABLED = 'ERR keyspace events are on: use RESTORE';
 
-/** Answers a token for this moment, or null if the database has keys. */
+/** Replies with a timestamp token for `FILL`, or null if the database has keys. */
 export const empty: Handler = ({ server, slot, connection }) => {
   const counter = server.node.hybridClock.next();
   server.node.countKeys(connection.db, (count, missing) => {
@@ -22,7 +22,10 @@ export const empty: Handler = ({ server, slot, connection }) => {
   });
 };
 
-/** Writes keys that were missing when the token was given. What others have written since stays. Answers how many were there. */
+/**
+ * Writes keys as of the token's time, so newer writes are preserved. Replies with the number of keys that already
+ * existed.
+ */
 export const fill: Handler = (call) => {
   const { server, connection, args } = call;
   if ((args.length - FIRST_KEY) % STEP !== 0) fail(wrongArity('dynamo|fill'));
@@ -30,10 +33,10 @@ export const fill: Handler = (call) => {
   checkValues(call, FIRST_KEY + 1, STEP);
   const counter = Number(parseInt64(args[2]));
   if (!(counter > 0 && counter <= server.node.hybridClock.last)) fail('ERR this is no token of this node');
-  const { own, session } = connection;
-  // Whoever listens to these would not hear of the keys.
-  if (session !== own) fail(ASIDE);
-  const rows: Gap[] = [];
+  const { clusterSession, session } = connection;
+  // A bulk load emits no keyspace events, so subscribers would miss these keys.
+  if (session !== clusterSession) fail(EVENTS_ENABLED);
+  const rows: BackfillRow[] = [];
   for (let at = FIRST_KEY; at < args.length; at += STEP) {
     const expiryMs = Number(parseInt64(args[at + 2]));
     if (!(expiryMs >= 0 && expiryMs <= Number.MAX_SAFE_INTEGER)) fail(NOT_AN_INTEGER);

@@ -1,12 +1,12 @@
 import type { Member } from '../../../cluster/membership/membership.js';
-import type { PendingHints } from '../../../cluster/repair/handoff/hints.js';
+import type { PendingHints } from '../../../cluster/repair/handoff/hinted-handoff.js';
 import type { ReplyBuffer } from '../../protocol/resp/reply-buffer.js';
 import { writeReply } from '../reply.js';
 import { nodeFields } from './dynamo-replies.js';
 
 /** One entry of `DYNAMO HINTS`: a node that has missed writes. */
 export interface ShownHints extends PendingHints {
-  /** Undefined if it is no longer in the cluster. */
+  /** Undefined if the target node has left the cluster. */
   readonly member: Member | undefined;
   readonly isReachable: boolean;
 }

@@ -1,21 +1,20 @@
-/** The subcommands of `DYNAMO` that tell of the load and the keys of the whole cluster, as JSON. */
+/** `DYNAMO` subcommands that report cluster-wide load and key statistics as JSON. */
 import { readablePatterns } from '../../acl/permission.js';
-import type { HistoryChoice } from '../../monitoring/cluster/history.js';
-import type { Insight } from '../../monitoring/cluster/insight.js';
-import type { KeyQuestion } from '../../monitoring/cluster/key-question.js';
+import type { ClusterReports } from '../../monitoring/cluster/cluster-reports.js';
+import type { HistoryFilter } from '../../monitoring/cluster/history.js';
+import type { KeyQuery } from '../../monitoring/cluster/key-query.js';
 import { COUNT_DEFAULT, COUNT_MAX } from '../../monitoring/cluster/limits.js';
 import { keyword, parseInt64 } from '../arguments/words.js';
 import type { Call, CommandRow, Handler } from '../command.js';
 import { fail, NOT_AN_INTEGER, SYNTAX_ERROR } from '../command-error.js';
-import { answerWithReport } from './report-reply.js';
+import { replyWithReport } from './report-reply.js';
 
 function history(call: Call): void {
-  answerWithReport(call, call.server.insight.history.report(choiceOf(call)));
+  replyWithReport(call, call.server.insight.history.report(parseHistoryOptions(call)));
 }
 
-/** The options of `DYNAMO HISTORY`. */
-function choiceOf({ server, args }: Call): HistoryChoice {
-  let choice: HistoryChoice = {};
+function parseHistoryOptions({ server, args }: Call): HistoryFilter {
+  let choice: HistoryFilter = {};
   for (let at = 2; at < args.length; at += 2) {
     const word = keyword(args[at]);
     const value = args.at(at + 1);
@@ -40,7 +39,7 @@ function choiceOf({ server, args }: Call): HistoryChoice {
 }
 
 /** The handler of a subcommand whose only argument is a count. */
-function counted(report: (insight: Insight, question: KeyQuestion) => Promise<object>): Handler {
+function counted(report: (insight: ClusterReports, query: KeyQuery) => Promise<object>): Handler {
   return (call) => {
     const { server, connection, args, slot } = call;
     if (args.length > 3) fail(SYNTAX_ERROR);
@@ -48,7 +47,7 @@ function counted(report: (insight: Insight, question: KeyQuestion) => Promise<ob
     if (!(count >= 1 && count <= COUNT_MAX)) fail(`ERR count must be a number from 1 to ${COUNT_MAX}`);
     const { login } = connection;
     const patterns = login.isUnrestricted ? ['*'] : slot.command && readablePatterns(login.user, slot.command, args);
-    answerWithReport(call, report(server.insight, { count, patterns: patterns ?? [] }));
+    replyWithReport(call, report(server.insight, { count, patterns: patterns ?? [] }));
   };
 }
 
@@ -62,7 +61,7 @@ const COMMON = {
 } as const satisfies Partial<CommandRow>;
 
 /** A user sees only keys that it may read. */
-const OF_KEYS = {
+const KEY_REPORT = {
   ...COMMON,
   flags: ['readonly', 'noscript', 'skip_slowlog', 'no_multi'],
   categories: ['@read', '@slow'],
@@ -70,18 +69,18 @@ const OF_KEYS = {
 
 export const insightSubcommands: readonly CommandRow[] = [
   {
-    ...OF_KEYS,
+    ...KEY_REPORT,
     name: 'bigkeys',
-    summary: 'Tells the keys of the whole cluster with most bytes and with most elements, as JSON',
-    run: counted(({ bigKeys }, question) => bigKeys.report(question)),
+    summary: "Returns the cluster's largest keys by bytes and by elements, as JSON",
+    run: counted(({ bigKeys }, query) => bigKeys.report(query)),
   },
   {
     ...COMMON,
     name: 'history',
-    // As `INFO`, which tells the same of one node.
+    // Same ACL categories as `INFO`, which exposes the same data for one node.
     flags: ['noscript', 'skip_slowlog', 'no_multi', 'stale'],
     categories: ['@slow', '@dangerous'],
-    summary: 'Tells throughput, latencies, memory, disk and events of the whole cluster in the last hour, as JSON',
+    summary: "Returns the cluster's throughput, latencies, memory, disk and events for the last hour, as JSON",
     arguments: [
       { name: 'unix-time-milliseconds', type: 'unix-time', token: 'SINCE', flags: ['optional'] },
       { name: 'command-name', type: 'string', token: 'COMMAND', flags: ['optional'] },
@@ -90,23 +89,23 @@ export const insightSubcommands: readonly CommandRow[] = [
     run: history,
   },
   {
-    ...OF_KEYS,
+    ...KEY_REPORT,
     name: 'hotkeys',
-    summary: 'Tells the keys that clients of all nodes have used most in the last seconds, as JSON',
-    run: counted(({ hotKeys }, question) => hotKeys.report(question)),
+    summary: "Returns the cluster's most used keys of the last few seconds, as JSON",
+    run: counted(({ hotKeys }, query) => hotKeys.report(query)),
   },
   {
-    ...OF_KEYS,
+    ...KEY_REPORT,
     name: 'queues',
-    summary: 'Tells the longest lists and streams of the whole cluster, and the keys that clients wait for, as JSON',
-    run: counted(({ bigKeys }, question) => bigKeys.queuesReport(question)),
+    summary: "Returns the cluster's longest lists and streams, and the keys that clients are blocked on, as JSON",
+    run: counted(({ bigKeys }, query) => bigKeys.queuesReport(query)),
   },
   {
     ...COMMON,
     name: 'slowlog',
     flags: ['admin', 'noscript', 'skip_slowlog', 'no_multi', 'stale'],
     categories: ['@admin', '@slow', '@dangerous'],
-    summary: 'Tells the last requests that took long at any node, as JSON',
+    summary: 'Returns recent slow requests from all nodes, as JSON',
     run: counted(({ slowRequests }, { count }) => slowRequests.report(count)),
   },
 ];

@@ -1,11 +1,11 @@
-/** What `DYNAMO` answers: maps in RESP3, names and values in turn in RESP2. */
+/** Replies of `DYNAMO OWNERS` and `DYNAMO VERSIONS`: maps in RESP3, flat name-value arrays in RESP2. */
 import { createHash } from 'node:crypto';
 import type { Member } from '../../../cluster/membership/membership.js';
 import type { KeyspaceRow } from '../../../cluster/placement/keyspaces/keyspaces.js';
 import type { Role } from '../../../cluster/placement/placement.js';
 import type { NodeId } from '../../../cluster/ring/ring.js';
 import type { Partition, Slot } from '../../../cluster/ring/slots.js';
-import { type Copy, unionOf } from '../../../cluster/services/inspect-replicas.js';
+import { type ReplicaState, unionOf } from '../../../cluster/services/inspect-replicas.js';
 import { type Dot, hasSeen, type Sibling, type VersionedObject } from '../../../cluster/versioning/object.js';
 import type { ReplyBuffer } from '../../protocol/resp/reply-buffer.js';
 import { type Fields, type Reply, writeReply } from '../reply.js';
@@ -13,8 +13,8 @@ import { type Fields, type Reply, writeReply } from '../reply.js';
 /** Enough hex digits of a value's SHA-256 to tell values apart. */
 const HASH_DIGITS = 16;
 
-/** Where a key belongs. */
-export interface KeyPlace {
+/** A key's location on the ring. */
+export interface KeyLocation {
   readonly slot: Slot;
   readonly partition: Partition;
   readonly keyspace: KeyspaceRow;
@@ -26,14 +26,14 @@ export interface Owner {
   readonly member: Member;
   readonly role: Role;
   readonly isReachable: boolean;
-  /** It is off the ring, and hands over what it holds. */
+  /** The node has left the ring and is handing off its data. */
   readonly isLeaving: boolean;
 }
 
-/** `owners`: all nodes in the order in which they serve the partition. N, R and W are the present ones. */
-export function writeOwners(out: ReplyBuffer, place: KeyPlace, owners: readonly Owner[]): void {
-  const { n, r, w, sloppy } = place.keyspace;
-  const { slot, partition, primaries } = place;
+/** `owners` is the partition's preference list. N, R and W are capped at the current number of primaries. */
+export function writeOwners(out: ReplyBuffer, location: KeyLocation, owners: readonly Owner[]): void {
+  const { n, r, w, sloppy } = location.keyspace;
+  const { slot, partition, primaries } = location;
   writeReply(out, {
     slot,
     partition,
@@ -51,13 +51,13 @@ export function writeOwners(out: ReplyBuffer, place: KeyPlace, owners: readonly 
 }
 
 /**
- * The copies of all primaries, and of other nodes that hold one or could not answer. `equal`: all nodes that answered
- * and should hold the key hold the same. `unreachable`: the nodes that could not be asked.
+ * Writes the key's versions on all primaries, and on other nodes that hold it or did not respond. `equal` means that
+ * all responding replicas agree. `unreachable` lists the nodes that could not be queried.
  */
 export function writeVersions(
   out: ReplyBuffer,
-  place: KeyPlace,
-  copies: readonly Copy[],
+  location: KeyLocation,
+  copies: readonly ReplicaState[],
   memberOf: (id: NodeId) => Member | undefined,
   timeOf: (counter: number) => number,
 ): void {
@@ -67,12 +67,12 @@ export function writeVersions(
     state: held === undefined ? 'nothing' : 'holds',
     clock: new Map(held?.clock),
     siblings: held?.siblings.map((sibling) => siblingReply(sibling, timeOf(sibling.dot.counter))) ?? [],
-    missing: notSeen(union, held).map(dotText),
-    superseded: notHeld(held, union).map(dotText),
+    missing: missingDots(union, held).map(dotText),
+    superseded: supersededDots(held, union).map(dotText),
   });
   writeReply(out, {
-    slot: place.slot,
-    partition: place.partition,
+    slot: location.slot,
+    partition: location.partition,
     equal: shown.every(({ held }) => typeof held === 'string' || isSame(held, union)),
     unreachable: shown.filter(({ held }) => typeof held === 'string').map(({ id }) => id),
     replicas: shown.map(({ id, role, held }) => ({
@@ -109,15 +109,15 @@ function timeText(ms: number): string {
   return Number.isNaN(time.getTime()) ? String(ms) : time.toISOString();
 }
 
-/** Dots of siblings that `object` has not even seen. */
-function notSeen(union: VersionedObject | undefined, object: VersionedObject | undefined): Dot[] {
+/** Returns the dots of siblings in `union` that the clock of `object` does not cover. */
+function missingDots(union: VersionedObject | undefined, object: VersionedObject | undefined): Dot[] {
   return (union?.siblings ?? [])
     .map(({ dot }) => dot)
     .filter((dot) => object === undefined || !hasSeen(object.clock, dot));
 }
 
 /** Dots of siblings of `object` that other nodes know to be replaced. */
-function notHeld(object: VersionedObject | undefined, union: VersionedObject | undefined): Dot[] {
+function supersededDots(object: VersionedObject | undefined, union: VersionedObject | undefined): Dot[] {
   const held = new Set((union?.siblings ?? []).map(({ dot }) => dotText(dot)));
   return (object?.siblings ?? []).map(({ dot }) => dot).filter((dot) => !held.has(dotText(dot)));
 }
@@ -127,5 +127,5 @@ function isSame(a: VersionedObject | undefined, b: VersionedObject | undefined):
   if (a === undefined || b === undefined) return a === b;
   if (a.clock.size !== b.clock.size || a.siblings.length !== b.siblings.length) return false;
   for (const [actor, counter] of a.clock) if (b.clock.get(actor) !== counter) return false;
-  return notHeld(a, b).length === 0;
+  return supersededDots(a, b).length === 0;
 }

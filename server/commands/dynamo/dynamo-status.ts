@@ -1,34 +1,34 @@
-/** `DYNAMO STATUS`: what `cartwheel status` finds out, over the links between the nodes. */
+/** `DYNAMO STATUS`: the report of `cartwheel status`, collected over peer links. */
 import { countReachable } from '../../../cluster/placement/target.js';
 import type { Partition } from '../../../cluster/ring/slots.js';
 import { readInfo } from '../../client/info-text.js';
 import type { NodeView, RingReport, StatusReport } from '../../monitoring/cluster/status-report.js';
 import { statusOf } from '../../monitoring/status/cluster-status.js';
 import { faultsOf, remediesOf } from '../../monitoring/status/faults.js';
-import { type NodeAnswer, SECTIONS } from '../../monitoring/status/node-answer.js';
+import { type NodeResponse, SECTIONS } from '../../monitoring/status/node-response.js';
 import type { NodeStatus } from '../../monitoring/status/status-fields.js';
+import { mapOf } from '../cluster/advertised-map.js';
 import { infoText as clusterInfoText } from '../cluster/cluster-map.js';
-import { mapOf } from '../cluster/shown-map.js';
 import type { Call } from '../command.js';
 import { infoText } from '../info/info.js';
 import type { Server } from '../server.js';
 import { transferFields } from './dynamo-transfers.js';
-import { answerWithReport } from './report-reply.js';
+import { replyWithReport } from './report-reply.js';
 
-const QUESTION = 'status';
+const QUERY = 'status';
 
-/** What a node tells of itself. */
-interface Told {
+/** One node's response to the status query. */
+interface NodeReport {
   readonly info: string;
   readonly transfers: unknown;
-  /** Null: it has users of its own. */
+  /** Null if the node's ACL users are local rather than replicated. */
   readonly users: readonly (readonly [name: string, rules: string])[] | null;
   readonly view: NodeView;
 }
 
-/** From now on this node tells others how it is. */
-export function answerStatus(server: Server): void {
-  server.allNodes.answer(QUESTION, (): Told => {
+/** Starts serving status queries from other nodes. */
+export function registerStatusHandler(server: Server): void {
+  server.allNodes.handle(QUERY, (): NodeReport => {
     const { node, access, config } = server;
     return {
       info: infoText(server, SECTIONS),
@@ -40,24 +40,26 @@ export function answerStatus(server: Server): void {
 }
 
 export function status(call: Call): void {
-  answerWithReport(call, reportOf(call.server));
+  replyWithReport(call, reportOf(call.server));
 }
 
 async function reportOf(server: Server): Promise<StatusReport> {
-  const { answers: told, older } = await server.allNodes.ask<Told>(QUESTION);
+  const { responses: reports, unsupported } = await server.allNodes.query<NodeReport>(QUERY);
   const { id, host, port } = server.node.membership.self;
-  const answers = new Map<string, NodeAnswer>([...told].map(([node, answer]) => [node, answerOf(answer)]));
+  const answers = new Map<string, NodeResponse>([...reports].map(([node, answer]) => [node, parseReport(answer)]));
   const ofCluster = readInfo(`${infoText(server, ['members'])}${clusterInfoText(mapOf(server))}`);
   const view = { info: new Map([...(answers.get(id)?.info ?? []), ...ofCluster]), transfers: [], users: undefined };
   const known = statusOf(`${host}:${port}`, view, answers, new Date(server.clock.nowMs()));
-  // An empty answer also shows that the node is up.
-  const nodes = known.nodes.map((node) => (older.some((one) => one === node.id) ? { ...node, answered: true } : node));
+  // Older nodes send an empty response, which still proves they are up.
+  const nodes = known.nodes.map((node) =>
+    unsupported.some((one) => one === node.id) ? { ...node, answered: true } : node,
+  );
   const facts = { ...known, nodes };
-  const views = Object.fromEntries([...told].map(([node, answer]) => [node, answer.view]));
+  const views = Object.fromEntries([...reports].map(([node, answer]) => [node, answer.view]));
   return { ...facts, faults: faultsOf(facts), remedies: remediesOf(facts), ring: ringOf(server, nodes), views };
 }
 
-function answerOf({ info, transfers, users }: Told): NodeAnswer {
+function parseReport({ info, transfers, users }: NodeReport): NodeResponse {
   return { info: readInfo(info), transfers, users: users === null ? undefined : new Map(users) };
 }
 

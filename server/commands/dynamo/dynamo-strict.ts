@@ -1,6 +1,6 @@
-/** `DYNAMO STRICT` and `DYNAMO FENCE`: how strict keyspaces stand, and the number of a lock's holder. */
+/** `DYNAMO STRICT` (status of strict keyspaces) and `DYNAMO FENCE` (fencing tokens for locks). */
 
-import { WRONG_TYPE } from '../../../cluster/updates/held.js';
+import { WRONG_TYPE } from '../../../cluster/updates/update-kind.js';
 import { decodeObject } from '../../../cluster/versioning/codec.js';
 import { foldSiblings } from '../../../cluster/versioning/folded.js';
 import { COLLECTION, LARGE } from '../../../cluster/versioning/kinds.js';
@@ -9,17 +9,17 @@ import { keyAt } from '../arguments/key-argument.js';
 import { keyword } from '../arguments/words.js';
 import { type Call, refuse } from '../command.js';
 import { fail, SYNTAX_ERROR } from '../command-error.js';
-import { refusesFailure } from '../errors.js';
+import { replyIfFailed } from '../errors.js';
 import { binary, OK, respond } from '../reply.js';
 import type { Server } from '../server.js';
 
-/** Also fields of `INFO`. The places are those that this node leads. */
+/** Status fields, also shown in `INFO`. Partition counts cover the replication groups led by this node. */
 export function strictFields({ node }: Server): (readonly [name: string, value: string | number])[] {
-  const { keyspaces, waitsFor, places, withoutMajority, shortOfVoters, openVotes, epochsBegun } = node.strict.figures();
-  const isTurning = waitsFor !== '' || keyspaces.some(({ isServed }) => !isServed);
+  const { keyspaces, waitsFor, groups, withoutMajority, shortOfVoters, openVotes, epochsBegun } = node.strict.stats();
+  const isTransitioning = waitsFor !== '' || keyspaces.some(({ isServed }) => !isServed);
   return [
-    ['state', keyspaces.length === 0 ? 'off' : isTurning ? 'turning' : 'on'],
-    ['partitions_led', places],
+    ['state', keyspaces.length === 0 ? 'off' : isTransitioning ? 'turning' : 'on'],
+    ['partitions_led', groups],
     ['partitions_without_majority', withoutMajority],
     ['partitions_short_of_voters', shortOfVoters],
     ['open_votes', openVotes],
@@ -29,12 +29,12 @@ export function strictFields({ node }: Server): (readonly [name: string, value: 
 
 export function strict({ server, slot, args }: Call): void {
   if (args.length === 2) {
-    const { keyspaces, waitsFor } = server.node.strict.figures();
+    const { keyspaces, waitsFor } = server.node.strict.stats();
     const prefixes = keyspaces.map(({ prefix }) => binary(prefix));
     respond(slot, { prefixes, ...Object.fromEntries(strictFields(server)), waits_for: waitsFor });
   } else if (args.length === 3 && keyword(args[2]) === 'RESET') {
-    void server.node.strict.reset().then((fault) => {
-      if (fault !== undefined) return refuse(server, slot, `ERR ${fault}`);
+    void server.node.strict.reset().then((error) => {
+      if (error !== undefined) return refuse(server, slot, `ERR ${error}`);
       respond(slot, OK);
     });
   } else {
@@ -42,17 +42,20 @@ export function strict({ server, slot, args }: Call): void {
   }
 }
 
-/** The number is the counter of the key's last write. Each lead gives counters above all that majorities have seen. */
+/**
+ * The fencing token is the counter of the key's last write. It only grows, because each leader issues counters above
+ * any that a majority has seen.
+ */
 export function fence(call: Call): void {
   const { server, slot, connection, args } = call;
   const address = keyAt(call, 2);
   if (!server.node.strict.covers(address)) fail('ERR the key is not in a strict keyspace');
   connection.session.get(address, Buffer.from(args[3]), (value, failure, object) => {
-    if (refusesFailure(server, slot, failure)) return;
+    if (replyIfFailed(server, slot, failure)) return;
     const nowMs = server.clock.nowMs();
     const [held] = object === undefined ? [] : foldSiblings(decodeObject(object).siblings, nowMs);
-    const isThere = held !== undefined && isLive(held, nowMs);
-    if (isThere && (held.kind === COLLECTION || held.kind === LARGE)) return refuse(server, slot, WRONG_TYPE);
-    respond(slot, isThere && held.value.equals(value) ? held.dot.counter : undefined);
+    const exists = held !== undefined && isLive(held, nowMs);
+    if (exists && (held.kind === COLLECTION || held.kind === LARGE)) return refuse(server, slot, WRONG_TYPE);
+    respond(slot, exists && held.value.equals(value) ? held.dot.counter : undefined);
   });
 }

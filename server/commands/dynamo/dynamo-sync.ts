@@ -9,8 +9,8 @@ import { nodeFields } from './dynamo-replies.js';
 type MemberOf = (id: NodeId) => Member | undefined;
 
 /**
- * `{partitions, built, keys, compared, repaired: [{…}, …]}`: the number of partitions, how many have their trees, the
- * keys in them, how many were compared with another node, and those whose last comparison repaired something.
+ * Writes the anti-entropy summary: the numbers of `partitions`, Merkle trees `built`, `keys` and partitions `compared`
+ * with a peer. `repaired` lists the partitions whose last exchange found differences.
  */
 export function writeSync(out: ReplyBuffer, partitions: readonly PartitionSync[], memberOf: MemberOf): void {
   const repaired = partitions.flatMap(({ partition, last }) =>
@@ -26,9 +26,8 @@ export function writeSync(out: ReplyBuffer, partitions: readonly PartitionSync[]
 }
 
 /**
- * `{partition, built, keys, root, exchanges: [{…}, …]}`: one partition after a comparison with each other reachable
- * primary. Replicas with the same keys have the same root. `fault` says why an exchange ended early; it is null if it
- * did not.
+ * Writes a partition's state after an anti-entropy exchange with every other reachable primary. Replicas in sync have
+ * the same Merkle `root`. `fault` is the reason an exchange was aborted, or null.
  */
 export function writePartitionSync(
   out: ReplyBuffer,
@@ -43,9 +42,7 @@ export function writePartitionSync(
   writeReply(out, { partition, built, keys, root, exchanges });
 }
 
-/**
- * Six pairs: the node, its address, the time, and the numbers of keys sent there, fetched from there, and not repaired.
- */
+/** Describes one exchange: the peer, the time, and the numbers of keys pushed, pulled and failed. */
 function exchangeFields(exchange: NonNullable<PartitionSync['last']>, memberOf: MemberOf): Fields {
   const { peer, atMs, pushed, pulled, failed } = exchange;
   return { ...nodeFields(peer, memberOf(peer)), at: new Date(atMs).toISOString(), pushed, pulled, failed };

@@ -5,15 +5,13 @@ import { type Reply, writeReply } from '../reply.js';
 
 /** One entry of `DYNAMO TRANSFERS`: partitions that move to or from one other node. */
 export interface ShownTransfer extends TransferProgress {
-  /** Undefined if it is no longer in the cluster. */
+  /** Undefined if the peer has left the cluster. */
   readonly member: Member | undefined;
 }
 
 /**
- * `[{direction, node, address, partitions-done, partitions, keys, bytes, bytes-a-second, eta-seconds, started,
- * waits-since}, …]`. Keys and bytes are those so far. `eta-seconds` is null while it is not known. `waits-since` is
- * null unless this node waits for the other one, which is down and should take over data: it must come back or be
- * forgotten.
+ * Writes one map per transfer. `keys` and `bytes` are the progress so far. `eta-seconds` is null if unknown.
+ * `waits-since` is set only while the receiving peer is down: it must recover or be removed with `CLUSTER FORGET`.
  */
 export function writeTransfers(out: ReplyBuffer, transfers: readonly ShownTransfer[]): void {
   const shown = (value: string | number | null): Reply =>

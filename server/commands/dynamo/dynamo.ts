@@ -1,4 +1,4 @@
-/** `DYNAMO`: what the cluster does that Redis has no words for. */
+/** `DYNAMO`: cluster commands that have no Redis equivalent. */
 
 import type { Member, MemberState } from '../../../cluster/membership/membership.js';
 import { roleAt } from '../../../cluster/placement/placement.js';
@@ -8,7 +8,7 @@ import { COUNTERS_PER_MS } from '../../../cluster/versioning/hybrid-clock.js';
 import { followSubcommand } from '../admin/replicaof.js';
 import { checkKey } from '../arguments/key-argument.js';
 import { parseInt64 } from '../arguments/words.js';
-import { answerChange, changeableMembership } from '../cluster/elastic.js';
+import { changeableMembership, replyAfterChange } from '../cluster/membership-changes.js';
 import { type Call, type CommandRow, type Handler, runSubcommand } from '../command.js';
 import { fail, wrongArity } from '../command-error.js';
 import { OK, respond } from '../reply.js';
@@ -17,13 +17,13 @@ import { HELP_ROW } from '../subcommand-help.js';
 import { empty, fill } from './dynamo-fill.js';
 import { writeHints } from './dynamo-hints.js';
 import { insightSubcommands } from './dynamo-insight.js';
-import { type KeyPlace, writeOwners, writeVersions } from './dynamo-replies.js';
+import { type KeyLocation, writeOwners, writeVersions } from './dynamo-replies.js';
 import { status } from './dynamo-status.js';
 import { fence, strict } from './dynamo-strict.js';
 import { writePartitionSync, writeSync } from './dynamo-sync.js';
 import { writeTransfers } from './dynamo-transfers.js';
 
-function placeOf(server: Server, key: Buffer): KeyPlace {
+function locationOf(server: Server, key: Buffer): KeyLocation {
   const { routes, keyspaces } = server.node;
   const slot = slotOf(key);
   const partition = partitionOf(slot, routes.partitionCount);
@@ -39,17 +39,17 @@ const owners: Handler = (call) => {
   const { server, slot, args } = call;
   checkKey(call, args[2]);
   const { node } = server;
-  const place = placeOf(server, args[2]);
+  const location = locationOf(server, args[2]);
   const members = membersOf(server);
   const staying = new Set(node.membership.members());
-  const placement = node.routes.placement(place.partition, place.keyspace.n);
+  const placement = node.routes.placement(location.partition, location.keyspace.n);
   const shown = placement.targets.flatMap(({ id }, index) => {
     const member = members.get(id);
     if (member === undefined) return [];
     const role = roleAt(placement, index);
     return { member, role, isReachable: node.isReachable(id), isLeaving: !staying.has(member) };
   });
-  writeOwners(slot.out, place, shown);
+  writeOwners(slot.out, location, shown);
   slot.complete();
 };
 
@@ -60,7 +60,7 @@ function versions(call: Call): void {
   const members = membersOf(server);
   void node.inspectReplicas(connection.addressOf(args[2])).then((copies) => {
     const timeOf = (counter: number): number => node.timeOf(counter);
-    writeVersions(slot.out, placeOf(server, args[2]), copies, (id) => members.get(id), timeOf);
+    writeVersions(slot.out, locationOf(server, args[2]), copies, (id) => members.get(id), timeOf);
     slot.complete();
   });
 }
@@ -89,7 +89,7 @@ function hints({ server, slot }: Call): void {
   slot.complete();
 }
 
-/** Answers before anything is handed over: that may take hours, and the process ends with it. Asked twice it is under way. */
+/** Replies before the handoff, which may take hours and ends with process exit. Repeating the command is a no-op. */
 function leave({ server, slot }: Call): void {
   const membership = changeableMembership(server);
   const state = membership.state();
@@ -98,7 +98,7 @@ function leave({ server, slot }: Call): void {
     return;
   }
   if (state !== 'member') fail(`ERR this node is ${STATE_WORDS[state]}`);
-  void answerChange(server, slot, membership.leave());
+  void replyAfterChange(server, slot, membership.leave());
 }
 
 function transfers({ server, slot }: Call): void {
@@ -108,7 +108,7 @@ function transfers({ server, slot }: Call): void {
   slot.complete();
 }
 
-/** Repairs all that this node shares with reachable nodes. Replies with the number of comparisons and hints that are still pending. */
+/** Runs anti-entropy with all reachable peers. Replies with the number of exchanges and hints still pending. */
 function syncAll({ server: { node }, slot }: Call): void {
   const deliverable = node.hints.byTarget().filter(({ target }) => node.isReachable(target));
   const hintCount = deliverable.reduce((sum, { count }) => sum + count, node.hints.loaded ? 0 : 1);
@@ -154,14 +154,14 @@ const COMMON: Pick<CommandRow, 'categories' | 'group' | 'since'> = {
   group: 'cluster',
   since: '0.1.0',
 };
-/** For operators; as in Redis such commands are in two categories of their own. */
+/** As in Redis, operator commands are in `@admin` and `@dangerous`. */
 const ADMIN: Pick<CommandRow, 'flags' | 'categories'> = {
   flags: ['admin', 'stale'],
   categories: ['@admin', '@slow', '@dangerous'],
 };
-const KEY_PLACE = { first: 2, last: 2, step: 1 } as const;
+const KEY_POSITION = { first: 2, last: 2, step: 1 } as const;
 const KEY: Pick<CommandRow, 'keys' | 'arguments'> = {
-  keys: { ...KEY_PLACE, flags: ['RO'] },
+  keys: { ...KEY_POSITION, flags: ['RO'] },
   arguments: [{ name: 'key', type: 'key' }],
 };
 
@@ -182,7 +182,7 @@ const subcommands: readonly CommandRow[] = [
     arity: 2,
     flags: ['readonly', 'noscript', 'no_multi'],
     complexity: 'O(N) where N is the number of nodes',
-    summary: 'Gives a token for FILL if the database is empty',
+    summary: 'Returns a token for FILL if the database is empty',
     tips: ['nondeterministic_output'],
     run: empty,
   },
@@ -192,8 +192,8 @@ const subcommands: readonly CommandRow[] = [
     categories: ['@read', '@slow'],
     arity: 4,
     flags: ['readonly', 'noscript', 'no_multi'],
-    keys: { ...KEY_PLACE, flags: ['RO', 'access'] },
-    summary: 'If a strict key has this value: a number that is higher than that of each value before',
+    keys: { ...KEY_POSITION, flags: ['RO', 'access'] },
+    summary: 'Returns an increasing fencing token if a strict key has the given value',
     tips: ['nondeterministic_output'],
     arguments: [
       { name: 'key', type: 'key' },
@@ -239,7 +239,7 @@ const subcommands: readonly CommandRow[] = [
     name: 'hints',
     arity: 2,
     complexity: 'O(N) where N is the number of hints',
-    summary: 'Tells which nodes have missed writes that this one keeps for them',
+    summary: 'Lists the hints this node holds, by target node',
     tips: ['nondeterministic_output'],
     run: hints,
   },
@@ -248,7 +248,7 @@ const subcommands: readonly CommandRow[] = [
     ...ADMIN,
     name: 'leave',
     arity: 2,
-    complexity: 'O(1); handing over goes on behind it',
+    complexity: 'O(1); the handoff continues in the background',
     summary: 'Makes this node hand over all that it holds, leave the cluster and stop',
     run: leave,
   },
@@ -259,7 +259,7 @@ const subcommands: readonly CommandRow[] = [
     arity: 3,
     flags: ['readonly', 'stale'],
     complexity: 'O(N) where N is the number of nodes',
-    summary: 'Tells which nodes a key belongs to, and which of them can be reached',
+    summary: 'Returns the preference list of a key, and which of its nodes are reachable',
     tips: ['nondeterministic_output'],
     run: owners,
   },
@@ -270,7 +270,7 @@ const subcommands: readonly CommandRow[] = [
     arity: 2,
     flags: ['admin', 'noscript', 'skip_slowlog', 'no_multi', 'stale'],
     complexity: 'O(N) where N is the number of nodes, all of which are asked',
-    summary: 'Tells as JSON whether all is well, as `cartwheel status` does, and who has which partition',
+    summary: 'Returns cluster health, as `cartwheel status` does, and partition ownership, as JSON',
     tips: ['nondeterministic_output'],
     run: status,
   },
@@ -280,7 +280,7 @@ const subcommands: readonly CommandRow[] = [
     name: 'strict',
     arity: -2,
     complexity: 'O(P) where P is the number of partitions',
-    summary: 'Tells how strict keyspaces stand. RESET gives them new voters, after a majority was lost for good',
+    summary: 'Returns the status of strict keyspaces. RESET assigns new voters after the permanent loss of a majority',
     tips: ['nondeterministic_output'],
     arguments: [{ name: 'reset', type: 'pure-token', token: 'RESET', flags: ['optional'] }],
     run: strict,
@@ -292,7 +292,7 @@ const subcommands: readonly CommandRow[] = [
     arity: -2,
     complexity:
       'O(P) where P is the number of partitions; with a partition, what it takes to compare it with each primary',
-    summary: 'Tells how the comparison of replicas stands, or compares one partition now, or with ALL every partition',
+    summary: 'Returns anti-entropy status, or runs anti-entropy now for one partition or ALL',
     tips: ['nondeterministic_output'],
     arguments: [{ name: 'partition', type: 'integer', flags: ['optional'] }],
     run: sync,
@@ -303,7 +303,7 @@ const subcommands: readonly CommandRow[] = [
     name: 'transfers',
     arity: 2,
     complexity: 'O(N) where N is the number of nodes',
-    summary: 'Tells how far the transfers of partitions to and from this node are',
+    summary: 'Returns the progress of partition transfers to and from this node',
     tips: ['nondeterministic_output'],
     run: transfers,
   },
@@ -313,10 +313,10 @@ const subcommands: readonly CommandRow[] = [
     name: 'versions',
     arity: 3,
     flags: ['readonly', 'noscript', 'stale'],
-    // Hashes of values: short ones can be guessed.
-    keys: { ...KEY_PLACE, flags: ['RO', 'access'] },
+    // Requires read access: the reply has hashes of values, from which short values can be guessed.
+    keys: { ...KEY_POSITION, flags: ['RO', 'access'] },
     complexity: 'O(N) where N is the number of nodes, all of which are asked',
-    summary: 'Tells what each node holds of a key, and where they differ',
+    summary: 'Returns the versions of a key on each node, and their differences',
     tips: ['nondeterministic_output'],
     run: versions,
   },
@@ -331,7 +331,7 @@ export const dynamoCommands: readonly CommandRow[] = [
     arity: -2,
     flags: [],
     complexity: 'Depends on subcommand.',
-    summary: 'About where a key is, what its replicas hold, and how nodes repair and move data',
+    summary: 'A container for commands on key placement, replicas, repair and rebalancing',
     subcommands,
     run: runSubcommand,
   },

@@ -1,4 +1,4 @@
-/** Distances on Earth, taken for a sphere. In metres. */
+/** Distances in metres on a spherical Earth. */
 import type { Area, Position } from './geohash.js';
 
 const EARTH_RADIUS = 6372797.560856;
@@ -18,7 +18,7 @@ export function distanceOfLatitudes(a: number, b: number): number {
   return EARTH_RADIUS * Math.abs(b * RADIANS - a * RADIANS);
 }
 
-/** The sizes with which `areaAround` gives what lies within so many degrees of a position. */
+/** Converts half-extents in degrees to metres. The inverse of `areaAround`. */
 export function halfSizeOf(
   { latitude }: Position,
   across: number,
@@ -31,7 +31,10 @@ export function halfSizeOf(
   };
 }
 
-/** What lies so far from a position to the north, south, east and west, at the side where meridians are further apart. */
+/**
+ * Returns the bounding box that extends `height` and `width` metres to each side of a position. The width is measured
+ * at the edge nearer the pole.
+ */
 export function areaAround({ longitude, latitude }: Position, height: number, width: number): Area {
   const north = latitude + height / EARTH_RADIUS / RADIANS;
   const south = latitude - height / EARTH_RADIUS / RADIANS;

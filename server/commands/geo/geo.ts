@@ -1,6 +1,6 @@
 import type { CommandRow } from '../command.js';
-import { placeCommands } from './places.js';
-import { searchCommands } from './searches.js';
+import { geoMemberCommands } from './geoadd-geopos-geodist.js';
+import { searchCommands } from './geosearch-georadius.js';
 
-/** All commands of places. */
-export const geoCommands: readonly CommandRow[] = [...placeCommands, ...searchCommands];
+/** All geospatial commands. */
+export const geoCommands: readonly CommandRow[] = [...geoMemberCommands, ...searchCommands];

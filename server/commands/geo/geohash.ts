@@ -1,12 +1,13 @@
 /**
- * Places on Earth as numbers of 52 bits, which are the scores of members. Longitude and latitude are halved in turn, 26 times each:
+ * Encodes positions as 52-bit geohashes, used as sorted set scores. Longitude and latitude are bisected alternately, 26
+ * times each:
  *
  * ```
  *   bit   51   50   49   48  …   1    0
  *         lon  lat  lon  lat …  lon  lat      the first halving is in the highest bit
  * ```
  *
- * So places near each other mostly have scores near each other. All sums are done in the order of Redis, for the same last digits.
+ * Nearby positions usually have close scores. Arithmetic follows Redis's order of operations, so that rounding matches.
  */
 
 /** In degrees. */
@@ -15,7 +16,7 @@ export interface Position {
   readonly latitude: number;
 }
 
-/** One of the parts into which Earth is cut by halving both sides `steps` times: the how manyth from the west, and from the south. */
+/** A grid cell after bisecting both axes `steps` times. Columns count from the west, rows from the south. */
 export interface Cell {
   readonly column: number;
   readonly row: number;
@@ -31,13 +32,13 @@ export interface Area {
 }
 
 export const LONGITUDE_MAX = 180;
-/** Maps end there, as those of the web do. */
+/** The latitude limit of the Web Mercator projection. */
 export const LATITUDE_MAX = 85.05112878;
 const STEPS = 26;
 const HALF = 2 ** 32;
 const ALPHABET = '0123456789bcdefghjkmnpqrstuvwxyz';
 const TEXT_LENGTH = 11;
-const BITS_A_LETTER = 5;
+const BITS_PER_CHAR = 5;
 
 export function cellOf({ longitude, latitude }: Position, steps: number, latitudeMax = LATITUDE_MAX): Cell {
   const part = (value: number, max: number) => Math.trunc(((value + max) / (max + max)) * 2 ** steps);
@@ -45,7 +46,7 @@ export function cellOf({ longitude, latitude }: Position, steps: number, latitud
 }
 
 export function areaOf({ column, row, steps }: Cell): Area {
-  const edge = (place: number, max: number) => -max + (place / 2 ** steps) * (max + max);
+  const edge = (index: number, max: number) => -max + (index / 2 ** steps) * (max + max);
   return {
     west: edge(column, LONGITUDE_MAX),
     east: edge(column + 1, LONGITUDE_MAX),
@@ -54,10 +55,10 @@ export function areaOf({ column, row, steps }: Cell): Area {
   };
 }
 
-/** The lowest score of the members in a cell, and the lowest behind them. */
+/** Returns the cell's score range, with `to` exclusive. */
 export function scoresOf({ column, row, steps }: Cell): readonly [from: number, to: number] {
   const unit = 2 ** (2 * (STEPS - steps));
-  const [high, low] = woven(row, column);
+  const [high, low] = interleave(row, column);
   const number = high * HALF + low;
   return [number * unit, (number + 1) * unit];
 }
@@ -66,35 +67,35 @@ export function scoreOf(position: Position): number {
   return scoresOf(cellOf(position, STEPS))[0];
 }
 
-/** The middle of the smallest cell. Any score has one, also those that never were places. */
+/** Decodes a score to the centre of its cell. Accepts any score, even one that is not a geohash. */
 export function positionOf(score: number): Position {
   const [high, low] = halvesOf(score);
   const row = everySecondBit(high) * 2 ** 16 + everySecondBit(low);
   const column = everySecondBit(high >>> 1) * 2 ** 16 + everySecondBit(low >>> 1);
   const { west, east, south, north } = areaOf({ column, row, steps: STEPS });
   return {
-    longitude: within((west + east) / 2, LONGITUDE_MAX),
-    latitude: within((south + north) / 2, LATITUDE_MAX),
+    longitude: clamp((west + east) / 2, LONGITUDE_MAX),
+    latitude: clamp((south + north) / 2, LATITUDE_MAX),
   };
 }
 
-/** The geohash that other programs know. They cut between both poles. The last letter is always 0. */
+/** Returns the standard geohash string, which uses a latitude range of ±90°. The last character is always 0. */
 export function geohashText(position: Position): string {
   const { row, column } = cellOf(position, STEPS, 90);
-  const [high, low] = woven(row, column).map(BigInt) as [bigint, bigint];
+  const [high, low] = interleave(row, column).map(BigInt) as [bigint, bigint];
   const bits = (high << 32n) | low;
-  const letters = Array.from({ length: TEXT_LENGTH - 1 }, (_, place) => {
-    const shift = 2 * STEPS - (place + 1) * BITS_A_LETTER;
+  const letters = Array.from({ length: TEXT_LENGTH - 1 }, (_, index) => {
+    const shift = 2 * STEPS - (index + 1) * BITS_PER_CHAR;
     return ALPHABET[Number((bits >> BigInt(shift)) & 31n)];
   });
   return `${letters.join('')}0`;
 }
 
-function within(value: number, max: number): number {
+function clamp(value: number, max: number): number {
   return Math.max(-max, Math.min(max, value));
 }
 
-/** A score as the 64 bits that C makes of it. */
+/** Casts a score to a 64-bit integer as C does, and returns its 32-bit halves. */
 function halvesOf(score: number): readonly [high: number, low: number] {
   if (score >= HALF * HALF) return [0, 0];
   if (score < (-HALF * HALF) / 2) return [HALF / 2, 0];
@@ -102,13 +103,13 @@ function halvesOf(score: number): readonly [high: number, low: number] {
   return [Math.floor(whole / HALF) >>> 0, whole >>> 0];
 }
 
-/** The bits of `even` and `odd` in turn, the lowest of `even` first. */
-function woven(even: number, odd: number): readonly [high: number, low: number] {
+/** Interleaves the bits of `even` and `odd`. Bit 0 comes from `even`. */
+function interleave(even: number, odd: number): readonly [high: number, low: number] {
   const half = (shift: number) => (spread(even >>> shift) | (spread(odd >>> shift) << 1)) >>> 0;
   return [half(16), half(0)];
 }
 
-/** The lower 16 bits, with a 0 before each. */
+/** Moves the low 16 bits to the even bit positions. */
 function spread(bits: number): number {
   let spaced = bits & 0xffff;
   spaced = (spaced | (spaced << 8)) & 0x00ff00ff;
@@ -117,7 +118,7 @@ function spread(bits: number): number {
   return (spaced | (spaced << 1)) & 0x55555555;
 }
 
-/** What `spread` has spread. */
+/** The inverse of `spread`. */
 function everySecondBit(bits: number): number {
   let packed = bits & 0x55555555;
   packed = (packed | (packed >>> 1)) & 0x33333333;

@@ -1,24 +1,24 @@
-/** What a polygon covers, whose sides are straight where longitude and latitude are the axes. */
+/** Polygon geometry. Edges are straight lines in the longitude-latitude plane. */
 import { halfSizeOf } from './distances.js';
 import type { Position } from './geohash.js';
 import type { Shape } from './search-cells.js';
 
 const RADIANS = Math.PI / 180;
 
-/** The polygon with the middle of its corners on the sphere, and how far it reaches from there. */
+/** Builds the search shape: the vertices, their spherical centroid and a bounding box around it. */
 export function polygonOf(corners: readonly Position[]): Shape {
-  const center = middleOf(corners);
-  const reach = (of: (corner: Position) => number): number =>
-    corners.reduce((most, corner) => Math.max(most, Math.abs(of(corner) - of(center))), 0);
+  const center = centroidOf(corners);
+  const extent = (of: (corner: Position) => number): number =>
+    corners.reduce((max, corner) => Math.max(max, Math.abs(of(corner) - of(center))), 0);
   const sizes = halfSizeOf(
     center,
-    reach(({ longitude }) => longitude),
-    reach(({ latitude }) => latitude),
+    extent(({ longitude }) => longitude),
+    extent(({ latitude }) => latitude),
   );
   return { center, ...sizes, corners };
 }
 
-function middleOf(corners: readonly Position[]): Position {
+function centroidOf(corners: readonly Position[]): Position {
   let [x, y, z] = [0, 0, 0];
   for (const { longitude, latitude } of corners) {
     const [east, north] = [longitude * RADIANS, latitude * RADIANS];
@@ -29,7 +29,7 @@ function middleOf(corners: readonly Position[]): Position {
   return { longitude: Math.atan2(y, x) / RADIANS, latitude: Math.atan2(z, Math.hypot(x, y)) / RADIANS };
 }
 
-/** A line from there to the east crosses an odd number of sides. */
+/** Ray casting: a point is inside if an eastward ray from it crosses an odd number of edges. */
 export function isInside(corners: readonly Position[], { longitude, latitude }: Position): boolean {
   let isOdd = false;
   let before = corners.at(-1);

@@ -1,17 +1,17 @@
-/** Reads what the commands search for. Redis looks at the key first, and at the options one after the other. */
+/** Parses geo search arguments. Like Redis, checks the key first and then the options in order. */
 import type { SortedSet } from '../../datatypes/sorted-set.js';
 import { parseDouble } from '../arguments/double.js';
 import { integerOf, keyword } from '../arguments/words.js';
 import { fail, SYNTAX_ERROR } from '../command-error.js';
+import { positionIn } from './geoadd-geopos-geodist.js';
 import type { Position } from './geohash.js';
-import { readPosition, readUnit } from './place-arguments.js';
-import { positionIn } from './places.js';
 import { polygonOf } from './polygon.js';
+import { readPosition, readUnit } from './position-arguments.js';
 import type { Search } from './search.js';
 import type { Shape } from './search-cells.js';
 
-export interface SearchWish extends Search {
-  /** In metres: distances are given in it. */
+export interface SearchOptions extends Search {
+  /** The unit of returned distances, in metres. */
   readonly unit: number;
   readonly shows: ReadonlySet<Shown>;
   readonly storesDistances: boolean;
@@ -19,15 +19,15 @@ export interface SearchWish extends Search {
 
 export type Shown = 'distance' | 'hash' | 'position';
 
-/** What a command takes besides the options of all. */
+/** The syntax specific to one search command. */
 export interface SearchForm {
-  /** Where the middle is: in options, or in the first arguments. */
+  /** How the centre is given: by an option, or as leading coordinates or member name. */
   readonly center: 'options' | 'position' | 'member';
-  /** How the result can be stored: under the key of an option, or under the first key of the command. */
+  /** Whether results are stored with a `STORE` option, or always, under the command's first key. */
   readonly stores?: 'option' | 'always';
 }
 
-/** What has been read so far. */
+/** The options parsed so far. */
 interface Draft {
   center: Position | undefined;
   centerBy: 'member' | 'position' | 'polygon' | undefined;
@@ -43,9 +43,9 @@ interface Draft {
 type Size = Omit<Shape, 'center'> & { readonly unit: number };
 
 interface Option {
-  /** How many words follow, at least. */
+  /** Minimum number of arguments of the option. */
   readonly words: number;
-  /** `words` are all that follow. If it returns a number, it has taken so many more than `words` says. */
+  /** Receives all remaining arguments. May return how many it consumed beyond the minimum. */
   read(draft: Draft, words: readonly Buffer[], members: SortedSet): unknown;
 }
 
@@ -102,7 +102,7 @@ const CENTER_AND_SIZE: Readonly<Record<string, Option>> = {
     words: 3,
     read: (draft, words) => (draft.size && !isBox(draft.size) ? fail(SYNTAX_ERROR) : readBox(draft, words)),
   },
-  // Of Valkey.
+  // A Valkey extension.
   BYPOLYGON: {
     words: 1,
     read(draft, words) {
@@ -133,10 +133,10 @@ function optionsOf({ center, stores }: SearchForm): Readonly<Record<string, Opti
 }
 
 /**
- * Reads `key [middle radius unit] [options]` from `args[1]` on. `members` are those of the key. Undefined: it is missing, and all else is
- * right.
+ * Parses `key [centre radius unit] [options]`. `members` is the key's sorted set. Returns undefined if the arguments
+ * are valid but the key is missing.
  */
-export function readSearch(args: readonly Buffer[], members: SortedSet, form: SearchForm): SearchWish | undefined {
+export function readSearch(args: readonly Buffer[], members: SortedSet, form: SearchForm): SearchOptions | undefined {
   const draft: Draft = {
     center: undefined,
     centerBy: undefined,
@@ -157,16 +157,16 @@ export function readSearch(args: readonly Buffer[], members: SortedSet, form: Se
   return { ...rest, countMax, unit, shape: { center, ...shape } };
 }
 
-/** The middle and the radius, where they are no options. */
+/** Parses the positional centre and radius of the `GEORADIUS` commands. */
 function readFirst(draft: Draft, args: readonly Buffer[], members: SortedSet, { center }: SearchForm): void {
-  // Redis does not look at the radius around a member if there is no key.
+  // Redis does not validate the radius of `GEORADIUSBYMEMBER` if the key is missing.
   if (center === 'options' || (center === 'member' && members.size === 0)) return;
   if (center === 'position') draft.center = readPosition(args[2], args[3]);
   else readMember(draft, args[2], members);
   readRadius(draft, args.slice(FIRST_OPTION[center] - 2));
 }
 
-/** The position of the key under which an option stores the result. Of several, the last one counts. */
+/** Returns the argument index of the `STORE` or `STOREDIST` key. The last one wins. */
 export function storePositionIn(args: readonly Buffer[], form: SearchForm): number | undefined {
   const options = optionsOf(form);
   let position: number | undefined;
@@ -178,7 +178,7 @@ export function storePositionIn(args: readonly Buffer[], form: SearchForm): numb
   return position;
 }
 
-/** By where the middle stands. */
+/** Index of the first option, for each way of giving the centre. */
 export const FIRST_OPTION = { options: 2, member: 5, position: 6 };
 
 function readOptions(draft: Draft, args: readonly Buffer[], members: SortedSet, form: SearchForm): void {
@@ -221,7 +221,7 @@ function readRadius(draft: Draft, [length, word]: readonly Buffer[]): void {
   draft.size = { radius, halfWidth: radius, halfHeight: radius, unit };
 }
 
-/** Returns how many words there are behind the first one. */
+/** Returns the number of coordinate arguments consumed. */
 function readPolygon(draft: Draft, [first, ...words]: readonly Buffer[]): number {
   const count = integerOf(first, 'ERR invalid number of vertices');
   if (count < 3n || count * 2n > words.length) fail('ERR GEOSEARCH BYPOLYGON must have at least 3 vertices');

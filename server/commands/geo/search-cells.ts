@@ -1,13 +1,12 @@
-/** Which cells to look through for what lies around a place. */
+/** Selects the geohash cells that a search must scan. */
 import { areaAround } from './distances.js';
 import { type Area, areaOf, type Cell, cellOf, type Position } from './geohash.js';
 
-/** What is searched, in metres: a circle, a box with its middle in the same place, or a polygon in such a box. */
+/** The search area, in metres: a circle, a box, or a polygon with its bounding box. */
 export interface Shape {
   readonly center: Position;
   readonly radius?: number;
   readonly corners?: readonly Position[];
-  /** To either side of the middle. */
   readonly halfWidth: number;
   readonly halfHeight: number;
 }
@@ -16,7 +15,7 @@ export interface Shape {
 const HALF_EQUATOR = 20037726.37;
 const STEPS_MAX = 26;
 
-/** The middle, then its neighbours in the order of Redis, as columns to the east and rows to the north. */
+/** The centre cell and its neighbours in Redis's order, as [east, north] offsets. */
 const NEIGHBOURS = [
   [0, 0],
   [0, 1],
@@ -29,7 +28,7 @@ const NEIGHBOURS = [
   [-1, -1],
 ] as const;
 
-/** Cells that hold all that is in the shape, one after the other. */
+/** Returns the cells that cover the shape, in scan order. */
 export function cellsAround(shape: Shape): readonly Cell[] {
   const { center, halfHeight, halfWidth } = shape;
   const searched = areaAround(center, halfHeight, halfWidth);
@@ -47,11 +46,14 @@ export function cellsAround(shape: Shape): readonly Cell[] {
       (column > 0 && east > searched.east);
     return !isBeyond;
   }).map(([column, row]) => neighbour(middle, column, row));
-  // Where cells are large, one may be on both sides of the middle.
+  // Drop duplicates: with very large cells, opposite neighbours can be the same cell.
   return cells.filter((cell, index) => index < 2 || !isSame(cell, cells[index - 1]));
 }
 
-/** How often to halve Earth so that the shape fits into a cell and its neighbours, mostly. Cells are narrow near the poles. */
+/**
+ * Estimates the geohash precision at which a cell and its neighbours cover the radius. Cells are narrower near the
+ * poles.
+ */
 function stepsFor(radius: number, latitude: number): number {
   if (radius === 0) return STEPS_MAX;
   let steps = -1;
@@ -70,7 +72,7 @@ function isCovered(searched: Area, middle: Cell): boolean {
   );
 }
 
-/** Behind the last column and row come the first ones. */
+/** Columns and rows wrap around. */
 function neighbour({ column, row, steps }: Cell, columns: number, rows: number): Cell {
   const count = 2 ** steps;
   return {

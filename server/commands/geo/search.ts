@@ -1,4 +1,4 @@
-/** Finds the members of a sorted set that are around a place. */
+/** Finds the sorted set members within a search area. */
 import type { Member, SortedSet } from '../../datatypes/sorted-set.js';
 import { distanceBetween, distanceOfLatitudes } from './distances.js';
 import { type Position, positionOf, scoresOf } from './geohash.js';
@@ -7,22 +7,22 @@ import { cellsAround, type Shape } from './search-cells.js';
 
 export interface Search {
   readonly shape: Shape;
-  /** Undefined: in whatever order they are found. */
+  /** Undefined if the request specifies no order. */
   readonly order: 'nearest' | 'farthest' | undefined;
   readonly countMax: number;
-  /** Any will do if there are more than `countMax`. */
+  /** `ANY`: stop at the first `countMax` matches. */
   readonly takesAny: boolean;
 }
 
-export interface FoundPlace extends Member {
+export interface GeoMatch extends Member {
   readonly position: Position;
-  /** From the middle, in metres. */
+  /** Distance from the centre in metres. */
   readonly distance: number;
 }
 
-export function placesAround(members: SortedSet, search: Search): readonly FoundPlace[] {
+export function findMatches(members: SortedSet, search: Search): readonly GeoMatch[] {
   const { shape, countMax, takesAny } = search;
-  const found: FoundPlace[] = [];
+  const found: GeoMatch[] = [];
   const enough = takesAny ? countMax : Number.POSITIVE_INFINITY;
   for (const cell of cellsAround(shape)) {
     const [from, to] = scoresOf(cell);
@@ -33,14 +33,14 @@ export function placesAround(members: SortedSet, search: Search): readonly Found
       if (distance !== undefined) found.push({ name, score, position, distance });
     }
   }
-  // The nearest of all are wanted, if not any.
+  // `COUNT` without `ANY` implies nearest first.
   const order = search.order ?? (countMax < Number.POSITIVE_INFINITY && !takesAny ? 'nearest' : undefined);
   if (order === 'nearest') found.sort((a, b) => a.distance - b.distance);
   if (order === 'farthest') found.sort((a, b) => b.distance - a.distance);
   return found.slice(0, countMax);
 }
 
-/** From the middle. Undefined: it is outside. */
+/** Returns the distance from the centre, or undefined if the position is outside the shape. */
 function distanceWithin(shape: Shape, position: Position): number | undefined {
   const { center, radius, corners, halfWidth, halfHeight } = shape;
   if (corners !== undefined) {

@@ -1,4 +1,4 @@
-/** Where an element is counted: the hash by which Redis finds the register of an element, and what it writes there. */
+/** Hashes an element to its HyperLogLog register and rank, exactly as Redis does. */
 const MULTIPLIER = 0xc6a4a7935bd1e995n;
 const SEED = 0xadc83b19n;
 const SHIFT = 47n;
@@ -6,16 +6,16 @@ const WORD_BYTES = 8;
 
 const INDEX_BITS = 14n;
 const INDEX_MASK = 2n ** INDEX_BITS - 1n;
-/** Ends each run of zeros. */
+/** Sentinel bit that bounds the run of zeros. */
 const LAST_BIT = 2n ** (64n - INDEX_BITS);
 
-interface Place {
+interface RegisterUpdate {
   readonly register: number;
-  /** How many zeros its hash has at the end, and one more: from 1 to 51. */
+  /** Trailing zeros of the hash plus one, from 1 to 51. */
   readonly rank: number;
 }
 
-export function placeOf(element: Buffer): Place {
+export function hashElement(element: Buffer): RegisterUpdate {
   const hash = murmurHash(element);
   const rest = (hash >> INDEX_BITS) | LAST_BIT;
   let rank = 1;

@@ -1,17 +1,17 @@
 /**
- * How many elements the registers of a HyperLogLog have seen, by the estimator of Otmar Ertl: "New cardinality estimation algorithms for
- * HyperLogLog sketches" (2017), as Redis computes it. Each step has its order, because numbers are rounded.
+ * Estimates cardinality as in Otmar Ertl, "New cardinality estimation algorithms for HyperLogLog sketches" (2017).
+ * Operations follow Redis's order, so that rounding matches.
  */
 import { REGISTERS } from '../../datatypes/hyperloglog/registers.js';
 
-/** Registers hold up to one more. */
+/** The largest register value is `RANK_MAX + 1`. */
 const RANK_MAX = 50;
 /** 0.5 / ln 2 */
 const ALPHA = 0.7213475204444817;
 const VALUES = 64;
 const COUNT_END = 2 ** 63;
-/** What Redis answers where the count has more than 64 bits: only registers that nobody has counted come to that. */
-const TOO_GREAT = -(2n ** 63n);
+/** Redis's reply if the estimate overflows 64 bits, which only crafted registers can cause. */
+const OVERFLOW_COUNT = -(2n ** 63n);
 
 export function estimatedCount(registers: Uint8Array): bigint {
   const counts = new Uint32Array(VALUES);
@@ -20,10 +20,10 @@ export function estimatedCount(registers: Uint8Array): bigint {
   for (let rank = RANK_MAX; rank >= 1; rank--) sum = (sum + counts[rank]) * 0.5;
   sum += REGISTERS * sigma(counts[0] / REGISTERS);
   const count = Math.round((ALPHA * REGISTERS * REGISTERS) / sum);
-  return count < COUNT_END ? BigInt(count) : TOO_GREAT;
+  return count < COUNT_END ? BigInt(count) : OVERFLOW_COUNT;
 }
 
-/** For registers that are still 0. */
+/** Correction term for empty registers. */
 function sigma(share: number): number {
   if (share === 1) return Number.POSITIVE_INFINITY;
   let power = share;
@@ -38,7 +38,7 @@ function sigma(share: number): number {
   return sum;
 }
 
-/** For registers that are full. */
+/** Correction term for saturated registers. */
 function tau(share: number): number {
   if (share === 0 || share === 1) return 0;
   let root = share;

@@ -1,17 +1,17 @@
 /**
- * A HyperLogLog (Flajolet et al., 2007): counts different elements, without keeping them, with an error of 0.81 %. It is a string, with the
- * same bytes as in Redis:
+ * A HyperLogLog (Flajolet et al., 2007) estimates the number of distinct elements with an error of 0.81 %. It is stored
+ * as a string, byte-compatible with Redis:
  *
  * ```
  *   "HYLL" | form u8: 0 dense, 1 sparse | 3 bytes | count u64 | registers
  * ```
  *
- * If the highest bit of the count is set, it has to be computed anew.
+ * If the highest bit of the cached count is set, the count is stale.
  */
 
 import { DENSE_BYTES, packDense, raiseDense, unpackDense } from '../../datatypes/hyperloglog/registers.js';
-import { NOTHING_SEEN, raisedSparse, unpackSparse } from '../../datatypes/hyperloglog/sparse-runs.js';
-import { placeOf } from './element-hash.js';
+import { EMPTY_SPARSE, raisedSparse, unpackSparse } from '../../datatypes/hyperloglog/sparse-runs.js';
+import { hashElement } from './element-hash.js';
 import { estimatedCount } from './estimate.js';
 
 const MAGIC = Buffer.from('HYLL');
@@ -22,7 +22,7 @@ const HEADER_BYTES = 16;
 const DENSE = 0;
 const SPARSE = 1;
 const OUT_OF_DATE = 0x80;
-/** Longer ones become dense (`hll-sparse-max-bytes`). */
+/** Larger sparse sketches are converted to dense (`hll-sparse-max-bytes`). */
 const SPARSE_BYTES_MAX = 3_000;
 
 const NOT_VALID = 'WRONGTYPE Key is not a valid HyperLogLog string value.';
@@ -41,24 +41,24 @@ export class Sketch {
     const header = Buffer.alloc(HEADER_BYTES);
     MAGIC.copy(header);
     header[FORM_AT] = SPARSE;
-    return new Sketch(header, NOTHING_SEEN);
+    return new Sketch(header, EMPTY_SPARSE);
   }
 
   /**
-   * What a key holds, or the text of an error. `beside`: strings that were written without knowing of this one. What those of them have seen that
-   * are HyperLogLogs counts too.
+   * Decodes `value` and merges in the concurrent `siblings` that are valid HyperLogLogs. Returns an error message if
+   * `value` is invalid.
    */
-  static of(value: Buffer, beside: readonly Buffer[]): Sketch | string {
+  static of(value: Buffer, siblings: readonly Buffer[]): Sketch | string {
     const sketch = Sketch.#from(value);
     if (typeof sketch === 'string') return sketch;
-    for (const each of beside) {
+    for (const each of siblings) {
       const other = Sketch.#from(each);
       if (typeof other !== 'string') sketch.#join(other);
     }
     return sketch;
   }
 
-  /** A copy of what the string holds, or the text of an error. */
+  /** Decodes a copy of `value`, or returns an error message. */
   static #from(value: Buffer): Sketch | string {
     if (value.length < HEADER_BYTES || !MAGIC.equals(value.subarray(0, MAGIC.length))) return NOT_VALID;
     const form = value[FORM_AT];
@@ -74,18 +74,18 @@ export class Sketch {
 
   /** Returns whether the registers have changed. */
   add(element: Buffer): boolean {
-    const { register, rank } = placeOf(element);
+    const { register, rank } = hashElement(element);
     return this.#raiseOne(register, rank);
   }
 
-  /** Raises registers, a byte each, to those of this one. */
-  raise(registers: Uint8Array): void {
+  /** Merges this sketch into `registers` (one byte each), keeping the maximum. */
+  mergeInto(registers: Uint8Array): void {
     for (const [register, value] of this.#unpacked().entries()) {
       if (value > registers[register]) registers[register] = value;
     }
   }
 
-  /** Adds what others have seen, some of them in the dense form. */
+  /** Merges `registers` into this sketch. `isDense` forces the dense encoding. */
   merge(registers: Uint8Array, isDense: boolean): void {
     if (isDense) this.#makeDense();
     for (const [register, value] of registers.entries()) if (value > 0) this.#raiseOne(register, value);
@@ -101,8 +101,8 @@ export class Sketch {
     return isKnown ? this.#header.readBigUInt64LE(COUNT_AT) : estimatedCount(this.#unpacked());
   }
 
-  /** The string, whose count is to be computed anew. */
-  changed(): Buffer {
+  /** Marks the cached count as stale and returns the encoded sketch. */
+  serialize(): Buffer {
     this.#header[COUNT_END - 1] |= OUT_OF_DATE;
     return Buffer.concat([this.#header, this.#registers]);
   }

@@ -1,17 +1,17 @@
-/** The section `healing`: what waits for repair, what was repaired, and how fast background work may run. */
-import type { GovernorFigures } from '../../../cluster/background/foreground-governor.js';
+/** `INFO healing`: pending and completed repairs, and the throttle on background work. */
+import type { ThrottleStats } from '../../../cluster/background/adaptive-throttle.js';
 import type { Counters } from '../../../cluster/counters.js';
-import type { TransferFigures } from '../../../cluster/repair/rebalance/transfer.js';
+import type { RebalanceStats } from '../../../cluster/repair/rebalance/rebalancer.js';
 import type { Server } from '../server.js';
 import type { InfoField, InfoSection } from './info-section.js';
 
-/** Counters with these names are about healing. All others are about coordination. */
-const HEALING = /^(?:hints|orphans|read_repairs|exchange|reaped|transfer)/;
+/** Matches the names of repair counters. All other counters concern coordination. */
+const REPAIR_COUNTER = /^(?:hints|orphans|read_repairs|exchange|reaped|transfer)/;
 
-/** The counters about healing, or all others. */
-export function counterFields(counters: Counters, isHealing: boolean): InfoField[] {
+/** Returns the repair counters if `isRepair`, otherwise the rest. */
+export function counterFields(counters: Counters, isRepair: boolean): InfoField[] {
   return Object.entries(counters).flatMap(([name, value]): InfoField[] =>
-    typeof value === 'number' && HEALING.test(name) === isHealing ? [[name, value]] : [],
+    typeof value === 'number' && REPAIR_COUNTER.test(name) === isRepair ? [[name, value]] : [],
   );
 }
 
@@ -24,34 +24,34 @@ function healingFields({ node }: Server): InfoField[] {
     ['catching_up', node.isCatchingUp ? 1 : 0],
     ['tombstones_pending', reaping.tombstonesPending],
     ['expired_pending', reaping.expiredPending],
-    ['partitions_unsettled', node.settling.unsettled],
-    ['partitions_unsettled_await', node.settling.awaited.join(',')],
+    ['partitions_unsettled', node.validator.pendingCount],
+    ['partitions_unsettled_await', node.validator.awaited.join(',')],
     ['last_reaping_scan_ms', reaping.lastScanMs],
-    ...transferFields(node.transfer?.figures()),
+    ...transferFields(node.rebalancer?.stats()),
     ...counterFields(node.counters, true),
     ...backgroundFields(node.background()),
   ];
 }
 
-/** Moving partitions. Each counts once for each N that keyspaces have. */
-function transferFields(figures: TransferFigures = { receiving: 0, retiring: 0, clearing: 0 }): InfoField[] {
+/** Rebalancing progress. A partition counts once per distinct replication factor. */
+function transferFields(stats: RebalanceStats = { receiving: 0, retiring: 0, clearing: 0 }): InfoField[] {
   return [
-    ['transfer_partitions_receiving', figures.receiving],
-    ['transfer_partitions_retiring', figures.retiring],
-    ['transfer_partitions_clearing', figures.clearing],
+    ['transfer_partitions_receiving', stats.receiving],
+    ['transfer_partitions_retiring', stats.retiring],
+    ['transfer_partitions_clearing', stats.clearing],
   ];
 }
 
-/** What the governor allows background work, and what it knows of the clients' latencies. */
-function backgroundFields(figures: GovernorFigures): InfoField[] {
+/** The background throttle's current rate and the client latencies it observes. */
+function backgroundFields(stats: ThrottleStats): InfoField[] {
   return [
-    ['background_rate', Math.round(figures.rate)],
-    ['background_share', figures.share.toFixed(4)],
-    ...[...figures.admitted].map(([work, keys]): InfoField => [`background_keys_${work}`, keys]),
-    ['foreground_p99_target_usec', Math.round(figures.targetUs)],
-    ['foreground_p99_usec_last_minute', figures.minuteP99Us ?? 0],
-    ['foreground_p99_usec_last_seconds', figures.recentP99Us ?? 0],
-    ['loop_delay_usec_last_seconds', figures.loopDelayUs ?? 0],
+    ['background_rate', Math.round(stats.rate)],
+    ['background_share', stats.share.toFixed(4)],
+    ...[...stats.admitted].map(([work, keys]): InfoField => [`background_keys_${work}`, keys]),
+    ['foreground_p99_target_usec', Math.round(stats.targetUs)],
+    ['foreground_p99_usec_last_minute', stats.minuteP99Us ?? 0],
+    ['foreground_p99_usec_last_seconds', stats.recentP99Us ?? 0],
+    ['loop_delay_usec_last_seconds', stats.loopDelayUs ?? 0],
   ];
 }
 

@@ -1,17 +1,17 @@
-/** The sections about members and moving partitions, as far as this node knows. */
+/** The `INFO` sections on membership and rebalancing, from this node's view. */
 import { createHash } from 'node:crypto';
 import type { Ring } from '../../../cluster/ring/ring.js';
-import { elasticOf } from '../cluster/elastic.js';
-import { mapOf } from '../cluster/shown-map.js';
+import { mapOf } from '../cluster/advertised-map.js';
+import { elasticOf } from '../cluster/membership-changes.js';
 import type { Server } from '../server.js';
-import { type HoldingCounts, holdingCounts } from './holding-counts.js';
 import type { InfoField, InfoSection } from './info-section.js';
+import { type OwnershipCounts, ownershipCounts } from './ownership-counts.js';
 
 const DIGEST_DIGITS = 16;
-const NOTHING: HoldingCounts = { tokens: 0, held: 0, toReceive: 0, toHandOver: 0 };
+const NOTHING: OwnershipCounts = { tokens: 0, held: 0, toReceive: 0, toHandOver: 0 };
 
-/** Each N that a keyspace has, once. */
-function nsOf({ node }: Server): number[] {
+/** Returns the distinct values of N across keyspaces. */
+function replicationFactors({ node }: Server): number[] {
   return [...new Set(node.keyspaces.rows().map(({ n }) => n))];
 }
 
@@ -20,17 +20,17 @@ function membershipFields(server: Server): InfoField[] {
   const { self } = membership;
   const members = membership.members().length;
   const elastic = elasticOf(server);
-  const figures = elastic?.figures();
-  const own = holdingCounts(membership, [self], nsOf(server)).get(self.id) ?? NOTHING;
+  const stats = elastic?.stats();
+  const own = ownershipCounts(membership, [self], replicationFactors(server)).get(self.id) ?? NOTHING;
   return [
     ['membership_state', elastic?.state() ?? 'member'],
     ['members', members],
     ['members_leaving', membership.nodes().length - members],
-    ['history_events', figures?.events ?? 0],
-    ['history_digest', figures?.historyDigest ?? ''],
-    ['holdings_digest', figures?.holdingsDigest ?? ''],
+    ['history_events', stats?.events ?? 0],
+    ['history_digest', stats?.historyDigest ?? ''],
+    ['holdings_digest', stats?.ownershipDigest ?? ''],
     ['ring_digest', digestOf(membership.ring())],
-    ['last_gossip_ms_ago', figures?.lastGossipMsAgo ?? -1],
+    ['last_gossip_ms_ago', stats?.lastGossipMsAgo ?? -1],
     ['partitions_held', own.held],
     ['partitions_to_receive', own.toReceive],
     ['partitions_to_hand_over', own.toHandOver],
@@ -38,7 +38,7 @@ function membershipFields(server: Server): InfoField[] {
   ];
 }
 
-/** How many nodes have other keyspaces than this one, and a line for each difference. */
+/** Counts and lists the nodes whose keyspace configuration differs from this node's. */
 function keyspaceFields({ node }: Server): InfoField[] {
   const differing = node.membership.nodes().flatMap(({ id }): string[] => {
     const rows = node.keyspaceAgreement.differences().get(id);
@@ -61,7 +61,7 @@ function memberFields(server: Server): InfoField[] {
   const { membership } = node;
   const nodes = membership.nodes();
   const staying = new Set(membership.members());
-  const counts = holdingCounts(membership, nodes, nsOf(server));
+  const counts = ownershipCounts(membership, nodes, replicationFactors(server));
   return nodes.map((member, index): InfoField => {
     const { tokens, held, toReceive, toHandOver } = counts.get(member.id) ?? NOTHING;
     const values = [
@@ -77,7 +77,7 @@ function memberFields(server: Server): InfoField[] {
       `held=${held}`,
       `to_receive=${toReceive}`,
       `to_hand_over=${toHandOver}`,
-      `tls_port=${node.portBook.portsOf(member).tls}`,
+      `tls_port=${node.portRegistry.portsOf(member).tls}`,
     ];
     return [`member${index}`, values.join(',')];
   });

@@ -3,7 +3,7 @@ import type { InfoField, InfoSection } from './info-section.js';
 
 const MS_PER_S = 1000;
 
-/** A line for each other node, as this one sees it. `since` is a UNIX time; what reasons say is free of commas. */
+/** One line per peer. `since` is a Unix time. Commas are removed from `reason`. */
 function peerFields({ node, clock }: Server): InfoField[] {
   const nowMs = clock.nowMs();
   const fields: InfoField[] = [];
@@ -11,7 +11,7 @@ function peerFields({ node, clock }: Server): InfoField[] {
     const peer = node.peers.get(member.id);
     if (peer === undefined) continue;
     const { reachable, sinceMs, changes, reason } = peer.view();
-    const heardMs = peer.heardMsAgo();
+    const lastSeenAgoMs = peer.silenceMs();
     const values = [
       `id=${member.id}`,
       `host=${member.host}`,
@@ -20,7 +20,7 @@ function peerFields({ node, clock }: Server): InfoField[] {
       `state=${reachable ? 'reachable' : 'unreachable'}`,
       `since=${Math.trunc(sinceMs / MS_PER_S)}`,
       `for=${Math.max(0, Math.trunc((nowMs - sinceMs) / MS_PER_S))}`,
-      `heard_ms_ago=${heardMs ?? -1}`,
+      `heard_ms_ago=${lastSeenAgoMs ?? -1}`,
       `changes=${changes}`,
       `p99_usec=${peer.p99Us()}`,
       `outstanding=${peer.outstanding()}`,

@@ -1,4 +1,4 @@
-/** The sections of `INFO` about this process; the names of the fields are Redis's, which tools look for. */
+/** The `INFO` sections about this process. Field names match Redis, because tools depend on them. */
 import { release, type } from 'node:os';
 import type { Partition } from '../../../cluster/ring/slots.js';
 import { replicaFields } from '../../migration/from-redis/link-state.js';
@@ -10,10 +10,10 @@ import { usageSections } from './info-usage.js';
 
 const US_PER_S = 1_000_000;
 const MS_PER_S = 1000;
-/** How often Redis runs its periodic work in a second. We have other timers. */
+/** Redis's default `hz`, reported for compatibility only. */
 const HZ = 10;
-/** The clock of Redis's eviction has 24 bits. */
-const LRU_CLOCK_TURN_S = 2 ** 24;
+/** Redis's LRU clock wraps at 24 bits. */
+const LRU_CLOCK_PERIOD_S = 2 ** 24;
 const S_PER_DAY = 86_400;
 const CARTWHEEL_VERSION = versionText();
 
@@ -41,7 +41,7 @@ function serverFields(server: Server): InfoField[] {
     ['uptime_in_days', Math.trunc(uptimeS / S_PER_DAY)],
     ['hz', HZ],
     ['configured_hz', HZ],
-    ['lru_clock', Math.trunc(nowMs / MS_PER_S) % LRU_CLOCK_TURN_S],
+    ['lru_clock', Math.trunc(nowMs / MS_PER_S) % LRU_CLOCK_PERIOD_S],
     ['executable', process.execPath],
     ['config_file', server.config.configFile],
     ['io_threads_active', 0],
@@ -54,7 +54,7 @@ function serverFields(server: Server): InfoField[] {
   ];
 }
 
-/** As Redis 8.8 tells of them: where clients can connect. */
+/** The client listeners, in the format of Redis 8.8. */
 function listenerFields({ config, node }: Server): InfoField[] {
   const { port, tlsPort, bind, foreign } = config;
   const addresses = bind.map((address) => `bind=${address}`).join(',');
@@ -142,16 +142,16 @@ function cpuFields(): InfoField[] {
 }
 
 /**
- * As a node of a Redis Cluster, this one counts only its own keys: those of the partitions that it serves first. So the
- * sum over all nodes is the number of keys. `DBSIZE` asks the other nodes.
+ * Counts only the keys of partitions for which this node is first in the preference list, so that the counts of all
+ * nodes add up as in Redis Cluster. `DBSIZE`, in contrast, queries the other nodes.
  */
 function keyspaceFields({ node, config }: Server): InfoField[] {
   const { routes, keyspaces } = node;
-  const [leastN = 1] = keyspaces.ns;
+  const [minN = 1] = keyspaces.ns;
   const own: Partition[] = [];
   for (let partition = 0; partition < routes.partitionCount; partition++) {
     const candidate = partition as Partition;
-    if (routes.placement(candidate, leastN).ownPlace === 0) own.push(candidate);
+    if (routes.placement(candidate, minN).ownPosition === 0) own.push(candidate);
   }
   const fields: InfoField[] = [];
   for (let db = 0; db < config.databases; db++) {

@@ -5,14 +5,14 @@ export type InfoField = readonly [name: string, value: string | number];
 
 /** One section of `INFO`. */
 export interface InfoSection {
-  /** In lower case, as clients ask for it. It is shown with a capital. */
+  /** Lower-case section name. The heading capitalises it. */
   readonly name: string;
-  /** Shown if a client asks for nothing or for `default`. Others need `all`, `everything` or their own name. */
+  /** Whether plain `INFO` and `INFO default` include the section. */
   readonly isDefault: boolean;
   fields(server: Server): readonly InfoField[];
 }
 
-/** A number of bytes for people, as Redis prints it: `1.50M`. */
+/** Formats a byte count as Redis does, e.g. `1.50M`. */
 export function humanBytes(bytes: number): string {
   const units = ['B', 'K', 'M', 'G', 'T'];
   let value = bytes;

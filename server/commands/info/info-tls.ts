@@ -1,7 +1,7 @@
 /** The section `tls`: what is encrypted, with which certificates, and how many handshakes failed. */
 
-import type { CertificateFigures } from '../../net/tls/credentials.js';
-import { daysLeft } from '../../net/tls/expiry-watch.js';
+import type { CertificateInfo } from '../../net/tls/credentials.js';
+import { daysLeft } from '../../net/tls/expiry-monitor.js';
 import type { Server } from '../server.js';
 import type { InfoField, InfoSection } from './info-section.js';
 
@@ -31,7 +31,7 @@ function tlsFields(server: Server): InfoField[] {
   ];
 }
 
-function certificateFields(name: string, certificate: CertificateFigures | undefined, nowMs: number): InfoField[] {
+function certificateFields(name: string, certificate: CertificateInfo | undefined, nowMs: number): InfoField[] {
   if (certificate === undefined) return [];
   return [
     [`${name}_subject`, certificate.subject],

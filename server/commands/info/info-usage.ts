@@ -1,10 +1,10 @@
 /**
- * The sections of `INFO` about the resources and the work of the process. First the fields of Redis in its order, with
- * 0 for what does not exist here, then our own.
+ * The `INFO` sections `memory`, `persistence` and `stats`. Redis's fields come first, in its order and with 0 where
+ * they do not apply, followed by Cartwheel's.
  */
 
 import { freemem, totalmem } from 'node:os';
-import { isOfNodes } from '../../notifications/keyspace-events/wanted-events.js';
+import { isInternalTopic } from '../../notifications/keyspace-events/enabled-events.js';
 import { functionsOf } from '../scripting/run-script.js';
 import type { Server } from '../server.js';
 import { humanBytes, type InfoField, type InfoSection } from './info-section.js';
@@ -12,7 +12,7 @@ import { humanBytes, type InfoField, type InfoSection } from './info-section.js'
 const PERCENT = 100;
 const BYTES_PER_KIB = 1024;
 
-/** A number of bytes, followed by the same for people. */
+/** A byte count field and its `_human` counterpart. */
 function bytesField(name: string, bytes: number): InfoField[] {
   return [
     [name, bytes],
@@ -20,8 +20,8 @@ function bytesField(name: string, bytes: number): InfoField[] {
   ];
 }
 
-function share(part: number, whole: number): string {
-  return `${(whole === 0 ? 0 : (PERCENT * part) / whole).toFixed(2)}%`;
+function percent(part: number, total: number): string {
+  return `${(total === 0 ? 0 : (PERCENT * part) / total).toFixed(2)}%`;
 }
 
 const zeros = (...names: readonly string[]): InfoField[] => names.map((name) => [name, 0]);
@@ -34,11 +34,11 @@ function memoryFields(server: Server): InfoField[] {
     ...bytesField('used_memory', used),
     ...bytesField('used_memory_rss', resident),
     ...bytesField('used_memory_peak', peak),
-    ['used_memory_peak_perc', share(used, peak)],
+    ['used_memory_peak_perc', percent(used, peak)],
     ['used_memory_overhead', overhead],
     ['used_memory_startup', startup],
     ['used_memory_dataset', dataset],
-    ['used_memory_dataset_perc', share(Math.min(dataset, used - startup), Math.max(1, used - startup))],
+    ['used_memory_dataset_perc', percent(Math.min(dataset, used - startup), Math.max(1, used - startup))],
     ['allocator_allocated', used],
     ['allocator_active', allocated],
     ['allocator_resident', resident],
@@ -92,8 +92,8 @@ function diskFields({ space }: Server['disk']): InfoField[] {
 function persistenceFields({ node, saves, disk }: Server): InfoField[] {
   const replica = node.replica.stats();
   return [
-    // Clients wait for 0 before they send anything else.
-    ['loading', node.settling.isNothingServed ? 1 : 0],
+    // Client libraries wait for `loading:0` before sending commands.
+    ['loading', node.validator.isNothingServed ? 1 : 0],
     ...zeros('async_loading', 'current_cow_peak', 'current_cow_size', 'current_cow_size_age'),
     ['current_fork_perc', '0.00'],
     ...zeros('current_save_keys_processed', 'current_save_keys_total'),
@@ -101,8 +101,8 @@ function persistenceFields({ node, saves, disk }: Server): InfoField[] {
     ['rdb_bgsave_in_progress', saves.isRunning ? 1 : 0],
     ['rdb_last_save_time', saves.lastS],
     ['rdb_last_bgsave_status', saves.lastFailed ? 'err' : 'ok'],
-    ['rdb_last_bgsave_time_sec', saves.lastTookS],
-    ['rdb_current_bgsave_time_sec', saves.runsForS()],
+    ['rdb_last_bgsave_time_sec', saves.lastDurationS],
+    ['rdb_current_bgsave_time_sec', saves.currentDurationS()],
     ['rdb_saves', saves.count],
     ...zeros('rdb_last_cow_size', 'rdb_last_load_keys_expired', 'rdb_last_load_keys_loaded'),
     ...zeros('aof_enabled', 'aof_rewrite_in_progress', 'aof_rewrite_scheduled'),
@@ -148,7 +148,7 @@ function statsFields({ statistics, clients, node, access, subscribers, tracking 
     ['keyspace_misses', statistics.keyspaceMisses],
     ['pubsub_channels', subscribers.count('channel')],
     ['pubsub_patterns', subscribers.count('pattern')],
-    ['pubsubshard_channels', [...subscribers.names('shard')].filter((name) => !isOfNodes(name)).length],
+    ['pubsubshard_channels', [...subscribers.names('shard')].filter((name) => !isInternalTopic(name)).length],
     ...zeros('latest_fork_usec', 'total_forks'),
     ...zeros('migrate_cached_sockets', 'slave_expires_tracked_keys', 'active_defrag_hits', 'active_defrag_misses'),
     ...zeros('active_defrag_key_hits', 'active_defrag_key_misses', 'total_active_defrag_time'),
@@ -166,7 +166,7 @@ function statsFields({ statistics, clients, node, access, subscribers, tracking 
     ['client_query_buffer_limit_disconnections', totals.queryBufferCloses],
     ['client_output_buffer_limit_disconnections', totals.outputBufferCloses],
     ['cache_evictions', node.replica.stats().evictions],
-    // As Redis 7.2 names them; 7.0 does not count them.
+    // Field names from Redis 7.2. Redis 7.0 lacks these counters.
     ['acl_access_denied_auth', access.denied.auth],
     ['acl_access_denied_cmd', access.denied.command],
     ['acl_access_denied_key', access.denied.key],

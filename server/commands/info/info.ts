@@ -2,11 +2,11 @@ import type { Call, CommandRow } from '../command.js';
 import { respond, verbatim } from '../reply.js';
 import type { Server } from '../server.js';
 import { healingSection } from './info-healing.js';
-import { measuredSections } from './info-measured.js';
 import { memberSections } from './info-membership.js';
 import { peersSection } from './info-peers.js';
 import { keyspaceSection, processSections } from './info-process.js';
 import type { InfoSection } from './info-section.js';
+import { measuredSections } from './info-stats.js';
 import { tlsSection } from './info-tls.js';
 
 const SECTIONS: readonly InfoSection[] = [
@@ -21,8 +21,8 @@ const SECTIONS: readonly InfoSection[] = [
 const EVERYTHING: ReadonlySet<string> = new Set(['all', 'everything']);
 
 /** The text of `INFO` for these sections, in a fixed order. Unknown names are left out. */
-export function infoText(server: Server, asked: readonly string[]): string {
-  const names = new Set(asked.length === 0 ? ['default'] : asked.map((name) => name.toLowerCase()));
+export function infoText(server: Server, requested: readonly string[]): string {
+  const names = new Set(requested.length === 0 ? ['default'] : requested.map((name) => name.toLowerCase()));
   const wantsAll = [...names].some((name) => EVERYTHING.has(name));
   return SECTIONS.filter(
     (section) => wantsAll || names.has(section.name) || (section.isDefault && names.has('default')),
@@ -40,11 +40,11 @@ function sectionText(server: Server, section: InfoSection): string {
 
 function info(call: Call) {
   const { server, connection, args, slot } = call;
-  const asked = args.slice(1).map((name) => name.toString());
-  // `INFO` counts keys and commands, so the connection's earlier commands must have ended.
-  connection.requests.runAlone(slot, () => respond(slot, verbatim(infoText(server, asked))));
+  const requested = args.slice(1).map((name) => name.toString());
+  // Wait for the connection's earlier commands, so that key and command counts include them.
+  connection.requests.runExclusive(slot, () => respond(slot, verbatim(infoText(server, requested))));
 }
 
 export const infoCommands: readonly CommandRow[] = [
-  { name: 'info', summary: 'Describes this node: what it is, what it has done, how long that took', run: info },
+  { name: 'info', summary: 'Returns information and statistics about this node', run: info },
 ];

@@ -1,4 +1,7 @@
-/** `MIGRATE`: sends keys to another server by `RESTORE`, and deletes those that it has taken and nobody has changed since. */
+/**
+ * `MIGRATE`: sends keys to another server with `RESTORE`, then deletes those that were accepted and have not changed
+ * since.
+ */
 import type { Keys } from '../../../cluster/executor/keys.js';
 import type { Address } from '../../../cluster/ring/address.js';
 import { siblingCount } from '../../../cluster/versioning/encoded.js';
@@ -7,22 +10,22 @@ import { type ExpiringFields, expiryCommands } from '../../migration/to-redis/re
 import type { KeySpec } from '../../protocol/catalog/described-command.js';
 import { checkKeys } from '../arguments/key-argument.js';
 import { keyword, parseInt64 } from '../arguments/words.js';
-import { askingBy, beginAlone } from '../behind-others.js';
 import type { Call, CommandRow } from '../command.js';
 import { CommandError, fail, NOT_AN_INTEGER, SYNTAX_ERROR } from '../command-error.js';
 import { respondWith } from '../errors.js';
 import { DELETE, readRows, update } from '../key-access.js';
-import { hasNewElements, isThere, type KeyMark, markKey, stateOf } from '../key-state.js';
+import { hasNewElements, isVisible, type KeySnapshot, snapshotKey, stateOf } from '../key-state.js';
+import { runExclusive, withSession } from '../pipeline-barrier.js';
 import { runAtomically, runProgram, type Steps } from '../program.js';
 import { OK, type Reply, simple } from '../reply.js';
 import type { Server } from '../server.js';
-import { expiryOfKey, keepsSiblings, readable } from '../shown-sibling.js';
-import { MigrationFault, type OtherAddress, OtherServer } from './other-server.js';
+import { expiryOfKey, keepsSiblings, readable } from '../visible-sibling.js';
+import { MigrateTarget, MigrationError, type TargetAddress } from './migrate-target.js';
 import { readDumped } from './read-dumped.js';
 
 const KEY_AT = 3;
 const FIRST_OPTION = 6;
-const USUAL_TIMEOUT_MS = 1000;
+const DEFAULT_TIMEOUT_MS = 1000;
 const HAS_KEY_TOO = 'ERR When using MIGRATE KEYS option, the key argument must be set to the empty string';
 const IN_TRANSACTION = 'ERR MIGRATE waits for another server, and so can not be part of a transaction';
 const HAS_SIBLINGS = 'ERR A key has siblings, of which the target instance could take only one. Merge them first';
@@ -33,12 +36,12 @@ const CHANGED =
 interface Options {
   readonly copies: boolean;
   readonly replaces: boolean;
-  /** The positions of what follows `AUTH` or `AUTH2`. */
+  /** Argument indexes of the credentials after `AUTH` or `AUTH2`. */
   readonly login: readonly number[];
   readonly keys: readonly number[];
 }
 
-/** How many words of a login follow this one. */
+/** Returns the number of credential arguments that follow the option `word`. */
 function passwordWords(word: string): number {
   return word === 'AUTH' ? 1 : word === 'AUTH2' ? 2 : 0;
 }
@@ -79,63 +82,66 @@ function migrate(call: Call) {
   if (typeof options === 'string') fail(options);
   const [port, db, timeoutMs] = [parseInt64(args[2]), parseInt64(args[4]), parseInt64(args[5])];
   if (port === undefined || db === undefined || timeoutMs === undefined) fail(NOT_AN_INTEGER);
-  if (!connection.asksCluster || connection.executing > 0) fail(IN_TRANSACTION);
+  if (!connection.usesClusterSession || connection.executing > 0) fail(IN_TRANSACTION);
   checkKeys(call, KEY_AT);
-  const target: OtherAddress = {
+  const target: TargetAddress = {
     host: args[1].toString(),
     port: Number(port),
     db: `${db}`,
     login: options.login.map((at) => args[at]),
-    timeoutMs: timeoutMs > 0n ? Number(timeoutMs) : USUAL_TIMEOUT_MS,
+    timeoutMs: timeoutMs > 0n ? Number(timeoutMs) : DEFAULT_TIMEOUT_MS,
   };
-  beginAlone(call, () => {
+  runExclusive(call, () => {
     const { session } = connection;
     const keys = options.keys.map((at) => ({ name: args[at], address: connection.addressOf(args[at]) }));
     void sendAll(server, session, keys, target, options.replaces).then((sent) =>
-      askingBy(connection, session, () => end(call, sent, options.copies)),
+      withSession(connection, session, () => end(call, sent, options.copies)),
     );
   });
 }
 
 interface SentKeys {
   found: number;
-  /** Those that the other server has taken, with their states when they were read. */
-  readonly taken: { readonly address: Address; readonly mark: KeyMark }[];
-  /** The first one. */
+  /** Keys accepted by the target, with their state at the time they were read. */
+  readonly accepted: { readonly address: Address; readonly mark: KeySnapshot }[];
+  /** The first error encountered. */
   error: string | undefined;
 }
 
-/** Never rejects. */
+/** Sends the keys to the target. Migration errors are returned in the result rather than thrown. */
 async function sendAll(
   server: Server,
   session: Keys,
   keys: readonly { readonly name: Buffer; readonly address: Address }[],
-  address: OtherAddress,
+  address: TargetAddress,
   replaces: boolean,
 ): Promise<SentKeys> {
-  const sent: SentKeys = { found: 0, taken: [], error: undefined };
-  const underWay = new InFlight();
-  let target: OtherServer | undefined;
-  const note = (error: unknown): void => {
-    if (!(error instanceof MigrationFault)) throw error;
+  const sent: SentKeys = { found: 0, accepted: [], error: undefined };
+  const inFlight = new InFlight();
+  let target: MigrateTarget | undefined;
+  const recordError = (error: unknown): void => {
+    if (!(error instanceof MigrationError)) throw error;
     sent.error ??= error.message;
-    // The other keys may still be taken, unless nobody answers any more.
-    if (error.isOver) throw error;
+    // Continue with the other keys unless the error is fatal.
+    if (error.isFatal) throw error;
   };
   try {
     for (const { name, address: from } of keys) {
-      const read = await readFor(server, session, from);
+      const read = await readForMigration(server, session, from);
       if (read === undefined) continue;
       sent.found++;
-      target ??= await OtherServer.open(server.security, address);
+      target ??= await MigrateTarget.open(server.security, address);
       const to = target;
-      await underWay.add(read.value.length, () =>
-        restore(to, name, read, replaces).then(() => void sent.taken.push({ address: from, mark: read.mark }), note),
+      await inFlight.add(read.value.length, () =>
+        restore(to, name, read, replaces).then(
+          () => void sent.accepted.push({ address: from, mark: read.mark }),
+          recordError,
+        ),
       );
     }
-    await underWay.end();
+    await inFlight.end();
   } catch (error) {
-    if (!(error instanceof MigrationFault)) throw error;
+    if (!(error instanceof MigrationError)) throw error;
     sent.error ??= error.message;
   }
   target?.close();
@@ -143,18 +149,18 @@ async function sendAll(
 }
 
 interface ReadKey {
-  readonly mark: KeyMark;
+  readonly mark: KeySnapshot;
   readonly value: Buffer;
-  /** Absolute, ms; 0: never. */
+  /** Absolute expiry in ms, or 0 for none. */
   readonly expiryMs: number;
   readonly expiringFields: ExpiringFields;
 }
 
-/** Undefined: there is no such key. Rejects if it can't be read, or can't be another server's. */
-function readFor(server: Server, session: Keys, address: Address): Promise<ReadKey | undefined> {
+/** Resolves to undefined if the key is missing. Rejects if the read fails or the key has siblings. */
+function readForMigration(server: Server, session: Keys, address: Address): Promise<ReadKey | undefined> {
   function* read(): Steps<ReadKey | undefined> {
-    const mark = yield* markKey(server, session, address);
-    if (!isThere(mark.state)) return undefined;
+    const mark = yield* snapshotKey(server, session, address);
+    if (!isVisible(mark.state)) return undefined;
     const { dumped, object: held } = yield* readDumped(server, session, address);
     const object = readable(server, held);
     const expiryMs = expiryOfKey(server, address, object);
@@ -164,32 +170,32 @@ function readFor(server: Server, session: Keys, address: Address): Promise<ReadK
   }
   return new Promise((resolve, reject) => {
     runProgram<ReadKey | undefined>(session, read, (result) =>
-      result instanceof CommandError ? reject(new MigrationFault(result.text, true)) : resolve(result),
+      result instanceof CommandError ? reject(new MigrationError(result.text, true)) : resolve(result),
     );
   });
 }
 
-async function restore(target: OtherServer, name: Buffer, read: ReadKey, replaces: boolean): Promise<void> {
+async function restore(target: MigrateTarget, name: Buffer, read: ReadKey, replaces: boolean): Promise<void> {
   const { value, expiryMs, expiringFields } = read;
   if (expiringFields.size > 0) {
-    const [known] = (await target.ask('COMMAND', 'INFO', 'hpexpireat')) as readonly unknown[];
-    if (!Array.isArray(known)) throw new MigrationFault(NO_FIELD_EXPIRY, false);
+    const [known] = (await target.request('COMMAND', 'INFO', 'hpexpireat')) as readonly unknown[];
+    if (!Array.isArray(known)) throw new MigrationError(NO_FIELD_EXPIRY, false);
   }
-  await target.ask('RESTORE', name, `${expiryMs}`, value, 'ABSTTL', ...(replaces ? ['REPLACE'] : []));
-  for (const command of expiryCommands(name, expiringFields)) await target.ask(...command);
+  await target.request('RESTORE', name, `${expiryMs}`, value, 'ABSTTL', ...(replaces ? ['REPLACE'] : []));
+  for (const command of expiryCommands(name, expiringFields)) await target.request(...command);
 }
 
 /** Deletes the sent keys that are unchanged, and replies. The deletions are committed even if the reply is an error. */
-function end(call: Call, { found, taken, error }: SentKeys, copies: boolean): void {
+function end(call: Call, { found, accepted, error }: SentKeys, copies: boolean): void {
   const reply = (isChanged: boolean): Reply => {
     if (error !== undefined || isChanged) fail(error ?? CHANGED);
     return found === 0 ? simple('NOKEY') : OK;
   };
-  const addresses = taken.map(({ address }) => address);
+  const addresses = accepted.map(({ address }) => address);
   function* deleteUnchanged(keys: Keys): Steps<Reply> {
     const unchanged: Address[] = [];
     yield* readRows(keys, addresses, (at, object) => {
-      const { address, mark } = taken[at];
+      const { address, mark } = accepted[at];
       const isSame = mark.state === stateOf(call.server, address, object);
       if (isSame && !hasNewElements(keys, address, object, mark)) unchanged.push(address);
       return true;
@@ -198,9 +204,9 @@ function end(call: Call, { found, taken, error }: SentKeys, copies: boolean): vo
       yield* update(keys, address, DELETE);
       yield;
     }
-    return reply(unchanged.length < taken.length);
+    return reply(unchanged.length < accepted.length);
   }
-  if (copies || taken.length === 0) respondWith(call, undefined, () => reply(false));
+  if (copies || accepted.length === 0) respondWith(call, undefined, () => reply(false));
   else runAtomically(call, addresses, deleteUnchanged);
 }
 

@@ -7,36 +7,36 @@ import { highestCounter, newestKind, siblingValue, storedValue } from '../../../
 import { LARGE } from '../../../cluster/versioning/kinds.js';
 import type { StoredValue } from '../../datatypes/rdb/stored-value.js';
 import { decodeSample, SAMPLE } from '../../datatypes/sample.js';
-import { countsUses } from '../../net/admission/eviction.js';
+import { isLfuPolicy } from '../../net/admission/eviction.js';
 import { keyAt } from '../arguments/key-argument.js';
 import { parseInt64 } from '../arguments/words.js';
 import { type Call, type CommandRow, type Handler, runSubcommand } from '../command.js';
 import { fail } from '../command-error.js';
-import { inspect, readRow, readWhole } from '../key-access.js';
+import { inspect, readComplete, readRow } from '../key-access.js';
 import { runDirectly, type Steps } from '../program.js';
 import type { Reply } from '../reply.js';
 import type { Server } from '../server.js';
-import { isCollection, readable, shownAt } from '../shown-sibling.js';
 import { HELP_ROW } from '../subcommand-help.js';
-import { encodingOf } from './encoding.js';
+import { isCollection, readable, visibleOffset } from '../visible-sibling.js';
+import { encodingOf } from './object-encoding.js';
 
 /** Redis has one shared object for each of these integers. */
 const SHARED_INTEGERS = 10_000n;
 const SHARED_REFERENCES = 2_147_483_647;
 const NO_LFU =
   'ERR An LFU maxmemory policy is not selected, access frequency not tracked. Please note that when switching between policies at runtime LRU and LFU data will take some time to adjust.';
-const MS_A_SECOND = 1_000;
+const MS_PER_SECOND = 1_000;
 
-/** A value as a read shows it. */
-export interface Shown extends StoredValue {
-  /** When it was written, in µs since 1970. */
+/** The value that a plain read returns. */
+export interface VisibleValue extends StoredValue {
+  /** Unix time of the write, in µs. */
   readonly writtenUs: number;
-  /** How many elements a collection has of which `value` has only some. */
+  /** Total element count, if `value` is only a sample of a large collection. */
   readonly count?: number;
 }
 
 /** A handler that describes the key `call.args[2]`, or replies null if it is missing. */
-export function describing(reply: (call: Call, shown: Shown) => Reply): Handler {
+export function describeHandler(reply: (call: Call, shown: VisibleValue) => Reply): Handler {
   return (call) =>
     runDirectly(call, function* (keys) {
       const shown = yield* readSample(call.server, keys, keyAt(call, 2));
@@ -45,47 +45,51 @@ export function describing(reply: (call: Call, shown: Shown) => Reply): Handler 
 }
 
 /** Reads a key, but only some elements of a large collection. */
-function* readSample(server: Server, keys: Keys, address: Address): Steps<Shown | undefined> {
+function* readSample(server: Server, keys: Keys, address: Address): Steps<VisibleValue | undefined> {
   const object = yield* readRow(keys, address);
-  const shown = shownOf(server, address, object);
+  const shown = visibleValueOf(server, address, object);
   if (object === undefined || shown === undefined || newestKind(object) !== LARGE) return shown;
   const sample = decodeSample(yield* inspect(keys, address, [SAMPLE]));
-  // The key has become something else meanwhile.
-  if (sample === undefined) return shownOf(server, address, yield* readWhole(keys, address));
+  // The key was replaced between the two reads.
+  if (sample === undefined) return visibleValueOf(server, address, yield* readComplete(keys, address));
   return { value: sample.collection, isCollection: true, writtenUs: shown.writtenUs, count: sample.count };
 }
 
-/** What a plain read of the key shows of this object. */
-export function shownOf(server: Server, address: Address, held: ObjectBytes | undefined): Shown | undefined {
+/** Returns the value of the stored object that a plain read would see. */
+export function visibleValueOf(
+  server: Server,
+  address: Address,
+  held: ObjectBytes | undefined,
+): VisibleValue | undefined {
   const object = readable(server, held);
-  const at = shownAt(server, address, object);
+  const at = visibleOffset(server, address, object);
   if (object === undefined || at < 0) return undefined;
   const isOther = isCollection(object, at);
   const value = isOther ? storedValue(object, at) : siblingValue(object, at);
   return { value, isCollection: isOther, writtenUs: highestCounter(object) };
 }
 
-const encoding = describing(({ server }, shown) => encodingOf(shown, server.config.foreign));
+const encoding = describeHandler(({ server }, shown) => encodingOf(shown, server.config.foreign));
 
-/** As Redis counts them. */
-export function referencesTo({ value, isCollection }: Shown): number {
+/** The reference count that Redis would report. */
+export function referencesTo({ value, isCollection }: VisibleValue): number {
   const number = isCollection ? undefined : parseInt64(value);
   const isShared = number !== undefined && number >= 0n && number < SHARED_INTEGERS;
   return isShared ? SHARED_REFERENCES : 1;
 }
 
-const refCount = describing((_call, shown) => referencesTo(shown));
+const refCount = describeHandler((_call, shown) => referencesTo(shown));
 
 /** Reads are not recorded, so this is the time since the last write. */
-export function idleSeconds(server: Server, { writtenUs }: Shown): number {
-  return Math.max(0, Math.floor(server.node.hybridClock.ageMs(writtenUs) / MS_A_SECOND));
+export function idleSeconds(server: Server, { writtenUs }: VisibleValue): number {
+  return Math.max(0, Math.floor(server.node.hybridClock.ageMs(writtenUs) / MS_PER_SECOND));
 }
 
-const idleTime = describing(({ server }, shown) => idleSeconds(server, shown));
+const idleTime = describeHandler(({ server }, shown) => idleSeconds(server, shown));
 
-/** As far as this node knows. It may not have taken part in all reads. */
-const frequency = describing(({ server, connection, args }) => {
-  if (!countsUses(server.config)) fail(NO_LFU);
+/** A local estimate: this node may not have served every read of the key. */
+const frequency = describeHandler(({ server, connection, args }) => {
+  if (!isLfuPolicy(server.config)) fail(NO_LFU);
   return server.node.replica.space.frequencyOf(connection.addressOf(args[2]));
 });
 
@@ -93,9 +97,9 @@ export const objectCommands: readonly CommandRow[] = [
   {
     name: 'object',
     complexity: 'Depends on subcommand.',
-    summary: 'Tells how Redis would keep a value',
+    summary: 'A container for object introspection commands',
     subcommands: [
-      { name: 'encoding', summary: 'As what Redis would keep the value', run: encoding },
+      { name: 'encoding', summary: 'Returns the encoding that Redis would use for the value', run: encoding },
       HELP_ROW,
       {
         name: 'freq',

@@ -1,4 +1,4 @@
-/** Reads a key as `DUMP` and `MIGRATE` give it. */
+/** Reads a key in the serialised form used by `DUMP` and `MIGRATE`. */
 
 import type { Keys } from '../../../cluster/executor/keys.js';
 import type { Address } from '../../../cluster/ring/address.js';
@@ -8,18 +8,21 @@ import { dumpedValue, expiringFields } from '../../datatypes/rdb/stored-value.js
 import { readLarge } from '../key-access.js';
 import type { Steps } from '../program.js';
 import type { Server } from '../server.js';
-import { shownOf } from './object.js';
+import { visibleValueOf } from './object.js';
 
-/** The leader of a large collection makes its payload. `object` is as from `readRow`; the payload stays valid. */
+/**
+ * A large collection is serialised by its leader. `object` has the lifetime of a `readRow` result; the payload may be
+ * retained.
+ */
 export function* readDumped(
   server: Server,
   keys: Keys,
   address: Address,
 ): Steps<{ readonly dumped?: DumpedKey; readonly object?: ObjectBytes }> {
-  const { object, answer } = yield* readLarge(keys, address, 'dump');
-  if (answer?.[0] === DUMPED) return { dumped: decodeDumped(answer), object };
-  // A collection that has become small meanwhile is answered with all its elements.
-  const stored = answer ? { value: answer, isCollection: true } : shownOf(server, address, object);
+  const { object, response } = yield* readLarge(keys, address, 'dump');
+  if (response?.[0] === DUMPED) return { dumped: decodeDumped(response), object };
+  // If the collection has become small in the meantime, the leader returns its elements instead of a payload.
+  const stored = response ? { value: response, isCollection: true } : visibleValueOf(server, address, object);
   const nowMs = server.clock.nowMs();
   const dumped = stored && { payload: dumpedValue(stored, nowMs), expiringFields: () => expiringFields(stored, nowMs) };
   return { dumped, object };

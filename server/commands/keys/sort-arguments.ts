@@ -1,4 +1,4 @@
-/** What stands behind the key of `SORT`. */
+/** Parses the options of `SORT`. */
 import { keyword, parseInt64 } from '../arguments/words.js';
 import { NOT_AN_INTEGER, SYNTAX_ERROR } from '../command-error.js';
 
@@ -15,22 +15,25 @@ const VALUES: ReadonlyMap<string, number> = new Map([
 ]);
 
 export interface SortArguments {
-  /** A pattern of the keys that have the weights. Undefined: the elements are their own weights. */
+  /** The `BY` pattern for weight keys. If undefined, elements are sorted by their own value. */
   readonly by: Buffer | undefined;
   /** `BY` without a `*`: the elements stay in their order. */
   readonly isUnsorted: boolean;
   readonly isDescending: boolean;
   readonly isAlphabetic: boolean;
-  /** Negative: 0. */
+  /** The `LIMIT` offset. A negative one is clamped to 0. */
   readonly start: number;
-  /** Negative: all. */
+  /** The `LIMIT` count. Negative means no limit. */
   readonly count: number;
-  /** What is given of each element. None: the element. */
+  /** The `GET` patterns. If empty, the elements themselves are returned. */
   readonly gets: readonly Buffer[];
   readonly target: Buffer | undefined;
 }
 
-/** `mayReadAll`: whether the user may read all keys, as patterns can name any. Returns the text of an error. */
+/**
+ * Returns the options or an error message. Patterns can reference any key, so they require the ACL check `mayReadAll`
+ * to pass.
+ */
 export function parseSort(
   args: readonly Buffer[],
   mayStore: boolean,
@@ -68,7 +71,7 @@ export function parseSort(
   return { by, isUnsorted, isDescending, isAlphabetic, start: from, count: length, gets, target };
 }
 
-/** The position of the key that `STORE` names. Of several, the last one counts. */
+/** Returns the argument index of the `STORE` key. The last one wins. */
 export function storePosition(args: readonly Buffer[]): readonly number[] {
   let position: number | undefined;
   for (let at = FIRST_OPTION; at < args.length; at++) {

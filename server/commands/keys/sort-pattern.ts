@@ -1,4 +1,4 @@
-/** The patterns of `SORT`: which key, or field of a hash, belongs to an element. */
+/** Resolves the `BY` and `GET` patterns of `SORT`, which map an element to a key or hash field. */
 
 import { binaryText } from '../../../cluster/bytes/short-bytes.js';
 import type { Keys } from '../../../cluster/executor/keys.js';
@@ -10,28 +10,30 @@ import { STRING } from '../../datatypes/key-type.js';
 import { HASH } from '../../datatypes/keyed.js';
 import { CommandError } from '../command-error.js';
 import { bulkIn, callAll, functionOf, isEmptyReply, SHARED_READ } from '../function-call.js';
-import { hashCommands } from '../hashes/hashes.js';
-import { opened, readRows } from '../key-access.js';
+import { hashCommands } from '../hashes/hset-hget-hdel.js';
+import { decodeAs, readRows } from '../key-access.js';
 import type { Steps } from '../program.js';
 import type { Server } from '../server.js';
 
-/** What stands before and behind the `*`, and perhaps a field. */
+/** A parsed `prefix*suffix[->field]` pattern. */
 interface Pattern {
-  readonly before: string;
-  readonly behind: string;
+  readonly prefix: string;
+  readonly suffix: string;
   readonly field: string | undefined;
 }
 
 const ELEMENT_ITSELF = '#';
-/** Between a key and its field, if something follows. */
+/** Separates the key from the hash field. */
 const ARROW = '->';
 const HGET = functionOf(hashCommands, 'hget');
-/** How many elements are looked up together. */
-const ELEMENTS_AT_ONCE = 1_000;
+const LOOKUP_BATCH_SIZE = 1_000;
 
 type Found = readonly (string | undefined)[];
 
-/** For each element in turn, the values of all patterns. Undefined: there is none. All are binary strings. */
+/**
+ * Returns a flat list with the value of every pattern for each element, as binary strings. Missing values are
+ * undefined.
+ */
 export function* lookUp(
   server: Server,
   keys: Keys,
@@ -41,17 +43,17 @@ export function* lookUp(
 ): Steps<Found> {
   const texts = patterns.map((bytes) => bytes.toString('latin1'));
   const values: (string | undefined)[] = [];
-  // A transaction begins anew with the keys that it lacks: it should hear of all.
-  const size = keys.missing === undefined ? ELEMENTS_AT_ONCE : elements.length;
+  // A transaction restarts when it needs more keys, so request them all in one batch.
+  const size = keys.missing === undefined ? LOOKUP_BATCH_SIZE : elements.length;
   for (let at = 0; at < elements.length; at += size) {
-    const found = yield* lookUpSome(server, keys, db, elements.slice(at, at + size), texts);
+    const found = yield* lookUpBatch(server, keys, db, elements.slice(at, at + size), texts);
     for (const value of found) values.push(value);
     yield;
   }
   return values;
 }
 
-function* lookUpSome(
+function* lookUpBatch(
   server: Server,
   keys: Keys,
   db: number,
@@ -60,12 +62,12 @@ function* lookUpSome(
 ): Steps<Found> {
   const patterns = texts.map(patternOf);
   const values: (string | undefined)[] = [];
-  const wanted: { readonly address: Address; readonly place: number; readonly field: string | undefined }[] = [];
+  const wanted: { readonly address: Address; readonly index: number; readonly field: string | undefined }[] = [];
   for (const element of elements) {
     for (const [at, pattern] of patterns.entries()) {
       if (pattern !== undefined) {
-        const address = keys.addressOf(db, Buffer.from(pattern.before + element + pattern.behind, 'latin1'));
-        wanted.push({ address, place: values.length, field: pattern.field });
+        const address = keys.addressOf(db, Buffer.from(pattern.prefix + element + pattern.suffix, 'latin1'));
+        wanted.push({ address, index: values.length, field: pattern.field });
       }
       values.push(texts[at] === ELEMENT_ITSELF ? element : undefined);
     }
@@ -73,9 +75,9 @@ function* lookUpSome(
   const inLarge: typeof wanted = [];
   const addresses = wanted.map(({ address }) => address);
   yield* readRows(keys, addresses, (at, object) => {
-    const { address, place, field } = wanted[at];
+    const { address, index, field } = wanted[at];
     if (object !== undefined && newestKind(object) === LARGE && field !== undefined) inLarge.push(wanted[at]);
-    else values[place] = valueIn(server, address, object, field);
+    else values[index] = valueIn(server, address, object, field);
     return true;
   });
   const calls = inLarge.map(({ address, field = '' }) => [address, [HGET, field]] as const);
@@ -83,19 +85,19 @@ function* lookUpSome(
     if (reply instanceof CommandError && reply.failure !== undefined) throw reply;
     const value = reply instanceof CommandError || isEmptyReply(reply) ? undefined : binaryText(bulkIn(reply));
     server.statistics.countLookup(value !== undefined);
-    values[inLarge[at].place] = value;
+    values[inLarge[at].index] = value;
   }
   return values;
 }
 
-/** Undefined: it has no `*`, and so no key. */
+/** Returns undefined if the pattern has no `*` and therefore names no key. */
 function patternOf(text: string): Pattern | undefined {
   const star = text.indexOf('*');
   if (star < 0) return undefined;
-  const [before, rest] = [text.slice(0, star), text.slice(star + 1)];
+  const [prefix, rest] = [text.slice(0, star), text.slice(star + 1)];
   const arrow = rest.indexOf(ARROW);
   const field = arrow < 0 ? '' : rest.slice(arrow + ARROW.length);
-  return field === '' ? { before, behind: rest, field: undefined } : { before, behind: rest.slice(0, arrow), field };
+  return field === '' ? { prefix, suffix: rest, field: undefined } : { prefix, suffix: rest.slice(0, arrow), field };
 }
 
 /** Keys of other types count as missing. */
@@ -107,8 +109,8 @@ function valueIn(
 ): string | undefined {
   const value =
     field === undefined
-      ? opened(server, address, object, STRING)?.value
-      : opened(server, address, object, HASH)?.get(field);
+      ? decodeAs(server, address, object, STRING)?.value
+      : decodeAs(server, address, object, HASH)?.get(field);
   server.statistics.countLookup(value !== undefined);
   return value?.toString('latin1');
 }

@@ -1,10 +1,10 @@
-/** The elements that `SORT` sorts. */
+/** Reads the input elements of `SORT`. */
 
 import type { DataType } from '../../../cluster/collections/data-type.js';
 import type { Work } from '../../../cluster/collections/key-command.js';
-import type { Keys, LongRead } from '../../../cluster/executor/keys.js';
+import type { Keys, LargeRead } from '../../../cluster/executor/keys.js';
 import type { Address } from '../../../cluster/ring/address.js';
-import { WRONG_TYPE } from '../../../cluster/updates/held.js';
+import { WRONG_TYPE } from '../../../cluster/updates/update-kind.js';
 import type { CollectionType } from '../../../cluster/versioning/collection.js';
 import { newestKind } from '../../../cluster/versioning/encoded.js';
 import { LARGE } from '../../../cluster/versioning/kinds.js';
@@ -14,26 +14,26 @@ import { SORTED_SET, type SortedSet } from '../../datatypes/sorted-set.js';
 import { mapped } from '../../datatypes/work.js';
 import { fail } from '../command-error.js';
 import { callFunction, type FunctionCall, functionOf, valuesIn } from '../function-call.js';
-import { opened, readRow } from '../key-access.js';
-import { listCommands } from '../lists/lists.js';
+import { decodeAs, readRow } from '../key-access.js';
+import { listCommands } from '../lists/lrange-lset-lrem.js';
 import type { Steps } from '../program.js';
 import type { Server } from '../server.js';
-import { setCommands } from '../sets/sets.js';
-import { shownType } from '../shown-sibling.js';
+import { setCommands } from '../sets/sadd-srem-smembers.js';
 import { sortedSetCommands } from '../sorted-sets/sorted-sets.js';
+import { visibleType } from '../visible-sibling.js';
 
-const READ: LongRead = { isNext: true, isShared: true };
+const READ: LargeRead = { isContinuation: true, isShared: true };
 
 export interface Unsorted {
   readonly isSet: boolean;
-  /** Binary strings, in the order of the type. */
+  /** Binary strings, in the collection's natural order. */
   readonly elements: readonly string[];
 }
 
 interface Sortable {
   readonly type: DataType;
   elements(collection: unknown): Work<readonly string[]>;
-  /** The call that replies with the elements. */
+  /** The command that fetches the elements of a large collection. */
   readonly call: FunctionCall;
 }
 
@@ -59,7 +59,7 @@ const SORTABLE: Partial<Record<CollectionType | 'string', Sortable>> = {
 export function* readUnsorted(server: Server, keys: Keys, address: Address): Steps<Unsorted> {
   const live = keys.openKey(address)?.live;
   const object = live === undefined ? yield* readRow(keys, address) : undefined;
-  const name = live?.type.name ?? shownType(server, address, object);
+  const name = live?.type.name ?? visibleType(server, address, object);
   const isSet = name === 'set';
   if (name === undefined) return { isSet, elements: [] };
   const { type, elements, call } = SORTABLE[name] ?? fail(WRONG_TYPE);
@@ -67,6 +67,6 @@ export function* readUnsorted(server: Server, keys: Keys, address: Address): Ste
     const reply = yield* callFunction(keys, address, call, 2, READ);
     return { isSet, elements: yield* mapped(valuesIn(reply), (value) => value) };
   }
-  const collection = live?.value ?? opened(server, address, object && Buffer.from(object), type);
+  const collection = live?.value ?? decodeAs(server, address, object && Buffer.from(object), type);
   return { isSet, elements: yield* elements(collection) };
 }

@@ -1,6 +1,6 @@
 /**
- * `SORT` and `SORT_RO`: the elements of a list, a set or a sorted set in an order, which other keys may decide. With `STORE` it is one step.
- * Otherwise the other keys are read one after the other, while others may change them.
+ * `SORT` and `SORT_RO`. With `STORE` the command is atomic. Otherwise the keys referenced by patterns are read without
+ * locks and may change meanwhile.
  */
 
 import type { Work } from '../../../cluster/collections/key-command.js';
@@ -10,9 +10,9 @@ import { mayReadAllKeys } from '../../acl/permission.js';
 import { eachOf, mapped } from '../../datatypes/work.js';
 import type { ReplyBuffer } from '../../protocol/resp/reply-buffer.js';
 import { checkKey, keyAt } from '../arguments/key-argument.js';
-import { beginAlone } from '../behind-others.js';
 import type { CommandRow, Handler } from '../command.js';
 import { fail } from '../command-error.js';
+import { runExclusive } from '../pipeline-barrier.js';
 import { largeReply, type Program, runAtomically, runDirectly, type Steps } from '../program.js';
 import { AS_LIST, replaceKey } from '../replace-key.js';
 import type { Server } from '../server.js';
@@ -21,34 +21,34 @@ import { orderOf } from './sort-order.js';
 import { lookUp } from './sort-pattern.js';
 import { readUnsorted } from './sort-source.js';
 
-/** What `SORT` gives: undefined where a pattern leads to nothing. */
+/** The output of `SORT`. An item is undefined where a `GET` pattern finds no value. */
 type Results = readonly (string | undefined)[];
 
-function sorting(mayStore: boolean): Handler {
+function sortHandler(mayStore: boolean): Handler {
   return (call) => {
     const { server, slot, connection, args } = call;
     const { command } = slot;
-    const { asksCluster, login } = connection;
-    const asked = parseSort(
+    const { usesClusterSession, login } = connection;
+    const options = parseSort(
       args,
       mayStore,
       () => login.isUnrestricted || (command !== undefined && mayReadAllKeys(login.user, command, args)),
     );
-    if (typeof asked === 'string') fail(asked);
+    if (typeof options === 'string') fail(options);
     const source = keyAt(call, 1);
-    if (asked.target !== undefined) checkKey(call, asked.target);
-    // As in Redis, what scripts and copies get of a set has an order.
-    const isScript = !asksCluster && connection.executing === 0;
-    const target = asked.target && connection.addressOf(asked.target);
+    if (options.target !== undefined) checkKey(call, options.target);
+    // As in Redis, sets are always sorted in scripts and with `STORE`, to make the result deterministic.
+    const isScript = !usesClusterSession && connection.executing === 0;
+    const target = options.target && connection.addressOf(options.target);
     const program: Program = function* (keys) {
-      const results = yield* sorted(server, keys, source, asked, isScript || target !== undefined);
+      const results = yield* sorted(server, keys, source, options, isScript || target !== undefined);
       if (target !== undefined) return yield* replaceKey(keys, target, AS_LIST, results);
       return yield* largeReply(call, results.length, (out) => writeResults(out, results));
     };
     const begin = (): void => (target ? runAtomically(call, [source, target], program) : runDirectly(call, program));
-    const hasPatterns = asked.gets.length > 0 || (asked.by !== undefined && !asked.isUnsorted);
-    // Nobody knows yet which keys it reads. What the client writes behind it must not be seen.
-    if (hasPatterns && asksCluster) beginAlone(call, begin);
+    const hasPatterns = options.gets.length > 0 || (options.by !== undefined && !options.isUnsorted);
+    // The keys to read are not known yet, so hold the client's later requests: their writes must not be visible.
+    if (hasPatterns && usesClusterSession) runExclusive(call, begin);
     else begin();
   };
 }
@@ -58,30 +58,31 @@ function writeResults(out: ReplyBuffer, results: Results): Work<void> {
   return eachOf(results, (value) => (value === undefined ? out.nullBulk() : out.bulk(Buffer.from(value, 'latin1'))));
 }
 
-/** `ordersSets`: whether a set that is not to be sorted is, nevertheless. */
+/** `ordersSets` sorts a set lexicographically even if `BY` disables sorting. */
 function* sorted(
   server: Server,
   keys: Keys,
   source: Address,
-  asked: SortArguments,
+  options: SortArguments,
   ordersSets: boolean,
 ): Steps<Results> {
   const { isSet, elements } = yield* readUnsorted(server, keys, source);
   server.statistics.countLookup(elements.length > 0);
-  const { gets, start, count, isDescending, isUnsorted } = asked;
+  const { gets, start, count, isDescending, isUnsorted } = options;
   let order: readonly number[] | undefined;
   if (isUnsorted && isSet && ordersSets) {
     order = yield* orderOf(elements, elements, true, isDescending);
   } else if (isUnsorted) {
-    const isBack = isDescending && !isSet;
-    order = yield* mapped(elements.keys(), (place) => (isBack ? elements.length - 1 - place : place));
+    const isReverse = isDescending && !isSet;
+    order = yield* mapped(elements.keys(), (index) => (isReverse ? elements.length - 1 - index : index));
   } else {
-    const weights = asked.by === undefined ? elements : yield* lookUp(server, keys, source.db, elements, [asked.by]);
-    order = yield* orderOf(elements, weights, asked.isAlphabetic, isDescending);
+    const weights =
+      options.by === undefined ? elements : yield* lookUp(server, keys, source.db, elements, [options.by]);
+    order = yield* orderOf(elements, weights, options.isAlphabetic, isDescending);
   }
   if (order === undefined) fail("ERR One or more scores can't be converted into double");
-  const places = order.slice(start, count < 0 ? undefined : start + count);
-  const chosen = yield* mapped(places, (place) => elements[place]);
+  const indexes = order.slice(start, count < 0 ? undefined : start + count);
+  const chosen = yield* mapped(indexes, (index) => elements[index]);
   return gets.length === 0 ? chosen : yield* lookUp(server, keys, source.db, chosen, gets);
 }
 
@@ -102,20 +103,19 @@ const TARGET = {
 const COST =
   'O(N+M*log(M)) where N is the number of elements in the list or set to sort, and M the number of returned elements. When the elements are not sorted, complexity is O(N).';
 
-/** `SORT` and `SORT_RO`. */
 export const sortCommands: readonly CommandRow[] = [
   {
     name: 'sort',
     keys: { ...SOURCE, parts: [SOURCE, PATTERNS, TARGET] },
     complexity: COST,
-    summary: 'Sort the elements of a list, a set or a sorted set. With STORE it is one step',
-    run: sorting(true),
+    summary: 'Sort the elements of a list, a set or a sorted set. Atomic with STORE',
+    run: sortHandler(true),
   },
   {
     name: 'sort_ro',
     keys: { ...SOURCE, parts: [SOURCE, PATTERNS] },
     complexity: COST,
     summary: 'Sort the elements of a list, a set or a sorted set. Read-only variant of SORT',
-    run: sorting(false),
+    run: sortHandler(false),
   },
 ];

@@ -1,19 +1,22 @@
-/** `PUBSUB`: who listens to what, in the whole cluster; at this node for clients that ask every node and add up. */
+/**
+ * `PUBSUB`: reports subscriptions cluster-wide, or only local ones to clients that query every node and sum the
+ * results.
+ */
 import type { ChannelKind, TopicKind } from '../../../cluster/services/pubsub/topics.js';
-import { isOfNodes } from '../../notifications/keyspace-events/wanted-events.js';
+import { isInternalTopic } from '../../notifications/keyspace-events/enabled-events.js';
 import { compileExactGlob } from '../../protocol/catalog/glob.js';
 import { type Call, type CommandRow, type Handler, runSubcommand } from '../command.js';
 import { fail } from '../command-error.js';
 import { binary, respond } from '../reply.js';
-import { isToldOfNode } from '../scan-scope.js';
-import { HELP_ROW, subcommandFault } from '../subcommand-help.js';
+import { isNodeScoped } from '../scan-scope.js';
+import { HELP_ROW, subcommandError } from '../subcommand-help.js';
 
 /** All topics of a kind that have subscribers. */
 function namesOf({ server, connection }: Call, kind: TopicKind): ReadonlySet<string> {
   const { node, subscribers } = server;
   const names = new Set(subscribers.names(kind));
-  if (!isToldOfNode(server, connection)) for (const name of node.messages.namesElsewhere(kind)) names.add(name);
-  for (const name of names) if (isOfNodes(name)) names.delete(name);
+  if (!isNodeScoped(server, connection)) for (const name of node.pubSub.remoteNames(kind)) names.add(name);
+  for (const name of names) if (isInternalTopic(name)) names.delete(name);
   return names;
 }
 
@@ -21,7 +24,7 @@ function channels(kind: ChannelKind): Handler {
   return (call) => {
     const { args, slot } = call;
     const [, , pattern] = args;
-    if (args.length > 3) fail(subcommandFault(args), 'latin1');
+    if (args.length > 3) fail(subcommandError(args), 'latin1');
     const matches = pattern === undefined ? () => true : compileExactGlob(pattern.toString('latin1'));
     const names = [...namesOf(call, kind)].filter(matches);
     respond(slot, names.map(binary));
@@ -31,10 +34,10 @@ function channels(kind: ChannelKind): Handler {
 function counts(kind: ChannelKind): Handler {
   return ({ server, connection, args, slot }) => {
     const { node, subscribers } = server;
-    const isOfNode = isToldOfNode(server, connection);
+    const isOfNode = isNodeScoped(server, connection);
     const pairs = args.slice(2).flatMap((name) => {
       const topic = { kind, name: name.toString('latin1') };
-      return [name, subscribers.countOf(topic) + (isOfNode ? 0 : node.messages.countElsewhere(topic))];
+      return [name, subscribers.countOf(topic) + (isOfNode ? 0 : node.pubSub.remoteCount(topic))];
     });
     respond(slot, pairs);
   };
@@ -46,7 +49,7 @@ const PER_CHANNEL = 'O(N) where N is the number of active channels of the cluste
 const PER_NAME = 'O(N) where N is the number of names';
 
 const subcommands: readonly CommandRow[] = [
-  { name: 'channels', complexity: PER_CHANNEL, summary: 'Names channels with subscribers', run: channels('channel') },
+  { name: 'channels', complexity: PER_CHANNEL, summary: 'Lists channels with subscribers', run: channels('channel') },
   { name: 'numsub', complexity: PER_NAME, summary: 'Counts the subscribers of channels', run: counts('channel') },
   {
     name: 'numpat',
@@ -57,7 +60,7 @@ const subcommands: readonly CommandRow[] = [
   {
     name: 'shardchannels',
     complexity: PER_CHANNEL,
-    summary: 'Names shard channels with subscribers',
+    summary: 'Lists shard channels with subscribers',
     run: channels('shard'),
   },
   {
@@ -73,7 +76,7 @@ export const pubsubCommands: readonly CommandRow[] = [
   {
     name: 'pubsub',
     complexity: 'Depends on subcommand.',
-    summary: 'About the subscribers of the whole cluster',
+    summary: 'A container for cluster-wide pub/sub introspection commands',
     subcommands,
     run: runSubcommand,
   },

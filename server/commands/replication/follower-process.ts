@@ -1,4 +1,4 @@
-/** Keeps the process that copies what `REPLICAOF` has named to this node. */
+/** Supervises the child process that replicates from the `REPLICAOF` source to this node. */
 import { type ChildProcess, spawn } from 'node:child_process';
 import type { Socket } from 'node:net';
 import { resolve } from 'node:path';
@@ -10,13 +10,13 @@ import { sourceTlsFiles } from '../../migration/from-redis/source-tls.js';
 import type { CredentialFiles } from '../../net/tls/credentials.js';
 import type { Server } from '../server.js';
 
-/** The only argument. What is to be copied is in the environment, where others do not see the password. */
+/** The child's only flag. The source is passed in the environment, to keep its password out of process listings. */
 export const INSIDE = '--inside';
 export const INSIDE_VARIABLE = 'CARTWHEEL_FOLLOW_SOURCE';
-/** The pipes to the node, each a connection. */
+/** File descriptors of the pipes to the node. Each acts as a client connection. */
 export const PIPES: readonly number[] = [3, 4, 5];
 
-export interface InsideSource {
+export interface FollowerConfig {
   readonly id: string;
   readonly address: NodeAddress;
   readonly tlsFiles: CredentialFiles | undefined;
@@ -24,30 +24,30 @@ export interface InsideSource {
   readonly directory: string;
 }
 
-const PAUSE_MS = 2000;
+const RESTART_DELAY_MS = 2000;
 
 export class FollowerProcess {
   readonly #server: Server;
   readonly #adopt: (socket: Socket) => void;
   #id: string | undefined;
   #child: ChildProcess | undefined;
-  #again: Timer | undefined;
+  #restartTimer: Timer | undefined;
 
-  /** `adopt`: serves the process as a client that may do everything. */
+  /** `adopt` serves one of the child's pipes as an unrestricted client. */
   constructor(server: Server, adopt: (socket: Socket) => void) {
     this.#server = server;
     this.#adopt = adopt;
-    server.following.onChange(() => this.#keep());
-    this.#keep();
+    server.following.onChange(() => this.#reconcile());
+    this.#reconcile();
   }
 
   stop(): void {
-    this.#again?.stop();
+    this.#restartTimer?.stop();
     this.#id = undefined;
     this.#child?.kill();
   }
 
-  #keep(): void {
+  #reconcile(): void {
     const { source } = this.#server.following;
     const own = source?.by === this.#server.node.membership.self.id ? source : undefined;
     if (own?.id === this.#id) return;
@@ -60,28 +60,28 @@ export class FollowerProcess {
     const { log, timers, config } = this.#server;
     const { id } = followed;
     const source = `${followed.host}:${followed.port}`;
-    const what: InsideSource = {
+    const childConfig: FollowerConfig = {
       id,
       address: this.#addressOf(followed),
       tlsFiles: sourceTlsFiles(config),
       directory: resolve(config.dir),
     };
     const child = spawn(process.execPath, [process.argv[1], 'follow', INSIDE], {
-      env: { ...process.env, [INSIDE_VARIABLE]: JSON.stringify(what) },
+      env: { ...process.env, [INSIDE_VARIABLE]: JSON.stringify(childConfig) },
       stdio: ['ignore', 'ignore', 'pipe', ...PIPES.map(() => 'pipe' as const)],
     });
     this.#child = child;
     for (const fd of PIPES) this.#adopt(child.stdio[fd] as Socket);
-    log.info({ source }, 'copies what REPLICAOF has named');
+    log.info({ source }, 'replicating from the REPLICAOF source');
     child.stderr?.setEncoding('utf8').on('data', (text: string) => {
       log.warn({ source, reason: text.trim() }, 'the copy is not in sync with its source');
     });
-    child.on('error', ({ message }) => log.error({ reason: message }, 'the process that copies could not be started'));
+    child.on('error', ({ message }) => log.error({ reason: message }, 'the follower process could not be started'));
     child.on('exit', () => {
       if (followed.merges && this.#server.following.source === undefined) this.#removeLists();
       if (this.#id !== id) return;
-      log.warn({ source }, 'the process that copies has ended, and begins again');
-      this.#again = timers.after(PAUSE_MS, () => this.#start(followed));
+      log.warn({ source }, 'the follower process exited and will be restarted');
+      this.#restartTimer = timers.after(RESTART_DELAY_MS, () => this.#start(followed));
     });
   }
 

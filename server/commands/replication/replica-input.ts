@@ -8,7 +8,7 @@ const TAIL_CHARS = 64;
 export class ReplicaInput {
   /** When the replica last sent anything (`performance.now()`). */
   receivedMs = performance.now();
-  /** The bytes of commands that it has applied. */
+  /** The replication offset that the replica last acknowledged. */
   offset = 0;
   #onAck: () => void = () => undefined;
   /** Resolves at the first acknowledgement, which means that the dump file is loaded. */

@@ -1,10 +1,9 @@
-/** Keeps a Redis replica like the cluster: after the dump file, it gets commands for each key that changes. */
+/** Keeps a Redis replica in sync with the cluster: sends the RDB file, then commands for each key that changes. */
 import { setTimeout } from 'node:timers/promises';
 import { RDB_VERSION } from '../../datatypes/rdb/versioned-payload.js';
-import { CopyBook, describeKey, splitKey } from '../../migration/to-redis/copy-book.js';
 import { CopySession, type CopySource, type CopyTarget } from '../../migration/to-redis/copy-session.js';
+import { CopyState, describeKey, splitKey } from '../../migration/to-redis/copy-state.js';
 import { BACKLOG_KEYS_MAX, LOGGED_KEYS_MAX, REPLICA_TIMEOUT_MS } from '../../migration/to-redis/limits.js';
-import type { LongReply } from '../../migration/to-redis/long-reply.js';
 import {
   lossText,
   restoreCommand,
@@ -12,9 +11,10 @@ import {
   type Words,
   writingCommands,
 } from '../../migration/to-redis/read-value.js';
+import type { StreamedReply } from '../../migration/to-redis/streamed-reply.js';
 import type { Server } from '../server.js';
-import type { SentFile } from './dump-reply.js';
 import { ReplicaInput } from './replica-input.js';
+import type { SentFile } from './send-rdb.js';
 
 /** Minimum time between two pings. */
 const PING_MS = 1000;
@@ -25,24 +25,27 @@ const NO_DATABASE = -1;
 const MS_PER_SECOND = 1000;
 const RESYNC = 'any key may have changed';
 
-/** What a replica has revealed of itself. */
+/** The replica's capabilities, inferred from its handshake. */
 export interface ReplicaKind {
-  /** `unknown`: Redis does not send its version, and 7.2 shakes hands like 7.4. */
+  /**
+   * Support for hash field TTLs. May be `unknown`, because Redis sends no version and the 7.2 and 7.4 handshakes are
+   * identical.
+   */
   readonly fieldTtls: 'yes' | 'no' | 'unknown';
-  /** Whether it finds the end of the file by a mark. */
-  readonly knowsMarks: boolean;
-  /** Whether it acknowledges every second, as after `PSYNC`. */
+  /** Whether the replica accepts an RDB file delimited by an EOF mark. */
+  readonly supportsEof: boolean;
+  /** Whether the replica sends an ACK every second, as it does after `PSYNC`. */
   readonly acknowledges: boolean;
 }
 
 export class ReplicaLink implements CopyTarget {
   /** A replica waits for its master to delete what has expired. */
   readonly expiresFields = false;
-  /** No replica sends its RDB version. */
+  /** Replicas do not send their RDB version, so assume Redis 7.0. */
   readonly rdbVersion = RDB_VERSION.redis70;
   readonly input = new ReplicaInput();
-  readonly #book = new CopyBook();
-  readonly #reply: LongReply;
+  readonly #registry = new CopyState();
+  readonly #reply: StreamedReply;
   readonly #kind: ReplicaKind;
   readonly #timeoutMs: number;
   #session: CopySession | undefined;
@@ -51,17 +54,17 @@ export class ReplicaLink implements CopyTarget {
   #selected = NO_DATABASE;
   #pingedMs = performance.now();
 
-  constructor(reply: LongReply, kind: ReplicaKind, timeoutMs: number = REPLICA_TIMEOUT_MS) {
+  constructor(reply: StreamedReply, kind: ReplicaKind, timeoutMs: number = REPLICA_TIMEOUT_MS) {
     this.#reply = reply;
     this.#kind = kind;
     this.#timeoutMs = timeoutMs;
   }
 
-  /** The fields of its line in `INFO replication`, after the address. */
+  /** The replica's fields in `INFO replication`, after its address. */
   get status(): string {
     const state = this.#session === undefined ? 'send_bulk' : 'online';
     const lag = Math.floor((performance.now() - this.input.receivedMs) / MS_PER_SECOND);
-    const keys = `keys_behind=${this.#session?.lag.keys ?? 0},inexact_keys=${this.#book.differenceCount}`;
+    const keys = `keys_behind=${this.#session?.lag.keys ?? 0},inexact_keys=${this.#registry.differenceCount}`;
     return `state=${state},offset=${this.input.offset},lag=${lag},${keys}`;
   }
 
@@ -79,13 +82,13 @@ export class ReplicaLink implements CopyTarget {
       else this.#session.changed([name]);
     };
     const follow = async (): Promise<never> => {
-      await server.tracking.hear(onWrite);
+      await server.tracking.addObserver(onWrite);
       const sent = await sendFile();
       this.#fileSentMs = performance.now();
       // Redis finds the mark only at the end of a read, so nothing may follow it until Redis has acknowledged the file.
-      if (this.#kind.knowsMarks) await this.input.acknowledged;
+      if (this.#kind.supportsEof) await this.input.acknowledged;
       ended.signal.throwIfAborted();
-      const session = new CopySession(source, this, this.#book, [...sent.databases]);
+      const session = new CopySession(source, this, this.#registry, [...sent.databases]);
       this.#session = session;
       session.changed([...early]);
       early.clear();
@@ -96,13 +99,14 @@ export class ReplicaLink implements CopyTarget {
     } finally {
       ended.abort();
       this.#session?.close();
-      server.tracking.unhear(onWrite);
+      server.tracking.removeObserver(onWrite);
     }
   }
 
   /** A ping keeps `master_link_status` up, so it is only sent after a round in which the cluster answered. */
   async confirm(): Promise<void> {
-    for (const [key, reason] of this.#book.refused) throw new Error(`${describeKey(key)} could not be read: ${reason}`);
+    for (const [key, reason] of this.#registry.refused)
+      throw new Error(`${describeKey(key)} could not be read: ${reason}`);
     if (performance.now() - this.#pingedMs < PING_MS) return;
     this.#pingedMs = performance.now();
     await this.#reply.write(requestBytes(['PING']));
@@ -147,11 +151,11 @@ export class ReplicaLink implements CopyTarget {
       const isExpected = this.#kind.acknowledges || this.#session === undefined;
       const silentMs = nowMs - Math.max(this.input.receivedMs, this.#fileSentMs ?? nowMs);
       if (isExpected && silentMs > this.#timeoutMs) throw new Error('the replica has stopped acknowledging');
-      const count = this.#book.differenceCount;
+      const count = this.#registry.differenceCount;
       if (count === 0 || count === logged.count || nowMs - logged.atMs < LOG_MS) continue;
       logged = { count, atMs: nowMs };
       const examples: string[] = [];
-      for (const line of this.#book.differences()) if (examples.push(line) === LOGGED_KEYS_MAX) break;
+      for (const line of this.#registry.differences()) if (examples.push(line) === LOGGED_KEYS_MAX) break;
       server.log.warn(
         { client, keys: count, examples: examples.join('; ') },
         'a replica may not have an exact copy of some keys',

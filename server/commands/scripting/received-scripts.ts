@@ -1,15 +1,15 @@
 /** HOT PATH. The leader's side of forwarded scripts. The origin publishes their messages and counts their commands. */
 
 import { type FieldReader, FieldWriter, readEach, readFields } from '../../../cluster/bytes/byte-fields.js';
-import type { RunWithin } from '../../../cluster/executor/keys.js';
+import type { TransactionBody } from '../../../cluster/executor/keys.js';
 import { toRead, type WantedKey } from '../../../cluster/executor/locked-key.js';
 import { RECEIPT_REPLY_BYTES_MAX } from '../../../cluster/quorum/batches/limits.js';
 import type { ReceivedProgram } from '../../../cluster/routing/serve-programs.js';
 import type { ClientConnection } from '../../net/connection/connection.js';
 import type { ClientListener } from '../../net/connection/listener.js';
-import { scriptHeading } from '../../scripting/headings.js';
 import { sha1 } from '../../scripting/host-functions.js';
-import type { AskedScript, Script } from '../../scripting/script-host.js';
+import type { Script, ScriptRequest } from '../../scripting/script-host.js';
+import { parseScriptShebang } from '../../scripting/shebang.js';
 import type { Server } from '../server.js';
 import { functionsOf } from './run-script.js';
 import { ScriptForwarding } from './script-forwarding.js';
@@ -20,13 +20,13 @@ const EFFECTS_BYTES_EXPECTED = 128;
 class ReceivedScript extends ScriptExecution implements ReceivedProgram {
   readonly wanted: readonly WantedKey[];
 
-  constructor(server: Server, connection: ClientConnection, asked: AskedScript) {
-    super(server, connection, asked);
-    const { own, db } = connection;
-    this.wanted = asked.keys.map((key) => toRead(own.usualAddressOf(db, key)));
+  constructor(server: Server, connection: ClientConnection, invocation: ScriptRequest) {
+    super(server, connection, invocation);
+    const { clusterSession, db } = connection;
+    this.wanted = invocation.keys.map((key) => toRead(clusterSession.internedAddressOf(db, key)));
   }
 
-  readonly run: RunWithin = (within, end) => this.execute(within, end, undefined, true);
+  readonly run: TransactionBody = (within, end) => this.execute(within, end, undefined, true);
 
   takeReply(): Buffer | undefined {
     const { reply } = this;
@@ -40,10 +40,10 @@ class ReceivedScript extends ScriptExecution implements ReceivedProgram {
   }
 }
 
-/** From now on this node runs the scripts that other nodes forward. */
+/** Starts serving scripts forwarded by other nodes. */
 export function receiveScripts(server: Server, listener: ClientListener): void {
   const forwarding = ScriptForwarding.of(server);
-  /** By database. */
+  /** One internal connection per database number. */
   const connections: ClientConnection[] = [];
   const connect = (selected: number): ClientConnection => {
     const connection = listener.detachedConnection();
@@ -61,17 +61,17 @@ export function receiveScripts(server: Server, listener: ClientListener): void {
     connections[selected] ??= connect(selected);
     // One of the two nodes has not seen a `SWAPDB` yet.
     if (connections[selected].db !== db) return undefined;
-    // The memory of the origin decides whether a script may write.
-    const asked = {
+    // Skip the out-of-memory check: the origin node has already made it.
+    const invocation = {
       script,
       keys,
       args,
       command: [],
       resp: resp === 3 ? 3 : 2,
       isReadonly,
-      writesAnyway: true,
+      allowsOom: true,
     } as const;
-    return new ReceivedScript(server, connections[selected], asked);
+    return new ReceivedScript(server, connections[selected], invocation);
   };
   server.node.receivePrograms((request) => readFields(request, read));
 }
@@ -84,6 +84,6 @@ function findScript(server: Server, sha: string, functionName: string, sent: Buf
   const { scripts } = server.node;
   if (sent !== undefined) scripts.add(sha1(sent), Buffer.from(sent));
   const text = scripts.get(sha);
-  const heading = text && scriptHeading({ sha, text });
+  const heading = text && parseScriptShebang({ sha, text });
   return typeof heading === 'object' ? heading.script : undefined;
 }

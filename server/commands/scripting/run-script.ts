@@ -1,35 +1,35 @@
-/** Runs scripts and functions as one step, as a transaction is. */
+/** Runs scripts and functions atomically, as transactions. */
 
 import type { Failure } from '../../../cluster/failure.js';
-import { FunctionBook, type FunctionIndex } from '../../scripting/function-index.js';
+import { type FunctionIndex, FunctionRegistry } from '../../scripting/function-index.js';
 import type { LongScripts } from '../../scripting/long-script.js';
-import type { AskedScript, Script } from '../../scripting/script-host.js';
+import type { Script, ScriptRequest } from '../../scripting/script-host.js';
 import { parseInt64 } from '../arguments/words.js';
 import { type Call, refuse } from '../command.js';
-import { sendAll } from '../pubsub/publishing.js';
+import { sendAll } from '../pubsub/publish.js';
 import type { Server } from '../server.js';
 import { engine, runner, ScriptOperation } from './script-operation.js';
 
 const FIRST_KEY = 3;
 
-export const functionBook = new FunctionBook(engine);
+export const functionRegistry = new FunctionRegistry(engine);
 
 /** The functions that this node knows. */
 export function functionsOf({ node, log }: Server): FunctionIndex {
-  return functionBook.of(node.libraries.state, (reason) =>
+  return functionRegistry.of(node.libraries.state, (reason) =>
     log.warn({ reason }, 'a library of functions does not load'),
   );
 }
 
 export interface ScriptRun {
   readonly script: Script;
-  /** What the script says of itself. Undefined: nothing. */
+  /** The flags the script declares, or undefined if it has no declaration. */
   readonly flags: readonly string[] | undefined;
-  /** Whether the command is one for scripts that write nothing. */
+  /** True for `EVAL_RO`, `EVALSHA_RO` and `FCALL_RO`. */
   readonly isReadonly: boolean;
 }
 
-/** Returns the number of keys in `args[2]`, or the error. `notNumber`: the error if it is none. */
+/** Parses `numkeys` from `args[2]`, or returns an error message. `notNumber` is the error for a non-integer. */
 export function keyCount(args: readonly Buffer[], notNumber: string): number | string {
   const count = parseInt64(args[2]);
   if (count === undefined) return notNumber;
@@ -37,33 +37,33 @@ export function keyCount(args: readonly Buffer[], notNumber: string): number | s
   return count < 0n ? "ERR Number of keys can't be negative" : Number(count);
 }
 
-/** Runs a script on the first `count` arguments behind their number as keys, and answers. */
+/** Runs a script and replies. The first `count` arguments after `numkeys` are its keys. */
 export function runScript(
   { server, connection, slot, args }: Call,
   count: number,
   { script, flags, isReadonly }: ScriptRun,
 ) {
   const writes = flags?.includes('no-writes') !== true;
-  const writesAnyway = flags?.includes('allow-oom') === true;
+  const allowsOom = flags?.includes('allow-oom') === true;
   if (flags !== undefined && writes) {
     if (isReadonly) return refuse(server, slot, 'ERR Can not execute a script with write flag using *_ro command.');
-    if (!writesAnyway && server.node.evictor.isOutOfMemory) {
+    if (!allowsOom && server.node.evictor.isOutOfMemory) {
       return refuse(server, slot, "OOM command not allowed when used memory > 'maxmemory'.");
     }
   }
   const firstArgument = FIRST_KEY + count;
-  const asked: AskedScript = {
+  const invocation: ScriptRequest = {
     script,
     keys: args.slice(FIRST_KEY, firstArgument),
     args: args.slice(firstArgument),
     command: args,
     resp: slot.resp,
     isReadonly: isReadonly || !writes,
-    writesAnyway,
+    allowsOom,
   };
-  const operation = new ScriptOperation(server, connection, asked);
+  const operation = new ScriptOperation(server, connection, invocation);
   const { wanted, run } = operation;
-  const { own, session, requests, outbox: outer } = connection;
+  const { clusterSession, session, requests, outbox: outer } = connection;
   const done = (failure: Failure | undefined): void => {
     const error = operation.ended(failure, slot.command);
     if (error !== undefined) {
@@ -76,26 +76,27 @@ export function runScript(
     operation.reply.clear();
     slot.complete();
   };
-  // What this client has asked before may use any key, and so may this script, before what comes later does.
-  const mayNeedMore = connection.asksCluster && (operation.mayNeedMore || requests.hasScripts);
+  // If this script or an earlier one may use undeclared keys, per-key ordering is not enough to keep the client's
+  // requests in order.
+  const mayNeedMore = connection.usesClusterSession && (operation.mayNeedMore || requests.hasScripts);
   const start = (): void =>
     operation.isPortable
-      ? own.transact(wanted, run, done, mayNeedMore, operation)
+      ? clusterSession.transact(wanted, run, done, mayNeedMore, operation)
       : session.transact(wanted, run, done, mayNeedMore);
   if (mayNeedMore) requests.runAsScript(slot, start);
   else start();
 }
 
-/** The long function that has run for longest. */
+/** Returns the oldest long-running function. */
 export function longFunction(): LongScripts['running'][number] | undefined {
   return runner.long.running.find(({ functionName }) => functionName !== undefined);
 }
 
-/** Ends all long functions, or all other long scripts, and answers. */
+/** Implements `SCRIPT KILL` and `FUNCTION KILL`: aborts all long-running scripts of that kind. */
 export function killLong({ server, slot }: Call, what: 'SCRIPT' | 'FUNCTION') {
   const { running } = runner.long;
-  const meant = running.filter(({ functionName }) => (functionName !== undefined) === (what === 'FUNCTION'));
-  if (meant.length === 0) {
+  const targets = running.filter(({ functionName }) => (functionName !== undefined) === (what === 'FUNCTION'));
+  if (targets.length === 0) {
     const other = what === 'SCRIPT' ? 'FUNCTION' : 'SCRIPT';
     const text =
       running.length === 0
@@ -103,7 +104,7 @@ export function killLong({ server, slot }: Call, what: 'SCRIPT' | 'FUNCTION') {
         : `BUSY Redis is busy running a script. You can only call ${other} KILL or SHUTDOWN NOSAVE.`;
     return refuse(server, slot, text);
   }
-  for (const { end } of meant) {
+  for (const { end } of targets) {
     end(`ERR Error running script: Script killed by user with ${what} KILL. It has written nothing`);
   }
   slot.out.ok();

@@ -6,15 +6,18 @@
 import { FieldWriter } from '../../../cluster/bytes/byte-fields.js';
 import type { NodeId } from '../../../cluster/ring/ring.js';
 import type { ClientConnection } from '../../net/connection/connection.js';
-import type { AskedScript } from '../../scripting/script-host.js';
+import type { ScriptRequest } from '../../scripting/script-host.js';
 import type { Server } from '../server.js';
 
-/** Of a request with the script's text, so that a full group fits into a frame. */
+/** Maximum request size including the script's source, chosen so that a full batch fits into one frame. */
 const REQUEST_BYTES_MAX = 120 * 1024;
 const KEYS_MAX = 1_000;
 const HEADER_BYTES = 64;
 const LENGTH_BYTES = 4;
-/** How many calls of an unsuited script run at the origin before the next attempt. It doubles with each failed attempt. */
+/**
+ * Number of calls that run at the origin after a script proves unsuitable for forwarding. Doubles with each failed
+ * attempt.
+ */
 const BACKOFF_CALLS_MIN = 16;
 const BACKOFF_CALLS_MAX = 4_096;
 const BACKOFF_SCRIPTS_MAX = 1_000;
@@ -22,9 +25,9 @@ const BACKOFF_SCRIPTS_MAX = 1_000;
 const BY_SERVER = new WeakMap<Server, ScriptForwarding>();
 
 export class ScriptForwarding {
-  /** By script name. */
+  /** Backoff state by script name. */
   readonly #backoffs = new Map<string, { readonly calls: number; left: number }>();
-  /** The leaders that were sent a text. */
+  /** For each script source, the leaders that it has been sent to. */
   readonly #sentTo = new WeakMap<Buffer, Set<NodeId>>();
   readonly #hasRenamedCommands: boolean;
 
@@ -45,20 +48,23 @@ export class ScriptForwarding {
   /** False if a setting of this node changes what the commands of a script do. It then neither forwards nor receives scripts. */
   get isOn(): boolean {
     const { events, following } = this.server;
-    return !events.areOn && following.id === undefined && !this.#hasRenamedCommands;
+    return !events.isOn && following.id === undefined && !this.#hasRenamedCommands;
   }
 
   /** False if this node must check or observe the script's commands, or the request is too large. */
-  allows({ follows, login, own, session, tracker }: ClientConnection, asked: AskedScript): boolean {
+  allows({ follows, login, clusterSession, session, tracker }: ClientConnection, invocation: ScriptRequest): boolean {
     const { monitors, node } = this.server;
     if (!this.isOn || monitors.isOn || node.evictor.isOutOfMemory) return false;
-    if (session !== own || !login.isUnrestricted || tracker !== undefined || follows !== undefined) return false;
-    const { functionName, sha } = asked.script;
+    if (session !== clusterSession || !login.isUnrestricted || tracker !== undefined || follows !== undefined)
+      return false;
+    const { functionName, sha } = invocation.script;
     const text = functionName ?? node.scripts.get(sha);
-    return text !== undefined && asked.keys.length <= KEYS_MAX && bytesOf(asked) + text.length <= REQUEST_BYTES_MAX;
+    return (
+      text !== undefined && invocation.keys.length <= KEYS_MAX && bytesOf(invocation) + text.length <= REQUEST_BYTES_MAX
+    );
   }
 
-  /** Counts a call. True: the script has recently been unsuited for a batch at one leader. */
+  /** Returns true, and consumes one backoff call, if the script recently proved unsuitable for forwarding. */
   backsOff(name: string): boolean {
     const backoff = this.#backoffs.size === 0 ? undefined : this.#backoffs.get(name);
     return backoff !== undefined && backoff.left-- > 0;
@@ -74,15 +80,15 @@ export class ScriptForwarding {
     if (this.#backoffs.size >= BACKOFF_SCRIPTS_MAX) this.#backoffs.clear();
     const calls = last === undefined ? BACKOFF_CALLS_MIN : Math.min(2 * last.calls, BACKOFF_CALLS_MAX);
     this.#backoffs.set(name, { calls, left: calls });
-    // The leader may have lost the text.
+    // The leader may have lost the script's source, so resend it next time.
     const text = this.server.node.scripts.get(name);
     if (text !== undefined) this.#sentTo.delete(text);
   }
 
-  /** `db` is the stored database that `selected` means. */
-  encode(asked: AskedScript, selected: number, db: number, leader: NodeId): Buffer {
-    const { script, keys, args, resp, isReadonly } = asked;
-    const writer = new FieldWriter(bytesOf(asked)).u16(selected).u8(db).u8(resp).u8(Number(isReadonly));
+  /** `selected` is the client's database number and `db` the storage database it maps to. */
+  encode(invocation: ScriptRequest, selected: number, db: number, leader: NodeId): Buffer {
+    const { script, keys, args, resp, isReadonly } = invocation;
+    const writer = new FieldWriter(bytesOf(invocation)).u16(selected).u8(db).u8(resp).u8(Number(isReadonly));
     writer.text(script.sha).text(script.functionName ?? '');
     writer.optionalBytes(this.#unsentText(script.sha, leader)).u32(keys.length);
     for (const key of keys) writer.bytes(key);
@@ -100,7 +106,7 @@ export class ScriptForwarding {
   }
 }
 
-function bytesOf({ keys, args }: AskedScript): number {
+function bytesOf({ keys, args }: ScriptRequest): number {
   return keys.reduce(plusWord, args.reduce(plusWord, HEADER_BYTES));
 }
 

@@ -1,4 +1,4 @@
-/** Where the keys of scripts are, behind their number. */
+/** Key specs of the scripting commands, whose keys follow `numkeys`. */
 const FIRST_KEY = 3;
 
 export const SCRIPT_KEYS = {
@@ -9,4 +9,4 @@ export const SCRIPT_KEYS = {
   flags: ['RW', 'access', 'update'],
 } as const;
 export const READ_KEYS = { ...SCRIPT_KEYS, flags: ['RO', 'access'] } as const;
-export const UNTOLD = 'We cannot tell how the keys will be used so we assume the worst';
+export const KEY_USAGE_NOTE = 'We cannot tell how the keys will be used so we assume the worst';

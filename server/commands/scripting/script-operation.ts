@@ -1,10 +1,13 @@
-/** A script as an operation on several keys: which keys it is expected to need, how it runs on them, and what it has answered and published. */
+/**
+ * Runs a script as a multi-key transaction: predicts its keys, executes it, and collects its reply and published
+ * messages.
+ */
 
 import { type FieldReader, readFields } from '../../../cluster/bytes/byte-fields.js';
 import { BYTES, enumOf, fieldsOf, listOf, TEXT } from '../../../cluster/bytes/codecs.js';
 import { binaryText, bytesOfText } from '../../../cluster/bytes/short-bytes.js';
-import type { PortableProgram } from '../../../cluster/executor/jobs.js';
-import type { Keys, RunWithin } from '../../../cluster/executor/keys.js';
+import type { ForwardableProgram } from '../../../cluster/executor/jobs.js';
+import type { Keys, TransactionBody } from '../../../cluster/executor/keys.js';
 import { toRead, type WantedKey } from '../../../cluster/executor/locked-key.js';
 import type { Failure } from '../../../cluster/failure.js';
 import type { Address } from '../../../cluster/ring/address.js';
@@ -13,13 +16,13 @@ import type { ClientConnection } from '../../net/connection/connection.js';
 import type { Outgoing } from '../../net/connection/transaction.js';
 import type { Command } from '../../protocol/catalog/command-table.js';
 import type { ReplyBuffer } from '../../protocol/resp/reply-buffer.js';
+import { type KeyPrediction, KeyPredictor } from '../../scripting/key-predictor.js';
 import { ScriptEngine } from '../../scripting/script-engine.js';
-import { type AskedScript, nameOf } from '../../scripting/script-host.js';
+import { nameOf, type ScriptRequest } from '../../scripting/script-host.js';
 import { ScriptRunner } from '../../scripting/script-runner.js';
-import { type Expected, UsualKeys } from '../../scripting/usual-keys.js';
 import { failureText } from '../errors.js';
 import type { Server } from '../server.js';
-import { ScriptCalls, type ScriptRights } from './script-calls.js';
+import { ScriptCalls, type ScriptRights } from './redis-call.js';
 import { ScriptForwarding } from './script-forwarding.js';
 import { ScriptRecord } from './script-record.js';
 
@@ -28,7 +31,7 @@ const TOO_OLD = 'ERR a script may use 10,000 keys, and needs all nodes of the cl
 /** The interpreters of this process. */
 export const engine = new ScriptEngine();
 export const runner = new ScriptRunner(engine);
-const usualKeys = new UsualKeys();
+const keyPredictor = new KeyPredictor();
 
 export const MESSAGES = listOf(
   fieldsOf<Outgoing>({ kind: enumOf(['channel', 'shard']), channel: TEXT, message: BYTES }),
@@ -37,7 +40,7 @@ export const MESSAGES = listOf(
 /** Runs a script, and holds the reply and the effects of its last run. */
 export abstract class ScriptExecution {
   readonly reply: ReplyBuffer;
-  /** What it publishes. */
+  /** Messages published by the script, buffered until it commits. */
   readonly outbox: Outgoing[] = [];
   protected readonly record: ScriptRecord;
   protected usesUndeclared = false;
@@ -45,17 +48,17 @@ export abstract class ScriptExecution {
   constructor(
     private readonly server: Server,
     protected readonly connection: ClientConnection,
-    protected readonly asked: AskedScript,
+    protected readonly invocation: ScriptRequest,
   ) {
     this.reply = connection.replies.newBuffer();
-    this.reply.resp = asked.resp;
+    this.reply.resp = invocation.resp;
     this.record = new ScriptRecord(server);
   }
 
   protected execute(within: Keys, end: () => void, uses: ScriptRights['uses'], isForwarded: boolean): void {
     const { server, connection } = this;
-    const { script, keys, args, command, isReadonly, writesAnyway } = this.asked;
-    const rights = { isReadonly, writesAnyway, outbox: this.outbox, uses, record: this.record };
+    const { script, keys, args, command, isReadonly, allowsOom } = this.invocation;
+    const rights = { isReadonly, writesAnyway: allowsOom, outbox: this.outbox, uses, record: this.record };
     runner.run({
       script,
       keys,
@@ -82,53 +85,58 @@ export abstract class ScriptExecution {
   }
 }
 
-/** A script at the node of its client. */
-export class ScriptOperation extends ScriptExecution implements PortableProgram {
+/** A script call on the origin node, to which the client is connected. */
+export class ScriptOperation extends ScriptExecution implements ForwardableProgram {
   readonly wanted: readonly WantedKey[];
-  /** Whether it is offered to the leader of its keys. */
+  /** Whether the script may be forwarded to the leader of its keys. */
   readonly isPortable: boolean;
   readonly #forwarding: ScriptForwarding;
   readonly #name: string;
   readonly #selected: number;
-  readonly #expected: Expected;
-  /** Whether it is expected to run at the leader of all keys that it uses. */
+  readonly #expected: KeyPrediction;
+  /** Whether the script is expected to run on a node that is the leader of all its keys. */
   #isAtLeader: boolean;
-  /** Of the keys that it was expected to use without naming them. */
+  /** Predicted undeclared keys that the script has not used yet. */
   #unused: Set<string> | undefined;
   #isTooOld = false;
 
-  constructor(server: Server, connection: ClientConnection, asked: AskedScript) {
-    super(server, connection, asked);
-    const { script, keys, args } = asked;
-    const { own, db } = connection;
+  constructor(server: Server, connection: ClientConnection, invocation: ScriptRequest) {
+    super(server, connection, invocation);
+    const { script, keys, args } = invocation;
+    const { clusterSession, db } = connection;
     this.#forwarding = ScriptForwarding.of(server);
     this.#name = nameOf(script);
     this.#selected = connection.selected;
-    const wanted = keys.map((key) => ({ address: own.usualAddressOf(db, key), reads: true, isGuess: false }));
-    const isLocal = wanted.length === 0 || own.locksAtOnce(wanted[0].address);
-    const leader = isLocal || this.#forwarding.backsOff(this.#name) ? undefined : own.soleLeader(wanted);
-    this.isPortable = leader?.peer !== undefined && this.#forwarding.allows(connection, asked);
+    const wanted = keys.map((key) => ({
+      address: clusterSession.internedAddressOf(db, key),
+      reads: true,
+      isGuess: false,
+    }));
+    const isLocal = wanted.length === 0 || clusterSession.locksImmediately(wanted[0].address);
+    const leader = isLocal || this.#forwarding.backsOff(this.#name) ? undefined : clusterSession.soleLeader(wanted);
+    this.isPortable = leader?.peer !== undefined && this.#forwarding.allows(connection, invocation);
     this.#isAtLeader = this.isPortable || (leader !== undefined && leader.peer === undefined);
-    // Guesses follow from the declared keys, and only pay off where a miss costs a rerun.
+    // Undeclared keys are predicted from the declared ones. Skip that unless a missing key would force a rerun.
     const named = isLocal || this.#isAtLeader ? [] : wanted.map(({ address }) => address.key);
-    this.#expected = usualKeys.expect(this.#name, named, args);
+    this.#expected = keyPredictor.predict(this.#name, named, args);
     const { names } = this.#expected;
     if (names.length > 0) this.#unused = new Set(names);
     for (const name of names)
-      wanted.push({ address: own.usualAddressOf(db, bytesOfText(name)), reads: true, isGuess: true });
+      wanted.push({ address: clusterSession.internedAddressOf(db, bytesOfText(name)), reads: true, isGuess: true });
     const { strict } = server.node;
-    // Some name a channel as a key, as Redisson does. Beside strict keys another one is only refused when it is used.
+    // Some clients, such as Redisson, declare a channel as a key. So a non-strict key declared alongside strict keys is
+    // rejected only if the script uses it.
     const isStrict = strict.isOn && wanted.some(({ address, isGuess }) => !isGuess && strict.covers(address));
     this.wanted = isStrict ? wanted.filter(({ address }) => strict.covers(address)) : wanted;
   }
 
-  /** Whether it may use keys that it does not name. */
+  /** Whether the script may use undeclared keys. */
   get mayNeedMore(): boolean {
     return this.#expected.mayNeedMore;
   }
 
-  /** It may run more than once. The last run counts. */
-  readonly run: RunWithin = (within, end) => {
+  /** May be called several times. Only the last run takes effect. */
+  readonly run: TransactionBody = (within, end) => {
     this.#isTooOld = within.missing === undefined;
     if (this.#isTooOld) {
       end();
@@ -143,16 +151,16 @@ export class ScriptOperation extends ScriptExecution implements PortableProgram 
   };
 
   #missed(missing: readonly Address[]): void {
-    const { db, own } = this.connection;
-    if (!this.#isAtLeader) this.#expected.lacked(missing.filter((each) => each.db === db).map(({ key }) => key));
-    else if (own.soleLeader([this.wanted[0], ...missing.map(toRead)]) === undefined) this.wasUnsuited();
+    const { db, clusterSession } = this.connection;
+    if (!this.#isAtLeader) this.#expected.recordMissing(missing.filter((each) => each.db === db).map(({ key }) => key));
+    else if (clusterSession.soleLeader([this.wanted[0], ...missing.map(toRead)]) === undefined) this.markUnsuitable();
   }
 
   encode(leader: NodeId): Buffer {
-    return this.#forwarding.encode(this.asked, this.#selected, this.wanted[0].address.db, leader);
+    return this.#forwarding.encode(this.invocation, this.#selected, this.wanted[0].address.db, leader);
   }
 
-  takesReply(bytes: Buffer): boolean {
+  acceptReply(bytes: Buffer): boolean {
     const read = (reader: FieldReader): true => {
       this.reply.raw(reader.bytes());
       this.usesUndeclared = reader.u8() !== 0;
@@ -164,14 +172,17 @@ export class ScriptOperation extends ScriptExecution implements PortableProgram 
     return readFields(bytes, read) ?? false;
   }
 
-  wasUnsuited(): void {
+  markUnsuitable(): void {
     this.#isAtLeader = false;
     this.#forwarding.noteUnsuited(this.#name);
   }
 
-  /** Returns the error that takes the place of `reply` and `outbox`, if there is one. `by`: the command that has asked for it. */
+  /**
+   * Finishes the call. Returns an error if `reply` and `outbox` must be discarded. `by` is the command that ran the
+   * script.
+   */
   ended(failure: Failure | undefined, by: Command | undefined): string | undefined {
-    this.#expected.ended((key) => this.#unused?.has(key) !== true, this.usesUndeclared);
+    this.#expected.finish((key) => this.#unused?.has(key) !== true, this.usesUndeclared);
     if (failure !== undefined) return failureText(failure);
     if (this.#isTooOld) return TOO_OLD;
     if (this.#isAtLeader) this.#forwarding.noteSuited(this.#name);

@@ -1,4 +1,7 @@
-/** What a script has called, for `MONITOR` and `INFO`. It counts once the script has ended, because that may have begun anew. */
+/**
+ * Records a script's commands for `MONITOR` and `INFO`. They are reported only when the script ends, because it may be
+ * rerun.
+ */
 import type { FieldReader, FieldWriter } from '../../../cluster/bytes/byte-fields.js';
 import { listOf, TEXT } from '../../../cluster/bytes/codecs.js';
 import { LUA } from '../../monitoring/node/monitors.js';
@@ -15,28 +18,27 @@ export class ScriptRecord {
   #failed: Command[] = [];
   #rejected: Command[] = [];
   #errors: string[] = [];
-  /** For monitors. */
-  #shown: (() => void)[] = [];
+  #monitorFeeds: (() => void)[] = [];
 
   constructor(private readonly server: Server) {}
 
-  /** The script begins, for the first time or anew. */
+  /** Resets the record before each run. */
   begin(): void {
     if (this.#ran.length + this.#errors.length === 0) return;
     this.#ran = [];
     this.#failed = [];
     this.#rejected = [];
     this.#errors = [];
-    this.#shown = [];
+    this.#monitorFeeds = [];
   }
 
-  /** A command did not run. Undefined: there is none of that name. */
+  /** Records a rejected call. `command` is undefined if its name is unknown. */
   rejected(command: Command | undefined, error: string): void {
     if (command !== undefined) this.#rejected.push(command);
     this.#errors.push(error);
   }
 
-  /** A command ran. `db`: the database after it. */
+  /** Records an executed command. `db` is the database selected after it ran. */
   ran(command: Command, args: readonly Buffer[], db: number, reply: Buffer): void {
     this.#ran.push(command);
     const error = errorIn(reply);
@@ -45,10 +47,10 @@ export class ScriptRecord {
       this.#errors.push(error);
     }
     const { monitors } = this.server;
-    if (monitors.isOn) this.#shown.push(() => monitors.feed({ selected: db, address: LUA }, command, args));
+    if (monitors.isOn) this.#monitorFeeds.push(() => monitors.feed({ selected: db, address: LUA }, command, args));
   }
 
-  /** For the origin of a forwarded script, which calls `read`. */
+  /** Serialises the record for the origin node of a forwarded script. See `read`. */
   write(to: FieldWriter): void {
     for (const commands of [this.#ran, this.#failed, this.#rejected]) {
       to.u32(commands.length);
@@ -69,7 +71,7 @@ export class ScriptRecord {
     for (const error of ERRORS.read(from)) this.#errors.push(error);
   }
 
-  /** The script has ended. `by`: the command that ran it. */
+  /** Updates statistics and feeds monitors when the script ends. `by` is the command that ran the script. */
   ended(by: Command | undefined, reply: ReplyBuffer): void {
     const { statistics } = this.server;
     statistics.commandsProcessed += this.#ran.length;
@@ -80,14 +82,14 @@ export class ScriptRecord {
     const error = errorIn(reply.first());
     if (error !== undefined) {
       if (by !== undefined) by.failedCalls++;
-      // An error that a command has answered, and that has ended the script, is one.
+      // Do not count a command's error twice if it also aborted the script.
       if (!this.#errors.some((known) => error.startsWith(known))) statistics.countError(error);
     }
-    for (const show of this.#shown) show();
+    for (const show of this.#monitorFeeds) show();
   }
 }
 
-/** The error that a reply is, without its type. */
+/** Returns the text of an error reply without the leading `-`, or undefined for other replies. */
 function errorIn(reply: Buffer): string | undefined {
   return reply[0] === ERROR ? reply.toString('latin1', 1, reply.indexOf(CR)) : undefined;
 }

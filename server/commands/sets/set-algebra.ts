@@ -1,13 +1,13 @@
-/** What several sets have in common, together, and apart. The results are in the order of Redis, as far as it has one. */
+/** Set intersection, union and difference. Results follow Redis's order where it has a defined one. */
 
 import type { Work } from '../../../cluster/collections/key-command.js';
 import { inOrder, type MemberSet } from '../../datatypes/member-set.js';
-import { ITEMS_A_STEP } from '../../datatypes/work.js';
+import { ITEMS_PER_STEP } from '../../datatypes/work.js';
 
-/** So many long sets of a union are asked whether they have a member. */
-const LONG_SOURCES_MAX = 8;
+/** Maximum number of large sets that a union probes for duplicates instead of copying. */
+const LARGE_SOURCES_MAX = 8;
 
-/** The members of all sets: at most `countMax`. */
+/** Returns up to `countMax` members that are in every set. */
 export function* intersection(
   sets: readonly MemberSet[],
   countMax = Number.POSITIVE_INFINITY,
@@ -18,28 +18,28 @@ export function* intersection(
   for (const member of smallest?.names() ?? []) {
     if (members.length >= countMax) break;
     if (others.every((other) => other.has(member))) members.push(member);
-    if (++count % ITEMS_A_STEP === 0) yield;
+    if (++count % ITEMS_PER_STEP === 0) yield;
   }
   return members;
 }
 
-/** The members of any of the sets. */
 export function* union(sets: readonly MemberSet[]): Work<readonly string[]> {
   const members: string[] = [];
-  // A `Set` that grows moves all its items at once. So it only has those of short sets, and long ones are asked.
-  const ofShort = new Set<string>();
-  const long: MemberSet[] = [];
+  // A growing `Set` rehashes in one blocking step. So `seen` holds only members of small sets, and large sets are
+  // probed directly.
+  const seen = new Set<string>();
+  const large: MemberSet[] = [];
   let count = 0;
   for (const set of sets) {
-    const isLong = set.size > ITEMS_A_STEP && long.length < LONG_SOURCES_MAX;
+    const isLarge = set.size > ITEMS_PER_STEP && large.length < LARGE_SOURCES_MAX;
     for (const member of set.names()) {
-      if (!ofShort.has(member) && !long.some((other) => other.has(member))) {
+      if (!seen.has(member) && !large.some((other) => other.has(member))) {
         members.push(member);
-        if (!isLong) ofShort.add(member);
+        if (!isLarge) seen.add(member);
       }
-      if (++count % ITEMS_A_STEP === 0) yield;
+      if (++count % ITEMS_PER_STEP === 0) yield;
     }
-    if (isLong) long.push(set);
+    if (isLarge) large.push(set);
   }
   return inOrder(members);
 }
@@ -50,7 +50,7 @@ export function* difference([first, ...others]: readonly MemberSet[]): Work<read
   let count = 0;
   for (const member of first?.names() ?? []) {
     if (!others.some((other) => other.has(member))) members.push(member);
-    if (++count % ITEMS_A_STEP === 0) yield;
+    if (++count % ITEMS_PER_STEP === 0) yield;
   }
   return inOrder(members);
 }

@@ -1,10 +1,10 @@
-/** `SMOVE`: a member goes from one set to another. */
+/** `SMOVE`: moves a member from one set to another. */
 
 import { keyAt } from '../arguments/key-argument.js';
 import type { CommandRow, Handler } from '../command.js';
 import { callNow, functionOf, integerIn } from '../function-call.js';
 import { runAtomically } from '../program.js';
-import { setCommands } from './sets.js';
+import { setCommands } from './sadd-srem-smembers.js';
 
 const [SCARD, SISMEMBER, SREM, SADD] = ['scard', 'sismember', 'srem', 'sadd'].map((name) =>
   functionOf(setCommands, name),
@@ -23,7 +23,6 @@ const smove: Handler = (call) => {
   });
 };
 
-/** `SMOVE`. */
 export const setMoveCommands: readonly CommandRow[] = [
-  { name: 'smove', summary: 'Move a member from one set to another. It is one step', run: smove },
+  { name: 'smove', summary: 'Atomically move a member from one set to another', run: smove },
 ];

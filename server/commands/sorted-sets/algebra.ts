@@ -1,32 +1,32 @@
-/** What several sets have in common, together, and apart, with the scores that follow from theirs. */
+/** Sorted set union, intersection and difference, with weighted score aggregation. */
 
 import type { Work } from '../../../cluster/collections/key-command.js';
 import type { Member } from '../../datatypes/sorted-set.js';
-import { eachOf, ITEMS_A_STEP } from '../../datatypes/work.js';
+import { eachOf, ITEMS_PER_STEP } from '../../datatypes/work.js';
 
-/** So many long sources of a union are asked for the score of a member. */
-const LONG_SOURCES_MAX = 8;
+/** Maximum number of large sources that a union probes for scores instead of copying. */
+const LARGE_SOURCES_MAX = 8;
 
 /** A sorted set, or a plain set, whose members have the score 1. */
 export interface Scores {
   readonly size: number;
-  /** In any order. */
+  /** Member names, in no particular order. */
   names(): Iterable<string>;
-  /** Undefined: it is no member. */
+  /** Returns undefined if `name` is not a member. */
   score(name: string): number | undefined;
 }
 
 export interface Source {
   readonly scores: Scores;
-  /** The scores are multiplied by it. */
+  /** Multiplier for this source's scores. */
   readonly weight: number;
 }
 
 export type Aggregate = (a: number, b: number) => number;
 
 /**
- * By their names in `AGGREGATE`. A sum that is no number, as that of both infinities, is 0 in Redis. `b` may be no number, if it is infinity
- * times 0.
+ * The `AGGREGATE` functions. As in Redis, a NaN sum (inf + -inf) becomes 0. `b` may be NaN, from an infinite score with
+ * weight 0.
  */
 export const AGGREGATES: Readonly<Record<string, Aggregate>> = {
   SUM: (a, b) => orZero(a + b),
@@ -35,19 +35,20 @@ export const AGGREGATES: Readonly<Record<string, Aggregate>> = {
   MAX: (a, b) => (Number.isNaN(b) ? a : Math.max(a, b)),
 };
 
-/** In no order. */
+/** The result is unordered. */
 export function* union(sources: readonly Source[], aggregate: Aggregate): Work<readonly Member[]> {
-  const rising = smallestFirst(sources);
-  // A `Map` that grows moves all its items at once. So it only has the members of short sources, and long ones are asked.
-  const long = rising.slice(-LONG_SOURCES_MAX).filter(({ scores }) => scores.size > ITEMS_A_STEP);
+  const bySize = smallestFirst(sources);
+  // A growing `Map` rehashes in one blocking step. So `found` holds only members of small sources, and large ones are
+  // probed directly.
+  const large = bySize.slice(-LARGE_SOURCES_MAX).filter(({ scores }) => scores.size > ITEMS_PER_STEP);
   const found = new Map<string, number>();
   let count = 0;
-  for (const { scores, weight } of rising.slice(0, rising.length - long.length)) {
+  for (const { scores, weight } of bySize.slice(0, bySize.length - large.length)) {
     for (const name of scores.names()) {
       const score = orZero(weighted(scores, name, weight));
       const other = found.get(name);
       found.set(name, other === undefined ? score : aggregate(other, score));
-      if (++count % ITEMS_A_STEP === 0) yield;
+      if (++count % ITEMS_PER_STEP === 0) yield;
     }
   }
   const members: Member[] = [];
@@ -59,9 +60,9 @@ export function* union(sources: readonly Source[], aggregate: Aggregate): Work<r
     }
     members.push({ name, score });
   };
-  yield* eachOf(found, ([name, score]) => add(name, score, long));
-  for (const [place, { scores, weight }] of long.entries()) {
-    const [earlier, later] = [long.slice(0, place), long.slice(place + 1)];
+  yield* eachOf(found, ([name, score]) => add(name, score, large));
+  for (const [index, { scores, weight }] of large.entries()) {
+    const [earlier, later] = [large.slice(0, index), large.slice(index + 1)];
     yield* eachOf(scores.names(), (name) => {
       if (found.has(name) || earlier.some((other) => other.scores.score(name) !== undefined)) return;
       add(name, orZero(weighted(scores, name, weight)), later);
@@ -82,7 +83,7 @@ export function* intersection(
   let count = 0;
   for (const name of smallest.scores.names()) {
     if (found.length >= countMax) break;
-    if (++count % ITEMS_A_STEP === 0) yield;
+    if (++count % ITEMS_PER_STEP === 0) yield;
     if (!others.every(({ scores }) => scores.score(name) !== undefined)) continue;
     let score = orZero(weighted(smallest.scores, name, smallest.weight));
     for (const { scores, weight } of others) score = aggregate(score, weighted(scores, name, weight));
@@ -96,7 +97,7 @@ export function* difference([first, ...others]: readonly Source[]): Work<readonl
   const found: Member[] = [];
   let count = 0;
   for (const name of first?.scores.names() ?? []) {
-    if (++count % ITEMS_A_STEP === 0) yield;
+    if (++count % ITEMS_PER_STEP === 0) yield;
     const score = first?.scores.score(name);
     if (score === undefined || others.some(({ scores }) => scores.score(name) !== undefined)) continue;
     found.push({ name, score });
@@ -104,7 +105,7 @@ export function* difference([first, ...others]: readonly Source[]): Work<readonl
   return found;
 }
 
-/** The order in which Redis adds scores up, which shows in their last digits. */
+/** Redis sums scores in this order, which affects floating-point rounding. */
 function smallestFirst(sources: readonly Source[]): readonly Source[] {
   return [...sources].sort((a, b) => a.scores.size - b.scores.size);
 }

@@ -1,66 +1,69 @@
-/** Reads which members a command is about: by rank, score or name. */
+/** Parses sorted set ranges: by rank, by score or lexicographic. */
 import type { SortedSet } from '../../datatypes/sorted-set.js';
 import { parseBound } from '../arguments/double.js';
 import { integerOf, keyword } from '../arguments/words.js';
 import { fail, SYNTAX_ERROR } from '../command-error.js';
-import { type Bounds, type Limit, NO_LIMIT, type Section, sectionOfRanks, sectionWithin } from './sections.js';
+import { type Bounds, type Limit, NO_LIMIT, type RankRange, rangeOfRanks, rangeWithin } from './rank-ranges.js';
 
-const OPEN = 40; // (
-const CLOSED = 91; // [
+const OPEN = 40; // ASCII `(`
+const CLOSED = 91; // ASCII `[`
 
 export type RangeBy = 'rank' | 'score' | 'name';
 
-/** What the name of a command says already. The rest is up to options. */
+/** Settings implied by the command name. Options determine the others. */
 export interface RangeForm {
   readonly by?: RangeBy;
-  readonly isBack?: boolean;
+  readonly isReverse?: boolean;
 }
 
-export interface RangeWish {
-  readonly section: (members: SortedSet) => Section;
-  readonly showsScores: boolean;
+export interface RangeQuery {
+  readonly section: (members: SortedSet) => RankRange;
+  readonly withScores: boolean;
 }
 
 /** Reads `key min max [options]` from `args[1]` on. */
-export function readRange(args: readonly Buffer[], form: RangeForm, mayShowScores = true): RangeWish {
-  let { by, isBack } = form;
+export function readRange(args: readonly Buffer[], form: RangeForm, mayShowScores = true): RangeQuery {
+  let { by, isReverse } = form;
   let limit = NO_LIMIT;
-  let showsScores = false;
+  let withScores = false;
   for (let at = 4; at < args.length; at++) {
     const word = keyword(args[at]);
     if (word === 'WITHSCORES' && mayShowScores) {
-      showsScores = true;
+      withScores = true;
     } else if (word === 'LIMIT' && at + 2 < args.length) {
       limit = { offset: Number(integerOf(args[at + 1])), count: Number(integerOf(args[at + 2])) };
       at += 2;
-    } else if (word === 'REV' && isBack === undefined) {
-      isBack = true;
+    } else if (word === 'REV' && isReverse === undefined) {
+      isReverse = true;
     } else if ((word === 'BYLEX' || word === 'BYSCORE') && by === undefined) {
       by = word === 'BYLEX' ? 'name' : 'score';
     } else {
       fail(SYNTAX_ERROR);
     }
   }
-  return rangeOf(args, { by: by ?? 'rank', isBack: isBack ?? false }, limit, showsScores);
+  return rangeOf(args, { by: by ?? 'rank', isReverse: isReverse ?? false }, limit, withScores);
 }
 
 function rangeOf(
   [, , first, last]: readonly Buffer[],
-  { by, isBack }: Required<RangeForm>,
+  { by, isReverse }: Required<RangeForm>,
   limit: Limit,
-  showsScores: boolean,
-): RangeWish {
+  withScores: boolean,
+): RangeQuery {
   if (first === undefined || last === undefined) fail(SYNTAX_ERROR);
   if (by === 'rank') {
     if (limit.count !== NO_LIMIT.count) {
       fail('ERR syntax error, LIMIT is only supported in combination with either BYSCORE or BYLEX');
     }
     const ranks = readRanks(first, last);
-    return { section: (members) => sectionOfRanks(members, ...ranks, isBack), showsScores };
+    return { section: (members) => rangeOfRanks(members, ...ranks, isReverse), withScores };
   }
-  if (by === 'name' && showsScores) fail('ERR syntax error, WITHSCORES not supported in combination with BYLEX');
-  const bounds = (by === 'score' ? readScores : readNames)(isBack ? last : first, isBack ? first : last);
-  return { section: (members) => sectionWithin(members, bounds, isBack, limit), showsScores };
+  if (by === 'name' && withScores) fail('ERR syntax error, WITHSCORES not supported in combination with BYLEX');
+  const bounds = (by === 'score' ? parseScoreBounds : parseLexBounds)(
+    isReverse ? last : first,
+    isReverse ? first : last,
+  );
+  return { section: (members) => rangeWithin(members, bounds, isReverse, limit), withScores };
 }
 
 export function readRanks(first: Buffer, last: Buffer): readonly [first: number, last: number] {
@@ -68,31 +71,31 @@ export function readRanks(first: Buffer, last: Buffer): readonly [first: number,
 }
 
 /** Bounds such as `5`, `(5` (without 5 itself) and `-inf`. */
-export function readScores(min: Buffer, max: Buffer): Bounds {
+export function parseScoreBounds(min: Buffer, max: Buffer): Bounds {
   const [low, high] = [min, max].map((bound) => parseBound(bound[0] === OPEN ? bound.subarray(1) : bound));
   if (low === undefined || high === undefined) fail('ERR min or max is not a float');
   return {
     isBelow: min[0] === OPEN ? ({ score }) => score <= low : ({ score }) => score < low,
     isAbove: max[0] === OPEN ? ({ score }) => score >= high : ({ score }) => score > high,
-    ofNames: false,
+    isLex: false,
   };
 }
 
 /** Bounds such as `[a`, `(a` (without `a` itself), `-` and `+`. */
-export function readNames(min: Buffer, max: Buffer): Bounds {
+export function parseLexBounds(min: Buffer, max: Buffer): Bounds {
   const [low, high] = [readName(min), readName(max)];
   if (low === undefined || high === undefined) fail('ERR min or max not valid string range item');
   return {
     isBelow: ({ name }) => low.end === 'last' || (low.end === undefined && isOutside(name < low.name, name, low)),
     isAbove: ({ name }) => high.end === 'first' || (high.end === undefined && isOutside(name > high.name, name, high)),
-    ofNames: true,
+    isLex: true,
   };
 }
 
 interface NameBound {
   readonly name: string;
   readonly isOpen: boolean;
-  /** It is before or behind all names. */
+  /** Set for `-` and `+`, which sort before and after all members. */
   readonly end?: 'first' | 'last';
 }
 

@@ -1,21 +1,21 @@
 import type { CommandRow } from '../command.js';
-import { addingCommands } from './adding.js';
-import { combiningCommands } from './combining.js';
-import { memberCommands } from './members.js';
-import { poppingCommands } from './popping.js';
-import { poppingFirstCommands } from './popping-first.js';
-import { randomMemberCommands } from './random-members.js';
-import { rangeStoreCommands } from './range-store.js';
-import { rangeCommands } from './ranges.js';
+import { zsetMultiPopCommands } from './bzpop-zmpop.js';
+import { zaddCommands } from './zadd-zincrby-zrem.js';
+import { zpopCommands } from './zpopmin-zpopmax.js';
+import { randomMemberCommands } from './zrandmember.js';
+import { rangeCommands } from './zrange-zcount-zremrange.js';
+import { rangeStoreCommands } from './zrangestore.js';
+import { memberCommands } from './zscore-zrank-zscan.js';
+import { combiningCommands } from './zunion-zinter-zdiff.js';
 
-/** All commands of sorted sets. */
+/** All sorted set commands. */
 export const sortedSetCommands: readonly CommandRow[] = [
-  ...addingCommands,
+  ...zaddCommands,
   ...memberCommands,
   ...rangeCommands,
   ...rangeStoreCommands,
-  ...poppingCommands,
-  ...poppingFirstCommands,
+  ...zpopCommands,
+  ...zsetMultiPopCommands,
   ...randomMemberCommands,
   ...combiningCommands,
 ];

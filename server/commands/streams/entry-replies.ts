@@ -1,13 +1,13 @@
-/** Entries as replies. */
+/** Writes stream entries to replies. */
 
 import type { Work } from '../../../cluster/collections/key-command.js';
 import type { Element } from '../../../cluster/versioning/collection.js';
 import { idText } from '../../datatypes/stream-id.js';
 import { entryFields, entryId } from '../../datatypes/stream-parts.js';
-import { ITEMS_A_STEP } from '../../datatypes/work.js';
+import { ITEMS_PER_STEP } from '../../datatypes/work.js';
 import type { ReplyBuffer } from '../../protocol/resp/reply-buffer.js';
 
-/** Writes an id, what the entry has, and numbers behind it. */
+/** Writes `[id, fields, ...numbers]`. */
 export function writeEntry(out: ReplyBuffer, entry: Element, numbers: readonly (number | bigint)[] = []): void {
   out.array(2 + numbers.length);
   out.bulkText(idText(entryId(entry)));
@@ -20,18 +20,18 @@ export function writeEntries(out: ReplyBuffer, entries: readonly Element[]): voi
   for (const entry of entries) writeEntry(out, entry);
 }
 
-/** As `writeEntries`, of the first so many, which must be there. */
+/** Writes the first `count` entries, yielding periodically. `entries` must have at least that many. */
 export function* writeFirst(out: ReplyBuffer, entries: Iterable<Element>, count: number): Work<undefined> {
   out.array(count);
   let written = 0;
   for (const entry of count === 0 ? [] : entries) {
     writeEntry(out, entry);
     if (++written === count) return;
-    if (written % ITEMS_A_STEP === 0) yield;
+    if (written % ITEMS_PER_STEP === 0) yield;
   }
 }
 
-/** The first ones. */
+/** Returns the first `count` items. */
 export function firstOf<T>(items: Iterable<T>, count: number): T[] {
   const first: T[] = [];
   if (count <= 0) return first;

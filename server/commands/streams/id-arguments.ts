@@ -1,7 +1,7 @@
 import { parseBound, parseId } from '../../datatypes/stream-id.js';
 import { fail } from '../command-error.js';
 
-/** The ids from an argument on. Undefined: one of them is none. */
+/** Parses stream ids from index `first` on. Returns undefined if any is invalid. */
 export function parseIds(args: readonly Buffer[], first: number): string[] | undefined {
   const ids: string[] = [];
   for (const argument of args.slice(first)) {

@@ -1,20 +1,20 @@
 /**
- * The longest common subsequence of two strings, by the row algorithm with 32 columns at a time (H. Hyyrö, "Bit-parallel
- * LCS-length computation revisited", AWOCA 2004). Row i says of each column j whether the subsequence of the first i bytes
- * of `a` and the first j bytes of `b` is longer than that of i and j - 1. A row as bits:
+ * Longest common subsequence, computed 32 columns at a time (H. Hyyrö, "Bit-parallel LCS-length computation revisited",
+ * AWOCA 2004). Bit j of row i is 0 if LCS(i, j) > LCS(i, j - 1), where i and j are prefix lengths of `a` and `b`.
+ * `M[byte]` is the mask of the positions of that byte in `b`.
  *
  * ```
  *   V[0] = all ones;   u = V[i-1] & M[a[i]];   V[i] = (V[i-1] + u) | (V[i-1] - u)      a 0 in V[i]: one longer
  *   M[byte]: the columns whose byte of b that is
  * ```
  *
- * The rows together need `a.length * b.length / 8` bytes. The length alone needs only one row.
+ * All rows take `a.length * b.length / 8` bytes. Computing only the length needs one row.
  */
 
 const WORD_BITS = 32;
 
-/** A piece that both strings share: where it begins in each, and its length. */
-export interface CommonPiece {
+/** A contiguous match: its offset in each string and its length. */
+export interface CommonRun {
   readonly aStart: number;
   readonly bStart: number;
   readonly length: number;
@@ -32,19 +32,16 @@ export function commonLength(a: Buffer, b: Buffer): number {
   return length;
 }
 
-/**
- * The longest common subsequence as pieces, the last one first. Of several equally long ones, it finds the same as
- * Redis.
- */
-export function commonPieces(a: Buffer, b: Buffer): CommonPiece[] {
+/** Returns the longest common subsequence as contiguous runs, last first. Breaks ties as Redis does. */
+export function commonRuns(a: Buffer, b: Buffer): CommonRun[] {
   const columns = new Columns(b);
   const rows = columns.rows(a.length + 1);
   for (const [index, byte] of a.entries()) columns.advance(rows, index, index + 1, byte);
-  const pieces: CommonPiece[] = [];
+  const runs: CommonRun[] = [];
   let length = 0;
   let [i, j] = [a.length, b.length];
   const end = (): void => {
-    if (length > 0) pieces.push({ aStart: i, bStart: j, length });
+    if (length > 0) runs.push({ aStart: i, bStart: j, length });
     length = 0;
   };
   while (i > 0 && j > 0) {
@@ -55,15 +52,15 @@ export function commonPieces(a: Buffer, b: Buffer): CommonPiece[] {
       continue;
     }
     end();
-    // Without a match, column j of row i is longer than the one before it only if the row above is.
+    // The bytes differ, so a length increase at column j must come from the row above.
     if (columns.isLonger(rows, i, j)) i--;
     else j--;
   }
   end();
-  return pieces;
+  return runs;
 }
 
-/** The second string, `b`: its columns, and where each byte occurs. All rows are in one array, one after the other. */
+/** The match masks of `b`, and operations on bit rows. Rows are stored consecutively in one array. */
 class Columns {
   readonly #b: Buffer;
   readonly #words: number;
@@ -74,7 +71,7 @@ class Columns {
     this.#words = Math.ceil(b.length / WORD_BITS);
   }
 
-  /** Room for this many rows. The first one is filled in. */
+  /** Allocates `count` rows and initialises the first. */
   rows(count: number): Uint32Array {
     return new Uint32Array(this.#words * count).fill(0xffffffff, 0, this.#words);
   }

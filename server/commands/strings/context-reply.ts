@@ -1,5 +1,5 @@
 import type { Address } from '../../../cluster/ring/address.js';
-import { WRONG_TYPE } from '../../../cluster/updates/held.js';
+import { WRONG_TYPE } from '../../../cluster/updates/update-kind.js';
 import { decodeObject, type ObjectBytes } from '../../../cluster/versioning/codec.js';
 import type { ContextTokens } from '../../../cluster/versioning/context-token.js';
 import { foldSiblings } from '../../../cluster/versioning/folded.js';
@@ -8,8 +8,8 @@ import { fail } from '../command-error.js';
 import type { Reply } from '../reply.js';
 
 /**
- * `[token, [sibling, …]]`, newest first. A missing key has a token too, which has seen nothing. If the newest value is
- * a collection, it throws. Older ones beside a string are not shown: the newest value decides on the type.
+ * Builds the reply `[token, [sibling, …]]`, newest first. A missing key gets a token with an empty context. The newest
+ * sibling determines the type: if it is a collection the command fails, and older collection siblings are omitted.
  */
 export function contextReply(
   tokens: ContextTokens,

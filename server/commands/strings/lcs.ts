@@ -6,8 +6,8 @@ import type { CommandRow, Handler } from '../command.js';
 import { fail, SYNTAX_ERROR } from '../command-error.js';
 import { Gather } from '../gather.js';
 import type { Reply } from '../reply.js';
-import { shownString } from '../shown-sibling.js';
-import { commonLength, commonPieces } from './common-subsequence.js';
+import { visibleString } from '../visible-sibling.js';
+import { commonLength, commonRuns } from './common-subsequence.js';
 
 /** Redis's table has a cell of this size for each pair of bytes, which limits the length of the strings. */
 const REDIS_CELL_BYTES = 4;
@@ -16,30 +16,30 @@ const NOTHING = Buffer.alloc(0);
 const NOT_STRINGS = 'ERR The specified keys must contain string values';
 
 interface LcsOptions {
-  readonly answer: 'string' | 'length' | 'pieces';
-  readonly pieceBytesMin: bigint;
+  readonly output: 'string' | 'length' | 'pieces';
+  readonly minMatchLen: bigint;
   readonly withLengths: boolean;
 }
 
 /** The options after the two keys. */
 function parseOptions(args: readonly Buffer[]): LcsOptions {
-  const said = new Set<string>();
-  let pieceBytesMin = 0n;
+  const flags = new Set<string>();
+  let minMatchLen = 0n;
   for (let i = FIRST_OPTION; i < args.length; i++) {
     const word = keyword(args[i]);
     if (word === 'MINMATCHLEN' && i + 1 < args.length) {
-      pieceBytesMin = integerOf(args[++i]);
+      minMatchLen = integerOf(args[++i]);
     } else if (word === 'IDX' || word === 'LEN' || word === 'WITHMATCHLEN') {
-      said.add(word);
+      flags.add(word);
     } else {
       fail(SYNTAX_ERROR);
     }
   }
-  if (said.has('IDX') && said.has('LEN')) {
+  if (flags.has('IDX') && flags.has('LEN')) {
     fail('ERR If you want both the length and indexes, please just use IDX.');
   }
-  const answer = said.has('IDX') ? 'pieces' : said.has('LEN') ? 'length' : 'string';
-  return { answer, pieceBytesMin, withLengths: said.has('WITHMATCHLEN') };
+  const output = flags.has('IDX') ? 'pieces' : flags.has('LEN') ? 'length' : 'string';
+  return { output, minMatchLen, withLengths: flags.has('WITHMATCHLEN') };
 }
 
 const lcs: Handler = (call) => {
@@ -48,7 +48,7 @@ const lcs: Handler = (call) => {
   checkKey(call, args[2]);
   let areStrings = true;
   const gather = new Gather<Buffer>(call, 2, ([a = NOTHING, b = NOTHING]) => {
-    // Redis looks at the keys first.
+    // Redis checks key types before it validates the options.
     if (!areStrings) fail(NOT_STRINGS);
     const options = parseOptions(args);
     if ((a.length + 1) * (b.length + 1) * REDIS_CELL_BYTES > server.config.protoMaxBulkLen) {
@@ -59,23 +59,23 @@ const lcs: Handler = (call) => {
   for (const index of [0, 1]) {
     const address = connection.addressOf(args[1 + index]);
     connection.session.get(address, undefined, (_state, failure, object) => {
-      const shown = shownString(server, address, object);
+      const shown = visibleString(server, address, object);
       server.statistics.countLookup(shown !== undefined);
       areStrings &&= typeof shown !== 'string';
       const value = typeof shown === 'string' ? undefined : shown;
-      // A copy: the object may only be used in this turn, and the other key may arrive later.
+      // Copy the value: the buffer is valid only in this tick, and the other key may arrive later.
       gather.arrived(index, failure, value && Buffer.from(value));
     });
   }
 };
 
-function commonReply(a: Buffer, b: Buffer, { answer, pieceBytesMin, withLengths }: LcsOptions): Reply {
-  if (answer === 'length') return commonLength(a, b);
-  const pieces = commonPieces(a, b);
-  if (answer === 'string') {
+function commonReply(a: Buffer, b: Buffer, { output, minMatchLen, withLengths }: LcsOptions): Reply {
+  if (output === 'length') return commonLength(a, b);
+  const pieces = commonRuns(a, b);
+  if (output === 'string') {
     return Buffer.concat(pieces.map(({ aStart, length }) => a.subarray(aStart, aStart + length)).reverse());
   }
-  const shown = pieces.filter(({ length }) => BigInt(length) >= pieceBytesMin);
+  const shown = pieces.filter(({ length }) => BigInt(length) >= minMatchLen);
   const matches = shown.map(({ aStart, bStart, length }) => {
     const ranges = [aStart, bStart].map((start) => [start, start + length - 1]);
     return withLengths ? [...ranges, length] : ranges;
@@ -83,7 +83,6 @@ function commonReply(a: Buffer, b: Buffer, { answer, pieceBytesMin, withLengths 
   return { matches, len: pieces.reduce((sum, { length }) => sum + length, 0) };
 }
 
-/** LCS. */
 export const lcsCommands: readonly CommandRow[] = [
   {
     name: 'lcs',

@@ -1,54 +1,54 @@
-/** HOT PATH (`putPlain`). Puts of strings, as `SET` and similar commands answer them. */
+/** HOT PATH (`putPlain`). String writes and their replies, shared by `SET` and its variants. */
 
 import type { Failure } from '../../../cluster/failure.js';
 import type { Address } from '../../../cluster/ring/address.js';
-import type { Change } from '../../../cluster/updates/change.js';
-import type { SetChange } from '../../../cluster/updates/set.js';
+import type { SetUpdate } from '../../../cluster/updates/set.js';
+import type { Update } from '../../../cluster/updates/update.js';
 import { decodeObject, type ObjectBytes } from '../../../cluster/versioning/codec.js';
 import type { Written } from '../../../cluster/versioning/encoded.js';
 import { contextAfterPut, type VersionVector } from '../../../cluster/versioning/object.js';
-import type { ReplySlot } from '../../net/connection/reply-line.js';
+import type { ReplySlot } from '../../net/connection/reply-queue.js';
 import type { Call } from '../command.js';
 import { fail } from '../command-error.js';
-import { refusesFailure, respondWith } from '../errors.js';
+import { replyIfFailed, respondWith } from '../errors.js';
 import { OK, respond } from '../reply.js';
 import type { Server } from '../server.js';
-import { keepsSiblings } from '../shown-sibling.js';
+import { keepsSiblings } from '../visible-sibling.js';
 import type { SetArguments } from './set-arguments.js';
 
 const BAD_CONTEXT = 'BADCONTEXT the context token is not of this cluster, not for this key, or was changed';
-export const NOTHING_SEEN: VersionVector = new Map();
+export const EMPTY_CONTEXT: VersionVector = new Map();
 
 /**
- * What a put without a token replaces. Undefined: all that its coordinator has seen. In a keyspace with siblings:
- * nothing.
+ * Returns the context for a put without a token. In a keyspace with siblings it is empty, so the put supersedes
+ * nothing. Otherwise it is undefined, which supersedes all versions the coordinator has seen.
  */
 export function contextOfPlainPut(server: Server, address: Address): VersionVector | undefined {
-  return keepsSiblings(server, address) ? NOTHING_SEEN : undefined;
+  return keepsSiblings(server, address) ? EMPTY_CONTEXT : undefined;
 }
 
 /** `SET key value` replaces what the coordinator has seen, or adds a sibling in a keyspace with siblings. */
 export function putPlain({ server, slot, connection }: Call, address: Address, written: Written): void {
   const context = contextOfPlainPut(server, address);
-  connection.session.put(address, context, written, { server, slot }, answerOk);
+  connection.session.put(address, context, written, { server, slot }, replyOk);
 }
 
-function answerOk({ server, slot }: { server: Server; slot: ReplySlot }, failure: Failure | undefined): void {
-  if (refusesFailure(server, slot, failure)) return;
+function replyOk({ server, slot }: { server: Server; slot: ReplySlot }, failure: Failure | undefined): void {
+  if (replyIfFailed(server, slot, failure)) return;
   slot.out.ok();
   slot.complete();
 }
 
-/** `SET key value …`. `context`: what the client's token has seen. */
+/** `SET` with options. `context` is the version vector from the client's token, if any. */
 export function setWithOptions(
   call: Call,
   address: Address,
   value: Buffer,
-  { condition, get: answerPrevious, keepTtl, expiryMs }: Omit<SetArguments, 'token'>,
+  { condition, get: returnsPrevious, keepTtl, expiryMs }: Omit<SetArguments, 'token'>,
   context: VersionVector | undefined,
 ): void {
   const { server, slot, connection } = call;
-  if (condition === 'always' && !answerPrevious && !keepTtl) {
+  if (condition === 'always' && !returnsPrevious && !keepTtl) {
     const written: Written = { tombstone: false, expiryMs, value };
     if (context === undefined) putPlain(call, address, written);
     else {
@@ -58,19 +58,19 @@ export function setWithOptions(
     }
     return;
   }
-  const change: Change = {
+  const change: Update = {
     kind: 'set',
     condition,
     keepExpiry: keepTtl,
     expiryMs,
     value,
     context: context ?? contextOfPlainPut(server, address),
-    answersPrevious: answerPrevious,
+    returnsPrevious,
   };
   connection.session.modify(address, change, undefined, (_state, failure, applied, previous, object) => {
-    if (refusesFailure(server, slot, failure)) return;
-    if (answerPrevious) server.statistics.countLookup(previous !== undefined);
-    if (answerPrevious) respond(slot, previous);
+    if (replyIfFailed(server, slot, failure)) return;
+    if (returnsPrevious) server.statistics.countLookup(previous !== undefined);
+    if (returnsPrevious) respond(slot, previous);
     else if (!applied) respond(slot, undefined);
     else respond(slot, context === undefined ? OK : tokenAfter(server, address, context, object));
   });
@@ -81,13 +81,13 @@ function tokenAfter({ node }: Server, address: Address, context: VersionVector, 
   return node.tokens.issue(address, object === undefined ? context : contextAfterPut(context, decodeObject(object)));
 }
 
-/** What a client's token has seen. */
+/** Decodes a context token to its version vector, or fails with `BADCONTEXT`. */
 export function contextOfToken({ node }: Server, address: Address, token: Buffer): VersionVector {
   return node.tokens.open(address, token) ?? fail(BAD_CONTEXT);
 }
 
 /** The update that writes a string only if the key is missing. */
-export function setIfAbsent(server: Server, address: Address, value: Buffer, expiryMs = 0): SetChange {
+export function setIfAbsent(server: Server, address: Address, value: Buffer, expiryMs = 0): SetUpdate {
   const context = contextOfPlainPut(server, address);
-  return { kind: 'set', condition: 'absent', keepExpiry: false, expiryMs, value, context, answersPrevious: false };
+  return { kind: 'set', condition: 'absent', keepExpiry: false, expiryMs, value, context, returnsPrevious: false };
 }

@@ -1,23 +1,23 @@
 import { COMPARISONS } from '../../../cluster/updates/comparison.js';
-import type { SetChange } from '../../../cluster/updates/set.js';
-import { EXPIRY_OPTIONS, type GivenExpiry, positiveExpiryMs } from '../arguments/expiry.js';
+import type { SetUpdate } from '../../../cluster/updates/set.js';
+import { EXPIRY_OPTIONS, type ExpiryArgument, positiveExpiryMs } from '../arguments/expiry.js';
 import { keyword } from '../arguments/words.js';
 import { fail, SYNTAX_ERROR } from '../command-error.js';
 
 /** The options of `SET key value …`: those of Redis, and `CONTEXT token`. */
 export interface SetArguments {
-  condition: SetChange['condition'];
+  condition: SetUpdate['condition'];
   /** `GET`: return the old value. */
   get: boolean;
   keepTtl: boolean;
-  /** Absolute, ms; 0: never. */
+  /** Absolute expiry in ms, or 0 for none. */
   expiryMs: number;
   token: Buffer | undefined;
 }
 
 const FIRST_OPTION = 3;
 
-/** Reads the options in `args`, from `first` on. `command`: whose they are. */
+/** Parses the options from index `first`. `command` is the name used in error messages. */
 export function parseSetArguments(
   args: readonly Buffer[],
   nowMs: number,
@@ -25,7 +25,7 @@ export function parseSetArguments(
   command = 'set',
 ): SetArguments {
   const found: SetArguments = { condition: 'always', get: false, keepTtl: false, expiryMs: 0, token: undefined };
-  let expiry: (GivenExpiry & { readonly word: string }) | undefined;
+  let expiry: (ExpiryArgument & { readonly word: string }) | undefined;
   for (let i = first; i < args.length; i++) {
     const word = keyword(args[i]);
     const next = args[i + 1];
@@ -34,7 +34,7 @@ export function parseSetArguments(
     if ((word === 'NX' || word === 'XX') && found.condition === 'always') {
       found.condition = word === 'NX' ? 'absent' : 'present';
     } else if ((word === 'NX' || word === 'XX') && found.condition === (word === 'NX' ? 'absent' : 'present')) {
-      // Redis allows `GET` twice.
+      // Redis allows `NX` or `XX` to be repeated.
     } else if (comparison !== undefined && mayCompare(found, word) && next !== undefined) {
       found.condition = { word: comparison, to: next };
       i++;
@@ -62,7 +62,7 @@ export function parseSetArguments(
   return found;
 }
 
-/** Of one comparison that is given twice, the last one counts. */
+/** A comparison such as `IFEQ` may be repeated (the last one wins), but not combined with another condition. */
 function mayCompare({ condition }: SetArguments, word: string): boolean {
   return typeof condition === 'string' ? condition === 'always' : condition.word === word;
 }

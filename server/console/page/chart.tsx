@@ -1,11 +1,10 @@
-/** Lines over time, with marks where something happened to a node. */
+/** A time series chart with markers for node events. */
 import { useEffect, useRef, useState } from 'preact/hooks';
 import Plot from 'uplot';
-import type { Mark, Series } from '../../monitoring/cluster/report-fields.js';
+import type { Series, TimelineEvent } from '../../monitoring/cluster/report-fields.js';
 
 const HEIGHT = 200;
-/** More lines get no legend. */
-const NAMED_MAX = 8;
+const LEGEND_LINES_MAX = 8;
 const MS_PER_S = 1000;
 const DARK = matchMedia('(prefers-color-scheme: dark)');
 
@@ -18,12 +17,12 @@ export interface Line {
 interface ChartProps {
   readonly timesMs: readonly number[];
   readonly lines: readonly Line[];
-  readonly marks: readonly Mark[];
+  readonly marks: readonly TimelineEvent[];
   readonly text: (value: number) => string;
   readonly isLogarithmic?: boolean;
 }
 
-export const MARK_KINDS: Readonly<Record<Mark['what'], string>> = {
+export const MARK_KINDS: Readonly<Record<TimelineEvent['what'], string>> = {
   down: 'bad',
   forgotten: 'bad',
   up: 'good',
@@ -70,7 +69,7 @@ function dataOf({ timesMs, lines, isLogarithmic }: ChartProps): Plot.AlignedData
   return [timesMs.map((ms) => ms / MS_PER_S), ...lines.map(({ values }) => values.map(shown))];
 }
 
-/** A canvas knows no variables of CSS. */
+/** Resolves a CSS colour variable, which a canvas cannot use directly. */
 function colour(name: string): string {
   return getComputedStyle(document.documentElement).getPropertyValue(`--${name}`);
 }
@@ -79,7 +78,7 @@ function optionsOf(latest: { readonly current: ChartProps }, width: number): Plo
   const { lines, text, isLogarithmic } = latest.current;
   const axis = { stroke: colour('quiet'), grid: { stroke: colour('line'), width: 1 }, ticks: { show: false } };
   const clock = (s: number, length: number): string => new Date(s * MS_PER_S).toTimeString().slice(0, length);
-  // Without a pointer the legend has the latest values.
+  // When the pointer is not over the chart, the legend shows the latest values.
   const value: Plot.Series.Value = (plot, pointed, series, step) => {
     const shown = step === null ? plot.data[series]?.at(-1) : pointed;
     if (shown === null || shown === undefined) return '–';
@@ -89,8 +88,8 @@ function optionsOf(latest: { readonly current: ChartProps }, width: number): Plo
   return {
     width,
     height: HEIGHT,
-    legend: { show: lines.length <= NAMED_MAX },
-    cursor: { y: false, drag: { x: false }, points: { show: lines.length <= NAMED_MAX ? undefined : false } },
+    legend: { show: lines.length <= LEGEND_LINES_MAX },
+    cursor: { y: false, drag: { x: false }, points: { show: lines.length <= LEGEND_LINES_MAX ? undefined : false } },
     scales: { x: { range: (_plot, min, max) => [min, Math.max(max, lastMarkS(latest.current)) + 1] }, y },
     axes: [
       {
@@ -113,7 +112,7 @@ function optionsOf(latest: { readonly current: ChartProps }, width: number): Plo
         label: line.name,
         stroke: line.colour,
         fill: lines.length === 1 ? `${line.colour}22` : undefined,
-        width: lines.length <= NAMED_MAX ? 2 : 1,
+        width: lines.length <= LEGEND_LINES_MAX ? 2 : 1,
         points: { size: 4, fill: line.colour },
         value,
       })),
@@ -130,7 +129,7 @@ function decades(min: number, max: number): number[] {
   return Array.from({ length: 10 }, (_, power) => 10 ** power).filter((value) => value >= min && value <= max);
 }
 
-function drawMarks(plot: Plot, marks: readonly Mark[]): void {
+function drawMarks(plot: Plot, marks: readonly TimelineEvent[]): void {
   const { ctx, bbox } = plot;
   const unit = devicePixelRatio;
   ctx.save();

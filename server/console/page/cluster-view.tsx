@@ -1,37 +1,37 @@
 import type { StatusReport } from '../../monitoring/cluster/status-report.js';
-import { countText, latencyText } from '../../monitoring/status/amounts.js';
+import { countText, latencyText } from '../../monitoring/status/format.js';
 import type { NodeStatus } from '../../monitoring/status/status-fields.js';
-import { Answered, Card, type Column, NodeName, Table } from './parts.js';
-import { linkTo } from './place.js';
-import { Reach } from './reach.js';
+import { Activity } from './activity.js';
+import { Card, type Column, NodeName, QueryResult, Table } from './components.js';
+import { Reachability } from './reachability.js';
 import { Ring } from './ring.js';
-import { UnderWay } from './under-way.js';
+import { linkTo } from './route.js';
 import type { ViewProps } from './view-props.js';
 
 export function ClusterView({ status }: ViewProps) {
-  if (status.answer === undefined) return <Answered asked={status}>{() => null}</Answered>;
-  const { answer } = status;
-  // Who needs a look comes first.
-  const nodes = answer.nodes.toSorted((a, b) => Number(isCalm(a)) - Number(isCalm(b)));
+  if (status.data === undefined) return <QueryResult query={status}>{() => null}</QueryResult>;
+  const { data } = status;
+  // List nodes that need attention first.
+  const nodes = data.nodes.toSorted((a, b) => Number(isHealthy(a)) - Number(isHealthy(b)));
   return (
     <>
       <div class="beside">
-        <Card title="Ring" note={`as ${answer.asked} sees it`}>
-          <Ring status={answer} />
+        <Card title="Ring" note={`as ${data.asked} sees it`}>
+          <Ring status={data} />
         </Card>
         <div class="stack">
-          <UnderWay status={answer} />
-          <Reach status={answer} />
+          <Activity status={data} />
+          <Reachability status={data} />
         </div>
       </div>
-      <Card title="Nodes" note="Each key has several copies, and counts at its first node. p99.9 is of the last minute">
-        <Table rows={nodes} columns={columnsOf(answer)} />
+      <Card title="Nodes" note="Each key is counted once, on its first replica. p99.9 covers the last minute">
+        <Table rows={nodes} columns={columnsOf(data)} />
       </Card>
     </>
   );
 }
 
-function isCalm(node: NodeStatus): boolean {
+function isHealthy(node: NodeStatus): boolean {
   return stateOf(node)[0] === 'good';
 }
 
@@ -73,7 +73,7 @@ function columnsOf({ nodes, views }: StatusReport): Column<NodeStatus>[] {
       (share) => `${(share * 100).toFixed(1)} %`,
     ),
     number('partitions held', ({ held }) => held),
-    number('keys first', ({ keys }) => keys),
+    number('keys owned', ({ keys }) => keys),
     number('clients', ({ id }) => views[id]?.clients),
     number('commands/s', ({ id }) => views[id]?.commandsPerSecond),
     number('hints kept', ({ hints }) => hints),

@@ -1,46 +1,46 @@
-/** Keys by their prefix, and beside them the one that is chosen. */
+/** The key browser: a prefix search next to the selected key's details. */
 import { useState } from 'preact/hooks';
-import type { KeyPage } from '../api-fields.js';
-import { escaped, unescaped } from '../readable.js';
-import { ask, useAsked } from './ask.js';
-import { OneKey } from './one-key.js';
-import { Pager, usePages } from './pages.js';
-import { Answered, Card, Name, Quiet } from './parts.js';
-import { goTo, linkTo, linkToKey, type Place } from './place.js';
+import type { KeyPage } from '../api-types.js';
+import { escaped, unescaped } from '../escaping.js';
+import { callApi, useQuery } from './api-client.js';
+import { Card, Name, QueryResult, Quiet } from './components.js';
+import { KeyPanel } from './key-panel.js';
+import { Pager, usePages } from './pagination.js';
+import { goTo, linkTo, linkToKey, type Route } from './route.js';
 import type { ViewProps } from './view-props.js';
 
 const TYPES = ['string', 'hash', 'list', 'set', 'zset', 'stream', 'array'];
 const PREFIXES_MAX = 12;
 
-export function KeysView({ place, databases }: ViewProps) {
-  const db = Number(place.db ?? 0);
+export function KeysView({ route, databases }: ViewProps) {
+  const db = Number(route.db ?? 0);
   const [searches, setSearches] = useState(0);
-  const search = JSON.stringify([db, place.prefix, place.type, searches]);
+  const search = JSON.stringify([db, route.prefix, route.type, searches]);
   return (
-    <div class={place.key === undefined ? 'keys' : 'keys chosen'}>
+    <div class={route.key === undefined ? 'keys' : 'keys chosen'}>
       <Card title="Keys">
-        <Search place={place} databases={databases} searched={() => setSearches(searches + 1)} />
-        <KeyList key={search} place={place} db={db} />
+        <Search route={route} databases={databases} searched={() => setSearches(searches + 1)} />
+        <KeyList key={search} route={route} db={db} />
       </Card>
-      {place.key === undefined ? (
+      {route.key === undefined ? (
         <Quiet>Choose a key to see its value, and what each replica holds.</Quiet>
       ) : (
         <div class="stack">
-          <a class="back" href={linkTo({ ...place, key: undefined })}>
+          <a class="back" href={linkTo({ ...route, key: undefined })}>
             ← Keys
           </a>
-          <OneKey key={`${db} ${place.key}`} named={{ db, key: unescaped(place.key) }} />
+          <KeyPanel key={`${db} ${route.key}`} named={{ db, key: unescaped(route.key) }} />
         </div>
       )}
     </div>
   );
 }
 
-function Search({ place, databases, searched }: { place: Place; databases: number; searched: () => void }) {
-  const { db = '0', prefix = '', type = '' } = place;
+function Search({ route, databases, searched }: { route: Route; databases: number; searched: () => void }) {
+  const { db = '0', prefix = '', type = '' } = route;
   const [typed, setTyped] = useState({ after: prefix, text: prefix });
   const text = typed.after === prefix ? typed.text : prefix;
-  const go = (change: Place): void => {
+  const go = (change: Route): void => {
     goTo({ view: 'keys', db, prefix: text, type, ...change });
     setTyped({ after: text, text });
   };
@@ -78,34 +78,34 @@ function Search({ place, databases, searched }: { place: Place; databases: numbe
   );
 }
 
-function KeyList({ place, db }: { place: Place; db: number }) {
+function KeyList({ route, db }: { route: Route; db: number }) {
   const pages = usePages();
-  const prefix = unescaped(place.prefix ?? '');
-  const page = useAsked(
-    () => ask('keys', { db, prefix, type: place.type ?? '', cursor: pages.cursor }),
+  const prefix = unescaped(route.prefix ?? '');
+  const page = useQuery(
+    () => callApi('keys', { db, prefix, type: route.type ?? '', cursor: pages.cursor }),
     [pages.cursor],
   );
-  // Among many keys a scan may take long to come to the one that somebody has typed.
-  const mayBeUnlisted = page.answer?.cursor !== '' && !page.answer?.keys.some(({ key }) => key === prefix);
+  // In a large keyspace, a scan may take long to reach the exact key that the user typed, so offer a direct link.
+  const mayBeUnlisted = page.data?.cursor !== '' && !page.data?.keys.some(({ key }) => key === prefix);
   return (
     <>
-      <Answered asked={page}>
+      <QueryResult query={page}>
         {({ keys, cursor }) => (
           <>
             <div class="prefixes">
               {longerPrefixes(keys, prefix).map((longer) => (
-                <a class="tag" href={linkTo({ ...place, prefix: escaped(longer) })}>
+                <a class="tag" href={linkTo({ ...route, prefix: escaped(longer) })}>
                   <Name of={longer} />
                 </a>
               ))}
             </div>
             {keys.length === 0 && (
-              <Quiet>{cursor === '' ? 'No keys.' : 'None among the keys looked at so far. Next goes on.'}</Quiet>
+              <Quiet>{cursor === '' ? 'No keys.' : 'No matches yet. Click Next to continue scanning.'}</Quiet>
             )}
             <ul class="key-list">
               {keys.map(({ key, type }) => (
                 <li>
-                  <a href={linkToKey({ db, key }, place)} aria-current={escaped(key) === place.key}>
+                  <a href={linkToKey({ db, key }, route)} aria-current={escaped(key) === route.key}>
                     <span>
                       <Name of={key} />
                     </span>
@@ -116,11 +116,11 @@ function KeyList({ place, db }: { place: Place; db: number }) {
             </ul>
           </>
         )}
-      </Answered>
-      <Pager pages={pages} next={page.answer?.cursor} />
+      </QueryResult>
+      <Pager pages={pages} next={page.data?.cursor} />
       {prefix !== '' && mayBeUnlisted && (
         <p>
-          <a href={linkToKey({ db, key: prefix }, place)}>
+          <a href={linkToKey({ db, key: prefix }, route)}>
             Open the key <Name of={prefix} />
           </a>
         </p>
@@ -129,7 +129,7 @@ function KeyList({ place, db }: { place: Place; db: number }) {
   );
 }
 
-/** Up to the next colon, where several keys have the same. */
+/** Suggests longer prefixes, up to the next colon, that at least two keys share. */
 function longerPrefixes(keys: KeyPage['keys'], prefix: string): string[] {
   const all = keys.map(({ key }) => key.slice(0, key.indexOf(':', prefix.length) + 1));
   return [...new Set(all.filter((longer, at) => longer !== '' && all.indexOf(longer) < at))].slice(0, PREFIXES_MAX);

@@ -1,61 +1,61 @@
-/** The last hour: commands, latencies, what happened to nodes, memory and disks, slow requests. */
-import type { HistoryReport, Mark, SlowRequest } from '../../monitoring/cluster/report-fields.js';
-import { countText, latencyText } from '../../monitoring/status/amounts.js';
+/** The Load view: throughput, latency, node events, memory, disk usage and slow requests over the last hour. */
+import type { HistoryReport, SlowRequest, TimelineEvent } from '../../monitoring/cluster/report-fields.js';
+import { countText, latencyText } from '../../monitoring/status/format.js';
 import type { NodeStatus } from '../../monitoring/status/status-fields.js';
-import { joinedHistory } from '../later-history.js';
-import { escaped } from '../readable.js';
-import { ask, useAsked } from './ask.js';
+import { escaped } from '../escaping.js';
+import { mergeHistory } from '../merge-history.js';
+import { callApi, useQuery } from './api-client.js';
+import { Capacity } from './capacity.js';
 import { Chart, MARK_KINDS } from './chart.js';
+import { Card, type Column, MissingNodes, Name, NodeName, QueryResult, Table, timeText } from './components.js';
 import { addressOf } from './nodes.js';
-import { Answered, Card, type Column, Name, NodeName, Silent, Table, timeText } from './parts.js';
-import { goTo, linkTo, type Place } from './place.js';
-import { Room } from './room.js';
+import { goTo, linkTo, type Route } from './route.js';
 import type { ViewProps } from './view-props.js';
 
-const PAUSE_MS = 10_000;
+const POLL_MS = 10_000;
 
-const MARK_WORDS: Readonly<Record<Mark['what'], string>> = {
+const EVENT_LABELS: Readonly<Record<TimelineEvent['what'], string>> = {
   down: 'went down',
   up: 'is back',
   started: 'started',
   joined: 'joined',
   left: 'left',
-  forgotten: 'was given up',
+  forgotten: 'was removed',
   changed: 'was changed',
 };
 
-export function LoadView({ place, nodes }: ViewProps) {
-  const { command = '', node = '' } = place;
-  const history = useAsked<HistoryReport>(
+export function LoadView({ route, nodes }: ViewProps) {
+  const { command = '', node = '' } = route;
+  const history = useQuery<HistoryReport>(
     async (earlier) => {
-      // The last step is asked for again: a node may have ended it a moment too late.
-      const later = await ask('history', { sinceMs: earlier?.timesMs.at(-2) ?? 0, command, node });
-      return earlier === undefined ? later : joinedHistory(earlier, later);
+      // Refetch the last sample, because a node may have completed it just after the previous request.
+      const later = await callApi('history', { sinceMs: earlier?.timesMs.at(-2) ?? 0, command, node });
+      return earlier === undefined ? later : mergeHistory(earlier, later);
     },
     [command, node],
-    PAUSE_MS,
+    POLL_MS,
   );
-  const slowLog = useAsked(() => ask('slowLog', {}), [], PAUSE_MS);
+  const slowLog = useQuery(() => callApi('slowLog', {}), [], POLL_MS);
   return (
     <>
-      <Choices place={place} nodes={nodes} commands={history.answer?.commands ?? []} />
-      <Answered asked={history}>{(report) => <History report={report} place={place} nodes={nodes} />}</Answered>
-      <Card title="Slow requests" note="those over slowlog-log-slower-than, of all nodes">
-        <Answered asked={slowLog}>
+      <Choices route={route} nodes={nodes} commands={history.data?.commands ?? []} />
+      <QueryResult query={history}>{(report) => <History report={report} route={route} nodes={nodes} />}</QueryResult>
+      <Card title="Slow requests" note="over slowlog-log-slower-than, on all nodes">
+        <QueryResult query={slowLog}>
           {({ entries }) => <Table rows={entries} columns={slowColumns(nodes)} empty="None." />}
-        </Answered>
+        </QueryResult>
       </Card>
     </>
   );
 }
 
-function Choices(props: { place: Place; nodes: readonly NodeStatus[]; commands: HistoryReport['commands'] }) {
-  const { place, nodes, commands } = props;
+function Choices(props: { route: Route; nodes: readonly NodeStatus[]; commands: HistoryReport['commands'] }) {
+  const { route, nodes, commands } = props;
   const choice = (name: string, all: string, options: (readonly [value: string, text: string])[]) => (
     <select
       aria-label={name}
-      value={place[name] ?? ''}
-      onChange={({ currentTarget }) => goTo({ ...place, [name]: currentTarget.value || undefined })}
+      value={route[name] ?? ''}
+      onChange={({ currentTarget }) => goTo({ ...route, [name]: currentTarget.value || undefined })}
     >
       {[['', all], ...options].map(([value, text]) => (
         <option key={value} value={value}>
@@ -64,7 +64,7 @@ function Choices(props: { place: Place; nodes: readonly NodeStatus[]; commands: 
       ))}
     </select>
   );
-  const names = new Set([...commands.map(({ name }) => name), ...(place.command ? [place.command] : [])]);
+  const names = new Set([...commands.map(({ name }) => name), ...(route.command ? [route.command] : [])]);
   return (
     <div class="choices">
       {choice(
@@ -81,20 +81,20 @@ function Choices(props: { place: Place; nodes: readonly NodeStatus[]; commands: 
   );
 }
 
-function History({ report, place, nodes }: { report: HistoryReport; place: Place; nodes: readonly NodeStatus[] }) {
+function History({ report, route, nodes }: { report: HistoryReport; route: Route; nodes: readonly NodeStatus[] }) {
   const { timesMs, marks, commands } = report;
   const latencies = [
     { name: 'p50', colour: '#23a99a', values: report.p50Us },
     { name: 'p99', colour: '#4a86e8', values: report.p99Us },
     { name: 'p99.9', colour: '#d873b8', values: report.p999Us },
   ];
-  const rate = [{ name: 'a second', colour: '#4a86e8', values: report.perSecond }];
+  const rate = [{ name: 'per second', colour: '#4a86e8', values: report.perSecond }];
   const rateText = (value: number): string => countText(value < 10 ? Number(value.toFixed(1)) : Math.round(value));
   const commandColumns: Column<(typeof commands)[number]>[] = [
-    { title: 'command', cell: ({ name }) => <a href={linkTo({ ...place, command: name })}>{commandText(name)}</a> },
+    { title: 'command', cell: ({ name }) => <a href={linkTo({ ...route, command: name })}>{commandText(name)}</a> },
     { title: 'calls', kind: 'number', cell: ({ calls }) => countText(calls) },
   ];
-  const markColumns: Column<Mark>[] = [
+  const markColumns: Column<TimelineEvent>[] = [
     { title: 'at', cell: ({ atMs }) => timeText(atMs) },
     {
       title: 'node',
@@ -105,14 +105,14 @@ function History({ report, place, nodes }: { report: HistoryReport; place: Place
       title: 'what',
       cell: ({ what, detail }) => (
         <>
-          <span class={`tag ${MARK_KINDS[what]}`}>{MARK_WORDS[what]}</span> {what === 'changed' && detail}
+          <span class={`tag ${MARK_KINDS[what]}`}>{EVENT_LABELS[what]}</span> {what === 'changed' && detail}
         </>
       ),
     },
   ];
   return (
     <>
-      <Silent report={report} nodes={nodes} />
+      <MissingNodes report={report} nodes={nodes} />
       <div class="beside">
         <Card title="Throughput">
           <Chart timesMs={timesMs} marks={marks} lines={rate} text={rateText} />
@@ -125,11 +125,11 @@ function History({ report, place, nodes }: { report: HistoryReport; place: Place
         <Card title="Commands" note="in the last hour">
           <Table rows={commands} columns={commandColumns} empty="None." />
         </Card>
-        <Card title="What happened" note="the marks in the charts">
+        <Card title="What happened" note="marked in the charts">
           <Table rows={marks.toReversed()} columns={markColumns} empty="Nothing in the last hour." />
         </Card>
       </div>
-      <Room report={report} nodes={nodes} />
+      <Capacity report={report} nodes={nodes} />
     </>
   );
 }

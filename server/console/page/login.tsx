@@ -1,35 +1,38 @@
 import type { ComponentChildren } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
-import type { Api, Welcome } from '../api-fields.js';
-import { AskFault, ask, keepLogin, keptLogin, login } from './ask.js';
+import type { Api, LoginInfo } from '../api-types.js';
+import { ApiError, callApi, login, storedLogin, storeLogin } from './api-client.js';
 
-/** Shows its children to somebody who is logged in, and to others a form. Where no password is needed, nobody sees the form. */
-export function LoggedIn({ children }: { children: (welcome: Welcome, logOut: () => void) => ComponentChildren }) {
-  const [welcome, setWelcome] = useState(keptLogin);
-  /** Undefined until it is known that a form is needed. */
-  const [fault, setFault] = useState<string>();
-  const become = (next: Welcome | undefined, reason = ''): void => {
-    keepLogin(next);
+/**
+ * Renders its children once the user is logged in, and a login form until then. Skips the form if no password is
+ * required.
+ */
+export function LoggedIn({ children }: { children: (welcome: LoginInfo, logOut: () => void) => ComponentChildren }) {
+  const [welcome, setWelcome] = useState(storedLogin);
+  /** The form's error message. Undefined, which hides the form, until the passwordless login has been tried. */
+  const [message, setMessage] = useState<string>();
+  const setLogin = (next: LoginInfo | undefined, reason = ''): void => {
+    storeLogin(next);
     setWelcome(next);
-    setFault(reason);
+    setMessage(reason);
   };
-  const logIn = (credentials: Api['login'][0], ifNeeded = ''): Promise<void> =>
-    ask('login', credentials).then(become, (error: unknown) => {
-      const isRefused = error instanceof AskFault && error.status === 401;
-      become(undefined, isRefused ? ifNeeded : error instanceof Error ? error.message : String(error));
+  const logIn = (credentials: Api['login'][0], deniedMessage = ''): Promise<void> =>
+    callApi('login', credentials).then(setLogin, (error: unknown) => {
+      const isRefused = error instanceof ApiError && error.status === 401;
+      setLogin(undefined, isRefused ? deniedMessage : error instanceof Error ? error.message : String(error));
     });
   useEffect(() => {
-    if (keptLogin() === undefined) void logIn({});
+    if (storedLogin() === undefined) void logIn({});
     login.addEventListener('end', () => {
-      keepLogin(undefined);
+      storeLogin(undefined);
       void logIn({}, 'Your login has ended.');
     });
   }, []);
   if (welcome !== undefined) {
-    const logOut = (): void => become(undefined);
-    return children(welcome, () => void ask('logout', {}).then(logOut, logOut));
+    const logOut = (): void => setLogin(undefined);
+    return children(welcome, () => void callApi('logout', {}).then(logOut, logOut));
   }
-  if (fault === undefined) return null;
+  if (message === undefined) return null;
   return (
     <form
       class="card login"
@@ -37,7 +40,7 @@ export function LoggedIn({ children }: { children: (welcome: Welcome, logOut: ()
         event.preventDefault();
         const fields = new FormData(event.currentTarget);
         const credentials = { user: String(fields.get('user') || 'default'), password: String(fields.get('password')) };
-        void logIn(credentials, 'Wrong user or password, or the user is off.');
+        void logIn(credentials, 'Wrong user or password, or the user is disabled.');
       }}
     >
       <h1 class="brand">
@@ -53,9 +56,9 @@ export function LoggedIn({ children }: { children: (welcome: Welcome, logOut: ()
         Password
         <input name="password" type="password" autocomplete="current-password" />
       </label>
-      {fault !== '' && (
+      {message !== '' && (
         <p class="fault" role="alert">
-          {fault}
+          {message}
         </p>
       )}
       <button type="submit" class="main">

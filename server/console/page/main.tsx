@@ -1,19 +1,19 @@
-/** The console's page: the verdict at the top, and one view below it. */
+/** Entry point of the console page: the health banner, with the selected view below it. */
 import { type FunctionComponent, render } from 'preact';
 import { useEffect } from 'preact/hooks';
 import type { StatusReport } from '../../monitoring/cluster/status-report.js';
-import type { Welcome } from '../api-fields.js';
-import { ask, useAsked } from './ask.js';
+import type { LoginInfo } from '../api-types.js';
+import { callApi, useQuery } from './api-client.js';
 import { ClusterView } from './cluster-view.js';
+import { Name } from './components.js';
+import { HealthBanner } from './health-banner.js';
 import { KeysView } from './keys-view.js';
 import { LoadView } from './load-view.js';
 import { LoggedIn } from './login.js';
 import { colourOf } from './nodes.js';
-import { Name } from './parts.js';
-import { linkTo, usePlace } from './place.js';
 import { QueuesView } from './queues-view.js';
+import { linkTo, useRoute } from './route.js';
 import { TopKeysView } from './top-keys-view.js';
-import { Verdict } from './verdict.js';
 import type { ViewProps } from './view-props.js';
 
 const VIEWS: readonly (readonly [name: string, title: string, view: FunctionComponent<ViewProps>])[] = [
@@ -23,23 +23,24 @@ const VIEWS: readonly (readonly [name: string, title: string, view: FunctionComp
   ['keys', 'Keys', KeysView],
   ['queues', 'Queues', QueuesView],
 ];
-const STATUS_WITHIN_MS = 8000;
+const STATUS_TIMEOUT_MS = 8000;
 
-/** The asked node reads the answers of all nodes, so a large cluster is asked less often. */
-function statusPauseMs(status: StatusReport | undefined): number {
+/** A status request fans out to all nodes, so larger clusters are polled less often. */
+function statusPollMs(status: StatusReport | undefined): number {
   return Math.max(3000, 100 * (status?.nodes.length ?? 0));
 }
 
-function Console({ welcome, logOut }: { welcome: Welcome; logOut: () => void }) {
-  const place = usePlace();
-  const status = useAsked(() => ask('status', {}, STATUS_WITHIN_MS), [], statusPauseMs);
-  const nodes = status.answer?.nodes ?? [];
+function Console({ welcome, logOut }: { welcome: LoginInfo; logOut: () => void }) {
+  const route = useRoute();
+  const status = useQuery(() => callApi('status', {}, STATUS_TIMEOUT_MS), [], statusPollMs);
+  const nodes = status.data?.nodes ?? [];
   for (const { id } of nodes) colourOf(id);
-  const [shown, , View] = VIEWS.find(([name]) => name === place.view) ?? VIEWS[0];
-  const isUnwell = status.fault === undefined ? Boolean(status.answer?.faults.length) : status.fault.status !== 403;
+  const [shown, , View] = VIEWS.find(([name]) => name === route.view) ?? VIEWS[0];
+  const isUnhealthy =
+    status.failure === undefined ? Boolean(status.data?.faults.length) : status.failure.status !== 403;
   useEffect(() => {
-    document.title = `${isUnwell ? '⚠ ' : ''}${welcome.clusterName} · console`;
-  }, [isUnwell, welcome]);
+    document.title = `${isUnhealthy ? '⚠ ' : ''}${welcome.clusterName} · console`;
+  }, [isUnhealthy, welcome]);
   return (
     <>
       <header class="top">
@@ -55,7 +56,7 @@ function Console({ welcome, logOut }: { welcome: Welcome; logOut: () => void }) 
           ))}
         </nav>
         <span class="user">
-          <span title="The user of the ACL">
+          <span title="ACL user">
             as <Name of={welcome.user} />
           </span>
           <button type="button" onClick={logOut}>
@@ -63,11 +64,11 @@ function Console({ welcome, logOut }: { welcome: Welcome; logOut: () => void }) 
           </button>
         </span>
       </header>
-      <Verdict status={status} />
-      <main class={status.fault?.status === 0 ? 'stale' : undefined}>
-        {/* Behind the first status, which gives the nodes their names and colours. */}
-        {(status.answer ?? status.fault) && (
-          <View place={place} status={status} nodes={nodes} databases={welcome.databases} />
+      <HealthBanner status={status} />
+      <main class={status.failure?.status === 0 ? 'stale' : undefined}>
+        {/* Wait for the first status, which supplies node names and colours. */}
+        {(status.data ?? status.failure) && (
+          <View route={route} status={status} nodes={nodes} databases={welcome.databases} />
         )}
       </main>
     </>

@@ -1,15 +1,15 @@
 import { useState } from 'preact/hooks';
 import type { NamedKey, Queue } from '../../monitoring/cluster/report-fields.js';
-import { countText } from '../../monitoring/status/amounts.js';
-import type { Group } from '../api-fields.js';
-import { STREAMS_MAX, UNASKED_ELEMENTS_MAX } from '../limits.js';
-import { ask, useAsked } from './ask.js';
-import { Answered, Card, type Column, countOf, KeyLink, Name, Quiet, Silent, Table } from './parts.js';
+import { countText } from '../../monitoring/status/format.js';
+import type { Group } from '../api-types.js';
+import { AUTOLOAD_ELEMENTS_MAX, STREAMS_MAX } from '../limits.js';
+import { callApi, useQuery } from './api-client.js';
+import { Card, type Column, countOf, KeyLink, MissingNodes, Name, QueryResult, Quiet, Table } from './components.js';
 import type { ViewProps } from './view-props.js';
 
-const PAUSE_MS = 10_000;
+const POLL_MS = 10_000;
 
-const FIRST_PAUSE_MS = 3000;
+const INITIAL_POLL_MS = 3000;
 
 const QUEUE_COLUMNS: readonly Column<Queue>[] = [
   { title: 'key', kind: 'bytes', cell: (key) => <KeyLink to={key} /> },
@@ -28,24 +28,24 @@ const GROUP_COLUMNS: readonly Column<Group>[] = [
 ];
 
 export function QueuesView({ nodes }: ViewProps) {
-  const queues = useAsked(
-    () => ask('queues', {}),
+  const queues = useQuery(
+    () => callApi('queues', {}),
     [],
-    (report) => (report?.complete === false ? FIRST_PAUSE_MS : PAUSE_MS),
+    (report) => (report?.complete === false ? INITIAL_POLL_MS : POLL_MS),
   );
-  const streams = (queues.answer?.queues ?? []).filter(({ type }) => type === 'stream').slice(0, STREAMS_MAX);
+  const streams = (queues.data?.queues ?? []).filter(({ type }) => type === 'stream').slice(0, STREAMS_MAX);
   return (
     <>
       <Card title="Queues" note="the longest lists and streams, and all keys that clients wait for">
-        <Answered asked={queues}>
+        <QueryResult query={queues}>
           {(report) => (
             <>
-              <Silent report={report} nodes={nodes} />
-              {!report.complete && <Quiet>The nodes are still looking. This is what they have found so far.</Quiet>}
-              <Table rows={report.queues} columns={QUEUE_COLUMNS} empty="No lists, no streams, and nobody waits." />
+              <MissingNodes report={report} nodes={nodes} />
+              {!report.complete && <Quiet>The scan is still running. These results are partial.</Quiet>}
+              <Table rows={report.queues} columns={QUEUE_COLUMNS} empty="No lists, streams or blocked clients." />
             </>
           )}
-        </Answered>
+        </QueryResult>
       </Card>
       {streams.length > 0 && <Groups of={streams} />}
     </>
@@ -54,18 +54,20 @@ export function QueuesView({ nodes }: ViewProps) {
 
 export function Groups({ of }: { of: readonly (NamedKey & { readonly length: number })[] }) {
   const [areAllWanted, setAllWanted] = useState(false);
-  const wanted = of.filter(({ length }) => areAllWanted || length <= UNASKED_ELEMENTS_MAX);
-  // In an order that stays while their lengths change.
+  const wanted = of.filter(({ length }) => areAllWanted || length <= AUTOLOAD_ELEMENTS_MAX);
+  // Sort by key, so that the query's inputs stay the same when stream lengths change.
   const streams = wanted.map(({ db, key }) => ({ db, key })).sort((a, b) => a.db - b.db || (a.key < b.key ? -1 : 1));
-  const groups = useAsked(() => ask('groups', { streams }), streams, PAUSE_MS);
+  const groups = useQuery(() => callApi('groups', { streams }), streams, POLL_MS);
   return (
-    <Card title="Groups of consumers" note="pending: delivered, and not acknowledged">
+    <Card title="Consumer groups" note="pending: delivered, and not acknowledged">
       {wanted.length > 0 && (
-        <Answered asked={groups}>{(rows) => <Table rows={rows} columns={GROUP_COLUMNS} empty="No groups." />}</Answered>
+        <QueryResult query={groups}>
+          {(rows) => <Table rows={rows} columns={GROUP_COLUMNS} empty="No groups." />}
+        </QueryResult>
       )}
       {wanted.length < of.length && (
         <button type="button" onClick={() => setAllWanted(true)}>
-          Read those of {countOf(of.length - wanted.length, 'long stream')}
+          Load the groups of {countOf(of.length - wanted.length, 'large stream')}
         </button>
       )}
     </Card>

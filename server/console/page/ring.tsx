@@ -1,26 +1,26 @@
 /**
- * The ring. From outside to inside: partitions that move or lack a copy; each partition in the colour of its node; the shares of the nodes;
- * their zones; transfers and broken links between them.
+ * The ring diagram. From the outside in: moving or under-replicated partitions, partitions coloured by owner, node
+ * shares, zones, and transfers and broken links between nodes.
  */
 import { useState } from 'preact/hooks';
 import type { StatusReport } from '../../monitoring/cluster/status-report.js';
 import type { NodeStatus } from '../../monitoring/status/status-fields.js';
 import { arcPath, partitionsPath, pointAt, type Span, shareSpans } from '../ring-shape.js';
+import { countOf } from './components.js';
 import { addressOf, colourOf, shortNameOf } from './nodes.js';
-import { countOf } from './parts.js';
 
 const RADIUS = { state: 195, partitions: 178, shares: 144, zones: 119, zoneNames: 108, links: 122 };
 const CHAR_WIDTH = 7.5;
-const NOWHERE: Span = { from: 0, to: 0 };
+const EMPTY_SPAN: Span = { from: 0, to: 0 };
 
 export function Ring({ status }: { status: StatusReport }) {
   const { nodes, ring, partitions } = status;
-  const [pointed, point] = useState<string>();
+  const [hovered, setHovered] = useState<string>();
   const spans = shareSpans(nodes);
-  const spanOf = (id: string): Span => spans.get(id) ?? NOWHERE;
+  const spanOf = (id: string): Span => spans.get(id) ?? EMPTY_SPAN;
   const owned = nodes.map((): number[] => []);
   for (const [partition, owner] of ring.owners.entries()) owned[owner]?.push(partition);
-  const chosen = nodes.find(({ id }) => id === pointed);
+  const chosen = nodes.find(({ id }) => id === hovered);
   const up = nodes.filter(({ reachable }) => reachable).length;
   const headline = up === nodes.length ? countOf(up, 'node') : `${up} of ${nodes.length} up`;
   return (
@@ -35,12 +35,12 @@ export function Ring({ status }: { status: StatusReport }) {
             key={node.id}
             class={`owner ${node.reachable ? node.state : 'down'} ${chosen && chosen !== node ? 'dim' : ''}`}
             style={{ color: colourOf(node.id) }}
-            onPointerEnter={() => point(node.id)}
-            onPointerLeave={({ pointerType }) => pointerType === 'mouse' && point(undefined)}
+            onPointerEnter={() => setHovered(node.id)}
+            onPointerLeave={({ pointerType }) => pointerType === 'mouse' && setHovered(undefined)}
           >
             <path class="partitions" d={partitionsPath(owned[index] ?? [], partitions, RADIUS.partitions)} />
             <Share span={spanOf(node.id)} gap={nodes.length === 1 ? 0 : Math.min(0.005, 0.12 / nodes.length)} />
-            <Along span={spanOf(node.id)} radius={RADIUS.shares} text={shortNameOf(node, nodes)} />
+            <ArcLabel span={spanOf(node.id)} radius={RADIUS.shares} text={shortNameOf(node, nodes)} />
           </g>
         ))}
         <text class={chosen ? 'centre small' : 'centre'} y="-8">
@@ -54,27 +54,30 @@ export function Ring({ status }: { status: StatusReport }) {
       </svg>
       <figcaption>
         <span>The stripes are partitions, the arcs the nodes' shares.</span>
-        {ring.moving.length > 0 && <span class="legend moving">{ring.moving.length} move</span>}
+        {ring.moving.length > 0 && <span class="legend moving">{ring.moving.length} moving</span>}
         {ring.short.length > 0 && <span class="legend short">{ring.short.length} lack a copy</span>}
       </figcaption>
     </figure>
   );
 }
 
-/** A dash of a circle, because browsers let its length glide. */
+/** Draws a node's share as one dash of a circle's stroke, because browsers can animate the dash length. */
 function Share({ span: { from, to }, gap }: { span: Span; gap: number }) {
-  const round = 2 * Math.PI * RADIUS.shares;
-  const length = (to - from - gap) * round;
-  const style = { strokeDasharray: `${length} ${round - length}`, strokeDashoffset: `${-(from + gap / 2) * round}px` };
+  const circumference = 2 * Math.PI * RADIUS.shares;
+  const length = (to - from - gap) * circumference;
+  const style = {
+    strokeDasharray: `${length} ${circumference - length}`,
+    strokeDashoffset: `${-(from + gap / 2) * circumference}px`,
+  };
   return <circle class="share" r={RADIUS.shares} transform="rotate(-90)" style={style} />;
 }
 
-/** A text in the middle of a span, never upside down. Nothing if it does not fit. */
-function Along({ span: { from, to }, radius, text }: { span: Span; radius: number; text: string }) {
+/** Draws an upright label centred on an arc, or nothing if it does not fit. */
+function ArcLabel({ span: { from, to }, radius, text }: { span: Span; radius: number; text: string }) {
   if (text.length * CHAR_WIDTH > Math.min(to - from, 0.13) * 2 * Math.PI * radius) return null;
   const middle = (from + to) / 2;
-  const turn = middle * 360 + (middle > 0.25 && middle < 0.75 ? 180 : 0);
-  return <text transform={`translate(${pointAt(middle, radius)}) rotate(${turn})`}>{text}</text>;
+  const rotation = middle * 360 + (middle > 0.25 && middle < 0.75 ? 180 : 0);
+  return <text transform={`translate(${pointAt(middle, radius)}) rotate(${rotation})`}>{text}</text>;
 }
 
 function Zones({ nodes, spanOf }: { nodes: readonly NodeStatus[]; spanOf: (id: string) => Span }) {
@@ -90,7 +93,7 @@ function Zones({ nodes, spanOf }: { nodes: readonly NodeStatus[]; spanOf: (id: s
         return (
           <>
             <path d={arcPath(span, RADIUS.zones)} />
-            <Along span={span} radius={RADIUS.zoneNames} text={zone} />
+            <ArcLabel span={span} radius={RADIUS.zoneNames} text={zone} />
           </>
         );
       })}
@@ -110,7 +113,7 @@ function Links({
     const [[x1, y1], [x2, y2]] = [endOf(from), endOf(to)];
     return `M${x1},${y1}Q${(x1 + x2) / 3},${(y1 + y2) / 3} ${x2},${y2}`;
   };
-  // A node that is down is red already.
+  // Skip links to nodes that are down, which are already drawn in red.
   const up = new Set(nodes.filter(({ reachable }) => reachable).map(({ id }) => id));
   const broken = Object.entries(views).flatMap(([id, { unreached }]) =>
     unreached.filter((other) => up.has(other)).map((other) => (id < other ? curve(id, other) : curve(other, id))),

@@ -1,23 +1,23 @@
-/** The values of a string side by side, and a box in which somebody makes one of them. */
+/** Shows the siblings of a string side by side, with an editor for merging them. */
 import { useState } from 'preact/hooks';
 import type { NamedKey } from '../../monitoring/cluster/report-fields.js';
-import { bytesText } from '../../monitoring/status/amounts.js';
-import type { ShownKey, Sibling } from '../api-fields.js';
-import { bytesOfText, escaped, plainText, unescaped } from '../readable.js';
-import { ask } from './ask.js';
-import { Quiet, timeText } from './parts.js';
+import { bytesText } from '../../monitoring/status/format.js';
+import type { KeyDetails, Sibling } from '../api-types.js';
+import { bytesOfText, escaped, plainText, unescaped } from '../escaping.js';
+import { callApi } from './api-client.js';
+import { Quiet, timeText } from './components.js';
 
 export function letterOf(sibling: number): string {
   return sibling < 26 ? String.fromCharCode(65 + sibling) : String(sibling + 1);
 }
 
-export function Siblings({ named, view, written }: { named: NamedKey; view: ShownKey; written: () => void }) {
+export function Siblings({ named, view, written }: { named: NamedKey; view: KeyDetails; written: () => void }) {
   const { siblings, token, copies } = view;
-  // One way for all, so that pieces of each can be put together.
+  // Escape either all siblings or none, so that the user can combine text from any of them.
   const hasEscapes = siblings.some(({ bytes }) => plainText(bytes) === undefined);
   const textOf = ({ bytes }: Sibling): string => (hasEscapes ? escaped(bytes) : (plainText(bytes) ?? ''));
   const [merged, setMerged] = useState(siblings[0] === undefined ? '' : textOf(siblings[0]));
-  const [state, setState] = useState<{ readonly isWriting?: boolean; readonly fault?: string }>({});
+  const [state, setState] = useState<{ readonly isWriting?: boolean; readonly error?: string }>({});
   const value = (sibling: Sibling) => (
     <>
       <pre class="written">{textOf(sibling)}</pre>
@@ -28,15 +28,15 @@ export function Siblings({ named, view, written }: { named: NamedKey; view: Show
   const versions = typeof copies === 'string' ? [] : copies.replicas.flatMap((replica) => replica.versions);
   const write = (context: string): void => {
     setState({ isWriting: true });
-    ask('merge', { ...named, token: context, value: hasEscapes ? unescaped(merged) : bytesOfText(merged) }).then(
+    callApi('merge', { ...named, token: context, value: hasEscapes ? unescaped(merged) : bytesOfText(merged) }).then(
       written,
-      (error: Error) => setState({ fault: error.message }),
+      (error: Error) => setState({ error: error.message }),
     );
   };
   return (
     <>
       <p>
-        <b>{siblings.length} siblings.</b> Clients wrote them without knowing of each other.
+        <b>{siblings.length} siblings.</b> Clients wrote them concurrently.
       </p>
       <div class="siblings">
         {siblings.map((sibling, at) => (
@@ -69,11 +69,11 @@ export function Siblings({ named, view, written }: { named: NamedKey; view: Show
               onInput={({ currentTarget }) => setMerged(currentTarget.value)}
             />
           </label>
-          {state.fault && <p class="fault">{state.fault}</p>}
+          {state.error && <p class="fault">{state.error}</p>}
           <button type="button" class="main" disabled={state.isWriting} onClick={() => write(token)}>
             Replace these {siblings.length}
           </button>
-          <span class="quiet">A value that was written since you have read them stays.</span>
+          <span class="quiet">Values written since you loaded these siblings are kept.</span>
         </div>
       )}
     </>

@@ -1,7 +1,7 @@
 import type { BigKey, HotKey } from '../../monitoring/cluster/report-fields.js';
-import { bytesText, countText } from '../../monitoring/status/amounts.js';
-import { ask, useAsked } from './ask.js';
-import { Answered, Bar, Card, type Column, KeyLink, Quiet, Silent, Table } from './parts.js';
+import { bytesText, countText } from '../../monitoring/status/format.js';
+import { callApi, useQuery } from './api-client.js';
+import { Bar, Card, type Column, KeyLink, MissingNodes, QueryResult, Quiet, Table } from './components.js';
 import type { ViewProps } from './view-props.js';
 
 const BIG_COLUMNS: readonly Column<BigKey>[] = [
@@ -12,49 +12,49 @@ const BIG_COLUMNS: readonly Column<BigKey>[] = [
 ];
 
 export function TopKeysView({ nodes }: ViewProps) {
-  const hot = useAsked(() => ask('hotKeys', {}), [], Math.max(3000, 100 * nodes.length));
-  const big = useAsked(
-    () => ask('bigKeys', {}),
+  const hot = useQuery(() => callApi('hotKeys', {}), [], Math.max(3000, 100 * nodes.length));
+  const big = useQuery(
+    () => callApi('bigKeys', {}),
     [],
     (report) => (report?.complete ? 15_000 : 2000),
   );
   return (
     <div class="beside">
-      <Card title="Hot keys" note="by a sample of the last seconds, at all nodes">
-        <Answered asked={hot}>
+      <Card title="Hot keys" note="sampled on all nodes over the last few seconds">
+        <QueryResult query={hot}>
           {(report) => (
             <>
-              <Silent report={report} nodes={nodes} />
+              <MissingNodes report={report} nodes={nodes} />
               <Table
                 rows={report.keys}
                 columns={hotColumns(report.keys[0]?.perSecond ?? 1)}
-                empty={report.seconds === 0 ? 'Counting …' : 'No key is asked for now.'}
+                empty={report.seconds === 0 ? 'Counting …' : 'No recent key accesses.'}
               />
             </>
           )}
-        </Answered>
+        </QueryResult>
       </Card>
-      <Card title="Big keys" note="the biggest and the longest">
-        <Answered asked={big}>
+      <Card title="Big keys" note="by size and element count">
+        <QueryResult query={big}>
           {(report) => (
             <>
-              <Silent report={report} nodes={nodes} />
-              {!report.complete && <Quiet>The nodes are still looking. This is what they have found so far.</Quiet>}
+              <MissingNodes report={report} nodes={nodes} />
+              {!report.complete && <Quiet>The scan is still running. These results are partial.</Quiet>}
               <Table rows={report.keys} columns={BIG_COLUMNS} empty="No keys." />
             </>
           )}
-        </Answered>
+        </QueryResult>
       </Card>
     </div>
   );
 }
 
-function hotColumns(most: number): Column<HotKey>[] {
+function hotColumns(rateMax: number): Column<HotKey>[] {
   const rateText = (rate: number): string => (rate > 0 && rate < 1 ? '< 1' : countText(Math.round(rate)));
   return [
     { title: 'key', kind: 'bytes', cell: (key) => <KeyLink to={key} /> },
-    { title: 'a second', kind: 'number', cell: ({ perSecond }) => rateText(perSecond) },
+    { title: 'per second', kind: 'number', cell: ({ perSecond }) => rateText(perSecond) },
     { title: 'writes', kind: 'number', cell: ({ writesPerSecond }) => rateText(writesPerSecond) },
-    { title: '', cell: ({ perSecond }) => <Bar part={perSecond / most} /> },
+    { title: '', cell: ({ perSecond }) => <Bar part={perSecond / rateMax} /> },
   ];
 }

@@ -1,4 +1,7 @@
-/** The registers of a HyperLogLog in Redis's dense form: 6 bits each, the lowest bits of a byte first. Unpacked they have a byte each. */
+/**
+ * HyperLogLog registers in Redis's dense encoding: 6 bits each, least significant bits first. The unpacked form uses
+ * one byte per register.
+ */
 export const REGISTERS = 2 ** 14;
 
 const REGISTER_BITS = 6;
@@ -23,14 +26,14 @@ export function packDense(registers: Uint8Array): Buffer {
   return packed;
 }
 
-/** Gives a register a higher value. Returns false if its value is as high already. */
+/** Raises a register to `value`. Returns false if it was already at least that high. */
 export function raiseDense(packed: Buffer, register: number, value: number): boolean {
   const bit = register * REGISTER_BITS;
   const at = bit >> 3;
   const shift = bit & 7;
   const reachesNext = shift > 8 - REGISTER_BITS;
-  const held = ((packed[at] | (reachesNext ? packed[at + 1] << 8 : 0)) >> shift) & REGISTER_MASK;
-  if (held >= value) return false;
+  const current = ((packed[at] | (reachesNext ? packed[at + 1] << 8 : 0)) >> shift) & REGISTER_MASK;
+  if (current >= value) return false;
   packed[at] = (packed[at] & ~(REGISTER_MASK << shift)) | (value << shift);
   if (reachesNext) packed[at + 1] = (packed[at + 1] & ~(REGISTER_MASK >> (8 - shift))) | (value >> (8 - shift));
   return true;

@@ -1,5 +1,5 @@
 /**
- * The registers of a HyperLogLog in Redis's sparse form: runs of equal ones. After the same changes they are the same bytes as in Redis.
+ * HyperLogLog registers in Redis's sparse, run-length encoding. The same updates produce the same bytes as in Redis.
  *
  * ```
  *   00nnnnnn             n + 1 registers are 0
@@ -14,7 +14,7 @@ const LONG_ZEROS = 0x40;
 const VALUES = 0x80;
 const VALUE_MAX = 32;
 const VALUES_MAX = 4;
-/** After a change Redis looks at so many runs for equal neighbours. */
+/** Number of runs that Redis checks for mergeable neighbours after an update. */
 const RUNS_JOINED_MAX = 5;
 
 interface Run {
@@ -31,16 +31,16 @@ function runAt(runs: Buffer, at: number): Run {
   return { value: 0, length: (((byte & 63) << 8) | low) + 1, bytes: 2 };
 }
 
-function writtenRun(value: number, length: number): readonly number[] {
+function encodeRun(value: number, length: number): readonly number[] {
   if (length === 0) return [];
   if (value > 0) return [VALUES | ((value - 1) << 2) | (length - 1)];
   return length <= SHORT_ZEROS_MAX ? [length - 1] : [LONG_ZEROS | ((length - 1) >> 8), (length - 1) & 255];
 }
 
 /** All registers are 0. */
-export const NOTHING_SEEN = Buffer.from(writtenRun(0, REGISTERS));
+export const EMPTY_SPARSE = Buffer.from(encodeRun(0, REGISTERS));
 
-/** Undefined: these are not the runs of all registers. */
+/** Returns undefined unless the runs cover exactly all registers. */
 export function unpackSparse(runs: Buffer): Uint8Array | undefined {
   const registers = new Uint8Array(REGISTERS);
   let register = 0;
@@ -54,8 +54,8 @@ export function unpackSparse(runs: Buffer): Uint8Array | undefined {
 }
 
 /**
- * The runs with this value in a register, or `runs` itself if its value is as high. `unpackSparse` must accept them. Undefined: the value is
- * too high for this form, or the runs would be longer than `bytesMax`.
+ * Returns the runs with `register` raised to `value`, or `runs` itself if nothing changes. `runs` must be valid.
+ * Returns undefined if the value is too high for the sparse encoding or the result would exceed `bytesMax`.
  */
 export function raisedSparse(runs: Buffer, register: number, value: number, bytesMax: number): Buffer | undefined {
   if (value > VALUE_MAX) return undefined;
@@ -71,23 +71,26 @@ export function raisedSparse(runs: Buffer, register: number, value: number, byte
   }
   if (run.value >= value) return runs;
   const split = [
-    ...writtenRun(run.value, register - first),
-    ...writtenRun(value, 1),
-    ...writtenRun(run.value, first + run.length - register - 1),
+    ...encodeRun(run.value, register - first),
+    ...encodeRun(value, 1),
+    ...encodeRun(run.value, first + run.length - register - 1),
   ];
   if (split.length > run.bytes && runs.length + split.length - run.bytes > bytesMax) return undefined;
-  return joined(Buffer.concat([runs.subarray(0, at), Buffer.from(split), runs.subarray(at + run.bytes)]), previousAt);
+  return mergeRuns(
+    Buffer.concat([runs.subarray(0, at), Buffer.from(split), runs.subarray(at + run.bytes)]),
+    previousAt,
+  );
 }
 
-/** Makes one run of neighbours with the same value, from `start` on. */
-function joined(runs: Buffer, start: number): Buffer {
+/** Merges adjacent runs of equal value, from byte offset `start`. */
+function mergeRuns(runs: Buffer, start: number): Buffer {
   let at = start;
   let end = runs.length;
   for (let left = RUNS_JOINED_MAX; at < end && left > 0; left--) {
     const { value, length, bytes } = runAt(runs, at);
     const next = value > 0 && at + 1 < end ? runAt(runs, at + 1) : undefined;
     if (next?.value === value && length + next.length <= VALUES_MAX) {
-      runs[at + 1] = writtenRun(value, length + next.length)[0] as number;
+      runs[at + 1] = encodeRun(value, length + next.length)[0] as number;
       runs.copyWithin(at, at + 1, end);
       end--;
     } else {

@@ -1,9 +1,10 @@
 /**
- * An array in the format of Redis 8.8. Its words are names and values in turn, as they are stored here (`server/datatypes/array-names.ts`).
+ * Arrays in the RDB format of Redis 8.8. They decode to alternating element names and values
+ * (`server/datatypes/array-names.ts`).
  *
  * ```
- *   count | 0, or 1 and the index that was inserted last | count × (index | kind | value)            all lengths but the value
- *   value:  a string for the kinds 0 and 3, an i64 for 1, a double for 2
+ *   count | 0, or 1 and the last inserted index | count × (index | kind | value)      all but the value are RDB lengths
+ *   value:  a string for kinds 0 and 3, an i64 for 1, a double for 2
  * ```
  */
 import { ARRAY_CURSOR, type Element } from '../../../cluster/versioning/collection.js';
@@ -11,7 +12,7 @@ import { INDEX_MAX, indexBytes } from '../array-names.js';
 import type { PayloadWriter } from './payload-writer.js';
 import { MalformedData, type RdbReader } from './rdb-reader.js';
 import { encodeLength, longLength } from './rdb-writer.js';
-import { isOfValkey, type ValueForm } from './value-form.js';
+import { isValkey, type ValueForm } from './value-form.js';
 
 export const ARRAY_FORM: ValueForm = { type: 28, version: 14 };
 
@@ -28,18 +29,18 @@ const number = (textOf: (bytes: Buffer) => string): Kind => ({
 const KINDS: readonly Kind[] = [
   TEXT,
   number((bytes) => `${bytes.readBigInt64LE()}`),
-  number((bytes) => pointedText(bytes.readDoubleLE())),
+  number((bytes) => decimalText(bytes.readDoubleLE())),
   TEXT,
 ];
-/** Redis finds out by itself which texts are numbers. */
+/** Values are always written as strings. Redis detects numbers when it loads them. */
 const WRITTEN_KIND = encodeLength(0);
 const CURSOR = Buffer.from(ARRAY_CURSOR, 'latin1');
 
 export function isArray(form: ValueForm): boolean {
-  return form.type === ARRAY_FORM.type && !isOfValkey(form);
+  return form.type === ARRAY_FORM.type && !isValkey(form);
 }
 
-/** The name and the value of one element after the other. The cursor comes first. */
+/** Yields each element's name and value, starting with the insert cursor. */
 export function* arrayElements(reader: RdbReader): Generator<readonly [name: Buffer, value: Buffer], void> {
   const count = reader.length();
   if (count === 0) throw new MalformedData('a collection is empty');
@@ -56,7 +57,7 @@ export function skipArray(reader: RdbReader): void {
   }
 }
 
-/** What stands before the elements, in parts. `cursor`: the value of the element that says where the array inserts next. */
+/** Encodes the array header. `cursor` is the stored insert cursor, if any. */
 export function arrayHeader(count: number, cursor: Buffer | undefined): Buffer[] {
   const next = cursor?.readBigUInt64BE() ?? 0n;
   return [encodeLength(count), ...(next === 0n ? [encodeLength(0)] : [encodeLength(1), longLength(next - 1n)])];
@@ -68,8 +69,8 @@ export function writeArrayElement(to: PayloadWriter, { name, value }: Pick<Eleme
   to.string(value);
 }
 
-/** The text that Redis keeps as this double: its shortest digits, with a point and without an exponent. */
-export function pointedText(value: number): string {
+/** Recovers the string that Redis stored as this double: the shortest digits, with a decimal point and no exponent. */
+export function decimalText(value: number): string {
   if (!Number.isFinite(value)) throw new MalformedData('an array has a number that is not finite');
   const [mantissa = '', exponent] = Math.abs(value).toExponential().split('e');
   const digits = mantissa.replace('.', '');
@@ -83,7 +84,7 @@ export function pointedText(value: number): string {
 
 function hasCursor(reader: RdbReader): boolean {
   const flag = reader.length();
-  if (flag > 1) throw new MalformedData('an array does not say whether it has a cursor');
+  if (flag > 1) throw new MalformedData('an array has an invalid cursor flag');
   return flag === 1;
 }
 

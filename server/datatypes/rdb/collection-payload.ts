@@ -1,18 +1,18 @@
-/** What `DUMP` answers for a collection, made element by element. */
+/** Builds the `DUMP` payload of a collection incrementally. */
 
 import type { Work } from '../../../cluster/collections/key-command.js';
 import { ARRAY_CURSOR, type CollectionType, type Element } from '../../../cluster/versioning/collection.js';
 import type { Stream } from '../stream.js';
-import { ITEMS_A_STEP } from '../work.js';
+import { ITEMS_PER_STEP } from '../work.js';
 import { ARRAY_FORM, arrayHeader, writeArrayElement } from './array-value.js';
-import { sealing } from './payload.js';
+import { appendFooterInSteps } from './payload.js';
 import { PayloadWriter } from './payload-writer.js';
 import { encodeLength } from './rdb-writer.js';
 import { STREAM_FORMS, type StreamFormat, writeStream } from './stream-writer.js';
 import { WRITTEN_TYPES } from './value-types.js';
 
-/** Elements may be long: after so many bytes others have their turn too. */
-const BYTES_A_STEP = 1024 * 1024;
+/** Elements can be large, so also yield after this many bytes. */
+const BYTES_PER_STEP = 1024 * 1024;
 
 type Named = Pick<Element, 'name' | 'value'>;
 
@@ -30,12 +30,12 @@ const WRITERS: Readonly<Record<Exclude<CollectionType, 'stream'>, (to: PayloadWr
   array: writeArrayElement,
 };
 
-/** The payload, in pieces that follow each other. Fields of a hash have no expiry there. */
+/** Returns the payload as consecutive buffers. Hash field TTLs are omitted. */
 export function* elementsPayload(type: keyof typeof WRITERS, elements: Iterable<Named>): Work<readonly Buffer[]> {
   const to = new PayloadWriter();
   const write = WRITERS[type];
   let count = 0;
-  let pauseAtBytes = BYTES_A_STEP;
+  let pauseAtBytes = BYTES_PER_STEP;
   let cursor: Buffer | undefined;
   for (const element of elements) {
     if (type === 'array' && element.name === ARRAY_CURSOR) {
@@ -43,17 +43,18 @@ export function* elementsPayload(type: keyof typeof WRITERS, elements: Iterable<
       continue;
     }
     write(to, element);
-    if (++count % ITEMS_A_STEP !== 0 && to.size < pauseAtBytes) continue;
-    pauseAtBytes = to.size + BYTES_A_STEP;
+    if (++count % ITEMS_PER_STEP !== 0 && to.size < pauseAtBytes) continue;
+    pauseAtBytes = to.size + BYTES_PER_STEP;
     yield;
   }
   const first = Buffer.of(WRITTEN_TYPES[type]);
-  if (type === 'array') return yield* sealing([first, ...arrayHeader(count, cursor), ...to.pieces], ARRAY_FORM.version);
-  return yield* sealing([first, encodeLength(count), ...to.pieces]);
+  if (type === 'array')
+    return yield* appendFooterInSteps([first, ...arrayHeader(count, cursor), ...to.pieces], ARRAY_FORM.version);
+  return yield* appendFooterInSteps([first, encodeLength(count), ...to.pieces]);
 }
 
-/** As `elementsPayload`. Idempotency records that have expired at `nowMs` are omitted. */
+/** Like `elementsPayload`, for streams. Omits idempotency records that have expired at `nowMs`. */
 export function* streamPayload(stream: Stream, format: StreamFormat = 'redis70', nowMs = 0): Work<readonly Buffer[]> {
   const form = STREAM_FORMS[format];
-  return yield* sealing([Buffer.of(form.type), ...(yield* writeStream(stream, form, nowMs))], form.version);
+  return yield* appendFooterInSteps([Buffer.of(form.type), ...(yield* writeStream(stream, form, nowMs))], form.version);
 }

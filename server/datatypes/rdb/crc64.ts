@@ -26,7 +26,10 @@ for (let byte = 0; byte < BYTE_VALUES; byte++) {
   tableHigh[byte] = high;
 }
 
-/** The checksum of the first `length` bytes, as 8 bytes, lowest first. `before`: that of what stands before them. */
+/**
+ * Returns the checksum of the first `length` bytes as 8 little-endian bytes. Pass `before` to continue from the
+ * checksum of preceding data.
+ */
 export function crc64(bytes: Uint8Array, length: number = bytes.length, before?: Buffer): Buffer {
   let low = before?.readInt32LE(0) ?? 0;
   let high = before?.readInt32LE(4) ?? 0;
@@ -41,7 +44,10 @@ export function crc64(bytes: Uint8Array, length: number = bytes.length, before?:
   return crc;
 }
 
-/** The checksum of `length` bytes whose checksum was `crc`, after their first bytes have changed from `before` to `after`. */
+/**
+ * Updates the checksum `crc` of `length` bytes after their prefix changed from `before` to `after`, without rereading
+ * the rest.
+ */
 export function crc64WithStart(crc: Buffer, length: number, before: Buffer, after: Buffer): Buffer {
   // The checksum is linear, and each following byte multiplies the difference by x^8.
   let difference = crc64(before).readBigUInt64LE() ^ crc64(after).readBigUInt64LE();
@@ -55,7 +61,7 @@ export function crc64WithStart(crc: Buffer, length: number, before: Buffer, afte
   return changed;
 }
 
-/** Modulo the polynomial. The highest bit stands for x^0. */
+/** Multiplies modulo the CRC polynomial. The highest bit represents x^0. */
 function multiply(a: bigint, b: bigint): bigint {
   let product = 0n;
   let term = b;

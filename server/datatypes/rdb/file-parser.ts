@@ -1,5 +1,5 @@
 /**
- * Reads RDB files piece by piece.
+ * A streaming parser for RDB files.
  *
  * ```
  *   REDIS | version, 4 digits | entry … | 255 | CRC-64 of all before it, u64; from version 5 on, 0: none
@@ -16,16 +16,16 @@
 import { crc64 } from './crc64.js';
 import { type ForeignKind, foreignKind, skipForeign, skipKeyMetadata, skipModule } from './foreign-values.js';
 import { EndOfBytes, LENGTH_6_MAX, MalformedData, RdbReader } from './rdb-reader.js';
-import { isOfValkey, type ValueForm } from './value-form.js';
+import { isValkey, type ValueForm } from './value-form.js';
 import { isKnown, skipValue, UnknownType, WRITTEN_TYPES } from './value-types.js';
 
 export interface FileKey extends ValueForm {
   readonly kind: 'key';
   readonly db: number;
   readonly name: Buffer;
-  /** Its bytes in the file. */
+  /** The value, still RDB-encoded. */
   readonly value: Buffer;
-  /** Absolute, ms; 0: never. */
+  /** Unix time in ms, or 0 for no expiry. */
   readonly expiryMs: number;
   /** Strings that were written concurrently with the value, the newest first. */
   readonly siblings?: readonly Sibling[];
@@ -33,42 +33,45 @@ export interface FileKey extends ValueForm {
 
 export interface Sibling {
   readonly value: Buffer;
-  /** Absolute, ms; 0: never. */
+  /** Unix time in ms, or 0 for no expiry. */
   readonly expiryMs: number;
 }
 
-/** A key whose value is of a type that there is not here. */
+/** A key of a type that Cartwheel does not support. */
 export interface ForeignKey {
   readonly kind: ForeignKind;
   readonly db: number;
   readonly name: Buffer;
-  /** What people call it. */
+  /** Human-readable type name. */
   readonly typeName: string;
 }
 
 export type FileEntry = FileKey | ForeignKey | { readonly kind: 'library'; readonly code: Buffer };
 
-/** The name of notes that an export writes before a key, one for each further sibling. Redis skips notes that it does not know. */
-export const SIBLING_NOTE = 'cartwheel-sibling';
+/** The AUX field that an export writes before a key, once per additional sibling. Redis ignores unknown AUX fields. */
+export const SIBLING_AUX = 'cartwheel-sibling';
 
-/** Follows such a note with the sibling's expiry in decimal. Older files lack it, and their siblings expire with the key. */
-export const SIBLING_EXPIRY_NOTE = 'cartwheel-sibling-expiry';
-/** Redis sets this note to 1 in the first file of an append-only directory. */
-const AOF_BASE_NOTE = 'aof-base';
+/**
+ * Follows `SIBLING_AUX` with the sibling's expiry in decimal. Older files lack it, and their siblings expire with the
+ * key.
+ */
+export const SIBLING_EXPIRY_AUX = 'cartwheel-sibling-expiry';
+/** Redis sets this AUX field to 1 in the base file of an append-only directory. */
+const AOF_BASE_AUX = 'aof-base';
 /** `redis-cli --rdb -` leaves the end mark of a diskless transfer after the checksum. */
 const END_MARK = /^[0-9a-f]{40}$/;
 const END_MARK_BYTES = 40;
 
 const HEADER = /^(?:REDIS(\d{4})|VALKEY(\d{3}))$/;
 const HEADER_BYTES = 9;
-/** Longer ones could not be sent, and a damaged length must not fill the memory. */
+/** Larger values could not be sent to a node, and a corrupt length must not exhaust memory. */
 const VALUE_BYTES_MAX = 2 ** 30;
 const CRC_BYTES = 8;
 const CRC_SINCE_VERSION = 5;
 const NO_SIBLINGS: readonly { readonly value: Buffer; readonly expiryMs?: number }[] = [];
 const NO_CRC = Buffer.alloc(CRC_BYTES);
 
-/** Valkey and Redis mean different things by it. */
+/** This opcode means slot migration in Valkey and key metadata in Redis. */
 const MIGRATION_OR_METADATA = 243;
 const SLOT = 244;
 const LIBRARY = 245;
@@ -76,20 +79,20 @@ const LIBRARY_OF_CANDIDATE = 246;
 const MODULE_DATA = 247;
 const IDLE = 248;
 const FREQUENCY = 249;
-const NOTE = 250;
+const AUX = 250;
 const SIZES = 251;
 const EXPIRY_MS = 252;
 const EXPIRY_S = 253;
 const DATABASE = 254;
 const END = 255;
-const MS_A_SECOND = 1000;
+const MS_PER_SECOND = 1000;
 const AOF_ADVICE = 'Load it in redis-server, run SAVE there, and import the dump.rdb';
 
-/** The message says what is wrong, and where in the file. */
+/** An invalid RDB file. The message gives the problem and its byte offset. */
 export class UnreadableFile extends Error {}
 
 export class FileParser {
-  /** How many keys were only counted. */
+  /** Number of keys skipped in `onlyCounts` mode. */
   counted = 0;
   /** The database selected in the replication stream that follows the file. A replica sends no `SELECT` for it. */
   streamDb = 0;
@@ -99,10 +102,13 @@ export class FileParser {
   isAofBase = false;
   readonly #onlyCounts: boolean;
   #parts: Buffer[] = [];
-  #held = 0;
-  /** So many bytes are needed to go on. Doubled each time, so that long values are not read from their start too often. */
-  #wanted = HEADER_BYTES;
-  /** Where in the file the bytes begin that are held. */
+  #bufferedBytes = 0;
+  /**
+   * Bytes to buffer before parsing again. Doubles after each attempt without progress, so that a large value is not
+   * reparsed too often.
+   */
+  #neededBytes = HEADER_BYTES;
+  /** File offset of the first buffered byte. */
   #position = 0;
   #crc: Buffer = NO_CRC;
   #version = 0;
@@ -110,20 +116,23 @@ export class FileParser {
   #expiryMs = 0;
   #siblings = NO_SIBLINGS;
   #hasEnded = false;
-  #fault: UnreadableFile | undefined;
+  #error: UnreadableFile | undefined;
 
-  /** `onlyCounts`: keys of the types that there are here are checked and counted, and not returned. */
+  /** With `onlyCounts`, keys of supported types are validated and counted but not returned. */
   constructor(onlyCounts = false) {
     this.#onlyCounts = onlyCounts;
   }
 
-  /** Returns what is complete with these further bytes. Values are slices. Throws `UnreadableFile` behind what is in order. */
+  /**
+   * Feeds a chunk and returns the entries it completes. Values are slices of the input. On corrupt data, returns the
+   * valid entries first and throws `UnreadableFile` on the next call.
+   */
   push(chunk: Buffer): FileEntry[] {
-    if (this.#fault !== undefined) throw this.#fault;
+    if (this.#error !== undefined) throw this.#error;
     // Content after the RDB part can be of any size, and only its first bytes are needed.
-    if (!this.#hasEnded || this.#held <= END_MARK_BYTES) this.#parts.push(chunk);
-    this.#held += chunk.length;
-    if (this.#held < this.#wanted || this.#hasEnded) return [];
+    if (!this.#hasEnded || this.#bufferedBytes <= END_MARK_BYTES) this.#parts.push(chunk);
+    this.#bufferedBytes += chunk.length;
+    if (this.#bufferedBytes < this.#neededBytes || this.#hasEnded) return [];
     const bytes = this.#parts.length === 1 ? chunk : Buffer.concat(this.#parts);
     const reader = new RdbReader(bytes);
     const entries: FileEntry[] = [];
@@ -135,48 +144,51 @@ export class FileParser {
         at = reader.at;
       }
     } catch (error) {
-      if (error instanceof UnreadableFile) this.#fault = error;
+      if (error instanceof UnreadableFile) this.#error = error;
       else if (!(error instanceof MalformedData)) throw error;
-      else if (!(error instanceof EndOfBytes)) this.#fault = unreadable(error.message, this.#position + at);
+      else if (!(error instanceof EndOfBytes)) this.#error = unreadable(error.message, this.#position + at);
     }
     const rest = bytes.subarray(at);
     if (rest.length > VALUE_BYTES_MAX) {
-      this.#fault ??= unreadable('a value is longer than 1 GiB, or its length was damaged', this.#position + at);
+      this.#error ??= unreadable('a value is longer than 1 GiB, or its length was damaged', this.#position + at);
     }
-    this.#wanted = at === 0 ? 2 * bytes.length : rest.length + 1;
+    this.#neededBytes = at === 0 ? 2 * bytes.length : rest.length + 1;
     if (at > 0) this.#crc = crc64(bytes, at, this.#crc);
     this.#position += at;
     this.#parts = [rest];
-    this.#held = rest.length;
+    this.#bufferedBytes = rest.length;
     return entries;
   }
 
-  /** There are no further bytes. Returns what still waited for more. */
-  last(): FileEntry[] {
-    this.#wanted = 0;
+  /** Call at the end of the input. Returns the entries that are still buffered. */
+  flush(): FileEntry[] {
+    this.#neededBytes = 0;
     return this.push(Buffer.alloc(0));
   }
 
-  /** Throws `UnreadableFile` if the file is truncated, or goes on after the RDB part. */
+  /** Throws `UnreadableFile` if the file is truncated or has trailing data. */
   end(): void {
-    if (this.#fault !== undefined) throw this.#fault;
-    if (this.#version === 0) throw unreadable('this is no RDB file: it is too short', 0);
-    if (!this.#hasEnded) throw unreadable('the file is cut off in the middle of what begins here', this.#position);
+    if (this.#error !== undefined) throw this.#error;
+    if (this.#version === 0) throw unreadable('not an RDB file: it is too short', 0);
+    if (!this.#hasEnded) throw unreadable('the file is truncated in the entry that starts here', this.#position);
     const tail = Buffer.concat(this.#parts).toString('latin1', 0, END_MARK_BYTES + 1);
     if (tail === '' || END_MARK.test(tail)) return;
     const what = /^[*#]/.test(tail) ? `commands: this is an append-only file. ${AOF_ADVICE}` : 'unknown content';
-    throw unreadable(`the RDB part ends here, and is followed by ${this.#held} bytes of ${what}`, this.#position);
+    throw unreadable(
+      `the RDB part ends here, and is followed by ${this.#bufferedBytes} bytes of ${what}`,
+      this.#position,
+    );
   }
 
   #readHeader(reader: RdbReader): undefined {
     const header = reader.take(HEADER_BYTES).toString('latin1');
     if (/^(?:\*\d+\r\n\$|#TS:|file )/.test(header)) {
-      throw unreadable(`this is no RDB file, but an append-only file or its manifest. ${AOF_ADVICE}`, 0);
+      throw unreadable(`not an RDB file, but an append-only file or its manifest. ${AOF_ADVICE}`, 0);
     }
     const [, ofRedis, ofValkey] = HEADER.exec(header) ?? [];
     const version = Number(ofRedis ?? ofValkey ?? 0);
-    if (version === 0 || isOfValkey({ version }) !== (ofValkey !== undefined)) {
-      throw unreadable('this is no RDB file: it does not begin with REDIS or VALKEY and a version', 0);
+    if (version === 0 || isValkey({ version }) !== (ofValkey !== undefined)) {
+      throw unreadable('not an RDB file: it does not begin with REDIS or VALKEY and a version', 0);
     }
     this.#version = version;
   }
@@ -189,7 +201,7 @@ export class FileParser {
       case LIBRARY_OF_CANDIDATE:
         throw new MalformedData('functions of a release candidate of Redis 7.0 can not be read');
       case MIGRATION_OR_METADATA:
-        if (isOfValkey({ version: this.#version })) skipMigration(reader);
+        if (isValkey({ version: this.#version })) skipMigration(reader);
         else skipKeyMetadata(reader);
         return undefined;
       case SLOT:
@@ -204,8 +216,8 @@ export class FileParser {
       case FREQUENCY:
         reader.byte();
         return undefined;
-      case NOTE:
-        return this.#readNote(reader);
+      case AUX:
+        return this.#readAux(reader);
       case SIZES:
         reader.length();
         reader.length();
@@ -214,7 +226,7 @@ export class FileParser {
         this.#expiryMs = Math.max(1, Number(reader.take(8).readBigInt64LE()));
         return undefined;
       case EXPIRY_S:
-        this.#expiryMs = Math.max(1, reader.take(4).readInt32LE() * MS_A_SECOND);
+        this.#expiryMs = Math.max(1, reader.take(4).readInt32LE() * MS_PER_SECOND);
         return undefined;
       case DATABASE:
         this.#db = reader.length();
@@ -241,19 +253,19 @@ export class FileParser {
     return { ...key, siblings: siblings.map((sibling) => ({ expiryMs, ...sibling })) };
   }
 
-  #readNote(reader: RdbReader): undefined {
+  #readAux(reader: RdbReader): undefined {
     const name = reader.string().toString('latin1');
     const last = this.#siblings.at(-1);
-    if (name === SIBLING_NOTE) {
+    if (name === SIBLING_AUX) {
       this.#siblings = [...this.#siblings, { value: reader.string() }];
-    } else if (name === SIBLING_EXPIRY_NOTE && last !== undefined) {
+    } else if (name === SIBLING_EXPIRY_AUX && last !== undefined) {
       const expiryMs = Number(reader.string().toString('latin1'));
       if (!Number.isSafeInteger(expiryMs) || expiryMs < 0)
         throw new MalformedData('the expiry of a sibling is invalid');
       this.#siblings = [...this.#siblings.slice(0, -1), { value: last.value, expiryMs }];
     } else if (name === 'repl-stream-db') {
       this.streamDb = Number(reader.string());
-    } else if (name === AOF_BASE_NOTE) {
+    } else if (name === AOF_BASE_AUX) {
       this.isAofBase = reader.string().toString('latin1') === '1';
     } else {
       reader.skipString();
@@ -261,7 +273,7 @@ export class FileParser {
   }
 
   #count(reader: RdbReader, form: ValueForm): undefined {
-    // Only unpacking shows whether a compressed name is damaged.
+    // A compressed name must be decompressed to detect corruption.
     if (reader.bytes[reader.at] <= LENGTH_6_MAX) reader.skipString();
     else reader.string();
     skipValue(reader, form);
@@ -272,12 +284,12 @@ export class FileParser {
   #readEnd(reader: RdbReader): undefined {
     const end = reader.at;
     if (this.#version >= CRC_SINCE_VERSION) {
-      const said = reader.take(CRC_BYTES);
-      const isRight = said.equals(NO_CRC) || crc64(reader.bytes, end, this.#crc).equals(said);
+      const stored = reader.take(CRC_BYTES);
+      const isRight = stored.equals(NO_CRC) || crc64(reader.bytes, end, this.#crc).equals(stored);
       if (!isRight) {
         throw unreadable('the checksum of the whole file is wrong: something in it was damaged', this.#position + end);
       }
-      this.isVerified = !said.equals(NO_CRC);
+      this.isVerified = !stored.equals(NO_CRC);
     }
     this.#hasEnded = true;
   }

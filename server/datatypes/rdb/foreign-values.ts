@@ -1,11 +1,11 @@
 /**
- * Values of types that there are not here: how they are named, and where they end.
+ * Identifies and skips values of unsupported types, i.e. module types.
  *
  * ```
  *   7    id of the module's type | part … | 0                                       part: code | data, see below
  * ```
  *
- * An id of a type has nine characters of six bits, and a version of ten.
+ * A module type ID consists of nine 6-bit characters and a 10-bit version.
  */
 import { MalformedData, type RdbReader } from './rdb-reader.js';
 import type { ValueForm } from './value-form.js';
@@ -19,7 +19,7 @@ const skipLength = (reader: RdbReader): void => void reader.length();
 const skipEight = (reader: RdbReader): void => reader.skip(8);
 const skipString = (reader: RdbReader): void => reader.skipString();
 
-/** What a module writes: a code before each part, until 0. */
+/** Skip functions by opcode. Module data is a sequence of opcode-prefixed parts, ended by opcode 0. */
 const MODULE_PARTS: ReadonlyMap<number, (reader: RdbReader) => void> = new Map([
   [1, skipLength],
   [2, skipLength],
@@ -30,17 +30,17 @@ const MODULE_PARTS: ReadonlyMap<number, (reader: RdbReader) => void> = new Map([
 
 export type ForeignKind = 'module';
 
-/** Undefined: the value is of a type of Redis itself, or of an unknown one. */
+/** Returns undefined for built-in and unknown types. */
 export function foreignKind(form: ValueForm): ForeignKind | undefined {
   return form.type === MODULE ? 'module' : undefined;
 }
 
-/** Returns what people call the type of such a value. */
+/** Skips a module value and returns a description of its type. */
 export function skipForeign(reader: RdbReader): string {
-  return `${skipModule(reader)}, which a module brings`;
+  return `${skipModule(reader)}, a module type`;
 }
 
-/** The id of a module's type, and what it has written. Returns the name of the type. */
+/** Skips a module's type ID and data. Returns the type name. */
 export function skipModule(reader: RdbReader): string {
   let id = reader.long() >> VERSION_BITS;
   skipParts(reader);
@@ -52,7 +52,7 @@ export function skipModule(reader: RdbReader): string {
   return name;
 }
 
-/** What modules of Redis from 8.6 on have attached to a key: count | (class u32 | part … | 0) … */
+/** Skips the key metadata that modules can attach since Redis 8.6: count | (class u32 | part … | 0) … */
 export function skipKeyMetadata(reader: RdbReader): void {
   for (let left = reader.length(); left > 0; left--) {
     reader.skip(4);
@@ -63,7 +63,7 @@ export function skipKeyMetadata(reader: RdbReader): void {
 function skipParts(reader: RdbReader): void {
   for (let code = reader.length(); code !== 0; code = reader.length()) {
     const skip = MODULE_PARTS.get(code);
-    if (skip === undefined) throw new MalformedData(`a module has written ${code}, which is no type of data`);
+    if (skip === undefined) throw new MalformedData(`module data has the unknown opcode ${code}`);
     skip(reader);
   }
 }

@@ -1,34 +1,34 @@
 /**
- * Libraries of functions in the format of `FUNCTION DUMP` and `FUNCTION RESTORE`.
+ * Function libraries in the format of `FUNCTION DUMP` and `FUNCTION RESTORE`.
  *
  * ```
- *   for each library: opcode u8: 245 | its code, a string          then the footer, as payload.ts draws them
+ *   per library: opcode 245 u8 | source code, a string          followed by the footer (payload.ts)
  * ```
  */
-import { sealed, unsealed } from './payload.js';
+import { appendFooter, stripFooter } from './payload.js';
 import { MalformedData, RdbReader, TooLong } from './rdb-reader.js';
 import { encodeString } from './rdb-writer.js';
 
 const OPCODE = 245;
 
-/** The payload that `FUNCTION DUMP` answers. */
+/** Builds the `FUNCTION DUMP` payload. */
 export function dumpLibraries(codes: readonly Buffer[]): Buffer {
-  return sealed(codes.flatMap((code) => [Buffer.of(OPCODE), ...encodeString(code)]));
+  return appendFooter(codes.flatMap((code) => [Buffer.of(OPCODE), ...encodeString(code)]));
 }
 
-/** The codes of a payload, which together have at most `bytesMax` bytes. A text is the error. */
+/** Returns the source code of each library in a payload, or an error message. `bytesMax` limits their total size. */
 export function restoredLibraries(payload: Buffer, bytesMax: number): Buffer[] | string {
-  const body = unsealed(payload);
+  const body = stripFooter(payload);
   if (body === undefined) return 'ERR DUMP payload version or checksum are wrong';
   const reader = new RdbReader(body.bytes, bytesMax);
   const codes: Buffer[] = [];
-  let room = bytesMax;
+  let bytesLeft = bytesMax;
   try {
     while (reader.at < body.bytes.length) {
       if (reader.byte() !== OPCODE) return 'ERR given type is not a function';
       const code = reader.string();
-      room -= code.length;
-      if (room < 0) throw new TooLong();
+      bytesLeft -= code.length;
+      if (bytesLeft < 0) throw new TooLong();
       codes.push(code);
     }
   } catch (error) {

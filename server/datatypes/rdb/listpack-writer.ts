@@ -1,14 +1,16 @@
-/** Writes what `listpackElements` in `packed.ts` reads, to the byte as Redis does. A hot file. */
+/**
+ * Encodes listpacks byte for byte as Redis does. `listpackElements` in `packed.ts` decodes them. Performance-sensitive.
+ */
 import { parseInteger } from '../../../cluster/versioning/decimal.js';
 
 const HEADER_BYTES = 6;
 const ELEMENTS_MAX = 0xffff;
 const END = Buffer.of(0xff);
-const FIRST_BYTES = 256;
-/** What stands before and behind a text, or all of an integer. */
+const INITIAL_BYTES = 256;
+/** Maximum overhead of a string entry, which is also the maximum size of an integer entry. */
 const FRAME_BYTES_MAX = 10;
 const NINE = 57;
-/** Bytes of an integer, and the byte that stands before it. */
+/** Integer widths in bytes, each with its encoding byte. */
 const WIDTHS = [
   [2, 0xf1],
   [3, 0xf2],
@@ -17,11 +19,11 @@ const WIDTHS = [
 const WIDEST = 0xf4;
 
 export class ListpackWriter {
-  #elements = Buffer.allocUnsafe(FIRST_BYTES);
+  #elements = Buffer.allocUnsafe(INITIAL_BYTES);
   #at = 0;
   #count = 0;
 
-  /** With its header and its end. */
+  /** Total size, including header and terminator. */
   get bytes(): number {
     return HEADER_BYTES + this.#at + END.length;
   }
@@ -30,7 +32,7 @@ export class ListpackWriter {
     const { length } = value;
     const integer = value[0] <= NINE ? parseInteger(value) : undefined;
     if (integer !== undefined) return this.integer(integer);
-    const to = this.#withRoom(length);
+    const to = this.#reserve(length);
     let at = this.#at;
     if (length < 64) at = to.writeUInt8(0x80 | length, at);
     else if (length < 4096) at = to.writeUInt16BE(0xe000 | length, at);
@@ -39,9 +41,9 @@ export class ListpackWriter {
     return this.#endAt(at + length);
   }
 
-  /** Of up to 64 bits. */
+  /** Appends an integer of up to 64 bits. */
   integer(value: bigint | number): this {
-    const to = this.#withRoom(0);
+    const to = this.#reserve(0);
     const at = this.#at;
     const number = Number(value);
     if (number >= 0 && number < 128) return this.#endAt(to.writeUInt8(number, at));
@@ -51,7 +53,7 @@ export class ListpackWriter {
     return this.#endAt(width ? to.writeIntLE(number, at + 1, width[0]) : to.writeBigInt64LE(BigInt(value), at + 1));
   }
 
-  /** Writes another first element. Both it and the old one are from 0 to 127, which take as many bytes. */
+  /** Overwrites the first element. The old and new values must both be 0 to 127, so that the size is unchanged. */
   replaceFirst(value: number): this {
     this.#elements[0] = value;
     return this;
@@ -64,7 +66,7 @@ export class ListpackWriter {
     return Buffer.concat([header, this.#elements.subarray(0, this.#at), END]);
   }
 
-  #withRoom(bytes: number): Buffer {
+  #reserve(bytes: number): Buffer {
     const needed = this.#at + bytes + FRAME_BYTES_MAX;
     if (needed > this.#elements.length) {
       const longer = Buffer.allocUnsafe(Math.max(needed, 2 * this.#elements.length));
@@ -74,7 +76,7 @@ export class ListpackWriter {
     return this.#elements;
   }
 
-  /** Behind an element stands its length, for those who read backwards: seven bits a byte, the highest first. */
+  /** Ends an entry with its length, used for reverse traversal: seven bits per byte, most significant first. */
   #endAt(end: number): this {
     const length = end - this.#at;
     const count = length <= 127 ? 1 : length < 16_383 ? 2 : length < 2_097_151 ? 3 : length < 268_435_455 ? 4 : 5;

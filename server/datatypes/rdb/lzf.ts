@@ -1,20 +1,20 @@
 /**
- * LZF, the compression of long strings in Redis's dumps. A compressed string consists of two kinds of pieces:
+ * Decompresses LZF, which Redis uses for long strings in dumps. The input has two kinds of chunks:
  *
  * ```
- *   000LLLLL                        L + 1 bytes follow as they are
- *   LLLooooo  [LLLLLLLL]  oooooooo  repeat L + 2 bytes that stand o + 1 bytes before; L of 7 goes on in the byte in brackets
+ *   000LLLLL                        L + 1 literal bytes follow
+ *   LLLooooo  [LLLLLLLL]  oooooooo  copy L + 2 bytes from o + 1 bytes back; if L is 7, the bracketed byte is added to it
  * ```
  */
 const LITERALS_MAX = 32;
 const SHORT_LENGTH_MAX = 6;
-/** No byte of a piece gives more than that. */
-const BYTES_EACH_MAX = 264;
+/** Upper bound on output bytes per input byte. */
+const EXPANSION_MAX = 264;
 
-/** Restores a string of `length` bytes. Undefined if the input is not a compressed string of that length. */
+/** Returns undefined unless the input decompresses to exactly `length` bytes. */
 export function lzfDecompress(input: Buffer, length: number): Buffer | undefined {
-  // A damaged length may be of any size.
-  if (length > input.length * BYTES_EACH_MAX) return undefined;
+  // Reject a corrupt length before allocating.
+  if (length > input.length * EXPANSION_MAX) return undefined;
   const output = Buffer.allocUnsafe(length);
   let filled = 0;
   let at = 0;
@@ -31,9 +31,9 @@ export function lzfDecompress(input: Buffer, length: number): Buffer | undefined
     let count = (control >> 5) + 2;
     if (control >> 5 === SHORT_LENGTH_MAX + 1) count += input[at++] ?? Number.NaN;
     const from = filled - (((control & 0x1f) << 8) + (input[at++] ?? Number.NaN)) - 1;
-    // This is also false if a byte was missing, because one of these is then not a number.
+    // Also catches truncated input, which makes `from` or `count` NaN.
     if (!(from >= 0 && filled + count <= length)) return undefined;
-    // Byte by byte, because the repeated bytes may include those that are being written.
+    // Copy byte by byte, because source and destination may overlap.
     for (let i = 0; i < count; i++) output[filled + i] = output[from + i];
     filled += count;
   }

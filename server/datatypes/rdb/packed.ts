@@ -1,5 +1,5 @@
 /**
- * Forms in which Redis keeps small collections in one string: their elements one after the other, each as text.
+ * Decodes Redis's compact encodings of small collections. Each decoder returns the elements as strings.
  *
  * ```
  *   listpack:  bytes u32 | elements u16 | entry … | 255          entry: encoding, data, their length in 1 to 5 bytes
@@ -8,7 +8,7 @@
  *   zipmap:    elements u8 | (length, field | length, free u8, value | free bytes) … | 255    length: u8 (254: u32 follows)
  * ```
  *
- * All is little-endian, but for lengths in the encodings of a ziplist and short ones in those of a listpack.
+ * Numbers are little-endian, except for string lengths in ziplists and short string lengths in listpacks.
  */
 import { MalformedData, RdbReader } from './rdb-reader.js';
 
@@ -38,11 +38,11 @@ export function intsetElements(bytes: Buffer): Buffer[] {
   const width = reader.take(4).readUInt32LE();
   const count = reader.take(4).readUInt32LE();
   if (![2, 4, 8].includes(width)) throw new MalformedData(`a set has integers of ${width} bytes`);
-  if (bytes.length !== reader.at + count * width) throw new MalformedData('a set of integers has another length');
+  if (bytes.length !== reader.at + count * width) throw new MalformedData('an intset has the wrong length');
   return Array.from({ length: count }, () => integer(reader, width));
 }
 
-/** Fields and values in turn. */
+/** Returns alternating fields and values. */
 export function zipmapElements(bytes: Buffer): Buffer[] {
   return entries(bytes, 1, (reader, index) => {
     const first = reader.byte();
@@ -74,11 +74,11 @@ function listpackEntry(reader: RdbReader): Buffer {
   if (first < 0xf0) return reader.take(((first & 0x0f) << 8) | reader.byte());
   if (first === 0xf0) return reader.take(reader.take(4).readUInt32LE());
   const width = { 241: 2, 242: 3, 243: 4, 244: 8 }[first];
-  if (width === undefined) throw new MalformedData(`${first} begins no element of a listpack`);
+  if (width === undefined) throw new MalformedData(`invalid listpack encoding ${first}`);
   return integer(reader, width);
 }
 
-/** How many bytes say that the entry before them has this length. */
+/** Size of the trailing length field of a listpack entry of `length` bytes. */
 function backLengthBytes(length: number): number {
   if (length <= 127) return 1;
   if (length < 16_383) return 2;
@@ -93,7 +93,7 @@ function ziplistEntry(reader: RdbReader): Buffer {
   if (first === 0x80) return reader.take(reader.take(4).readUInt32BE());
   if (first > 0xf0 && first < 0xfe) return text((first & 0x0f) - 1);
   const width = { 192: 2, 208: 4, 224: 8, 240: 3, 254: 1 }[first];
-  if (width === undefined) throw new MalformedData(`${first} begins no element of a ziplist`);
+  if (width === undefined) throw new MalformedData(`invalid ziplist encoding ${first}`);
   return integer(reader, width);
 }
 

@@ -1,8 +1,8 @@
-/** Writes many short lengths and strings, as `rdb-writer.ts` does, without a buffer for each. A hot file. */
+/** Writes RDB lengths and strings like `rdb-writer.ts`, without allocating a buffer for each. Performance-sensitive. */
 import { LENGTH_6_MAX } from './rdb-reader.js';
 import { encodeLength, encodeString, INTEGER_CHARS_MAX } from './rdb-writer.js';
 
-/** The first piece is short, as most payloads are. Each next one is twice as long. */
+/** Buffers start small, since most payloads are small, and then double in size. */
 const PIECE_BYTES_MIN = 256;
 const PIECE_BYTES_MAX = 256 * 1024;
 const [MINUS, ZERO, NINE] = [45, 48, 57];
@@ -13,18 +13,17 @@ export class PayloadWriter {
   #piece = Buffer.allocUnsafe(PIECE_BYTES_MIN);
   #at = 0;
 
-  /** How many bytes were written. */
   get size(): number {
     return this.#fullBytes + this.#at;
   }
 
-  /** All that was written, in pieces that follow each other. */
+  /** The output so far, as consecutive buffers. */
   get pieces(): readonly Buffer[] {
     return [...this.#full, this.#piece.subarray(0, this.#at)];
   }
 
   raw(bytes: Buffer): void {
-    this.#makeRoom(bytes.length);
+    this.#reserve(bytes.length);
     if (bytes.length > LENGTH_6_MAX) this.#piece.set(bytes, this.#at);
     else for (let i = 0; i < bytes.length; i++) this.#piece[this.#at + i] = bytes[i];
     this.#at += bytes.length;
@@ -35,7 +34,7 @@ export class PayloadWriter {
       this.raw(encodeLength(length));
       return;
     }
-    this.#makeRoom(1);
+    this.#reserve(1);
     this.#piece[this.#at++] = length;
   }
 
@@ -48,7 +47,7 @@ export class PayloadWriter {
     this.raw(value);
   }
 
-  /** As `string`, of a binary string. */
+  /** Like `string`, for a latin1 string. */
   text(value: string): void {
     const { length } = value;
     if (length > LENGTH_6_MAX || mayBeInteger(length, value.charCodeAt(0))) {
@@ -56,11 +55,11 @@ export class PayloadWriter {
       return;
     }
     this.length(length);
-    this.#makeRoom(length);
+    this.#reserve(length);
     for (let i = 0; i < length; i++) this.#piece[this.#at++] = value.charCodeAt(i);
   }
 
-  #makeRoom(bytes: number): void {
+  #reserve(bytes: number): void {
     if (this.#at + bytes <= this.#piece.length) return;
     this.#full.push(this.#piece.subarray(0, this.#at));
     this.#fullBytes += this.#at;

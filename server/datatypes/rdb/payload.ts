@@ -1,49 +1,51 @@
 /**
- * The footer of what `DUMP` and `FUNCTION DUMP` answer.
+ * The footer of `DUMP` and `FUNCTION DUMP` payloads.
  *
  * ```
  *   … | RDB version u16 | CRC-64 of all before it, u64          little-endian
  * ```
  */
 import type { Work } from '../../../cluster/collections/key-command.js';
-import { workNow } from '../../../cluster/collections/key-command.js';
+import { runToCompletion } from '../../../cluster/collections/key-command.js';
 import { crc64 } from './crc64.js';
 
-/** That of Redis 7.0, which all later ones read. */
+/** The RDB version of Redis 7.0, which all later releases can read. */
 const WRITTEN_VERSION = 10;
 const VERSION_BYTES = 2;
 const CRC_BYTES = 8;
 const FOOTER_BYTES = VERSION_BYTES + CRC_BYTES;
-/** So many bytes are checked before others have their turn. */
-const CHECKED_A_STEP = 512 * 1024;
+/** Number of bytes checksummed between yields. */
+const CHECKSUM_BYTES_PER_STEP = 512 * 1024;
 
 interface Body {
-  /** What stands before the footer. */
+  /** The payload without its footer. */
   readonly bytes: Buffer;
   readonly version: number;
 }
 
-/** Appends the footer. */
-export function sealed(parts: readonly Buffer[], version = WRITTEN_VERSION): Buffer {
+export function appendFooter(parts: readonly Buffer[], version = WRITTEN_VERSION): Buffer {
   const payload = Buffer.concat([...parts, Buffer.of(version & 0xff, version >> 8), Buffer.alloc(CRC_BYTES)]);
   const end = payload.length - CRC_BYTES;
   crc64(payload, end).copy(payload, end);
   return payload;
 }
 
-/** As `sealed`, for a long payload, which stays in pieces. */
-export function* sealing(parts: readonly Buffer[], version = WRITTEN_VERSION): Work<readonly Buffer[]> {
+/** Like `appendFooter`, but yields periodically and does not concatenate the buffers. */
+export function* appendFooterInSteps(parts: readonly Buffer[], version = WRITTEN_VERSION): Work<readonly Buffer[]> {
   const pieces = [...parts, Buffer.of(version & 0xff, version >> 8)];
   return [...pieces, yield* checksumOf(pieces)];
 }
 
-/** Undefined: the checksum is wrong. What a later version than the known ones has is tried. */
-export function unsealed(payload: Buffer): Body | undefined {
-  return workNow(unsealing(payload));
+/**
+ * Returns the body, or undefined if the checksum is wrong. Unknown newer RDB versions are accepted on a best-effort
+ * basis.
+ */
+export function stripFooter(payload: Buffer): Body | undefined {
+  return runToCompletion(stripFooterInSteps(payload));
 }
 
-/** As `unsealed`. */
-export function* unsealing(payload: Buffer): Work<Body | undefined> {
+/** Like `stripFooter`, but yields periodically. */
+export function* stripFooterInSteps(payload: Buffer): Work<Body | undefined> {
   const end = payload.length - FOOTER_BYTES;
   if (end < 0) return undefined;
   const checksum = yield* checksumOf([payload.subarray(0, -CRC_BYTES)]);
@@ -55,11 +57,11 @@ function* checksumOf(pieces: readonly Buffer[]): Work<Buffer> {
   let checksum: Buffer = Buffer.alloc(CRC_BYTES);
   let sincePause = 0;
   for (const piece of pieces) {
-    for (let at = 0; at < piece.length; at += CHECKED_A_STEP) {
-      const some = piece.subarray(at, at + CHECKED_A_STEP);
-      checksum = crc64(some, some.length, checksum);
-      sincePause += some.length;
-      if (sincePause < CHECKED_A_STEP) continue;
+    for (let at = 0; at < piece.length; at += CHECKSUM_BYTES_PER_STEP) {
+      const chunk = piece.subarray(at, at + CHECKSUM_BYTES_PER_STEP);
+      checksum = crc64(chunk, chunk.length, checksum);
+      sincePause += chunk.length;
+      if (sincePause < CHECKSUM_BYTES_PER_STEP) continue;
       sincePause = 0;
       yield;
     }

@@ -1,5 +1,5 @@
 /**
- * What an RDB file of Redis consists of: lengths and strings. Numbers are little-endian but for lengths.
+ * Decodes the RDB primitives: lengths and strings. Lengths are big-endian; other numbers are little-endian.
  *
  * ```
  *   string:   00LLLLLL | bytes                                      L bytes
@@ -20,17 +20,17 @@ export const INT_8 = 0xc0;
 export const INT_16 = 0xc1;
 export const INT_32 = 0xc2;
 const LZF = 0xc3;
-/** How many bytes an integer has behind its first byte. */
+/** Integer width in bytes, by encoding byte. */
 const INT_BYTES: ReadonlyMap<number, number> = new Map([
   [INT_8, 1],
   [INT_16, 2],
   [INT_32, 4],
 ]);
 
-/** What can't be read. The message says why. */
+/** The input is not valid RDB data. */
 export class MalformedData extends Error {}
 
-/** The bytes end before what is read does. */
+/** The input ended in the middle of a value. */
 export class EndOfBytes extends MalformedData {
   constructor() {
     super('the data end too early');
@@ -40,11 +40,11 @@ export class EndOfBytes extends MalformedData {
 /** A string is longer than allowed. */
 export class TooLong extends Error {}
 
-/** Reads one thing after the other, and throws the errors above. */
+/** A sequential reader. Throws `MalformedData`, `EndOfBytes` or `TooLong`. */
 export class RdbReader {
   at = 0;
 
-  /** `stringBytesMax`: for strings, also unpacked ones. */
+  /** `stringBytesMax` limits the size of each string after decompression. */
   constructor(
     readonly bytes: Buffer,
     readonly stringBytesMax = Number.POSITIVE_INFINITY,
@@ -79,15 +79,15 @@ export class RdbReader {
     return this.take(8).readBigUInt64BE();
   }
 
-  /** A slice, unless it was packed. */
+  /** Returns a slice of the input, unless the string was compressed or integer-encoded. */
   string(): Buffer {
     const first = this.byte();
-    if (first <= LENGTH_6_MAX) return this.take(this.#allowed(first));
+    if (first <= LENGTH_6_MAX) return this.take(this.#checkSize(first));
     const intBytes = INT_BYTES.get(first);
     if (intBytes !== undefined) return Buffer.from(`${this.take(intBytes).readIntLE(0, intBytes)}`, 'latin1');
-    if (first !== LZF) return this.take(this.#allowed(this.#lengthAfter(first)));
+    if (first !== LZF) return this.take(this.#checkSize(this.#lengthAfter(first)));
     const packedBytes = this.length();
-    const bytes = this.#allowed(this.length());
+    const bytes = this.#checkSize(this.length());
     const unpacked = lzfDecompress(this.take(packedBytes), bytes);
     if (unpacked === undefined) throw new MalformedData('a compressed string is damaged');
     return unpacked;
@@ -104,12 +104,12 @@ export class RdbReader {
     }
   }
 
-  /** Of a string that is not compressed. */
+  /** Returns the encoded size of an uncompressed string, given its first byte. */
   #bytesAfter(first: number): number {
     return first <= LENGTH_6_MAX ? first : (INT_BYTES.get(first) ?? this.#lengthAfter(first));
   }
 
-  #allowed(bytes: number): number {
+  #checkSize(bytes: number): number {
     if (bytes > this.stringBytesMax) throw new TooLong();
     return bytes;
   }
@@ -119,6 +119,6 @@ export class RdbReader {
     if (first <= (LENGTH_14 | LENGTH_6_MAX)) return ((first & LENGTH_6_MAX) << 8) | this.byte();
     if (first === LENGTH_32) return this.take(4).readUInt32BE();
     if (first === LENGTH_64) return Number(this.take(8).readBigUInt64BE());
-    throw new MalformedData(`${first} begins no length`);
+    throw new MalformedData(`invalid length encoding ${first}`);
   }
 }

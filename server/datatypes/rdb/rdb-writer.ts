@@ -1,7 +1,7 @@
-/** Writes lengths and strings as `rdb-reader.ts` reads them. Redis compresses long strings, and takes them like this too. */
+/** Encodes RDB lengths and strings (see `rdb-reader.ts`). Strings are never compressed, which Redis accepts. */
 import { INT_8, INT_16, INT_32, LENGTH_6_MAX, LENGTH_14, LENGTH_14_MAX, LENGTH_32, LENGTH_64 } from './rdb-reader.js';
 
-/** Longer texts are no integer of 32 bits. */
+/** Maximum length of a 32-bit integer in decimal. */
 export const INTEGER_CHARS_MAX = 11;
 
 export function encodeLength(length: number): Buffer {
@@ -22,7 +22,7 @@ export function longLength(length: bigint): Buffer {
   return bytes;
 }
 
-/** In parts that follow each other. */
+/** Returns the encoded string as consecutive buffers. */
 export function encodeString(value: Buffer): readonly Buffer[] {
   const integer = value.length <= INTEGER_CHARS_MAX ? encodedInteger(value) : undefined;
   return integer === undefined ? [encodeLength(value.length), value] : [integer];

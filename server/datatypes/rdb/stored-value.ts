@@ -1,6 +1,6 @@
-/** Values as they are stored here, and as Redis writes them. */
+/** A value in Cartwheel's storage format, to be converted to a `DUMP` payload. */
 
-import { workNow } from '../../../cluster/collections/key-command.js';
+import { runToCompletion } from '../../../cluster/collections/key-command.js';
 import { decodeCollection, type Element } from '../../../cluster/versioning/collection.js';
 import type { VersionedKey } from '../dumped-key.js';
 import { streamOf } from './stream-value.js';
@@ -8,25 +8,25 @@ import { dumped, dumpedElements } from './value-payload.js';
 import { versionedPayload } from './versioned-payload.js';
 
 export interface StoredValue {
-  /** As it is stored, if it is a collection. */
+  /** The string's bytes, or the encoded collection. */
   readonly value: Buffer;
   readonly isCollection: boolean;
 }
 
-/** What `DUMP` answers for a value at `nowMs`. */
+/** Returns the `DUMP` payload of a value as of `nowMs`. */
 export function dumpedValue({ value, isCollection }: StoredValue, nowMs: number): Buffer {
   if (!isCollection) return dumped({ type: 'string', words: [value] });
   const { type, elements } = decodeCollection(value);
   return dumpedElements(type, unexpired(elements, nowMs));
 }
 
-/** What `DUMP … VERSION` answers for a value at `nowMs`. */
+/** Returns the result of `DUMP … VERSION` for a value as of `nowMs`. */
 export function versionedValue(stored: StoredValue, version: number, nowMs: number): VersionedKey {
   if (!stored.isCollection) return { payload: dumpedValue(stored, nowMs), losses: [] };
   const { type, elements } = decodeCollection(stored.value);
   const live = unexpired(elements, nowMs);
   const collection = type === 'stream' ? { type, stream: streamOf(live) } : { type, each: () => live };
-  const { pieces, losses } = workNow(versionedPayload(collection, version, nowMs));
+  const { pieces, losses } = runToCompletion(versionedPayload(collection, version, nowMs));
   return { payload: Buffer.concat(pieces), losses };
 }
 
@@ -35,7 +35,7 @@ function unexpired(elements: readonly Element[], nowMs: number): readonly Elemen
   return elements.filter(({ expiryMs }) => expiryMs === 0 || expiryMs > nowMs);
 }
 
-/** The fields of a hash that expire, by the time when they do. `DUMP` leaves these times out. */
+/** Returns the hash fields that have a TTL, grouped by expiry time. `DUMP` omits these times. */
 export function expiringFields(
   { value, isCollection }: StoredValue,
   nowMs: number,

@@ -1,11 +1,13 @@
 /**
- * The entries of a stream as Redis packs them: listpacks of about a hundred.
+ * Stream entries as Redis encodes them, in listpacks ("nodes") of about a hundred entries.
  *
  * ```
- *   entries | deleted entries | fields | field … | 0                         the fields of the first entry
- *   2 | ms | number | value … | elements before this one                     an entry with these fields; ids count from that of the first entry
- *   0 | ms | number | fields | field | value … | elements before this one    one with others.    1 or 3: it is deleted
+ *   entries | deleted entries | fields | field … | 0                header, with the first entry's fields
+ *   2 | ms | sequence | value … | element count                     entry with the header's fields
+ *   0 | ms | sequence | fields | field | value … | element count    entry with its own fields
  * ```
+ *
+ * IDs are deltas from the first entry's ID. Flags 1 and 3 mark deleted entries.
  */
 import { parseInteger } from '../../../cluster/versioning/decimal.js';
 import type { Stream } from '../stream.js';
@@ -23,14 +25,14 @@ const DELETED = 1n;
 const SAME_FIELDS = 2n;
 
 interface PackedNode {
-  /** That of its first entry. */
+  /** ID of the node's first entry. */
   readonly id: string;
   readonly packed: Buffer;
 }
 
 interface Unpacked {
   readonly id: string;
-  /** Fields and values in turn. */
+  /** Alternating fields and values. */
   readonly words: readonly Buffer[];
 }
 
@@ -38,7 +40,7 @@ export function* nodesOf(stream: Stream): Generator<PackedNode, void> {
   let node: NodeWriter | undefined;
   for (const entry of stream.from(0)) {
     const words = decodeFields(entryFields(entry));
-    if (node?.takes(words) === false) {
+    if (node?.fits(words) === false) {
       yield node.finish();
       node = undefined;
     }
@@ -55,7 +57,7 @@ class NodeWriter {
   readonly #writer: ListpackWriter;
   #entries = 0;
 
-  /** Of the first entry, which is still to be added. */
+  /** Writes the header for the given first entry. The caller must still `add` that entry. */
   constructor(id: string, words: readonly Buffer[]) {
     this.#id = id;
     this.#first = partsOf(id);
@@ -65,7 +67,7 @@ class NodeWriter {
     this.#writer.integer(0);
   }
 
-  takes(words: readonly Buffer[]): boolean {
+  fits(words: readonly Buffer[]): boolean {
     const bytes = words.reduce((sum, { length }) => sum + length, 0);
     return this.#entries < NODE_ENTRIES_MAX && this.#writer.bytes + bytes < NODE_BYTES_MAX;
   }

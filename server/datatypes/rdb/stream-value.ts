@@ -1,22 +1,22 @@
 /**
- * Reads streams in RDB files. Each version has what is in brackets with its number or a smaller one. Redis 7.0 writes the second.
+ * Reads RDB streams. `[n: …]` marks fields added in stream format version n. Redis 7.0 writes version 2.
  *
  * ```
  *   nodes | (first id 16 bytes, as a string | entries, as a string: stream-nodes.ts) …
  *   entries | last id | [2: first id | highest deleted id | entries added]
- *   groups | (name | last id | [2: entries read] | pending | consumers | consumer … | [5: pending of nobody]) …
- *   [4: seconds to remember | ids to remember | producers | (name | count | (id of the producer | id) …) … | added | duplicates]
+ *   groups | (name | last id | [2: entries read] | pending | consumers | consumer … | [5: released pending]) …
+ *   [4: IDMP seconds | IDMP max ids | producers | (name | count | (IDMP id | id) …) … | added | duplicates]
  *
  *   consumer: name | seen ms u64 | [3: active ms u64] | pending
- *   pending:  count | id 16 bytes …               those of the group also have: delivered ms u64 | deliveries
+ *   pending:  count | id 16 bytes …               the group's list adds: delivered ms u64 | deliveries
  * ```
  *
- * All numbers without a width are lengths, and so are the two parts of an id that has no width.
+ * Numbers without a stated width are RDB lengths. An ID without a width is two lengths.
  */
 
 import { randomBytes } from 'node:crypto';
-import { ElementLog } from '../../../cluster/collections/element-log.js';
 import type { Work } from '../../../cluster/collections/key-command.js';
+import { RollbackLog } from '../../../cluster/collections/rollback-log.js';
 import { readActor } from '../../../cluster/versioning/actor.js';
 import type { Element } from '../../../cluster/versioning/collection.js';
 import type { Pending } from '../pending-entry.js';
@@ -24,55 +24,55 @@ import type { Insertion } from '../producers.js';
 import { Stream } from '../stream.js';
 import type { Group } from '../stream-group.js';
 import { idOf, partsOf } from '../stream-id.js';
-import { ITEMS_A_STEP } from '../work.js';
+import { ITEMS_PER_STEP } from '../work.js';
 import { MalformedData, type RdbReader } from './rdb-reader.js';
 import { nodeEntries } from './stream-nodes.js';
-import { isOfValkey, SHARED_TYPES_MAX, type ValueForm } from './value-form.js';
+import { isValkey, SHARED_TYPES_MAX, type ValueForm } from './value-form.js';
 
-/** From version 1 on. */
+/** The RDB type byte of each stream format version, starting at version 1. */
 const TYPES: readonly number[] = [15, 19, 21, 26, 27];
 const ID_BYTES = 16;
 const TIME_BYTES = 8;
-/** When a consumer was active that was never given anything, as `readTime` reads it. */
+/** The active time, as clamped by `readTime`, of a consumer that never received an entry. */
 const NEVER = Number.MAX_SAFE_INTEGER;
-/** In place of the number of entries that a group has read. */
+/** Sentinel for an unknown `entries-read`. */
 export const UNKNOWN: bigint = 2n ** 64n - 1n;
-/** Nodes of up to a hundred entries that are written or read between two yields. */
-export const NODES_A_STEP: number = 2;
+/** Number of listpack nodes, of up to 100 entries each, processed between yields. */
+export const NODES_PER_STEP: number = 2;
 
-/** A stream of these elements, which belongs to no key. */
+/** Builds a temporary stream that is not attached to a key. */
 export function streamOf(elements: Iterable<Pick<Element, 'name' | 'value'>>): Stream {
-  const writing = newLog();
-  const { dot } = writing;
+  const log = newLog();
+  const { dot } = log;
   return new Stream(
     Array.from(elements, ({ name, value }) => ({ name, value, dot, expiryMs: 0 })),
-    writing,
+    log,
   );
 }
 
-/** The version of a stream, or 0: the value is none. */
+/** Returns the stream format version, or 0 if the value is not a stream. */
 export function streamVersion(form: ValueForm): number {
-  return isOfValkey(form) && form.type > SHARED_TYPES_MAX ? 0 : TYPES.indexOf(form.type) + 1;
+  return isValkey(form) && form.type > SHARED_TYPES_MAX ? 0 : TYPES.indexOf(form.type) + 1;
 }
 
 /** Throws `MalformedData`. */
-export function* readingStream(reader: RdbReader, version: number): Work<Stream> {
-  const writing = newLog();
-  const stream = new Stream([], writing);
+export function* readStream(reader: RdbReader, version: number): Work<Stream> {
+  const log = newLog();
+  const stream = new Stream([], log);
   for (let left = reader.length(); left > 0; left--) {
     const first = reader.string().toString('latin1');
     for (const { id, words } of nodeEntries(first, reader.string())) {
-      if (id <= stream.lastId) throw new MalformedData('the ids of a stream do not rise');
+      if (id <= stream.lastId) throw new MalformedData('stream IDs are not in ascending order');
       stream.add(id, words);
     }
-    if (left % NODES_A_STEP !== 0) continue;
-    // Nothing is undone here, so it need not remember what was written.
-    writing.clear();
+    if (left % NODES_PER_STEP !== 0) continue;
+    // Nothing is rolled back here, so discard the change log.
+    log.clear();
     yield;
   }
-  if (reader.length() !== stream.length) throw new MalformedData('a stream has another length');
+  if (reader.length() !== stream.length) throw new MalformedData('a stream has the wrong length');
   const lastId = readId(reader);
-  if (lastId < stream.lastId) throw new MalformedData('a stream has entries behind its last one');
+  if (lastId < stream.lastId) throw new MalformedData('a stream has entries after its last ID');
   if (version >= 2) readId(reader);
   const deletedId = version >= 2 ? readId(reader) : undefined;
   stream.setLast(lastId, version >= 2 ? Number(reader.long()) : stream.length, deletedId);
@@ -83,7 +83,7 @@ export function* readingStream(reader: RdbReader, version: number): Work<Stream>
 
 function* readGroup(reader: RdbReader, stream: Stream, version: number): Work<void> {
   const name = reader.string().toString('latin1');
-  if (stream.group(name) !== undefined) throw new MalformedData('a group is there twice');
+  if (stream.group(name) !== undefined) throw new MalformedData('duplicate consumer group');
   const lastId = readId(reader);
   const read = version >= 2 ? reader.long() : UNKNOWN;
   stream.createGroup(name, lastId, read === UNKNOWN ? undefined : Number(read));
@@ -92,28 +92,28 @@ function* readGroup(reader: RdbReader, stream: Stream, version: number): Work<vo
   for (let left = reader.length(); left > 0; left--) {
     const id = reader.take(ID_BYTES).toString('latin1');
     pending.set(id, { deliveredMs: readTime(reader), count: Number(reader.long()) });
-    if (left % ITEMS_A_STEP === 0) yield;
+    if (left % ITEMS_PER_STEP === 0) yield;
   }
-  function* readEach(give: (id: string, given: Pick<Pending, 'deliveredMs' | 'count'>) => void): Work<void> {
+  function* readEach(assign: (id: string, given: Pick<Pending, 'deliveredMs' | 'count'>) => void): Work<void> {
     for (let ids = reader.length(); ids > 0; ids--) {
       const id = reader.take(ID_BYTES).toString('latin1');
       const given = pending.get(id);
       if (given === undefined) throw new MalformedData('a consumer has an entry that its group does not know');
       pending.delete(id);
-      give(id, given);
-      if (ids % ITEMS_A_STEP === 0) yield;
+      assign(id, given);
+      if (ids % ITEMS_PER_STEP === 0) yield;
     }
   }
   for (let left = reader.length(); left > 0; left--) {
     const consumer = reader.string().toString('latin1');
     const seenMs = readTime(reader);
     const activeMs = version >= 3 ? readTime(reader) : seenMs;
-    if (activeMs !== NEVER) group.see(consumer, activeMs, true);
-    group.see(consumer, seenMs);
-    yield* readEach((id, { deliveredMs, count }) => group.give(id, consumer, deliveredMs, count));
+    if (activeMs !== NEVER) group.touch(consumer, activeMs, true);
+    group.touch(consumer, seenMs);
+    yield* readEach((id, { deliveredMs, count }) => group.assign(id, consumer, deliveredMs, count));
   }
   if (version >= 5) yield* readEach((id, { count }) => group.release(id, count));
-  if (pending.size > 0) throw new MalformedData('no consumer has a pending entry');
+  if (pending.size > 0) throw new MalformedData('a pending entry has no consumer');
 }
 
 function readProducers(reader: RdbReader, stream: Stream): void {
@@ -127,9 +127,9 @@ function readProducers(reader: RdbReader, stream: Stream): void {
   }
   // Adding a record evicts older ones, so they are added in their original order.
   for (const { id, ...insertion } of records.sort((a, b) => (a.id < b.id ? -1 : 1))) {
-    stream.named(insertion, id, Number(partsOf(id)[0]));
+    stream.recordIdmp(insertion, id, Number(partsOf(id)[0]));
   }
-  stream.setNamings(Number(reader.long()), Number(reader.long()));
+  stream.setIdmpCounts(Number(reader.long()), Number(reader.long()));
 }
 
 function skipProducers(reader: RdbReader): void {
@@ -144,7 +144,6 @@ function skipProducers(reader: RdbReader): void {
   skipLengths(reader, 2);
 }
 
-/** Finds the end of a stream. */
 export function skipStream(reader: RdbReader, version: number): void {
   for (let left = 2 * reader.length(); left > 0; left--) reader.skipString();
   skipLengths(reader, version >= 2 ? 8 : 3);
@@ -169,13 +168,13 @@ function skipLengths(reader: RdbReader, count: number): void {
   for (let left = count; left > 0; left--) reader.length();
 }
 
-/** Nobody else has the same name, so no group takes these entries for others. */
-function newLog(): ElementLog {
+/** Uses a random writer ID, so that groups can't confuse these entries with those of another writer. */
+function newLog(): RollbackLog {
   const dot = { actor: readActor(randomBytes(8), 0), counter: 1 };
-  return new ElementLog({ nextDot: () => dot });
+  return new RollbackLog({ nextDot: () => dot });
 }
 
-/** Any eight bytes can stand there. */
+/** The input can be any u64, so clamp it to a safe integer. */
 function readTime(reader: RdbReader): number {
   return Math.min(Number(reader.take(8).readBigUInt64LE()), Number.MAX_SAFE_INTEGER);
 }

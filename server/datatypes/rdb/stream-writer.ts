@@ -10,7 +10,7 @@ import { eachOf } from '../work.js';
 import { PayloadWriter } from './payload-writer.js';
 import { encodeLength, longLength } from './rdb-writer.js';
 import { nodesOf } from './stream-nodes.js';
-import { NODES_A_STEP, streamVersion, UNKNOWN } from './stream-value.js';
+import { NODES_PER_STEP, streamVersion, UNKNOWN } from './stream-value.js';
 import type { ValueForm } from './value-form.js';
 
 export type StreamFormat = 'redis70' | 'redis72' | 'redis88';
@@ -22,7 +22,7 @@ export const STREAM_FORMS: Readonly<Record<StreamFormat, ValueForm>> = {
 };
 const NEVER_ACTIVE = Buffer.alloc(8, 0xff);
 
-/** Returns consecutive pieces. Equal streams give equal bytes. */
+/** Returns the encoded stream as consecutive buffers. The encoding is deterministic. */
 export function* writeStream(stream: Stream, form: ValueForm, nowMs: number): Work<readonly Buffer[]> {
   const version = streamVersion(form);
   const to = new PayloadWriter();
@@ -30,7 +30,7 @@ export function* writeStream(stream: Stream, form: ValueForm, nowMs: number): Wo
   for (const { id, packed } of nodesOf(stream)) {
     to.text(id);
     to.string(packed);
-    if (++nodes % NODES_A_STEP === 0) yield;
+    if (++nodes % NODES_PER_STEP === 0) yield;
   }
   to.length(stream.length);
   for (const id of [stream.lastId, stream.firstId, stream.deletedId]) to.raw(idParts(id));
@@ -79,7 +79,7 @@ function owners(group: Group): readonly Consumer[] {
   return [{ name: '', seenMs, activeMs, pending }, ...others];
 }
 
-function* writeProducers(to: PayloadWriter, { producers, namings }: Stream, nowMs: number): Work<void> {
+function* writeProducers(to: PayloadWriter, { producers, idmpCounts }: Stream, nowMs: number): Work<void> {
   const records = producers.records(nowMs);
   to.length(producers.settings.durationSeconds);
   to.length(producers.settings.namesMax);
@@ -92,8 +92,8 @@ function* writeProducers(to: PayloadWriter, { producers, namings }: Stream, nowM
       to.raw(idParts(id));
     });
   }
-  to.raw(longLength(BigInt(namings.first)));
-  to.raw(longLength(BigInt(namings.again)));
+  to.raw(longLength(BigInt(idmpCounts.first)));
+  to.raw(longLength(BigInt(idmpCounts.duplicates)));
 }
 
 function time(ms: number): Buffer {

@@ -1,12 +1,12 @@
 /**
- * Hashes with fields that expire, in RDB files. All times are in ms since 1970.
+ * RDB encodings of hashes with field TTLs, by type byte. Times are Unix time in ms.
  *
  * ```
- *   22   count | (expiry, a length; 0: never | field | value) …                           candidates of Redis 7.4
- *   23   listpack of field, value and expiry in turn                                      the same
- *   24   lowest expiry u64 | count | (expiry - lowest + 1; 0: never | field | value) …    Redis from 7.4 on
- *   25   lowest expiry u64 | listpack as in 23                                            the same
- *   22   count | (field | value | expiry i64; -1: never) …                                Valkey from 9.0 on
+ *   22   count | (expiry, a length; 0: never | field | value) …                           Redis 7.4 release candidates
+ *   23   listpack of (field, value, expiry) triples                                       Redis 7.4 release candidates
+ *   24   lowest expiry u64 | count | (expiry - lowest + 1; 0: never | field | value) …    Redis 7.4+
+ *   25   lowest expiry u64 | listpack as in 23                                            Redis 7.4+
+ *   22   count | (field | value | expiry i64; -1: never) …                                Valkey 9.0+
  * ```
  */
 import type { Element } from '../../../cluster/versioning/collection.js';
@@ -14,17 +14,17 @@ import { listpackElements } from './packed.js';
 import type { PayloadWriter } from './payload-writer.js';
 import { MalformedData, type RdbReader } from './rdb-reader.js';
 import { encodeLength, longLength } from './rdb-writer.js';
-import { isOfValkey, type ValueForm } from './value-form.js';
+import { isValkey, type ValueForm } from './value-form.js';
 
 interface TimedField {
   readonly name: Buffer;
   readonly value: Buffer;
-  /** Absolute, ms; 0: never. */
+  /** Unix time in ms, or 0 for no expiry. */
   readonly expiryMs: number;
 }
 
 interface Shape {
-  /** The lowest expiry stands before the fields. */
+  /** Whether the fields are preceded by their earliest expiry. */
   readonly hasLowest: boolean;
   readonly isPacked: boolean;
 }
@@ -39,20 +39,20 @@ const VALKEY_HASH = 22;
 /** The type that is written, and the first RDB version that has it. */
 export const TIMED_HASH: ValueForm = { type: 24, version: 12 };
 const TIME_BYTES = 8;
-/** Redis has no later ones either. */
+/** The latest field expiry that Redis supports. */
 const EXPIRY_MS_MAX = 2 ** 48 - 1;
 
 export function isTimedHash(form: ValueForm): boolean {
-  return isOfValkey(form) ? form.type === VALKEY_HASH : SHAPES.has(form.type);
+  return isValkey(form) ? form.type === VALKEY_HASH : SHAPES.has(form.type);
 }
 
-/** The fields, a few at a time, as they are read. */
+/** Yields the fields in small batches as they are read. */
 export function* timedFields(reader: RdbReader, form: ValueForm): Generator<readonly TimedField[], void> {
-  if (isOfValkey(form)) {
+  if (isValkey(form)) {
     for (let left = reader.length(); left > 0; left--) {
       const [name, value] = [reader.string(), reader.string()];
       const expiryMs = Number(reader.take(TIME_BYTES).readBigInt64LE());
-      yield [{ name, value, expiryMs: expiryMs < 0 ? 0 : allowed(Math.max(1, expiryMs)) }];
+      yield [{ name, value, expiryMs: expiryMs < 0 ? 0 : checkExpiry(Math.max(1, expiryMs)) }];
     }
     return;
   }
@@ -64,13 +64,13 @@ export function* timedFields(reader: RdbReader, form: ValueForm): Generator<read
   }
   for (let left = reader.length(); left > 0; left--) {
     const ttl = reader.length();
-    const expiryMs = ttl === 0 ? 0 : allowed(lowestMs + ttl - 1);
+    const expiryMs = ttl === 0 ? 0 : checkExpiry(lowestMs + ttl - 1);
     yield [{ name: reader.string(), value: reader.string(), expiryMs }];
   }
 }
 
 export function skipTimedHash(reader: RdbReader, form: ValueForm): void {
-  const shape = isOfValkey(form) ? undefined : SHAPES.get(form.type);
+  const shape = isValkey(form) ? undefined : SHAPES.get(form.type);
   if (shape?.hasLowest === true) reader.skip(TIME_BYTES);
   if (shape?.isPacked === true) {
     reader.skipString();
@@ -84,7 +84,7 @@ export function skipTimedHash(reader: RdbReader, form: ValueForm): void {
   }
 }
 
-/** The type byte and header of a hash whose first field to expire does so at `lowestMs`. */
+/** Encodes the type byte and header. `lowestMs` is the earliest field expiry. */
 export function timedHashHeader(count: number, lowestMs: number): Buffer[] {
   const lowest = Buffer.alloc(TIME_BYTES);
   lowest.writeBigUInt64LE(BigInt(lowestMs));
@@ -101,13 +101,13 @@ function triplets(elements: readonly Buffer[]): TimedField[] {
   if (elements.length % 3 !== 0) throw new MalformedData('a field has no expiry');
   const fields: TimedField[] = [];
   for (let at = 0; at < elements.length; at += 3) {
-    const expiryMs = allowed(Number(elements[at + 2].toString('latin1')));
+    const expiryMs = checkExpiry(Number(elements[at + 2].toString('latin1')));
     fields.push({ name: elements[at], value: elements[at + 1], expiryMs });
   }
   return fields;
 }
 
-function allowed(expiryMs: number): number {
-  if (!Number.isInteger(expiryMs) || expiryMs < 0) throw new MalformedData('the expiry of a field is no time');
+function checkExpiry(expiryMs: number): number {
+  if (!Number.isInteger(expiryMs) || expiryMs < 0) throw new MalformedData('a field has an invalid expiry');
   return Math.min(expiryMs, EXPIRY_MS_MAX);
 }

@@ -1,16 +1,19 @@
-/** Redis and Valkey have gone apart: the same byte stands for one type of values in files of one, and for another in those of the other. */
+/**
+ * Identifies an RDB value's encoding. The version is needed because Redis and Valkey use some type bytes for different
+ * types.
+ */
 export interface ValueForm {
-  /** The byte that stands before the value, or before its key. */
+  /** The RDB type byte. */
   readonly type: number;
-  /** That of the file or the payload. */
+  /** The RDB version of the file or payload. */
   readonly version: number;
 }
 
-/** Higher ones mean something else to Valkey than to Redis. */
+/** The highest type byte that means the same in Redis and Valkey. */
 export const SHARED_TYPES_MAX = 21;
 const VALKEY_SINCE_VERSION = 80;
 
-/** Whether Valkey has written this, from 9.0 on. Earlier ones write as Redis 7.2 does. */
-export function isOfValkey({ version }: Pick<ValueForm, 'version'>): boolean {
+/** Whether the data was written by Valkey 9.0 or later. Earlier releases use the format of Redis 7.2. */
+export function isValkey({ version }: Pick<ValueForm, 'version'>): boolean {
   return version >= VALKEY_SINCE_VERSION;
 }

@@ -1,21 +1,23 @@
-/** The types of values in RDB files, and how the bytes of most are laid out. */
+/** RDB value types and their layouts. */
 
-import { workNow } from '../../../cluster/collections/key-command.js';
+import { runToCompletion } from '../../../cluster/collections/key-command.js';
 import type { CollectionType } from '../../../cluster/versioning/collection.js';
 import { ARRAY_FORM, arrayElements, isArray, skipArray } from './array-value.js';
 import { NameSet } from './name-set.js';
 import { intsetElements, listpackElements, ziplistElements, zipmapElements } from './packed.js';
 import { MalformedData, type RdbReader } from './rdb-reader.js';
-import { readingStream, skipStream, streamVersion } from './stream-value.js';
+import { readStream, skipStream, streamVersion } from './stream-value.js';
 import { isTimedHash, skipTimedHash, timedFields } from './timed-hash.js';
 import type { ValueForm } from './value-form.js';
 
-/** A value: a string alone; members of a set; fields and values in turn; members and scores (8 bytes, as stored) in turn;
- * names and values of the elements of a stream or an array in turn. */
+/**
+ * A decoded value. `words` holds a single string, list or set members, or alternating pairs: field and value (hash),
+ * member and 8-byte score (sorted set), or element name and value (stream, array).
+ */
 export interface RdbValue {
   readonly type: 'string' | CollectionType;
   readonly words: readonly Buffer[];
-  /** For each field of a hash, when it expires: absolute, in ms; 0: never. Undefined: none does. */
+  /** The expiry of each hash field as Unix time in ms, or 0 for none. Undefined if no field expires. */
   readonly expiriesMs?: readonly number[];
 }
 
@@ -28,7 +30,7 @@ interface Layout {
   readonly type: RdbValue['type'];
   /** What each item consists of. */
   readonly item: readonly Part[];
-  /** The number of items stands before them. If not, there is one. */
+  /** Whether an item count precedes the items. If false, there is exactly one item. */
   readonly isCounted: boolean;
   /** For items that hold several elements in one string. */
   readonly unpack?: (parts: readonly Buffer[]) => Buffer[];
@@ -36,7 +38,7 @@ interface Layout {
 
 const STRING: Part = { read: (reader) => reader.string(), skip: (reader) => reader.skipString() };
 const SCORE: Part = { read: (reader) => reader.take(8), skip: (reader) => reader.skip(8) };
-/** A score as text behind its length. Three lengths stand for what is no text. */
+/** A length-prefixed decimal score. Lengths 253 to 255 encode NaN, +inf and -inf. */
 const SCORE_TEXT: Part = {
   read(reader) {
     const length = reader.byte();
@@ -48,7 +50,7 @@ const SCORE_TEXT: Part = {
     if (length < 253) reader.skip(length);
   },
 };
-/** Whether a node of a list is one long element or a listpack of some. */
+/** The quicklist container tag: a single large element, or a listpack. */
 const CONTAINER: Part = {
   read: (reader) => Buffer.of(reader.length()),
   skip: (reader) => void reader.length(),
@@ -63,7 +65,10 @@ const packed = (type: CollectionType, elements: (bytes: Buffer) => Buffer[], isC
 });
 
 const TYPE_STRING = 0;
-/** Types that Redis 7.0 reads, but for arrays. It keeps them in the form that suits the value. */
+/**
+ * The type bytes that Cartwheel writes. Redis 7.0 reads all except arrays, and picks its own in-memory encoding on
+ * load.
+ */
 export const WRITTEN_TYPES: Readonly<Record<RdbValue['type'], number>> = {
   string: 0,
   list: 1,
@@ -108,7 +113,7 @@ export class UnknownType extends MalformedData {
   }
 }
 
-/** Whether values of this type can be read here. */
+/** Whether Cartwheel can decode this type. */
 export function isKnown(form: ValueForm): boolean {
   return streamVersion(form) > 0 || isTimedHash(form) || isArray(form) || LAYOUTS.has(form.type);
 }
@@ -116,23 +121,23 @@ export function isKnown(form: ValueForm): boolean {
 export function readValue(reader: RdbReader, form: ValueForm): RdbValue {
   const version = streamVersion(form);
   if (version > 0) {
-    const elements = workNow(readingStream(reader, version)).elements();
+    const elements = runToCompletion(readStream(reader, version)).elements();
     return { type: 'stream', words: elements.flatMap(({ name, value }) => [Buffer.from(name, 'latin1'), value]) };
   }
   const type = typeOf(form);
-  const check = new WordCheck(type);
+  const check = new ValueValidator(type);
   const words: Buffer[] = [];
   const expiriesMs: number[] = [];
-  for (const some of partsOf(reader, form)) {
-    check.take(some.words);
-    for (const word of some.words) words.push(word);
-    for (const expiryMs of some.expiriesMs ?? []) expiriesMs.push(expiryMs);
+  for (const batch of partsOf(reader, form)) {
+    check.add(batch.words);
+    for (const word of batch.words) words.push(word);
+    for (const expiryMs of batch.expiriesMs ?? []) expiriesMs.push(expiryMs);
   }
   check.end();
   return expiriesMs.some((expiryMs) => expiryMs > 0) ? { type, words, expiriesMs } : { type, words };
 }
 
-/** A value that is no stream, a few words at a time, as they are read. */
+/** Yields the words of a non-stream value in small batches as they are read. */
 export function* partsOf(reader: RdbReader, form: ValueForm): Generator<Omit<RdbValue, 'type'>, void> {
   if (isTimedHash(form)) {
     for (const fields of timedFields(reader, form)) {
@@ -180,8 +185,8 @@ function layoutOf(form: ValueForm): Layout {
   return layout;
 }
 
-/** Looks at the words of a value that is no stream, as `partsOf` gives them. Throws `MalformedData`. */
-export class WordCheck {
+/** Validates the batches that `partsOf` yields. Throws `MalformedData`. */
+export class ValueValidator {
   readonly #type: RdbValue['type'];
   readonly #names = new NameSet();
   #isEmpty = true;
@@ -190,15 +195,15 @@ export class WordCheck {
     this.#type = type;
   }
 
-  take(words: readonly Buffer[]): void {
+  add(words: readonly Buffer[]): void {
     const type = this.#type;
     this.#isEmpty &&= words.length === 0;
     if (type !== 'hash' && type !== 'zset' && type !== 'array') return;
     if (words.length % 2 !== 0) throw new MalformedData('an element has no value');
     for (let at = 0; at < words.length; at += 2) {
-      if (!this.#names.add(words[at])) throw new MalformedData('an element is there twice');
+      if (!this.#names.add(words[at])) throw new MalformedData('duplicate element');
       if (type === 'zset' && Number.isNaN(words[at + 1].readDoubleLE()))
-        throw new MalformedData('a score is no number');
+        throw new MalformedData('a score is not a number');
     }
   }
 
@@ -207,7 +212,7 @@ export class WordCheck {
   }
 }
 
-/** Packed scores are texts. */
+/** Converts the decimal scores of a compact sorted set to doubles. */
 function withScores(elements: readonly Buffer[]): Buffer[] {
   return elements.map((element, at) => (at % 2 === 0 ? element : score(scoreIn(element.toString('latin1')))));
 }

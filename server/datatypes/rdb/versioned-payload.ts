@@ -6,7 +6,7 @@ import type { Stream } from '../stream.js';
 import { eachOf } from '../work.js';
 import { ARRAY_FORM } from './array-value.js';
 import { elementsPayload, streamPayload } from './collection-payload.js';
-import { sealing } from './payload.js';
+import { appendFooterInSteps } from './payload.js';
 import { PayloadWriter } from './payload-writer.js';
 import { TIMED_HASH, timedHashHeader, writeTimedField } from './timed-hash.js';
 
@@ -18,17 +18,19 @@ export const LOSSES = ['field-ttls', 'released-entries', 'idempotency', 'array',
 export type Loss = (typeof LOSSES)[number];
 
 export interface VersionedPayload {
-  /** Consecutive pieces. An array that the version lacks is still there, in the format of Redis 8.8. */
+  /**
+   * The payload as consecutive buffers. Arrays always use the Redis 8.8 format, even if the requested version is older.
+   */
   readonly pieces: readonly Buffer[];
   readonly losses: readonly Loss[];
 }
 
-export type OpenCollection =
+export type DumpSource =
   | { readonly type: 'stream'; readonly stream: Stream }
   | { readonly type: Exclude<CollectionType, 'stream'>; readonly each: () => Iterable<Element> };
 
 /** Uses the oldest format that loses nothing, or else the newest that `version` allows. */
-export function* versionedPayload(collection: OpenCollection, version: number, nowMs: number): Work<VersionedPayload> {
+export function* versionedPayload(collection: DumpSource, version: number, nowMs: number): Work<VersionedPayload> {
   if (collection.type === 'stream') return yield* versionedStream(collection.stream, version, nowMs);
   const { type, each } = collection;
   if (type === 'hash') return yield* versionedHash(each, version);
@@ -50,7 +52,7 @@ function* versionedHash(each: () => Iterable<Element>, version: number): Work<Ve
   const to = new PayloadWriter();
   yield* eachOf(each(), (field) => writeTimedField(to, field, lowestMs));
   return {
-    pieces: yield* sealing([...timedHashHeader(count, lowestMs), ...to.pieces], TIMED_HASH.version),
+    pieces: yield* appendFooterInSteps([...timedHashHeader(count, lowestMs), ...to.pieces], TIMED_HASH.version),
     losses: [],
   };
 }
@@ -60,7 +62,7 @@ function* versionedStream(stream: Stream, version: number, nowMs: number): Work<
   const recent: Loss[] = [];
   if (groups.some(({ delivered }) => delivered.released > 0)) recent.push('released-entries');
   if (stream.producers.hasState(nowMs)) recent.push('idempotency');
-  const needsLatest = recent.length > 0 || stream.namings.first > 0;
+  const needsLatest = recent.length > 0 || stream.idmpCounts.first > 0;
   if (needsLatest && version >= RDB_VERSION.redis88) {
     return { pieces: yield* streamPayload(stream, 'redis88', nowMs), losses: [] };
   }

@@ -1,27 +1,27 @@
-/** Sends commands of the source to a node as one transaction, and finds those whose result can't be trusted. */
+/** Sends replicated commands to a node as one transaction, and reports those whose result can't be trusted. */
 import type { NodeClient, NodeReply } from '../../client/node-client.js';
 import { mayHaveExpired, type Probe } from './expiry-guard.js';
-import type { PlacedKey } from './touched-keys.js';
+import type { DbKey } from './touched-keys.js';
 
-/** A command of the source, ready to be sent. */
+/** A command from the source's replication stream, ready to send. */
 export interface PlannedCommand {
-  /** In lower case. */
+  /** The lower-case command name. */
   readonly name: string;
   readonly bytes: Buffer;
   readonly db: number;
-  readonly keys: readonly PlacedKey[];
-  /** Sent before it; see `ExpiryGuard`. */
+  readonly keys: readonly DbKey[];
+  /** Expiry probes to send before the command; see `ExpiryGuard`. */
   readonly probes: readonly Probe[];
 }
 
-/** The source propagates these only if they took effect, so a reply of 0 shows a difference. */
+/** The source propagates these only if they took effect, so a reply of 0 means that the cluster has diverged. */
 const CHANGES_TTL: readonly string[] = ['pexpireat', 'expireat', 'pexpire', 'expire', 'persist'];
 const UNKNOWN_COMMAND = /^ERR unknown (?:sub)?command/;
 
 export interface BatchOutcome {
   /** Commands that failed, may not have run, or may have run on an expired value. */
   readonly failed: ReadonlySet<PlannedCommand>;
-  /** The names of those that the node does not know. */
+  /** Names of the commands that the node does not support. */
   readonly unknown: readonly string[];
 }
 
@@ -30,18 +30,18 @@ export async function runBatch(client: NodeClient, commands: readonly PlannedCom
   const isTransaction = commands.length > 1 || commands[0].probes.length > 0;
   let { db } = commands[0];
   // The connection is shared, so its database is unknown.
-  const opening = [client.ask('SELECT', `${db}`), ...(isTransaction ? [client.ask('MULTI')] : [])];
+  const opening = [client.call('SELECT', `${db}`), ...(isTransaction ? [client.call('MULTI')] : [])];
   const sent: Promise<NodeReply>[] = [];
   const positions = commands.map((command) => {
-    if (command.db !== db) sent.push(client.ask('SELECT', `${command.db}`));
+    if (command.db !== db) sent.push(client.call('SELECT', `${command.db}`));
     db = command.db;
-    for (const probe of command.probes) sent.push(client.ask(...probe));
-    return sent.push(client.pass(command.bytes)) - 1;
+    for (const probe of command.probes) sent.push(client.call(...probe));
+    return sent.push(client.callRaw(command.bytes)) - 1;
   });
-  const closing = isTransaction ? client.ask('EXEC') : undefined;
-  const answers = await Promise.all([Promise.all(sent), closing, ...opening]).catch(() => undefined);
-  if (answers === undefined) return { failed: new Set(commands), unknown: [] };
-  const [queued, executed] = answers;
+  const closing = isTransaction ? client.call('EXEC') : undefined;
+  const responses = await Promise.all([Promise.all(sent), closing, ...opening]).catch(() => undefined);
+  if (responses === undefined) return { failed: new Set(commands), unknown: [] };
+  const [queued, executed] = responses;
   const replies = isTransaction ? executed : queued;
   const nowMs = Date.now();
   const failed = commands.filter(

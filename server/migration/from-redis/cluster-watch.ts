@@ -1,12 +1,15 @@
-/** Keeps a follower at each master of a Redis Cluster while masters are replaced or added, and sees when slots move and have arrived. */
+/**
+ * Keeps one follower on each master of a source Redis Cluster through failovers and new shards, and tracks slot
+ * migrations.
+ */
 import type { NodeAddress } from '../../client/connection-options.js';
 import { ClusterKeys } from './cluster-keys.js';
-import { CopyNeeded } from './fault.js';
+import { CopyNeeded } from './errors.js';
 import type { Layout } from './masters.js';
 import type { SourceFollower } from './source-follower.js';
 import type { SourceNodes } from './source-nodes.js';
 
-/** Slots that had arrived when the masters had written so much. */
+/** Slots that have finished migrating, and each master's replication offset at that time. */
 interface Arrival {
   readonly owners: ReadonlyMap<number, SourceFollower>;
   readonly offsets: ReadonlyMap<SourceFollower, number>;
@@ -16,52 +19,58 @@ export class ClusterWatch {
   readonly keys = new ClusterKeys(() => [...this.#followers.values()]);
   readonly #nodes: SourceNodes;
   readonly #follow: (address: NodeAddress, keys: ClusterKeys) => SourceFollower;
-  /** By the id of the node. */
+  /** Keyed by source node ID. */
   readonly #followers = new Map<string, SourceFollower>();
   #layout: Layout;
   /** When the last completed request for the layout began. */
-  #lookedMs = 0;
+  #polledMs = 0;
   #arrival: Arrival | undefined;
-  /** Those that told all that they wrote even before the last look. */
-  #heard: ReadonlySet<SourceFollower> = new Set();
-  /** Whether a master got slots before it was heard: what it deleted of them then is in no stream. */
-  #wasUnheard = false;
+  /** Followers that were already receiving their master's writes before the last poll. */
+  #streaming: ReadonlySet<SourceFollower> = new Set();
+  /**
+   * Whether a master gained slots before its follower was attached. Deletions in that window are in no replication
+   * stream.
+   */
+  #mayHaveMissedDeletes = false;
 
-  /** `follow`: starts to follow a master. */
+  /** `follow` starts a follower for a master. */
   constructor(nodes: SourceNodes, follow: (address: NodeAddress, keys: ClusterKeys) => SourceFollower) {
     this.#nodes = nodes;
     this.#follow = follow;
     this.#layout = nodes.layout;
     for (const id of this.#layout.masters) this.#followers.set(id, follow(nodes.addressOf(id), this.keys));
-    for (const [slot, owner] of this.#owners()) this.keys.slots.settle(slot, owner);
+    for (const [slot, owner] of this.#owners()) this.keys.slots.assign(slot, owner);
     for (const slot of this.#layout.openSlots) this.keys.slots.move(slot);
   }
 
-  /** Whether slots have their new masters at the source, but not yet in the copy. A layout from before `sinceMs` cannot rule that out. */
+  /**
+   * Whether a slot migration may have finished at the source but not yet in the copy. A layout older than `sinceMs`
+   * cannot rule that out.
+   */
   maySlotsArrive(sinceMs: number): boolean {
-    if (this.#lookedMs < sinceMs) return true;
+    if (this.#polledMs < sinceMs) return true;
     return this.keys.slots.moving.size > 0 && this.#layout.openSlots.size === 0;
   }
 
-  /** To be called every second. Rejects with `CopyNeeded`. */
-  async look(): Promise<void> {
-    const heard = new Set([...this.#followers.values()].filter(({ isHeard }) => isHeard));
+  /** Refreshes the source's layout. Call it every second. Rejects with `CopyNeeded` if a full copy is required. */
+  async poll(): Promise<void> {
+    const streaming = new Set([...this.#followers.values()].filter(({ isStreaming }) => isStreaming));
     const beganMs = performance.now();
-    const hasLayout = await this.#nodes.look();
-    this.#lookedMs = beganMs;
+    const hasLayout = await this.#nodes.poll();
+    this.#polledMs = beganMs;
     if (!hasLayout) return;
     const before = new Map(this.#owners());
     this.#layout = this.#nodes.layout;
     this.#followMasters(before);
     const { slots } = this.keys;
     for (const [slot, owner] of this.#owners()) {
-      if (before.get(slot) !== owner && !this.#heard.has(owner)) this.#wasUnheard = true;
+      if (before.get(slot) !== owner && !this.#streaming.has(owner)) this.#mayHaveMissedDeletes = true;
       if (slots.ownerOf(slot) !== owner || this.#layout.openSlots.has(slot)) slots.move(slot);
     }
-    this.#heard = heard;
-    if (this.#wasUnheard && this.keys.wereTrimmed)
+    this.#streaming = streaming;
+    if (this.#mayHaveMissedDeletes && this.keys.wereTrimmed)
       throw new CopyNeeded('slots went to a master before it was followed');
-    this.#settle();
+    this.#completeMigrations();
   }
 
   *#owners(): Generator<[slot: number, owner: SourceFollower]> {
@@ -88,23 +97,26 @@ export class ClusterWatch {
       const flags = nodes.get(id)?.flags ?? [];
       if (masters.includes(id)) {
         const address = this.#nodes.addressOf(id);
-        if (address.host !== host || address.port !== port) this.#turnTo(follower, address);
+        if (address.host !== host || address.port !== port) this.#switchTo(follower, address);
       } else if (!flags.includes('master') || flags.includes('fail')) {
-        // Its slots have no master while its replica is not heard to have them.
+        // During a failover, the old master's slots have no owner until its replica is seen to take them, so wait.
         const isAwaited = [...before].some(([slot, owner]) => owner === follower && owners[slot] === undefined);
-        if (!isAwaited) throw new CopyNeeded(`${host}:${port} is no master any more`);
+        if (!isAwaited) throw new CopyNeeded(`${host}:${port} is no longer a master`);
       }
     }
   }
 
-  #turnTo(follower: SourceFollower, address: NodeAddress): void {
-    // First: a key that is being read from a dead master holds up all others.
-    follower.reader.turnTo(address);
-    void this.keys.alone(() => follower.turnTo(address));
+  #switchTo(follower: SourceFollower, address: NodeAddress): void {
+    // Redirect the reader first: a read stuck on the dead master blocks the queue.
+    follower.reader.switchTo(address);
+    void this.keys.exclusively(() => follower.switchTo(address));
   }
 
-  /** A slot has a master again when all is written here that any master wrote before the slot had arrived. */
-  #settle(): void {
+  /**
+   * Assigns migrated slots to their new owners, once every master's writes from before the end of the migration have
+   * been applied.
+   */
+  #completeMigrations(): void {
     const { slots } = this.keys;
     const followers = [...this.#followers.values()];
     if (slots.moving.size === 0 || followers.some(({ state }) => state !== 'following')) {
@@ -120,18 +132,18 @@ export class ClusterWatch {
       for (const follower of followers) {
         follower.reader.offset().then(
           (offset) => offsets.set(follower, offset),
-          () => this.#forget(offsets),
+          () => this.#cancelArrival(offsets),
         );
       }
     } else if (followers.every((each) => each.hasWritten(arrival.offsets.get(each) ?? Number.POSITIVE_INFINITY))) {
       this.#arrival = undefined;
-      void this.keys.alone(() => {
-        for (const [slot, owner] of owners) if (arrival.owners.get(slot) === owner) slots.settle(slot, owner);
+      void this.keys.exclusively(() => {
+        for (const [slot, owner] of owners) if (arrival.owners.get(slot) === owner) slots.assign(slot, owner);
       });
     }
   }
 
-  #forget(offsets: Arrival['offsets']): void {
+  #cancelArrival(offsets: Arrival['offsets']): void {
     if (this.#arrival?.offsets === offsets) this.#arrival = undefined;
   }
 }

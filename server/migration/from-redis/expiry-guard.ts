@@ -25,7 +25,7 @@ const OVERWRITES: readonly string[] = ['del', 'unlink', 'mset', 'setex', 'psetex
 const CONDITIONAL_SET = /^(?:xx|keepttl|if[a-z]+)$/;
 const OPTION_BYTES_MAX = 7;
 
-/** A command, as its words. */
+/** A command and its arguments. */
 export type Probe = readonly (Buffer | string)[];
 
 /** A fixed-size set of key names. `has` may return a false positive, but never a false negative. */

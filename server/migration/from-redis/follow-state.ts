@@ -1,17 +1,17 @@
-/** Reads and updates, through a node, what the cluster has recorded about the copy. */
+/** Reads and updates the replication state that is stored in the cluster. */
 import type { NodeClient } from '../../client/node-client.js';
-import type { FollowedSource, FollowNote, KeyspaceRule } from './following.js';
+import type { FollowedSource, FollowProgress, KeyspaceRule } from './following.js';
 
 /** The reply to `DYNAMO FOLLOW`. */
 export interface FollowState {
   readonly source?: FollowedSource;
-  readonly note?: FollowNote;
+  readonly note?: FollowProgress;
   /** Longest prefix first. Nodes of earlier releases do not send it. */
   readonly keyspaces?: readonly KeyspaceRule[];
 }
 
 export async function readFollowState(client: NodeClient): Promise<FollowState> {
-  const reply = await client.ask('DYNAMO', 'FOLLOW');
+  const reply = await client.call('DYNAMO', 'FOLLOW');
   if (reply instanceof Error) throw reply;
   return JSON.parse(String(reply)) as FollowState;
 }
@@ -21,6 +21,6 @@ export async function reportFailure(client: NodeClient, id: string, problem: str
   const { note } = await readFollowState(client);
   if (note?.problem === problem) return;
   const links = (note?.links ?? []).map((link) => ({ ...link, state: 'connecting' as const }));
-  const failed: FollowNote = { ...note, atMs: 0, links, problem };
-  await client.ask('DYNAMO', 'FOLLOW', 'NOTE', id, JSON.stringify(failed));
+  const failed: FollowProgress = { ...note, atMs: 0, links, problem };
+  await client.call('DYNAMO', 'FOLLOW', 'NOTE', id, JSON.stringify(failed));
 }

@@ -1,7 +1,7 @@
-/** Which server the cluster copies, as all nodes know it. Meanwhile clients only read. */
+/** Cluster-wide state of replication from a Redis source. While it is active, the cluster is read-only for clients. */
 import { randomBytes } from 'node:crypto';
 import type { Failure } from '../../../cluster/failure.js';
-import type { SharedTexts } from '../../../cluster/replicated-config/shared-texts.js';
+import type { ReplicatedConfig } from '../../../cluster/replicated-config/replicated-config.js';
 import type { Block } from '../../net/connection/client-state.js';
 
 export const READ_ONLY = "READONLY You can't write against a read only replica.";
@@ -10,43 +10,43 @@ const ID_BYTES = 10;
 const SOURCE = 'source';
 const NOTE = 'note';
 
-/** What the cluster copies, and who does it. */
+/** The source server, and the process that replicates from it. */
 export interface FollowedSource {
-  /** Of whoever copies. Another one takes over by an id of its own. */
+  /** ID of the replicating run. Another run takes over by storing a new ID. */
   readonly id: string;
   readonly host: string;
   readonly port: number;
-  /** The id of the node that does it by itself. Undefined: `cartwheel follow` does. */
+  /** ID of the node that runs the replication, or undefined if `cartwheel follow` does. */
   readonly by?: string;
-  /** Whether keys that the source does not have stay. */
+  /** Whether existing keys that the source lacks are kept. */
   readonly merges: boolean;
 }
 
-/** How far one link to the source is. */
-export interface LinkNote {
+/** Progress of one replication link. */
+export interface LinkProgress {
   readonly host: string;
   readonly port: number;
   readonly state: 'connecting' | 'copying' | 'following';
-  /** Where to go on. Undefined: there is no whole copy yet. */
+  /** The position to resume from. Undefined until the initial copy is complete. */
   readonly at?: { readonly id: string; readonly offset: number; readonly db: number } | undefined;
 }
 
 /** Keys of the source that the cluster did not accept. */
-export interface RefusedNote {
+export interface RefusedSummary {
   readonly count: number;
-  /** The first ones. */
+  /** The first few refused keys, with reasons. */
   readonly keys: readonly (readonly [id: string, reason: string])[];
 }
 
 /** The latest report of the copying process. */
-export interface FollowNote {
-  /** 0: no running process has confirmed it. */
+export interface FollowProgress {
+  /** Time of the report, or 0 if no running process has confirmed it. */
   readonly atMs: number;
-  readonly links: readonly LinkNote[];
+  readonly links: readonly LinkProgress[];
   /** Why the cluster is not in sync. */
   readonly problem?: string | undefined;
-  readonly refused?: RefusedNote | undefined;
-  /** In a merge, the token of `OwnKeys`. */
+  readonly refused?: RefusedSummary | undefined;
+  /** In a merge, the token that names the `OwnKeys` file. */
   readonly ownKeys?: string | undefined;
 }
 
@@ -59,27 +59,33 @@ export interface KeyspaceRule {
 }
 
 export class Following {
-  /** Of whoever may write. Undefined: the cluster follows nobody, and all may. */
+  /**
+   * ID of the replicating run, which alone may write. Undefined if the cluster is not replicating and clients may
+   * write.
+   */
   id: string | undefined;
   source: FollowedSource | undefined;
-  note: FollowNote | undefined;
-  readonly #texts: SharedTexts;
+  note: FollowProgress | undefined;
+  readonly #config: ReplicatedConfig;
   readonly #clients: Iterable<{ readonly block: Block | undefined }>;
   readonly #listeners: (() => void)[] = [];
 
-  constructor(texts: SharedTexts, clients: Iterable<{ readonly block: Block | undefined }>) {
-    this.#texts = texts;
+  constructor(texts: ReplicatedConfig, clients: Iterable<{ readonly block: Block | undefined }>) {
+    this.#config = texts;
     this.#clients = clients;
-    texts.onHeard(() => this.#read());
+    texts.onUpdate(() => this.#read());
     this.#read();
   }
 
-  /** Calls `changed` when the cluster follows another server, or nobody any more, and when another one copies. */
+  /** Calls `changed` when replication starts, stops, switches source or is taken over by another run. */
   onChange(changed: () => void): void {
     this.#listeners.push(changed);
   }
 
-  /** From now on clients only read. The offsets stay if source and mode are the same, and a merge keeps its list of own keys. */
+  /**
+   * Starts replicating and makes the cluster read-only. Keeps the stored offsets if source and mode are unchanged. A
+   * merge keeps its list of pre-existing keys.
+   */
   begin(source: Omit<FollowedSource, 'id'>): Promise<Failure | undefined> {
     const { host, port, merges } = source;
     const last = this.source?.merges === merges ? this.note : undefined;
@@ -89,11 +95,11 @@ export class Following {
     return this.#change({ [SOURCE]: { ...source, id }, [NOTE]: note });
   }
 
-  tell(note: FollowNote): Promise<Failure | undefined> {
+  saveProgress(note: FollowProgress): Promise<Failure | undefined> {
     return this.#change({ [NOTE]: note });
   }
 
-  /** From now on clients write again. */
+  /** Stops replicating and makes the cluster writable again. */
   end(): Promise<Failure | undefined> {
     return this.#change({ [SOURCE]: undefined, [NOTE]: undefined });
   }
@@ -103,32 +109,32 @@ export class Following {
       name,
       value === undefined ? undefined : Buffer.from(JSON.stringify(value)),
     ]);
-    const changed = this.#texts.change(new Map(changes));
+    const changed = this.#config.change(new Map(changes));
     this.#read();
     return changed;
   }
 
   #read(): void {
-    const { versions } = this.#texts.state;
+    const { versions } = this.#config.state;
     const read = (name: string): unknown => {
       const text = versions.get(name)?.text;
       return text && JSON.parse(text.toString());
     };
     this.source = read(SOURCE) as FollowedSource | undefined;
-    this.note = read(NOTE) as FollowNote | undefined;
+    this.note = read(NOTE) as FollowProgress | undefined;
     if (this.source?.id === this.id) return;
-    const wasFree = this.id === undefined;
+    const wasWritable = this.id === undefined;
     this.id = this.source?.id;
-    if (wasFree) this.#endWaits();
+    if (wasWritable) this.#unblockClients();
     for (const listener of this.#listeners) listener();
   }
 
-  /** Who waits for an element must not take one that is copied. */
-  #endWaits(): void {
+  /** Fails blocked clients, which would otherwise pop replicated elements. */
+  #unblockClients(): void {
     for (const { block } of this.#clients) {
-      if (block?.mayEnd !== true || block.end !== undefined) continue;
+      if (block?.canUnblock !== true || block.end !== undefined) continue;
       block.end = 'error';
-      block.ended?.();
+      block.onUnblocked?.();
     }
   }
 }

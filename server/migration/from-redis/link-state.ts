@@ -1,34 +1,34 @@
-/** What `INFO replication` and `ROLE` say of the links to what the cluster follows. */
-import type { FollowedSource, FollowNote, LinkNote } from './following.js';
+/** Reports the state of replication from Redis for `INFO replication` and `ROLE`. */
+import type { FollowedSource, FollowProgress, LinkProgress } from './following.js';
 import { refusalText } from './refused-keys.js';
 
-/** The copying process reports every two seconds. */
-const SILENT_MS = 10_000;
-const MS_A_SECOND = 1000;
+/** Links count as down after this long without a progress report. Reports normally arrive every two seconds. */
+const REPORT_TIMEOUT_MS = 10_000;
+const MS_PER_SECOND = 1000;
 
-/** That of the link that is least far. */
-export function linkState(note: FollowNote | undefined, nowMs: number): LinkNote['state'] {
-  if (note === undefined || note.links.length === 0 || nowMs - note.atMs > SILENT_MS) return 'connecting';
+/** Returns the state of the least advanced link. */
+export function linkState(note: FollowProgress | undefined, nowMs: number): LinkProgress['state'] {
+  if (note === undefined || note.links.length === 0 || nowMs - note.atMs > REPORT_TIMEOUT_MS) return 'connecting';
   const states = note.links.map(({ state }) => state);
   return (['connecting', 'copying'] as const).find((state) => states.includes(state)) ?? 'following';
 }
 
-/** Up to where all is written here, over all links. Undefined: there is no whole copy. */
-export function offsetOf(note: FollowNote | undefined): number | undefined {
+/** Returns the sum of all links' applied offsets, or undefined until the initial copy is complete. */
+export function offsetOf(note: FollowProgress | undefined): number | undefined {
   if (note === undefined || note.links.length === 0) return undefined;
   const offsets = note.links.map(({ at }) => at?.offset);
   return offsets.reduce((sum, offset) => (sum === undefined || offset === undefined ? undefined : sum + offset), 0);
 }
 
-/** The fields of a Redis replica, followed by the reason for a link that is down and the refused keys. */
+/** Returns a Redis replica's `INFO` fields, plus any link problem and the refused keys. */
 export function replicaFields(
   source: FollowedSource,
-  note: FollowNote | undefined,
+  note: FollowProgress | undefined,
   nowMs: number,
 ): readonly (readonly [string, string | number])[] {
   const state = linkState(note, nowMs);
   const offset = offsetOf(note) ?? 0;
-  const silentS = note === undefined ? -1 : Math.max(0, Math.floor((nowMs - note.atMs) / MS_A_SECOND));
+  const silentS = note === undefined ? -1 : Math.max(0, Math.floor((nowMs - note.atMs) / MS_PER_SECOND));
   return [
     ['role', 'slave'],
     ['master_host', source.host],

@@ -1,12 +1,12 @@
-/** Who has which slots in a Redis Cluster, from what its nodes say to `CLUSTER NODES`. Pure. */
+/** Derives a Redis Cluster's slot ownership from its nodes' `CLUSTER NODES` replies. Does no I/O. */
 import { SLOT_COUNT } from '../../../cluster/ring/slots.js';
 
 const ADDRESS = /^(.*):(\d+)(?:@\d+)?(?:,([^,]*))?/;
 const RANGE = /^(\d+)(?:-(\d+))?$/;
-/** `[slot->-id]` at the master that gives it away, `[slot-<-id]` at the one that takes it. */
+/** Matches `[slot->-id]` on the migrating master and `[slot-<-id]` on the importing one. */
 const OPEN_SLOT = /^\[(\d+)-[<>]-/;
 
-/** What one node says of another, or of itself. */
+/** One parsed line of `CLUSTER NODES`. */
 export interface NodeLine {
   readonly id: string;
   readonly host: string;
@@ -20,16 +20,19 @@ export interface NodeLine {
 export interface Layout {
   /** All nodes, by their ids. */
   readonly nodes: ReadonlyMap<string, NodeLine>;
-  /** The ids of those that have slots, or could get some at any time. */
+  /** IDs of the masters that own slots or could receive some at any time. */
   readonly masters: readonly string[];
   /** For each slot the id of its master. */
   readonly owners: readonly (string | undefined)[];
-  /** Those whose keys are being moved. */
+  /** Slots that are being migrated. */
   readonly openSlots: ReadonlySet<number>;
 }
 
-/** `asked`: stands for a host that the node does not know. `usesNames`: clients are to use names of hosts. */
-export function nodeLines(text: string, asked: string, usesNames: boolean): NodeLine[] {
+/**
+ * Parses `CLUSTER NODES`. `queriedHost` is used for lines without a host. `usesNames` prefers host names to IP
+ * addresses.
+ */
+export function nodeLines(text: string, queriedHost: string, usesNames: boolean): NodeLine[] {
   return text.split('\n').flatMap((line): NodeLine[] => {
     const [id, address = '', flagText = '', , , , epoch, , ...slots] = line.trim().split(' ');
     const [, ip, port, name] = ADDRESS.exec(address) ?? [];
@@ -40,12 +43,15 @@ export function nodeLines(text: string, asked: string, usesNames: boolean): Node
       return first === undefined ? [] : [[Number(first), Number(last)]];
     });
     const openSlots = slots.flatMap((word) => OPEN_SLOT.exec(word)?.[1] ?? []).map(Number);
-    const host = (usesNames && name) || ip || asked;
+    const host = (usesNames && name) || ip || queriedHost;
     return [{ id, host, port: Number(port), flags, epoch: Number(epoch), ranges, openSlots }];
   });
 }
 
-/** Nodes hear of a change one after the other. Each knows best what it is itself, and of two claims that of the later epoch holds. */
+/**
+ * Merges the nodes' views, which may disagree while gossip spreads. A node's line about itself wins, and conflicting
+ * slot claims go to the higher epoch.
+ */
 export function layoutOf(lines: readonly NodeLine[]): Layout {
   const isOwn = ({ flags }: NodeLine): number => Number(flags.includes('myself'));
   const ranked = lines.toSorted((a, b) => isOwn(a) - isOwn(b) || a.epoch - b.epoch);
@@ -56,7 +62,7 @@ export function layoutOf(lines: readonly NodeLine[]): Layout {
     for (const [first, last] of ranges) owners.fill(id, first, last + 1);
   }
   const owning = new Set(owners);
-  // One that has lost all that it claims was replaced, and has not heard of it yet.
+  // Exclude a master whose claims have all been overridden: it was replaced and does not know it yet.
   const masters = claiming.filter((line) => owning.has(line.id) || (isOwn(line) && line.ranges.length === 0));
   const openSlots = new Set(masters.flatMap((line) => line.openSlots));
   return { nodes, masters: masters.map(({ id }) => id), owners, openSlots };

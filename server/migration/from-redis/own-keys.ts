@@ -9,12 +9,12 @@ import { randomBytes } from 'node:crypto';
 import { appendFileSync, createReadStream, readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
-import { Unfollowable } from './fault.js';
-import { keyId, type PlacedKey } from './touched-keys.js';
+import { FatalFollowError } from './errors.js';
+import { type DbKey, keyId } from './touched-keys.js';
 
 const FILE_PREFIX = 'cartwheel-own-keys-';
 const TOKEN_BYTES = 10;
-/** A JavaScript `Set` holds no more. */
+/** The maximum size of a JavaScript `Set`. */
 const KEYS_MAX = 2 ** 24 - 1;
 
 export const UNKNOWN_OWN_KEYS =
@@ -22,7 +22,7 @@ export const UNKNOWN_OWN_KEYS =
   'a new merge keeps every key that is here now, including those that the source has deleted meanwhile';
 
 export class OwnKeys {
-  /** Names the file. */
+  /** Random suffix of the file name. */
   readonly token: string;
   readonly #path: string;
   readonly #ids = new Set<string>();
@@ -34,15 +34,15 @@ export class OwnKeys {
     this.#path = join(directory, FILE_PREFIX + token);
   }
 
-  /** Lists `pages`. If the file can't be written, it calls `warn` and keeps the list in memory only. */
+  /** Builds the list from `pages`. If the file can't be written, calls `warn` and keeps the list in memory only. */
   static async create(
     directory: string,
-    pages: AsyncIterable<readonly PlacedKey[]>,
+    pages: AsyncIterable<readonly DbKey[]>,
     warn: (message: string) => void,
   ): Promise<OwnKeys> {
     const own = new OwnKeys(directory, randomBytes(TOKEN_BYTES).toString('hex'));
     for await (const keys of pages) {
-      if (own.#ids.size + keys.length > KEYS_MAX) throw new Unfollowable(`a merge keeps at most ${KEYS_MAX} keys`);
+      if (own.#ids.size + keys.length > KEYS_MAX) throw new FatalFollowError(`a merge keeps at most ${KEYS_MAX} keys`);
       const ids = keys.map(keyId);
       for (const id of ids) own.#ids.add(id);
       try {
@@ -56,7 +56,7 @@ export class OwnKeys {
     return own;
   }
 
-  /** Rejects with `Unfollowable` if the file is missing. */
+  /** Rejects with `FatalFollowError` if the file is missing. */
   static async load(directory: string, token: string): Promise<OwnKeys> {
     const own = new OwnKeys(directory, token);
     try {
@@ -66,22 +66,22 @@ export class OwnKeys {
         else own.#ids.delete(id);
       }
     } catch (error) {
-      throw new Unfollowable(`${UNKNOWN_OWN_KEYS} (${String(error)})`);
+      throw new FatalFollowError(`${UNKNOWN_OWN_KEYS} (${String(error)})`);
     }
     return own;
   }
 
-  has(key: PlacedKey): boolean {
+  has(key: DbKey): boolean {
     return this.#ids.has(keyId(key));
   }
 
-  /** The source has these keys too, so they follow it from now on. Call it before they are written. */
-  release(keys: readonly PlacedKey[]): void {
+  /** Removes keys that also exist at the source, which controls them from now on. Call before writing them. */
+  release(keys: readonly DbKey[]): void {
     const ids = keys.map(keyId).filter((id) => this.#ids.has(id));
     try {
       if (ids.length > 0) this.#append('-', ids);
     } catch (error) {
-      throw new Unfollowable(`can't update the list of the cluster's own keys: ${String(error)}`);
+      throw new FatalFollowError(`can't update the list of the cluster's own keys: ${String(error)}`);
     }
     for (const id of ids) this.#ids.delete(id);
   }

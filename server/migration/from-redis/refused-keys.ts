@@ -1,15 +1,18 @@
 /** The keys of the source that the cluster did not accept. While there are any, the copy is incomplete. */
 
-import { countText } from '../../monitoring/status/amounts.js';
+import { countText } from '../../monitoring/status/format.js';
 import { shownName } from '../import-export/key-report.js';
-import { Unfollowable } from './fault.js';
-import type { RefusedNote } from './following.js';
-import { FUNCTIONS, keyId, keyOfId, type PlacedKey } from './touched-keys.js';
+import { FatalFollowError } from './errors.js';
+import type { RefusedSummary } from './following.js';
+import { type DbKey, FUNCTIONS, keyId, keyOfId } from './touched-keys.js';
 
 const KEYS_MAX = 100_000;
-/** The note goes to every node every few seconds, so it names few keys. With more, a restart copies everything again. */
-const NOTED_KEYS_MAX = 20;
-const NOTED_ID_CHARS_MAX = 1024;
+/**
+ * The progress report goes to every node every few seconds, so it lists few keys. If more were refused, a restart needs
+ * a full copy.
+ */
+const REPORTED_KEYS_MAX = 20;
+const REPORTED_ID_CHARS_MAX = 1024;
 const FIRST_RETRY_MS = 5000;
 const RETRY_MS_MAX = 600_000;
 
@@ -18,8 +21,8 @@ export class RefusedKeys {
   #retryAtMs = 0;
   #retryMs = FIRST_RETRY_MS;
 
-  /** `note`: what an earlier run left. Its keys are due for a retry at once. */
-  constructor(note?: RefusedNote) {
+  /** `note` holds the keys refused in an earlier run. They are retried immediately. */
+  constructor(note?: RefusedSummary) {
     for (const [id, reason] of note?.keys ?? []) this.#entries.set(id, { reason });
   }
 
@@ -27,16 +30,16 @@ export class RefusedKeys {
     return this.#entries.size;
   }
 
-  get note(): RefusedNote | undefined {
+  get note(): RefusedSummary | undefined {
     if (this.size === 0) return undefined;
     const keys: [string, string][] = [];
     for (const [id, { reason }] of this.#entries) {
-      if (id.length <= NOTED_ID_CHARS_MAX && keys.push([id, reason]) === NOTED_KEYS_MAX) break;
+      if (id.length <= REPORTED_ID_CHARS_MAX && keys.push([id, reason]) === REPORTED_KEYS_MAX) break;
     }
     return { count: this.size, keys };
   }
 
-  /** One line that names the first key. Undefined: there is none. */
+  /** A one-line summary that names the first refused key, or undefined if there are none. */
   get summary(): string | undefined {
     const [first] = this.lines();
     return first && `keys refused: ${countText(this.size)}, such as ${first}`;
@@ -47,25 +50,25 @@ export class RefusedKeys {
     for (const [id, { reason }] of this.#entries) yield refusalText(id, reason);
   }
 
-  has(key: PlacedKey): boolean {
+  has(key: DbKey): boolean {
     return this.size > 0 && this.#entries.has(keyId(key));
   }
 
-  /** Throws `Unfollowable` if there are too many to track. */
-  add(key: PlacedKey, reason: string): void {
+  /** Throws `FatalFollowError` if there are too many to track. */
+  add(key: DbKey, reason: string): void {
     this.#entries.set(keyId(key), { reason });
-    if (this.size > KEYS_MAX) throw new Unfollowable(`too many ${this.summary}`);
+    if (this.size > KEYS_MAX) throw new FatalFollowError(`too many ${this.summary}`);
   }
 
-  /** Runs `write`, which adds the keys that are refused again, and then forgets the others. Forgets none if it rejects. */
-  async rewrite(keys: readonly PlacedKey[], write: () => Promise<void>): Promise<void> {
+  /** Runs `write`, then removes those `keys` that it did not refuse again. Removes none if `write` rejects. */
+  async rewrite(keys: readonly DbKey[], write: () => Promise<void>): Promise<void> {
     const before = keys.map(keyId).map((id) => [id, this.#entries.get(id)] as const);
     await write();
     for (const [id, entry] of before) if (this.#entries.get(id) === entry) this.#entries.delete(id);
   }
 
   /** The keys to retry now, with exponential backoff. */
-  takeDue(nowMs: number): PlacedKey[] {
+  takeDue(nowMs: number): DbKey[] {
     if (this.size === 0) this.#retryMs = FIRST_RETRY_MS;
     else if (nowMs < this.#retryAtMs) return [];
     this.#retryAtMs = nowMs + this.#retryMs;

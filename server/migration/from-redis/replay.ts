@@ -6,12 +6,12 @@
  * already includes are skipped.
  */
 import { type PlannedCommand, runBatch } from './batch.js';
-import type { Share } from './cluster-keys.js';
-import { CopyNeeded, Unfollowable } from './fault.js';
+import type { ShardView } from './cluster-keys.js';
+import { CopyNeeded, FatalFollowError } from './errors.js';
 import { type SourceCommand, wordsOf } from './source-parser.js';
 import { StaleKeys } from './stale-keys.js';
 import type { Target } from './target.js';
-import { isCollectionCommand, type PlacedKey, type TouchedKeys } from './touched-keys.js';
+import { type DbKey, isCollectionCommand, type TouchedKeys } from './touched-keys.js';
 import type { ReadValue, ValueReader } from './value-reader.js';
 
 /** Limits of a batch. A transaction of the source is never split to fit. */
@@ -34,38 +34,38 @@ interface Checkpoint {
 interface Batch {
   readonly commands: PlannedCommand[];
   bytes: number;
-  /** Where the stream continues after it. */
+  /** The stream position after this batch. */
   after: Checkpoint;
   /** Strict keys and other keys can't share a transaction. */
   readonly isStrict: boolean;
-  /** `Share.changes` when it was started. */
+  /** The value of `ShardView.changes` when the batch was started. */
   readonly changes: number | undefined;
 }
 
-export interface ReplayParts {
+export interface ReplayDeps {
   readonly target: Target;
   readonly keys: TouchedKeys;
   readonly reader: ValueReader;
-  /** Undefined: the source is not a Redis Cluster. */
-  readonly share?: Share | undefined;
+  /** Undefined if the source is not a Redis Cluster. */
+  readonly shard?: ShardView | undefined;
 }
 
 export interface ReplayStart extends Checkpoint {
   /** An earlier run may have applied the commands up to this offset. */
-  readonly wasRunUntil: number;
+  readonly maybeAppliedUntil: number;
 }
 
 export class Replay {
   /** How many commands were sent. */
   count = 0;
-  /** How often each command that the cluster does not know has arrived. */
+  /** Occurrences of each command that the cluster does not support. */
   readonly unknown: Map<string, number> = new Map();
-  readonly #parts: ReplayParts;
-  readonly #wasRunUntil: number;
+  readonly #parts: ReplayDeps;
+  readonly #maybeAppliedUntil: number;
   readonly #stale: StaleKeys;
   readonly #databases = new Set<number>();
   #transaction: SourceCommand[] = [];
-  #taken: Checkpoint;
+  #received: Checkpoint;
   #applied: Checkpoint;
   #batch: Batch | undefined;
   #inFlight = 0;
@@ -75,11 +75,11 @@ export class Replay {
   /** Whether a batch has failed since the last `settle`. */
   #hasFailed = false;
 
-  constructor(parts: ReplayParts, { offset, db, wasRunUntil }: ReplayStart) {
+  constructor(parts: ReplayDeps, { offset, db, maybeAppliedUntil }: ReplayStart) {
     this.#parts = parts;
-    this.#wasRunUntil = wasRunUntil;
-    this.#stale = new StaleKeys(parts.target, parts.reader, parts.share);
-    this.#taken = this.#applied = { offset, db };
+    this.#maybeAppliedUntil = maybeAppliedUntil;
+    this.#stale = new StaleKeys(parts.target, parts.reader, parts.shard);
+    this.#received = this.#applied = { offset, db };
   }
 
   /** Everything before this point is written. */
@@ -87,65 +87,69 @@ export class Replay {
     return this.#applied;
   }
 
-  /** The offset after the last command or transaction that was taken. A new link continues there. */
+  /** The offset after the last complete command or transaction received. A new link resumes there. */
   get position(): number {
-    return this.#taken.offset;
+    return this.#received.offset;
   }
 
   get keysRead(): number {
     return this.#stale.keysRead;
   }
 
-  /** Takes the next command. Rejects with `CopyNeeded`, or if the source can't be reached. */
-  async take(command: SourceCommand): Promise<void> {
+  /** Processes the next command of the stream. Rejects with `CopyNeeded`, or if the source can't be reached. */
+  async push(command: SourceCommand): Promise<void> {
     if (this.#transaction.length > 0 || command.name === 'multi') {
       this.#transaction.push(command);
       if (command.name !== 'exec') return;
     }
     const all = this.#transaction.length > 0 ? this.#transaction.slice(1, -1) : [command];
     this.#transaction = [];
-    let { db } = this.#taken;
+    let { db } = this.#received;
     const commands: PlannedCommand[] = [];
     for (const each of all) {
       if (each.name === 'select') db = Number(wordsOf(each)[1]);
-      if (!IGNORED.includes(each.name) && !this.#parts.share?.isAside(each)) commands.push(await this.#plan(each, db));
+      if (!IGNORED.includes(each.name) && !this.#parts.shard?.isControlCommand(each))
+        commands.push(await this.#plan(each, db));
     }
     const after = { offset: command.end, db };
     if (this.#hasFailed || this.#stale.size >= STALE_MAX) await this.settle();
     this.#stale.advance(this.position);
-    if (commands.some(changesDatabases)) await this.#takeDatabaseChange(commands, after);
-    else if (commands.length > 0) await this.#takeStep(commands, after.offset, after);
-    this.#taken = after;
+    if (commands.some(changesDatabases)) await this.#runDatabaseStep(commands, after);
+    else if (commands.length > 0) await this.#queueStep(commands, after.offset, after);
+    this.#received = after;
     this.#checkpointIfIdle();
   }
 
-  /** A new link continues at `position`, so it sends an unfinished transaction again. */
+  /** Discards a partially received transaction, which the new link will resend from `position`. */
   reconnect(): void {
     this.#transaction = [];
   }
 
   /** Marks keys to be read from the source. */
-  doubt(keys: Iterable<PlacedKey>): void {
+  markStale(keys: Iterable<DbKey>): void {
     this.#stale.add(keys);
   }
 
-  /** A value of this source was written. */
-  holds(value: ReadValue): void {
-    this.#stale.holds(value);
+  /** Records that a value read directly from this source has been written to the cluster. */
+  onRefetched(value: ReadValue): void {
+    this.#stale.onRefetched(value);
   }
 
-  /** After a failover: the new master may never have received what the values ahead of the stream include. */
-  doubtAhead(): void {
-    this.doubt(this.#stale.takeAhead(this.position, () => true));
+  /**
+   * After a failover, marks values that are ahead of the stream as stale. They may include writes that the new master
+   * never received.
+   */
+  markAheadStale(): void {
+    this.markStale(this.#stale.takeAhead(this.position, () => true));
   }
 
   /** Call it when the stream pauses. Sends the open batch and reads the stale keys. */
   async rest(): Promise<void> {
     await this.#send();
-    if (this.position >= this.#wasRunUntil && this.#stale.size > 0) await this.settle();
+    if (this.position >= this.#maybeAppliedUntil && this.#stale.size > 0) await this.settle();
   }
 
-  /** Waits until everything that was taken is written. */
+  /** Waits until all received commands are applied and all stale keys are refetched. */
   async settle(): Promise<void> {
     await this.drain();
     while (this.#stale.size > 0) await this.#stale.refresh();
@@ -162,8 +166,9 @@ export class Replay {
   async #plan(command: SourceCommand, db: number): Promise<PlannedCommand> {
     const { target } = this.#parts;
     if (!this.#databases.has(db)) {
-      const reply = await target.ask(db, 'PING');
-      if (reply instanceof Error) throw new Unfollowable(`database ${db}: ${reply.message} (see the option databases)`);
+      const reply = await target.call(db, 'PING');
+      if (reply instanceof Error)
+        throw new FatalFollowError(`database ${db}: ${reply.message} (see the option databases)`);
       this.#databases.add(db);
     }
     const { name, bytes } = command;
@@ -173,9 +178,9 @@ export class Replay {
     return { name, bytes, db, keys, probes: target.expiry.probesFor(name, words, names) };
   }
 
-  /** Takes one command or transaction that ends at the offset `end`. */
-  async #takeStep(commands: readonly PlannedCommand[], end: number, after: Checkpoint): Promise<void> {
-    const { target, share } = this.#parts;
+  /** Adds one step (a command or transaction) to the batch. `end` is the stream offset after it. */
+  async #queueStep(commands: readonly PlannedCommand[], end: number, after: Checkpoint): Promise<void> {
+    const { target, shard } = this.#parts;
     const keys = commands.flatMap((command) => command.keys);
     const strictCount = keys.filter((key) => target.keyspaceOf(key)?.isStrict).length;
     const isStrict = strictCount > 0;
@@ -185,7 +190,7 @@ export class Replay {
       return;
     }
     if (this.#batch?.isStrict === !isStrict) await this.#send();
-    this.#batch ??= { commands: [], bytes: 0, after, isStrict, changes: share?.changes() };
+    this.#batch ??= { commands: [], bytes: 0, after, isStrict, changes: shard?.changes() };
     const batch = this.#batch;
     batch.after = after;
     for (const command of commands) {
@@ -197,11 +202,11 @@ export class Replay {
 
   /** Whether the command would have the same effect here as it had at the source. */
   #mayRun({ name, keys }: PlannedCommand, end: number): boolean {
-    const { target, share } = this.#parts;
-    if (end <= this.#wasRunUntil || this.unknown.has(name) || NEVER_REPLAYED.includes(name)) return false;
+    const { target, shard } = this.#parts;
+    if (end <= this.#maybeAppliedUntil || this.unknown.has(name) || NEVER_REPLAYED.includes(name)) return false;
     return keys.every((key) => {
       if (this.#stale.has(key) || this.#stale.includes(key, end)) return false;
-      if (target.refused.has(key) || target.own?.has(key) || share?.owns(key) === false) return false;
+      if (target.refused.has(key) || target.own?.has(key) || shard?.owns(key) === false) return false;
       // With `reconcile=siblings` a write to a string adds a value instead of replacing it.
       return !target.keyspaceOf(key)?.keepsSiblings || isCollectionCommand(name);
     });
@@ -211,31 +216,31 @@ export class Replay {
     for (const { name, keys } of commands) {
       if (this.unknown.has(name)) this.#countUnknown(name);
       // `owns` also notices a slot that has begun to move.
-      this.doubt(keys.filter((key) => key.db >= 0 && this.#parts.share?.owns(key) === false));
-      this.doubt(keys.filter((key) => !this.#stale.includes(key, end)));
+      this.markStale(keys.filter((key) => key.db >= 0 && this.#parts.shard?.owns(key) === false));
+      this.markStale(keys.filter((key) => !this.#stale.includes(key, end)));
     }
   }
 
-  /** Takes a step with a flush or a `SWAPDB`. Its commands run one by one. */
-  async #takeDatabaseChange(commands: readonly PlannedCommand[], after: Checkpoint): Promise<void> {
+  /** Runs a command or transaction that contains a flush or `SWAPDB`, one command at a time. */
+  async #runDatabaseStep(commands: readonly PlannedCommand[], after: Checkpoint): Promise<void> {
     if (this.#parts.target.own !== undefined) throw new CopyNeeded('the source flushed or swapped databases');
     try {
       for (const command of commands) {
         if (changesDatabases(command)) await this.#changeDatabases(command, after.offset);
         // A restart can resume only between steps, so the checkpoint stays before this one.
-        else await this.#takeStep([command], after.offset, this.#taken);
+        else await this.#queueStep([command], after.offset, this.#received);
         await this.drain();
       }
     } catch (error) {
-      // Half of the step may have run, so it can't be taken again from a new link.
-      throw error instanceof Unfollowable ? error : new CopyNeeded(error instanceof Error ? error.message : '');
+      // The step may be partly applied, so it can't be replayed after reconnecting.
+      throw error instanceof FatalFollowError ? error : new CopyNeeded(error instanceof Error ? error.message : '');
     }
   }
 
   async #changeDatabases(command: PlannedCommand, end: number): Promise<void> {
     const { target } = this.#parts;
     const isSwap = command.name === 'swapdb';
-    if (isSwap && (end <= this.#wasRunUntil || target.refused.size > 0)) {
+    if (isSwap && (end <= this.#maybeAppliedUntil || target.refused.size > 0)) {
       throw new CopyNeeded('the source swapped databases');
     }
     await this.settle();
@@ -245,7 +250,7 @@ export class Replay {
     const databases = isSwap ? wordsOf(command).slice(1).map(Number) : [command.db];
     const ahead = this.#stale.takeAhead(this.position, (db) => command.name === 'flushall' || databases.includes(db));
     // These values were read after the swap, so it has moved them to the wrong database.
-    if (isSwap) this.doubt(ahead.flatMap(({ name }) => databases.map((db) => ({ db, name }))));
+    if (isSwap) this.markStale(ahead.flatMap(({ name }) => databases.map((db) => ({ db, name }))));
   }
 
   async #send(): Promise<void> {
@@ -262,7 +267,7 @@ export class Replay {
     this.#outcomes = this.#outcomes.then(async () => {
       const { failed, unknown } = await running;
       for (const name of unknown) this.#countUnknown(name);
-      this.#judge(batch, failed);
+      this.#handleOutcome(batch, failed);
       this.count += batch.commands.length;
       this.#inFlight--;
       this.#checkpoint(batch.after);
@@ -272,13 +277,13 @@ export class Replay {
   }
 
   /** Marks the keys of failed commands as stale, and those of later commands that used a stale key or a moving slot. */
-  #judge({ commands, changes }: Batch, failed: ReadonlySet<PlannedCommand>): void {
-    const { share } = this.#parts;
-    const hasMoved = changes !== share?.changes();
+  #handleOutcome({ commands, changes }: Batch, failed: ReadonlySet<PlannedCommand>): void {
+    const { shard } = this.#parts;
+    const hasMoved = changes !== shard?.changes();
     if (failed.size === 0 && this.#stale.size === 0 && !hasMoved) return;
-    const isSuspect = (key: PlacedKey): boolean => this.#stale.has(key) || share?.owns(key) === false;
+    const isSuspect = (key: DbKey): boolean => this.#stale.has(key) || shard?.owns(key) === false;
     for (const command of commands) {
-      if (failed.has(command) || command.keys.some(isSuspect)) this.doubt(command.keys);
+      if (failed.has(command) || command.keys.some(isSuspect)) this.markStale(command.keys);
     }
     this.#hasFailed ||= failed.size > 0;
   }
@@ -288,11 +293,11 @@ export class Replay {
   }
 
   #checkpointIfIdle(): void {
-    if (this.#inFlight === 0 && this.#batch === undefined) this.#checkpoint(this.#taken);
+    if (this.#inFlight === 0 && this.#batch === undefined) this.#checkpoint(this.#received);
   }
 
   #checkpoint(at: Checkpoint): void {
-    const isWritten = this.#stale.size === 0 && at.offset >= this.#wasRunUntil;
+    const isWritten = this.#stale.size === 0 && at.offset >= this.#maybeAppliedUntil;
     if (isWritten && at.offset > this.#applied.offset) this.#applied = at;
   }
 }

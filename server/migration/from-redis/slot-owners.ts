@@ -1,4 +1,7 @@
-/** Whose commands may run for the keys of a slot. While a slot moves nobody's may: two masters write its keys, in no known order. Pure. */
+/**
+ * Tracks which master's commands may be replayed for each slot. A migrating slot has no owner, because two masters
+ * write its keys in an unknown order. Does no I/O.
+ */
 import { SLOT_COUNT } from '../../../cluster/ring/slots.js';
 
 export class SlotOwners<Master> {
@@ -7,7 +10,7 @@ export class SlotOwners<Master> {
   readonly moving = new Set<number>();
   readonly #owners = new Array<Master | undefined>(SLOT_COUNT).fill(undefined);
 
-  /** A master writes in a slot. If that is not its own, the slot moves from now on. */
+  /** Returns whether `master` owns the slot that it is accessing. If not, marks the slot as migrating. */
   admits(master: Master, slot: number): boolean {
     if (this.#owners[slot] === master) return true;
     this.move(slot);
@@ -25,7 +28,7 @@ export class SlotOwners<Master> {
     this.changes++;
   }
 
-  settle(slot: number, master: Master): void {
+  assign(slot: number, master: Master): void {
     this.moving.delete(slot);
     this.#owners[slot] = master;
   }

@@ -2,13 +2,13 @@
 import { setTimeout } from 'node:timers/promises';
 import type { NodeAddress } from '../../client/connection-options.js';
 import { UnreadableFile } from '../../datatypes/rdb/file-parser.js';
-import type { ClusterKeys, Share } from './cluster-keys.js';
-import { CopiedFile } from './copied-file.js';
-import { CopyNeeded, Unfollowable } from './fault.js';
-import type { LinkNote } from './following.js';
+import type { ClusterKeys, ShardView } from './cluster-keys.js';
+import { CopyNeeded, FatalFollowError } from './errors.js';
+import type { LinkProgress } from './following.js';
 import { Lag } from './lag.js';
 import { Replay, type ReplayStart } from './replay.js';
-import { type LinkEvent, SILENT_MS, SourceLink } from './source-link.js';
+import { SnapshotImport } from './snapshot-import.js';
+import { IDLE_TIMEOUT_MS, type LinkEvent, SourceLink } from './source-link.js';
 import { Spool } from './spool.js';
 import type { Target } from './target.js';
 import { TouchedKeys } from './touched-keys.js';
@@ -18,15 +18,15 @@ const PAUSE_MS = 1000;
 /** Errors of the source that a retry does not resolve. */
 const PERMANENT = /^(?:NOAUTH|WRONGPASS|NOPERM|ERR AUTH|ERR invalid password|ERR unknown)/;
 
-type KeptPosition = NonNullable<LinkNote['at']>;
+type SavedPosition = NonNullable<LinkProgress['at']>;
 
-export interface FollowerParts {
+export interface FollowerDeps {
   readonly target: Target;
   /** Deletes what an earlier copy has left. */
   readonly empty: (follower: SourceFollower) => Promise<void>;
-  /** Of the Redis Cluster that the server is a master of. */
+  /** State shared by the followers of a source Redis Cluster. Undefined for a single server. */
   readonly keys: ClusterKeys | undefined;
-  /** For the spool. */
+  /** Directory for the spool file. */
   readonly directory: string;
   readonly warn: (message: string) => void;
 }
@@ -35,78 +35,78 @@ export class SourceFollower {
   address: NodeAddress;
   readonly reader: ValueReader;
   readonly lag: Lag;
-  state: LinkNote['state'] = 'connecting';
+  state: LinkProgress['state'] = 'connecting';
   /** Why the copy was not known to be current when it was stopped. */
   finalProblem: string | undefined;
-  readonly #parts: FollowerParts;
-  readonly #share: Share | undefined;
+  readonly #parts: FollowerDeps;
+  readonly #shard: ShardView | undefined;
   /** Why the last link was lost. */
-  #fault = 'connecting';
+  #error = 'connecting';
   #id = '';
-  #kept: KeptPosition | undefined;
-  #file: CopiedFile | undefined;
+  #saved: SavedPosition | undefined;
+  #file: SnapshotImport | undefined;
   #fileOffset = 0;
   #replay: Replay | undefined;
   #link: SourceLink | undefined;
   #isStopped = false;
-  /** Whether keys of the snapshot still have to be read. The stream would not bring them again. */
+  /** Whether keys skipped in the snapshot must still be fetched. The replication stream will not resend them. */
   #lacksKeys = false;
   /** Whether another server has replaced the one that was followed last. */
   #isReplaced = false;
 
-  /** `kept`: where an earlier run has stopped. */
-  constructor(address: NodeAddress, kept: KeptPosition | undefined, parts: FollowerParts) {
+  /** `saved` is the position at which an earlier run stopped. */
+  constructor(address: NodeAddress, saved: SavedPosition | undefined, parts: FollowerDeps) {
     this.#parts = parts;
-    this.#share = parts.keys?.shareOf(this);
+    this.#shard = parts.keys?.viewFor(this);
     this.address = address;
     this.reader = new ValueReader(address);
-    this.#kept = kept;
+    this.#saved = saved;
     this.lag = new Lag({
-      ask: () => this.reader.info('replication'),
+      fetchInfo: () => this.reader.info('replication'),
       applied: () => this.position,
       nowMs: () => performance.now(),
     });
   }
 
-  /** Undefined: there is no complete copy yet. */
+  /** Undefined until the initial copy is complete. */
   get replay(): Replay | undefined {
     return this.#replay;
   }
 
-  /** Where another run could resume. Undefined: it would need a full copy. */
-  get position(): KeptPosition | undefined {
+  /** The position from which another run could resume, or undefined if it would need a full copy. */
+  get position(): SavedPosition | undefined {
     if (this.#lacksKeys) return undefined;
-    return this.#replay === undefined ? this.#kept : { id: this.#id, ...this.#replay.applied };
+    return this.#replay === undefined ? this.#saved : { id: this.#id, ...this.#replay.applied };
   }
 
   /** Why the copy may lack writes that `lag` does not show. */
   get problem(): string | undefined {
-    if (this.state === 'connecting') return `no link to ${this.#name}: ${this.#fault}`;
+    if (this.state === 'connecting') return `no link to ${this.#name}: ${this.#error}`;
     const problem = this.state === 'following' ? this.lag.problem : undefined;
     return problem && `the source ${this.#name} ${problem}`;
   }
 
-  /** Whether everything that the server writes from now on will arrive. */
-  get isHeard(): boolean {
-    return this.state === 'copying' || (this.#replay ?? this.#kept) !== undefined;
+  /** Whether this follower will receive all future writes of its server. */
+  get isStreaming(): boolean {
+    return this.state === 'copying' || (this.#replay ?? this.#saved) !== undefined;
   }
 
   hasWritten(offset: number): boolean {
     return !this.#lacksKeys && (this.#replay?.applied.offset ?? -1) >= offset;
   }
 
-  holds(value: ReadValue): void {
-    this.#replay?.holds(value);
+  onRefetched(value: ReadValue): void {
+    this.#replay?.onRefetched(value);
   }
 
   /** Samples the lag, and drops a connection on which the source has gone silent. */
-  look(): void {
-    if (this.lag.waitingMs > SILENT_MS) this.reader.close();
-    void this.lag.look();
+  poll(): void {
+    if (this.lag.waitingMs > IDLE_TIMEOUT_MS) this.reader.close();
+    void this.lag.poll();
   }
 
-  /** Continues at a server that has replaced this one. */
-  turnTo(address: NodeAddress): void {
+  /** Switches to the new master after a failover. */
+  switchTo(address: NodeAddress): void {
     this.address = address;
     this.#isReplaced = true;
     this.state = 'connecting';
@@ -114,7 +114,9 @@ export class SourceFollower {
     this.#link?.close();
   }
 
-  /** Resolves when it was stopped. Rejects with an error that the user has to resolve, and in a Redis Cluster with `CopyNeeded`. */
+  /**
+   * Resolves after `stop`. Rejects on errors that need user action or, for a Redis Cluster source, with `CopyNeeded`.
+   */
   async run(): Promise<void> {
     while (!this.#isStopped) {
       await this.#follow();
@@ -123,7 +125,7 @@ export class SourceFollower {
     try {
       await this.#replay?.settle();
     } catch (error) {
-      if (error instanceof Unfollowable) throw error;
+      if (error instanceof FatalFollowError) throw error;
       this.finalProblem ??= `keys could not be read from ${this.#name}: ${String(error)}`;
     }
   }
@@ -141,7 +143,7 @@ export class SourceFollower {
   /** Makes `run` end soon, without a complete copy. */
   abandon(): void {
     this.#isStopped = true;
-    this.#replay = this.#kept = undefined;
+    this.#replay = this.#saved = undefined;
     this.#link?.close();
     this.reader.disable();
   }
@@ -151,19 +153,20 @@ export class SourceFollower {
   }
 
   async #follow(): Promise<void> {
-    const from = this.#replay === undefined ? this.#kept : { id: this.#id, offset: this.#replay.position };
+    const from = this.#replay === undefined ? this.#saved : { id: this.#id, offset: this.#replay.position };
     const link = new SourceLink(this.address, from, new Spool(this.#parts.directory, this.#parts.warn));
     this.#link = link;
     try {
-      for (;;) await this.#takeFrom(link);
+      for (;;) await this.#readFrom(link);
     } catch (error) {
-      this.#fault = error instanceof Error ? error.message : String(error);
-      if (PERMANENT.test(this.#fault) || error instanceof Unfollowable || error instanceof UnreadableFile) throw error;
+      this.#error = error instanceof Error ? error.message : String(error);
+      if (PERMANENT.test(this.#error) || error instanceof FatalFollowError || error instanceof UnreadableFile)
+        throw error;
       if (error instanceof CopyNeeded) {
-        if (this.#share !== undefined) throw error;
+        if (this.#shard !== undefined) throw error;
         // Batches in flight must not be written after the cluster is emptied.
         await this.#replay?.drain();
-        this.#replay = this.#kept = undefined;
+        this.#replay = this.#saved = undefined;
         this.#parts.warn(`${error.message}: copying everything again`);
       }
     } finally {
@@ -173,10 +176,10 @@ export class SourceFollower {
     }
   }
 
-  async #takeFrom(link: SourceLink): Promise<void> {
-    for (const event of await link.take()) {
-      if (event.kind === 'command') await this.#replay?.take(event);
-      else await this.#takeOther(event);
+  async #readFrom(link: SourceLink): Promise<void> {
+    for (const event of await link.read()) {
+      if (event.kind === 'command') await this.#replay?.push(event);
+      else await this.#handleEvent(event);
     }
     const replay = this.#replay;
     if (replay === undefined || this.state !== 'following') return;
@@ -186,56 +189,56 @@ export class SourceFollower {
     link.applied = replay.applied.offset;
   }
 
-  async #takeOther(event: Exclude<LinkEvent, { readonly kind: 'command' }>): Promise<void> {
+  async #handleEvent(event: Exclude<LinkEvent, { readonly kind: 'command' }>): Promise<void> {
     switch (event.kind) {
       case 'whole':
         await this.#replay?.drain();
-        this.#replay = this.#kept = undefined;
+        this.#replay = this.#saved = undefined;
         this.#id = event.position.id;
         this.#fileOffset = event.position.offset;
         this.state = 'copying';
         await this.#parts.empty(this);
-        this.#file = new CopiedFile(this.#parts.target, this.#share);
+        this.#file = new SnapshotImport(this.#parts.target, this.#shard);
         return;
       case 'file':
-        await this.#file?.take(event.bytes);
+        await this.#file?.push(event.bytes);
         return;
       case 'file ended': {
         await this.#file?.end();
         const { skipped = [], streamDb = 0 } = this.#file ?? {};
         this.#file = undefined;
-        this.#startReplay({ offset: this.#fileOffset, db: streamDb, wasRunUntil: 0 }).doubt(skipped);
+        this.#startReplay({ offset: this.#fileOffset, db: streamDb, maybeAppliedUntil: 0 }).markStale(skipped);
         this.#lacksKeys = skipped.length > 0;
         break;
       }
       case 'further':
         await this.#resume(event.id);
     }
-    await this.lag.look();
+    await this.lag.poll();
     this.state = 'following';
   }
 
   /** `id`: the source's replication id, which changes in a failover. Empty before Redis 4. */
   async #resume(id: string): Promise<void> {
-    const kept = this.#kept;
+    const saved = this.#saved;
     if (this.#replay !== undefined) {
-      if (this.#isReplaced || (id !== '' && id !== this.#id)) this.#replay.doubtAhead();
+      if (this.#isReplaced || (id !== '' && id !== this.#id)) this.#replay.markAheadStale();
       this.#replay.reconnect();
       this.#id = id || this.#id;
-    } else if (kept !== undefined) {
-      // The earlier run may have applied writes after its last note that the new master never received.
-      if (id !== '' && id !== kept.id) throw new CopyNeeded('the source failed over while the copy was not running');
+    } else if (saved !== undefined) {
+      // After its last progress report, the earlier run may have applied writes that the new master never received.
+      if (id !== '' && id !== saved.id) throw new CopyNeeded('the source failed over while the copy was not running');
       this.#parts.target.expiry.noteUnseen(await this.reader.info('keyspace'));
-      const wasRunUntil = await this.reader.offset();
-      this.#id = kept.id;
-      this.#startReplay({ ...kept, wasRunUntil });
+      const maybeAppliedUntil = await this.reader.offset();
+      this.#id = saved.id;
+      this.#startReplay({ ...saved, maybeAppliedUntil });
     }
     this.#isReplaced = false;
   }
 
   #startReplay(start: ReplayStart): Replay {
-    const keys = new TouchedKeys((...words) => this.reader.ask(...words));
-    this.#replay = new Replay({ target: this.#parts.target, keys, reader: this.reader, share: this.#share }, start);
+    const keys = new TouchedKeys((...words) => this.reader.call(...words));
+    this.#replay = new Replay({ target: this.#parts.target, keys, reader: this.reader, shard: this.#shard }, start);
     return this.#replay;
   }
 }

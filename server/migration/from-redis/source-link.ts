@@ -2,29 +2,34 @@
 import { connect, type Socket } from 'node:net';
 import { connect as connectSecurely } from 'node:tls';
 import type { NodeAddress } from '../../client/connection-options.js';
-import { loginWords } from '../../client/node-client.js';
+import { authArgs } from '../../client/node-client.js';
 import { type SourceCommand, SourceParser } from './source-parser.js';
 import type { Spool } from './spool.js';
 
 const ACK_MS = 1000;
-/** A source pings every ten seconds by default (`repl-ping-replica-period`). */
-export const SILENT_MS = 60_000;
+/**
+ * The link is dropped after this long without data. By default a source pings every ten seconds
+ * (`repl-ping-replica-period`).
+ */
+export const IDLE_TIMEOUT_MS = 60_000;
 
-/** Valkey writes values as this version reads them. To one that says none it sends no hash whose fields expire. */
+/**
+ * The version announced to Valkey, which picks its RDB format accordingly. Without it, Valkey will not send hashes with
+ * field TTLs.
+ */
 const VALKEY_VERSION = '9.1.0';
 
-/** A place in what a source has written. */
+/** A position in the source's replication stream. */
 export interface Position {
-  /** The history that the offset belongs to. */
+  /** The replication ID. */
   readonly id: string;
   readonly offset: number;
 }
 
-/** What comes over the link. */
 export type LinkEvent =
   /** A full resynchronization, which starts with a snapshot taken at this position. */
   | { readonly kind: 'whole'; readonly position: Position }
-  /** What follows the position that was asked for is sent. */
+  /** A partial resynchronization: the stream continues from the requested position. */
   | { readonly kind: 'further'; readonly id: string }
   | { readonly kind: 'file'; readonly bytes: Buffer }
   | { readonly kind: 'file ended' }
@@ -37,9 +42,9 @@ export class SourceLink {
   readonly #parser: SourceParser;
   #acks: NodeJS.Timeout | undefined;
   readonly #from: Position | undefined;
-  /** Replies that have to come before the copy is asked for. */
-  #awaited: number;
-  /** How far all is written here. */
+  /** Number of handshake replies still expected before sending `PSYNC`. */
+  #pendingReplies: number;
+  /** The offset applied to the cluster, which is acknowledged to the source. */
   applied = 0;
 
   constructor({ host, port, credentials, tls }: NodeAddress, from: Position | undefined, spool: Spool) {
@@ -53,7 +58,7 @@ export class SourceLink {
     // Not `socket.setTimeout`: every acknowledgement would reset that.
     this.#silence = setInterval(() => {
       if (!spool.isFull) socket.destroy(new Error('it has sent nothing for a minute'));
-    }, SILENT_MS);
+    }, IDLE_TIMEOUT_MS);
     socket.on('data', (chunk) => {
       this.#silence.refresh();
       spool.add(chunk);
@@ -61,19 +66,22 @@ export class SourceLink {
     });
     socket.on('error', (error) => this.#spool.end(error));
     socket.on('close', () => this.#spool.end(new Error('it has closed the link')));
-    if (credentials !== undefined) this.#say('AUTH', ...loginWords(credentials));
-    this.#say('REPLCONF', 'capa', 'eof', 'capa', 'psync2');
-    this.#say('REPLCONF', 'version', VALKEY_VERSION);
-    this.#awaited = credentials === undefined ? 2 : 3;
+    if (credentials !== undefined) this.#send('AUTH', ...authArgs(credentials));
+    this.#send('REPLCONF', 'capa', 'eof', 'capa', 'psync2');
+    this.#send('REPLCONF', 'version', VALKEY_VERSION);
+    this.#pendingReplies = credentials === undefined ? 2 : 3;
   }
 
-  /** Bytes that have come and are not taken yet. */
+  /** Bytes received but not yet read. */
   get waiting(): number {
     return this.#spool.waiting;
   }
 
-  /** Once a second there may be none. Rejects when the link is lost and all that had come was taken, or if the source refuses. */
-  async take(): Promise<LinkEvent[]> {
+  /**
+   * Waits for the next events. When idle, returns an empty array once a second. Rejects on an error reply, or once the
+   * link is lost and the spool is empty.
+   */
+  async read(): Promise<LinkEvent[]> {
     const bytes = await this.#spool.take();
     if (this.#socket.isPaused() && !this.#spool.isFull) {
       this.#silence.refresh();
@@ -84,7 +92,7 @@ export class SourceLink {
       if (event.kind === 'file ended') this.#acknowledge();
       if (event.kind !== 'reply') return [event];
       const [word, id = '', offset] = event.text.split(' ');
-      // Not earlier: traffic from a replica extends the source's `repl-diskless-sync-delay`.
+      // Start acknowledging only now: earlier traffic from a replica extends the source's `repl-diskless-sync-delay`.
       if (word === '+FULLRESYNC' || word === '+CONTINUE')
         this.#acks = setInterval(() => this.#acknowledge(), ACK_MS).unref();
       if (word === '+FULLRESYNC') {
@@ -92,26 +100,26 @@ export class SourceLink {
         return [{ kind: 'whole', position: { id, offset: Number(offset) } }];
       }
       if (word === '+CONTINUE') return [{ kind: 'further', id }];
-      // Old servers do not know all of REPLCONF.
+      // Ignore `REPLCONF` errors, since older servers lack some of its options.
       if (word.startsWith('-') && !/REPLCONF/i.test(event.text)) throw new Error(event.text.slice(1));
-      if (--this.#awaited === 0) this.#askForCopy();
+      if (--this.#pendingReplies === 0) this.#sendPsync();
       return [];
     });
   }
 
-  #askForCopy(): void {
+  #sendPsync(): void {
     const from = this.#from;
-    this.#say('PSYNC', from?.id ?? '?', from === undefined ? '-1' : `${from.offset + 1}`);
+    this.#send('PSYNC', from?.id ?? '?', from === undefined ? '-1' : `${from.offset + 1}`);
   }
 
-  /** Tells the source how far this is: it waits for that with `WAIT`, and before it sends commands. */
+  /** Sends the applied offset. The source needs it for `WAIT`, and before it starts streaming commands. */
   #acknowledge(): void {
-    if (this.#socket.writable) this.#say('REPLCONF', 'ACK', `${this.applied}`);
-    // What became of the last commands is looked at even if no further ones come.
+    if (this.#socket.writable) this.#send('REPLCONF', 'ACK', `${this.applied}`);
+    // Wake the reader, so that it checks the outcome of the last commands even if the stream is idle.
     this.#spool.nudge();
   }
 
-  /** Reads nothing more. What has come can still be taken. */
+  /** Disconnects. Data already received can still be read. */
   finish(): void {
     clearInterval(this.#acks);
     clearInterval(this.#silence);
@@ -123,7 +131,7 @@ export class SourceLink {
     this.#spool.close();
   }
 
-  #say(...words: readonly string[]): void {
+  #send(...words: readonly string[]): void {
     this.#socket.write(
       `*${words.length}\r\n${words.map((word) => `$${Buffer.byteLength(word)}\r\n${word}\r\n`).join('')}`,
     );

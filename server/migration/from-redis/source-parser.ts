@@ -1,13 +1,13 @@
 /**
- * What a Redis sends to a replica, in any pieces. Pure.
+ * An incremental parser for the data that Redis sends to a replica. Does no I/O.
  *
  * ```
- *   replies          +OK …, at last one to PSYNC:   +FULLRESYNC id offset   or   +CONTINUE [id]
- *   file             $length   or   $EOF:mark of 40 bytes; then an RDB file, and the mark again      only after FULLRESYNC
- *   commands         *3 $3 SET …, each counted by the offset
+ *   replies     +OK …, then the PSYNC reply:   +FULLRESYNC id offset   or   +CONTINUE [id]
+ *   file        $length or $EOF:<40-byte mark>, the RDB file, then the mark if one was given     only after FULLRESYNC
+ *   commands    *3 $3 SET …, whose bytes advance the offset
  * ```
  *
- * A source that is not ready yet sends empty lines between them.
+ * A source that is not ready yet sends empty lines as keepalives.
  */
 
 export type SourceEvent =
@@ -19,16 +19,16 @@ export type SourceEvent =
 
 export interface SourceCommand {
   readonly kind: 'command';
-  /** In lower case. */
+  /** The lower-case command name. */
   readonly name: string;
-  /** As it came, which is how clients send it. */
+  /** The raw RESP command, which can be forwarded unchanged. */
   readonly bytes: Buffer;
-  /** The offset behind it in all that the source has written. */
+  /** The replication offset just after this command. */
   readonly end: number;
 }
 
-/** What the source sends is no replication. The message says what was expected. */
-class UnknownStream extends Error {}
+/** The source sent data that violates the replication protocol. */
+class ReplicationProtocolError extends Error {}
 
 const LF = 10;
 const CR = 13;
@@ -42,26 +42,26 @@ const LINE_BYTES_MAX = 64 * 1024;
 export class SourceParser {
   #part: 'replies' | 'head' | 'file' | 'commands' = 'replies';
   #pieces: Buffer[] = [];
-  #held = 0;
-  /** With fewer bytes nothing further is complete. */
-  #wanted = 1;
+  #bufferedBytes = 0;
+  /** Minimum bytes to buffer before parsing can make progress. */
+  #neededBytes = 1;
   #fileLeft = 0;
   #mark: Buffer | undefined;
   #end: number;
 
-  /** `offset`: where commands go on, if the source does not begin anew. */
+  /** `offset` is the starting offset if the source accepts a partial resynchronization. */
   constructor(offset = 0) {
     this.#end = offset;
   }
 
   push(chunk: Buffer): SourceEvent[] {
     this.#pieces.push(chunk);
-    this.#held += chunk.length;
-    if (this.#held < this.#wanted) return [];
+    this.#bufferedBytes += chunk.length;
+    if (this.#bufferedBytes < this.#neededBytes) return [];
     const bytes = this.#pieces.length === 1 ? chunk : Buffer.concat(this.#pieces);
     const events: SourceEvent[] = [];
     let at = 0;
-    this.#wanted = 1;
+    this.#neededBytes = 1;
     for (;;) {
       const next = this.#step(bytes, at, events);
       if (next === at) break;
@@ -69,26 +69,27 @@ export class SourceParser {
     }
     const rest = bytes.subarray(at);
     this.#pieces = rest.length === 0 ? [] : [rest];
-    this.#held = rest.length;
+    this.#bufferedBytes = rest.length;
     return events;
   }
 
-  /** Returns where the next thing begins; `at` if it is not complete. */
+  /** Parses one item and returns the index after it, or `at` if it is incomplete. */
   #step(bytes: Buffer, at: number, events: SourceEvent[]): number {
     if (at === bytes.length) return at;
     if (this.#part === 'file') return this.#readFile(bytes, at, events);
     if (this.#part === 'commands') return this.#readCommand(bytes, at, events);
     const end = bytes.indexOf(LF, at);
     if (end < 0) {
-      if (bytes.length - at > LINE_BYTES_MAX) throw new UnknownStream('the source sends no lines');
+      if (bytes.length - at > LINE_BYTES_MAX)
+        throw new ReplicationProtocolError('the source sent a line that is too long');
       return at;
     }
     const text = bytes.toString('latin1', at, end).trimEnd();
-    if (text !== '') this.#takeLine(text, events);
+    if (text !== '') this.#handleLine(text, events);
     return end + 1;
   }
 
-  #takeLine(text: string, events: SourceEvent[]): void {
+  #handleLine(text: string, events: SourceEvent[]): void {
     if (this.#part === 'replies') {
       events.push({ kind: 'reply', text });
       if (text.startsWith('+FULLRESYNC')) {
@@ -99,19 +100,21 @@ export class SourceParser {
       }
       return;
     }
-    if (text.startsWith('-')) throw new UnknownStream(`the source sends no copy: ${text.slice(1)}`);
-    if (!text.startsWith('$')) throw new UnknownStream(`expected the length of a file, not ${text.slice(0, 40)}`);
+    if (text.startsWith('-'))
+      throw new ReplicationProtocolError(`the source refused to send a snapshot: ${text.slice(1)}`);
+    if (!text.startsWith('$'))
+      throw new ReplicationProtocolError(`expected the length of a file, not ${text.slice(0, 40)}`);
     this.#part = 'file';
     this.#mark = text.startsWith(END_MARK) ? Buffer.from(text.slice(END_MARK.length), 'latin1') : undefined;
     this.#fileLeft = this.#mark === undefined ? Number(text.slice(1)) : Number.POSITIVE_INFINITY;
     if (Number.isNaN(this.#fileLeft) || (this.#mark && this.#mark.length !== MARK_BYTES)) {
-      throw new UnknownStream(`${text} is no length of a file`);
+      throw new ReplicationProtocolError(`invalid snapshot length ${text}`);
     }
   }
 
   #readFile(bytes: Buffer, at: number, events: SourceEvent[]): number {
     const marked = this.#mark === undefined ? -1 : bytes.indexOf(this.#mark, at);
-    // The mark may have begun in the last bytes.
+    // Hold back the last bytes, which may be the start of the end mark.
     const known = this.#mark === undefined ? bytes.length : bytes.length - MARK_BYTES + 1;
     const end = marked >= 0 ? marked : Math.max(at, Math.min(at + this.#fileLeft, known));
     if (end > at) events.push({ kind: 'file', bytes: bytes.subarray(at, end) });
@@ -127,18 +130,19 @@ export class SourceParser {
       this.#end++;
       return at + 1;
     }
-    if (bytes[at] !== STAR) throw new UnknownStream('the source sends no commands in the form of Redis');
+    if (bytes[at] !== STAR) throw new ReplicationProtocolError('the source sent a command that is not a RESP array');
     let next = bytes.indexOf(LF, at) + 1;
     if (next === 0) return at;
     let name = '';
     for (let left = numberAt(bytes, at + 1); left > 0; left--) {
       const begin = bytes.indexOf(LF, next) + 1;
       if (begin === 0) return at;
-      if (bytes[next] !== DOLLAR) throw new UnknownStream('the source sends a command without the length of a word');
+      if (bytes[next] !== DOLLAR)
+        throw new ReplicationProtocolError('the source sent an argument that is not a bulk string');
       const end = begin + numberAt(bytes, next + 1);
       next = end + 2;
       if (next > bytes.length) {
-        this.#wanted = next - at;
+        this.#neededBytes = next - at;
         return at;
       }
       if (name === '') name = bytes.toString('latin1', begin, end).toLowerCase();
@@ -149,7 +153,7 @@ export class SourceParser {
   }
 }
 
-/** The words of a command. */
+/** Splits a raw command into its name and arguments. */
 export function wordsOf({ bytes }: Pick<SourceCommand, 'bytes'>): Buffer[] {
   const words: Buffer[] = [];
   let at = bytes.indexOf(LF) + 1;
@@ -167,7 +171,8 @@ function numberAt(bytes: Buffer, from: number): number {
   let number = 0;
   for (let at = from; bytes[at] !== CR; at++) {
     const digit = bytes[at] - ZERO;
-    if (!(digit >= 0 && digit <= 9)) throw new UnknownStream('the source sends a length that is no number');
+    if (!(digit >= 0 && digit <= 9))
+      throw new ReplicationProtocolError('the source sent a length that is not a number');
     number = number * 10 + digit;
   }
   return number;

@@ -4,7 +4,7 @@ import type { ConnectionOptions } from 'node:tls';
 import type { Config } from '../../config/config.js';
 import { type CredentialFiles, loadCredentials } from '../../net/tls/credentials.js';
 
-/** Undefined: the link to the source uses no TLS. */
+/** Returns undefined if the link to the source does not use TLS. */
 export function sourceTlsFiles(config: Config): CredentialFiles | undefined {
   const { foreign, dir } = config;
   if (!config.replicaofTls) return undefined;
@@ -28,7 +28,7 @@ export function sourceTlsFiles(config: Config): CredentialFiles | undefined {
   };
 }
 
-/** Throws `TlsFault`. As in Redis, the source's certificate need not name its host. */
+/** Throws `TlsError`. As in Redis, the source's certificate need not name its host. */
 export function sourceTlsOptions(files: CredentialFiles): ConnectionOptions {
   return { ...loadCredentials(files).secure, checkServerIdentity: () => undefined };
 }

@@ -23,7 +23,7 @@ export class Spool {
   #written = 0;
   #read = 0;
   #hasWarned = false;
-  #fault: Error | undefined;
+  #error: Error | undefined;
   #isNudged = false;
   #wake: () => void = () => undefined;
 
@@ -52,9 +52,9 @@ export class Spool {
     this.#wake();
   }
 
-  /** Nothing more is added. `take` rejects with `fault` after the last bytes. */
-  end(fault: Error): void {
-    this.#fault ??= fault;
+  /** Ends the input. Once the buffered bytes are consumed, `take` rejects with the given error. */
+  end(lastError: Error): void {
+    this.#error ??= lastError;
     this.#wake();
   }
 
@@ -62,7 +62,7 @@ export class Spool {
   async take(): Promise<Buffer> {
     this.#isNudged = false;
     while (this.waiting === 0) {
-      if (this.#fault !== undefined) throw this.#fault;
+      if (this.#error !== undefined) throw this.#error;
       if (this.#isNudged) return Buffer.alloc(0);
       await new Promise<void>((resolve) => {
         this.#wake = resolve;

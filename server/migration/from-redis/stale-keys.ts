@@ -1,8 +1,11 @@
-/** Keys whose value must be read from the source again, and keys whose value is ahead of the replication stream because it was. */
-import type { Share } from './cluster-keys.js';
+/**
+ * Tracks keys that must be refetched from the source, and refetched keys whose values are ahead of the replication
+ * stream.
+ */
+import type { ShardView } from './cluster-keys.js';
 import type { Target } from './target.js';
 import { writeLibraries } from './target-contents.js';
-import { FUNCTIONS, keyId, keyOfId, type PlacedKey } from './touched-keys.js';
+import { type DbKey, FUNCTIONS, keyId, keyOfId } from './touched-keys.js';
 import type { ReadValue, ValueReader } from './value-reader.js';
 import { writeValues } from './write-values.js';
 
@@ -15,39 +18,39 @@ export class StaleKeys {
   keysRead = 0;
   readonly #target: Target;
   readonly #reader: ValueReader;
-  readonly #share: Share | undefined;
-  readonly #stale = new Map<string, PlacedKey>();
+  readonly #shard: ShardView | undefined;
+  readonly #stale = new Map<string, DbKey>();
   /** For each key that was read, the offset that its value reflects. */
   readonly #ahead = new Map<string, number>();
   /** Shrinks after a round of large values. */
   #roundKeys = READ_KEYS_MAX;
 
-  constructor(target: Target, reader: ValueReader, share: Share | undefined) {
+  constructor(target: Target, reader: ValueReader, shard: ShardView | undefined) {
     this.#target = target;
     this.#reader = reader;
-    this.#share = share;
+    this.#shard = shard;
   }
 
   get size(): number {
     return this.#stale.size;
   }
 
-  has(key: PlacedKey): boolean {
+  has(key: DbKey): boolean {
     return this.size > 0 && this.#stale.has(keyId(key));
   }
 
   /** Whether the key's value already includes the commands up to `offset`. */
-  includes(key: PlacedKey, offset: number): boolean {
+  includes(key: DbKey, offset: number): boolean {
     return this.#ahead.size > 0 && (this.#ahead.get(keyId(key)) ?? 0) >= offset;
   }
 
   /** Copies the names, which may be slices of large buffers. */
-  add(keys: Iterable<PlacedKey>): void {
+  add(keys: Iterable<DbKey>): void {
     for (const { db, name } of keys) this.#stale.set(keyId({ db, name }), { db, name: Buffer.from(name) });
   }
 
-  /** A value of this source was written. */
-  holds({ key, offset }: ReadValue): void {
+  /** Records the offset of a refetched value that has been written to the cluster. */
+  onRefetched({ key, offset }: ReadValue): void {
     const id = keyId(key);
     // Keeps the map in the order of the offsets.
     this.#ahead.delete(id);
@@ -63,7 +66,7 @@ export class StaleKeys {
   }
 
   /** Forgets the values that are ahead of `position` in the chosen databases, and returns their keys. */
-  takeAhead(position: number, isChosen: (db: number) => boolean): PlacedKey[] {
+  takeAhead(position: number, isChosen: (db: number) => boolean): DbKey[] {
     this.advance(position);
     const keys = [...this.#ahead.keys()].map(keyOfId).filter(({ db }) => isChosen(db));
     for (const key of keys) this.#ahead.delete(keyId(key));
@@ -73,20 +76,20 @@ export class StaleKeys {
   /** Reads and writes the stale keys. Some stay stale if a node dies meanwhile. Rejects if the source can't be reached. */
   async refresh(): Promise<void> {
     if (this.has(FUNCTIONS)) {
-      await writeLibraries(this.#target, await this.#reader.ask('FUNCTION', 'DUMP'));
+      await writeLibraries(this.#target, await this.#reader.call('FUNCTION', 'DUMP'));
       this.#stale.delete(keyId(FUNCTIONS));
     }
     const keys = [...this.#stale.values()].filter(({ db }) => db !== FUNCTIONS.db);
     while (keys.length > 0) await this.#refreshRound(keys.splice(0, this.#roundKeys));
   }
 
-  async #refreshRound(keys: readonly PlacedKey[]): Promise<void> {
-    if (this.#share !== undefined) {
-      await this.#share.renew(keys, (values) => this.#write(values));
+  async #refreshRound(keys: readonly DbKey[]): Promise<void> {
+    if (this.#shard !== undefined) {
+      await this.#shard.refetch(keys, (values) => this.#write(values));
       return;
     }
     const values = await Promise.all(keys.map((key) => this.#reader.read(key)));
-    if (await this.#write(values)) for (const value of values) this.holds(value);
+    if (await this.#write(values)) for (const value of values) this.onRefetched(value);
   }
 
   async #write(values: readonly ReadValue[]): Promise<boolean> {

@@ -2,13 +2,13 @@
 import { createHash } from 'node:crypto';
 import type { NodeReply } from '../../client/node-client.js';
 import type { Target } from './target.js';
-import { FUNCTIONS, type PlacedKey } from './touched-keys.js';
+import { type DbKey, FUNCTIONS } from './touched-keys.js';
 
 const SCAN_COUNT = '5000';
 const NO_SUCH_DATABASE = /out of range/;
 
 /** Every key and library, a page at a time. */
-export async function* listContents(target: Target): AsyncGenerator<readonly PlacedKey[], void> {
+export async function* listContents(target: Target): AsyncGenerator<readonly DbKey[], void> {
   yield (await listLibraries(target)).map(({ identity }) => identity);
   yield* listKeys(target);
 }
@@ -17,13 +17,13 @@ export async function* listContents(target: Target): AsyncGenerator<readonly Pla
 export async function eraseCopy(target: Target): Promise<void> {
   const { own } = target;
   if (own === undefined) {
-    accepted(await target.ask(0, 'FLUSHALL'));
-    accepted(await target.ask(0, 'FUNCTION', 'FLUSH'));
+    accepted(await target.call(0, 'FLUSHALL'));
+    accepted(await target.call(0, 'FUNCTION', 'FLUSH'));
     return;
   }
   for await (const keys of listKeys(target)) {
     const copied = keys.filter((key) => !own.has(key));
-    if (copied.length > 0) accepted(await target.ask(copied[0].db, 'DEL', ...copied.map(({ name }) => name)));
+    if (copied.length > 0) accepted(await target.call(copied[0].db, 'DEL', ...copied.map(({ name }) => name)));
   }
   await deleteCopiedLibraries(target);
 }
@@ -34,16 +34,16 @@ export function writeLibraries(target: Target, payload: NodeReply): Promise<void
     const merges = target.own !== undefined;
     if (merges && Buffer.isBuffer(payload)) await deleteCopiedLibraries(target);
     const policy = merges ? 'REPLACE' : 'FLUSH';
-    const reply = Buffer.isBuffer(payload) ? await target.ask(0, 'FUNCTION', 'RESTORE', payload, policy) : payload;
+    const reply = Buffer.isBuffer(payload) ? await target.call(0, 'FUNCTION', 'RESTORE', payload, policy) : payload;
     if (reply instanceof Error) target.refused.add(FUNCTIONS, reply.message);
   });
 }
 
-async function* listKeys(target: Target): AsyncGenerator<readonly PlacedKey[], void> {
+async function* listKeys(target: Target): AsyncGenerator<readonly DbKey[], void> {
   for (let db = 0; ; db++) {
     let cursor = '0';
     do {
-      const reply = await target.ask(db, 'SCAN', cursor, 'COUNT', SCAN_COUNT);
+      const reply = await target.call(db, 'SCAN', cursor, 'COUNT', SCAN_COUNT);
       if (reply instanceof Error && NO_SUCH_DATABASE.test(reply.message)) return;
       const [next, names] = accepted(reply) as [Buffer, Buffer[]];
       cursor = String(next);
@@ -53,8 +53,8 @@ async function* listKeys(target: Target): AsyncGenerator<readonly PlacedKey[], v
 }
 
 /** A library is identified by its code, so one that the source has overwritten no longer counts as the cluster's own. */
-async function listLibraries(target: Target): Promise<{ readonly name: Buffer; readonly identity: PlacedKey }[]> {
-  const libraries = accepted(await target.ask(0, 'FUNCTION', 'LIST', 'WITHCODE')) as Buffer[][];
+async function listLibraries(target: Target): Promise<{ readonly name: Buffer; readonly identity: DbKey }[]> {
+  const libraries = accepted(await target.call(0, 'FUNCTION', 'LIST', 'WITHCODE')) as Buffer[][];
   return libraries.map((fields) => {
     const field = (name: string): Buffer => fields[fields.findIndex((each) => String(each) === name) + 1];
     const digest = createHash('sha256').update(field('library_code')).digest();
@@ -64,7 +64,7 @@ async function listLibraries(target: Target): Promise<{ readonly name: Buffer; r
 
 async function deleteCopiedLibraries(target: Target): Promise<void> {
   for (const { name, identity } of await listLibraries(target)) {
-    if (!target.own?.has(identity)) accepted(await target.ask(0, 'FUNCTION', 'DELETE', name));
+    if (!target.own?.has(identity)) accepted(await target.call(0, 'FUNCTION', 'DELETE', name));
   }
 }
 

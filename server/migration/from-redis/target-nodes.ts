@@ -33,7 +33,7 @@ export class TargetNodes {
     const timer = setTimeout(() => late.abort(), CONNECT_MS);
     try {
       const client = await NodeClient.open(address, late.signal);
-      const info = readInfo(String(await client.ask('INFO', 'members')));
+      const info = readInfo(String(await client.call('INFO', 'members')));
       const members = nodesIn({ info, transfers: undefined, users: undefined }).map(({ host, port, tlsPort }) => ({
         ...address,
         host,

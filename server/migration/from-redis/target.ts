@@ -1,14 +1,14 @@
 /** The cluster that receives the copy: connections that are reopened when a node dies, and what is known about its keys. */
 import { setTimeout } from 'node:timers/promises';
 import type { NodeClient, NodeReply } from '../../client/node-client.js';
-import { patiently } from '../../client/patience.js';
+import { withRetries } from '../../client/retry.js';
 import { KeyImport } from '../import-export/import-keys.js';
+import { FatalFollowError } from './errors.js';
 import { ExpiryGuard } from './expiry-guard.js';
-import { Unfollowable } from './fault.js';
 import type { KeyspaceRule } from './following.js';
 import type { OwnKeys } from './own-keys.js';
 import { RefusedKeys } from './refused-keys.js';
-import { FUNCTIONS, type PlacedKey } from './touched-keys.js';
+import { type DbKey, FUNCTIONS } from './touched-keys.js';
 
 const PAUSE_MS = 500;
 
@@ -18,10 +18,10 @@ export type ConnectionUse = 'commands' | 'values';
 export class Target {
   readonly expiry: ExpiryGuard = new ExpiryGuard();
   readonly refused: RefusedKeys;
-  /** Undefined: the copy is no merge. */
+  /** The cluster's pre-existing keys. Set only in a merge. */
   own: OwnKeys | undefined;
-  /** Why no node can be reached. Undefined: the last attempt succeeded. */
-  fault: string | undefined;
+  /** Why the last connection attempt failed, or undefined if it succeeded. */
+  lastError: string | undefined;
   readonly #open: (use: ConnectionUse) => Promise<NodeClient>;
   readonly #keyspaces: readonly KeyspaceRule[];
   #client: NodeClient | undefined;
@@ -47,14 +47,14 @@ export class Target {
     return this.#imports.reduce((sum, { counts }) => sum + counts.written, 0);
   }
 
-  keyspaceOf({ name }: PlacedKey): KeyspaceRule | undefined {
+  keyspaceOf({ name }: DbKey): KeyspaceRule | undefined {
     return this.#keyspaces.find(({ prefix }) => name.toString('latin1', 0, prefix.length) === prefix);
   }
 
   /** The connection for commands. Waits until a node can be reached. */
   async client(): Promise<NodeClient> {
     if (this.#client?.isOpen) return this.#client;
-    // Several masters may ask at once.
+    // The followers of several masters share one connection attempt.
     this.#opening ??= this.#connect('commands').finally(() => {
       this.#opening = undefined;
     });
@@ -63,15 +63,15 @@ export class Target {
   }
 
   /** Runs an idempotent command in a database, and retries it after a lost connection or a transient error. */
-  async ask(db: number, ...words: readonly (Buffer | string)[]): Promise<NodeReply> {
+  async call(db: number, ...words: readonly (Buffer | string)[]): Promise<NodeReply> {
     for (;;) {
       const client = await this.client();
       try {
         // If the database does not exist, the command must not run in the previous one.
-        const selected = await client.ask('SELECT', `${db}`);
+        const selected = await client.call('SELECT', `${db}`);
         if (selected instanceof Error) return selected;
-        return await patiently(
-          async () => (await Promise.all([client.ask('SELECT', `${db}`), client.ask(...words)]))[1],
+        return await withRetries(
+          async () => (await Promise.all([client.call('SELECT', `${db}`), client.call(...words)]))[1],
         );
       } catch (error) {
         if (client.isOpen) throw error;
@@ -80,13 +80,16 @@ export class Target {
   }
 
   /** Serializes work that uses `keys`: all masters share one import. */
-  alone<T>(work: () => Promise<T>): Promise<T> {
+  exclusively<T>(work: () => Promise<T>): Promise<T> {
     const done = this.#queue.then(work);
     this.#queue = done.catch(() => undefined);
     return done;
   }
 
-  /** Writes whole values, which replace existing ones. Returns a new import after a lost connection. Only for work inside `alone`. */
+  /**
+   * Returns the import that overwrites keys with complete values, recreating it after a lost connection. Call only
+   * inside `exclusively`.
+   */
   async keys(): Promise<KeyImport> {
     if (!this.#importing?.client.isOpen) {
       const client = await this.#connect('values');
@@ -106,14 +109,14 @@ export class Target {
 
   async #connect(use: ConnectionUse): Promise<NodeClient> {
     for (;;) {
-      if (this.#isClosed) throw new Unfollowable('the copy has ended');
+      if (this.#isClosed) throw new FatalFollowError('the copy has ended');
       try {
         const client = await this.#open(use);
-        this.fault = undefined;
+        this.lastError = undefined;
         return client;
       } catch (error) {
-        if (error instanceof Unfollowable) throw error;
-        this.fault = error instanceof Error ? error.message : String(error);
+        if (error instanceof FatalFollowError) throw error;
+        this.lastError = error instanceof Error ? error.message : String(error);
       }
       await setTimeout(PAUSE_MS);
     }

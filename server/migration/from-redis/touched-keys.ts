@@ -5,34 +5,37 @@ import { keyPositions } from '../../protocol/catalog/described-command.js';
 import { redisCommand } from '../../protocol/catalog/redis-commands.js';
 
 /** A key in a database. */
-export interface PlacedKey {
+export interface DbKey {
   readonly db: number;
   readonly name: Buffer;
 }
 
-/** Stands for all function libraries wherever keys are tracked. */
-export const FUNCTIONS: PlacedKey = { db: -1, name: Buffer.alloc(0) };
+/** A pseudo-key that represents all function libraries. */
+export const FUNCTIONS: DbKey = { db: -1, name: Buffer.alloc(0) };
 
 const KEYLESS: readonly string[] = ['publish', 'spublish', 'flushall', 'flushdb', 'swapdb', 'script'];
 const COLLECTION_GROUPS: readonly string[] = ['hash', 'list', 'set', 'sorted-set', 'stream'];
 const NO_KEYS = /no key arguments|invalid arguments/i;
 
 export class TouchedKeys {
-  readonly #ask: (...words: Buffer[]) => Promise<NodeReply>;
-  /** Undefined for a command whose keys only the source can find. */
+  readonly #call: (...words: Buffer[]) => Promise<NodeReply>;
+  /** Cached key specs by command name. Undefined if the source must be asked with `COMMAND GETKEYS`. */
   readonly #rows = new Map<string, Parameters<typeof keyPositions>[0] | undefined>();
 
-  /** `ask` sends a command to the source. */
-  constructor(ask: (...words: Buffer[]) => Promise<NodeReply>) {
-    this.#ask = ask;
+  /** `call` sends a command to the source. */
+  constructor(call: (...words: Buffer[]) => Promise<NodeReply>) {
+    this.#call = call;
   }
 
-  /** `name`: in lower case. `db`: the selected database. Rejects if the source is needed and does not answer. */
-  async of(name: string, words: readonly Buffer[], db: number): Promise<readonly PlacedKey[]> {
+  /**
+   * Returns a command's keys. `name` is lower case and `db` is the selected database. Rejects if the source has to be
+   * queried and fails.
+   */
+  async of(name: string, words: readonly Buffer[], db: number): Promise<readonly DbKey[]> {
     if (name === 'function') return [FUNCTIONS];
     if (KEYLESS.includes(name)) return [];
     // The key of every `XGROUP` subcommand follows the subcommand.
-    const names = name === 'xgroup' ? [words[2]] : (this.#knownKeys(name, words) ?? (await this.#askKeys(words)));
+    const names = name === 'xgroup' ? [words[2]] : (this.#knownKeys(name, words) ?? (await this.#queryKeys(words)));
     const other = otherDatabase(name, words);
     return (other === undefined ? [db] : [db, other]).flatMap((each) => names.map((key) => ({ db: each, name: key })));
   }
@@ -48,8 +51,8 @@ export class TouchedKeys {
     return positions === undefined || positions.length === 0 ? undefined : positions.map((at) => words[at]);
   }
 
-  async #askKeys(words: readonly Buffer[]): Promise<readonly Buffer[]> {
-    const reply = await this.#ask(Buffer.from('COMMAND'), Buffer.from('GETKEYS'), ...words);
+  async #queryKeys(words: readonly Buffer[]): Promise<readonly Buffer[]> {
+    const reply = await this.#call(Buffer.from('COMMAND'), Buffer.from('GETKEYS'), ...words);
     if (reply instanceof Error && !NO_KEYS.test(reply.message)) throw reply;
     return Array.isArray(reply) ? reply.filter((key) => Buffer.isBuffer(key)) : [];
   }
@@ -64,7 +67,7 @@ export function isCollectionCommand(name: string): boolean {
   return known;
 }
 
-/** `MOVE key db`, and `COPY from to DB db`. */
+/** Returns the destination database of `MOVE key db` or `COPY from to DB db`. */
 function otherDatabase(name: string, words: readonly Buffer[]): number | undefined {
   if (name === 'move') return Number(words[2]);
   if (name !== 'copy') return undefined;
@@ -72,12 +75,12 @@ function otherDatabase(name: string, words: readonly Buffer[]): number | undefin
   return at < 0 ? undefined : Number(words[at + 1]);
 }
 
-export function keyOfId(id: string): PlacedKey {
+export function keyOfId(id: string): DbKey {
   const at = id.indexOf(' ');
   return { db: Number(id.slice(0, at)), name: Buffer.from(id.slice(at + 1), 'latin1') };
 }
 
 /** A string that identifies a key. */
-export function keyId({ db, name }: PlacedKey): string {
+export function keyId({ db, name }: DbKey): string {
   return `${db} ${name.toString('latin1')}`;
 }

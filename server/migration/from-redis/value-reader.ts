@@ -2,17 +2,17 @@
 
 import type { NodeAddress } from '../../client/connection-options.js';
 import { NodeClient, type NodeReply } from '../../client/node-client.js';
-import type { PlacedKey } from './touched-keys.js';
+import type { DbKey } from './touched-keys.js';
 
 const OFFSET = /^master_repl_offset:(\d+)/m;
 const NO_KEY = -2;
 const PIPELINE_TRIES_MAX = 100;
 
 export interface ReadValue {
-  readonly key: PlacedKey;
-  /** As `DUMP` answers. Undefined: there is no such key. */
+  readonly key: DbKey;
+  /** The `DUMP` payload, or undefined if the key is missing. */
   readonly payload: Buffer | undefined;
-  /** Absolute, ms; 0: never. */
+  /** Unix time in ms, or 0 for no expiry. */
   readonly expiryMs: number;
   /** The value includes every write before this offset, and none after it. */
   readonly offset: number;
@@ -24,8 +24,8 @@ export class ValueReader {
   #opening: Promise<NodeClient> | undefined;
   #closing = new AbortController();
   #isDisabled = false;
-  /** Before 7.0 a Redis tells only how long a key has left. */
-  #tellsExpiry = true;
+  /** Redis before 7.0 lacks `PEXPIRETIME`, so `PTTL` is used there. */
+  #hasPexpiretime = true;
 
   constructor(address: NodeAddress) {
     this.#address = address;
@@ -35,20 +35,20 @@ export class ValueReader {
     return this.#address;
   }
 
-  /** Another server has taken the place of the source. What is being read is rejected. */
-  turnTo(address: NodeAddress): void {
+  /** Switches to a new master. Reads in flight are rejected. */
+  switchTo(address: NodeAddress): void {
     this.#address = address;
     this.close();
   }
 
   /** Rejects if the source can't be reached, or refuses. `isAsking`: another master has redirected with `ASK`. */
-  async read(key: PlacedKey, isAsking = false): Promise<ReadValue> {
+  async read(key: DbKey, isAsking = false): Promise<ReadValue> {
     const [payload, expiry, info] = await this.#readInTransaction(key, isAsking).catch((error: unknown) => {
       // A source at `maxmemory` refuses to queue even read-only commands.
       if (error instanceof Error && error.message.startsWith('OOM')) return this.#readInPipeline(key, isAsking);
       throw error;
     });
-    const expiryMs = Number(expiry) + (this.#tellsExpiry ? 0 : Date.now());
+    const expiryMs = Number(expiry) + (this.#hasPexpiretime ? 0 : Date.now());
     return {
       key,
       payload: Buffer.isBuffer(payload) && expiry !== NO_KEY ? payload : undefined,
@@ -59,16 +59,16 @@ export class ValueReader {
 
   /** The source's replication offset. */
   async offset(): Promise<number> {
-    return offsetIn(await this.ask('INFO', 'replication'));
+    return offsetIn(await this.call('INFO', 'replication'));
   }
 
   /** Rejects if the source refuses. */
   async info(section: string): Promise<string> {
-    return String(accepted([await this.ask('INFO', section)]));
+    return String(accepted([await this.call('INFO', section)]));
   }
 
-  async ask(...words: readonly (Buffer | string)[]): Promise<NodeReply> {
-    return (await this.#open()).ask(...words);
+  async call(...words: readonly (Buffer | string)[]): Promise<NodeReply> {
+    return (await this.#open()).call(...words);
   }
 
   close(): void {
@@ -83,32 +83,35 @@ export class ValueReader {
   }
 
   /** Resolves to the payload, the expiry and `INFO replication`. */
-  async #readInTransaction(key: PlacedKey, isAsking: boolean): Promise<readonly NodeReply[]> {
+  async #readInTransaction(key: DbKey, isAsking: boolean): Promise<readonly NodeReply[]> {
     const client = await this.#open();
     const replies = await Promise.all([
-      client.ask('SELECT', `${key.db}`),
-      ...(isAsking ? [client.ask('ASKING')] : []),
-      client.ask('MULTI'),
-      client.ask('DUMP', key.name),
-      client.ask(this.#tellsExpiry ? 'PEXPIRETIME' : 'PTTL', key.name),
-      client.ask('INFO', 'replication'),
-      client.ask('EXEC'),
+      client.call('SELECT', `${key.db}`),
+      ...(isAsking ? [client.call('ASKING')] : []),
+      client.call('MULTI'),
+      client.call('DUMP', key.name),
+      client.call(this.#hasPexpiretime ? 'PEXPIRETIME' : 'PTTL', key.name),
+      client.call('INFO', 'replication'),
+      client.call('EXEC'),
     ]);
     return accepted(accepted(replies).at(-1) as readonly NodeReply[]);
   }
 
-  /** The same without `MULTI`. The read counts if the offset was the same before and after it, as it nearly always is in one pipeline. */
-  async #readInPipeline(key: PlacedKey, isAsking: boolean): Promise<readonly NodeReply[]> {
+  /**
+   * Like `#readInTransaction`, without `MULTI`. The read is valid if the offset is the same before and after it, as it
+   * nearly always is in one pipeline.
+   */
+  async #readInPipeline(key: DbKey, isAsking: boolean): Promise<readonly NodeReply[]> {
     for (let tries = 0; tries < PIPELINE_TRIES_MAX; tries++) {
       const client = await this.#open();
-      const askKey = async (name: string): Promise<NodeReply> =>
-        (await Promise.all([isAsking && client.ask('ASKING'), client.ask(name, key.name)]))[1];
+      const callOnKey = async (name: string): Promise<NodeReply> =>
+        (await Promise.all([isAsking && client.call('ASKING'), client.call(name, key.name)]))[1];
       const replies = await Promise.all([
-        client.ask('SELECT', `${key.db}`),
-        client.ask('INFO', 'replication'),
-        askKey('DUMP'),
-        askKey(this.#tellsExpiry ? 'PEXPIRETIME' : 'PTTL'),
-        client.ask('INFO', 'replication'),
+        client.call('SELECT', `${key.db}`),
+        client.call('INFO', 'replication'),
+        callOnKey('DUMP'),
+        callOnKey(this.#hasPexpiretime ? 'PEXPIRETIME' : 'PTTL'),
+        client.call('INFO', 'replication'),
       ]);
       const [, before, payload, expiry, after] = accepted(replies);
       if (offsetIn(before) === offsetIn(after)) return [payload, expiry, after];
@@ -119,7 +122,7 @@ export class ValueReader {
   async #open(): Promise<NodeClient> {
     if (this.#isDisabled) throw new Error('the connection to the source was closed');
     if (this.#client?.isOpen) return this.#client;
-    // Many keys are read at once.
+    // Concurrent reads share one connection attempt.
     this.#opening ??= this.#connect().finally(() => {
       this.#opening = undefined;
     });
@@ -129,8 +132,8 @@ export class ValueReader {
   async #connect(): Promise<NodeClient> {
     this.#closing = new AbortController();
     const client = await NodeClient.open(this.#address, this.#closing.signal);
-    const known = await client.ask('COMMAND', 'INFO', 'pexpiretime');
-    this.#tellsExpiry = Array.isArray(known) && Array.isArray(known[0]);
+    const known = await client.call('COMMAND', 'INFO', 'pexpiretime');
+    this.#hasPexpiretime = Array.isArray(known) && Array.isArray(known[0]);
     this.#client = client;
     return client;
   }
@@ -138,13 +141,13 @@ export class ValueReader {
 
 /** Throws the first error among the replies. */
 function accepted(replies: readonly NodeReply[]): readonly NodeReply[] {
-  const fault = replies.find((reply) => reply instanceof Error);
-  if (fault !== undefined) throw fault;
+  const error = replies.find((reply) => reply instanceof Error);
+  if (error !== undefined) throw error;
   return replies;
 }
 
 function offsetIn(info: NodeReply): number {
   const offset = OFFSET.exec(String(info))?.[1];
-  if (offset === undefined) throw new Error(`the source does not tell how much it has written: ${String(info)}`);
+  if (offset === undefined) throw new Error(`the source does not report its replication offset: ${String(info)}`);
   return Number(offset);
 }

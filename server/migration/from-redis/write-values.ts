@@ -1,15 +1,15 @@
 /** Replaces keys of the cluster with values that were read from the source. */
 
 import { foreignKind } from '../../datatypes/rdb/foreign-values.js';
-import { unsealed } from '../../datatypes/rdb/payload.js';
+import { stripFooter } from '../../datatypes/rdb/payload.js';
 import type { KeyImport } from '../import-export/import-keys.js';
-import { Unfollowable } from './fault.js';
+import { FatalFollowError } from './errors.js';
 import type { Target } from './target.js';
 import type { ReadValue } from './value-reader.js';
 
 /** Resolves to false if the connection was lost and the outcome is unknown. Keys that the cluster refuses go to `target.refused`. */
 export function writeValues(target: Target, values: readonly ReadValue[]): Promise<boolean> {
-  return target.alone(async () => {
+  return target.exclusively(async () => {
     const keys = await target.keys();
     try {
       // The snapshot of another master may have an older value in flight.
@@ -21,7 +21,7 @@ export function writeValues(target: Target, values: readonly ReadValue[]): Promi
       return true;
     } catch (error) {
       if ((await target.keys()) !== keys) return false;
-      throw new Unfollowable(error instanceof Error ? error.message : String(error));
+      throw new FatalFollowError(error instanceof Error ? error.message : String(error));
     }
   });
 }
@@ -36,7 +36,7 @@ async function write(target: Target, keys: KeyImport, values: readonly ReadValue
   }
   await keys.end();
   for (const [db, names] of deleted) {
-    const reply = await target.ask(db, 'DEL', ...names);
+    const reply = await target.call(db, 'DEL', ...names);
     if (reply instanceof Error) for (const name of names) target.refused.add({ db, name }, reply.message);
   }
 }
@@ -44,7 +44,7 @@ async function write(target: Target, keys: KeyImport, values: readonly ReadValue
 /** Resolves to false if there is no value to write, so that the key has to be deleted. */
 async function writeValue(target: Target, keys: KeyImport, { key, payload, expiryMs }: ReadValue): Promise<boolean> {
   if (payload === undefined) return false;
-  const body = unsealed(payload);
+  const body = stripFooter(payload);
   if (body === undefined) {
     target.refused.add(key, 'its DUMP payload has an unknown version or a wrong checksum');
     return false;

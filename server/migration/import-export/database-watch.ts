@@ -1,7 +1,7 @@
 /** Detects a flush or a swap of databases during an export or an import. Neither shows in the replies for single keys. */
 
-import { patiently } from '../../client/patience.js';
-import type { AskedNode } from './export-keys.js';
+import { withRetries } from '../../client/retry.js';
+import type { CommandClient } from './export-keys.js';
 
 interface Stamps {
   readonly swap: string;
@@ -9,15 +9,15 @@ interface Stamps {
 }
 
 export class DatabaseWatch {
-  readonly #node: AskedNode;
+  readonly #node: CommandClient;
   readonly #before: Stamps | Error;
 
-  private constructor(node: AskedNode, before: Stamps | Error) {
+  private constructor(node: CommandClient, before: Stamps | Error) {
     this.#node = node;
     this.#before = before;
   }
 
-  static async begin(node: AskedNode): Promise<DatabaseWatch> {
+  static async begin(node: CommandClient): Promise<DatabaseWatch> {
     return new DatabaseWatch(node, await readStamps(node));
   }
 
@@ -26,7 +26,7 @@ export class DatabaseWatch {
     return this.#before instanceof Error ? this.#before.message : undefined;
   }
 
-  /** What has happened since `begin`, such as "database 3 was flushed". Undefined: nothing that is known. */
+  /** Describes any change since `begin`, such as "database 3 was flushed". Returns undefined if none was detected. */
   async change(): Promise<string | undefined> {
     const before = this.#before;
     if (before instanceof Error) return undefined;
@@ -40,8 +40,8 @@ export class DatabaseWatch {
   }
 }
 
-async function readStamps(node: AskedNode): Promise<Stamps | Error> {
-  const reply = await patiently(() => node.ask('DYNAMO', 'DATABASES'));
+async function readStamps(node: CommandClient): Promise<Stamps | Error> {
+  const reply = await withRetries(() => node.call('DYNAMO', 'DATABASES'));
   if (reply instanceof Error) return reply;
   const [swap, flushes] = reply as [Buffer, Buffer[]];
   return { swap: String(swap), flushes: flushes.map(String) };

@@ -1,10 +1,10 @@
 /** Builds an RDB file from a cluster's replies to `SCAN` and `DUMP … VERSION`. */
 
 import type { NodeReply } from '../../client/node-client.js';
-import { patiently } from '../../client/patience.js';
+import { withRetries } from '../../client/retry.js';
 import { crc64, crc64WithStart } from '../../datatypes/rdb/crc64.js';
-import { SIBLING_EXPIRY_NOTE, SIBLING_NOTE } from '../../datatypes/rdb/file-parser.js';
-import { unsealed } from '../../datatypes/rdb/payload.js';
+import { SIBLING_AUX, SIBLING_EXPIRY_AUX } from '../../datatypes/rdb/file-parser.js';
+import { stripFooter } from '../../datatypes/rdb/payload.js';
 import { encodeLength, encodeString } from '../../datatypes/rdb/rdb-writer.js';
 import { STREAM_FORMS } from '../../datatypes/rdb/stream-writer.js';
 import { type Loss, RDB_VERSION } from '../../datatypes/rdb/versioned-payload.js';
@@ -13,25 +13,25 @@ import { type KeySnapshot, readSnapshot } from './key-snapshot.js';
 import type { WriteBytes } from './new-file.js';
 
 /** An auxiliary field. Redis skips those that it does not know. */
-const NOTE = 250;
+const AUX = 250;
 const DATABASE = 254;
 const EXPIRY_MS = 252;
 const END = 255;
-const KEYS_A_STEP = '500';
-/** Maximum values in flight. Fewer are requested if the previous batch exceeded `BYTES_AT_ONCE`. */
-const VALUES_AT_ONCE = 64;
-const BYTES_AT_ONCE = 8 * 1024 * 1024;
+const KEYS_PER_STEP = '500';
+/** Maximum values in flight. Fewer are requested if the previous batch exceeded `BATCH_BYTES`. */
+const BATCH_VALUES_MAX = 64;
+const BATCH_BYTES = 8 * 1024 * 1024;
 /** Bytes that are checksummed and written at a time. */
 const PIECE_BYTES = 128 * 1024;
 const NO_SUCH_DATABASE = /out of range/;
 const UNKNOWN_COMMAND = /^ERR unknown command/;
 
-/** The node that serves the keys. */
-export interface AskedNode {
-  ask(...words: readonly (Buffer | string)[]): Promise<NodeReply>;
+/** A connection to the node that serves the keys. */
+export interface CommandClient {
+  call(...words: readonly (Buffer | string)[]): Promise<NodeReply>;
 }
 
-/** What a file has. */
+/** Selects what to export. */
 export interface FileContent {
   readonly libraries: boolean;
   readonly keys: boolean;
@@ -39,7 +39,7 @@ export interface FileContent {
 
 const ALL: FileContent = { libraries: true, keys: true };
 
-/** Called for each part of a key that a Redis which loads the file will lack. */
+/** Called for each feature of a key that will be lost when Redis loads the file. */
 export type OnLoss = (db: number, name: Buffer, loss: Loss) => void;
 
 export class KeyExport {
@@ -52,21 +52,21 @@ export class KeyExport {
   neededVersion: number = RDB_VERSION.redis70;
   /** The databases that have keys, whether written or omitted. */
   readonly databases = new Set<number>();
-  readonly #client: AskedNode;
+  readonly #client: CommandClient;
   readonly #write: (bytes: Buffer) => Promise<void>;
   readonly #version: number;
   readonly #onLoss: OnLoss;
   readonly #overwriteStart: WriteBytes | undefined;
   #crc: Buffer = crc64(Buffer.alloc(0));
   #length = 0;
-  #valuesAtOnce = VALUES_AT_ONCE;
+  #batchSize = BATCH_VALUES_MAX;
 
   /**
    * `version`: the newest RDB version that the reader of the file knows. With `overwriteStart` the file gets the oldest version that its keys
    * need, which is known only at the end.
    */
   constructor(
-    client: AskedNode,
+    client: CommandClient,
     write: (bytes: Buffer) => Promise<void>,
     version: number = RDB_VERSION.redis70,
     onLoss: OnLoss = () => undefined,
@@ -82,10 +82,10 @@ export class KeyExport {
   /** `onProgress` gets an estimate from 0 to 1. Rejects if a command is refused or the connection breaks. */
   async run(onProgress: (done: number) => void, { libraries, keys } = ALL): Promise<void> {
     const header = headerOf(this.#version);
-    await this.#append([header, ...note('redis-ver', Buffer.from('7.0.15'))]);
+    await this.#append([header, ...auxField('redis-ver', Buffer.from('7.0.15'))]);
     if (libraries) await this.#append([await this.#libraries()]);
     for (let db = 0; keys; db++) {
-      const selected = await this.#ask('SELECT', String(db));
+      const selected = await this.#call('SELECT', String(db));
       if (selected instanceof Error && db > 0 && NO_SUCH_DATABASE.test(selected.message)) break;
       accepted(selected);
       await this.#exportDatabase(db, onProgress);
@@ -101,30 +101,30 @@ export class KeyExport {
 
   /** The body of a `FUNCTION DUMP` payload has the same layout in a file. */
   async #libraries(): Promise<Buffer> {
-    const reply = await this.#ask('FUNCTION', 'DUMP');
+    const reply = await this.#call('FUNCTION', 'DUMP');
     if (reply instanceof Error && UNKNOWN_COMMAND.test(reply.message)) return Buffer.alloc(0);
     return bodyOf(accepted(reply)).bytes;
   }
 
   async #exportDatabase(db: number, onProgress: (done: number) => void): Promise<void> {
-    const total = this.written + Number(accepted(await this.#ask('DBSIZE')));
+    const total = this.written + Number(accepted(await this.#call('DBSIZE')));
     let isBegun = false;
     let cursor = '0';
     /** Consecutive steps can return the same key, and Redis rejects a file that has a key twice. */
     let last: ReadonlySet<string> = new Set();
     do {
       // A file has the keys of all nodes, whatever `scan-scope` is.
-      const step = await this.#ask('SCAN', cursor, 'COUNT', KEYS_A_STEP, 'SCOPE', 'cluster');
+      const step = await this.#call('SCAN', cursor, 'COUNT', KEYS_PER_STEP, 'SCOPE', 'cluster');
       const [next, names] = accepted(step) as [Buffer, Buffer[]];
       const keys = new Map(names.map((name) => [name.toString('latin1'), name]));
       const wanted = [...keys].flatMap(([text, name]) => (last.has(text) ? [] : [name]));
       while (wanted.length > 0) {
-        const some = wanted.splice(0, this.#valuesAtOnce);
-        const parts = (await Promise.all(some.map((name) => this.#keyRow(db, name)))).flat();
+        const batch = wanted.splice(0, this.#batchSize);
+        const parts = (await Promise.all(batch.map((name) => this.#keyRow(db, name)))).flat();
         if (parts.length > 0 && !isBegun) parts.unshift(Buffer.of(DATABASE), encodeLength(db));
         isBegun ||= parts.length > 0;
         const bytes = await this.#append(parts);
-        this.#valuesAtOnce = Math.ceil(Math.min(VALUES_AT_ONCE, (BYTES_AT_ONCE * some.length) / Math.max(1, bytes)));
+        this.#batchSize = Math.ceil(Math.min(BATCH_VALUES_MAX, (BATCH_BYTES * batch.length) / Math.max(1, bytes)));
       }
       onProgress(Math.min(1, this.written / Math.max(1, total)));
       last = new Set(keys.keys());
@@ -132,7 +132,7 @@ export class KeyExport {
     } while (cursor !== '0');
   }
 
-  /** Empty if the key was deleted meanwhile, or is omitted. */
+  /** Encodes a key's RDB entry. Returns nothing if the key was deleted meanwhile or is omitted. */
   async #keyRow(db: number, name: Buffer): Promise<readonly Buffer[]> {
     // A large collection that is replaced by another type during the read looks missing once.
     const snapshot = (await this.#read(name)) ?? (await this.#read(name));
@@ -149,8 +149,8 @@ export class KeyExport {
     this.neededVersion = Math.max(this.neededVersion, version);
     if (version > RDB_VERSION.redis74) this.forRedis88++;
     const siblings = snapshot.siblings.flatMap(({ value, expiryMs }) => [
-      ...note(SIBLING_NOTE, value),
-      ...note(SIBLING_EXPIRY_NOTE, Buffer.from(`${expiryMs}`)),
+      ...auxField(SIBLING_AUX, value),
+      ...auxField(SIBLING_EXPIRY_AUX, Buffer.from(`${expiryMs}`)),
     ]);
     return [...siblings, ...expiry(snapshot.expiryMs), bytes.subarray(0, 1), ...encodeString(name), bytes.subarray(1)];
   }
@@ -166,8 +166,8 @@ export class KeyExport {
   }
 
   /** Retries, because other nodes may die meanwhile. */
-  #ask(...words: readonly (Buffer | string)[]): Promise<NodeReply> {
-    return patiently(() => this.#client.ask(...words));
+  #call(...words: readonly (Buffer | string)[]): Promise<NodeReply> {
+    return withRetries(() => this.#client.call(...words));
   }
 
   /** Returns the number of bytes. */
@@ -188,8 +188,8 @@ function headerOf(version: number): Buffer {
   return Buffer.from(`REDIS00${Math.min(version, RDB_VERSION.redis74)}`);
 }
 
-function note(name: string, value: Buffer): Buffer[] {
-  return [Buffer.of(NOTE), ...encodeString(Buffer.from(name)), ...encodeString(value)];
+function auxField(name: string, value: Buffer): Buffer[] {
+  return [Buffer.of(AUX), ...encodeString(Buffer.from(name)), ...encodeString(value)];
 }
 
 function expiry(expiryMs: number): Buffer[] {
@@ -206,7 +206,7 @@ function accepted(reply: NodeReply): Exclude<NodeReply, Error> {
 }
 
 function bodyOf(payload: NodeReply): { readonly bytes: Buffer; readonly version: number } {
-  const body = Buffer.isBuffer(payload) ? unsealed(payload) : undefined;
+  const body = Buffer.isBuffer(payload) ? stripFooter(payload) : undefined;
   if (body === undefined) throw new Error('a node has dumped a value whose checksum is wrong');
   return body;
 }

@@ -2,27 +2,27 @@
 
 import { InFlight } from '../../client/in-flight.js';
 import type { NodeClient, NodeReply } from '../../client/node-client.js';
-import { isPassing, isUnclear, patiently } from '../../client/patience.js';
+import { isInDoubt, isTransient, withRetries } from '../../client/retry.js';
 import type { FileEntry, FileKey } from '../../datatypes/rdb/file-parser.js';
 import { RDB_VERSION } from '../../datatypes/rdb/versioned-payload.js';
-import { GapFiller } from './gap-filler.js';
+import { BulkLoader } from './bulk-loader.js';
 import { keyDifference, payloadOf } from './key-difference.js';
 import { hasExpired } from './key-expiry.js';
 import { shownName } from './key-report.js';
 import { readSnapshot } from './key-snapshot.js';
-import { isLongCollection, isPartialExpiry, LongCollection } from './long-collection.js';
+import { isLargeCollection, isPartialExpiry, LargeCollectionImport } from './large-collection.js';
 
-const LIBRARY_THERE = /^ERR Library '.*' already exists/;
+const LIBRARY_EXISTS = /^ERR Library '.*' already exists/;
 /** The weight of one batch of strings. It limits the batches in flight, so that the node keeps serving other clients. */
-const TOGETHER_BYTES = 1024 * 1024;
+const BATCH_WEIGHT_BYTES = 1024 * 1024;
 const EXAMPLES_MAX = 20;
 
-/** The outcomes of the entries. */
+/** Number of entries by outcome. */
 export interface ImportCounts {
   written: number;
-  /** They existed already, and equal the file's. */
+  /** Keys that already existed with the same value as in the file. */
   kept: number;
-  /** They existed already, differ from the file's, and stay. */
+  /** Keys that already existed with a different value, and were left unchanged. */
   differing: number;
   expired: number;
   /** Values of module types. */
@@ -51,12 +51,12 @@ export class KeyImport {
   readonly examples: string[] = [];
   /** Databases of the file that were not empty when the import reached them. */
   readonly usedDatabases: number[] = [];
-  /** Called for every key, module value or library that the cluster does not have as the file has it. */
+  /** Called for each key, module value or library that was refused or differs in the cluster. */
   onRefused: (entry: FileEntry, reason: string) => void = () => undefined;
   readonly #client: NodeClient;
   readonly #replaces: boolean;
   readonly #inFlight = new InFlight();
-  readonly #gaps: GapFiller;
+  readonly #bulk: BulkLoader;
   readonly #retried = new WeakSet<FileKey>();
   readonly #origin: string;
   #db = 0;
@@ -67,135 +67,139 @@ export class KeyImport {
     this.#origin = origin;
     this.#client = client;
     this.#replaces = replaces;
-    this.#gaps = new GapFiller(client);
+    this.#bulk = new BulkLoader(client);
   }
 
   /** Rejects if the connection breaks, or the node has no such database. */
   async take(entry: FileEntry): Promise<void> {
     if (entry.kind === 'library') {
-      await this.#inFlight.add(entry.code.length, () => this.#takeLibrary(entry.code));
+      await this.#inFlight.add(entry.code.length, () => this.#importLibrary(entry.code));
       return;
     }
     if (entry.kind !== 'key') {
-      this.#problem('ofModules', entry, `its type is ${entry.typeName}`);
+      this.#reportProblem('ofModules', entry, `its type is ${entry.typeName}`);
       return;
     }
     if (entry.db !== this.#db) await this.#select(entry.db);
-    if (!this.#gaps.hasLooked) await this.#gaps.begun();
-    if (this.#isFirstOfDatabase && this.#gaps.hadKeys) this.usedDatabases.push(entry.db);
+    if (!this.#bulk.hasChecked) await this.#bulk.checkEmpty();
+    if (this.#isFirstOfDatabase && this.#bulk.hadKeys) this.usedDatabases.push(entry.db);
     this.#isFirstOfDatabase = false;
-    if (hasExpired(entry, Date.now())) await this.#inFlight.add(entry.value.length, () => this.#takeExpired(entry));
-    else if (!this.#gaps.takes(entry)) await this.#inFlight.add(entry.value.length, () => this.#takeKey(entry));
-    else if (this.#gaps.add(entry)) await this.#fill(this.#gaps.rest());
+    if (hasExpired(entry, Date.now())) await this.#inFlight.add(entry.value.length, () => this.#importExpired(entry));
+    else if (!this.#bulk.accepts(entry)) await this.#inFlight.add(entry.value.length, () => this.#importKey(entry));
+    else if (this.#bulk.add(entry)) await this.#fill(this.#bulk.takeBatch());
   }
 
   /** Waits until everything is written. */
   async end(): Promise<void> {
-    await this.#fill(this.#gaps.rest());
+    await this.#fill(this.#bulk.takeBatch());
     await this.#inFlight.end();
   }
 
   /** Drains first, because a retry of a key in flight must go to the key's own database. */
   async #select(db: number): Promise<void> {
     await this.end();
-    const reply = await this.#client.ask('SELECT', String(db));
+    const reply = await this.#client.call('SELECT', String(db));
     if (reply instanceof Error)
       throw new Error(`database ${db} of the ${this.#origin}: ${reply.message} (see the option databases)`);
     this.#db = db;
     this.#isFirstOfDatabase = true;
-    this.#gaps.forget();
+    this.#bulk.reset();
   }
 
-  /** Writes keys as one batch. If that fails, or some of them exist, they go one by one. */
+  /** Writes keys as one batch. Falls back to individual writes if that fails or some already exist. */
   async #fill(keys: readonly FileKey[]): Promise<void> {
     if (keys.length === 0) return;
-    await this.#inFlight.add(TOGETHER_BYTES, async () => {
-      const reply = await this.#gaps.write(keys);
+    await this.#inFlight.add(BATCH_WEIGHT_BYTES, async () => {
+      const reply = await this.#bulk.write(keys);
       if (reply === 0) {
         this.counts.written += keys.length;
         return;
       }
       // The database may have been flushed since. After a transient error the token is still valid.
-      if (reply instanceof Error && !isPassing(reply)) this.#gaps.forget();
-      await Promise.all(keys.map((key) => this.#takeKey(key, !(reply instanceof Error) || isUnclear(reply))));
+      if (reply instanceof Error && !isTransient(reply)) this.#bulk.reset();
+      await Promise.all(keys.map((key) => this.#importKey(key, !(reply instanceof Error) || isInDoubt(reply))));
     });
   }
 
-  /** An older value in the cluster must not outlive the key. */
-  async #takeExpired(key: FileKey): Promise<void> {
-    const reply = await this.#ask(this.#replaces ? 'DEL' : 'EXISTS', key.name);
-    if (reply instanceof Error) this.#problem('refused', key, reply.message);
+  /**
+   * Handles a key that has expired in the file. An existing value in the cluster is deleted when replacing, and
+   * otherwise compared.
+   */
+  async #importExpired(key: FileKey): Promise<void> {
+    const reply = await this.#call(this.#replaces ? 'DEL' : 'EXISTS', key.name);
+    if (reply instanceof Error) this.#reportProblem('refused', key, reply.message);
     else if (this.#replaces || reply === 0) this.counts.expired++;
     else await this.#compare(key, 'expired');
   }
 
   /** `wasSent`: an earlier request may have written the key. */
-  async #takeKey(key: FileKey, wasSent = false, replaces = this.#replaces): Promise<void> {
+  async #importKey(key: FileKey, wasSent = false, replaces = this.#replaces): Promise<void> {
     let mayBeOwn = wasSent;
-    const reply = isLongCollection(key)
-      ? await new LongCollection(this.#client, key).write(replaces)
-      : await patiently((mayBeDone) => {
+    const reply = isLargeCollection(key)
+      ? await new LargeCollectionImport(this.#client, key).write(replaces)
+      : await withRetries((mayBeDone) => {
           mayBeOwn ||= mayBeDone;
           return this.#restore(key, replaces);
         });
     if (!(reply instanceof Error)) this.counts.written++;
     else if (reply.message.startsWith('BUSYKEY')) await this.#compare(key, mayBeOwn ? 'written' : 'kept');
-    else this.#problem('refused', key, reply.message);
+    else this.#reportProblem('refused', key, reply.message);
   }
 
   #restore(key: FileKey, replaces: boolean): Promise<NodeReply> {
     const siblings = (key.siblings ?? []).flatMap(({ value, expiryMs }) => ['SIBLING', value, `${expiryMs}`]);
     const options = ['ABSTTL', ...(replaces ? ['REPLACE'] : []), ...siblings];
-    return this.#client.ask('RESTORE', key.name, `${key.expiryMs}`, payloadOf(key), ...options);
+    return this.#client.call('RESTORE', key.name, `${key.expiryMs}`, payloadOf(key), ...options);
   }
 
   /** Accounts for a key that exists in the cluster. It counts as `ifEqual` unless it differs from the file's. */
   async #compare(key: FileKey, ifEqual: keyof ImportCounts): Promise<void> {
     const stored = await readSnapshot(this.#client, key.name, RDB_VERSION.redis88);
     if (stored instanceof Error) {
-      return this.#problem('differing', key, `it exists, and could not be compared: ${stored.message}`);
+      return this.#reportProblem('differing', key, `it exists, and could not be compared: ${stored.message}`);
     }
-    if (stored === undefined) return this.#takeVanished(key);
+    if (stored === undefined) return this.#retryVanished(key);
     const difference = keyDifference(key, stored, Date.now());
     if (difference === undefined) this.counts[ifEqual]++;
     else if (ifEqual === 'expired')
-      this.#problem('differing', key, 'it has expired in the file, but the cluster has it');
+      this.#reportProblem('differing', key, 'it has expired in the file, but the cluster has it');
     // An interrupted import has left the beginning of this collection.
-    else if (difference.isPart && isLongCollection(key) && isPartialExpiry(stored.expiryMs)) {
-      await this.#takeKey(key, false, true);
-    } else this.#problem('differing', key, `the cluster has it with ${difference.what}`);
+    else if (difference.isPart && isLargeCollection(key) && isPartialExpiry(stored.expiryMs)) {
+      await this.#importKey(key, false, true);
+    } else this.#reportProblem('differing', key, `the cluster has it with ${difference.what}`);
   }
 
   /** The existing key expired or was deleted before it could be compared. The write is retried once. */
-  async #takeVanished(key: FileKey): Promise<void> {
+  async #retryVanished(key: FileKey): Promise<void> {
     if (hasExpired(key, Date.now())) this.counts.expired++;
-    else if (this.#retried.has(key)) this.#problem('differing', key, 'other clients keep writing and deleting it');
+    else if (this.#retried.has(key))
+      this.#reportProblem('differing', key, 'other clients keep writing and deleting it');
     else {
       this.#retried.add(key);
-      await this.#takeKey(key);
+      await this.#importKey(key);
     }
   }
 
-  async #takeLibrary(code: Buffer): Promise<void> {
+  async #importLibrary(code: Buffer): Promise<void> {
     const library = { kind: 'library', code } as const;
-    const reply = await this.#ask('FUNCTION', 'LOAD', ...(this.#replaces ? ['REPLACE'] : []), code);
+    const reply = await this.#call('FUNCTION', 'LOAD', ...(this.#replaces ? ['REPLACE'] : []), code);
     if (!(reply instanceof Error)) this.counts.libraries++;
-    else if (!LIBRARY_THERE.test(reply.message)) this.#problem('librariesRefused', library, reply.message);
+    else if (!LIBRARY_EXISTS.test(reply.message)) this.#reportProblem('librariesRefused', library, reply.message);
     else {
-      const listed = await this.#ask('FUNCTION', 'LIST', 'WITHCODE');
+      const listed = await this.#call('FUNCTION', 'LIST', 'WITHCODE');
       if (listed instanceof Error) {
-        this.#problem('librariesDiffering', library, `it exists, and could not be compared: ${listed.message}`);
+        this.#reportProblem('librariesDiffering', library, `it exists, and could not be compared: ${listed.message}`);
       } else if ([listed].flat(2).some((field) => Buffer.isBuffer(field) && field.equals(code))) {
         this.counts.librariesKept++;
-      } else this.#problem('librariesDiffering', library, 'the cluster has it with other code');
+      } else this.#reportProblem('librariesDiffering', library, 'the cluster has it with other code');
     }
   }
 
-  #ask(...words: readonly (Buffer | string)[]): Promise<NodeReply> {
-    return patiently(() => this.#client.ask(...words));
+  #call(...words: readonly (Buffer | string)[]): Promise<NodeReply> {
+    return withRetries(() => this.#client.call(...words));
   }
 
-  #problem(count: keyof ImportCounts, entry: FileEntry, reason: string): void {
+  #reportProblem(count: keyof ImportCounts, entry: FileEntry, reason: string): void {
     this.counts[count]++;
     if (this.examples.length < EXAMPLES_MAX) this.examples.push(`${shownName(nameOf(entry))}: ${reason}`);
     this.onRefused(entry, reason);

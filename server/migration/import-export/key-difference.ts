@@ -1,11 +1,11 @@
 /** Compares a key of a file with what a cluster stores under the same name. Pure. */
 
-import { workNow } from '../../../cluster/collections/key-command.js';
+import { runToCompletion } from '../../../cluster/collections/key-command.js';
 import type { Element } from '../../../cluster/versioning/collection.js';
 import { streamPayload } from '../../datatypes/rdb/collection-payload.js';
 import type { FileKey, Sibling } from '../../datatypes/rdb/file-parser.js';
-import { sealed } from '../../datatypes/rdb/payload.js';
-import { type RestoredValue, restoring } from '../../datatypes/rdb/restored-value.js';
+import { appendFooter } from '../../datatypes/rdb/payload.js';
+import { decodeForRestore, type RestoredValue } from '../../datatypes/rdb/restored-value.js';
 import { streamOf } from '../../datatypes/rdb/stream-value.js';
 import type { KeySnapshot } from './key-snapshot.js';
 
@@ -20,12 +20,12 @@ export interface KeyDifference {
 
 /** The key's value as `RESTORE` takes it. */
 export function payloadOf({ type, value, version }: FileKey): Buffer {
-  return sealed([Buffer.of(type), value], version);
+  return appendFooter([Buffer.of(type), value], version);
 }
 
-/** Undefined: both are equal, ignoring whatever has expired at `nowMs`. */
+/** Returns undefined if both are equal, ignoring anything that has expired at `nowMs`. */
 export function keyDifference(key: FileKey, stored: KeySnapshot, nowMs: number): KeyDifference | undefined {
-  const read = (payload: Buffer) => workNow(restoring(payload, Number.POSITIVE_INFINITY, nowMs));
+  const read = (payload: Buffer) => runToCompletion(decodeForRestore(payload, Number.POSITIVE_INFINITY, nowMs));
   const [wanted, found] = [read(payloadOf(key)), read(stored.payload)];
   if (typeof wanted === 'string' || typeof found === 'string') return other('a value that can not be compared');
   if (wanted.type === 'string' && found.type === 'string') {
@@ -54,7 +54,7 @@ function stringDifference(all: Sibling[], allFound: Sibling[], nowMs: number): K
 function collectionDifference(wanted: Collection, found: Collection, nowMs: number): KeyDifference | undefined {
   if (wanted.type === 'stream') {
     const canonical = ({ each }: Collection): Buffer =>
-      Buffer.concat(workNow(streamPayload(streamOf(each()), 'redis88', nowMs)));
+      Buffer.concat(runToCompletion(streamPayload(streamOf(each()), 'redis88', nowMs)));
     return canonical(wanted).equals(canonical(found)) ? undefined : other('other entries, groups or idempotency state');
   }
   const keyOf = ({ name }: Element, index: number): string | number => (wanted.type === 'list' ? index : name);

@@ -4,7 +4,10 @@ import { isTimedHash, timedFields } from '../../datatypes/rdb/timed-hash.js';
 
 const orNever = (expiryMs: number): number => (expiryMs === 0 ? Number.POSITIVE_INFINITY : expiryMs);
 
-/** When the key's newest value expires, by its TTL or with its last hash field. Infinity: never. */
+/**
+ * Returns when the key's newest value expires, by its TTL or with its last hash field. Returns Infinity if it never
+ * does.
+ */
 export function expiresAtMs(key: FileKey): number {
   return Math.min(orNever(key.expiryMs), isTimedHash(key) ? lastFieldMs(key) : Number.POSITIVE_INFINITY);
 }
@@ -23,7 +26,7 @@ function lastFieldMs(key: FileKey): number {
     }
   } catch (error) {
     if (!(error instanceof MalformedData)) throw error;
-    // The write of a damaged value fails, and reports it.
+    // Treat a corrupt value as unexpired, so that writing it fails and reports the error.
     return Number.POSITIVE_INFINITY;
   }
   return lastMs;

@@ -1,4 +1,4 @@
-import { countText } from '../../monitoring/status/amounts.js';
+import { countText } from '../../monitoring/status/format.js';
 
 const LISTED_MAX = 100;
 const NAME_CHARS_MAX = 200;

@@ -1,30 +1,33 @@
 /** The client side of `DUMP key VERSION n`. */
 
 import type { NodeClient } from '../../client/node-client.js';
-import { patiently } from '../../client/patience.js';
+import { withRetries } from '../../client/retry.js';
 import type { Sibling } from '../../datatypes/rdb/file-parser.js';
 import type { Loss } from '../../datatypes/rdb/versioned-payload.js';
 
 const OLD_NODE = /^ERR wrong number of arguments/;
 
 export interface KeySnapshot {
-  /** For `RESTORE`. */
+  /** The value in `RESTORE` format. */
   readonly payload: Buffer;
-  /** Absolute, ms; 0: never. */
+  /** Unix time in ms, or 0 for no expiry. */
   readonly expiryMs: number;
-  /** What a Redis of that version will lack. */
+  /** Features of the key that the requested RDB version cannot represent. */
   readonly losses: readonly Loss[];
   /** Older concurrent values, newest first. */
   readonly siblings: readonly Sibling[];
 }
 
-/** Reads a key for a reader of that RDB version. Undefined: there is no such key. An error: the node refused. */
+/**
+ * Dumps a key for the given RDB version. Resolves to undefined if the key is missing, or to an error if the node
+ * refuses.
+ */
 export async function readSnapshot(
-  node: Pick<NodeClient, 'ask'>,
+  node: Pick<NodeClient, 'call'>,
   name: Buffer,
   version: number,
 ): Promise<KeySnapshot | Error | undefined> {
-  const reply = await patiently(() => node.ask('DUMP', name, 'VERSION', `${version}`));
+  const reply = await withRetries(() => node.call('DUMP', name, 'VERSION', `${version}`));
   if (reply === null) return undefined;
   if (reply instanceof Error) {
     return OLD_NODE.test(reply.message)

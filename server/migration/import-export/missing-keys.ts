@@ -1,23 +1,23 @@
 /** Finds imported keys that the cluster acknowledged and then lost, to eviction or to a flush. */
 
 import { InFlight } from '../../client/in-flight.js';
-import { patiently } from '../../client/patience.js';
+import { withRetries } from '../../client/retry.js';
 import { type FileKey, FileParser } from '../../datatypes/rdb/file-parser.js';
-import type { AskedNode } from './export-keys.js';
+import type { CommandClient } from './export-keys.js';
 import { expiresAtMs } from './key-expiry.js';
 import { readEntries } from './read-file.js';
 
-/** True also if the node does not say, for example because the user may not run `INFO`. */
-export async function mayEvict(node: AskedNode): Promise<boolean> {
-  const info = String(await node.ask('INFO', 'memory'));
+/** Whether the node may evict keys. Assumes so if unknown, e.g. because the user may not run `INFO`. */
+export async function mayEvict(node: CommandClient): Promise<boolean> {
+  const info = String(await node.call('INFO', 'memory'));
   return !/^maxmemory:0\r?$/m.test(info) && !/^maxmemory_policy:noeviction\r?$/m.test(info);
 }
 
 /** Reads the file again, and calls `onMissing` for each unexpired key that does not exist. */
-export async function findMissing(file: string, node: AskedNode, onMissing: (key: FileKey) => void): Promise<void> {
+export async function findMissing(file: string, node: CommandClient, onMissing: (key: FileKey) => void): Promise<void> {
   const inFlight = new InFlight();
-  const ask = async (...words: readonly (Buffer | string)[]) => {
-    const reply = await patiently(() => node.ask(...words));
+  const call = async (...words: readonly (Buffer | string)[]) => {
+    const reply = await withRetries(() => node.call(...words));
     if (reply instanceof Error) throw new Error(`the imported keys could not be read back: ${reply.message}`);
     return reply;
   };
@@ -29,11 +29,11 @@ export async function findMissing(file: string, node: AskedNode, onMissing: (key
       if (key.kind !== 'key') return;
       if (key.db !== db) {
         await inFlight.end();
-        await ask('SELECT', `${key.db}`);
+        await call('SELECT', `${key.db}`);
         db = key.db;
       }
       await inFlight.add(key.value.length, async () => {
-        if ((await ask('EXISTS', key.name)) === 0 && expiresAtMs(key) > Date.now()) onMissing(key);
+        if ((await call('EXISTS', key.name)) === 0 && expiresAtMs(key) > Date.now()) onMissing(key);
       });
     },
     () => 'read back',

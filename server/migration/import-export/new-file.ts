@@ -14,7 +14,8 @@ export async function writeNewFile<T>(
 ): Promise<T> {
   const unfinished = `${path}.unfinished`;
   await refuseExisting(path);
-  // A run that was killed leaves its file behind. One that still runs keeps its own inode, and fails at its end.
+  // Remove the leftover of a killed run. A concurrent run keeps writing to its unlinked file and fails when it
+  // finishes.
   await rm(unfinished, { force: true });
   const output = await open(unfinished, 'wx');
   try {

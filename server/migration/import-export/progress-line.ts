@@ -1,37 +1,37 @@
-import type { Paper } from '../../cli/painter.js';
-import { durationText, progressBar } from '../../monitoring/status/amounts.js';
+import type { Terminal } from '../../cli/painter.js';
+import { durationText, progressBar } from '../../monitoring/status/format.js';
 
 const BAR_CHARS = 30;
 const PERIOD_MS = 200;
-/** Where the output is no terminal, each line stays. */
+/** Update less often when the output is not a terminal, because each update adds a line. */
 const LINE_PERIOD_MS = 10_000;
 const PERCENT = 100;
-const MS_A_SECOND = 1000;
+const MS_PER_SECOND = 1000;
 
-/** One line that tells how far a program is. */
+/** A single-line progress bar. */
 export class ProgressLine {
-  readonly #paper: Paper;
+  readonly #output: Terminal;
   readonly #startMs = performance.now();
   #shownMs = this.#startMs;
 
-  constructor(paper: Paper) {
-    this.#paper = paper;
+  constructor(output: Terminal) {
+    this.#output = output;
   }
 
-  /** `done`: from 0 to 1. Writes only now and then. */
+  /** Updates the line, at a limited rate. `done` is a fraction from 0 to 1. */
   show(done: number, what: string): void {
     const nowMs = performance.now();
-    const isTerminal = this.#paper.isTTY === true;
+    const isTerminal = this.#output.isTTY === true;
     if (nowMs - this.#shownMs < (isTerminal ? PERIOD_MS : LINE_PERIOD_MS)) return;
     this.#shownMs = nowMs;
-    const leftS = done > 0 ? ((nowMs - this.#startMs) * (1 / done - 1)) / MS_A_SECOND : undefined;
+    const leftS = done > 0 ? ((nowMs - this.#startMs) * (1 / done - 1)) / MS_PER_SECOND : undefined;
     const left = leftS === undefined ? '' : `, ${durationText(leftS)} left`;
     const text = `${progressBar(done, BAR_CHARS)} ${Math.floor(done * PERCENT)} %  ${what}${left}`;
-    this.#paper.write(isTerminal ? `\r${text}\x1b[K` : `${text}\n`);
+    this.#output.write(isTerminal ? `\r${text}\x1b[K` : `${text}\n`);
   }
 
-  /** Takes the line away. */
+  /** Erases the line. */
   end(): void {
-    if (this.#paper.isTTY === true) this.#paper.write('\r\x1b[K');
+    if (this.#output.isTTY === true) this.#output.write('\r\x1b[K');
   }
 }

@@ -3,7 +3,7 @@ import { stat } from 'node:fs/promises';
 import type { FileEntry, FileParser } from '../../datatypes/rdb/file-parser.js';
 import { ProgressLine } from './progress-line.js';
 
-/** The keys of a longer chunk would outlive the young generation of the heap, and be copied. */
+/** With larger chunks, parsed keys would survive young-generation GC and have to be copied. */
 const CHUNK_BYTES = 64 * 1024;
 
 /** Passes the entries of an RDB file to `take` in order, and shows the progress with `status`. Rejects with `UnreadableFile` at damage. */
@@ -25,7 +25,7 @@ export async function readEntries(
       // A pipe has no size.
       progress.show(size === 0 ? 0 : read / size, status());
     }
-    for (const entry of parser.last()) await take(entry);
+    for (const entry of parser.flush()) await take(entry);
     parser.end();
   } finally {
     progress.end();

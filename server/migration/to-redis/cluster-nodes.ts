@@ -12,11 +12,11 @@ export interface ClusterNode {
   readonly isUp: boolean;
 }
 
-/** The nodes in a reply to `CLUSTER NODES`. They get the credentials and TLS options of `asked`. */
-export function nodesIn(reply: NodeReply, asked: NodeAddress): readonly ClusterNode[] {
+/** Parses a `CLUSTER NODES` reply. The nodes inherit the credentials and TLS options of `queried`. */
+export function nodesIn(reply: NodeReply, queried: NodeAddress): readonly ClusterNode[] {
   return Array.from(String(reply).matchAll(NODE_LINE), ([, id = '', host, port, flags = '', link]) => ({
     id,
-    address: { ...asked, host: host || asked.host, port: Number(port) },
+    address: { ...queried, host: host || queried.host, port: Number(port) },
     isSelf: flags.includes('myself'),
     isUp: link === 'connected' && !flags.includes('fail'),
   }));
@@ -28,12 +28,12 @@ export interface SlotMap {
   readonly masters: readonly NodeAddress[];
 }
 
-/** Reads a reply to `CLUSTER SLOTS`. The masters get the credentials and TLS options of `asked`. */
-export function slotMapIn(reply: NodeReply, asked: NodeAddress): SlotMap {
+/** Parses a `CLUSTER SLOTS` reply. The masters inherit the credentials and TLS options of `queried`. */
+export function slotMapIn(reply: NodeReply, queried: NodeAddress): SlotMap {
   const masters = new Map<string, NodeAddress>();
   const bySlot: (NodeAddress | undefined)[] = [];
   for (const [first, last, [host, port]] of reply as readonly (readonly [number, number, readonly NodeReply[]])[]) {
-    const master = { ...asked, host: String(host ?? '') || asked.host, port: Number(port) };
+    const master = { ...queried, host: String(host ?? '') || queried.host, port: Number(port) };
     masters.set(nameOf(master), master);
     bySlot.length = Math.max(bySlot.length, last + 1);
     bySlot.fill(master, first, last + 1);

@@ -1,6 +1,6 @@
 import type { NodeAddress } from '../../client/connection-options.js';
 import { NodeClient } from '../../client/node-client.js';
-import { accepted } from './faults.js';
+import { accepted } from './errors.js';
 import type { Timeouts } from './limits.js';
 
 /** Pings per silence timeout. They also keep servers from closing idle connections. */
@@ -8,7 +8,7 @@ const PINGS_PER_TIMEOUT = 6;
 
 /** The connections to one end of the copy: one for each database of each server, opened on demand. */
 export class Connections {
-  /** Rejects when one of them is lost. */
+  /** Rejects when any connection is lost. */
   readonly lost: Promise<never>;
   #lose: (reason: Error) => void = () => undefined;
   readonly #timeouts: Timeouts;
@@ -39,7 +39,7 @@ export class Connections {
     return opening;
   }
 
-  /** Opens a connection for the caller alone, who must watch for silence. `onMessage` gets what is pushed on it. */
+  /** Opens a dedicated connection without liveness checks. `onMessage` receives its push messages. */
   async open(address: NodeAddress, onMessage: Parameters<NodeClient['listen']>[0]): Promise<NodeClient> {
     if (this.#isClosed) throw new Error('the connections are closed');
     const closer = new AbortController();
@@ -47,7 +47,7 @@ export class Connections {
     const timer = setTimeout(() => closer.abort(), this.#timeouts.connectMs);
     try {
       const client = await NodeClient.open(address, closer.signal);
-      if (this.#clientName !== undefined) await client.ask('CLIENT', 'SETNAME', this.#clientName);
+      if (this.#clientName !== undefined) await client.call('CLIENT', 'SETNAME', this.#clientName);
       client.listen(onMessage, this.#lose);
       return client;
     } catch (error) {
@@ -57,7 +57,7 @@ export class Connections {
     }
   }
 
-  /** Opens a connection for the caller alone, which is pinged. */
+  /** Opens a dedicated connection that is pinged periodically. */
   async openPinged(address: NodeAddress): Promise<NodeClient> {
     const client = await this.open(address, () => undefined);
     this.#pinged.set(client, { server: `${address.host}:${address.port}`, sentMs: undefined });
@@ -72,7 +72,7 @@ export class Connections {
 
   async #openDatabase(address: NodeAddress, db: number): Promise<NodeClient> {
     const client = await this.openPinged(address);
-    if (db > 0) accepted(await client.ask('SELECT', `${db}`));
+    if (db > 0) accepted(await client.call('SELECT', `${db}`));
     return client;
   }
 
@@ -81,7 +81,7 @@ export class Connections {
     for (const [client, ping] of this.#pinged) {
       if (ping.sentMs === undefined) {
         ping.sentMs = nowMs;
-        client.ask('PING').then(() => {
+        client.call('PING').then(() => {
           ping.sentMs = undefined;
         }, this.#lose);
       } else if (nowMs - ping.sentMs > this.#timeouts.silenceMs) {

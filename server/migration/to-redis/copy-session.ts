@@ -1,24 +1,24 @@
 /**
- * Copies a cluster to a Redis, and then its changes, as long as the connections last. A notification only names a key, which is then read
- * and written as it is now. So the order and the number of notifications don't matter.
+ * Copies a cluster to Redis and then follows its changes, until a connection is lost. A notification only names a key,
+ * whose current value is then copied, so the order and number of notifications don't matter.
  *
  * ```
  *   names of written keys ─────┐
- *   a full pass over the keys ─┴─> DueKeys ─> read the key ─> write it, or delete it
+ *   a full pass over the keys ─┴─> KeyQueue ─> read the key ─> write it, or delete it
  * ```
  */
 import { setMaxListeners } from 'node:events';
 import { setTimeout } from 'node:timers/promises';
-import type { AskedNode } from '../import-export/export-keys.js';
-import { type CopyBook, keyOf, LIBRARIES, splitKey } from './copy-book.js';
-import { DueKeys } from './due-keys.js';
-import { Refused } from './faults.js';
+import type { CommandClient } from '../import-export/export-keys.js';
+import { type CopyState, keyOf, LIBRARIES, splitKey } from './copy-state.js';
+import { Refused } from './errors.js';
+import { KeyQueue } from './key-queue.js';
 import { BACKLOG_KEYS_MAX, KEYS_IN_FLIGHT_MAX, RETRY_REFUSED_MS, ROUND_PAUSE_MS, SCANNED_KEYS_MAX } from './limits.js';
 import { firstFieldExpiryMs, readKey, type SentValue } from './read-value.js';
 
 const POLL_MS = 10;
 
-/** The cluster. */
+/** The Cartwheel cluster being copied. */
 export interface CopySource {
   /** Resolves when `changed` was called for every write that was acknowledged before this call. */
   barrier(): Promise<void>;
@@ -26,37 +26,40 @@ export interface CopySource {
   sizes(): Promise<readonly number[]>;
   /** The reply to `FUNCTION DUMP`. */
   libraries(): Promise<Buffer>;
-  /** All keys of a database, some of them twice. */
+  /** Yields all keys of a database, possibly with duplicates. */
   names(db: number): AsyncIterable<readonly Buffer[]>;
   /** A client that has selected this database. */
-  database(db: number): Promise<AskedNode>;
+  database(db: number): Promise<CommandClient>;
 }
 
-/** The Redis. Its methods reject with `Refused` if only this key, or the libraries, can't be written. */
+/** The destination Redis. Methods reject with `Refused` if the failure affects only one key or the libraries. */
 export interface CopyTarget {
-  /** The newest format that it is known to restore. */
+  /** The newest RDB version that the target is known to support. */
   readonly rdbVersion: number;
-  /** Whether it deletes expired fields of hashes by itself. */
+  /** Whether the target expires hash fields itself. */
   readonly expiresFields: boolean;
-  /** Resolves if it is alive and has kept what was written. Rejects otherwise. */
+  /** Rejects unless the target is alive and has kept everything written to it. */
   confirm(): Promise<void>;
-  /** All of its keys. A target that can't be scanned rejects, and has to start over. */
+  /** Yields all keys of the target. Rejects if it can't be scanned, in which case the copy must start over. */
   keys(): AsyncIterable<{ readonly db: number; readonly names: readonly Buffer[] }>;
   writeLibraries(payload: Buffer): Promise<void>;
-  /** Resolves to what the target could not keep of the value, if anything. */
+  /** Writes a key. Resolves to a description of anything the target could not store. */
   write(db: number, name: Buffer, value: SentValue): Promise<string | undefined>;
   remove(db: number, name: Buffer): Promise<void>;
 }
 
 export class CopySession {
-  /** The target has all that was written before this time (`performance.now()`), except for the differences in the book. */
+  /**
+   * The target has all writes from before this time (`performance.now()`), except the differences listed in
+   * `CopyState`.
+   */
   confirmedMs = Number.NEGATIVE_INFINITY;
-  /** The end whose answer the current round needs. */
+  /** The side that the current round is waiting for. */
   waitsFor: 'the cluster' | 'the target' = 'the cluster';
   readonly #source: CopySource;
   readonly #target: CopyTarget;
-  readonly #book: CopyBook;
-  readonly #due = new DueKeys();
+  readonly #state: CopyState;
+  readonly #queue = new KeyQueue();
   readonly #closer = new AbortController();
   /** Databases that have had keys. A notification names no database, so the key is copied in each of these. */
   readonly #databases: Set<number>;
@@ -71,39 +74,42 @@ export class CopySession {
   #wantsAudit = false;
 
   /** `copied`: databases that the target already has, apart from the changes that will be notified. */
-  constructor(source: CopySource, target: CopyTarget, book: CopyBook, copied: readonly number[] = []) {
+  constructor(source: CopySource, target: CopyTarget, state: CopyState, copied: readonly number[] = []) {
     this.#source = source;
     this.#target = target;
-    this.#book = book;
+    this.#state = state;
     this.#databases = new Set(copied);
     setMaxListeners(0, this.#closer.signal);
   }
 
   /** Keys that are queued or in flight, and how long the oldest has waited. */
   get lag(): { readonly keys: number; readonly ms: number } {
-    return { keys: this.#due.size, ms: Math.max(0, performance.now() - this.#due.sinceMs) };
+    return { keys: this.#queue.size, ms: Math.max(0, performance.now() - this.#queue.sinceMs) };
   }
 
-  /** Keys of these names (one character for each byte) were written in some database. Undefined: any key may have been. */
+  /**
+   * Queues the keys with these latin1 names in every database. Undefined means that any key may have changed, and
+   * schedules a full pass.
+   */
   changed(names: readonly string[] | undefined): void {
-    if (names === undefined || this.#due.size > BACKLOG_KEYS_MAX) {
-      this.#due.clear();
+    if (names === undefined || this.#queue.size > BACKLOG_KEYS_MAX) {
+      this.#queue.clear();
       for (const db of this.#databases) this.#stale.add(db);
       this.#needsPruning = true;
-      this.#book.isComplete = false;
+      this.#state.isComplete = false;
       return;
     }
     const nowMs = performance.now();
     for (const db of this.#databases) {
-      for (const name of names) this.#due.add(keyOf(db, name), nowMs);
+      for (const name of names) this.#queue.add(keyOf(db, name), nowMs);
     }
   }
 
   /** Queues these keys, and resolves when the queue has capacity for more. */
   async enqueue(db: number, names: readonly Buffer[]): Promise<void> {
-    this.#book.progressMs = performance.now();
-    for (const name of names) this.#due.add(keyOf(db, name.toString('latin1')), performance.now());
-    while (this.#due.size > SCANNED_KEYS_MAX) await this.#pause(POLL_MS);
+    this.#state.progressMs = performance.now();
+    for (const name of names) this.#queue.add(keyOf(db, name.toString('latin1')), performance.now());
+    while (this.#queue.size > SCANNED_KEYS_MAX) await this.#pause(POLL_MS);
   }
 
   /** Copies until it fails or is closed. */
@@ -125,7 +131,7 @@ export class CopySession {
   }
 
   close(): void {
-    this.#due.close();
+    this.#queue.close();
     this.#closer.abort();
   }
 
@@ -138,7 +144,7 @@ export class CopySession {
     }
   }
 
-  /** Gets a positive sign from the source, copies all that was written before it, and gets a positive sign from the target. */
+  /** Runs a barrier on the source, copies all writes that preceded it, then confirms that the target has kept them. */
   async #round(): Promise<void> {
     const beganMs = performance.now();
     const audits = this.#wantsAudit;
@@ -154,9 +160,9 @@ export class CopySession {
     this.waitsFor = 'the target';
     await this.#target.confirm();
     this.waitsFor = 'the cluster';
-    this.#book.progressMs = performance.now();
-    this.#book.isComplete = !this.#needsPass;
-    if (this.#book.isComplete) this.confirmedMs = beganMs;
+    this.#state.progressMs = performance.now();
+    this.#state.isComplete = !this.#needsPass;
+    if (this.#state.isComplete) this.confirmedMs = beganMs;
     else this.#wantsAudit ||= audits;
   }
 
@@ -164,10 +170,10 @@ export class CopySession {
     return this.#stale.size > 0 || this.#needsPruning;
   }
 
-  /** `scans`: don't trust a size of 0, which is an estimate. */
+  /** Finds databases that have gained keys. With `scans`, also scans those of size 0, because sizes are estimates. */
   async #findDatabases(scans: boolean): Promise<void> {
     const sizes = await this.#source.sizes();
-    this.#book.total = sizes.reduce((sum, size) => sum + size, 0);
+    this.#state.total = sizes.reduce((sum, size) => sum + size, 0);
     for (const [db, size] of sizes.entries()) {
       if (this.#databases.has(db)) continue;
       if (size === 0 && !(scans && (await this.#hasKeys(db)))) continue;
@@ -182,8 +188,8 @@ export class CopySession {
   }
 
   async #retryRefused(): Promise<void> {
-    if (this.#book.refused.has(LIBRARIES)) this.#libraries = undefined;
-    await this.#enqueueKeys([...this.#book.refused.keys()]);
+    if (this.#state.refused.has(LIBRARIES)) this.#libraries = undefined;
+    await this.#enqueueKeys([...this.#state.refused.keys()]);
     this.#retriedMs = performance.now();
   }
 
@@ -202,9 +208,9 @@ export class CopySession {
   }
 
   async #fullPass(): Promise<void> {
-    this.#book.isComplete = false;
-    this.#book.passes++;
-    this.#book.scanned = 0;
+    this.#state.isComplete = false;
+    this.#state.passes++;
+    this.#state.scanned = 0;
     const databases = [...this.#stale];
     this.#stale.clear();
     const prunes = this.#needsPruning;
@@ -213,31 +219,31 @@ export class CopySession {
     for (const db of databases) {
       for await (const names of this.#source.names(db)) {
         await this.enqueue(db, names);
-        this.#book.scanned += names.length;
+        this.#state.scanned += names.length;
       }
     }
   }
 
-  /** Queues the keys of the target, and those in the book, that the cluster no longer has. */
+  /** Queues the target's keys that no longer exist in the cluster, and all keys with a recorded difference. */
   async #prune(): Promise<void> {
     // A key that was read before a flush must reach the target before the scan, or it would stay there.
     await this.#drain();
     for await (const { db, names } of this.#target.keys()) {
       const client = await this.#source.database(db);
-      const found = await Promise.all(names.map((name) => client.ask('EXISTS', name)));
+      const found = await Promise.all(names.map((name) => client.call('EXISTS', name)));
       await this.enqueue(
         db,
         names.filter((_, at) => found[at] !== 1),
       );
     }
-    const { refused, inexact, withSiblings } = this.#book;
+    const { refused, inexact, withSiblings } = this.#state;
     await this.#enqueueKeys([...refused.keys(), ...inexact.keys(), ...withSiblings]);
   }
 
   /** Waits for the keys that are queued now. */
   async #drain(): Promise<void> {
     const nowMs = performance.now();
-    while (this.#due.sinceMs <= nowMs) await this.#pause(POLL_MS);
+    while (this.#queue.sinceMs <= nowMs) await this.#pause(POLL_MS);
   }
 
   #pause(ms: number): Promise<void> {
@@ -252,15 +258,15 @@ export class CopySession {
   }
 
   async #work(): Promise<void> {
-    for (let key = await this.#due.take(); key !== undefined; key = await this.#due.take()) {
+    for (let key = await this.#queue.take(); key !== undefined; key = await this.#queue.take()) {
       await this.#recordRefusal(key, () => this.#copy(key));
-      this.#due.ended(key);
-      this.#book.progressMs = performance.now();
+      this.#queue.complete(key);
+      this.#state.progressMs = performance.now();
     }
   }
 
   async #copy(key: string): Promise<void> {
-    const book = this.#book;
+    const state = this.#state;
     const { db, name } = splitKey(key);
     const value = await readKey(await this.#source.database(db), name, this.#target.rdbVersion);
     const expiryMs = value === undefined || this.#target.expiresFields ? undefined : firstFieldExpiryMs(value);
@@ -268,25 +274,25 @@ export class CopySession {
     else this.#fieldExpiries.set(key, expiryMs);
     let loss: string | undefined;
     if (value !== undefined) {
-      // Before the write, whose reply may be lost.
-      book.keptKeys.delete(key);
+      // Do this before the write, because its reply may be lost.
+      state.keptKeys.delete(key);
       loss = await this.#target.write(db, name, value);
-    } else if (!book.keptKeys.has(key)) await this.#target.remove(db, name);
-    if (loss === undefined) book.inexact.delete(key);
-    else book.inexact.set(key, loss);
-    if (value === undefined || value.siblings.length === 0) book.withSiblings.delete(key);
-    else book.withSiblings.add(key);
-    book.copied++;
+    } else if (!state.keptKeys.has(key)) await this.#target.remove(db, name);
+    if (loss === undefined) state.inexact.delete(key);
+    else state.inexact.set(key, loss);
+    if (value === undefined || value.siblings.length === 0) state.withSiblings.delete(key);
+    else state.withSiblings.add(key);
+    state.copied++;
   }
 
   async #recordRefusal(key: string, work: () => Promise<void>): Promise<void> {
     try {
       await work();
-      this.#book.refused.delete(key);
+      this.#state.refused.delete(key);
     } catch (error) {
       if (!(error instanceof Refused)) throw error;
-      this.#book.inexact.delete(key);
-      this.#book.refused.set(key, error.message);
+      this.#state.inexact.delete(key);
+      this.#state.refused.set(key, error.message);
     }
   }
 }

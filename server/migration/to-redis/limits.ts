@@ -16,7 +16,7 @@ export const TIMEOUTS: Timeouts = { connectMs: 10_000, silenceMs: 30_000, stalle
 
 /** Pause between two rounds, each of which confirms that both ends are alive and in sync. */
 export const ROUND_PAUSE_MS = 500;
-/** `nothing behind` needs a completed round that began at most this long ago. */
+/** The status `nothing behind` is shown only if a completed round began within this time. */
 export const CONFIRMED_MS_MAX = 3_000;
 export const RECONNECT_PAUSE_MS = 500;
 /** Keys that were refused are retried at this interval. */

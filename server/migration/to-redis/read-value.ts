@@ -3,9 +3,9 @@
 import { TIMED_HASH } from '../../datatypes/rdb/timed-hash.js';
 import { dumped, restored } from '../../datatypes/rdb/value-payload.js';
 import { type Loss, RDB_VERSION } from '../../datatypes/rdb/versioned-payload.js';
-import type { AskedNode } from '../import-export/export-keys.js';
+import type { CommandClient } from '../import-export/export-keys.js';
 import { type KeySnapshot, readSnapshot } from '../import-export/key-snapshot.js';
-import { Refused } from './faults.js';
+import { Refused } from './errors.js';
 
 export type Words = readonly (Buffer | string)[];
 /** Fields of a hash, by expiry time. */
@@ -23,16 +23,16 @@ const LOSS_TEXTS: Readonly<Record<Loss, string>> = {
 };
 
 export interface SentValue extends KeySnapshot {
-  /** If `payload` loses part of a stream or an array: the payload for Redis 8.8. */
+  /** The Redis 8.8 payload. Set only if `payload` loses part of a stream or an array. */
   readonly latest: Buffer | undefined;
-  /** If `payload` loses the TTLs of fields: these TTLs. */
+  /** The field TTLs that `payload` omits. */
   readonly expiringFields: ExpiringFields;
 }
 
 /**
  * Reads a key for a Redis of this RDB version. Resolves to undefined if there is no such key. Rejects with `Refused` if it can't be read.
  */
-export async function readKey(client: AskedNode, name: Buffer, version: number): Promise<SentValue | undefined> {
+export async function readKey(client: CommandClient, name: Buffer, version: number): Promise<SentValue | undefined> {
   const read = async (wanted: number): Promise<KeySnapshot | undefined> => {
     const snapshot = await readSnapshot(client, name, wanted);
     if (snapshot instanceof Error) throw new Refused(`the cluster can't read it: ${snapshot.message}`);
@@ -42,7 +42,8 @@ export async function readKey(client: AskedNode, name: Buffer, version: number):
   if (snapshot === undefined) return undefined;
   const value = { ...snapshot, latest: undefined, expiringFields: NO_FIELDS };
   if (snapshot.losses.every((loss) => loss === 'siblings')) return value;
-  // A write between the two reads is notified, so the key is read again. An expiry is not: a hash is taken from the second read alone.
+  // A write between the two reads triggers a notification and another copy. Field expiry does not, so a hash is built
+  // from the second read alone.
   const latest = await read(RDB_VERSION.redis88);
   if (latest === undefined) return undefined;
   if (!snapshot.losses.includes('field-ttls')) return { ...value, latest: latest.payload };
@@ -63,14 +64,14 @@ function splitTimedHash(timed: Buffer): Pick<SentValue, 'payload' | 'expiringFie
   return { payload: dumped(hash), expiringFields };
 }
 
-/** Undefined: `expiringFields` is empty. */
+/** Returns the earliest time in `expiringFields`, or undefined if it is empty. */
 export function firstFieldExpiryMs({ expiringFields }: SentValue): number | undefined {
   let firstMs: number | undefined;
   for (const atMs of expiringFields.keys()) firstMs = Math.min(atMs, firstMs ?? atMs);
   return firstMs;
 }
 
-/** Why a key differs at a target that lacks these parts. Undefined: it does not. */
+/** Describes the losses for the user, or returns undefined if there are none. */
 export function lossText(losses: readonly Loss[]): string | undefined {
   return losses.length === 0 ? undefined : losses.map((loss) => LOSS_TEXTS[loss]).join('; ');
 }
@@ -79,9 +80,12 @@ export function restoreCommand(name: Buffer, expiryMs: number, payload: Buffer):
   return ['RESTORE', name, `${expiryMs}`, payload, 'REPLACE', 'ABSTTL'];
 }
 
-/** The commands that give a Redis as much of the value as its RDB version allows. `withFieldTtls`: it knows `HPEXPIREAT`. */
+/**
+ * Returns the commands that write as much of the value as the target supports. `withFieldTtls` means that it has
+ * `HPEXPIREAT`.
+ */
 export function writingCommands(name: Buffer, sent: SentValue, withFieldTtls: boolean): readonly Words[] {
-  // The previous value of the key must not stay in its place.
+  // The target can't store the array, so delete the key rather than leave a stale value.
   if (sent.losses.includes('array')) return [['DEL', name]];
   const restore = restoreCommand(name, sent.expiryMs, sent.payload);
   return withFieldTtls ? [restore, ...expiryCommands(name, sent.expiringFields)] : [restore];

@@ -6,7 +6,7 @@ import { setTimeout } from 'node:timers/promises';
 import type { NodeAddress } from '../../client/connection-options.js';
 import { nameOf } from './cluster-nodes.js';
 import { Connections } from './connections.js';
-import { accepted, Impossible, reasonOf } from './faults.js';
+import { accepted, FatalCopyError, reasonOf } from './errors.js';
 import type { Timeouts } from './limits.js';
 import type { Source } from './source.js';
 
@@ -14,14 +14,16 @@ const RETRY_PAUSE_MS = 250;
 
 /**
  * Runs `DYNAMO SYNC ALL` on all nodes until none has anything pending. Resolves to a warning for each node that could not take part.
- * Rejects with `Impossible` after `reconcileMs`.
+ * Rejects with `FatalCopyError` after `reconcileMs`.
  */
 export async function reconcile(source: Source, timeouts: Timeouts): Promise<readonly string[]> {
   const connections = new Connections(timeouts);
   const done = new AbortController();
   const timeOut = async (): Promise<never> => {
     await setTimeout(timeouts.reconcileMs, undefined, { signal: done.signal });
-    throw new Impossible('the replicas of the cluster still differ: wait until `cartwheel status` shows no repairs');
+    throw new FatalCopyError(
+      'the replicas of the cluster still differ: wait until `cartwheel status` shows no repairs',
+    );
   };
   try {
     return await Promise.race([syncUntilEqual(source, connections, done.signal), timeOut()]);
@@ -49,12 +51,12 @@ async function syncUntilEqual(source: Source, connections: Connections, signal: 
   }
 }
 
-/** Resolves to the number of pending repairs, or to why the node can't be asked. */
+/** Resolves to the number of pending repairs, or to an error message. */
 async function sync(connections: Connections, address: NodeAddress): Promise<number | string> {
   try {
-    // Not pinged: a long comparison would hold up the reply.
+    // Use an unpinged connection, because a long anti-entropy exchange would delay the PING reply.
     const client = await connections.open(address, () => undefined);
-    return Number(accepted(await client.ask('DYNAMO', 'SYNC', 'ALL').finally(() => client.close())));
+    return Number(accepted(await client.call('DYNAMO', 'SYNC', 'ALL').finally(() => client.close())));
   } catch (error) {
     return `DYNAMO SYNC ALL failed on ${nameOf(address)} (${reasonOf(error)})`;
   }

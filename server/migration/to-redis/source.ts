@@ -2,24 +2,27 @@
 
 import type { NodeAddress } from '../../client/connection-options.js';
 import type { NodeClient, NodeReply } from '../../client/node-client.js';
-import { patiently } from '../../client/patience.js';
+import { withRetries } from '../../client/retry.js';
 import { RDB_VERSION } from '../../datatypes/rdb/versioned-payload.js';
-import type { AskedNode } from '../import-export/export-keys.js';
+import type { CommandClient } from '../import-export/export-keys.js';
 import { readSnapshot } from '../import-export/key-snapshot.js';
 import { refuseOtherServer } from '../import-export/other-server.js';
 import { type ClusterNode, nameOf, nodesIn } from './cluster-nodes.js';
 import { Connections } from './connections.js';
 import type { CopySource } from './copy-session.js';
-import { accepted } from './faults.js';
+import { accepted } from './errors.js';
 import type { Timeouts } from './limits.js';
 
 const KEYS_PER_STEP = '500';
 const CHANNEL = '__redis__:invalidate';
 
 export class Source implements CopySource {
-  /** Gets the names of keys that were written since `open`, in any database, through any node. Undefined: any key may have been. */
+  /**
+   * Called with the names of keys written since `open`, in any database and through any node. Undefined means that any
+   * key may have changed.
+   */
   changed: (names: readonly string[] | undefined) => void = () => undefined;
-  /** As of the last barrier: why acknowledged writes may be unreadable. Undefined: they are not. */
+  /** Why acknowledged writes may be unreadable, as of the last barrier. Undefined if there is no outage. */
   outage: string | undefined;
   readonly address: NodeAddress;
   readonly #connections: Connections;
@@ -58,8 +61,8 @@ export class Source implements CopySource {
       const subscriber = await connections.open(address, (message) => {
         if (source !== undefined) source.#receive(message);
       });
-      const id = accepted(await subscriber.ask('CLIENT', 'ID'));
-      accepted(await subscriber.ask('SUBSCRIBE', CHANNEL));
+      const id = accepted(await subscriber.call('CLIENT', 'ID'));
+      accepted(await subscriber.call('SUBSCRIBE', CHANNEL));
       source = new Source(address, connections, timeouts.silenceMs, [control, subscriber], `${id}`);
       await source.#track();
       return source;
@@ -79,22 +82,23 @@ export class Source implements CopySource {
 
   async nodes(): Promise<readonly ClusterNode[]> {
     // Not on the control connection: after a CLUSTER command, DBSIZE counts only the keys of one node.
-    return nodesIn(accepted(await (await this.database(0)).ask('CLUSTER', 'NODES')), this.address);
+    return nodesIn(accepted(await (await this.database(0)).call('CLUSTER', 'NODES')), this.address);
   }
 
   async barrier(): Promise<void> {
-    // Repeated, this collects the pending notifications of all nodes. The PING then queues behind them.
+    // Repeating `CLIENT TRACKING` flushes the pending notifications of all nodes. The PING reply then arrives after
+    // them.
     await this.#track();
     await this.#pingSubscriber();
-    this.outage = outageIn(await this.#control.ask('INFO', 'dynamo'));
+    this.outage = outageIn(await this.#control.call('INFO', 'dynamo'));
   }
 
   async sizes(): Promise<readonly number[]> {
     const sizes: number[] = [];
     for (;;) {
       const [selected, size] = await Promise.all([
-        this.#control.ask('SELECT', `${sizes.length}`),
-        patiently(() => this.#control.ask('DBSIZE')),
+        this.#control.call('SELECT', `${sizes.length}`),
+        withRetries(() => this.#control.call('DBSIZE')),
       ]);
       if (selected instanceof Error && sizes.length > 0) return sizes;
       accepted(selected);
@@ -103,7 +107,7 @@ export class Source implements CopySource {
   }
 
   async libraries(): Promise<Buffer> {
-    return accepted(await patiently(() => this.#control.ask('FUNCTION', 'DUMP'))) as Buffer;
+    return accepted(await withRetries(() => this.#control.call('FUNCTION', 'DUMP'))) as Buffer;
   }
 
   database(db: number): Promise<NodeClient> {
@@ -119,9 +123,9 @@ export class Source implements CopySource {
   }
 
   async #track(): Promise<void> {
-    const ask = (): Promise<NodeReply> =>
-      this.#control.ask('CLIENT', 'TRACKING', 'ON', 'REDIRECT', this.#subscriberId, 'BCAST');
-    accepted(await patiently(ask));
+    const enableTracking = (): Promise<NodeReply> =>
+      this.#control.call('CLIENT', 'TRACKING', 'ON', 'REDIRECT', this.#subscriberId, 'BCAST');
+    accepted(await withRetries(enableTracking));
   }
 
   async #pingSubscriber(): Promise<void> {
@@ -130,8 +134,8 @@ export class Source implements CopySource {
       this.#onPong = resolve;
       timer = setTimeout(() => reject(new Error(`${nameOf(this.address)} does not answer`)), this.#silenceMs).unref();
     });
-    // The client takes the next message for the reply, even if that is a notification.
-    const next = this.#subscriber.ask('PING').then((message) => this.#receive(message));
+    // The client treats the next message as the reply, even if it is a notification.
+    const next = this.#subscriber.call('PING').then((message) => this.#receive(message));
     await Promise.all([next, pong]).finally(() => clearTimeout(timer));
   }
 
@@ -154,10 +158,13 @@ function outageIn(info: NodeReply): string | undefined {
 }
 
 /** All keys of the selected database, a few hundred at a time. */
-export async function* scan(client: AskedNode, ...options: readonly string[]): AsyncGenerator<readonly Buffer[], void> {
+export async function* scan(
+  client: CommandClient,
+  ...options: readonly string[]
+): AsyncGenerator<readonly Buffer[], void> {
   let cursor = '0';
   do {
-    const step = await patiently(() => client.ask('SCAN', cursor, 'COUNT', KEYS_PER_STEP, ...options));
+    const step = await withRetries(() => client.call('SCAN', cursor, 'COUNT', KEYS_PER_STEP, ...options));
     const [next, names] = accepted(step) as [Buffer, Buffer[]];
     yield names;
     cursor = next.toString('latin1');

@@ -1,5 +1,5 @@
 /** Detects from `INFO` that a target has lost keys which it had accepted. */
-import { Impossible } from './faults.js';
+import { FatalCopyError } from './errors.js';
 
 /** Commands by which another client removes or moves all keys of a database. */
 const WIPES = /^cmdstat_(?:flushall|flushdb|swapdb):calls=(\d+)/gm;
@@ -8,7 +8,7 @@ export class TargetWatch {
   readonly #baselines = new Map<string, { readonly evicted: number; readonly wipes: number }>();
 
   /**
-   * `info` has the sections replication, stats and commandstats of the master `server`. The first call sets its baseline. Throws `Impossible`
+   * `info` has the sections replication, stats and commandstats of the master `server`. The first call sets its baseline. Throws `FatalCopyError`
    * if it evicts keys, and another error if a new full pass can repair the loss.
    */
   check(server: string, info: string): void {
@@ -18,7 +18,7 @@ export class TargetWatch {
     const baseline = this.#baselines.get(server) ?? { evicted, wipes };
     this.#baselines.set(server, baseline);
     if (evicted > baseline.evicted) {
-      throw new Impossible(
+      throw new FatalCopyError(
         `the target ${server} has evicted ${evicted - baseline.evicted} keys: raise its maxmemory, and run again with --replace`,
       );
     }

@@ -3,11 +3,11 @@ import { randomUUID } from 'node:crypto';
 import { slotOf } from '../../../cluster/ring/slots.js';
 import type { NodeAddress } from '../../client/connection-options.js';
 import type { NodeClient, NodeReply } from '../../client/node-client.js';
-import { patiently } from '../../client/patience.js';
+import { withRetries } from '../../client/retry.js';
 import { RDB_VERSION } from '../../datatypes/rdb/versioned-payload.js';
 import { nameOf, nodesIn, type SlotMap, slotMapIn } from './cluster-nodes.js';
 import { Connections } from './connections.js';
-import { accepted, Impossible, Refused } from './faults.js';
+import { accepted, FatalCopyError, Refused } from './errors.js';
 import type { Timeouts } from './limits.js';
 import { lossText, type SentValue, type Words, writingCommands } from './read-value.js';
 import { scan } from './source.js';
@@ -29,7 +29,7 @@ export class Target {
   readonly #clientName = CLIENT_PREFIX + randomUUID();
   readonly #connections: Connections;
   readonly #watch = new TargetWatch();
-  /** Undefined: it is a single server. */
+  /** Undefined if the target is a single server. */
   #slots: SlotMap | undefined;
   /** Fixed for the life of this object: a new master may lack writes and functions. */
   #masters: readonly NodeAddress[];
@@ -77,7 +77,7 @@ export class Target {
 
   /** The id of the server if it is a Cartwheel node. */
   async cartwheelId(): Promise<string | undefined> {
-    const info = await (await this.#connections.to(this.#address, 0)).ask('INFO', 'dynamo');
+    const info = await (await this.#connections.to(this.#address, 0)).call('INFO', 'dynamo');
     return /^node_id:(\w+)/m.exec(String(info))?.[1];
   }
 
@@ -85,7 +85,7 @@ export class Target {
   async confirm(): Promise<void> {
     await this.#onMasters(async (client, master) => {
       const sections = await Promise.all(
-        ['replication', 'stats', 'commandstats'].map((name) => patiently(() => client.ask('INFO', name))),
+        ['replication', 'stats', 'commandstats'].map((name) => withRetries(() => client.call('INFO', name))),
       );
       this.#watch.check(nameOf(master), sections.map(accepted).join('\n'));
     });
@@ -94,11 +94,11 @@ export class Target {
 
   /** The databases that have keys. */
   async databases(): Promise<readonly number[]> {
-    const info = (await this.askMasters('INFO', 'keyspace')).join('\n');
+    const info = (await this.callMasters('INFO', 'keyspace')).join('\n');
     return [...new Set(Array.from(info.matchAll(/^db(\d+):keys=/gm), ([, db]) => Number(db)))];
   }
 
-  /** All keys, some of them twice. */
+  /** Yields all keys, possibly with duplicates. */
   async *keys(): AsyncGenerator<{ readonly db: number; readonly names: readonly Buffer[] }, void> {
     for (const db of await this.databases()) {
       for (const master of this.#masters) {
@@ -108,25 +108,25 @@ export class Target {
   }
 
   async write(db: number, name: Buffer, sent: SentValue): Promise<string | undefined> {
-    // The server would close the connection.
+    // Sending an oversized value would make the server close the connection.
     if (sent.payload.length > this.#valueBytesMax) {
       throw new Refused(`it has ${sent.payload.length} bytes, and the target accepts at most ${this.#valueBytesMax}`);
     }
-    for (const command of writingCommands(name, sent, this.#hasFieldTtls)) await this.#ask(db, name, command);
+    for (const command of writingCommands(name, sent, this.#hasFieldTtls)) await this.#call(db, name, command);
     return lossText(sent.losses.filter((loss) => loss !== 'field-ttls' || !this.#hasFieldTtls));
   }
 
   async remove(db: number, name: Buffer): Promise<void> {
     try {
-      await this.#ask(db, name, ['DEL', name]);
+      await this.#call(db, name, ['DEL', name]);
     } catch (error) {
       if (!(error instanceof Refused && NO_SUCH_DATABASE.test(error.message))) throw error;
     }
   }
 
   /** Runs a command on each master. Rejects if one refuses it. */
-  askMasters(...words: Words): Promise<readonly NodeReply[]> {
-    return this.#onMasters(async (client) => checked(await patiently(() => client.ask(...words))));
+  callMasters(...words: Words): Promise<readonly NodeReply[]> {
+    return this.#onMasters(async (client) => checked(await withRetries(() => client.call(...words))));
   }
 
   close(): void {
@@ -135,15 +135,15 @@ export class Target {
 
   async #connect(): Promise<void> {
     const client = await this.#connections.to(this.#address, 0);
-    if (String(accepted(await client.ask('INFO', 'cluster'))).includes('cluster_enabled:1')) {
-      this.#slots = slotMapIn(accepted(await client.ask('CLUSTER', 'SLOTS')), this.#address);
+    if (String(accepted(await client.call('INFO', 'cluster'))).includes('cluster_enabled:1')) {
+      this.#slots = slotMapIn(accepted(await client.call('CLUSTER', 'SLOTS')), this.#address);
       this.#masters = this.#slots.masters;
       // CLUSTER SLOTS omits replicas that have received no write yet.
-      this.#nodes = nodesIn(await client.ask('CLUSTER', 'NODES'), this.#address).map(({ address }) => address);
+      this.#nodes = nodesIn(await client.call('CLUSTER', 'NODES'), this.#address).map(({ address }) => address);
       if (this.#masters.length === 0) throw new Error(`no master of the target ${nameOf(this.#address)} has slots`);
     }
     const known = await this.#onMasters(async (master, address) => {
-      assertMaster(nameOf(address), String(accepted(await master.ask('INFO', 'replication'))));
+      assertMaster(nameOf(address), String(accepted(await master.call('INFO', 'replication'))));
       await this.#killEarlierConnections(master);
       await this.#readSizeLimits(master);
       return featuresOf(master);
@@ -154,16 +154,16 @@ export class Target {
 
   /** A write that was delayed on a lost connection could otherwise overwrite a newer one. Hosted servers may refuse these commands. */
   async #killEarlierConnections(master: NodeClient): Promise<void> {
-    const clients = String(await master.ask('CLIENT', 'LIST'));
+    const clients = String(await master.call('CLIENT', 'LIST'));
     for (const [, id = '', name = ''] of clients.matchAll(/^id=(\d+) .*? name=(\S+)/gm)) {
-      if (name.startsWith(CLIENT_PREFIX) && name !== this.#clientName) await master.ask('CLIENT', 'KILL', 'ID', id);
+      if (name.startsWith(CLIENT_PREFIX) && name !== this.#clientName) await master.call('CLIENT', 'KILL', 'ID', id);
     }
   }
 
   /** Hosted servers may refuse `CONFIG`. The default applies then. */
   async #readSizeLimits(master: NodeClient): Promise<void> {
     const options = ['proto-max-bulk-len', 'client-query-buffer-limit'];
-    const replies = await Promise.all(options.map((option) => master.ask('CONFIG', 'GET', option)));
+    const replies = await Promise.all(options.map((option) => master.call('CONFIG', 'GET', option)));
     const limits = replies.flatMap((reply) =>
       Array.isArray(reply) && reply.length === 2 ? Number(`${reply[1]}`) : [],
     );
@@ -173,13 +173,13 @@ export class Target {
   }
 
   /** Follows the redirections of a cluster whose slots move. */
-  async #ask(db: number, name: Buffer, words: Words): Promise<void> {
+  async #call(db: number, name: Buffer, words: Words): Promise<void> {
     let master = this.#slots?.bySlot[slotOf(name)] ?? this.#address;
     let isAsking = false;
     for (let tries = 0; ; tries++) {
       const client = await this.#connections.to(master, db);
-      const reply = await patiently(async () => {
-        const [, reply] = await Promise.all([isAsking && client.ask('ASKING'), client.ask(...words)]);
+      const reply = await withRetries(async () => {
+        const [, reply] = await Promise.all([isAsking && client.call('ASKING'), client.call(...words)]);
         return reply;
       });
       const [, kind, host, port] = (reply instanceof Error && REDIRECTION.exec(reply.message)) || [];
@@ -195,26 +195,26 @@ export class Target {
   }
 
   async #refreshSlots(client: NodeClient): Promise<void> {
-    this.#slots = slotMapIn(accepted(await client.ask('CLUSTER', 'SLOTS')), this.#address);
+    this.#slots = slotMapIn(accepted(await client.call('CLUSTER', 'SLOTS')), this.#address);
     const [before, now] = [this.#masters, this.#slots.masters].map((masters) => masters.map(nameOf).sort().join());
     if (before !== now) throw new Error('the masters of the target have changed');
   }
 }
 
-/** By commands, not by version: Valkey and Cartwheel report the version of some Redis. */
+/** Detects features by probing for commands, because Valkey and Cartwheel report a nominal Redis version. */
 async function featuresOf(master: NodeClient): Promise<{ hasFieldTtls: boolean; rdbVersion: number }> {
-  const commands = accepted(await master.ask('COMMAND', 'INFO', 'hpexpireat', 'xnack')) as readonly NodeReply[];
+  const commands = accepted(await master.call('COMMAND', 'INFO', 'hpexpireat', 'xnack')) as readonly NodeReply[];
   const [hasFieldTtls = false, isRedis88] = commands.map(Array.isArray);
   // Valkey has its own formats after that of Redis 7.2.
-  const isValkey = /^valkey_version:/m.test(String(accepted(await master.ask('INFO', 'server'))));
+  const isValkey = /^valkey_version:/m.test(String(accepted(await master.call('INFO', 'server'))));
   if (isValkey || !hasFieldTtls) return { hasFieldTtls, rdbVersion: RDB_VERSION.redis70 };
   return { hasFieldTtls, rdbVersion: isRedis88 ? RDB_VERSION.redis88 : RDB_VERSION.redis74 };
 }
 
-/** Throws `Impossible` if no key can be written, `Refused` if this one can't, and another error if reconnecting may help. */
+/** Throws `FatalCopyError` if no key can be written, `Refused` if this one can't, and another error if reconnecting may help. */
 function checked(reply: NodeReply): NodeReply {
   if (!(reply instanceof Error)) return reply;
-  if (FATAL.test(reply.message)) throw new Impossible(`the target refuses writes: ${reply.message}`);
+  if (FATAL.test(reply.message)) throw new FatalCopyError(`the target refuses writes: ${reply.message}`);
   if (DEMOTED.test(reply.message)) throw new Error(`the target refuses writes: ${reply.message}`);
   throw new Refused(`the target refuses it: ${reply.message}`);
 }

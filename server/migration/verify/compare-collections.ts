@@ -30,7 +30,7 @@ export function compareSortedSets(pair: KeyPair): Result {
 
 export function compareSets(pair: KeyPair): Result {
   return compareByScan(pair, 'SCARD', 'SSCAN', async (members) => {
-    const found = (await pair[1].ask('SMISMEMBER', ...members)) as number[];
+    const found = (await pair[1].request('SMISMEMBER', ...members)) as number[];
     const at = found.indexOf(0);
     return at < 0 ? undefined : { reason: `member ${excerpt(members[at])} is missing in the cluster` };
   });
@@ -40,7 +40,7 @@ export function compareHashes(pair: KeyPair, ttlToleranceMs: number): Result {
   return compareByScan(pair, 'HLEN', 'HSCAN', async (page) => {
     const fields = page.filter((_, index) => index % 2 === 0);
     const [values, times] = await Promise.all([
-      pair[1].ask('HMGET', ...fields) as Promise<(Buffer | null)[]>,
+      pair[1].request('HMGET', ...fields) as Promise<(Buffer | null)[]>,
       both(pair, (reader) => readFieldExpiries(reader, fields)),
     ]);
     for (const [at, field] of fields.entries()) {
@@ -57,11 +57,14 @@ export function compareHashes(pair: KeyPair, ttlToleranceMs: number): Result {
 }
 
 export async function compareArrays(pair: KeyPair): Result {
-  const cursors = await both(pair, async (reader) => String(await reader.ask('ARNEXT')));
+  const cursors = await both(pair, async (reader) => String(await reader.request('ARNEXT')));
   const size = new PageSize();
   for (let from = 0n; from <= ARRAY_INDEX_MAX; ) {
     const range = [`${from}`, `${ARRAY_INDEX_MAX}`, 'LIMIT', `${size.count}`];
-    const pages = await both(pair, async (reader) => (await reader.ask('ARSCAN', ...range)) as [NodeReply, Buffer][]);
+    const pages = await both(
+      pair,
+      async (reader) => (await reader.request('ARSCAN', ...range)) as [NodeReply, Buffer][],
+    );
     const [source, cluster] = pages;
     for (let at = 0; at < Math.max(source.length, cluster.length); at++) {
       const [ours, theirs] = [source.at(at), cluster.at(at)];
@@ -76,21 +79,21 @@ export async function compareArrays(pair: KeyPair): Result {
   return cursors[0] === cursors[1] ? undefined : mismatch('next insert index', ...cursors);
 }
 
-/** For types that both sides return in the same order. */
+/** Compares a type whose elements both sides return in the same order. */
 async function compareByRank(
   pair: KeyPair,
   lengthCommand: string,
   [rangeCommand, ...options]: readonly string[],
   comparePages: (source: readonly Buffer[], cluster: readonly Buffer[], firstRank: number) => Difference | undefined,
 ): Result {
-  const lengths = await both(pair, async (reader) => Number(await reader.ask(lengthCommand)));
+  const lengths = await both(pair, async (reader) => Number(await reader.request(lengthCommand)));
   if (lengths[0] !== lengths[1]) return mismatch('number of elements', ...lengths);
   const size = new PageSize();
   for (let first = 0; first < lengths[0]; ) {
     const range = [`${first}`, `${first + size.count - 1}`, ...options];
     const [source, cluster] = await both(
       pair,
-      async (reader) => (await reader.ask(rangeCommand, ...range)) as Buffer[],
+      async (reader) => (await reader.request(rangeCommand, ...range)) as Buffer[],
     );
     if (source.length !== cluster.length || source.length === 0) throw keyChanged();
     const difference = comparePages(source, cluster, first);
@@ -108,14 +111,14 @@ async function compareByScan(
   scanCommand: 'SSCAN' | 'HSCAN',
   lookUp: (page: readonly Buffer[]) => Result,
 ): Result {
-  const lengths = await both(pair, async (reader) => Number(await reader.ask(lengthCommand)));
+  const lengths = await both(pair, async (reader) => Number(await reader.request(lengthCommand)));
   if (lengths[0] !== lengths[1]) return mismatch('number of elements', ...lengths);
   const wordsPerElement = scanCommand === 'HSCAN' ? 2 : 1;
   const size = new PageSize();
   let [cursor, seen] = ['0', 0];
   do {
-    const [next, page] = (await pair[0].ask(scanCommand, cursor, 'COUNT', `${size.count}`)) as [Buffer, Buffer[]];
-    // Redis ignores COUNT for a packed collection, which can have more elements than one command takes arguments.
+    const [next, page] = (await pair[0].request(scanCommand, cursor, 'COUNT', `${size.count}`)) as [Buffer, Buffer[]];
+    // Redis ignores COUNT for a packed collection, so a page can exceed the argument limit of one command.
     for (let from = 0; from < page.length; from += PAGE_ELEMENTS_MAX * wordsPerElement) {
       const difference = await lookUp(page.slice(from, from + PAGE_ELEMENTS_MAX * wordsPerElement));
       if (difference !== undefined) return difference;
@@ -128,9 +131,9 @@ async function compareByScan(
   return undefined;
 }
 
-/** No field expires on a server that lacks the command. */
+/** A server without HPEXPIRETIME has no field expiry, so every field is reported as `NEVER`. */
 async function readFieldExpiries(reader: KeyReader, fields: readonly Buffer[]): Promise<readonly NodeReply[]> {
-  const times = await reader.askIfKnown('HPEXPIRETIME', 'FIELDS', `${fields.length}`, ...fields);
+  const times = await reader.requestIfSupported('HPEXPIRETIME', 'FIELDS', `${fields.length}`, ...fields);
   if (times === undefined) return fields.map(() => NEVER);
   if (!Array.isArray(times) || times.length !== fields.length) throw keyChanged();
   return times;

@@ -17,9 +17,9 @@ export async function compareFunctions(source: Dataset, cluster: Dataset): Promi
   return differences;
 }
 
-/** A text for the code of each library. It names every variant if the masters of a Redis Cluster disagree. */
+/** Maps each library name to an excerpt of its code. Lists every variant if the masters of a Redis Cluster disagree. */
 async function librariesOf(dataset: Dataset): Promise<ReadonlyMap<string, string>> {
-  const replies = await dataset.askEach(['FUNCTION', 'LIST', 'WITHCODE'], []);
+  const replies = await dataset.requestAll(['FUNCTION', 'LIST', 'WITHCODE'], []);
   const masters = replies.map((reply) => {
     const libraries = (reply as NodeReply[]).map(fieldsOf);
     return new Map(libraries.map((one) => [String(one.get('library_name')), one.get('library_code') as Buffer]));

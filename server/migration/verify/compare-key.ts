@@ -36,7 +36,7 @@ export async function compareKey(
   valueBytes: Semaphore,
 ): Promise<Difference | undefined> {
   const [[type, clusterType], expiries] = await Promise.all([
-    both(pair, async (reader) => String(await reader.ask('TYPE'))),
+    both(pair, async (reader) => String(await reader.request('TYPE'))),
     both(pair, readExpiry),
   ]);
   if (type === 'none') return clusterType === 'none' ? undefined : EXTRA;

@@ -39,7 +39,8 @@ export async function compareStreams(pair: KeyPair): Result {
 function compareEntries(pair: KeyPair): Result {
   return compareRanges<Entry>(
     'entry',
-    (from, count) => both(pair, async (reader) => (await reader.ask('XRANGE', from, '+', 'COUNT', count)) as Entry[]),
+    (from, count) =>
+      both(pair, async (reader) => (await reader.request('XRANGE', from, '+', 'COUNT', count)) as Entry[]),
     ([id, source], [, cluster]) => {
       for (let at = 0; at < Math.max(source.length, cluster.length); at++) {
         if (at < source.length && cluster.at(at)?.equals(source[at])) continue;
@@ -74,7 +75,8 @@ function comparePending(pair: KeyPair, group: Buffer): Result {
   const [sourceClock, clusterClock] = pair.map(({ dataset }) => dataset.clock);
   let toleranceMs = 0;
   const readPages = async (from: string, count: string): Promise<[PendingEntry[], PendingEntry[]]> => {
-    const read = async (reader: KeyReader) => (await reader.ask('XPENDING', group, from, '+', count)) as PendingEntry[];
+    const read = async (reader: KeyReader) =>
+      (await reader.request('XPENDING', group, from, '+', count)) as PendingEntry[];
     const sentMs = Date.now();
     const pages = await both(pair, read);
     toleranceMs = DELIVERY_TOLERANCE_MS + Date.now() - sentMs + sourceClock.errorMs + clusterClock.errorMs;
@@ -115,7 +117,7 @@ async function compareRanges<Row extends readonly [Buffer, ...NodeReply[]]>(
   return undefined;
 }
 
-/** Redis before 6.2 has no exclusive ranges. */
+/** Returns the next possible id, because Redis before 6.2 has no exclusive ranges. */
 function idAfter(id: Buffer): string | undefined {
   const [ms, sequence] = String(id).split('-').map(BigInt);
   if (sequence < ID_PART_MAX) return `${ms}-${sequence + 1n}`;

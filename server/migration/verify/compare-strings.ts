@@ -16,7 +16,7 @@ export async function compareStrings(
   valueBytes: Semaphore,
   ignoresSiblings: boolean,
 ): Promise<Difference | undefined> {
-  const lengths = await both(pair, async (reader) => Number(await reader.ask('STRLEN')));
+  const lengths = await both(pair, async (reader) => Number(await reader.request('STRLEN')));
   const longest = Math.max(...lengths);
   // Short strings of different lengths may be two encodings of one HyperLogLog.
   if (longest > PAGE_BYTES && lengths[0] !== lengths[1]) return mismatch('length', ...lengths);
@@ -29,21 +29,21 @@ export async function compareStrings(
   return at < 0 ? undefined : mismatch('sibling', sourceSorted[at], clusterSorted[at]);
 }
 
-/** A text for each sibling, the newest first. Equal texts mean equal values. */
+/** Returns a fingerprint of each sibling, newest first. Equal fingerprints mean equal values. */
 async function readValues(reader: KeyReader, length: number): Promise<string[]> {
   if (reader.dataset.isCartwheel) {
-    const [, siblings] = (await reader.ask('GET', 'CONTEXT')) as [Buffer, Buffer[]];
+    const [, siblings] = (await reader.request('GET', 'CONTEXT')) as [Buffer, Buffer[]];
     if (siblings.length === 0) throw keyChanged();
     return siblings.map(valueText);
   }
   if (length <= PAGE_BYTES) {
-    const value = await reader.ask('GET');
+    const value = await reader.request('GET');
     if (!Buffer.isBuffer(value)) throw keyChanged();
     return [valueText(value)];
   }
   const hash = createHash('sha256');
   for (let offset = 0; offset < length; offset += PAGE_BYTES) {
-    hash.update((await reader.ask('GETRANGE', `${offset}`, `${offset + PAGE_BYTES - 1}`)) as Buffer);
+    hash.update((await reader.request('GETRANGE', `${offset}`, `${offset + PAGE_BYTES - 1}`)) as Buffer);
   }
   return [longValueText(length, hash.digest('hex'))];
 }

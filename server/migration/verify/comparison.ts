@@ -86,18 +86,18 @@ export class Comparison {
     await this.#checkEach(this.#cluster, database, async (key) => {
       this.#report.clusterKeys++;
       // The first scan has compared the keys that the source has.
-      const exists = await new KeyReader(this.#source, database, key).ask('EXISTS');
+      const exists = await new KeyReader(this.#source, database, key).request('EXISTS');
       return exists === 1 ? undefined : this.#check(database, key);
     });
   }
 
   async #checkEach(scanned: Dataset, database: number, check: (key: Buffer) => Promise<Observation>): Promise<void> {
     const checkFirst = async (key: Buffer): Promise<void> => {
-      const first = await check(key).catch(observed);
+      const first = await check(key).catch(catchUnreadable);
       if (first === undefined) return;
       // A slice would keep the whole reply of SCAN in memory.
       const copy = Buffer.from(key);
-      await this.#startRecheck(keyName(database, key), first, () => this.#check(database, copy).catch(observed));
+      await this.#startRecheck(keyName(database, key), first, () => this.#check(database, copy).catch(catchUnreadable));
     };
     for await (const keys of scanned.keys(database)) {
       for (const key of keys) {
@@ -130,7 +130,7 @@ export class Comparison {
     recheck(first, checkLater).then(finish).catch(this.#fail);
   }
 
-  /** For a database that the other side does not have. */
+  /** Reports every key of a database that exists on one side only. */
   async #listAll(dataset: Dataset, database: number, difference: Difference): Promise<void> {
     if (this.#unlessAllowed(difference) === undefined) return;
     const reason = `${difference.reason}: the ${dataset === this.#source ? 'cluster' : 'source'} has no database ${database}`;
@@ -150,7 +150,7 @@ function keyName(database: number, key: Buffer): string {
   return `db ${database} ${quoted(key)}`;
 }
 
-function observed(error: unknown): UnreadableKey {
+function catchUnreadable(error: unknown): UnreadableKey {
   if (error instanceof UnreadableKey) return error;
   throw error;
 }

@@ -2,12 +2,12 @@
 
 import type { NodeAddress } from '../../client/connection-options.js';
 import { NodeClient, type NodeReply } from '../../client/node-client.js';
-import { patiently } from '../../client/patience.js';
+import { withRetries } from '../../client/retry.js';
 
 /** Keeps the server's `timeout` from closing a connection that is idle while other servers are scanned. */
 const PING_PERIOD_MS = 500;
 
-export type Word = Buffer | string;
+export type Argument = Buffer | string;
 
 export class Connection {
   /** `host:port`. */
@@ -20,23 +20,23 @@ export class Connection {
   private constructor(client: NodeClient, name: string) {
     this.name = name;
     this.#client = client;
-    // The client keeps its failure, and rejects the next command with it.
-    this.#pings = setInterval(() => client.ask('PING').catch(() => clearInterval(this.#pings)), PING_PERIOD_MS);
+    // A failed ping can be ignored here: the client stores the error and rejects the next command with it.
+    this.#pings = setInterval(() => client.call('PING').catch(() => clearInterval(this.#pings)), PING_PERIOD_MS);
   }
 
   /** Rejects if the server can't be reached, refuses the login or does not answer within `timeoutMs`. */
   static async open(address: NodeAddress, timeoutMs: number): Promise<Connection> {
     const client = await NodeClient.open(address, undefined, timeoutMs);
-    // The indexes of arrays have 64 bits.
+    // Array indexes are 64-bit integers.
     client.useExactNumbers();
     return new Connection(client, `${address.host}:${address.port}`);
   }
 
   /** Retries transient errors, and returns other error replies. Rejects if the connection fails. */
-  async ask(database: number, words: readonly Word[]): Promise<NodeReply> {
-    const reply = await patiently(() => {
+  async request(database: number, args: readonly Argument[]): Promise<NodeReply> {
+    const reply = await withRetries(() => {
       if (database !== this.#database) this.#select(database);
-      return this.#client.ask(...words);
+      return this.#client.call(...args);
     });
     if (this.#failure !== undefined) throw this.#failure;
     return reply;
@@ -45,13 +45,13 @@ export class Connection {
   /** Call it only while no other command is in flight. */
   async hasDatabase(database: number): Promise<boolean> {
     if (database === 0) return true;
-    const reply = await this.#client.ask('SELECT', `${database}`);
+    const reply = await this.#client.call('SELECT', `${database}`);
     if (!(reply instanceof Error)) this.#database = database;
-    else if (!/out of range|not allowed in cluster mode/.test(reply.message)) throw this.refusal('SELECT', reply);
+    else if (!/out of range|not allowed in cluster mode/.test(reply.message)) throw this.commandError('SELECT', reply);
     return !(reply instanceof Error);
   }
 
-  refusal(command: Word, reply: Error): Error {
+  commandError(command: Argument, reply: Error): Error {
     return new Error(`${this.name} refused ${command}: ${reply.message}`);
   }
 
@@ -60,12 +60,14 @@ export class Connection {
     this.#client.close();
   }
 
-  /** If it fails, the commands behind it in the pipeline have read another database, so none of their replies may be used. */
+  /**
+   * Pipelines a SELECT. If it fails, the commands after it have read the wrong database, so all later requests reject.
+   */
   #select(database: number): void {
     this.#database = database;
-    this.#client.ask('SELECT', `${database}`).then(
+    this.#client.call('SELECT', `${database}`).then(
       (reply) => {
-        if (reply instanceof Error) this.#failure ??= this.refusal('SELECT', reply);
+        if (reply instanceof Error) this.#failure ??= this.commandError('SELECT', reply);
       },
       (error: Error) => {
         this.#failure ??= error;

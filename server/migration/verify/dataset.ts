@@ -4,7 +4,7 @@ import type { NodeAddress } from '../../client/connection-options.js';
 import { type InfoFields, readInfo } from '../../client/info-text.js';
 import type { NodeReply } from '../../client/node-client.js';
 import { SourceNodes } from '../from-redis/source-nodes.js';
-import { Connection, type Word } from './connection.js';
+import { type Argument, Connection } from './connection.js';
 import { SCAN_COUNT } from './limits.js';
 
 const UNKNOWN_COMMAND = /^ERR unknown command/;
@@ -26,7 +26,7 @@ export class Dataset {
   /** Only for a Redis Cluster. `owners` has the master's id and connection for each slot. */
   #cluster: { nodes: SourceNodes; ownerIds: string; owners: readonly Connection[] } | undefined;
   readonly #opened: Connection[];
-  readonly #unknownCommands = new Set<Word>();
+  readonly #unknownCommands = new Set<Argument>();
 
   private constructor(seed: Connection, info: InfoFields, clock: ServerClock, timeoutMs: number) {
     this.isCartwheel = info.has('cartwheel_version');
@@ -38,13 +38,13 @@ export class Dataset {
     this.#opened = [seed];
   }
 
-  /** Rejects if a server can't be reached or can't show all current keys. */
+  /** Rejects if a server is unreachable, or its keys may be stale or incomplete. */
   static async open(address: NodeAddress, timeoutMs: number): Promise<Dataset> {
     const seed = await Connection.open(address, timeoutMs);
     let dataset: Dataset | undefined;
     try {
       const sentMs = Date.now();
-      const info = readInfo(String(await required(seed, 0, ['INFO'])));
+      const info = readInfo(String(await requestOrThrow(seed, 0, ['INFO'])));
       const nowMs = Date.now();
       const serverMs = Number(info.get('server_time_usec') ?? nowMs * 1000) / 1000;
       dataset = new Dataset(seed, info, { aheadMs: serverMs - nowMs, errorMs: nowMs - sentMs }, timeoutMs);
@@ -52,7 +52,7 @@ export class Dataset {
       if (info.get('cluster_enabled') === '1') await dataset.#openMasters(address);
       else assertLinked(seed, info);
       // Keeps the reads from changing which keys Redis evicts. Redis before 7.2 refuses it, which does not affect the result.
-      await Promise.all(dataset.#servers.map((server) => server.ask(0, ['CLIENT', 'NO-TOUCH', 'ON'])));
+      await Promise.all(dataset.#servers.map((server) => server.request(0, ['CLIENT', 'NO-TOUCH', 'ON'])));
       return dataset;
     } catch (error) {
       (dataset ?? seed).close();
@@ -65,19 +65,19 @@ export class Dataset {
     const id = other.#info.get('run_id');
     if (id !== undefined && id === this.#info.get('run_id')) return true;
     if (!this.isCartwheel || !other.isCartwheel) return false;
-    const otherId = String(await required(other.#seed, 0, ['CLUSTER', 'MYID']));
-    return String(await required(this.#seed, 0, ['CLUSTER', 'NODES'])).includes(otherId);
+    const otherId = String(await requestOrThrow(other.#seed, 0, ['CLUSTER', 'MYID']));
+    return String(await requestOrThrow(this.#seed, 0, ['CLUSTER', 'NODES'])).includes(otherId);
   }
 
   /** The databases that may have keys. */
   async databases(): Promise<number[]> {
     const databases: number[] = [];
     if (this.isCartwheel) {
-      // Its INFO counts the keys of one node only, and DBSIZE is an estimate.
+      // Cartwheel's INFO counts the keys of one node only, and DBSIZE is an estimate, so every database is listed.
       while (await this.#seed.hasDatabase(databases.length)) databases.push(databases.length);
       return databases;
     }
-    for (const text of await this.askEach(['INFO', 'keyspace'])) {
+    for (const text of await this.requestAll(['INFO', 'keyspace'])) {
       for (const [, number] of String(text).matchAll(/^db(\d+):/gm)) databases.push(Number(number));
     }
     return databases;
@@ -94,7 +94,10 @@ export class Dataset {
     for (const server of this.#servers) {
       let cursor = '0';
       do {
-        const [next, keys] = (await required(server, database, ['SCAN', cursor, ...options])) as [Buffer, Buffer[]];
+        const [next, keys] = (await requestOrThrow(server, database, ['SCAN', cursor, ...options])) as [
+          Buffer,
+          Buffer[],
+        ];
         cursor = String(next);
         yield keys;
       } while (cursor !== '0');
@@ -105,33 +108,36 @@ export class Dataset {
     return this.#cluster?.owners[slotOf(key)] ?? this.#seed;
   }
 
-  /** Whether the server may have this command. False once `noteUnknown` has seen it refused. */
-  mayKnow(command: Word): boolean {
+  /** Returns false once `detectUnsupported` has seen the server reject this command as unknown. */
+  maySupport(command: Argument): boolean {
     return !this.#unknownCommands.has(command);
   }
 
   /** Returns whether the reply says that the server is too old for the command. */
-  noteUnknown(command: Word, reply: NodeReply): boolean {
+  detectUnsupported(command: Argument, reply: NodeReply): boolean {
     const isUnknown = reply instanceof Error && UNKNOWN_COMMAND.test(reply.message);
     // The masters of a Redis Cluster may run different versions.
     if (isUnknown && this.#cluster === undefined) this.#unknownCommands.add(command);
     return isUnknown;
   }
 
-  /** The reply of each master. Rejects on an error reply, unless there is a value `ifUnknown` for a server without the command. */
-  askEach(words: readonly Word[], ifUnknown?: NodeReply): Promise<NodeReply[]> {
-    return Promise.all(this.#servers.map((server) => required(server, 0, words, ifUnknown)));
+  /**
+   * Returns the reply of each master. Rejects on an error reply, except that `ifUnknown`, if given, replaces an
+   * "unknown command" error.
+   */
+  requestAll(args: readonly Argument[], ifUnknown?: NodeReply): Promise<NodeReply[]> {
+    return Promise.all(this.#servers.map((server) => requestOrThrow(server, 0, args, ifUnknown)));
   }
 
   /** Rejects if the scans may have missed keys or read stale ones. Call it after the comparison. */
   async assertUnchanged(): Promise<void> {
     if (this.isCartwheel) return;
     if (this.#cluster === undefined) {
-      assertLinked(this.#seed, readInfo(String(await required(this.#seed, 0, ['INFO', 'replication']))));
+      assertLinked(this.#seed, readInfo(String(await requestOrThrow(this.#seed, 0, ['INFO', 'replication']))));
       return;
     }
     const { nodes, ownerIds } = this.#cluster;
-    if (!(await nodes.look())) throw new Error('no node of the Redis Cluster answers');
+    if (!(await nodes.poll())) throw new Error('no node of the Redis Cluster answers');
     if (nodes.layout.openSlots.size > 0 || nodes.layout.owners.join() !== ownerIds) {
       throw new Error('slots of the Redis Cluster moved during the comparison');
     }
@@ -142,7 +148,7 @@ export class Dataset {
   }
 
   async #openMasters(address: NodeAddress): Promise<void> {
-    const nodes = await within(this.#timeoutMs, this.#seed.name, SourceNodes.of(address));
+    const nodes = await withTimeout(this.#timeoutMs, this.#seed.name, SourceNodes.of(address));
     if (nodes === undefined) throw new Error(`${this.#seed.name} is no longer in cluster mode`);
     const { owners, openSlots } = nodes.layout;
     if (openSlots.size > 0) throw new Error('slots of the Redis Cluster are being moved: wait until that has finished');
@@ -158,19 +164,19 @@ export class Dataset {
   }
 }
 
-async function required(
+async function requestOrThrow(
   server: Connection,
   database: number,
-  words: readonly Word[],
+  args: readonly Argument[],
   ifUnknown?: NodeReply,
 ): Promise<NodeReply> {
-  const reply = await server.ask(database, words);
+  const reply = await server.request(database, args);
   if (!(reply instanceof Error)) return reply;
   if (ifUnknown !== undefined && UNKNOWN_COMMAND.test(reply.message)) return ifUnknown;
-  throw server.refusal(words[0], reply);
+  throw server.commandError(args[0], reply);
 }
 
-function within<T>(timeoutMs: number, server: string, work: Promise<T>): Promise<T> {
+function withTimeout<T>(timeoutMs: number, server: string, work: Promise<T>): Promise<T> {
   return new Promise((resolve, reject) => {
     const timer = setTimeout(() => reject(new Error(`${server} has not replied for ${timeoutMs / 1000} s`)), timeoutMs);
     work.then(resolve, reject).finally(() => clearTimeout(timer));

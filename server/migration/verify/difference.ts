@@ -1,6 +1,6 @@
-/** How a difference is described. */
+/** Describes and formats differences between the source and the cluster. */
 import { createHash } from 'node:crypto';
-import { countText } from '../../monitoring/status/amounts.js';
+import { countText } from '../../monitoring/status/format.js';
 
 const EXCERPT_BYTES_MAX = 40;
 const ESCAPES: Readonly<Record<string, string>> = { '"': '\\"', '\\': '\\\\', '\n': '\\n', '\r': '\\r', '\t': '\\t' };
@@ -9,7 +9,7 @@ export interface Difference {
   readonly reason: string;
   /** What two checks must both find to confirm the difference. Default: `reason`. */
   readonly evidence?: string;
-  /** The side that alone has the key or library. */
+  /** Set if the key or library exists on this side only. */
   readonly onlyIn?: 'source' | 'cluster';
 }
 
@@ -20,7 +20,7 @@ export function mismatch(what: string, atSource: string | number, inCluster: str
   return { reason: `${what}: ${atSource} at the source, ${inCluster} in the cluster` };
 }
 
-/** In double quotes, with the escapes that redis-cli reads. */
+/** Formats bytes in double quotes, with the escapes that redis-cli accepts. */
 export function quoted(bytes: Buffer): string {
   const escaped = bytes
     .toString('latin1')
@@ -28,7 +28,7 @@ export function quoted(bytes: Buffer): string {
   return `"${escaped}"`;
 }
 
-/** A short text that differs for different values. */
+/** Returns a short fingerprint of a value: the quoted bytes, or the length and hash of a long value. */
 export function excerpt(bytes: Buffer | null | undefined): string {
   if (bytes === null || bytes === undefined) return 'none';
   if (bytes.length <= EXCERPT_BYTES_MAX) return quoted(bytes);
@@ -39,7 +39,7 @@ export function longValueText(length: number, sha256: string): string {
   return `${countText(length)} bytes (SHA-256 ${sha256.slice(0, 32)})`;
 }
 
-/** An expiry in ms since 1970, or a negative number for none. */
+/** Formats an expiry given as Unix time in ms. A negative number means no expiry. */
 export function expiryText(atMs: number): string {
   if (atMs < 0) return 'never';
   const date = new Date(atMs);

@@ -10,22 +10,22 @@ export const GONE = -2;
 export const NEVER = -1;
 
 export interface Expiry {
-  /** Since 1970, or `NEVER` or `GONE`. */
+  /** Unix time in ms, or `NEVER` or `GONE`. */
   readonly atMs: number;
-  /** Above 0 if `atMs` was computed from a relative TTL. */
+  /** Margin of error. Nonzero if `atMs` was computed from a relative TTL. */
   readonly errorMs: number;
 }
 
-/** From a reply of PEXPIRETIME or HPEXPIRETIME. Cartwheel stores later times as 2^53 - 1. */
+/** Parses a PEXPIRETIME or HPEXPIRETIME reply. Clamps it to 2^53 - 1, the largest expiry that Cartwheel stores. */
 export function exactExpiry(reply: NodeReply): Expiry {
   return { atMs: Math.min(Number(reply), Number.MAX_SAFE_INTEGER), errorMs: 0 };
 }
 
 export async function readExpiry(reader: KeyReader): Promise<Expiry> {
-  const exact = await reader.askIfKnown('PEXPIRETIME');
+  const exact = await reader.requestIfSupported('PEXPIRETIME');
   if (exact !== undefined) return exactExpiry(exact);
   const sentMs = Date.now();
-  const ttlMs = Number(await reader.ask('PTTL'));
+  const ttlMs = Number(await reader.request('PTTL'));
   if (ttlMs < 0) return exactExpiry(ttlMs);
   const { aheadMs, errorMs } = reader.dataset.clock;
   const { atMs } = exactExpiry(Math.round(Date.now() + aheadMs + ttlMs));

@@ -1,7 +1,7 @@
-/** Reads one key on one side, and sorts error replies into those about the key and those that end the comparison. */
+/** Reads one key on one side, and classifies error replies as specific to the key or fatal to the comparison. */
 import type { NodeReply } from '../../client/node-client.js';
-import { isPassing } from '../../client/patience.js';
-import type { Word } from './connection.js';
+import { isTransient } from '../../client/retry.js';
+import type { Argument } from './connection.js';
 import type { Dataset } from './dataset.js';
 import { quoted } from './difference.js';
 
@@ -28,29 +28,30 @@ export class KeyReader {
   }
 
   /** Sends `command key ...rest`. */
-  ask(command: string, ...rest: readonly Word[]): Promise<NodeReply> {
+  request(command: string, ...rest: readonly Argument[]): Promise<NodeReply> {
     return this.send([command, this.key, ...rest]);
   }
 
-  /** As `ask`, but returns undefined if the server is too old for the command. */
-  async askIfKnown(command: string, ...rest: readonly Word[]): Promise<NodeReply | undefined> {
-    if (!this.dataset.mayKnow(command)) return undefined;
-    const reply = await this.dataset.serverOf(this.key).ask(this.#database, [command, this.key, ...rest]);
-    return this.dataset.noteUnknown(command, reply) ? undefined : this.#accepted(command, reply);
+  /** Like `request`, but returns undefined if the server is too old for the command. */
+  async requestIfSupported(command: string, ...rest: readonly Argument[]): Promise<NodeReply | undefined> {
+    if (!this.dataset.maySupport(command)) return undefined;
+    const reply = await this.dataset.serverOf(this.key).request(this.#database, [command, this.key, ...rest]);
+    return this.dataset.detectUnsupported(command, reply) ? undefined : this.#checkReply(command, reply);
   }
 
   /** Throws `UnreadableKey` if the error concerns only this key. */
-  async send(words: readonly Word[]): Promise<NodeReply> {
-    return this.#accepted(words[0], await this.dataset.serverOf(this.key).ask(this.#database, words));
+  async send(args: readonly Argument[]): Promise<NodeReply> {
+    return this.#checkReply(args[0], await this.dataset.serverOf(this.key).request(this.#database, args));
   }
 
-  #accepted(command: Word, reply: NodeReply): NodeReply {
+  #checkReply(command: Argument, reply: NodeReply): NodeReply {
     if (!(reply instanceof Error)) return reply;
     if (CHANGED.test(reply.message)) throw keyChanged();
     if (REDIRECTED.test(reply.message)) throw new Error('slots of the Redis Cluster moved during the comparison');
     const server = this.dataset.serverOf(this.key);
-    if (FATAL.test(reply.message) || isPassing(reply)) throw server.refusal(`${command} ${quoted(this.key)}`, reply);
-    throw new UnreadableKey(server.refusal(command, reply).message);
+    if (FATAL.test(reply.message) || isTransient(reply))
+      throw server.commandError(`${command} ${quoted(this.key)}`, reply);
+    throw new UnreadableKey(server.commandError(command, reply).message);
   }
 }
 

@@ -13,7 +13,7 @@ export const PAGE_ELEMENTS_FIRST = 16;
 export const PAGE_ELEMENTS_MAX = 1000;
 /** Bytes of keys waiting for a recheck. The scan pauses at this limit. */
 export const RECHECK_BYTES_MAX = 16 * 2 ** 20;
-/** What a waiting key costs besides its name. */
+/** Estimated memory per key awaiting a recheck, excluding its name. */
 export const RECHECK_OVERHEAD_BYTES = 2048;
-/** A key that differs in a new way at each of these checks is reported as unverified. */
+/** Maximum checks per key. A key that shows a new difference every time is reported as unverified. */
 export const CHECKS_MAX = 5;

@@ -7,7 +7,7 @@ const GROWTH_MAX = 8;
 export class PageSize {
   count: number = PAGE_ELEMENTS_FIRST;
 
-  /** `replies`: what was returned for the current `count`. */
+  /** Adjusts `count`, given the page that the current `count` produced. */
   adapt(replies: NodeReply): void {
     const factor = Math.min(GROWTH_MAX, PAGE_BYTES / Math.max(1, bytesOf(replies)));
     this.count = Math.max(1, Math.min(PAGE_ELEMENTS_MAX, Math.floor(this.count * factor)));

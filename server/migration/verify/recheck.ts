@@ -1,9 +1,9 @@
-/** Tells a lasting difference from a key that changed or expired while it was compared. */
+/** Distinguishes a persistent difference from a key that changed or expired during the comparison. */
 import type { Difference } from './difference.js';
 import { UnreadableKey } from './key-reader.js';
 import { CHECKS_MAX } from './limits.js';
 
-/** The result of one check. Undefined: no difference. */
+/** The result of one check, or undefined if the sides are equal. */
 export type Observation = Difference | UnreadableKey | undefined;
 
 export interface Finding {

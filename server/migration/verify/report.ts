@@ -1,13 +1,13 @@
 /** Prints findings as they are confirmed, a progress line, and the summary. */
-import { countText } from '../../monitoring/status/amounts.js';
+import { countText } from '../../monitoring/status/format.js';
 import type { Finding } from './recheck.js';
 
 const TERMINAL_PERIOD_MS = 500;
-/** In a log, each progress line stays. */
+/** Longer than on a terminal, because progress lines accumulate in a log file. */
 const LOG_PERIOD_MS = 5000;
 const ERASE_LINE = '\r\x1b[K';
 
-/** What the report needs of `process.stdout` and `process.stderr`. */
+/** The subset of `process.stdout` and `process.stderr` that the report uses. */
 export interface Output {
   readonly isTTY?: boolean;
   readonly columns?: number;

@@ -1,19 +1,27 @@
-/** The biggest keys and the longest queues of the whole cluster. Each key is told by the node that leads it. */
+/** Reports the biggest keys and the longest queues in the cluster. Each key is reported by its leader. */
 import type { ClusterNode } from '../../../cluster/node.js';
 import type { Timers } from '../../../cluster/ports/timers.js';
 import type { Address } from '../../../cluster/ring/address.js';
-import type { AllNodes } from './all-nodes.js';
-import { fitting, joinedByKey, type KeyQuestion, keyBytes, mostFirst, numberOf, sightOf } from './key-question.js';
+import {
+  descendingBy,
+  type KeyQuery,
+  keyBytes,
+  logicalDbOf,
+  mergeByKey,
+  truncateToFit,
+  visibilityFilter,
+} from './key-query.js';
 import { isQueue } from './key-size.js';
-import type { Measure } from './largest.js';
-import { AWAITED_KEYS_MAX } from './limits.js';
+import type { Measure } from './largest-keys.js';
+import { BLOCKED_KEYS_MAX } from './limits.js';
 import type { BigKey, BigKeysReport, NamedKey, Queue, QueuesReport } from './report-fields.js';
+import type { ScatterGather } from './scatter-gather.js';
 import { type Coverage, SizeSurvey } from './size-survey.js';
 
 const BIG_KEYS = 'big keys';
 const QUEUES = 'queues';
 
-interface Answer<Key> extends Coverage {
+interface NodeResponse<Key> extends Coverage {
   readonly keys: readonly Key[];
 }
 
@@ -23,30 +31,31 @@ export class BigKeys {
   constructor(
     private readonly node: ClusterNode,
     timers: Timers,
-    private readonly allNodes: AllNodes,
+    private readonly scatterGather: ScatterGather,
   ) {
     this.#survey = new SizeSurvey(node, timers);
-    allNodes.answer(BIG_KEYS, (question: KeyQuestion) => this.#tellBigKeys(question));
-    allNodes.answer(QUEUES, (question: KeyQuestion) => this.#tellQueues(question));
+    scatterGather.handle(BIG_KEYS, (query: KeyQuery) => this.#localBigKeys(query));
+    scatterGather.handle(QUEUES, (query: KeyQuery) => this.#localQueues(query));
   }
 
-  async report(question: KeyQuestion): Promise<BigKeysReport> {
-    const { keys: told, ...rest } = await this.#askAll<BigKey>(BIG_KEYS, question);
-    const all = joinedByKey(told, (a, b) => (a.bytes >= b.bytes ? a : b)).sort(mostFirst(({ bytes }) => bytes));
-    const longest = all.filter(({ elements }) => elements).sort(mostFirst(({ elements }) => elements ?? 0));
-    const chosen = new Set([...all.slice(0, question.count), ...longest.slice(0, question.count)]);
+  async report(query: KeyQuery): Promise<BigKeysReport> {
+    const { keys: reported, ...rest } = await this.#queryAll<BigKey>(BIG_KEYS, query);
+    const all = mergeByKey(reported, (a, b) => (a.bytes >= b.bytes ? a : b)).sort(descendingBy(({ bytes }) => bytes));
+    const longest = all.filter(({ elements }) => elements).sort(descendingBy(({ elements }) => elements ?? 0));
+    const chosen = new Set([...all.slice(0, query.count), ...longest.slice(0, query.count)]);
     return { keys: all.filter((key) => chosen.has(key)), ...rest };
   }
 
-  async queuesReport(question: KeyQuestion): Promise<QueuesReport> {
-    const { keys: told, ...rest } = await this.#askAll<Queue>(QUEUES, question);
-    // A former lead has the line of a key for some seconds more, with the same clients.
-    const all = joinedByKey(told, (a, b) => ({
+  async queuesReport(query: KeyQuery): Promise<QueuesReport> {
+    const { keys: reported, ...rest } = await this.#queryAll<Queue>(QUEUES, query);
+    // A former leader keeps a key's wait queue, with the same clients, for a few more seconds. So take the maximum, not
+    // the sum.
+    const all = mergeByKey(reported, (a, b) => ({
       ...(a.length >= b.length ? a : b),
       waiting: Math.max(a.waiting, b.waiting),
     }));
-    all.sort(mostFirst(({ length }) => length));
-    const longest = new Set(all.filter(({ type }) => isQueue(type)).slice(0, question.count));
+    all.sort(descendingBy(({ length }) => length));
+    const longest = new Set(all.filter(({ type }) => isQueue(type)).slice(0, query.count));
     return { queues: all.filter((queue) => queue.waiting > 0 || longest.has(queue)), ...rest };
   }
 
@@ -54,56 +63,56 @@ export class BigKeys {
     this.#survey.close();
   }
 
-  async #askAll<Key>(name: string, question: KeyQuestion) {
-    const { answers, silent } = await this.allNodes.ask<Answer<Key>>(name, question);
-    const told = [...answers.values()];
-    const walked = told.reduce((sum, { partitions }) => sum + partitions, 0);
-    const complete = told.every(({ isComplete }) => isComplete) && walked >= this.node.routes.partitionCount;
-    return { keys: told.flatMap(({ keys }) => keys), complete, silent };
+  async #queryAll<Key>(name: string, query: KeyQuery) {
+    const { responses, silent } = await this.scatterGather.query<NodeResponse<Key>>(name, query);
+    const reported = [...responses.values()];
+    const scanned = reported.reduce((sum, { partitions }) => sum + partitions, 0);
+    const complete = reported.every(({ isComplete }) => isComplete) && scanned >= this.node.routes.partitionCount;
+    return { keys: reported.flatMap(({ keys }) => keys), complete, silent };
   }
 
-  async #tellBigKeys(question: KeyQuestion): Promise<Answer<BigKey>> {
-    const coverage = await this.#survey.ask();
-    const keys = [...(await this.#first('bytes', question)), ...(await this.#first('elements', question))];
+  async #localBigKeys(query: KeyQuery): Promise<NodeResponse<BigKey>> {
+    const coverage = await this.#survey.query();
+    const keys = [...(await this.#top('bytes', query)), ...(await this.#top('elements', query))];
     return { ...coverage, keys };
   }
 
-  async #tellQueues(question: KeyQuestion): Promise<Answer<Queue>> {
-    const coverage = await this.#survey.ask();
-    const longest = (await this.#first('queued', question)).map(
+  async #localQueues(query: KeyQuery): Promise<NodeResponse<Queue>> {
+    const coverage = await this.#survey.query();
+    const longest = (await this.#top('queued', query)).map(
       ({ db, key, type, elements }): Queue => ({ db, key, type, length: elements ?? 0, waiting: 0 }),
     );
-    return { ...coverage, keys: [...(await this.#awaited(question)), ...longest] };
+    return { ...coverage, keys: [...(await this.#keysWithWaiters(query)), ...longest] };
   }
 
-  async #first(measure: Measure, question: KeyQuestion): Promise<BigKey[]> {
-    const first = await this.#survey.sizes.first(measure, question.count, sightOf(question));
-    const keys = first.map(({ address, type, bytes, elements }) => ({
-      ...this.#named(address),
+  async #top(measure: Measure, query: KeyQuery): Promise<BigKey[]> {
+    const top = await this.#survey.sizes.top(measure, query.count, visibilityFilter(query));
+    const keys = top.map(({ address, type, bytes, elements }) => ({
+      ...this.#toNamedKey(address),
       type,
       bytes,
       elements,
     }));
-    return fitting(keys, keyBytes);
+    return truncateToFit(keys, keyBytes);
   }
 
-  /** The lead of a key knows who waits for it, at all nodes. */
-  #awaited(question: KeyQuestion): Promise<Queue[]> {
-    const maySee = sightOf(question);
-    const lines = this.node.waiting
-      .lines()
-      .filter(({ address }) => maySee(address.key))
+  /** Returns the keys with blocked clients. A key's leader knows the clients blocked on it at all nodes. */
+  #keysWithWaiters(query: KeyQuery): Promise<Queue[]> {
+    const isVisible = visibilityFilter(query);
+    const waitQueues = this.node.blockedClients
+      .awaitedKeys()
+      .filter(({ address }) => isVisible(address.key))
       .sort((a, b) => b.waiting - a.waiting)
-      .slice(0, AWAITED_KEYS_MAX);
+      .slice(0, BLOCKED_KEYS_MAX);
     return Promise.all(
-      fitting(lines, ({ address }) => keyBytes(address)).map(async ({ address, type, waiting }) => {
-        const size = await this.#survey.sizes.look(address);
-        return { ...this.#named(address), type: size?.type ?? type, length: size?.elements ?? 0, waiting };
+      truncateToFit(waitQueues, ({ address }) => keyBytes(address)).map(async ({ address, type, waiting }) => {
+        const size = await this.#survey.sizes.refresh(address);
+        return { ...this.#toNamedKey(address), type: size?.type ?? type, length: size?.elements ?? 0, waiting };
       }),
     );
   }
 
-  #named({ db, key }: Address): NamedKey {
-    return { db: numberOf(this.node.databases, db), key };
+  #toNamedKey({ db, key }: Address): NamedKey {
+    return { db: logicalDbOf(this.node.databases, db), key };
   }
 }

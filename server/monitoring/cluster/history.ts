@@ -1,61 +1,61 @@
-/** The last hour of the whole cluster. */
+/** Cluster-wide time series and events of the last hour (`DYNAMO HISTORY`). */
 import type { Clock } from '../../../cluster/ports/clock.js';
-import type { AllNodes } from './all-nodes.js';
-import { HISTORY_MS, SAME_EVENT_MS, STEP_MS, STEP_SETTLED_MS } from './limits.js';
-import { MarkBook } from './mark-book.js';
-import type { SeenMark } from './marks.js';
-import { mergeHistory, type ToldHistory } from './merge-history.js';
-import { type HistoryParts, OwnHistory, type StepChoice } from './own-history.js';
+import { EventLog } from './event-log.js';
+import { HISTORY_MS, SAME_EVENT_MS, STEP_MS, STEP_REPORT_DELAY_MS } from './limits.js';
+import { type HistoryParts, LocalHistory, type StepFilter } from './local-history.js';
+import type { ObservedEvent } from './merge-events.js';
+import { mergeHistory, type ReportedHistory } from './merge-history.js';
 import type { HistoryReport } from './report-fields.js';
+import type { ScatterGather } from './scatter-gather.js';
 
-const QUESTION = 'history';
+const QUERY_NAME = 'history';
 
-interface Question extends StepChoice {
+interface HistoryQuery extends StepFilter {
   readonly marksSinceMs: number;
 }
 
-interface Answer extends ToldHistory {
-  readonly marks: readonly SeenMark[];
+interface NodeResponse extends ReportedHistory {
+  readonly marks: readonly ObservedEvent[];
 }
 
-export type HistoryChoice = Partial<Omit<StepChoice, 'untilMs'>>;
+export type HistoryFilter = Partial<Omit<StepFilter, 'untilMs'>>;
 
 export class History {
-  readonly own: OwnHistory;
-  readonly marks: MarkBook;
+  readonly local: LocalHistory;
+  readonly marks: EventLog;
   readonly #clock: Clock;
-  readonly #allNodes: AllNodes;
-  #askedMs = 0;
+  readonly #scatterGather: ScatterGather;
+  #lastQueryMs = 0;
 
-  constructor(parts: HistoryParts, allNodes: AllNodes) {
-    this.own = new OwnHistory(parts);
-    this.marks = new MarkBook(parts.node);
+  constructor(parts: HistoryParts, scatterGather: ScatterGather) {
+    this.local = new LocalHistory(parts);
+    this.marks = new EventLog(parts.node);
     this.#clock = parts.node.clock;
-    this.#allNodes = allNodes;
-    allNodes.answer(
-      QUESTION,
-      (question: Question): Answer => ({
-        ...this.own.tell(question),
-        marks: this.marks.seenSince(question.marksSinceMs),
+    this.#scatterGather = scatterGather;
+    scatterGather.handle(
+      QUERY_NAME,
+      (query: HistoryQuery): NodeResponse => ({
+        ...this.local.report(query),
+        marks: this.marks.seenSince(query.marksSinceMs),
       }),
     );
   }
 
-  async report(choice: HistoryChoice): Promise<HistoryReport> {
+  async report(filter: HistoryFilter): Promise<HistoryReport> {
     const nowMs = this.#clock.nowMs();
-    const untilMs = Math.floor((nowMs - STEP_SETTLED_MS) / STEP_MS) * STEP_MS;
-    const sinceMs = Math.max(choice.sinceMs ?? 0, untilMs - HISTORY_MS);
-    // This node remembers the marks that it was told before.
-    const heardUntilMs = choice.sinceMs === undefined ? 0 : Math.min(nowMs, this.#askedMs) - SAME_EVENT_MS;
-    const question: Question = {
-      ...choice,
+    const untilMs = Math.floor((nowMs - STEP_REPORT_DELAY_MS) / STEP_MS) * STEP_MS;
+    const sinceMs = Math.max(filter.sinceMs ?? 0, untilMs - HISTORY_MS);
+    // Events received in earlier queries are cached, so an incremental query fetches only recent ones.
+    const receivedUntilMs = filter.sinceMs === undefined ? 0 : Math.min(nowMs, this.#lastQueryMs) - SAME_EVENT_MS;
+    const query: HistoryQuery = {
+      ...filter,
       sinceMs,
       untilMs,
-      marksSinceMs: Math.max(heardUntilMs, nowMs - HISTORY_MS),
+      marksSinceMs: Math.max(receivedUntilMs, nowMs - HISTORY_MS),
     };
-    const { answers, silent } = await this.#allNodes.ask<Answer>(QUESTION, question);
-    this.#askedMs = nowMs;
-    const marks = this.marks.withHeard([...answers.values()].flatMap((answer) => answer.marks));
-    return { ...(await mergeHistory(answers, sinceMs, untilMs)), marks, silent };
+    const { responses, silent } = await this.#scatterGather.query<NodeResponse>(QUERY_NAME, query);
+    this.#lastQueryMs = nowMs;
+    const marks = this.marks.merge([...responses.values()].flatMap((response) => response.marks));
+    return { ...(await mergeHistory(responses, sinceMs, untilMs)), marks, silent };
   }
 }

@@ -1,17 +1,25 @@
-/** The keys that clients use most, at all nodes together. */
+/** Reports the most frequently accessed keys across all nodes. */
 import type { ClusterNode } from '../../../cluster/node.js';
 import type { Timers } from '../../../cluster/ports/timers.js';
-import type { AllNodes } from './all-nodes.js';
-import { fitting, joinedByKey, type KeyQuestion, keyBytes, mostFirst, numberOf, sightOf } from './key-question.js';
+import {
+  descendingBy,
+  type KeyQuery,
+  keyBytes,
+  logicalDbOf,
+  mergeByKey,
+  truncateToFit,
+  visibilityFilter,
+} from './key-query.js';
 import { KeySampler } from './key-sampler.js';
 import type { HotKey, HotKeysReport } from './report-fields.js';
+import type { ScatterGather } from './scatter-gather.js';
 
-const QUESTION = 'hot keys';
-/** A key may be among the hottest of all nodes together, and of none alone. So each tells more than are wanted. */
-const TOLD_MORE = 50;
-const HOTTEST_FIRST = mostFirst<HotKey>(({ perSecond }) => perSecond);
+const QUERY_NAME = 'hot keys';
+/** A key can be in the cluster's top list without being in any node's, so each node reports extra keys. */
+const EXTRA_KEYS = 50;
+const HOTTEST_FIRST = descendingBy<HotKey>(({ perSecond }) => perSecond);
 
-type Answer = Omit<HotKeysReport, 'silent'>;
+type NodeResponse = Omit<HotKeysReport, 'silent'>;
 
 export class HottestKeys {
   readonly sampler: KeySampler;
@@ -19,17 +27,17 @@ export class HottestKeys {
   constructor(
     private readonly node: ClusterNode,
     timers: Timers,
-    private readonly allNodes: AllNodes,
+    private readonly scatterGather: ScatterGather,
   ) {
     this.sampler = new KeySampler(node.clock, timers, Math.random);
-    allNodes.answer(QUESTION, (question: KeyQuestion) => this.#tell(question));
+    scatterGather.handle(QUERY_NAME, (query: KeyQuery) => this.#localHotKeys(query));
   }
 
-  async report(question: KeyQuestion): Promise<HotKeysReport> {
-    const { answers, silent } = await this.allNodes.ask<Answer>(QUESTION, question);
-    const told = [...answers.values()];
-    const sums = joinedByKey(
-      told.flatMap(({ keys }) => keys),
+  async report(query: KeyQuery): Promise<HotKeysReport> {
+    const { responses, silent } = await this.scatterGather.query<NodeResponse>(QUERY_NAME, query);
+    const reported = [...responses.values()];
+    const sums = mergeByKey(
+      reported.flatMap(({ keys }) => keys),
       (a, b) => ({
         ...a,
         perSecond: a.perSecond + b.perSecond,
@@ -38,20 +46,20 @@ export class HottestKeys {
     );
     const keys = sums
       .sort(HOTTEST_FIRST)
-      .slice(0, question.count)
+      .slice(0, query.count)
       .map((key) => ({ ...key, perSecond: rounded(key.perSecond), writesPerSecond: rounded(key.writesPerSecond) }));
-    return { seconds: rounded(Math.max(...told.map(({ seconds }) => seconds))), keys, silent };
+    return { seconds: rounded(Math.max(...reported.map(({ seconds }) => seconds))), keys, silent };
   }
 
-  #tell(question: KeyQuestion): Answer {
-    const { seconds, keys } = this.sampler.ask();
-    const maySee = sightOf(question);
+  #localHotKeys(query: KeyQuery): NodeResponse {
+    const { seconds, keys } = this.sampler.query();
+    const isVisible = visibilityFilter(query);
     const hottest = keys
-      .filter(({ key }) => maySee(key))
+      .filter(({ key }) => isVisible(key))
       .sort(HOTTEST_FIRST)
-      .slice(0, question.count + TOLD_MORE)
-      .map((key) => ({ ...key, db: numberOf(this.node.databases, key.db) }));
-    return { seconds, keys: fitting(hottest, keyBytes) };
+      .slice(0, query.count + EXTRA_KEYS)
+      .map((key) => ({ ...key, db: logicalDbOf(this.node.databases, key.db) }));
+    return { seconds, keys: truncateToFit(hottest, keyBytes) };
   }
 }
 

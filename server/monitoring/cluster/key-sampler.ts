@@ -1,6 +1,6 @@
 /**
- * HOT PATH (`isOn`, `note`). Counts the keys of one request in so many, chosen by chance, while somebody asks for hot keys. The busier
- * the node, the fewer are chosen: the work stays the same. A quiet node counts all.
+ * HOT PATH (`isOn`, `record`). Counts the keys of a random sample of requests while hot keys are being queried. The
+ * sampling rate falls as load rises, so the overhead is constant. A lightly loaded node counts every request.
  */
 import type { Clock } from '../../../cluster/ports/clock.js';
 import type { Timer, Timers } from '../../../cluster/ports/timers.js';
@@ -20,54 +20,57 @@ import type { HotKey } from './report-fields.js';
 
 const BURST_FACTOR = 8;
 
-interface Uses {
+interface AccessCounts {
   samples: number;
-  /** How many the samples stand for. */
+  /** Estimated totals, extrapolated from the samples. */
   calls: number;
   writes: number;
 }
 
 interface Second {
   readonly fromUs: number;
-  /** By the stored database as a char, and the key. */
-  readonly keys: Map<string, Uses>;
+  /** The map key is the stored database number as one character, followed by the key name. */
+  readonly keys: Map<string, AccessCounts>;
 }
 
 export class KeySampler {
   isOn = false;
-  /** One request in so many is chosen. */
-  #every = 1;
+  /** On average, one request in `#oneIn` is sampled. */
+  #oneIn = 1;
   #untilNext = 1;
-  /** In this second: the samples that were taken since `#every` was set, and those that all requests would have been. */
+  /**
+   * For the current second: samples taken since `#oneIn` was last set, and the estimated count had every request been
+   * sampled.
+   */
   #taken = 0;
   #offered = 0;
   #seconds: Second[] = [];
-  #askedUs = 0;
+  #lastQueryUs = 0;
   #timer: Timer | undefined;
 
-  /** `chance` gives numbers from 0 to below 1. */
+  /** `random` returns numbers in [0, 1). */
   constructor(
     private readonly clock: Clock,
     private readonly timers: Timers,
-    private readonly chance: () => number,
+    private readonly random: () => number,
   ) {}
 
-  /** A request runs. `client.db` is the stored database. */
-  note(row: DescribedCommand, args: readonly Buffer[], client: { readonly db: number }): void {
+  /** Called for each request while sampling is on. `client.db` is the stored database number. */
+  record(row: DescribedCommand, args: readonly Buffer[], client: { readonly db: number }): void {
     if (--this.#untilNext === 0) this.#sample(row, args, client.db);
   }
 
-  /** The keys of the last seconds, in no order, with their stored databases. Sampling begins, or goes on. */
-  ask(): { readonly seconds: number; readonly keys: HotKey[] } {
-    this.#askedUs = this.clock.monotonicUs();
+  /** Returns the recently sampled keys, unordered, with stored database numbers. Starts or extends sampling. */
+  query(): { readonly seconds: number; readonly keys: HotKey[] } {
+    this.#lastQueryUs = this.clock.monotonicUs();
     const [first] = this.#seconds;
     if (first === undefined) {
-      this.#begin();
+      this.#start();
       return { seconds: 0, keys: [] };
     }
-    const seconds = Math.max(1, this.#askedUs - first.fromUs) / US_PER_MS / MS_PER_S;
-    const sums = new Map<string, Uses>();
-    for (const { keys } of this.#seconds) for (const [name, uses] of keys) add(sums, name, uses);
+    const seconds = Math.max(1, this.#lastQueryUs - first.fromUs) / US_PER_MS / MS_PER_S;
+    const sums = new Map<string, AccessCounts>();
+    for (const { keys } of this.#seconds) for (const [name, counts] of keys) add(sums, name, counts);
     const keys: HotKey[] = [];
     for (const [name, { samples, calls, writes }] of sums) {
       if (samples < SAMPLES_MIN && calls > samples) continue;
@@ -87,56 +90,59 @@ export class KeySampler {
     this.#seconds = [];
   }
 
-  #begin(): void {
+  #start(): void {
     this.isOn = true;
     this.#offered = 0;
     this.#nextSecond();
     this.#timer = this.timers.every(MS_PER_S, () => {
-      if (this.clock.monotonicUs() - this.#askedUs >= SAMPLING_MS * US_PER_MS) this.stop();
+      if (this.clock.monotonicUs() - this.#lastQueryUs >= SAMPLING_MS * US_PER_MS) this.stop();
       else this.#nextSecond();
     });
   }
 
   #nextSecond(): void {
     this.#seconds = [...this.#seconds.slice(-SAMPLED_SECONDS), { fromUs: this.clock.monotonicUs(), keys: new Map() }];
-    this.#chooseOneIn(Math.max(1, Math.ceil(this.#offered / SAMPLES_PER_SECOND)));
+    this.#setSampleRate(Math.max(1, Math.ceil(this.#offered / SAMPLES_PER_SECOND)));
     this.#offered = 0;
   }
 
-  #chooseOneIn(every: number): void {
-    this.#every = every;
+  #setSampleRate(oneIn: number): void {
+    this.#oneIn = oneIn;
     this.#taken = 0;
-    this.#draw();
+    this.#drawGap();
   }
 
-  /** Each request has the same chance. With even gaps, a client that asks for its keys in turn would show one of them only. */
-  #draw(): void {
-    this.#untilNext = 1 + Math.floor(Math.log(1 - this.chance()) / Math.log(1 - 1 / this.#every));
+  /**
+   * Draws a random gap, so that every request is equally likely to be sampled. With fixed gaps, a client that cycles
+   * through its keys could always be sampled on the same key.
+   */
+  #drawGap(): void {
+    this.#untilNext = 1 + Math.floor(Math.log(1 - this.random()) / Math.log(1 - 1 / this.#oneIn));
   }
 
   #sample(row: DescribedCommand, args: readonly Buffer[], db: number): void {
     const positions = keyPositions(row, args) ?? [];
     const stride = Math.max(1, Math.ceil(positions.length / SAMPLED_KEYS_MAX));
-    const calls = this.#every * stride;
+    const calls = this.#oneIn * stride;
     const second = this.#seconds.at(-1);
     let cost = positions.length === 0 ? 1 : 0;
-    for (let at = Math.floor(this.chance() * stride); at < positions.length; at += stride) {
+    for (let at = Math.floor(this.random() * stride); at < positions.length; at += stride) {
       const key = args[positions[at]];
       cost += 1 + Math.floor(key.length / SAMPLE_BYTES);
-      // A longer one is refused.
+      // Keys over the length limit are rejected by the server, so they are not counted.
       if (second === undefined || row.keys === undefined || key.length > KEY_BYTES_MAX) continue;
       const writes = keyFlags(row.keys, positions[at], args).includes('RO') ? 0 : calls;
       add(second.keys, String.fromCharCode(db) + key.toString('latin1'), { samples: 1, calls, writes });
     }
-    this.#offered += cost * this.#every;
+    this.#offered += cost * this.#oneIn;
     this.#taken += cost;
-    // Far more requests come than in the second before.
-    if (this.#taken > 2 * SAMPLES_PER_SECOND) this.#chooseOneIn(this.#every * BURST_FACTOR);
-    else this.#draw();
+    // Traffic is far higher than in the previous second: lower the sampling rate immediately.
+    if (this.#taken > 2 * SAMPLES_PER_SECOND) this.#setSampleRate(this.#oneIn * BURST_FACTOR);
+    else this.#drawGap();
   }
 }
 
-function add(sums: Map<string, Uses>, name: string, { samples, calls, writes }: Uses): void {
+function add(sums: Map<string, AccessCounts>, name: string, { samples, calls, writes }: AccessCounts): void {
   const sum = sums.get(name);
   if (sum === undefined) {
     sums.set(name, { samples, calls, writes });

@@ -1,4 +1,4 @@
-/** How large a key is, by its own row. Pure. */
+/** Computes the size of a key from its main row. Pure. */
 import type { Address } from '../../../cluster/ring/address.js';
 import { type ObjectBytes, siblingKind } from '../../../cluster/versioning/codec.js';
 import {
@@ -10,21 +10,21 @@ import {
   elementCount,
   STREAM_ENTRY,
 } from '../../../cluster/versioning/collection.js';
-import { objectLength, shownSibling, storedValue } from '../../../cluster/versioning/encoded.js';
+import { objectLength, storedValue, visibleSibling } from '../../../cluster/versioning/encoded.js';
 import { foldedObject } from '../../../cluster/versioning/folded.js';
 import { COLLECTION, LARGE } from '../../../cluster/versioning/kinds.js';
-import { decodeHead, type LargeHead } from '../../../cluster/versioning/large-collection.js';
+import { decodeHeader, type LargeHeader } from '../../../cluster/versioning/large-collection.js';
 
 export interface KeySize {
   readonly type: CollectionType | 'string';
-  /** What one replica stores: key, values and versions. */
+  /** Bytes stored per replica: key, values and versions. */
   readonly bytes: number;
   readonly elements: number | null;
-  /** Only for a large collection. Its elements have rows of their own, which are not counted here. */
-  readonly head?: LargeHead;
+  /** Set only for a large collection, whose elements are in separate rows that are not counted here. */
+  readonly header?: LargeHeader;
 }
 
-/** Undefined: a read would show nothing. `newestDecides`: see `shownSibling`. */
+/** Returns undefined if a read would find no value. For `newestDecides`, see `visibleSibling`. */
 export function sizeOf(
   { key }: Pick<Address, 'key'>,
   record: ObjectBytes,
@@ -32,23 +32,26 @@ export function sizeOf(
   newestDecides: boolean,
 ): KeySize | undefined {
   const object = foldedObject(record, nowMs);
-  const at = shownSibling(object, nowMs, newestDecides);
+  const at = visibleSibling(object, nowMs, newestDecides);
   if (at < 0) return undefined;
   const bytes = key.length + objectLength(record);
   const kind = siblingKind(object, at);
   if (kind !== COLLECTION && kind !== LARGE) return { type: 'string', bytes, elements: null };
   const value = storedValue(object, at);
   if (kind === LARGE) {
-    const head = decodeHead(value);
-    return { type: head.type, bytes, elements: 0, head };
+    const header = decodeHeader(value);
+    return { type: header.type, bytes, elements: 0, header };
   }
   const type = collectionTypeOf(value);
-  const hasOthers = type === 'stream' || type === 'array';
-  const elements = hasOthers ? lengthOf(type, decodeCollection(value).elements) : elementCount(value);
+  const hasMetadata = type === 'stream' || type === 'array';
+  const elements = hasMetadata ? lengthOf(type, decodeCollection(value).elements) : elementCount(value);
   return { type, bytes, elements };
 }
 
-/** How many of these elements clients count. Groups and what is pending in them are elements of a stream too, and so is the cursor of an array. */
+/**
+ * Returns the length that clients see. Excludes metadata stored as elements: a stream's groups and pending entries, and
+ * an array's cursor.
+ */
 export function lengthOf(type: CollectionType, elements: readonly Element[]): number {
   if (type === 'array') return elements.filter(({ name }) => name !== ARRAY_CURSOR).length;
   return type === 'stream' ? elements.filter(({ name }) => name.startsWith(STREAM_ENTRY)).length : elements.length;

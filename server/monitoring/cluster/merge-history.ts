@@ -1,13 +1,13 @@
-/** Makes one history of those that the nodes have told. */
+/** Merges the nodes' time series into one. */
 import { setImmediate } from 'node:timers/promises';
-import { Distribution } from './durations.js';
+import { Distribution } from './latency-distribution.js';
 import { MS_PER_S, STEP_MS } from './limits.js';
 import type { HistoryReport, NodeHistory } from './report-fields.js';
 
-const STEPS_A_TURN = 6;
+const STEPS_PER_TICK = 6;
 
-/** `calls` is null if the load of another node was asked for. `durations` is a packed `Distribution`. */
-export type ToldStep = readonly [
+/** `calls` is null if the query selected a different node. `durations` is a packed `Distribution`. */
+export type ReportedStep = readonly [
   endMs: number,
   memoryBytes: number,
   diskUsedBytes: number | null,
@@ -15,31 +15,31 @@ export type ToldStep = readonly [
   durations: string,
 ];
 
-export interface ToldHistory {
-  /** The end of its oldest step, asked for or not. */
+export interface ReportedHistory {
+  /** End time of the node's oldest step, even if it is outside the requested range. */
   readonly firstMs: number | null;
-  readonly steps: readonly ToldStep[];
-  /** Of the hour. */
+  readonly steps: readonly ReportedStep[];
+  /** Calls per command over the last hour. */
   readonly calls: readonly (readonly [name: string, calls: number])[];
   readonly room: Omit<NodeHistory, 'id' | 'memoryBytes' | 'diskUsedBytes'>;
 }
 
-/** The steps that ended after `sinceMs` and up to `untilMs`, from the first one that any node knows. */
+/** Merges the steps that ended in (`sinceMs`, `untilMs`], starting no earlier than the oldest step of any node. */
 export async function mergeHistory(
-  told: ReadonlyMap<string, ToldHistory>,
+  reported: ReadonlyMap<string, ReportedHistory>,
   sinceMs: number,
   untilMs: number,
 ): Promise<Omit<HistoryReport, 'marks' | 'silent'>> {
-  const knownMs = Math.min(...[...told.values()].map(({ firstMs }) => firstMs ?? Number.POSITIVE_INFINITY));
+  const knownMs = Math.min(...[...reported.values()].map(({ firstMs }) => firstMs ?? Number.POSITIVE_INFINITY));
   const timesMs: number[] = [];
   const fromMs = Math.max(knownMs, (Math.floor(sinceMs / STEP_MS) + 1) * STEP_MS);
   for (let endMs = fromMs; endMs <= untilMs; endMs += STEP_MS) timesMs.push(endMs);
   const calls = timesMs.map((): number | null => null);
   const durations = timesMs.map(() => new Distribution());
   const nodes: NodeHistory[] = [];
-  for (const [id, { steps, room }] of told) {
-    // An hour of a node takes some ms. Clients have their turn between.
-    if (steps.length > STEPS_A_TURN) await setImmediate();
+  for (const [id, { steps, room }] of reported) {
+    // Merging an hour of one node's data takes a few ms, so yield to clients between nodes.
+    if (steps.length > STEPS_PER_TICK) await setImmediate();
     const memoryBytes = timesMs.map((): number | null => null);
     const diskUsedBytes = [...memoryBytes];
     for (const [endMs, memory, disk, stepCalls, packed] of steps) {
@@ -56,7 +56,7 @@ export async function mergeHistory(
   return {
     stepMs: STEP_MS,
     timesMs,
-    commands: commandsOf(told.values()),
+    commands: commandsOf(reported.values()),
     perSecond: calls.map((count) => count && (count * MS_PER_S) / STEP_MS),
     p50Us: percentiles(50),
     p99Us: percentiles(99),
@@ -65,9 +65,9 @@ export async function mergeHistory(
   };
 }
 
-function commandsOf(told: Iterable<ToldHistory>): HistoryReport['commands'] {
+function commandsOf(reported: Iterable<ReportedHistory>): HistoryReport['commands'] {
   const sums = new Map<string, number>();
-  for (const { calls } of told) for (const [name, count] of calls) sums.set(name, (sums.get(name) ?? 0) + count);
+  for (const { calls } of reported) for (const [name, count] of calls) sums.set(name, (sums.get(name) ?? 0) + count);
   return [...sums]
     .map(([name, calls]) => ({ name, calls }))
     .sort((a, b) => b.calls - a.calls || (a.name < b.name ? -1 : 1));

@@ -1,14 +1,14 @@
 /**
- * What the commands about the whole cluster answer, as JSON. This file imports nothing, because the console's page imports it.
- * Names of keys and arguments have one char a byte (latin1). Nodes are named by their ids.
+ * The JSON replies of the cluster-wide report commands. This file has no imports, because the web console imports it.
+ * Keys and arguments are latin1 strings (one character per byte). Nodes are identified by id.
  */
 
 export interface Report {
-  /** The nodes that did not answer in about a second. */
+  /** The nodes that did not respond within about a second. */
   readonly silent: readonly string[];
 }
 
-/** A value for each of `timesMs`. Null: nothing is known of that step. */
+/** One value per entry of `timesMs`, or null for a step without data. */
 export type Series = readonly (number | null)[];
 
 /** `DYNAMO HISTORY [SINCE ms] [COMMAND name] [NODE id]` */
@@ -16,16 +16,22 @@ export interface HistoryReport extends Report {
   readonly stepMs: number;
   /** When each step ended, oldest first, without gaps. With `SINCE`, only those that ended later. */
   readonly timesMs: readonly number[];
-  /** Of the whole hour, also with `SINCE`; most calls first. Names are as in `INFO commandstats`: `get`, `config|set`. */
+  /**
+   * Covers the full hour, even with `SINCE`, most called first. Names are as in `INFO commandstats`: `get`,
+   * `config|set`.
+   */
   readonly commands: readonly CommandCalls[];
-  /** These four are of the chosen command and node, else of all. Percentiles are null where nothing was called. */
+  /**
+   * These four series cover the selected command and node, or all by default. Percentiles are null for steps without
+   * calls.
+   */
   readonly perSecond: Series;
   readonly p50Us: Series;
   readonly p99Us: Series;
   readonly p999Us: Series;
   readonly nodes: readonly NodeHistory[];
-  /** Oldest first. Of the whole hour, also with `SINCE`. */
-  readonly marks: readonly Mark[];
+  /** Events of the full hour, even with `SINCE`, oldest first. */
+  readonly marks: readonly TimelineEvent[];
 }
 
 export interface CommandCalls {
@@ -35,32 +41,32 @@ export interface CommandCalls {
 
 export interface NodeHistory {
   readonly id: string;
-  /** What `maxmemory` bounds, if that is set. Else the resident memory of the process. */
+  /** The usage counted against `maxmemory` if it is set, otherwise the resident memory of the process. */
   readonly memoryBytes: Series;
-  /** `maxmemory`, else the memory of the machine or container. */
+  /** `maxmemory` if it is set, otherwise the memory of the machine or container. */
   readonly memoryMaxBytes: number;
   /** Whether `maxmemory` is set. A node that has reached it evicts keys, or keeps them only on its disk. */
   readonly isBounded: boolean;
   /** Whether keys are evicted when the memory is full. */
   readonly evicts: boolean;
-  /** Of the whole file system that the data folder is on. */
+  /** Usage of the entire file system that holds the data directory. */
   readonly diskUsedBytes: Series;
-  /** 0 also while nothing is known of the disk. */
+  /** 0 if unknown. */
   readonly diskFreeBytes: number;
-  /** By the trend. Null: it does not grow steadily, or too little is known. */
+  /** Estimated seconds until full. Null if usage is not growing steadily or there is too little data. */
   readonly memoryFullInS: number | null;
   readonly diskFullInS: number | null;
 }
 
-export interface Mark {
+export interface TimelineEvent {
   readonly atMs: number;
   readonly node: string;
   readonly what: 'down' | 'up' | 'started' | 'joined' | 'left' | 'forgotten' | 'changed';
-  /** For `changed`, the names of the options that `CONFIG SET` has set. Else the node's address. */
+  /** For `changed`, the names of the options set by `CONFIG SET`. Otherwise the node's address. */
   readonly detail: string;
 }
 
-/** A key, in the database that clients `SELECT` by this number. */
+/** A key and its database number, as clients pass it to `SELECT`. */
 export interface NamedKey {
   readonly db: number;
   readonly key: string;
@@ -68,7 +74,7 @@ export interface NamedKey {
 
 /** `DYNAMO HOTKEYS [count]` */
 export interface HotKeysReport extends Report {
-  /** How long was counted. 0 at the first question, which begins the counting. */
+  /** Length of the sampling window. 0 for the first query, which starts the sampling. */
   readonly seconds: number;
   /** The hottest first. */
   readonly keys: readonly HotKey[];
@@ -82,16 +88,16 @@ export interface HotKey extends NamedKey {
 
 /** `DYNAMO BIGKEYS [count]` */
 export interface BigKeysReport extends Report {
-  /** The `count` biggest by bytes and the `count` longest by elements, each once; most bytes first. */
+  /** The union of the top `count` keys by bytes and by element count, in descending order of bytes. */
   readonly keys: readonly BigKey[];
-  /** Whether all keys have been looked at. The first question begins with that: ask again. */
+  /** Whether all keys have been scanned. The first query starts the scan, so poll until this is true. */
   readonly complete: boolean;
 }
 
 export interface BigKey extends NamedKey {
-  /** As `TYPE` says. */
+  /** As reported by `TYPE`. */
   readonly type: string;
-  /** What one replica stores: key, values and versions. */
+  /** Bytes stored per replica: key, values and versions. */
   readonly bytes: number;
   /** Null for a string. */
   readonly elements: number | null;
@@ -105,10 +111,10 @@ export interface QueuesReport extends Report {
 }
 
 export interface Queue extends NamedKey {
-  /** As `TYPE` says. For a key that does not exist, the type that clients wait for. */
+  /** As reported by `TYPE`. For a missing key, the type that the blocked clients expect. */
   readonly type: string;
   readonly length: number;
-  /** Clients that are blocked on it, at all nodes. */
+  /** Number of clients blocked on the key, across all nodes. */
   readonly waiting: number;
 }
 
@@ -123,6 +129,6 @@ export interface SlowRequest {
   readonly atMs: number;
   readonly us: number;
   readonly args: readonly string[];
-  /** Its address, and behind a space its name if it has one. */
+  /** The client's address, followed by a space and its name if it has one. */
   readonly client: string;
 }

@@ -1,189 +1,194 @@
 /**
- * Finds the largest keys of the partitions that this node leads, while somebody asks. It walks through them once, as fast as the
- * governor allows, and then again and again with long rests. Meanwhile it hears of keys that are written.
+ * Finds the largest keys in the partitions for which this node is leader. Runs only while the reports are being
+ * queried. The first scan is as fast as the throttle allows, and later scans repeat with long pauses. Writes are
+ * tracked in between.
  */
 import { Pause } from '../../../cluster/background/pause.js';
 import type { ClusterNode } from '../../../cluster/node.js';
 import { StoreError } from '../../../cluster/ports/store.js';
 import type { Timers } from '../../../cluster/ports/timers.js';
-import { Address, isElement, type RowMark } from '../../../cluster/ring/address.js';
+import { Address, isElement, type RowCursor } from '../../../cluster/ring/address.js';
 import type { Partition } from '../../../cluster/ring/slots.js';
 import { collectionTypeOf, elementCount } from '../../../cluster/versioning/collection.js';
 import { newestKind, siblingsOffset, storedValue } from '../../../cluster/versioning/encoded.js';
 import { COLLECTION, LARGE } from '../../../cluster/versioning/kinds.js';
-import { KnownSizes } from './known-sizes.js';
 import {
-  REWALK_REST_MS_PER_UNIT,
+  RESCAN_PAUSE_MS_PER_UNIT,
   SCAN_UNITS,
-  SURVEY_LOOK_MS,
   SURVEY_MS,
+  SURVEY_POLL_MS,
   UNIT_BYTES,
   US_PER_MS,
   WRITTEN_BYTES_MIN,
   WRITTEN_KEYS_MAX,
   WRITTEN_SHORT_MAX,
 } from './limits.js';
-import type { Pay } from './row-tally.js';
+import type { ReadThrottle } from './row-tally.js';
+import { SizeCache } from './size-cache.js';
 
-/** Which part of all keys a node has answered for. */
+/** How much of the keyspace a node's response covers. */
 export interface Coverage {
-  /** How many partitions it leads, and has walked through. */
+  /** Number of partitions that the node is leader of and has scanned. */
   readonly partitions: number;
-  /** Whether these are all that it leads. */
+  /** Whether the node has scanned every partition it is leader of. */
   readonly isComplete: boolean;
 }
 
-/** From a first question until nobody has asked for a while. */
+/** One period of activity, from the first query until the idle timeout. */
 interface Run {
   readonly pause: Pause;
-  readonly walked: Set<Partition>;
+  readonly scanned: Set<Partition>;
 }
 
 export class SizeSurvey {
-  readonly sizes: KnownSizes;
+  readonly sizes: SizeCache;
   readonly #node: ClusterNode;
   readonly #timers: Timers;
-  /** By partition: when a walk through it began last. The oldest is next, also in a later run. */
-  readonly #begunUs: Float64Array;
+  /** Start time of each partition's last scan. The least recently scanned partition goes next, even across runs. */
+  readonly #scanStartedUs: Float64Array;
   #written = new Map<string, Address>();
   #shortWrites = 0;
   #run: Run | undefined;
-  #askedUs = 0;
+  #lastQueryUs = 0;
   #isClosed = false;
 
   constructor(node: ClusterNode, timers: Timers) {
-    this.sizes = new KnownSizes(node);
+    this.sizes = new SizeCache(node);
     this.#node = node;
     this.#timers = timers;
-    this.#begunUs = new Float64Array(node.routes.partitionCount);
+    this.#scanStartedUs = new Float64Array(node.routes.partitionCount);
   }
 
-  /** Somebody asks: the survey begins or goes on. Resolves when the keys that were written since the last question are known. */
-  async ask(): Promise<Coverage> {
+  /** Starts or extends the survey. Resolves once the keys written since the last query have been measured. */
+  async query(): Promise<Coverage> {
     const { clock, leadership } = this.#node;
-    this.#askedUs = clock.monotonicUs();
-    if (!this.#isClosed) this.#run ??= this.#begin();
+    this.#lastQueryUs = clock.monotonicUs();
+    if (!this.#isClosed) this.#run ??= this.#start();
     const led = leadership.led();
-    const partitions = led.filter((partition) => this.#run?.walked.has(partition)).length;
+    const partitions = led.filter((partition) => this.#run?.scanned.has(partition)).length;
     const written = [...this.#written.values()];
     this.#written = new Map();
     this.#shortWrites = 0;
-    await Promise.all(written.map((address) => this.sizes.look(address)));
+    await Promise.all(written.map((address) => this.sizes.refresh(address)));
     return { partitions, isComplete: partitions === led.length };
   }
 
   close(): void {
     this.#isClosed = true;
-    this.#end();
+    this.#stop();
   }
 
-  #begin(): Run {
-    const run: Run = { pause: new Pause(this.#timers), walked: new Set() };
-    this.#node.replica.onKeyWritten('sizes', (row, _isSameVersion, record) => this.#heard(row, record));
-    void this.#walkAll(run);
+  #start(): Run {
+    const run: Run = { pause: new Pause(this.#timers), scanned: new Set() };
+    this.#node.replica.onKeyWritten('sizes', (row, _isSameVersion, record) => this.#onKeyWritten(row, record));
+    void this.#scanLoop(run);
     void this.#countOutdated(run);
-    void this.#endUnasked(run);
+    void this.#stopWhenIdle(run);
     return run;
   }
 
-  #end(): void {
+  #stop(): void {
     this.#run?.pause.stop();
     this.#run = undefined;
     this.#node.replica.onKeyWritten('sizes', undefined);
     this.#written.clear();
   }
 
-  async #endUnasked({ pause }: Run): Promise<void> {
+  async #stopWhenIdle({ pause }: Run): Promise<void> {
     for (let leftMs = SURVEY_MS; await pause.sleep(leftMs); ) {
-      leftMs = SURVEY_MS - (this.#node.clock.monotonicUs() - this.#askedUs) / US_PER_MS;
-      if (leftMs <= 0) this.#end();
+      leftMs = SURVEY_MS - (this.#node.clock.monotonicUs() - this.#lastQueryUs) / US_PER_MS;
+      if (leftMs <= 0) this.#stop();
     }
   }
 
-  /** HOT PATH, while somebody asks. */
-  #heard(row: RowMark, record: Buffer): void {
+  /** HOT PATH while the survey is running. */
+  #onKeyWritten(row: RowCursor, record: Buffer): void {
     const kind = newestKind(record);
     const isShort = kind !== COLLECTION && kind !== LARGE && record.length < WRITTEN_BYTES_MIN;
     if (isShort && this.#shortWrites++ >= WRITTEN_SHORT_MAX) return;
-    if (this.#written.size >= WRITTEN_KEYS_MAX || isElement(row) || !this.#node.leadership.leads(row.partition)) return;
-    if (kind !== LARGE && !this.sizes.largest.wants(amountsOf(record, kind))) return;
+    if (this.#written.size >= WRITTEN_KEYS_MAX || isElement(row) || !this.#node.leadership.isLeader(row.partition))
+      return;
+    if (kind !== LARGE && !this.sizes.largest.qualifies(estimateSize(record, kind))) return;
     const address = new Address(row.partition, row.db, row.key);
     this.#written.set(address.name, address);
   }
 
-  async #walkAll(run: Run): Promise<void> {
+  async #scanLoop(run: Run): Promise<void> {
     const { clock } = this.#node;
-    let restsUntilUs = 0;
+    let pausedUntilUs = 0;
     do {
       const led = this.#oldestFirst(run);
-      // Nobody waits for a rest where partitions are new here, as when a node has died.
-      const fresh = led.filter((partition) => !run.walked.has(partition));
-      for (const partition of fresh) await this.#walkOne(run, partition);
-      if (fresh.length > 0 || led.length === 0 || clock.monotonicUs() < restsUntilUs) continue;
-      const units = await this.#walkOne(run, led[0]);
-      restsUntilUs = clock.monotonicUs() + units * REWALK_REST_MS_PER_UNIT * US_PER_MS;
-    } while (await run.pause.sleep(SURVEY_LOOK_MS));
+      // Scan newly acquired partitions, e.g. after a node failure, without waiting for the pause to end.
+      const fresh = led.filter((partition) => !run.scanned.has(partition));
+      for (const partition of fresh) await this.#scanPartition(run, partition);
+      if (fresh.length > 0 || led.length === 0 || clock.monotonicUs() < pausedUntilUs) continue;
+      const units = await this.#scanPartition(run, led[0]);
+      pausedUntilUs = clock.monotonicUs() + units * RESCAN_PAUSE_MS_PER_UNIT * US_PER_MS;
+    } while (await run.pause.sleep(SURVEY_POLL_MS));
   }
 
-  /** The partitions that this node leads. Others do not count as walked any more: what is written there is not heard. */
-  #oldestFirst({ walked }: Run): Partition[] {
+  /**
+   * Returns the partitions for which this node is leader. All others lose their scanned status, because their writes
+   * are not tracked.
+   */
+  #oldestFirst({ scanned }: Run): Partition[] {
     const { leadership, replica } = this.#node;
     const led = new Set(leadership.led().filter((partition) => replica.serves(partition)));
-    for (const partition of walked) if (!led.has(partition)) walked.delete(partition);
-    return [...led].sort((a, b) => this.#begunUs[a] - this.#begunUs[b]);
+    for (const partition of scanned) if (!led.has(partition)) scanned.delete(partition);
+    return [...led].sort((a, b) => this.#scanStartedUs[a] - this.#scanStartedUs[b]);
   }
 
-  /** Resolves to how much work it was. */
-  async #walkOne(run: Run, partition: Partition): Promise<number> {
+  /** Resolves to the cost of the scan, in throttle units. */
+  async #scanPartition(run: Run, partition: Partition): Promise<number> {
     if (run.pause.isStopped) return 0;
-    this.#begunUs[partition] = this.#node.clock.monotonicUs();
-    const governed = this.#governed(run);
+    this.#scanStartedUs[partition] = this.#node.clock.monotonicUs();
+    const admit = this.#throttleFor(run);
     let units = 0;
-    const pay: Pay = (rows, bytes) => {
+    const throttle: ReadThrottle = (rows, bytes) => {
       units += unitsOf(rows, bytes);
-      return governed(rows, bytes);
+      return admit(rows, bytes);
     };
-    if (await readable(this.#walk(partition, pay))) run.walked.add(partition);
+    if (await ignoreStoreError(this.#scanRows(partition, throttle))) run.scanned.add(partition);
     return units;
   }
 
-  /** Resolves to whether it came to the end. */
-  async #walk(partition: Partition, pay: Pay): Promise<boolean> {
-    const heads: Address[] = [];
-    let goesOn = await pay(SCAN_UNITS, 0);
-    if (!goesOn) return false;
+  /** Resolves to whether the scan completed. */
+  async #scanRows(partition: Partition, throttle: ReadThrottle): Promise<boolean> {
+    const headers: Address[] = [];
+    let shouldContinue = await throttle(SCAN_UNITS, 0);
+    if (!shouldContinue) return false;
     await this.#node.replica.scans.scanPartition(partition, async (rows) => {
       let bytes = 0;
       for (const { address, record } of rows) {
         bytes += record.length;
-        if (!isElement(address) && this.sizes.found(address, record)) heads.push(address);
+        if (!isElement(address) && this.sizes.recordScanned(address, record)) headers.push(address);
       }
-      goesOn = await pay(rows.length, bytes);
-      // Elements come behind all keys.
-      return goesOn && !rows.some(({ address }) => isElement(address));
+      shouldContinue = await throttle(rows.length, bytes);
+      // Element rows sort after all key rows, so stop at the first one.
+      return shouldContinue && !rows.some(({ address }) => isElement(address));
     });
-    for (const head of heads) {
-      if (!goesOn) break;
-      await this.sizes.count(head, pay);
-      goesOn = await pay(1, 0);
+    for (const header of headers) {
+      if (!shouldContinue) break;
+      await this.sizes.count(header, throttle);
+      shouldContinue = await throttle(1, 0);
     }
-    return goesOn;
+    return shouldContinue;
   }
 
   async #countOutdated(run: Run): Promise<void> {
     const { outdated } = this.sizes;
-    while (await run.pause.sleep(SURVEY_LOOK_MS)) {
+    while (await run.pause.sleep(SURVEY_POLL_MS)) {
       for (const address of [...outdated.values()]) {
         if (run.pause.isStopped) return;
-        if (!this.sizes.isCounting(address)) await readable(this.sizes.count(address, this.#governed(run)));
+        if (!this.sizes.isCounting(address)) await ignoreStoreError(this.sizes.count(address, this.#throttleFor(run)));
         outdated.delete(address.name);
       }
     }
   }
 
-  #governed({ pause }: Run): Pay {
+  #throttleFor({ pause }: Run): ReadThrottle {
     return async (rows, bytes) =>
-      !pause.isStopped && (await this.#node.governor.admit('survey', unitsOf(rows, bytes))) && !pause.isStopped;
+      !pause.isStopped && (await this.#node.throttle.admit('survey', unitsOf(rows, bytes))) && !pause.isStopped;
   }
 }
 
@@ -191,15 +196,14 @@ function unitsOf(rows: number, bytes: number): number {
   return Math.max(1, rows + Math.floor(bytes / UNIT_BYTES));
 }
 
-/** About how large the key of a record is. */
-function amountsOf(record: Buffer, kind: number | undefined) {
+function estimateSize(record: Buffer, kind: number | undefined) {
   if (kind !== COLLECTION) return { type: 'string', bytes: record.length, elements: null } as const;
   const value = storedValue(record, siblingsOffset(record));
   return { type: collectionTypeOf(value), bytes: record.length, elements: elementCount(value) };
 }
 
-/** Undefined where the store can't read. That is tried again later. */
-async function readable<T>(reading: Promise<T>): Promise<T | undefined> {
+/** Resolves to undefined on a `StoreError`. The read is retried later. */
+async function ignoreStoreError<T>(reading: Promise<T>): Promise<T | undefined> {
   try {
     return await reading;
   } catch (error) {

@@ -1,29 +1,31 @@
-/** The slow logs of all nodes as one. */
+/** Merges the slow logs of all nodes. */
 import type { SlowLog } from '../node/slow-log.js';
-import type { AllNodes } from './all-nodes.js';
-import { fitting } from './key-question.js';
+import { truncateToFit } from './key-query.js';
 import type { SlowLogReport, SlowRequest } from './report-fields.js';
+import type { ScatterGather } from './scatter-gather.js';
 
-const QUESTION = 'slow log';
+const QUERY_NAME = 'slow log';
 
-type Told = Omit<SlowRequest, 'node'>;
+type ReportedEntry = Omit<SlowRequest, 'node'>;
 
 export class SlowRequests {
   constructor(
     log: SlowLog,
-    private readonly allNodes: AllNodes,
+    private readonly scatterGather: ScatterGather,
   ) {
-    allNodes.answer(QUESTION, (count: number): Told[] => {
+    scatterGather.handle(QUERY_NAME, (count: number): ReportedEntry[] => {
       const entries = log.newest(count).map(({ atMs, us, args, address, clientName }) => {
         return { atMs, us, args, client: `${address} ${clientName}`.trim() };
       });
-      return fitting(entries, ({ args, client }) => args.reduce((sum, { length }) => sum + length, client.length));
+      return truncateToFit(entries, ({ args, client }) =>
+        args.reduce((sum, { length }) => sum + length, client.length),
+      );
     });
   }
 
   async report(count: number): Promise<SlowLogReport> {
-    const { answers, silent } = await this.allNodes.ask<Told[]>(QUESTION, count);
-    const entries = [...answers].flatMap(([node, told]) => told.map((entry) => ({ node, ...entry })));
+    const { responses, silent } = await this.scatterGather.query<ReportedEntry[]>(QUERY_NAME, count);
+    const entries = [...responses].flatMap(([node, reported]) => reported.map((entry) => ({ node, ...entry })));
     return { entries: entries.sort((a, b) => b.atMs - a.atMs).slice(0, count), silent };
   }
 }

@@ -1,33 +1,36 @@
-/** What `DYNAMO STATUS` answers, as JSON: the fields of `cartwheel status --json`, and these. The console's page imports this file. */
+/**
+ * The JSON reply of `DYNAMO STATUS`, which extends the output of `cartwheel status --json`. The web console imports
+ * this file.
+ */
 import type { ClusterStatus } from '../status/status-fields.js';
 
 export interface StatusReport extends ClusterStatus {
-  /** What to do about each of `faults`, in the same order. */
+  /** The suggested fix for each entry of `faults`, in the same order. */
   readonly remedies: readonly string[];
   readonly ring: RingReport;
-  /** Of each node that answered, by its id. */
+  /** The view of each responding node, by node id. */
   readonly views: Readonly<Record<string, NodeView>>;
 }
 
-/** For keys of the default keyspace, as the asked node sees it. */
+/** The ring of the default keyspace, as seen by the queried node. */
 export interface RingReport {
-  /** For each partition, the index in `nodes` of the node whose token it has. */
+  /** For each partition, the index in `nodes` of the node that owns its token. */
   readonly owners: readonly number[];
-  /** Partitions that are not yet held by the nodes that should hold them. */
+  /** Partitions that have not yet moved to their target nodes. */
   readonly moving: readonly number[];
-  /** Partitions of which a primary can't be reached. */
+  /** Partitions with an unreachable primary. */
   readonly short: readonly number[];
 }
 
 export interface NodeView {
-  /** Ids of the nodes that it does not reach. */
+  /** Ids of the nodes that this node cannot reach. */
   readonly unreached: readonly string[];
-  /** For whom it keeps how many writes. */
+  /** Number of pending hints per target node. */
   readonly hints: readonly { readonly node: string; readonly count: number }[];
   readonly commandsPerSecond: number;
   readonly clients: number;
-  /** 0: it serves no console. */
+  /** 0 if the node serves no console. */
   readonly consolePort: number;
-  /** Since its start: keys that reads and comparisons have repaired. */
+  /** Keys repaired by read repair and anti-entropy since the node started. */
   readonly repaired: number;
 }

@@ -1,4 +1,4 @@
-/** The text that Prometheus reads (exposition format 0.0.4). */
+/** Writes the Prometheus text exposition format, version 0.0.4. */
 
 export type Labels = Readonly<Record<string, string>>;
 
@@ -10,11 +10,11 @@ export interface Metric {
   readonly help: string;
 }
 
-/** Collects samples in any order. The format wants those of one metric to stand together. */
+/** Accepts samples in any order and groups them by metric, as the format requires. */
 export class Exposition {
   readonly #lines = new Map<string, string[]>();
 
-  /** A value that is not known is left out. `suffix`: for the parts of histograms and summaries, such as `_sum`. */
+  /** Adds a sample, unless its value is unknown. `suffix` names a histogram or summary series, such as `_sum`. */
   add({ name, type, help }: Metric, labels: Labels, value: number | undefined, suffix = ''): void {
     if (value === undefined || !Number.isFinite(value)) return;
     let lines = this.#lines.get(name);

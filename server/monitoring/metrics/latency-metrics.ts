@@ -1,35 +1,34 @@
-/** What redis_exporter makes of `INFO latencystats`, `LATENCY` and `SLOWLOG`. Replies are RESP2's; undefined if one was refused. */
+/**
+ * The metrics that redis_exporter derives from `INFO latencystats`, `LATENCY` and `SLOWLOG`. Inputs are RESP2 replies,
+ * or undefined if the command was rejected.
+ */
 import { type InfoFields, numberOf, readPairs } from '../../client/info-text.js';
 import type { Exposition, Metric } from './exposition.js';
 import { fromMs, fromUs } from './metric-row.js';
 
 const PERCENTILES_FIELD = 'latency_percentiles_usec_';
 /**
- * The powers of two from 8 µs to 17 s. `LATENCY HISTOGRAM` leaves out those at which its count does not rise, but buckets can be added up
- * over nodes and commands only if all have the same.
+ * Fixed bucket bounds: powers of two from 8 µs to 17 s. `LATENCY HISTOGRAM` omits empty buckets, but aggregating across
+ * nodes and commands requires identical bounds.
  */
 const BOUNDS_US = Array.from({ length: 22 }, (_, at) => 8 * 2 ** at);
 
 const metric = (type: Metric['type'], name: string, help: string): Metric => ({ type, name: `redis_${name}`, help });
 
-const PERCENTILES = metric('summary', 'latency_percentiles_usec', 'Percentiles of each command since the start.');
-const HISTOGRAM = metric(
-  'histogram',
-  'commands_latencies_usec',
-  'The time from the arrival of a command to its answer.',
-);
-const SPIKE_AT = metric('gauge', 'latency_spike_last', 'When an event last took long, in UNIX time.');
-const SPIKE_TOOK = metric('gauge', 'latency_spike_duration_seconds', 'How long that event took.');
+const PERCENTILES = metric('summary', 'latency_percentiles_usec', 'Latency percentiles per command since startup.');
+const HISTOGRAM = metric('histogram', 'commands_latencies_usec', 'Time from the arrival of a command to its reply.');
+const SPIKE_AT = metric('gauge', 'latency_spike_last', 'Time of the latest latency spike, in UNIX time.');
+const SPIKE_DURATION = metric('gauge', 'latency_spike_duration_seconds', 'Duration of the latest latency spike.');
 const SLOW_LENGTH = metric('gauge', 'slowlog_length', 'Entries of the slow log.');
 const SLOW_ID = metric('gauge', 'slowlog_last_id', 'The id of the last entry of the slow log.');
-const SLOW_TOOK = metric('gauge', 'last_slow_execution_duration_seconds', 'How long the last slow request took.');
+const SLOW_DURATION = metric('gauge', 'last_slow_execution_duration_seconds', 'How long the last slow request took.');
 
 export function addPercentiles(out: Exposition, info: InfoFields): void {
   for (const [name, text] of info) {
     if (!name.startsWith(PERCENTILES_FIELD)) continue;
     const cmd = name.slice(PERCENTILES_FIELD.length);
     for (const [percentile, us] of readPairs(text)) {
-      // From 0 to 100, as redis_exporter has it.
+      // The quantile label ranges from 0 to 100, as in redis_exporter.
       out.add(PERCENTILES, { cmd, quantile: percentile.slice(1) }, numberOf(us));
     }
     out.add(PERCENTILES, { cmd }, commandCount(info, cmd, 'usec'), '_sum');
@@ -37,7 +36,7 @@ export function addPercentiles(out: Exposition, info: InfoFields): void {
   }
 }
 
-/** `reply`: to `LATENCY HISTOGRAM`. */
+/** Converts a `LATENCY HISTOGRAM` reply. */
 export function addHistograms(out: Exposition, reply: unknown, info: InfoFields): void {
   for (const [name, details] of pairsOf(reply)) {
     const cmd = String(name);
@@ -53,22 +52,22 @@ export function addHistograms(out: Exposition, reply: unknown, info: InfoFields)
   }
 }
 
-/** `reply`: to `LATENCY LATEST`. */
+/** Converts a `LATENCY LATEST` reply. */
 export function addSpikes(out: Exposition, reply: unknown): void {
-  for (const [event, atS, tookMs] of listOf(reply).map(listOf)) {
+  for (const [event, atS, durationMs] of listOf(reply).map(listOf)) {
     const labels = { event_name: String(event) };
     out.add(SPIKE_AT, labels, Number(atS));
-    out.add(SPIKE_TOOK, labels, fromMs(String(tookMs)));
+    out.add(SPIKE_DURATION, labels, fromMs(String(durationMs)));
   }
 }
 
-/** The replies to `SLOWLOG LEN` and `SLOWLOG GET 1`. */
+/** Converts the replies to `SLOWLOG LEN` and `SLOWLOG GET 1`. */
 export function addSlowLog(out: Exposition, length: unknown, newest: unknown): void {
   out.add(SLOW_LENGTH, {}, Number(length));
   if (newest === undefined) return;
-  const [id = 0, , tookUs = 0] = listOf(listOf(newest)[0]);
+  const [id = 0, , durationUs = 0] = listOf(listOf(newest)[0]);
   out.add(SLOW_ID, {}, Number(id));
-  out.add(SLOW_TOOK, {}, fromUs(String(tookUs)));
+  out.add(SLOW_DURATION, {}, fromUs(String(durationUs)));
 }
 
 function commandCount(info: InfoFields, cmd: string, name: 'usec' | 'calls'): number | undefined {
@@ -79,7 +78,7 @@ function listOf(reply: unknown): readonly unknown[] {
   return Array.isArray(reply) ? reply : [];
 }
 
-/** The entries of a map. */
+/** Splits a flat RESP2 map into key-value pairs. */
 function pairsOf(reply: unknown): (readonly unknown[])[] {
   const list = listOf(reply);
   const pairs: unknown[][] = [];

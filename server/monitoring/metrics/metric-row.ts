@@ -1,54 +1,57 @@
-/** The kinds of rows that say which field of `INFO` becomes which metric, and how they are read. */
+/** Row types for the tables that map `INFO` fields to metrics, and the code that applies them. */
 import { type InfoFields, numberOf, readPairs } from '../../client/info-text.js';
 import type { Exposition, Labels, Metric } from './exposition.js';
 
-/** Makes a metric's value of a field's text. Undefined: it has none. */
-export type Reading = (text: string) => number | undefined;
+/** Parses a field into a metric value. Returns undefined if it has no value. */
+export type ValueParser = (text: string) => number | undefined;
 
 type Pairs = ReadonlyMap<string, string>;
 
 /** A field with one value. */
 export interface FieldRow extends Metric {
   readonly field: string;
-  readonly read?: Reading;
+  readonly read?: ValueParser;
   readonly labels?: Labels;
 }
 
-/** Fields such as `db0:keys=1,expires=0`, of which there are any number. */
+/** A family of multi-value fields, such as `db0:keys=1,expires=0`. */
 export interface LinesRow {
-  /** Matches their names. `labels` gets its first group. */
+  /** Matches the field names. The first capture group is passed to `labels`. */
   readonly fields: RegExp;
   readonly labels: (group: string, pairs: Pairs) => Labels;
-  /** `field` names a pair here. */
+  /** In these rows, `field` is the name in a `name=value` pair. */
   readonly values: readonly FieldRow[];
 }
 
-/** A metric that is always 1, and has texts as labels. */
-export interface FactsRow extends Metric {
-  /** The field of each label. The metric is left out if the first of them is missing. */
+/** An info metric: the value is always 1, and the labels carry the data. */
+export interface InfoRow extends Metric {
+  /** Maps each label to its `INFO` field. The metric is omitted if the first field is missing. */
   readonly facts: Labels;
 }
 
-export type MetricRow = FieldRow | LinesRow | FactsRow;
+export type MetricRow = FieldRow | LinesRow | InfoRow;
 
-export const fromMs: Reading = (text) => divided(text, 1000);
-export const fromUs: Reading = (text) => divided(text, 1_000_000);
+export const fromMs: ValueParser = (text) => divided(text, 1000);
+export const fromUs: ValueParser = (text) => divided(text, 1_000_000);
 
 function divided(text: string, by: number): number | undefined {
   const value = numberOf(text);
   return value === undefined ? undefined : value / by;
 }
 
-/** 1 for this word, 0 for any other. */
-export function isWord(word: string): Reading {
+/** Returns a parser that yields 1 for `word` and 0 otherwise. */
+export function isWord(word: string): ValueParser {
   return (text) => Number(text === word);
 }
 
-/** Adds what `rows` make of `info`. A row whose field is missing adds nothing. `labels`: for fields with one value. */
+/**
+ * Adds the metrics that `rows` define, skipping fields missing from `info`. `labels` applies only to single-value
+ * fields.
+ */
 export function addRows(out: Exposition, rows: readonly MetricRow[], info: InfoFields, labels: Labels = {}): void {
   for (const row of rows) {
     if ('fields' in row) addLines(out, row, info);
-    else if ('facts' in row) addFacts(out, row, info);
+    else if ('facts' in row) addInfo(out, row, info);
     else addField(out, row, info, labels);
   }
 }
@@ -63,12 +66,12 @@ function addLines(out: Exposition, { fields, labels, values }: LinesRow, info: I
     const match = fields.exec(name);
     if (match === null) continue;
     const pairs = readPairs(text);
-    const own = labels(match[1] ?? '', pairs);
-    for (const row of values) addField(out, row, pairs, own);
+    const lineLabels = labels(match[1] ?? '', pairs);
+    for (const row of values) addField(out, row, pairs, lineLabels);
   }
 }
 
-function addFacts(out: Exposition, row: FactsRow, info: InfoFields): void {
+function addInfo(out: Exposition, row: InfoRow, info: InfoFields): void {
   const facts = Object.entries(row.facts);
   if (!info.has(facts[0]?.[1] ?? '')) return;
   out.add(row, Object.fromEntries(facts.map(([label, field]) => [label, info.get(field) ?? ''])), 1);

@@ -2,16 +2,16 @@ import type { Timer, Timers } from '../../../cluster/ports/timers.js';
 import { spaceOf } from '../../../cluster/storage/disk/node-free-space.js';
 import { DISK_PERIOD_MS } from './limits.js';
 
-/** How full the disk of a folder is. It is asked in the background, so that `INFO` never waits for a disk. */
+/** Polls the disk usage of a directory's file system in the background, so that `INFO` never waits for the disk. */
 export class DiskMeter {
-  /** Undefined until the first answer, and where the system can't tell. */
+  /** Undefined before the first measurement, or if the operating system does not report it. */
   space: { readonly freeBytes: number; readonly allBytes: number } | undefined;
-  readonly #ask: ReturnType<typeof spaceOf>;
+  readonly #readSpace: ReturnType<typeof spaceOf>;
   readonly #timer: Timer;
-  #isAsking = false;
+  #isMeasuring = false;
 
-  constructor(folder: string, timers: Timers) {
-    this.#ask = spaceOf(folder);
+  constructor(dir: string, timers: Timers) {
+    this.#readSpace = spaceOf(dir);
     this.#timer = timers.every(DISK_PERIOD_MS, () => void this.#measure());
   }
 
@@ -20,9 +20,9 @@ export class DiskMeter {
   }
 
   async #measure(): Promise<void> {
-    if (this.#isAsking) return;
-    this.#isAsking = true;
-    this.space = await this.#ask().catch(() => undefined);
-    this.#isAsking = false;
+    if (this.#isMeasuring) return;
+    this.#isMeasuring = true;
+    this.space = await this.#readSpace().catch(() => undefined);
+    this.#isMeasuring = false;
   }
 }

@@ -1,4 +1,4 @@
-/** The counts of a histogram. The library's `Histogram` type does not list the members that its JavaScript classes have for this. */
+/** Access to histogram buckets, through members that the library's classes have but its `Histogram` type omits. */
 import type { Histogram } from 'hdr-histogram-js';
 
 interface Buckets {
@@ -9,12 +9,12 @@ interface Buckets {
   medianEquivalentValue(value: number): number;
 }
 
-/** Calls `take` for each bucket with values, with the µs in its middle. */
-export function eachCount(histogram: Histogram, take: (us: number, count: number) => void): void {
+/** Calls `visit` with the midpoint (µs) and count of each non-empty bucket. */
+export function forEachBucket(histogram: Histogram, visit: (us: number, count: number) => void): void {
   const buckets = histogram as Histogram & Buckets;
   for (let index = 0, last = buckets.countsArrayIndex(histogram.maxValue); index <= last; index++) {
     const count = buckets.getCountAtIndex(index);
-    if (count > 0) take(buckets.medianEquivalentValue(buckets.valueFromIndex(index)), count);
+    if (count > 0) visit(buckets.medianEquivalentValue(buckets.valueFromIndex(index)), count);
   }
 }
 

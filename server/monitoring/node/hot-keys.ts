@@ -1,54 +1,54 @@
-/** Which keys take most of a node's time and traffic, while `HOTKEYS` asks for it. */
+/** Tracks which keys account for most of a node's time and traffic, for the `HOTKEYS` command. */
 import type { Clock } from '../../../cluster/ports/clock.js';
 import { slotOf } from '../../../cluster/ring/slots.js';
 import type { Command } from '../../protocol/catalog/command-table.js';
 import { keyPositions } from '../../protocol/catalog/described-command.js';
-import type { AnswerTimes } from './answer-times.js';
-import { HOT_KEYS_KEPT } from './limits.js';
+import type { CommandTimings } from './command-timings.js';
+import { HOT_KEYS_MAX } from './limits.js';
 
 const MS_PER_S = 1000;
 
-export interface HotKeysChoice {
+export interface HotKeysOptions {
   readonly metrics: readonly ('us' | 'bytes')[];
-  /** How many keys are told. */
+  /** Number of keys to report. */
   readonly count: number;
-  /** One key in so many is counted. */
+  /** Sampling ratio: one in `sample` key accesses is counted. */
   readonly sample: number;
-  /** 0: until it is stopped. */
+  /** 0 means until stopped. */
   readonly durationS: number;
-  /** Empty: all. */
+  /** The slots to track. Empty means all. */
   readonly slots: readonly number[];
 }
 
-/** Time until the answer, and the bytes of requests and answers. */
+/** Total latency, and total bytes of requests and replies. */
 export interface Load {
   us: number;
   bytes: number;
 }
 
-/** One time of counting. */
+/** One tracking session. */
 export class HotKeys {
   readonly startedMs: number;
-  /** Of all commands, of those on the chosen slots, and of those that were counted. */
+  /** Totals for all commands, for commands on the selected slots, and for sampled commands. */
   readonly all: Load = { us: 0, bytes: 0 };
-  readonly chosen: Load = { us: 0, bytes: 0 };
+  readonly selected: Load = { us: 0, bytes: 0 };
   readonly sampled: Load = { us: 0, bytes: 0 };
   #keys = new Map<string, Load>();
   #endMs: number | undefined;
-  #turn = 0;
+  #keysSeen = 0;
 
-  /** Begins to count what `times` hears of. */
+  /** Starts tracking the commands that `timings` observes. */
   constructor(
-    readonly choice: HotKeysChoice,
+    readonly options: HotKeysOptions,
     private readonly clock: Clock,
-    private readonly times: AnswerTimes,
+    private readonly timings: CommandTimings,
   ) {
     this.startedMs = clock.nowMs();
-    times.listener = (command, args, us, bytes) => this.#note(command, args, us, bytes);
+    timings.listener = (command, args, us, bytes) => this.#record(command, args, us, bytes);
   }
 
   get isOn(): boolean {
-    const { durationS } = this.choice;
+    const { durationS } = this.options;
     const endMs = this.startedMs + durationS * MS_PER_S;
     if (this.#endMs === undefined && durationS > 0 && this.clock.nowMs() >= endMs) this.#end(endMs);
     return this.#endMs === undefined;
@@ -62,28 +62,28 @@ export class HotKeys {
     this.#end(this.clock.nowMs());
   }
 
-  /** The keys with most of it, one char a byte. */
+  /** Returns the top keys by `metric`, as latin1 strings. */
   hottest(metric: keyof Load): (readonly [key: string, amount: number])[] {
     return this.#sorted(metric)
-      .slice(0, this.choice.count)
+      .slice(0, this.options.count)
       .map(([key, load]) => [key, Math.round(load[metric])]);
   }
 
   #end(atMs: number): void {
     this.#endMs = atMs;
-    this.times.listener = undefined;
+    this.timings.listener = undefined;
   }
 
-  #note(command: Command, args: readonly Buffer[], us: number, replyBytes: number): void {
+  #record(command: Command, args: readonly Buffer[], us: number, replyBytes: number): void {
     if (!this.isOn) return;
     const bytes = args.reduce((sum, { length }) => sum + length, replyBytes);
     add(this.all, us, bytes);
-    const { slots, sample } = this.choice;
+    const { slots, sample } = this.options;
     const keys = (keyPositions(command.row, args) ?? []).flatMap((at) => args[at] ?? []);
     const wanted = slots.length === 0 ? keys : keys.filter((key) => slots.includes(slotOf(key)));
     if (wanted.length === 0) return;
-    add(this.chosen, us, bytes);
-    const counted = wanted.filter(() => this.#turn++ % sample === 0);
+    add(this.selected, us, bytes);
+    const counted = wanted.filter(() => this.#keysSeen++ % sample === 0);
     if (counted.length > 0) add(this.sampled, us, bytes);
     for (const key of counted) {
       const name = key.toString('latin1');
@@ -91,13 +91,13 @@ export class HotKeys {
       add(load, us / keys.length, bytes / keys.length);
       this.#keys.set(name, load);
     }
-    if (this.#keys.size > HOT_KEYS_KEPT) this.#forgetCold();
+    if (this.#keys.size > HOT_KEYS_MAX) this.#evictCold();
   }
 
-  /** Hot ones come back soon. */
-  #forgetCold(): void {
-    const { metrics } = this.choice;
-    const hot = metrics.flatMap((metric) => this.#sorted(metric).slice(0, HOT_KEYS_KEPT / 2 / metrics.length));
+  /** Drops the colder keys. A hot key that is dropped by mistake soon reappears. */
+  #evictCold(): void {
+    const { metrics } = this.options;
+    const hot = metrics.flatMap((metric) => this.#sorted(metric).slice(0, HOT_KEYS_MAX / 2 / metrics.length));
     this.#keys = new Map(hot);
   }
 

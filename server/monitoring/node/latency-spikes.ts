@@ -1,21 +1,21 @@
 import type { Clock } from '../../../cluster/ports/clock.js';
-import { SPIKES_KEPT } from './limits.js';
+import { SPIKES_MAX } from './limits.js';
 
 const MS_PER_S = 1000;
 
-/** The longest time of an event within one second. */
+/** The highest latency of an event within one second. */
 export interface Spike {
-  /** In s since 1970. */
+  /** Unix time in seconds. */
   readonly atS: number;
   readonly ms: number;
 }
 
-/** The recorded times of one event, since the start or the last reset. */
+/** The spikes of one event since startup or the last reset. */
 export interface SpikeSeries {
   readonly event: string;
   /** Oldest first, at most one for each second. */
   readonly spikes: readonly Spike[];
-  /** The longest time ever, also if its entry is no longer kept. */
+  /** The all-time maximum, even if that spike has been dropped from `spikes`. */
   readonly maxMs: number;
 }
 
@@ -37,12 +37,12 @@ export class LatencySpikes {
     private readonly thresholdMs: () => number,
   ) {}
 
-  get isWatching(): boolean {
+  get isEnabled(): boolean {
     return this.thresholdMs() > 0;
   }
 
-  /** Records that `event` took `us`, if that is long enough. Within one second only the longest time is kept. */
-  note(event: string, us: number): void {
+  /** Records the event if its duration reaches the threshold. Keeps only the highest latency per second. */
+  record(event: string, us: number): void {
     const threshold = this.thresholdMs();
     const ms = Math.trunc(us / MS_PER_S);
     if (threshold === 0 || ms < threshold) return;
@@ -60,7 +60,7 @@ export class LatencySpikes {
       return;
     }
     spikes.push({ atS, ms });
-    if (spikes.length > SPIKES_KEPT) spikes.shift();
+    if (spikes.length > SPIKES_MAX) spikes.shift();
   }
 
   series(event: string): SpikeSeries | undefined {
@@ -71,8 +71,8 @@ export class LatencySpikes {
     return [...this.#series.values()];
   }
 
-  /** Forgets an event. Returns whether there was anything to forget. */
-  forget(event: string): boolean {
+  /** Clears the spikes of an event. Returns whether it had any. */
+  reset(event: string): boolean {
     return this.#series.delete(event);
   }
 }

@@ -2,23 +2,23 @@ import type { ClusterNode } from '../../../cluster/node.js';
 import type { ClientRegistry } from '../../net/connection/client-registry.js';
 import { codeOf } from '../../net/connection/listen-error.js';
 
-/** Bytes of this process. */
+/** Memory usage of this process, in bytes. */
 export interface ProcessMemory {
-  /** What the program has allocated. */
+  /** Used heap plus external memory. */
   readonly used: number;
   /** The highest value of `used` so far. */
   readonly peak: number;
-  /** What `used` was when the server began. */
+  /** The value of `used` at startup. */
   readonly startup: number;
-  /** What the allocator has requested from the system. */
+  /** Memory that the allocator has requested from the operating system. */
   readonly allocated: number;
-  /** What the system has given to the process. */
+  /** Resident set size. */
   readonly resident: number;
-  /** Cached and not yet written objects. */
+  /** Cached and dirty objects. */
   readonly dataset: number;
   /** All used memory that is not in `dataset`. */
   readonly overhead: number;
-  /** Incoming requests and waiting replies. */
+  /** Client input and output buffers. */
   readonly clients: number;
 }
 
@@ -54,7 +54,7 @@ export class MemoryMeter {
 
 let lastUsage = process.memoryUsage();
 
-/** Linux tells it in a file. Where the process can open no more, it is what was told last. */
+/** On Linux this reads a file, so it returns the previous measurement if the process is out of file descriptors. */
 export function usageNow(): NodeJS.MemoryUsage {
   try {
     lastUsage = process.memoryUsage();

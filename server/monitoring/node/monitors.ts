@@ -2,7 +2,7 @@
 import type { Clock } from '../../../cluster/ports/clock.js';
 import type { ClientConnection } from '../../net/connection/connection.js';
 import type { Command } from '../../protocol/catalog/command-table.js';
-import { shownArguments } from '../../protocol/catalog/described-command.js';
+import { redactArguments } from '../../protocol/catalog/described-command.js';
 import { quoted } from '../../protocol/quoted.js';
 import { MONITORED_ARGUMENTS_MAX } from './limits.js';
 
@@ -15,7 +15,7 @@ interface Caller {
   readonly address: string;
 }
 
-/** Stands for the address of a client where a script calls a command. */
+/** Shown instead of the client address for commands called by a script. */
 export const LUA = 'lua';
 
 /** Clients that see all commands of this node (`MONITOR`). As in Redis, administrative commands are not shown. */
@@ -39,21 +39,21 @@ export class Monitors {
   }
 
   /**
-   * Shows a command that has begun, with the database after it. A monitor gets the line in order
-   * among its own replies. If it does not read them, it is disconnected like any client.
+   * Sends a started command to all monitors, with the database that is selected after it. The line is queued in order
+   * with each monitor's own replies. A monitor that stops reading is disconnected like any client.
    */
   feed(from: Caller, command: Command, args: readonly Buffer[]): void {
     if (command.row.flags.includes('admin')) return;
     const more = args.length - MONITORED_ARGUMENTS_MAX;
-    const shown = shownArguments(command.row, more > 0 ? args.slice(0, MONITORED_ARGUMENTS_MAX) : args);
+    const shown = redactArguments(command.row, more > 0 ? args.slice(0, MONITORED_ARGUMENTS_MAX) : args);
     const line = this.#line(from, more > 0 ? [...shown, Buffer.from(`... (${more} more arguments)`)] : shown);
     for (const monitor of this.#watching) {
       if (monitor.isClosed) {
         this.remove(monitor);
         continue;
       }
-      if (monitor.answers !== undefined) {
-        monitor.answers.simple(line);
+      if (monitor.execReplies !== undefined) {
+        monitor.execReplies.simple(line);
         continue;
       }
       const slot = monitor.replies.open();

@@ -1,23 +1,23 @@
 import { textOf } from '../../../cluster/bytes/short-bytes.js';
 import type { Clock } from '../../../cluster/ports/clock.js';
-import { SLOW_ARGUMENT_BYTES_MAX, SLOW_ARGUMENTS_MAX, SLOW_LEFT_MIN } from './limits.js';
+import { SLOW_ARGUMENT_BYTES_MAX, SLOW_ARGUMENTS_MAX, SLOW_COMPACT_MIN } from './limits.js';
 
 /** One slow request. */
 export interface SlowEntry {
-  /** Ids rise, and are never used again. */
+  /** Ids increase and are never reused. */
   readonly id: number;
-  /** When it was answered, in ms since 1970. */
+  /** Time of the reply, as Unix time in ms. */
   readonly atMs: number;
   readonly us: number;
-  /** One char a byte. */
+  /** Latin1 strings, one character per byte. */
   readonly args: readonly string[];
   readonly address: string;
   readonly clientName: string;
 }
 
 /**
- * The log behind `SLOWLOG`. As in Redis, it is cut to its length when it grows. An overloaded node records all
- * requests, because their waiting counts.
+ * The log behind `SLOWLOG`. As in Redis, it is trimmed when an entry is added. Durations include queueing time, so an
+ * overloaded node logs every request.
  */
 export class SlowLog {
   /** Oldest first. Entries before `#first` are removed. */
@@ -45,7 +45,7 @@ export class SlowLog {
   }
 
   /**
-   * Records a request that took `us`. Keeps copies of the arguments, cut as in Redis. `args` may have only the first
+   * Records a request that took `us`. Copies the arguments, truncated as in Redis. `args` may hold only the first
    * SLOW_ARGUMENTS_MAX of the `argumentCount` arguments.
    */
   add(us: number, args: readonly Buffer[], address: string, clientName: string, argumentCount = args.length): void {
@@ -54,7 +54,7 @@ export class SlowLog {
       id,
       atMs: this.#pendingMs,
       us: Math.trunc(us),
-      args: cut(args, argumentCount),
+      args: truncateArguments(args, argumentCount),
       address,
       clientName,
     });
@@ -67,8 +67,8 @@ export class SlowLog {
     if (this.#pending.length === 0) return;
     for (const entry of this.#pending.splice(0).slice(-this.lengthMax())) this.#entries.push(entry());
     this.#first = Math.max(this.#first, this.#entries.length - this.lengthMax());
-    // Frees many at once: moving the others for each removed entry would cost more than the requests.
-    if (this.#first > SLOW_LEFT_MIN && this.#first * 2 > this.#entries.length) {
+    // Compact in batches: shifting the array for each removed entry would cost more than the requests themselves.
+    if (this.#first > SLOW_COMPACT_MIN && this.#first * 2 > this.#entries.length) {
       this.#entries.splice(0, this.#first);
       this.#first = 0;
     }
@@ -81,20 +81,20 @@ export class SlowLog {
   }
 }
 
-/** Cuts the arguments as Redis does. `count`: how many the request had. */
-function cut(args: readonly Buffer[], count: number): string[] {
+/** Truncates the arguments as Redis does. `count` is the original number of arguments. */
+function truncateArguments(args: readonly Buffer[], count: number): string[] {
   const kept = count <= SLOW_ARGUMENTS_MAX ? count : SLOW_ARGUMENTS_MAX - 1;
   const texts: string[] = [];
   for (const argument of args) {
     if (texts.length === kept) break;
-    texts.push(cutArgument(argument));
+    texts.push(truncateArgument(argument));
   }
   if (kept < count) texts.push(`... (${count - kept} more arguments)`);
   return texts;
 }
 
-/** A copy. A slice would keep the whole buffer in memory. */
-function cutArgument(argument: Buffer): string {
+/** Returns a copy, because a slice would keep the whole request buffer in memory. */
+function truncateArgument(argument: Buffer): string {
   const more = argument.length - SLOW_ARGUMENT_BYTES_MAX;
   if (more <= 0) return textOf(argument);
   return `${argument.toString('latin1', 0, SLOW_ARGUMENT_BYTES_MAX)}... (${more} more bytes)`;

@@ -1,4 +1,4 @@
-/** Graphs of characters for `LATENCY GRAPH`, as Redis draws them: a column for each sample, with its label below. */
+/** ASCII graphs for `LATENCY GRAPH`, as Redis draws them: one column per sample, with its label below. */
 
 /** One column. */
 export interface Sample {
@@ -16,16 +16,15 @@ const STEPS = ROWS * TIPS.length;
 /** The graph as lines, in strips of at most `columns` samples with an empty line in between. */
 export function sparkLine(samples: readonly Sample[], columns: number): string {
   const values = samples.map(({ value }) => value);
-  const least = Math.min(...values);
-  const range = Math.max(...values) - least || 1;
+  const min = Math.min(...values);
+  const range = Math.max(...values) - min || 1;
   const strips: string[] = [];
-  for (let at = 0; at < samples.length; at += columns)
-    strips.push(strip(samples.slice(at, at + columns), least, range));
+  for (let at = 0; at < samples.length; at += columns) strips.push(strip(samples.slice(at, at + columns), min, range));
   return strips.join('\n');
 }
 
-function strip(samples: readonly Sample[], least: number, range: number): string {
-  const steps = samples.map(({ value }) => Math.min(STEPS - 1, Math.trunc(((value - least) * STEPS) / range)));
+function strip(samples: readonly Sample[], min: number, range: number): string {
+  const steps = samples.map(({ value }) => Math.min(STEPS - 1, Math.trunc(((value - min) * STEPS) / range)));
   const lines: string[] = [];
   for (let row = ROWS - 1; row >= 0; row--) lines.push(steps.map((step) => cell(step - row * TIPS.length)).join(''));
   lines.push(' '.repeat(samples.length));

@@ -2,7 +2,7 @@ import type { Timer, Timers } from '../../../cluster/ports/timers.js';
 import type { TrafficTotals } from '../../net/connection/traffic-totals.js';
 import type { CommandTable } from '../../protocol/catalog/command-table.js';
 
-/** Limit for different error codes. Only those of scripts can reach it. */
+/** Maximum distinct error codes tracked. Only custom errors from scripts can reach this limit. */
 const ERROR_CODES_MAX = 128;
 const ERROR_CODE_LENGTH_MAX = 30;
 const SAMPLE_PERIOD_MS = 1000;
@@ -15,7 +15,7 @@ export class Statistics {
   keyspaceMisses = 0;
   /** Commands in the last whole second. */
   opsPerSecond = 0;
-  /** Bytes of clients in the last whole second. */
+  /** Client traffic in the last full second. */
   bytesInPerSecond = 0;
   bytesOutPerSecond = 0;
   readonly errorCounts = new Map<string, number>();
@@ -36,7 +36,7 @@ export class Statistics {
     });
   }
 
-  /** Counts a key that a command looked for in order to read it. */
+  /** Counts a read lookup as a keyspace hit or miss. */
   countLookup(found: boolean): void {
     if (found) this.keyspaceHits++;
     else this.keyspaceMisses++;
@@ -46,7 +46,8 @@ export class Statistics {
   countError(text: string): void {
     this.errorReplies++;
     const end = text.indexOf(' ');
-    // Scripts choose their own errors. As in Redis, a code is a short word that can be part of a field's name in `INFO`.
+    // Scripts can return arbitrary errors. As in Redis, the code is limited in length and sanitized for use in an
+    // `INFO` field name.
     const code = end < 0 || end > ERROR_CODE_LENGTH_MAX ? 'ERR' : text.slice(0, end).replaceAll(/[#:\r\n]/g, '_');
     const count = this.errorCounts.get(code);
     if (count === undefined && this.errorCounts.size >= ERROR_CODES_MAX) return;

@@ -1,13 +1,13 @@
-/** Makes the result of `cartwheel status` of the replies of the nodes. */
+/** Builds the result of `cartwheel status` from the nodes' replies. */
 
 import { type InfoFields, numberOf, readPairs } from '../../client/info-text.js';
 import { differingKeyspaces, differingUsers } from './differences.js';
-import { DISK_FULL, EXPIRED, faultsOf, NO_MAJORITY, TURNING } from './faults.js';
-import type { NodeAnswer } from './node-answer.js';
+import { DISK_FULL, EXPIRED, faultsOf, NO_MAJORITY, STRICT_TRANSITION } from './faults.js';
+import type { NodeResponse } from './node-response.js';
 import type { ClusterStatus, NodeStatus, TransferStatus } from './status-fields.js';
 
-/** The nodes as the asked one knows them, without the fields that only they can tell. */
-export function nodesIn({ info }: NodeAnswer): NodeStatus[] {
+/** Lists the members known to the queried node. Fields that each member reports about itself are left empty. */
+export function nodesIn({ info }: NodeResponse): NodeStatus[] {
   const partitions = Number(info.get('partitions') ?? 0);
   return [...info].flatMap(([name, value]): NodeStatus[] => {
     if (!/^member\d+$/.test(name)) return [];
@@ -44,18 +44,18 @@ export function nodesIn({ info }: NodeAnswer): NodeStatus[] {
   });
 }
 
-/** `answers` by the ids of the nodes, that of the asked one among them. */
+/** `responses` is keyed by node id, and includes the queried node. */
 export function statusOf(
   asked: string,
-  view: NodeAnswer,
-  answers: ReadonlyMap<string, NodeAnswer>,
+  view: NodeResponse,
+  responses: ReadonlyMap<string, NodeResponse>,
   at: Date,
 ): ClusterStatus {
   const { info } = view;
   const nodes = nodesIn(view)
-    .map((node) => withAnswer(node, answers.get(node.id)))
+    .map((node) => withResponse(node, responses.get(node.id)))
     .sort((a, b) => (a.host === b.host ? a.port - b.port : a.host < b.host ? -1 : 1));
-  const histories = new Set([...answers.values()].map((answer) => answer.info.get('history_digest')));
+  const histories = new Set([...responses.values()].map((response) => response.info.get('history_digest')));
   const status = {
     version: 1 as const,
     asked,
@@ -68,27 +68,27 @@ export function statusOf(
     events: numberOf(info.get('history_events')) ?? 0,
     agreed: histories.size <= 1,
     nodes,
-    transfers: transfersIn(answers),
-    differingKeyspaces: differingKeyspaces(answers),
-    differingUsers: differingUsers(answers),
+    transfers: transfersIn(responses),
+    differingKeyspaces: differingKeyspaces(responses),
+    differingUsers: differingUsers(responses),
   };
   return { ...status, faults: faultsOf(status) };
 }
 
-function troublesIn(info: InfoFields): string[] {
-  const hasEnded = [...info].some(([name, value]) => /^tls_.*certificate_days_left$/.test(name) && Number(value) < 0);
-  const troubles = {
+function problemsIn(info: InfoFields): string[] {
+  const hasExpired = [...info].some(([name, value]) => /^tls_.*certificate_days_left$/.test(name) && Number(value) < 0);
+  const problems = {
     [DISK_FULL]: info.get('store_disk_nearly_full') === '1',
-    [EXPIRED]: hasEnded,
+    [EXPIRED]: hasExpired,
     [NO_MAJORITY]: Number(info.get('strict_partitions_without_majority')) > 0,
-    [TURNING]: info.get('strict_state') === 'turning',
+    [STRICT_TRANSITION]: info.get('strict_state') === 'turning',
   };
-  return Object.entries(troubles).flatMap(([trouble, isThere]) => (isThere ? trouble : []));
+  return Object.entries(problems).flatMap(([problem, applies]) => (applies ? problem : []));
 }
 
-function withAnswer(node: NodeStatus, answer: NodeAnswer | undefined): NodeStatus {
-  if (answer === undefined) return node;
-  const { info } = answer;
+function withResponse(node: NodeStatus, response: NodeResponse | undefined): NodeStatus {
+  if (response === undefined) return node;
+  const { info } = response;
   return {
     ...node,
     answered: true,
@@ -101,7 +101,7 @@ function withAnswer(node: NodeStatus, answer: NodeAnswer | undefined): NodeStatu
     catchesUp: info.has('catching_up') ? info.get('catching_up') === '1' : null,
     unsettled: numberOf(info.get('partitions_unsettled')) ?? null,
     awaits: info.get('partitions_unsettled_await')?.split(',').filter(Boolean) ?? [],
-    troubles: troublesIn(info),
+    troubles: problemsIn(info),
   };
 }
 
@@ -115,11 +115,11 @@ function p999Of(summary: string | undefined): number | null {
   return pairs.get('count') === '0' ? null : (numberOf(pairs.get('p99.9')) ?? null);
 }
 
-/** Both nodes report a transfer. It is shown once, with the receiver's figures if there are any. */
-function transfersIn(answers: ReadonlyMap<string, NodeAnswer>): TransferStatus[] {
+/** Sender and receiver both report a transfer. It is listed once, with the receiver's statistics if available. */
+function transfersIn(responses: ReadonlyMap<string, NodeResponse>): TransferStatus[] {
   const byRoute = new Map<string, TransferStatus>();
   for (const direction of ['incoming', 'outgoing']) {
-    for (const [id, { transfers }] of answers) {
+    for (const [id, { transfers }] of responses) {
       for (const row of rowsOf(transfers)) {
         if (row.get('direction') !== direction) continue;
         const other = String(row.get('node'));
@@ -149,7 +149,7 @@ function transferOf(from: string, to: string, row: ReadonlyMap<unknown, unknown>
   };
 }
 
-/** Names and values in turn, as RESP2 writes a map. */
+/** Parses an array of RESP2 maps, each a flat list of names and values. */
 function rowsOf(reply: unknown): ReadonlyMap<unknown, unknown>[] {
   if (!Array.isArray(reply)) return [];
   return reply.filter(Array.isArray).map((row: readonly unknown[]) => {

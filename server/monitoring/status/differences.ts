@@ -1,12 +1,12 @@
-/** What should be the same on all nodes, and is not. */
-import type { NodeAnswer } from './node-answer.js';
+/** Finds keyspace settings and ACL users that differ between nodes. */
+import type { NodeResponse } from './node-response.js';
 import type { DifferingKeyspace, DifferingUser } from './status-fields.js';
 
-/** By the ids of nodes. */
-type Answers = ReadonlyMap<string, NodeAnswer>;
+/** Keyed by node id. */
+type Responses = ReadonlyMap<string, NodeResponse>;
 
-export function differingKeyspaces(answers: Answers): DifferingKeyspace[] {
-  const named = [...answers].map(([id, { info }]): [string, ReadonlyMap<string, string>] => [
+export function differingKeyspaces(responses: Responses): DifferingKeyspace[] {
+  const named = [...responses].map(([id, { info }]): [string, ReadonlyMap<string, string>] => [
     id,
     new Map([...info].filter(([name, value]) => name.startsWith('keyspace_') && value.startsWith('n='))),
   ]);
@@ -16,25 +16,25 @@ export function differingKeyspaces(answers: Answers): DifferingKeyspace[] {
   }));
 }
 
-/** Of the nodes that tell their users, and have none of their own. */
-export function differingUsers(answers: Answers): DifferingUser[] {
-  const told = [...answers].flatMap(([id, { users }]): [string, ReadonlyMap<string, string>][] =>
+/** Compares only the nodes that returned their users and do not keep node-local ones. */
+export function differingUsers(responses: Responses): DifferingUser[] {
+  const reported = [...responses].flatMap(([id, { users }]): [string, ReadonlyMap<string, string>][] =>
     users === undefined ? [] : [[id, users]],
   );
-  return differing(told).map(([name, variants]) => ({
+  return differing(reported).map(([name, variants]) => ({
     name,
     variants: variants.map(([rules, nodes]) => ({ isThere: rules !== null, nodes })),
   }));
 }
 
-/** Each name of which nodes tell different things, with these (null: nothing) and who tells them. */
+/** Returns each name whose value differs between nodes, with the node ids grouped by value (null if absent). */
 function differing(
-  told: readonly (readonly [id: string, values: ReadonlyMap<string, string>])[],
+  reported: readonly (readonly [id: string, values: ReadonlyMap<string, string>])[],
 ): [name: string, variants: [value: string | null, ids: string[]][]][] {
-  const names = new Set(told.flatMap(([, values]) => [...values.keys()]));
+  const names = new Set(reported.flatMap(([, values]) => [...values.keys()]));
   return [...names].flatMap((name) => {
     const byValue = new Map<string | null, string[]>();
-    for (const [id, values] of told) {
+    for (const [id, values] of reported) {
       const value = values.get(name) ?? null;
       byValue.set(value, [...(byValue.get(value) ?? []), id]);
     }
@@ -42,7 +42,7 @@ function differing(
   });
 }
 
-/** The prefix as it was configured; where that can't be shown, as the field names it. */
+/** Decodes a keyspace prefix from its `INFO` field name. Keeps the encoded form if the prefix is not printable. */
 function prefixOf(fieldName: string): string {
   const bytes = fieldName.replaceAll(/%([0-9A-F]{2})/g, (_, hex: string) =>
     String.fromCharCode(Number.parseInt(hex, 16)),

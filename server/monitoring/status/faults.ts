@@ -1,38 +1,42 @@
-/** What an operator should look at, as the first line of `cartwheel status` says it. What moves by itself is no fault. */
+/**
+ * The problems that need an operator's attention, shown in the first line of `cartwheel status`. Transitions that
+ * complete on their own are not faults.
+ */
 import type { ClusterStatus, NodeStatus } from './status-fields.js';
 
 export const DISK_FULL = 'its disk is nearly full';
 export const EXPIRED = 'its TLS certificate has expired';
 export const NO_MAJORITY = 'it leads strict keys that have no majority';
-export const TURNING = 'it waits for a change of the strict keyspaces';
+export const STRICT_TRANSITION = 'it waits for a change of the strict keyspaces';
 
-const REMEDY_OF_TROUBLE: Readonly<Record<string, string>> = {
-  [DISK_FULL]: 'It refuses writes that need more room. Free its disk, delete keys, or add a node.',
-  [EXPIRED]: 'Replace its certificate files. It reads them without a restart.',
-  [NO_MAJORITY]: 'Start the nodes that are down. If most have lost their data folders: `DYNAMO STRICT RESET`.',
-  [TURNING]: '`DYNAMO STRICT` there says what for.',
+const REMEDIES: Readonly<Record<string, string>> = {
+  [DISK_FULL]: 'The node rejects writes that need more space. Free disk space, delete keys, or add a node.',
+  [EXPIRED]: 'Replace the certificate files. The node reloads them without a restart.',
+  [NO_MAJORITY]:
+    'Start the nodes that are down. If a majority have lost their data directories: `DYNAMO STRICT RESET`.',
+  [STRICT_TRANSITION]: 'Run `DYNAMO STRICT` on that node to see what it is waiting for.',
 };
 
-type Facts = Omit<ClusterStatus, 'faults'>;
+type BaseStatus = Omit<ClusterStatus, 'faults'>;
 type Finding = readonly [fault: string, remedy: string];
 
-/** One phrase each. Empty: all is well. */
-export function faultsOf(status: Facts): string[] {
+/** Returns one phrase per fault, or an empty array if the cluster is healthy. */
+export function faultsOf(status: BaseStatus): string[] {
   return findingsOf(status).map(([fault]) => fault);
 }
 
-/** What to do about each fault. Commands stand between backticks. */
-export function remediesOf(status: Facts): string[] {
+/** Returns the suggested fix for each fault, with commands in backticks. */
+export function remediesOf(status: BaseStatus): string[] {
   return findingsOf(status).map(([, remedy]) => remedy);
 }
 
-function findingsOf({ asked, askedState, state, nodes, differingKeyspaces, differingUsers }: Facts): Finding[] {
+function findingsOf({ asked, askedState, state, nodes, differingKeyspaces, differingUsers }: BaseStatus): Finding[] {
   const findings: Finding[] = [];
   if (state !== 'ok') {
-    findings.push(['too few nodes to write', 'Start the nodes that are down, or mend the network between them.']);
+    findings.push(['too few nodes to write', 'Start the nodes that are down, or repair the network between them.']);
   }
   if (askedState === 'gone' || askedState === 'forgotten') {
-    findings.push([`${asked} is ${askedState}`, 'It is no member any more. Ask another node, and stop this one.']);
+    findings.push([`${asked} is ${askedState}`, 'This node is no longer a member. Stop it, and query another node.']);
   }
   findings.push(...nodes.flatMap(findingsOfNode));
   for (const { name } of differingKeyspaces) {
@@ -40,7 +44,7 @@ function findingsOf({ asked, askedState, state, nodes, differingKeyspaces, diffe
     findings.push([`keyspace ${name} is not the same on all nodes`, remedy]);
   }
   for (const { name } of differingUsers) {
-    const remedy = '`ACL SETUSER` or `ACL LOAD` at one node makes it the same on all.';
+    const remedy = 'Run `ACL SETUSER` or `ACL LOAD` on one node to update all nodes.';
     findings.push([`user ${name} is not the same on all nodes`, remedy]);
   }
   return findings;
@@ -49,11 +53,11 @@ function findingsOf({ asked, askedState, state, nodes, differingKeyspaces, diffe
 function findingsOfNode({ id, host, port, reachable, answered, clock, troubles }: NodeStatus): Finding[] {
   const address = `${host}:${port}`;
   if (!reachable) {
-    const remedy = `Start it again: it gets what it has missed. If it is lost for good: \`CLUSTER FORGET ${id}\``;
+    const remedy = `Restart the node, and it will catch up. If it is permanently lost: \`CLUSTER FORGET ${id}\``;
     return [[`${address} is down`, remedy]];
   }
-  if (!answered) return [[`${address} does not answer`, 'It may lack processor time or memory. Read its log.']];
-  const findings = troubles.map((what): Finding => [`${address}: ${what}`, REMEDY_OF_TROUBLE[what] ?? '']);
+  if (!answered) return [[`${address} does not answer`, 'The node may be short of CPU or memory. Check its log.']];
+  const findings = troubles.map((what): Finding => [`${address}: ${what}`, REMEDIES[what] ?? '']);
   if (clock === null || clock === 'right') return findings;
-  return [[`the clock of ${address} is ${clock}`, 'Mend the time service (NTP) of that machine.'], ...findings];
+  return [[`the clock of ${address} is ${clock}`, 'Fix time synchronization (NTP) on that machine.'], ...findings];
 }

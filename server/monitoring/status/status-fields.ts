@@ -2,31 +2,31 @@
 export interface ClusterStatus {
   /** The version of this format. */
   readonly version: 1;
-  /** The asked node, whose view this is: `host:port`. */
+  /** `host:port` of the queried node, whose view of the cluster this is. */
   readonly asked: string;
-  /** Its id, because it may be asked by another name, or on its TLS port. */
+  /** Id of the queried node. The address alone is ambiguous: it may be an alias or the TLS port. */
   readonly askedId: string;
-  /** What that node is to the cluster: `joining`, `member`, `leaving`, `gone`, `forgotten`. */
+  /** Membership state of the queried node: `joining`, `member`, `leaving`, `gone` or `forgotten`. */
   readonly askedState: string;
   /** ISO 8601. */
   readonly at: string;
-  /** `fail`: that node reaches too few others to write to some slot. */
+  /** `fail` if the queried node cannot reach a write quorum for some slot. */
   readonly state: string;
   readonly partitions: number;
-  /** The sum of all nodes that answered. Each key counts once. */
+  /** Total over the responding nodes. Each key is counted once. */
   readonly keys: number;
-  /** Events in the history of the members. */
+  /** Number of events in the membership log. */
   readonly events: number;
-  /** Whether all nodes that answered have heard the same history. */
+  /** Whether all responding nodes have the same membership log. */
   readonly agreed: boolean;
   readonly nodes: readonly NodeStatus[];
-  /** Transfers that are running, or were done since the last change of the members. */
+  /** Partition transfers in progress, or completed since the last membership change. */
   readonly transfers: readonly TransferStatus[];
   /** Keyspaces whose settings differ between nodes that answered. */
   readonly differingKeyspaces: readonly DifferingKeyspace[];
-  /** Users who differ between nodes that told theirs. */
+  /** ACL users that differ among the nodes that reported their users. */
   readonly differingUsers: readonly DifferingUser[];
-  /** What an operator should look at. Empty: all is well. */
+  /** Problems that need an operator's attention. Empty if the cluster is healthy. */
   readonly faults: readonly string[];
 }
 
@@ -35,45 +35,50 @@ export interface NodeStatus {
   readonly host: string;
   readonly port: number;
   readonly peerPort: number;
-  /** For clients over TLS; 0: none that the asked node knows of. */
+  /** The TLS client port, or 0 if the queried node knows of none. */
   readonly tlsPort: number;
   readonly zone: string;
   readonly weight: number;
   /** `member` or `leaving`. */
   readonly state: string;
-  /** From the asked node. */
+  /** Whether the queried node can reach this node. */
   readonly reachable: boolean;
-  /** Whether the node answered this program. If not, the fields from its answer are null. */
+  /** Whether the node responded to the status request. If not, its self-reported fields are null. */
   readonly answered: boolean;
-  /** The part of the ring that is its own, 0 to 1. */
+  /** Fraction of the ring that the node owns, 0 to 1. */
   readonly share: number;
-  /** Partitions of which it has a copy, will get one, and will give one up. */
+  /** Numbers of partitions that the node replicates, has yet to receive, and has yet to hand over. */
   readonly held: number;
   readonly toReceive: number;
   readonly toHandOver: number;
-  /** Of the partitions that it serves first. */
+  /** Keys in the partitions for which the node is first in the preference list. */
   readonly keys: number | null;
-  /** Writes that it keeps for nodes that missed them. */
+  /** Pending hints stored for other nodes. */
   readonly hints: number | null;
-  /** Whether it was away, and may still lack writes that it missed. */
+  /** Whether the node is catching up after downtime, and may still lack writes. */
   readonly catchesUp: boolean | null;
-  /** p99.9 in µs of what it coordinated in the last minute; null: nothing, or not measured. */
+  /**
+   * p99.9 latency in µs of the operations it coordinated in the last minute. Null if there were none or they were not
+   * measured.
+   */
   readonly getP999Us: number | null;
   readonly putP999Us: number | null;
-  /** Of the program. */
+  /** The node's Cartwheel version. */
   readonly program: string | null;
-  /** What it makes of its machine's clock: `right`, `wrong` or `undecided`. */
+  /** The node's assessment of its system clock: `right`, `wrong` or `undecided`. */
   readonly clock: string | null;
-  /** Partitions that it does not serve yet: it was away, and has to learn what was forgotten meanwhile. */
+  /**
+   * Partitions not served until they are validated, because tombstones may have been reaped while the node was down.
+   */
   readonly unsettled: number | null;
-  /** Ids of the nodes that it waits for with that. */
+  /** Ids of the nodes that this validation is waiting for. */
   readonly awaits: readonly string[];
-  /** What else is wrong with it. */
+  /** Other problems of the node, such as a full disk. */
   readonly troubles: readonly string[];
 }
 
 export interface TransferStatus {
-  /** Ids of nodes. */
+  /** Node ids of the sender and the receiver. */
   readonly from: string;
   readonly to: string;
   readonly partitionsDone: number;
@@ -81,19 +86,19 @@ export interface TransferStatus {
   readonly keys: number;
   readonly bytes: number;
   readonly bytesPerSecond: number;
-  /** null: not known yet. */
+  /** Null until an estimate is available. */
   readonly etaSeconds: number | null;
-  /** ISO 8601: since when `from` waits for `to`, which is down; null: it does not. */
+  /** When the sender started waiting for a receiver that is down (ISO 8601). Null if it is not waiting. */
   readonly waitsSince: string | null;
 }
 
 export interface DifferingKeyspace {
-  /** The prefix of its keys; `default`: all others. */
+  /** The key prefix, or `default` for the keyspace of all other keys. */
   readonly name: string;
   readonly variants: readonly {
-    /** `n=3,r=2,…`; null: these nodes do not have the keyspace. */
+    /** For example `n=3,r=2,…`. Null if these nodes do not have the keyspace. */
     readonly settings: string | null;
-    /** Ids of nodes. */
+    /** Node ids. */
     readonly nodes: readonly string[];
   }[];
 }
@@ -101,9 +106,9 @@ export interface DifferingKeyspace {
 export interface DifferingUser {
   readonly name: string;
   readonly variants: readonly {
-    /** Whether these nodes know the user. If so in two variants, passwords or rights differ. */
+    /** Whether the user exists on these nodes. If true in two variants, the passwords or permissions differ. */
     readonly isThere: boolean;
-    /** Ids of nodes. */
+    /** Node ids. */
     readonly nodes: readonly string[];
   }[];
 }

@@ -9,12 +9,11 @@ import { PAUSE_STEP_MS_MAX } from '../connection/limits.js';
  * affected.
  */
 export class ClientPause {
-  /** Whether commands wait. */
   isOn = false;
   #onlyWrites = true;
   #endMs = 0;
   #timer: Timer | undefined;
-  /** The waiting commands, at most one for each client, in the order in which they came. */
+  /** The paused commands in arrival order, at most one per client. */
   #held = new Map<ClientConnection, () => void>();
 
   constructor(
@@ -22,7 +21,7 @@ export class ClientPause {
     private readonly timers: Timers,
   ) {}
 
-  /** If there is a pause already, the longer time and the stricter mode count, as in Redis. */
+  /** If a pause is already active, the later deadline and the stricter mode win, as in Redis. */
   begin(ms: number, onlyWrites: boolean): void {
     const endMs = this.clock.nowMs() + ms;
     this.#endMs = this.isOn ? Math.max(this.#endMs, endMs) : endMs;
@@ -32,18 +31,18 @@ export class ClientPause {
   }
 
   /** Whether a command of this client has to wait. */
-  concerns(connection: ClientConnection, isWrite: boolean): boolean {
+  appliesTo(connection: ClientConnection, isWrite: boolean): boolean {
     return this.isOn && !connection.isMonitor && (isWrite || !this.#onlyWrites);
   }
 
-  /** Keeps back the client's further requests, and calls `run` when the pause is over, unless the client has gone. */
+  /** Suspends the client's requests, and calls `run` when the pause ends, unless the client has disconnected. */
   hold(connection: ClientConnection, run: () => void): void {
-    connection.requests.suspendListening();
-    connection.block = { end: undefined, mayEnd: false, abandon: () => this.#held.delete(connection) };
+    connection.requests.suspendBlocked();
+    connection.block = { end: undefined, canUnblock: false, abandon: () => this.#held.delete(connection) };
     this.#held.set(connection, run);
   }
 
-  /** How many commands wait. */
+  /** Number of paused commands. */
   get heldCount(): number {
     return this.#held.size;
   }

@@ -7,16 +7,18 @@ export function evictionPolicy({ maxmemory, maxmemoryPolicy }: Config): Config['
 }
 
 /**
- * Applies the eviction options to a running node. An LFU policy counts uses even without a limit, for `OBJECT FREQ`.
+ * Applies the eviction options to a running node. An LFU policy counts accesses even without a limit, for `OBJECT
+ * FREQ`.
  *
- * Like a Redis replica, a cluster that follows another server evicts nothing: a later `INCR` or `APPEND` from the source would
- * recreate an evicted key with a wrong value. What does not fit in memory stays on disk until the copy ends.
+ * Like a Redis replica, a cluster that replicates from another server evicts nothing: a later `INCR` or `APPEND` from
+ * the source would recreate an evicted key with a wrong value. Data that does not fit in memory stays on disk until
+ * replication ends.
  */
-export function evictBy({ evictor, replica }: ClusterNode, config: Config, isFollowing: boolean): void {
+export function configureEviction({ evictor, replica }: ClusterNode, config: Config, isFollowing: boolean): void {
   evictor.policy = isFollowing ? 'noeviction' : evictionPolicy(config);
-  replica.space.goesByFrequency = countsUses(config);
+  replica.space.isLfu = isLfuPolicy(config);
 }
 
-export function countsUses({ maxmemoryPolicy }: Config): boolean {
+export function isLfuPolicy({ maxmemoryPolicy }: Config): boolean {
   return maxmemoryPolicy.endsWith('lfu');
 }

@@ -1,23 +1,25 @@
-/** How long the requests of some clients may keep the others waiting. */
+/** Fairness limits, which bound how long one client's requests can delay other clients. */
 
 /**
- * Time for the requests of one client at a stretch, and of all clients in one turn, in µs. A request that has begun runs
- * to its end.
+ * The time slice of one client, and the budget of all clients per tick, in µs. A running request is never preempted.
  */
-export const CLIENT_TURN_US = 2_500;
-export const CLIENTS_TURN_US = 20_000;
+export const CLIENT_SLICE_US = 2_500;
+export const TICK_BUDGET_US = 20_000;
 /**
- * Heavy clients, which have used up their time in an earlier turn and want more, share this time of each turn. So light
- * clients wait no longer than this.
+ * The per-tick budget shared by heavy clients, which exhausted their slice in an earlier tick and have more work.
+ * Bounds how long they delay light clients.
  */
-export const GREEDY_TURN_US = 4_000;
-/** How many waiting requests of a client are passed on before others get their turn. */
-export const REQUESTS_A_TURN = 32;
+export const HEAVY_BUDGET_US = 4_000;
+/** Maximum queued requests of one client dispatched before yielding to other clients. */
+export const REQUESTS_PER_TICK = 32;
 
-/** A command asks for this many keys at once. If it has more, they are asked for in batches of the second figure. */
-export const KEYS_AT_ONCE = 1024;
-export const KEYS_A_BATCH = 256;
-/** Most bytes of the values that a command with several keys asks for at once, estimated from earlier ones. */
-export const BYTES_AT_ONCE = 4 * 1024 * 1024;
-/** The least length of a value that is assumed for that. */
-export const VALUE_BYTES_GUESSED = 32 * 1024;
+/**
+ * A command with up to `UNBATCHED_KEYS_MAX` keys requests them all together. A larger one uses batches of
+ * `KEYS_PER_BATCH`.
+ */
+export const UNBATCHED_KEYS_MAX = 1024;
+export const KEYS_PER_BATCH = 256;
+/** Maximum bytes of values that a multi-key command requests at a time, estimated from earlier values. */
+export const BATCH_BYTES_MAX = 4 * 1024 * 1024;
+/** Lower bound for the estimated size of one value. */
+export const VALUE_BYTES_ESTIMATE_MIN = 32 * 1024;

@@ -1,7 +1,7 @@
 import type { Clock } from '../../../cluster/ports/clock.js';
 import type { Log } from '../../../cluster/ports/log.js';
 import type { Timer, Timers } from '../../../cluster/ports/timers.js';
-import { QuietLog } from '../../../cluster/wire/quiet-log.js';
+import { RateLimitedLog } from '../../../cluster/wire/rate-limited-log.js';
 import type { ClientConnection } from './connection.js';
 import { type ClientLimits, LINGER_US, OUTPUT_STALL_US, SWEEP_PERIOD_MS } from './limits.js';
 import { TrafficTotals } from './traffic-totals.js';
@@ -12,19 +12,19 @@ const US_PER_S = 1_000_000;
 export class ClientRegistry implements Iterable<ClientConnection> {
   readonly totals = new TrafficTotals();
   private readonly byIds = new Map<number, ClientConnection>();
-  /** Connections that this node has ended and the client has not, with the time until which they may stay. */
+  /** Connections that this node has half-closed, with the deadline for the client to close its side. */
   private readonly lingering = new Map<ClientConnection, number>();
   private lastId = 0;
-  private sweeping: Timer | undefined;
+  private sweepTimer: Timer | undefined;
   private whenEmpty: (() => void)[] = [];
-  /** Many clients may stop reading at once, so these messages are limited. */
-  private readonly quietLog: QuietLog;
+  /** Rate-limited, because many clients may stop reading at the same time. */
+  private readonly quietLog: RateLimitedLog;
 
   constructor(
     private readonly world: { readonly clock: Clock; readonly timers: Timers; readonly log: Log },
     private readonly limits: ClientLimits,
   ) {
-    this.quietLog = new QuietLog(world.clock, world.log);
+    this.quietLog = new RateLimitedLog(world.clock, world.log);
   }
 
   /** Clients that can send requests. */
@@ -36,7 +36,7 @@ export class ClientRegistry implements Iterable<ClientConnection> {
     return this.byIds.size >= this.limits.clientsMax;
   }
 
-  /** Ids rise, and are never used again. */
+  /** Ids increase and are never reused. */
   nextId(): number {
     return ++this.lastId;
   }
@@ -45,7 +45,7 @@ export class ClientRegistry implements Iterable<ClientConnection> {
     return this.byIds.get(id);
   }
 
-  /** In the order in which they came. Clients may be closed meanwhile. */
+  /** Iterates in connection order. It is safe to close clients while iterating. */
   [Symbol.iterator](): IterableIterator<ClientConnection> {
     return this.byIds.values();
   }
@@ -54,35 +54,34 @@ export class ClientRegistry implements Iterable<ClientConnection> {
   add(connection: ClientConnection): void {
     this.byIds.set(connection.id, connection);
     this.totals.connectionsAccepted++;
-    this.sweeping ??= this.world.timers.every(SWEEP_PERIOD_MS, () => this.sweep());
+    this.sweepTimer ??= this.world.timers.every(SWEEP_PERIOD_MS, () => this.sweep());
   }
 
-  /** The client takes no more requests. Called by the connection's context. */
-  gone(connection: ClientConnection, reason: string): void {
+  /** Called when a connection stops accepting requests. Its socket may still be open. */
+  onDisconnected(connection: ClientConnection, reason: string): void {
     this.byIds.delete(connection.id);
     this.lingering.set(connection, this.world.clock.monotonicUs() + LINGER_US);
-    this.world.log.debug({ client: connection.id, address: connection.address, reason }, 'A client is gone');
+    this.world.log.debug({ client: connection.id, address: connection.address, reason }, 'A client disconnected');
   }
 
-  /** The client's socket is closed. Called by the connection's context. */
-  released(connection: ClientConnection): void {
+  onSocketClosed(connection: ClientConnection): void {
     this.lingering.delete(connection);
-    this.settle();
+    this.checkEmpty();
   }
 
-  /** Ends all clients after their last replies. Those that are left at `deadlineMs` are closed at once. */
+  /** Closes all clients after their pending replies, and force-closes any that remain after `deadlineMs`. */
   async endAll(deadlineMs: number): Promise<void> {
     const emptied = new Promise<void>((resolve) => this.whenEmpty.push(resolve));
     for (const connection of this) connection.closeAfterReplies();
     const timer = this.world.timers.after(deadlineMs, () => {
-      for (const connection of [...this, ...this.lingering.keys()]) connection.close('the server stops');
+      for (const connection of [...this, ...this.lingering.keys()]) connection.close('the server is shutting down');
     });
-    this.settle();
+    this.checkEmpty();
     await emptied;
     timer.stop();
   }
 
-  /** Checks all clients at once, instead of a timer for each. */
+  /** Closes idle, stalled and lingering clients. One periodic sweep avoids a timer per client. */
   private sweep(): void {
     const nowUs = this.world.clock.monotonicUs();
     const idleUs = this.limits.idleTimeoutS * US_PER_S;
@@ -92,18 +91,18 @@ export class ClientRegistry implements Iterable<ClientConnection> {
         this.quietLog.warn(
           address.slice(0, address.lastIndexOf(':')),
           { client: id, address, bytes: connection.queuedBytes },
-          'A client that does not read is closed',
+          'Closing a client that does not read its replies',
         );
         this.totals.outputBufferCloses++;
         connection.close('it does not read its replies');
       } else if (connection.subscriptions !== undefined) {
-        // As in Redis, one who listens may be silent for any time.
+        // As in Redis, subscribers are exempt from the idle timeout.
         connection.replies.checkPushed();
       } else if (
         idleUs > 0 &&
         !connection.isMonitor &&
-        connection.isAwaited &&
-        nowUs - Math.max(connection.lastInteractionUs, connection.answeredUs) > idleUs
+        connection.isIdle &&
+        nowUs - Math.max(connection.lastInteractionUs, connection.lastReplyUs) > idleUs
       ) {
         connection.close('it was idle for longer than timeout');
       }
@@ -111,13 +110,13 @@ export class ClientRegistry implements Iterable<ClientConnection> {
     for (const [connection, untilUs] of this.lingering) {
       if (nowUs > untilUs) connection.close('it does not close its end');
     }
-    this.settle();
+    this.checkEmpty();
   }
 
-  private settle(): void {
+  private checkEmpty(): void {
     if (this.byIds.size > 0 || this.lingering.size > 0) return;
-    this.sweeping?.stop();
-    this.sweeping = undefined;
+    this.sweepTimer?.stop();
+    this.sweepTimer = undefined;
     for (const resolve of this.whenEmpty) resolve();
     this.whenEmpty = [];
   }

@@ -5,30 +5,30 @@ import type { Login } from '../../acl/login.js';
 import type { Subscriptions } from '../../notifications/pubsub/subscriptions.js';
 import type { Tracker } from '../../notifications/tracking/tracker.js';
 import type { ReplyBuffer, RespVersion } from '../../protocol/resp/reply-buffer.js';
-import { VALUE_BYTES_GUESSED } from '../admission/limits.js';
+import { VALUE_BYTES_ESTIMATE_MIN } from '../admission/limits.js';
 import { type Outgoing, type QueuedRequests, WatchedKeys } from './transaction.js';
 
-/** A command that waits for something. */
+/** The state of a blocked command. */
 export interface Block {
   /** How `CLIENT UNBLOCK` ended the wait. */
   end: 'timeout' | 'error' | undefined;
-  /** Whether `CLIENT UNBLOCK` may end it. */
-  readonly mayEnd: boolean;
+  /** Whether `CLIENT UNBLOCK` may end the wait. */
+  readonly canUnblock: boolean;
   /** Called if the client disconnects before the wait ends. */
   readonly abandon?: () => void;
   /** Called when `CLIENT UNBLOCK` has set `end`. */
-  readonly ended?: () => void;
+  readonly onUnblocked?: () => void;
 }
 
-/** Who a client is, what it has chosen, and what its commands have begun. */
+/** Per-client state: identity, settings, and any open transaction, subscriptions or blocked command. */
 export class ClientState {
-  /** The database that `SELECT` has chosen, as the client numbers it. */
+  /** The logical database number set by `SELECT`. */
   selected = 0;
   resp: RespVersion = 2;
   name = '';
   libraryName = '';
   libraryVersion = '';
-  /** What it claims to be capable of (`CLIENT CAPA`), a letter for each. */
+  /** Capabilities declared with `CLIENT CAPA`, one letter each. */
   capabilities = '';
   /** The last command's full name, e.g. `client|list`. */
   lastCommand = '';
@@ -37,81 +37,82 @@ export class ClientState {
   isAsking = false;
   isNoEvict = false;
   isNoTouch = false;
-  /** Whether the client has asked which nodes are masters. It is then shown only each node's own keys. */
+  /** Whether the client has queried the cluster's masters. If so, each node lists only its own keys to it. */
   knowsMasters = false;
-  /** What its command waits for, other than replicas. */
+  /** Set while the client is blocked. Waiting for replica responses does not count. */
   block: Block | undefined = undefined;
-  /** The requests since `MULTI`. Undefined: there is no open transaction. */
+  /** The requests queued since `MULTI`, or undefined outside a transaction. */
   transaction: QueuedRequests | undefined = undefined;
-  /** How many commands the running transaction has. 0: none is running. */
+  /** Number of commands in the executing transaction, or 0 if there is none. */
   executing = 0;
-  /** Takes the replies of these commands, and what comes between them. */
-  answers: ReplyBuffer | undefined = undefined;
+  /** Collects the replies of the executing transaction, and any output interleaved with them. */
+  execReplies: ReplyBuffer | undefined = undefined;
   watched = new WatchedKeys();
   /** Set by `MONITOR`. */
   isMonitor = false;
-  /** Set by `DYNAMO FOLLOW AS`: it may write what the cluster copies from elsewhere. */
+  /** Set by `DYNAMO FOLLOW AS`, which lets the client write the data being replicated from an external source. */
   follows: string | undefined = undefined;
-  /** What the copying process uses the connection for. It has one connection per use. */
-  followsFor: string | undefined = undefined;
-  /** Undefined: there are none. */
+  /** What the replication process uses this connection for. It opens one connection per purpose. */
+  followPurpose: string | undefined = undefined;
+  /** Undefined if the client has no subscriptions. */
   subscriptions: Subscriptions | undefined = undefined;
-  /** Set by `CLIENT TRACKING`. Undefined: it hears of no changes. */
+  /** Set while `CLIENT TRACKING` is on. */
   tracker: Tracker | undefined = undefined;
-  /** What a running transaction or script publishes: it is sent when that has taken effect. */
+  /** Messages published by the running transaction or script. They are sent once it commits. */
   outbox: Outgoing[] | undefined = undefined;
-  /** Set by `SYNC`. What the client sends then goes to `receive`, not to commands. `status`: its line in `INFO replication`, if any. */
+  /**
+   * Set by `SYNC`. Input then goes to `receive` instead of being parsed as commands. `status` returns the replica's
+   * line in `INFO replication`, if any.
+   */
   replica: { receive(chunk: Buffer): void; status(): string | undefined } | undefined = undefined;
-  /** Is called once, when bytes were sent or the client has gone. For a reply that is made while it is sent. */
-  whenSent: (() => void) | undefined = undefined;
+  /** One-shot callback, run when output has been sent or the client disconnects. Used to stream replies. */
+  onSent: (() => void) | undefined = undefined;
 
   /**
-   * The expected length of values when it asks for many at a time, from those that it has received. Grows quickly and
-   * shrinks slowly.
+   * Estimated value size for this client's multi-key reads, based on earlier values. Grows quickly and shrinks slowly.
    */
-  valueBytesExpected = VALUE_BYTES_GUESSED;
+  valueBytesExpected = VALUE_BYTES_ESTIMATE_MIN;
 
-  /** What its commands ask for keys: the cluster, or in a transaction the keys of that. */
+  /** Where commands access keys: the cluster session, or the key set of the running transaction. */
   session: Keys;
 
-  /** `own` asks the cluster. */
   constructor(
-    readonly own: Session,
+    readonly clusterSession: Session,
     readonly login: Login,
   ) {
-    this.session = own;
+    this.session = clusterSession;
   }
 
-  /** Whether its commands ask the cluster, and not the keys of a transaction or a script. */
-  get asksCluster(): boolean {
+  /** False while commands run against the key set of a transaction or script. */
+  get usesClusterSession(): boolean {
     return this.session.missing === undefined;
   }
 
-  /** The stored database of its commands, from `selected` and `SWAPDB`. */
+  /** The stored database number that `selected` maps to, which `SWAPDB` can change. */
   get db(): number {
     return this.session.storedDatabase(this.selected);
   }
 
-  /** The address of a key in that database. */
+  /** Returns the address of a key in the current database. */
   addressOf(key: Buffer): Address {
     return this.session.addressOf(this.db, key);
   }
 
-  /** Whether what it sends belongs to a transaction. */
+  /** Whether the client is queueing or executing a transaction. */
   get isInTransaction(): boolean {
     return this.transaction !== undefined || this.executing > 0;
   }
 
-  /** Notes the length of one of many values that it has asked for at once. */
-  noteValue(bytes: number): void {
-    const surprise = bytes - this.valueBytesExpected;
+  /** Updates `valueBytesExpected` with the size of one value from a multi-key read. */
+  recordValueSize(bytes: number): void {
+    const delta = bytes - this.valueBytesExpected;
     this.valueBytesExpected = Math.max(
-      VALUE_BYTES_GUESSED,
-      this.valueBytesExpected + (surprise > 0 ? surprise : surprise / 16),
+      VALUE_BYTES_ESTIMATE_MIN,
+      this.valueBytesExpected + (delta > 0 ? delta : delta / 16),
     );
   }
 
-  /** Forgets what was queued and watched. */
+  /** Discards the queued commands and watched keys. */
   endTransaction(): void {
     this.transaction = undefined;
     this.watched = new WatchedKeys();

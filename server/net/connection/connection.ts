@@ -5,92 +5,90 @@ import { TLSSocket } from 'node:tls';
 import type { Session } from '../../../cluster/routing/session.js';
 import type { Login } from '../../acl/login.js';
 import type { ReplyBuffer } from '../../protocol/resp/reply-buffer.js';
-import { clientLine } from './client-line.js';
+import { formatClientInfo } from './client-info.js';
 import { ClientState } from './client-state.js';
 import { endpointText } from './endpoint.js';
-import type { LineContext } from './line-context.js';
-import { ReplyLine, type ReplySlot } from './reply-line.js';
-import { RequestLine } from './request-line.js';
+import type { QueueContext } from './queue-context.js';
+import { ReplyQueue, type ReplySlot } from './reply-queue.js';
+import { RequestQueue } from './request-queue.js';
 
-/** A socket, or a stream inside this process that says whom it stands for. */
+/** A socket, or an in-process stream that carries the addresses of the client it represents. */
 export type ClientSocket = Duplex & Pick<Socket, 'remoteAddress' | 'remotePort' | 'localAddress' | 'localPort'>;
 
-/** Answers requests. */
+/** Executes client requests. */
 export interface RequestHandler {
-  /** Is told how long each command took. */
-  readonly times: LineContext['times'];
-  /** The session with the cluster for a new connection. */
+  /** Records command durations. */
+  readonly times: QueueContext['timings'];
+  /** Creates the cluster session for a new connection. */
   openSession(): Session;
-  /** The login of a new connection. */
+  /** Creates the initial login state of a new connection. */
   openLogin(): Login;
-  /** The complete reply for a client that is turned away because of its address. Undefined if it is served. */
+  /** Returns the encoded error reply if clients from this address are rejected, otherwise undefined. */
   doorFault(remoteAddress: string | undefined): string | undefined;
   /**
-   * Answers one request: opens a slot, writes the reply and completes it, now or later. `args` has at least one
-   * element. `slot`: for the reply of a command that belongs to another one.
+   * Executes one request: opens a reply slot, writes the reply and completes the slot, possibly asynchronously. `args`
+   * is never empty. A nested command passes the `slot` to reply into.
    */
   dispatch(connection: ClientConnection, args: Buffer[], slot?: ReplySlot): void;
 }
 
-/** What all connections of a server share. */
-export interface ConnectionContext extends LineContext {
+/** State shared by all connections of a server. */
+export interface ConnectionContext extends QueueContext {
   readonly handler: RequestHandler;
-  /** Called once for each connection, when it takes no more requests. Its socket is closed, or will be. */
-  gone(connection: ClientConnection, reason: string): void;
-  /** Called once for each connection after `gone`, when its socket is closed. */
-  released(connection: ClientConnection): void;
+  /** Called once per connection, when it stops accepting requests. Its socket is closed or closing. */
+  onDisconnected(connection: ClientConnection, reason: string): void;
+  /** Called once per connection, after `onDisconnected`, when its socket has closed. */
+  onSocketClosed(connection: ClientConnection): void;
 }
 
 /**
- * One client: its requests, and its replies in the order of the requests, with one write in each turn. If
- * too many replies wait, its requests are left in the socket. Beyond the hard limit it is disconnected.
+ * One client connection. Replies are sent in request order, with one write per tick. Reading pauses when too many
+ * replies are pending, and the client is disconnected beyond the hard output limit.
  */
 export class ClientConnection extends ClientState {
   readonly address: string;
   readonly localAddress: string;
-  /** Whether it came over TLS. */
+  /** Whether the connection uses TLS. */
   readonly isSecure: boolean;
   readonly createdUs: number;
   lastInteractionUs: number;
-  answeredUs = 0;
+  lastReplyUs = 0;
 
   bytesIn = 0;
   commandCount = 0;
 
-  /** What it sends, in its order. */
-  readonly requests: RequestLine;
-  /** What it is answered, in the same order. */
-  readonly replies: ReplyLine;
-  /** The buffer for the next reply. Only for slots. */
+  readonly requests: RequestQueue;
+  readonly replies: ReplyQueue;
+  /** The output buffer. Only reply slots may use it. */
   readonly out: ReplyBuffer;
 
   private isClosing = false;
-  private isGone = false;
+  private disconnected = false;
 
   constructor(
     readonly id: number,
     private readonly socket: ClientSocket,
     readonly context: ConnectionContext,
-    /** The Unix socket through which it came, if it did. */
+    /** The Unix socket path, if the client connected through one. */
     readonly path?: string,
   ) {
     super(context.handler.openSession(), context.handler.openLogin());
-    // As in Redis.
+    // As in Redis, the address of a Unix socket client is `path:0`.
     const local = path && `${path}:0`;
     this.address = local ?? endpointText(socket.remoteAddress, socket.remotePort);
     this.localAddress = local ?? endpointText(socket.localAddress, socket.localPort);
     this.isSecure = socket instanceof TLSSocket;
     this.createdUs = context.clock.monotonicUs();
     this.lastInteractionUs = this.createdUs;
-    this.replies = new ReplyLine(this, socket, context);
+    this.replies = new ReplyQueue(this, socket, context);
     this.out = this.replies.out;
-    this.requests = new RequestLine(this, socket, context);
+    this.requests = new RequestQueue(this, socket, context);
     socket.on('data', (chunk: Buffer) => this.requests.received(chunk));
     socket.on('end', () => this.requests.ended());
     socket.on('error', (error) => this.close(error.message));
     socket.on('close', () => {
-      this.leave('it closed the connection');
-      context.released(this);
+      this.markDisconnected('it closed the connection');
+      context.onSocketClosed(this);
     });
   }
 
@@ -99,52 +97,55 @@ export class ClientConnection extends ClientState {
     return this.replies.count;
   }
 
-  /** Bytes of replies that the kernel has not taken. */
+  /** Reply bytes not yet accepted by the kernel. */
   get queuedBytes(): number {
     return this.replies.bytes;
   }
 
-  /** Bytes of requests that are kept. */
+  /** Buffered request bytes. */
   get requestBytes(): number {
     return this.requests.bytes;
   }
 
-  /** True while its requests are left in the socket. */
+  /** Whether reading from the client is paused. */
   get isHeld(): boolean {
     return this.requests.isHeld;
   }
 
-  /** Whether it is the client's turn: all its requests are answered, and none is being read or waiting. */
-  get isAwaited(): boolean {
+  /** Whether the server is waiting for the client: no request is in progress or held back. */
+  get isIdle(): boolean {
     return this.outstanding === 0 && !this.requests.isHeld;
   }
 
-  /** Whether nobody receives its replies any more. */
-  get hasGone(): boolean {
-    return this.isGone;
+  /** Whether replies can no longer be delivered. */
+  get isDisconnected(): boolean {
+    return this.disconnected;
   }
 
-  /** Whether it takes no more requests, because it was closed or will be after its last replies. */
+  /**
+   * Whether the connection has stopped accepting requests, because it is closed or will close after its pending
+   * replies.
+   */
   get isClosed(): boolean {
-    return this.isClosing || this.isGone;
+    return this.isClosing || this.disconnected;
   }
 
-  /** How long the client has read nothing although replies wait for it, in µs. */
+  /** How long the client has left pending replies unread, in µs. */
   stalledUs(nowUs: number): number {
-    // A replica that loads its file reads nothing.
+    // Replicas are exempt, because they read nothing while loading the RDB file.
     return this.replica === undefined && (this.requests.isHeld || this.isClosing) ? this.replies.stalledUs(nowUs) : 0;
   }
 
-  /** Its line in `CLIENT LIST`. */
+  /** Returns the client's line in `CLIENT LIST`. */
   describe(nowUs: number): string {
-    return clientLine(this, nowUs);
+    return formatClientInfo(this, nowUs);
   }
 
-  /** Takes no more requests. Closes when all earlier ones are answered and the replies are sent. */
+  /** Stops accepting requests, and closes once all pending replies have been sent. */
   closeAfterReplies(): void {
-    // What its command waits for may never come.
-    if (this.block?.ended !== undefined || this.replica !== undefined) {
-      this.close('it waited for something');
+    // A blocked command or a replication stream may never finish, so close immediately.
+    if (this.block?.onUnblocked !== undefined || this.replica !== undefined) {
+      this.close('it was blocked or replicating');
       return;
     }
     this.requests.stop();
@@ -152,18 +153,18 @@ export class ClientConnection extends ClientState {
     this.replies.flushSoon();
   }
 
-  /** Closes at once. Replies that were not sent are lost. */
+  /** Closes immediately, dropping unsent replies. */
   close(reason: string): void {
     this.socket.destroy();
-    this.leave(reason);
+    this.markDisconnected(reason);
   }
 
-  /** This and everything below is only for the line of requests. */
+  /** This method and those below are for the request and reply queues only. */
   dispatch(args: Buffer[], slot?: ReplySlot): void {
     this.context.handler.dispatch(this, args, slot);
   }
 
-  /** Answers bytes that are no request with an error, and takes no more from this client. */
+  /** Replies with a protocol error and closes the connection. */
   refuse(text: string): void {
     const slot = this.replies.open();
     slot.out.error(text, 'latin1');
@@ -171,39 +172,39 @@ export class ClientConnection extends ClientState {
     this.closeAfterReplies();
   }
 
-  /** Checks what is possible now that bytes were sent. */
-  settle(): void {
-    this.transaction?.keep();
-    if (this.whenSent !== undefined) this.tellSent();
-    this.requests.readOn();
+  /** Continues work that was waiting for output to drain: streamed replies, paused reads or a pending close. */
+  checkEmpty(): void {
+    this.transaction?.copyArguments();
+    if (this.onSent !== undefined) this.notifySent();
+    this.requests.resumeReading();
     if (this.isClosing && this.replies.count === 0 && this.queuedBytes === 0) this.end();
   }
 
   /**
-   * Ends the connection, but still reads and ignores what arrives: with unread bytes the kernel would drop our last
-   * reply when the socket closes.
+   * Half-closes the socket, and keeps discarding input: closing with unread bytes would make the kernel drop the last
+   * reply.
    */
   private end(): void {
     this.socket.end();
     this.socket.resume();
-    this.leave('it was told goodbye');
+    this.markDisconnected('it was closed after its last reply');
   }
 
-  private leave(reason: string): void {
-    if (this.isGone) return;
-    this.isGone = true;
+  private markDisconnected(reason: string): void {
+    if (this.disconnected) return;
+    this.disconnected = true;
     this.replies.abandon();
-    this.requests.leave();
+    this.requests.onDisconnected();
     this.block?.abandon?.();
     this.subscriptions?.end();
     this.tracker?.end();
-    this.tellSent();
-    this.context.gone(this, reason);
+    this.notifySent();
+    this.context.onDisconnected(this, reason);
   }
 
-  private tellSent(): void {
-    const { whenSent } = this;
-    this.whenSent = undefined;
-    whenSent?.();
+  private notifySent(): void {
+    const { onSent } = this;
+    this.onSent = undefined;
+    onSent?.();
   }
 }

@@ -16,14 +16,14 @@ export class ListenError extends Error {
     return new ListenError(`cannot listen on the Unix socket ${path}: ${reason}`, { cause: error });
   }
 
-  /** What the system says against an address. `use`: what the port is for, if not for clients. */
-  static of(error: unknown, host: string, port: number, use = ''): ListenError {
+  /** Wraps a system error. `purpose` describes the port in the message, unless it is the client port. */
+  static of(error: unknown, host: string, port: number, purpose = ''): ListenError {
     const reason = REASONS[codeOf(error)] ?? String(error);
-    return new ListenError(`cannot listen on ${endpointText(host, port)}${use}: ${reason}`, { cause: error });
+    return new ListenError(`cannot listen on ${endpointText(host, port)}${purpose}: ${reason}`, { cause: error });
   }
 }
 
-/** The code of an error of the system. */
+/** Returns the `code` of a system error, or '' if it has none. */
 export function codeOf(error: unknown): string {
   return error instanceof Error && 'code' in error ? String(error.code) : '';
 }

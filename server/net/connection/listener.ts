@@ -4,12 +4,12 @@ import { TLSSocket } from 'node:tls';
 import type { Clock } from '../../../cluster/ports/clock.js';
 import type { Log } from '../../../cluster/ports/log.js';
 import type { Timers } from '../../../cluster/ports/timers.js';
-import { QuietLog } from '../../../cluster/wire/quiet-log.js';
+import { RateLimitedLog } from '../../../cluster/wire/rate-limited-log.js';
 import { readingShared } from '../../../cluster/wire/shared-reads.js';
 import { BufferPool } from '../../protocol/resp/reply-memory.js';
 import { RequestMemory } from '../../protocol/resp/request-bytes.js';
-import { TurnShare } from '../admission/turn-share.js';
-import type { TlsDoor } from '../tls/tls-door.js';
+import { ClientScheduler } from '../admission/client-scheduler.js';
+import type { TlsAcceptor } from '../tls/tls-acceptor.js';
 import type { ClientRegistry } from './client-registry.js';
 import type { ClientSocket, ConnectionContext, RequestHandler } from './connection.js';
 import { ClientConnection } from './connection.js';
@@ -18,8 +18,8 @@ import { type LocalSocket, OpenPorts, type PortOptions } from './open-ports.js';
 import { FlushQueue } from './socket-writer.js';
 
 export interface ListenOptions extends PortOptions {
-  /** Clients come in through it; not given: they come without TLS. */
-  readonly door?: TlsDoor;
+  /** Performs the TLS handshakes. Omit it for a plaintext port. */
+  readonly acceptor?: TlsAcceptor;
 }
 
 const FULL = '-ERR max number of clients reached\r\n';
@@ -27,12 +27,12 @@ const MS_PER_S = 1000;
 const KEEP_ALIVE_PROBES = 3;
 const US_PER_MS = 1000;
 
-/** Accepts clients and gives each a connection. */
+/** Accepts client sockets and creates a `ClientConnection` for each. */
 export class ClientListener {
   private readonly ports: OpenPorts;
   private readonly context: ConnectionContext;
   private readonly refused = new Set<net.Socket>();
-  private readonly quietLog: QuietLog;
+  private readonly quietLog: RateLimitedLog;
   private boundPort = 0;
 
   constructor(
@@ -41,25 +41,25 @@ export class ClientListener {
     private readonly limits: ClientLimits,
     handler: RequestHandler,
   ) {
-    this.quietLog = new QuietLog(world.clock, world.log);
+    this.quietLog = new RateLimitedLog(world.clock, world.log);
     this.ports = new OpenPorts(this.quietLog);
-    const share = new TurnShare(world.timers, world.clock);
+    const scheduler = new ClientScheduler(world.timers, world.clock);
     this.context = {
       handler,
-      times: handler.times,
+      timings: handler.times,
       limits,
       clock: world.clock,
-      flushes: new FlushQueue(world.timers, share),
-      share,
+      flushes: new FlushQueue(world.timers, scheduler),
+      scheduler,
       pool: new BufferPool(),
       requestMemory: new RequestMemory(),
       totals: clients.totals,
-      gone: (connection, reason) => clients.gone(connection, reason),
-      released: (connection) => clients.released(connection),
+      onDisconnected: (connection, reason) => clients.onDisconnected(connection, reason),
+      onSocketClosed: (connection) => clients.onSocketClosed(connection),
     };
   }
 
-  /** The port for clients, from the last call of `listen`. 0 until that is done. */
+  /** The port bound by the last `listen` call, or 0 before that. */
   get port(): number {
     return this.boundPort;
   }
@@ -69,21 +69,22 @@ export class ClientListener {
    * then listens on none of them.
    */
   async listen(options: ListenOptions): Promise<number> {
-    const { door } = options;
-    if (door !== undefined) this.waitBehind(door);
-    const take = door === undefined ? (socket: net.Socket) => this.acceptPlain(socket) : this.throughDoor(door);
-    this.boundPort = await this.ports.listen(options, take);
+    const { acceptor } = options;
+    if (acceptor !== undefined) this.attachAcceptor(acceptor);
+    const onConnection =
+      acceptor === undefined ? (socket: net.Socket) => this.acceptPlain(socket) : this.tlsHandler(acceptor);
+    this.boundPort = await this.ports.listen(options, onConnection);
     return this.boundPort;
   }
 
-  /** Listens on a Unix socket, in the place of one that is left of an earlier process. Rejects with `ListenError`. */
-  listenLocally(local: LocalSocket): Promise<void> {
-    return this.ports.listenLocally(local, (socket) => this.acceptPlain(socket, local.path));
+  /** Listens on a Unix socket, replacing any stale socket file. Rejects with `ListenError`. */
+  listenUnix(local: LocalSocket): Promise<void> {
+    return this.ports.listenUnix(local, (socket) => this.acceptPlain(socket, local.path));
   }
 
   /**
-   * Accepts no more clients, and ends all after their last replies. Those that are left at `deadlineMs` are closed at
-   * once.
+   * Stops accepting, closes all clients after their pending replies, and force-closes any that remain after
+   * `deadlineMs`.
    */
   async close(deadlineMs: number): Promise<void> {
     const stopped = this.ports.close();
@@ -92,25 +93,32 @@ export class ClientListener {
     await stopped;
   }
 
-  /** Takes a connection that did not come through a port. */
+  /** Registers a connection that was not accepted on a listening port. */
   adopt(socket: ClientSocket): ClientConnection {
     const connection = new ClientConnection(this.clients.nextId(), socket, this.context);
     this.clients.add(connection);
     return connection;
   }
 
-  /** A connection without a socket, which counts as no client. It runs commands for the clients of other nodes. */
+  /**
+   * Creates a socketless connection that is not counted as a client. It runs commands for the clients of other nodes.
+   */
   detachedConnection(): ClientConnection {
-    const nowhere = { remoteAddress: undefined, remotePort: undefined, localAddress: undefined, localPort: undefined };
-    return new ClientConnection(0, Object.assign(new PassThrough(), nowhere), this.context);
+    const noAddress = {
+      remoteAddress: undefined,
+      remotePort: undefined,
+      localAddress: undefined,
+      localPort: undefined,
+    };
+    return new ClientConnection(0, Object.assign(new PassThrough(), noAddress), this.context);
   }
 
   /** As in Redis, a client beyond the limit does not even get a TLS handshake. */
-  private throughDoor(door: TlsDoor): (socket: net.Socket) => void {
+  private tlsHandler(acceptor: TlsAcceptor): (socket: net.Socket) => void {
     return (socket) => {
       if (!this.clients.isFull) {
         this.keepAlive(socket);
-        door.take(socket);
+        acceptor.accept(socket);
         return;
       }
       this.clients.totals.connectionsRefused++;
@@ -118,25 +126,25 @@ export class ClientListener {
     };
   }
 
-  private waitBehind(door: TlsDoor): void {
-    door.leadTo({
+  private attachAcceptor(acceptor: TlsAcceptor): void {
+    acceptor.setHandler({
       admit: (socket) => this.accept(socket),
-      takesPlain: () => false,
+      acceptsPlain: () => false,
       admitPlain: (socket) => socket.destroy(),
-      turnedAway: (address, reason) => {
+      onRejected: (address, reason) => {
         const host = address.slice(0, address.lastIndexOf(':'));
         this.quietLog.warn(`${host} ${reason}`, { address, reason }, 'the TLS handshake of a client has failed');
       },
     });
   }
 
-  /** As in Redis, a silent client is probed, and closed after twice that time. */
+  /** Enables TCP keep-alive. As in Redis, a dead client is dropped after twice the configured interval. */
   private keepAlive(socket: net.Socket): void {
     const { keepAliveS } = this.limits;
     if (keepAliveS === 0) return;
     const idleMs = keepAliveS * MS_PER_S;
-    // Node.js 20 and 22 ignore the last two arguments. There a client that does not answer is closed ten seconds after
-    // the first probe.
+    // Node.js 20 and 22 ignore the last two arguments, and drop an unresponsive client ten seconds after the first
+    // probe.
     const everyMs = Math.max(MS_PER_S, idleMs / KEEP_ALIVE_PROBES);
     Reflect.apply(socket.setKeepAlive, socket, [true, idleMs, everyMs, KEEP_ALIVE_PROBES]);
   }
@@ -149,23 +157,23 @@ export class ClientListener {
     socket.resume();
   }
 
-  /** `path`: that of the Unix socket through which it came. */
+  /** `path` is set for a connection on a Unix socket. */
   private accept(socket: net.Socket, path?: string): void {
-    const fault = this.clients.isFull ? FULL : this.faultOf(socket, path);
-    if (fault !== undefined) {
-      this.refuse(socket, fault);
+    const rejection = this.clients.isFull ? FULL : this.rejectionFor(socket, path);
+    if (rejection !== undefined) {
+      this.refuse(socket, rejection);
       return;
     }
     if (!(socket instanceof TLSSocket)) this.keepAlive(socket);
     this.clients.add(new ClientConnection(this.clients.nextId(), socket, this.context, path));
   }
 
-  /** Why a client may not come in from where it is. */
-  private faultOf({ remoteAddress }: net.Socket, path: string | undefined): string | undefined {
+  /** Returns the error reply if the client's address is not allowed. Unix socket clients are always allowed. */
+  private rejectionFor({ remoteAddress }: net.Socket, path: string | undefined): string | undefined {
     return path === undefined ? this.context.handler.doorFault(remoteAddress) : undefined;
   }
 
-  private refuse(socket: net.Socket, fault: string): void {
+  private refuse(socket: net.Socket, rejection: string): void {
     this.clients.totals.connectionsRefused++;
     if (this.refused.size >= refusedMax(this.limits.clientsMax)) {
       socket.destroy();
@@ -179,6 +187,6 @@ export class ClientListener {
       this.refused.delete(socket);
     });
     socket.resume();
-    socket.end(fault);
+    socket.end(rejection);
   }
 }

@@ -3,24 +3,24 @@ import type { MessageLimits } from './limits.js';
 
 const US_PER_S = 1_000_000;
 
-/** Messages for one client that answer none of its requests: those that wait, and whether the client reads them. */
+/** Buffers one client's push messages, and enforces its pub/sub output limits. */
 export class PushedMessages {
-  /** Messages that came amid a reply. */
+  /** Messages that arrived while a reply was partly written. */
   #waiting: Buffer[] = [];
   #bytes = 0;
-  /** Since when more than the soft limit has waited without a break. */
-  #muchSinceUs: number | undefined;
+  /** When the pending output last rose above the soft limit. Undefined while it is below. */
+  #overSoftLimitSinceUs: number | undefined;
 
   get bytes(): number {
     return this.#bytes;
   }
 
-  keep(message: Buffer): void {
+  add(message: Buffer): void {
     this.#waiting.push(message);
     this.#bytes += message.length;
   }
 
-  /** All that were kept, in their order. They are forgotten here. */
+  /** Removes and returns all buffered messages, in order. */
   takeAll(): readonly Buffer[] {
     const taken = this.#waiting;
     this.#waiting = [];
@@ -28,15 +28,15 @@ export class PushedMessages {
     return taken;
   }
 
-  /** Whether the client reads too slowly, if so many bytes wait for it now. */
-  isTooMuch(queuedBytes: number, { hardBytes, softBytes, softS }: MessageLimits, clock: Clock): boolean {
+  /** Whether the pending output exceeds the hard limit, or has exceeded the soft limit for too long. */
+  exceedsLimits(queuedBytes: number, { hardBytes, softBytes, softS }: MessageLimits, clock: Clock): boolean {
     if (hardBytes > 0 && queuedBytes > hardBytes) return true;
     if (softBytes === 0 || queuedBytes <= softBytes) {
-      this.#muchSinceUs = undefined;
+      this.#overSoftLimitSinceUs = undefined;
       return false;
     }
     const nowUs = clock.monotonicUs();
-    this.#muchSinceUs ??= nowUs;
-    return nowUs - this.#muchSinceUs > softS * US_PER_S;
+    this.#overSoftLimitSinceUs ??= nowUs;
+    return nowUs - this.#overSoftLimitSinceUs > softS * US_PER_S;
   }
 }

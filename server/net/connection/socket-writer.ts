@@ -3,24 +3,26 @@ import type { Duplex } from 'node:stream';
 import type { Clock } from '../../../cluster/ports/clock.js';
 import type { Timers } from '../../../cluster/ports/timers.js';
 import { DirectWriter } from '../../../cluster/wire/direct-writes.js';
-import type { TurnShare } from '../admission/turn-share.js';
+import type { ClientScheduler } from '../admission/client-scheduler.js';
 
-/** Writes to a socket, one lot of bytes at a time, because a socket reports a write only when all of it is gone. */
+/** Writes to a socket one chunk at a time, because a socket reports progress only when an entire write completes. */
 export class SocketWriter {
-  /** When the kernel last took bytes, by the monotonic clock. Only valid while there are unsent bytes. */
+  /** When the kernel last accepted bytes, on the monotonic clock. Only valid while there are unsent bytes. */
   private progressUs = 0;
   private unsent = 0;
   private writesPending = 0;
   private readonly direct: DirectWriter;
-  /** Whether the present lot was written past the stream. The stream's callbacks are then about earlier lots. */
+  /** Whether the current chunk bypassed the stream. If so, stream callbacks refer to earlier chunks. */
   private isDirect = false;
   private readonly written = (error?: Error | null): void => this.writeDone(error);
-  private readonly sentLater = (): void => {
+  private readonly onDirectSent = (): void => {
     this.unsent = 0;
     this.onSent();
   };
 
-  /** @param onSent called when the kernel has taken all of a lot that `write` could not send at once. */
+  /**
+   * @param onSent called when the kernel has accepted the rest of a chunk that `write` could not send synchronously.
+   */
   constructor(
     private readonly socket: Duplex,
     private readonly clock: Clock,
@@ -29,25 +31,25 @@ export class SocketWriter {
     this.direct = new DirectWriter(socket);
   }
 
-  /** Bytes of the present lot that the kernel has not taken. The next lot may be written only when this is 0. */
+  /** Size of the chunk still being written. The next chunk may be written only when this is 0. */
   get unsentBytes(): number {
     return this.unsent;
   }
 
-  /** How long the kernel has taken no bytes, in µs, although there are some. */
+  /** How long the current write has been pending, in µs. */
   stalledUs(nowUs: number): number {
     return this.unsent === 0 ? 0 : nowUs - this.progressUs;
   }
 
   /**
-   * Sends `bytes`. True: the kernel has taken all, and the memory can be reused. False: the memory belongs to the
-   * writer until `onSent`.
+   * Returns true if the kernel accepted all of `bytes`, so the memory can be reused. Otherwise the writer owns the
+   * memory until `onSent`.
    */
   write(bytes: Buffer): boolean {
-    // A failed socket accepts all bytes and drops them. So they are left unsent here, and no more replies are made.
+    // A destroyed socket silently drops writes. Count the bytes as unsent, so that no more replies are produced.
     if (!this.socket.destroyed) {
       this.isDirect = true;
-      const isTaken = this.direct.write(bytes, this.sentLater) ?? this.writeToStream(bytes);
+      const isTaken = this.direct.write(bytes, this.onDirectSent) ?? this.writeToStream(bytes);
       if (isTaken) return true;
     }
     this.unsent = bytes.length;
@@ -65,25 +67,25 @@ export class SocketWriter {
   private writeDone(error?: Error | null): void {
     this.writesPending--;
     if (error || this.isDirect) return;
-    // Callbacks of writes that were taken at once arrive late, and say nothing new.
+    // Ignore late callbacks for writes that completed synchronously.
     if (this.writesPending > 0 || this.unsent === 0) return;
     this.unsent = 0;
     this.onSent();
   }
 }
 
-/** Something that gathers output during a turn of the event loop. */
+/** A writer that buffers output during an event loop tick. */
 export interface Flushable {
   flush(): void;
 }
 
-/** Flushes all writers together at the end of a turn, with one write for each. */
+/** Flushes all writers together at the end of a tick, with one write each. */
 export class FlushQueue {
   private dirty: Flushable[] = [];
   private spare: Flushable[] = [];
   private isFlushing = false;
   private readonly flushAll = (): void => {
-    this.share.turnEnded();
+    this.scheduler.endTick();
     const due = this.dirty;
     this.dirty = this.spare;
     this.spare = due;
@@ -93,15 +95,15 @@ export class FlushQueue {
     while (due.length > 0) due.pop();
   };
 
-  /** `share`: is told when a turn has ended. */
+  /** `scheduler` is notified at the end of each tick. */
   constructor(
     private readonly timers: Timers,
-    private readonly share: Pick<TurnShare, 'turnEnded'>,
+    private readonly scheduler: Pick<ClientScheduler, 'endTick'>,
   ) {}
 
-  /** Adds a writer, at most once until it is flushed. What is added during a flush waits for the next turn. */
+  /** Adds a writer. Call at most once per flush. A writer added during a flush waits for the next tick. */
   add(flushable: Flushable): void {
-    if (this.dirty.length === 0) this.timers.endOfTurn(this.flushAll, !this.isFlushing);
+    if (this.dirty.length === 0) this.timers.endOfTick(this.flushAll, !this.isFlushing);
     this.dirty.push(flushable);
   }
 }

@@ -1,4 +1,4 @@
-/** Totals over all clients since the start. Only `queuedBytes` and `outstanding` are about the present clients. */
+/** Totals over all clients since startup, except `queuedBytes` and `outstanding`, which are gauges. */
 export class TrafficTotals {
   connectionsAccepted = 0;
   connectionsRefused = 0;
@@ -9,7 +9,7 @@ export class TrafficTotals {
   writes = 0;
   queryBufferCloses = 0;
   outputBufferCloses = 0;
-  /** Bytes of replies that the kernel had not taken at the last flushes. */
+  /** Reply bytes not yet accepted by the kernel, as of each client's last flush. */
   queuedBytes = 0;
   /** Commands that are not answered yet. */
   outstanding = 0;

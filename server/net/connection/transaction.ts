@@ -4,7 +4,7 @@ import { RequestMemory } from '../../protocol/resp/request-bytes.js';
 import {
   TRANSACTION_ARGUMENT_BYTES,
   TRANSACTION_BYTES_MAX,
-  TRANSACTION_PIECE_BYTES,
+  TRANSACTION_CHUNK_BYTES,
   TRANSACTION_REQUESTS_MAX,
   WATCHED_BYTES_MAX,
   WATCHED_KEYS_MAX,
@@ -17,15 +17,15 @@ export interface Outgoing {
   readonly message: Buffer;
 }
 
-/** A watched key, and its state when `WATCH` named it. */
+/** A watched key, and its state at the time of `WATCH`. */
 export interface WatchedKey {
-  /** The client's number of the database. The address is in the stored database that it meant then. */
+  /** The logical database number. `address` uses the stored database that it mapped to at the time. */
   readonly number: number;
   readonly address: Address;
-  /** Stands for the versions that the replicas held. */
+  /** A fingerprint of the versions that the replicas held. */
   readonly state: string;
   /** See `KeyMark`. */
-  readonly moment?: number;
+  readonly timestamp?: number;
 }
 
 /** The keys that a client watches until its next `EXEC`. */
@@ -34,13 +34,13 @@ export class WatchedKeys {
   #count = 0;
   #bytes = 0;
 
-  /** Whether all keys are there for which room was made. */
+  /** Whether all reserved keys have been added. */
   get isComplete(): boolean {
     return this.keys.length === this.#count;
   }
 
-  /** Makes room for keys that will be added. Returns false if there is not enough room for all of them. */
-  expect(names: readonly Buffer[]): boolean {
+  /** Reserves capacity for keys that will be added. Returns false if they would exceed the limits. */
+  reserve(names: readonly Buffer[]): boolean {
     const bytes = this.#bytes + bytesOf(names);
     if (this.#count + names.length > WATCHED_KEYS_MAX || bytes > WATCHED_BYTES_MAX) return false;
     this.#count += names.length;
@@ -53,17 +53,17 @@ export class WatchedKeys {
 export class QueuedRequests {
   readonly requests: Buffer[][] = [];
   /** Whether a request was refused. `EXEC` then runs none of them. */
-  isDoomed = false;
-  /** One of the requests writes. */
+  isAborted = false;
+  /** Whether any queued command writes. */
   writes = false;
-  /** One of them may take further memory. */
-  takesMemory = false;
+  /** Whether any queued command may increase memory usage. */
+  mayGrowMemory = false;
   #bytes = 0;
-  /** How many requests have memory of their own. */
-  #kept = 0;
+  /** Number of requests already copied by `copyArguments`. */
+  #copiedCount = 0;
   #memory: RequestMemory | undefined;
 
-  /** Adds a request for `EXEC`. Returns false if there is no room for it. */
+  /** Queues a request for `EXEC`. Returns false if it exceeds the transaction limits. */
   add(args: Buffer[]): boolean {
     this.#bytes += bytesOf(args) + args.length * TRANSACTION_ARGUMENT_BYTES;
     if (this.requests.length >= TRANSACTION_REQUESTS_MAX || this.#bytes > TRANSACTION_BYTES_MAX) return false;
@@ -72,15 +72,17 @@ export class QueuedRequests {
   }
 
   /**
-   * `EXEC` has not come with the requests so far. They get memory of their own: that which they were read into is much longer, and would be
-   * kept for as long as they are.
+   * Copies the queued requests into private memory when `EXEC` did not arrive with them. Otherwise they would pin the
+   * much larger read buffer.
    */
-  keep(): void {
-    if (this.#kept === this.requests.length) return;
-    this.#memory ??= new RequestMemory(TRANSACTION_PIECE_BYTES);
+  copyArguments(): void {
+    if (this.#copiedCount === this.requests.length) return;
+    this.#memory ??= new RequestMemory(TRANSACTION_CHUNK_BYTES);
     const memory = this.#memory;
-    for (; this.#kept < this.requests.length; this.#kept++) {
-      this.requests[this.#kept] = (this.requests[this.#kept] ?? []).map((argument) => memory.keep(argument));
+    for (; this.#copiedCount < this.requests.length; this.#copiedCount++) {
+      this.requests[this.#copiedCount] = (this.requests[this.#copiedCount] ?? []).map((argument) =>
+        memory.keep(argument),
+      );
     }
   }
 }

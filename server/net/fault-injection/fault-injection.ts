@@ -1,6 +1,6 @@
 /**
- * Faults that `DEBUG PEER-DROP`, `DEBUG STORE-FAIL` and `DEBUG CLOCK-AHEAD` cause, for tests of clusters. Without these
- * commands it does nothing.
+ * Fault injection for cluster tests: `DEBUG PEER-DROP`, `DEBUG STORE-FAIL` and `DEBUG CLOCK-AHEAD`. Inert until one of
+ * these commands is used.
  */
 import type { Member } from '../../../cluster/membership/membership.js';
 import type { Clock } from '../../../cluster/ports/clock.js';
@@ -10,22 +10,22 @@ import type { PeerAddress, Transport } from '../../../cluster/ports/transport.js
 import type { NodeId } from '../../../cluster/ring/ring.js';
 import { FailingStore } from './failing-store.js';
 import type { PeerOutages } from './gated-link.js';
-import { GatedTransport, type PeerBook } from './gated-transport.js';
+import { GatedTransport, type OutageRegistry } from './gated-transport.js';
 import { Outage } from './outage.js';
 
 export type PeerDirection = 'in' | 'out' | 'both';
 export type StoreDirection = 'reads' | 'writes' | 'both';
 
-export class FaultInjection implements PeerBook {
+export class FaultInjection implements OutageRegistry {
   readonly noOutages: PeerOutages;
   readonly #timers: Timers;
   readonly #members: () => readonly Member[];
-  readonly #ofPeer = new Map<NodeId, PeerOutages>();
+  readonly #byPeer = new Map<NodeId, PeerOutages>();
   readonly #reads: Outage;
   readonly #writes: Outage;
   #clockAheadMs = 0;
 
-  /** `members`: all nodes. Their addresses tell which link belongs to which node. */
+  /** `members` lists all nodes, and is used to map link addresses to node ids. */
   constructor(timers: Timers, members: () => readonly Member[]) {
     this.#timers = timers;
     this.#members = members;
@@ -34,35 +34,35 @@ export class FaultInjection implements PeerBook {
     this.#writes = new Outage(timers);
   }
 
-  /** The inner clock, with its wall clock as `setClock` sets it. */
+  /** Wraps a clock to apply the offset from `setClock`. */
   clock(inner: Clock): Clock {
     return { nowMs: () => inner.nowMs() + this.#clockAheadMs, monotonicUs: () => inner.monotonicUs() };
   }
 
-  /** The inner transport with the faults of `dropPeer`. */
+  /** Wraps a transport to apply the faults from `dropPeer`. */
   transport(inner: Transport): Transport {
     return new GatedTransport(inner, this.#timers, this);
   }
 
-  /** The inner store with the faults of `failStore`. */
+  /** Wraps a store to apply the faults from `failStore`. */
   store(inner: Store): Store {
     return new FailingStore(inner, this.#timers, this.#reads, this.#writes);
   }
 
-  /** For `ms`, nothing passes in that direction between this node and `node`. 0 ends the fault. */
+  /** Blocks traffic with `node` in the given direction for `ms`. 0 ends the fault. */
   dropPeer(node: NodeId, direction: PeerDirection, ms: number): void {
     const outages = this.outagesOf(node);
-    if (direction !== 'out') outages.in.last(ms);
-    if (direction !== 'in') outages.out.last(ms);
+    if (direction !== 'out') outages.in.setDuration(ms);
+    if (direction !== 'in') outages.out.setDuration(ms);
   }
 
   /** For `ms`, reads or writes of the store fail. 0 ends the fault. */
   failStore(direction: StoreDirection, ms: number): void {
-    if (direction !== 'writes') this.#reads.last(ms);
-    if (direction !== 'reads') this.#writes.last(ms);
+    if (direction !== 'writes') this.#reads.setDuration(ms);
+    if (direction !== 'reads') this.#writes.setDuration(ms);
   }
 
-  /** Sets the wall clock so far ahead of the inner one, or behind. 0 sets it right. */
+  /** Offsets the wall clock by `aheadMs`, which may be negative. 0 ends the fault. */
   setClock(aheadMs: number): void {
     this.#clockAheadMs = aheadMs;
   }
@@ -72,10 +72,10 @@ export class FaultInjection implements PeerBook {
   }
 
   outagesOf(node: NodeId): PeerOutages {
-    let outages = this.#ofPeer.get(node);
+    let outages = this.#byPeer.get(node);
     if (outages === undefined) {
       outages = this.#newOutages();
-      this.#ofPeer.set(node, outages);
+      this.#byPeer.set(node, outages);
     }
     return outages;
   }

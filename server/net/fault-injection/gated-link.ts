@@ -1,7 +1,6 @@
 /**
- * A link that can be blocked for a time in one or both directions. It behaves as TCP does on a network that loses
- * packets. What was sent meanwhile arrives later, if the link is still wanted then. The other side does not see the end
- * of the link either. A link that is dialled meanwhile is established only afterwards.
+ * A link that can be temporarily blocked in one or both directions. It behaves like TCP under packet loss: data sent
+ * during the outage arrives afterwards if the link is still open. Closing and dialling are delayed in the same way.
  *
  * ```
  *   user --write--> [ out: held while the outage is on ] --> link --> peer
@@ -20,52 +19,52 @@ export interface PeerOutages {
 
 export class GatedLink implements Link, LinkEvents {
   readonly remoteAddress: string;
-  readonly #timers: Pick<Timers, 'endOfTurn'>;
+  readonly #timers: Pick<Timers, 'endOfTick'>;
   #outages: PeerOutages;
   #events: LinkEvents | undefined;
   #inner: Link | undefined;
-  #arrived: (() => void)[] = [];
+  #heldEvents: (() => void)[] = [];
   #unsent: Buffer[] = [];
   #unsentBytes = 0;
   #isPaused = false;
-  /** The user has nothing more to send to this link or to hear from it. */
-  #isOver = false;
+  /** Whether the link is closed from its user's point of view. */
+  #isClosed = false;
 
-  constructor(remoteAddress: string, timers: Pick<Timers, 'endOfTurn'>, outages: PeerOutages) {
+  constructor(remoteAddress: string, timers: Pick<Timers, 'endOfTick'>, outages: PeerOutages) {
     this.remoteAddress = remoteAddress;
     this.#timers = timers;
     this.#outages = outages;
   }
 
-  /** Sets who is told of events. Must be called before anything can arrive. */
+  /** Sets the event listener. Must be called before anything can arrive. */
   watch(events: LinkEvents): void {
     this.#events = events;
   }
 
   /** Sets the outages, once it is known which node is at the other end. */
-  belongTo(outages: PeerOutages): void {
+  setOutages(outages: PeerOutages): void {
     this.#outages = outages;
   }
 
   /** Dials once both directions work. */
   dialWhenPossible(dial: () => Link): void {
     const outage = [this.#outages.in, this.#outages.out].find(({ isOn }) => isOn);
-    if (this.#isOver) return;
-    if (outage === undefined) this.through(dial());
+    if (this.#isClosed) return;
+    if (outage === undefined) this.attach(dial());
     else outage.whenOver(() => this.dialWhenPossible(dial));
   }
 
-  /** Sets the real link behind this one. */
-  through(inner: Link): void {
+  /** Sets the underlying link. */
+  attach(inner: Link): void {
     this.#inner = inner;
   }
 
   write(bytes: Buffer): boolean {
     const inner = this.#inner;
-    if (this.#isOver || inner === undefined) return true;
+    if (this.#isClosed || inner === undefined) return true;
     const { out } = this.#outages;
     if (!out.isOn && this.#unsent.length === 0) return inner.write(bytes);
-    if (this.#unsent.length === 0) out.whenOver(() => this.#sendOn());
+    if (this.#unsent.length === 0) out.whenOver(() => this.#flushOutbound());
     this.#unsent.push(bytes);
     this.#unsentBytes += bytes.length;
     return false;
@@ -82,75 +81,75 @@ export class GatedLink implements Link, LinkEvents {
 
   resume(): void {
     this.#isPaused = false;
-    if (this.#arrived.length === 0) this.#inner?.resume();
+    if (this.#heldEvents.length === 0) this.#inner?.resume();
   }
 
   close(reason: string): void {
-    if (this.#isOver) return;
+    if (this.#isClosed) return;
     const inner = this.#inner;
     if (inner !== undefined && !this.#outages.out.isOn) {
       inner.close(reason);
-      // While nothing comes in, the end of the link would not be reported either.
+      // During an inbound outage the inner link's close event is held back, so report it below instead.
       if (!this.#outages.in.isOn) return;
     } else if (inner !== undefined) {
       inner.pause();
       this.#outages.out.whenOver(() => inner.close(reason));
     }
-    this.#isOver = true;
-    this.#timers.endOfTurn(() => this.#events?.closed(reason));
+    this.#isClosed = true;
+    this.#timers.endOfTick(() => this.#events?.closed(reason));
   }
 
   opened(): void {
-    this.#arrive(() => this.#events?.opened());
+    this.#emitOrHold(() => this.#events?.opened());
   }
 
   received(chunk: Buffer): void {
     if (!this.#isHeld()) this.#deliver(chunk);
     else {
       const kept = Buffer.from(chunk);
-      this.#arrive(() => this.#deliver(kept));
+      this.#emitOrHold(() => this.#deliver(kept));
     }
   }
 
   closed(reason: string): void {
-    this.#arrive(() => {
-      if (this.#isOver) return;
-      this.#isOver = true;
+    this.#emitOrHold(() => {
+      if (this.#isClosed) return;
+      this.#isClosed = true;
       this.#events?.closed(reason);
     });
   }
 
   #deliver(chunk: Buffer): void {
-    if (!this.#isOver) this.#events?.received(chunk);
+    if (!this.#isClosed) this.#events?.received(chunk);
   }
 
   #isHeld(): boolean {
-    return this.#outages.in.isOn || this.#arrived.length > 0;
+    return this.#outages.in.isOn || this.#heldEvents.length > 0;
   }
 
-  #arrive(happen: () => void): void {
+  #emitOrHold(emit: () => void): void {
     if (!this.#isHeld()) {
-      happen();
+      emit();
       return;
     }
-    if (this.#arrived.length === 0) {
-      // What else arrives can wait in the sockets: memory here is bounded.
+    if (this.#heldEvents.length === 0) {
+      // Leave further input in the socket buffers, to bound memory.
       this.#inner?.pause();
-      this.#outages.in.whenOver(() => this.#takeIn());
+      this.#outages.in.whenOver(() => this.#flushInbound());
     }
-    this.#arrived.push(happen);
+    this.#heldEvents.push(emit);
   }
 
-  #takeIn(): void {
-    for (let at = 0; at < this.#arrived.length; at++) this.#arrived[at]?.();
-    this.#arrived = [];
-    if (!this.#isPaused && !this.#isOver) this.#inner?.resume();
+  #flushInbound(): void {
+    for (let at = 0; at < this.#heldEvents.length; at++) this.#heldEvents[at]?.();
+    this.#heldEvents = [];
+    if (!this.#isPaused && !this.#isClosed) this.#inner?.resume();
   }
 
-  #sendOn(): void {
+  #flushOutbound(): void {
     const unsent = this.#unsent;
     this.#unsent = [];
     this.#unsentBytes = 0;
-    if (!this.#isOver) for (const bytes of unsent) this.#inner?.write(bytes);
+    if (!this.#isClosed) for (const bytes of unsent) this.#inner?.write(bytes);
   }
 }

@@ -5,30 +5,30 @@ import { FRAME_HEADER_BYTES } from '../../../cluster/wire/frames.js';
 import { greetingNodeId } from '../../../cluster/wire/handshake.js';
 import { GatedLink, type PeerOutages } from './gated-link.js';
 
-/** Finds the node of an address. */
-export interface PeerBook {
+/** Maps addresses to nodes, and nodes to their injected outages. */
+export interface OutageRegistry {
   /** Undefined if the node is not known. */
   nodeAt(address: PeerAddress): NodeId | undefined;
   outagesOf(node: NodeId): PeerOutages;
-  /** The outages of unknown nodes, which are never on. */
+  /** A never-active placeholder, used for unknown nodes. */
   readonly noOutages: PeerOutages;
 }
 
-/** A transport whose links to and from single nodes can be cut for a time. */
+/** A transport whose links to and from individual nodes can be temporarily blocked. */
 export class GatedTransport implements Transport {
   readonly #inner: Transport;
-  readonly #timers: Pick<Timers, 'endOfTurn'>;
-  readonly #book: PeerBook;
+  readonly #timers: Pick<Timers, 'endOfTick'>;
+  readonly #registry: OutageRegistry;
 
-  constructor(inner: Transport, timers: Pick<Timers, 'endOfTurn'>, book: PeerBook) {
+  constructor(inner: Transport, timers: Pick<Timers, 'endOfTick'>, registry: OutageRegistry) {
     this.#inner = inner;
     this.#timers = timers;
-    this.#book = book;
+    this.#registry = registry;
   }
 
   dial(address: PeerAddress, events: LinkEvents): Link {
-    const node = this.#book.nodeAt(address);
-    const outages = node === undefined ? this.#book.noOutages : this.#book.outagesOf(node);
+    const node = this.#registry.nodeAt(address);
+    const outages = node === undefined ? this.#registry.noOutages : this.#registry.outagesOf(node);
     const link = new GatedLink(`${address.host}:${address.port}`, this.#timers, outages);
     link.watch(events);
     link.dialWhenPossible(() => this.#inner.dial(address, link));
@@ -37,26 +37,26 @@ export class GatedTransport implements Transport {
 
   listen(address: PeerAddress, accept: (link: Link) => LinkEvents): Promise<Listener> {
     return this.#inner.listen(address, (inner) => {
-      const link = new GatedLink(inner.remoteAddress, this.#timers, this.#book.noOutages);
-      link.through(inner);
+      const link = new GatedLink(inner.remoteAddress, this.#timers, this.#registry.noOutages);
+      link.attach(inner);
       link.watch(accept(link));
-      return new Introduction(link, this.#book);
+      return new GreetingSniffer(link, this.#registry);
     });
   }
 }
 
 /**
- * Reads the greeting on an accepted link, which says who has dialled. The greeting is sent as a whole, so it is in the
- * first chunk.
+ * Identifies the dialling node from the greeting on an accepted link. The greeting is sent in one write, so it is in
+ * the first chunk.
  */
-class Introduction implements LinkEvents {
+class GreetingSniffer implements LinkEvents {
   readonly #link: GatedLink;
-  readonly #book: PeerBook;
-  #isOver = false;
+  readonly #registry: OutageRegistry;
+  #hasSeenGreeting = false;
 
-  constructor(link: GatedLink, book: PeerBook) {
+  constructor(link: GatedLink, registry: OutageRegistry) {
     this.#link = link;
-    this.#book = book;
+    this.#registry = registry;
   }
 
   opened(): void {
@@ -64,10 +64,10 @@ class Introduction implements LinkEvents {
   }
 
   received(chunk: Buffer): void {
-    if (!this.#isOver) {
-      this.#isOver = true;
+    if (!this.#hasSeenGreeting) {
+      this.#hasSeenGreeting = true;
       const node = greetingNodeId(chunk.subarray(FRAME_HEADER_BYTES));
-      if (node !== undefined) this.#link.belongTo(this.#book.outagesOf(node));
+      if (node !== undefined) this.#link.setOutages(this.#registry.outagesOf(node));
     }
     this.#link.received(chunk);
   }

@@ -1,6 +1,6 @@
 import type { Timer, Timers } from '../../../cluster/ports/timers.js';
 
-/** A time during which something does not work. */
+/** An injected fault with a limited duration. */
 export class Outage {
   readonly #timers: Pick<Timers, 'after'>;
   #timer: Timer | undefined;
@@ -14,17 +14,14 @@ export class Outage {
     return this.#timer !== undefined;
   }
 
-  /** The outage ends `ms` from now, whatever its end was before. 0 ends it at once. */
-  last(ms: number): void {
+  /** Starts or reschedules the outage so that it ends `ms` from now. 0 ends it immediately. */
+  setDuration(ms: number): void {
     this.#timer?.stop();
     if (ms > 0) this.#timer = this.#timers.after(ms, () => this.#end());
     else this.#end();
   }
 
-  /**
-   * Runs `callback` once when the outage is over. Callbacks run in the order of the calls. Only to be called while it
-   * is on.
-   */
+  /** Runs `callback` once when the outage ends, in registration order. Call only during an outage. */
   whenOver(callback: () => void): void {
     this.#waiting.push(callback);
   }

@@ -1,12 +1,9 @@
-/**
- * A certificate with its key, and the CAs that the other side's certificate must come from. They are read and checked
- * together.
- */
+/** Loads and validates a certificate, its private key, and the CAs used to verify the other side. */
 import { createPrivateKey, type KeyObject, X509Certificate } from 'node:crypto';
 import { createSecureContext, type SecureContextOptions } from 'node:tls';
-import { type NamedPath, readFolder, readNamed, TlsFault } from './tls-files.js';
+import { type NamedPath, readCaDir, readNamed, TlsError } from './tls-files.js';
 
-/** The files for credentials. A path '' means that there is none. */
+/** The credential files. An empty path means not configured. */
 export interface CredentialFiles {
   readonly cert: NamedPath;
   readonly key: NamedPath;
@@ -17,24 +14,24 @@ export interface CredentialFiles {
   readonly caNeededBy: string | undefined;
 }
 
-/** What `INFO` and the log say about a certificate. */
-export interface CertificateFigures {
+/** Certificate details shown in `INFO` and the log. */
+export interface CertificateInfo {
   readonly subject: string;
-  /** Hex digits between colons. */
+  /** Colon-separated hex. */
   readonly fingerprint: string;
-  /** In ms since 1970. */
+  /** Expiry, as Unix time in ms. */
   readonly notAfterMs: number;
 }
 
 export interface Credentials {
   readonly secure: Pick<SecureContextOptions, 'cert' | 'key' | 'passphrase' | 'ca'>;
-  readonly certificate: CertificateFigures;
+  readonly certificate: CertificateInfo;
 }
 
-/** Reads and checks the files. Throws `TlsFault`. The message never contains anything from a key. */
+/** Reads and validates the files. Throws `TlsError`, whose message never contains key material. */
 export function loadCredentials(files: CredentialFiles): Credentials {
   for (const named of [files.cert, files.key]) {
-    if (named.path === '') throw new TlsFault(`option '${named.option}' must be given for TLS`);
+    if (named.path === '') throw new TlsError(`option '${named.option}' must be given for TLS`);
   }
   const cert = readNamed(files.cert);
   const certificate = certificateIn(files.cert, cert);
@@ -46,9 +43,9 @@ export function loadCredentials(files: CredentialFiles): Credentials {
   try {
     createSecureContext(secure);
   } catch (error) {
-    throw new TlsFault(`can't use ${files.cert.option} '${files.cert.path}': ${reasonOf(error)}`);
+    throw new TlsError(`can't use ${files.cert.option} '${files.cert.path}': ${reasonOf(error)}`);
   }
-  return { secure, certificate: figuresOf(certificate) };
+  return { secure, certificate: infoOf(certificate) };
 }
 
 function readAuthorities({ caFile, caFolder, caNeededBy }: CredentialFiles): Buffer[] {
@@ -58,9 +55,9 @@ function readAuthorities({ caFile, caFolder, caNeededBy }: CredentialFiles): Buf
     certificateIn(caFile, bytes);
     ca.push(bytes);
   }
-  if (caFolder.path !== '') ca.push(...readFolder(caFolder));
+  if (caFolder.path !== '') ca.push(...readCaDir(caFolder));
   if (ca.length === 0 && caNeededBy !== undefined) {
-    throw new TlsFault(`option '${caFile.option}' or '${caFolder.option}' must be given: ${caNeededBy}`);
+    throw new TlsError(`option '${caFile.option}' or '${caFolder.option}' must be given: ${caNeededBy}`);
   }
   return ca;
 }
@@ -70,7 +67,7 @@ function certificateIn({ option, path }: NamedPath, bytes: Buffer): X509Certific
   try {
     return new X509Certificate(bytes);
   } catch {
-    throw new TlsFault(`can't use ${option} '${path}': it holds no certificate in PEM`);
+    throw new TlsError(`can't use ${option} '${path}': it holds no certificate in PEM`);
   }
 }
 
@@ -84,17 +81,17 @@ function keyIn({ key, passphrase }: CredentialFiles, bytes: Buffer): KeyObject {
       ? 'it holds no private key in PEM'
       : passphrase.text === '' || code === 'ERR_MISSING_PASSPHRASE'
         ? `it has a passphrase: give it as ${passphrase.option}`
-        : `the passphrase of ${passphrase.option} does not fit`;
-    throw new TlsFault(`can't use ${key.option} '${key.path}': ${reason}`);
+        : `the passphrase in ${passphrase.option} is wrong`;
+    throw new TlsError(`can't use ${key.option} '${key.path}': ${reason}`);
   }
 }
 
 function checkKey({ cert, key }: CredentialFiles, certificate: X509Certificate, privateKey: KeyObject): void {
   if (certificate.checkPrivateKey(privateKey)) return;
-  throw new TlsFault(`can't use ${key.option} '${key.path}': it is not the key of ${cert.option} '${cert.path}'`);
+  throw new TlsError(`can't use ${key.option} '${key.path}': it is not the key of ${cert.option} '${cert.path}'`);
 }
 
-function figuresOf(certificate: X509Certificate): CertificateFigures {
+function infoOf(certificate: X509Certificate): CertificateInfo {
   return {
     subject: certificate.subject.replaceAll('\n', ' ').replace(/[^\x20-\x7e]/g, '?'),
     fingerprint: certificate.fingerprint256,

@@ -1,13 +1,11 @@
 /**
- * HOT PATH (`write`, by `SocketLink`). The transport between nodes over TCP, with or without TLS, as `tls-cluster` says
- * at the moment. Links without TLS are those of `node-transport.ts`.
+ * HOT PATH (`write`, by `SocketLink`). The TCP transport between nodes, with or without TLS according to the current
+ * `tls-cluster` value. Plaintext links come from `node-transport.ts`.
  *
- * | `tls-cluster` | dials    | takes             |
- * | ------------- | -------- | ----------------- |
- * | no            | plaintext | plaintext         |
- * | accept        | plaintext | TLS and plaintext |
- * | prefer        | TLS       | TLS and plaintext |
- * | yes           | TLS       | TLS               |
+ * - `no`: dials and accepts plaintext.
+ * - `accept`: dials plaintext, accepts both.
+ * - `prefer`: dials TLS, accepts both.
+ * - `yes`: dials and accepts TLS.
  */
 import type { Socket } from 'node:net';
 import { connect } from 'node:tls';
@@ -16,58 +14,58 @@ import { audit, type Log } from '../../../cluster/ports/log.js';
 import type { Timer, Timers } from '../../../cluster/ports/timers.js';
 import type { Link, LinkEvents, Listener, PeerAddress, Transport } from '../../../cluster/ports/transport.js';
 import { acceptPlain, acceptSocket, dialPlain, listenOn, SocketLink } from '../../../cluster/wire/node-transport.js';
-import { LINK_REFUSED, QuietLog } from '../../../cluster/wire/quiet-log.js';
+import { LINK_REFUSED, RateLimitedLog } from '../../../cluster/wire/rate-limited-log.js';
 import { ListenError } from '../connection/listen-error.js';
-import { dialFault } from './handshake-fault.js';
-import { LINK_MOVE_PERIOD_MS } from './limits.js';
+import { describeDialError } from './handshake-error.js';
+import { LINK_UPGRADE_PERIOD_MS } from './limits.js';
 import type { TransportSecurity } from './transport-security.js';
 
-const MOVES_TO_TLS = 'the link moves over to TLS';
+const UPGRADING_TO_TLS = 'the link moves over to TLS';
 
 export class PeerTransport implements Transport {
   readonly #security: TransportSecurity;
-  readonly #quietLog: QuietLog;
+  readonly #quietLog: RateLimitedLog;
   readonly #timers: Timers;
-  /** Links without TLS. The value tells whether this node has dialled the link. */
+  /** Plaintext links, mapped to whether this node dialled them. */
   readonly #plain = new Map<SocketLink, boolean>();
-  #moving: Timer | undefined;
+  #upgradeTimer: Timer | undefined;
 
   constructor(
     world: { readonly clock: Clock; readonly timers: Timers; readonly log: Log },
     security: TransportSecurity,
   ) {
     this.#security = security;
-    this.#quietLog = new QuietLog(world.clock, world.log);
+    this.#quietLog = new RateLimitedLog(world.clock, world.log);
     this.#timers = world.timers;
-    security.onChange(() => this.#moveLinks());
+    security.onChange(() => this.#upgradeLinks());
   }
 
   dial(address: PeerAddress, events: LinkEvents): Link {
     const { mode } = this.#security;
     if (mode === 'prefer' || mode === 'yes') return this.#dialSecure(address, events);
-    return this.#keep(dialPlain(address, events), true);
+    return this.#trackPlain(dialPlain(address, events), true);
   }
 
   async listen(address: PeerAddress, accept: (link: Link) => LinkEvents): Promise<Listener> {
-    const door = this.#security.peers;
-    door.leadTo({
+    const acceptor = this.#security.peers;
+    acceptor.setHandler({
       admit: (socket) => void acceptSocket(socket, accept),
-      takesPlain: () => this.#security.mode !== 'yes',
-      admitPlain: (socket) => void this.#keep(acceptSocket(socket, accept), false),
-      turnedAway: (remoteAddress, reason) => this.#tell(remoteAddress, reason),
+      acceptsPlain: () => this.#security.mode !== 'yes',
+      admitPlain: (socket) => void this.#trackPlain(acceptSocket(socket, accept), false),
+      onRejected: (remoteAddress, reason) => this.#logRejection(remoteAddress, reason),
     });
-    const take = (socket: Socket): void => {
-      if (this.#security.mode === 'no') this.#keep(acceptPlain(socket, accept), false);
-      else door.take(socket);
+    const onConnection = (socket: Socket): void => {
+      if (this.#security.mode === 'no') this.#trackPlain(acceptPlain(socket, accept), false);
+      else acceptor.accept(socket);
     };
     try {
-      return await listenOn(address, take);
+      return await listenOn(address, onConnection);
     } catch (error) {
       throw ListenError.of(error, address.host, address.port, ' for other nodes (peer-port)');
     }
   }
 
-  #keep(link: SocketLink, isDialled: boolean): SocketLink {
+  #trackPlain(link: SocketLink, isDialled: boolean): SocketLink {
     this.#plain.set(link, isDialled);
     this.#security.plaintextLinks = this.#plain.size;
     link.onClosed(() => {
@@ -81,18 +79,18 @@ export class PeerTransport implements Transport {
    * Closes the links that must use TLS from now on, one after the other, so that the node never loses all its peers at
    * once.
    */
-  #moveLinks(): void {
-    this.#moving?.stop();
-    this.#moving = undefined;
-    if (this.#nextToMove() === undefined) return;
-    this.#moving = this.#timers.every(LINK_MOVE_PERIOD_MS, () => {
-      const link = this.#nextToMove();
-      if (link === undefined) this.#moveLinks();
-      else link.close(MOVES_TO_TLS);
+  #upgradeLinks(): void {
+    this.#upgradeTimer?.stop();
+    this.#upgradeTimer = undefined;
+    if (this.#nextToUpgrade() === undefined) return;
+    this.#upgradeTimer = this.#timers.every(LINK_UPGRADE_PERIOD_MS, () => {
+      const link = this.#nextToUpgrade();
+      if (link === undefined) this.#upgradeLinks();
+      else link.close(UPGRADING_TO_TLS);
     });
   }
 
-  #nextToMove(): SocketLink | undefined {
+  #nextToUpgrade(): SocketLink | undefined {
     const { mode } = this.#security;
     if (mode !== 'prefer' && mode !== 'yes') return undefined;
     for (const [link, isDialled] of this.#plain) if (isDialled || mode === 'yes') return link;
@@ -104,13 +102,13 @@ export class PeerTransport implements Transport {
       ...this.#security.dial,
       host,
       port,
-      // A peer proves who it is by the secret, not by the name of its host.
+      // Peers authenticate with the cluster secret, not by host name.
       checkServerIdentity: () => undefined,
     });
     socket.setNoDelay(true);
-    const link = new SocketLink(socket, `${host}:${port}`, dialFault);
+    const link = new SocketLink(socket, `${host}:${port}`, describeDialError);
     const { endText } = link;
-    link.endText = `TLS: ${endText}; it may not take the certificate of this node`;
+    link.endText = `TLS: ${endText}; it may not accept the certificate of this node`;
     link.watch(events);
     socket.once('secureConnect', () => events.opened());
     socket.once('data', () => {
@@ -120,8 +118,8 @@ export class PeerTransport implements Transport {
     return link;
   }
 
-  #tell(remoteAddress: string, reason: string): void {
-    // Without the port, because each attempt comes from another one.
+  #logRejection(remoteAddress: string, reason: string): void {
+    // Rate-limit by host, because each attempt comes from a different port.
     const host = remoteAddress.slice(0, remoteAddress.lastIndexOf(':'));
     this.#quietLog.warn(
       `${host} ${reason}`,

@@ -3,31 +3,31 @@ import { constants } from 'node:crypto';
 import { resolve } from 'node:path';
 import { DEFAULT_CIPHERS, type SecureContextOptions, type SecureVersion, type TlsOptions } from 'node:tls';
 import type { Config } from '../../config/config.js';
-import { type CertificateFigures, type CredentialFiles, loadCredentials } from './credentials.js';
-import { type NamedPath, TlsFault } from './tls-files.js';
+import { type CertificateInfo, type CredentialFiles, loadCredentials } from './credentials.js';
+import { type NamedPath, TlsError } from './tls-files.js';
 
-/** One side of the node, for clients or for peers. */
+/** The TLS settings for either client or peer connections. */
 export interface TlsSide {
   /** For incoming connections. */
   readonly server: TlsOptions;
   /** For connections that this node dials. */
   readonly dial: SecureContextOptions;
-  readonly certificate: CertificateFigures;
+  readonly certificate: CertificateInfo;
 }
 
 export interface TlsSetup {
-  /** Undefined: no TLS for clients. */
+  /** Undefined if TLS is off for clients. */
   readonly clients: TlsSide | undefined;
-  /** Undefined: none for peers. */
+  /** Undefined if TLS is off for peers. */
   readonly peers: TlsSide | undefined;
-  /** All files and folders that it was made of. */
+  /** All files and directories that the settings were loaded from. */
   readonly paths: readonly string[];
 }
 
 type TlsConfig = Pick<Config, 'dir' | Extract<keyof Config, `tls${string}`>>;
 
 const VERSIONS: readonly SecureVersion[] = ['TLSv1', 'TLSv1.1', 'TLSv1.2', 'TLSv1.3'];
-const WITHOUT: Readonly<Record<SecureVersion, number>> = {
+const DISABLE_FLAGS: Readonly<Record<SecureVersion, number>> = {
   TLSv1: constants.SSL_OP_NO_TLSv1,
   'TLSv1.1': constants.SSL_OP_NO_TLSv1_1,
   'TLSv1.2': constants.SSL_OP_NO_TLSv1_2,
@@ -37,7 +37,7 @@ const WITHOUT: Readonly<Record<SecureVersion, number>> = {
 const CLIENT_SESSIONS = 'cartwheel clients';
 const PEER_SESSIONS = 'cartwheel peers';
 
-/** Reads all files again. Throws `TlsFault` with a message for people. */
+/** Loads all configured files. Throws `TlsError` with a user-facing message. */
 export function readSetup(config: TlsConfig): TlsSetup {
   const clientFiles = config.tlsPort === 0 ? undefined : filesForClients(config);
   const peerFiles = config.tlsCluster === 'no' ? undefined : filesForPeers(config);
@@ -61,33 +61,35 @@ function filesForClients(config: TlsConfig): CredentialFiles {
     caNeededBy:
       config.tlsAuthClients === 'no'
         ? undefined
-        : "the certificates of clients are held against it ('tls-auth-clients no' asks for none)",
+        : "it is needed to verify client certificates ('tls-auth-clients no' turns that off)",
   };
 }
 
-/** Settings for peers that are missing are those for clients. A certificate and its key must be given together. */
+/** Peer settings default to the client settings. A certificate and its key must be given together. */
 function filesForPeers(config: TlsConfig): CredentialFiles {
   const base = filesForClients(config);
-  const isOwn = config.tlsClusterCertFile !== '' || config.tlsClusterKeyFile !== '';
-  const isOwnCa = config.tlsClusterCaCertFile !== '';
+  const hasClusterCert = config.tlsClusterCertFile !== '' || config.tlsClusterKeyFile !== '';
+  const hasClusterCa = config.tlsClusterCaCertFile !== '';
   return {
-    cert: isOwn ? named(config, 'tls-cluster-cert-file', config.tlsClusterCertFile) : base.cert,
-    key: isOwn ? named(config, 'tls-cluster-key-file', config.tlsClusterKeyFile) : base.key,
-    passphrase: isOwn ? { option: 'tls-cluster-key-file-pass', text: config.tlsClusterKeyFilePass } : base.passphrase,
-    caFile: isOwnCa ? named(config, 'tls-cluster-ca-cert-file', config.tlsClusterCaCertFile) : base.caFile,
-    caFolder: isOwnCa ? { ...base.caFolder, path: '' } : base.caFolder,
-    caNeededBy: 'the certificates of peers are held against it',
+    cert: hasClusterCert ? named(config, 'tls-cluster-cert-file', config.tlsClusterCertFile) : base.cert,
+    key: hasClusterCert ? named(config, 'tls-cluster-key-file', config.tlsClusterKeyFile) : base.key,
+    passphrase: hasClusterCert
+      ? { option: 'tls-cluster-key-file-pass', text: config.tlsClusterKeyFilePass }
+      : base.passphrase,
+    caFile: hasClusterCa ? named(config, 'tls-cluster-ca-cert-file', config.tlsClusterCaCertFile) : base.caFile,
+    caFolder: hasClusterCa ? { ...base.caFolder, path: '' } : base.caFolder,
+    caNeededBy: 'it is needed to verify peer certificates',
   };
 }
 
-/** As in Redis, relative names are looked for in `dir`. */
+/** As in Redis, relative paths are resolved against `dir`. */
 function named({ dir }: TlsConfig, option: string, path: string): NamedPath {
   return { option, path: path === '' ? '' : resolve(dir, path) };
 }
 
 function clientSide(config: TlsConfig, files: CredentialFiles): TlsSide {
   const { secure, certificate } = loadCredentials(files);
-  const common = { ...secure, ...spoken(config) };
+  const common = { ...secure, ...protocolOptions(config) };
   const server = {
     ...common,
     requestCert: config.tlsAuthClients !== 'no',
@@ -101,37 +103,40 @@ function clientSide(config: TlsConfig, files: CredentialFiles): TlsSide {
 }
 
 /**
- * Both ends show a certificate. As in Redis, it need not name the host; the handshake of the peers proves who they are.
+ * Mutual TLS. As in Redis, the certificate need not match the host name. The peer handshake authenticates the nodes.
  */
 function peerSide(config: TlsConfig, files: CredentialFiles): TlsSide {
   const { secure, certificate } = loadCredentials(files);
-  const common = { ...secure, ...spoken(config) };
+  const common = { ...secure, ...protocolOptions(config) };
   const server = { ...common, requestCert: true, rejectUnauthorized: true, sessionIdContext: PEER_SESSIONS };
   return { server, dial: common, certificate };
 }
 
-/** Versions and ciphers. Node takes a range of versions; a version within the range is excluded by its name. */
-function spoken(config: TlsConfig) {
+/**
+ * Selects versions and ciphers. Node accepts only a range of versions, so gaps in the range are disabled with
+ * `secureOptions`.
+ */
+function protocolOptions(config: TlsConfig) {
   const wanted = new Set(config.tlsProtocols.map((name) => name.toLowerCase()));
   const versions = VERSIONS.filter((version) => wanted.has(version.toLowerCase()));
   const minVersion = versions[0];
   const maxVersion = versions.at(-1);
   if (minVersion === undefined || maxVersion === undefined) {
-    throw new TlsFault("option 'tls-protocols' must name a version of TLS");
+    throw new TlsError("option 'tls-protocols' must name a version of TLS");
   }
   let secureOptions = 0;
-  for (const version of VERSIONS) if (!versions.includes(version)) secureOptions |= WITHOUT[version];
+  for (const version of VERSIONS) if (!versions.includes(version)) secureOptions |= DISABLE_FLAGS[version];
   return { minVersion, maxVersion, secureOptions, ciphers: ciphersOf(config) };
 }
 
 function ciphersOf({ tlsCiphers, tlsCiphersuites }: TlsConfig): string {
-  const usual = DEFAULT_CIPHERS.split(':');
-  const suites = tlsCiphersuites === '' ? usual.filter(isSuite) : [tlsCiphersuites];
-  const ciphers = tlsCiphers === '' ? usual.filter((name) => !isSuite(name)) : [tlsCiphers];
+  const defaults = DEFAULT_CIPHERS.split(':');
+  const suites = tlsCiphersuites === '' ? defaults.filter(isSuite) : [tlsCiphersuites];
+  const ciphers = tlsCiphers === '' ? defaults.filter((name) => !isSuite(name)) : [tlsCiphers];
   return [...suites, ...ciphers].join(':');
 }
 
-/** One of TLSv1.3, whose names alone begin so. */
+/** Whether this is a TLSv1.3 cipher suite. Only their names start with `TLS_`. */
 function isSuite(name: string): boolean {
   return name.startsWith('TLS_');
 }

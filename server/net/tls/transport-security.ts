@@ -1,14 +1,19 @@
-/** TLS of a running node: its present settings, and how it follows changes of files and options. */
+/** The TLS state of a running node. Reloads it when the files or options change. */
 import type { Clock } from '../../../cluster/ports/clock.js';
 import type { Log } from '../../../cluster/ports/log.js';
 import type { Timer, Timers } from '../../../cluster/ports/timers.js';
 import type { Config } from '../../config/config.js';
 import type { Settings } from '../../config/settings.js';
-import type { CertificateFigures } from './credentials.js';
-import { ExpiryWatch } from './expiry-watch.js';
-import { CLIENT_DOOR, EXPIRY_LOOK_PERIOD_MS, FILES_LOOK_PERIOD_MS, PEER_DOOR } from './limits.js';
-import { TlsDoor } from './tls-door.js';
-import { markOf, TlsFault } from './tls-files.js';
+import type { CertificateInfo } from './credentials.js';
+import { ExpiryMonitor } from './expiry-monitor.js';
+import {
+  CLIENT_ACCEPTOR_LIMITS,
+  EXPIRY_CHECK_PERIOD_MS,
+  FILES_POLL_PERIOD_MS,
+  PEER_ACCEPTOR_LIMITS,
+} from './limits.js';
+import { TlsAcceptor } from './tls-acceptor.js';
+import { fileStamp, TlsError } from './tls-files.js';
 import { readSetup, type TlsSetup, type TlsSide } from './tls-setup.js';
 
 interface SecurityWorld {
@@ -17,49 +22,49 @@ interface SecurityWorld {
   readonly log: Log;
 }
 
-/** Redis's words. As there, only the log has the reason. */
+/** Redis's error text. As in Redis, the reason appears only in the log. */
 const UPDATE_REFUSED = 'Unable to update TLS configuration. Check server logs.';
 
 export class TransportSecurity {
   /** Handshakes with clients. */
-  readonly clients: TlsDoor;
-  /** Handshakes with browsers, by the same rules. */
-  readonly console: TlsDoor;
+  readonly clients: TlsAcceptor;
+  /** Handshakes with the web console's browsers, using the client settings. */
+  readonly console: TlsAcceptor;
   /** Handshakes with nodes that dial this one. */
-  readonly peers: TlsDoor;
+  readonly peers: TlsAcceptor;
   reloads = 0;
   failedReloads = 0;
-  /** Links to and from other nodes that are not encrypted now. The transport counts them. */
+  /** Current number of unencrypted peer links. Maintained by the transport. */
   plaintextLinks = 0;
   readonly #world: SecurityWorld;
   readonly #settings: Settings;
-  readonly #expiry: ExpiryWatch;
+  readonly #expiry: ExpiryMonitor;
   readonly #timers: readonly Timer[];
   readonly #modeListeners: (() => void)[] = [];
   #setup: TlsSetup;
-  /** The state of the files that were used, or tried, last. */
-  #marks: string;
-  /** The state of the files at the last check, if it was new. */
-  #unsettledMarks: string | undefined;
+  /** File stamps at the last load attempt. */
+  #stamps: string;
+  /** Changed file stamps seen by the last poll, to be confirmed by the next. */
+  #pendingStamps: string | undefined;
 
-  /** Reads the files that the options name. Throws `TlsFault` with a message for people. */
+  /** Loads the configured files. Throws `TlsError` with a user-facing message. */
   constructor(world: SecurityWorld, settings: Settings) {
     this.#world = world;
     this.#settings = settings;
-    this.clients = new TlsDoor(world.timers, CLIENT_DOOR);
-    this.console = new TlsDoor(world.timers, CLIENT_DOOR);
-    this.peers = new TlsDoor(world.timers, PEER_DOOR);
-    this.#expiry = new ExpiryWatch(world.clock, world.log);
+    this.clients = new TlsAcceptor(world.timers, CLIENT_ACCEPTOR_LIMITS);
+    this.console = new TlsAcceptor(world.timers, CLIENT_ACCEPTOR_LIMITS);
+    this.peers = new TlsAcceptor(world.timers, PEER_ACCEPTOR_LIMITS);
+    this.#expiry = new ExpiryMonitor(world.clock, world.log);
     this.#setup = readSetup(settings.config);
-    this.#marks = this.#marksNow();
-    this.#open(this.#setup);
-    settings.guardedBy((next, names) => this.#follow(next, names));
+    this.#stamps = this.#currentStamps();
+    this.#configureAcceptors(this.#setup);
+    settings.addGuard((next, names) => this.#onConfigSet(next, names));
     settings.onChange(() => {
       for (const listener of this.#modeListeners) listener();
     });
     this.#timers = [
-      world.timers.every(FILES_LOOK_PERIOD_MS, () => this.#lookAtFiles()),
-      world.timers.every(EXPIRY_LOOK_PERIOD_MS, () => this.#expiry.look(this.#certificates())),
+      world.timers.every(FILES_POLL_PERIOD_MS, () => this.#pollFiles()),
+      world.timers.every(EXPIRY_CHECK_PERIOD_MS, () => this.#expiry.check(this.#certificates())),
     ];
   }
 
@@ -68,7 +73,7 @@ export class TransportSecurity {
     return this.#setup.clients !== undefined || this.#setup.peers !== undefined;
   }
 
-  /** The present value of `tls-cluster`. */
+  /** The current value of `tls-cluster`. */
   get mode(): Config['tlsCluster'] {
     return this.#settings.config.tlsCluster;
   }
@@ -78,25 +83,25 @@ export class TransportSecurity {
     this.#modeListeners.push(listener);
   }
 
-  /** The credentials for dialling other nodes. Undefined: without TLS. */
+  /** The credentials for dialling other nodes, or undefined if TLS is off for peers. */
   get dial(): TlsSide['dial'] | undefined {
     return this.#setup.peers?.dial;
   }
 
-  /** The certificates that clients and nodes are shown. */
+  /** The certificates presented to clients and to peers. */
   get certificates(): {
-    readonly clients: CertificateFigures | undefined;
-    readonly peers: CertificateFigures | undefined;
+    readonly clients: CertificateInfo | undefined;
+    readonly peers: CertificateInfo | undefined;
   } {
     return { clients: this.#setup.clients?.certificate, peers: this.#setup.peers?.certificate };
   }
 
-  /** Reads all files again, for new connections. If they are bad, nothing changes, and it returns false. */
+  /** Reloads all files for new connections. If they are invalid, keeps the current settings and returns false. */
   reload(cause: string): boolean {
-    this.#marks = this.#marksNow();
+    this.#stamps = this.#currentStamps();
     const setup = this.#read(this.#settings.config, cause);
     if (setup === undefined) return false;
-    this.#take(setup, cause);
+    this.#apply(setup, cause);
     return true;
   }
 
@@ -114,12 +119,12 @@ export class TransportSecurity {
     this.peers.close();
   }
 
-  #follow(next: Config, names: readonly string[]): string | undefined {
+  #onConfigSet(next: Config, names: readonly string[]): string | undefined {
     if (!names.some((name) => name.startsWith('tls-'))) return undefined;
     const cause = 'CONFIG SET';
     const setup = this.#read(next, cause);
     if (setup === undefined) return UPDATE_REFUSED;
-    this.#take(setup, cause);
+    this.#apply(setup, cause);
     return undefined;
   }
 
@@ -129,68 +134,65 @@ export class TransportSecurity {
       this.#refuseExpired(setup);
       return setup;
     } catch (error) {
-      if (!(error instanceof TlsFault)) throw error;
+      if (!(error instanceof TlsError)) throw error;
       this.failedReloads++;
-      this.#world.log.error(
-        { cause, reason: error.message },
-        'TLS stays as it was: what was to take its place is no good',
-      );
+      this.#world.log.error({ cause, reason: error.message }, 'TLS reload failed: keeping the previous configuration');
       return undefined;
     }
   }
 
-  /** Nobody would take it. The one in use stays where other options change. */
+  /**
+   * Rejects a new certificate that has expired. One already in use is exempt, so that other options can still be
+   * changed.
+   */
   #refuseExpired(setup: TlsSetup): void {
     const inUse = new Set(this.#certificates().map(({ fingerprint }) => fingerprint));
     for (const { subject, fingerprint, notAfterMs } of certificatesOf(setup)) {
       if (inUse.has(fingerprint) || notAfterMs > this.#world.clock.nowMs()) continue;
-      throw new TlsFault(`the certificate '${subject}' has expired, on ${new Date(notAfterMs).toISOString()}`);
+      throw new TlsError(`the certificate '${subject}' has expired, on ${new Date(notAfterMs).toISOString()}`);
     }
   }
 
-  #take(setup: TlsSetup, cause: string): void {
+  #apply(setup: TlsSetup, cause: string): void {
     this.#setup = setup;
-    this.#marks = this.#marksNow();
-    this.#unsettledMarks = undefined;
+    this.#stamps = this.#currentStamps();
+    this.#pendingStamps = undefined;
     this.reloads++;
-    this.#open(setup);
+    this.#configureAcceptors(setup);
     const shown = (side: TlsSide | undefined) => side && `${side.certificate.subject} ${side.certificate.fingerprint}`;
     this.#world.log.info(
       { cause, clients: shown(setup.clients), peers: shown(setup.peers) },
-      'TLS was loaded anew: it counts for new connections',
+      'TLS configuration reloaded: it applies to new connections',
     );
   }
 
-  #open(setup: TlsSetup): void {
-    this.clients.use(setup.clients);
-    this.console.use(setup.clients);
-    this.peers.use(setup.peers);
-    this.#expiry.look(this.#certificates());
+  #configureAcceptors(setup: TlsSetup): void {
+    this.clients.configure(setup.clients);
+    this.console.configure(setup.clients);
+    this.peers.configure(setup.peers);
+    this.#expiry.check(this.#certificates());
   }
 
-  /**
-   * A certificate and its key are written one after the other. So a change takes effect only when the files no longer
-   * change.
-   */
-  #lookAtFiles(): void {
-    const marks = this.#marksNow();
-    if (marks === this.#marks) {
-      this.#unsettledMarks = undefined;
+  /** A certificate and its key are not written atomically, so reload only once the files have stopped changing. */
+  #pollFiles(): void {
+    const stamps = this.#currentStamps();
+    if (stamps === this.#stamps) {
+      this.#pendingStamps = undefined;
       return;
     }
-    if (marks === this.#unsettledMarks) this.reload('files changed');
-    else this.#unsettledMarks = marks;
+    if (stamps === this.#pendingStamps) this.reload('files changed');
+    else this.#pendingStamps = stamps;
   }
 
-  #marksNow(): string {
-    return this.#setup.paths.map(markOf).join(' ');
+  #currentStamps(): string {
+    return this.#setup.paths.map(fileStamp).join(' ');
   }
 
-  #certificates(): CertificateFigures[] {
+  #certificates(): CertificateInfo[] {
     return certificatesOf(this.#setup);
   }
 }
 
-function certificatesOf({ clients, peers }: TlsSetup): CertificateFigures[] {
+function certificatesOf({ clients, peers }: TlsSetup): CertificateInfo[] {
   return [clients, peers].flatMap((side) => (side === undefined ? [] : [side.certificate]));
 }

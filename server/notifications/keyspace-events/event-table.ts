@@ -1,9 +1,9 @@
-/** Which events of Redis commands cause. */
+/** Maps commands to the Redis keyspace events that they emit. */
 import type { Address } from '../../../cluster/ring/address.js';
 import { CHANGED, IS_MISSING, NEW_CONSUMER, QUIET, REMOVED, TRIMMED, WAS_MISSING } from '../../datatypes/key-facts.js';
-import type { Deed } from './deed.js';
+import type { KeyAccess } from './key-access.js';
 
-/** An event, behind the letter of its class in `notify-keyspace-events`. */
+/** The event's class letter in `notify-keyspace-events`, a space, and the event name. */
 export type EventName = `${string} ${string}`;
 
 export interface KeyEvent {
@@ -11,7 +11,7 @@ export interface KeyEvent {
   readonly address: Address;
 }
 
-/** For each class the events, and the commands that cause them where they change a key. */
+/** By class letter and event: the commands that emit the event when they modify a key. */
 const CAUSES: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   $: {
     set: 'set setnx setex psetex getset mset msetnx msetex bitop',
@@ -94,112 +94,112 @@ const EVENTS: ReadonlyMap<string, EventName> = new Map(
   ),
 );
 
-/** `INCR` among the options of `ZADD`, which stand before the first score. */
-const ADDS_UP = /^(?:(?:nx|xx|gt|lt|ch) )*incr /i;
+/** Matches `INCR` among the options of `ZADD`, which precede the first score. */
+const HAS_INCR = /^(?:(?:nx|xx|gt|lt|ch) )*incr /i;
 
-/** An expiry among the options of `HSETEX`. */
-const GIVES_EXPIRY = /^hsetex .* (?:EX|PX|EXAT|PXAT) /i;
+/** Matches an expiry option of `HSETEX`. */
+const HAS_EXPIRY = /^hsetex .* (?:EX|PX|EXAT|PXAT) /i;
 
-/** The command that a function of one key stands for, if its name does not say it. */
-const MEANT: Readonly<Record<string, ((words: readonly string[]) => string) | undefined>> = {
-  zadd: (words) => (ADDS_UP.test(words.slice(2).join(' ')) ? 'zincrby' : 'zadd'),
+/** For single-key functions whose event depends on their arguments: returns the equivalent command. */
+const EQUIVALENT_COMMAND: Readonly<Record<string, ((words: readonly string[]) => string) | undefined>> = {
+  zadd: (words) => (HAS_INCR.test(words.slice(2).join(' ')) ? 'zincrby' : 'zadd'),
   hgetex: ([, , option]) => (option?.toUpperCase() === 'PERSIST' ? 'hpersist' : 'hexpire'),
   zmpop: ([, , end]) => (end?.toUpperCase() === 'MAX' ? 'zpopmax' : 'zpopmin'),
   xgroup: ([, , subcommand]) => `xgroup-${subcommand?.toLowerCase()}`,
 };
 
-/** These cause their event also where they leave an existing key as it was. */
-const EVEN_UNCHANGED: readonly string[] = ['append', 'ltrim'];
-/** They tell that the key is missing which they change. */
-const LOOKING: readonly string[] = ['getdel', 'getex', 'bitfield', 'xread', 'xack'];
-/** They tell of no other missing key that they read. */
-const SILENT: readonly string[] = [
+/** Commands that emit their event even if they leave an existing key unchanged. */
+const NOTIFY_IF_UNCHANGED: readonly string[] = ['append', 'ltrim'];
+/** Commands that emit `keymiss` if the key they would modify is missing. */
+const KEYMISS_ON_WRITE: readonly string[] = ['getdel', 'getex', 'bitfield', 'xread', 'xack'];
+/** Commands that do not emit `keymiss` when they read a missing key. */
+const NO_KEYMISS: readonly string[] = [
   ...['rename', 'renamenx', 'move', 'restore', 'restore-asking', 'msetnx', 'setrange', 'smove', 'incrbyfloat'],
   ...['lmove', 'rpoplpush', 'blmove', 'brpoplpush'],
 ];
 
-type EventsOf = (deeds: readonly Deed[], command: string) => KeyEvent[];
+type EventsOf = (accesses: readonly KeyAccess[], command: string) => KeyEvent[];
 
-/** All others cause the events of each thing that they do. */
-const OTHERWISE: ReadonlyMap<string, EventsOf> = new Map([
-  ...rows(storing, 'bitop sort sinterstore sunionstore sdiffstore zrangestore zunionstore zinterstore zdiffstore'),
-  ...rows(storing, 'geosearchstore georadius georadiusbymember restore restore-asking copy'),
-  ...rows(taking('g rename_from', 'g rename_to'), 'rename renamenx'),
-  ...rows(taking('g move_from', 'g move_to'), 'move'),
-  ...rows(moving, 'lmove rpoplpush blmove brpoplpush'),
+/** Commands with their own event logic. All others emit the events of each key access. */
+const SPECIAL_CASES: ReadonlyMap<string, EventsOf> = new Map([
+  ...rows(storeEvents, 'bitop sort sinterstore sunionstore sdiffstore zrangestore zunionstore zinterstore zdiffstore'),
+  ...rows(storeEvents, 'geosearchstore georadius georadiusbymember restore restore-asking copy'),
+  ...rows(renameEvents('g rename_from', 'g rename_to'), 'rename renamenx'),
+  ...rows(renameEvents('g move_from', 'g move_to'), 'move'),
+  ...rows(listMoveEvents, 'lmove rpoplpush blmove brpoplpush'),
 ]);
-/** They make a new key also in place of an old one. */
-const RENEWING: readonly string[] = ['restore', 'restore-asking', 'copy'];
+/** Commands that emit `new` even when they replace an existing key. */
+const ALWAYS_NEW: readonly string[] = ['restore', 'restore-asking', 'copy'];
 
-/** The events of what a command has done in one step, in their order. */
-export const eventsOf: EventsOf = (deeds, command) => {
-  const done = deeds.filter(({ facts }) => facts !== 0);
-  return (OTHERWISE.get(command) ?? each)(done, command);
+/** Returns the events for one atomic step of a command, in order. */
+export const eventsOf: EventsOf = (accesses, command) => {
+  const done = accesses.filter(({ flags }) => flags !== 0);
+  return (SPECIAL_CASES.get(command) ?? defaultEvents)(done, command);
 };
 
 function rows(events: EventsOf, commands: string): [string, EventsOf][] {
   return commands.split(' ').map((command) => [command, events]);
 }
 
-function has({ facts }: Deed, flag: number): boolean {
-  return (facts & flag) !== 0;
+function has({ flags }: KeyAccess, flag: number): boolean {
+  return (flags & flag) !== 0;
 }
 
-function each(deeds: readonly Deed[], command: string): KeyEvent[] {
-  return deeds.flatMap((deed) => namesOf(deed, command).map((name) => ({ name, address: deed.address })));
+function defaultEvents(accesses: readonly KeyAccess[], command: string): KeyEvent[] {
+  return accesses.flatMap((access) => namesOf(access, command).map((name) => ({ name, address: access.address })));
 }
 
-function namesOf(deed: Deed, command: string): EventName[] {
-  const { kind, words, expiryMs, looks } = deed;
-  const wasMissing = has(deed, WAS_MISSING);
-  const isChanged = has(deed, CHANGED) && !has(deed, QUIET);
-  if (kind === 'read') return wasMissing && !SILENT.includes(command) ? ['m keymiss'] : [];
+function namesOf(access: KeyAccess, command: string): EventName[] {
+  const { kind, args, expiryMs, returnsPrevious } = access;
+  const wasMissing = has(access, WAS_MISSING);
+  const isChanged = has(access, CHANGED) && !has(access, QUIET);
+  if (kind === 'read') return wasMissing && !NO_KEYMISS.includes(command) ? ['m keymiss'] : [];
   const names: EventName[] = [];
-  if (wasMissing && (looks || (LOOKING.includes(command) && !isChanged))) names.push('m keymiss');
-  const first = words[0]?.toLowerCase() ?? command;
-  const by = MEANT[first]?.(words) ?? first;
-  if (!isChanged && (wasMissing || !EVEN_UNCHANGED.includes(by))) return names;
+  if (wasMissing && (returnsPrevious || (KEYMISS_ON_WRITE.includes(command) && !isChanged))) names.push('m keymiss');
+  const first = args[0]?.toLowerCase() ?? command;
+  const cause = EQUIVALENT_COMMAND[first]?.(args) ?? first;
+  if (!isChanged && (wasMissing || !NOTIFY_IF_UNCHANGED.includes(cause))) return names;
   if (kind === 'delete') return [...names, 'g del'];
   if (kind === 'expire') return [...names, expiryMs === 0 ? 'g persist' : 'g expire'];
   if (wasMissing) names.push('n new');
-  const event = EVENTS.get(by);
-  // Fields whose time is over are deleted at once.
-  if (event !== undefined) names.push(event === 'h hexpire' && has(deed, REMOVED) ? 'h hdel' : event);
-  if (GIVES_EXPIRY.test(words.join(' '))) names.push(has(deed, REMOVED) ? 'h hdel' : 'h hexpire');
-  if (has(deed, TRIMMED)) names.push('t xtrim');
-  if (has(deed, NEW_CONSUMER)) names.push('t xgroup-createconsumer');
+  const event = EVENTS.get(cause);
+  // A field whose new expiry is in the past is deleted immediately, which emits `hdel`.
+  if (event !== undefined) names.push(event === 'h hexpire' && has(access, REMOVED) ? 'h hdel' : event);
+  if (HAS_EXPIRY.test(args.join(' '))) names.push(has(access, REMOVED) ? 'h hdel' : 'h hexpire');
+  if (has(access, TRIMMED)) names.push('t xtrim');
+  if (has(access, NEW_CONSUMER)) names.push('t xgroup-createconsumer');
   if (expiryMs !== 0) names.push('g expire');
-  if (has(deed, IS_MISSING)) names.push('g del');
+  if (has(access, IS_MISSING)) names.push('g del');
   return names;
 }
 
-/** What was written into a key; undefined: nothing. */
-function writtenIn(deeds: readonly Deed[]): Deed | undefined {
-  return deeds.find((deed) => deed.kind === 'write' && has(deed, CHANGED));
+/** Returns the first write that changed a key, if any. */
+function writtenIn(accesses: readonly KeyAccess[]): KeyAccess | undefined {
+  return accesses.find((access) => access.kind === 'write' && has(access, CHANGED));
 }
 
-/** A result takes the place of what a key held; without one, the key is deleted. */
-function storing(deeds: readonly Deed[], command: string): KeyEvent[] {
-  const misses = each(
-    deeds.filter(({ kind }) => kind === 'read'),
+/** Events of a command that overwrites a destination key with its result, or deletes the key if the result is empty. */
+function storeEvents(accesses: readonly KeyAccess[], command: string): KeyEvent[] {
+  const misses = defaultEvents(
+    accesses.filter(({ kind }) => kind === 'read'),
     command,
   );
-  const deleted = deeds.find((deed) => deed.kind === 'delete' && has(deed, CHANGED));
-  const written = writtenIn(deeds);
+  const deleted = accesses.find((access) => access.kind === 'delete' && has(access, CHANGED));
+  const written = writtenIn(accesses);
   const event = EVENTS.get(command);
   if (written === undefined || event === undefined) {
     return deleted === undefined ? misses : [...misses, { name: 'g del', address: deleted.address }];
   }
   const { address } = written;
-  const isNew = RENEWING.includes(command) || (has(written, WAS_MISSING) && deleted === undefined);
+  const isNew = ALWAYS_NEW.includes(command) || (has(written, WAS_MISSING) && deleted === undefined);
   return [...misses, ...(isNew ? [{ name: 'n new', address } as const] : []), { name: event, address }];
 }
 
-/** A key gets what another one held. */
-function taking(from: EventName, to: EventName): EventsOf {
-  return (deeds) => {
-    const written = writtenIn(deeds);
-    const source = deeds.findLast(({ kind }) => kind === 'delete');
+/** Events of a command that moves a value to another key or database. */
+function renameEvents(from: EventName, to: EventName): EventsOf {
+  return (accesses) => {
+    const written = writtenIn(accesses);
+    const source = accesses.findLast(({ kind }) => kind === 'delete');
     if (written === undefined || source === undefined) return [];
     const { address } = written;
     return [
@@ -210,13 +210,13 @@ function taking(from: EventName, to: EventName): EventsOf {
   };
 }
 
-/** Redis adds a value to the one list before it removes it from the other. */
-function moving(deeds: readonly Deed[], command: string): KeyEvent[] {
-  const turned = deeds.find(({ words: [name] }) => name === 'lmove');
-  if (turned === undefined) return each(deeds.toReversed(), command);
-  const { address, words } = turned;
-  const [, , , from, to] = words;
-  if (!has(turned, CHANGED)) return [];
+/** Redis emits the push to the destination list before the pop from the source. */
+function listMoveEvents(accesses: readonly KeyAccess[], command: string): KeyEvent[] {
+  const rotation = accesses.find(({ args: [name] }) => name === 'lmove');
+  if (rotation === undefined) return defaultEvents(accesses.toReversed(), command);
+  const { address, args } = rotation;
+  const [, , , from, to] = args;
+  if (!has(rotation, CHANGED)) return [];
   return [
     { name: to === 'LEFT' ? 'l lpush' : 'l rpush', address },
     { name: from === 'LEFT' ? 'l lpop' : 'l rpop', address },

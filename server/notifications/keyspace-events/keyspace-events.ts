@@ -1,6 +1,6 @@
 /**
- * `notify-keyspace-events`: messages about what happens to keys, in the channels of Redis. Each event is told of once: by the node whose
- * client has caused it, of an expired key by one of its replicas, and of an evicted one by the node that evicts it.
+ * Keyspace notifications (`notify-keyspace-events`), on the same channels as in Redis. Each event is published once: a
+ * command's by the client's node, an expiry by one of the key's replicas, and an eviction by the evicting node.
  */
 import type { Keys } from '../../../cluster/executor/keys.js';
 import type { ClusterNode } from '../../../cluster/node.js';
@@ -8,16 +8,16 @@ import type { Clock } from '../../../cluster/ports/clock.js';
 import type { Timers } from '../../../cluster/ports/timers.js';
 import type { Address } from '../../../cluster/ring/address.js';
 import type { ObjectBytes } from '../../../cluster/versioning/codec.js';
-import { shownSibling, siblingCount } from '../../../cluster/versioning/encoded.js';
+import { siblingCount, visibleSibling } from '../../../cluster/versioning/encoded.js';
 import { foldedObject } from '../../../cluster/versioning/folded.js';
 import { EVENT_LETTERS } from '../../config/event-classes.js';
 import type { Settings } from '../../config/settings.js';
 import type { ClientConnection } from '../../net/connection/connection.js';
 import type { Command } from '../../protocol/catalog/command-table.js';
 import type { Subscribers } from '../pubsub/subscribers.js';
+import { EnabledEvents } from './enabled-events.js';
 import { type EventName, eventsOf } from './event-table.js';
-import { WantedEvents } from './wanted-events.js';
-import { type Step, WatchedKeys, type Witness } from './watched-keys.js';
+import { type KeyObserver, ObservedKeys, type Step } from './observed-keys.js';
 
 /** Letters of `notify-keyspace-events`. */
 const TO_KEYSPACE = 'K';
@@ -25,112 +25,115 @@ const TO_KEYEVENT = 'E';
 const NEW = 'n';
 const MISSES = 'm';
 
-/** They read keys of which Redis tells nobody, or run other commands, which are watched themselves. */
+/**
+ * Read commands that are not observed: Redis emits no `keymiss` for them, or they run other commands that are observed
+ * individually.
+ */
 const SILENT_READS: readonly string[] = ['object', 'memory', 'eval_ro', 'evalsha_ro', 'fcall_ro'];
 
 interface EventParts {
   readonly node: ClusterNode;
   readonly settings: Settings;
-  readonly timers: Pick<Timers, 'endOfTurn'>;
+  readonly timers: Pick<Timers, 'endOfTick'>;
   readonly clock: Clock;
 }
 
 type Publish = (channel: string, message: Buffer) => void;
 
 export class KeyspaceEvents {
-  /** HOT PATH. Whether commands have to be watched. */
-  areOn = false;
+  /** HOT PATH. Whether commands must be observed for events. */
+  isOn = false;
   readonly #parts: EventParts;
-  readonly #wanted: WantedEvents;
+  readonly #enabled: EnabledEvents;
   /** The steps of each client whose events are not published yet, with the names of their commands. */
   readonly #steps = new WeakMap<Keys, (Step & { readonly name: string })[]>();
-  /** Letters of `notify-keyspace-events`, of all nodes. */
+  /** The union of the `notify-keyspace-events` letters of all nodes. */
   #classes = '';
 
   constructor(parts: EventParts, subscribers: Subscribers) {
     this.#parts = parts;
-    this.#wanted = new WantedEvents(parts.node.messages, subscribers, EVENT_LETTERS, () => this.#follow());
-    const want = (): void => {
-      this.#wanted.want(parts.settings.config.notifyKeyspaceEvents);
-      this.#follow();
+    this.#enabled = new EnabledEvents(parts.node.pubSub, subscribers, EVENT_LETTERS, () => this.#updateClasses());
+    const applyConfig = (): void => {
+      this.#enabled.setLocal(parts.settings.config.notifyKeyspaceEvents);
+      this.#updateClasses();
     };
-    parts.settings.onChange(want);
-    want();
+    parts.settings.onChange(applyConfig);
+    applyConfig();
   }
 
-  /** What a command of this client is to use in place of its session. */
-  watched({ session, outbox }: Pick<ClientConnection, 'session' | 'outbox'>, { row, fullName }: Command): Keys {
+  /** Returns the session for the command to use, wrapped to record its key accesses if it can emit events. */
+  observe({ session, outbox }: Pick<ClientConnection, 'session' | 'outbox'>, { row, fullName }: Command): Keys {
     const { node, clock } = this.#parts;
     const mayWrite = row.flags.includes('write');
     const [name = ''] = fullName.split('|');
-    const tellsMisses = this.#classes.includes(MISSES);
-    if (!mayWrite && (!tellsMisses || !row.flags.includes('readonly') || SILENT_READS.includes(name))) return session;
-    // A transaction or a script may run again, and tells what it has done at its end.
+    const emitsMisses = this.#classes.includes(MISSES);
+    if (!mayWrite && (!emitsMisses || !row.flags.includes('readonly') || SILENT_READS.includes(name))) return session;
+    // A transaction or script may be retried, so its events go to the outbox and are published when it ends.
     const publish: Publish =
       outbox === undefined
-        ? (channel, message) => node.messages.publish('channel', channel, message)
+        ? (channel, message) => node.pubSub.publish('channel', channel, message)
         : (channel, message) => outbox.push({ kind: 'channel', channel, message });
     const steps = (outbox === undefined ? this.#steps.get(session) : undefined) ?? [];
     if (outbox === undefined) this.#steps.set(session, steps);
-    const witness: Witness = {
-      looksForMissing: tellsMisses || this.#classes.includes(NEW),
+    const observer: KeyObserver = {
+      detectsMissing: emitsMisses || this.#classes.includes(NEW),
       nowMs: () => clock.nowMs(),
-      isThere: (address, object) => this.#isThere(address, object),
-      begins() {
-        const step = { deeds: [], hasEnded: false, name };
+      exists: (address, object) => this.#exists(address, object),
+      beginStep() {
+        const step = { accesses: [], hasEnded: false, name };
         steps.push(step);
         return step;
       },
-      ended: (ended) => {
+      endStep: (ended) => {
         ended.hasEnded = true;
-        // In the order in which the client asked, as from one server.
+        // Publish in request order, as a single server would.
         for (let first = steps[0]; first?.hasEnded; first = steps[0]) {
           steps.shift();
-          for (const event of eventsOf(first.deeds, first.name)) this.#tell(event.name, event.address, publish);
+          for (const event of eventsOf(first.accesses, first.name)) this.#emit(event.name, event.address, publish);
         }
       },
     };
-    return new WatchedKeys(session, witness);
+    return new ObservedKeys(session, observer);
   }
 
-  #follow(): void {
-    const { all } = this.#wanted;
+  #updateClasses(): void {
+    const { all } = this.#enabled;
     if (all === this.#classes) return;
     this.#classes = all;
     const { node, timers } = this.#parts;
     const hasChannels = this.#classes.includes(TO_KEYSPACE) || this.#classes.includes(TO_KEYEVENT);
-    const publish: Publish = (channel, message) => node.messages.publish('channel', channel, message);
-    // The key is just being written: subscribers are told when that has ended.
-    const teller = (letter: string, name: EventName) =>
+    const publish: Publish = (channel, message) => node.pubSub.publish('channel', channel, message);
+    // The key is still being written when the callback runs, so publish at the end of the tick.
+    const emitter = (letter: string, name: EventName) =>
       hasChannels && this.#classes.includes(letter)
-        ? (address: Address) => timers.endOfTurn(() => this.#tell(name, address, publish))
+        ? (address: Address) => timers.endOfTick(() => this.#emit(name, address, publish))
         : undefined;
-    this.areOn = hasChannels && /[^KExe]/.test(this.#classes);
-    node.onExpired(teller('x', 'x expired'));
-    node.evictor.heard = teller('e', 'e evicted');
+    this.isOn = hasChannels && /[^KExe]/.test(this.#classes);
+    node.onExpired(emitter('x', 'x expired'));
+    node.evictor.onEvicted = emitter('e', 'e evicted');
   }
 
-  #tell(event: EventName, { db, key }: Address, publish: Publish): void {
+  #emit(event: EventName, { db, key }: Address, publish: Publish): void {
     const [letter = '', name = ''] = event.split(' ');
     const classes = this.#classes;
     if (!classes.includes(letter)) return;
-    const number = this.#numberOf(db);
+    const number = this.#logicalDbOf(db);
     if (number === undefined) return;
     if (classes.includes(TO_KEYSPACE)) publish(`__keyspace@${number}__:${key}`, Buffer.from(name));
     if (classes.includes(TO_KEYEVENT)) publish(`__keyevent@${number}__:${name}`, Buffer.from(key, 'latin1'));
   }
 
-  /** Whether a plain read shows anything in this object. */
-  #isThere(address: Address, object: ObjectBytes | undefined): boolean {
+  /** Whether a plain read of this object would return a value. */
+  #exists(address: Address, object: ObjectBytes | undefined): boolean {
     if (object === undefined) return false;
     const { node, clock } = this.#parts;
     const nowMs = clock.nowMs();
     const read = siblingCount(object) === 1 ? object : foldedObject(object, nowMs);
-    return shownSibling(read, nowMs, node.keyspaces.of(address.key).reconcile === 'newest') >= 0;
+    return visibleSibling(read, nowMs, node.keyspaces.of(address.key).reconcile === 'newest') >= 0;
   }
 
-  /** How clients number a stored database. Undefined: none can choose it. */
-  #numberOf(db: number): number | undefined {
+  /** Maps a stored database to its logical number. Returns undefined if clients cannot select it. */
+  #logicalDbOf(db: number): number | undefined {
     const { node, settings } = this.#parts;
     for (let number = 0; number < settings.config.databases; number++) {
       if (node.databases.stored(number) === db) return number;

@@ -1,5 +1,5 @@
-/** HOT PATH (`deliver`). The clients of this node that have subscribed to something. */
-import type { Audience } from '../../../cluster/services/pubsub/messages.js';
+/** HOT PATH (`deliver`). This node's pub/sub subscribers, indexed by channel and pattern. */
+import type { LocalSubscribers } from '../../../cluster/services/pubsub/cluster-pubsub.js';
 import {
   type ChannelKind,
   TOPIC_KINDS,
@@ -8,12 +8,12 @@ import {
   type TopicKind,
 } from '../../../cluster/services/pubsub/topics.js';
 import { compileExactGlob } from '../../protocol/catalog/glob.js';
-import { MessageBytes } from './message-bytes.js';
+import { EncodedMessage } from './encoded-message.js';
 import { type Subscriber, Subscriptions } from './subscriptions.js';
 
-const WORDS = { channel: 'message', shard: 'smessage' } as const;
+const MESSAGE_TYPES = { channel: 'message', shard: 'smessage' } as const;
 
-export class Subscribers implements Audience {
+export class Subscribers implements LocalSubscribers {
   readonly compile = compileExactGlob;
   readonly #byName: Readonly<Record<TopicKind, Map<string, Set<Subscriber>>>> = {
     channel: new Map(),
@@ -21,11 +21,11 @@ export class Subscribers implements Audience {
     shard: new Map(),
   };
   readonly #matches = new Map<string, (channel: string) => boolean>();
-  /** Is told when clients have gone. */
-  readonly #changed: (topics: readonly TopicCount[]) => void;
+  /** Receives the new subscriber counts when a client disconnects. */
+  readonly #onChange: (topics: readonly TopicCount[]) => void;
 
-  constructor(changed: (topics: readonly TopicCount[]) => void) {
-    this.#changed = changed;
+  constructor(onChange: (topics: readonly TopicCount[]) => void) {
+    this.#onChange = onChange;
   }
 
   /** How many topics of a kind have subscribers. */
@@ -41,9 +41,9 @@ export class Subscribers implements Audience {
     return this.#byName[kind].get(name)?.size ?? 0;
   }
 
-  /** Returns how many subscribers there are now; undefined: the client was one before. */
+  /** Returns the new subscriber count, or undefined if the client was already subscribed. */
   add(client: Subscriber, kind: TopicKind, name: string): TopicCount | undefined {
-    client.subscriptions ??= new Subscriptions(client, this.#leave);
+    client.subscriptions ??= new Subscriptions(client, this.#unsubscribeAll);
     if (!client.subscriptions.add(kind, name)) return undefined;
     let clients = this.#byName[kind].get(name);
     if (clients === undefined) {
@@ -55,7 +55,7 @@ export class Subscribers implements Audience {
     return { kind, name, count: clients.size };
   }
 
-  /** Returns how many subscribers are left; undefined: the client was none. */
+  /** Returns the remaining subscriber count, or undefined if the client was not subscribed. */
   remove(client: Subscriber, kind: TopicKind, name: string): TopicCount | undefined {
     const { subscriptions } = client;
     if (subscriptions?.delete(kind, name) !== true) return undefined;
@@ -70,11 +70,11 @@ export class Subscribers implements Audience {
 
   deliver(kind: ChannelKind, channel: string, message: Buffer): number {
     const direct = this.#byName[kind].get(channel);
-    let count = direct === undefined ? 0 : send(direct, new MessageBytes([WORDS[kind], channel], message));
+    let count = direct === undefined ? 0 : send(direct, new EncodedMessage([MESSAGE_TYPES[kind], channel], message));
     if (kind === 'shard' || this.#matches.size === 0) return count;
     for (const [pattern, matches] of this.#matches) {
       const clients = matches(channel) ? this.#byName.pattern.get(pattern) : undefined;
-      if (clients !== undefined) count += send(clients, new MessageBytes(['pmessage', pattern, channel], message));
+      if (clients !== undefined) count += send(clients, new EncodedMessage(['pmessage', pattern, channel], message));
     }
     return count;
   }
@@ -94,22 +94,22 @@ export class Subscribers implements Audience {
     }
   }
 
-  readonly #leave = (client: Subscriber): void => {
+  readonly #unsubscribeAll = (client: Subscriber): void => {
     const { subscriptions } = client;
     if (subscriptions === undefined) return;
     const topics = TOPIC_KINDS.flatMap((kind) =>
       [...subscriptions.names(kind)].flatMap((name) => this.remove(client, kind, name) ?? []),
     );
-    this.#changed(topics);
+    this.#onChange(topics);
   };
 }
 
-/** Clients may go meanwhile: those that do not read are closed. */
-function send(clients: ReadonlySet<Subscriber>, message: MessageBytes): number {
+/** `clients` may shrink during the loop, because a push closes a client that exceeds its output limit. */
+function send(clients: ReadonlySet<Subscriber>, message: EncodedMessage): number {
   let count = 0;
   for (const client of clients) {
     if (client.isClosed) continue;
-    client.replies.push(message.in(client.resp));
+    client.replies.push(message.bytesFor(client.resp));
     count++;
   }
   return count;

@@ -1,34 +1,34 @@
 import type { TopicKind } from '../../../cluster/services/pubsub/topics.js';
 import type { RespVersion } from '../../protocol/resp/reply-buffer.js';
 
-/** The parts of a connection that matter here. */
+/** The part of a connection that pub/sub uses. */
 export interface Subscriber {
   subscriptions: Subscriptions | undefined;
   readonly resp: RespVersion;
-  /** Whether it takes no more requests. */
+  /** Whether the connection is closed or closing. */
   readonly isClosed: boolean;
   readonly replies: { push(bytes: Buffer): void };
 }
 
-/** Most clients have one name of a kind, for which a set would be large. */
+/** A single name is stored without a Set to save memory: most clients have only one per kind. */
 type Names = string | Set<string> | undefined;
 
-/** What one client has subscribed to. There are none of these for the others. Names have one character for each byte. */
+/** One client's subscriptions. Allocated only for clients that have any. Names are latin1 strings. */
 export class Subscriptions {
   private channel: Names = undefined;
   private pattern: Names = undefined;
   private shard: Names = undefined;
   private readonly client: Subscriber;
-  private readonly leave: (client: Subscriber) => void;
+  private readonly unsubscribeAll: (client: Subscriber) => void;
 
-  constructor(client: Subscriber, leave: (client: Subscriber) => void) {
+  constructor(client: Subscriber, unsubscribeAll: (client: Subscriber) => void) {
     this.client = client;
-    this.leave = leave;
+    this.unsubscribeAll = unsubscribeAll;
   }
 
-  /** The client has gone. */
+  /** Removes all subscriptions when the client disconnects. */
   end(): void {
-    this.leave(this.client);
+    this.unsubscribeAll(this.client);
   }
 
   get isEmpty(): boolean {
@@ -45,7 +45,7 @@ export class Subscriptions {
     return typeof names === 'string' ? [names] : (names ?? []);
   }
 
-  /** Returns whether it is new. */
+  /** Returns false if the client was already subscribed. */
   add(kind: TopicKind, name: string): boolean {
     const names = this[kind];
     if (names === name || (names instanceof Set && names.has(name))) return false;
@@ -55,7 +55,7 @@ export class Subscriptions {
     return true;
   }
 
-  /** Returns whether it was there. */
+  /** Returns false if the client was not subscribed. */
   delete(kind: TopicKind, name: string): boolean {
     const names = this[kind];
     if (names instanceof Set) return names.delete(name);

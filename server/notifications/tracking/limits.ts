@@ -1,4 +1,9 @@
-/** Own writes that a client with `NOLOOP` is not told of when further replicas have them. */
+/**
+ * Recent writes remembered per `NOLOOP` client, to suppress invalidations when other replicas report the same write.
+ */
 export const OWN_WRITES_MAX = 256;
-/** Keys of which a client hears again when its requests under way are answered. With more it hears that any may have changed. */
-export const LATE_KEYS_MAX = 1024;
+/**
+ * Maximum keys remembered per client as changed while its requests were in flight. Beyond that, all keys those requests
+ * read count as changed.
+ */
+export const RACING_KEYS_MAX = 1024;

@@ -1,4 +1,4 @@
-/** `CLIENT TRACKING`: the clients of this node that cache keys, and hear when these change. */
+/** `CLIENT TRACKING`: sends invalidations to this node's clients when keys they may have cached change. */
 import type { Timers } from '../../../cluster/ports/timers.js';
 import type { Tracking, WriteListener } from '../../../cluster/services/tracking/tracking.js';
 import type { ClientConnection } from '../../net/connection/connection.js';
@@ -6,48 +6,48 @@ import type { Command, CommandTable } from '../../protocol/catalog/command-table
 import { keyPositions } from '../../protocol/catalog/described-command.js';
 import { brokenRedirect, invalidation } from './invalidation.js';
 import { TrackedKeys } from './tracked-keys.js';
-import { Tracker, type TrackingChoice } from './tracker.js';
+import { Tracker, type TrackerOptions } from './tracker.js';
 
-/** Their keys are read before the script asks for them. */
+/** Script commands count as reads of their declared keys, which are fetched before the script accesses them. */
 const SCRIPTS: readonly string[] = ['eval', 'evalsha', 'fcall', 'eval_ro', 'evalsha_ro', 'fcall_ro'];
 
 interface TrackingParts {
   readonly timers: Timers;
-  /** Tells what is written in the cluster. */
+  /** The feed of writes from all nodes. */
   readonly writes: Pick<Tracking, 'begin' | 'catchUp' | 'end'>;
   readonly clients: { byId(id: number): ClientConnection | undefined };
   readonly commands: CommandTable;
-  /** How many keys are tracked at most. 0: any number. */
+  /** Maximum tracked keys, or 0 for no limit. */
   readonly keysMax: () => number;
   /** Commits the writes that would otherwise wait for the end of the tick. */
   readonly commitNow: () => void;
 }
 
-/** Undefined: any key may have been written. */
-export type WriteHearer = (name: string | undefined) => void;
+/** Called with the name of a written key, or with undefined if any key may have changed. */
+export type WriteObserver = (name: string | undefined) => void;
 
-const HAS_ENDED = (): void => undefined;
+const NOOP = (): void => undefined;
 
 export class TrackedClients implements WriteListener {
   readonly #parts: TrackingParts;
   readonly #trackers = new Set<Tracker>();
   readonly #keys = new TrackedKeys<Tracker>(({ client }) => client === undefined);
-  /** Those that hear of all keys that begin so, with `BCAST`. */
+  /** `BCAST` clients, by key prefix. */
   readonly #byPrefix = new Map<string, Set<Tracker>>();
-  /** Those that hear of each write at once. */
-  readonly #hearers = new Set<WriteHearer>();
-  /** Who has something to hear at the end of this turn. */
+  /** Called synchronously for every write. */
+  readonly #observers = new Set<WriteObserver>();
+  /** Trackers with invalidations to send at the end of this tick. */
   #due = new Set<Tracker>();
-  /** How many changes there have been. */
+  /** Sequence number of the latest change. */
   #changes = 0;
-  /** Whose command runs in this call. */
+  /** The tracker of the client whose command is currently on the call stack. */
   #running: Tracker | undefined;
 
   constructor(parts: TrackingParts) {
     this.#parts = parts;
   }
 
-  /** Figures for `INFO`. */
+  /** Statistics for `INFO`. */
   get clientCount(): number {
     return this.#trackers.size;
   }
@@ -65,17 +65,18 @@ export class TrackedClients implements WriteListener {
   }
 
   /**
-   * Resolves when the client will be notified of every change on any node. `prefixes` are added to those that it has. For a client that
-   * is already tracking with `BCAST` this is a barrier: it resolves after all earlier writes were collected from the other nodes.
+   * Enables tracking and adds `prefixes`. Resolves once changes on every node will reach the client. For a client
+   * already tracking with `BCAST`, this is a barrier: it resolves after all earlier writes have been collected from the
+   * other nodes.
    */
-  begin(client: ClientConnection, choice: TrackingChoice, prefixes: readonly string[]): Promise<unknown> {
-    const isBarrier = client.tracker !== undefined && choice.isBroadcast;
-    const tracker = client.tracker ?? this.#trackerOf(client, choice);
+  begin(client: ClientConnection, options: TrackerOptions, prefixes: readonly string[]): Promise<unknown> {
+    const isBarrier = client.tracker !== undefined && options.isBroadcast;
+    const tracker = client.tracker ?? this.#createTracker(client, options);
     client.tracker = tracker;
-    tracker.choice = choice;
+    tracker.options = options;
     tracker.isBroken = false;
     this.#trackers.add(tracker);
-    for (const prefix of choice.isBroadcast && prefixes.length === 0 ? [''] : prefixes) {
+    for (const prefix of options.isBroadcast && prefixes.length === 0 ? [''] : prefixes) {
       tracker.prefixes.add(prefix);
       const trackers = this.#byPrefix.get(prefix) ?? new Set();
       this.#byPrefix.set(prefix, trackers.add(tracker));
@@ -87,9 +88,9 @@ export class TrackedClients implements WriteListener {
     const { tracker } = client;
     if (tracker === undefined) return;
     client.tracker = undefined;
-    // Keys may still name it, and must not keep the client.
+    // The key table may still reference the tracker, and must not keep the connection alive.
     tracker.client = undefined;
-    tracker.end = HAS_ENDED;
+    tracker.end = NOOP;
     this.#trackers.delete(tracker);
     for (const prefix of tracker.prefixes) {
       const trackers = this.#byPrefix.get(prefix);
@@ -98,32 +99,32 @@ export class TrackedClients implements WriteListener {
     }
     if (this.#trackers.size > 0) return;
     this.#keys.clear();
-    this.#rest();
+    this.#stopIfUnused();
   }
 
-  /** Resolves when `hearer` hears of each write, wherever it is made. */
-  hear(hearer: WriteHearer): Promise<unknown> {
-    this.#hearers.add(hearer);
+  /** Resolves once `observer` will receive the writes of all nodes. */
+  addObserver(observer: WriteObserver): Promise<unknown> {
+    this.#observers.add(observer);
     return this.#parts.writes.begin(this);
   }
 
-  unhear(hearer: WriteHearer): void {
-    this.#hearers.delete(hearer);
-    this.#rest();
+  removeObserver(observer: WriteObserver): void {
+    this.#observers.delete(observer);
+    this.#stopIfUnused();
   }
 
   /** Runs a command of a client that tracks keys. */
   run(client: ClientConnection, tracker: Tracker, command: Command, args: readonly Buffer[], run: () => void): void {
-    // What a transaction reads is noted when it begins, because it may read its keys then.
+    // A transaction's reads are registered up front, because it may fetch its keys as soon as it starts.
     const isOutermost = client.executing === 0;
     if (isOutermost) {
       // A separate batch for this command attributes its writes to this client.
       this.#parts.commitNow();
-      tracker.commandBegins(command.fullName);
+      tracker.beginCommand(command.fullName);
       const { transaction } = client;
-      if (command.fullName !== 'exec') this.reads(client, tracker, args, command);
-      else if (transaction?.isDoomed === false) {
-        for (const request of transaction.requests) this.reads(client, tracker, request);
+      if (command.fullName !== 'exec') this.trackReads(client, tracker, args, command);
+      else if (transaction?.isAborted === false) {
+        for (const request of transaction.requests) this.trackReads(client, tracker, request);
       }
     }
     const before = this.#running;
@@ -131,12 +132,12 @@ export class TrackedClients implements WriteListener {
     run();
     if (isOutermost) this.#parts.commitNow();
     this.#running = before;
-    // Its reply has left before its last write.
-    if (client.outstanding === 0) tracker.answered(undefined);
+    // If the reply was dequeued before the command's last write, flush that write's invalidations now.
+    if (client.outstanding === 0) tracker.onReply(undefined);
   }
 
-  /** A request is about to read its keys, if it is one that does. */
-  reads(client: ClientConnection, tracker: Tracker, args: readonly Buffer[], known?: Command): void {
+  /** Registers the keys that a request is about to read. Ignores all but read-only commands and scripts. */
+  trackReads(client: ClientConnection, tracker: Tracker, args: readonly Buffer[], known?: Command): void {
     const command = known ?? this.#parts.commands.resolve(args);
     if (command === undefined || !tracker.tracksReads) return;
     const { row, fullName } = command;
@@ -145,16 +146,16 @@ export class TrackedClients implements WriteListener {
     const slot = client.replies.last;
     if (names.length === 0 || slot === undefined) return;
     if (slot.reads === undefined) {
-      slot.reads = { names, began: this.#changes };
-      tracker.reads(slot.reads);
+      slot.reads = { names, startSequence: this.#changes };
+      tracker.beginRead(slot.reads);
     } else for (const name of names) slot.reads.names.push(name);
-    if (tracker.choice.isBroadcast) return;
+    if (tracker.options.isBroadcast) return;
     for (const name of names) this.#keys.add(name, tracker);
-    this.#makeRoom();
+    this.#evictKeys();
   }
 
   written(name: string, version: number): void {
-    for (const hearer of this.#hearers) hearer(name);
+    for (const observer of this.#observers) observer(name);
     const change = ++this.#changes;
     for (const tracker of this.#keys.take(name)) {
       if (this.#isOwn(tracker, name, version)) this.#keys.add(name, tracker);
@@ -169,37 +170,40 @@ export class TrackedClients implements WriteListener {
   }
 
   allWritten(cause: 'flush' | 'doubt'): void {
-    for (const hearer of this.#hearers) hearer(undefined);
+    for (const observer of this.#observers) observer(undefined);
     const change = ++this.#changes;
-    // node-redis keeps a reply that comes together with this message. It must still hear of the next write of that key.
+    // Keep tracking the keys unless they were flushed: node-redis caches a reply that arrives together with this
+    // message, so it still needs the key's next invalidation.
     if (cause === 'flush') this.#keys.clear();
     for (const tracker of this.#trackers) tracker.allChanged(change);
   }
 
-  #rest(): void {
-    if (this.#trackers.size + this.#hearers.size === 0) this.#parts.writes.end();
+  #stopIfUnused(): void {
+    if (this.#trackers.size + this.#observers.size === 0) this.#parts.writes.end();
   }
 
-  #trackerOf(client: ClientConnection, choice: TrackingChoice): Tracker {
+  #createTracker(client: ClientConnection, options: TrackerOptions): Tracker {
     const tracker: Tracker = new Tracker(
       client,
-      choice,
+      options,
       (when) => {
-        if (when === 'now') this.#tell(tracker);
-        else this.#tellSoon(tracker);
+        if (when === 'now') this.#flush(tracker);
+        else this.#flushSoon(tracker);
       },
-      this.#endOf(client),
+      this.#endCallback(client),
     );
     return tracker;
   }
 
-  /** A function by itself: all that are made in one place keep the client together. */
-  #endOf(client: ClientConnection): () => void {
+  /**
+   * A separate method, because closures created in one scope share their captures and would all keep the client alive.
+   */
+  #endCallback(client: ClientConnection): () => void {
     return () => this.end(client);
   }
 
-  /** Where too many keys are tracked, the first ones count as changed. */
-  #makeRoom(): void {
+  /** Invalidates the oldest keys while the table exceeds its limit. */
+  #evictKeys(): void {
     const keysMax = this.#parts.keysMax();
     while (keysMax > 0 && this.#keys.size > keysMax) {
       const name = this.#keys.oldest() ?? '';
@@ -208,42 +212,45 @@ export class TrackedClients implements WriteListener {
     }
   }
 
-  /** Whether the client has written that itself, and has chosen `NOLOOP`. Other replicas tell the same later. */
+  /**
+   * Whether this is a `NOLOOP` client's own write. The version is remembered, because other replicas report the same
+   * write later.
+   */
   #isOwn(tracker: Tracker, name: string, version: number): boolean {
-    if (!tracker.choice.isNoLoop) return false;
-    if (tracker === this.#running) tracker.hasWritten(name, version);
+    if (!tracker.options.isNoLoop) return false;
+    if (tracker === this.#running) tracker.recordOwnWrite(name, version);
     return tracker.isOwn(name, version);
   }
 
-  #tellSoon(tracker: Tracker): void {
-    if (this.#due.size === 0) this.#parts.timers.endOfTurn(() => this.#tellAll());
+  #flushSoon(tracker: Tracker): void {
+    if (this.#due.size === 0) this.#parts.timers.endOfTick(() => this.#flushAll());
     this.#due.add(tracker);
   }
 
-  #tellAll(): void {
+  #flushAll(): void {
     const due = this.#due;
     this.#due = new Set();
-    for (const tracker of due) this.#tell(tracker);
+    for (const tracker of due) this.#flush(tracker);
   }
 
-  #tell(tracker: Tracker): void {
+  #flush(tracker: Tracker): void {
     for (const names of tracker.takeDue()) this.#send(tracker, names);
   }
 
   #send(tracker: Tracker, names: readonly string[] | undefined): void {
-    const { client, choice } = tracker;
+    const { client, options } = tracker;
     if (client === undefined) return;
-    if (choice.redirect === 0) {
-      // RESP2 has no messages beside replies.
+    if (options.redirect === 0) {
+      // RESP2 cannot interleave push messages with replies.
       if (client.resp === 3) client.replies.push(invalidation(3, names));
       return;
     }
-    const heir = this.#parts.clients.byId(choice.redirect);
-    if (heir === undefined) {
+    const target = this.#parts.clients.byId(options.redirect);
+    if (target === undefined) {
       tracker.isBroken = true;
-      if (client.resp === 3) client.replies.push(brokenRedirect(choice.redirect));
-    } else if (heir.resp === 3 || heir.subscriptions !== undefined) {
-      heir.replies.push(invalidation(heir.resp, names));
+      if (client.resp === 3) client.replies.push(brokenRedirect(options.redirect));
+    } else if (target.resp === 3 || target.subscriptions !== undefined) {
+      target.replies.push(invalidation(target.resp, names));
     }
   }
 }

@@ -1,13 +1,16 @@
-/** Who may have cached which keys. Most keys have one holder, which then takes no set of its own. */
+/**
+ * Maps each key to the clients (holders) that may have cached it. Most keys have one holder, which is stored without a
+ * Set.
+ */
 export class TrackedKeys<T extends object> {
   readonly #holders = new Map<string, T | Set<T>>();
-  readonly #hasGone: (holder: T) => boolean;
-  /** Holders of all keys together. */
+  readonly #isStale: (holder: T) => boolean;
+  /** Total number of key-holder pairs. */
   #items = 0;
 
-  /** `hasGone`: whether a holder need not be told any more. */
-  constructor(hasGone: (holder: T) => boolean) {
-    this.#hasGone = hasGone;
+  /** `isStale` returns whether a holder no longer needs invalidations. */
+  constructor(isStale: (holder: T) => boolean) {
+    this.#isStale = isStale;
   }
 
   get size(): number {
@@ -24,10 +27,10 @@ export class TrackedKeys<T extends object> {
     if (before instanceof Set) {
       if (before.has(holder)) return;
       this.#items -= before.size;
-      this.#letGo(before);
+      this.#pruneStale(before);
       before.add(holder);
       this.#items += before.size;
-    } else if (before !== undefined && this.#hasGone(before)) {
+    } else if (before !== undefined && this.#isStale(before)) {
       this.#holders.set(name, holder);
     } else {
       this.#holders.set(name, before === undefined ? holder : new Set([before, holder]));
@@ -35,17 +38,17 @@ export class TrackedKeys<T extends object> {
     }
   }
 
-  /** For each new holder two others are looked at, in turn. So those that have gone are never many more than the others. */
-  #letGo(holders: Set<T>): void {
-    for (let looks = 0; looks < 2; looks++) {
+  /** Checks two holders per insertion, round-robin, so that stale holders never greatly outnumber live ones. */
+  #pruneStale(holders: Set<T>): void {
+    for (let checks = 0; checks < 2; checks++) {
       const [next] = holders;
       if (next === undefined) return;
       holders.delete(next);
-      if (!this.#hasGone(next)) holders.add(next);
+      if (!this.#isStale(next)) holders.add(next);
     }
   }
 
-  /** Removes a key, and gives those that held it. */
+  /** Removes a key and returns its holders. */
   take(name: string): readonly T[] {
     const holders = this.#holders.get(name);
     if (holders === undefined) return [];
@@ -55,7 +58,7 @@ export class TrackedKeys<T extends object> {
     return all;
   }
 
-  /** The key that has been here longest. */
+  /** Returns the key that has been tracked longest. */
   oldest(): string | undefined {
     return this.#holders.keys().next().value;
   }

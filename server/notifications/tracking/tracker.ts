@@ -1,8 +1,8 @@
-/** One client that caches keys: what it has chosen, and what it has yet to hear. */
+/** One client's tracking state: its options and pending invalidations. */
 import type { RespVersion } from '../../protocol/resp/reply-buffer.js';
-import { LATE_KEYS_MAX, OWN_WRITES_MAX } from './limits.js';
+import { OWN_WRITES_MAX, RACING_KEYS_MAX } from './limits.js';
 
-/** The parts of a connection that matter here. */
+/** The part of a connection that tracking uses. */
 export interface CachingClient {
   readonly resp: RespVersion;
   /** Commands that are not answered yet. */
@@ -11,8 +11,8 @@ export interface CachingClient {
 }
 
 /** The options of `CLIENT TRACKING`. */
-export interface TrackingChoice {
-  /** The id of the client that gets the messages. 0: this one. */
+export interface TrackerOptions {
+  /** Id of the client that receives the invalidations, or 0 for no redirection. */
   readonly redirect: number;
   readonly isBroadcast: boolean;
   readonly isOptIn: boolean;
@@ -23,108 +23,113 @@ export interface TrackingChoice {
 /** Keys that a request reads. */
 export interface ReadKeys {
   readonly names: string[];
-  /** How many changes there had been when the request began. */
-  readonly began: number;
+  /** The change sequence number when the request started. */
+  readonly startSequence: number;
 }
 
 export class Tracker {
-  /** Undefined: it tracks no more. */
+  /** Undefined once tracking has ended. */
   client: CachingClient | undefined;
-  choice: TrackingChoice;
-  /** Whether `CLIENT CACHING` was given for the present command or transaction. */
-  isCachingGiven = false;
-  /** Whether the client that should get the messages has gone. */
+  options: TrackerOptions;
+  /** Whether `CLIENT CACHING` applies to the current command or transaction. */
+  hasCachingFlag = false;
+  /** Whether the `REDIRECT` target has disconnected. */
   isBroken = false;
   readonly prefixes = new Set<string>();
-  /** Called when the client has gone. */
+  /** Called when the client disconnects. */
   end: () => void;
-  /** Has it told what is due: at the end of the turn, or now. */
-  readonly #tell: (when: 'soon' | 'now') => void;
-  /** What it has to hear: names, each with the prefix that it begins with. */
+  /** Sends the pending invalidations, at the end of the tick ('soon') or immediately. */
+  readonly #flush: (when: 'soon' | 'now') => void;
+  /** Pending invalidations: each key name, mapped to its matching prefix. */
   #due = new Map<string, string>();
   #isAllDue = false;
-  /** What requests under way read. */
+  /** The keys read by in-flight requests. */
   readonly #reading = new Set<ReadKeys>();
-  /** What has changed while requests were under way: a reply may still bring the old value. By name, with the number of the change. */
-  readonly #late = new Map<string, number>();
-  #allLate = 0;
-  /** The versions that it has written itself. */
-  readonly #own = new Set<string>();
-  /** Whether the command is over for which `CLIENT CACHING` was given. */
-  #isCachingOver = false;
+  /**
+   * Keys that changed while requests were in flight, so that a reply may still carry the old value. Maps each to the
+   * change's sequence number.
+   */
+  readonly #racing = new Map<string, number>();
+  #allRacingAt = 0;
+  /** Key versions that this client wrote, for `NOLOOP`. */
+  readonly #ownWrites = new Set<string>();
+  /** Whether the `CLIENT CACHING` flag is to be cleared when the next command starts. */
+  #isCachingConsumed = false;
 
-  constructor(client: CachingClient, choice: TrackingChoice, tell: (when: 'soon' | 'now') => void, end: () => void) {
+  constructor(client: CachingClient, options: TrackerOptions, flush: (when: 'soon' | 'now') => void, end: () => void) {
     this.client = client;
-    this.choice = choice;
-    this.#tell = tell;
+    this.options = options;
+    this.#flush = flush;
     this.end = end;
   }
 
-  /** Whether what the present command reads is tracked. */
+  /** Whether the current command's reads are tracked. */
   get tracksReads(): boolean {
-    const { isOptIn, isOptOut } = this.choice;
-    return isOptIn ? this.isCachingGiven : !(isOptOut && this.isCachingGiven);
+    const { isOptIn, isOptOut } = this.options;
+    return isOptIn ? this.hasCachingFlag : !(isOptOut && this.hasCachingFlag);
   }
 
-  /** Another command begins. What `CLIENT CACHING` says is for the next one, or for the next transaction. */
-  commandBegins(fullName: string): void {
-    if (this.#isCachingOver) this.isCachingGiven = false;
-    this.#isCachingOver = fullName !== 'multi' && !fullName.startsWith('client|');
+  /** Called at the start of each command. `CLIENT CACHING` applies only to the next command or transaction. */
+  beginCommand(fullName: string): void {
+    if (this.#isCachingConsumed) this.hasCachingFlag = false;
+    this.#isCachingConsumed = fullName !== 'multi' && !fullName.startsWith('client|');
   }
 
   /**
-   * A key has changed. `change`: how many there have been. `isByItself`: the present command of the client did that. It then
-   * hears of it behind the reply, as in Redis.
+   * Queues an invalidation. `change` is the sequence number. If the client's current command made the change
+   * (`isOwnWrite`), the invalidation follows its reply, as in Redis.
    */
-  changed(name: string, prefix: string, change: number, isByItself: boolean): void {
+  changed(name: string, prefix: string, change: number, isOwnWrite: boolean): void {
     if (this.client === undefined) return;
     this.#due.set(name, prefix);
-    if (this.client.outstanding === 0) this.#late.clear();
+    if (this.client.outstanding === 0) this.#racing.clear();
     else {
-      this.#late.delete(name);
-      this.#late.set(name, change);
-      if (this.#late.size > LATE_KEYS_MAX) this.#allAreLate(change);
+      this.#racing.delete(name);
+      this.#racing.set(name, change);
+      if (this.#racing.size > RACING_KEYS_MAX) this.#markAllRacing(change);
     }
-    if (!isByItself) this.#tell('soon');
+    if (!isOwnWrite) this.#flush('soon');
   }
 
-  /** Any key may have changed. */
+  /** Queues an invalidation of all keys. */
   allChanged(change: number): void {
     this.#isAllDue = true;
-    this.#allAreLate(change);
-    this.#tell('soon');
+    this.#markAllRacing(change);
+    this.#flush('soon');
   }
 
-  /** A request is about to read keys. `answered` must follow. */
-  reads(reads: ReadKeys): void {
+  /** Registers an in-flight read. Must be followed by `onReply`. */
+  beginRead(reads: ReadKeys): void {
     this.#reading.add(reads);
   }
 
   /**
-   * A request was answered. If keys have changed that it has read, the client hears it again behind the reply. As in Redis, it
-   * hears there of what it has changed itself.
+   * Called after each reply. Invalidates again any key that changed while the request was reading it. As in Redis,
+   * invalidations for the client's own writes are also sent here.
    */
-  answered(reads: ReadKeys | undefined): void {
-    if (reads !== undefined) this.#hasRead(reads);
-    if (this.#isAllDue || this.#due.size > 0) this.#tell(this.choice.isBroadcast ? 'soon' : 'now');
+  onReply(reads: ReadKeys | undefined): void {
+    if (reads !== undefined) this.#endRead(reads);
+    if (this.#isAllDue || this.#due.size > 0) this.#flush(this.options.isBroadcast ? 'soon' : 'now');
   }
 
-  #hasRead(reads: ReadKeys): void {
-    const { names, began } = reads;
+  #endRead(reads: ReadKeys): void {
+    const { names, startSequence } = reads;
     this.#reading.delete(reads);
     for (const name of names) {
-      if (Math.max(this.#allLate, this.#late.get(name) ?? 0) > began) this.#due.set(name, this.#prefixOf(name));
+      if (Math.max(this.#allRacingAt, this.#racing.get(name) ?? 0) > startSequence)
+        this.#due.set(name, this.#prefixOf(name));
     }
-    // Requests are answered in their order, and the changes stand in theirs.
-    for (const [name, change] of this.#late) {
-      if (change > began) break;
-      this.#late.delete(name);
+    // Replies and `#racing` are both ordered, so changes from before this request cannot affect later ones.
+    for (const [name, change] of this.#racing) {
+      if (change > startSequence) break;
+      this.#racing.delete(name);
     }
   }
 
   /**
-   * What it has to hear now: a list for each message; undefined: all keys. Forgets it. A client that drops all that it has may still keep
-   * what it is about to get, as node-redis does. So it hears of these keys by name first.
+   * Removes and returns the pending invalidations: one key list per message, or undefined for all keys. After clearing
+   * its cache, a client such as node-redis may still cache in-flight replies, so their keys are first invalidated by
+   * name.
    */
   takeDue(): readonly (readonly string[] | undefined)[] {
     if (!this.#isAllDue) return this.#takeNames();
@@ -137,7 +142,7 @@ export class Tracker {
     const due = this.#due;
     this.#due = new Map();
     // As in Redis: one message for each key, or for each prefix.
-    if (!this.choice.isBroadcast) return [...due.keys()].map((name) => [name]);
+    if (!this.options.isBroadcast) return [...due.keys()].map((name) => [name]);
     const byPrefix = new Map<string, string[]>();
     for (const [name, prefix] of due) {
       const names = byPrefix.get(prefix);
@@ -147,21 +152,20 @@ export class Tracker {
     return [...byPrefix.values()];
   }
 
-  /** The client itself has written this. */
-  hasWritten(name: string, version: number): void {
-    this.#own.add(`${version} ${name}`);
-    const [oldest] = this.#own;
-    if (this.#own.size > OWN_WRITES_MAX && oldest !== undefined) this.#own.delete(oldest);
+  recordOwnWrite(name: string, version: number): void {
+    this.#ownWrites.add(`${version} ${name}`);
+    const [oldest] = this.#ownWrites;
+    if (this.#ownWrites.size > OWN_WRITES_MAX && oldest !== undefined) this.#ownWrites.delete(oldest);
   }
 
-  /** Whether the client has written that version itself, and does not want to hear of it. */
+  /** Whether this `NOLOOP` client wrote the version itself. */
   isOwn(name: string, version: number): boolean {
-    return version !== 0 && this.#own.has(`${version} ${name}`);
+    return version !== 0 && this.#ownWrites.has(`${version} ${name}`);
   }
 
-  #allAreLate(change: number): void {
-    this.#late.clear();
-    this.#allLate = change;
+  #markAllRacing(change: number): void {
+    this.#racing.clear();
+    this.#allRacingAt = change;
   }
 
   #prefixOf(name: string): string {

@@ -1,4 +1,4 @@
-/** The categories of Redis, in the order of `ACL CAT`. Descriptions of rules try them in this order too. */
+/** Redis's ACL categories, in the order of `ACL CAT`. They are also tried in this order when formatting ACL rules. */
 export const CATEGORIES = [
   'keyspace',
   'read',
@@ -28,7 +28,7 @@ export type Category = (typeof CATEGORIES)[number];
 
 const KNOWN: ReadonlySet<string> = new Set(CATEGORIES);
 
-/** Whether this is a category, in lower case and without its `@`. */
+/** `name` must be lowercase and without the `@`. */
 export function isCategory(name: string): name is Category {
   return KNOWN.has(name);
 }

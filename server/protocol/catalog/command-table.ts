@@ -1,6 +1,6 @@
 /** HOT PATH: `find` allocates nothing. */
 
-import type { Recording } from '../../monitoring/node/recording.js';
+import type { Recording } from '../../monitoring/node/latency-recording.js';
 import { ARGUMENTS_MAX, FEW_ARGUMENTS } from '../resp/limits.js';
 import type { DescribedCommand } from './described-command.js';
 
@@ -10,15 +10,15 @@ const TO_LOWER = 32;
 /** The longest name of a command. */
 export const NAME_BYTES_MAX = 64;
 
-/** One command or subcommand of a running server, with what has been counted about it. */
+/** A command or subcommand of a running server, with its call statistics. */
 export class Command<Run = unknown> {
   readonly row: DescribedCommand<Run>;
   /** `get`, or `client|list`. */
   readonly fullName: string;
   readonly subcommands: NameIndex<Command<Run>> | undefined;
-  /** Most arguments, including the name. */
+  /** Maximum number of arguments, including the command name. */
   readonly argumentsMax: number;
-  /** Rows have many shapes, which makes reading their properties slow. */
+  /** Copied from `row`, because rows have many object shapes, which makes property access slow in V8. */
   readonly #arity: number;
   /** How often the handler ran. */
   calls = 0;
@@ -28,7 +28,7 @@ export class Command<Run = unknown> {
   failedCalls = 0;
   /** How often the handler was not called because of a wrong number of arguments. */
   rejectedCalls = 0;
-  /** How long each call took; undefined before the first. */
+  /** The latency histogram. Undefined before the first call. */
   recording: Recording | undefined = undefined;
 
   constructor(row: DescribedCommand<Run>, container?: string) {
@@ -48,7 +48,7 @@ export class Command<Run = unknown> {
   }
 
   /** Whether this number of arguments, including the name, is allowed. */
-  takes(argumentCount: number): boolean {
+  matchesArity(argumentCount: number): boolean {
     const arity = this.#arity;
     return arity >= 0 ? argumentCount === arity : argumentCount >= -arity;
   }
@@ -60,20 +60,20 @@ export class NameIndex<T extends { readonly row: { readonly name: string } }> {
   readonly #slots: readonly (T | undefined)[];
   readonly #names: readonly (Buffer | undefined)[];
 
-  /** `newNames`: those of items that are found by another one; ''`: by none. */
-  constructor(all: readonly T[], newNames: ReadonlyMap<string, string> = new Map()) {
+  /** `renames` maps an item's name to the name it is looked up by. An empty name hides the item. */
+  constructor(all: readonly T[], renames: ReadonlyMap<string, string> = new Map()) {
     this.all = all;
     // At most a quarter full, so that the first probe nearly always finds the name.
     const size = 2 ** Math.ceil(Math.log2(Math.max(2, all.length * 4)));
     const slots: (T | undefined)[] = new Array<T | undefined>(size).fill(undefined);
     const names: (Buffer | undefined)[] = new Array<Buffer | undefined>(size).fill(undefined);
     for (const item of all) {
-      const name = Buffer.from(newNames.get(item.row.name) ?? item.row.name, 'latin1');
+      const name = Buffer.from(renames.get(item.row.name) ?? item.row.name, 'latin1');
       if (name.length === 0) continue;
       if (name.length > NAME_BYTES_MAX) throw new Error(`the name ${name} is too long`);
       let at = hash(name) & (size - 1);
       while (names[at] !== undefined) {
-        if (names[at]?.equals(name)) throw new Error(`the name ${name} stands twice`);
+        if (names[at]?.equals(name)) throw new Error(`duplicate command name ${name}`);
         at = (at + 1) & (size - 1);
       }
       slots[at] = item;
@@ -83,7 +83,6 @@ export class NameIndex<T extends { readonly row: { readonly name: string } }> {
     this.#names = names;
   }
 
-  /** The item of that name. */
   find(name: Buffer): T | undefined {
     if (name.length > NAME_BYTES_MAX) return undefined;
     const mask = this.#slots.length - 1;
@@ -122,15 +121,15 @@ function sameName(name: Buffer, known: Buffer): boolean {
 export class CommandTable<Run = unknown> {
   readonly #index: NameIndex<Command<Run>>;
 
-  /** `newNames`: those of commands that have another one than in their row. With '' a command can't be asked for. */
-  constructor(rows: readonly DescribedCommand<Run>[], newNames?: ReadonlyMap<string, string>) {
+  /** `renames` maps original command names to new ones. An empty name disables the command. */
+  constructor(rows: readonly DescribedCommand<Run>[], renames?: ReadonlyMap<string, string>) {
     this.#index = new NameIndex(
       rows.map((row) => new Command(row)),
-      newNames,
+      renames,
     );
   }
 
-  /** The command that a request begins with, in upper or lower case. */
+  /** Looks up a top-level command, ignoring case. */
   find(name: Buffer): Command<Run> | undefined {
     return this.#index.find(name);
   }
@@ -149,7 +148,7 @@ export class CommandTable<Run = unknown> {
     return rest.length > 0 ? undefined : command?.subcommands?.find(Buffer.from(subcommand));
   }
 
-  /** Commands without subcommands. */
+  /** The top-level commands. */
   get all(): readonly Command<Run>[] {
     return this.#index.all;
   }

@@ -1,4 +1,4 @@
-/** What `COMMAND INFO` says about a command, in the order in which Redis 7.0 prints the flags. */
+/** The flags of `COMMAND INFO`, in the order in which Redis 7.0 prints them. */
 export type CommandFlag =
   | 'write'
   | 'readonly'
@@ -44,21 +44,21 @@ export interface KeySpec {
   readonly step: number;
   /** The position of an argument that says how many keys there are. */
   readonly countAt?: number;
-  /** The keys are the first of so many parts of the arguments. */
+  /** Only the first 1/`limit` of the remaining arguments are keys, as in Redis's key specifications. */
   readonly limit?: number;
   readonly flags: readonly KeyFlag[];
-  /** With the flag `variable_flags`: the flags for these arguments. */
+  /** With `variable_flags`: computes the flags for a given request. */
   readonly flagsFor?: (args: readonly Buffer[]) => readonly KeyFlag[];
   readonly notes?: string;
-  /** Finds the positions where options name the keys. The numbers above then say nothing. */
+  /** Finds keys that are given as option values. If set, the numeric positions above are ignored. */
   readonly find?: (args: readonly Buffer[]) => readonly number[];
-  /** The option before such a key, and from where on it may stand, if Redis tells that. */
+  /** The keyword before such a key, and the index at which the search for it starts, if Redis reports them. */
   readonly option?: { readonly word: string; readonly from: number };
   /** If the command treats its keys in different ways: one entry for each kind, instead of `flags`. */
   readonly parts?: readonly KeySpec[];
 }
 
-/** One argument in `COMMAND DOCS`; `redis-cli` makes its hints from these. */
+/** One argument in `COMMAND DOCS`. `redis-cli` builds its syntax hints from these. */
 export interface ArgumentRow {
   readonly name: string;
   readonly type: 'string' | 'integer' | 'double' | 'key' | 'pattern' | 'unix-time' | 'pure-token' | 'oneof' | 'block';
@@ -66,7 +66,7 @@ export interface ArgumentRow {
   /** For a key, or a pattern of keys: the index of its entry in `KeySpec.parts`. 0 if absent. */
   readonly keyPart?: number;
   readonly since?: string;
-  /** Since which version Redis advises against it. */
+  /** The Redis version that deprecated the argument. */
   readonly deprecatedSince?: string;
   readonly flags?: readonly ('optional' | 'multiple' | 'multiple_token')[];
   readonly arguments?: readonly ArgumentRow[];
@@ -76,16 +76,16 @@ export interface ArgumentRow {
 export interface DescribedCommand<Run = unknown> {
   /** In lower case. A subcommand has only its own word here, such as `setname`. */
   readonly name: string;
-  /** The number of arguments, including the command's name and that of its container. Negative: at least so many. */
+  /** The number of arguments, including the command and container names. -N means at least N. */
   readonly arity: number;
   readonly flags: readonly CommandFlag[];
   /** Absent: the command takes no keys. */
   readonly keys?: KeySpec;
-  /** It may have more than 1,023 arguments. So may commands whose keys go on to the end. */
+  /** Allows more than 1,023 arguments. Implied for commands whose keys extend to the last argument. */
   readonly takesMany?: true;
   /** The positions of arguments that must never be shown, such as passwords. */
   readonly secretArguments?: (args: readonly Buffer[]) => readonly number[];
-  /** Access categories with their `@`. */
+  /** ACL categories, including the `@`. */
   readonly categories: readonly string[];
   readonly since: string;
   readonly group: string;
@@ -94,32 +94,35 @@ export interface DescribedCommand<Run = unknown> {
   /** Hints for cluster clients, e.g. `request_policy:multi_shard`. */
   readonly tips?: readonly string[];
   readonly arguments?: readonly ArgumentRow[];
-  /** Since which version Redis advises against the command, and what replaces it. */
+  /** The Redis version that deprecated the command, and its replacement. */
   readonly deprecated?: { readonly since: string; readonly replacedBy: string };
   /** `COMMAND DOCS` says that this command is only for operators. */
   readonly isForSystem?: true;
   /** A container's subcommands. A container with an arity of -1 also runs by itself. */
   readonly subcommands?: readonly DescribedCommand<Run>[];
-  /** When monitors see it: before what it calls, or when its handler says so. Others: when they have begun. */
+  /**
+   * When `MONITOR` shows the command: 'first' is before the commands it calls, and 'by itself' leaves it to the
+   * handler. The default is after it has started.
+   */
   readonly isShown?: 'first' | 'by itself';
-  /** What runs it. The catalogue does not know what that is. */
+  /** The handler, whose type is opaque to the catalogue. */
   readonly run: Run;
 }
 
-/** Ask another server for their keys. */
-const FAR_AWAY: readonly string[] = ['migrate'];
-/** Commands without keys that answer at once. Others would need other nodes, or would keep the client's requests back. */
+/** Commands that contact an external server. */
+const REMOTE_COMMANDS: readonly string[] = ['migrate'];
+/** Keyless commands that reply synchronously. The others may need other nodes, or suspend the client's requests. */
 const KEYLESS: readonly string[] = ['ping', 'echo', 'select', 'time', 'command'];
 
-/** Whether a command answers at once on the keys of a transaction, which are at hand. */
-export function answersAtOnce({ name, flags, keys }: DescribedCommand): boolean {
-  if (flags.includes('noscript') || FAR_AWAY.includes(name)) return false;
+/** Whether a command replies synchronously inside a transaction, whose keys are already loaded. */
+export function repliesSynchronously({ name, flags, keys }: DescribedCommand): boolean {
+  if (flags.includes('noscript') || REMOTE_COMMANDS.includes(name)) return false;
   return keys !== undefined || KEYLESS.includes(name) || flags.includes('pubsub');
 }
 
 /** The positions of a request's keys. Undefined if the arguments do not fit the command. */
 export function keyPositions(row: DescribedCommand, args: readonly Buffer[]): readonly number[] | undefined {
-  // Channels of shards only say which node to ask.
+  // Shard channels are used for routing only, and are not keys.
   if (row.keys === undefined || row.keys.flags[0] === 'not_key') return [];
   const { parts, find } = row.keys;
   if (parts === undefined || find !== undefined) return positionsIn(row.keys, args);
@@ -139,7 +142,7 @@ function positionsIn(keys: KeySpec, args: readonly Buffer[]): readonly number[] 
   return positions;
 }
 
-/** What a request does with its key at `position`. */
+/** Returns the access flags of the request's key at `position`. */
 export function keyFlags(keys: KeySpec, position: number, args: readonly Buffer[]): readonly KeyFlag[] {
   const { parts = [keys] } = keys;
   const part =
@@ -151,8 +154,8 @@ export function keyFlags(keys: KeySpec, position: number, args: readonly Buffer[
 
 const REDACTED = Buffer.from('(redacted)');
 
-/** A request as others may see it (`MONITOR`, `SLOWLOG`, logs): its secrets are replaced, as in Redis. */
-export function shownArguments(row: DescribedCommand, args: readonly Buffer[]): readonly Buffer[] {
+/** Replaces secret arguments for `MONITOR`, `SLOWLOG` and logs, as Redis does. */
+export function redactArguments(row: DescribedCommand, args: readonly Buffer[]): readonly Buffer[] {
   const secrets = new Set(row.secretArguments?.(args));
   return secrets.size === 0 ? args : args.map((argument, at) => (secrets.has(at) ? REDACTED : argument));
 }

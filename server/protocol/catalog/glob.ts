@@ -1,24 +1,24 @@
 const CHARS = 256;
 
 /**
- * One element of a pattern: a table with 1 for each character that fits. `ANY_NUMBER` stands for `*`. A table makes
- * each step cheap: a long pattern and a long key need a billion steps.
+ * One pattern element: a lookup table with 1 for each matching character, or the `STAR` sentinel. Steps must be cheap,
+ * because a long pattern and a long key can take a billion of them.
  */
 type Token = Uint8Array;
 
-const ANY_NUMBER: Token = new Uint8Array(CHARS);
-/** Follows the last token, and fits no character. */
-const NO_ONE: Token = new Uint8Array(CHARS);
-const ANY_ONE = new Uint8Array(CHARS).fill(1);
+const STAR: Token = new Uint8Array(CHARS);
+/** Matches no character. Used past the end of the pattern. */
+const NO_CHAR: Token = new Uint8Array(CHARS);
+const ANY_CHAR = new Uint8Array(CHARS).fill(1);
 const LITERALS = Array.from({ length: CHARS }, (_, code) => oneOf((other) => other === code));
 
-function oneOf(fits: (code: number) => boolean): Uint8Array {
-  return Uint8Array.from({ length: CHARS }, (_, code) => (fits(code) ? 1 : 0));
+function oneOf(accepts: (code: number) => boolean): Uint8Array {
+  return Uint8Array.from({ length: CHARS }, (_, code) => (accepts(code) ? 1 : 0));
 }
 
 /**
- * Compiles a pattern of Redis: `*` any characters, `?` one, `[a-c]` and `[^a-c]` one of some, `\` the next character as
- * it is. The result matches whole texts and ignores case. It takes at most text × pattern steps.
+ * Compiles a Redis glob pattern (`*`, `?`, `[a-c]`, `[^a-c]`, and `\` to escape) into a case-insensitive matcher of
+ * whole strings. Matching takes O(text × pattern) steps.
  */
 export function compileGlob(pattern: string): (text: string) => boolean {
   const tokens = parse(pattern.toLowerCase());
@@ -26,16 +26,16 @@ export function compileGlob(pattern: string): (text: string) => boolean {
 }
 
 /**
- * As `compileGlob`, for binary strings such as keys and channels, and case counts. As in Redis, only `*` and the empty
- * pattern match the empty key.
+ * Like `compileGlob`, but case-sensitive, for binary strings such as keys and channels. As in Redis, only `*` and the
+ * empty pattern match the empty key.
  */
 export function compileKeyGlob(pattern: string): (text: string) => boolean {
   const tokens = parse(pattern);
-  const takesEmpty = pattern === '' || pattern === '*';
-  return (text) => (text === '' ? takesEmpty : matches(tokens, text));
+  const matchesEmpty = pattern === '' || pattern === '*';
+  return (text) => (text === '' ? matchesEmpty : matches(tokens, text));
 }
 
-/** As `compileGlob`, but case counts: this is how keys are compared with patterns. */
+/** Like `compileGlob`, but case-sensitive, as needed for key patterns. */
 export function compileExactGlob(pattern: string): (text: string) => boolean {
   const tokens = parse(pattern);
   return (text) => matches(tokens, text);
@@ -46,16 +46,16 @@ function parse(pattern: string): Token[] {
   for (let at = 0; at < pattern.length; at++) {
     const char = pattern.charAt(at);
     if (char === '*') {
-      if (tokens[tokens.length - 1] !== ANY_NUMBER) tokens.push(ANY_NUMBER);
+      if (tokens[tokens.length - 1] !== STAR) tokens.push(STAR);
     } else if (char === '?') {
-      tokens.push(ANY_ONE);
+      tokens.push(ANY_CHAR);
     } else if (char === '[') {
       const { token, end } = characterClass(pattern, at + 1);
       tokens.push(token);
       at = end;
     } else {
       if (char === '\\' && at + 1 < pattern.length) at++;
-      tokens.push(LITERALS[pattern.charCodeAt(at)] ?? NO_ONE);
+      tokens.push(LITERALS[pattern.charCodeAt(at)] ?? NO_CHAR);
     }
   }
   return tokens;
@@ -89,7 +89,7 @@ function characterClass(pattern: string, start: number): { token: Token; end: nu
   return { token, end: at };
 }
 
-/** Compares bytes as C compares `char`: those from 128 on come before the others. */
+/** Ranges compare bytes as C's signed `char`, so bytes of 128 and above sort first. */
 function signedAt(text: string, at: number): number {
   return signed(text.charCodeAt(at));
 }
@@ -98,15 +98,15 @@ function signed(code: number): number {
   return (code << 24) >> 24;
 }
 
-/** After a mismatch only the last `*` has to take one more character. Earlier ones can stay as they are. */
+/** On a mismatch, backtracks only to the last `*`, which consumes one more character. Earlier stars need no retry. */
 function matches(tokens: readonly Token[], text: string): boolean {
   let token = 0;
   let at = 0;
   let starToken = -1;
   let starAt = 0;
   while (at < text.length) {
-    const current = token < tokens.length ? tokens[token] : NO_ONE;
-    if (current === ANY_NUMBER) {
+    const current = token < tokens.length ? tokens[token] : NO_CHAR;
+    if (current === STAR) {
       starToken = token++;
       starAt = at;
     } else if (current !== undefined && current[text.charCodeAt(at)] === 1) {
@@ -119,6 +119,6 @@ function matches(tokens: readonly Token[], text: string): boolean {
       return false;
     }
   }
-  while (tokens[token] === ANY_NUMBER) token++;
+  while (tokens[token] === STAR) token++;
   return token === tokens.length;
 }

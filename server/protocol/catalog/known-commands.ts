@@ -3,19 +3,18 @@ import type { Command, CommandTable } from './command-table.js';
 import type { DescribedCommand } from './described-command.js';
 import { REDIS_NAMES, redisCategories } from './redis-commands.js';
 
-/** A command that a rule can name: one of this server, or one that only Redis has. */
+/** A command that an ACL rule can name, including Redis commands that this server does not implement. */
 export interface KnownCommand {
-  /** Its place in the bitmaps of selectors. */
+  /** The command's index in the bitmaps of ACL selectors. */
   readonly id: number;
   /** `get`, or `config|get`. */
   readonly fullName: string;
   readonly categories: ReadonlySet<Category>;
-  /** Whether this server has it. */
-  readonly isOwn: boolean;
-  /** Whether Redis has it. False for commands of our own. */
-  readonly isOfRedis: boolean;
+  readonly isImplemented: boolean;
+  /** Whether Redis 7.0 has the command. False for Cartwheel's own commands. */
+  readonly isInRedis: boolean;
   readonly container: KnownCommand | undefined;
-  /** By name in lower case. Empty if this is no container. */
+  /** Keyed by lowercase name. Empty unless this is a container command. */
   readonly subcommands: ReadonlyMap<string, KnownCommand>;
 }
 
@@ -25,7 +24,7 @@ interface Entry extends KnownCommand {
 
 const NAMES_OF_REDIS: ReadonlySet<string> = new Set(REDIS_NAMES);
 
-/** All commands that rules can name, each container followed by its subcommands. */
+/** All commands that ACL rules can name, each container followed by its subcommands. */
 export class CommandCatalogue {
   readonly all: readonly KnownCommand[];
   readonly #byName = new Map<string, Entry>();
@@ -57,13 +56,21 @@ export class CommandCatalogue {
     return known;
   }
 
-  #add(fullName: string, categories: ReadonlySet<Category>, isOwn: boolean): Entry {
+  #add(fullName: string, categories: ReadonlySet<Category>, isImplemented: boolean): Entry {
     const before = this.#byName.get(fullName);
     if (before !== undefined) return before;
     const [containerName = '', name] = fullName.split('|');
     const container = name === undefined ? undefined : this.#byName.get(containerName);
-    const isOfRedis = NAMES_OF_REDIS.has(fullName);
-    const entry = { id: this.#count++, fullName, categories, isOwn, isOfRedis, container, subcommands: new Map() };
+    const isInRedis = NAMES_OF_REDIS.has(fullName);
+    const entry = {
+      id: this.#count++,
+      fullName,
+      categories,
+      isImplemented,
+      isInRedis,
+      container,
+      subcommands: new Map(),
+    };
     this.#byName.set(fullName, entry);
     if (name !== undefined) container?.subcommands.set(name, entry);
     return entry;

@@ -1,6 +1,6 @@
 /**
- * Commands that came after Redis 7.0, or have got more arguments since, as `COMMAND` and `COMMAND DOCS` of Redis 8.8 describe them, and of
- * Valkey 9.1 those that only Valkey has. The columns are those of `redis-table.ts`.
+ * Commands added or extended after Redis 7.0, as described by `COMMAND` and `COMMAND DOCS` in Redis 8.8, or in Valkey
+ * 9.1 for Valkey-only commands. The columns are those of `redis-table.ts`.
  */
 export const LATER_TABLE = `
 arcount ; 2 ; readonly fast ; read array fast ; 8.8.0 ; array ; 1 1 1 RO access ; ; ; key:key

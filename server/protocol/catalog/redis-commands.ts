@@ -2,13 +2,13 @@ import type { ArgumentRow, CommandFlag, DescribedCommand, KeyFlag, KeySpec } fro
 import { LATER_TABLE } from './later-table.js';
 import { REDIS_TABLE } from './redis-table.js';
 
-/** What Redis says about one of its commands, or Valkey where only that has it. */
+/** A command's metadata as reported by Redis, or by Valkey for Valkey-only commands. */
 export type RedisCommand = Pick<
   DescribedCommand,
   'arity' | 'flags' | 'categories' | 'since' | 'group' | 'keys' | 'tips' | 'deprecated' | 'arguments'
 >;
 
-/** The columns of a table, by full name such as `get` or `config|get`. */
+/** Splits a table into rows of columns, keyed by full name such as `get` or `config|get`. */
 function columnsOf(table: string): [name: string, columns: readonly string[]][] {
   return table
     .trim()
@@ -17,16 +17,16 @@ function columnsOf(table: string): [name: string, columns: readonly string[]][] 
     .map((columns) => [columns[0] ?? '', columns]);
 }
 
-const OF_REDIS = columnsOf(REDIS_TABLE);
+const REDIS_7 = columnsOf(REDIS_TABLE);
 const LATER = columnsOf(LATER_TABLE);
-const COLUMNS: ReadonlyMap<string, readonly string[]> = new Map([...OF_REDIS, ...LATER]);
+const COLUMNS: ReadonlyMap<string, readonly string[]> = new Map([...REDIS_7, ...LATER]);
 
 /** The full names of all commands of Redis 7.0, subcommands too. */
-export const REDIS_NAMES: readonly string[] = OF_REDIS.map(([name]) => name);
-/** Those that later versions have added, or given more arguments. */
+export const REDIS_NAMES: readonly string[] = REDIS_7.map(([name]) => name);
+/** The commands that later versions added or extended. */
 export const LATER_NAMES: readonly string[] = LATER.map(([name]) => name);
 
-/** The categories of a command of Redis, without their `@`. */
+/** Returns a Redis command's ACL categories, without the `@`. */
 export function redisCategories(fullName: string): readonly string[] {
   return words(COLUMNS.get(fullName)?.[3]);
 }

@@ -1,13 +1,15 @@
 /**
- * The commands of Redis 7.0, as its `COMMAND` and `COMMAND DOCS` describe them. A line for each, subcommands with a bar:
+ * The commands of Redis 7.0, as described by its `COMMAND` and `COMMAND DOCS`. One line per command, with subcommands
+ * written as `container|name`:
  *
  * ```
- *   name ; arity ; flags ; categories ; since ; group ; keys ; tips ; deprecated since, and what replaces it ; arguments
- *   keys: first last step flags, and the same for keys that are treated in another way
- *   arguments: name:type=TOKEN#part of the keys@since!deprecated since   ? optional   * multiple   + so is its token   (inner arguments)
+ *   name ; arity ; flags ; categories ; since ; group ; keys ; tips ; deprecated since, replacement ; arguments
+ *   keys: first last step flags, repeated for each key specification
+ *   arguments: name:type=TOKEN#key spec index@since!deprecated since
+ *              ? optional   * multiple   + token repeats too   (nested arguments)
  * ```
  *
- * A test compares it with redis-server.
+ * A test compares this table with redis-server.
  */
 export const REDIS_TABLE = `
 acl ; -2 ; ; slow ; 6.0.0 ; server

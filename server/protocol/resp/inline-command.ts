@@ -17,10 +17,10 @@ const ESCAPES = new Map([
 ]);
 
 /**
- * Splits `line[start .. end)`, a request in plain text without its end of line, into arguments as Redis does. Words are
- * separated by blanks. Double quotes know the escapes \n \r \t \b \a \xHH, and \ before any other byte; single quotes
- * only \'. After a closing quote a blank or the end must follow. Returns undefined if the quotes do not match. Unlike
- * in Redis, a NUL byte is an ordinary one.
+ * Splits the inline command `line[start .. end)`, without its line ending, into whitespace-separated arguments as Redis
+ * does. Double quotes support the escapes \n \r \t \b \a \xHH, and \ before any other byte. Single quotes support only
+ * \'. A closing quote must be followed by whitespace or the end of the line. Returns undefined for unbalanced quotes.
+ * Unlike in Redis, NUL is an ordinary byte.
  */
 export function splitInline(line: Buffer, start: number, end: number): Buffer[] | undefined {
   const args: Buffer[] = [];
@@ -66,7 +66,7 @@ function isBlank(byte: number | undefined): boolean {
   return byte === SPACE || (byte !== undefined && byte >= TAB && byte <= CARRIAGE_RETURN);
 }
 
-/** Vertical tab and form feed separate words, but do not end one, as in Redis. */
+/** As in Redis, vertical tab and form feed are skipped between arguments, but do not terminate one. */
 function endsWord(byte: number): boolean {
   return byte === SPACE || byte === NEWLINE || byte === CARRIAGE_RETURN || byte === TAB;
 }

@@ -1,37 +1,37 @@
-/** Limits for requests. The configuration has those that an operator may change. */
+/** The configurable request limits. */
 export interface RequestLimits {
   /** Longest single argument in bytes (`proto-max-bulk-len`). */
   readonly bulkBytesMax: number;
-  /** Most bytes of a request that is not yet complete (`client-query-buffer-limit`). */
+  /** Maximum bytes of an incomplete request (`client-query-buffer-limit`). */
   readonly queryBufferBytesMax: number;
 }
 
-/** Most arguments of one request. Apps send up to 100,000 keys, with a value each, in one. */
+/** Maximum arguments per request. Applications send up to 100,000 key-value pairs in one. */
 export const ARGUMENTS_MAX = 256 * 1024;
-/** Most arguments of a request whose command is not made for many. */
+/** Maximum arguments for commands that are not designed for long argument lists. */
 export const FEW_ARGUMENTS = 1024;
-/** Of requests with more, the arguments are parsed in pieces of at least this size, as they arrive. */
+/** Requests with more than `FEW_ARGUMENTS` are parsed incrementally, in pieces of at least this size. */
 export const PARSED_AHEAD_BYTES = 64 * 1024;
-/** Longest inline request, and longest header line of any other, without its end of line. As in Redis. */
+/** Maximum length of an inline request or a header line, without the line ending. As in Redis. */
 export const LINE_BYTES_MAX = 64 * 1024;
-/** What a client may send before it has logged in: the number of arguments, and the bytes of each. As in Redis. */
-export const STRANGER_ARGUMENTS_MAX = 10;
-export const STRANGER_BULK_BYTES_MAX = 16 * 1024;
-/** How many requests are passed on before the reader checks for a `hold`. So this many can follow after it. */
+/** Maximum number and size of arguments before a client has authenticated. As in Redis. */
+export const UNAUTHENTICATED_ARGUMENTS_MAX = 10;
+export const UNAUTHENTICATED_BULK_BYTES_MAX = 16 * 1024;
+/** Requests dispatched between the reader's checks for a `hold`. Up to this many can therefore follow one. */
 export const RUN_REQUESTS_MAX = 16;
 
-/** Pieces of an incomplete request are kept as they are from this size on. Smaller ones are copied together. */
-export const PIECE_BYTES_KEPT = 4096;
+/** Pieces of an incomplete request of at least this size are retained without copying. Smaller ones are coalesced. */
+export const ZERO_COPY_PIECE_BYTES_MIN = 4096;
 export const GATHER_BYTES_INITIAL = 512;
 export const GATHER_BYTES_MAX = 64 * 1024;
 
-/** The first size of a reply buffer, the largest size that is reused, and how many are kept (16 MiB at most). */
+/** Initial size of a reply buffer, the largest size that is pooled, and the pool's capacity (16 MiB at most). */
 export const REPLY_BYTES_INITIAL = 1024;
-export const REPLY_BYTES_KEPT = 16 * 1024;
-export const REPLY_BUFFERS_KEPT = 1024;
-/** Longer replies are a list of chunks of this size, and of single long strings. */
+export const POOLED_BUFFER_BYTES_MAX = 16 * 1024;
+export const POOLED_BUFFERS_MAX = 1024;
+/** Larger replies are stored as a list of chunks of this size. A long string gets a chunk of its own. */
 export const REPLY_CHUNK_BYTES = 256 * 1024;
-/** From this length on, bytes are not copied together: a write of their own costs less. */
-export const REPLY_BYTES_UNMOVED = 64 * 1024;
-/** From this length on, all that get the same message share its bytes. */
+/** Output of at least this size is not coalesced, because a separate write is cheaper than the copy. */
+export const ZERO_COPY_REPLY_BYTES_MIN = 64 * 1024;
+/** Push messages of at least this size are shared among their recipients instead of copied. */
 export const SHARED_BYTES_MIN = 32 * 1024;

@@ -1,4 +1,4 @@
-/** HOT PATH: short things are written byte by byte, which in V8 is cheaper than a call into the Buffer's own code. */
+/** HOT PATH: short values are written byte by byte, which in V8 is cheaper than calling Buffer's methods. */
 
 import { writeText } from '../../../cluster/bytes/short-bytes.js';
 import { doubleText } from './number-text.js';
@@ -29,9 +29,7 @@ const HEADER_BYTES_MAX = 20;
 const ASCII_MAX = 127;
 const INT32_MAX = 0x7fffffff;
 
-/**
- * Replies, one after the other. If RESP2 lacks a type, and `resp` is 2, it writes what Redis writes to RESP2 clients.
- */
+/** Encodes a sequence of RESP replies. With `resp` 2, RESP3-only types are downgraded as in Redis. */
 export class ReplyBuffer extends ReplyMemory {
   resp: RespVersion = 2;
 
@@ -50,15 +48,17 @@ export class ReplyBuffer extends ReplyMemory {
     this.line(SIMPLE, text, 'utf8');
   }
 
-  /** `text` begins with its code (`ERR …`). As in Redis, line ends at the end are removed, and others become blanks. */
+  /**
+   * `text` starts with the error code (`ERR …`). As in Redis, trailing newlines are removed and others become spaces.
+   */
   error(text: string, encoding: 'utf8' | 'latin1' = 'utf8'): void {
     let end = text.length;
-    // No regular expression, because it would read many line ends again and again.
+    // A regular expression would take quadratic time on long runs of newlines.
     while (end > 0 && isLineEnd(text.charCodeAt(end - 1))) end--;
     this.line(ERROR, text.slice(0, end).replace(/[\r\n]/g, ' '), encoding);
   }
 
-  /** Replies that are complete already. */
+  /** Appends already encoded replies. */
   raw(replies: Buffer): void {
     this.copyIn(replies, 0, replies.length);
   }
@@ -102,11 +102,11 @@ export class ReplyBuffer extends ReplyMemory {
   }
 
   nullBulk(): void {
-    this.nothing(BULK);
+    this.writeNull(BULK);
   }
 
   nullArray(): void {
-    this.nothing(ARRAY);
+    this.writeNull(ARRAY);
   }
 
   /** `count` replies must follow. */
@@ -114,7 +114,7 @@ export class ReplyBuffer extends ReplyMemory {
     this.header(ARRAY, count);
   }
 
-  /** A map: `pairs` times a key and a value must follow. */
+  /** Starts a map. `pairs` key-value pairs must follow. */
   map(pairs: number): void {
     if (this.resp === 3) this.header(MAP, pairs);
     else this.header(ARRAY, pairs * 2);
@@ -139,7 +139,7 @@ export class ReplyBuffer extends ReplyMemory {
     this.decimal(doubleText(value));
   }
 
-  /** A number that is written in another way than `double` does. */
+  /** Writes a double that the caller has already formatted. */
   decimal(text: string): void {
     if (this.resp === 3) this.line(DOUBLE, text, 'latin1');
     else this.bulkBinary(text);
@@ -150,7 +150,7 @@ export class ReplyBuffer extends ReplyMemory {
     else this.header(INTEGER, value ? 1 : 0);
   }
 
-  /** Text for people. `format` has three letters: `txt`, or `mkd` (Markdown). */
+  /** Writes a verbatim string. `format` has three letters: `txt`, or `mkd` (Markdown). */
   verbatim(format: string, text: string): void {
     if (this.resp === 2) {
       this.bulkText(text);
@@ -168,8 +168,8 @@ export class ReplyBuffer extends ReplyMemory {
     else this.bulkText(String(value));
   }
 
-  /** A null. RESP3 has one for all types. */
-  private nothing(type: typeof BULK | typeof ARRAY): void {
+  /** `type` matters only in RESP2: RESP3 has a single null. */
+  private writeNull(type: typeof BULK | typeof ARRAY): void {
     const isResp3 = this.resp === 3;
     const at = this.claim(isResp3 ? 3 : 5);
     const bytes = this.bytes;
@@ -183,7 +183,7 @@ export class ReplyBuffer extends ReplyMemory {
     bytes[end] = LF;
   }
 
-  /** Writes a type, a whole number of at least 0, and the end of line. */
+  /** Writes a type byte, a non-negative integer and CRLF. */
   private header(type: number, value: number): void {
     const at = this.reserve(HEADER_BYTES_MAX);
     const bytes = this.bytes;
@@ -196,9 +196,9 @@ export class ReplyBuffer extends ReplyMemory {
       for (let rest = value; rest >= 10; rest = (rest / 10) | 0) digits++;
       end += digits;
       let rest = value | 0;
-      for (let place = end - 1; place > at; place--) {
+      for (let position = end - 1; position > at; position--) {
         const tenth = (rest / 10) | 0;
-        bytes[place] = DIGIT_0 + rest - tenth * 10;
+        bytes[position] = DIGIT_0 + rest - tenth * 10;
         rest = tenth;
       }
     } else {

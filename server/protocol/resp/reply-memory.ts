@@ -1,39 +1,38 @@
 /** HOT PATH. */
+
+import { bufferPool } from '../../../cluster/bytes/buffer-pool.js';
 import { copyBytes, copyOf, partOf, sharedCopyOf } from '../../../cluster/bytes/short-bytes.js';
-import { spareMemory } from '../../../cluster/bytes/spare-memory.js';
 import {
-  REPLY_BUFFERS_KEPT,
+  POOLED_BUFFER_BYTES_MAX,
+  POOLED_BUFFERS_MAX,
   REPLY_BYTES_INITIAL,
-  REPLY_BYTES_KEPT,
-  REPLY_BYTES_UNMOVED,
   REPLY_CHUNK_BYTES,
+  ZERO_COPY_REPLY_BYTES_MIN,
 } from './limits.js';
 
 /** Up to this length a copying loop is faster than `Buffer.copy`. */
 export const LOOP_BYTES_MAX = 48;
-/** Replies such as `:1`, `+OK` and `$-1`. */
+/** Maximum size of the replies that `takeAll` returns as shared copies, such as `:1`, `+OK` and `$-1`. */
 const SHARED_BYTES_MAX = 5;
-const NOTHING = Buffer.alloc(0);
+const EMPTY = Buffer.alloc(0);
 const UNBOUNDED = { outputBytesMax: Number.POSITIVE_INFINITY };
 
 /**
- * The bytes of replies, one after the other. The first byte takes memory from the pool, and `clear` gives it back. An
- * empty object costs nearly nothing.
+ * Growable storage for encoded replies. The first write takes a buffer from the pool and `clear` returns it, so an
+ * empty instance costs almost nothing.
  *
- *   chunks, full       bytes
- *   ┌──────┬──────┬───┬─────────┬────────┐
- *   │      │      │   │ filled  │ free   │  What was written stays where it is, however much comes behind it;
- *   └──────┴──────┴───┴─────────┴────────┘  only the first bytes move, while `bytes` grows to the size of a chunk.
+ * The content is a list of sealed `chunks`, followed by the first `filled` bytes of the current buffer `bytes`. Data is
+ * moved only while the first buffer grows to the size of a chunk.
  */
 export abstract class ReplyMemory {
   /**
-   * The reply is longer than the client may have waiting. The connection will be closed, so further writes are ignored
-   * and need no memory.
+   * Set when the output buffer limit is exceeded. The connection will be closed, so further writes are discarded and
+   * need no memory.
    */
   isOverfull = false;
-  protected bytes: Buffer = NOTHING;
+  protected bytes: Buffer = EMPTY;
   protected filled = 0;
-  /** Only long replies have any. */
+  /** Allocated only for large replies. */
   private chunks: ReplyChunks | undefined;
 
   constructor(
@@ -41,14 +40,12 @@ export abstract class ReplyMemory {
     private readonly limits: { readonly outputBytesMax: number } = UNBOUNDED,
   ) {}
 
-  /** Bytes written since `clear` that were not taken out. */
+  /** Bytes written and not yet consumed. */
   get length(): number {
     return this.chunks === undefined ? this.filled : this.chunks.length + this.filled;
   }
 
-  /**
-   * The oldest bytes: all, or one write's worth if there is more than a chunk. Valid until the next call of any method.
-   */
+  /** Returns the next bytes to send, at most one chunk. Valid until the next method call. */
   first(): Buffer {
     const { chunks } = this;
     if ((chunks === undefined || chunks.length === 0) && this.filled <= REPLY_CHUNK_BYTES) {
@@ -58,47 +55,48 @@ export abstract class ReplyMemory {
   }
 
   /**
-   * Drops what `first` returned. If no other bytes are in the same memory, returns that memory: it goes to the pool
-   * once the bytes are sent.
+   * Consumes the bytes that `first` returned. If that empties their buffer, returns it for the caller to release to the
+   * pool once the bytes are sent.
    */
   dropFirst(): Buffer | undefined {
     if (this.chunks !== undefined && this.chunks.length > 0) return this.chunks.dropFirst();
     const { bytes } = this;
-    this.bytes = NOTHING;
+    this.bytes = EMPTY;
     this.filled = 0;
-    return bytes === NOTHING ? undefined : bytes;
+    return bytes === EMPTY ? undefined : bytes;
   }
 
-  /** A copy of all that was written, which is then forgotten. Nobody may change it. */
+  /** Consumes all content and returns a copy, which must not be modified. */
   takeAll(): Buffer {
     if (this.chunks === undefined) {
       const { bytes, filled } = this;
       this.filled = 0;
-      const few = filled <= SHARED_BYTES_MAX ? sharedCopyOf(bytes, 0, filled) : copyOf(bytes, 0, filled);
-      // Short memory stays for the next reply, until `clear`.
-      if (bytes.length > REPLY_BYTES_KEPT) this.clear();
-      return few;
+      const copy = filled <= SHARED_BYTES_MAX ? sharedCopyOf(bytes, 0, filled) : copyOf(bytes, 0, filled);
+      // A small buffer is kept for the next reply, until `clear`.
+      if (bytes.length > POOLED_BUFFER_BYTES_MAX) this.clear();
+      return copy;
     }
     const all = Buffer.allocUnsafe(this.length);
     let at = 0;
     while (this.length > 0) {
       at += this.first().copy(all, at);
       const memory = this.dropFirst();
-      if (memory !== undefined) this.pool.give(memory);
+      if (memory !== undefined) this.pool.release(memory);
     }
     return all;
   }
 
-  /** Forgets all that was written. */
+  /** Discards the content and returns the memory to the pool. */
   clear(): void {
     this.drop();
-    if (this.bytes !== NOTHING) this.pool.give(this.bytes);
-    this.bytes = NOTHING;
+    if (this.bytes !== EMPTY) this.pool.release(this.bytes);
+    this.bytes = EMPTY;
     this.isOverfull = false;
   }
 
   /**
-   * Appends everything from `other`, of which nothing was taken out. Most of it is not copied. `other` is then empty.
+   * Appends the content of `other`, none of which may have been consumed. Small content is copied, and large content is
+   * moved out of `other`.
    */
   append(other: ReplyMemory): void {
     if (other.isOverfull) {
@@ -106,7 +104,7 @@ export abstract class ReplyMemory {
       this.drop();
       return;
     }
-    if (other.length < REPLY_BYTES_UNMOVED) {
+    if (other.length < ZERO_COPY_REPLY_BYTES_MIN) {
       this.copyIn(other.bytes, 0, other.filled);
       return;
     }
@@ -119,13 +117,13 @@ export abstract class ReplyMemory {
     if (other.chunks !== undefined) chunks.adopt(other.chunks);
     this.bytes = other.bytes;
     this.filled = other.filled;
-    other.bytes = NOTHING;
+    other.bytes = EMPTY;
     other.filled = 0;
   }
 
   /**
-   * Appends bytes that others send too, and that are longer than `REPLY_BYTES_KEPT`. They are not copied, and must not
-   * change.
+   * Appends a buffer shared with other connections, without copying. It must be longer than `POOLED_BUFFER_BYTES_MAX`
+   * and must not change.
    */
   share(bytes: Buffer): void {
     if (this.length + bytes.length > this.limits.outputBytesMax) {
@@ -161,41 +159,41 @@ export abstract class ReplyMemory {
       this.drop();
       if (count <= this.bytes.length) return;
     }
-    if (this.filled >= REPLY_BYTES_UNMOVED && this.filled + count > REPLY_CHUNK_BYTES) this.seal();
+    if (this.filled >= ZERO_COPY_REPLY_BYTES_MIN && this.filled + count > REPLY_CHUNK_BYTES) this.seal();
     const old = this.bytes;
-    if (old === NOTHING) {
-      this.begin(count);
+    if (old === EMPTY) {
+      this.allocate(count);
       return;
     }
-    const room = outputBytesMax - this.length + this.filled;
-    const size = Math.max(this.filled + count, Math.min(old.length * 2, REPLY_CHUNK_BYTES, room));
-    const grown = this.pool.takeFor(size, room);
+    const bytesMax = outputBytesMax - this.length + this.filled;
+    const size = Math.max(this.filled + count, Math.min(old.length * 2, REPLY_CHUNK_BYTES, bytesMax));
+    const grown = this.pool.takeFor(size, bytesMax);
     old.copy(grown, 0, 0, this.filled);
-    this.pool.give(old);
+    this.pool.release(old);
     this.bytes = grown;
   }
 
-  /** Gets more memory, for at least `count` bytes. */
-  private begin(count: number): void {
+  /** Starts a new buffer of at least `count` bytes. */
+  private allocate(count: number): void {
     const { length, pool } = this;
-    const room = this.limits.outputBytesMax - length;
-    if (length > 0 && count <= REPLY_CHUNK_BYTES && REPLY_CHUNK_BYTES <= room) {
-      this.bytes = pool.takeFor(REPLY_CHUNK_BYTES, room);
+    const bytesMax = this.limits.outputBytesMax - length;
+    if (length > 0 && count <= REPLY_CHUNK_BYTES && REPLY_CHUNK_BYTES <= bytesMax) {
+      this.bytes = pool.takeFor(REPLY_CHUNK_BYTES, bytesMax);
       return;
     }
     this.bytes = pool.take();
-    if (this.bytes.length >= count && this.bytes.length <= room) return;
+    if (this.bytes.length >= count && this.bytes.length <= bytesMax) return;
     // The pool's buffer goes back if it is too short for the first write, or longer than the limit.
-    pool.give(this.bytes);
-    this.bytes = pool.takeFor(count, room);
+    pool.release(this.bytes);
+    this.bytes = pool.takeFor(count, bytesMax);
   }
 
-  /** Keeps the content of `bytes` as a finished piece. Further writes go elsewhere. */
+  /** Turns `bytes` into a finished chunk. Further writes go to a new buffer. */
   private seal(): ReplyChunks {
     this.chunks ??= new ReplyChunks(this.pool);
     if (this.filled > 0) this.chunks.add({ bytes: this.bytes, length: this.filled, isShared: false });
-    else if (this.bytes !== NOTHING) this.pool.give(this.bytes);
-    this.bytes = NOTHING;
+    else if (this.bytes !== EMPTY) this.pool.release(this.bytes);
+    this.bytes = EMPTY;
     this.filled = 0;
     return this.chunks;
   }
@@ -210,43 +208,43 @@ export abstract class ReplyMemory {
 interface Chunk {
   readonly bytes: Buffer;
   readonly length: number;
-  /** Others use the memory too, so nobody may write to it. */
+  /** Whether the buffer is shared with other connections, and so must not be modified or pooled. */
   readonly isShared: boolean;
 }
 
-/** The finished pieces of long replies, in their order. */
+/** The sealed chunks of large replies, in order. */
 export class ReplyChunks {
-  /** Bytes that were not taken out yet. */
+  /** Bytes not yet consumed. */
   length = 0;
   readonly #pool: BufferPool;
   #chunks: Chunk[] = [];
-  /** Bytes of the first chunk that were already taken out. */
+  /** Bytes already consumed from the first chunk. */
   #taken = 0;
 
   constructor(pool: BufferPool) {
     this.#pool = pool;
   }
 
-  /** Adds the first `length` bytes. Memory that is not shared belongs to this object from now on. */
+  /** Appends a chunk, taking ownership of its buffer unless it is shared. */
   add(chunk: Chunk): void {
     this.#chunks.push(chunk);
     this.length += chunk.length;
   }
 
-  /** Moves everything from `other` to the end of this. Nothing of `other` may have been taken out. */
+  /** Moves all chunks of `other` to the end of this list. None may be partly consumed. */
   adopt(other: ReplyChunks): void {
     for (const chunk of other.#chunks) this.add(chunk);
     other.#chunks = [];
     other.length = 0;
   }
 
-  /** The oldest bytes, as many as one write should have. There must be some. */
+  /** Returns the bytes for the next write. The list must not be empty. */
   first(): Buffer {
     const { bytes, length } = this.#head();
     return bytes.subarray(this.#taken, Math.min(length, this.#taken + REPLY_CHUNK_BYTES));
   }
 
-  /** Drops what `first` returned. Returns memory that is needed only for those bytes, if there is any. */
+  /** Consumes the bytes that `first` returned. Returns their buffer if it is now fully consumed and not shared. */
   dropFirst(): Buffer | undefined {
     const { bytes, length, isShared } = this.#head();
     const count = Math.min(length - this.#taken, REPLY_CHUNK_BYTES);
@@ -259,7 +257,7 @@ export class ReplyChunks {
   }
 
   clear(): void {
-    for (const { bytes, isShared } of this.#chunks) if (!isShared) this.#pool.give(bytes);
+    for (const { bytes, isShared } of this.#chunks) if (!isShared) this.#pool.release(bytes);
     this.#chunks = [];
     this.#taken = 0;
     this.length = 0;
@@ -267,14 +265,14 @@ export class ReplyChunks {
 
   #head(): Chunk {
     const chunk = this.#chunks[0];
-    if (chunk === undefined) throw new Error('no bytes of replies were left to be taken');
+    if (chunk === undefined) throw new Error('no reply chunks left to consume');
     return chunk;
   }
 }
 
 /**
- * Memory of replies that were sent, for reuse. Buffers keep the size that they grew to, so under a steady load they
- * stop growing. Long ones are spare memory of the process.
+ * A pool of reply buffers. Buffers keep the size they grew to, so reallocation stops under steady load. Large buffers
+ * go to the process-wide `bufferPool` instead.
  */
 export class BufferPool {
   private readonly free: Buffer[] = [];
@@ -283,19 +281,19 @@ export class BufferPool {
     return this.free.pop() ?? Buffer.allocUnsafeSlow(REPLY_BYTES_INITIAL);
   }
 
-  /** A buffer of at least `count` bytes, and at most `room`, which is no less. */
-  takeFor(count: number, room: number): Buffer {
-    if (count > REPLY_BYTES_KEPT) {
-      const block = spareMemory.take(count);
-      if (block.length <= room) return block;
-      spareMemory.give(block);
+  /** Returns a buffer whose size is between `count` and `bytesMax`. Requires `count` <= `bytesMax`. */
+  takeFor(count: number, bytesMax: number): Buffer {
+    if (count > POOLED_BUFFER_BYTES_MAX) {
+      const block = bufferPool.acquire(count);
+      if (block.length <= bytesMax) return block;
+      bufferPool.release(block);
     }
     return Buffer.allocUnsafeSlow(count);
   }
 
-  /** Gives a buffer back. The caller must not use it any more. */
-  give(buffer: Buffer): void {
-    if (buffer.length > REPLY_BYTES_KEPT) spareMemory.adopt(buffer);
-    else if (this.free.length < REPLY_BUFFERS_KEPT) this.free.push(buffer);
+  /** Returns a buffer to the pool. The caller must not use it afterwards. */
+  release(buffer: Buffer): void {
+    if (buffer.length > POOLED_BUFFER_BYTES_MAX) bufferPool.adopt(buffer);
+    else if (this.free.length < POOLED_BUFFERS_MAX) this.free.push(buffer);
   }
 }

@@ -1,29 +1,28 @@
-/** HOT PATH (`RequestMemory`). The bytes of requests: complete ones, and those that still arrive. */
+/** HOT PATH (`RequestMemory`). Storage for complete and partially received requests. */
 
+import { bufferPool, POOLED_BYTES_MIN, type PooledBlock } from '../../../cluster/bytes/buffer-pool.js';
 import { partOf } from '../../../cluster/bytes/short-bytes.js';
-import { SPARE_BYTES_MIN, type SpareBlock, spareMemory } from '../../../cluster/bytes/spare-memory.js';
-import { GATHER_BYTES_INITIAL, GATHER_BYTES_MAX, PIECE_BYTES_KEPT } from './limits.js';
+import { GATHER_BYTES_INITIAL, GATHER_BYTES_MAX, ZERO_COPY_PIECE_BYTES_MIN } from './limits.js';
 
 /**
- * Short requests of many clients share a piece of this size, to save allocations. While one of them is kept, the whole
- * piece stays in memory.
+ * Small requests from many clients share a slab of this size, to save allocations. Any live request pins the whole
+ * slab.
  */
-const PIECE_BYTES = 64 * 1024;
-/** Requests longer than this share of a piece get memory of their own. */
+const SLAB_BYTES = 64 * 1024;
+/** Requests larger than this fraction of a slab get their own buffer. */
 const SHARED_SHARE_MAX = 1 / 4;
-const NOTHING = Buffer.alloc(0);
+const EMPTY = Buffer.alloc(0);
 
 /**
- * The bytes of a request that is still arriving. Little memory is allocated in advance, and each byte is copied at most
- * twice, however small the pieces are. Small pieces, and those whose memory is lent, are copied into blocks. Others are
- * kept as they are.
+ * Accumulates a partially received request. Preallocates little, and copies each byte at most twice however small the
+ * pieces are. Small or borrowed pieces are copied into blocks, and others are retained as they are.
  */
 export class PendingBytes {
   private pieces: Buffer[] = [];
   private gathered: Buffer | undefined;
   private gatheredLength = 0;
-  /** Pieces that are in reusable memory. */
-  private spare: SpareBlock[] = [];
+  /** Blocks to return to `bufferPool`. */
+  private spare: PooledBlock[] = [];
   /** The size of the next block. It doubles while small pieces arrive, so that many of them need few blocks. */
   private blockBytes = GATHER_BYTES_INITIAL;
   private total = 0;
@@ -32,11 +31,11 @@ export class PendingBytes {
     return this.total;
   }
 
-  /** Adds `chunk[start .. end)`. Unless it `isLent`, the chunk must not change afterwards. */
-  append(chunk: Buffer, start: number, end: number, isLent: boolean): void {
+  /** Adds `chunk[start .. end)`. A borrowed chunk is copied. Any other must not change afterwards. */
+  append(chunk: Buffer, start: number, end: number, isBorrowed: boolean): void {
     const count = end - start;
     this.total += count;
-    if (count >= PIECE_BYTES_KEPT && !isLent) {
+    if (count >= ZERO_COPY_PIECE_BYTES_MIN && !isBorrowed) {
       this.seal();
       this.pieces.push(chunk.subarray(start, end));
       this.blockBytes = GATHER_BYTES_INITIAL;
@@ -58,13 +57,13 @@ export class PendingBytes {
   take(chunk: Buffer, start: number, end: number): Buffer {
     const { spare } = this;
     this.seal();
-    const whole = Buffer.allocUnsafe(this.total + end - start);
+    const joined = Buffer.allocUnsafe(this.total + end - start);
     let at = 0;
-    for (const piece of this.pieces) at += piece.copy(whole, at);
-    chunk.copy(whole, at, start, end);
+    for (const piece of this.pieces) at += piece.copy(joined, at);
+    chunk.copy(joined, at, start, end);
     this.clear();
-    for (const block of spare) spareMemory.give(block);
-    return whole;
+    for (const block of spare) bufferPool.release(block);
+    return joined;
   }
 
   clear(): void {
@@ -77,8 +76,8 @@ export class PendingBytes {
   }
 
   private blockOf(bytes: number): Buffer {
-    if (bytes < SPARE_BYTES_MIN) return Buffer.allocUnsafeSlow(bytes);
-    const block = spareMemory.take(bytes);
+    if (bytes < POOLED_BYTES_MIN) return Buffer.allocUnsafeSlow(bytes);
+    const block = bufferPool.acquire(bytes);
     this.spare.push(block);
     return block;
   }
@@ -90,29 +89,29 @@ export class PendingBytes {
   }
 }
 
-/** Keeps the bytes of requests until nobody uses them any more. */
+/** A slab allocator for request bytes. A slab is garbage-collected once no request refers to it. */
 export class RequestMemory {
-  readonly #pieceBytes: number;
-  #piece = NOTHING;
+  readonly #slabBytes: number;
+  #slab = EMPTY;
   #used = 0;
 
-  /** `pieceBytes`: use smaller pieces if requests may be kept for long. */
-  constructor(pieceBytes = PIECE_BYTES) {
-    this.#pieceBytes = pieceBytes;
+  /** Use a smaller `slabBytes` if requests may be retained for long. */
+  constructor(slabBytes = SLAB_BYTES) {
+    this.#slabBytes = slabBytes;
   }
 
-  /** A copy of `bytes`, which nobody changes afterwards. */
+  /** Returns a copy of `bytes` that is never overwritten. */
   keep(bytes: Buffer): Buffer {
     const { length } = bytes;
-    if (length > this.#pieceBytes * SHARED_SHARE_MAX) return ownCopy(bytes);
-    if (this.#used + length > this.#piece.length) {
-      this.#piece = Buffer.allocUnsafeSlow(this.#pieceBytes);
+    if (length > this.#slabBytes * SHARED_SHARE_MAX) return ownCopy(bytes);
+    if (this.#used + length > this.#slab.length) {
+      this.#slab = Buffer.allocUnsafeSlow(this.#slabBytes);
       this.#used = 0;
     }
     const from = this.#used;
     this.#used += length;
-    this.#piece.set(bytes, from);
-    return partOf(this.#piece, from, this.#used);
+    this.#slab.set(bytes, from);
+    return partOf(this.#slab, from, this.#used);
   }
 }
 

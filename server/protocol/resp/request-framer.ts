@@ -1,6 +1,11 @@
 /** HOT PATH: reads each byte of a request's headers, and skips the bodies. */
 import type { RequestLimits } from './limits.js';
-import { ARGUMENTS_MAX, LINE_BYTES_MAX, STRANGER_ARGUMENTS_MAX, STRANGER_BULK_BYTES_MAX } from './limits.js';
+import {
+  ARGUMENTS_MAX,
+  LINE_BYTES_MAX,
+  UNAUTHENTICATED_ARGUMENTS_MAX,
+  UNAUTHENTICATED_BULK_BYTES_MAX,
+} from './limits.js';
 
 const NEWLINE = 10;
 const CARRIAGE_RETURN = 13;
@@ -11,16 +16,18 @@ const DIGIT_0 = 48;
 
 /** Results of `next`: the chunk has ended before the request, or the request breaks the protocol. */
 export const INCOMPLETE = -1;
-export const BROKEN = -2;
+export const MALFORMED = -2;
 
-// What comes next in the stream:
+// Parser states, named after what is expected next:
 //
+// ```
 //   START ── '*' ─▶ COUNT ─ \r ─▶ COUNT_END ─ n ≤ 0 ─▶ empty request
-//     │                               └─ n > 0 ─▶ MARK ◀──────────────────────┐ n more
-//     │                                            └─▶ LENGTH ─ \r ─▶ LENGTH_END ─▶ BODY ─ none more ─▶ request
+//     │                               └─ n > 0 ─▶ MARK ◀─────────────────────────┐ more arguments
+//     │                                            └─▶ LENGTH ─ \r ─▶ LENGTH_END ─▶ BODY ─ last one ─▶ request
 //     └─ anything else ─▶ INLINE ─ \n ─▶ inline request
+// ```
 //
-// As in Redis the byte behind a header's \r, and the two behind a body, are stepped over without a look.
+// As in Redis, the byte after a header's \r and the two bytes after a body are skipped without validation.
 const START = 0;
 const COUNT = 1;
 const COUNT_END = 2;
@@ -45,17 +52,17 @@ export const INLINE_REQUEST = 1;
 export const EMPTY = 2;
 
 /**
- * Finds the ends of requests, without keeping their bytes. It reads headers as they arrive, in pieces of any size, and
- * checks them against the limits. The results do not depend on how the stream was cut.
+ * Finds request boundaries without buffering. Parses headers incrementally and checks them against the limits. Results
+ * do not depend on how the stream is split into chunks.
  */
 export class RequestFramer {
   kind: typeof MULTIBULK | typeof INLINE_REQUEST | typeof EMPTY = MULTIBULK;
   /** The number of arguments of the last request, unless that was inline or EMPTY. */
   bulks = 0;
-  /** Why `next` returned BROKEN, in Redis's words without `ERR `. One character for each byte. */
-  fault = '';
+  /** Why `next` returned MALFORMED: Redis's error text without `ERR `, as a latin1 string. */
+  error = '';
 
-  /** The position of the last request's second argument in its chunk, and its length. -1: there is none. */
+  /** Offset in the chunk (-1 if absent) and length of the last request's second argument, which is usually its key. */
   keyAt = -1;
   keyBytes = 0;
 
@@ -71,15 +78,15 @@ export class RequestFramer {
   private negative = false;
   private numberForm = NUMBER_EMPTY;
 
-  /** @param isStranger whether the client has yet to log in. */
+  /** @param needsAuth whether the client has yet to authenticate. */
   constructor(
     private readonly limits: RequestLimits,
-    private readonly isStranger: () => boolean,
+    private readonly needsAuth: () => boolean,
   ) {}
 
   /**
-   * Reads on from `from`. Returns the offset after the first request that ends, or INCOMPLETE or BROKEN. After BROKEN it
-   * returns nothing else.
+   * Continues parsing at `from`. Returns the end offset of the next complete request, INCOMPLETE or MALFORMED. Parsing
+   * cannot continue after MALFORMED.
    */
   next(chunk: Buffer, from: number): number {
     const end = chunk.length;
@@ -110,7 +117,7 @@ export class RequestFramer {
           at = this.readNumber(chunk, at);
           const isCount = this.state === COUNT;
           if (this.lineBytes > LINE_BYTES_MAX) {
-            return this.broken(isCount ? 'too big mbulk count string' : 'too big bulk count string');
+            return this.fail(isCount ? 'too big mbulk count string' : 'too big bulk count string');
           }
           if (at < end) {
             at++;
@@ -120,12 +127,12 @@ export class RequestFramer {
         }
         case COUNT_END: {
           at++;
-          if (!this.isNumber()) return this.broken('invalid multibulk length');
+          if (!this.isNumber()) return this.fail('invalid multibulk length');
           if (this.number > ARGUMENTS_MAX && !this.negative) {
-            return this.broken(`invalid multibulk length: a request has at most ${ARGUMENTS_MAX} arguments`);
+            return this.fail(`invalid multibulk length: a request has at most ${ARGUMENTS_MAX} arguments`);
           }
-          if (this.number > STRANGER_ARGUMENTS_MAX && !this.negative && this.isStranger()) {
-            return this.broken('unauthenticated multibulk length');
+          if (this.number > UNAUTHENTICATED_ARGUMENTS_MAX && !this.negative && this.needsAuth()) {
+            return this.fail('unauthenticated multibulk length');
           }
           if (this.negative || this.number === 0) {
             this.state = START;
@@ -140,12 +147,12 @@ export class RequestFramer {
         }
         case LENGTH_END:
           at++;
-          if (this.mark !== DOLLAR) return this.broken(`expected '$', got '${String.fromCharCode(this.mark)}'`);
+          if (this.mark !== DOLLAR) return this.fail(`expected '$', got '${String.fromCharCode(this.mark)}'`);
           if (!this.isNumber() || this.negative || this.number > this.limits.bulkBytesMax) {
-            return this.broken('invalid bulk length');
+            return this.fail('invalid bulk length');
           }
-          if (this.number > STRANGER_BULK_BYTES_MAX && this.isStranger()) {
-            return this.broken('unauthenticated bulk length');
+          if (this.number > UNAUTHENTICATED_BULK_BYTES_MAX && this.needsAuth()) {
+            return this.fail('unauthenticated bulk length');
           }
           this.bodyLeft = this.number + 2;
           this.state = BODY;
@@ -172,7 +179,7 @@ export class RequestFramer {
         default: {
           const newline = chunk.indexOf(NEWLINE, at);
           this.lineBytes += (newline < 0 ? end : newline) - at;
-          if (this.lineBytes > LINE_BYTES_MAX) return this.broken('too big inline request');
+          if (this.lineBytes > LINE_BYTES_MAX) return this.fail('too big inline request');
           if (newline < 0) return INCOMPLETE;
           this.state = START;
           this.kind = INLINE_REQUEST;
@@ -223,8 +230,8 @@ export class RequestFramer {
     return (this.numberForm === NUMBER_DIGITS || this.numberForm === NUMBER_ZERO) && this.number <= INT64_MAX;
   }
 
-  private broken(fault: string): typeof BROKEN {
-    this.fault = `Protocol error: ${fault}`;
-    return BROKEN;
+  private fail(error: string): typeof MALFORMED {
+    this.error = `Protocol error: ${error}`;
+    return MALFORMED;
   }
 }

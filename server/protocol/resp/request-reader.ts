@@ -5,80 +5,78 @@ import { splitInline } from './inline-command.js';
 import type { RequestLimits } from './limits.js';
 import { FEW_ARGUMENTS, PARSED_AHEAD_BYTES, RUN_REQUESTS_MAX } from './limits.js';
 import { PendingBytes } from './request-bytes.js';
-import { BROKEN, EMPTY, INCOMPLETE, INLINE_REQUEST, MULTIBULK, RequestFramer } from './request-framer.js';
+import { EMPTY, INCOMPLETE, INLINE_REQUEST, MALFORMED, MULTIBULK, RequestFramer } from './request-framer.js';
 
 const NEWLINE_BYTES = 1;
 const CARRIAGE_RETURN = 13;
 
-/** Arguments up to this length are mostly names of commands, which come again and again. */
+/** Arguments up to this length are interned, because they are mostly recurring command names. */
 const WORD_BYTES_MAX = 8;
-/** The size of the table for words; a power of two. */
-const WORDS = 64;
+/** Must be a power of two. */
+const INTERN_TABLE_SIZE = 64;
 
-/**
- * Words that have occurred twice, in memory of their own. A slice of a request would keep all of the request in memory.
- */
-const words: (Buffer<ArrayBuffer> | undefined)[] = new Array(WORDS).fill(undefined);
-/** For each place of the table, the hash of the last word that was missing. */
-const missed = new Int32Array(WORDS);
+/** Short arguments that were seen twice. Stored as copies, because a slice would pin the whole request in memory. */
+const interned: (Buffer<ArrayBuffer> | undefined)[] = new Array(INTERN_TABLE_SIZE).fill(undefined);
+/** For each table entry, the hash of the last argument that missed. */
+const missed = new Int32Array(INTERN_TABLE_SIZE);
 
-/** Is told the keys of several requests before the first of them is passed on. */
-export interface KeysExpected {
-  /** The second argument of a request is `bytes[start .. end)`. */
+/** Receives the keys of pipelined requests before the first of them is dispatched. */
+export interface KeyPrefetcher {
+  /** Announces a likely key: a request's second argument, `bytes[start .. end)`. */
   expect(bytes: Buffer, start: number, end: number): void;
-  /** All keys were told. The requests follow. */
+  /** Called after the last key of a batch, before its requests are dispatched. */
   fetch(): void;
 }
 
-/** Takes the requests of a reader. After an error the reader has stopped. */
-export interface RequestTaker {
-  /** `args` has at least one element, and stays valid as long as it is kept. */
+/** Receives requests and errors from a reader. The reader stops after an error. */
+export interface RequestSink {
+  /** `args` is never empty, and may be retained indefinitely. */
   request(args: Buffer[]): void;
   /** Returns a copy that never changes. Arguments will be slices of it. */
   keep(bytes: Buffer): Buffer;
-  /** `text`: Redis's error without `ERR `. One character for each byte. */
+  /** `text` is Redis's error without `ERR `, as a latin1 string. */
   protocolError(text: string): void;
   /** A request has grown beyond `queryBufferBytesMax`. */
   queryBufferFull(): void;
-  /** Whether the client has yet to log in, and may send only small requests. Absent: no. */
-  isStranger?(): boolean;
-  /** Is told the keys when several requests arrive at once. */
-  readonly keys?: KeysExpected;
+  /** Whether the client is unauthenticated, and so limited to small requests. Defaults to false. */
+  needsAuth?(): boolean;
+  /** Receives the keys when several requests arrive together. */
+  readonly keys?: KeyPrefetcher;
 }
 
 /**
- * Turns the bytes of a client into requests, in order. redis-parser makes the arguments. It trusts every length and
- * knows no inline requests, so it gets only complete requests that the framer has checked.
+ * Parses a client's byte stream into requests, in order. redis-parser extracts the arguments. It trusts all lengths and
+ * lacks inline commands, so it is given only input that the framer has validated.
  */
 export class RequestReader {
   private readonly framer: RequestFramer;
   private readonly parser: RedisParser;
-  private readonly isStranger: () => boolean;
-  private readonly keys: KeysExpected | undefined;
+  private readonly needsAuth: () => boolean;
+  private readonly keys: KeyPrefetcher | undefined;
   private readonly pending = new PendingBytes();
-  /** Chunks that arrived during a hold, and where to read on in the first one. */
+  /** Chunks received during a hold, and the read offset in the first one. */
   private unread: Buffer[] = [];
   private unreadFrom = 0;
   private held = false;
-  /** Whether the kept chunks are being read now. */
+  /** Whether `release` is currently processing `unread`. */
   private releasing = false;
   private stopped = false;
-  /** Bytes of the incomplete request whose arguments the parser has already. */
+  /** Bytes of the incomplete request that were already passed to the parser. */
   private parsedBytes = 0;
-  /** The chunk that is being read, while its memory belongs to the caller. */
-  private lent: Buffer | undefined;
+  /** The current chunk, while it still refers to the caller's reusable memory. */
+  private borrowed: Buffer | undefined;
 
   constructor(
     private readonly limits: RequestLimits,
-    private readonly taker: RequestTaker,
+    private readonly sink: RequestSink,
   ) {
-    this.isStranger = () => taker.isStranger?.() ?? false;
-    this.keys = taker.keys;
-    this.framer = new RequestFramer(limits, this.isStranger);
+    this.needsAuth = () => sink.needsAuth?.() ?? false;
+    this.keys = sink.keys;
+    this.framer = new RequestFramer(limits, this.needsAuth);
     this.parser = new RedisParser({
       returnBuffers: true,
       returnReply: (parsed: Buffer[]) => {
-        if (!this.stopped) this.taker.request(parsed);
+        if (!this.stopped) this.sink.request(parsed);
       },
       returnError: unreachable,
       returnFatalError: unreachable,
@@ -92,7 +90,7 @@ export class RequestReader {
     return bytes;
   }
 
-  /** True from `hold` until `release` has passed on everything that was kept back. */
+  /** True from `hold` until `release` has dispatched all buffered requests. */
   get holding(): boolean {
     return this.held;
   }
@@ -100,20 +98,22 @@ export class RequestReader {
   /** Reads a chunk, which may be overwritten once this returns. */
   feed(chunk: Buffer): void {
     if (this.stopped) return;
-    this.lent = chunk;
-    if (this.held) this.unread.push(this.kept(chunk));
+    this.borrowed = chunk;
+    if (this.held) this.unread.push(this.retain(chunk));
     else this.read(chunk, 0);
-    this.lent = undefined;
+    this.borrowed = undefined;
   }
 
-  /** No more requests until `release`. If called from within `request`, up to RUN_REQUESTS_MAX more may follow. */
+  /**
+   * Pauses dispatch until `release`. If called from within `request`, up to RUN_REQUESTS_MAX more requests may follow.
+   */
   hold(): void {
     this.held = true;
   }
 
   /**
-   * Continues after `hold`. `request` may call `hold` again. Returns whether everything that was kept back is passed
-   * on. If called from within `request`, that may not be so yet; the running read then continues.
+   * Resumes after `hold`, and returns whether all buffered requests were dispatched. `request` may call `hold` again. A
+   * re-entrant call leaves the remaining work to the read in progress.
    */
   release(): boolean {
     this.held = false;
@@ -133,7 +133,7 @@ export class RequestReader {
     return !this.held;
   }
 
-  /** Passes on no more requests. */
+  /** Stops dispatch permanently and drops the buffered input. */
   stop(): void {
     this.stopped = true;
     this.pending.clear();
@@ -141,11 +141,11 @@ export class RequestReader {
     this.unreadFrom = 0;
   }
 
-  /** The chunk itself, or a copy if its memory is lent. */
-  private kept(chunk: Buffer): Buffer {
-    if (chunk !== this.lent) return chunk;
-    this.lent = undefined;
-    return this.taker.keep(chunk);
+  /** Returns a chunk that is safe to retain, copying it if it is borrowed. */
+  private retain(chunk: Buffer): Buffer {
+    if (chunk !== this.borrowed) return chunk;
+    this.borrowed = undefined;
+    return this.sink.keep(chunk);
   }
 
   private read(arrived: Buffer, from: number): void {
@@ -154,10 +154,10 @@ export class RequestReader {
     let runStart = from;
     let runCount = 0;
     // The previous request may have logged the client in, which changes what it may send.
-    let isStranger = this.isStranger();
+    let needsAuth = this.needsAuth();
     while (at < chunk.length) {
       if (this.held) {
-        this.unread.unshift(this.kept(chunk));
+        this.unread.unshift(this.retain(chunk));
         this.unreadFrom = at;
         return;
       }
@@ -167,21 +167,21 @@ export class RequestReader {
         if (this.keys !== undefined && this.framer.keyAt >= 0 && (runCount > 0 || at < chunk.length)) {
           this.keys.expect(chunk, this.framer.keyAt, this.framer.keyAt + this.framer.keyBytes);
         }
-        if (++runCount < RUN_REQUESTS_MAX && at < chunk.length && !isStranger) continue;
-        chunk = this.kept(chunk);
+        if (++runCount < RUN_REQUESTS_MAX && at < chunk.length && !needsAuth) continue;
+        chunk = this.retain(chunk);
         this.parse(chunk, runStart, at);
       } else {
-        // Anything but a complete request ends the run. The requests before it are passed on first.
+        // Anything but a complete multibulk request ends the batch. Dispatch the requests before it first.
         if (runCount > 0) {
-          chunk = this.kept(chunk);
+          chunk = this.retain(chunk);
           this.parse(chunk, runStart, at);
         }
         if (this.stopped) return;
-        if (end === BROKEN) this.break();
+        if (end === MALFORMED) this.fail();
         else if (end === INCOMPLETE) this.keep(chunk, at);
         else {
-          // If a request arrived in pieces, its end is copied behind them.
-          if (this.pending.length === 0) chunk = this.kept(chunk);
+          // A request that arrived in pieces needs no copy here, because `finish` joins them into a new buffer.
+          if (this.pending.length === 0) chunk = this.retain(chunk);
           this.finish(chunk, at, end);
         }
         if (end < 0) return;
@@ -190,7 +190,7 @@ export class RequestReader {
       if (this.stopped) return;
       runStart = at;
       runCount = 0;
-      isStranger = this.isStranger();
+      needsAuth = this.needsAuth();
     }
   }
 
@@ -199,7 +199,7 @@ export class RequestReader {
     this.parser.execute(new RequestRun(chunk, start, end) as Uint8Array as Buffer);
   }
 
-  /** Passes on a single request that ends at `end`. It may have begun in an earlier chunk. */
+  /** Dispatches a single request that ends at `end`. It may have started in an earlier chunk. */
   private finish(chunk: Buffer, start: number, end: number): void {
     const kind = this.framer.kind;
     if (kind === EMPTY) {
@@ -225,42 +225,42 @@ export class RequestReader {
     const args = splitInline(bytes, start, end);
     if (args === undefined) {
       this.stop();
-      this.taker.protocolError('Protocol error: unbalanced quotes in request');
+      this.sink.protocolError('Protocol error: unbalanced quotes in request');
     } else if (args.length > 0) {
-      this.taker.request(args);
+      this.sink.request(args);
     }
   }
 
-  /** Keeps the beginning of a request. If it has many arguments, those that are complete are parsed already. */
+  /** Buffers the start of an incomplete request. If it has many arguments, parses the complete ones now. */
   private keep(chunk: Buffer, start: number): void {
     const { headerAt, bulks } = this.framer;
     let from = start;
     if (bulks > FEW_ARGUMENTS && headerAt - start + this.pending.length >= PARSED_AHEAD_BYTES && headerAt > start) {
-      // All arguments at once would keep other clients waiting. The parser puts them together.
+      // Parsing all arguments at the end would stall other clients. The parser accumulates them across calls.
       const bytes = this.pending.take(chunk, start, headerAt);
       this.parsedBytes += bytes.length;
       this.parser.execute(bytes);
       from = headerAt;
     }
-    this.pending.append(chunk, from, chunk.length, chunk === this.lent);
+    this.pending.append(chunk, from, chunk.length, chunk === this.borrowed);
     if (this.parsedBytes + this.pending.length <= this.limits.queryBufferBytesMax) return;
     this.stop();
-    this.taker.queryBufferFull();
+    this.sink.queryBufferFull();
   }
 
-  private break(): void {
+  private fail(): void {
     this.stop();
-    this.taker.protocolError(this.framer.fault);
+    this.sink.protocolError(this.framer.error);
   }
 }
 
 function unreachable(error: Error): never {
-  throw new Error('redis-parser met a request that the framer had found sound', { cause: error });
+  throw new Error('redis-parser rejected a request that the framer had accepted', { cause: error });
 }
 
 /**
- * Complete requests in the form that redis-parser reads. It calls `slice` for each argument, which takes most of its
- * time with Node's own method. Arguments never change, so one object can serve for a word each time that it occurs.
+ * A view of complete requests for redis-parser, with a faster `slice`: Node's own would dominate parsing time.
+ * Arguments are immutable, so short ones can be interned.
  */
 export class RequestRun extends Uint8Array<ArrayBuffer> {
   readonly #memory: ArrayBuffer;
@@ -278,19 +278,19 @@ export class RequestRun extends Uint8Array<ArrayBuffer> {
   /** As `Buffer.slice`: the result shares the memory. */
   override slice(start = 0, end = this.length): Buffer<ArrayBuffer> {
     const length = end - start;
-    if (length <= WORD_BYTES_MAX) return this.#word(start, length);
+    if (length <= WORD_BYTES_MAX) return this.#intern(start, length);
     return new BufferView(this.#memory, this.#from + start, length);
   }
 
-  #word(start: number, length: number): Buffer<ArrayBuffer> {
+  #intern(start: number, length: number): Buffer<ArrayBuffer> {
     let hash = length;
     for (let i = 0; i < length; i++) hash = (Math.imul(hash, 31) + (this[start + i] ?? 0)) | 0;
-    const place = hash & (WORDS - 1);
-    const known = words[place];
+    const index = hash & (INTERN_TABLE_SIZE - 1);
+    const known = interned[index];
     if (known !== undefined && this.#hasAt(start, length, known)) return known;
     const word = new BufferView(this.#memory, this.#from + start, length);
-    if (missed[place] === hash) words[place] = new BufferView(new Uint8Array(word).buffer, 0, length);
-    else missed[place] = hash;
+    if (missed[index] === hash) interned[index] = new BufferView(new Uint8Array(word).buffer, 0, length);
+    else missed[index] = hash;
     return word;
   }
 

@@ -46,14 +46,14 @@ test.serial('a node is killed and comes back, a fourth joins, and the page tells
   const page = await tabOf(t, browser);
   await page.goto(address);
   await verdict(page, 'All is well');
-  await shown(page, 'Who reaches whom', 'Each node reaches all others');
+  await shown(page, 'Reachability', 'Each node reaches all others');
   const dead = `127.0.0.1:${cluster.node(2).port}`;
 
   await cluster.node(2).kill();
   await verdict(page, `${dead} is down. Start it again`);
   await client.mset('a', 1, 'b', 2, 'c', 3);
   await shown(page, 'Under way', new RegExp(`${dead} has missed \\d+ writes`));
-  await shown(page, 'Who reaches whom', `Nobody who answers reaches ${dead}`);
+  await shown(page, 'Reachability', `Nobody who answers reaches ${dead}`);
   await shown(page, 'Ring', '256 lack a copy');
   t.is(await page.locator('.ring .owner.down').count(), 1);
 

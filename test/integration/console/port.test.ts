@@ -6,10 +6,10 @@ import { connect } from 'node:net';
 import test from 'ava';
 import { NODE_PROGRAM, nodeFlags } from '../../../scripts/harness/processes/node-start.js';
 import { freePorts } from '../../../scripts/harness/processes/ports.js';
-import { removeFolder } from '../../../scripts/harness/processes/remove-folder.js';
+import { removeDir } from '../../../scripts/harness/processes/remove-dir.js';
 import { waitUntil } from '../../../scripts/harness/processes/wait.js';
-import type { ElementPage, ShownKey, Welcome } from '../../../server/console/api-fields.js';
-import { SOCKETS_MAX, VISITS_MAX } from '../../../server/console/limits.js';
+import type { ElementPage, KeyDetails, LoginInfo } from '../../../server/console/api-types.js';
+import { SESSIONS_MAX, SOCKETS_MAX } from '../../../server/console/limits.js';
 import { shown, TestAuthority, tlsArgs } from '../certificates.js';
 import { launchLine } from '../launched.js';
 import { READY_MS, STOP_MS, temporaryFolder } from '../processes.js';
@@ -31,7 +31,7 @@ function asked(url: string, body?: unknown, headers: Headers = {}): Promise<{ st
 }
 
 async function loggedIn(address: string, credentials = {}) {
-  const { token } = JSON.parse((await asked(`${address}api/login`, credentials)).text) as Welcome;
+  const { token } = JSON.parse((await asked(`${address}api/login`, credentials)).text) as LoginInfo;
   return (name: string, body: unknown = {}, headers: Headers = {}) =>
     asked(`${address}api/${name}`, body, { authorization: `Bearer ${token}`, ...headers });
 }
@@ -118,7 +118,7 @@ test.serial('bad requests get a reason, and the login goes on', async (t) => {
 test.serial('long values are cut, every element is on one page, and a merge keeps the expiry', async (t) => {
   const { address, client } = await shownCluster(t, 1, '--value-max-len', '4mb');
   const api = await loggedIn(address);
-  const viewOf = async (key: string) => JSON.parse((await api('key', { db: 0, key })).text) as ShownKey;
+  const viewOf = async (key: string) => JSON.parse((await api('key', { db: 0, key })).text) as KeyDetails;
   await client.set('long', 'x'.repeat(3_000_000));
   t.like(await viewOf('long'), { length: 3_000_000, token: null, siblings: [{ bytes: 'x'.repeat(2048) }] });
   await writeSiblings(client, 'uneven', ['x'.repeat(3_000_000), 'short']);
@@ -153,11 +153,11 @@ test.serial('long values are cut, every element is on one page, and a merge keep
 test.serial('many logins and silent connections keep nobody out, and do not hold up a stop', async (t) => {
   const { cluster, consolePorts, address, client } = await shownCluster(t, 1);
   const first = await loggedIn(address);
-  for (let count = 0; count < VISITS_MAX; count++) await loggedIn(address);
+  for (let count = 0; count < SESSIONS_MAX; count++) await loggedIn(address);
   t.is((await first('status')).status, 401);
   await waitUntil('the first has no connections', READY_MS, async () => {
     const list = String(await client.client('LIST'));
-    return list.match(/name=console/g)?.length === 2 * VISITS_MAX || list;
+    return list.match(/name=console/g)?.length === 2 * SESSIONS_MAX || list;
   });
   const silent = Array.from({ length: SOCKETS_MAX + 10 }, () => connect(consolePorts[0], '127.0.0.1').resume());
   for (const socket of silent) socket.on('error', () => undefined);
@@ -174,7 +174,7 @@ test.serial(
     const folder = temporaryFolder();
     t.teardown(() => {
       authority.close();
-      removeFolder(folder);
+      removeDir(folder);
     });
     const [own, browsers] = [await authority.issue('node'), await authority.issue('browser')];
     for (const takesPlain of [true, false]) {

@@ -1,8 +1,8 @@
 /** Jobs of BullMQ with a worker at every node, while nodes are killed, join and leave. */
 import test, { type ExecutionContext } from 'ava';
 import { type Job, Queue, Worker } from 'bullmq';
-import { infoField } from '../../../scripts/harness/processes/ask.js';
 import type { NodeProcess } from '../../../scripts/harness/processes/node-process.js';
+import { infoField } from '../../../scripts/harness/processes/send-command.js';
 import { pause, waitUntil } from '../../../scripts/harness/processes/wait.js';
 import { READY_MS, TestCluster } from '../processes.js';
 import { untilCertain } from './through-a-kill.js';

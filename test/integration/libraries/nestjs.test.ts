@@ -2,7 +2,7 @@
 import { ClientProxyFactory, type ClientRedis, Transport } from '@nestjs/microservices';
 import test, { type ExecutionContext } from 'ava';
 import { firstValueFrom, timeout, toArray } from 'rxjs';
-import { ask } from '../../../scripts/harness/processes/ask.js';
+import { sendCommand } from '../../../scripts/harness/processes/send-command.js';
 import { waitUntil } from '../../../scripts/harness/processes/wait.js';
 import { READY_MS } from '../processes.js';
 import { cluster } from '../shared-cluster.js';
@@ -21,7 +21,7 @@ function optionsFor(index: number) {
 /** A service says that it listens before it does. It subscribes to this channel last. */
 async function listen(services: number): Promise<void> {
   await waitUntil('that many listen', READY_MS, async () => {
-    const reply = await ask(cluster.node(1).port, 'PUBSUB', 'NUMSUB', 'sold');
+    const reply = await sendCommand(cluster.node(1).port, 'PUBSUB', 'NUMSUB', 'sold');
     return (Array.isArray(reply) && reply[1] === services) || String(reply);
   });
 }

@@ -4,7 +4,7 @@ import { createAdapter } from '@socket.io/redis-streams-adapter';
 import test, { type ExecutionContext } from 'ava';
 import { Cluster, Redis } from 'ioredis';
 import type { Server } from 'socket.io';
-import { ask } from '../../../scripts/harness/processes/ask.js';
+import { sendCommand } from '../../../scripts/harness/processes/send-command.js';
 import { waitUntil } from '../../../scripts/harness/processes/wait.js';
 import { READY_MS } from '../processes.js';
 import { cluster } from '../shared-cluster.js';
@@ -20,7 +20,7 @@ const PROBE = 'ready?';
 async function untilAdaptersStopReading(): Promise<void> {
   // Adapters read on for up to `BLOCK_MS` after their servers have closed, and would look for lost nodes without end.
   await waitUntil('nobody reads any more', READY_MS, async () => {
-    const clients = await Promise.all(cluster.ports.map((port) => ask(port, 'CLIENT', 'LIST')));
+    const clients = await Promise.all(cluster.ports.map((port) => sendCommand(port, 'CLIENT', 'LIST')));
     return !clients.join().includes('cmd=xread') || 'somebody does';
   });
 }
@@ -31,7 +31,7 @@ const clientOf = (index: number): Client => new Redis({ port: cluster.node(index
 const clusterClientOf = (index: number): Client => new Cluster([{ port: cluster.node(index).port }]);
 
 async function setScope(scope: string): Promise<void> {
-  for (const port of cluster.ports) await ask(port, 'CONFIG', 'SET', 'scan-scope', scope);
+  for (const port of cluster.ports) await sendCommand(port, 'CONFIG', 'SET', 'scan-scope', scope);
 }
 
 /** A server of the app of that name. */
@@ -116,7 +116,7 @@ test.serial(
     target.server = undefined;
     await first.close();
     await waitUntil('its session is kept', READY_MS, async () => {
-      const kept = await ask(cluster.node(1).port, 'KEYS', 'recovery:*');
+      const kept = await sendCommand(cluster.node(1).port, 'KEYS', 'recovery:*');
       return (Array.isArray(kept) && kept.length === 1) || 'not yet';
     });
     second.to('elsewhere').emit('news', 'not for it');
@@ -145,7 +145,7 @@ test.serial(
     await hears(t, listener, [1, 2, 3]);
     // ioredis subscribes again by itself. If the adapter is closed meanwhile, nobody handles that rejection.
     await waitUntil('the adapter has subscribed again', READY_MS, async () => {
-      const clients = String(await ask(cluster.node(VICTIM).port, 'CLIENT', 'LIST'));
+      const clients = String(await sendCommand(cluster.node(VICTIM).port, 'CLIENT', 'LIST'));
       return clients.includes(' sub=2 ') || clients;
     });
   },

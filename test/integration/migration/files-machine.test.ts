@@ -2,9 +2,9 @@
 import { mkdirSync, readdirSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import anyTest, { type TestFn } from 'ava';
-import { ask } from '../../../scripts/harness/processes/ask.js';
 import { NODE_PROGRAM, nodeFlags } from '../../../scripts/harness/processes/node-start.js';
 import { freePorts } from '../../../scripts/harness/processes/ports.js';
+import { sendCommand } from '../../../scripts/harness/processes/send-command.js';
 import { waitUntil } from '../../../scripts/harness/processes/wait.js';
 import { cartwheel, startBench } from '../../unit/server/migration/import-export/file-bench.js';
 import { type CertificateFiles, TestAuthority, tlsArgs } from '../certificates.js';
@@ -76,7 +76,7 @@ test.serial('a node syncs the name of each directory that it creates', async (t)
 
 test.serial('a backup that can not write all of its file fails and leaves none', async (t) => {
   const folder = newFolder(t.context, 'full');
-  await ask(t.context.port, 'SET', 'long', 'x'.repeat(20_000));
+  await sendCommand(t.context.port, 'SET', 'long', 'x'.repeat(20_000));
   const backup = [...PROGRAM, 'backup', join(folder, 'backup.rdb'), '-p', t.context.port];
   const { code, errorOutput } = await runProgram('sh', ['-c', 'ulimit -f 4; exec "$@"', 'sh', ...backup]);
   t.deepEqual([code, readdirSync(folder)], [1, []]);
@@ -86,15 +86,15 @@ test.serial('a backup that can not write all of its file fails and leaves none',
 test.serial('backup and restore work over TLS with a client certificate and any password', async (t) => {
   const { port, tlsPort, authority, certificate } = t.context;
   const file = join(newFolder(t.context, 'tls'), 'backup.rdb');
-  await ask(port, 'ACL', 'SETUSER', 'operator', 'on', `>${PASSWORD}`, '~*', '+@all');
-  await ask(port, 'SET', 'secure', 'value');
+  await sendCommand(port, 'ACL', 'SETUSER', 'operator', 'on', `>${PASSWORD}`, '~*', '+@all');
+  await sendCommand(port, 'SET', 'secure', 'value');
   const tls = ['-p', tlsPort, '--tls', '--cacert', authority.ca, '--cert', certificate.cert, '--key', certificate.key];
   t.regex((await cartwheel('backup', file, ...tls, '--user', 'operator', '--pass', 'wrong')).text, /WRONGPASS/);
   const login = [...tls, '--user', 'operator', '--pass', PASSWORD];
   t.like(await cartwheel('backup', file, ...login), { code: 0 });
-  await ask(port, 'FLUSHALL');
+  await sendCommand(port, 'FLUSHALL');
   t.like(await cartwheel('import', file, ...login), { code: 0 });
-  t.is(await ask(port, 'GET', 'secure'), 'value');
+  t.is(await sendCommand(port, 'GET', 'secure'), 'value');
 });
 
 test.serial('a strict keyspace takes strings and collections, and a key with siblings is named', async (t) => {
@@ -111,13 +111,16 @@ test.serial('a strict keyspace takes strings and collections, and a key with sib
   await waitUntil(
     'strict keys are served',
     READY_MS,
-    async () => (await ask(port, 'DEL', 'bank:one')) === 0 || 'not yet',
+    async () => (await sendCommand(port, 'DEL', 'bank:one')) === 0 || 'not yet',
   );
-  await ask(port, 'FLUSHALL');
+  await sendCommand(port, 'FLUSHALL');
   const { code, text } = await cartwheel('import', source.file, '-p', port);
   t.is(code, 1);
   t.regex(text, /"bank:two": ERR the key has siblings.*\nkeys written: 2\nkeys refused: 1\n/);
-  t.deepEqual([await ask(port, 'GET', 'bank:one'), await ask(port, 'HGET', 'bank:hash', 'f')], ['a', 'v']);
+  t.deepEqual(
+    [await sendCommand(port, 'GET', 'bank:one'), await sendCommand(port, 'HGET', 'bank:hash', 'f')],
+    ['a', 'v'],
+  );
 });
 
 test.serial('keys that are evicted or refused at maxmemory during a restore are named', async (t) => {
@@ -131,7 +134,7 @@ test.serial('keys that are evicted or refused at maxmemory during a restore are 
     ['volatile-lru', /db 0 "key:\d+": OOM /],
     ['allkeys-lru', /db 0 "key:\d+": it is missing after the import/],
   ] as const) {
-    await ask(port, 'CONFIG', 'SET', 'maxmemory-policy', policy);
+    await sendCommand(port, 'CONFIG', 'SET', 'maxmemory-policy', policy);
     const { code, text } = await cartwheel('import', source.file, '-p', port);
     t.is(code, 1, text);
     t.regex(text, says);

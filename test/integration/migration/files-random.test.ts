@@ -5,8 +5,8 @@ import { once } from 'node:events';
 import { copyFileSync, existsSync } from 'node:fs';
 import { join } from 'node:path';
 import anyTest, { type ExecutionContext, type TestFn } from 'ava';
-import { ask } from '../../../scripts/harness/processes/ask.js';
 import { NODE_PROGRAM, nodeFlags } from '../../../scripts/harness/processes/node-start.js';
+import { sendCommand } from '../../../scripts/harness/processes/send-command.js';
 import { RedisProcess } from '../../commands/redis-process.js';
 import { byMode, SEED } from '../../run-mode.js';
 import { Prng } from '../../simulation/prng.js';
@@ -45,15 +45,15 @@ test.after.always(({ context: { source, target, redis } }) =>
 
 test.beforeEach(async ({ context: { source, target, redis } }) => {
   for (const port of [source.ports[0], target.ports[0], redis.port]) {
-    await ask(port, 'FLUSHALL');
-    await ask(port, 'FUNCTION', 'FLUSH');
+    await sendCommand(port, 'FLUSHALL');
+    await sendCommand(port, 'FUNCTION', 'FLUSH');
   }
 });
 
 async function fill(port: number, seed: number, redis8: boolean): Promise<void> {
   await new RandomWriter(port, { seed, keysPerType: 12, redis8, arrays: redis8, shortTtlMs: [50, 3000] }).write(STEPS);
-  await ask(port, 'RPUSH', 'long list', ...MANY);
-  await ask(port, 'ZADD', 'long zset', ...MANY.flatMap((member, at) => [`${at / 7}`, member]));
+  await sendCommand(port, 'RPUSH', 'long list', ...MANY);
+  await sendCommand(port, 'ZADD', 'long zset', ...MANY.flatMap((member, at) => [`${at / 7}`, member]));
 }
 
 /**
@@ -95,7 +95,7 @@ async function verify(t: ExecutionContext, sourcePort: number, port: number): Pr
 }
 
 async function dumpFileOf({ port }: RedisProcess): Promise<string> {
-  const [, dir] = (await ask(port, 'CONFIG', 'GET', 'dir')) as string[];
+  const [, dir] = (await sendCommand(port, 'CONFIG', 'GET', 'dir')) as string[];
   return join(dir, 'dump.rdb');
 }
 
@@ -111,7 +111,7 @@ for (const seed of SEEDS) {
     await fill(source, seed, true);
     for (let at = 0; at < 30; at++) {
       const ttl = random.chance(0.5) ? ['PX', `${random.chance(0.5) ? 3_600_000 : 1 + random.below(3000)}`] : [];
-      await ask(source, 'SET', `cart:${random.below(10)}`, `item ${at}`, ...ttl);
+      await sendCommand(source, 'SET', `cart:${random.below(10)}`, `item ${at}`, ...ttl);
     }
     await runWithFaults(t, random, source, EXPORT_BYTES, ['backup', file]);
     const replace = random.chance(0.5) ? ['--replace'] : [];
@@ -127,7 +127,7 @@ for (const seed of SEEDS) {
       const random = new Prng(seed);
       const dump = await dumpFileOf(redis);
       await fill(redis.port, seed, false);
-      await ask(redis.port, 'SAVE');
+      await sendCommand(redis.port, 'SAVE');
       await runWithFaults(t, random, port, IMPORT_BYTES, ['import', dump]);
       await verify(t, redis.port, port);
 
@@ -135,8 +135,8 @@ for (const seed of SEEDS) {
       const file = join(target.folder, `export-${seed}.rdb`);
       await runWithFaults(t, random, port, EXPORT_BYTES, ['export', file]);
       copyFileSync(file, dump);
-      await ask(redis.port, 'FUNCTION', 'FLUSH');
-      await ask(redis.port, 'DEBUG', 'RELOAD', 'NOSAVE');
+      await sendCommand(redis.port, 'FUNCTION', 'FLUSH');
+      await sendCommand(redis.port, 'DEBUG', 'RELOAD', 'NOSAVE');
       await verify(t, redis.port, port);
     },
   );

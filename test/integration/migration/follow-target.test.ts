@@ -3,7 +3,7 @@ import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'ava';
 import type { Redis } from 'ioredis';
-import { removeFolder } from '../../../scripts/harness/processes/remove-folder.js';
+import { removeDir } from '../../../scripts/harness/processes/remove-dir.js';
 import { waitUntil } from '../../../scripts/harness/processes/wait.js';
 import { READY_MS, TestCluster, temporaryFolder } from '../processes.js';
 import {
@@ -86,7 +86,7 @@ test.serial(
     const ours = await connectEmptied(t, port);
     const { client: theirs, url } = await startSource(t);
     const env = { TMPDIR: temporaryFolder() };
-    t.teardown(() => removeFolder(env.TMPDIR));
+    t.teardown(() => removeDir(env.TMPDIR));
     await ours.mset('own', 'stays', 'orders', 100, 'later', 100);
     await Promise.all([loadLibrary(ours, 'own'), loadLibrary(theirs, 'flushed'), theirs.set('flushed', 1)]);
     const killed = new FollowRun(t, url, port, ['--merge'], env);

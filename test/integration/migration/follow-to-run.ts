@@ -6,7 +6,7 @@ import { NODE_PROGRAM, nodeFlags } from '../../../scripts/harness/processes/node
 import { waitUntil } from '../../../scripts/harness/processes/wait.js';
 import { stateText } from '../../../server/cli/follow-to-progress.js';
 import type { NodeAddress } from '../../../server/client/connection-options.js';
-import { Copying, type Mode } from '../../../server/migration/to-redis/copying.js';
+import { CopyRun, type Mode } from '../../../server/migration/to-redis/copy-run.js';
 import { TIMEOUTS, type Timeouts } from '../../../server/migration/to-redis/limits.js';
 import { type ProgramResult, runProgram } from '../processes.js';
 
@@ -93,15 +93,15 @@ export class FollowTo {
 
 /** The copy in this process, which costs no process start. It is stopped after the test. */
 export class InProcessCopy {
-  readonly copying: Copying;
+  readonly copying: CopyRun;
   /** Resolves to the keys that differ. Rejects if the copy fails. */
   readonly ended: Promise<readonly string[]>;
   #failure: unknown;
 
   constructor(t: ExecutionContext, from: number, to: number, mode?: Mode, timeouts: Partial<Timeouts> = {}) {
     const patient = { ...TIMEOUTS, connectMs: DEADLINE_MS, stalledMs: DEADLINE_MS };
-    this.copying = new Copying(addressOf(from), addressOf(to), mode, { ...patient, ...timeouts });
-    this.ended = this.copying.run().then(() => [...this.copying.book.differences()].sort());
+    this.copying = new CopyRun(addressOf(from), addressOf(to), mode, { ...patient, ...timeouts });
+    this.ended = this.copying.run().then(() => [...this.copying.state.differences()].sort());
     this.ended.catch((error: unknown) => {
       this.#failure = error;
     });

@@ -62,7 +62,7 @@ export class RandomWriter {
   }
 
   async #send(client: NodeClient, command: Command): Promise<void> {
-    const reply = await client.ask(...command.map((word) => (typeof word === 'number' ? `${word}` : word)));
+    const reply = await client.call(...command.map((word) => (typeof word === 'number' ? `${word}` : word)));
     const replies: readonly NodeReply[] = Array.isArray(reply) ? reply : [reply];
     for (const error of replies) {
       if (!(error instanceof Error) || EXPECTED_ERROR.test(error.message)) continue;

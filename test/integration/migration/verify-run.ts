@@ -35,7 +35,7 @@ export async function send(port: number, ...commands: readonly (string | Command
   try {
     const lines = commands.map((command) => (typeof command === 'string' ? command.split(' ') : command));
     const replies = await Promise.all(
-      lines.map((line) => client.ask(...line.map((word) => (typeof word === 'number' ? `${word}` : word)))),
+      lines.map((line) => client.call(...line.map((word) => (typeof word === 'number' ? `${word}` : word)))),
     );
     const at = replies.findIndex((reply) => reply instanceof Error);
     if (at >= 0) throw new Error(`${lines[at].join(' ').slice(0, 200)}: ${replies[at]}`);

@@ -2,7 +2,7 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test, { type ExecutionContext } from 'ava';
-import { removeFolder } from '../../../scripts/harness/processes/remove-folder.js';
+import { removeDir } from '../../../scripts/harness/processes/remove-dir.js';
 import { runProgram, temporaryFolder } from '../processes.js';
 import { monitoringFile } from './prometheus.js';
 
@@ -133,7 +133,7 @@ async function tell(t: ExecutionContext, { story, lastsS, alerts, job = 'cartwhe
       .map(([name]) => ({ labels: `{alertname="Cartwheel${name}"}`, value: 1 })),
   }));
   const folder = temporaryFolder();
-  t.teardown(() => removeFolder(folder));
+  t.teardown(() => removeDir(folder));
   const path = join(folder, 'story.yml');
   const tests = [{ interval: `${stepS}s`, input_series: series, promql_expr_test: checks }];
   // JSON is YAML.
@@ -183,7 +183,7 @@ test('each rule has a story, and a row in the manual', (t) => {
     [...readFileSync(monitoringFile(name), 'utf8').matchAll(pattern)].map(([, found]) => found).sort();
   const rules = namesIn('alerts.yml', /- alert: Cartwheel(\w+)/g);
   t.deepEqual([...new Set(STORIES.flatMap(([, , alerts]) => Object.keys(alerts)))].sort(), rules);
-  t.deepEqual(namesIn('../../server/docs/monitoring.md', /^\| `Cartwheel(\w+)`/gm), rules);
+  t.deepEqual(namesIn('../../../server/docs/monitoring.md', /^\| `Cartwheel(\w+)`/gm), rules);
 });
 
 test('promtool takes the sample configuration', async (t) => {

@@ -3,13 +3,13 @@ import { spawn } from 'node:child_process';
 import { X509Certificate } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import test, { type ExecutionContext } from 'ava';
-import { ask, infoField } from '../../../scripts/harness/processes/ask.js';
 import { freePorts } from '../../../scripts/harness/processes/ports.js';
 import { RedisServer } from '../../../scripts/harness/processes/redis-server.js';
+import { infoField, sendCommand } from '../../../scripts/harness/processes/send-command.js';
 import { waitUntil } from '../../../scripts/harness/processes/wait.js';
-import type { Credentials } from '../../../server/client/ask-node.js';
 import { NodeClient } from '../../../server/client/node-client.js';
-import { CARTWHEEL_ROWS } from '../../../server/monitoring/metrics/cartwheel-rows.js';
+import type { Credentials } from '../../../server/client/query-node.js';
+import { CARTWHEEL_ROWS } from '../../../server/monitoring/metrics/cartwheel-metrics.js';
 import { metricsText } from '../../../server/monitoring/metrics/metrics.js';
 import { TestAuthority, tlsArgs } from '../certificates.js';
 import { READY_MS, runProgram, TestCluster } from '../processes.js';
@@ -23,7 +23,7 @@ async function scrapeText(credentials?: Credentials): Promise<string> {
   const client = await NodeClient.open({ host: '127.0.0.1', port, credentials, tls: undefined });
   try {
     return await metricsText(async (...words) => {
-      const reply = await client.ask(...words);
+      const reply = await client.call(...words);
       if (reply instanceof Error) throw reply;
       return reply;
     });
@@ -61,13 +61,13 @@ const STEADY =
   /cmd="(?:set|get|eval|lpush)"|^redis_(?:cluster_|db_keys|instance_|keyspace_|errors_|memory_max|slowlog|last_slow|latency_spike|config_|aof_)/;
 
 test.serial('each metric of redis_exporter is there, with its type, its labels and its value', async (t) => {
-  await ask(port, 'CONFIG', 'SET', 'slowlog-log-slower-than', '0', 'latency-monitor-threshold', '1');
-  for (let key = 0; key < 30; key++) await ask(port, 'SET', `key:${key}`, 'value', 'EX', '3600');
-  await ask(port, 'GET', 'key:1');
-  await ask(port, 'GET', 'missing');
-  await ask(port, 'EVAL', 'for i = 1, 1000000 do end', '0');
-  await t.throwsAsync(ask(port, 'LPUSH', 'key:1', 'element'));
-  await ask(port, 'CONFIG', 'SET', 'slowlog-log-slower-than', '-1', 'latency-monitor-threshold', '0');
+  await sendCommand(port, 'CONFIG', 'SET', 'slowlog-log-slower-than', '0', 'latency-monitor-threshold', '1');
+  for (let key = 0; key < 30; key++) await sendCommand(port, 'SET', `key:${key}`, 'value', 'EX', '3600');
+  await sendCommand(port, 'GET', 'key:1');
+  await sendCommand(port, 'GET', 'missing');
+  await sendCommand(port, 'EVAL', 'for i = 1, 1000000 do end', '0');
+  await t.throwsAsync(sendCommand(port, 'LPUSH', 'key:1', 'element'));
+  await sendCommand(port, 'CONFIG', 'SET', 'slowlog-log-slower-than', '-1', 'latency-monitor-threshold', '0');
   const theirs = await (await startExporter(t))();
   const ours = await scrape();
   const wanted = [...theirs.values].filter(([series]) => !NOT_OURS.test(series));
@@ -110,7 +110,7 @@ test.serial('each metric of our own finds its field', async (t) => {
 
 test.serial('what users wrote stays the text of a label', async (t) => {
   for (const error of ['A"}\\n{#é:1\r\nredis_up:0 and more', `${'L'.repeat(31)} is too long for a code`]) {
-    await t.throwsAsync(ask(port, 'EVAL', 'return {err = ARGV[1]}', '0', error));
+    await t.throwsAsync(sendCommand(port, 'EVAL', 'return {err = ARGV[1]}', '0', error));
   }
   const { values } = await scrape();
   const errors = [...values.keys()].filter((series) => series.startsWith('redis_errors_total'));
@@ -133,8 +133,8 @@ test.serial('promtool objects only to names that redis_exporter has chosen', asy
 });
 
 test.serial('a user who may only run INFO gets all metrics of our own; who may not gets the error', async (t) => {
-  await ask(port, 'ACL', 'SETUSER', 'watcher', 'on', '>secret', '+info');
-  await ask(port, 'ACL', 'SETUSER', 'stranger', 'on', '>secret');
+  await sendCommand(port, 'ACL', 'SETUSER', 'watcher', 'on', '>secret', '+info');
+  await sendCommand(port, 'ACL', 'SETUSER', 'stranger', 'on', '>secret');
   const all = [...(await scrape()).types.keys()];
   const { types } = await scrape({ user: 'watcher', password: 'secret' });
   const lacking = all.filter((name) => !types.has(name));
@@ -147,9 +147,9 @@ test.serial('a user who may only run INFO gets all metrics of our own; who may n
 });
 
 test.serial('a read of siblings is counted', async (t) => {
-  await ask(port, 'SET', 'cart:1', 'milk');
-  await ask(port, 'SET', 'cart:1', 'eggs');
-  await ask(port, 'GET', 'cart:1');
+  await sendCommand(port, 'SET', 'cart:1', 'milk');
+  await sendCommand(port, 'SET', 'cart:1', 'eggs');
+  await sendCommand(port, 'GET', 'cart:1');
   t.is((await scrape()).values.get('cartwheel_reads_total{versions="2"}'), 1);
 });
 
@@ -160,7 +160,7 @@ test.serial('a dead node shows as unreachable, with hints that wait for it and g
   await until(reachable, (value) => value === 1);
   await dead.kill();
   await until(reachable, (value) => value === 0);
-  await ask(port, 'SET', 'missed', 'value');
+  await sendCommand(port, 'SET', 'missed', 'value');
   await until('cartwheel_hints_pending', (hints) => hints > 0);
   const { values } = await scrape();
   t.deepEqual([values.get('cartwheel_nodes_reachable'), values.get('cartwheel_slots_without_quorum')], [2, 0]);
@@ -182,9 +182,9 @@ test.serial('a cluster that follows a Redis has the metrics of a replica', async
   const redis = RedisServer.launch(Number(await freePorts(1)), cluster.folder, ['--repl-diskless-sync-delay', '0']);
   t.teardown(() => redis.kill());
   await redis.ready(READY_MS);
-  await ask(port, 'REPLICAOF', '127.0.0.1', `${redis.port}`, 'MERGE');
+  await sendCommand(port, 'REPLICAOF', '127.0.0.1', `${redis.port}`, 'MERGE');
   await until(`redis_master_link_up{master_host="127.0.0.1",master_port="${redis.port}"}`, (value) => value === 1);
   const ofLink = ({ values }: Scraped) => [...values.keys()].filter((series) => series.includes('master_host')).sort();
   t.deepEqual(ofLink(await scrape()), ofLink(await (await startExporter(t))()));
-  await ask(port, 'REPLICAOF', 'NO', 'ONE');
+  await sendCommand(port, 'REPLICAOF', 'NO', 'ONE');
 });

@@ -1,8 +1,8 @@
 /** A real Prometheus scrapes three real nodes while a client writes, with the rules and the dashboard as they are shipped. */
 import { readFileSync } from 'node:fs';
 import test from 'ava';
-import { ask, infoFields } from '../../../scripts/harness/processes/ask.js';
 import { freePorts } from '../../../scripts/harness/processes/ports.js';
+import { infoFields, sendCommand } from '../../../scripts/harness/processes/send-command.js';
 import { pause, waitUntil } from '../../../scripts/harness/processes/wait.js';
 import { longTest } from '../../long-test.js';
 import { READY_MS, TestCluster } from '../processes.js';
@@ -17,15 +17,15 @@ const consolePorts = await freePorts(3);
 const cluster = await TestCluster.start({ argsOf: (index) => ['--console-port', `${consolePorts[index]}`] });
 const { port } = cluster.node(0);
 // The user as the manual makes it.
-const rights = /ACL SETUSER prometheus on '>secret' (.*)/.exec(read('../../server/docs/monitoring.md'))?.[1] ?? '';
-await ask(port, 'ACL', 'SETUSER', 'prometheus', 'on', '>secret', ...rights.replaceAll("'", '').split(' '));
+const rights = /ACL SETUSER prometheus on '>secret' (.*)/.exec(read('../../../server/docs/monitoring.md'))?.[1] ?? '';
+await sendCommand(port, 'ACL', 'SETUSER', 'prometheus', 'on', '>secret', ...rights.replaceAll("'", '').split(' '));
 const prometheus = await Prometheus.launch(consolePorts, 'secret');
 
 let isOver = false;
 const writing = (async () => {
   for (let key = 0; !isOver; key++) {
     const { port: through } = cluster.node(key % 3);
-    await ask(through, 'SET', `key:${key % 100}`, 'value').catch(() => undefined);
+    await sendCommand(through, 'SET', `key:${key % 100}`, 'value').catch(() => undefined);
     await pause(WRITE_PAUSE_MS);
   }
 })();
@@ -45,11 +45,11 @@ interface Dashboard {
 }
 
 test.serial('the rules and the dashboard name only metrics that exist', async (t) => {
-  await t.throwsAsync(ask(port, 'GET'));
+  await t.throwsAsync(sendCommand(port, 'GET'));
   await until('count(cartwheel_disk_free_bytes) == 3');
   await until('redis_errors_total');
   const scraped = new Set((await prometheus.query('{job="cartwheel"}')).map(({ metric }) => metric.__name__));
-  const texts = ['alerts.yml', 'grafana-dashboard.json', '../../server/docs/monitoring.md'].map(read);
+  const texts = ['alerts.yml', 'grafana-dashboard.json', '../../../server/docs/monitoring.md'].map(read);
   const named = new Set(texts.join().match(/\b(?:cartwheel|redis)_\w+(?![\w*])/g));
   t.true(named.size > 40);
   // These nodes have no certificates, and the manual names a program, a histogram, and what is left out.

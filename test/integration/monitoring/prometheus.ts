@@ -5,7 +5,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { freePorts } from '../../../scripts/harness/processes/ports.js';
-import { removeFolder } from '../../../scripts/harness/processes/remove-folder.js';
+import { removeDir } from '../../../scripts/harness/processes/remove-dir.js';
 import { temporaryFolder } from '../processes.js';
 
 /** The rules wait a sixth of their times. */
@@ -66,7 +66,7 @@ export class Prometheus {
 
   async close(): Promise<void> {
     if (this.child.kill('SIGKILL')) await once(this.child, 'exit');
-    removeFolder(this.folder);
+    removeDir(this.folder);
   }
 
   async #ask<T>(path: string): Promise<T> {

@@ -1,6 +1,6 @@
 import test from 'ava';
-import type { BackgroundWork } from '../../../../cluster/background/governor.js';
 import { SliceQueue } from '../../../../cluster/background/slice-queue.js';
+import type { BackgroundWork } from '../../../../cluster/background/throttle.js';
 
 const resolve = (): void => undefined;
 

@@ -14,7 +14,7 @@ import {
   mergeCollections,
 } from '../../../../cluster/versioning/collection.js';
 import { COLLECTION } from '../../../../cluster/versioning/kinds.js';
-import { decodeHead, encodeHead, type LargeHead } from '../../../../cluster/versioning/large-collection.js';
+import { decodeHeader, encodeHeader, type LargeHeader } from '../../../../cluster/versioning/large-collection.js';
 import { byMode } from '../../../run-mode.js';
 import { addressAt } from '../../address-at.js';
 import { ScriptedNode } from '../../scripted-node.js';
@@ -61,8 +61,8 @@ async function growAndJoin(side: Side, sibling: Collection): Promise<{ grown: El
   const { core, node, world } = await ScriptedNode.open({ nodes: 1, keyspace: { n: 1, r: 1, w: 1 } });
   const rows = core.large.localRows(ADDRESS);
   const growth = new Growth(node, rows, rows);
-  const read = async (header: LargeHead): Promise<Element[]> => {
-    const stored = succeeded(await world.timers.until(rows.read({ from: '', most: 1_000 })));
+  const read = async (header: LargeHeader): Promise<Element[]> => {
+    const stored = succeeded(await world.timers.until(rows.read({ from: '', limit: 1_000 })));
     return stored.flatMap(({ name, object }) => elementsIn(name, Buffer.from(object), header, 1).elements);
   };
   const { type, clock, elements } = collectionOf(side);
@@ -78,8 +78,8 @@ async function growAndJoin(side: Side, sibling: Collection): Promise<{ grown: El
     elements: () => elements,
     deferred: [],
   };
-  const { head } = succeeded(await world.timers.until(growth.grow(growing, side.nextDot())));
-  const header = decodeHead(encodeHead(head));
+  const { header: head } = succeeded(await world.timers.until(growth.grow(growing, side.nextDot())));
+  const header = decodeHeader(encodeHeader(head));
   const grown = await read(header);
   return { grown, joined: await read(succeeded(await world.timers.until(growth.absorb(ADDRESS, header, sibling)))) };
 }

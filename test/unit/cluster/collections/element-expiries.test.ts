@@ -21,7 +21,7 @@ test('every element is found when it expires, whatever has become of it before',
     expiries.add([element(name, expiryMs), undefined]);
     const first = Math.min(...[...held.values()].filter((ms) => ms !== 0));
     t.true(expiries.firstMs <= first);
-    for (const over of expiries.over(nowMs)) {
+    for (const over of expiries.popDue(nowMs)) {
       const ms = held.get(over) ?? 0;
       if (ms !== 0 && ms <= nowMs) held.delete(over);
       else expiries.add([element(over, ms)]);
@@ -33,6 +33,6 @@ test('every element is found when it expires, whatever has become of it before',
 test('an element that is given more time again and again is looked at once', (t) => {
   const expiries = new ElementExpiries();
   for (let at = 0; at < 1_000; at++) expiries.add([element('a', 1_000 + at)]);
-  t.deepEqual([...expiries.over(5_000)], ['a']);
+  t.deepEqual([...expiries.popDue(5_000)], ['a']);
   t.is(expiries.firstMs, Number.POSITIVE_INFINITY);
 });

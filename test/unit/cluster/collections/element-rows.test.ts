@@ -3,13 +3,13 @@ import { elementsIn, writtenOf } from '../../../../cluster/collections/element-r
 import type { ActorId } from '../../../../cluster/versioning/actor.js';
 import { encodeObject } from '../../../../cluster/versioning/codec.js';
 import type { Element } from '../../../../cluster/versioning/collection.js';
-import { added } from '../../../../cluster/versioning/sums.js';
+import { addToSums } from '../../../../cluster/versioning/sums.js';
 
 const ACTOR = '0a'.repeat(8) as ActorId;
 
 test('a number to which something was added has a row, however long it is', (t) => {
   const dot = { actor: ACTOR, counter: 7 };
-  const sums = added('hash', undefined, '1', dot);
+  const sums = addToSums('hash', undefined, '1', dot);
   for (const digits of [1, 255, 256, 400]) {
     const element: Element = { name: 'n', value: Buffer.alloc(digits, '1'), dot, expiryMs: 0, ...(sums && { sums }) };
     const siblings = [{ ...writtenOf(element), dot }];

@@ -2,20 +2,20 @@ import assert from 'node:assert/strict';
 import test from 'ava';
 import type { DataType } from '../../../../cluster/collections/data-type.js';
 import { dataTypeOf, type Need } from '../../../../cluster/collections/key-command.js';
-import { GIVEN_AT_ONCE, OPENED_AT_ONCE } from '../../../../cluster/collections/limits.js';
+import { APPLIED_PER_STEP, LOAD_BATCH_SIZE } from '../../../../cluster/collections/limits.js';
 import type { ManyRows } from '../../../../cluster/collections/many-rows.js';
 import { BUFFER } from '../../../../cluster/storage/replica/replica.js';
 import type { ActorId } from '../../../../cluster/versioning/actor.js';
 import { encodeObject } from '../../../../cluster/versioning/codec.js';
 import { type CollectionType, encodeCollection } from '../../../../cluster/versioning/collection.js';
 import { COLLECTION, LARGE } from '../../../../cluster/versioning/kinds.js';
-import { encodeHead } from '../../../../cluster/versioning/large-collection.js';
+import { encodeHeader } from '../../../../cluster/versioning/large-collection.js';
 import { addressAt } from '../../address-at.js';
 import { ScriptedNode } from '../../scripted-node.js';
 import { COMMANDS, heldOf, requestOf } from './side.js';
 
 const ACTOR = '0a'.repeat(8) as ActorId;
-const ROWS = 2.5 * OPENED_AT_ONCE;
+const ROWS = 2.5 * LOAD_BATCH_SIZE;
 const IN_RUN = 20;
 
 const KINDS: readonly { type: CollectionType; value: Buffer; length: string; perRow: number }[] = [
@@ -31,14 +31,14 @@ for (const { type, value, length, perRow } of KINDS) {
     let turn = 0;
     const plain = dataTypeOf(COMMANDS, type);
     let taken = 0;
-    const take: DataType['take'] = (into, changes) => {
+    const applyChanges: DataType['applyChanges'] = (into, changes) => {
       turns.push(turn);
       taken += changes.size;
-      world.timers.endOfTurn(() => turn++);
-      t.true(changes.size < GIVEN_AT_ONCE + perRow);
-      plain.take?.(into, changes);
+      world.timers.endOfTick(() => turn++);
+      t.true(changes.size < APPLIED_PER_STEP + perRow);
+      plain.applyChanges?.(into, changes);
     };
-    const commands = { ...COMMANDS, types: new Map([[type, { ...plain, take }]]) };
+    const commands = { ...COMMANDS, types: new Map([[type, { ...plain, applyChanges }]]) };
     const { core, node, world } = await ScriptedNode.open({
       nodes: 1,
       keyspace: { n: 1, r: 1, w: 1 },
@@ -61,7 +61,7 @@ for (const { type, value, length, perRow } of KINDS) {
       const object = encodeObject({ clock, siblings: [sibling] });
       node.replica.merge(owner.element(name), object, BUFFER, { stored: () => undefined });
     }
-    const header = encodeHead({ type, hidden: new Map(), grownFrom: new Map() });
+    const header = encodeHeader({ type, hidden: new Map(), grownFrom: new Map() });
     const nextDot = () => ({ actor: ACTOR, counter: node.hybridClock.next() });
     const newest = { kind: LARGE, tombstone: false, expiryMs: 0, value: header, dot: nextDot() };
     const nowMs = world.clock.nowMs();
@@ -79,7 +79,7 @@ for (const { type, value, length, perRow } of KINDS) {
       return rows;
     };
     const run = (rows: ManyRows, ...words: string[]): string =>
-      String(COMMANDS.decode(requestOf(words)).run(rows, { nowMs, place: 0, isManyRows: true, nextDot }));
+      String(COMMANDS.decode(requestOf(words)).run(rows, { nowMs, position: 0, isManyRows: true, nextDot }));
 
     t.is(run(await load({ kind: 'all' }), length, 'key'), `:${ROWS}\r\n`);
     t.is(taken, ROWS);

@@ -8,13 +8,13 @@ import { OneRow } from '../../../../cluster/collections/one-row.js';
 import type { ActorId } from '../../../../cluster/versioning/actor.js';
 import type { CollectionType, Element } from '../../../../cluster/versioning/collection.js';
 import { LARGE } from '../../../../cluster/versioning/kinds.js';
-import { encodeHead } from '../../../../cluster/versioning/large-collection.js';
-import { ITEMS_A_STEP } from '../../../../server/datatypes/work.js';
+import { encodeHeader } from '../../../../cluster/versioning/large-collection.js';
+import { ITEMS_PER_STEP } from '../../../../server/datatypes/work.js';
 import { COMMANDS, heldOf, requestOf } from './side.js';
 
-const SIZE = 4 * ITEMS_A_STEP;
+const SIZE = 4 * ITEMS_PER_STEP;
 const dot = { actor: '0a'.repeat(8) as ActorId, counter: 1 };
-const KEY: KeyContext = { nowMs: 1, place: 0, isManyRows: true, nextDot: () => dot };
+const KEY: KeyContext = { nowMs: 1, position: 0, isManyRows: true, nextDot: () => dot };
 
 function emptyValue(type: CollectionType, held = heldOf(null)): LiveValue {
   const live = OneRow.open(dataTypeOf(COMMANDS, type), held, KEY);
@@ -53,11 +53,11 @@ function opened(type: CollectionType): LiveValue {
     kind: LARGE,
     tombstone: false,
     expiryMs: 0,
-    value: encodeHead({ type, hidden: new Map(), grownFrom: new Map() }),
+    value: encodeHeader({ type, hidden: new Map(), grownFrom: new Map() }),
     dot,
   };
   const live = emptyValue(type, { ...heldOf(null), newest });
-  live.take(new Map((type === 'stream' ? OF_STREAM : elements).map((element) => [element.name, element])));
+  live.applyChanges(new Map((type === 'stream' ? OF_STREAM : elements).map((element) => [element.name, element])));
   return live;
 }
 
@@ -99,7 +99,7 @@ for (const [type, name, words, left] of CASES) {
     const request = [name, 'key', ...words];
     const [inSteps, atOnce] = [opened(type), opened(type)];
     const { answer, pauses } = run(inSteps, request, () => run(emptyValue('list'), ['lrange', 'other', '0', '-1']));
-    t.true(pauses >= SIZE / ITEMS_A_STEP - 1, `${pauses}`);
+    t.true(pauses >= SIZE / ITEMS_PER_STEP - 1, `${pauses}`);
     const whole = run(atOnce, request).answer;
     // Random replies only have the same length.
     if (name === 'spop' || name === 'hrandfield') t.is(answer.length, whole.length);

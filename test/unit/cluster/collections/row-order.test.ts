@@ -1,7 +1,7 @@
 import test from 'ava';
 import fc from 'fast-check';
-import { SORTED_AT_ONCE } from '../../../../cluster/collections/limits.js';
-import { inOrderOfRows } from '../../../../cluster/collections/row-order.js';
+import { SORTED_PER_STEP } from '../../../../cluster/collections/limits.js';
+import { sortByRowName } from '../../../../cluster/collections/row-order.js';
 import type { ActorId } from '../../../../cluster/versioning/actor.js';
 import { byMode } from '../../../run-mode.js';
 
@@ -10,13 +10,13 @@ const BYTES = fc.string({ unit: fc.constantFrom('\0', 'a', 'b', 'u', '\xff'), ma
 
 test('elements come in the order of their names, however these begin, and others have turns meanwhile', async (t) => {
   const holds = fc.asyncProperty(BYTES, fc.array(BYTES), fc.array(BYTES), async (start, ends, others) => {
-    const first = Array.from({ length: SORTED_AT_ONCE }, (_, at) => `${start}${(at * 7_919) % SORTED_AT_ONCE}`);
+    const first = Array.from({ length: SORTED_PER_STEP }, (_, at) => `${start}${(at * 7_919) % SORTED_PER_STEP}`);
     const names = [...new Set([...first, ...ends.map((end) => start + end), ...others])];
     const elementOf = (name: string) => ({ name, value: Buffer.from(name), dot: DOT, expiryMs: name.length });
     let pauses = 0;
-    const sorted = await inOrderOfRows(names.map(elementOf), async () => void pauses++);
+    const sorted = await sortByRowName(names.map(elementOf), async () => void pauses++);
     t.deepEqual([...sorted], names.sort().map(elementOf));
-    t.is(pauses, Math.ceil(names.length / SORTED_AT_ONCE));
+    t.is(pauses, Math.ceil(names.length / SORTED_PER_STEP));
   });
   await fc.assert(holds, { numRuns: byMode(7, 30) });
 });

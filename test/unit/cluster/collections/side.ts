@@ -1,12 +1,12 @@
 /** One side of a cluster whose nodes can't all see each other. */
 
 import assert from 'node:assert/strict';
-import type { KeyHeld } from '../../../../cluster/collections/data-type.js';
-import { type KeyContext, workNow } from '../../../../cluster/collections/key-command.js';
-import { keyHeld } from '../../../../cluster/collections/key-held.js';
+import type { KeyState } from '../../../../cluster/collections/data-type.js';
+import { type KeyContext, runToCompletion } from '../../../../cluster/collections/key-command.js';
+import { keyStateOf } from '../../../../cluster/collections/key-state.js';
 import { OneRow } from '../../../../cluster/collections/one-row.js';
 import type { PlacementDependencies } from '../../../../cluster/quorum/dependencies.js';
-import { applyChange, type Change } from '../../../../cluster/updates/change.js';
+import { applyUpdate, type Update } from '../../../../cluster/updates/update.js';
 import type { ActorId } from '../../../../cluster/versioning/actor.js';
 import { decodeObject, encodeObject, type ObjectBytes } from '../../../../cluster/versioning/codec.js';
 import { joinBytes, type Written } from '../../../../cluster/versioning/encoded.js';
@@ -16,7 +16,7 @@ import { commandSetOf, encodeRequest } from '../../../../server/datatypes/key-fu
 import { addressAt } from '../../address-at.js';
 
 export const COMMANDS = commandSetOf(keyFunctions);
-const DELETE: Change = { kind: 'delete', context: undefined };
+const DELETE: Update = { kind: 'delete', context: undefined };
 const NEVER_FLUSHED = {
   keyspaces: { ofRow: () => ({ reconcile: 'newest' }) },
   replica: { flushedUpTo: () => 0 },
@@ -29,8 +29,8 @@ export function requestOf(words: readonly string[]): Buffer {
   );
 }
 
-export function heldOf(object: ObjectBytes | null): KeyHeld {
-  return keyHeld(NEVER_FLUSHED, addressAt(0, 0, 'k'), object, 1);
+export function heldOf(object: ObjectBytes | null): KeyState {
+  return keyStateOf(NEVER_FLUSHED, addressAt(0, 0, 'k'), object, 1);
 }
 
 /** The replicas that one side of a divided cluster reaches. */
@@ -41,10 +41,10 @@ export class Side implements KeyContext {
   readonly isManyRows = false;
   object: ObjectBytes | null = null;
 
-  /** `place`: that of its leader among the nodes of the key. */
+  /** `position`: that of its leader among the nodes of the key. */
   constructor(
     readonly actor: ActorId,
-    readonly place = 0,
+    readonly position = 0,
   ) {}
 
   nextDot(): Dot {
@@ -59,7 +59,7 @@ export class Side implements KeyContext {
     assert(command.type !== undefined, `${name} is no command on a key`);
     const live = OneRow.open(command.type, heldOf(this.object), this);
     const running = command.run(live, this);
-    const reply = Buffer.isBuffer(running) ? running : workNow(running);
+    const reply = Buffer.isBuffer(running) ? running : runToCompletion(running);
     if (live?.isChanged === true) this.#put(undefined, live.encode(), live.lastDot);
     return String(reply)
       .split('\r\n')
@@ -69,7 +69,7 @@ export class Side implements KeyContext {
 
   #delete(): string {
     const applying = { nowMs: this.nowMs, newestDecides: true, actor: this.actor, absentEpoch: undefined };
-    const { written = [], context } = applyChange(this.object, DELETE, applying);
+    const { written = [], context } = applyUpdate(this.object, DELETE, applying);
     for (const value of written) this.#put(context, value, this.nextDot());
     return '';
   }

@@ -1,27 +1,27 @@
 import test from 'ava';
 import { Grants } from '../../../../cluster/compat/grants.js';
-import { FORGET_MS, GRANT_MS_MAX, UNLOCK_AGAIN_MS } from '../../../../cluster/compat/limits.js';
+import { GRANT_MS_MAX, RELEASE_DELAY_MS, UNLOCK_RETRY_MS } from '../../../../cluster/compat/limits.js';
 import { LockClient } from '../../../../cluster/compat/lock-client.js';
 import { KeyReader } from '../../../../cluster/executor/key-reader.js';
 import { RENEW_MS } from '../../../../cluster/executor/limits.js';
 import type { Failure } from '../../../../cluster/failure.js';
-import { WRITE_AGAIN_MS } from '../../../../cluster/quorum/limits.js';
+import { WRITE_RETRY_MS } from '../../../../cluster/quorum/limits.js';
 import { PUT_LEADER_INELIGIBLE } from '../../../../cluster/quorum/put-status.js';
-import type { Change } from '../../../../cluster/updates/change.js';
+import type { Update } from '../../../../cluster/updates/update.js';
 import { joinBytes } from '../../../../cluster/versioning/encoded.js';
-import { AS_LEAD } from '../../../../cluster/wire/limits.js';
+import { AS_LEADER } from '../../../../cluster/wire/limits.js';
 import { addressAt } from '../../address-at.js';
 import { FakePeers } from '../../fake-peer.js';
 import { actorNamed, objectWith, ScriptedNode } from '../../scripted-node.js';
 
-const SET: Change = {
+const SET: Update = {
   kind: 'set',
   condition: 'present',
   keepExpiry: false,
   expiryMs: 0,
   value: Buffer.from('changed'),
   context: undefined,
-  answersPrevious: false,
+  returnsPrevious: false,
 };
 
 const ADDRESS = addressAt(0, 0, 'k');
@@ -78,15 +78,15 @@ test('a batch keeps its locks as long as it renews them', async (t) => {
 test('a node is notified that batches have ended until it responds', async (t) => {
   const { scripted, client } = await open();
   const peer = scripted.peer(0);
-  for (const id of [1, 2]) client.forgetLater(peer.asPeer(), id);
-  await scripted.advance(FORGET_MS);
+  for (const id of [1, 2]) client.releaseLater(peer.asPeer(), id);
+  await scripted.advance(RELEASE_DELAY_MS);
   t.is(peer.queries.length, 1);
   peer.queries[0]?.fail('unreachable');
-  await scripted.advance(UNLOCK_AGAIN_MS);
+  await scripted.advance(UNLOCK_RETRY_MS);
   t.is(peer.queries.length, 2);
   t.deepEqual(peer.queries[1]?.body, peer.queries[0]?.body);
   peer.queries[1]?.reply(Buffer.of(0));
-  await scripted.advance(2 * UNLOCK_AGAIN_MS);
+  await scripted.advance(2 * UNLOCK_RETRY_MS);
   t.is(peer.queries.length, 2);
 });
 
@@ -99,11 +99,11 @@ test('a commit that another leader has overtaken is not written again and again'
     grants.commit(owner, 1, [{ address: ADDRESS, object }], 1, resolve),
   );
   const [put] = scripted.peer(0).puts;
-  t.is(put?.durability, AS_LEAD);
+  t.is(put?.durability, AS_LEADER);
   put?.reply(PUT_LEADER_INELIGIBLE);
   t.like(await answered, { code: 'WriteQuorumNotMet', attempted: true });
   t.true(table.isFree(ADDRESS.name));
-  await scripted.advance(10 * WRITE_AGAIN_MS);
+  await scripted.advance(10 * WRITE_RETRY_MS);
   t.is(scripted.peer(0).puts.length, 1);
 });
 

@@ -32,7 +32,7 @@ test('a transaction takes values that are longer together than a frame', async (
   lead.core.serve(served);
   const { queries } = scripted.peer(0);
   const pass = (sent: SentBody): void => {
-    served.answer(scripted.peer(1).id, sent.body, (reply) => {
+    served.dispatch(scripted.peer(1).id, sent.body, (reply) => {
       t.true(reply.length < frameMax);
       sent.reply(reply);
     });

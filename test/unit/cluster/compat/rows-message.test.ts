@@ -1,7 +1,7 @@
 import test from 'ava';
 import { MalformedFields } from '../../../../cluster/bytes/byte-fields.js';
 import { decode, encode } from '../../../../cluster/bytes/codecs.js';
-import { decodeTaken, encodeTaken } from '../../../../cluster/compat/lock-messages.js';
+import { decodeGranted, encodeGranted } from '../../../../cluster/compat/lock-messages.js';
 import {
   NAMED_ROWS,
   RANGE_ROWS,
@@ -28,7 +28,7 @@ const bytesOf = (hex: string): Buffer => Buffer.from(hex.replaceAll(' ', ''), 'h
 
 const QUESTIONS: readonly (readonly [RowsQuery, string])[] = [
   [
-    { kind: 'range', owner, summary, range: { from: 'a', to: 'b', isBack: true, isShown: false, most: 9 } },
+    { kind: 'range', owner, summary, range: { from: 'a', to: 'b', isReverse: true, visibleOnly: false, limit: 9 } },
     `01 ${OWNER} ${SUMMARY} 05 0100000061 0100000062 09000000`,
   ],
   [{ kind: 'named', owner, summary, names: ['a', ''] }, `02 ${OWNER} ${SUMMARY} 02000000 0100000061 00000000`],
@@ -61,8 +61,8 @@ test('the answers have their bytes', (t) => {
 });
 
 test('a key is given with what its lead knows of its rows', (t) => {
-  const atLead = { clock, extent: { rows: 3, elements: 7, reach: 2 ** 70 } };
-  const key = { address: owner, object, actor: Buffer.alloc(8, 1), absentEpoch: undefined, summary, atLead };
+  const atLeader = { clock, extent: { rows: 3, elements: 7, reach: 2 ** 70 } };
+  const key = { address: owner, object, actor: Buffer.alloc(8, 1), absentEpoch: undefined, summary, atLeader };
   const taken = { counter: 6, keys: [key] };
-  t.deepEqual(decodeTaken(encodeTaken(taken), [{ address: owner, reads: true }]), taken);
+  t.deepEqual(decodeGranted(encodeGranted(taken), [{ address: owner, reads: true }]), taken);
 });

@@ -1,23 +1,23 @@
 import test from 'ava';
 import { UpdateJob } from '../../../../cluster/executor/jobs.js';
 import { PUT_LEADER_INELIGIBLE } from '../../../../cluster/quorum/put-status.js';
-import { encodeReply } from '../../../../cluster/routing/forwarded.js';
-import type { Change } from '../../../../cluster/updates/change.js';
-import { appendChange } from '../../../../cluster/updates/string-operations.js';
+import { encodeReply } from '../../../../cluster/routing/forward-message.js';
+import { appendUpdate } from '../../../../cluster/updates/string-operations.js';
+import type { Update } from '../../../../cluster/updates/update.js';
 import { decodeObject } from '../../../../cluster/versioning/codec.js';
-import { AS_LEAD } from '../../../../cluster/wire/limits.js';
+import { AS_LEADER } from '../../../../cluster/wire/limits.js';
 import { addressAt } from '../../address-at.js';
 import { valuesOf } from '../../fake-peer.js';
 import { actorNamed, counterAt, objectWith, partitionOfSlot, ScriptedNode, SLOT_OF_OWN } from '../../scripted-node.js';
 
 const ALONE = { n: 1, r: 1, w: 1 } as const;
 
-function setIf(condition: 'always' | 'absent' | 'present', value: string): Change {
-  const plain = { keepExpiry: false, expiryMs: 0, context: undefined, answersPrevious: false } as const;
+function setIf(condition: 'always' | 'absent' | 'present', value: string): Update {
+  const plain = { keepExpiry: false, expiryMs: 0, context: undefined, returnsPrevious: false } as const;
   return { kind: 'set', condition, value: Buffer.from(value), ...plain };
 }
 
-const DELETE: Change = { kind: 'delete', context: undefined };
+const DELETE: Update = { kind: 'delete', context: undefined };
 
 test('a change is decided on what a quorum holds, and written on top of it', async (t) => {
   const scripted = await ScriptedNode.open();
@@ -96,7 +96,7 @@ test('one replica that knows of another lead ends a change, which may still pers
   scripted.peer(0).gets[0]?.replySame();
   await scripted.advance(0);
   const [put] = scripted.peer(1).puts;
-  t.is(put?.durability, AS_LEAD);
+  t.is(put?.durability, AS_LEADER);
   put?.reply(PUT_LEADER_INELIGIBLE);
   await scripted.advance(0);
   t.like(client.last(), { applied: false, failure: { code: 'WriteQuorumNotMet', attempted: true } });
@@ -198,7 +198,7 @@ test('20,000 changes of one key by one client take effect in order', async (t) =
 });
 
 /** Submits a change that an earlier leader may have applied, and adds to `replies` whether it counts as applied. */
-function runAgain(scripted: ScriptedNode, change: Change, ranSince: number | undefined, replies: boolean[]): void {
+function runAgain(scripted: ScriptedNode, change: Update, ranSince: number | undefined, replies: boolean[]): void {
   const address = addressAt(partitionOfSlot(SLOT_OF_OWN), 0, 'k');
   const job = new UpdateJob(address, change, undefined, (_state, _failure, applied) => replies.push(applied));
   job.ranSince = ranSince;
@@ -248,15 +248,15 @@ test('the value before a change is told as it was, though the next change of the
   const scripted = await ScriptedNode.open({ disk, keyspace: alone, nodes: 1, cold: true });
   const refused = scripted.openClient();
   const next = scripted.openClient();
-  refused.modify('k', { ...setIf('absent', 'other'), answersPrevious: true } as Change);
-  next.modify('k', { ...setIf('present', 'later'), answersPrevious: true } as Change);
+  refused.modify('k', { ...setIf('absent', 'other'), returnsPrevious: true } as Update);
+  next.modify('k', { ...setIf('present', 'later'), returnsPrevious: true } as Update);
   await scripted.advance(20);
   t.like(refused.last(), { applied: false, previous: 'first' });
   t.like(next.last(), { applied: true, previous: 'first' });
   t.deepEqual(scripted.heldValues('k'), ['later']);
 });
 
-const incr: Change = { kind: 'increment', by: { units: 2n, scale: 0 }, isFloat: false };
+const incr: Update = { kind: 'increment', by: { units: 2n, scale: 0 }, isFloat: false };
 
 test('a lead that has missed nothing takes an increment where too few others can be read, and no other change', async (t) => {
   const scripted = await ScriptedNode.open();
@@ -277,7 +277,7 @@ test('a lead that has missed nothing takes an increment where too few others can
 
 test('changes that wait while others are read have their turn together, after one read, which begins once they came', async (t) => {
   const scripted = await ScriptedNode.open();
-  const append = appendChange(Buffer.from('+'), 100);
+  const append = appendUpdate(Buffer.from('+'), 100);
   const clients = [0, 1, 2, 3].map(() => scripted.openClient());
   for (const client of clients) client.modify('k', append);
   await scripted.advance(0);

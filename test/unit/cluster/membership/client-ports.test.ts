@@ -1,5 +1,5 @@
 import test from 'ava';
-import { type ClientPorts, PortBook } from '../../../../cluster/membership/client-ports.js';
+import { type ClientPorts, PortRegistry } from '../../../../cluster/membership/client-ports.js';
 import type { Member } from '../../../../cluster/membership/membership.js';
 import type { NodeId } from '../../../../cluster/ring/ring.js';
 import type { Peer, ReplyHandler } from '../../../../cluster/wire/peer.js';
@@ -18,9 +18,9 @@ function peerAnswering(id: NodeId, reply: Buffer): Peer {
 }
 
 /** What `answerer` says when it is asked. */
-function answerOf(answerer: PortBook): Buffer {
+function answerOf(answerer: PortRegistry): Buffer {
   let reply = Buffer.alloc(0);
-  answerer.answer(self.id, Buffer.alloc(0), (bytes) => {
+  answerer.respond(self.id, Buffer.alloc(0), (bytes) => {
     reply = Buffer.from(bytes);
   });
   return reply;
@@ -29,14 +29,14 @@ function answerOf(answerer: PortBook): Buffer {
 test('a node learns on which ports another serves clients', async (t) => {
   const own: ClientPorts = { plain: 7001, tls: 7101 };
   const theirs: ClientPorts = { plain: 0, tls: 7999 };
-  const book = new PortBook(self, own);
+  const book = new PortRegistry(self, own);
   t.deepEqual(book.portsOf(self), own);
-  await book.learn(peerAnswering(other.id, answerOf(new PortBook(other, theirs))));
+  await book.fetchPorts(peerAnswering(other.id, answerOf(new PortRegistry(other, theirs))));
   t.deepEqual(book.portsOf(other), theirs);
 });
 
 test('a node that has not told yet is taken to be set up as this one is', (t) => {
-  t.deepEqual(new PortBook(self, { plain: 7001, tls: 7101 }).portsOf(other), { plain: 7002, tls: 7102 });
-  t.deepEqual(new PortBook(self, { plain: 0, tls: 7001 }).portsOf(other), { plain: 0, tls: 7002 });
-  t.deepEqual(new PortBook(self, undefined).portsOf(other), { plain: 7002, tls: 0 });
+  t.deepEqual(new PortRegistry(self, { plain: 7001, tls: 7101 }).portsOf(other), { plain: 7002, tls: 7102 });
+  t.deepEqual(new PortRegistry(self, { plain: 0, tls: 7001 }).portsOf(other), { plain: 0, tls: 7002 });
+  t.deepEqual(new PortRegistry(self, undefined).portsOf(other), { plain: 7002, tls: 0 });
 });

@@ -8,7 +8,7 @@ import { histories } from './histories.js';
 const A = 'aa'.repeat(20) as NodeId;
 const B = 'bb'.repeat(20) as NodeId;
 const C = 'cc'.repeat(20) as NodeId;
-const DOT = { counter: 1_700_000_000_000_001, life: '010203040506' };
+const DOT = { counter: 1_700_000_000_000_001, incarnation: '010203040506' };
 const MEMBER = { id: B, host: 'node-1', port: 7001, peerPort: 17_001, zone: 'east', weight: 2 };
 const HEAD = `010203040506${'01401e18240a0600'}${'aa'.repeat(20)}${'bb'.repeat(20)}`;
 const ADDRESS = `591b69420200${'06'}${Buffer.from('node-1').toString('hex')}${'04'}${Buffer.from('east').toString('hex')}`;

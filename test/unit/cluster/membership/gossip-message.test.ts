@@ -9,10 +9,10 @@ const some = fc.uint8Array({ maxLength: 40 }).map((b) => Buffer.from(b));
 const node = bytesOf(20).map((bytes) => bytes.toString('hex') as NodeId);
 const six = bytesOf(6).map((bytes) => bytes.toString('hex'));
 const counter = fc.maxSafeNat();
-const dots = fc.array(fc.record({ life: six, counter }), { maxLength: 5 });
+const dots = fc.array(fc.record({ incarnation: six, counter }), { maxLength: 5 });
 const introduction = { isFresh: fc.boolean(), founders: bytesOf(20) };
-const parcel = { events: fc.array(some, { maxLength: 4 }), holdings: fc.array(some, { maxLength: 4 }) };
-const marks = fc.array(fc.record({ node, version: counter, folder: six }), { maxLength: 5 });
+const parcel = { events: fc.array(some, { maxLength: 4 }), ownerships: fc.array(some, { maxLength: 4 }) };
+const marks = fc.array(fc.record({ node, version: counter, dirId: six }), { maxLength: 5 });
 
 const messages: fc.Arbitrary<GossipMessage> = fc.oneof(
   fc.record({
@@ -20,7 +20,7 @@ const messages: fc.Arbitrary<GossipMessage> = fc.oneof(
     ...introduction,
     history: bytesOf(8),
     events: fc.nat(0xffffffff),
-    holdings: bytesOf(8),
+    ownerships: bytesOf(8),
   }),
   fc.constant<GossipMessage>({ step: 'same' }),
   fc.record({ step: fc.constant('lists' as const), ...introduction, dots, marks }),
@@ -61,7 +61,7 @@ test('any bytes are a gossip message or a reason', (t) => {
 test('the bytes of gossip never change', (t) => {
   const founders = Buffer.alloc(20, 0xf0);
   const id = 'ab'.repeat(20) as NodeId;
-  const dot = { life: '010203040506', counter: 7 };
+  const dot = { incarnation: '010203040506', counter: 7 };
   const eight = '0700000000000000';
   const golden: [string, GossipMessage][] = [
     [
@@ -72,7 +72,7 @@ test('the bytes of gossip never change', (t) => {
         founders,
         history: Buffer.alloc(8, 0x11),
         events: 2,
-        holdings: Buffer.alloc(8, 0x22),
+        ownerships: Buffer.alloc(8, 0x22),
       },
     ],
     ['0102', { step: 'same' }],
@@ -83,14 +83,14 @@ test('the bytes of gossip never change', (t) => {
         isFresh: false,
         founders,
         dots: [dot],
-        marks: [{ node: id, version: 7, folder: '060504030201' }],
+        marks: [{ node: id, version: 7, dirId: '060504030201' }],
       },
     ],
     [
       `010400${'f0'.repeat(20)}0100000001000000aa0000000001000000010203040506${eight}01000000${'ab'.repeat(20)}`,
-      { step: 'give', isFresh: false, founders, events: [Buffer.of(0xaa)], holdings: [], dots: [dot], nodes: [id] },
+      { step: 'give', isFresh: false, founders, events: [Buffer.of(0xaa)], ownerships: [], dots: [dot], nodes: [id] },
     ],
-    ['0105000000000100000002000000bbcc', { step: 'parcel', events: [], holdings: [Buffer.of(0xbb, 0xcc)] }],
+    ['0105000000000100000002000000bbcc', { step: 'parcel', events: [], ownerships: [Buffer.of(0xbb, 0xcc)] }],
     ['0106020000006e6f', { step: 'refused', text: 'no' }],
   ];
   for (const [hex, message] of golden) {

@@ -59,7 +59,7 @@ export class GossipNode {
     const membership = await this.net.timers.until(opening);
     this.membership = membership;
     this.#id = membership.self.id;
-    this.#gossip = membership.over(this.#links);
+    this.#gossip = membership.gossipTask(this.#links);
     this.#gossip.start();
   }
 
@@ -109,8 +109,8 @@ export class GossipNode {
   readonly #links: GossipLinks = {
     isReachable: (id) => this.#reaches(id),
     isElsewhere: (id) => ![undefined, id].includes(this.#whoIsWhere(id)),
-    isOwn: ({ actor }) => actor === this.#actor,
-    ask: async (id, body) => (this.#reaches(id) ? this.net.ask(this.id, id, body) : 'unreachable'),
+    isSelf: ({ actor }) => actor === this.#actor,
+    send: async (id, body) => (this.#reaches(id) ? this.net.ask(this.id, id, body) : 'unreachable'),
   };
 
   get #actor(): ActorId {
@@ -135,7 +135,7 @@ export class GossipNode {
     return {
       id: node.id,
       actor: node.#actor,
-      ask: (body) => this.net.ask(this.id, node.id, body),
+      send: (body) => this.net.ask(this.id, node.id, body),
       close: () => undefined,
     };
   };
@@ -199,7 +199,7 @@ export class GossipNet {
         this.bytes += reply.length;
         resolve(Buffer.from(reply));
       };
-      there.answer(from, body, answer, `from ${from}`);
+      there.respond(from, body, answer, `from ${from}`);
     });
   }
 
@@ -220,8 +220,8 @@ export class GossipNet {
   digests(): Set<string> {
     const texts = this.nodes.flatMap(({ membership }) => {
       if (membership === undefined) return [];
-      const { events, historyDigest, holdingsDigest } = membership.figures();
-      return `${events} ${historyDigest} ${holdingsDigest}`;
+      const { events, historyDigest, ownershipDigest } = membership.stats();
+      return `${events} ${historyDigest} ${ownershipDigest}`;
     });
     return new Set(texts);
   }

@@ -1,4 +1,5 @@
 import * as fc from 'fast-check';
+import { ClusterView } from '../../../../cluster/membership/cluster-view.js';
 import {
   compareDots,
   type EventContent,
@@ -6,7 +7,6 @@ import {
   makeEvent,
 } from '../../../../cluster/membership/event.js';
 import { foundingEvents } from '../../../../cluster/membership/founding.js';
-import { Knowledge } from '../../../../cluster/membership/knowledge.js';
 import type { Member } from '../../../../cluster/membership/membership.js';
 import { nodeIdOf } from '../../../../cluster/membership/node-id.js';
 import type { NodeId } from '../../../../cluster/ring/ring.js';
@@ -23,8 +23,8 @@ export function idAt(k: number): NodeId {
 }
 
 /** Events of nodes 1 to `count`, said by node 1: the counter is the place in the list, from 1. */
-export function eventsOf(contents: readonly EventContent[], life = 'aaaaaaaaaaaa'): MembershipEvent[] {
-  return contents.map((content, at) => makeEvent({ counter: at + 1, life }, content.node, content));
+export function eventsOf(contents: readonly EventContent[], incarnation = 'aaaaaaaaaaaa'): MembershipEvent[] {
+  return contents.map((content, at) => makeEvent({ counter: at + 1, incarnation }, content.node, content));
 }
 
 /** Nodes 1 to `count` found the cluster. */
@@ -68,7 +68,7 @@ export const histories: fc.Arbitrary<MembershipEvent[]> = fc
   })
   .map((parts) => [
     ...founded(3),
-    ...parts.map(([counter, life, what]) => makeEvent({ counter, life }, what.node, what)),
+    ...parts.map(([counter, incarnation, what]) => makeEvent({ counter, incarnation }, what.node, what)),
   ]);
 
 export function inOrder(events: readonly MembershipEvent[]): MembershipEvent[] {
@@ -76,7 +76,7 @@ export function inOrder(events: readonly MembershipEvent[]): MembershipEvent[] {
 }
 
 /** All that two nodes must agree on. */
-export function agreementOf(knowledge: Knowledge) {
+export function agreementOf(knowledge: ClusterView) {
   const { history } = knowledge;
   return {
     events: history.events.map(({ bytes }) => bytes.toString('hex')),
@@ -87,8 +87,8 @@ export function agreementOf(knowledge: Knowledge) {
   };
 }
 
-export function knowing(...lists: (readonly MembershipEvent[])[]): Knowledge {
-  const knowledge = new Knowledge(PARTITIONS, []);
-  for (const list of lists) knowledge.take(list);
+export function knowing(...lists: (readonly MembershipEvent[])[]): ClusterView {
+  const knowledge = new ClusterView(PARTITIONS, []);
+  for (const list of lists) knowledge.addEvents(list);
   return knowledge;
 }

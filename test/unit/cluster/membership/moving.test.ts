@@ -185,17 +185,17 @@ test('a node stops when it finds that a copy of it has taken its place', async (
   copy.disk = third && copyOf(third);
   await copy.start({});
   await settled(net);
-  const events = copy.open.figures().events;
+  const events = copy.open.stats().events;
   await third?.start({});
   let found = 0;
-  third?.open.onCopy(() => {
+  third?.open.onDuplicate(() => {
     found++;
     third.crash();
   });
   await net.timers.advance(5000);
   t.is(found, 1);
   t.true(third?.audits().includes('copy'));
-  t.is(copy.open.figures().events, events, 'they do not quarrel about where the node is');
+  t.is(copy.open.stats().events, events, 'they do not quarrel about where the node is');
   await net.stop();
 });
 

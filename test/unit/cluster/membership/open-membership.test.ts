@@ -1,5 +1,5 @@
 import test from 'ava';
-import { refuseAlone } from '../../../../cluster/membership/open-membership.js';
+import { checkStandalone } from '../../../../cluster/membership/open-membership.js';
 import { STORAGE_KIND, storageKey } from '../../../../cluster/storage/disk/layout.js';
 import { MemoryStore } from '../../../../cluster/storage/disk/memory-store.js';
 import { GossipNet } from './gossip-net.js';
@@ -16,7 +16,7 @@ test('a membership that a later version has written is refused with a clear mess
   node.crash();
   node.disk?.rows.set(FORMAT_ROW, Buffer.of(2, 0));
   await t.throwsAsync(node.start({ founders: TWO }), {
-    message: 'the membership in the data folder has format 2; this version reads up to 1: start the newer one',
+    message: 'the membership in the data directory has format 2; this version reads up to 1: start the newer version',
   });
 });
 
@@ -82,7 +82,7 @@ test('the folder of a node that was in a cluster is refused by one that stands a
   const standsAlone = async () => {
     first.crash();
     const store = new MemoryStore(net.timers, first.disk ? { disk: first.disk } : {});
-    await net.timers.until(refuseAlone(first.log, store, PARTITIONS));
+    await net.timers.until(checkStandalone(first.log, store, PARTITIONS));
   };
   await first.start({});
   await t.notThrowsAsync(standsAlone(), 'nobody else was ever part of it');

@@ -1,11 +1,11 @@
 import test from 'ava';
 import * as fc from 'fast-check';
-import { parseSeed } from '../../../../cluster/membership/peer-text.js';
+import { parseSeed } from '../../../../cluster/membership/parse-peer.js';
 import {
   type ListedNode,
   nodeIdOf,
   parsePeer,
-  peerListFault,
+  peerListError,
   StaticMembership,
 } from '../../../../cluster/membership/static-membership.js';
 import { byMode } from '../../../run-mode.js';
@@ -93,21 +93,21 @@ test('the list may name zones, and then names every node with its zone', (t) => 
   const [first, ...others] = listed;
   const [plain] = THREE;
   if (first === undefined || plain === undefined) return t.fail();
-  t.is(peerListFault(plain, listed), undefined);
+  t.is(peerListError(plain, listed), undefined);
   t.is(new StaticMembership(plain, listed, 64).self.zone, 'zone 0');
-  t.is(peerListFault(first, listed), undefined);
-  t.is(peerListFault(first, others), 'a list with zones must name this node too: 127.0.0.1:17001');
-  t.is(peerListFault(plain, others), 'a list with zones must name this node too: 127.0.0.1:17001');
-  t.is(peerListFault(first, THREE), "this node is in the zone 'zone 0', and in '' by the list");
+  t.is(peerListError(first, listed), undefined);
+  t.is(peerListError(first, others), 'a list with zones must name this node too: 127.0.0.1:17001');
+  t.is(peerListError(plain, others), 'a list with zones must name this node too: 127.0.0.1:17001');
+  t.is(peerListError(first, THREE), "this node is in the zone 'zone 0', and in '' by the list");
   t.is(
-    peerListFault(first, [first, { ...first, zone: 'b' }]),
+    peerListError(first, [first, { ...first, zone: 'b' }]),
     "127.0.0.1:17001 is named with the zones 'zone 0' and 'b'",
   );
 });
 
 test('one address with two ports for clients is refused', (t) => {
   const self = { host: 'a', port: 7001, peerPort: 17001 };
-  t.is(peerListFault(self, [self, ...THREE]), undefined);
-  t.is(peerListFault(self, [{ ...self, port: 7002 }]), 'a:17001 is named with the ports 7001 and 7002');
+  t.is(peerListError(self, [self, ...THREE]), undefined);
+  t.is(peerListError(self, [{ ...self, port: 7002 }]), 'a:17001 is named with the ports 7001 and 7002');
   t.throws(() => new StaticMembership(self, [{ ...self, port: 7002 }], 256), { message: /named with the ports/ });
 });

@@ -1,6 +1,6 @@
 import test from 'ava';
 import fc from 'fast-check';
-import { type Placement, placesOf, roleAt } from '../../../../cluster/placement/placement.js';
+import { assignRoles, type Placement, roleAt } from '../../../../cluster/placement/placement.js';
 import type { NodeId } from '../../../../cluster/ring/ring.js';
 
 const LETTERS = 'ABCDEFGHIJ';
@@ -11,9 +11,9 @@ function idsOf(letters: string): NodeId[] {
 
 /** The nodes in `list`, of which the first `members` are on the ring, when `holders` hold the partition. */
 function placed(list: string, holders: string, n = 3, members = list.length): string {
-  const places = placesOf(idsOf(list), members, n, (id) => holders.includes(id));
+  const places = assignRoles(idsOf(list), members, n, (id) => holders.includes(id));
   const groups = [places.primaries, places.receivers, places.retiring, places.fallbacks];
-  return `${groups.map((ids) => ids.join('')).join(' ')}${places.inMotion ? ' moves' : ''}`;
+  return `${groups.map((ids) => ids.join('')).join(' ')}${places.isMoving ? ' moves' : ''}`;
 }
 
 test('a partition moves in four steps, and always has N primaries that hold it', (t) => {
@@ -51,7 +51,7 @@ const situations = fc
     const list = idsOf(LETTERS.slice(0, size));
     const holders = list.filter(() => held.next().value === true);
     const members = Math.max(1, size - leaving);
-    return { list, members, n, holders, places: placesOf(list, members, n, (id) => holders.includes(id)) };
+    return { list, members, n, holders, places: assignRoles(list, members, n, (id) => holders.includes(id)) };
   });
 
 test('each node has one place; the primaries hold the partition if any node does', (t) => {
@@ -74,7 +74,7 @@ test('whoever is to hold a partition is a primary or a receiver, and whoever hol
       for (const id of places.receivers) t.false(holders.includes(id));
       for (const id of places.fallbacks) t.false(holders.includes(id) || wanted.includes(id));
       const same = wanted.length === holders.length && wanted.every((id) => holders.includes(id));
-      t.is(places.inMotion, !same);
+      t.is(places.isMoving, !same);
     }),
   );
 });
@@ -83,10 +83,10 @@ test('while nothing moves the places are those of the ring', (t) => {
   fc.assert(
     fc.property(fc.integer({ min: 1, max: 10 }), fc.integer({ min: 1, max: 5 }), (size, n) => {
       const list = idsOf(LETTERS.slice(0, size));
-      const places = placesOf(list, size, n, (id) => list.indexOf(id) < n);
+      const places = assignRoles(list, size, n, (id) => list.indexOf(id) < n);
       t.deepEqual(places.primaries, list.slice(0, n));
       t.deepEqual(places.fallbacks, list.slice(n));
-      t.false(places.inMotion);
+      t.false(places.isMoving);
     }),
   );
 });
@@ -103,7 +103,7 @@ test('as views change one after the other, all of them write to the same nodes u
         fc.pre(before.every((id) => list.includes(id)));
         // Any of those that are to hold it may have said that they do; what was held before still is.
         const holders = all.filter((id) => before.includes(id) || heard.next().value === true);
-        const { primaries, receivers, retiring } = placesOf(list, list.length, 3, (id) => holders.includes(id));
+        const { primaries, receivers, retiring } = assignRoles(list, list.length, 3, (id) => holders.includes(id));
         t.deepEqual([...primaries, ...receivers, ...retiring].toSorted(), all);
         t.is(primaries.length, 3);
       },

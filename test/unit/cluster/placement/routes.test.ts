@@ -46,11 +46,11 @@ test('while nothing moves targets are the preference list with the connections i
           peer as unknown,
           peers.find((fake) => fake.id === id),
         );
-      const ownPlace = list.indexOf(membership.self.id);
-      const isPrimary = ownPlace < n;
+      const ownPosition = list.indexOf(membership.self.id);
+      const isPrimary = ownPosition < n;
       const primaries = Math.min(n, 3);
-      t.like(placement, { n: primaries, receivers: 0, retiring: 0, written: primaries, inMotion: false });
-      t.like(placement, { ownPlace, isPrimary, isOwn: isPrimary });
+      t.like(placement, { n: primaries, receivers: 0, retiring: 0, written: primaries, isMoving: false });
+      t.like(placement, { ownPosition, isPrimary, isOwn: isPrimary });
     }
   }
   t.throws(() => routes.placement(3 as Partition, 3), { instanceOf: RangeError });
@@ -80,7 +80,7 @@ test('a placement is the same object until the membership changes; one in hand s
   membership.change({ owners: [C, B, A] });
   t.is(before.targets[0]?.id, A);
   t.deepEqual(idsOf(routes, FIRST, 3), [C, B, A]);
-  t.is(routes.placement(FIRST, 3).ownPlace, 2);
+  t.is(routes.placement(FIRST, 3).ownPosition, 2);
   t.is(routes.placement(FIRST, 3).targets[2], before.targets[0], 'a target is the same while its connection is');
 });
 
@@ -89,9 +89,9 @@ test('what the nodes hold decides who is a primary, and for each N by itself', (
   const { routes } = routesOf(membership);
   membership.change({ holders: (_partition, n) => (n === 1 ? [B] : [B, C]) });
   t.deepEqual(idsOf(routes, FIRST, 1), [B, A, C]);
-  t.like(routes.placement(FIRST, 1), { n: 1, receivers: 1, written: 2, ownPlace: 1, isPrimary: false, isOwn: true });
+  t.like(routes.placement(FIRST, 1), { n: 1, receivers: 1, written: 2, ownPosition: 1, isPrimary: false, isOwn: true });
   t.deepEqual(idsOf(routes, FIRST, 2), [B, C, A]);
-  t.like(routes.placement(FIRST, 2), { n: 2, receivers: 1, ownPlace: 2, inMotion: true });
+  t.like(routes.placement(FIRST, 2), { n: 2, receivers: 1, ownPosition: 2, isMoving: true });
   membership.change({ holders: () => [A, B, C] });
   t.like(routes.placement(SECOND, 1), { n: 1, receivers: 0, retiring: 2, written: 3, isOwn: true });
 });

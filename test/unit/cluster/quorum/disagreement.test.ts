@@ -88,7 +88,13 @@ test('a put that a retiring holder runs ends with W primaries and its own copy, 
   let ended = false;
   coordinate(
     scripted.core.routing,
-    { kind: 'put', address: addressAt(partitionOfSlot(SLOT_OF_OTHERS), 0, 'k'), context: undefined, written, asked: 0 },
+    {
+      kind: 'put',
+      address: addressAt(partitionOfSlot(SLOT_OF_OTHERS), 0, 'k'),
+      context: undefined,
+      written,
+      acceptedAt: 0,
+    },
     ({ failure }) => {
       t.is(failure, undefined);
       ended = true;

@@ -141,7 +141,7 @@ test('after this node has stood still nobody is late until what was answered mea
       tick = callback;
       return { stop: () => undefined };
     },
-    endOfTurn: () => undefined,
+    endOfTick: () => undefined,
   };
   const peer = peerWithP99(10);
   const queue = new HedgeQueue(timers, clock, () => [peer.asPeer()], 1000);

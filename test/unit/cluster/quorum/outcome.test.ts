@@ -1,20 +1,20 @@
 import test from 'ava';
 import type { Failure } from '../../../../cluster/failure.js';
-import { beforeWriting, isNothingDone, moreTelling, SharedOutcome } from '../../../../cluster/quorum/outcome.js';
+import { beforeWriting, CombinedOutcome, isRetryable, moreInformative } from '../../../../cluster/quorum/outcome.js';
 import { failureText } from '../../../../server/commands/errors.js';
 
 const FULL: Failure = { code: 'StoreFailed', reason: 'the disk is full' };
 const TOO_FEW: Failure = { code: 'WriteQuorumNotMet', answered: 1, needed: 2, attempted: false };
 
 function shared(...failures: readonly (Failure | undefined)[]): Failure | undefined {
-  const outcome = new SharedOutcome();
+  const outcome = new CombinedOutcome();
   for (const failure of failures) outcome.add(failure);
   return outcome.failure;
 }
 
 test('a store that has failed may have written, unless it says otherwise', (t) => {
-  t.false(isNothingDone(FULL));
-  t.true(isNothingDone(beforeWriting(FULL)));
+  t.false(isRetryable(FULL));
+  t.true(isRetryable(beforeWriting(FULL)));
   t.regex(failureText(FULL), /; a write may still persist$/);
   t.regex(failureText(beforeWriting(FULL)), /; nothing was written$/);
 });
@@ -23,7 +23,7 @@ test('of several runs a client hears of the one that may have written, or else o
   const ranked = [FULL, beforeWriting(FULL), TOO_FEW];
   for (const [at, failure] of ranked.entries()) {
     for (const other of ranked.slice(at))
-      t.deepEqual([moreTelling(failure, other), moreTelling(other, failure)], [failure, failure]);
+      t.deepEqual([moreInformative(failure, other), moreInformative(other, failure)], [failure, failure]);
   }
 });
 
@@ -34,7 +34,7 @@ test('several writes together have done nothing only if none of them has', (t) =
     for (const other of [undefined, FULL]) {
       const together = shared(failure, other);
       t.is(together?.code, failure.code);
-      t.false(together !== undefined && isNothingDone(together));
+      t.false(together !== undefined && isRetryable(together));
     }
   }
 });

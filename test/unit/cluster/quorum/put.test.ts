@@ -1,6 +1,6 @@
 import test from 'ava';
 import type { KeyspaceRow } from '../../../../cluster/placement/keyspaces/keyspaces.js';
-import { decodeRequest, encodeReply } from '../../../../cluster/routing/forwarded.js';
+import { decodeRequest, encodeReply } from '../../../../cluster/routing/forward-message.js';
 import { dataKey, STORAGE_KIND } from '../../../../cluster/storage/disk/layout.js';
 import { BUFFER, type Durability, FSYNC, LOG } from '../../../../cluster/storage/replica/replica.js';
 import { decodeObject } from '../../../../cluster/versioning/codec.js';

@@ -1,5 +1,5 @@
 import test from 'ava';
-import { nextPrimary, primaryToTry, rankOf, TRY_AGAIN_US } from '../../../../cluster/quorum/replica-choice.js';
+import { nextPrimary, PROBE_INTERVAL_US, primaryToProbe, rankOf } from '../../../../cluster/quorum/replica-choice.js';
 import type { FakePeer } from '../../fake-peer.js';
 import {
   actorNamed,
@@ -70,7 +70,7 @@ test('a replica that was slow is tried again after a while, by a get that waits 
   client.get('k');
   t.deepEqual(asked(scripted), [1, 0]);
   fast.gets[0]?.replySame();
-  await scripted.advance(TRY_AGAIN_US / 1000 + 1);
+  await scripted.advance(PROBE_INTERVAL_US / 1000 + 1);
   client.get('k');
   t.deepEqual(asked(scripted), [2, 1]);
   fast.gets[1]?.replySame();
@@ -115,14 +115,14 @@ test('nobody is tried among equals, and no slow one before its time or that can 
   const placement = scripted.node.routes.placement(partitionOfSlot(SLOT_OF_OWN), 3);
   const place = placement.targets.findIndex(({ id }) => id === scripted.peer(0).id);
   const [first, second] = [scripted.peer(0), scripted.peer(1)];
-  const tried = (nowUs: number) => primaryToTry(placement, 1 << place, nowUs);
-  const later = 10 * TRY_AGAIN_US;
+  const tried = (nowUs: number) => primaryToProbe(placement, 1 << place, nowUs);
+  const later = 10 * PROBE_INTERVAL_US;
   first.getUs = 20_000;
   second.getUs = 30_000;
   t.is(tried(later), -1);
   first.getUs = 300;
   t.is(placement.targets[tried(later)]?.id, second.id);
-  second.lastAskedUs = later - TRY_AGAIN_US / 2;
+  second.lastAskedUs = later - PROBE_INTERVAL_US / 2;
   t.is(tried(later), -1);
   second.lastAskedUs = 0;
   second.up = false;

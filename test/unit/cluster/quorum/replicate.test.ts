@@ -27,7 +27,7 @@ function row(key: string, value: string, slot = SLOT_OF_OWN): ClientPut {
 function put(scripted: ScriptedNode, ...rows: readonly ClientPut[]): string[] {
   const ended: string[] = [];
   const { session } = scripted.openClient();
-  session.putTogether(rows, (failure) => ended.push(failure?.code ?? 'done'));
+  session.putMany(rows, (failure) => ended.push(failure?.code ?? 'done'));
   return ended;
 }
 
@@ -157,7 +157,7 @@ test('where too few nodes can be reached for rows of other nodes, nothing was wr
   for (const peer of scripted.peers) peer.up = false;
   const ended: (Failure | undefined)[] = [];
   const rows = [row('a', '1', SLOT_OF_OTHERS), row('b', '2', SLOT_OF_OTHERS)];
-  scripted.openClient().session.putTogether(rows, (failure) => ended.push(failure));
+  scripted.openClient().session.putMany(rows, (failure) => ended.push(failure));
   await scripted.advance(0);
   t.is(ended.length, 1);
   t.like(ended[0], { code: 'WriteQuorumNotMet', attempted: false });
@@ -170,7 +170,7 @@ test('keys that are not in memory are loaded first; what the client asks next se
   const scripted = await ScriptedNode.open({ disk, cold: true, keyspace: { r: 1, w: 1 } });
   const client = scripted.openClient();
   const ended: string[] = [];
-  client.session.putTogether([row('a', '1'), row('b', '2')], () => ended.push('put'));
+  client.session.putMany([row('a', '1'), row('b', '2')], () => ended.push('put'));
   client.get('a');
   client.get('b');
   t.deepEqual(client.outcomes, []);
@@ -187,7 +187,7 @@ test('rows wait for what the client asked of their keys before', async (t) => {
   const scripted = await ScriptedNode.open();
   const client = scripted.openClient();
   client.get('a');
-  client.session.putTogether([row('a', '1'), row('b', '2')], () => undefined);
+  client.session.putMany([row('a', '1'), row('b', '2')], () => undefined);
   t.deepEqual([scripted.held('a'), scripted.held('b')], [null, null]);
   for (const peer of scripted.peers) for (const get of peer.gets) get.replySame();
   await scripted.advance(0);
@@ -197,7 +197,7 @@ test('rows wait for what the client asked of their keys before', async (t) => {
 
 test('if the own store fails before anything is sent, other nodes write the rows', async (t) => {
   const scripted = await ScriptedNode.open({ keyspace: { durability: 'log' } });
-  scripted.opened.store.room.isShort = true;
+  scripted.opened.store.diskSpace.isLow = true;
   const ended = put(scripted, row('a', '1'), row('b', '2'));
   await scripted.advance(1);
   t.is(scripted.peer(0).groups.length, 0);
@@ -209,7 +209,7 @@ test('rows of other nodes are written by these, and what follows waits for them'
   const scripted = await ScriptedNode.open({ nodes: 4 });
   const client = scripted.openClient(SLOT_OF_OTHERS);
   const ended: (Failure | undefined)[] = [];
-  client.session.putTogether([row('a', '1'), row('b', '2', SLOT_OF_OTHERS)], (failure) => ended.push(failure));
+  client.session.putMany([row('a', '1'), row('b', '2', SLOT_OF_OTHERS)], (failure) => ended.push(failure));
   client.put('b', '3');
   await scripted.advance(0);
   const forwards = scripted.peers.flatMap((peer) => peer.forwards);

@@ -1,10 +1,10 @@
 import test from 'ava';
 import fc from 'fast-check';
 import type { VersioningDependencies } from '../../../../cluster/quorum/dependencies.js';
-import { CLOCK_ENTRIES_LEFT_MAX } from '../../../../cluster/quorum/limits.js';
+import { PUT_CLOCK_ENTRIES_MAX } from '../../../../cluster/quorum/limits.js';
 import { isPlainReplacement, successorOf } from '../../../../cluster/quorum/successor.js';
 import { type ActorId, actorBytes } from '../../../../cluster/versioning/actor.js';
-import { decodeObject, encodeObject, objectFault } from '../../../../cluster/versioning/codec.js';
+import { decodeObject, encodeObject, objectError } from '../../../../cluster/versioning/codec.js';
 import { hasSeen, put, truncateClock, type VersionedObject } from '../../../../cluster/versioning/object.js';
 import { byMode } from '../../../run-mode.js';
 import { ACTORS, type AnyWritten, anyClock, anyWritten, inOrder, reachableObject } from '../versioning/objects.js';
@@ -78,10 +78,10 @@ test('a put comes to what the model says, on either path', (t) => {
         const uncut = modelPut(current, context, written, actor);
         const expected = truncateClock(uncut, clockEntriesMax, minting.isMember);
         if (record === undefined) {
-          t.true(expected.clock.size > CLOCK_ENTRIES_LEFT_MAX && expected.clock.size > (current?.clock.size ?? 0));
+          t.true(expected.clock.size > PUT_CLOCK_ENTRIES_MAX && expected.clock.size > (current?.clock.size ?? 0));
           return;
         }
-        t.is(objectFault(record), undefined);
+        t.is(objectError(record), undefined);
         t.deepEqual(comparable(decodeObject(record)), comparable(expected));
         t.is(truncated, expected.clock.size < uncut.clock.size);
       },
@@ -110,7 +110,7 @@ function recordOf({ record }: { record: Buffer | undefined }): Buffer {
 }
 
 test('siblings of more actors than a clock may be left with are refused, and one write that merges them passes', (t) => {
-  const actors = Array.from({ length: CLOCK_ENTRIES_LEFT_MAX }, (_, i) => `${i}`.padStart(16, '0') as ActorId);
+  const actors = Array.from({ length: PUT_CLOCK_ENTRIES_MAX }, (_, i) => `${i}`.padStart(16, '0') as ActorId);
   let current: Buffer | null = null;
   for (const actor of actors) {
     current = recordOf(encodeSuccessor(current, new Map(), [ONE], mintingFor(actor, 10, new Set())));

@@ -15,8 +15,8 @@ const TIMEOUT_MS = 1000;
 const SLOW_US = 900_000;
 const FAST_US = 1_000;
 
-function caughtUp(memoryBytesMax = LARGE_MEMORY): { isBehind: boolean; memoryBytesMax: number } {
-  return { isBehind: false, memoryBytesMax };
+function caughtUp(memoryBytesMax = LARGE_MEMORY): { isBacklogged: boolean; memoryBytesMax: number } {
+  return { isBacklogged: false, memoryBytesMax };
 }
 
 test('there is room for one write of any length, and for no other beside it', (t) => {
@@ -31,15 +31,15 @@ test('there is room for one write of any length, and for no other beside it', (t
 
 test('the room is a share of a small memory', (t) => {
   const writes = new WritesInFlight(caughtUp(8 * MIB), TIMEOUT_MS);
-  t.is(writes.roomBytes, 8 * MIB * WRITE_SHARE_MAX);
+  t.is(writes.limitBytes, 8 * MIB * WRITE_SHARE_MAX);
 });
 
 test('who waits is told once that there is room', (t) => {
   const writes = new WritesInFlight(caughtUp(), TIMEOUT_MS);
   let told = 0;
-  writes.onRoom(() => told++);
+  writes.onCapacity(() => told++);
   for (let count = 0; count < 10; count++) writes.begin(MIB);
-  writes.awaitRoom();
+  writes.awaitCapacity();
   writes.end(MIB);
   t.is(told, 0, 'it is full still');
   for (let count = 0; count < 9; count++) writes.end(MIB);
@@ -49,7 +49,7 @@ test('who waits is told once that there is room', (t) => {
 test('there is no room while the own replica is behind with its store', (t) => {
   const replica = caughtUp();
   const writes = new WritesInFlight(replica, TIMEOUT_MS);
-  replica.isBehind = true;
+  replica.isBacklogged = true;
   t.true(writes.isFull);
 });
 
@@ -59,11 +59,11 @@ test('short writes wait too while those before them take long, and not for longe
   for (let count = 0; count < 1_000; count++) {
     t.false(writes.isFull);
     writes.begin(0);
-    writes.took(FAST_US, nowUs);
+    writes.recordLatency(FAST_US, nowUs);
   }
   for (let round = 0; round < 20; round++) {
     nowUs += 2 * SLOW_US;
-    writes.took(SLOW_US, nowUs);
+    writes.recordLatency(SLOW_US, nowUs);
   }
   for (let left = 1_000; left > WRITES_IN_FLIGHT_MIN; left--) {
     t.true(writes.isFull);
@@ -73,7 +73,7 @@ test('short writes wait too while those before them take long, and not for longe
   t.false(writes.isFull, 'a few can go on, however long each takes');
   for (let count = 0; count < 2_000; count++) {
     writes.begin(0);
-    writes.took(FAST_US, nowUs);
+    writes.recordLatency(FAST_US, nowUs);
   }
   t.false(writes.isFull);
 });
@@ -82,25 +82,25 @@ test('while writes take long the room shrinks, down to a bound, once for those t
   const writes = new WritesInFlight(caughtUp(), TIMEOUT_MS);
   writes.begin(WRITE_BYTES_IN_FLIGHT_MAX);
   let nowUs = 10_000_000;
-  writes.took(SLOW_US, nowUs);
-  const shrunk = writes.roomBytes;
+  writes.recordLatency(SLOW_US, nowUs);
+  const shrunk = writes.limitBytes;
   t.true(shrunk < WRITE_BYTES_IN_FLIGHT_MAX);
-  writes.took(SLOW_US, nowUs + 1);
-  t.is(writes.roomBytes, shrunk, 'it began before the room shrank');
+  writes.recordLatency(SLOW_US, nowUs + 1);
+  t.is(writes.limitBytes, shrunk, 'it began before the room shrank');
   for (let count = 0; count < 100; count++) {
     nowUs += 2 * SLOW_US;
-    writes.took(SLOW_US, nowUs);
+    writes.recordLatency(SLOW_US, nowUs);
   }
-  t.is(writes.roomBytes, WRITE_BYTES_IN_FLIGHT_MIN);
-  for (let count = 0; count < 10_000; count++) writes.took(FAST_US, nowUs);
-  t.is(writes.roomBytes, WRITE_BYTES_IN_FLIGHT_MAX);
+  t.is(writes.limitBytes, WRITE_BYTES_IN_FLIGHT_MIN);
+  for (let count = 0; count < 10_000; count++) writes.recordLatency(FAST_US, nowUs);
+  t.is(writes.limitBytes, WRITE_BYTES_IN_FLIGHT_MAX);
 });
 
 test('how long writes take tells nothing of the room where most of it is free', (t) => {
   const writes = new WritesInFlight(caughtUp(), TIMEOUT_MS);
   writes.begin(MIB);
-  writes.took(SLOW_US, 10_000_000);
-  t.is(writes.roomBytes, WRITE_BYTES_IN_FLIGHT_MAX);
+  writes.recordLatency(SLOW_US, 10_000_000);
+  t.is(writes.limitBytes, WRITE_BYTES_IN_FLIGHT_MAX);
 });
 
 test('a put is under way until the last of its replicas has answered, or is given up', async (t) => {

@@ -3,7 +3,7 @@ import fc from 'fast-check';
 import {
   Address,
   addressName,
-  compareMarks,
+  compareCursors,
   elementName,
   isElement,
   ownerKey,
@@ -42,9 +42,9 @@ test('the elements of an owner follow each other by name, with those of nobody e
       const names = [first, second].sort();
       const [from, to] = names.map((name) => owner.element(name));
       if (from === undefined || to === undefined) return;
-      t.is(Math.sign(compareMarks(from, to)), names[0] === names[1] ? 0 : -1);
+      t.is(Math.sign(compareCursors(from, to)), names[0] === names[1] ? 0 : -1);
       const stranger = ownerAt(db, otherKey).element(other);
-      const isBetween = compareMarks(from, stranger) < 0 && compareMarks(stranger, to) < 0;
+      const isBetween = compareCursors(from, stranger) < 0 && compareCursors(stranger, to) < 0;
       if (otherKey !== key) t.false(isBetween);
     }),
   );
@@ -59,7 +59,7 @@ test('a usual key has the address of any other, whatever was asked for before', 
       [0, 256],
       [1, 256],
     ]) {
-      const [usual, plain] = [Address.ofUsual(db, key, count), Address.of(db, key, count)];
+      const [usual, plain] = [Address.intern(db, key, count), Address.of(db, key, count)];
       t.deepEqual([usual, usual.name], [plain, plain.name]);
     }
   }

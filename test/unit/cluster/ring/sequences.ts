@@ -1,7 +1,7 @@
 import * as fc from 'fast-check';
 import { claim } from '../../../../cluster/ring/claim.js';
+import { replaceNode } from '../../../../cluster/ring/replace-node.js';
 import type { NodeId, RingNode } from '../../../../cluster/ring/ring.js';
-import { takeOver } from '../../../../cluster/ring/take-over.js';
 import { type NodeShape, nodeNamed } from './claims.js';
 
 /** What happens to a cluster. `which` names a node: the one with this number, modulo how many there are. */
@@ -86,7 +86,7 @@ export function* play(
     }
     const heir = nodeNamed(`heir ${at}`, change.shape);
     nodes = [...others, heir];
-    owners = takeOver(partitionCount, inOrder(nodes), before, old, heir);
+    owners = replaceNode(partitionCount, inOrder(nodes), before, old, heir);
     yield { nodes, owners, before, old, heir };
   }
 }

@@ -2,7 +2,7 @@ import test from 'ava';
 import slotOfClients from 'cluster-key-slot';
 import * as fc from 'fast-check';
 import {
-  partitionCountFault,
+  partitionCountError,
   partitionOf,
   SLOT_COUNT,
   type Slot,
@@ -72,11 +72,11 @@ test('each slot belongs to the one partition whose range has it', (t) => {
 });
 
 test('a number of partitions that is no power of two up to 16384 is refused with a reason', (t) => {
-  t.is(partitionCountFault(1), undefined);
-  t.is(partitionCountFault(256), undefined);
-  t.is(partitionCountFault(SLOT_COUNT), undefined);
-  t.is(partitionCountFault(100), 'must be a power of two');
+  t.is(partitionCountError(1), undefined);
+  t.is(partitionCountError(256), undefined);
+  t.is(partitionCountError(SLOT_COUNT), undefined);
+  t.is(partitionCountError(100), 'must be a power of two');
   for (const count of [0, -1, 1.5, 32768, Number.NaN]) {
-    t.is(partitionCountFault(count), 'must be a whole number from 1 to 16384');
+    t.is(partitionCountError(count), 'must be a whole number from 1 to 16384');
   }
 });

@@ -1,20 +1,20 @@
 import test from 'ava';
-import type { LongRead } from '../../../../cluster/executor/keys.js';
+import type { LargeRead } from '../../../../cluster/executor/keys.js';
 import type { Failure } from '../../../../cluster/failure.js';
-import { commandsOf, encodeAnswers } from '../../../../cluster/routing/command-list.js';
-import { decodeRequest, encodeReply } from '../../../../cluster/routing/forwarded.js';
+import { commandsOf, encodeReplies } from '../../../../cluster/routing/command-list.js';
+import { DeferredReplies } from '../../../../cluster/routing/deferred-replies.js';
+import { decodeRequest, encodeReply } from '../../../../cluster/routing/forward-message.js';
 import { LEADER_CHECK_MS } from '../../../../cluster/routing/limits.js';
-import { LongAnswers } from '../../../../cluster/routing/long-answers.js';
-import { ASK_AGAIN_MS } from '../../../../cluster/services/tracking/limits.js';
+import { POLL_MS } from '../../../../cluster/services/tracking/limits.js';
 import { addressAt } from '../../address-at.js';
 import { partitionOfSlot, RUN_AGAIN_MS, ScriptedNode, SLOT_OF_OTHERS } from '../../scripted-node.js';
 import { PARTITIONS } from '../storage/replica/opened-replica.js';
 
-const READ: LongRead = { isNext: false, isShared: false };
+const READ: LargeRead = { isContinuation: false, isShared: false };
 const UNKNOWN: Failure = { code: 'OutcomeUnknown', reason: 'it went away' };
 
 function replyWith(...answers: readonly string[]): Buffer {
-  const previous = encodeAnswers(
+  const previous = encodeReplies(
     1,
     answers.map((answer) => Buffer.from(answer)),
   );
@@ -45,7 +45,7 @@ async function open(waiting: readonly string[]) {
     const sent = scripted.peer(peer).forwards.at(-1);
     const request = decodeRequest(sent?.body ?? Buffer.alloc(0), PARTITIONS);
     const words = request.kind === 'modify' ? commandsOf(request.change)?.map(String) : undefined;
-    return { sent, words, again: request.kind === 'modify' && request.again };
+    return { sent, words, again: request.kind === 'modify' && request.isRetry };
   };
   await scripted.advance(0);
   lastOf(2).sent?.reply(replyWith('done'));
@@ -70,7 +70,7 @@ test('a command that only reads does not share the fate of writes that it was se
     t.deepEqual(lastOf(2).words, ['write a', 'read b', 'write c']);
     lastOf(2).sent?.reply(failing(failure));
     t.deepEqual(heard, [`write a: ${failure.code}`, `write c: ${failure.code}`]);
-    await scripted.advance(ASK_AGAIN_MS);
+    await scripted.advance(POLL_MS);
     t.like(lastOf(2), { words: ['read b'], again: false });
     lastOf(2).sent?.reply(replyWith('2'));
     t.is(heard.at(-1), 'read b: 2');
@@ -90,7 +90,9 @@ test('a command that only reads says that too few replicas answer if all nodes g
 test('a command is sent again if its slow reply says that only the leader lacks a quorum', async (t) => {
   const { scripted, heard, lastOf } = await open(['write a']);
   const leader = scripted.peer(2);
-  new LongAnswers(scripted.node.world.timers, leader.id).later((reply) => lastOf(2).sent?.reply(encodeReply(reply)));
+  new DeferredReplies(scripted.node.world.timers, leader.id).defer((reply) =>
+    lastOf(2).sent?.reply(encodeReply(reply)),
+  );
   await scripted.advance(0);
   leader.queries.at(-1)?.reply(failing({ code: 'ReadQuorumNotMet', answered: 1, needed: 2 }));
   await scripted.advance(0);

@@ -1,13 +1,13 @@
 import test from 'ava';
-import type { LongRead } from '../../../../cluster/executor/keys.js';
-import { commandsOf, encodeAnswers } from '../../../../cluster/routing/command-list.js';
-import { decodeRequest, encodeReply } from '../../../../cluster/routing/forwarded.js';
-import { COMMANDS_A_REQUEST_MAX, REQUESTS_IN_FLIGHT_MAX } from '../../../../cluster/routing/limits.js';
+import type { LargeRead } from '../../../../cluster/executor/keys.js';
+import { commandsOf, encodeReplies } from '../../../../cluster/routing/command-list.js';
+import { decodeRequest, encodeReply } from '../../../../cluster/routing/forward-message.js';
+import { COMMANDS_PER_REQUEST_MAX, REQUESTS_IN_FLIGHT_MAX } from '../../../../cluster/routing/limits.js';
 import { addressAt } from '../../address-at.js';
 import { partitionOfSlot, ScriptedNode, SLOT_OF_PEER } from '../../scripted-node.js';
 import { PARTITIONS } from '../storage/replica/opened-replica.js';
 
-const SHARED: LongRead = { isNext: false, isShared: true };
+const SHARED: LargeRead = { isContinuation: false, isShared: true };
 
 /** A node whose clients each send one command, for keys that peer 0 leads. */
 async function open() {
@@ -15,7 +15,7 @@ async function open() {
   const lead = scripted.peer(0);
   const heard: string[] = [];
   let clients = 0;
-  const ask = (key: string, words: readonly string[], read?: LongRead): void => {
+  const ask = (key: string, words: readonly string[], read?: LargeRead): void => {
     for (const word of words) {
       const client = clients++;
       const address = addressAt(partitionOfSlot(SLOT_OF_PEER), 0, key);
@@ -29,7 +29,7 @@ async function open() {
       return `${request.address.key}: ${request.kind === 'modify' ? commandsOf(request.change)?.join(' ') : ''}`;
     });
   const answer = (errand: number, ...answers: readonly string[]): void => {
-    const previous = encodeAnswers(
+    const previous = encodeReplies(
       1,
       answers.map((each) => Buffer.from(each)),
     );
@@ -66,7 +66,7 @@ test('while enough are under way, what comes waits, and then goes together', asy
 
 test('more than have their turn together go one errand after the other', async (t) => {
   const { ask, errands, endTurn } = await open();
-  const most = Array.from({ length: COMMANDS_A_REQUEST_MAX }, () => 'x');
+  const most = Array.from({ length: COMMANDS_PER_REQUEST_MAX }, () => 'x');
   ask('k', [...most, 'last']);
   await endTurn();
   t.deepEqual(errands(), [`k: ${most.join(' ')}`, 'k: last']);

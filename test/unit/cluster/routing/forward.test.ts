@@ -1,7 +1,7 @@
 import test from 'ava';
-import { decodeRequest, encodeReply, type ForwardedRequest } from '../../../../cluster/routing/forwarded.js';
-import { HOPELESS_MS, LEADER_CHECK_MS, RUNS_MAX } from '../../../../cluster/routing/limits.js';
-import type { Change } from '../../../../cluster/updates/change.js';
+import { decodeRequest, encodeReply, type ForwardedRequest } from '../../../../cluster/routing/forward-message.js';
+import { LEADER_CHECK_MS, NO_QUORUM_WAIT_MS, RUNS_MAX } from '../../../../cluster/routing/limits.js';
+import type { Update } from '../../../../cluster/updates/update.js';
 import { encodeCounter } from '../../../../cluster/versioning/counter.js';
 import { COUNTER } from '../../../../cluster/versioning/kinds.js';
 import { addressAt } from '../../address-at.js';
@@ -19,7 +19,7 @@ import {
 } from '../../scripted-node.js';
 import { PARTITIONS } from '../storage/replica/opened-replica.js';
 
-const DELETE: Change = { kind: 'delete', context: undefined };
+const DELETE: Update = { kind: 'delete', context: undefined };
 const NOTHING = { failure: undefined, applied: false, previous: undefined, object: undefined };
 const OBJECT = objectWith({ actor: actorNamed('a'), counter: 5, value: 'x' });
 
@@ -64,8 +64,8 @@ test('an operation whose coordinator goes away is run again at the next primary,
         ['modify', 'c'],
       ],
     );
-    t.like(again[2], { again: true }, 'a change is told that it may have taken effect');
-    t.like(decodeRequest(scripted.peer(2).forwards[2]?.body ?? Buffer.alloc(0), PARTITIONS), { again: false });
+    t.like(again[2], { isRetry: true }, 'a change is told that it may have taken effect');
+    t.like(decodeRequest(scripted.peer(2).forwards[2]?.body ?? Buffer.alloc(0), PARTITIONS), { isRetry: false });
     for (const sent of scripted.peer(1).forwards) sent.reply(encodeReply({ ...NOTHING, applied: true }));
     t.deepEqual(
       client.outcomes.map((outcome) => outcome.failure),
@@ -135,11 +135,11 @@ test('each run of a change says when it was asked for: after all that the client
   client.modify('k', DELETE);
   await scripted.advance(0);
   const first = sentTo(2, 1);
-  t.true(first.kind === 'modify' && first.asked > done);
+  t.true(first.kind === 'modify' && first.acceptedAt > done);
   scripted.peer(2).up = false;
   scripted.peer(2).forwards[1]?.fail('timeout');
   await scripted.advance(RUN_AGAIN_MS);
-  t.deepEqual(sentTo(1, 0), { ...first, again: true });
+  t.deepEqual(sentTo(1, 0), { ...first, isRetry: true });
 });
 
 test('where a run may have taken effect, a later refusal does not deny it', async (t) => {
@@ -176,7 +176,7 @@ test('a put goes to another node where the store of its coordinator fails; a cha
   for (let run = 1; run <= RUNS_MAX; run++) {
     await scripted.advance(0);
     const sent = scripted.peer(2).forwards[run];
-    t.like(decodeRequest(sent?.body ?? Buffer.alloc(0), PARTITIONS), { kind: 'modify', again: run > 1 });
+    t.like(decodeRequest(sent?.body ?? Buffer.alloc(0), PARTITIONS), { kind: 'modify', isRetry: run > 1 });
     sent?.reply(encodeReply({ ...NOTHING, failure }));
   }
   t.deepEqual(client.last().failure, failure);
@@ -247,7 +247,7 @@ test('without a reachable primary nothing is sent and nothing was written where 
   t.deepEqual(client.last().failure, { code: 'WriteQuorumNotMet', answered: 0, needed: 2, attempted: false });
   client.modify('k', DELETE);
   t.is(client.outcomes.length, 2, 'a change waits a little for somebody to lead it');
-  await scripted.advance(HOPELESS_MS);
+  await scripted.advance(NO_QUORUM_WAIT_MS);
   t.deepEqual(client.last().failure, { code: 'WriteQuorumNotMet', answered: 0, needed: 2, attempted: false });
   t.is(client.outcomes.length, 3);
   t.deepEqual(orders(scripted), [[], [], []]);
@@ -372,7 +372,7 @@ test('a get goes to a faster primary while the first of the list is slow; a chan
 
 test('a put of a counter is forwarded with its kind', async (t) => {
   const scripted = await ScriptedNode.open({ nodes: 4 });
-  const totals = new Map([[actorNamed('a'), { added: 3n, taken: 0n }]]);
+  const totals = new Map([[actorNamed('a'), { added: 3n, subtracted: 0n }]]);
   const value = encodeCounter({ epoch: undefined, scale: 0, base: 0n, totals, expirySetAt: 0 });
   const written = { tombstone: false, kind: COUNTER, expiryMs: 0, value };
   const address = addressAt(partitionOfSlot(SLOT_OF_OTHERS), 0, 'k');

@@ -1,14 +1,14 @@
 /** The bytes of forwarded requests. They never change. */
 import test from 'ava';
-import { decodeRequest, encodeRequest, type ForwardedRequest } from '../../../../cluster/routing/forwarded.js';
-import { bitfieldChange } from '../../../../cluster/updates/bitfield.js';
-import type { Change } from '../../../../cluster/updates/change.js';
+import { decodeRequest, encodeRequest, type ForwardedRequest } from '../../../../cluster/routing/forward-message.js';
+import { bitfieldUpdate } from '../../../../cluster/updates/bitfield.js';
 import {
-  appendChange,
-  GETDEL_CHANGE,
-  setBitChange,
-  setRangeChange,
+  appendUpdate,
+  GETDEL_UPDATE,
+  setBitUpdate,
+  setRangeUpdate,
 } from '../../../../cluster/updates/string-operations.js';
+import type { Update } from '../../../../cluster/updates/update.js';
 import type { ActorId } from '../../../../cluster/versioning/actor.js';
 import { decodeObject, encodeObject } from '../../../../cluster/versioning/codec.js';
 import { encodeCounter } from '../../../../cluster/versioning/counter.js';
@@ -19,7 +19,7 @@ const PARTITIONS = 256;
 const actor = 'a1b2c3d4e5f60007' as ActorId;
 const dot = { actor, counter: 1_700_000_000_000_001 };
 const context = new Map([[actor, dot.counter]]);
-const asked = dot.counter + 1;
+const acceptedAt = dot.counter + 1;
 const value = Buffer.from('milk');
 const step = { kind: 'incrby', signed: true, bits: 8, offset: 4, value: -2n, overflow: 'sat' } as const;
 
@@ -29,12 +29,18 @@ const MILK = '040000006d696c6b';
 const ASKED = '02401e18240a0600';
 
 const address = addressAt(0, 3, 'k\xff');
-const by = (change: Change, again = false): ForwardedRequest => ({ address, kind: 'modify', change, asked, again });
+const by = (change: Update, isRetry = false): ForwardedRequest => ({
+  address,
+  kind: 'modify',
+  change,
+  acceptedAt,
+  isRetry,
+});
 
 const REQUESTS: Readonly<Record<string, readonly [ForwardedRequest, string]>> = {
   get: [{ address, kind: 'get' }, `01${KEY}`],
   put: [
-    { address, kind: 'put', context, written: { tombstone: false, expiryMs: 7, value }, asked },
+    { address, kind: 'put', context, written: { tombstone: false, expiryMs: 7, value }, acceptedAt },
     `42${KEY}${CONTEXT}000700000000000000${MILK}${ASKED}`,
   ],
   'put of a tombstone': [
@@ -43,7 +49,7 @@ const REQUESTS: Readonly<Record<string, readonly [ForwardedRequest, string]>> = 
       kind: 'put',
       context: undefined,
       written: { tombstone: true, expiryMs: 0, value: Buffer.alloc(0) },
-      asked,
+      acceptedAt,
     },
     `42${KEY}0001000000000000000000000000${ASKED}`,
   ],
@@ -55,7 +61,7 @@ const REQUESTS: Readonly<Record<string, readonly [ForwardedRequest, string]>> = 
       expiryMs: 7,
       value,
       context,
-      answersPrevious: false,
+      returnsPrevious: false,
     }),
     `43${KEY}01010700000000000000${MILK}${CONTEXT}${ASKED}`,
   ],
@@ -68,7 +74,7 @@ const REQUESTS: Readonly<Record<string, readonly [ForwardedRequest, string]>> = 
         expiryMs: 0,
         value,
         context: undefined,
-        answersPrevious: true,
+        returnsPrevious: true,
       },
       true,
     ),
@@ -87,11 +93,11 @@ const REQUESTS: Readonly<Record<string, readonly [ForwardedRequest, string]>> = 
     by({ kind: 'increment', by: { units: 5n * 10n ** 16n, scale: 17 }, isFloat: true }),
     `47${KEY}0103000000302e35${ASKED}`,
   ],
-  append: [by(appendChange(value, 99)), `46${KEY}01${MILK}63000000${ASKED}`],
-  setrange: [by(setRangeChange(9, value)), `46${KEY}0209000000${MILK}${ASKED}`],
-  'setbit that runs again': [by(setBitChange(9, 1), true), `c6${KEY}03090000000000000001${ASKED}`],
-  getdel: [by(GETDEL_CHANGE), `46${KEY}04${ASKED}`],
-  bitfield: [by(bitfieldChange([step])), `46${KEY}0501000000020108010400000000000000feffffffffffffff${ASKED}`],
+  append: [by(appendUpdate(value, 99)), `46${KEY}01${MILK}63000000${ASKED}`],
+  setrange: [by(setRangeUpdate(9, value)), `46${KEY}0209000000${MILK}${ASKED}`],
+  'setbit that runs again': [by(setBitUpdate(9, 1), true), `c6${KEY}03090000000000000001${ASKED}`],
+  getdel: [by(GETDEL_UPDATE), `46${KEY}04${ASKED}`],
+  bitfield: [by(bitfieldUpdate([step])), `46${KEY}0501000000020108010400000000000000feffffffffffffff${ASKED}`],
 };
 
 for (const [name, [request, bytes]] of Object.entries(REQUESTS)) {
@@ -102,7 +108,7 @@ for (const [name, [request, bytes]] of Object.entries(REQUESTS)) {
 }
 
 test('a counter and what is left of an expired value have these bytes', (t) => {
-  const totals = new Map([[actor, { added: 3n, taken: 1n }]]);
+  const totals = new Map([[actor, { added: 3n, subtracted: 1n }]]);
   const counter = encodeCounter({ epoch: { actor, counter: 5 }, scale: 0, base: 40n, totals, expirySetAt: 6 });
   const clock = '01010100a1b2c3d4e5f6000701401e18240a0600a1b2c3d4e5f6000701401e18240a0600';
   for (const [sibling, bytes] of [

@@ -8,15 +8,15 @@ import {
   decodeReply,
   encodeRequest,
   type ForwardedRequest,
-} from '../../../../cluster/routing/forwarded.js';
-import { answerKeyCount } from '../../../../cluster/services/scan/key-count.js';
+} from '../../../../cluster/routing/forward-message.js';
+import { keyCountHandler } from '../../../../cluster/services/scan/key-count.js';
 import { BUFFER, FSYNC, LOG } from '../../../../cluster/storage/replica/replica.js';
-import { bitfieldChange } from '../../../../cluster/updates/bitfield.js';
-import { appendChange, setBitChange, setRangeChange } from '../../../../cluster/updates/string-operations.js';
+import { bitfieldUpdate } from '../../../../cluster/updates/bitfield.js';
+import { appendUpdate, setBitUpdate, setRangeUpdate } from '../../../../cluster/updates/string-operations.js';
 import { highestCounter, versionFingerprint } from '../../../../cluster/versioning/encoded.js';
 import { COUNTER_MAX } from '../../../../cluster/versioning/hybrid-clock.js';
 import { encodeStamp } from '../../../../cluster/wire/forward-stamp.js';
-import { KEY_BYTES_MAX, QUIET_LINES_MAX } from '../../../../cluster/wire/limits.js';
+import { KEY_BYTES_MAX, LOG_LINES_MAX } from '../../../../cluster/wire/limits.js';
 import type { Inbound } from '../../../../cluster/wire/peer-service.js';
 import { QUERY_KIND, Queries } from '../../../../cluster/wire/queries.js';
 import { addressAt } from '../../address-at.js';
@@ -79,7 +79,7 @@ function stamped(request: ForwardedRequest, sentUs = 0): Buffer {
 async function open(options: ScriptedOptions = {}) {
   const scripted = await ScriptedNode.open(options);
   const queries = new Queries();
-  queries.on(QUERY_KIND.countKeys, answerKeyCount(scripted.node.replica));
+  queries.on(QUERY_KIND.countKeys, keyCountHandler(scripted.node.replica));
   return { scripted, requests: scripted.core.serve(queries), replies: new Replies() };
 }
 
@@ -108,9 +108,9 @@ test('a put is merged and acknowledged when it is as safe as asked', async (t) =
 
 test('what a node writes as a lead is refused while it is out', async (t) => {
   const { scripted, requests, replies } = await open();
-  t.false(requests.refusesLead(replies, 1));
-  (scripted.node.leads as FirstLeads).out.add(replies.peerId);
-  t.true(requests.refusesLead(replies, 2));
+  t.false(requests.rejectsLeader(replies, 1));
+  (scripted.node.leaders as FirstLeads).out.add(replies.peerId);
+  t.true(requests.rejectsLeader(replies, 2));
   t.deepEqual(replies.puts, [[2, PUT_LEADER_INELIGIBLE]]);
 });
 
@@ -156,12 +156,12 @@ test('objects that came together are merged in one step, and answered as one', a
   const addresses = ['a', 'b'].map((key) => addressAt(PARTITION, 0, key));
   const target = '1'.repeat(40) as NodeId;
   transient(NEW, (slice) =>
-    requests.putTogether(replies, 1, undefined, { addresses, objects: [slice, slice], isWhole: true }, BUFFER),
+    requests.putTogether(replies, 1, undefined, { addresses, objects: [slice, slice], isAtomic: true }, BUFFER),
   );
   t.deepEqual(replies.puts, [[1, PUT_STORED]]);
   t.deepEqual([scripted.heldValues('a'), scripted.heldValues('b')], [['new'], ['new']]);
   transient(NEW, (slice) =>
-    requests.putTogether(replies, 2, target, { addresses, objects: [slice, slice], isWhole: true }, LOG),
+    requests.putTogether(replies, 2, target, { addresses, objects: [slice, slice], isAtomic: true }, LOG),
   );
   await scripted.advance(5);
   t.is(replies.puts.length, 1, 'the hints are not safe yet');
@@ -177,7 +177,7 @@ test('of objects that came together none is taken if one is of an impossible tim
   const { scripted, requests, replies } = await open();
   const future = objectWith({ actor: actorNamed('a'), counter: COUNTER_MAX + 1, value: 'future' });
   const addresses = ['a', 'b'].map((key) => addressAt(PARTITION, 0, key));
-  requests.putTogether(replies, 1, undefined, { addresses, objects: [NEW, future], isWhole: true }, BUFFER);
+  requests.putTogether(replies, 1, undefined, { addresses, objects: [NEW, future], isAtomic: true }, BUFFER);
   t.is(replies.puts.length, 1);
   t.not(replies.puts[0]?.[1], PUT_STORED);
   t.deepEqual([scripted.held('a'), scripted.held('b')], [null, null]);
@@ -190,7 +190,7 @@ test('objects for keys that must be loaded wait for all of them', async (t) => {
   const { scripted, requests, replies } = await open({ disk, cold: true });
   const addresses = ['a', 'b'].map((key) => addressAt(PARTITION, 0, key));
   transient(NEW, (slice) =>
-    requests.putTogether(replies, 1, undefined, { addresses, objects: [slice, slice], isWhole: true }, BUFFER),
+    requests.putTogether(replies, 1, undefined, { addresses, objects: [slice, slice], isAtomic: true }, BUFFER),
   );
   t.deepEqual(replies.puts, []);
   await scripted.advance(20);
@@ -296,7 +296,7 @@ const PUT: ForwardedRequest = {
   kind: 'put',
   context: undefined,
   written: { tombstone: false, expiryMs: 0, value: Buffer.from('forwarded') },
-  asked: 0,
+  acceptedAt: 0,
 };
 
 function replyOf(replies: Replies, index: number) {
@@ -319,7 +319,7 @@ test('what is forwarded is coordinated here, and answered when that ends', async
   t.deepEqual(valuesOf(replyOf(replies, 1).object), ['forwarded']);
 
   const change = { kind: 'delete', context: undefined } as const;
-  transient(stamped({ ...KEYED, kind: 'modify', change, asked: 0, again: false }), (body) =>
+  transient(stamped({ ...KEYED, kind: 'modify', change, acceptedAt: 0, isRetry: false }), (body) =>
     requests.forward(replies, 3, body),
   );
   for (const peer of scripted.peers) for (const asked of peer.gets) if (!asked.isAnswered) asked.replySame();
@@ -332,17 +332,17 @@ test('what is forwarded is coordinated here, and answered when that ends', async
 
 test('a write that is forwarded is given a counter above the one at which it was asked for, unless that is impossible', async (t) => {
   const change = { kind: 'set', condition: 'always', keepExpiry: false, expiryMs: 0, value: Buffer.from('v') } as const;
-  const told = { answersPrevious: false, context: undefined } as const;
-  for (const request of [PUT, { ...KEYED, kind: 'modify', again: false, change: { ...change, ...told } } as const]) {
+  const told = { returnsPrevious: false, context: undefined } as const;
+  for (const request of [PUT, { ...KEYED, kind: 'modify', isRetry: false, change: { ...change, ...told } } as const]) {
     for (const isPossible of [true, false]) {
       const { scripted, requests, replies } = await open();
-      const asked = isPossible ? counterAt(scripted.world, 365 * 86_400_000) : COUNTER_MAX + 1;
-      transient(stamped({ ...request, asked }), (body) => requests.forward(replies, 1, body));
+      const acceptedAt = isPossible ? counterAt(scripted.world, 365 * 86_400_000) : COUNTER_MAX + 1;
+      transient(stamped({ ...request, acceptedAt }), (body) => requests.forward(replies, 1, body));
       for (const peer of scripted.peers) for (const get of peer.gets) get.replySame();
       await scripted.advance(0);
       const held = scripted.held('k');
       t.true(held !== null && held !== undefined, request.kind);
-      t.is(held && highestCounter(held) > asked, isPossible, request.kind);
+      t.is(held && highestCounter(held) > acceptedAt, isPossible, request.kind);
     }
   }
 });
@@ -353,7 +353,7 @@ test('a write that arrives when it may have been given up is not run, a read is'
   const operations = (sentUs: number): Buffer[] =>
     [
       PUT,
-      { ...KEYED, kind: 'modify', change, asked: 0, again: false } as const,
+      { ...KEYED, kind: 'modify', change, acceptedAt: 0, isRetry: false } as const,
       { ...KEYED, kind: 'get' } as const,
     ].map((request) => stamped(request, sentUs));
   for (const [at, body] of operations(scripted.world.clock.monotonicUs()).entries())
@@ -385,7 +385,7 @@ test('what is malformed is declined and logged, and the node goes on', async (t)
   t.deepEqual(replies.forwards, []);
   const warnings = scripted.world.log.lines.filter(({ level }) => level === 'warn');
   const reasons = warnings.map(({ fields }) => fields.reason);
-  t.deepEqual(reasons, ['it is without its stamp', 'a field is cut off']);
+  t.deepEqual(reasons, ['the request has no stamp', 'a field is cut off']);
   t.is(scripted.node.counters.forwarded_here, 0);
 });
 
@@ -424,7 +424,7 @@ const STEP = { kind: 'set', signed: false, bits: 8, value: 0n, overflow: 'wrap' 
 
 test('what would be too long for the frames to the replicas is not coordinated, and no peer fills the log with it', async (t) => {
   const { scripted, requests, replies } = await open();
-  const again = false;
+  const isRetry = false;
   const tooLong: ForwardedRequest[] = [
     { address: addressAt(PARTITION, 0, 'k'.repeat(KEY_BYTES_MAX + 1)), kind: 'get' },
     {
@@ -432,14 +432,14 @@ test('what would be too long for the frames to the replicas is not coordinated, 
       kind: 'put',
       context: undefined,
       written: { tombstone: false, expiryMs: 0, value: Buffer.alloc(VALUE_BYTES_MAX + 1) },
-      asked: 0,
+      acceptedAt: 0,
     },
     ...[
-      setRangeChange(VALUE_BYTES_MAX, Buffer.of(1)),
-      setBitChange(VALUE_BYTES_MAX * 8, 1),
-      appendChange(Buffer.of(1), VALUE_BYTES_MAX + 1),
-      bitfieldChange([{ ...STEP, offset: VALUE_BYTES_MAX * 8 }]),
-    ].map((change) => ({ ...KEYED, kind: 'modify', asked: 0, again, change }) as const),
+      setRangeUpdate(VALUE_BYTES_MAX, Buffer.of(1)),
+      setBitUpdate(VALUE_BYTES_MAX * 8, 1),
+      appendUpdate(Buffer.of(1), VALUE_BYTES_MAX + 1),
+      bitfieldUpdate([{ ...STEP, offset: VALUE_BYTES_MAX * 8 }]),
+    ].map((change) => ({ ...KEYED, kind: 'modify', acceptedAt: 0, isRetry, change }) as const),
   ];
   for (let id = 0; id < 100; id++) {
     for (const request of tooLong) requests.forward(replies, id, stamped(request));
@@ -449,7 +449,7 @@ test('what would be too long for the frames to the replicas is not coordinated, 
   t.is(replies.declined.length, 100 * (tooLong.length + 2));
   t.deepEqual(replies.forwards, []);
   t.is(scripted.heldValues('k').length, 0);
-  t.true(scripted.world.log.lines.length <= QUIET_LINES_MAX);
+  t.true(scripted.world.log.lines.length <= LOG_LINES_MAX);
 });
 
 /** A frame that adds 2 to each key. */
@@ -458,7 +458,7 @@ function increments(...keys: readonly string[]): Buffer {
   for (const key of keys) {
     const change = { kind: 'increment', by: { units: 2n, scale: 0 }, isFloat: false } as const;
     const address = addressAt(PARTITION, 0, key);
-    appendRequest(writer, { kind: 'modify', address, change, asked: 1, again: false }, PARTITIONS);
+    appendRequest(writer, { kind: 'modify', address, change, acceptedAt: 1, isRetry: false }, PARTITIONS);
   }
   return writer.finish();
 }

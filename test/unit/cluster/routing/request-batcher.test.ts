@@ -1,9 +1,9 @@
 import test from 'ava';
 import type { Slot } from '../../../../cluster/ring/slots.js';
-import { decodeRequest, encodeReply } from '../../../../cluster/routing/forwarded.js';
+import { decodeRequest, encodeReply } from '../../../../cluster/routing/forward-message.js';
 import { FRAME_BYTES_FULL, FRAME_REQUESTS_MAX } from '../../../../cluster/routing/limits.js';
-import type { Change } from '../../../../cluster/updates/change.js';
-import { appendChange } from '../../../../cluster/updates/string-operations.js';
+import { appendUpdate } from '../../../../cluster/updates/string-operations.js';
+import type { Update } from '../../../../cluster/updates/update.js';
 import { encodeObject, type ObjectBytes } from '../../../../cluster/versioning/codec.js';
 import { encodeCounter, increment } from '../../../../cluster/versioning/counter.js';
 import { startingAt } from '../../../../cluster/versioning/counter-fold.js';
@@ -14,7 +14,7 @@ import { actorNamed, counterAt, RUN_AGAIN_MS, ScriptedNode, SLOT_OF_PEER } from 
 import { PARTITIONS } from '../storage/replica/opened-replica.js';
 
 const ELSEWHERE = actorNamed('a');
-const ONE: Change = { kind: 'increment', by: { units: 1n, scale: 0 }, isFloat: false };
+const ONE: Update = { kind: 'increment', by: { units: 1n, scale: 0 }, isFloat: false };
 
 /** A counter that began at `epoch` and stands at `value` since the dot `since`. */
 function counterObject(epoch: number, value: bigint, since = epoch + 1): Buffer {
@@ -45,7 +45,7 @@ function askedOf({ forwards }: FakePeer): string[] {
   return forwards.map(({ body }) => {
     const request = decodeRequest(body, PARTITIONS);
     if (request.kind !== 'modify') return request.kind;
-    return `${request.change.kind} ${request.address.key}${request.again ? ' again' : ''}`;
+    return `${request.change.kind} ${request.address.key}${request.isRetry ? ' again' : ''}`;
   });
 }
 
@@ -56,7 +56,7 @@ function replyWith(object: ObjectBytes): Buffer {
 test('changes of all clients with another leader are one frame, and each is answered by itself', async (t) => {
   const { scripted, epoch, client } = await open(SLOT_OF_PEER);
   client.modify('a', ONE);
-  scripted.openClient(SLOT_OF_PEER).modify('b', appendChange(Buffer.from('x'), 100));
+  scripted.openClient(SLOT_OF_PEER).modify('b', appendUpdate(Buffer.from('x'), 100));
   client.modify('c', ONE);
   await scripted.advance(0);
   const [lead, other] = scripted.peers;
@@ -114,7 +114,7 @@ test('only what the lead has declined of a frame is asked for once more', async 
 test('what a frame has no room for is in the next, and a long change travels alone', async (t) => {
   const { scripted, client } = await open(SLOT_OF_PEER);
   const lead = scripted.peer(0);
-  client.modify('long', appendChange(Buffer.alloc(FRAME_BYTES_FULL), 2 * FRAME_BYTES_FULL));
+  client.modify('long', appendUpdate(Buffer.alloc(FRAME_BYTES_FULL), 2 * FRAME_BYTES_FULL));
   t.is(lead.order.length, 1);
   for (let at = 0; at <= FRAME_REQUESTS_MAX; at++) client.modify(`key ${at}`, ONE);
   await scripted.advance(0);

@@ -1,8 +1,8 @@
 import test from 'ava';
 import type { Keys } from '../../../../cluster/executor/keys.js';
 import type { WantedKey } from '../../../../cluster/executor/locked-key.js';
-import { decodeRequest, encodeReply, type ForwardedReply } from '../../../../cluster/routing/forwarded.js';
-import type { Change } from '../../../../cluster/updates/change.js';
+import { decodeRequest, encodeReply, type ForwardedReply } from '../../../../cluster/routing/forward-message.js';
+import type { Update } from '../../../../cluster/updates/update.js';
 import { decodeObject } from '../../../../cluster/versioning/codec.js';
 import { COUNTER_MAX } from '../../../../cluster/versioning/hybrid-clock.js';
 import { addressAt } from '../../address-at.js';
@@ -19,14 +19,14 @@ import {
 import { PARTITIONS } from '../storage/replica/opened-replica.js';
 
 const NOTHING_SEEN = new Map();
-const SET: Change = {
+const SET: Update = {
   kind: 'set',
   condition: 'present',
   keepExpiry: false,
   expiryMs: 0,
   value: Buffer.from('changed'),
   context: undefined,
-  answersPrevious: false,
+  returnsPrevious: false,
 };
 const FOREIGN = objectWith({ actor: actorNamed('a'), counter: 5, value: 'foreign' });
 
@@ -194,7 +194,7 @@ test('what is forwarded holds back the same key of the same client, in order, an
   t.deepEqual(client.ended(), ['other', 'put one', 'get', 'change', 'put two']);
 });
 
-function by(units: number): Change {
+function by(units: number): Update {
   return { kind: 'increment', by: { units: BigInt(units), scale: 0 }, isFloat: false };
 }
 

@@ -1,7 +1,7 @@
 import test from 'ava';
-import { decodeRequest, encodeReply } from '../../../../cluster/routing/forwarded.js';
+import { decodeRequest, encodeReply } from '../../../../cluster/routing/forward-message.js';
 import { LEADER_CHECK_MS, LEADER_WAIT_MS_MAX, ROUNDS_MAX } from '../../../../cluster/routing/limits.js';
-import type { Change } from '../../../../cluster/updates/change.js';
+import type { Update } from '../../../../cluster/updates/update.js';
 import type { SentBody } from '../../fake-peer.js';
 import {
   actorNamed,
@@ -15,7 +15,7 @@ import {
 } from '../../scripted-node.js';
 import { PARTITIONS } from '../storage/replica/opened-replica.js';
 
-const DELETE: Change = { kind: 'delete', context: undefined };
+const DELETE: Update = { kind: 'delete', context: undefined };
 const NOTHING = { failure: undefined, applied: false, previous: undefined, object: undefined };
 const WITHIN_MS = 500;
 const TRIP_MS = 3;
@@ -41,7 +41,7 @@ function forwarded(scripted: ScriptedNode): number[] {
 
 function askedOf(sent: SentBody | undefined): number {
   const request = decodeRequest(sent?.body ?? Buffer.alloc(0), PARTITIONS);
-  return request.kind === 'put' ? request.asked : -1;
+  return request.kind === 'put' ? request.acceptedAt : -1;
 }
 
 test('a write has one coordinator at a time, however long that one is silent', async (t) => {

@@ -1,5 +1,5 @@
 import test from 'ava';
-import { type Copy, inspectReplicas, unionOf } from '../../../../cluster/services/inspect-replicas.js';
+import { inspectReplicas, type ReplicaState, unionOf } from '../../../../cluster/services/inspect-replicas.js';
 import { addressAt } from '../../address-at.js';
 import { partitionOfSlot, ScriptedNode, SLOT_OF_OWN } from '../../scripted-node.js';
 import { foreignObject } from '../storage/replica/opened-replica.js';
@@ -7,7 +7,7 @@ import { foreignObject } from '../storage/replica/opened-replica.js';
 const A = `${'0a'.repeat(6)}0000`;
 const B = `${'0b'.repeat(6)}0000`;
 
-function textOf({ role, held }: Copy): string {
+function textOf({ role, held }: ReplicaState): string {
   if (held === undefined || typeof held === 'string') return `${role} ${held ?? 'nothing'}`;
   return `${role} ${held.siblings.map(({ value }) => value.toString()).join()}`;
 }

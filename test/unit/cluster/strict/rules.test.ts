@@ -33,6 +33,6 @@ test('a node changes only the prefixes that its own configuration has changed', 
 
 test('voters are found anew only if no key with their N has stayed strict', (t) => {
   const first = changedRules(NO_RULES, true, LOCKS, 10);
-  t.is(changedRules(first, true, new Map([['money:', 3]]), 20).founded.get(3), 10);
-  t.is(changedRules(changedRules(first, true, NO_PREFIXES, 20), true, LOCKS, 30).founded.get(3), 30);
+  t.is(changedRules(first, true, new Map([['money:', 3]]), 20).bootstrapped.get(3), 10);
+  t.is(changedRules(changedRules(first, true, NO_PREFIXES, 20), true, LOCKS, 30).bootstrapped.get(3), 30);
 });

@@ -7,15 +7,15 @@ import type { NodeId } from '../../../../cluster/ring/ring.js';
 import type { Partition } from '../../../../cluster/ring/slots.js';
 import { STORAGE_KIND, storageKey } from '../../../../cluster/storage/disk/layout.js';
 import { loadStrictRows } from '../../../../cluster/strict/disk.js';
-import { questionsOf } from '../../../../cluster/strict/questions.js';
-import { strictPlace } from '../../../../cluster/strict/terms.js';
+import { strictGroup } from '../../../../cluster/strict/epoch-config.js';
+import { queriesOf } from '../../../../cluster/strict/queries.js';
 import { KeptLog } from '../storage/disk/manual-world.js';
 
-const { kept } = questionsOf(8);
+const { kept } = queriesOf(8);
 const ID = 'ab'.repeat(20) as NodeId;
 
 test('the bytes of what is kept of a place', (t) => {
-  const record = { terms: { epoch: 5, voters: [[{ id: ID, folder: 7 }]] }, open: ['1 2'], committed: [], promised: 6 };
+  const record = { config: { epoch: 5, voters: [[{ id: ID, dirId: 7 }]] }, open: ['1 2'], committed: [], promised: 6 };
   const voters = `01000000 01000000 ${ID} 0700000000000000`;
   const hex = `01 0500000000000000 24000000 ${voters} 01000000 03000000312032 00000000 0600000000000000`;
   const bytes = encode(kept.record, record);
@@ -26,9 +26,9 @@ test('the bytes of what is kept of a place', (t) => {
 });
 
 test('the bytes of a vote, which must be of a place that there is', (t) => {
-  const bytes = encode(kept.vote, { id: '1 2', epochs: new Map([[strictPlace(7 as Partition, 3), 5]]), rows: [] });
+  const bytes = encode(kept.prepare, { id: '1 2', epochs: new Map([[strictGroup(7 as Partition, 3), 5]]), rows: [] });
   t.is(bytes.toString('hex'), '03000000312032 01000000 07000300 0500000000000000 00000000'.replaceAll(' ', ''));
-  t.throws(() => decode(questionsOf(4).kept.vote, bytes), { instanceOf: MalformedFields });
+  t.throws(() => decode(queriesOf(4).kept.prepare, bytes), { instanceOf: MalformedFields });
 });
 
 test('a node with a damaged row forgets who it was, and all that it has voted', async (t) => {

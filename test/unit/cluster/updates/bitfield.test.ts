@@ -5,7 +5,7 @@ import {
   type BitField,
   type BitfieldStep,
   bytesNeeded,
-  decodeBitfieldAnswer,
+  decodeBitfieldResults,
   readField,
 } from '../../../../cluster/updates/bitfield.js';
 
@@ -22,8 +22,8 @@ function step(kind: BitfieldStep['kind'], over: Partial<BitfieldStep> = {}): Bit
 }
 
 function run(value: Buffer | undefined, ...steps: readonly BitfieldStep[]) {
-  const { written, answer } = applyBitfield(value, steps);
-  return { written: written && [...written], results: decodeBitfieldAnswer(answer) };
+  const { written, response } = applyBitfield(value, steps);
+  return { written: written && [...written], results: decodeBitfieldResults(response) };
 }
 
 function digitsOf(value: Buffer): string {
@@ -46,11 +46,11 @@ test('what is set is read back, and nothing around it changes', (t) => {
   fc.assert(
     fc.property(values, fields, int64, (value, field, given) => {
       const set = step('set', { ...field, value: given });
-      const { written, answer } = applyBitfield(value, [set, step('get', field)]);
+      const { written, response } = applyBitfield(value, [set, step('get', field)]);
       const after = written ?? value;
       t.is(after.length, Math.max(value.length, bytesNeeded([set])));
       const wrapped = field.signed ? BigInt.asIntN(field.bits, given) : BigInt.asUintN(field.bits, given);
-      t.deepEqual(decodeBitfieldAnswer(answer), [readField(value, field), wrapped]);
+      t.deepEqual(decodeBitfieldResults(response), [readField(value, field), wrapped]);
       const [before, now] = [digitsOf(value).padEnd(after.length * 8, '0'), digitsOf(after)];
       t.is(now.slice(0, field.offset), before.slice(0, field.offset));
       t.is(now.slice(field.offset + field.bits), before.slice(field.offset + field.bits));

@@ -1,20 +1,20 @@
 import test from 'ava';
-import { bitfieldChange } from '../../../../cluster/updates/bitfield.js';
-import { applyAgain as applyAgainSince, applyChange, type Change } from '../../../../cluster/updates/change.js';
-import type { Applying } from '../../../../cluster/updates/held.js';
+import { bitfieldUpdate } from '../../../../cluster/updates/bitfield.js';
 import {
-  appendChange,
-  GETDEL_CHANGE,
-  setBitChange,
-  setRangeChange,
+  appendUpdate,
+  GETDEL_UPDATE,
+  setBitUpdate,
+  setRangeUpdate,
 } from '../../../../cluster/updates/string-operations.js';
+import { applyRetry as applyAgainSince, applyUpdate, type Update } from '../../../../cluster/updates/update.js';
+import type { UpdateEnv } from '../../../../cluster/updates/update-kind.js';
 import type { ActorId } from '../../../../cluster/versioning/actor.js';
 import { NEVER_WRITTEN } from '../../../../cluster/versioning/counter.js';
 import type { Written } from '../../../../cluster/versioning/encoded.js';
 import { actorNamed, objectWith } from '../../scripted-node.js';
 
 const NOW_MS = 1_000_000;
-const applying = (newestDecides: boolean): Applying => ({
+const applying = (newestDecides: boolean): UpdateEnv => ({
   nowMs: NOW_MS,
   newestDecides,
   actor: 'f'.repeat(16) as ActorId,
@@ -22,13 +22,13 @@ const applying = (newestDecides: boolean): Applying => ({
 });
 /** The counter of what is held in these tests. */
 const COUNTER = 5;
-const applyAgain = (...[object, change, means]: Parameters<typeof applyChange>) =>
+const applyAgain = (...[object, change, means]: Parameters<typeof applyUpdate>) =>
   applyAgainSince(object, change, means, COUNTER - 1);
 const LATER = NOW_MS + 5_000;
 const NOTHING_SEEN = new Map();
 
-function set(over: Partial<Change & { kind: 'set' }> = {}): Change {
-  const plain = { keepExpiry: false, expiryMs: 0, answersPrevious: false, context: undefined } as const;
+function set(over: Partial<Update & { kind: 'set' }> = {}): Update {
+  const plain = { keepExpiry: false, expiryMs: 0, returnsPrevious: false, context: undefined } as const;
   return { kind: 'set', condition: 'always', value: Buffer.from('mine'), ...plain, ...over };
 }
 
@@ -60,7 +60,7 @@ test('another value, or the same with another expiry, is not its own', (t) => {
   for (const object of [held('theirs'), held('mine', LATER), null, held(undefined)]) {
     for (const condition of ['always', 'absent', 'present'] as const) {
       const change = set({ condition });
-      t.deepEqual(applyAgain(object, change, applying(false)), applyChange(object, change, applying(false)));
+      t.deepEqual(applyAgain(object, change, applying(false)), applyUpdate(object, change, applying(false)));
     }
   }
   t.false(applyAgain(held('theirs'), set({ condition: 'absent' }), applying(false))?.applied);
@@ -72,7 +72,7 @@ test('an expiry that is kept stays as it is', (t) => {
 });
 
 test('a client that asks for the value before gets it only where it can be told', (t) => {
-  const asks = { answersPrevious: true } as const;
+  const asks = { returnsPrevious: true } as const;
   t.is(applyAgain(held('mine'), set(asks), applying(false)), undefined);
   t.is(applyAgain(held('mine'), set({ ...asks, condition: 'present' }), applying(false)), undefined);
   t.like(applyAgain(held('theirs'), set(asks), applying(false)), { applied: true, previous: Buffer.from('theirs') });
@@ -93,9 +93,9 @@ test('a tombstone counts as the own deletion, an absent key does not', (t) => {
 });
 
 test('what was there before anybody asked for the change is not its own doing', (t) => {
-  const past: Change = { kind: 'expire', condition: 0, expiryMs: NOW_MS - 1 };
-  const deletion: Change = { kind: 'delete', context: undefined };
-  const cases: [Buffer, Change][] = [
+  const past: Update = { kind: 'expire', condition: 0, expiryMs: NOW_MS - 1 };
+  const deletion: Update = { kind: 'delete', context: undefined };
+  const cases: [Buffer, Update][] = [
     [held('mine'), set({ condition: 'absent' })],
     [held(undefined), deletion],
     [held(undefined), { ...deletion, context: NOTHING_SEEN }],
@@ -109,12 +109,12 @@ test('what was there before anybody asked for the change is not its own doing', 
 
 test('an expiry that is there already counts as the own one', (t) => {
   const EXPIRE_IF_NONE = 1;
-  const change: Change = { kind: 'expire', condition: EXPIRE_IF_NONE, expiryMs: LATER };
+  const change: Update = { kind: 'expire', condition: EXPIRE_IF_NONE, expiryMs: LATER };
   t.deepEqual(texts(applyAgain(held('x', LATER), change, applying(false))?.written), [`x@${LATER}`]);
   t.false(applyAgainSince(held('x', LATER + 1), change, applying(false), COUNTER)?.applied);
-  const persist: Change = { kind: 'expire', condition: 0, expiryMs: 0 };
+  const persist: Update = { kind: 'expire', condition: 0, expiryMs: 0 };
   t.true(applyAgain(held('x'), persist, applying(false))?.applied);
-  const past: Change = { kind: 'expire', condition: 0, expiryMs: NOW_MS - 1 };
+  const past: Update = { kind: 'expire', condition: 0, expiryMs: NOW_MS - 1 };
   t.true(applyAgain(held(undefined), past, applying(false))?.applied);
   t.false(applyAgain(null, past, applying(false))?.applied);
   t.deepEqual(texts(applyAgain(held('x'), past, applying(false))?.written), ['†']);
@@ -123,11 +123,11 @@ test('an expiry that is there already counts as the own one', (t) => {
 test('what computes is not done a second time, whatever is there', (t) => {
   const value = Buffer.from('y');
   const changes = [
-    appendChange(value, 10),
-    setRangeChange(1, value),
-    setBitChange(3, 1),
-    GETDEL_CHANGE,
-    bitfieldChange([]),
+    appendUpdate(value, 10),
+    setRangeUpdate(1, value),
+    setBitUpdate(3, 1),
+    GETDEL_UPDATE,
+    bitfieldUpdate([]),
   ];
   for (const change of changes) {
     for (const object of [null, held('xy')]) t.is(applyAgain(object, change, applying(false)), undefined);
@@ -137,12 +137,12 @@ test('what computes is not done a second time, whatever is there', (t) => {
 test('a deletion leaves alone what was written since it was asked for, and an expiry too', (t) => {
   const before = { actor: actorNamed('a'), counter: COUNTER - 2, value: 'old' };
   const since = { actor: actorNamed('b'), counter: COUNTER, value: 'another lock' };
-  const deletes: Change = { kind: 'delete', context: undefined };
+  const deletes: Update = { kind: 'delete', context: undefined };
   t.like(applyAgain(objectWith(since), deletes, applying(true)), { applied: true, written: undefined });
   const both = applyAgain(objectWith(since, before), deletes, applying(false));
   t.deepEqual(texts(both?.written), ['†']);
   t.deepEqual([...(both?.context ?? [])], [[before.actor, before.counter]]);
-  const expires: Change = { kind: 'expire', condition: 0, expiryMs: LATER };
+  const expires: Update = { kind: 'expire', condition: 0, expiryMs: LATER };
   t.like(applyAgain(objectWith(since), expires, applying(true)), { applied: true, written: undefined });
   t.deepEqual(texts(applyAgain(objectWith(before), expires, applying(true))?.written), [`old@${LATER}`]);
 });

@@ -2,9 +2,9 @@
 
 import test from 'ava';
 import { RETRY_MS } from '../../../../cluster/executor/limits.js';
-import { decodeRequest, encodeReply } from '../../../../cluster/routing/forwarded.js';
+import { decodeRequest, encodeReply } from '../../../../cluster/routing/forward-message.js';
 import { LEADER_CHECK_MS } from '../../../../cluster/routing/limits.js';
-import { appendChange, GETDEL_CHANGE } from '../../../../cluster/updates/string-operations.js';
+import { appendUpdate, GETDEL_UPDATE } from '../../../../cluster/updates/string-operations.js';
 import {
   actorNamed,
   objectWith,
@@ -16,7 +16,7 @@ import {
 } from '../../scripted-node.js';
 import { PARTITIONS } from '../storage/replica/opened-replica.js';
 
-const APPEND = appendChange(Buffer.from('!'), 100);
+const APPEND = appendUpdate(Buffer.from('!'), 100);
 const HELD = objectWith({ actor: actorNamed('a'), counter: 5, value: 'held' });
 
 async function replyToGets(scripted: ScriptedNode): Promise<void> {
@@ -48,14 +48,14 @@ test('the answer of a change that ran at another node is the answer', async (t) 
   t.like(decodeRequest(sent?.body ?? Buffer.alloc(0), PARTITIONS), {
     address: { key: 'k' },
     change: APPEND,
-    again: false,
+    isRetry: false,
   });
   const answer = { failure: undefined, applied: true, previous: Buffer.from('9'), object: undefined };
   sent?.reply(encodeReply(answer));
   t.like(client.last(), { failure: undefined, applied: true, previous: '9' });
 });
 
-for (const [name, change] of Object.entries({ APPEND, GETDEL: GETDEL_CHANGE })) {
+for (const [name, change] of Object.entries({ APPEND, GETDEL: GETDEL_UPDATE })) {
   test(`${name} that may have run where the lead went away is not done again, and says that it can't be told`, async (t) => {
     const scripted = await ScriptedNode.open();
     scripted.hold('k', HELD, SLOT_OF_PEER);
@@ -99,7 +99,7 @@ test('APPEND that its lead could not begin for want of others is asked of it aga
   await scripted.advance(RETRY_MS);
   t.like(decodeRequest(scripted.peer(2).forwards[1]?.body ?? Buffer.alloc(0), PARTITIONS), {
     change: APPEND,
-    again: false,
+    isRetry: false,
   });
   t.is(scripted.peer(1).forwards.length, 0);
 });
@@ -108,7 +108,7 @@ test('what is not allowed for its length is refused with a reason, and nothing i
   const scripted = await ScriptedNode.open();
   scripted.hold('k', HELD);
   const client = scripted.openClient();
-  client.modify('k', appendChange(Buffer.from('!'), 4));
+  client.modify('k', appendUpdate(Buffer.from('!'), 4));
   await replyToGets(scripted);
   const reason = 'value would be 5 bytes long; at most 4 are allowed';
   t.deepEqual(client.last().failure, { code: 'NotApplicable', reason });

@@ -1,12 +1,12 @@
 import test from 'ava';
 import fc from 'fast-check';
-import { applyChange, type Change } from '../../../../cluster/updates/change.js';
-import type { Applying } from '../../../../cluster/updates/held.js';
-import { incrementQuickly } from '../../../../cluster/updates/increment.js';
-import { incrementWithin } from '../../../../cluster/updates/increment-within.js';
-import { appendChange } from '../../../../cluster/updates/string-operations.js';
+import { boundedIncrement } from '../../../../cluster/updates/bounded-increment.js';
+import { tryFastIncrement } from '../../../../cluster/updates/increment.js';
+import { appendUpdate } from '../../../../cluster/updates/string-operations.js';
+import { applyUpdate, type Update } from '../../../../cluster/updates/update.js';
+import type { UpdateEnv } from '../../../../cluster/updates/update-kind.js';
 import { type ActorId, actorBytes } from '../../../../cluster/versioning/actor.js';
-import { decodeObject, encodeObject, objectFault } from '../../../../cluster/versioning/codec.js';
+import { decodeObject, encodeObject, objectError } from '../../../../cluster/versioning/codec.js';
 import { encodeCounter, epochOfFlush, NEVER_WRITTEN, TOTALS_MAX } from '../../../../cluster/versioning/counter.js';
 import { startingAt } from '../../../../cluster/versioning/counter-fold.js';
 import { survivorsOf } from '../../../../cluster/versioning/flushed.js';
@@ -25,11 +25,11 @@ class Replicas {
   #counter = 1_000_000_000;
 
   /** Applies a change at a replica, as its coordinator does. Answers what the client is told. */
-  change(replica: number, change: Change, over: Partial<Applying> = {}): string {
+  change(replica: number, change: Update, over: Partial<UpdateEnv> = {}): string {
     const object = this.objects[replica];
     const actor = ACTORS[replica] ?? ('' as never);
     const applying = { nowMs: this.nowMs, newestDecides: true, actor, absentEpoch: NEVER_WRITTEN, ...over };
-    const outcome = applyChange(object === undefined ? null : encodeObject(object), change, applying);
+    const outcome = applyUpdate(object === undefined ? null : encodeObject(object), change, applying);
     if (outcome.refusal !== undefined) return outcome.refusal;
     for (const written of outcome.written ?? []) {
       const dot = { actor, counter: ++this.#counter };
@@ -42,12 +42,12 @@ class Replicas {
     return outcome.previous?.toString() ?? '';
   }
 
-  incr(replica: number, by = 1, over: Partial<Applying> = {}): string {
+  incr(replica: number, by = 1, over: Partial<UpdateEnv> = {}): string {
     return this.change(replica, { kind: 'increment', by: { units: BigInt(by), scale: 0 }, isFloat: false }, over);
   }
 
   set(replica: number, value: string, expiryMs = 0): void {
-    const always = { condition: 'always', keepExpiry: false, answersPrevious: false } as const;
+    const always = { condition: 'always', keepExpiry: false, returnsPrevious: false } as const;
     this.change(replica, { kind: 'set', ...always, value: Buffer.from(value), expiryMs, context: undefined });
   }
 
@@ -60,7 +60,7 @@ class Replicas {
   }
 
   /** The replica hears of a flush. Answers the epoch of what is absent from then on. */
-  flush(replica: number, upTo: number): Partial<Applying> {
+  flush(replica: number, upTo: number): Partial<UpdateEnv> {
     const object = this.objects[replica];
     const left = object && survivorsOf(encodeObject(object), upTo);
     this.objects[replica] = left && decodeObject(left);
@@ -88,7 +88,7 @@ class Replicas {
   shown(replica: number): string | undefined {
     const object = this.objects[replica];
     if (object === undefined) return undefined;
-    if (objectFault(encodeObject(object)) !== undefined) throw new Error(objectFault(encodeObject(object)));
+    if (objectError(encodeObject(object)) !== undefined) throw new Error(objectError(encodeObject(object)));
     const [newest] = foldSiblings(object.siblings, this.nowMs);
     if (newest === undefined || newest.tombstone || (newest.expiryMs !== 0 && newest.expiryMs <= this.nowMs))
       return undefined;
@@ -224,18 +224,18 @@ test('a flush takes what is added to a flushed value without knowing of it, and 
 test('a number that is added to stays a string to all other commands', (t) => {
   const replicas = new Replicas();
   replicas.incr(0, 12);
-  const append: Change = appendChange(Buffer.from('3'), 9);
+  const append: Update = appendUpdate(Buffer.from('3'), 9);
   t.is(replicas.change(0, append), '3');
   t.is(replicas.shown(0), '123');
   t.is(replicas.incr(0, 1), '124');
-  const get: Change = {
+  const get: Update = {
     kind: 'set',
     condition: 'present',
     keepExpiry: true,
     expiryMs: 0,
     value: Buffer.from('x'),
     context: undefined,
-    answersPrevious: true,
+    returnsPrevious: true,
   };
   t.is(replicas.change(0, get), '124');
 });
@@ -250,7 +250,7 @@ test('what Redis refuses to add is refused in its words', (t) => {
   t.is(replicas.incr(0), 'increment or decrement would overflow');
   replicas.set(0, '-9223372036854775808');
   t.is(replicas.incr(0, -1), 'increment or decrement would overflow');
-  const float = (by: bigint): Change => ({ kind: 'increment', by: { units: by, scale: 17 }, isFloat: true });
+  const float = (by: bigint): Update => ({ kind: 'increment', by: { units: by, scale: 17 }, isFloat: true });
   replicas.set(0, 'x');
   t.is(replicas.change(0, float(1n)), 'value is not a valid float');
   replicas.set(0, '1e200');
@@ -263,9 +263,9 @@ test('what Redis refuses to add is refused in its words', (t) => {
 });
 
 test('a counter of too many actors begins a new epoch with the same value', (t) => {
-  const totals = new Map<ActorId, { added: bigint; taken: bigint }>();
+  const totals = new Map<ActorId, { added: bigint; subtracted: bigint }>();
   for (let i = 0; i < TOTALS_MAX; i++)
-    totals.set(i.toString(16).padStart(16, '0') as ActorId, { added: 1n, taken: 0n });
+    totals.set(i.toString(16).padStart(16, '0') as ActorId, { added: 1n, subtracted: 0n });
   const value = encodeCounter({ ...startingAt(NEVER_WRITTEN), totals });
   const replicas = new Replicas();
   const dot = { actor: ACTORS[0] ?? ('' as never), counter: 5 };
@@ -293,12 +293,12 @@ test('a number that is longer than a counter can be keeps its digits when its ex
 
 test('INCREX adds up too, and the expiry that was given last counts', (t) => {
   const number = (units: bigint) => ({ units, scale: 0 }) as const;
-  const within = (by: bigint, most: bigint, expiryMs: number): Change =>
-    incrementWithin({
+  const within = (by: bigint, most: bigint, expiryMs: number): Update =>
+    boundedIncrement({
       by: number(by),
       isFloat: false,
-      least: number(0n),
-      most: number(most),
+      min: number(0n),
+      max: number(most),
       saturates: true,
       expiry: 'given',
       expiryMs,
@@ -320,8 +320,8 @@ test('the fast path writes the same first increment of a missing key as the gene
       const change = { kind: 'increment', by: { units: BigInt(by), scale: 0 }, isFloat: false } as const;
       const absentEpoch = epochOfFlush(flushed);
       t.deepEqual(
-        incrementQuickly(null, change, actorBytes(actor), NOW_MS, absentEpoch),
-        applyChange(null, change, { nowMs: NOW_MS, newestDecides: true, actor, absentEpoch }),
+        tryFastIncrement(null, change, actorBytes(actor), NOW_MS, absentEpoch),
+        applyUpdate(null, change, { nowMs: NOW_MS, newestDecides: true, actor, absentEpoch }),
       );
     }),
   );

@@ -1,12 +1,12 @@
 import test from 'ava';
 import fc from 'fast-check';
-import type { Operate } from '../../../../cluster/updates/operation.js';
+import type { OperationUpdate } from '../../../../cluster/updates/operation.js';
 import { OPERATE } from '../../../../cluster/updates/operations.js';
 import {
-  appendChange,
-  GETDEL_CHANGE,
-  setBitChange,
-  setRangeChange,
+  appendUpdate,
+  GETDEL_UPDATE,
+  setBitUpdate,
+  setRangeUpdate,
 } from '../../../../cluster/updates/string-operations.js';
 import type { ActorId } from '../../../../cluster/versioning/actor.js';
 import { NEVER_WRITTEN } from '../../../../cluster/versioning/counter.js';
@@ -20,7 +20,7 @@ const added = fc.uint8Array({ minLength: 1, maxLength: 10 }).map((bytes) => Buff
 const applying = { nowMs: 0, newestDecides: true, actor: 'a'.repeat(16) as ActorId, absentEpoch: undefined };
 
 /** What the key holds after the operation, and what the operation answers, as latin1. */
-function outcomeOf(value: Buffer | undefined, operation: Operate) {
+function outcomeOf(value: Buffer | undefined, operation: OperationUpdate) {
   const before = value && Buffer.from(value);
   const live = value === undefined ? [] : [{ dot: NEVER_WRITTEN, tombstone: false, expiryMs: 0, value }];
   const outcome = OPERATE.apply({ siblings: live, values: live, live }, operation, applying);
@@ -34,7 +34,7 @@ function outcomeOf(value: Buffer | undefined, operation: Operate) {
 test('APPEND joins and answers the length, also of nothing at all', (t) => {
   fc.assert(
     fc.property(values, fc.oneof(added, fc.constant(Buffer.alloc(0))), (value, end) => {
-      const { held, answer } = outcomeOf(value, appendChange(end, 30));
+      const { held, answer } = outcomeOf(value, appendUpdate(end, 30));
       t.deepEqual(held, Buffer.concat([value ?? Buffer.alloc(0), end]));
       t.is(answer, `${held?.length}`);
     }),
@@ -43,7 +43,7 @@ test('APPEND joins and answers the length, also of nothing at all', (t) => {
 
 test('APPEND is refused where too much would come of it, and allowed up to there', (t) => {
   const value = Buffer.from('abc');
-  const append = (bytesMax: number) => outcomeOf(value, appendChange(Buffer.from('de'), bytesMax));
+  const append = (bytesMax: number) => outcomeOf(value, appendUpdate(Buffer.from('de'), bytesMax));
   t.is(append(5).answer, '5');
   t.is(append(4).refusal, 'value would be 5 bytes long; at most 4 are allowed');
 });
@@ -51,7 +51,7 @@ test('APPEND is refused where too much would come of it, and allowed up to there
 test('SETRANGE writes over what is there, with zeros before it where it begins behind the end', (t) => {
   fc.assert(
     fc.property(values, fc.nat({ max: 30 }), added, (value, offset, over) => {
-      const { held, answer } = outcomeOf(value, setRangeChange(offset, over));
+      const { held, answer } = outcomeOf(value, setRangeUpdate(offset, over));
       const before = value ?? Buffer.alloc(0);
       const gap = Buffer.alloc(Math.max(0, offset - before.length));
       t.deepEqual(held, Buffer.concat([before.subarray(0, offset), gap, over, before.subarray(offset + over.length)]));
@@ -63,7 +63,7 @@ test('SETRANGE writes over what is there, with zeros before it where it begins b
 test('SETBIT sets one bit, answers what it was, and makes the value long enough for it', (t) => {
   fc.assert(
     fc.property(values, fc.nat({ max: 250 }), fc.constantFrom(0, 1), (value, offset, bit) => {
-      const { held = Buffer.alloc(0), answer } = outcomeOf(value, setBitChange(offset, bit === 1 ? 1 : 0));
+      const { held = Buffer.alloc(0), answer } = outcomeOf(value, setBitUpdate(offset, bit === 1 ? 1 : 0));
       const length = Math.max(value?.length ?? 0, Math.floor(offset / 8) + 1);
       const digits = [...(value ?? []), ...Buffer.alloc(length - (value?.length ?? 0))]
         .map((byte) => byte.toString(2).padStart(8, '0'))
@@ -77,11 +77,11 @@ test('SETBIT sets one bit, answers what it was, and makes the value long enough 
 
 test('a change that changes nothing writes nothing', (t) => {
   const value = Buffer.from([0x80]);
-  t.is(outcomeOf(value, setBitChange(0, 1)).written, undefined);
-  t.is(outcomeOf(value, appendChange(Buffer.alloc(0), 9)).written, undefined);
-  t.like(outcomeOf(undefined, GETDEL_CHANGE), { written: undefined, answer: undefined });
+  t.is(outcomeOf(value, setBitUpdate(0, 1)).written, undefined);
+  t.is(outcomeOf(value, appendUpdate(Buffer.alloc(0), 9)).written, undefined);
+  t.like(outcomeOf(undefined, GETDEL_UPDATE), { written: undefined, answer: undefined });
 });
 
 test('SETBIT to 0 beyond the end still makes the value longer, as in Redis', (t) => {
-  t.deepEqual(outcomeOf(undefined, setBitChange(9, 0)).held, Buffer.alloc(2));
+  t.deepEqual(outcomeOf(undefined, setBitUpdate(9, 0)).held, Buffer.alloc(2));
 });

@@ -50,11 +50,11 @@ for (const [name, rows] of [
     const open = () => world.timers.until(Upgrade.open(store, world.log, VERSION_MAX));
     const upgrade = await open();
     t.is(upgrade.versionMin, VERSION_MIN);
-    t.false(upgrade.isOver);
+    t.false(upgrade.isFinalized);
     upgrade.watch(NOBODY);
     await world.timers.advance(1_000);
     t.is(formatIn(store), DISK_FORMAT);
-    t.true((await open()).isOver);
+    t.true((await open()).isFinalized);
   });
 }
 
@@ -72,7 +72,7 @@ for (const [versionMax, warning] of [
     await world.timers.advance(1_000);
     t.is(formatIn(store), 8);
     t.is(upgrade.versionMin, VERSION_MIN);
-    t.false(upgrade.isOver);
+    t.false(upgrade.isFinalized);
   });
 }
 
@@ -86,5 +86,5 @@ test('protocol-version-max has no effect once the upgrade has ended, and the log
     /^protocol-version-max has no effect: .* does not keep a downgrade to it possible$/,
   );
   t.is(upgrade.versionMin, VERSION_MAX);
-  t.true(upgrade.isOver);
+  t.true(upgrade.isFinalized);
 });

@@ -8,7 +8,7 @@ import {
   encodeObject,
   FLAG_TOMBSTONE,
   OBJECT_HEADER_BYTES,
-  objectFault,
+  objectError,
 } from '../../../../cluster/versioning/codec.js';
 import { join } from '../../../../cluster/versioning/object.js';
 import { ACTORS, anyClock, anyCounter, anyObjects, anyWellFormed, inOrder, siblingOf } from './objects.js';
@@ -19,7 +19,7 @@ test('an object survives being encoded and decoded', (t) => {
   holdsFor(
     fc.property(anyWellFormed, (object) => {
       const bytes = encodeObject(object);
-      t.is(objectFault(bytes), undefined);
+      t.is(objectError(bytes), undefined);
       const decoded = decodeObject(bytes);
       t.deepEqual(decoded.siblings, object.siblings);
       t.deepEqual(inOrder(decoded.clock), inOrder(object.clock));
@@ -49,7 +49,7 @@ test('bytes that are found well-formed are canonical: decoding and encoding give
   });
   fc.assert(
     fc.property(flipped, (bytes) => {
-      if (objectFault(bytes) === undefined) t.deepEqual(encodeObject(decodeObject(bytes)), bytes);
+      if (objectError(bytes) === undefined) t.deepEqual(encodeObject(decodeObject(bytes)), bytes);
     }),
     { numRuns: 4_000 },
   );
@@ -61,9 +61,9 @@ test('an object cut off anywhere, or with a byte behind it, is refused with a re
     fc.property(anyWellFormed, (object) => {
       const bytes = encodeObject(object);
       for (let length = 0; length < bytes.length; length++) {
-        t.is(typeof objectFault(bytes.subarray(0, length)), 'string', `cut at ${length}`);
+        t.is(typeof objectError(bytes.subarray(0, length)), 'string', `cut at ${length}`);
       }
-      t.is(objectFault(Buffer.concat([bytes, Buffer.alloc(1)])), 'bytes follow the object');
+      t.is(objectError(Buffer.concat([bytes, Buffer.alloc(1)])), 'bytes follow the object');
     }),
   );
   t.pass();
@@ -82,7 +82,7 @@ test('random bytes never throw', (t) => {
   );
   fc.assert(
     fc.property(random, (bytes) => {
-      const fault = objectFault(Buffer.from(bytes));
+      const fault = objectError(Buffer.from(bytes));
       if (fault === undefined) t.deepEqual(encodeObject(decodeObject(Buffer.from(bytes))), Buffer.from(bytes));
     }),
     { numRuns: 4_000 },
@@ -99,21 +99,21 @@ test('siblings or clock entries out of order are refused', (t) => {
   ]);
   const older = siblingOf({ actor: first, counter: 7 });
   const newer = siblingOf({ actor: second, counter: 8 });
-  t.is(objectFault(encodeObject({ clock, siblings: [newer, older] })), undefined);
-  t.is(objectFault(encodeObject({ clock, siblings: [older, newer] })), 'siblings are out of order');
-  t.is(objectFault(encodeObject({ clock, siblings: [older, older] })), 'siblings are out of order');
+  t.is(objectError(encodeObject({ clock, siblings: [newer, older] })), undefined);
+  t.is(objectError(encodeObject({ clock, siblings: [older, newer] })), 'siblings are out of order');
+  t.is(objectError(encodeObject({ clock, siblings: [older, older] })), 'siblings are out of order');
   const bytes = encodeObject({ clock, siblings: [] });
   bytes.copyWithin(OBJECT_HEADER_BYTES + 16, OBJECT_HEADER_BYTES, OBJECT_HEADER_BYTES + 16);
-  t.is(objectFault(bytes), 'clock is out of order');
+  t.is(objectError(bytes), 'clock is out of order');
 });
 
 test('a sibling that its own clock has not seen is refused: merges would not agree on it', (t) => {
   const [first] = ACTORS;
   if (first === undefined) return t.fail();
   const siblings = [siblingOf({ actor: first, counter: 7 })];
-  t.is(typeof objectFault(encodeObject({ clock: new Map(), siblings })), 'string');
-  t.is(typeof objectFault(encodeObject({ clock: new Map([[first, 6]]), siblings })), 'string');
-  t.is(objectFault(encodeObject({ clock: new Map([[first, 7]]), siblings })), undefined);
+  t.is(typeof objectError(encodeObject({ clock: new Map(), siblings })), 'string');
+  t.is(typeof objectError(encodeObject({ clock: new Map([[first, 6]]), siblings })), 'string');
+  t.is(objectError(encodeObject({ clock: new Map([[first, 7]]), siblings })), undefined);
 });
 
 test('a counter, an expiry or a flag that this format does not know is refused', (t) => {
@@ -124,11 +124,11 @@ test('a counter, an expiry or a flag that this format does not know is refused',
   for (const at of [OBJECT_HEADER_BYTES + 8, siblingAt + 17]) {
     const unsafe = Buffer.from(bytes);
     unsafe.fill(0xff, at, at + 8);
-    t.is(typeof objectFault(unsafe), 'string');
+    t.is(typeof objectError(unsafe), 'string');
   }
   const flagged = Buffer.from(bytes);
   flagged[siblingAt + 16] = FLAG_TOMBSTONE | 2;
-  t.is(typeof objectFault(flagged), 'string');
+  t.is(typeof objectError(flagged), 'string');
 });
 
 test('an object with more clock entries or siblings than its header can count is never encoded', (t) => {

@@ -1,6 +1,6 @@
 import test from 'ava';
-import { collectionFault, decodeCollection, type Element } from '../../../../cluster/versioning/collection.js';
-import { keyExpiryOf, timedCollection } from '../../../../cluster/versioning/collection-expiry.js';
+import { collectionError, decodeCollection, type Element } from '../../../../cluster/versioning/collection.js';
+import { encodeWithExpiry, keyExpiryOf } from '../../../../cluster/versioning/collection-expiry.js';
 import { foldSiblings } from '../../../../cluster/versioning/folded.js';
 import { COLLECTION } from '../../../../cluster/versioning/kinds.js';
 import { isLive, type Sibling } from '../../../../cluster/versioning/object.js';
@@ -16,7 +16,7 @@ function element(name: string, counter: number, expiryMs = 0, actor = ONE): Elem
 /** A hash as `actor` has written it last, with all that its elements and `counter` tell. */
 function hash(elements: readonly Element[], actor: typeof ONE, counter: number, keyExpiryMs = 0): Sibling {
   const clock = new Map([[ONE, 2]]).set(actor, counter);
-  const timed = timedCollection({ type: 'hash', clock, elements }, keyExpiryMs);
+  const timed = encodeWithExpiry({ type: 'hash', clock, elements }, keyExpiryMs);
   return { dot: { actor, counter }, tombstone: false, kind: COLLECTION, ...timed };
 }
 
@@ -38,7 +38,7 @@ test('the value of a hash expires with its last field, unless the key does befor
   ];
   for (const { fields, keyMs, overMs } of cases) {
     const sibling = hash(fields, ONE, 3, keyMs);
-    t.is(collectionFault(sibling.value), undefined);
+    t.is(collectionError(sibling.value), undefined);
     t.deepEqual([sibling.expiryMs, keyExpiryOf(sibling)], [overMs, keyMs]);
   }
 });

@@ -1,7 +1,12 @@
 /** The bytes of a collection header are on disks and on the wire, so they must never change. */
 import test from 'ava';
 import type { ActorId } from '../../../../cluster/versioning/actor.js';
-import { decodeHead, encodeHead, headFault, type LargeHead } from '../../../../cluster/versioning/large-collection.js';
+import {
+  decodeHeader,
+  encodeHeader,
+  headerError,
+  type LargeHeader,
+} from '../../../../cluster/versioning/large-collection.js';
 
 const [A, B] = ['0011223344556677', '8899aabbccddeeff'] as ActorId[];
 const HIDDEN = new Map([
@@ -16,7 +21,7 @@ function bytesOf(hex: string): Buffer {
   return Buffer.from(hex.replaceAll(' ', ''), 'hex');
 }
 
-const CASES: readonly (readonly [name: string, header: LargeHead, hex: string])[] = [
+const CASES: readonly (readonly [name: string, header: LargeHeader, hex: string])[] = [
   ['no clock', { type: 'hash', hidden: new Map(), grownFrom: new Map() }, '00 00 00'],
   ['one clock, as in format 8', { type: 'zset', hidden: HIDDEN, grownFrom: new Map() }, `00 02 ${HIDDEN_HEX}`],
   ['both clocks', { type: 'list', hidden: HIDDEN, grownFrom: GROWN_FROM }, `00 03 ${HIDDEN_HEX} ${GROWN_FROM_HEX}`],
@@ -25,19 +30,19 @@ const CASES: readonly (readonly [name: string, header: LargeHead, hex: string])[
 
 for (const [name, header, hex] of CASES) {
   test(`a header with ${name} has its known bytes`, (t) => {
-    t.deepEqual(encodeHead(header), bytesOf(hex));
-    t.deepEqual(decodeHead(bytesOf(hex)), header);
-    t.is(headFault(bytesOf(hex)), undefined);
+    t.deepEqual(encodeHeader(header), bytesOf(hex));
+    t.deepEqual(decodeHeader(bytesOf(hex)), header);
+    t.is(headerError(bytesOf(hex)), undefined);
   });
 }
 
 test('the entries of a clock are ordered by actor', (t) => {
-  const header = encodeHead({ type: 'zset', hidden: new Map([...HIDDEN].reverse()), grownFrom: new Map() });
+  const header = encodeHeader({ type: 'zset', hidden: new Map([...HIDDEN].reverse()), grownFrom: new Map() });
   t.deepEqual(header, bytesOf(`00 02 ${HIDDEN_HEX}`));
 });
 
 test('the second clock is left out if the first covers it', (t) => {
-  const header = encodeHead({ type: 'stream', hidden: HIDDEN, grownFrom: new Map([[A, 5]]) });
+  const header = encodeHeader({ type: 'stream', hidden: HIDDEN, grownFrom: new Map([[A, 5]]) });
   t.deepEqual(header, bytesOf(`00 04 ${HIDDEN_HEX}`));
 });
 
@@ -45,7 +50,7 @@ test('a header that ends inside a clock, or has bytes after the second, is rejec
   const whole = bytesOf(`00 03 ${HIDDEN_HEX} ${GROWN_FROM_HEX}`);
   const firstEnd = bytesOf(`00 03 ${HIDDEN_HEX}`).length;
   for (let length = 0; length < whole.length; length++) {
-    t.is(headFault(whole.subarray(0, length)) === undefined, length === firstEnd, `${length} bytes`);
+    t.is(headerError(whole.subarray(0, length)) === undefined, length === firstEnd, `${length} bytes`);
   }
-  t.not(headFault(Buffer.concat([whole, Buffer.of(0)])), undefined);
+  t.not(headerError(Buffer.concat([whole, Buffer.of(0)])), undefined);
 });

@@ -3,7 +3,7 @@ import fc from 'fast-check';
 import type { ActorId } from '../../../../cluster/versioning/actor.js';
 import {
   type Collection,
-  collectionFault,
+  collectionError,
   decodeCollection,
   decodeSeen,
   type Element,
@@ -13,7 +13,7 @@ import {
   withoutSeen,
 } from '../../../../cluster/versioning/collection.js';
 import type { Dot } from '../../../../cluster/versioning/object.js';
-import { added } from '../../../../cluster/versioning/sums.js';
+import { addToSums } from '../../../../cluster/versioning/sums.js';
 import { ACTORS, anyClock, inOrder } from './objects.js';
 
 const [A = '' as ActorId, B = '' as ActorId, C = '' as ActorId] = ACTORS;
@@ -38,7 +38,7 @@ class Replica {
   add(name: string, by: number): void {
     const held = this.collection.elements.find((element) => element.name === name);
     const value = String(Number(held?.value ?? 0) + by);
-    const sums = added('hash', held, String(by), this.#next());
+    const sums = addToSums('hash', held, String(by), this.#next());
     this.#write(name, { value: Buffer.from(value), ...(sums && { sums }) });
   }
 
@@ -96,7 +96,7 @@ test('a collection survives being encoded and decoded', (t) => {
   fc.assert(
     fc.property(anyCollection, (collection) => {
       const bytes = encodeCollection(collection);
-      t.is(collectionFault(bytes), undefined);
+      t.is(collectionError(bytes), undefined);
       const decoded = decodeCollection(bytes);
       t.deepEqual(decoded.elements, collection.elements);
       t.deepEqual(inOrder(decoded.clock), inOrder(collection.clock));
@@ -109,8 +109,8 @@ test('a collection that is cut off, or followed by a few bytes, is refused', (t)
   fc.assert(
     fc.property(anyCollection, fc.nat(), (collection, at) => {
       const bytes = encodeCollection(collection);
-      t.not(collectionFault(bytes.subarray(0, at % bytes.length)), undefined);
-      t.not(collectionFault(Buffer.concat([bytes, Buffer.alloc(3)])), undefined);
+      t.not(collectionError(bytes.subarray(0, at % bytes.length)), undefined);
+      t.not(collectionError(Buffer.concat([bytes, Buffer.alloc(3)])), undefined);
     }),
   );
 });

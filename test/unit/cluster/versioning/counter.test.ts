@@ -3,7 +3,7 @@ import fc from 'fast-check';
 import { actorBytes } from '../../../../cluster/versioning/actor.js';
 import {
   type Counter,
-  counterFault,
+  counterError,
   counterValue,
   decodeCounter,
   encodeCounter,
@@ -23,7 +23,7 @@ const anyTotals = fc
   .uniqueArray(fc.record({ actor: fc.constantFrom(...ACTORS), added: anyTotal, taken: anyTotal }), {
     selector: ({ actor }) => actor,
   })
-  .map((all) => new Map(all.map(({ actor, added, taken }) => [actor, { added, taken }])));
+  .map((all) => new Map(all.map(({ actor, added, taken: subtracted }) => [actor, { added, subtracted }])));
 const EPOCH = { actor: ACTORS[1] ?? ('' as never), counter: 2 ** 40 };
 const anyCounter: fc.Arbitrary<Counter> = fc.record({
   epoch: fc.constantFrom(EPOCH, undefined),
@@ -44,7 +44,7 @@ test('a counter survives being encoded, and its bytes begin with what clients re
   fc.assert(
     fc.property(anyCounter, (counter) => {
       const bytes = encodeCounter(counter);
-      t.is(counterFault(bytes), undefined);
+      t.is(counterError(bytes), undefined);
       t.deepEqual(encodeCounter(decodeCounter(bytes)), bytes);
       t.is(bytes.toString('latin1', 1, 1 + bytes.readUInt8(0)), textOf(counter));
     }),
@@ -58,7 +58,7 @@ test('adding to the bytes of a counter gives what adding to the counter gives, w
       selector: ({ actor }) => actor,
       minLength: 1,
     })
-    .map((all) => new Map(all.map(({ actor, added, taken }) => [actor, { added, taken }])));
+    .map((all) => new Map(all.map(({ actor, added, taken: subtracted }) => [actor, { added, subtracted }])));
   const counters = fc.oneof(
     anyCounter,
     anySmall.map((totals) => ({ epoch: EPOCH, scale: 0 as const, base: 7n, totals, expirySetAt: 5 })),
@@ -84,11 +84,11 @@ test('a counter that is cut off or damaged anywhere is refused, or is another co
     fc.property(anyCounter, fc.nat(), fc.integer({ min: 1, max: 255 }), (counter, where, change) => {
       const bytes = encodeCounter(counter);
       for (let length = 0; length < bytes.length; length++) {
-        if (counterFault(bytes.subarray(0, length)) === undefined) t.fail(`cut off at ${length}`);
+        if (counterError(bytes.subarray(0, length)) === undefined) t.fail(`cut off at ${length}`);
       }
       const at = where % bytes.length;
       bytes[at] = bytes.readUInt8(at) ^ change;
-      if (counterFault(bytes) === undefined) t.deepEqual(encodeCounter(decodeCounter(bytes)), bytes);
+      if (counterError(bytes) === undefined) t.deepEqual(encodeCounter(decodeCounter(bytes)), bytes);
     }),
     { numRuns: 3000 },
   );
@@ -96,7 +96,7 @@ test('a counter that is cut off or damaged anywhere is refused, or is another co
 
 test('random bytes are no counter and never throw', (t) => {
   fc.assert(
-    fc.property(fc.uint8Array({ maxLength: 80 }), (bytes) => t.notThrows(() => counterFault(Buffer.from(bytes)))),
+    fc.property(fc.uint8Array({ maxLength: 80 }), (bytes) => t.notThrows(() => counterError(Buffer.from(bytes)))),
   );
 });
 

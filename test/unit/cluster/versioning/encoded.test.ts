@@ -1,7 +1,7 @@
 import test from 'ava';
 import fc from 'fast-check';
 import { actorBytes } from '../../../../cluster/versioning/actor.js';
-import { decodeObject, encodeObject, objectFault } from '../../../../cluster/versioning/codec.js';
+import { decodeObject, encodeObject, objectError } from '../../../../cluster/versioning/codec.js';
 import {
   clockEntryCount,
   clockHasActor,
@@ -39,7 +39,7 @@ test('merging bytes gives the bytes of the merged model, whatever follows either
       if (a === undefined || b === undefined) return;
       const joined = exact(joinBytes(withTail(a, tailA), withTail(b, tailB)));
       t.deepEqual(joined, encodeObject(join(a, b)));
-      t.is(objectFault(joined), undefined);
+      t.is(objectError(joined), undefined);
     }),
     { numRuns: 1_500 },
   );

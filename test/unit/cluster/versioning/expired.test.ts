@@ -1,7 +1,7 @@
 import test from 'ava';
 import fc from 'fast-check';
 import { type ActorId, makeActor } from '../../../../cluster/versioning/actor.js';
-import { decodeObject, encodeObject, objectFault } from '../../../../cluster/versioning/codec.js';
+import { decodeObject, encodeObject, objectError } from '../../../../cluster/versioning/codec.js';
 import { encodeCounter } from '../../../../cluster/versioning/counter.js';
 import { joinBytes, objectLength, versionFingerprint } from '../../../../cluster/versioning/encoded.js';
 import { firstExpiryMs, withoutExpired } from '../../../../cluster/versioning/expired.js';
@@ -26,7 +26,7 @@ test('values that have expired go, and what tells of them stays: dots, clock, ex
       const before = Buffer.concat([encodeObject(object), tail]);
       const after = withoutExpired(before, NOW_MS);
       const { clock, siblings } = decodeObject(after);
-      t.is(objectFault(after.subarray(0, objectLength(after))), undefined);
+      t.is(objectError(after.subarray(0, objectLength(after))), undefined);
       t.is(versionFingerprint(after), versionFingerprint(before));
       t.deepEqual(inOrder(clock), inOrder(object.clock));
       t.is(siblings.length, object.siblings.length);
@@ -65,7 +65,7 @@ test('a counter that has expired stays as long as another may be added to it', (
     epoch: { actor: ACTOR, counter: 1 },
     scale: 0,
     base: 0n,
-    totals: new Map([[ACTOR, { added: 5n, taken: 0n }]]),
+    totals: new Map([[ACTOR, { added: 5n, subtracted: 0n }]]),
     expirySetAt: 1,
   });
   const expired = { dot: { actor: ACTOR, counter: 2 }, kind: COUNTER, expiryMs: 10, value: counted };

@@ -1,6 +1,6 @@
 import test from 'ava';
 import fc from 'fast-check';
-import { decodeObject, encodeObject, objectFault } from '../../../../cluster/versioning/codec.js';
+import { decodeObject, encodeObject, objectError } from '../../../../cluster/versioning/codec.js';
 import { joinBytes, objectLength } from '../../../../cluster/versioning/encoded.js';
 import { isFlushed, survivorsOf } from '../../../../cluster/versioning/flushed.js';
 import type { VersionedObject } from '../../../../cluster/versioning/object.js';
@@ -37,7 +37,7 @@ test('a flush leaves the siblings above it, with the clock and what follows the 
       t.is(isFlushed(bytes, upTo), expected === undefined);
       t.deepEqual(left, expected && Buffer.concat([expected, NOTE]));
       if (expected?.length === bytes.length - NOTE.length) t.is(left, bytes, 'nothing is copied where all is left');
-      if (expected !== undefined) t.is(objectFault(expected), undefined);
+      if (expected !== undefined) t.is(objectError(expected), undefined);
     }),
     { numRuns: 1_000 },
   );

@@ -63,7 +63,7 @@ export const anyClock: fc.Arbitrary<VersionVector> = fc
 export function siblingOf(dot: Dot): Sibling {
   const tombstone = dot.counter % 5 === 0;
   if (dot.counter % 7 === 1 && !tombstone) {
-    const totals = new Map([[dot.actor, { added: BigInt(dot.counter), taken: 1n }]]);
+    const totals = new Map([[dot.actor, { added: BigInt(dot.counter), subtracted: 1n }]]);
     const counter = { epoch: undefined, scale: 0 as const, base: 0n, totals, expirySetAt: 0 };
     return { dot, tombstone, kind: COUNTER, expiryMs: 0, value: encodeCounter(counter) };
   }

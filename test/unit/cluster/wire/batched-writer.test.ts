@@ -1,7 +1,7 @@
 import test from 'ava';
 import type { Link } from '../../../../cluster/ports/transport.js';
 import { BatchedWriter } from '../../../../cluster/wire/batched-writer.js';
-import { HELD_BYTES_MAX, HELD_FRAMES_MAX, HELD_TURNS_MAX, OUT_BYTES_FLUSH } from '../../../../cluster/wire/limits.js';
+import { HELD_BYTES_MAX, HELD_FRAMES_MAX, HELD_TICKS_MAX, OUT_BYTES_FLUSH } from '../../../../cluster/wire/limits.js';
 
 /** A writer whose turns end when the test says so; the lengths of what it wrote. */
 class Turns {
@@ -14,7 +14,7 @@ class Turns {
     const timers = {
       after: () => timer,
       every: () => timer,
-      endOfTurn: (callback: () => void) => {
+      endOfTick: (callback: () => void) => {
         this.ends.push(callback);
       },
     };
@@ -72,12 +72,12 @@ test('a few frames wait for the next turn, and leave with it where it brings no 
 
 test('frames of turns that go on bringing some leave after so many turns, or when they are so many', (t) => {
   const turns = new Turns();
-  for (let turn = 0; turn <= HELD_TURNS_MAX; turn++) {
+  for (let turn = 0; turn <= HELD_TICKS_MAX; turn++) {
     t.deepEqual(turns.writes, []);
     turns.append(2);
     turns.end();
   }
-  t.deepEqual(turns.writes, [20 * (HELD_TURNS_MAX + 1)]);
+  t.deepEqual(turns.writes, [20 * (HELD_TICKS_MAX + 1)]);
   turns.append(2);
   turns.end();
   turns.append(HELD_FRAMES_MAX - 2);

@@ -103,7 +103,7 @@ export class FakeWorld {
     return {
       after: (delayMs, callback) => schedule(delayMs, 0, callback),
       every: (periodMs, callback) => schedule(periodMs, periodMs, callback),
-      endOfTurn: (callback) => this.ends.push(callback),
+      endOfTick: (callback) => this.ends.push(callback),
     };
   }
 

@@ -1,7 +1,7 @@
 import test from 'ava';
 import fc from 'fast-check';
 import type { NodeId } from '../../../../cluster/ring/ring.js';
-import { decodeStamp, encodeStamp, Lateness, STAMP_BYTES } from '../../../../cluster/wire/forward-stamp.js';
+import { DeadlineTracker, decodeStamp, encodeStamp, STAMP_BYTES } from '../../../../cluster/wire/forward-stamp.js';
 
 const A = 'a' as NodeId;
 const B = 'b' as NodeId;
@@ -10,7 +10,7 @@ const WITHIN_MS = 500;
 /** A receiver, and how its clock reads `aheadUs` more than the senders'. */
 class Receiver {
   nowUs = 0;
-  readonly lateness = new Lateness({ monotonicUs: () => this.nowUs, nowMs: () => 0 });
+  readonly lateness = new DeadlineTracker({ monotonicUs: () => this.nowUs, nowMs: () => 0 });
 
   arrives(from: NodeId, sentUs: number, nowUs: number, process = 1): boolean {
     this.nowUs = nowUs;
@@ -43,9 +43,9 @@ test('what comes late after a long silence is late, however far the clocks may h
   t.false(receiver.arrives(A, 0, 1_000));
   const sentUs = 120e6;
   receiver.nowUs = sentUs + 1_000 + 90_000;
-  t.true(receiver.lateness.leftUs(A, { process: 1, sentUs, withinMs: 20 }) < 0);
+  t.true(receiver.lateness.remainingUs(A, { process: 1, sentUs, withinMs: 20 }) < 0);
   t.is(
-    receiver.lateness.leftUs(A, { process: 1, sentUs, withinMs: 20 }),
+    receiver.lateness.remainingUs(A, { process: 1, sentUs, withinMs: 20 }),
     20_000,
     'it was the clocks, as far as is known',
   );

@@ -2,7 +2,7 @@ import test from 'ava';
 import fc from 'fast-check';
 import { FrameDecoder } from '../../../../cluster/wire/frames.js';
 import { FRAMES_AHEAD_MAX } from '../../../../cluster/wire/limits.js';
-import { appendWhole } from '../../../../cluster/wire/messages.js';
+import { appendFrame } from '../../../../cluster/wire/messages.js';
 import { OutBuffer } from '../../../../cluster/wire/out-buffer.js';
 import { GOLDEN } from './golden.js';
 
@@ -56,7 +56,7 @@ test('frames of any size are decoded alike however the stream is cut', (t) => {
   fc.assert(
     fc.property(fc.array(frame, { maxLength: 8 }), cuts, (frames, fractions) => {
       const out = new OutBuffer();
-      for (const { kind, id, body } of frames) appendWhole(out, kind, id, Buffer.from(body));
+      for (const { kind, id, body } of frames) appendFrame(out, kind, id, Buffer.from(body));
       const bytes = out.bytes.subarray(0, out.length);
       const points = fractions.map((fraction) => Math.floor(fraction * bytes.length));
       const expected = frames.map(({ kind, id, body }) => `${kind} ${id} ${Buffer.from(body).toString('hex')}`);
@@ -112,7 +112,7 @@ test('frames that came together are told of before the first of them is handled,
     1 << 20,
   );
   const out = new OutBuffer();
-  for (let id = 1; id <= FRAMES_AHEAD_MAX + 2; id++) appendWhole(out, 18, id, Buffer.from(`body ${id}`));
+  for (let id = 1; id <= FRAMES_AHEAD_MAX + 2; id++) appendFrame(out, 18, id, Buffer.from(`body ${id}`));
   const stream = Buffer.from(out.bytes.subarray(0, out.length));
   t.is(decoder.feed(stream.subarray(0, stream.length - 1)), undefined);
   const told = (from: number, to: number): string[] => {

@@ -37,7 +37,7 @@ test('a handshake goes as the golden bytes', (t) => {
     identity: { nodeId, actor, version: 5 },
     kind: READY,
     body: body(GOLDEN.ready),
-    news: Buffer.alloc(0),
+    extension: Buffer.alloc(0),
   });
   t.like(d.receive(READY, body(GOLDEN.ready)), { step: 'ready', identity: { nodeId: LISTENER.nodeId } });
 });
@@ -58,10 +58,10 @@ test('nodes that do not fit refuse each other with the reason, whichever of them
     [{ versionMin: 1, versionMax: 4 }, 'version'],
   ];
   for (const [party, reason] of rows) {
-    t.like(listener(party).receive(HELLO, dialler().hello()), { step: 'refuse', reason, tell: true });
-    t.like(listener().receive(HELLO, dialler(party).hello()), { step: 'refuse', reason, tell: true });
+    t.like(listener(party).receive(HELLO, dialler().hello()), { step: 'refuse', reason, notifyPeer: true });
+    t.like(listener().receive(HELLO, dialler(party).hello()), { step: 'refuse', reason, notifyPeer: true });
     const challenge = sent(listener(party).receive(HELLO, dialler(party).hello()));
-    t.like(dialler().receive(CHALLENGE, challenge), { step: 'refuse', reason, tell: true });
+    t.like(dialler().receive(CHALLENGE, challenge), { step: 'refuse', reason, notifyPeer: true });
   }
   t.like(listener().receive(HELLO, dialler({ nodeId: LISTENER.nodeId }).hello()), { reason: 'self' });
   const stranger = new DiallingHandshake(DIALLER, DIALLER_NONCE, 'cc'.repeat(20) as NodeId);
@@ -71,8 +71,8 @@ test('nodes that do not fit refuse each other with the reason, whichever of them
 test('a wrong secret is refused by both sides', (t) => {
   const [d, l] = [dialler({ secret: 'wrong' }), listener()];
   const proof = sent(d.receive(CHALLENGE, sent(l.receive(HELLO, d.hello()))));
-  t.like(l.receive(PROOF, proof), { step: 'refuse', reason: 'secret', tell: true });
-  t.like(d.receive(READY, body(GOLDEN.ready)), { step: 'refuse', reason: 'secret', tell: true });
+  t.like(l.receive(PROOF, proof), { step: 'refuse', reason: 'secret', notifyPeer: true });
+  t.like(d.receive(READY, body(GOLDEN.ready)), { step: 'refuse', reason: 'secret', notifyPeer: true });
 });
 
 test('a proof that is played back to its maker is refused', (t) => {
@@ -110,16 +110,16 @@ test('a greeting may be longer, as that of a later version is, but not shorter',
 
 test('what a greeting says beside that is heard once the other side has proved who it is', (t) => {
   const [d, l] = [
-    dialler({ news: Buffer.from('from the dialler') }),
-    listener({ news: Buffer.from('from the listener') }),
+    dialler({ extension: Buffer.from('from the dialler') }),
+    listener({ extension: Buffer.from('from the listener') }),
   ];
   const ready = l.receive(PROOF, sent(d.receive(CHALLENGE, sent(l.receive(HELLO, d.hello())))));
-  t.like(ready, { step: 'ready', news: Buffer.from('from the dialler') });
-  t.like(d.receive(READY, sent(ready)), { step: 'ready', news: Buffer.from('from the listener') });
+  t.like(ready, { step: 'ready', extension: Buffer.from('from the dialler') });
+  t.like(d.receive(READY, sent(ready)), { step: 'ready', extension: Buffer.from('from the listener') });
 });
 
 test('what does not speak the protocol is not answered', (t) => {
-  t.like(listener().receive(HELLO, Buffer.from('GET / HTTP/1.1\r\n'.repeat(9))), { step: 'refuse', tell: false });
-  t.like(listener().receive(PROOF, body(GOLDEN.proof)), { step: 'refuse', tell: false });
-  t.like(dialler().receive(READY, body(GOLDEN.ready)), { step: 'refuse', reason: 'malformed', tell: true });
+  t.like(listener().receive(HELLO, Buffer.from('GET / HTTP/1.1\r\n'.repeat(9))), { step: 'refuse', notifyPeer: false });
+  t.like(listener().receive(PROOF, body(GOLDEN.proof)), { step: 'refuse', notifyPeer: false });
+  t.like(dialler().receive(READY, body(GOLDEN.ready)), { step: 'refuse', reason: 'malformed', notifyPeer: true });
 });

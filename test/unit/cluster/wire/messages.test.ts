@@ -3,16 +3,16 @@ import test from 'ava';
 import fc from 'fast-check';
 import type { NodeId } from '../../../../cluster/ring/ring.js';
 import { FRAME_HEADER_BYTES } from '../../../../cluster/wire/frames.js';
-import { AS_LEAD } from '../../../../cluster/wire/limits.js';
+import { AS_LEADER } from '../../../../cluster/wire/limits.js';
 import {
   appendClosing,
   appendForwardTogether,
+  appendFrame,
   appendGet,
   appendGetReply,
   appendPut,
   appendPutHinted,
   appendPutReply,
-  appendWhole,
   CLOSING_CODES,
   DECLINED,
   FORWARD,
@@ -41,7 +41,7 @@ function appended(append: (out: OutBuffer) => void): Buffer {
 
 const TARGET = 'aa'.repeat(20) as NodeId;
 const BODY = FRAME_HEADER_BYTES;
-const ROWS = { addresses: [addressAt(255, 15, KEY), addressAt(0, 0, 'k')], objects: [OBJECT, OBJECT], isWhole: true };
+const ROWS = { addresses: [addressAt(255, 15, KEY), addressAt(0, 0, 'k')], objects: [OBJECT, OBJECT], isAtomic: true };
 
 test('messages are written as the golden bytes', (t) => {
   const rows: [Buffer, (out: OutBuffer) => void][] = [
@@ -54,13 +54,13 @@ test('messages are written as the golden bytes', (t) => {
     [GOLDEN.getReplyNothing, (out) => appendGetReply(out, 2, false, undefined, 0)],
     [GOLDEN.getReplySame, (out) => appendGetReply(out, 2, true, undefined, 0)],
     [GOLDEN.getReplyObject, (out) => appendGetReply(out, 2, false, OBJECT, OBJECT.length)],
-    [GOLDEN.forward, (out) => appendWhole(out, FORWARD, 3, Buffer.from('do this'))],
+    [GOLDEN.forward, (out) => appendFrame(out, FORWARD, 3, Buffer.from('do this'))],
     [GOLDEN.forwardTogether, (out) => appendForwardTogether(out, 3, 2, Buffer.from('do this'))],
-    [GOLDEN.forwardReply, (out) => appendWhole(out, FORWARD_REPLY, 3, Buffer.from('done'))],
-    [GOLDEN.query, (out) => appendWhole(out, QUERY, 4, Buffer.from('how many'))],
-    [GOLDEN.declined, (out) => appendWhole(out, DECLINED, 4, undefined)],
-    [GOLDEN.ping, (out) => appendWhole(out, PING, 7, undefined)],
-    [GOLDEN.pong, (out) => appendWhole(out, PONG, 7, undefined)],
+    [GOLDEN.forwardReply, (out) => appendFrame(out, FORWARD_REPLY, 3, Buffer.from('done'))],
+    [GOLDEN.query, (out) => appendFrame(out, QUERY, 4, Buffer.from('how many'))],
+    [GOLDEN.declined, (out) => appendFrame(out, DECLINED, 4, undefined)],
+    [GOLDEN.ping, (out) => appendFrame(out, PING, 7, undefined)],
+    [GOLDEN.pong, (out) => appendFrame(out, PONG, 7, undefined)],
     [GOLDEN.closing, (out) => appendClosing(out, 'stopping', 'the node stops')],
   ];
   for (const [golden, append] of rows) t.deepEqual(appended(append), golden);
@@ -147,15 +147,15 @@ test('any rows that are written together are read as they were, and their keys a
     .map(([partition, db, key]) => addressAt(partition, db, key));
   fc.assert(
     fc.property(fc.array(address, { minLength: 1, maxLength: 8 }), fc.nat(2), fc.nat(3), (addresses, d, flags) => {
-      const [isWhole, isAsLead] = [(flags & 1) === 1, (flags & 2) === 2];
-      const rows = { addresses, objects: addresses.map(() => OBJECT), isWhole };
+      const [isAtomic, isFromLeader] = [(flags & 1) === 1, (flags & 2) === 2];
+      const rows = { addresses, objects: addresses.map(() => OBJECT), isAtomic };
       const target = addresses.length % 2 === 0 ? TARGET : undefined;
       const bytes = appended((out) =>
-        appendPutTogether(out, 1, target, rows, rowGroupBytes(rows), isAsLead ? d | AS_LEAD : d),
+        appendPutTogether(out, 1, target, rows, rowGroupBytes(rows), isFromLeader ? d | AS_LEADER : d),
       );
       const fields = new RowGroupFields();
       t.is(fields.read(bytes, BODY, bytes.length, 256), undefined);
-      t.deepEqual({ ...fields }, { target, durability: d, isAsLead, ...rows });
+      t.deepEqual({ ...fields }, { target, durability: d, isFromLeader, ...rows });
       const announced: string[] = [];
       const expect = (db: number, from: Buffer, start: number, end: number) =>
         announced.push(`${db} ${from.toString('latin1', start, end)}`);
@@ -170,7 +170,7 @@ test('any rows that are written together are read as they were, and their keys a
 
 test('rows with fields out of bounds are refused with a reason', (t) => {
   const read = (partition: number, db: number, d: number, key: string, object: Buffer) => {
-    const rows = { addresses: [addressAt(partition, db, key)], objects: [object], isWhole: true };
+    const rows = { addresses: [addressAt(partition, db, key)], objects: [object], isAtomic: true };
     const bytes = appended((out) => appendPutTogether(out, 1, undefined, rows, rowGroupBytes(rows), d));
     return new RowGroupFields().read(bytes, BODY, bytes.length, 128) ?? '';
   };

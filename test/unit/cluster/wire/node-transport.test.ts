@@ -169,11 +169,11 @@ test('an address that is taken is refused with the reason', async (t) => {
 test('callbacks of a turn run once, and those that they register run in the next', async (t) => {
   const timers = new NodeTimers();
   const order: string[] = [];
-  timers.endOfTurn(() => {
+  timers.endOfTick(() => {
     order.push('a');
-    timers.endOfTurn(() => order.push('next turn'));
+    timers.endOfTick(() => order.push('next turn'));
   });
-  timers.endOfTurn(() => order.push('b'));
+  timers.endOfTick(() => order.push('b'));
   t.deepEqual(order, []);
   await until(() => order.length >= 2);
   t.deepEqual(order.slice(0, 2), ['a', 'b']);
@@ -184,11 +184,11 @@ test('callbacks of a turn run once, and those that they register run in the next
 test('what comes last in a turn runs behind all that the others bring', async (t) => {
   const timers = new NodeTimers();
   const order: string[] = [];
-  timers.endOfTurn(() => order.push('sent'), true);
-  timers.endOfTurn(() => {
+  timers.endOfTick(() => order.push('sent'), true);
+  timers.endOfTick(() => {
     order.push('worked');
-    timers.endOfTurn(() => order.push('also sent'), true);
-    timers.endOfTurn(() => order.push('next turn'));
+    timers.endOfTick(() => order.push('also sent'), true);
+    timers.endOfTick(() => order.push('next turn'));
     setImmediate(() => order.push('turn over'));
   });
   await until(() => order.length === 5);

@@ -46,7 +46,7 @@ export class Requests implements PeerRequests {
   /** What a put is answered of a node that takes itself for the lead of its key. Undefined: it is taken. */
   refusal: number | undefined;
 
-  refusesLead(from: Inbound, requestId: number): boolean {
+  rejectsLeader(from: Inbound, requestId: number): boolean {
     if (this.refusal !== undefined) from.replyPut(requestId, this.refusal);
     return this.refusal !== undefined;
   }

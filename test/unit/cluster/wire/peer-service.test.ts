@@ -10,7 +10,7 @@ import {
   UNAUTHENTICATED_LINKS_MAX,
 } from '../../../../cluster/wire/limits.js';
 import {
-  appendWhole,
+  appendFrame,
   CHALLENGE,
   DECLINED,
   FORWARD,
@@ -29,7 +29,7 @@ import { DIALLER, DIALLER_NONCE, LISTENER, LISTENER_NONCE, optionsOf } from './p
 
 function frameOf(kind: number, id: number, body: Buffer): Buffer {
   const out = new OutBuffer();
-  appendWhole(out, kind, id, body);
+  appendFrame(out, kind, id, body);
   return Buffer.from(out.bytes.subarray(0, out.length));
 }
 
@@ -116,8 +116,8 @@ test('a member that breaks a rule is told, logged and dropped', async (t) => {
     [frameOf(9, 0, Buffer.alloc(0)), /kind 9 is not a request/],
     [Buffer.from(GOLDEN.putReply), /PUT_REPLY is not a request/],
     [Buffer.from(GOLDEN.hello), /HELLO is not a request/],
-    [Buffer.from(GOLDEN.get), /request 2 came where 1 is due/],
-    [Buffer.concat([GOLDEN.put, GOLDEN.put]), /request 1 came where 2 is due/],
+    [Buffer.from(GOLDEN.get), /received request 2, expected 1/],
+    [Buffer.concat([GOLDEN.put, GOLDEN.put]), /received request 1, expected 2/],
     [frameOf(16, 1, Buffer.alloc(3)), /PUT is cut off/],
   ];
   for (const [bytes, reason] of rows) {

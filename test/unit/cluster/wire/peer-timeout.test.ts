@@ -1,10 +1,15 @@
 /** Nodes that let each other be silent for longer than a second. Times are those of the simulated clock. */
 import test from 'ava';
-import { tellingTime } from '../../../../cluster/membership/clocks/clock-message.js';
+import { clockHandshake } from '../../../../cluster/membership/clocks/clock-message.js';
 import { HybridClock } from '../../../../cluster/versioning/hybrid-clock.js';
-import { NOTICE_MS, PEER_TIMEOUT_MS_MAX, SILENT_MAX_MS, STEADY_MS } from '../../../../cluster/wire/limits.js';
+import {
+  PEER_TIMEOUT_MS_MAX,
+  RECOVERY_DETECTION_MS,
+  SILENT_MAX_MS,
+  STABLE_MS,
+} from '../../../../cluster/wire/limits.js';
 import { Peer } from '../../../../cluster/wire/peer.js';
-import { hearNews, partyOf } from '../../../../cluster/wire/wire-options.js';
+import { partyOf, receiveExtension } from '../../../../cluster/wire/wire-options.js';
 import { addressAt } from '../../address-at.js';
 import { ADDRESS, Heard, Pair } from './pair.js';
 import { DIALLER, LISTENER, optionsOf } from './parties.js';
@@ -15,7 +20,7 @@ const KEY = addressAt(0, 0, 'key');
 
 async function steady(): Promise<Pair> {
   const pair = await new Pair({}, {}, PATIENT).connect();
-  pair.world.advance(STEADY_MS);
+  pair.world.advance(STABLE_MS);
   return pair;
 }
 
@@ -26,7 +31,7 @@ test('a peer that is silent for less than the time stays, and its answer counts'
   peer.get(heard, KEY, 0);
   world.advance(LONG_MS - 200);
   world.network.thaw();
-  world.advance(STEADY_MS);
+  world.advance(STABLE_MS);
   t.deepEqual(reachable, [true]);
   t.is(requests.asked.length, 1);
   t.false(heard.lines.includes('unreachable'));
@@ -40,9 +45,9 @@ test('one that is silent for longer is away, and is back as soon as ever', async
   world.advance(LONG_MS + 200);
   t.deepEqual(heard.lines, ['unreachable']);
   t.is(peer.view().reason, `silent for ${LONG_MS} ms`);
-  world.advance(STEADY_MS);
+  world.advance(STABLE_MS);
   world.network.thaw();
-  world.advance(NOTICE_MS);
+  world.advance(RECOVERY_DETECTION_MS);
   t.true(peer.reachable());
 });
 
@@ -56,7 +61,7 @@ test('one whose process dies is away at once', async (t) => {
 test('a link that is silent from its start is not steady, however long peers may be silent', async (t) => {
   const { peer, world } = await new Pair({}, {}, { ...PATIENT, peerTimeoutMs: PEER_TIMEOUT_MS_MAX }).connect();
   world.network.freeze();
-  world.advance(STEADY_MS - 1);
+  world.advance(STABLE_MS - 1);
   t.false(peer.reachable());
 });
 
@@ -71,7 +76,7 @@ test('a node that stood still serves the peers that still wait for it, and no ot
     const options = { ...optionsOf(DIALLER), ...PATIENT, peerTimeoutMs: waitsMs };
     const peer = new Peer(world.node(), options, LISTENER.nodeId, ADDRESS);
     peer.start();
-    world.advance(STEADY_MS);
+    world.advance(STABLE_MS);
     peer.get(new Heard(), KEY, 0);
     world.freeze(stillMs);
     world.settle();
@@ -81,13 +86,13 @@ test('a node that stood still serves the peers that still wait for it, and no ot
 
 test('a greeting tells the time-out behind the time, and a second where it tells none', (t) => {
   const { world } = new Pair();
-  const news = tellingTime(new HybridClock(world.node().clock, { floor: 0 }), () => undefined);
-  const own = { ...optionsOf(LISTENER), news };
+  const extension = clockHandshake(new HybridClock(world.node().clock, { floor: 0 }), () => undefined);
+  const own = { ...optionsOf(LISTENER), extension };
   for (const peerTimeoutMs of [SILENT_MAX_MS, LONG_MS, PEER_TIMEOUT_MS_MAX]) {
-    t.is(hearNews(own, partyOf({ ...own, peerTimeoutMs }).news ?? Buffer.alloc(0)), peerTimeoutMs);
+    t.is(receiveExtension(own, partyOf({ ...own, peerTimeoutMs }).extension ?? Buffer.alloc(0)), peerTimeoutMs);
   }
-  t.deepEqual(partyOf(own).news, news.tell());
-  for (const told of [Buffer.alloc(0), Buffer.concat([news.tell(), Buffer.alloc(2)])]) {
-    t.is(hearNews(own, told), SILENT_MAX_MS);
+  t.deepEqual(partyOf(own).extension, extension.encode());
+  for (const told of [Buffer.alloc(0), Buffer.concat([extension.encode(), Buffer.alloc(2)])]) {
+    t.is(receiveExtension(own, told), SILENT_MAX_MS);
   }
 });

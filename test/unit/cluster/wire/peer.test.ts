@@ -1,7 +1,7 @@
 import test from 'ava';
 import type { NodeId } from '../../../../cluster/ring/ring.js';
 import type { Party } from '../../../../cluster/wire/handshake.js';
-import { AS_LEAD, OUTSTANDING_MAX, TURN_BATCH_MAX } from '../../../../cluster/wire/limits.js';
+import { AS_LEADER, OUTSTANDING_MAX, TICK_BATCH_MAX } from '../../../../cluster/wire/limits.js';
 import { addressAt } from '../../address-at.js';
 import { OBJECT } from './golden.js';
 import { ADDRESS, Heard, Pair } from './pair.js';
@@ -14,9 +14,9 @@ test('a node that writes as the lead of a key may be refused, in any kind of put
   const heard = new Heard();
   const address = addressAt(7, 3, 'k');
   requests.refusal = 5;
-  peer.put(heard, address, 1 | AS_LEAD, OBJECT, OBJECT.length);
-  peer.putHinted(heard, TARGET, address, 1 | AS_LEAD, OBJECT, OBJECT.length);
-  peer.putTogether(heard, undefined, { addresses: [address], objects: [OBJECT], isWhole: false }, AS_LEAD);
+  peer.put(heard, address, 1 | AS_LEADER, OBJECT, OBJECT.length);
+  peer.putHinted(heard, TARGET, address, 1 | AS_LEADER, OBJECT, OBJECT.length);
+  peer.putTogether(heard, undefined, { addresses: [address], objects: [OBJECT], isAtomic: false }, AS_LEADER);
   world.settle();
   t.deepEqual(requests.asked, []);
   t.is(peer.outstanding(), 0);
@@ -24,7 +24,7 @@ test('a node that writes as the lead of a key may be refused, in any kind of put
   peer.put(heard, address, 1, OBJECT, OBJECT.length);
   world.settle();
   requests.refusal = undefined;
-  peer.put(heard, address, 1 | AS_LEAD, OBJECT, OBJECT.length);
+  peer.put(heard, address, 1 | AS_LEADER, OBJECT, OBJECT.length);
   world.settle();
   t.deepEqual(
     requests.asked.map(({ text }) => text),
@@ -42,7 +42,7 @@ test('each kind of request reaches the other node and its reply comes back', asy
   peer.forward(heard, Buffer.from('op'));
   peer.query(heard, Buffer.from('\x01count'));
   // A copy, as this transport overwrites what it has sent.
-  peer.putUncopied(heard, addressAt(7, 3, 'k\u00ff'), 1, Buffer.from(OBJECT));
+  peer.putZeroCopy(heard, addressAt(7, 3, 'k\u00ff'), 1, Buffer.from(OBJECT));
   t.is(peer.outstanding(), 6);
   world.settle();
   const texts = requests.asked.map(({ text }) => text);
@@ -97,7 +97,7 @@ test('how long the queue of a peer is does not count the requests of this turn, 
   t.is(peer.queueAhead(), 0);
   world.settle();
   t.is(peer.queueAhead(), 3);
-  for (let i = 0; i < TURN_BATCH_MAX + 5; i++) peer.get(heard, addressAt(8, 0, 'key'), 0);
+  for (let i = 0; i < TICK_BATCH_MAX + 5; i++) peer.get(heard, addressAt(8, 0, 'key'), 0);
   t.is(peer.queueAhead(), 8);
 });
 
@@ -317,6 +317,6 @@ test('what is asked again when it has timed out is given time, also where the no
     },
   });
   peer.query(asksAgain, Buffer.from('\x01count'));
-  peer.look(world.standStill(60_000));
+  peer.check(world.standStill(60_000));
   t.deepEqual(heard.lines, ['timeout']);
 });

@@ -1,5 +1,5 @@
 import test from 'ava';
-import { STEADY_MS, TRIAL_MS } from '../../../../cluster/wire/limits.js';
+import { PROBATION_MS, STABLE_MS } from '../../../../cluster/wire/limits.js';
 import { Reachability } from '../../../../cluster/wire/reachability.js';
 
 /** A judgement over a clock that is set by hand. */
@@ -17,10 +17,10 @@ class Judged {
     const { reachability } = this;
     const changed =
       event === 'stands' || event === 'started anew'
-        ? reachability.linkStands(event === 'started anew')
+        ? reachability.linkEstablished(event === 'started anew')
         : event === 'lost'
           ? reachability.linkLost('reset')
-          : reachability.trialEnds(nowMs * 1000);
+          : reachability.tryEndProbation(nowMs * 1000);
     if (changed) this.lines.push(`${nowMs} ${reachability.reachable ? 'reachable' : 'away'}`);
     return this;
   }
@@ -42,9 +42,9 @@ test('a peer that was never reached is found away once, however often it is dial
 test('after a steady link the next one counts at once', (t) => {
   const { lines } = new Judged()
     .at(0, 'stands')
-    .at(STEADY_MS, 'lost')
-    .at(STEADY_MS + 5, 'stands');
-  t.deepEqual(lines, ['0 reachable', `${STEADY_MS} away`, `${STEADY_MS + 5} reachable`]);
+    .at(STABLE_MS, 'lost')
+    .at(STABLE_MS + 5, 'stands');
+  t.deepEqual(lines, ['0 reachable', `${STABLE_MS} away`, `${STABLE_MS + 5} reachable`]);
 });
 
 test('a link that comes and goes changes the view once, until it lasts', (t) => {
@@ -53,13 +53,13 @@ test('a link that comes and goes changes the view once, until it lasts', (t) => 
   for (let flap = 0; flap < 50; flap++) {
     judged
       .at(nowMs + 50, 'stands')
-      .at(nowMs + 49 + TRIAL_MS, 'heard')
-      .at(nowMs + 49 + TRIAL_MS, 'lost');
-    nowMs += 49 + TRIAL_MS;
+      .at(nowMs + 49 + PROBATION_MS, 'heard')
+      .at(nowMs + 49 + PROBATION_MS, 'lost');
+    nowMs += 49 + PROBATION_MS;
   }
   t.deepEqual(judged.lines, ['0 reachable', '100 away']);
-  judged.at(nowMs, 'stands').at(nowMs + TRIAL_MS, 'heard');
-  t.deepEqual(judged.lines, ['0 reachable', '100 away', `${nowMs + TRIAL_MS} reachable`]);
+  judged.at(nowMs, 'stands').at(nowMs + PROBATION_MS, 'heard');
+  t.deepEqual(judged.lines, ['0 reachable', '100 away', `${nowMs + PROBATION_MS} reachable`]);
   t.is(judged.reachability.changes, 3);
 });
 
@@ -71,7 +71,7 @@ test('a peer that was started anew counts at once, however short its last link w
 test('a link on trial on which nothing is heard does not count', (t) => {
   const judged = new Judged().at(0, 'stands').at(100, 'lost').at(200, 'stands');
   const { reachability } = judged;
-  judged.nowMs = TRIAL_MS * 10;
-  t.false(reachability.trialEnds(200_000));
+  judged.nowMs = PROBATION_MS * 10;
+  t.false(reachability.tryEndProbation(200_000));
   t.false(reachability.reachable);
 });

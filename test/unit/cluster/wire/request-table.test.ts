@@ -32,16 +32,16 @@ test('replies that nobody waits for are told apart', (t) => {
   const table = new RequestTable<string>(1);
   for (let i = 0; i < 4; i++) table.issue(`r${i}`, PUT_REPLY, i);
   t.is(table.take(1, GET_REPLY), undefined);
-  t.regex(table.replyFault(1, GET_REPLY) ?? '', /GET_REPLY does not answer request 1/);
+  t.regex(table.replyError(1, GET_REPLY) ?? '', /GET_REPLY does not answer request 1/);
   t.is(table.take(2, PUT_REPLY), 'r1');
   t.is(table.take(2, PUT_REPLY), undefined);
-  t.regex(table.replyFault(2, PUT_REPLY) ?? '', /twice/);
+  t.regex(table.replyError(2, PUT_REPLY) ?? '', /twice/);
   t.is(table.takeOldest(), 'r0');
   t.is(table.take(1, PUT_REPLY), undefined);
-  t.is(table.replyFault(1, PUT_REPLY), undefined, 'it has timed out: the reply is only late');
+  t.is(table.replyError(1, PUT_REPLY), undefined, 'it has timed out: the reply is only late');
   for (const id of [5, 0, 0xffffffff]) {
     t.is(table.take(id, PUT_REPLY), undefined);
-    t.regex(table.replyFault(id, PUT_REPLY) ?? '', /never made/);
+    t.regex(table.replyError(id, PUT_REPLY) ?? '', /never made/);
   }
 });
 

@@ -2,7 +2,7 @@ import test from 'ava';
 import type { Party } from '../../../../cluster/wire/handshake.js';
 import { HANDSHAKE_TIME_LIMIT_MS, TICK_MAX_MS } from '../../../../cluster/wire/limits.js';
 import { PeerService } from '../../../../cluster/wire/peer-service.js';
-import { QuietLog } from '../../../../cluster/wire/quiet-log.js';
+import { RateLimitedLog } from '../../../../cluster/wire/rate-limited-log.js';
 import { SeedPeer } from '../../../../cluster/wire/seed-peer.js';
 import { FakeWorld } from './fake-world.js';
 import { ADDRESS, Requests } from './pair.js';
@@ -23,7 +23,7 @@ class Seed {
   async dialled(asker: Partial<Party> = {}): Promise<SeedPeer | string> {
     await this.service.listen(ADDRESS);
     const world = this.world.node();
-    const quietLog = new QuietLog(world.clock, world.log);
+    const quietLog = new RateLimitedLog(world.clock, world.log);
     const dialled = SeedPeer.dial(world, optionsOf({ ...DIALLER, ...asker }), ADDRESS, quietLog);
     this.world.advance(HANDSHAKE_TIME_LIMIT_MS + TICK_MAX_MS);
     return dialled;
@@ -44,17 +44,17 @@ test('a seed tells who it is and answers questions', async (t) => {
     t.is(from.peerId, DIALLER.nodeId);
     from.replyForward(id, Buffer.from(`to ${text}`));
   };
-  const answers = Promise.all([peer.ask(COUNT_KEYS, Buffer.from('a')), peer.ask(COUNT_KEYS, Buffer.from('b'))]);
+  const answers = Promise.all([peer.query(COUNT_KEYS, Buffer.from('a')), peer.query(COUNT_KEYS, Buffer.from('b'))]);
   seed.world.settle();
   t.deepEqual((await answers).map(String), ['to query \x01a', 'to query \x01b']);
   peer.close();
-  t.is(await peer.ask(COUNT_KEYS, Buffer.alloc(0)), 'unreachable');
+  t.is(await peer.query(COUNT_KEYS, Buffer.alloc(0)), 'unreachable');
 });
 
 test('where no link comes to stand the reason is told', async (t) => {
   const nobody = new FakeWorld();
   const node = nobody.node();
-  const refused = SeedPeer.dial(node, optionsOf(DIALLER), ADDRESS, new QuietLog(node.clock, node.log));
+  const refused = SeedPeer.dial(node, optionsOf(DIALLER), ADDRESS, new RateLimitedLog(node.clock, node.log));
   nobody.settle();
   t.is(await refused, 'ECONNREFUSED: nobody listens');
   t.regex(String(await new Seed().dialled({ clusterName: 'other' })), /different cluster names/);
@@ -80,7 +80,7 @@ test('a port for clients that is taken for a seed is told to be one', async (t) 
       closed: () => undefined,
     }));
     const node = world.node();
-    const dialled = SeedPeer.dial(node, optionsOf(DIALLER), ADDRESS, new QuietLog(node.clock, node.log));
+    const dialled = SeedPeer.dial(node, optionsOf(DIALLER), ADDRESS, new RateLimitedLog(node.clock, node.log));
     world.settle();
     t.regex(String(await dialled), reason);
     listener.close();
@@ -93,13 +93,13 @@ test('a question that is not answered, declined or cut off has no answer, and le
   seed.requests.answer = ({ from, id, text }) => {
     if (text.endsWith('declined')) from.decline(id);
   };
-  const late = peer.ask(COUNT_KEYS, Buffer.from('late'));
-  const declined = peer.ask(COUNT_KEYS, Buffer.from('declined'));
+  const late = peer.query(COUNT_KEYS, Buffer.from('late'));
+  const declined = peer.query(COUNT_KEYS, Buffer.from('declined'));
   seed.world.settle();
   t.is(await declined, 'refused');
   seed.world.advance(1_100);
   t.is(await late, 'timeout');
-  const cut = peer.ask(COUNT_KEYS, Buffer.from('cut'));
+  const cut = peer.query(COUNT_KEYS, Buffer.from('cut'));
   seed.world.network.cutAll();
   seed.world.settle();
   t.is(await cut, 'unreachable');

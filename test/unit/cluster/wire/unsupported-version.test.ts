@@ -46,5 +46,5 @@ test('a node that speaks only later versions is refused with both ranges', async
   t.true(world.logText().includes(`one side speaks ${VERSION_MIN} to ${VERSION_MAX}, the other ${later} to ${later}`));
   const hello = new DiallingHandshake({ ...DIALLER, ...CURRENT }, DIALLER_NONCE, LISTENER.nodeId).hello();
   const listener = new ListeningHandshake({ ...LISTENER, versionMin: later, versionMax: later }, LISTENER_NONCE);
-  t.like(listener.receive(HELLO, hello), { step: 'refuse', reason: 'version', tell: true });
+  t.like(listener.receive(HELLO, hello), { step: 'refuse', reason: 'version', notifyPeer: true });
 });

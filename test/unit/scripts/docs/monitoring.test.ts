@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import test from 'ava';
-import { ask } from '../../../../scripts/harness/processes/ask.js';
+import { sendCommand } from '../../../../scripts/harness/processes/send-command.js';
 import { waitUntil } from '../../../../scripts/harness/processes/wait.js';
 import { READY_MS } from '../../../integration/processes.js';
 import { LiveServer } from '../../server/commands/live-server.js';
@@ -15,7 +15,7 @@ test('INFO has the fields that the page on monitoring names', async (t) => {
   for (const [, names = '', section = ''] of rows) {
     // A node without TLS has no certificate.
     if (section === 'tls') continue;
-    const info = String(await ask(server.port, 'INFO', section));
+    const info = String(await sendCommand(server.port, 'INFO', section));
     for (const [, name] of names.matchAll(/`(\w+)`/g)) t.true(info.includes(`\n${name}:`), `${name} in ${section}`);
   }
 });

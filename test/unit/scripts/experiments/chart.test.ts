@@ -1,7 +1,7 @@
 import test from 'ava';
 import { barChart, lineChart } from '../../../../scripts/experiments/chart.js';
 
-const TITLES = { title: 'reads < writes & both', subtitle: 'on 5 nodes', across: 'seconds', up: 'ms' };
+const TITLES = { title: 'reads < writes & both', subtitle: 'on 5 nodes', xLabel: 'seconds', yLabel: 'ms' };
 
 function count(svg: string, pattern: RegExp): number {
   return (svg.match(pattern) ?? []).length;

@@ -1,7 +1,7 @@
 import test from 'ava';
 import { mergedItems } from '../../../../scripts/experiments/cart.js';
 import { EXPERIMENTS, type Plan, readPlan } from '../../../../scripts/experiments/plan.js';
-import { Dice } from '../../../../scripts/experiments/requests.js';
+import { SeededRandom } from '../../../../scripts/experiments/requests.js';
 import { shares } from '../../../../scripts/experiments/versions.js';
 import { HELP } from '../../../../scripts/harness/processes/command-line.js';
 
@@ -41,7 +41,7 @@ test('versions of a cart are merged by the union of their items', (t) => {
 
 test('the same seed draws the same numbers, all of them below the end', (t) => {
   const draw = () => {
-    const dice = new Dice(7);
+    const dice = new SeededRandom(7);
     return Array.from({ length: 1_000 }, () => dice.below(10));
   };
   t.deepEqual(draw(), draw());

@@ -8,21 +8,21 @@ const LOAD: SimulatedLoad = {
   clients: 20,
   measured: 40,
   times: {
-    asked: { transaction: 60, key: 10, lead: 30 },
-    lead: { part: 60, key: 10, letGo: 40 },
+    origin: { transaction: 60, key: 10, leader: 30 },
+    leader: { part: 60, key: 10, unlock: 40 },
     replica: { part: 15, key: 5 },
   },
   keys: 4,
-  leads: 1,
-  areSameLeads: false,
+  leaders: 1,
+  areSameLeaders: false,
 };
-const CROWDED: SimulatedLoad = { ...LOAD, areSameLeads: true };
+const CROWDED: SimulatedLoad = { ...LOAD, areSameLeaders: true };
 /** Both tests look at it. */
 const crowded = await simulateLoad(CROWDED);
 
 test('a simulated cluster takes more transactions if each has one lead, and not all the same', async (t) => {
   const focused = await simulateLoad(LOAD);
-  const scattered = await simulateLoad({ ...LOAD, leads: 4 });
+  const scattered = await simulateLoad({ ...LOAD, leaders: 4 });
   t.is(focused.failed + scattered.failed + crowded.failed, 0);
   t.true(focused.rate > 1.2 * scattered.rate, `${focused.rate} and ${scattered.rate} a second`);
   t.true(focused.rate > 1.2 * crowded.rate, `${focused.rate} and ${crowded.rate} a second`);

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import test from 'ava';
 import type { LogFields } from '../../../../cluster/ports/log.js';
 import type { Timer } from '../../../../cluster/ports/timers.js';
-import { type AccessClient, AccessControl, type LoginVerdict } from '../../../../server/acl/access-control.js';
+import { type AccessClient, AccessControl, type LoginResult } from '../../../../server/acl/access-control.js';
 import { FAILURES_FREE, WAITING_MAX } from '../../../../server/acl/limits.js';
 import type { Login } from '../../../../server/acl/login.js';
 import { completeConfig, type GivenValues } from '../../../../server/config/config.js';
@@ -67,15 +67,15 @@ class World {
   }
 
   connect(host = '10.0.0.1'): FakeClient {
-    const client = new FakeClient(this.access.open(), `${host}:${5000 + this.clients.length}`);
+    const client = new FakeClient(this.access.createLogin(), `${host}:${5000 + this.clients.length}`);
     this.clients.push(client);
     return client;
   }
 
   /** The verdicts as they come, `later` first where it waits. */
-  logIn(client: FakeClient, name: string, password: string): (LoginVerdict | 'later')[] {
-    const verdicts: (LoginVerdict | 'later')[] = [];
-    const late = (verdict: LoginVerdict): void => {
+  logIn(client: FakeClient, name: string, password: string): (LoginResult | 'later')[] {
+    const verdicts: (LoginResult | 'later')[] = [];
+    const late = (verdict: LoginResult): void => {
       verdicts.push(verdict);
     };
     verdicts.unshift(this.access.logIn(client, name, Buffer.from(password), 'AUTH', late));
@@ -93,13 +93,13 @@ class World {
 test('who has to log in is a stranger until a login succeeds, and again when it starts over', (t) => {
   const world = new World({ requirepass: 'sesame' });
   const client = world.connect();
-  const flags = (): boolean[] => [client.login.isStranger, client.login.isUnrestricted, client.login.isAuthenticated];
+  const flags = (): boolean[] => [client.login.needsAuth, client.login.isUnrestricted, client.login.isAuthenticated];
   t.deepEqual(flags(), [true, false, false]);
   t.deepEqual(world.logIn(client, 'default', 'simsim'), ['wrong']);
   t.deepEqual(flags(), [true, false, false]);
   t.deepEqual(world.logIn(client, 'default', 'sesame'), ['welcome']);
   t.deepEqual(flags(), [false, true, true]);
-  world.access.begin(client.login);
+  world.access.resetLogin(client.login);
   t.deepEqual(flags(), [true, false, false]);
 });
 
@@ -114,7 +114,7 @@ test('connections that are there follow what becomes of their user', (t) => {
   // Whoever is in stays in when a password is set; who comes then is not.
   world.settings.change([['requirepass', 'sesame']]);
   t.true(other.login.isUnrestricted);
-  t.true(world.connect().login.isStranger);
+  t.true(world.connect().login.needsAuth);
 });
 
 test('the connections of a user who is removed are closed; who did it is answered first', (t) => {
@@ -130,10 +130,10 @@ test('a login of an address that keeps failing waits, even if it is right, and o
   const client = world.connect();
   for (let i = 0; i < FAILURES_FREE; i++) t.deepEqual(world.logIn(client, 'default', 'simsim'), ['wrong']);
   const verdicts = world.logIn(client, 'default', 'sesame');
-  t.deepEqual([verdicts, client.login.isStranger], [['later'], true]);
+  t.deepEqual([verdicts, client.login.needsAuth], [['later'], true]);
   t.deepEqual(world.logIn(world.connect('10.0.0.2'), 'default', 'sesame'), ['welcome']);
   world.pass(50);
-  t.deepEqual([verdicts, client.login.isStranger], [['later', 'welcome'], false]);
+  t.deepEqual([verdicts, client.login.needsAuth], [['later', 'welcome'], false]);
 });
 
 test('so many logins of an address wait at a time; others are refused as late, whatever their password', (t) => {
@@ -157,7 +157,7 @@ test('a login whose client has gone is not looked at', (t) => {
   world.logIn(client, 'default', 'sesame');
   client.close('it has gone');
   world.pass(50);
-  t.true(client.login.isStranger);
+  t.true(client.login.needsAuth);
 });
 
 test('an ACL file that leaves the user default open is warned of, at the start and when it is loaded', (t) => {
@@ -192,7 +192,7 @@ test('a failed login is logged with its address, and with a name only if a user 
 
 test('protected mode turns away who is elsewhere, as long as the default user needs no password', (t) => {
   const world = new World();
-  const isServed = (address: string): boolean => world.access.doorFault(address) === undefined;
+  const isServed = (address: string): boolean => world.access.protectedModeError(address) === undefined;
   const local = ['127.0.0.1', '127.1.2.3', '::1', '::ffff:127.0.0.1'];
   t.true(local.every(isServed));
   t.deepEqual(['10.0.0.1', '128.0.0.1', '::2', '::ffff:10.0.0.1', 'fe80::1'].filter(isServed), []);

@@ -1,6 +1,6 @@
 import test from 'ava';
 import fc from 'fast-check';
-import { RULE_FAULTS } from '../../../../server/acl/selector-rules.js';
+import { RULE_ERRORS } from '../../../../server/acl/selector-rules.js';
 import { User } from '../../../../server/acl/user.js';
 import { applyUserRule, mergeSelectors, withoutPassword } from '../../../../server/acl/user-rules.js';
 import { catalogue, userOf } from './fixtures.js';
@@ -45,7 +45,7 @@ test('no rule throws, and one that is refused says why', (t) => {
       }
       for (const rule of merged.rules) {
         const fault = applyUserRule(user, rule, false);
-        t.true(fault === undefined || fault in RULE_FAULTS);
+        t.true(fault === undefined || fault in RULE_ERRORS);
       }
       t.regex(user.describe(), /^(?:on|off) /);
     }),

@@ -45,7 +45,7 @@ test('users stand in the file as in redis.conf, with spaces, quotes and semicolo
     ['alice', 'bob', 'default'],
   );
   t.is(store.find('alice')?.selectors.length, 1);
-  t.is(store.find('default')?.isOn, false);
+  t.is(store.find('default')?.isEnabled, false);
   t.deepEqual(store.find('bob')?.passwords, storeOfFile('user x ">with space"').find('x')?.passwords);
   t.not(store.find('bob')?.passwords[0], store.find('alice')?.passwords[0]);
 });

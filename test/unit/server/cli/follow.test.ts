@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import test, { type ExecutionContext } from 'ava';
 import { runBackup } from '../../../../server/cli/export.js';
 import { runFollow } from '../../../../server/cli/follow.js';
-import { ErrorAtAddress, messageOf } from '../../../../server/client/connection-options.js';
+import { messageOf, RemoteServerError } from '../../../../server/client/connection-options.js';
 import { SourceNodes } from '../../../../server/migration/from-redis/source-nodes.js';
 import { sourceTlsFiles } from '../../../../server/migration/from-redis/source-tls.js';
 import { TIMEOUTS } from '../../../../server/migration/to-redis/limits.js';
@@ -90,8 +90,8 @@ test('tls-replication does not turn on TLS for REPLICAOF, and replicaof-tls does
 
 test('only who names a node by options is told of options', (t) => {
   const unreachable = new Error("127.0.0.1:1 can't be reached: no");
-  t.is(messageOf(unreachable), `${unreachable.message} (-p asks at another port)`);
-  t.is(messageOf(new ErrorAtAddress(unreachable)), unreachable.message);
+  t.is(messageOf(unreachable), `${unreachable.message} (use -p for another port)`);
+  t.is(messageOf(new RemoteServerError(unreachable)), unreachable.message);
   t.regex(messageOf(new Error('NOAUTH')), /REDISCLI_AUTH/);
 });
 

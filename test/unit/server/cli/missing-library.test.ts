@@ -2,7 +2,7 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import test from 'ava';
-import { placeOf } from '../../../../server/cli/missing-library.js';
+import { npmPrefixArgs } from '../../../../server/cli/missing-library.js';
 
 test('a missing library is installed beside the program, in its project or among the global packages', (t) => {
   const folder = mkdtempSync(join(tmpdir(), 'cartwheel-place-'));
@@ -10,6 +10,6 @@ test('a missing library is installed beside the program, in its project or among
   const project = join(folder, 'project');
   mkdirSync(project);
   writeFileSync(join(project, 'package.json'), '{}');
-  t.is(placeOf(join(project, 'node_modules', 'cartwheel')), `--prefix ${project}`);
-  t.is(placeOf(join(folder, 'lib', 'node_modules', 'cartwheel')), `--global --prefix ${folder}`);
+  t.is(npmPrefixArgs(join(project, 'node_modules', 'cartwheel')), `--prefix ${project}`);
+  t.is(npmPrefixArgs(join(folder, 'lib', 'node_modules', 'cartwheel')), `--global --prefix ${folder}`);
 });

@@ -20,10 +20,10 @@ test('the first signal says what follow waits for, and a second of either kind e
   for (const first of ['SIGINT', 'SIGTERM'] as const) {
     for (const second of ['SIGINT', 'SIGTERM'] as const) {
       const { said, codes, signals } = start();
-      signals.take(first);
+      signals.onSignal(first);
       t.regex(said[0], /waiting for the cluster/);
       t.deepEqual(codes, []);
-      signals.take(second);
+      signals.onSignal(second);
       t.deepEqual(codes, [130]);
     }
   }
@@ -32,7 +32,7 @@ test('the first signal says what follow waits for, and a second of either kind e
 test('after a signal, follow exits with 1 once it has made no progress for a while', (t) => {
   const { copying, said, codes, signals, pass } = start();
   pass(2 * STALLED_S);
-  signals.take('SIGTERM');
+  signals.onSignal('SIGTERM');
   pass(STALLED_S - 1);
   copying.progress++;
   pass(STALLED_S);

@@ -25,7 +25,8 @@ test('a key that a server cannot read is unverified', async (t) => {
 });
 
 test('a value of a module never counts as equal', async (t) => {
-  const reader = (type: string) => ({ ask: async () => type, askIfKnown: async () => -1 }) as unknown as KeyReader;
+  const reader = (type: string) =>
+    ({ request: async () => type, requestIfSupported: async () => -1 }) as unknown as KeyReader;
   const compare = (type: string) =>
     compareKey([reader('ReJSON-RL'), reader(type)], { ttlToleranceMs: 0, ignoresSiblings: false }, new Semaphore(1));
   t.regex(String((await compare('none'))?.reason), /^missing .* ReJSON-RL cannot be compared/);

@@ -4,7 +4,7 @@ import { NodeTimers } from '../../../../cluster/ports/node-timers.js';
 import { MemoryStore } from '../../../../cluster/storage/disk/memory-store.js';
 import { NodeClient } from '../../../../server/client/node-client.js';
 import { FileParser } from '../../../../server/datatypes/rdb/file-parser.js';
-import { sealed } from '../../../../server/datatypes/rdb/payload.js';
+import { appendFooter } from '../../../../server/datatypes/rdb/payload.js';
 import { restored } from '../../../../server/datatypes/rdb/value-payload.js';
 import { RDB_VERSION } from '../../../../server/datatypes/rdb/versioned-payload.js';
 import { KeyExport } from '../../../../server/migration/import-export/export-keys.js';
@@ -33,7 +33,7 @@ async function clientOf(t: ExecutionContext, { port }: LiveServer): Promise<Node
 async function fill(client: NodeClient, key: string, count: number): Promise<void> {
   for (let first = 0; first < count; first += AT_ONCE) {
     const numbers = Array.from({ length: AT_ONCE }, (_, at) => ((first + at) * 7_919) % count);
-    await client.ask('ARMSET', key, ...numbers.flatMap((number) => [`${BigInt(number) * APART}`, `${number}`]));
+    await client.call('ARMSET', key, ...numbers.flatMap((number) => [`${BigInt(number) * APART}`, `${number}`]));
   }
 }
 
@@ -62,27 +62,27 @@ test.serial(
     };
     const client = await clientOf(t, await started(t, {}, undefined, store));
     await fill(client, 'long', LONG);
-    t.is(await client.ask('ARCOUNT', 'long'), LONG);
-    t.is(String(await client.ask('ARLEN', 'long')), `${BigInt(LONG - 1) * APART + 1n}`);
-    t.is(String(await client.ask('AROP', 'long', '0', FAR, 'SUM')), `${(LONG * (LONG - 1)) / 2}`);
-    t.is(String(await client.ask('ARSCAN', 'long', `${2n * APART}`, '1')), `${2n * APART},2,${APART},1`);
-    t.deepEqual(await client.ask('ARGREP', 'long', '-', '+', 'RE', '^0*3$'), [Number(3n * APART)]);
+    t.is(await client.call('ARCOUNT', 'long'), LONG);
+    t.is(String(await client.call('ARLEN', 'long')), `${BigInt(LONG - 1) * APART + 1n}`);
+    t.is(String(await client.call('AROP', 'long', '0', FAR, 'SUM')), `${(LONG * (LONG - 1)) / 2}`);
+    t.is(String(await client.call('ARSCAN', 'long', `${2n * APART}`, '1')), `${2n * APART},2,${APART},1`);
+    t.deepEqual(await client.call('ARGREP', 'long', '-', '+', 'RE', '^0*3$'), [Number(3n * APART)]);
     const costs: number[] = [];
     for (let at = 1; at <= 9; at++) {
       storedBytes = 0;
-      t.is(await client.ask('ARSET', 'long', `${at}`, 'new'), 1);
+      t.is(await client.call('ARSET', 'long', `${at}`, 'new'), 1);
       costs.push(storedBytes);
     }
     // The node stores other things now and then.
     t.true(Math.min(...costs) > 0 && Math.min(...costs) < 300, `${costs}`);
-    t.is(await client.ask('ARDELRANGE', 'long', '1', FAR), LONG - 1 + costs.length);
-    t.is(await client.ask('ARLEN', 'long'), 1);
+    t.is(await client.call('ARDELRANGE', 'long', '1', FAR), LONG - 1 + costs.length);
+    t.is(await client.call('ARLEN', 'long'), 1);
   },
 );
 
 test.serial('an array with more elements than fit in memory answers what names its indexes', async (t) => {
   const client = await (
-    await started(t, {}, undefined, undefined, { smallElementsMax: 8, openElementsMax: 200 })
+    await started(t, {}, undefined, undefined, { smallElementsMax: 8, loadedElementsMax: 200 })
   ).connect();
   await client.ask('ARINSERT k a b');
   for (let at = 2; at < 300; at++) await client.ask(`ARSET k ${at} v${at}`);
@@ -97,28 +97,28 @@ test.serial('an array with more elements than fit in memory answers what names i
 test.serial('a long array comes back from a file for Redis 8, and a file for 7.0 names it as left out', async (t) => {
   const client = await clientOf(t, await started(t));
   await fill(client, 'long', 2 * AT_ONCE);
-  await client.ask('ARSEEK', 'long', '77');
-  await client.ask('SET', 'text', 'x');
-  const payload = await client.ask('DUMP', 'long');
+  await client.call('ARSEEK', 'long', '77');
+  await client.call('SET', 'text', 'x');
+  const payload = await client.call('DUMP', 'long');
   const [older, , losses] = await exported(client, RDB_VERSION.redis70);
   t.deepEqual([older.written, older.arrays, losses], [1, 1, ['long array']]);
   const [, file] = await exported(client, RDB_VERSION.redis88);
-  await client.ask('FLUSHALL');
+  await client.call('FLUSHALL');
   const [keys, parser] = [new KeyImport(client, false), new FileParser()];
-  for (const entry of [...parser.push(file), ...parser.last()]) await keys.take(entry);
+  for (const entry of [...parser.push(file), ...parser.flush()]) await keys.take(entry);
   await keys.end();
   t.is(keys.counts.written, 2);
-  t.is(await client.ask('COPY', 'long', 'copy'), 1);
-  t.is(String(await client.ask('RESTORE', 'restored', '0', payload as Buffer)), 'OK');
-  for (const key of ['long', 'copy', 'restored']) t.deepEqual(await client.ask('DUMP', key), payload, key);
-  t.is(await client.ask('ARNEXT', 'long'), 77);
-  t.is(await client.ask('TTL', 'long'), -1);
+  t.is(await client.call('COPY', 'long', 'copy'), 1);
+  t.is(String(await client.call('RESTORE', 'restored', '0', payload as Buffer)), 'OK');
+  for (const key of ['long', 'copy', 'restored']) t.deepEqual(await client.call('DUMP', key), payload, key);
+  t.is(await client.call('ARNEXT', 'long'), 77);
+  t.is(await client.call('TTL', 'long'), -1);
 });
 
 test('a payload whose array is empty, has an index twice or one that is too high is refused', (t) => {
   const element = [0, 1, 97];
   const highest = [0x81, ...Array(8).fill(255)];
-  const of = (...bytes: number[]) => restored(sealed([Buffer.of(28, ...bytes)], 14), 100);
+  const of = (...bytes: number[]) => restored(appendFooter([Buffer.of(28, ...bytes)], 14), 100);
   t.like(of(1, 0, 5, ...element), { type: 'array' });
   t.is(of(0, 1, 5), 'data');
   t.is(of(2, 0, 5, ...element, 5, ...element), 'data');
@@ -129,8 +129,8 @@ test('a payload whose array is empty, has an index twice or one that is too high
 
 test.serial('ARGREP ends where a matcher that goes back would not, and refuses what would take too long', async (t) => {
   const client = await clientOf(t, await started(t));
-  const grep = (expression: string) => client.ask('ARGREP', 'k', '-', '+', 'RE', expression);
-  await client.ask('ARSET', 'k', '0', 'a'.repeat(100_000));
+  const grep = (expression: string) => client.call('ARGREP', 'k', '-', '+', 'RE', expression);
+  await client.call('ARSET', 'k', '0', 'a'.repeat(100_000));
   t.deepEqual(await grep('(a+)+b'), []);
   t.deepEqual(await grep(`${'('.repeat(1_000)}a${')'.repeat(1_000)}`), [0]);
   t.regex(String(await grep('((a{255}){255}){255}')), /too large, maximum is 10000 states$/);

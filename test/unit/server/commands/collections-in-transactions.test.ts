@@ -161,16 +161,16 @@ test.serial('a long list stays as a script has left it, and is read again if tha
   await client.ask(`RPUSH kept ${'x '.repeat(SIZES.large)}`);
   await client.ask('LLEN kept');
   t.is(await push('first'), ':601\r\n');
-  const { change } = ElementRuns.prototype;
+  const { applyRow } = ElementRuns.prototype;
   const { successor } = Slot.prototype;
   t.teardown(() => {
-    ElementRuns.prototype.change = change;
+    ElementRuns.prototype.applyRow = applyRow;
     Slot.prototype.successor = successor;
   });
   let rowsRead = 0;
-  ElementRuns.prototype.change = function (this: ElementRuns, ...given) {
+  ElementRuns.prototype.applyRow = function (this: ElementRuns, ...given) {
     rowsRead++;
-    return change.apply(this, given);
+    return applyRow.apply(this, given);
   };
   t.deepEqual([await push('a'), await push('b')], [':602\r\n', ':603\r\n']);
   // If another node is the leader, each script reloads the one row that the previous script has written.

@@ -1,6 +1,6 @@
 import test from 'ava';
 import type { Failure } from '../../../../cluster/failure.js';
-import { ofPart } from '../../../../cluster/quorum/outcome.js';
+import { asPartialWrite } from '../../../../cluster/quorum/outcome.js';
 import { failureText } from '../../../../server/commands/errors.js';
 
 /** Redis says these only of what did not run, so client libraries send such a command again. */
@@ -38,7 +38,7 @@ test('no client library sends a command again that may have taken effect', (t) =
 
 test('nor one of which another part may have taken effect', (t) => {
   for (const failure of ALL) {
-    const text = failureText(ofPart(failure));
+    const text = failureText(asPartialWrite(failure));
     t.notRegex(text, SENT_AGAIN);
     t.notRegex(text, /nothing was written/);
   }

@@ -2,7 +2,7 @@
 import test from 'ava';
 import { Cluster, Redis } from 'ioredis';
 import { createCluster } from 'redis';
-import { ask } from '../../../../scripts/harness/processes/ask.js';
+import { sendCommand } from '../../../../scripts/harness/processes/send-command.js';
 import { runProgram } from '../../../integration/processes.js';
 import { LiveServer } from './live-server.js';
 
@@ -16,12 +16,12 @@ test.before(async () => {
   createCluster({ rootNodes: [] });
   cluster = await LiveServer.startCluster(3);
   ports = cluster.map(({ port }) => port);
-  for (const key of KEYS) await ask(ports[0] ?? 0, 'SET', key, '1');
+  for (const key of KEYS) await sendCommand(ports[0] ?? 0, 'SET', key, '1');
 });
 test.after.always(() => Promise.all(cluster.map((server) => server.stop())));
 
 async function setScope(scope: string): Promise<void> {
-  for (const port of ports) await ask(port, 'CONFIG', 'SET', 'scan-scope', scope);
+  for (const port of ports) await sendCommand(port, 'CONFIG', 'SET', 'scan-scope', scope);
 }
 
 const sumOf = (counts: readonly number[]) => counts.reduce((sum, count) => sum + count, 0);
@@ -36,7 +36,7 @@ test.serial('redis-cli --cluster info and call count each key once, without an o
   const counts = [...(await cli('call', 'dbsize')).matchAll(/^127\S+: (\d+)/gm)].map(([, count]) => Number(count));
   t.is(counts.length, 3);
   t.is(sumOf(counts), KEYS.length);
-  t.is(await ask(ports[1] ?? 0, 'DBSIZE'), KEYS.length, 'who has not asked for the masters is told of all');
+  t.is(await sendCommand(ports[1] ?? 0, 'DBSIZE'), KEYS.length, 'who has not asked for the masters is told of all');
 });
 
 test.serial('ioredis finds each key once at its masters, with scan-scope node', async (t) => {
@@ -68,7 +68,10 @@ test.serial('node-redis finds each key once at its masters, with scan-scope node
 
 test.serial('SCAN with SCOPE cluster finds all keys at one master, with scan-scope node', async (t) => {
   await setScope('node');
-  const [, found] = (await ask(ports[0] ?? 0, 'SCAN', '0', 'COUNT', '1000', 'SCOPE', 'cluster')) as [string, string[]];
+  const [, found] = (await sendCommand(ports[0] ?? 0, 'SCAN', '0', 'COUNT', '1000', 'SCOPE', 'cluster')) as [
+    string,
+    string[],
+  ];
   t.deepEqual(found.sort(), KEYS);
 });
 
@@ -90,7 +93,7 @@ test.serial('ioredis finds each subscriber once at its masters, with scan-scope 
   t.deepEqual(names.flat().sort(), ['only 0', 'only 1', 'only 2']);
   t.deepEqual(await Promise.all(masters.map((node) => node.pubsub('NUMPAT'))), [1, 1, 1]);
   await setScope('auto');
-  t.deepEqual(await ask(ports[0] ?? 0, 'PUBSUB', 'NUMSUB', 'news'), ['news', 3]);
+  t.deepEqual(await sendCommand(ports[0] ?? 0, 'PUBSUB', 'NUMSUB', 'news'), ['news', 3]);
 });
 
 test.serial(

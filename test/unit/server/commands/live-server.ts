@@ -16,14 +16,14 @@ import { freePorts } from '../../../../scripts/harness/processes/ports.js';
 import { pause } from '../../../../scripts/harness/processes/wait.js';
 import { AccessControl } from '../../../../server/acl/access-control.js';
 import { Dispatcher } from '../../../../server/commands/dispatch.js';
-import { answerStatus } from '../../../../server/commands/dynamo/dynamo-status.js';
+import { registerStatusHandler } from '../../../../server/commands/dynamo/dynamo-status.js';
 import { receiveScripts } from '../../../../server/commands/scripting/received-scripts.js';
 import { Server } from '../../../../server/commands/server.js';
 import { commandRows, keyFunctions } from '../../../../server/commands/table.js';
 import { completeConfig } from '../../../../server/config/config.js';
 import { Settings } from '../../../../server/config/settings.js';
 import { commandSetOf } from '../../../../server/datatypes/key-function.js';
-import { LatencyBook } from '../../../../server/monitoring/node/latency-book.js';
+import { LatencyRegistry } from '../../../../server/monitoring/node/latency-registry.js';
 import { LatencySpikes } from '../../../../server/monitoring/node/latency-spikes.js';
 import { Statistics } from '../../../../server/monitoring/node/statistics.js';
 import { ClientRegistry } from '../../../../server/net/connection/client-registry.js';
@@ -46,7 +46,7 @@ const CRLF = '\r\n';
 const quiet = (): void => undefined;
 const log: Log = { debug: quiet, info: quiet, warn: quiet, error: quiet };
 
-type Sizes = Pick<NodeOptions, 'openElementsMax' | 'smallElementsMax'>;
+type Sizes = Pick<NodeOptions, 'loadedElementsMax' | 'smallElementsMax'>;
 
 export class LiveServer {
   /** How often a client has asked the server to stop. */
@@ -94,7 +94,7 @@ export class LiveServer {
     sizes: Sizes = {},
   ): Promise<LiveServer> {
     const timers = new NodeTimers();
-    const latencies = new LatencyBook(timers);
+    const latencies = new LatencyRegistry(timers);
     const world = { clock: nodeClock, timers, random: nodeRandom, transport: nodeTransport, latencies, log };
     const config = completeConfig({ port: 0, ...given });
     const alone = { host: '127.0.0.1', port: 1, peerPort: 2 };
@@ -138,7 +138,7 @@ export class LiveServer {
         live.stopsAsked++;
       },
     });
-    answerStatus(server);
+    registerStatusHandler(server);
     const listener = new ClientListener(world, clients, limits, new Dispatcher(server, commands));
     receiveScripts(server, listener);
     const port = await listener.listen({ bind: ['127.0.0.1'], port: config.port, backlog: 16 });

@@ -2,7 +2,7 @@ import test, { type ExecutionContext } from 'ava';
 import { ScriptRecord } from '../../../../server/commands/scripting/script-record.js';
 import { commandRows } from '../../../../server/commands/table.js';
 import { CommandTable } from '../../../../server/protocol/catalog/command-table.js';
-import { answersAtOnce } from '../../../../server/protocol/catalog/described-command.js';
+import { repliesSynchronously } from '../../../../server/protocol/catalog/described-command.js';
 import { requestOf } from '../../../commands/request.js';
 import { oddCommand } from '../../../fuzz/hostile-requests.js';
 import { Prng } from '../../../simulation/prng.js';
@@ -245,7 +245,7 @@ test('whatever a script may ask for is answered at once, also with many keys', a
     const [name = many[0], subcommand = many[0]] = words;
     const command = name && commands.find(name);
     const row = (subcommand && command?.subcommands?.find(subcommand)?.row) ?? command?.row;
-    if (row === undefined || !answersAtOnce(row)) continue;
+    if (row === undefined || !repliesSynchronously(row)) continue;
     const script = ['EVAL', 'return redis.pcall(unpack(ARGV))', '0'].map((word) => Buffer.from(word));
     const reply = await client.ask(requestOf([...script, ...words]).toString('latin1'));
     t.notRegex(reply, /not allowed from script/, `${words.slice(0, 8).join(' ').slice(0, 200)}`);

@@ -12,7 +12,7 @@ const OPTIONS = { partitions: 16, durability: 'log' };
 
 /** Its scans of keys give nothing until `release`. */
 class SlowScans implements Store {
-  readonly room = { isShort: false };
+  readonly diskSpace = { isLow: false };
   readonly #inner: Store;
   readonly #released: Promise<void>;
   release: () => void = () => undefined;

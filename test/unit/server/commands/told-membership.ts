@@ -2,7 +2,7 @@
 import assert from 'node:assert';
 import type {
   ElasticMembership,
-  GossipFigures,
+  GossipStats,
   Member,
   MemberAddress,
   MemberState,
@@ -102,7 +102,7 @@ export class ToldMembership implements ElasticMembership {
     return this.#answer(`meet ${host}:${port}@${peerPort}`);
   }
 
-  onCopy(): void {
+  onDuplicate(): void {
     // There is none.
   }
 
@@ -118,8 +118,8 @@ export class ToldMembership implements ElasticMembership {
     return this.ownState;
   }
 
-  figures(): GossipFigures {
-    return { events: 5, historyDigest: 'ab'.repeat(8), holdingsDigest: 'cd'.repeat(8), lastGossipMsAgo: 250 };
+  stats(): GossipStats {
+    return { events: 5, historyDigest: 'ab'.repeat(8), ownershipDigest: 'cd'.repeat(8), lastGossipMsAgo: 250 };
   }
 
   #answer(asked: string): Promise<string | undefined> {

@@ -7,7 +7,7 @@ const MANY = byMode(240, 1_200);
 const TOO_MANY = /^-ERR this key has too many elements for the memory of its node: .*\r\n$/;
 const FULL = /^-OOM this key has too many elements for the memory of its node: /;
 
-const cluster = await LiveServer.startCluster(2, {}, { smallElementsMax: 8, openElementsMax: OPEN_MAX });
+const cluster = await LiveServer.startCluster(2, {}, { smallElementsMax: 8, loadedElementsMax: OPEN_MAX });
 test.after.always(() => Promise.all(cluster.map((live) => live.stop())));
 
 for (const [at, live] of cluster.entries()) {

@@ -11,7 +11,7 @@ export function givenFiles(contents: Readonly<Record<string, string | Buffer>>):
       if (content === undefined) throw new Error('no such file');
       return typeof content === 'string' ? bytesOf(content) : content.toString('latin1');
     },
-    isThere: (path) => names.includes(relative('', path)),
+    exists: (path) => names.includes(relative('', path)),
     list: (folder) =>
       names.filter((name) => dirname(`./${name}`) === `./${relative('', folder)}`).map((name) => basename(name)),
   };

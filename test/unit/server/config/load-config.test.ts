@@ -2,8 +2,8 @@ import { resolve } from 'node:path';
 import test, { type ExecutionContext } from 'ava';
 import type { Config } from '../../../../server/config/config.js';
 import { ConfigError } from '../../../../server/config/config-lines.js';
-import { asksFor, loadConfig } from '../../../../server/config/load-config.js';
-import { withoutEffect } from '../../../../server/config/redis-options.js';
+import { loadConfig, subcommandOf } from '../../../../server/config/load-config.js';
+import { ignoredOptionsMessage } from '../../../../server/config/redis-options.js';
 import { givenFiles } from './given-files.js';
 
 const SECRET = 'sixteen letters!';
@@ -86,23 +86,23 @@ test('options that only Redis has do not keep a node from starting, and those th
     appendonly: 'yes',
   });
   t.is(
-    withoutEffect({ hz: '1', 'syslog-ident': 'x', 'dynamic-hz': 'no' }),
-    'options of Redis that have no effect here: hz, dynamic-hz (this works differently here); syslog-ident (the log goes to logfile, in one form)',
+    ignoredOptionsMessage({ hz: '1', 'syslog-ident': 'x', 'dynamic-hz': 'no' }),
+    'options of Redis that have no effect here: hz, dynamic-hz (these tune Redis internals that Cartwheel does not share); syslog-ident (the log goes to logfile, in one form)',
   );
-  t.is(withoutEffect(load({ argv: ['--appendonly', 'no', '--save', ''] }).foreign), undefined);
+  t.is(ignoredOptionsMessage(load({ argv: ['--appendonly', 'no', '--save', ''] }).foreign), undefined);
   t.is(load({ argv: ['c.conf'], files: { 'c.conf': 'save 900 1\nsave 300 10' } }).foreign.save, '900 1 300 10');
 });
 
 test('a line that asks for a primary starts a node, and the log says what to do', (t) => {
   for (const line of ['replicaof 10.0.0.1 6379', 'slaveof 10.0.0.1 6379']) {
     const { foreign } = load({ argv: ['c.conf'], files: { 'c.conf': line } });
-    t.regex(withoutEffect(foreign) ?? '', /replicaof \(.*REPLICAOF/);
+    t.regex(ignoredOptionsMessage(foreign) ?? '', /replicaof \(.*REPLICAOF/);
   }
   const wrong = { argv: ['c.conf'], files: { 'c.conf': 'notify-keyspace-events KEq' } };
   t.regex(messageOf(t, wrong), /Invalid event class character/);
   const harmless =
     'notify-keyspace-events ""\nmin-replicas-to-write 0\nmaxmemory-policy NoEviction\ntls-replication no';
-  t.is(withoutEffect(load({ argv: ['c.conf'], files: { 'c.conf': harmless } }).foreign), undefined);
+  t.is(ignoredOptionsMessage(load({ argv: ['c.conf'], files: { 'c.conf': harmless } }).foreign), undefined);
 });
 
 test('options of Redis stand for ours, where ours are not given', (t) => {
@@ -117,7 +117,7 @@ test('options of Redis stand for ours, where ours are not given', (t) => {
   t.is(loaded('appendonly yes\nappendfsync always').durability, 'fsync');
   t.is(loaded('appendonly yes\nappendfsync always\ndurability log').durability, 'log');
   t.is(loaded('appendfsync always').durability, 'log');
-  t.is(withoutEffect(loaded('appendonly no\nappendfsync always\ncluster-port 7').foreign), undefined);
+  t.is(ignoredOptionsMessage(loaded('appendonly no\nappendfsync always\ncluster-port 7').foreign), undefined);
 });
 
 test('an option has all the names that it had in any version', (t) => {
@@ -145,7 +145,7 @@ test('options of modules are taken', (t) => {
   const file = 'loadmodule ./modules/rejson.so\nloadmodule ./b.so x\nsearch-timeout 500\nbf.error-rate 0.1';
   const { foreign } = load({ argv: ['c.conf'], files: { 'c.conf': file } });
   t.is(foreign.loadmodule, './modules/rejson.so ./b.so x');
-  t.regex(withoutEffect(foreign) ?? '', /loadmodule \(there are no modules.*search-timeout, bf\.error-rate/);
+  t.regex(ignoredOptionsMessage(foreign) ?? '', /loadmodule \(there are no modules.*search-timeout, bf\.error-rate/);
 });
 
 test('the policies of Redis say what goes when memory is full', (t) => {
@@ -318,7 +318,7 @@ test('a malformed keyspace row names itself and its form, wherever it stands', (
 test('a word that is neither known nor a file is named, with the one that may have been meant', (t) => {
   for (const [word, meant] of [
     ['staus', /^'staus' is no word that cartwheel knows, nor a file: did you mean 'cartwheel status'\?/],
-    ['STATUS', /^'STATUS' is no word .*: cartwheel --help tells what there is/],
+    ['STATUS', /^'STATUS' is no word .*: see cartwheel --help/],
     ['help', /did you mean 'cartwheel --help'\?/],
     ['versoin', /did you mean 'cartwheel --version'\?/],
     ['start', /^'start' is no word/],
@@ -374,12 +374,12 @@ test('a file that can not be read is named', (t) => {
 });
 
 test('help and version are asked for by the first word', (t) => {
-  t.is(asksFor(['--help']), 'help');
-  t.is(asksFor(['-v']), 'version');
-  t.is(asksFor(['backup', 'night.rdb']), 'backup');
-  t.is(asksFor(['restore', 'night.rdb']), 'import');
-  t.is(asksFor(['c.conf']), undefined);
-  t.is(asksFor([]), undefined);
+  t.is(subcommandOf(['--help']), 'help');
+  t.is(subcommandOf(['-v']), 'version');
+  t.is(subcommandOf(['backup', 'night.rdb']), 'backup');
+  t.is(subcommandOf(['restore', 'night.rdb']), 'import');
+  t.is(subcommandOf(['c.conf']), undefined);
+  t.is(subcommandOf([]), undefined);
 });
 
 test('deletions must be remembered for longer than hints are kept', (t) => {

@@ -78,7 +78,7 @@ test('words are taken in any letter case and unknown ones are told the known', (
 });
 
 test('texts have a form and a length', (t) => {
-  const word = text(4, { form: /^[a-z]*$/, says: 'small letters' });
+  const word = text(4, { form: /^[a-z]*$/, description: 'small letters' });
   t.is(parsedValue(word.parse('abc')), 'abc');
   t.is(parsedReason(word.parse('ABC')), 'argument must be small letters');
   t.is(parsedReason(word.parse('abcde')), 'argument must have at most 4 characters');

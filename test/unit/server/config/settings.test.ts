@@ -1,6 +1,6 @@
 import test from 'ava';
 import { ALL_OPTIONS, completeConfig, optionRow } from '../../../../server/config/config.js';
-import { usualName } from '../../../../server/config/option-aliases.js';
+import { canonicalName } from '../../../../server/config/option-aliases.js';
 import { helpText, optionTable } from '../../../../server/config/option-table.js';
 import { OPTION_ROWS, propertyOf } from '../../../../server/config/options.js';
 import { redisOption } from '../../../../server/config/redis-options.js';
@@ -133,7 +133,7 @@ test('a secret is never shown, only that there is one', (t) => {
 
 test('what is shown of an option can be read again as the same value', (t) => {
   for (const [name, value] of settingsOf().shown(() => true)) {
-    const type = optionRow(usualName(name))?.type ?? redisOption(usualName(name))?.type;
+    const type = optionRow(canonicalName(name))?.type ?? redisOption(canonicalName(name))?.type;
     t.true(type?.parse(value).ok, `${name} ${value}`);
   }
 });
@@ -143,7 +143,7 @@ test('every option has a default that its own type accepts', (t) => {
   for (const row of ALL_OPTIONS) {
     t.false(names.has(row.name), row.name);
     names.add(row.name);
-    t.deepEqual(row.type.parse(row.type.print(row.fallback)), { ok: true, value: row.fallback }, row.name);
+    t.deepEqual(row.type.parse(row.type.print(row.defaultValue)), { ok: true, value: row.defaultValue }, row.name);
     t.regex(row.name, /^[a-z]+(-[a-z][a-z\d]*)*$/);
     t.true(row.doc.endsWith('.') || row.doc.includes(': '), row.name);
   }
@@ -161,7 +161,7 @@ test('the table of options has a line for each, and the help one for each that c
 test('who guards the options can refuse a change, which then changes nothing', (t) => {
   const settings = settingsOf({});
   const asked: string[] = [];
-  settings.guardedBy((next, names) => {
+  settings.addGuard((next, names) => {
     asked.push(`${names.join()} ${next.maxclients}`);
     return next.maxclients === 7 ? 'not seven' : undefined;
   });

@@ -3,8 +3,8 @@ import { readFileSync } from 'node:fs';
 import test from 'ava';
 import { optionRow } from '../../../../server/config/config.js';
 import { loadConfig } from '../../../../server/config/load-config.js';
-import { usualName } from '../../../../server/config/option-aliases.js';
-import { redisOption, withoutEffect } from '../../../../server/config/redis-options.js';
+import { canonicalName } from '../../../../server/config/option-aliases.js';
+import { ignoredOptionsMessage, redisOption } from '../../../../server/config/redis-options.js';
 import { givenFiles } from './given-files.js';
 
 const SHIPPED = readFileSync('test/unit/server/config/shipped.conf', 'utf8');
@@ -19,13 +19,16 @@ test('a file with all lines that the files of Redis and Valkey have starts a nod
   const config = load(SHIPPED);
   t.is(config.port, 6379);
   t.deepEqual(config.bind, ['127.0.0.1', '-::1']);
-  t.regex(withoutEffect(config.foreign) ?? '', /hz, dynamic-hz.* \(this works differently here\)/);
+  t.regex(
+    ignoredOptionsMessage(config.foreign) ?? '',
+    /hz, dynamic-hz.* \(these tune Redis internals that Cartwheel does not share\)/,
+  );
 });
 
 for (const line of lines) {
   test(`a file may have the line ${line}`, (t) => {
     const [name = ''] = line.split(' ');
     t.notThrows(() => load(line));
-    t.true((optionRow(usualName(name)) === undefined) !== (redisOption(usualName(name)) === undefined));
+    t.true((optionRow(canonicalName(name)) === undefined) !== (redisOption(canonicalName(name)) === undefined));
   });
 }

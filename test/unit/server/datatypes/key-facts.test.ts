@@ -1,15 +1,15 @@
 import test from 'ava';
-import { workNow } from '../../../../cluster/collections/key-command.js';
+import { runToCompletion } from '../../../../cluster/collections/key-command.js';
 import { OneRow } from '../../../../cluster/collections/one-row.js';
 import type { ActorId } from '../../../../cluster/versioning/actor.js';
 import {
-  askingFacts,
   CHANGED,
+  HAS_FACTS,
   IS_MISSING,
   NEW_CONSUMER,
-  partsOf,
   REMOVED,
-  TOLD,
+  requestingFacts,
+  splitFacts,
   TRIMMED,
   WAS_MISSING,
 } from '../../../../server/datatypes/key-facts.js';
@@ -26,7 +26,7 @@ function openKey(): { run(request: Buffer): Buffer } {
       live ??= command.type && OneRow.open(command.type, heldOf(null), side);
       live?.log.beginCommand();
       const running = command.run(live, side);
-      return Buffer.isBuffer(running) ? running : workNow(running);
+      return Buffer.isBuffer(running) ? running : runToCompletion(running);
     },
   };
 }
@@ -41,26 +41,26 @@ function requestOf(line: string): Buffer {
 test('who asks hears what a command has found and done, behind its reply', (t) => {
   const cases: readonly (readonly (readonly [line: string, reply: string, facts: number])[])[] = [
     [
-      ['rpush k a b', ':2\r\n', TOLD | WAS_MISSING | CHANGED],
-      ['lpop k', '$1\r\na\r\n', TOLD | CHANGED | REMOVED],
-      ['lrem k 0 x', ':0\r\n', TOLD],
-      ['lpop k 5', '*1\r\n$1\r\nb\r\n', TOLD | CHANGED | REMOVED | IS_MISSING],
-      ['lpop k', '$-1\r\n', TOLD | WAS_MISSING | IS_MISSING],
-      ['rpush k a', ':1\r\n', TOLD | WAS_MISSING | CHANGED],
+      ['rpush k a b', ':2\r\n', HAS_FACTS | WAS_MISSING | CHANGED],
+      ['lpop k', '$1\r\na\r\n', HAS_FACTS | CHANGED | REMOVED],
+      ['lrem k 0 x', ':0\r\n', HAS_FACTS],
+      ['lpop k 5', '*1\r\n$1\r\nb\r\n', HAS_FACTS | CHANGED | REMOVED | IS_MISSING],
+      ['lpop k', '$-1\r\n', HAS_FACTS | WAS_MISSING | IS_MISSING],
+      ['rpush k a', ':1\r\n', HAS_FACTS | WAS_MISSING | CHANGED],
       ['lset k 7 x', '-ERR index out of range\r\n', 0],
     ],
     [
-      ['xadd k 1-1 a b', '$3\r\n1-1\r\n', TOLD | WAS_MISSING | CHANGED],
-      ['xadd k MAXLEN 1 2-1 a b', '$3\r\n2-1\r\n', TOLD | CHANGED | REMOVED | TRIMMED],
-      ['xgroup k create g 0', '+OK\r\n', TOLD | CHANGED],
-      ['xgroup k createconsumer g c', ':1\r\n', TOLD | CHANGED | NEW_CONSUMER],
-      ['xgroup k createconsumer g c', ':0\r\n', TOLD],
+      ['xadd k 1-1 a b', '$3\r\n1-1\r\n', HAS_FACTS | WAS_MISSING | CHANGED],
+      ['xadd k MAXLEN 1 2-1 a b', '$3\r\n2-1\r\n', HAS_FACTS | CHANGED | REMOVED | TRIMMED],
+      ['xgroup k create g 0', '+OK\r\n', HAS_FACTS | CHANGED],
+      ['xgroup k createconsumer g c', ':1\r\n', HAS_FACTS | CHANGED | NEW_CONSUMER],
+      ['xgroup k createconsumer g c', ':0\r\n', HAS_FACTS],
     ],
   ];
   for (const steps of cases) {
     const key = openKey();
     for (const [line, reply, facts] of steps) {
-      const parts = partsOf(key.run(askingFacts(requestOf(line))));
+      const parts = splitFacts(key.run(requestingFacts(requestOf(line))));
       t.deepEqual({ reply: parts.reply.toString(), facts: parts.facts }, { reply, facts }, line);
     }
   }
@@ -69,5 +69,5 @@ test('who asks hears what a command has found and done, behind its reply', (t) =
 test('who does not ask gets the reply alone, and so does who asks a node that does not know of this', (t) => {
   const reply = openKey().run(requestOf('rpush k a'));
   t.is(reply.toString(), ':1\r\n');
-  t.deepEqual(partsOf(reply), { reply, facts: 0 });
+  t.deepEqual(splitFacts(reply), { reply, facts: 0 });
 });

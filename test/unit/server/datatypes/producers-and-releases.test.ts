@@ -1,8 +1,8 @@
 /** Streams whose producers name what they add, and whose consumers give entries back: on two nodes at once, and beside older nodes. */
 import test from 'ava';
 import fc from 'fast-check';
-import { ElementLog } from '../../../../cluster/collections/element-log.js';
-import { workNow } from '../../../../cluster/collections/key-command.js';
+import { runToCompletion } from '../../../../cluster/collections/key-command.js';
+import { RollbackLog } from '../../../../cluster/collections/rollback-log.js';
 import type { ActorId } from '../../../../cluster/versioning/actor.js';
 import type { Element } from '../../../../cluster/versioning/collection.js';
 import { Stream } from '../../../../server/datatypes/stream.js';
@@ -25,7 +25,7 @@ let counter = 1;
 function opened(elements: readonly Element[]): Stream {
   return new Stream(
     elements,
-    new ElementLog({ nextDot: () => ({ actor: 'a'.repeat(16) as ActorId, counter: counter++ }) }),
+    new RollbackLog({ nextDot: () => ({ actor: 'a'.repeat(16) as ActorId, counter: counter++ }) }),
   );
 }
 
@@ -76,7 +76,12 @@ test('a stream that stays at its length looks at no more entries than it removes
     looks++;
     return isAwaited.apply(stream, words);
   };
-  t.is(workNow(trimStream(stream, { to: { length: 4_998 }, isRough: false, limit: 0, unacknowledged: 'kept' })), 2);
+  t.is(
+    runToCompletion(
+      trimStream(stream, { to: { length: 4_998 }, isApproximate: false, limit: 0, unacknowledged: 'kept' }),
+    ),
+    2,
+  );
   t.is(looks, 2);
 });
 
@@ -96,7 +101,7 @@ test('of many names a stream keeps the last ones of each producer, and forgets t
   const stream = opened([]);
   stream.producers.settings = { durationSeconds: 10, namesMax: 2 };
   const name = (producer: string, names: string, nowMs: number): void => {
-    for (const one of names) stream.named({ producer, name: one }, IDS[0] as string, nowMs);
+    for (const one of names) stream.recordIdmp({ producer, name: one }, IDS[0] as string, nowMs);
   };
   name('gone', 'xyz', 1_000);
   name('p', 'abc', 5_000);
@@ -109,7 +114,7 @@ test('of many names a stream keeps the last ones of each producer, and forgets t
   t.is(stream.elements().filter(({ name: element }) => element.startsWith('a')).length, 2);
   const again = opened(stream.elements());
   t.deepEqual(again.producers.settings, { durationSeconds: 10, namesMax: 2 });
-  again.named({ producer: 'p', name: 'e' }, IDS[0] as string, 13_000);
+  again.recordIdmp({ producer: 'p', name: 'e' }, IDS[0] as string, 13_000);
   t.deepEqual(again.producers.counts(13_000), { producers: 1, names: 2 });
   t.is(again.producers.idOf({ producer: 'p', name: 'c' }, 13_000), undefined);
 });
@@ -131,7 +136,7 @@ test('a node keeps the elements that a newer one has added', (t) => {
 test('a consumer of which an older node has written only when it was seen was active then', (t) => {
   const stream = opened([]);
   stream.createGroup('g', IDS[0] as string, undefined);
-  stream.group('g')?.see('c', 5_000);
+  stream.group('g')?.touch('c', 5_000);
   t.is(stream.group('g')?.consumer('c')?.activeMs, 0);
   const older = stream
     .elements()
@@ -163,8 +168,8 @@ test('what is pending is known by its delivery: first what nobody has, in the or
           group.release(id, 1);
           released.push(id);
         } else if (kind === 'give') {
-          group.see(consumer, ms);
-          group.give(id, consumer, ms + 2 ** 33, 1);
+          group.touch(consumer, ms);
+          group.assign(id, consumer, ms + 2 ** 33, 1);
         } else {
           group.acknowledge(id);
         }

@@ -1,6 +1,11 @@
 import test from 'ava';
 import fc from 'fast-check';
-import { firstPlace, outerPlace, placeBetween, placeWithin } from '../../../../server/datatypes/places.js';
+import {
+  firstPosition,
+  outerPosition,
+  positionBetween,
+  positionWithin,
+} from '../../../../server/datatypes/list-positions.js';
 import { Ranked } from '../../../../server/datatypes/ranked.js';
 import { byMode } from '../../../run-mode.js';
 
@@ -44,14 +49,14 @@ test('many items are as quickly found as few', (t) => {
 test('places of a list are in its order, wherever something is inserted', (t) => {
   fc.assert(
     fc.property(fc.array(fc.tuple(fc.nat(), fc.nat(3)), { minLength: 1, maxLength: 300 }), (steps) => {
-      const places = [firstPlace(1)];
+      const places = [firstPosition(1)];
       for (const [writer, [rank, how]] of steps.entries()) {
         const [first = '', last = ''] = [places[0], places.at(-1)];
-        if (how === 0) places.unshift(...placesWithin(outerPlace(first, true, writer), 1 + (rank % 3), writer));
-        else if (how === 1) places.push(...placesWithin(outerPlace(last, false, writer), 1 + (rank % 3), writer));
+        if (how === 0) places.unshift(...placesWithin(outerPosition(first, true, writer), 1 + (rank % 3), writer));
+        else if (how === 1) places.push(...placesWithin(outerPosition(last, false, writer), 1 + (rank % 3), writer));
         else if (places.length > 1) {
           const at = 1 + (rank % (places.length - 1));
-          places.splice(at, 0, placeBetween(places[at - 1] as string, places[at] as string, writer));
+          places.splice(at, 0, positionBetween(places[at - 1] as string, places[at] as string, writer));
         }
       }
       t.deepEqual([...places].sort(), places);
@@ -61,21 +66,21 @@ test('places of a list are in its order, wherever something is inserted', (t) =>
 });
 
 test('places stay short where thousands are inserted before or behind one element', (t) => {
-  const [before, behind] = [firstPlace(0), outerPlace(firstPlace(0), false, 0)];
+  const [before, behind] = [firstPosition(0), outerPosition(firstPosition(0), false, 0)];
   let longest = 0;
   let next = behind;
   for (let writer = 1; writer < 5_000; writer++) {
-    next = placeBetween(before, next, writer);
+    next = positionBetween(before, next, writer);
     longest = Math.max(longest, next.length);
   }
   let previous = before;
   for (let writer = 5_000; writer < 10_000; writer++) {
-    previous = placeBetween(previous, next, writer);
+    previous = positionBetween(previous, next, writer);
     longest = Math.max(longest, previous.length);
   }
   t.true(longest <= 40, `${longest} bytes`);
 });
 
 function placesWithin(place: string, count: number, writer: number): string[] {
-  return count === 1 ? [place] : Array.from({ length: count }, (_, index) => placeWithin(place, index, writer));
+  return count === 1 ? [place] : Array.from({ length: count }, (_, index) => positionWithin(place, index, writer));
 }

@@ -1,9 +1,9 @@
 import test from 'ava';
 import fc from 'fast-check';
-import { ElementLog } from '../../../../cluster/collections/element-log.js';
-import { workNow } from '../../../../cluster/collections/key-command.js';
+import { runToCompletion } from '../../../../cluster/collections/key-command.js';
+import { RollbackLog } from '../../../../cluster/collections/rollback-log.js';
 import type { Dot } from '../../../../cluster/versioning/object.js';
-import { inOrderOfScores, type Member, SortedSet } from '../../../../server/datatypes/sorted-set.js';
+import { compareMembers, type Member, SortedSet } from '../../../../server/datatypes/sorted-set.js';
 import { byMode } from '../../../run-mode.js';
 import { heapBytes } from '../../heap-bytes.js';
 
@@ -18,7 +18,7 @@ const change = fc.record({
 });
 
 function filled(): SortedSet {
-  const members = new SortedSet([], new ElementLog({ nextDot: () => DOT }));
+  const members = new SortedSet([], new RollbackLog({ nextDot: () => DOT }));
   for (let index = 0; index < MEMBERS; index++) members.set(`m${index}`, index % 97);
   return members;
 }
@@ -28,7 +28,7 @@ test('ranks, scores and members agree after any changes', (t) => {
     const members = filled();
     if (isRankedFirst) members.at(0);
     const model = new Map(Array.from(members.names(), (name) => [name, members.score(name) ?? 0]));
-    const inOrder = (): Member[] => Array.from(model, ([name, score]) => ({ name, score })).sort(inOrderOfScores);
+    const inOrder = (): Member[] => Array.from(model, ([name, score]) => ({ name, score })).sort(compareMembers);
     for (const { kind, number, score } of changes) {
       const name = `m${number}`;
       if (kind === 'set') {
@@ -39,7 +39,7 @@ test('ranks, scores and members agree after any changes', (t) => {
       } else {
         const rank = number % MEMBERS;
         const expected = inOrder()[rank];
-        t.is(workNow(members.removeAt(rank, 1))[0]?.name, expected?.name);
+        t.is(runToCompletion(members.removeAt(rank, 1))[0]?.name, expected?.name);
         model.delete(expected?.name ?? '');
       }
     }
@@ -69,16 +69,16 @@ test('a set whose order is known is written in that order', (t) => {
     members.elements().map(({ name }) => name),
     names,
   );
-  t.deepEqual([...new SortedSet(members.elements(), new ElementLog({ nextDot: () => DOT })).names()], names);
+  t.deepEqual([...new SortedSet(members.elements(), new RollbackLog({ nextDot: () => DOT })).names()], names);
 });
 
 test('a member takes little more memory than its name and its place in a map', (t) => {
   const count = 100_000;
   const before = heapBytes();
-  const members = new SortedSet([], new ElementLog({ nextDot: () => DOT }));
+  const members = new SortedSet([], new RollbackLog({ nextDot: () => DOT }));
   for (let index = 0; index < count; index++) {
     const name = `member:${index}`;
-    members.take(new Map([[name, { name, value: Buffer.alloc(8), dot: DOT, expiryMs: 0 }]]));
+    members.applyChanges(new Map([[name, { name, value: Buffer.alloc(8), dot: DOT, expiryMs: 0 }]]));
   }
   const each = (heapBytes() - before) / count;
   t.is(members.size, count);

@@ -1,9 +1,9 @@
 import test from 'ava';
 import { sorted } from '../../../../server/datatypes/sorted.js';
-import { ITEMS_A_STEP } from '../../../../server/datatypes/work.js';
+import { ITEMS_PER_STEP } from '../../../../server/datatypes/work.js';
 import { Prng } from '../../../simulation/prng.js';
 
-for (const size of [0, 1, ITEMS_A_STEP, ITEMS_A_STEP + 1, 7 * ITEMS_A_STEP]) {
+for (const size of [0, 1, ITEMS_PER_STEP, ITEMS_PER_STEP + 1, 7 * ITEMS_PER_STEP]) {
   test(`${size} items are sorted in parts`, (t) => {
     const random = new Prng(size);
     const items = Array.from({ length: size }, () => random.below(1_000_000));
@@ -15,6 +15,6 @@ for (const size of [0, 1, ITEMS_A_STEP, ITEMS_A_STEP + 1, 7 * ITEMS_A_STEP]) {
       step.value,
       items.toSorted((a, b) => a - b),
     );
-    t.true(turns >= size / ITEMS_A_STEP - 1);
+    t.true(turns >= size / ITEMS_PER_STEP - 1);
   });
 }

@@ -1,7 +1,7 @@
 /** Streams whose elements have rows of their own, which arrive at a node one by one. */
 import test from 'ava';
 import fc from 'fast-check';
-import { ElementLog } from '../../../../cluster/collections/element-log.js';
+import { RollbackLog } from '../../../../cluster/collections/rollback-log.js';
 import type { ActorId } from '../../../../cluster/versioning/actor.js';
 import type { Element } from '../../../../cluster/versioning/collection.js';
 import { Stream } from '../../../../server/datatypes/stream.js';
@@ -16,7 +16,7 @@ let counter = 1_000;
 function opened(elements: readonly Element[], actor: string): Stream {
   return new Stream(
     elements,
-    new ElementLog({ nextDot: () => ({ actor: actor.repeat(16) as ActorId, counter: counter++ }) }),
+    new RollbackLog({ nextDot: () => ({ actor: actor.repeat(16) as ActorId, counter: counter++ }) }),
   );
 }
 
@@ -31,9 +31,9 @@ function add(stream: Stream, from: number, to: number): void {
 /** Gives the group all that is new to it, or the first ones. */
 function read(stream: Stream, count = Number.POSITIVE_INFINITY, name = 'g'): string[] {
   const group = stream.group(name) as Group;
-  const entries = [...stream.newTo(group)].slice(0, count);
+  const entries = [...stream.unreadBy(group)].slice(0, count);
   for (const entry of entries) {
-    group.had(entry);
+    group.markRead(entry);
     if (entryId(entry) > group.lastId) group.lastId = entryId(entry);
   }
   group.save();
@@ -90,7 +90,7 @@ function shown(stream: Stream): unknown {
     name: group.name,
     lastId: group.lastId,
     read: group.entriesRead,
-    new: [...stream.newTo(group)].map(entryId),
+    new: [...stream.unreadBy(group)].map(entryId),
     pending: Array.from(group.pending, (each) => [each.id, each.consumer?.name, each.deliveredMs, each.count]),
     consumers: group.consumers().map(({ name, pending }) => [name, Array.from(pending, ({ id }) => id)]),
   }));
@@ -107,7 +107,7 @@ test('a stream that gets its elements some at a time, or as others write them, i
   });
   fc.assert(
     fc.property(fc.array(step, { maxLength: 50 }), fc.integer({ min: 1, max: 7 }), (steps, most) => {
-      const writing = new ElementLog({ nextDot: () => ({ actor: '1'.repeat(16) as ActorId, counter: counter++ }) });
+      const writing = new RollbackLog({ nextDot: () => ({ actor: '1'.repeat(16) as ActorId, counter: counter++ }) });
       const stream = new Stream([], writing);
       const follower = opened([], '2');
       let ms = 1;
@@ -122,11 +122,12 @@ test('a stream that gets its elements some at a time, or as others write them, i
         else if (what === 'leave') group?.removeConsumer(consumer);
         else if (what === 'ack' && pending !== undefined) group?.acknowledge(pending.id);
         else if (what === 'read' || (what === 'claim' && pending !== undefined)) {
-          group?.see(consumer, ms);
-          if (pending !== undefined && what === 'claim') group?.give(pending.id, consumer, ms, 2);
-          else if (group !== undefined) for (const entry of read(stream, at, name)) group.give(entry, consumer, ms, 1);
+          group?.touch(consumer, ms);
+          if (pending !== undefined && what === 'claim') group?.assign(pending.id, consumer, ms, 2);
+          else if (group !== undefined)
+            for (const entry of read(stream, at, name)) group.assign(entry, consumer, ms, 1);
         } else if (what === 'meet') {
-          follower.take(writing.drain());
+          follower.applyChanges(writing.drain());
           writing.beginCommand();
           t.deepEqual(shown(follower), shown(opened(stream.elements(), '2')));
         }
@@ -134,7 +135,7 @@ test('a stream that gets its elements some at a time, or as others write them, i
       const elements = stream.elements();
       const filled = opened([], '2');
       for (let from = 0; from < elements.length; from += most) {
-        filled.take(new Map(elements.slice(from, from + most).map((element) => [element.name, element])));
+        filled.applyChanges(new Map(elements.slice(from, from + most).map((element) => [element.name, element])));
       }
       t.deepEqual(shown(filled), shown(opened(elements, '2')));
     }),
@@ -172,13 +173,13 @@ test('a node that follows what others add, read and delete finds the same entrie
     const lead = opened([], 'a');
     lead.createGroup('g', id(0), undefined);
     const follower = opened(lead.elements(), 'b');
-    const newTo = (stream: Stream): string => [...stream.newTo(stream.group('g') as Group)].map(entryId).join();
+    const newTo = (stream: Stream): string => [...stream.unreadBy(stream.group('g') as Group)].map(entryId).join();
     for (const [round, { adds, isLate, reads, deletes, goesBack }] of steps.entries()) {
       newTo(follower);
       add(lead, 100 + 10 * round, 100 + 10 * round + adds);
       const other = opened([], 'c');
       if (isLate) add(other, 1 + round, 1 + round);
-      lead.take(new Map([...other.from(0)].map((entry) => [entry.name, entry])));
+      lead.applyChanges(new Map([...other.from(0)].map((entry) => [entry.name, entry])));
       read(lead, reads);
       lead.delete([...lead.from(deletes)].slice(0, 1).map(entryId));
       if (goesBack === 0) lead.group('g')?.moveTo(id(105), undefined, lead.upTo(id(105)));
@@ -188,7 +189,7 @@ test('a node that follows what others add, read and delete finds the same entrie
         if (before.has(element)) changes.delete(element.name);
         else changes.set(element.name, element);
       }
-      follower.take(changes);
+      follower.applyChanges(changes);
       t.is(newTo(follower), newTo(opened(lead.elements(), 'd')));
     }
   });

@@ -59,9 +59,9 @@ test('where no new file can be made the old one goes on', (t) => {
 test('less grave messages are left out, by a level that may change at any time', (t) => {
   const { dir, log } = logIn(t);
   log.debug({}, 'one');
-  log.keepFrom('debug');
+  log.setLogLevel('debug');
   log.debug({}, 'two');
-  log.keepFrom('warning');
+  log.setLogLevel('warning');
   log.info({}, 'three');
   t.deepEqual(
     linesOf(join(dir, 'log/node.log')).map(({ msg }) => msg),

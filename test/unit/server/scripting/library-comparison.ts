@@ -1,4 +1,4 @@
-import { ask } from '../../../../scripts/harness/processes/ask.js';
+import { sendCommand } from '../../../../scripts/harness/processes/send-command.js';
 import { ReplyBuffer } from '../../../../server/protocol/resp/reply-buffer.js';
 import { BufferPool } from '../../../../server/protocol/resp/reply-memory.js';
 import { LUA_LIBRARIES } from '../../../../server/scripting/lua-libraries.js';
@@ -59,7 +59,7 @@ export async function compareLibraries(
   port: number,
   expressions: readonly string[],
 ): Promise<{ theirs: string[]; ours: string[] }> {
-  const results = await ask(port, 'EVAL', SCRIPT, '0', ...expressions);
+  const results = await sendCommand(port, 'EVAL', SCRIPT, '0', ...expressions);
   if (!Array.isArray(results)) throw new Error('the script gives a list');
   // The host decodes MessagePack, so those expressions need our own interpreter.
   const engine = new ScriptEngine();

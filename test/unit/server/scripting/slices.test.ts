@@ -26,7 +26,7 @@ function run(engine: ScriptEngine, script: Script, key: string, between?: () => 
   const end = engine.run(script, [Buffer.from(key)], [], hostThat(between !== undefined), out);
   if (typeof end === 'object') {
     do between?.();
-    while (end.goOn() === 'paused');
+    while (end.resume() === 'paused');
   }
   return out.takeAll().toString();
 }

@@ -5,7 +5,7 @@ import { PackedElements } from '../../../../../cluster/collections/packed/packed
 import { PackedMap } from '../../../../../cluster/collections/packed/packed-map.js';
 import type { ActorId } from '../../../../../cluster/versioning/actor.js';
 import type { Element } from '../../../../../cluster/versioning/collection.js';
-import { added } from '../../../../../cluster/versioning/sums.js';
+import { addToSums } from '../../../../../cluster/versioning/sums.js';
 import { byMode } from '../../../../run-mode.js';
 
 const keyOfValue = (value: Buffer): number => value[0] ?? -1;
@@ -22,7 +22,7 @@ function elementOf(number: number, salt: number): Element {
     dot,
     expiryMs: salt % 3 === 0 ? salt : 0,
   };
-  return salt % 11 === 0 ? { ...element, sums: added('hash', undefined, String(salt), dot) } : element;
+  return salt % 11 === 0 ? { ...element, sums: addToSums('hash', undefined, String(salt), dot) } : element;
 }
 
 function textOf({ name, value, dot, expiryMs, sums }: Element): string {
@@ -72,7 +72,7 @@ for (const [order, keyOfName] of [
         t.is([...backwards].reverse().join(), byValue.map(({ name }) => name).join());
         const isAtRank = ({ name }: Element, rank: number): boolean => {
           packed.order.seekRank(rank);
-          return packed.records.name(packed.order.place) === name && packed.has(name) && packed.order.rank === rank;
+          return packed.records.name(packed.order.pointer) === name && packed.has(name) && packed.order.rank === rank;
         };
         t.true(byName.every(isAtRank));
         packed.byValue.seekBy((key) => key < 3);
@@ -118,7 +118,7 @@ test('a queue takes the memory of what is in it, however much has passed', (t) =
 test('a packed map has what a map has', (t) => {
   const step = fc.tuple(fc.nat(20).map(String), fc.option(fc.string({ unit: 'binary-ascii' })));
   const run = fc.property(fc.array(step, { minLength: 50, maxLength: 200 }), (steps) => {
-    const map = new PackedMap<string>({ looseMax: 3, pack: (text) => Buffer.from(text), unpack: String });
+    const map = new PackedMap<string>({ unpackedMax: 3, pack: (text) => Buffer.from(text), unpack: String });
     const model = new Map<string, string>();
     for (const [name, value] of steps) {
       for (const each of [map, model]) void (value === null ? each.delete(name) : each.set(name, value));

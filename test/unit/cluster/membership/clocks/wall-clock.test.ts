@@ -34,7 +34,7 @@ class Node {
     this.pass(thereMs);
     const wallUs = (this.trueMs + offMs) * 1000;
     this.pass(backMs);
-    this.clock.heard(name as NodeId, wallUs, askedUs);
+    this.clock.addSample(name as NodeId, wallUs, askedUs);
   }
 }
 
@@ -43,7 +43,7 @@ test('a node alone goes by its own clock, also when that is set', (t) => {
   t.is(node.errorMs, 700);
   node.offMs = -10 * MINUTE_MS;
   t.is(node.errorMs, 700, 'until it has looked');
-  node.clock.look();
+  node.clock.check();
   t.is(node.errorMs, -10 * MINUTE_MS);
   t.is(node.clock.verdict, 'right');
 });
@@ -60,7 +60,7 @@ for (const offMs of [10 * MINUTE_MS, -10 * MINUTE_MS, 10 * YEAR_MS, -10 * YEAR_M
     t.is(Math.round(node.clock.machineAheadMs / 1000), offMs / 1000);
 
     node.offMs = 10;
-    node.clock.look();
+    node.clock.check();
     t.is(node.errorMs, 10);
     t.is(node.clock.verdict, 'right');
   });
@@ -71,7 +71,7 @@ test('a clock that is set while the node runs shows only where it is then right'
   node.hear('b', 0);
   node.hear('c', 0);
   node.offMs = YEAR_MS;
-  node.clock.look();
+  node.clock.check();
   t.true(Math.abs(node.errorMs) < 5);
   t.is(node.clock.verdict, 'wrong');
 });
@@ -82,7 +82,7 @@ test('clocks that are set one after the other take the node with them once they 
   node.hear('b', -10 * MINUTE_MS);
   t.true(Math.abs(node.errorMs) < 5);
   node.offMs = -10 * MINUTE_MS;
-  node.clock.look();
+  node.clock.check();
   t.true(Math.abs(node.errorMs + 10 * MINUTE_MS) < 5);
   node.hear('c', -10 * MINUTE_MS);
   t.is(node.clock.verdict, 'right');
@@ -93,10 +93,10 @@ test('a wrong clock is not gone by while the others are away, nor after that', (
   node.hear('b', 0);
   node.hear('c', 0);
   node.pass(10 * MINUTE_MS);
-  node.clock.look();
+  node.clock.check();
   t.true(Math.abs(node.errorMs) < 5);
   node.offMs = 0;
-  node.clock.look();
+  node.clock.check();
   t.is(node.clock.verdict, 'right');
   t.is(node.errorMs, 0);
 });
@@ -108,7 +108,7 @@ test('what others told long ago does not outvote a clock that is right', (t) => 
   node.pass(10 * MINUTE_MS);
   // As after the machine was suspended, which the monotonic clock does not count.
   node.offMs = 60 * MINUTE_MS;
-  node.clock.look();
+  node.clock.check();
   t.is(node.errorMs, 60 * MINUTE_MS);
 });
 
@@ -124,30 +124,30 @@ test('an answer that took long, on one way, does not make a clock wrong', (t) =>
 
 test('nothing is let go of as expired before another node agrees to the time, nor after the clock of a node alone was set', (t) => {
   const alone = new Node();
-  t.is(alone.clock.sure.nowMs(), START_MS);
+  t.is(alone.clock.confirmed.nowMs(), START_MS);
   const node = new Node(YEAR_MS);
-  node.clock.awaitOthers();
-  t.is(node.clock.sure.nowMs(), 0);
+  node.clock.expectPeers();
+  t.is(node.clock.confirmed.nowMs(), 0);
   node.hear('b', 0);
-  t.is(node.clock.sure.nowMs(), 0, 'one against one');
+  t.is(node.clock.confirmed.nowMs(), 0, 'one against one');
   node.hear('c', 0);
-  t.is(node.clock.sure.nowMs(), node.clock.nowMs());
+  t.is(node.clock.confirmed.nowMs(), node.clock.nowMs());
   node.offMs = 0;
-  node.clock.look();
+  node.clock.check();
   node.pass(10 * MINUTE_MS);
-  node.clock.look();
-  t.true(node.clock.sure.nowMs() > 0, 'the others agreed before they went away');
+  node.clock.check();
+  t.true(node.clock.confirmed.nowMs() > 0, 'the others agreed before they went away');
   node.offMs = YEAR_MS;
-  node.clock.look();
-  t.is(node.clock.sure.nowMs(), 0);
+  node.clock.check();
+  t.is(node.clock.confirmed.nowMs(), 0);
 });
 
 test('a node that has left the cluster has no say', (t) => {
   const node = new Node();
   node.hear('b', YEAR_MS);
   t.is(node.clock.verdict, 'undecided');
-  node.clock.forget('b' as NodeId);
-  node.clock.look();
+  node.clock.removePeer('b' as NodeId);
+  node.clock.check();
   t.is(node.clock.verdict, 'right');
   t.is(node.clock.aheadMs('b' as NodeId), undefined);
 });

@@ -34,7 +34,7 @@ class Comparison {
       const fault = this.faults.shift();
       if (fault !== undefined) handler.failed(this.peer, fault);
       else if (question.readUInt8(0) !== QUERY_KIND.keyspaces) throw new Error('another question');
-      else this.there.answer(ID, question.subarray(1), (reply) => handler.forwardReplied(this.peer, reply));
+      else this.there.respond(ID, question.subarray(1), (reply) => handler.forwardReplied(this.peer, reply));
     };
     this.peer = { id: ID, address: { host: 'there', port: 17_001 }, query } as unknown as Peer;
   }

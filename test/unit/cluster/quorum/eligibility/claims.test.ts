@@ -1,16 +1,16 @@
 import test from 'ava';
-import { readLeadsMessage } from '../../../../../cluster/quorum/eligibility/leads-message.js';
+import { readEligibilityMessage } from '../../../../../cluster/quorum/eligibility/eligibility-message.js';
 import { CLAIM } from '../../../../../cluster/quorum/eligibility/limits.js';
 import type { FakePeer } from '../../../fake-peer.js';
 import { SLOT_OF_OTHERS, SLOT_OF_OWN, SLOT_OF_PEER } from '../../../scripted-node.js';
 import { LeadingNode, noteOf } from './leading-node.js';
 
 function claims({ id }: FakePeer, version: number, ...prefixes: string[]) {
-  return { node: id, in: 1, claims: { version, list: prefixes.map((prefix) => ({ prefix, number: version })) } };
+  return { node: id, epoch: 1, claims: { version, list: prefixes.map((prefix) => ({ prefix, number: version })) } };
 }
 
 function leaderOf(node: LeadingNode, prefix: string, slot = SLOT_OF_OWN) {
-  return node.leads.leadOf(node.placement(slot), node.keyIn(slot, prefix))?.id;
+  return node.leads.leaderOf(node.placement(slot), node.keyIn(slot, prefix))?.id;
 }
 
 /** Programs on two keys with different leaders. */
@@ -21,7 +21,7 @@ function runPrograms(node: LeadingNode, prefix: string, count: number = CLAIM.pr
 
 async function caughtUp(): Promise<LeadingNode> {
   const node = await LeadingNode.settled();
-  node.leads.becameWhole(node.leads.lastIn);
+  node.leads.markCaughtUp(node.leads.epoch);
   return node;
 }
 
@@ -34,7 +34,7 @@ test('a note with claims has its own code', async (t) => {
   const [peer] = (await LeadingNode.settled()).peers;
   const note = noteOf([claims(peer, 2, 'q:')]);
   t.is(note[0], 4);
-  t.like(readLeadsMessage(note), { standings: [claims(peer, 2, 'q:')] });
+  t.like(readEligibilityMessage(note), { eligibility: [claims(peer, 2, 'q:')] });
 });
 
 test('a claim covers keys and their elements where the claimant is a primary, but no strict key', async (t) => {
@@ -42,7 +42,7 @@ test('a claim covers keys and their elements where the claimant is a primary, bu
   node.leads.setClaims(['q:']);
   const element = node.keyIn(SLOT_OF_PEER, 'q:').element('field');
   t.is(leaderOf(node, 'q:', SLOT_OF_PEER), node.self);
-  t.is(node.leads.leadOf(node.placement(SLOT_OF_PEER), element)?.id, node.self);
+  t.is(node.leads.leaderOf(node.placement(SLOT_OF_PEER), element)?.id, node.self);
   t.is(leaderOf(node, 'r:', SLOT_OF_PEER), node.peers[0].id);
   t.is(leaderOf(node, 'q:', SLOT_OF_OTHERS), node.peers[2].id);
   node.isStrict = true;
@@ -61,11 +61,11 @@ test('the longest prefix wins, then the oldest claim, in any order of arrival', 
 });
 
 test('a release, a revocation or a restart ends a claim, and a late message does not revive it', async (t) => {
-  for (const end of [{ in: 1, claims: { version: 6, list: [] } }, { out: 1 }, { in: 2 }]) {
+  for (const end of [{ epoch: 1, claims: { version: 6, list: [] } }, { revoked: 1 }, { epoch: 2 }]) {
     const node = await LeadingNode.settled();
     const [peer] = node.peers;
     node.tell(peer, claims(peer, 5, 'q:'));
-    node.tell(peer, { node: peer.id, in: 1, whole: 1 });
+    node.tell(peer, { node: peer.id, epoch: 1, caughtUp: 1 });
     t.is(leaderOf(node, 'q:'), peer.id);
     node.tell(peer, { node: peer.id, ...end });
     node.tell(peer, claims(peer, 5, 'q:'));
@@ -102,8 +102,8 @@ test('a release is published even while an earlier note is in flight', async (t)
   node.leads.setClaims(['q:']);
   node.leads.setClaims([]);
   await node.note(...node.peers);
-  const last = node.peers[0].queries.map(({ body }) => readLeadsMessage(body.subarray(1))).at(-1);
-  t.deepEqual(last?.kind === 'claims' && last.standings[0].claims?.list, []);
+  const last = node.peers[0].queries.map(({ body }) => readEligibilityMessage(body.subarray(1))).at(-1);
+  t.deepEqual(last?.kind === 'claims' && last.eligibility[0].claims?.list, []);
 });
 
 test('frequent programs claim their common prefix, until it is idle', async (t) => {

@@ -4,15 +4,15 @@ import { Keyspaces } from '../../../../../cluster/placement/keyspaces/keyspaces.
 import type { Placement } from '../../../../../cluster/placement/placement.js';
 import { Routes } from '../../../../../cluster/placement/routes.js';
 import type { Target } from '../../../../../cluster/placement/target.js';
-import type { LeaderWaiter } from '../../../../../cluster/quorum/eligibility/knows-leads.js';
-import { type KnownMembers, Leads } from '../../../../../cluster/quorum/eligibility/leads.js';
 import {
+  type EligibilityMessage,
+  encodeHintCount,
   encodeNote,
-  encodeOwed,
-  type LeadsMessage,
-  readLeadsMessage,
-} from '../../../../../cluster/quorum/eligibility/leads-message.js';
-import { Standings } from '../../../../../cluster/quorum/eligibility/standings.js';
+  readEligibilityMessage,
+} from '../../../../../cluster/quorum/eligibility/eligibility-message.js';
+import { EligibilityTable } from '../../../../../cluster/quorum/eligibility/eligibility-table.js';
+import { type KnownMembers, LeaderSelection } from '../../../../../cluster/quorum/eligibility/leader-selection.js';
+import type { LeaderWaiter } from '../../../../../cluster/quorum/eligibility/leader-view.js';
 import { WritesInFlight } from '../../../../../cluster/quorum/writes-in-flight.js';
 import { Address } from '../../../../../cluster/ring/address.js';
 import type { NodeId } from '../../../../../cluster/ring/ring.js';
@@ -24,7 +24,7 @@ import { memberOf, membershipOf, partitionOfSlot } from '../../../scripted-node.
 import { ManualWorld } from '../../storage/disk/manual-world.js';
 import { PARTITIONS } from '../../storage/replica/opened-replica.js';
 
-type Said = Parameters<Standings['take']>[0];
+type Said = Parameters<EligibilityTable['merge']>[0];
 
 const N = 3;
 export const W = 2;
@@ -33,7 +33,7 @@ const ROW = { prefix: '', n: N, r: 2, w: W, sloppy: true, reconcile: 'newest', d
 /** A question that another node was asked of who leads. */
 interface Question {
   readonly sent: SentBody;
-  readonly message: LeadsMessage;
+  readonly message: EligibilityMessage;
 }
 
 /** What a node knows of who leads, among nodes that the test plays. No link stands at first. */
@@ -44,8 +44,8 @@ export class LeadingNode {
   readonly others: FakePeers;
   readonly membership: ChangingMembership;
   readonly locks = new LockTable(this.world);
-  readonly writes = new WritesInFlight({ isBehind: false, memoryBytesMax: 1_000_000 }, 1_000);
-  readonly leads: Leads;
+  readonly writes = new WritesInFlight({ isBacklogged: false, memoryBytesMax: 1_000_000 }, 1_000);
+  readonly leads: LeaderSelection;
   readonly counters = new Counters();
   /** Whether all keys are strict. */
   isStrict = false;
@@ -61,7 +61,7 @@ export class LeadingNode {
     this.membership = membershipOf(all);
     this.self = this.membership.self.id;
     this.#routes = new Routes(this.membership, this.others);
-    this.leads = new Leads(
+    this.leads = new LeaderSelection(
       {
         world: this.world,
         self: this.self,
@@ -78,7 +78,7 @@ export class LeadingNode {
         writersMin: W,
         memberCount: () => nodes,
         evicts: () => false,
-        owedTo: () => 0,
+        hintCountFor: () => 0,
       },
       () => ({
         revoke: (isMeant) => this.locks.revoke(isMeant),
@@ -104,7 +104,7 @@ export class LeadingNode {
   }
 
   leadOf(slot: Slot): Target | undefined {
-    return this.leads.leadOf(this.placement(slot));
+    return this.leads.leaderOf(this.placement(slot));
   }
 
   /** A key of the partition that this slot is in. */
@@ -122,7 +122,7 @@ export class LeadingNode {
     const waiter: LeaderWaiter = {
       address,
       begin: () => became.push('begun'),
-      goesElsewhere: () => {
+      redirect: () => {
         this.locks.unlock(address.name);
         became.push('went elsewhere');
       },
@@ -135,7 +135,7 @@ export class LeadingNode {
   questions({ queries }: FakePeer): Question[] {
     return queries
       .filter(({ isAnswered }) => !isAnswered)
-      .map((sent) => ({ sent, message: readLeadsMessage(sent.body.subarray(1)) }));
+      .map((sent) => ({ sent, message: readEligibilityMessage(sent.body.subarray(1)) }));
   }
 
   /** These nodes are in, and note all that they are told, until they are told nothing more. They owe nobody a write. */
@@ -145,8 +145,8 @@ export class LeadingNode {
       const asked = peers.flatMap((peer) => this.questions(peer).map((question) => ({ peer, ...question })));
       if (asked.length === 0) return;
       for (const { peer, sent, message } of asked) {
-        if ('members' in message) sent.reply(noteOf([{ node: peer.id, in: 1 }], message.members));
-        else sent.reply(message.kind === 'owed' ? encodeOwed(0) : Buffer.of(1));
+        if ('members' in message) sent.reply(noteOf([{ node: peer.id, epoch: 1 }], message.members));
+        else sent.reply(message.kind === 'owed' ? encodeHintCount(0) : Buffer.of(1));
       }
     }
   }
@@ -160,7 +160,7 @@ export class LeadingNode {
 }
 
 export function noteOf(said: readonly Said[], members: Buffer = Buffer.alloc(16), isLast = true): Buffer {
-  const standings = new Standings();
-  for (const each of said) standings.take(each);
+  const standings = new EligibilityTable();
+  for (const each of said) standings.merge(each);
   return encodeNote(standings, members, isLast);
 }

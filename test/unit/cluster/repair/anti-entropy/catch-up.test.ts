@@ -1,8 +1,8 @@
 import test from 'ava';
-import { encodeOwed } from '../../../../../cluster/quorum/eligibility/leads-message.js';
-import { COME_IN_MS } from '../../../../../cluster/quorum/eligibility/limits.js';
+import { encodeHintCount } from '../../../../../cluster/quorum/eligibility/eligibility-message.js';
+import { ELIGIBLE_DELAY_MS } from '../../../../../cluster/quorum/eligibility/limits.js';
 import { CatchUp } from '../../../../../cluster/repair/anti-entropy/catch-up.js';
-import { CATCH_UP_AGAIN_MS } from '../../../../../cluster/repair/anti-entropy/limits.js';
+import { CATCH_UP_RETRY_MS } from '../../../../../cluster/repair/anti-entropy/limits.js';
 import { LeadingNode, W } from '../../quorum/eligibility/leading-node.js';
 
 const NODES = 5;
@@ -16,7 +16,7 @@ function open(): { readonly node: LeadingNode; readonly differs: Set<number>; re
   const compared: number[] = [];
   new CatchUp({
     timers: node.world.timers,
-    leads: node.leads,
+    leaders: node.leads,
     others: node.others,
     memberCount: () => NODES,
     writersMin: W,
@@ -33,12 +33,12 @@ test('a node has missed nothing any more once it has caught up with all others b
   const { node, compared } = open();
   const met = node.peers.slice(0, ENOUGH);
   for (const [at, peer] of met.entries()) {
-    t.false(node.leads.isWhole, `after ${at}`);
+    t.false(node.leads.isCaughtUp, `after ${at}`);
     peer.turn(true);
-    await node.world.timers.advance(CATCH_UP_AGAIN_MS);
+    await node.world.timers.advance(CATCH_UP_RETRY_MS);
     await node.note(...met);
   }
-  t.true(node.leads.isWhole);
+  t.true(node.leads.isCaughtUp);
   t.deepEqual(compared, [0, 1, 2], 'each once');
 });
 
@@ -49,8 +49,9 @@ test('who has still to bring something to a node, or holds other rows, does not 
   differs.add(1);
   for (const peer of [owing, differing, ...others]) peer.turn(true);
   const pass = async (owed: number): Promise<void> => {
-    for (let ms = 0; ms < 3 * CATCH_UP_AGAIN_MS; ms += 10) {
-      for (const { sent, message } of node.questions(owing)) if (message.kind === 'owed') sent.reply(encodeOwed(owed));
+    for (let ms = 0; ms < 3 * CATCH_UP_RETRY_MS; ms += 10) {
+      for (const { sent, message } of node.questions(owing))
+        if (message.kind === 'owed') sent.reply(encodeHintCount(owed));
       await node.note(differing, ...others);
       await node.world.timers.advance(10);
     }
@@ -59,26 +60,26 @@ test('who has still to bring something to a node, or holds other rows, does not 
   t.false(compared.includes(0), 'its hints come first');
   await pass(0);
   t.true(compared.includes(0));
-  t.false(node.leads.isWhole);
+  t.false(node.leads.isCaughtUp);
   differs.clear();
   await pass(0);
-  t.true(node.leads.isWhole);
+  t.true(node.leads.isCaughtUp);
 });
 
 test('a node that was out again begins anew', async (t) => {
   const { node, compared } = open();
   const met = node.peers.slice(0, ENOUGH);
   for (const peer of met) peer.turn(true);
-  await node.world.timers.advance(CATCH_UP_AGAIN_MS);
+  await node.world.timers.advance(CATCH_UP_RETRY_MS);
   await node.note(...met);
-  t.true(node.leads.isWhole);
+  t.true(node.leads.isCaughtUp);
   const [first] = met;
-  if (first !== undefined) node.tell(first, { node: node.self, out: node.leads.lastIn });
-  t.false(node.leads.isWhole);
-  await node.world.timers.advance(COME_IN_MS);
-  t.false(node.leads.isWhole);
+  if (first !== undefined) node.tell(first, { node: node.self, revoked: node.leads.epoch });
+  t.false(node.leads.isCaughtUp);
+  await node.world.timers.advance(ELIGIBLE_DELAY_MS);
+  t.false(node.leads.isCaughtUp);
   await node.note(...met);
-  t.true(node.leads.isWhole);
+  t.true(node.leads.isCaughtUp);
   t.deepEqual(compared, [0, 1, 2, 0, 1, 2]);
 });
 
@@ -88,11 +89,11 @@ test('a node that has caught up while it is out compares nothing again before it
   const [first] = met;
   if (first === undefined) throw new Error('there are five nodes');
   for (const peer of met) peer.turn(true);
-  node.tell(first, { node: node.self, out: node.leads.lastIn });
-  await node.world.timers.advance(CATCH_UP_AGAIN_MS);
+  node.tell(first, { node: node.self, revoked: node.leads.epoch });
+  await node.world.timers.advance(CATCH_UP_RETRY_MS);
   await node.note(...met);
   t.deepEqual(compared, [0, 1, 2]);
-  await node.world.timers.advance(COME_IN_MS);
+  await node.world.timers.advance(ELIGIBLE_DELAY_MS);
   await node.note(...met);
-  t.true(node.leads.isWhole);
+  t.true(node.leads.isCaughtUp);
 });

@@ -1,7 +1,7 @@
 /** Replicas with trees that exchange in one process, without links: what would go over the wire is counted. */
 
 import assert from 'node:assert/strict';
-import type { Governor } from '../../../../../cluster/background/governor.js';
+import type { Throttle } from '../../../../../cluster/background/throttle.js';
 import { Counters } from '../../../../../cluster/counters.js';
 import { StaticMembership } from '../../../../../cluster/membership/static-membership.js';
 import type { Keyspaces } from '../../../../../cluster/placement/keyspaces/keyspaces.js';
@@ -44,7 +44,7 @@ export class Traffic {
 }
 
 /** Lets all through, and counts. */
-class OpenGovernor implements Governor {
+class OpenGovernor implements Throttle {
   units = 0;
   stopped = false;
 
@@ -112,13 +112,13 @@ export class LoopNode {
     for (const other of others) {
       if (other !== this) this.peers.set(other.id, new LoopPeer(this, other, traffic) as unknown as Peer);
     }
-    const { world, replica, forest, peers, hybridClock, counters, governor, membership } = this;
+    const { world, replica, forest, peers, hybridClock, counters, governor: throttle, membership } = this;
     const routes = new Routes(membership, peers);
     // Nothing here dials: the transport is the peers' own.
     const whole = { transport: undefined, ...world } as unknown as World;
-    const node = { world: whole, replica, forest, peers, routes, hybridClock, counters, governor };
+    const node = { world: whole, replica, forest, peers, routes, hybridClock, counters, throttle };
     this.antiEntropy = new AntiEntropy(node, this.options.exchangePeriodMs ?? 0);
-    this.antiEntropy.answerOn(this.queries);
+    this.antiEntropy.registerQueries(this.queries);
     this.antiEntropy.start();
   }
 
@@ -204,14 +204,14 @@ export class LoopPeer {
   query(handler: ReplyHandler, body: Buffer): void {
     if (this.#fails(handler)) return;
     this.#traffic.message(body.length);
-    this.#to.queries.answer(this.#from.id, Buffer.from(body), (reply) => {
+    this.#to.queries.dispatch(this.#from.id, Buffer.from(body), (reply) => {
       this.#traffic.message(reply.length);
       this.#later(handler, () => handler.forwardReplied(this.#asPeer(), reply));
     });
   }
 
   #later(handler: ReplyHandler, reply: () => void): void {
-    this.#from.world.timers.endOfTurn(() => {
+    this.#from.world.timers.endOfTick(() => {
       if (!this.#fails(handler)) reply();
     });
   }

@@ -1,28 +1,28 @@
 import test from 'ava';
 import fc from 'fast-check';
 import {
-  decodeLeafAnswer,
-  encodeLeafQuestion,
-  LeafKeyAnswers,
+  decodeLeafResponse,
+  encodeLeafRequest,
+  LeafKeyServer,
 } from '../../../../../cluster/repair/anti-entropy/leaf-keys.js';
 import { LeafSet } from '../../../../../cluster/repair/anti-entropy/leaf-page.js';
 import { PAGE_KEYS, TREE_NODES_MAX } from '../../../../../cluster/repair/anti-entropy/limits.js';
 import { MerkleForest } from '../../../../../cluster/repair/anti-entropy/merkle-forest.js';
 import { FANOUT, HASH_BYTES, LEAF_COUNT } from '../../../../../cluster/repair/anti-entropy/merkle-tree.js';
 import {
-  answerTreeNodes,
-  decodeTreeAnswer,
-  encodeTreeQuestion,
+  decodeTreeResponse,
+  encodeTreeRequest,
   hashesOf,
   INNERS,
   LEAF,
   LEAVES,
   ROOT,
+  serveTreeNodes,
   type TreeNodes,
 } from '../../../../../cluster/repair/anti-entropy/tree-nodes.js';
 import type { NodeId } from '../../../../../cluster/ring/ring.js';
 import type { Partition } from '../../../../../cluster/ring/slots.js';
-import type { AnswerQuery } from '../../../../../cluster/wire/queries.js';
+import type { QueryResponder } from '../../../../../cluster/wire/queries.js';
 import { addressAt } from '../../../address-at.js';
 import { ManualWorld } from '../../storage/disk/manual-world.js';
 import { foreignObject, OpenedReplica, PARTITIONS, partitionOfKey } from '../../storage/replica/opened-replica.js';
@@ -42,7 +42,7 @@ function grown(): MerkleForest {
   return forest;
 }
 
-function answerOf(answerQuery: AnswerQuery, body: Buffer): Buffer {
+function answerOf(answerQuery: QueryResponder, body: Buffer): Buffer {
   let given: Buffer | undefined;
   answerQuery(PEER, body, (reply) => {
     given = reply;
@@ -52,18 +52,18 @@ function answerOf(answerQuery: AnswerQuery, body: Buffer): Buffer {
 }
 
 const asked: TreeNodes[] = [
-  { n: 3, partition: PARTITION, what: ROOT, index: 0 },
-  { n: 3, partition: PARTITION, what: INNERS, index: 0 },
-  { n: 3, partition: PARTITION, what: LEAVES, index: FANOUT - 1 },
-  { n: 3, partition: PARTITION, what: LEAF, index: LEAF_COUNT - 1 },
+  { n: 3, partition: PARTITION, level: ROOT, index: 0 },
+  { n: 3, partition: PARTITION, level: INNERS, index: 0 },
+  { n: 3, partition: PARTITION, level: LEAVES, index: FANOUT - 1 },
+  { n: 3, partition: PARTITION, level: LEAF, index: LEAF_COUNT - 1 },
 ];
 
 test('nodes of trees are answered with their hashes', (t) => {
   const forest = grown();
-  const answer = answerOf(answerTreeNodes(forest), encodeTreeQuestion(asked));
+  const answer = answerOf(serveTreeNodes(forest), encodeTreeRequest(asked));
   t.is(answer.length, 4 + (1 + 2 * FANOUT + 1) * HASH_BYTES);
   t.deepEqual(
-    decodeTreeAnswer(asked, answer),
+    decodeTreeResponse(asked, answer),
     asked.map((nodes) => hashesOf(forest, nodes)),
   );
 });
@@ -72,51 +72,51 @@ test('a tree that is not built, or of an N that no keyspace has, is answered as 
   const forest = grown();
   const other = ((PARTITION + 1) % PARTITIONS) as Partition;
   const unusable: TreeNodes[] = [
-    { n: 3, partition: other, what: ROOT, index: 0 },
-    { n: 5, partition: PARTITION, what: INNERS, index: 0 },
+    { n: 3, partition: other, level: ROOT, index: 0 },
+    { n: 5, partition: PARTITION, level: INNERS, index: 0 },
   ];
-  const answer = answerOf(answerTreeNodes(forest), encodeTreeQuestion(unusable));
-  t.deepEqual(decodeTreeAnswer(unusable, answer), [undefined, undefined]);
+  const answer = answerOf(serveTreeNodes(forest), encodeTreeRequest(unusable));
+  t.deepEqual(decodeTreeResponse(unusable, answer), [undefined, undefined]);
 });
 
 test('a question that is malformed, too long or about nodes that there are not has an empty answer', (t) => {
-  const answerQuery = answerTreeNodes(grown());
-  const good = encodeTreeQuestion(asked);
+  const answerQuery = serveTreeNodes(grown());
+  const good = encodeTreeRequest(asked);
   for (let end = 0; end < good.length; end++) t.is(answerOf(answerQuery, good.subarray(0, end)).length, 0);
   t.is(answerOf(answerQuery, Buffer.concat([good, Buffer.of(0)])).length, 0);
   const tooMany = Array.from({ length: TREE_NODES_MAX + 1 }, () => asked[0] as TreeNodes);
-  t.is(answerOf(answerQuery, encodeTreeQuestion(tooMany)).length, 0);
+  t.is(answerOf(answerQuery, encodeTreeRequest(tooMany)).length, 0);
   for (const wrong of [
-    { partition: PARTITIONS as Partition, what: ROOT, index: 0 },
-    { partition: PARTITION, what: LEAF, index: LEAF_COUNT },
-    { partition: PARTITION, what: LEAVES, index: FANOUT },
-    { partition: PARTITION, what: 4 as typeof LEAF, index: 0 },
+    { partition: PARTITIONS as Partition, level: ROOT, index: 0 },
+    { partition: PARTITION, level: LEAF, index: LEAF_COUNT },
+    { partition: PARTITION, level: LEAVES, index: FANOUT },
+    { partition: PARTITION, level: 4 as typeof LEAF, index: 0 },
   ] as const) {
-    t.is(answerOf(answerQuery, encodeTreeQuestion([{ n: 3, ...wrong }])).length, 0);
+    t.is(answerOf(answerQuery, encodeTreeRequest([{ n: 3, ...wrong }])).length, 0);
   }
 });
 
 test('no bytes of a peer do harm, as questions or as answers', async (t) => {
   const forest = grown();
-  const trees = answerTreeNodes(forest);
+  const trees = serveTreeNodes(forest);
   const world = new ManualWorld();
   const { replica } = await OpenedReplica.openWarm(world);
   const governor = { admit: () => Promise.resolve(true) };
-  const keys = new LeafKeyAnswers(world, replica, forest, governor);
+  const keys = new LeafKeyServer(world, replica, forest, governor);
   await fc.assert(
     fc.asyncProperty(fc.uint8Array({ maxLength: 300 }), async (bytes) => {
       const body = Buffer.from(bytes);
       answerOf(trees, body);
-      decodeTreeAnswer(asked, body);
-      decodeLeafAnswer(body);
+      decodeTreeResponse(asked, body);
+      decodeLeafResponse(body);
       const answered = new Promise((resolve) => {
         keys.answer(PEER, body, resolve);
       });
       await world.timers.until(answered);
     }),
   );
-  const answer = answerOf(trees, encodeTreeQuestion(asked));
-  for (let end = 0; end < answer.length; end++) t.is(decodeTreeAnswer(asked, answer.subarray(0, end)), undefined);
+  const answer = answerOf(trees, encodeTreeRequest(asked));
+  for (let end = 0; end < answer.length; end++) t.is(decodeTreeResponse(asked, answer.subarray(0, end)), undefined);
 });
 
 function allLeaves(): LeafSet {
@@ -134,14 +134,14 @@ test('keys of leaves come in pages, in order, each once', async (t) => {
   for (let i = 0; i < count; i++) {
     opened.merge(`{x}${i}`, foreignObject('ff00000000000001', i + 1, 'v'), 0, i % 2);
   }
-  const keys = new LeafKeyAnswers(world, opened.replica, forest, { admit: () => Promise.resolve(true) });
+  const keys = new LeafKeyServer(world, opened.replica, forest, { admit: () => Promise.resolve(true) });
   const leaves = { n: 3, partition, leaves: allLeaves() };
   const seen: string[] = [];
   let after: { db: number; key: string } | undefined;
   let pages = 0;
   do {
-    const body = encodeLeafQuestion(leaves, after, undefined);
-    const page = decodeLeafAnswer(
+    const body = encodeLeafRequest(leaves, after, undefined);
+    const page = decodeLeafResponse(
       await world.timers.until(new Promise<Buffer>((resolve) => keys.answer(PEER, body, resolve))),
     );
     if (page === undefined || page === 'busy') throw new Error('no page');
@@ -159,10 +159,10 @@ test('where the governor lets a question wait the peer is told to ask again, and
   const { replica } = await OpenedReplica.openWarm(world);
   const admissions: ((go: boolean) => void)[] = [];
   const governor = { admit: () => new Promise<boolean>((resolve) => admissions.push(resolve)) };
-  const keys = new LeafKeyAnswers(world, replica, new MerkleForest(PARTITIONS, keyspaces), governor);
-  const body = encodeLeafQuestion({ n: 3, partition: PARTITION, leaves: allLeaves() }, undefined, undefined);
+  const keys = new LeafKeyServer(world, replica, new MerkleForest(PARTITIONS, keyspaces), governor);
+  const body = encodeLeafRequest({ n: 3, partition: PARTITION, leaves: allLeaves() }, undefined, undefined);
   const ask = () =>
-    world.timers.until(new Promise<Buffer>((resolve) => keys.answer(PEER, body, resolve))).then(decodeLeafAnswer);
+    world.timers.until(new Promise<Buffer>((resolve) => keys.answer(PEER, body, resolve))).then(decodeLeafResponse);
   t.is(await ask(), 'busy');
   t.is(await ask(), 'busy');
   t.is(admissions.length, 1);

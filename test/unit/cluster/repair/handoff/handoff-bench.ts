@@ -1,6 +1,6 @@
-import type { BackgroundWork, Governor } from '../../../../../cluster/background/governor.js';
+import type { BackgroundWork, Throttle } from '../../../../../cluster/background/throttle.js';
 import type { HandoffNode } from '../../../../../cluster/repair/handoff/handoff-node.js';
-import { type HintOptions, Hints } from '../../../../../cluster/repair/handoff/hints.js';
+import { HintedHandoff, type HintOptions } from '../../../../../cluster/repair/handoff/hinted-handoff.js';
 import { OrphanSweep } from '../../../../../cluster/repair/handoff/orphan-sweep.js';
 import type { Slot } from '../../../../../cluster/ring/slots.js';
 import type { MemoryDisk } from '../../../../../cluster/storage/disk/memory-store.js';
@@ -31,7 +31,7 @@ export interface BenchOptions extends ScriptedOptions {
 export const GRACE_MS = 86_400_000;
 
 /** Admits all that it is asked for, and keeps it in mind. */
-class CountingGovernor implements Governor {
+class CountingGovernor implements Throttle {
   readonly admitted: [BackgroundWork, number][] = [];
   stopped = false;
   whenAsked = (): void => undefined;
@@ -51,7 +51,7 @@ export class HandoffBench {
   readonly scripted: ScriptedNode;
   readonly peers: FakePeers;
   readonly governor = new CountingGovernor();
-  readonly hints: Hints;
+  readonly hints: HintedHandoff;
   readonly sweep: OrphanSweep;
   #written = 0;
 
@@ -68,9 +68,9 @@ export class HandoffBench {
       routes: node.routes,
       keyspaces: node.keyspaces,
       counters: node.counters,
-      governor: this.governor,
+      throttle: this.governor,
     };
-    this.hints = new Hints(handoff, { bytesMax: 1_000_000, windowMs: 3_600_000, ...options });
+    this.hints = new HintedHandoff(handoff, { bytesMax: 1_000_000, windowMs: 3_600_000, ...options });
     this.sweep = new OrphanSweep(handoff, this.hints, GRACE_MS);
   }
 

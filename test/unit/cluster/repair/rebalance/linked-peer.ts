@@ -83,7 +83,7 @@ export class LinkedPeer {
     const to = this.#begin(handler);
     if (to === undefined) return;
     this.beforeQuery?.(body.readUInt8(0));
-    to.queries.answer(this.#from.id, Buffer.from(body), (reply) =>
+    to.queries.dispatch(this.#from.id, Buffer.from(body), (reply) =>
       this.#later(() => this.#ended(handler, () => handler.forwardReplied(this.asPeer(), reply))),
     );
   }
@@ -104,7 +104,7 @@ export class LinkedPeer {
   }
 
   #later(reply: () => void): void {
-    this.#from.world.timers.endOfTurn(reply);
+    this.#from.world.timers.endOfTick(reply);
   }
 }
 

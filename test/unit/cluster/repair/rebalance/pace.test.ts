@@ -1,7 +1,7 @@
 /** A transfer takes the share of its receiver that the foreground leaves it. */
 import test from 'ava';
-import { ForegroundGovernor } from '../../../../../cluster/background/foreground-governor.js';
-import { AT_REST } from '../../../../../cluster/background/strain.js';
+import { AdaptiveThrottle } from '../../../../../cluster/background/adaptive-throttle.js';
+import { IDLE_LOAD } from '../../../../../cluster/background/node-load.js';
 import { MERGE_ROWS } from '../../../../../cluster/repair/rebalance/limits.js';
 import { TransferCluster } from './transfer-cluster.js';
 import type { TransferMachine } from './transfer-machine.js';
@@ -25,9 +25,9 @@ test.serial(
       partitionCount: 2,
       governor: (world) => {
         const pace = { targetMs: TARGET_MS, rateMin: RATE_MIN, rateMax: RATE_MAX };
-        const peers = { askAll: () => undefined, worst: () => AT_REST };
-        const governor = new ForegroundGovernor(world, pace, REQUEST_TIMEOUT_MS, peers, () => 0);
-        const gets = governor.watching({ record: () => undefined });
+        const peers = { poll: () => undefined, worst: () => IDLE_LOAD };
+        const governor = new AdaptiveThrottle(world, pace, REQUEST_TIMEOUT_MS, peers, () => 0);
+        const gets = governor.wrapRecorder({ record: () => undefined });
         // The last that starts is the one that receives.
         record = (us) => gets.record(us);
         return governor;
@@ -46,7 +46,7 @@ test.serial(
     };
     await rateOf(joined, FOLLOW_SECONDS, 2 * TARGET_MS);
     const strained = await rateOf(joined, SECONDS, 2 * TARGET_MS);
-    const left = joined.transfer.figures().receiving;
+    const left = joined.transfer.stats().receiving;
     t.true(left > 0, 'it is not over');
     const quiet = await rateOf(joined, SECONDS, undefined);
     t.log(`${strained} keys a second, then ${quiet}`);

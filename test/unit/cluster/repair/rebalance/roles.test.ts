@@ -1,6 +1,12 @@
 import test from 'ava';
 import type { Membership } from '../../../../../cluster/membership/membership.js';
-import { awaitedFor, isToReceive, isWhole, rolesOf, sourcesOf } from '../../../../../cluster/repair/rebalance/roles.js';
+import {
+  awaitedFor,
+  isComplete,
+  mustReceive,
+  rolesOf,
+  sourcesOf,
+} from '../../../../../cluster/repair/rebalance/roles.js';
 import type { NodeId } from '../../../../../cluster/ring/ring.js';
 import type { Partition } from '../../../../../cluster/ring/slots.js';
 
@@ -55,9 +61,9 @@ test('where nobody holds the place there is nobody to take it from', (t) => {
 });
 
 test('a node receives what it is to hold and does not, and gives up what all others that are to hold it do', (t) => {
-  t.true(isToReceive(told('BAC', 'BCD'), PLACE));
-  t.false(isToReceive(told('BAC', 'ABC'), PLACE));
-  t.false(isToReceive(told('BCDA', 'BCD'), PLACE));
+  t.true(mustReceive(told('BAC', 'BCD'), PLACE));
+  t.false(mustReceive(told('BAC', 'ABC'), PLACE));
+  t.false(mustReceive(told('BCDA', 'BCD'), PLACE));
   t.deepEqual(awaitedFor(told('BCDA', 'ABCD'), PLACE), []);
   t.deepEqual(awaitedFor(told('BCDA', 'ABC'), PLACE), ['D' as NodeId], 'one is not ready');
   t.is(awaitedFor(told('ABCD', 'ABCD'), PLACE), undefined, 'it is to hold it');
@@ -68,7 +74,7 @@ test('a node receives what it is to hold and does not, and gives up what all oth
 test('a copy is whole that stands in the place of the one it was taken from, or has met one of any W', (t) => {
   const roles = rolesOf(told('ABDC', 'ABC'), PLACE);
   const whole = (names: string, source: string, w = 2): boolean =>
-    isWhole(roles, 'D' as NodeId, { n: 3, w }, source as NodeId | '', met(names));
+    isComplete(roles, 'D' as NodeId, { n: 3, w }, source as NodeId | '', met(names));
   t.true(whole('C', 'C'));
   t.false(whole('C', ''), 'what came from several may lack what the displaced one has');
   t.false(whole('A', 'A'));
@@ -81,7 +87,7 @@ test('a copy is whole that stands in the place of the one it was taken from, or 
 
 test('of fewer primaries than N all must have been met', (t) => {
   const roles = rolesOf(told('ABD', 'AB'), PLACE);
-  const whole = (names: string): boolean => isWhole(roles, 'D' as NodeId, { n: 3, w: 2 }, '', met(names));
+  const whole = (names: string): boolean => isComplete(roles, 'D' as NodeId, { n: 3, w: 2 }, '', met(names));
   t.false(whole('A'));
   t.true(whole('AB'));
 });

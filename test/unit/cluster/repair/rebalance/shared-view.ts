@@ -1,8 +1,8 @@
 /** A membership of which all nodes of a test hear at once. */
 import assert from 'node:assert/strict';
-import type { HoldingChange, Member, MemberState } from '../../../../../cluster/membership/membership.js';
-import type { TransferMembership } from '../../../../../cluster/repair/rebalance/transfer-node.js';
-import { numberOf } from '../../../../../cluster/repair/rebalance/transfer-rows.js';
+import type { Member, MemberState, OwnershipChange } from '../../../../../cluster/membership/membership.js';
+import type { RebalanceMembership } from '../../../../../cluster/repair/rebalance/rebalance-node.js';
+import { groupIdOf } from '../../../../../cluster/repair/rebalance/transfer-rows.js';
 import { claim } from '../../../../../cluster/ring/claim.js';
 import { type NodeId, Ring } from '../../../../../cluster/ring/ring.js';
 import type { Partition } from '../../../../../cluster/ring/slots.js';
@@ -39,7 +39,7 @@ export class SharedTruth {
   }
 }
 
-export class SharedView implements TransferMembership {
+export class SharedView implements RebalanceMembership {
   readonly #callbacks: (() => void)[] = [];
 
   constructor(
@@ -63,7 +63,7 @@ export class SharedView implements TransferMembership {
   }
 
   holds(id: NodeId, partition: Partition, n: number): boolean {
-    return this.truth.holdings.get(id)?.has(numberOf({ partition, n })) === true;
+    return this.truth.holdings.get(id)?.has(groupIdOf({ partition, n })) === true;
   }
 
   onChange(callback: () => void): void {
@@ -77,13 +77,13 @@ export class SharedView implements TransferMembership {
   /** Has all that was written before on the disk, as the real one does. */
   sync: () => Promise<void> = () => Promise.resolve();
 
-  async declare(changes: readonly HoldingChange[]): Promise<void> {
+  async declare(changes: readonly OwnershipChange[]): Promise<void> {
     await this.sync();
     const held = this.truth.holdings.get(this.self.id) ?? new Set();
     this.truth.holdings.set(this.self.id, held);
     for (const { partition, n, holds } of changes) {
-      if (holds) held.add(numberOf({ partition, n }));
-      else held.delete(numberOf({ partition, n }));
+      if (holds) held.add(groupIdOf({ partition, n }));
+      else held.delete(groupIdOf({ partition, n }));
     }
     this.truth.tell();
   }

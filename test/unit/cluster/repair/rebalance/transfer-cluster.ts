@@ -1,11 +1,11 @@
 /** Nodes that hand partitions to each other, in one process. All hear at once who is a member and who holds what. */
 import assert from 'node:assert/strict';
-import type { Governor } from '../../../../../cluster/background/governor.js';
+import type { Throttle } from '../../../../../cluster/background/throttle.js';
 import type { Member } from '../../../../../cluster/membership/membership.js';
 import { type KeyspaceRow, Keyspaces } from '../../../../../cluster/placement/keyspaces/keyspaces.js';
 import type { Placement } from '../../../../../cluster/placement/placement.js';
-import { CHECKS_A_RETIREMENT } from '../../../../../cluster/repair/rebalance/limits.js';
-import { numberOf } from '../../../../../cluster/repair/rebalance/transfer-rows.js';
+import { VERIFY_DELAY_DIVISOR } from '../../../../../cluster/repair/rebalance/limits.js';
+import { groupIdOf } from '../../../../../cluster/repair/rebalance/transfer-rows.js';
 import type { NodeId } from '../../../../../cluster/ring/ring.js';
 import { type Partition, partitionOf, slotOf } from '../../../../../cluster/ring/slots.js';
 import { STORAGE_KIND, storageKey } from '../../../../../cluster/storage/disk/layout.js';
@@ -35,7 +35,7 @@ export interface ClusterOptions {
   /** Members at the beginning, which hold what the ring makes them primaries of. */
   readonly founders?: number;
   /** Of each node that starts from now on; without it all background work is let through. */
-  readonly governor?: (world: ManualWorld, name: string) => Governor;
+  readonly governor?: (world: ManualWorld, name: string) => Throttle;
 }
 
 export class TransferCluster {
@@ -70,7 +70,7 @@ export class TransferCluster {
       for (let partition = 0; partition < cluster.truth.partitionCount; partition++) {
         for (const n of cluster.keyspaces.ns) {
           const wanted = cluster.truth.ring?.preferenceList(partition as Partition).slice(0, n);
-          if (wanted?.includes(id)) held.add(numberOf({ partition: partition as Partition, n }));
+          if (wanted?.includes(id)) held.add(groupIdOf({ partition: partition as Partition, n }));
         }
       }
       cluster.truth.holdings.set(id, held);
@@ -86,7 +86,7 @@ export class TransferCluster {
     return machine;
   }
 
-  governorOf(name: string): Governor {
+  governorOf(name: string): Throttle {
     return this.#governor?.(this.world, name) ?? new OpenGovernor();
   }
 
@@ -206,7 +206,7 @@ export class TransferCluster {
 
   /** Whether every coordinator has heard of the ring by now, as the nodes rely on. */
   isRingOld(): boolean {
-    return this.world.clock.monotonicUs() - this.truth.ringUs >= (RETIRE_AFTER_MS * 1000) / CHECKS_A_RETIREMENT;
+    return this.world.clock.monotonicUs() - this.truth.ringUs >= (RETIRE_AFTER_MS * 1000) / VERIFY_DELAY_DIVISOR;
   }
 
   /** Who is yet to receive the key's partition. */
@@ -253,7 +253,7 @@ export class TransferCluster {
       await this.advance(1_000);
       if (this.#isSettled()) return;
     }
-    const figures = [...this.machines].map(([name, { transfer }]) => `${name} ${JSON.stringify(transfer.figures())}`);
+    const figures = [...this.machines].map(([name, { transfer }]) => `${name} ${JSON.stringify(transfer.stats())}`);
     throw new Error(`transfers have not come to their end: ${figures.join(', ')}`);
   }
 
@@ -312,7 +312,7 @@ export class TransferCluster {
   #isSettled(): boolean {
     this.forgetGone();
     for (const { transfer, view } of this.machines.values()) {
-      const { receiving, retiring, clearing } = transfer.figures();
+      const { receiving, retiring, clearing } = transfer.stats();
       if (receiving + retiring + clearing > 0 || view.state() !== 'member') return false;
     }
     return this.#wantedHold();
@@ -325,7 +325,7 @@ export class TransferCluster {
       for (const n of this.keyspaces.ns) {
         const wanted = ring?.preferenceList(partition as Partition).slice(0, n) ?? [];
         for (const { id } of members) {
-          const holds = holdings.get(id)?.has(numberOf({ partition: partition as Partition, n })) === true;
+          const holds = holdings.get(id)?.has(groupIdOf({ partition: partition as Partition, n })) === true;
           if (holds !== wanted.includes(id)) return false;
         }
       }

@@ -1,15 +1,15 @@
 /** One node of a `TransferCluster`: all that hands partitions on and takes them, over a store in memory. */
 
-import type { BackgroundWork, Governor } from '../../../../../cluster/background/governor.js';
+import type { BackgroundWork, Throttle } from '../../../../../cluster/background/throttle.js';
 import { Counters } from '../../../../../cluster/counters.js';
 import { Routes } from '../../../../../cluster/placement/routes.js';
 import { AntiEntropy } from '../../../../../cluster/repair/anti-entropy/anti-entropy.js';
 import { MerkleForest } from '../../../../../cluster/repair/anti-entropy/merkle-forest.js';
-import { Hints } from '../../../../../cluster/repair/handoff/hints.js';
+import { HintedHandoff } from '../../../../../cluster/repair/handoff/hinted-handoff.js';
 import { OrphanSweep } from '../../../../../cluster/repair/handoff/orphan-sweep.js';
-import { answerPull } from '../../../../../cluster/repair/pull.js';
-import { Transfer } from '../../../../../cluster/repair/rebalance/transfer.js';
-import { everyPlace, type TransferNode } from '../../../../../cluster/repair/rebalance/transfer-node.js';
+import { servePull } from '../../../../../cluster/repair/pull.js';
+import { everyGroup, type RebalanceNode } from '../../../../../cluster/repair/rebalance/rebalance-node.js';
+import { Rebalancer } from '../../../../../cluster/repair/rebalance/rebalancer.js';
 import type { NodeId } from '../../../../../cluster/ring/ring.js';
 import { Identity } from '../../../../../cluster/storage/disk/identity.js';
 import { type MemoryDisk, MemoryStore } from '../../../../../cluster/storage/disk/memory-store.js';
@@ -27,7 +27,7 @@ export const RETIRE_AFTER_MS = 6_000;
 const GRACE_MS = 86_400_000;
 
 /** Lets all background work through, until it is stopped. */
-export class OpenGovernor implements Governor {
+export class OpenGovernor implements Throttle {
   stopped = false;
   readonly admitted = new Map<BackgroundWork, number>();
 
@@ -41,12 +41,12 @@ export class OpenGovernor implements Governor {
 export class TransferMachine {
   readonly counters = new Counters();
   readonly queries = new Queries();
-  readonly governor: Governor;
+  readonly governor: Throttle;
   readonly peers = new Links();
   readonly hybridClock: HybridClock;
   readonly routes: Routes;
-  readonly hints: Hints;
-  readonly transfer: Transfer;
+  readonly hints: HintedHandoff;
+  readonly transfer: Rebalancer;
   /** Exchanges only when asked. */
   readonly antiEntropy: AntiEntropy;
   readonly sweep: OrphanSweep;
@@ -67,7 +67,7 @@ export class TransferMachine {
     this.routes = new Routes(view, peers);
     const node = {
       // Nothing here dials: the transport is the peers' own.
-      world: { transport: undefined, ...world } as unknown as TransferNode['world'],
+      world: { transport: undefined, ...world } as unknown as RebalanceNode['world'],
       store,
       replica,
       forest,
@@ -75,24 +75,24 @@ export class TransferMachine {
       routes: this.routes,
       keyspaces,
       counters: this.counters,
-      governor: this.governor,
+      throttle: this.governor,
       hybridClock: this.hybridClock,
       membership: view,
     };
-    this.hints = new Hints(node, { bytesMax: 1_000_000, windowMs: 3_600_000 });
+    this.hints = new HintedHandoff(node, { bytesMax: 1_000_000, windowMs: 3_600_000 });
     this.antiEntropy = new AntiEntropy(node, 0);
-    this.transfer = new Transfer(node, this.hints, {
+    this.transfer = new Rebalancer(node, this.hints, {
       retireAfterMs: RETIRE_AFTER_MS,
       graceMs: GRACE_MS,
-      takesOver: () => Promise.resolve(),
+      beforeTakeover: () => Promise.resolve(),
     });
-    this.sweep = new OrphanSweep(node, this.hints, GRACE_MS, this.transfer.clears);
+    this.sweep = new OrphanSweep(node, this.hints, GRACE_MS, this.transfer.isCleaningUp);
     this.transfer.onGone(() => {
       this.isGone = true;
     });
     const { partitionCount } = forest;
-    this.queries.on(QUERY_KIND.pull, answerPull(replica, keyspaces, partitionCount, this.transfer.gave));
-    this.antiEntropy.answerOn(this.queries);
+    this.queries.on(QUERY_KIND.pull, servePull(replica, keyspaces, partitionCount, this.transfer.pageSent));
+    this.antiEntropy.registerQueries(this.queries);
   }
 
   static async open(
@@ -132,7 +132,7 @@ export class TransferMachine {
   /** Keys of which rows are here, by their values. */
   async rows(): Promise<Map<string, string | undefined>> {
     const held = new Map<string, string | undefined>();
-    for (const { partition } of everyPlace({ forest: this.forest } as TransferNode)) {
+    for (const { partition } of everyGroup({ forest: this.forest } as RebalanceNode)) {
       const scan = this.replica.scans.scanPartition(partition, (rows) => {
         for (const { address, record } of rows) held.set(address.key, shownValue(record));
         return true;

@@ -2,8 +2,8 @@ import test from 'ava';
 import { EarlyReaper } from '../../../../../cluster/repair/tombstones/early-reaper.js';
 import { EARLY_ROUND_MS } from '../../../../../cluster/repair/tombstones/limits.js';
 import { LocalReaping } from '../../../../../cluster/repair/tombstones/local-reaping.js';
-import { encodeReapQuestion, ROUND_HELD_YOUNG } from '../../../../../cluster/repair/tombstones/reap-question.js';
-import { ReapingRounds } from '../../../../../cluster/repair/tombstones/rounds.js';
+import { encodeReapRequest, ROUND_HELD_YOUNG } from '../../../../../cluster/repair/tombstones/reap-request.js';
+import { ReapingRounds } from '../../../../../cluster/repair/tombstones/reaping-rounds.js';
 import { sharedSync, syncStore } from '../../../../../cluster/storage/disk/sync-store.js';
 import { BUFFER } from '../../../../../cluster/storage/replica/replica.js';
 import { versionFingerprint } from '../../../../../cluster/versioning/encoded.js';
@@ -36,8 +36,8 @@ async function open(
       node.forgotten,
       AGE_MS,
       {
-        isInReach: () => !cutOff.has(node.place),
-        isHandedOver: () => handsOver.has(node.place),
+        areLinksStable: () => !cutOff.has(node.place),
+        isHandingOff: () => handsOver.has(node.place),
         sync: sharedSync(node.opened.store, () => node.clock.nowMs()),
       },
     );
@@ -105,7 +105,7 @@ test('where nothing is evicted deletions are left to the grace, and leave memory
   await cluster.hold('live', objectOf({ writtenMs, value: 'v' }), PRIMARIES);
   const { opened } = cluster.node(0);
   const remembered = () =>
-    ['k', 'used', 'live'].filter((key) => opened.replica.space.remembers(addressAt(partitionOfKey(key), 0, key)));
+    ['k', 'used', 'live'].filter((key) => opened.replica.space.isCached(addressAt(partitionOfKey(key), 0, key)));
   await rounds(cluster, 10);
   t.deepEqual(remembered(), ['k', 'used', 'live']);
   for (let second = 0; second < 200; second++) {
@@ -161,11 +161,11 @@ test('a primary that has the deletion only in memory does not say yes: killed no
   const { opened, queries } = cluster.node(1);
   const partition = partitionOfKey('k');
   const candidates = [{ address: addressAt(partition, 0, 'k'), fingerprint: versionFingerprint(deleted) }];
-  const body = encodeReapQuestion({ round: ROUND_HELD_YOUNG, partition, candidates });
+  const body = encodeReapRequest({ round: ROUND_HELD_YOUNG, partition, candidates });
   const ask = () =>
     cluster.world.timers.until(
       new Promise<number[]>((resolve) => {
-        queries.answer(cluster.node(0).id, Buffer.concat([Buffer.of(QUERY_KIND.reap), body]), (reply) =>
+        queries.dispatch(cluster.node(0).id, Buffer.concat([Buffer.of(QUERY_KIND.reap), body]), (reply) =>
           resolve([...reply]),
         );
       }),
@@ -201,7 +201,7 @@ function deleteElements(cluster: LittleCluster, count: number, places: readonly 
 test('where nothing is evicted, many deleted elements leave memory long before the journal would let them', async (t) => {
   const cluster = await open(() => false);
   const { replica } = cluster.node(0).opened;
-  replica.boundMemory(64 * 1024 * 1024);
+  replica.setMemoryLimit(64 * 1024 * 1024);
   deleteElements(cluster, 10_000, [0]);
   t.is(replica.stats().entries, 10_000);
   await rounds(cluster, 50);

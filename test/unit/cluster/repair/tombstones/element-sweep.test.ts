@@ -8,7 +8,7 @@ import { type ActorId, actorBytes } from '../../../../../cluster/versioning/acto
 import { encodeObject } from '../../../../../cluster/versioning/codec.js';
 import { encodeReplacing, newestDot } from '../../../../../cluster/versioning/encoded.js';
 import { LARGE } from '../../../../../cluster/versioning/kinds.js';
-import { encodeHead } from '../../../../../cluster/versioning/large-collection.js';
+import { encodeHeader } from '../../../../../cluster/versioning/large-collection.js';
 import { addressAt } from '../../../address-at.js';
 import { ScriptedNode } from '../../../scripted-node.js';
 
@@ -101,7 +101,7 @@ test('a collection is scanned only if its header hides a row', async (t) => {
     const { scripted, owner, sweep } = await withRemains(0);
     const { hybridClock, replica } = scripted.node;
     const first = newestDot(replica.peek(owner.element('a')) ?? Buffer.alloc(0));
-    const value = encodeHead({
+    const value = encodeHeader({
       type: 'hash',
       hidden: new Map(hidesRow ? [[ACTOR, first.counter]] : []),
       grownFrom: new Map(),

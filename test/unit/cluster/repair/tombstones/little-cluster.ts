@@ -1,18 +1,18 @@
 import assert from 'node:assert/strict';
-import type { Governor } from '../../../../../cluster/background/governor.js';
+import type { Throttle } from '../../../../../cluster/background/throttle.js';
 import { Counters } from '../../../../../cluster/counters.js';
 import type { Member, Membership } from '../../../../../cluster/membership/membership.js';
 import { isPresumedToHold } from '../../../../../cluster/membership/presumed.js';
 import { type KeyspaceRow, Keyspaces } from '../../../../../cluster/placement/keyspaces/keyspaces.js';
 import { Routes } from '../../../../../cluster/placement/routes.js';
-import { answerPull } from '../../../../../cluster/repair/pull.js';
-import { reapingAgeMs } from '../../../../../cluster/repair/tombstones/age.js';
-import { Forgotten } from '../../../../../cluster/repair/tombstones/forgotten.js';
+import { servePull } from '../../../../../cluster/repair/pull.js';
 import { LocalReaping } from '../../../../../cluster/repair/tombstones/local-reaping.js';
-import { answerNodeState } from '../../../../../cluster/repair/tombstones/node-state.js';
-import { Reaper } from '../../../../../cluster/repair/tombstones/reaper.js';
-import { ReapingRounds } from '../../../../../cluster/repair/tombstones/rounds.js';
-import { Settling } from '../../../../../cluster/repair/tombstones/settling.js';
+import { serveNodeState } from '../../../../../cluster/repair/tombstones/node-state.js';
+import { PartitionValidator } from '../../../../../cluster/repair/tombstones/partition-validator.js';
+import { ReapTimes } from '../../../../../cluster/repair/tombstones/reap-times.js';
+import { reapingAgeMs } from '../../../../../cluster/repair/tombstones/reapable.js';
+import { ReapingRounds } from '../../../../../cluster/repair/tombstones/reaping-rounds.js';
+import { TombstoneReaper } from '../../../../../cluster/repair/tombstones/tombstone-reaper.js';
 import type { NodeId, Ring } from '../../../../../cluster/ring/ring.js';
 import { STORAGE_KIND } from '../../../../../cluster/storage/disk/layout.js';
 import type { MemoryDisk } from '../../../../../cluster/storage/disk/memory-store.js';
@@ -40,7 +40,7 @@ const KEYSPACE: KeyspaceRow = {
 };
 
 /** Lets everything run; `refuse` makes it end. */
-class OpenGovernor implements Governor {
+class OpenGovernor implements Throttle {
   refuse = false;
   units = 0;
 
@@ -70,7 +70,7 @@ class LinkedPeer {
     const { to } = this;
     to.beforeAnswer?.(body);
     const lost = to.losesAnswers;
-    to.queries.answer(this.from.id, Buffer.from(body), (reply) => {
+    to.queries.dispatch(this.from.id, Buffer.from(body), (reply) => {
       if (lost) handler.failed(peer, 'timeout');
       else handler.forwardReplied(peer, reply);
     });
@@ -91,8 +91,8 @@ export class LittleNode {
   readonly queries = new Queries();
   readonly keyspaces: Keyspaces;
   peers: ReadonlyMap<NodeId, Peer> = new Map();
-  settling: Settling | undefined;
-  forgotten: Forgotten;
+  settling: PartitionValidator | undefined;
+  forgotten: ReapTimes;
   disk: MemoryDisk | undefined;
   #holders: readonly NodeId[] | undefined;
   readonly #hearsOfHolders: (() => void)[] = [];
@@ -106,7 +106,7 @@ export class LittleNode {
     readonly memoryBytesMax: number | undefined,
   ) {
     this.keyspaces = new Keyspaces(keyspaces);
-    this.forgotten = new Forgotten(opened.store, this.hybridClock, GRACE_MS);
+    this.forgotten = new ReapTimes(opened.store, this.hybridClock, GRACE_MS);
   }
 
   get id(): NodeId {
@@ -147,7 +147,7 @@ export class LittleNode {
     for (const callback of this.#hearsOfHolders) callback();
   }
 
-  reaper(): Reaper {
+  reaper(): TombstoneReaper {
     const { opened, world } = this;
     const { replica } = opened;
     const routes = this.routes();
@@ -168,10 +168,10 @@ export class LittleNode {
       replica,
       routes,
       keyspaces: this.keyspaces,
-      governor: this.governor,
+      throttle: this.governor,
       rounds: new ReapingRounds(routes, this.keyspaces, local),
     };
-    return new Reaper(parts, GRACE_MS, AGE_MS);
+    return new TombstoneReaper(parts, GRACE_MS, AGE_MS);
   }
 
   /** Opens the node on what its disk holds, as a process that starts does. */
@@ -196,19 +196,19 @@ export class LittleNode {
     this.disk = how === 'orderly' ? await this.opened.stop() : this.opened.store.crash('process');
   }
 
-  async settle(): Promise<Settling> {
+  async settle(): Promise<PartitionValidator> {
     const { opened, world, keyspaces } = this;
     const { replica, store, identity, heldBack } = opened;
     this.governor.refuse = false;
-    const { governor, hybridClock } = this;
-    const forgotten = new Forgotten(store, hybridClock, GRACE_MS);
-    this.forgotten = forgotten;
-    const of = { store, heldBack, identity, replica, forgotten };
-    const parts = { ...of, world, hybridClock, routes: this.routes(), keyspaces, governor };
-    const settling = new Settling(parts, GRACE_MS);
+    const { governor: throttle, hybridClock } = this;
+    const reapTimes = new ReapTimes(store, hybridClock, GRACE_MS);
+    this.forgotten = reapTimes;
+    const of = { store, heldBack, identity, replica, reapTimes };
+    const parts = { ...of, world, hybridClock, routes: this.routes(), keyspaces, throttle };
+    const settling = new PartitionValidator(parts, GRACE_MS);
     await world.timers.until(settling.prepare());
-    this.queries.on(QUERY_KIND.nodeState, answerNodeState(PARTITIONS, settling.stateOf));
-    this.queries.on(QUERY_KIND.pull, answerPull(replica, keyspaces, PARTITIONS));
+    this.queries.on(QUERY_KIND.nodeState, serveNodeState(PARTITIONS, settling.stateOf));
+    this.queries.on(QUERY_KIND.pull, servePull(replica, keyspaces, PARTITIONS));
     this.up = true;
     settling.start();
     this.settling = settling;
@@ -283,7 +283,7 @@ export class LittleCluster {
   }
 
   /** A reaper on each node; gives that of the first. */
-  reapers(): Reaper {
+  reapers(): TombstoneReaper {
     const reapers = this.nodes.map((node) => node.reaper());
     assert(reapers[0] !== undefined);
     return reapers[0];

@@ -1,12 +1,12 @@
 import test from 'ava';
 import fc from 'fast-check';
-import { signsLostMs } from '../../../../../cluster/repair/tombstones/limits.js';
+import { heartbeatSlackMs } from '../../../../../cluster/repair/tombstones/limits.js';
 import {
-  answerNodeState,
   judge,
   type NodeState,
   readNodeState,
   servedMs,
+  serveNodeState,
   type Verdict,
 } from '../../../../../cluster/repair/tombstones/node-state.js';
 import type { NodeId } from '../../../../../cluster/ring/ring.js';
@@ -19,22 +19,22 @@ const SINCE_MS = 10_000;
 const NOW_MS = 20_000;
 const CLOCK = new HybridClock({ nowMs: () => NOW_MS, monotonicUs: () => 0 }, { floor: 0 });
 
-const UP = { bornMs: 0, awayFromMs: 500, servesSinceMs: 600 };
-const AWAY_TOO = { bornMs: 0, awayFromMs: 10_100, servesSinceMs: 19_900 };
-const AWAY_STILL = { bornMs: 0, awayFromMs: 9_000, servesSinceMs: undefined };
-const BACK_BEFORE = { bornMs: 0, awayFromMs: 9_000, servesSinceMs: 15_000 };
-const WENT_LATER = { bornMs: 0, awayFromMs: 15_000, servesSinceMs: undefined };
-const NEW = { bornMs: 11_000, awayFromMs: 11_000, servesSinceMs: 11_000 };
+const UP = { bornMs: 0, downSinceMs: 500, servesSinceMs: 600 };
+const AWAY_TOO = { bornMs: 0, downSinceMs: 10_100, servesSinceMs: 19_900 };
+const AWAY_STILL = { bornMs: 0, downSinceMs: 9_000, servesSinceMs: undefined };
+const BACK_BEFORE = { bornMs: 0, downSinceMs: 9_000, servesSinceMs: 15_000 };
+const WENT_LATER = { bornMs: 0, downSinceMs: 15_000, servesSinceMs: undefined };
+const NEW = { bornMs: 11_000, downSinceMs: 11_000, servesSinceMs: 11_000 };
 
-type Past = Omit<NodeState, 'forgotMs'>;
+type Past = Omit<NodeState, 'reapedMs'>;
 
 /** What this node finds after so long that it no longer awaits the others, or before. */
-function verdict(others: readonly (NodeState | undefined)[], isOver = true): Verdict {
-  return judge(others, { sinceMs: SINCE_MS, graceMs: GRACE_MS, isOver }, CLOCK);
+function verdict(others: readonly (NodeState | undefined)[], acceptsMajority = true): Verdict {
+  return judge(others, { sinceMs: SINCE_MS, graceMs: GRACE_MS, acceptsMajority }, CLOCK);
 }
 
-function forgot(past: Past, forgotMs: number): NodeState {
-  return { ...past, forgotMs };
+function forgot(past: Past, reapedMs: number): NodeState {
+  return { ...past, reapedMs };
 }
 
 test('what a node had is valid if the others have forgotten nothing since, however long they were up', (t) => {
@@ -66,7 +66,7 @@ test('a younger folder knows nothing: it is no source, and not one of most', (t)
 });
 
 test('what was forgotten within moments of the last sign of life this node had still', (t) => {
-  const lostMs = signsLostMs(GRACE_MS);
+  const lostMs = heartbeatSlackMs(GRACE_MS);
   t.is(verdict([forgot(UP, SINCE_MS + lostMs), forgot(UP, 0)]), 'valid');
   t.is(verdict([forgot(UP, SINCE_MS + lostMs + 1), forgot(UP, 0)]), 0);
 });
@@ -82,7 +82,7 @@ test('a node has served for as long as it was up and settled since this one went
 
 test('an answer is read as it was given, and a cut one says nothing', (t) => {
   const states = [forgot({ ...UP, bornMs: 7 }, 12), forgot({ ...AWAY_STILL, bornMs: 7 }, 0)];
-  const answer = answerNodeState(2, (partition) => states[partition] ?? forgot(UP, 0));
+  const answer = serveNodeState(2, (partition) => states[partition] ?? forgot(UP, 0));
   answer('a'.repeat(40) as NodeId, Buffer.alloc(0), (reply) => {
     t.deepEqual(readNodeState(reply, 0 as Partition, 2), states[0]);
     t.deepEqual(readNodeState(reply, 1 as Partition, 2), states[1]);
@@ -92,7 +92,7 @@ test('an answer is read as it was given, and a cut one says nothing', (t) => {
 });
 
 test('the bytes of an answer are those that other versions read', (t) => {
-  const answer = answerNodeState(1, () => ({ bornMs: 1, awayFromMs: 2, servesSinceMs: 3, forgotMs: 4 }));
+  const answer = serveNodeState(1, () => ({ bornMs: 1, downSinceMs: 2, servesSinceMs: 3, reapedMs: 4 }));
   answer('a'.repeat(40) as NodeId, Buffer.alloc(0), (reply) => {
     t.is(reply.toString('hex'), ['01', '02', '03', '04'].map((byte) => byte.padEnd(16, '0')).join(''));
   });
@@ -103,12 +103,12 @@ test('where all have started over, one of them finds that what it had is valid: 
   fc.assert(
     fc.property(fc.array(wentMs, { minLength: 2, maxLength: 5 }), (all) => {
       // As a node tells of a partition that it has yet to settle. What it has forgotten was before it went away.
-      const stateOf = (awayFromMs: number): NodeState => {
-        return { bornMs: 0, awayFromMs, servesSinceMs: undefined, forgotMs: awayFromMs };
+      const stateOf = (downSinceMs: number): NodeState => {
+        return { bornMs: 0, downSinceMs, servesSinceMs: undefined, reapedMs: downSinceMs };
       };
       const verdicts = all.map((sinceMs, at) => {
         const others = all.filter((_, other) => other !== at).map(stateOf);
-        return judge(others, { sinceMs, graceMs: GRACE_MS, isOver: false }, CLOCK);
+        return judge(others, { sinceMs, graceMs: GRACE_MS, acceptsMajority: false }, CLOCK);
       });
       t.true(verdicts.includes('valid'));
     }),

@@ -29,7 +29,7 @@ async function liveOn(cluster: LittleCluster, places: readonly number[]): Promis
   for (const place of places) {
     const { replica } = cluster.node(place).opened;
     for (let partition = 0; partition < PARTITIONS; partition++) {
-      await cluster.world.timers.until(cluster.node(place).forgotten.note(partition as Partition));
+      await cluster.world.timers.until(cluster.node(place).forgotten.record(partition as Partition));
     }
     const held = cluster.node(place).opened.peek('deleted');
     const fingerprint = held ? versionFingerprint(held) : 0;
@@ -45,15 +45,15 @@ test('a node that was away too long takes over what the others have, and nothing
   await liveOn(cluster, [1, 2]);
   await cluster.node(0).start();
   t.deepEqual(await cluster.node(0).read('kept'), NOT_SERVED, 'not before it knows better');
-  t.is(cluster.node(0).settling?.unsettled, new Set(['deleted', 'kept', 'alone'].map(partitionOfKey)).size);
+  t.is(cluster.node(0).settling?.pendingCount, new Set(['deleted', 'kept', 'alone'].map(partitionOfKey)).size);
   await timers.advance(5_000);
   t.deepEqual(await cluster.readAll('deleted'), [[], [], []]);
   t.deepEqual(await cluster.node(0).read('kept'), ['old']);
   t.deepEqual(await cluster.node(0).read('{kept}new'), ['new']);
   t.deepEqual(await cluster.node(0).read('alone'), [], 'what it alone had is lost with its past');
-  t.is(cluster.node(0).settling?.unsettled, 0);
+  t.is(cluster.node(0).settling?.pendingCount, 0);
   t.is(cluster.node(0).aside(), 0);
-  t.is(cluster.node(0).opened.identity.aside, undefined);
+  t.is(cluster.node(0).opened.identity.quarantine, undefined);
   const lines = cluster.world.log.lines.map(({ message }) => message);
   t.true(lines.some((line) => line.startsWith('this node was away for longer than deletions are remembered')));
   t.true(lines.some((line) => line.startsWith('nothing has to be settled any more')));
@@ -288,7 +288,7 @@ test('a source that stops answering in the middle leaves the partition as it was
   };
   await cluster.node(0).start();
   await cluster.world.timers.advance(1_500);
-  t.true((cluster.node(0).settling?.unsettled ?? 0) > 0);
+  t.true((cluster.node(0).settling?.pendingCount ?? 0) > 0);
   t.true(cluster.node(0).aside() > 0);
   cluster.node(1).beforeAnswer = undefined;
   cluster.node(1).losesAnswers = false;
@@ -305,7 +305,7 @@ test('a store that fails while rows are settled delays it, and is said', async (
   const { store } = cluster.node(0).opened;
   store.failWrites = 'no space';
   await cluster.world.timers.advance(3_000);
-  t.true((cluster.node(0).settling?.unsettled ?? 0) > 0);
+  t.true((cluster.node(0).settling?.pendingCount ?? 0) > 0);
   t.deepEqual(await cluster.node(0).read('kept'), NOT_SERVED);
   store.failWrites = undefined;
   await cluster.world.timers.advance(30_000);

@@ -1,11 +1,11 @@
 import test from 'ava';
 import fc from 'fast-check';
 import {
-  decodeAnswer,
-  decodeQuestion,
+  decodeDatabaseRequest,
+  decodeResponse,
   decodeRow,
-  encodeAnswer,
-  encodeQuestion,
+  encodeDatabaseRequest,
+  encodeResponse,
   encodeRow,
   NOT_STORED,
   ONCE_STORED,
@@ -28,8 +28,8 @@ const STATE_BYTES = [
 const REST_BYTES = '00'.repeat(8 * 112) + Array.from({ length: 112 }, (_, at) => (16 + at).toString(16)).join('');
 
 test('a question, an answer and a row are the bytes that were drawn', (t) => {
-  t.is(encodeQuestion({ when: ONCE_STORED, state: STATE }).toString('hex'), `01${STATE_BYTES}${REST_BYTES}`);
-  const answer = encodeAnswer({ verdict: NOT_STORED, counter: COUNTER, state: STATE });
+  t.is(encodeDatabaseRequest({ when: ONCE_STORED, state: STATE }).toString('hex'), `01${STATE_BYTES}${REST_BYTES}`);
+  const answer = encodeResponse({ verdict: NOT_STORED, counter: COUNTER, state: STATE });
   t.is(answer.toString('hex'), `0200401e18240a0600${STATE_BYTES}${REST_BYTES}`);
   const swept = UNTOUCHED.watermarks.map((_, db) => (db === 15 ? COUNTER : 0));
   const sweptBytes = `${'00'.repeat(8 * 15)}00401e18240a0600`;
@@ -42,9 +42,9 @@ test('a question, an answer and a row are the bytes that were drawn', (t) => {
 test('what was written is read, whatever a later version has put behind it', (t) => {
   const later = Buffer.from('later');
   const question = { when: ONCE_STORED, state: STATE };
-  t.deepEqual(decodeQuestion(Buffer.concat([encodeQuestion(question), later])), question);
+  t.deepEqual(decodeDatabaseRequest(Buffer.concat([encodeDatabaseRequest(question), later])), question);
   const answer = { verdict: NOT_STORED, counter: COUNTER, state: STATE };
-  t.deepEqual(decodeAnswer(Buffer.concat([encodeAnswer(answer), later])), answer);
+  t.deepEqual(decodeResponse(Buffer.concat([encodeResponse(answer), later])), answer);
   const row = { state: STATE, swept: UNTOUCHED.watermarks };
   t.deepEqual(decodeRow(encodeRow(row)), row);
 });
@@ -53,7 +53,7 @@ test('any of the databases may be flushed, swept and swapped', (t) => {
   const state = swapped(flushed(STATE, [20, 127], COUNTER), 3, 127, COUNTER + 2, NODE);
   const swept = UNTOUCHED.watermarks.map((_, db) => (db === 20 ? COUNTER : 0));
   t.deepEqual(decodeRow(encodeRow({ state, swept })), { state, swept });
-  t.deepEqual(decodeQuestion(encodeQuestion({ when: ONCE_STORED, state }))?.state, state);
+  t.deepEqual(decodeDatabaseRequest(encodeDatabaseRequest({ when: ONCE_STORED, state }))?.state, state);
 });
 
 test('what a node wrote that knew sixteen databases is read, and the others are as they were at first', (t) => {
@@ -62,25 +62,25 @@ test('what a node wrote that knew sixteen databases is read, and the others are 
 });
 
 test('bytes that are cut off at any place, or name no order of databases, are none', (t) => {
-  const whole = encodeQuestion({ when: ONCE_STORED, state: STATE });
+  const whole = encodeDatabaseRequest({ when: ONCE_STORED, state: STATE });
   const older = 1 + STATE_BYTES.length / 2;
   for (let length = 0; length < whole.length; length++) {
-    t.is(decodeQuestion(whole.subarray(0, length)) === undefined, length !== older, `${length}`);
+    t.is(decodeDatabaseRequest(whole.subarray(0, length)) === undefined, length !== older, `${length}`);
   }
   const twice = Buffer.from(whole);
   twice[twice.length - 1] = 3;
-  t.is(decodeQuestion(twice), undefined, 'a database is meant by two numbers');
+  t.is(decodeDatabaseRequest(twice), undefined, 'a database is meant by two numbers');
   const beyond = Buffer.from(whole);
   beyond[beyond.length - 1] = 128;
-  t.is(decodeQuestion(beyond), undefined, 'there is no such database');
-  t.is(decodeAnswer(Buffer.alloc(0)), undefined);
+  t.is(decodeDatabaseRequest(beyond), undefined, 'there is no such database');
+  t.is(decodeResponse(Buffer.alloc(0)), undefined);
 });
 
 test('random bytes are read as something or as nothing, and nothing is thrown', (t) => {
   fc.assert(
     fc.property(fc.uint8Array({ maxLength: 3000 }), (bytes) => {
-      decodeQuestion(Buffer.from(bytes));
-      decodeAnswer(Buffer.from(bytes));
+      decodeDatabaseRequest(Buffer.from(bytes));
+      decodeResponse(Buffer.from(bytes));
       decodeRow(Buffer.from(bytes));
     }),
   );

@@ -5,7 +5,7 @@ import { DATABASE_ROW, loadDatabases } from '../../../../../cluster/replicated-c
 import { UNTOUCHED } from '../../../../../cluster/replicated-config/databases/database-state.js';
 import { Databases } from '../../../../../cluster/replicated-config/databases/databases.js';
 import type { NodeId } from '../../../../../cluster/ring/ring.js';
-import { KeptRow } from '../../../../../cluster/storage/disk/kept-row.js';
+import { DurableRow } from '../../../../../cluster/storage/disk/durable-row.js';
 import { type MemoryDisk, MemoryStore } from '../../../../../cluster/storage/disk/memory-store.js';
 import { HybridClock } from '../../../../../cluster/versioning/hybrid-clock.js';
 import type { Peer, ReplyHandler } from '../../../../../cluster/wire/peer.js';
@@ -194,11 +194,14 @@ test('a flush by a node whose clock is years ahead, or years behind, is taken at
   }
 });
 
-test('a store that fails is said, and what is known gets there when it writes again', async (t) => {
+test('a failed write of the database state is logged and retried', async (t) => {
   const world = new ManualWorld();
   const [a, b] = pair(await linked(world, 2));
   b.store.failWrites = 'the disk is full';
-  t.like(await a.flush(0), { code: 'OutcomeUnknown', reason: 'there:17001 has yet to take it: its store failed' });
+  t.like(await a.flush(0), {
+    code: 'OutcomeUnknown',
+    reason: 'there:17001 has not stored the change yet: its store failed',
+  });
   t.deepEqual(b.databases.unswept(), [], 'what is not on disk is not swept');
   b.store.failWrites = undefined;
   await world.timers.advance(2_000);
@@ -214,7 +217,7 @@ test('what a node knew and had swept it knows after its start, before it does an
   const upTo = await first.flush(0, 1);
   await first.swap(0, 7);
   const [swept] = first.databases.unswept();
-  if (swept) await world.timers.until(first.databases.sweptAll([swept]));
+  if (swept) await world.timers.until(first.databases.markSwept([swept]));
   await world.timers.until(first.databases.stop());
   const second = await Node.start(world, 'a0', 0, first.store.disk);
   t.deepEqual([...second.flushed], [
@@ -229,7 +232,7 @@ test('what a node knew and had swept it knows after its start, before it does an
 test('a damaged row is no row', async (t) => {
   const world = new ManualWorld();
   const store = new MemoryStore(world.timers, { latencyMs: () => 1 });
-  const row = new KeptRow(
+  const row = new DurableRow(
     store,
     DATABASE_ROW,
     () => ({ state: UNTOUCHED, swept: [] }),

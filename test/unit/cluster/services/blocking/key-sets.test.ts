@@ -2,9 +2,9 @@ import { setImmediate as settled } from 'node:timers/promises';
 import test from 'ava';
 import { Address } from '../../../../../cluster/ring/address.js';
 import type { NodeId } from '../../../../../cluster/ring/ring.js';
-import { LeadLines, type LeadParts } from '../../../../../cluster/services/blocking/lead-lines.js';
-import { FORGET_MS } from '../../../../../cluster/services/blocking/limits.js';
-import { decodeKeys, encodeKeys } from '../../../../../cluster/services/blocking/message.js';
+import { decodeKeys, encodeKeys } from '../../../../../cluster/services/blocking/blocking-message.js';
+import { LeaderQueues, type QueueDependencies } from '../../../../../cluster/services/blocking/leader-queues.js';
+import { WAITER_TTL_MS } from '../../../../../cluster/services/blocking/limits.js';
 import { KeySplitter } from '../../../../../cluster/services/blocking/split-keys.js';
 
 const NODE = 'a' as NodeId;
@@ -16,23 +16,23 @@ class Leader {
   elements = 0;
   lookups = 0;
   nowUs = 0;
-  written: Parameters<LeadParts['listen']>[0];
+  written: Parameters<QueueDependencies['listen']>[0];
   sweep = (): void => undefined;
   readonly served: number[] = [];
-  readonly lines = new LeadLines({
+  readonly lines = new LeaderQueues({
     clock: { nowMs: () => 0, monotonicUs: () => this.nowUs },
     timers: {
       every: (_ms: number, sweep: () => void) => {
         this.sweep = sweep;
         return { stop: () => undefined };
       },
-    } as unknown as LeadParts['timers'],
+    } as unknown as QueueDependencies['timers'],
     decodeKeys: (keys) => decodeKeys(keys, 1),
     mayHold: ({ key }) => {
       this.lookups++;
       return key === address.key && this.elements > 0;
     },
-    call: async ({ id }) => {
+    wake: async ({ id }) => {
       this.elements--;
       this.served.push(id);
       return 'served';
@@ -102,7 +102,7 @@ test('a waiter is listed for all its keys, and forgotten with its set when its n
   const leader = new Leader();
   leader.enter(1);
   t.is(leader.lines.awaited().length, ADDRESSES.length);
-  leader.nowUs = FORGET_MS * 1000 + 1;
+  leader.nowUs = WAITER_TTL_MS * 1000 + 1;
   leader.sweep();
   t.deepEqual(leader.lines.awaited(), []);
   t.is(leader.written, undefined);

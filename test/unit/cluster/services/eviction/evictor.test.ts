@@ -56,7 +56,7 @@ test('what was flushed makes room first, and that is no eviction', async (t) => 
   t.true(evicted > 0);
   const upTo = hybridClock.next();
   replica.flushUpTo(0, upTo);
-  replica.boundMemory(replica.space.bytes * 1.05);
+  replica.setMemoryLimit(replica.space.bytes * 1.05);
   await scripted.advance(200);
   t.is(counters.flushed_keys, 0, 'nothing goes before the flush is stored');
   flushed.push({ db: 0, upTo });
@@ -65,7 +65,7 @@ test('what was flushed makes room first, and that is no eviction', async (t) => 
   t.true(replica.space.bytes < replica.memoryBytesMax * 0.9, `${replica.space.bytes}`);
   t.is(evictor.evicted, evicted);
   // What is left of them is in the store alone, and will go.
-  replica.boundMemory(replica.space.bytes / 2);
+  replica.setMemoryLimit(replica.space.bytes / 2);
   await scripted.advance(5_000);
   t.false(evictor.isOutOfMemory);
   await evictor.stop();
@@ -119,7 +119,7 @@ test('only keys with an expiry go where the policy says so, the next to expire f
   await scripted.advance(1_000);
   t.is(left('soon') + left('late'), 0);
   t.true(evictor.isOutOfMemory);
-  t.false(replica.isBehind, 'nobody waits for what will not come');
+  t.false(replica.isBacklogged, 'nobody waits for what will not come');
   evictor.policy = 'noeviction';
   t.false(evictor.isOutOfMemory);
   evictor.policy = 'allkeys-random';

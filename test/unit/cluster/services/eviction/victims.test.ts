@@ -15,10 +15,10 @@ test('a spilled key is the victim only if it is at least as idle as the sampled 
     client.put(key, 'v');
     if (key === 'sampled') replica.peek(sampled);
     await scripted.advance(120_000);
-    replica.noteTime();
+    replica.updateTime();
   }
-  replica.boundMemory(replica.space.bytes - 1);
-  t.false(replica.space.remembers(addressAt(0, 0, 'spilled')));
+  replica.setMemoryLimit(replica.space.bytes - 1);
+  t.false(replica.space.isCached(addressAt(0, 0, 'spilled')));
   t.is(victims.takeSpilled('allkeys-lru', sampled), undefined);
   replica.peek(sampled);
   t.is(victims.takeSpilled('allkeys-lru', sampled)?.address.key, 'spilled');

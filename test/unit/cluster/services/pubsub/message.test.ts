@@ -1,11 +1,11 @@
 import test from 'ava';
 import { MalformedFields } from '../../../../../cluster/bytes/byte-fields.js';
 import {
-  encodeTold,
+  encodeUpdate,
   GREETING,
   MessageBatch,
   readMessage,
-  type Told,
+  type SubscriptionUpdate,
 } from '../../../../../cluster/services/pubsub/message.js';
 import { QUERY_KIND } from '../../../../../cluster/wire/queries.js';
 
@@ -13,7 +13,7 @@ const unexpected = (): never => {
   throw new Error('there are no messages');
 };
 
-const TOLD: Told = {
+const TOLD: SubscriptionUpdate = {
   process: 0xfedcba98,
   part: 'first',
   topics: [
@@ -24,7 +24,7 @@ const TOLD: Told = {
 };
 
 test('what is told arrives as it was sent', (t) => {
-  t.deepEqual(readMessage(encodeTold(TOLD), unexpected), TOLD);
+  t.deepEqual(readMessage(encodeUpdate(TOLD), unexpected), TOLD);
   t.is(readMessage(GREETING, unexpected), 'greeting');
 });
 
@@ -49,11 +49,11 @@ test('the messages of a batch arrive in their order, and the next batch begins e
   }
 });
 
-test('bytes that are no message are refused', (t) => {
+test('a malformed pub/sub message is rejected', (t) => {
   const batch = new MessageBatch();
   batch.add('channel', 'channel', Buffer.from('message'));
   const question = batch.take().subarray(1);
-  const cut = [question, encodeTold(TOLD)].flatMap((whole) => [whole.subarray(0, -1), whole.subarray(0, 3)]);
+  const cut = [question, encodeUpdate(TOLD)].flatMap((whole) => [whole.subarray(0, -1), whole.subarray(0, 3)]);
   const ofPatterns = Buffer.from(question);
   ofPatterns[1] = 1;
   for (const body of [...cut, ofPatterns, Buffer.of(9), Buffer.alloc(0)]) {

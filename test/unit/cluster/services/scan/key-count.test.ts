@@ -1,7 +1,7 @@
 import test from 'ava';
 import { readU64, writeU64 } from '../../../../../cluster/bytes/words.js';
 import type { NodeId } from '../../../../../cluster/ring/ring.js';
-import { answerKeyCount, countKeys } from '../../../../../cluster/services/scan/key-count.js';
+import { countKeys, keyCountHandler } from '../../../../../cluster/services/scan/key-count.js';
 import type { Replica } from '../../../../../cluster/storage/replica/replica.js';
 import { QUERY_KIND, Queries } from '../../../../../cluster/wire/queries.js';
 import {
@@ -21,9 +21,9 @@ function answerOf(count: number): Buffer {
 
 function answerQuestion(replica: Replica, question: Buffer): Buffer {
   const queries = new Queries();
-  queries.on(QUERY_KIND.countKeys, answerKeyCount(replica));
+  queries.on(QUERY_KIND.countKeys, keyCountHandler(replica));
   let given: Buffer = Buffer.from('no answer');
-  queries.answer('another' as NodeId, question, (reply) => {
+  queries.dispatch('another' as NodeId, question, (reply) => {
     given = reply;
   });
   return given;

@@ -1,7 +1,7 @@
 import test from 'ava';
 import fc from 'fast-check';
 import { type KeyWindow, WindowBuilder } from '../../../../../cluster/services/scan/key-window.js';
-import { HASH_MAX } from '../../../../../cluster/services/scan/place.js';
+import { HASH_MAX } from '../../../../../cluster/services/scan/scan-position.js';
 
 /** Few hashes, so that keys share them: the key's first letter. */
 const hashOf = (key: string): number => key.charCodeAt(0) - 64;
@@ -32,14 +32,14 @@ test('a window that is full ends where the keys of a hash end, and says so', (t)
   const window = windowOf(['D', 'C', 'Ba', 'Bb', 'A'], 0, 2);
   t.is(window.upTo, 2);
   t.is(window.size, 3);
-  t.true(window.reaches(1));
-  t.false(window.reaches(2));
+  t.true(window.covers(1));
+  t.false(window.covers(2));
   t.is(windowOf(['Aaa', 'Baa', 'Caa'], 0, MANY, 4).upTo, 2);
 });
 
 test('what is before a window is not in it', (t) => {
   const window = windowOf(['A', 'B', 'C'], 2);
-  t.false(window.reaches(1));
+  t.false(window.covers(1));
   t.deepEqual(
     window.next(2, 9).map((row) => row.key),
     ['C'],
@@ -89,7 +89,7 @@ test('a walk by pages gives every key that is there throughout, whatever comes a
         let window: KeyWindow | undefined;
         let after = 0;
         for (let step = 0; after < HASH_MAX; step++) {
-          if (window === undefined || !window.reaches(after)) window = windowOf([...held], after, keysMax);
+          if (window === undefined || !window.covers(after)) window = windowOf([...held], after, keysMax);
           const page = window.next(after, count);
           for (const row of page) if (held.has(row.key)) given.add(row.key);
           after = page.length < count ? window.upTo : (page.at(-1)?.hash ?? 0);
@@ -97,7 +97,7 @@ test('a walk by pages gives every key that is there throughout, whatever comes a
             if (stay.includes(one.key)) continue;
             if (!one.comes) {
               held.delete(one.key);
-              window.leave(one.key);
+              window.remove(one.key);
             } else if (!held.has(one.key)) {
               held.add(one.key);
               window.add(hashOf(one.key), one.key);

@@ -2,7 +2,7 @@ import test from 'ava';
 import fc from 'fast-check';
 import type { Partition } from '../../../../../cluster/ring/slots.js';
 import { partitionOf, slotOf } from '../../../../../cluster/ring/slots.js';
-import { cursorOf, FIRST_PLACE, type ScanPlace } from '../../../../../cluster/services/scan/place.js';
+import { cursorOf, FIRST_POSITION, type ScanPosition } from '../../../../../cluster/services/scan/scan-position.js';
 import { addressAt } from '../../../address-at.js';
 import { actorNamed, objectWith } from '../../../scripted-node.js';
 import { PARTITIONS } from '../../storage/replica/opened-replica.js';
@@ -33,7 +33,7 @@ test('a walk gives every key that is there throughout, whatever comes and goes b
       for (const name of [...stay, ...others]) hold(scan, name, live(counter++));
       const known = new Set([...stay, ...others]);
       const given = new Set<string>();
-      let place: ScanPlace | undefined = FIRST_PLACE;
+      let place: ScanPosition | undefined = FIRST_POSITION;
       for (let step = 0; place !== undefined; step++) {
         const taken: Awaited<ReturnType<typeof scan.walk.step>> = await scan.settled(scan.walk.step(0, place, count));
         if ('code' in taken) throw new Error(taken.code);
@@ -64,7 +64,7 @@ test('a step gives as many keys as it is asked for, and the next one goes on beh
   const names = Array.from({ length: 100 }, (_, index) => `k${index}`);
   for (const name of names) hold(scan, name, live(COUNTER));
   const given: string[] = [];
-  let place: ScanPlace | undefined = FIRST_PLACE;
+  let place: ScanPosition | undefined = FIRST_POSITION;
   while (place !== undefined) {
     const taken: Awaited<ReturnType<typeof scan.walk.step>> = await scan.settled(scan.walk.step(0, place, 7));
     if ('code' in taken) throw new Error(taken.code);
@@ -73,7 +73,7 @@ test('a step gives as many keys as it is asked for, and the next one goes on beh
     place = taken.next;
   }
   t.deepEqual(given.sort(), names.sort());
-  const some = await scan.settled(scan.walk.someKeys(0));
+  const some = await scan.settled(scan.walk.sampleKeys(0));
   t.true('length' in some && some.length === 16 && some.every((name) => names.includes(name)));
 });
 
@@ -89,7 +89,7 @@ test('a walk past many deletions asks for each row about once', async (t) => {
     return pages;
   };
   const given: string[] = [];
-  let place: ScanPlace | undefined = FIRST_PLACE;
+  let place: ScanPosition | undefined = FIRST_POSITION;
   while (place !== undefined) {
     const taken: Awaited<ReturnType<typeof scan.walk.step>> = await scan.settled(scan.walk.step(0, place, 10));
     if ('code' in taken) throw new Error(taken.code);
@@ -105,7 +105,7 @@ test('where replicas differ over a deletion, a read tells which of them is right
   const [deleted, kept] = ['a', 'e'].map((letter) => nameIn(0, letter));
   hold(scan, deleted, live(COUNTER));
   hold(scan, kept, dead(COUNTER));
-  const step = scan.walk.step(0, FIRST_PLACE, 10);
+  const step = scan.walk.step(0, FIRST_POSITION, 10);
   await scan.scripted.advance(50);
   const peer = scan.scripted.peer(0);
   replyPages(peer, pageOf(`-${deleted} ${kept}`), pageOf(''), pageOf(''), pageOf(''));
@@ -131,7 +131,7 @@ test('walks that go through other partitions each give every key once among them
   const given: string[] = [];
   for (const share of [0, 1, 2]) {
     const isWalked = (partition: Partition) => partition % 3 === share;
-    let place: ScanPlace | undefined = FIRST_PLACE;
+    let place: ScanPosition | undefined = FIRST_POSITION;
     while (place !== undefined) {
       const taken: Awaited<ReturnType<typeof scan.walk.step>> = await scan.settled(
         scan.walk.step(0, place, 7, isWalked),
@@ -142,7 +142,7 @@ test('walks that go through other partitions each give every key once among them
     }
   }
   t.deepEqual(given.sort(), names.sort());
-  t.deepEqual(await scan.settled(scan.walk.step(0, FIRST_PLACE, 7, () => false)), { keys: [], next: undefined });
+  t.deepEqual(await scan.settled(scan.walk.step(0, FIRST_POSITION, 7, () => false)), { keys: [], next: undefined });
 });
 
 test('a step asks for no more keys than it gives, however many its partition has', async (t) => {

@@ -27,7 +27,12 @@ function seenBy(place: number) {
   const sees = (name: string, up: boolean) => {
     for (const peer of peers) if (peer.id.startsWith(name)) peer.up = up;
   };
-  return { timers, leadership, sees, ofLate: () => PARTITIONS.filter((partition) => leadership.ledOfLate(partition)) };
+  return {
+    timers,
+    leadership,
+    sees,
+    ofLate: () => PARTITIONS.filter((partition) => leadership.ledRecently(partition)),
+  };
 }
 
 test('while all see the same each partition is led by one node', (t) => {

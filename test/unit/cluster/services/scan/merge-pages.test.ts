@@ -1,6 +1,6 @@
 import test from 'ava';
 import { type HolderRole, mergePages } from '../../../../../cluster/services/scan/merge-pages.js';
-import { HASH_MAX } from '../../../../../cluster/services/scan/place.js';
+import { HASH_MAX } from '../../../../../cluster/services/scan/scan-position.js';
 
 /** `A` is there, `-A` was deleted; hashes follow the alphabet. */
 function heard(keys: string, standing: HolderRole = 'primary', upTo = HASH_MAX) {
@@ -8,7 +8,7 @@ function heard(keys: string, standing: HolderRole = 'primary', upTo = HASH_MAX) 
     .split(' ')
     .filter((word) => word !== '')
     .map((word) => ({ hash: word.charCodeAt(word.length - 1) - 64, key: word.slice(-1), isLive: word.length === 1 }));
-  return { page: { rows, upTo }, standing: () => standing };
+  return { page: { rows, upTo }, role: () => standing };
 }
 
 /** A key of which nobody can be sure has a question mark. */
@@ -32,7 +32,7 @@ test('a page that ends early ends what can be said', (t) => {
   const pages = [heard('A B', 'primary', 2), heard('A C D', 'primary', 4)];
   t.is(merged(...pages), 'A B?');
   t.is(mergePages(pages).upTo, 2);
-  t.is(mergePages(pages).looked, 2);
+  t.is(mergePages(pages).examined, 2);
 });
 
 test('what a fallback alone holds is doubtful, and what others hold is nothing', (t) => {

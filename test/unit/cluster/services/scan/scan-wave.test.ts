@@ -1,6 +1,6 @@
 import test from 'ava';
-import { voterClasses } from '../../../../../cluster/services/scan/electorate.js';
-import { askWave, type WaveOutcome } from '../../../../../cluster/services/scan/scan-wave.js';
+import { quorumClasses } from '../../../../../cluster/services/scan/scan-quorum.js';
+import { runWave, type WaveOutcome } from '../../../../../cluster/services/scan/scan-wave.js';
 import { actorNamed, objectWith } from '../../../scripted-node.js';
 import { FIRST_PARTITION, pageOf, replyPages, ScriptedScan } from './scripted-scan.js';
 
@@ -11,8 +11,8 @@ const ONE_COPY = { prefix: 'one:', n: 1, r: 1, w: 1, sloppy: true, reconcile: 'n
 /** Asks for the first partition; the outcome is there once there is one. */
 async function asked(scan: ScriptedScan): Promise<{ outcome?: WaveOutcome }> {
   const ended: { outcome?: WaveOutcome } = {};
-  const question = { db: 0, rows: 10, places: [{ partition: FIRST_PARTITION, after: 0 }] };
-  void askWave(scan.node, scan.answers, voterClasses(scan.node.keyspaces), question).then((outcome) => {
+  const question = { db: 0, rows: 10, positions: [{ partition: FIRST_PARTITION, after: 0 }] };
+  void runWave(scan.node, scan.answers, quorumClasses(scan.node.keyspaces), question).then((outcome) => {
     ended.outcome = outcome;
   });
   await scan.scripted.advance(STORE_MS);
@@ -114,7 +114,7 @@ test('a node that needs more time is waited for only where the others are too fe
   replyPages(scan.scripted.peer(0), pageOf('', 0));
   scan.scripted.peer(1).queries.at(-1)?.fail('timeout');
   await scan.scripted.advance(1);
-  t.deepEqual(again.outcome, [{ keys: [], looked: 0, upTo: 0 }]);
+  t.deepEqual(again.outcome, [{ keys: [], examined: 0, upTo: 0 }]);
 });
 
 test('a copy that may not be read does not answer', async (t) => {

@@ -5,9 +5,9 @@ import type { QuorumDependencies } from '../../../../../cluster/quorum/dependenc
 import type { Partition } from '../../../../../cluster/ring/slots.js';
 import { KeyspaceWalk } from '../../../../../cluster/services/scan/keyspace-walk.js';
 import type { ScanPage } from '../../../../../cluster/services/scan/page.js';
-import { encodeScanAnswer } from '../../../../../cluster/services/scan/page.js';
-import { HASH_MAX, hashOfCluster } from '../../../../../cluster/services/scan/place.js';
-import { ScanAnswers } from '../../../../../cluster/services/scan/scan-answers.js';
+import { encodeScanResponse } from '../../../../../cluster/services/scan/page.js';
+import { HASH_MAX, hashOfCluster } from '../../../../../cluster/services/scan/scan-position.js';
+import { ScanResponder } from '../../../../../cluster/services/scan/scan-responder.js';
 import { KeyWindows } from '../../../../../cluster/services/scan/windows.js';
 import type { FakePeer } from '../../../fake-peer.js';
 import { ScriptedNode, type ScriptedOptions } from '../../../scripted-node.js';
@@ -20,7 +20,7 @@ export const FIRST_PARTITION = 0 as Partition;
 
 export class ScriptedScan {
   readonly node: QuorumDependencies;
-  readonly answers: ScanAnswers;
+  readonly answers: ScanResponder;
   readonly walk: KeyspaceWalk;
 
   private constructor(
@@ -29,7 +29,7 @@ export class ScriptedScan {
   ) {
     this.node = { ...scripted.node, keyspaces };
     const { world, replica } = this.node;
-    this.answers = new ScanAnswers(world, replica, keyspaces, PARTITIONS, new KeyWindows(world, replica, hashOf));
+    this.answers = new ScanResponder(world, replica, keyspaces, PARTITIONS, new KeyWindows(world, replica, hashOf));
     this.walk = new KeyspaceWalk(this.node, this.answers, scripted.core.openSession());
   }
 
@@ -57,5 +57,5 @@ export function pageOf(words: string, upTo: number = HASH_MAX): ScanPage {
 
 /** The peer answers the last question that it was sent: a page for each partition asked for, or undefined. */
 export function replyPages(peer: FakePeer, ...pages: (ScanPage | undefined)[]): void {
-  peer.queries.at(-1)?.reply(encodeScanAnswer(pages));
+  peer.queries.at(-1)?.reply(encodeScanResponse(pages));
 }

@@ -2,8 +2,8 @@ import { setImmediate } from 'node:timers/promises';
 import test from 'ava';
 import type { PeerSet } from '../../../../../cluster/membership/peers.js';
 import type { Timers } from '../../../../../cluster/ports/timers.js';
-import { News } from '../../../../../cluster/services/tracking/news.js';
 import { Tracking } from '../../../../../cluster/services/tracking/tracking.js';
+import { WrittenKeys } from '../../../../../cluster/services/tracking/written-keys.js';
 import type { Peer, ReplyHandler } from '../../../../../cluster/wire/peer.js';
 import type { ClientConnection } from '../../../../../server/net/connection/connection.js';
 import { TrackedClients } from '../../../../../server/notifications/tracking/tracked-clients.js';
@@ -12,12 +12,12 @@ import type { CommandTable } from '../../../../../server/protocol/catalog/comman
 const BCAST = { redirect: 0, isBroadcast: true, isOptIn: false, isOptOut: false, isNoLoop: false };
 
 test('a repeated CLIENT TRACKING ON BCAST waits for the notifications of a slow node', async (t) => {
-  const news = new News();
+  const news = new WrittenKeys();
   const queries: ReplyHandler[] = [];
   const peer = { reachable: () => true, query: (handler: ReplyHandler) => queries.push(handler) } as unknown as Peer;
   const answer = (): void => queries.shift()?.forwardReplied(peer, news.take());
   const peers = { values: () => [peer], onAdded: () => undefined, onRemoved: () => undefined } as unknown as PeerSet;
-  const timers = { every: () => ({ stop: () => undefined }), endOfTurn: queueMicrotask } as unknown as Timers;
+  const timers = { every: () => ({ stop: () => undefined }), endOfTick: queueMicrotask } as unknown as Timers;
   const clients = new TrackedClients({
     timers,
     writes: new Tracking(timers, { onKeyWritten: () => undefined }, peers),

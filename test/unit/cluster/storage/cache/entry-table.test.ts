@@ -40,8 +40,8 @@ test('an entry has its key and its latest record, whatever becomes of the others
         }
       }
       for (const [key, { entry, record }] of model) {
-        t.true(table.isOf(entry.id, addressAt(0, 3, keyOf(key))));
-        t.false(table.isOf(entry.id, addressAt(0, 2, keyOf(key))));
+        t.true(table.matches(entry.id, addressAt(0, 3, keyOf(key))));
+        t.false(table.matches(entry.id, addressAt(0, 2, keyOf(key))));
         t.is(entry.key, keyOf(key));
         t.deepEqual([entry.partition, entry.db, entry.hash], [PARTITION, 3, key]);
         t.true(record === undefined ? !entry.hasRecord : entry.record?.equals(record));
@@ -154,9 +154,9 @@ test('blocks without entries are given back, and their rows are used again from 
   for (const entry of entries) if (entry !== kept) table.remove(entry);
   table.shrink();
   t.is(table.bytes, bytes / 4);
-  t.false(table.isTaken(0));
+  t.false(table.isUsed(0));
   t.is(table.add(addressAt(PARTITION, 0, 'first'), 0).id, 0);
-  t.false(table.isTaken(rows));
+  t.false(table.isUsed(rows));
   const ids = Array.from({ length: 4 * rows }, (_, i) => table.add(addressAt(PARTITION, 0, `n${i}`), i).id);
   t.is(table.end, 4 * rows + 2);
   t.true(ids.every((id, i) => table.at(id).key === `n${i}`));

@@ -6,7 +6,7 @@ const US_A_SECOND = 1_000_000;
 test('by time, the longer ago a key was used the sooner it may go, also after days', (t) => {
   const usage = new Usage();
   usage.nowUs = 0;
-  let old = usage.first;
+  let old = usage.initial;
   for (let hour = 1; hour <= 72; hour++) {
     usage.nowUs = hour * 3_600 * US_A_SECOND;
     old = usage.aged(old);
@@ -17,11 +17,11 @@ test('by time, the longer ago a key was used the sooner it may go, also after da
 
 test('by frequency, what is used often counts for more, and for less with each minute without use', (t) => {
   const usage = new Usage();
-  usage.isByFrequency = true;
+  usage.isLfu = true;
   usage.nowUs = 0;
-  let often = usage.first;
+  let often = usage.initial;
   for (let i = 0; i < 10_000; i++) often = usage.used(often);
-  const once = usage.used(usage.first);
+  const once = usage.used(usage.initial);
   t.true(usage.idleness(often) < usage.idleness(once));
   const before = usage.idleness(often);
   usage.nowUs = 10 * 60 * US_A_SECOND;

@@ -22,9 +22,9 @@ test('a partition is known to have none of a database also where that was flushe
   counts.clear(0);
   counts.begin(partition);
   counts.complete(partition);
-  t.true(counts.hasNone(0, partition));
+  t.true(counts.hasNoLiveKeys(0, partition));
   counts.clear(0);
-  t.false(counts.hasNone(0, partition), 'some may have come since');
+  t.false(counts.hasNoLiveKeys(0, partition), 'some may have come since');
 });
 
 test('dead keys of all databases are counted, whichever they are', (t) => {

@@ -49,6 +49,6 @@ test('what was flushed since is not counted', async (t) => {
   t.is(second.count(), 0);
   // Flushed while the node was away, or since its keys were counted last.
   second.replica.flushUpTo(0, Number.MAX_SAFE_INTEGER);
-  await world.timers.until(second.replica.recallCounts());
+  await world.timers.until(second.replica.restoreCounts());
   t.is(second.count(), 0);
 });

@@ -28,7 +28,7 @@ test('a new folder begins a new life, and is on disk before anything else', asyn
   t.is(identity.actorBytes.toString('hex'), identity.actor);
   t.is(identity.counterFloor, 0);
   t.is(identity.bornMs, world.clock.nowMs());
-  t.is(identity.aside, undefined);
+  t.is(identity.quarantine, undefined);
   t.true(store.disk.synced.size > 0);
   t.is(store.disk.unsynced.length, 0);
 });
@@ -93,21 +93,21 @@ test('a store that can not write the mark is asked again some seconds later', as
 
 test('the next dot after objects have left is of a new epoch, and only the next', async (t) => {
   const { identity } = await open(new ManualWorld());
-  identity.objectsLeave();
-  identity.objectsLeave();
+  identity.requireNewEpoch();
+  identity.requireNewEpoch();
   t.is(identity.actor.toString(), '0101010101010001');
   t.is(identity.actorBytes.toString('hex'), '0101010101010001');
-  identity.objectsLeave();
+  identity.requireNewEpoch();
   t.is(identity.actorBytes.toString('hex'), '0101010101010002');
 });
 
 test('a life has no more than 65,536 epochs: then another life begins', async (t) => {
   const { identity } = await open(new ManualWorld());
   for (let epoch = 1; epoch <= 0xffff; epoch++) {
-    identity.objectsLeave();
+    identity.requireNewEpoch();
     t.is(identity.actor.slice(0, 12), '010101010101');
   }
-  identity.objectsLeave();
+  identity.requireNewEpoch();
   t.is(identity.actor.toString(), '0202020202020000');
 });
 
@@ -118,28 +118,28 @@ test('a node that gave no sign of life for too long has to ask the others, and d
   const disk = await stop(world, first);
   await world.timers.advance(DAY_MS - 1);
   const early = await open(world, { ...disk, rows: new Map(disk.rows) }, DAY_MS);
-  t.is(early.identity.aside, undefined);
+  t.is(early.identity.quarantine, undefined);
   await world.timers.advance(1);
   const late = await open(world, disk, DAY_MS);
   const foundMs = aliveMs + DAY_MS;
-  t.deepEqual(late.identity.aside, { moving: true, sinceMs: aliveMs, foundMs });
+  t.deepEqual(late.identity.quarantine, { moving: true, sinceMs: aliveMs, foundMs });
   t.deepEqual(late.identity.gap, { fromMs: aliveMs, toMs: aliveMs + DAY_MS });
   await world.timers.advance(5000);
 
   const crashed = await open(world, late.store.crash('power'), DAY_MS);
-  t.deepEqual(crashed.identity.aside, { moving: true, sinceMs: aliveMs, foundMs });
-  await world.timers.until(crashed.identity.asideMoved());
+  t.deepEqual(crashed.identity.quarantine, { moving: true, sinceMs: aliveMs, foundMs });
+  await world.timers.until(crashed.identity.markQuarantined());
   const moved = await open(world, crashed.store.crash('power'), DAY_MS);
-  t.deepEqual(moved.identity.aside, { moving: false, sinceMs: aliveMs, foundMs });
+  t.deepEqual(moved.identity.quarantine, { moving: false, sinceMs: aliveMs, foundMs });
   t.deepEqual(moved.identity.gap, { fromMs: aliveMs, toMs: aliveMs + DAY_MS }, 'the last gap is shorter');
 
   await world.timers.advance(2 * DAY_MS);
   const again = await open(world, moved.store.crash('power'), DAY_MS);
   const found = { moving: true, sinceMs: aliveMs, foundMs: again.identity.gap.toMs };
-  t.deepEqual(again.identity.aside, found, 'what was written meanwhile is old as well');
-  await world.timers.until(again.identity.asideGone());
+  t.deepEqual(again.identity.quarantine, found, 'what was written meanwhile is old as well');
+  await world.timers.until(again.identity.endQuarantine());
   const after = await open(world, again.store.crash('power'), DAY_MS);
-  t.is(after.identity.aside, undefined);
+  t.is(after.identity.quarantine, undefined);
 });
 
 test('a sign of life counts, also where nothing was written; without a bound nobody is away for too long', async (t) => {
@@ -150,11 +150,11 @@ test('a sign of life counts, also where nothing was written; without a bound nob
   await world.timers.advance(1000);
   const disk = first.store.crash('process');
   const second = await open(world, { ...disk, rows: new Map(disk.rows) }, DAY_MS);
-  t.is(second.identity.aside, undefined);
+  t.is(second.identity.quarantine, undefined);
   t.is(second.identity.gap.toMs - second.identity.gap.fromMs, 1000);
   t.is(second.identity.bornMs, first.identity.bornMs);
   await world.timers.advance(10 * DAY_MS);
-  t.is((await open(world, disk)).identity.aside, undefined);
+  t.is((await open(world, disk)).identity.quarantine, undefined);
 });
 
 test('a long time away is told until it ended too long ago, then the last one is', async (t) => {

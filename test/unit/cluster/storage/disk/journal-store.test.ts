@@ -6,7 +6,7 @@ import fc from 'fast-check';
 import { NodeTimers } from '../../../../../cluster/ports/node-timers.js';
 import { withChecksums } from '../../../../../cluster/storage/disk/checksummed-store.js';
 import { journalRowNumber, STORAGE_KIND } from '../../../../../cluster/storage/disk/layout.js';
-import { openFolderStore } from '../../../../../cluster/storage/disk/node-folder-store.js';
+import { openDirectoryStore } from '../../../../../cluster/storage/disk/node-directory-store.js';
 import { type InnerSync, withJournalFiles } from '../../../../../cluster/storage/disk/node-journal-store.js';
 import { openRocksStore } from '../../../../../cluster/storage/disk/rocks-store.js';
 import { byMode } from '../../../../run-mode.js';
@@ -165,7 +165,7 @@ test('a start after a kill in the middle of forgetting rows does not take that f
   for (let number = 2; number < 10; number++) await write(store, [row(number)], true);
   snapshotFolder(dir, `${dir} killed`);
   const log = new KeptLog();
-  const next = await openFolderStore(`${dir} killed`, new NodeTimers(), log);
+  const next = await openDirectoryStore(`${dir} killed`, new NodeTimers(), log);
   t.deepEqual(log.errors(), []);
   await next.close();
   filesAreSynced();

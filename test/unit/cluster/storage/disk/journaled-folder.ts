@@ -11,7 +11,7 @@ import {
   kindRange,
   STORAGE_KIND,
 } from '../../../../../cluster/storage/disk/layout.js';
-import { openFolderStore } from '../../../../../cluster/storage/disk/node-folder-store.js';
+import { openDirectoryStore } from '../../../../../cluster/storage/disk/node-directory-store.js';
 import { KeptLog } from './manual-world.js';
 
 const ROWS_A_STEP = 3;
@@ -27,7 +27,7 @@ export function folderOf(t: ExecutionContext): string {
 
 /** As a node opens it. */
 export function open(dir: string): Promise<Store> {
-  return openFolderStore(dir, new NodeTimers(), new KeptLog());
+  return openDirectoryStore(dir, new NodeTimers(), new KeptLog());
 }
 
 export const row = (number: number, value = `value ${number}`): StoreWrite => ({

@@ -45,7 +45,7 @@ export class ManualTimers implements Timers, Clock {
     return this.#start({ dueMs: this.elapsedMs + periodMs, periodMs, callback });
   }
 
-  endOfTurn(callback: () => void): void {
+  endOfTick(callback: () => void): void {
     this.#turn.push(callback);
   }
 

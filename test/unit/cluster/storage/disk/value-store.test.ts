@@ -230,7 +230,7 @@ function longOf(store: Store): Store {
   const keyOf = (key: Buffer): Buffer => Buffer.concat([dataKey(''), key]);
   const withoutPadding = (value: Buffer): Buffer => value.subarray(0, -PADDING.length);
   return {
-    room: { isShort: false },
+    diskSpace: { isLow: false },
     get: (key, done) => store.get(keyOf(key), (error, value) => done(error, value && withoutPadding(value))),
     write: (writes, sync, done) =>
       store.write(

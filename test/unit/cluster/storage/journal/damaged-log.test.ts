@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import test from 'ava';
 import { NodeTimers } from '../../../../../cluster/ports/node-timers.js';
-import { openFolderStore } from '../../../../../cluster/storage/disk/node-folder-store.js';
+import { openDirectoryStore } from '../../../../../cluster/storage/disk/node-directory-store.js';
 import { FSYNC } from '../../../../../cluster/storage/replica/replica.js';
 import { ManualWorld } from '../disk/manual-world.js';
 import { snapshotFolder } from '../disk/snapshot-folder.js';
@@ -31,7 +31,7 @@ const DAMAGES: Readonly<Record<string, (bytes: Buffer, at: number) => Buffer>> =
 };
 
 async function open(dir: string, world = new ManualWorld()): Promise<StoredReplica> {
-  return StoredReplica.open(await openFolderStore(dir, new NodeTimers(), world.log), world, MEMORY_BYTES);
+  return StoredReplica.open(await openDirectoryStore(dir, new NodeTimers(), world.log), world, MEMORY_BYTES);
 }
 
 const folder = mkdtempSync(join(tmpdir(), 'cartwheel-damaged-'));

@@ -23,19 +23,19 @@ test('an entry is due after the flush period, once however often it was written 
   const [early, late] = [entryOf('early'), entryOf('late')];
   list.add(early);
   for (let tick = 0; tick < 9; tick++) {
-    list.grow();
+    list.advance();
     t.deepEqual(takeAll(list), []);
     list.add(early);
     if (tick === 4) list.add(late);
   }
-  list.grow();
+  list.advance();
   t.deepEqual(takeAll(list), ['early']);
   list.add(early);
-  for (let tick = 0; tick < 4; tick++) list.grow();
+  for (let tick = 0; tick < 4; tick++) list.advance();
   t.deepEqual(takeAll(list), []);
-  list.grow();
+  list.advance();
   t.deepEqual(takeAll(list), ['late']);
-  for (let tick = 0; tick < 5; tick++) list.grow();
+  for (let tick = 0; tick < 5; tick++) list.advance();
   t.deepEqual(takeAll(list), ['early']);
 });
 
@@ -44,10 +44,10 @@ test('a short period has one part, and what was not taken in time is not passed 
   t.is(list.tickMs, 100);
   for (const key of ['a', 'b', 'c']) {
     list.add(entryOf(key));
-    list.grow();
+    list.advance();
   }
   t.is(list.take()?.key, 'a');
-  list.grow();
+  list.advance();
   t.deepEqual(takeAll(list), ['b', 'c']);
 });
 
@@ -56,7 +56,7 @@ test('an entry that a batch took meanwhile is not flushed; all others are shown,
   const entries = ['a', 'b', 'c', 'd'].map(entryOf);
   for (const entry of entries) {
     list.add(entry);
-    list.grow();
+    list.advance();
   }
   const [, taken] = entries;
   if (taken !== undefined) taken.flushLater = false;
@@ -65,6 +65,6 @@ test('an entry that a batch took meanwhile is not flushed; all others are shown,
     shown.push(key);
   });
   t.deepEqual(shown, ['a', 'c', 'd']);
-  list.hurry();
+  list.makeAllDue();
   t.deepEqual(takeAll(list), ['a', 'c', 'd']);
 });

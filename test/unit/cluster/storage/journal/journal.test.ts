@@ -7,7 +7,7 @@ import { EntryTable } from '../../../../../cluster/storage/cache/entry-table.js'
 import { dataKey, journalRowKey, STORAGE_KIND } from '../../../../../cluster/storage/disk/layout.js';
 import { Journal } from '../../../../../cluster/storage/journal/journal.js';
 import { readJournalRow } from '../../../../../cluster/storage/journal/journal-row.js';
-import { RELEASED_AT_ONCE, SORTED_AT_ONCE } from '../../../../../cluster/storage/journal/limits.js';
+import { RELEASED_PER_STEP, SORT_BATCH_SIZE } from '../../../../../cluster/storage/journal/limits.js';
 import { RecoveredRows } from '../../../../../cluster/storage/journal/recovered-rows.js';
 import { BUFFER, FSYNC, LOG } from '../../../../../cluster/storage/replica/replica.js';
 import { versionFingerprint } from '../../../../../cluster/versioning/encoded.js';
@@ -214,10 +214,10 @@ test('a row that a flush gathers does not grow without bound where records are l
 test('of a partition that has nearly all keys, only some are sorted and let go of in one turn', (t) => {
   const table = new EntryTable();
   let released = 0;
-  const owner = { settled: () => released++, bringIn: () => undefined };
+  const owner = { checkpointed: () => released++, restore: () => undefined };
   const recovered = new RecoveredRows(1, [], new ManualWorld().log);
   const journal = new Journal(table, 1, () => Number.POSITIVE_INFINITY, 0, owner, recovered);
-  const KEYS = 2.5 * SORTED_AT_ONCE;
+  const KEYS = 2.5 * SORT_BATCH_SIZE;
   // The first ones come last in their order.
   const addresses = Array.from({ length: KEYS }, (_, at) => addressAt(0, 0, String(2 * KEYS - at)));
   const ids = addresses.map((address) => {
@@ -228,22 +228,22 @@ test('of a partition that has nearly all keys, only some are sorted and let go o
   });
   journal.append(ids, 0, [], 0);
   journal.endRow([], 0);
-  journal.hurry(0);
+  journal.forceCheckpoint(0);
   const writes: StoreWrite[] = [];
-  while (journal.isSettling()) {
-    const step = journal.addSettleStep(writes, KEYS / 10) ?? journal.addTrimStep(writes);
+  while (journal.isCheckpointing()) {
+    const step = journal.addCheckpointStep(writes, KEYS / 10) ?? journal.addTrimStep(writes);
     if (step === undefined) return t.fail('nothing can be settled');
     step.done(false);
   }
   t.is(writes.length, KEYS + 1, 'a row for each, and the deletion of that of the journal');
-  t.deepEqual(writes[0]?.key, dataKey(addresses[SORTED_AT_ONCE - 1] ?? NO_ADDRESS));
+  t.deepEqual(writes[0]?.key, dataKey(addresses[SORT_BATCH_SIZE - 1] ?? NO_ADDRESS));
   const turns: number[] = [];
   while (journal.hasEnded) {
     released = 0;
     journal.release();
     turns.push(released);
   }
-  t.is(Math.max(...turns), RELEASED_AT_ONCE);
+  t.is(Math.max(...turns), RELEASED_PER_STEP);
   t.is(
     turns.reduce((sum, count) => sum + count, 0),
     KEYS,
@@ -252,7 +252,7 @@ test('of a partition that has nearly all keys, only some are sorted and let go o
 
 test('a key that is claimed while a row is made, and its generation closed, is shown once', (t) => {
   const table = new EntryTable();
-  const owner = { settled: () => undefined, bringIn: () => undefined };
+  const owner = { checkpointed: () => undefined, restore: () => undefined };
   const recovered = new RecoveredRows(1, [], new ManualWorld().log);
   const journal = new Journal(table, 1, () => Number.POSITIVE_INFINITY, 0, owner, recovered);
   const [before, other, claimed] = ['a', 'b', 'c'].map((key) => {
@@ -265,14 +265,14 @@ test('a key that is claimed while a row is made, and its generation closed, is s
   journal.append([before.id], 0, [], 0);
   journal.endRow([], 0);
   journal.append([other.id], 0, [], 0);
-  journal.hurry(0);
+  journal.forceCheckpoint(0);
   journal.claim(claimed);
   for (let row = 0; row < 2; row++) {
     journal.append([claimed.id], 0, [], 0);
     journal.endRow([], 0);
   }
   const shown: string[] = [];
-  journal.forEachUnsettled(0 as Partition, ({ key }) => shown.push(key));
+  journal.forEachPending(0 as Partition, ({ key }) => shown.push(key));
   t.deepEqual(shown.sort(), ['a', 'b', 'c']);
 });
 

@@ -61,7 +61,7 @@ test('of each key the latest record is given first, however the rows are taken',
             t.is(given.get(each.key), latest.get(each.key));
           }
         }
-        while (!rows.isTaken) rows.takeNext(3, visit);
+        while (!rows.isDrained) rows.takeNext(3, visit);
         t.deepEqual([...given].sort(), [...latest].sort());
       },
     ),

@@ -3,7 +3,7 @@ import type { Partition } from '../../../../../cluster/ring/slots.js';
 import { dataKey, journalRowKey, LOSS_ROW, STORAGE_KIND } from '../../../../../cluster/storage/disk/layout.js';
 import { type MemoryDisk, MemoryStore } from '../../../../../cluster/storage/disk/memory-store.js';
 import { recoverJournal } from '../../../../../cluster/storage/journal/journal-recovery.js';
-import { type Durability, FSYNC, LOG, RECORD_NOTE_BYTES } from '../../../../../cluster/storage/replica/replica.js';
+import { type Durability, FSYNC, LOG, RECORD_TRAILER_BYTES } from '../../../../../cluster/storage/replica/replica.js';
 import { decodeObject } from '../../../../../cluster/versioning/codec.js';
 import { versionFingerprint } from '../../../../../cluster/versioning/encoded.js';
 import { addressAt } from '../../../address-at.js';
@@ -210,7 +210,7 @@ test('whoever asks first, and however, sees a recovered record and not the older
     glance: (opened) =>
       world.timers.until(
         new Promise((resolve) =>
-          opened.replica.glance(addressAt(partition, 0, KEY), {
+          opened.replica.readWithoutCaching(addressAt(partition, 0, KEY), {
             loaded: (_failure, object) => resolve(shownValue(object)),
           }),
         ),
@@ -371,7 +371,10 @@ test('where the store has lost its latest writes no value is back that was delet
   const store = new MemoryStore(world.timers, { disk: first.store.crash('process') });
   const address = addressAt(partitionOfKey('back'), 0, 'back');
   // A long value goes past the journal.
-  const later = Buffer.concat([foreignObject('00000000000000ff', 2 ** 40, 'later'), Buffer.alloc(RECORD_NOTE_BYTES)]);
+  const later = Buffer.concat([
+    foreignObject('00000000000000ff', 2 ** 40, 'later'),
+    Buffer.alloc(RECORD_TRAILER_BYTES),
+  ]);
   const writes = [
     { key: journalRowKey(LOSS_ROW), value: Buffer.of(1) },
     { key: dataKey(address), value: later },

@@ -1,5 +1,5 @@
 import test from 'ava';
-import { noteOf } from '../../../../../cluster/storage/cache/record.js';
+import { trailerOf } from '../../../../../cluster/storage/cache/record.js';
 import { STORAGE_KIND, storageKey } from '../../../../../cluster/storage/disk/layout.js';
 import { BUFFER, FSYNC, LOG } from '../../../../../cluster/storage/replica/replica.js';
 import type { ObjectBytes } from '../../../../../cluster/versioning/codec.js';
@@ -122,7 +122,7 @@ test('a node that lost its copy of a key mints for it under another actor, so th
   const second = opened.putKnown('k', 'w');
   t.not(second.actor, first.actor);
   t.deepEqual(values(joinBytes(elsewhere, second.record)).sort(), ['v', 'w'], 'neither has seen the other');
-  t.is(noteOf(opened.peek('k') ?? Buffer.alloc(8)).toString('hex'), second.actor);
+  t.is(trailerOf(opened.peek('k') ?? Buffer.alloc(8)).toString('hex'), second.actor);
 });
 
 test('a key that stays keeps its actor when another leaves', async (t) => {

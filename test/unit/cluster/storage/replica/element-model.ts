@@ -8,7 +8,7 @@ import {
   REFUSED,
   type Replica,
   STORED,
-  type StoreAnswer,
+  type StoreResult,
 } from '../../../../../cluster/storage/replica/replica.js';
 import type { ActorId } from '../../../../../cluster/versioning/actor.js';
 import { encodeObject, type ObjectBytes } from '../../../../../cluster/versioning/codec.js';
@@ -121,7 +121,7 @@ export class ElementModel {
     const object = isForeign
       ? encodeObject({ clock: new Map([[ELSEWHERE, counter]]), siblings: [{ dot, ...written }] })
       : encodeReplacing(current ?? undefined, replica.mintingActor(current), counter, written);
-    let answer: StoreAnswer = REFUSED;
+    let answer: StoreResult = REFUSED;
     const stored = new Promise<void>((resolve, reject) => {
       // Where a slow disk leaves no room for more writes, this one is refused, and nothing has changed.
       const waiter = {
@@ -163,8 +163,8 @@ export class ElementModel {
   }
 
   #letGo(): void {
-    const ids = this.#replica.expired.look();
-    if (ids !== undefined) this.#replica.expired.letGo(ids);
+    const ids = this.#replica.expired.scanStep();
+    if (ids !== undefined) this.#replica.expired.drop(ids);
   }
 
   /** Expired ones may count until they are let go of. */
@@ -179,14 +179,14 @@ export class ElementModel {
     const range: ElementRange = {
       ...(this.#random.chance(0.5) ? { from: this.#random.pick(NAMES) } : {}),
       ...(this.#random.chance(0.5) ? { to: this.#random.pick(NAMES) } : {}),
-      isBack: this.#random.chance(0.5),
-      most: this.#random.pick([1, 2, 3, 10, 1_000]),
+      isReverse: this.#random.chance(0.5),
+      limit: this.#random.pick([1, 2, 3, 10, 1_000]),
     };
     const { from = '', to } = range;
     const inRange = this.#living(owner, this.#nowMs()).filter(
       ([name]) => name >= from && (to === undefined || name < to),
     );
-    const expected = (range.isBack ? inRange.reverse() : inRange).slice(0, range.most);
+    const expected = (range.isReverse ? inRange.reverse() : inRange).slice(0, range.limit);
     const read = this.#replica.elements.read(owner, range).then((elements) => {
       const found = elements.map(({ name, object }) => [name, textOf(object)]);
       this.#t.deepEqual(found, expected, `${JSON.stringify(range)} of ${owner.db} ${owner.key}`);

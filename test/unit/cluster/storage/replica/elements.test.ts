@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import test from 'ava';
 import { NodeTimers } from '../../../../../cluster/ports/node-timers.js';
-import { openFolderStore } from '../../../../../cluster/storage/disk/node-folder-store.js';
+import { openDirectoryStore } from '../../../../../cluster/storage/disk/node-directory-store.js';
 import { BUFFER, type Durability, LOG } from '../../../../../cluster/storage/replica/replica.js';
 import { Prng } from '../../../../simulation/prng.js';
 import { addressAt } from '../../../address-at.js';
@@ -56,7 +56,7 @@ test('they are so on a folder of a node too, before and behind a restart', async
   t.teardown(() => rmSync(dir, { recursive: true, force: true }));
   const world = new ManualWorld();
   const open = async () =>
-    StoredReplica.open(await openFolderStore(dir, new NodeTimers(), world.log), world, MEMORY_BYTES);
+    StoredReplica.open(await openDirectoryStore(dir, new NodeTimers(), world.log), world, MEMORY_BYTES);
   const random = new Prng(7);
   let opened = await open();
   const model = new ElementModel(
@@ -92,7 +92,7 @@ test('the first element of a queue takes no longer to find after thousands were 
     );
   };
   const first = async (): Promise<string | undefined> =>
-    (await world.timers.until(replica.elements.read(queue, { most: 1 })))[0]?.name;
+    (await world.timers.until(replica.elements.read(queue, { limit: 1 })))[0]?.name;
   let rows = 0;
   const scan = store.scan.bind(store);
   store.scan = (...range) => {

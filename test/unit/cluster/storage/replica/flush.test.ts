@@ -4,7 +4,7 @@ import { MerkleForest } from '../../../../../cluster/repair/anti-entropy/merkle-
 import { keyHash, MerkleTree } from '../../../../../cluster/repair/anti-entropy/merkle-tree.js';
 import type { Partition } from '../../../../../cluster/ring/slots.js';
 import { STORAGE_KIND, storageKey } from '../../../../../cluster/storage/disk/layout.js';
-import type { Sweeping } from '../../../../../cluster/storage/replica/flushed-rows.js';
+import type { SweepResult } from '../../../../../cluster/storage/replica/flushed-rows.js';
 import { BUFFER, LOG, STORED } from '../../../../../cluster/storage/replica/replica.js';
 import { actorBytes } from '../../../../../cluster/versioning/actor.js';
 import { decodeObject } from '../../../../../cluster/versioning/codec.js';
@@ -39,9 +39,9 @@ function rowsOf(opened: OpenedReplica): number {
 }
 
 /** Lets all go that was flushed of a database; answers what became of each key. */
-async function sweep(opened: OpenedReplica, db = 0): Promise<Sweeping[]> {
+async function sweep(opened: OpenedReplica, db = 0): Promise<SweepResult[]> {
   const rows = opened.replica.flushedRows();
-  const outcomes: Sweeping[] = [];
+  const outcomes: SweepResult[] = [];
   for (const partition of ALL) {
     const scanned = rows.scan(partition, [db], async (keys) => {
       for (const each of keys) outcomes.push(rows.sweep(addressAt(0, each.db, each.key), new Acknowledgement()));
@@ -242,12 +242,12 @@ test('a value that expires after its database was flushed is not written again b
   await world.timers.advance(5_000);
   const { expired } = opened.replica;
   const found: number[] = [];
-  for (let ids = expired.look(); ids !== undefined; ids = expired.look()) {
+  for (let ids = expired.scanStep(); ids !== undefined; ids = expired.scanStep()) {
     found.push(...ids);
-    expired.letGo(ids);
+    expired.drop(ids);
   }
   t.is(found.length, 1);
-  t.is(expired.look(), undefined, 'it is looked for once');
+  t.is(expired.scanStep(), undefined, 'it is looked for once');
   t.is(opened.replica.stats().dirtyEntries, 0);
   t.is(opened.countDead(), 0);
   t.deepEqual(await sweep(opened), ['going']);

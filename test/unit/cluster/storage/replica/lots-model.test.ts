@@ -8,7 +8,7 @@ import { MerkleForest } from '../../../../../cluster/repair/anti-entropy/merkle-
 import { HASH_BYTES } from '../../../../../cluster/repair/anti-entropy/merkle-tree.js';
 import { elementName } from '../../../../../cluster/ring/address.js';
 import type { MemoryDisk } from '../../../../../cluster/storage/disk/memory-store.js';
-import { LOT_COLLECTION_MIN, LOT_ROWS_MIN } from '../../../../../cluster/storage/replica/limits.js';
+import { BULK_COLLECTION_MIN, BULK_ROWS_MIN } from '../../../../../cluster/storage/replica/limits.js';
 import { BUFFER, type Durability, FSYNC, LOG, STORED } from '../../../../../cluster/storage/replica/replica.js';
 import { mergeTogether } from '../../../../../cluster/storage/replica/when-known.js';
 import { decodeObject } from '../../../../../cluster/versioning/codec.js';
@@ -75,7 +75,7 @@ class Run {
     else if (operation.kind === 'settle') replica.flush().catch(() => undefined);
     else if ('from' in operation) {
       const { kind, from, actor, back, isDeletion, durability } = operation;
-      const length = kind === 'single' ? 1 : LOT_ROWS_MIN + (from % 30);
+      const length = kind === 'single' ? 1 : BULK_ROWS_MIN + (from % 30);
       const names = Array.from({ length }, (_, at) => nameOf(from + (kind === 'unsorted' ? 7 * at : at)));
       // Each has a counter of its own.
       const counter = 100 * (++this.#counter - back) + this.#counter;
@@ -95,7 +95,7 @@ class Run {
       write.answer = failure === undefined ? 'stored' : 'failed';
     };
     const rows = { addresses: names.map((name) => OWNER.element(name)), objects: names.map(() => object) };
-    if (mergeTogether(this.opened.replica, { ...rows, isWhole: false }, durability, { stored }) === STORED) {
+    if (mergeTogether(this.opened.replica, { ...rows, isAtomic: false }, durability, { stored }) === STORED) {
       stored(undefined);
     }
   }
@@ -150,7 +150,7 @@ function assertIncludes(rows: ReadonlyMap<string, Buffer>, writes: readonly Writ
 
 async function diskWithLongCollection(): Promise<MemoryDisk> {
   const run = await Run.on();
-  for (let at = 0; at <= LOT_COLLECTION_MIN; at += 128) {
+  for (let at = 0; at <= BULK_COLLECTION_MIN; at += 128) {
     const names = Array.from({ length: 128 }, (_, more) => `first${at + more}`);
     run.write(names, foreignObject(ACTORS[0], 1, 'first'), LOG);
     await run.opened.world.timers.advance(20);

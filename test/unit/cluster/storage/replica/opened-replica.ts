@@ -1,7 +1,7 @@
 import type { Failure } from '../../../../../cluster/failure.js';
 import { type Partition, partitionOf, slotOf } from '../../../../../cluster/ring/slots.js';
 import type { RecordObserver } from '../../../../../cluster/storage/cache/record-observer.js';
-import { HeldBackStore } from '../../../../../cluster/storage/disk/held-back-store.js';
+import { GatedStore } from '../../../../../cluster/storage/disk/gated-store.js';
 import { Identity } from '../../../../../cluster/storage/disk/identity.js';
 import { type MemoryDisk, MemoryStore } from '../../../../../cluster/storage/disk/memory-store.js';
 import { recoverJournal } from '../../../../../cluster/storage/journal/journal-recovery.js';
@@ -95,12 +95,12 @@ export class OpenedReplica {
   readonly store: MemoryStore;
   readonly identity: Identity;
   readonly replica: Replica;
-  readonly heldBack: HeldBackStore;
+  readonly heldBack: GatedStore;
 
   private constructor(
     world: ManualWorld,
     store: MemoryStore,
-    heldBack: HeldBackStore,
+    heldBack: GatedStore,
     identity: Identity,
     replica: Replica,
   ) {
@@ -116,13 +116,16 @@ export class OpenedReplica {
     const { flushPeriodMs = 100 } = options;
     const store = new MemoryStore(world.timers, disk === undefined ? { latencyMs } : { latencyMs, disk });
     const identity = await world.timers.until(Identity.open(store, world, PARTITIONS, awayMaxMs));
-    const bounds = { partitionCount: PARTITIONS, memoryBytesMax: identity.aside?.moving === true ? 0 : memoryBytesMax };
+    const bounds = {
+      partitionCount: PARTITIONS,
+      memoryBytesMax: identity.quarantine?.moving === true ? 0 : memoryBytesMax,
+    };
     const recovered = await world.timers.until(recoverJournal(store, world.log, bounds));
-    const heldBack = new HeldBackStore(store);
-    const isHeldBack = (partition: Partition): boolean => heldBack.isHeld(partition);
-    const replicaOptions = { partitionCount: PARTITIONS, memoryBytesMax, flushPeriodMs, secret: '', isHeldBack };
+    const heldBack = new GatedStore(store);
+    const isGated = (partition: Partition): boolean => heldBack.isHeld(partition);
+    const replicaOptions = { partitionCount: PARTITIONS, memoryBytesMax, flushPeriodMs, secret: '', isGated };
     const replica = new Replica(world, heldBack, identity, replicaOptions, recovered, observer);
-    await world.timers.until(replica.recallCounts());
+    await world.timers.until(replica.restoreCounts());
     if (options.starts !== false) replica.start();
     return new OpenedReplica(world, store, heldBack, identity, replica);
   }
@@ -162,7 +165,7 @@ export class OpenedReplica {
     const written = { tombstone, expiryMs, value: tombstone ? Buffer.alloc(0) : Buffer.from(value) };
     const minted = { actor: actor.toString('hex') as ActorId, counter };
     // Whoever does not have to send the object to others has the replica make it, every other time here.
-    if (durability === BUFFER && this.replica.takesAtOnce && counter % 2 === 0) {
+    if (durability === BUFFER && this.replica.canBuffer && counter % 2 === 0) {
       const made = this.replica.replace(addressAt(partitionOfKey(key), db, key), current, actor, counter, written);
       const known = new Acknowledgement();
       known.stored(undefined);
@@ -191,7 +194,7 @@ export class OpenedReplica {
    * Writes values under several keys in one step: as a coordinator, or as a replica that gets them from one. Gives the dot
    * of each. The keys must be known.
    */
-  putTogether(keys: readonly string[], value: string, durability: Durability = LOG, merges = false, isWhole = true) {
+  putTogether(keys: readonly string[], value: string, durability: Durability = LOG, merges = false, isAtomic = true) {
     const dots: { key: string; actor: ActorId; counter: number }[] = [];
     const objects = keys.map((key) => {
       const current = this.peek(key);
@@ -204,7 +207,7 @@ export class OpenedReplica {
     });
     const acknowledgement = new Acknowledgement();
     const addresses = keys.map((key) => addressAt(partitionOfKey(key), 0, key));
-    const answer = this.replica.writeTogether({ addresses, objects, isWhole }, merges, durability, acknowledgement);
+    const answer = this.replica.writeTogether({ addresses, objects, isAtomic }, merges, durability, acknowledgement);
     if (answer === STORED) acknowledgement.answer = 'stored';
     return { acknowledgement, answer, dots, objects };
   }

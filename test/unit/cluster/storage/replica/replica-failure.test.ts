@@ -130,14 +130,14 @@ test('when half the memory is dirty writers of the buffer wait for the store; wh
     return put;
   });
   t.deepEqual([...new Set(answers)], ['stored', 'waits', 'refused']);
-  t.true(opened.replica.isBehind);
+  t.true(opened.replica.isBacklogged);
   t.true(opened.replica.stats().dirtyBytes < 21_000);
   await world.timers.advance(10);
   t.is(puts.at(-1)?.acknowledgement.answer, 'Overloaded');
   t.is(puts[answers.indexOf('waits')]?.acknowledgement.answer, 'waiting');
   await world.timers.advance(5000);
   t.is(puts[answers.indexOf('waits')]?.acknowledgement.answer, 'stored');
-  t.false(opened.replica.isBehind);
+  t.false(opened.replica.isBacklogged);
   t.is(opened.putKnown('k0', value, BUFFER).answer, STORED, 'once it is written the buffer takes more');
 });
 
@@ -150,7 +150,7 @@ test('a full buffer is the fault of a store that fails, where it does: others ca
     opened.putKnown(`k${i}`, value, LOG);
     await world.timers.advance(5);
   }
-  t.false(opened.replica.isBehind, 'to wait here would not help');
+  t.false(opened.replica.isBacklogged, 'to wait here would not help');
   const refused = opened.putKnown('one more', value, LOG);
   await world.timers.advance(1);
   t.is(refused.acknowledgement.answer, 'StoreFailed');
@@ -161,8 +161,8 @@ test('on a disk that is nearly full only what needs no more room than before is 
   const opened = await OpenedReplica.openWarm(world);
   for (const key of ['deleted', 'shorter', 'longer']) opened.putKnown(key, 'x'.repeat(100), LOG);
   await world.timers.advance(100);
-  opened.store.room.isShort = true;
-  t.false(opened.replica.takesAtOnce);
+  opened.store.diskSpace.isLow = true;
+  t.false(opened.replica.canBuffer);
   const answers = [
     opened.putKnown('deleted', '', LOG, true),
     opened.putKnown('shorter', 'x'.repeat(50), LOG),
@@ -176,7 +176,7 @@ test('on a disk that is nearly full only what needs no more room than before is 
     answers.map(({ acknowledgement }) => acknowledgement.answer),
     ['stored', 'stored', refused, refused, refused],
   );
-  opened.store.room.isShort = false;
+  opened.store.diskSpace.isLow = false;
   t.is(opened.putKnown('new', 'x', BUFFER).answer, STORED);
 });
 

@@ -2,7 +2,7 @@ import { isDeepStrictEqual } from 'node:util';
 import test from 'ava';
 import fc from 'fast-check';
 import type { Partition } from '../../../../../cluster/ring/slots.js';
-import { EXPIRING, isLiveRecord, standingOf } from '../../../../../cluster/storage/cache/record.js';
+import { EXPIRING, isLiveRecord, livenessOf } from '../../../../../cluster/storage/cache/record.js';
 import type { ScannedRow } from '../../../../../cluster/storage/replica/partition-scan.js';
 import { BUFFER, type Durability, FSYNC, LOG } from '../../../../../cluster/storage/replica/replica.js';
 import type { ActorId } from '../../../../../cluster/versioning/actor.js';
@@ -145,7 +145,7 @@ class Run {
     const live = [...this.expected.values()].filter((object) => isLiveRecord(object)).length;
     const dead = this.expected.size - live;
     if (this.opened.countDead() !== dead) throw new Error(`counted ${this.opened.countDead()} dead keys of ${dead}`);
-    const expiring = [...this.expected.values()].filter((object) => standingOf(object) === EXPIRING).length;
+    const expiring = [...this.expected.values()].filter((object) => livenessOf(object) === EXPIRING).length;
     if (this.opened.countExpiring() !== expiring) throw new Error('keys that expire are not counted well');
     if (this.opened.count() !== live) throw new Error(`counted ${this.opened.count()} keys of ${live}`);
   }

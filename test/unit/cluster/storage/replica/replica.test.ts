@@ -1,7 +1,7 @@
 import test from 'ava';
 import { Keyspaces } from '../../../../../cluster/placement/keyspaces/keyspaces.js';
 import { MerkleForest } from '../../../../../cluster/repair/anti-entropy/merkle-forest.js';
-import { compareMarks } from '../../../../../cluster/ring/address.js';
+import { compareCursors } from '../../../../../cluster/ring/address.js';
 import { slotOf } from '../../../../../cluster/ring/slots.js';
 import type { ScannedRow } from '../../../../../cluster/storage/replica/partition-scan.js';
 import {
@@ -9,7 +9,7 @@ import {
   FSYNC,
   LOG,
   PENDING,
-  RECORD_NOTE_BYTES,
+  RECORD_TRAILER_BYTES,
   STORED,
 } from '../../../../../cluster/storage/replica/replica.js';
 import { decodeObject } from '../../../../../cluster/versioning/codec.js';
@@ -255,7 +255,7 @@ test('a record that was put without a look is held back until the key is known',
   await world.timers.advance(10);
   t.is(acknowledgement.answer, 'stored');
   t.is(shownValue(opened.peek('k')), 'new');
-  t.deepEqual(opened.peek('k')?.subarray(-RECORD_NOTE_BYTES), opened.identity.actorBytes);
+  t.deepEqual(opened.peek('k')?.subarray(-RECORD_TRAILER_BYTES), opened.identity.actorBytes);
 });
 
 test('keys of a slot are listed and counted from memory and store alike', async (t) => {
@@ -306,7 +306,7 @@ test('a scan of very many keys and elements that the store lacks takes some at a
     // The store has some.
     if (at % 3_000 === 1_000) await world.timers.until(opened.replica.flush());
   }
-  const expected = [...keys, ...elements, other].sort(compareMarks).map(({ name }) => name);
+  const expected = [...keys, ...elements, other].sort(compareCursors).map(({ name }) => name);
   for (const from of [0, 100, 2_499, 2_500, 4_000, 7_499]) {
     const given: string[] = [];
     const largest: number[] = [];
@@ -315,7 +315,7 @@ test('a scan of very many keys and elements that the store lacks takes some at a
       for (const { address } of rows) given.push(address.name);
       return true;
     };
-    const after = from === 0 ? undefined : [...keys, ...elements, other].sort(compareMarks)[from - 1];
+    const after = from === 0 ? undefined : [...keys, ...elements, other].sort(compareCursors)[from - 1];
     await world.timers.until(opened.replica.scans.scanPartition(partition, take, after));
     t.deepEqual(given, expected.slice(from));
     t.true(Math.max(...largest) <= 2_000, `${Math.max(...largest)} at once`);

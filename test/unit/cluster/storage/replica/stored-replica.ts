@@ -19,7 +19,7 @@ const TIMERS: Timers = {
     const timer = setInterval(callback, periodMs);
     return { stop: () => clearInterval(timer) };
   },
-  endOfTurn: (callback) => {
+  endOfTick: (callback) => {
     setImmediate(callback);
   },
 };

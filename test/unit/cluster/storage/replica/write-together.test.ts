@@ -191,7 +191,10 @@ test('objects that the replica has are written again only if they are not as saf
   const addresses = ['a', 'b'].map((key) => addressAt(partitionOfKey(key), 0, key));
   const again = (level: Durability) => {
     const waiter = new Acknowledgement();
-    return { waiter, answer: opened.replica.writeTogether({ addresses, objects, isWhole: true }, true, level, waiter) };
+    return {
+      waiter,
+      answer: opened.replica.writeTogether({ addresses, objects, isAtomic: true }, true, level, waiter),
+    };
   };
   t.is(again(LOG).answer, 0);
   const synced = again(FSYNC);
@@ -210,7 +213,7 @@ test('keys that are not in memory are loaded first, and all rows appear in the s
   const waiter = new Acknowledgement();
   let answer: unknown;
   const shown = () => KEYS.map((key) => shownValue(opened.peek(key)));
-  const write = () => opened.replica.writeTogether({ addresses, objects, isWhole: true }, true, BUFFER, waiter);
+  const write = () => opened.replica.writeTogether({ addresses, objects, isAtomic: true }, true, BUFFER, waiter);
   t.is(write(), undefined);
   whenKnown(opened.replica, addresses, (failure) => {
     t.is(failure, undefined);

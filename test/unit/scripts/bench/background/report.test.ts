@@ -1,7 +1,7 @@
 import test from 'ava';
 import { build } from 'hdr-histogram-js';
-import { figuresOf, sumOf } from '../../../../../scripts/bench/background/node-figures.js';
-import { readWishes } from '../../../../../scripts/bench/background/plan.js';
+import { parseStats, sumOf } from '../../../../../scripts/bench/background/node-stats.js';
+import { parseOptions } from '../../../../../scripts/bench/background/plan.js';
 import { outcomeTable } from '../../../../../scripts/bench/background/report.js';
 
 test('the table shows latencies in ms and whether the node was healed', (t) => {
@@ -13,11 +13,11 @@ test('the table shows latencies in ms and whether the node was healed', (t) => {
     errors: 2,
     seconds: 10,
     backgroundKeys: 5_000,
-    healing: 'done' as const,
+    repair: 'done' as const,
   };
   const others = [
-    { ...outcome, healing: 'unfinished' as const },
-    { ...outcome, healing: 'none' as const },
+    { ...outcome, repair: 'unfinished' as const },
+    { ...outcome, repair: 'none' as const },
   ];
   const [, , row = '', unfinished = '', none = ''] = outcomeTable([outcome, ...others]).split('\n');
   t.deepEqual(row.split(/\s{2,}/), [
@@ -36,7 +36,7 @@ test('the table shows latencies in ms and whether the node was healed', (t) => {
 });
 
 test('numbers of INFO are read, other fields passed over', (t) => {
-  const figures = figuresOf('# Dynamo\r\nnode_id:ab12\r\nhints_kept:12\r\nshare:0.5\r\nzone:\r\n');
+  const figures = parseStats('# Dynamo\r\nnode_id:ab12\r\nhints_kept:12\r\nshare:0.5\r\nzone:\r\n');
   t.deepEqual(
     [...figures],
     [
@@ -48,8 +48,8 @@ test('numbers of INFO are read, other fields passed over', (t) => {
 });
 
 test('a quick run is a small one, and what is given wins', (t) => {
-  t.deepEqual(readWishes([]), { work: 'hints', keys: 200_000, seconds: 60, rate: undefined });
-  t.deepEqual(readWishes(['--quick', '--work', 'exchange', '--rate', '500', '--seconds', '9']), {
+  t.deepEqual(parseOptions([]), { work: 'hints', keys: 200_000, seconds: 60, rate: undefined });
+  t.deepEqual(parseOptions(['--quick', '--work', 'exchange', '--rate', '500', '--seconds', '9']), {
     work: 'exchange',
     keys: 40_000,
     seconds: 9,
@@ -65,6 +65,6 @@ test('what is wrong with a command line is named', (t) => {
     [['--rate', 'many'], /--rate/],
     [['--else'], /--else/],
   ] as const) {
-    t.regex(String(readWishes(argv)), reason);
+    t.regex(String(parseOptions(argv)), reason);
   }
 });

@@ -1,5 +1,5 @@
 import test from 'ava';
-import { AXIS_NAMES, axisUpTo, bytesText, MOST, requestsMin } from '../../../../../scripts/bench/growth/axes.js';
+import { AXIS_NAMES, axisUpTo, bytesText, DEFAULT_MAX, requestsMin } from '../../../../../scripts/bench/growth/axes.js';
 import { PLAIN } from '../../../../../scripts/bench/throughput/plan.js';
 
 const MIB = 1024 ** 2;
@@ -19,7 +19,7 @@ test('along an axis one thing grows, and nothing else', (t) => {
   for (const name of ['keys', 'connections', 'pipelines'] as const) {
     const figures = { keys: 'keys', connections: 'connections', pipelines: 'pipeline' } as const;
     const { [figures[name]]: _grown, name: _label, ...rest } = { ...PLAIN, name: '' };
-    for (const { load } of axisUpTo(name, MOST[name]).steps) t.like(load, rest);
+    for (const { load } of axisUpTo(name, DEFAULT_MAX[name]).steps) t.like(load, rest);
   }
 });
 
@@ -36,7 +36,7 @@ test('long values have fewer keys', (t) => {
 
 test('all keys that are drawn from are written before', (t) => {
   for (const name of AXIS_NAMES) {
-    for (const { load, keys } of axisUpTo(name, MOST[name]).steps) t.is(keys, load.keys ?? 0);
+    for (const { load, keys } of axisUpTo(name, DEFAULT_MAX[name]).steps) t.is(keys, load.keys ?? 0);
   }
 });
 

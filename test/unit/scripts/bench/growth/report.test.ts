@@ -3,7 +3,7 @@ import { axisUpTo } from '../../../../../scripts/bench/growth/axes.js';
 import { perKey } from '../../../../../scripts/bench/growth/key-memory.js';
 import { axisTable, marked, type Outcome, ratioOf } from '../../../../../scripts/bench/growth/report.js';
 import { areBuilt, restartTable } from '../../../../../scripts/bench/growth/restart.js';
-import type { Run } from '../../../../../scripts/bench/throughput/contest.js';
+import type { Run } from '../../../../../scripts/bench/throughput/rounds.js';
 
 const MIB = 1024 ** 2;
 

@@ -4,13 +4,13 @@ import {
   decode,
   emptyHistogram,
   encode,
+  PerSecondLatencies,
   percentileMs,
   record,
-  SecondlyLatencies,
 } from '../../../../../scripts/bench/load/latencies.js';
 
 test('a log has a histogram for each second in which requests were due, and its reader finds them', (t) => {
-  const latencies = new SecondlyLatencies();
+  const latencies = new PerSecondLatencies();
   for (let i = 0; i < 99; i++) latencies.record(100_000 + i, 1000);
   latencies.record(900_000, 50_000);
   // The second after that had none.
@@ -32,7 +32,7 @@ test('a log has a histogram for each second in which requests were due, and its 
 });
 
 test('a log has no empty lines', (t) => {
-  const latencies = new SecondlyLatencies();
+  const latencies = new PerSecondLatencies();
   latencies.record(0, 1);
   const lines = latencies.log(0).split('\n');
   t.is(lines.pop(), '');

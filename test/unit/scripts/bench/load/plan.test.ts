@@ -1,9 +1,9 @@
 import test from 'ava';
-import { readWishes, type Wishes } from '../../../../../scripts/bench/load/plan.js';
+import { type Options, parseOptions } from '../../../../../scripts/bench/load/plan.js';
 import { HELP } from '../../../../../scripts/harness/processes/command-line.js';
 
-function wishes(...words: string[]): Wishes {
-  const read = readWishes(words);
+function wishes(...words: string[]): Options {
+  const read = parseOptions(words);
   if (typeof read === 'string') throw new Error(read);
   return read;
 }
@@ -33,13 +33,13 @@ test('what is said counts before what --quick would choose', (t) => {
 });
 
 test('what makes no load is said', (t) => {
-  t.regex(String(readWishes([])), /either --target or --compare/);
-  t.regex(String(readWishes(['--compare', '--target', 'a=1'])), /either --target or --compare/);
-  t.regex(String(readWishes(['--target', 'a=x'])), /^--target: expected NAME=PORT/);
-  t.regex(String(readWishes(['--target', '../a=1'])), /^--target/);
-  t.regex(String(readWishes(['--target', 'a=1', '--target', 'a=2'])), /^--target: two of them are named 'a'/);
-  t.regex(String(readWishes(['--compare', '--rate', '0'])), /^--rate: expected 1 to/);
-  t.regex(String(readWishes(['--compare', '--value-bytes', '1.5'])), /^--value-bytes: expected 0 to/);
-  t.regex(String(readWishes(['--compare', '--arrivals', 'never'])), /^--arrivals/);
-  t.is(readWishes([HELP]), HELP);
+  t.regex(String(parseOptions([])), /either --target or --compare/);
+  t.regex(String(parseOptions(['--compare', '--target', 'a=1'])), /either --target or --compare/);
+  t.regex(String(parseOptions(['--target', 'a=x'])), /^--target: expected NAME=PORT/);
+  t.regex(String(parseOptions(['--target', '../a=1'])), /^--target/);
+  t.regex(String(parseOptions(['--target', 'a=1', '--target', 'a=2'])), /^--target: two of them are named 'a'/);
+  t.regex(String(parseOptions(['--compare', '--rate', '0'])), /^--rate: expected 1 to/);
+  t.regex(String(parseOptions(['--compare', '--value-bytes', '1.5'])), /^--value-bytes: expected 0 to/);
+  t.regex(String(parseOptions(['--compare', '--arrivals', 'never'])), /^--arrivals/);
+  t.is(parseOptions([HELP]), HELP);
 });

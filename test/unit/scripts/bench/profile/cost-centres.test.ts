@@ -1,5 +1,5 @@
 import test from 'ava';
-import { centreOf, IDLE, placeOf } from '../../../../../scripts/bench/profile/cost-centres.js';
+import { centreOf, IDLE, pathOf } from '../../../../../scripts/bench/profile/cost-centres.js';
 
 function frame(functionName: string, url: string) {
   return { functionName, url, lineNumber: 0 };
@@ -13,10 +13,10 @@ test('a function belongs to the part of the program that it stands in', (t) => {
   const places = [
     ['server/protocol/resp/request-reader.js', 'parse requests'],
     ['server/protocol/resp/reply-buffer.js', 'replies'],
-    ['server/net/admission/turn-share.js', 'client connections'],
+    ['server/net/admission/client-scheduler.js', 'client connections'],
     ['server/commands/dispatch.js', 'dispatch, commands'],
     ['server/protocol/catalog/command-table.js', 'dispatch, commands'],
-    ['server/monitoring/node/answer-times.js', 'dispatch, commands'],
+    ['server/monitoring/node/command-timings.js', 'dispatch, commands'],
     ['cluster/quorum/replicate.js', 'coordinator, writes'],
     ['cluster/quorum/get.js', 'coordinator, reads'],
     ['cluster/versioning/encoded.js', 'version vectors'],
@@ -30,7 +30,7 @@ test('a function belongs to the part of the program that it stands in', (t) => {
 });
 
 test('a package counts by its name, wherever it is installed', (t) => {
-  t.is(placeOf('file:///a/dist/b/node_modules/redis-parser/lib/parser.js'), 'node_modules/redis-parser/lib/parser.js');
+  t.is(pathOf('file:///a/dist/b/node_modules/redis-parser/lib/parser.js'), 'node_modules/redis-parser/lib/parser.js');
   t.is(centreOf(frame('parse', 'file:///a/node_modules/redis-parser/lib/parser.js'), 'other'), 'parse requests');
 });
 

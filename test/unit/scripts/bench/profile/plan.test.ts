@@ -1,8 +1,8 @@
 import test from 'ava';
-import { readWishes, type Wishes } from '../../../../../scripts/bench/profile/plan.js';
+import { type Options, parseOptions } from '../../../../../scripts/bench/profile/plan.js';
 
-function wishes(...words: string[]): Wishes {
-  const read = readWishes(words);
+function wishes(...words: string[]): Options {
+  const read = parseOptions(words);
   if (typeof read === 'string') throw new Error(read);
   return read;
 }
@@ -21,7 +21,7 @@ test('a mixed load sends both, and one node has a quorum of one', (t) => {
 });
 
 test('what cannot be profiled is said', (t) => {
-  t.regex(String(readWishes(['--load', 'del'])), /^--load: expected set, get, mixed/);
-  t.regex(String(readWishes(['--node', '4'])), /^--node: expected 1 to 3/);
-  t.regex(String(readWishes(['--seconds', 'x'])), /^--seconds/);
+  t.regex(String(parseOptions(['--load', 'del'])), /^--load: expected set, get, mixed/);
+  t.regex(String(parseOptions(['--node', '4'])), /^--node: expected 1 to 3/);
+  t.regex(String(parseOptions(['--seconds', 'x'])), /^--seconds/);
 });

@@ -5,7 +5,7 @@ import {
   comparisonTable,
   spreadOf,
 } from '../../../../../scripts/bench/throughput/comparison.js';
-import type { Run } from '../../../../../scripts/bench/throughput/contest.js';
+import type { Run } from '../../../../../scripts/bench/throughput/rounds.js';
 
 function run(operationsPerSecond: number, cpuUs: number | undefined): Run {
   return { operationsPerSecond, p50Ms: 1, p99Ms: 2, cpuUs };
@@ -23,10 +23,10 @@ const COMPARISON: Comparison = {
 
 test('ratios are taken within a round, and their spread is over the rounds', (t) => {
   const rates = spreadOf(COMPARISON, (one) => one.operationsPerSecond);
-  t.deepEqual(rates, { median: 1.1, least: 1.1, most: 1.2 });
+  t.deepEqual(rates, { median: 1.1, min: 1.1, max: 1.2 });
   t.deepEqual(
     spreadOf(COMPARISON, (one) => one.cpuUs),
-    { median: 0.85, least: 0.8, most: 0.9 },
+    { median: 0.85, min: 0.8, max: 0.9 },
   );
 });
 
@@ -35,7 +35,7 @@ test('a figure that is not known in a round has no ratio there', (t) => {
   const present = [run(1, 10), run(1, 100)];
   t.deepEqual(
     spreadOf({ revision, present }, (one) => one.cpuUs),
-    { median: 2, least: 2, most: 2 },
+    { median: 2, min: 2, max: 2 },
   );
   t.is(
     spreadOf({ revision: [run(1, undefined)], present }, (one) => one.cpuUs),

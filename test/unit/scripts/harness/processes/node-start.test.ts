@@ -6,8 +6,8 @@ import test from 'ava';
 import {
   NODE_PROGRAM,
   nodeStart,
-  PROGRAM_OF_MODULES,
-  startOf,
+  parseShebang,
+  UNBUNDLED_PROGRAM,
 } from '../../../../../scripts/harness/processes/node-start.js';
 
 /** As BusyBox's, it knows no -S. */
@@ -17,18 +17,18 @@ exec /usr/bin/env "$@"
 `;
 
 test('environment and flags for Node are those at the head of the program', (t) => {
-  t.deepEqual(startOf('#!/usr/bin/env -S A_NAME=a.b=1 node --max-semi-space-size=16 --single-threaded-gc'), {
+  t.deepEqual(parseShebang('#!/usr/bin/env -S A_NAME=a.b=1 node --max-semi-space-size=16 --single-threaded-gc'), {
     environment: { A_NAME: 'a.b=1' },
     flags: ['--max-semi-space-size=16', '--single-threaded-gc'],
   });
-  t.deepEqual(nodeStart(NODE_PROGRAM), nodeStart(PROGRAM_OF_MODULES));
+  t.deepEqual(nodeStart(NODE_PROGRAM), nodeStart(UNBUNDLED_PROGRAM));
   t.true(nodeStart().flags.length > 0);
 });
 
 test('a head without either, or that is none of a script, has none', (t) => {
   const none = { environment: {}, flags: [] };
-  t.deepEqual(startOf('#!/usr/bin/env node'), none);
-  t.deepEqual(startOf("import 'node --flag';"), none);
+  t.deepEqual(parseShebang('#!/usr/bin/env node'), none);
+  t.deepEqual(parseShebang("import 'node --flag';"), none);
 });
 
 test('the program starts where env has no -S', (t) => {

@@ -1,7 +1,7 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import test from 'ava';
-import { freePorts, freePortsInRow, portFault } from '../../../../../scripts/harness/processes/ports.js';
+import { freePortRange, freePorts, listenError } from '../../../../../scripts/harness/processes/ports.js';
 
 /** Binds the UDP port on 127.0.0.1 and says how that went. */
 const BINDS = `
@@ -19,14 +19,14 @@ async function boundElsewhere(port: number): Promise<string> {
 test('ports are free, differ, and are given to nobody else while this process runs', async (t) => {
   const ports = [...(await freePorts(20)), ...(await freePorts(20))];
   t.is(new Set(ports).size, 40);
-  for (const port of ports) t.is(await portFault(port), undefined, `${port}`);
+  for (const port of ports) t.is(await listenError(port), undefined, `${port}`);
   t.is(await boundElsewhere(ports[0] ?? 0), 'EADDRINUSE');
 });
 
 test('ports in a row are free, and are given to nobody else either', async (t) => {
-  const first = await freePortsInRow(3, 10_000);
+  const first = await freePortRange(3, 10_000);
   for (const port of [first, first + 1, first + 2].flatMap((each) => [each, each + 10_000])) {
-    t.is(await portFault(port), undefined, `${port}`);
+    t.is(await listenError(port), undefined, `${port}`);
   }
   for (const port of [first + 2, first + 10_000]) t.is(await boundElsewhere(port), 'EADDRINUSE', `${port}`);
 });

@@ -22,7 +22,7 @@ test('COMMAND DOCS documents arguments and subcommands', async (t) => {
   await client.ask('HELLO 3');
   t.is(
     await client.ask('COMMAND DOCS echo'),
-    `%1\r\n${bulk('echo')}%5\r\n${bulk('summary')}${bulk('Answers the message')}${bulk('since')}${bulk('1.0.0')}` +
+    `%1\r\n${bulk('echo')}%5\r\n${bulk('summary')}${bulk('Returns the message')}${bulk('since')}${bulk('1.0.0')}` +
       `${bulk('group')}${bulk('connection')}${bulk('complexity')}${bulk('O(1)')}${bulk('arguments')}*1\r\n%2\r\n` +
       `${bulk('name')}${bulk('message')}${bulk('type')}${bulk('string')}`,
   );
@@ -113,8 +113,8 @@ test('INFO has the maxmemory that was set, and what the node makes of it', async
 });
 
 test('INFO says that a node is loading as long as no key can be read through it', async (t) => {
-  const { settling } = t.context.server.node;
-  Object.defineProperty(settling, 'isNothingServed', { get: () => true });
+  const { validator } = t.context.server.node;
+  Object.defineProperty(validator, 'isNothingServed', { get: () => true });
   const client = await t.context.connect();
   t.true((await client.ask('INFO persistence')).includes('\r\nloading:1\r\n'));
 });

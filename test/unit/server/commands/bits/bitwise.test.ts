@@ -1,6 +1,11 @@
 import test from 'ava';
 import fc from 'fast-check';
-import { type BitwiseOperation, bitwiseInto, bitwiseNot, copyOf } from '../../../../../server/commands/bits/bitwise.js';
+import {
+  alignedCopy,
+  type BitwiseOperation,
+  bitwiseInto,
+  bitwiseNot,
+} from '../../../../../server/commands/bits/bitwise.js';
 
 /** From any place in memory, and longer than what is put together at a time. */
 const values = fc
@@ -8,7 +13,8 @@ const values = fc
   .map(([bytes, more, from]) =>
     Buffer.concat([Buffer.alloc(more, Buffer.of(7, ...bytes)), Buffer.from(bytes)]).subarray(from),
   );
-const bitwise = (operation: BitwiseOperation, a: Buffer, b: Buffer): Buffer => bitwiseInto(operation, copyOf(a), b);
+const bitwise = (operation: BitwiseOperation, a: Buffer, b: Buffer): Buffer =>
+  bitwiseInto(operation, alignedCopy(a), b);
 const operations = fc.constantFrom<BitwiseOperation>('and', 'or', 'xor');
 const OF_BYTES: Readonly<Record<BitwiseOperation, (a: number, b: number) => number>> = {
   and: (a, b) => a & b,

@@ -113,9 +113,9 @@ test.serial('what was taken for a client that has gone meanwhile is put back', a
     const connection = at(0).server.clients.byId(id);
     if (connection === undefined) throw new Error('the client is not known');
     let turns = 0;
-    const { own } = connection;
-    const transact = own.transact.bind(own);
-    own.transact = (wanted, run, done) =>
+    const { clusterSession } = connection;
+    const transact = clusterSession.transact.bind(clusterSession);
+    clusterSession.transact = (wanted, run, done) =>
       transact(wanted, run, (failure) => {
         turns++;
         connection.close('for this test');
@@ -191,7 +191,7 @@ test.serial(
     const alone = await LiveServer.start({ notifyKeyspaceEvents: 'KEl' });
     t.teardown(() => alone.stop());
     let looks = 0;
-    Object.defineProperty(alone.server.node.messages, 'isFull', { get: () => looks++ === 0 });
+    Object.defineProperty(alone.server.node.pubSub, 'isFull', { get: () => looks++ === 0 });
     const other = await alone.connect();
     const { reply } = await waiting(await alone.connect(), 'BLPOP a 0\r\nBLPOP b 0\r\nSET k 1', [alone]);
     await other.ask('RPUSH a 1');

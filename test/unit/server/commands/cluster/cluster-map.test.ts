@@ -43,7 +43,7 @@ function mapOf(
     }),
     keyspace: { w: Math.min(2, primaryCount), sloppy },
     isReachable: (id) => !lostIds.has(id),
-    heardMs: (id) => (id === membership.self.id ? 0 : 1_700_000_000_000),
+    lastSeenMs: (id) => (id === membership.self.id ? 0 : 1_700_000_000_000),
   });
 }
 

@@ -1,7 +1,7 @@
 /** What clients that know the slots see while partitions move. */
 import test from 'ava';
 import * as fc from 'fast-check';
-import { placesOf } from '../../../../../cluster/placement/placement.js';
+import { assignRoles } from '../../../../../cluster/placement/placement.js';
 import type { NodeId } from '../../../../../cluster/ring/ring.js';
 import { type Partition, partitionOf, SLOT_COUNT, slotOf, slotsOf } from '../../../../../cluster/ring/slots.js';
 import { type ClusterMap, clusterMap, nodesText } from '../../../../../server/commands/cluster/cluster-map.js';
@@ -27,7 +27,7 @@ function mapOf(membership: ToldMembership): ClusterMap {
     keyspace: { w: 2, sloppy: true },
     placement: (partition) => {
       const list = [...membership.ring().preferenceList(partition), ...leaving];
-      const places = placesOf(list, members.length, 3, (id) => membership.holds(id, partition));
+      const places = assignRoles(list, members.length, 3, (id) => membership.holds(id, partition));
       const ids = [...places.primaries, ...places.receivers, ...places.retiring, ...places.fallbacks];
       return {
         targets: ids.map((id) => ({ id })),
@@ -36,7 +36,7 @@ function mapOf(membership: ToldMembership): ClusterMap {
       };
     },
     isReachable: () => true,
-    heardMs: () => 0,
+    lastSeenMs: () => 0,
   });
 }
 

@@ -1,7 +1,7 @@
 import type { Socket } from 'node:net';
 import { setImmediate } from 'node:timers/promises';
 import test from 'ava';
-import { LISTENING_BYTES_MAX } from '../../../../../server/net/connection/limits.js';
+import { BLOCKED_INPUT_BYTES_MAX } from '../../../../../server/net/connection/limits.js';
 import { bulks, LiveServer } from '../live-server.js';
 
 test('commands that wait go on in order when the pause is ended, and those behind them too', async (t) => {
@@ -70,7 +70,7 @@ test('of two pauses the longer and the stricter holds', async (t) => {
   await admin.ask('CLIENT PAUSE 1 WRITE');
   t.true(live.server.pause.isOn);
   const client = await live.connect();
-  t.true(live.server.pause.concerns([...live.server.clients][0] ?? t.fail('no client'), true));
+  t.true(live.server.pause.appliesTo([...live.server.clients][0] ?? t.fail('no client'), true));
   await client.ask('PING');
   live.server.pause.begin(1, false);
   const reply = client.ask('PING');
@@ -123,7 +123,7 @@ test('what a client sends on while its command waits is bounded, and all of it i
   while (live.server.pause.heldCount === 0) await admin.ask('PING');
   const held = [...live.server.clients].find(({ block }) => block !== undefined);
   for (let i = 0; i < 100; i++) await admin.ask('PING');
-  t.true((held?.requestBytes ?? 0) < 3 * LISTENING_BYTES_MAX, `${held?.requestBytes}`);
+  t.true((held?.requestBytes ?? 0) < 3 * BLOCKED_INPUT_BYTES_MAX, `${held?.requestBytes}`);
   await admin.ask('CLIENT UNPAUSE');
   t.true((await replies).startsWith(':30000\r\n:60000\r\n'));
 });

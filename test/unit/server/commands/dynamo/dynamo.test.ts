@@ -3,11 +3,11 @@ import type { Member } from '../../../../../cluster/membership/membership.js';
 import { StaticMembership } from '../../../../../cluster/membership/static-membership.js';
 import type { Role } from '../../../../../cluster/placement/placement.js';
 import { type Partition, partitionOf, slotOf } from '../../../../../cluster/ring/slots.js';
-import type { Copy } from '../../../../../cluster/services/inspect-replicas.js';
+import type { ReplicaState } from '../../../../../cluster/services/inspect-replicas.js';
 import type { ActorId } from '../../../../../cluster/versioning/actor.js';
 import type { Sibling, VersionedObject } from '../../../../../cluster/versioning/object.js';
 import { writeHints } from '../../../../../server/commands/dynamo/dynamo-hints.js';
-import { type KeyPlace, writeOwners, writeVersions } from '../../../../../server/commands/dynamo/dynamo-replies.js';
+import { type KeyLocation, writeOwners, writeVersions } from '../../../../../server/commands/dynamo/dynamo-replies.js';
 import { writePartitionSync, writeSync } from '../../../../../server/commands/dynamo/dynamo-sync.js';
 import { ReplyBuffer, type RespVersion } from '../../../../../server/protocol/resp/reply-buffer.js';
 import { BufferPool } from '../../../../../server/protocol/resp/reply-memory.js';
@@ -26,7 +26,7 @@ const membership = new StaticMembership({ host: '10.0.0.1', port: 7000, peerPort
 const slot = slotOf(Buffer.from('cart:42'));
 const partition = partitionOf(slot, 256);
 const keyspace = { prefix: '', n: 3, r: 2, w: 2, reconcile: 'newest', durability: 'log', sloppy: true } as const;
-const place: KeyPlace = { slot, partition, keyspace, primaries: 3 };
+const place: KeyLocation = { slot, partition, keyspace, primaries: 3 };
 const list = membership.ring().preferenceList(partition);
 
 const A = `${'0a'.repeat(6)}0000` as ActorId;
@@ -61,7 +61,7 @@ function roleOf(place: number): Role {
   return place < 3 ? 'primary' : 'fallback';
 }
 
-function versionsOf(held: readonly Copy['held'][]): { whole: ReplyTree[]; replicas: readonly ReplyTree[] } {
+function versionsOf(held: readonly ReplicaState['held'][]): { whole: ReplyTree[]; replicas: readonly ReplyTree[] } {
   const copies = list.map((id, index) => ({ id, role: roleOf(index), held: held[index] }));
   const tree = treeWritten(2, (out) => writeVersions(out, place, copies, memberOf, (counter) => counter / 1000));
   const [replicas] = valuesOf(tree, ['replicas']);

@@ -17,19 +17,19 @@ test('an import fills the gaps of a database, and what clients have written sinc
   t.teardown(() => Promise.all(servers.map((server) => server.stop())));
   const [ours, theirs] = await Promise.all(servers.slice(0, 2).map(clientOf));
   t.teardown(() => [ours, theirs].map((client) => client.close()));
-  const token = String(await ours.ask('DYNAMO', 'EMPTY'));
+  const token = String(await ours.call('DYNAMO', 'EMPTY'));
   const newer = KEYS.filter((_key, index) => index % 3 === 0);
-  await Promise.all(newer.map((key) => theirs.ask('SET', key, 'newer')));
-  const kept = await ours.ask('DYNAMO', 'FILL', token, ...KEYS.flatMap((key) => [key, 'old', FAR_MS]));
+  await Promise.all(newer.map((key) => theirs.call('SET', key, 'newer')));
+  const kept = await ours.call('DYNAMO', 'FILL', token, ...KEYS.flatMap((key) => [key, 'old', FAR_MS]));
   t.is(kept, newer.length);
   const expected = KEYS.map((_key, index) => (index % 3 === 0 ? 'newer' : 'old'));
-  for (const client of [ours, theirs]) t.deepEqual(textsOf(await client.ask('MGET', ...KEYS)), expected);
-  t.is(String(await theirs.ask('PEXPIRETIME', 'k1')), FAR_MS);
+  for (const client of [ours, theirs]) t.deepEqual(textsOf(await client.call('MGET', ...KEYS)), expected);
+  t.is(String(await theirs.call('PEXPIRETIME', 'k1')), FAR_MS);
   // Clients that are at work slow it down.
-  t.regex(String(await ours.ask('INFO', 'healing')), /^background_keys_copies:[1-9]/m);
-  t.is(await ours.ask('DYNAMO', 'EMPTY'), null);
-  t.is(await theirs.ask('SET', 'k1', 'newest').then(String), 'OK');
-  t.is(String(await ours.ask('GET', 'k1')), 'newest');
+  t.regex(String(await ours.call('INFO', 'healing')), /^background_keys_copies:[1-9]/m);
+  t.is(await ours.call('DYNAMO', 'EMPTY'), null);
+  t.is(await theirs.call('SET', 'k1', 'newest').then(String), 'OK');
+  t.is(String(await ours.call('GET', 'k1')), 'newest');
 });
 
 test('a token from before a flush fills nothing', async (t) => {
@@ -37,12 +37,12 @@ test('a token from before a flush fills nothing', async (t) => {
   t.teardown(() => Promise.all(servers.map((server) => server.stop())));
   const [client, other] = await Promise.all(servers.slice(0, 2).map(clientOf));
   t.teardown(() => [client, other].map((each) => each.close()));
-  const token = String(await client.ask('DYNAMO', 'EMPTY'));
-  t.is(await other.ask('FLUSHALL').then(String), 'OK');
-  t.regex(String(await client.ask('DYNAMO', 'FILL', token, 'k', 'v', '0')), /ERR the database was flushed since/);
-  const next = String(await client.ask('DYNAMO', 'EMPTY'));
-  t.is(await client.ask('DYNAMO', 'FILL', next, 'k', 'v', '0'), 0);
-  t.is(String(await other.ask('GET', 'k')), 'v');
+  const token = String(await client.call('DYNAMO', 'EMPTY'));
+  t.is(await other.call('FLUSHALL').then(String), 'OK');
+  t.regex(String(await client.call('DYNAMO', 'FILL', token, 'k', 'v', '0')), /ERR the database was flushed since/);
+  const next = String(await client.call('DYNAMO', 'EMPTY'));
+  t.is(await client.call('DYNAMO', 'FILL', next, 'k', 'v', '0'), 0);
+  t.is(String(await other.call('GET', 'k')), 'v');
 });
 
 test('a wrong token or a missing word fills nothing', async (t) => {
@@ -50,13 +50,13 @@ test('a wrong token or a missing word fills nothing', async (t) => {
   t.teardown(() => server.stop());
   const client = await clientOf(server);
   t.teardown(() => client.close());
-  const token = String(await client.ask('DYNAMO', 'EMPTY'));
+  const token = String(await client.call('DYNAMO', 'EMPTY'));
   const later = `${Number(token) + 1e9}`;
-  t.regex(String(await client.ask('DYNAMO', 'FILL', later, 'k', 'v', '0')), /no token of this node/);
-  t.regex(String(await client.ask('DYNAMO', 'FILL', 'x', 'k', 'v', '0')), /no token of this node/);
-  t.regex(String(await client.ask('DYNAMO', 'FILL', token, 'k', 'v')), /wrong number of arguments/);
+  t.regex(String(await client.call('DYNAMO', 'FILL', later, 'k', 'v', '0')), /no token of this node/);
+  t.regex(String(await client.call('DYNAMO', 'FILL', 'x', 'k', 'v', '0')), /no token of this node/);
+  t.regex(String(await client.call('DYNAMO', 'FILL', token, 'k', 'v')), /wrong number of arguments/);
   for (const expiry of ['-1', 'x', `${2 ** 60}`]) {
-    t.regex(String(await client.ask('DYNAMO', 'FILL', token, 'k', 'v', expiry)), /not an integer/);
+    t.regex(String(await client.call('DYNAMO', 'FILL', token, 'k', 'v', expiry)), /not an integer/);
   }
-  t.is(await client.ask('DBSIZE'), 0);
+  t.is(await client.call('DBSIZE'), 0);
 });

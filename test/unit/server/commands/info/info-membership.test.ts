@@ -1,5 +1,5 @@
 import test from 'ava';
-import { holdingCounts } from '../../../../../server/commands/info/holding-counts.js';
+import { ownershipCounts } from '../../../../../server/commands/info/ownership-counts.js';
 import { LiveServer } from '../live-server.js';
 import { memberAt, PARTITIONS, ToldMembership } from '../told-membership.js';
 
@@ -12,11 +12,11 @@ test('a node that has joined is to receive what the ring gives it, and the other
   const [first, second, third, fourth] = [memberAt(1), memberAt(2), memberAt(3), memberAt(4)];
   const members = new ToldMembership([first, second, third]);
   members.join(fourth);
-  const before = holdingCounts(members, members.nodes(), [3]);
+  const before = ownershipCounts(members, members.nodes(), [3]);
   t.deepEqual(before.get(fourth.id), { tokens: PARTITIONS / 4, held: 0, toReceive: 48, toHandOver: 0 });
   t.deepEqual(before.get(first.id), { tokens: PARTITIONS / 4, held: 64, toReceive: 0, toHandOver: 16 });
   members.tell(fourth.id, members.wanted(fourth.id));
-  t.deepEqual(holdingCounts(members, [fourth], [3]).get(fourth.id), {
+  t.deepEqual(ownershipCounts(members, [fourth], [3]).get(fourth.id), {
     tokens: PARTITIONS / 4,
     held: 48,
     toReceive: 0,
@@ -29,7 +29,7 @@ test('a node that leaves has no share and is to hand over all that it holds', (t
   const members = new ToldMembership(nodes);
   const leaver = memberAt(2).id;
   members.depart(leaver);
-  t.deepEqual(holdingCounts(members, members.nodes(), [3]).get(leaver), {
+  t.deepEqual(ownershipCounts(members, members.nodes(), [3]).get(leaver), {
     tokens: 0,
     held: 48,
     toReceive: 0,
@@ -39,7 +39,7 @@ test('a node that leaves has no share and is to hand over all that it holds', (t
 
 test('no more nodes than there are members are to hold a partition', (t) => {
   const members = new ToldMembership([memberAt(1), memberAt(2)]);
-  t.is(holdingCounts(members, members.nodes(), [3]).get(memberAt(2).id)?.toReceive, 0);
+  t.is(ownershipCounts(members, members.nodes(), [3]).get(memberAt(2).id)?.toReceive, 0);
 });
 
 test('INFO tells the state of the membership, and each node when asked for', async (t) => {

@@ -56,7 +56,7 @@ test('each event is told of once, to subscribers at any node', async (t) => {
   const { clients, servers, heard } = await hearing(t);
   const [first, second, third] = clients;
   await first.config('SET', 'notify-keyspace-events', 'EA');
-  const areTold = async (): Promise<true | string> => servers.every(({ events }) => events.areOn) || 'not yet';
+  const areTold = async (): Promise<true | string> => servers.every(({ events }) => events.isOn) || 'not yet';
   await waitUntil('the other nodes follow', SEEN_MS, areTold);
   const expected: string[] = [];
   for (const [at, client] of clients.entries()) {
@@ -187,9 +187,9 @@ test('writes wait while a node does not keep up with their events', async (t) =>
   const { clients, servers, heard } = await hearing(t);
   const [client] = clients;
   await client.config('SET', 'notify-keyspace-events', 'EA');
-  const { messages } = servers[0].node;
+  const { pubSub } = servers[0].node;
   let isFull = true;
-  Object.defineProperty(messages, 'isFull', { get: () => isFull });
+  Object.defineProperty(pubSub, 'isFull', { get: () => isFull });
   const done: string[] = [];
   const writes = [
     client.set('k', 'v').then(() => done.push('set')),
@@ -205,7 +205,7 @@ test('writes wait while a node does not keep up with their events', async (t) =>
   t.deepEqual(done, []);
   isFull = false;
   // The answer to this message says that there is room.
-  messages.publish('channel', END, Buffer.alloc(0));
+  pubSub.publish('channel', END, Buffer.alloc(0));
   await Promise.all(writes);
   t.deepEqual(done, ['set', 'exec']);
   t.is(await clients[1].exists('k', 'l'), 2);
@@ -220,7 +220,7 @@ test('all nodes tell the classes that any of them was asked for, and no others',
   const { clients, servers, heard } = await hearing(t);
   const [first, second] = clients;
   const areOn = (isOn: boolean) => async (): Promise<true | string> =>
-    servers.every(({ events }) => events.areOn === isOn) || 'not yet';
+    servers.every(({ events }) => events.isOn === isOn) || 'not yet';
   await first.config('SET', 'notify-keyspace-events', 'E$m');
   await waitUntil('the other nodes follow', SEEN_MS, areOn(true));
   await first.set('k', 'v', 'EX', 100);

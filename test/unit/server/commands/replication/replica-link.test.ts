@@ -3,7 +3,7 @@ import { ReplicaInput } from '../../../../../server/commands/replication/replica
 import { ReplicaLink } from '../../../../../server/commands/replication/replica-link.js';
 import type { Server } from '../../../../../server/commands/server.js';
 import type { CopySource } from '../../../../../server/migration/to-redis/copy-session.js';
-import type { LongReply } from '../../../../../server/migration/to-redis/long-reply.js';
+import type { StreamedReply } from '../../../../../server/migration/to-redis/streamed-reply.js';
 
 const ACK = '*3\r\n$8\r\nREPLCONF\r\n$3\r\nACK\r\n$4\r\n1234\r\n';
 
@@ -21,9 +21,9 @@ test('an acknowledgement is found wherever its bytes are split', async (t) => {
 test('a replica that never acknowledges the file is sent nothing, and is disconnected', async (t) => {
   const written: Buffer[] = [];
   const reply = { isClientGone: false, write: async (bytes: Buffer) => void written.push(bytes) };
-  const server = { tracking: { hear: async () => undefined, unhear: () => undefined } };
-  const kind = { fieldTtls: 'unknown', knowsMarks: true, acknowledges: true } as const;
-  const link = new ReplicaLink(reply as unknown as LongReply, kind, 10);
+  const server = { tracking: { addObserver: async () => undefined, removeObserver: () => undefined } };
+  const kind = { fieldTtls: 'unknown', supportsEof: true, acknowledges: true } as const;
+  const link = new ReplicaLink(reply as unknown as StreamedReply, kind, 10);
   const sendFile = async () => ({ databases: new Set([0]), inexact: new Map() });
   // The link's timer does not keep a process alive.
   const keepAlive = setInterval(() => undefined, 1000);

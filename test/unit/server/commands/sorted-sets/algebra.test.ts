@@ -7,9 +7,9 @@ import {
   type Scores,
   union,
 } from '../../../../../server/commands/sorted-sets/algebra.js';
-import { ITEMS_A_STEP } from '../../../../../server/datatypes/work.js';
+import { ITEMS_PER_STEP } from '../../../../../server/datatypes/work.js';
 
-const MEMBERS = 10 * ITEMS_A_STEP;
+const MEMBERS = 10 * ITEMS_PER_STEP;
 
 function scoresOf(names: readonly string[]): Scores {
   const held = new Set(names);
@@ -34,7 +34,7 @@ test('others can have their turn while large sorted sets are combined', (t) => {
     [difference(sources), 1],
   ] as const) {
     const { turns, result } = turnsOf(work);
-    t.true(turns >= MEMBERS / ITEMS_A_STEP - 1);
+    t.true(turns >= MEMBERS / ITEMS_PER_STEP - 1);
     t.is(result.length, size);
   }
 });

@@ -1,10 +1,6 @@
 import test from 'ava';
 import fc from 'fast-check';
-import {
-  type CommonPiece,
-  commonLength,
-  commonPieces,
-} from '../../../../../server/commands/strings/common-subsequence.js';
+import { type CommonRun, commonLength, commonRuns } from '../../../../../server/commands/strings/common-subsequence.js';
 
 /** Few letters, so that much is in common; up to lengths that take several words of a row. */
 const texts = fc.oneof(
@@ -41,7 +37,7 @@ function pathOf(a: string, b: string): (readonly [number, number])[] {
   return path;
 }
 
-function placesOf(pieces: readonly CommonPiece[]): (readonly [number, number])[] {
+function placesOf(pieces: readonly CommonRun[]): (readonly [number, number])[] {
   return pieces.flatMap(({ aStart, bStart, length }) =>
     Array.from({ length }, (_, index) => [aStart + length - 1 - index, bStart + length - 1 - index] as const),
   );
@@ -53,14 +49,14 @@ test('the length and the pieces are those of the table of all pairs', (t) => {
       const [left, right] = [Buffer.from(a, 'latin1'), Buffer.from(b, 'latin1')];
       const path = pathOf(a, b);
       t.is(commonLength(left, right), path.length);
-      t.deepEqual(placesOf(commonPieces(left, right)), path);
+      t.deepEqual(placesOf(commonRuns(left, right)), path);
     }),
     { numRuns: 500 },
   );
 });
 
 test('pieces that touch in both strings are one', (t) => {
-  const pieces = commonPieces(Buffer.from('ohmytext'), Buffer.from('mynewtext'));
+  const pieces = commonRuns(Buffer.from('ohmytext'), Buffer.from('mynewtext'));
   t.deepEqual(pieces, [
     { aStart: 4, bStart: 5, length: 4 },
     { aStart: 2, bStart: 0, length: 2 },
@@ -68,6 +64,6 @@ test('pieces that touch in both strings are one', (t) => {
 });
 
 test('an empty string has nothing in common with any', (t) => {
-  t.deepEqual(commonPieces(Buffer.alloc(0), Buffer.from('a')), []);
+  t.deepEqual(commonRuns(Buffer.alloc(0), Buffer.from('a')), []);
   t.is(commonLength(Buffer.from('a'), Buffer.alloc(0)), 0);
 });

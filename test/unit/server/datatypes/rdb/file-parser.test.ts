@@ -41,7 +41,7 @@ function parsed(file: Buffer, chunkBytes: number): FileEntry[] {
   const parser = new FileParser();
   const entries: FileEntry[] = [];
   for (let at = 0; at < file.length; at += chunkBytes) entries.push(...parser.push(file.subarray(at, at + chunkBytes)));
-  entries.push(...parser.last());
+  entries.push(...parser.flush());
   parser.end();
   return entries;
 }

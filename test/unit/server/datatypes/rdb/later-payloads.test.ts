@@ -1,6 +1,6 @@
 /** Payloads that `DUMP` of Redis 8.8.0 and Valkey 9.1.0 has answered. */
 import test from 'ava';
-import { sealed } from '../../../../../server/datatypes/rdb/payload.js';
+import { appendFooter } from '../../../../../server/datatypes/rdb/payload.js';
 import { encodeString } from '../../../../../server/datatypes/rdb/rdb-writer.js';
 import { restored } from '../../../../../server/datatypes/rdb/value-payload.js';
 
@@ -60,15 +60,15 @@ test('hashes are read as candidates of Redis 7.4 have dumped them', (t) => {
     ...encodeString(Buffer.from('b')),
     ...encodeString(Buffer.from('2')),
   ];
-  t.is(shown(sealed([table, ...later], 12)), `hash a 1 b 2@${FAR_MS}`);
+  t.is(shown(appendFooter([table, ...later], 12)), `hash a 1 b 2@${FAR_MS}`);
   const listpack = Buffer.from('ICAAAAAGAIFiAoN0d28E9ADYwyy7AwAACYFhAgEBAAH/', 'base64');
-  t.is(shown(sealed([Buffer.of(23), listpack], 12)), `hash b two@${FAR_MS} a 1`);
+  t.is(shown(appendFooter([Buffer.of(23), listpack], 12)), `hash b two@${FAR_MS} a 1`);
 });
 
 test('what modules have attached to a key is left out, and unknown types are named as such', (t) => {
   const metadata = Buffer.of(243, 1, 1, 2, 3, 4, 2, 7, 5, 1, 97, 0);
-  t.is(shown(sealed([metadata, Buffer.of(0, 1, 118)], 14)), 'string v');
-  t.is(shown(sealed([Buffer.of(29, 1, 118)], 15)), 'unknown type');
+  t.is(shown(appendFooter([metadata, Buffer.of(0, 1, 118)], 14)), 'string v');
+  t.is(shown(appendFooter([Buffer.of(29, 1, 118)], 15)), 'unknown type');
   // Valkey has no such hash.
-  t.is(shown(sealed([Buffer.of(24, 1, 118)], 82)), 'unknown type');
+  t.is(shown(appendFooter([Buffer.of(24, 1, 118)], 82)), 'unknown type');
 });

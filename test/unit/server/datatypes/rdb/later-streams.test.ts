@@ -1,7 +1,7 @@
 /** A stream that Redis 8.8.0 has dumped, with what its producers have named and what its consumers have given back. */
 
 import test from 'ava';
-import { ElementLog } from '../../../../../cluster/collections/element-log.js';
+import { RollbackLog } from '../../../../../cluster/collections/rollback-log.js';
 import type { ActorId } from '../../../../../cluster/versioning/actor.js';
 import { dumped, restored } from '../../../../../server/datatypes/rdb/value-payload.js';
 import { Stream } from '../../../../../server/datatypes/stream.js';
@@ -18,7 +18,7 @@ function streamOf(payload: Buffer): Stream {
   const elements = value.words.flatMap((word, at) =>
     at % 2 === 0 ? [{ name: word.toString('latin1'), value: value.words[at + 1] as Buffer, dot, expiryMs: 0 }] : [],
   );
-  return new Stream(elements, new ElementLog({ nextDot: () => dot }));
+  return new Stream(elements, new RollbackLog({ nextDot: () => dot }));
 }
 
 test('what nobody has, and who was never active, is read as it was', (t) => {
@@ -41,9 +41,9 @@ test('what nobody has, and who was never active, is read as it was', (t) => {
 });
 
 test('what a producer has named is not added again once the stream is restored', (t) => {
-  const { producers, namings } = streamOf(Buffer.from(PAYLOAD, 'base64'));
+  const { producers, idmpCounts } = streamOf(Buffer.from(PAYLOAD, 'base64'));
   t.deepEqual(producers.settings, { durationSeconds: 86_400, namesMax: 7 });
-  t.deepEqual(namings, { first: 1, again: 1 });
+  t.deepEqual(idmpCounts, { first: 1, duplicates: 1 });
   const id = producers.idOf({ producer: 'p', name: 'one' }, NAMED_MS + 1);
   t.is(id && idText(id), `${NAMED_MS}-0`);
 });

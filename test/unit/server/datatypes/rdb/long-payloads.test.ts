@@ -4,12 +4,12 @@ import type { Work } from '../../../../../cluster/collections/key-command.js';
 import type { Element } from '../../../../../cluster/versioning/collection.js';
 import { newElement } from '../../../../../server/datatypes/new-element.js';
 import { elementsPayload, streamPayload } from '../../../../../server/datatypes/rdb/collection-payload.js';
-import { restoring } from '../../../../../server/datatypes/rdb/restored-value.js';
+import { decodeForRestore } from '../../../../../server/datatypes/rdb/restored-value.js';
 import { streamOf } from '../../../../../server/datatypes/rdb/stream-value.js';
 import { idOf } from '../../../../../server/datatypes/stream-id.js';
-import { ITEMS_A_STEP } from '../../../../../server/datatypes/work.js';
+import { ITEMS_PER_STEP } from '../../../../../server/datatypes/work.js';
 
-const COUNT = 5 * ITEMS_A_STEP;
+const COUNT = 5 * ITEMS_PER_STEP;
 const BYTES_MAX = 1024 * 1024;
 
 function finish<T>(work: Work<T>): { readonly result: T; readonly pauses: number } {
@@ -32,7 +32,7 @@ test('a step of a payload takes a bounded number of elements', (t) => {
     }
   }
   const work = elementsPayload('hash', counted());
-  for (let before = 0; work.next().done !== true; before = taken) t.true(taken - before <= ITEMS_A_STEP);
+  for (let before = 0; work.next().done !== true; before = taken) t.true(taken - before <= ITEMS_PER_STEP);
   t.is(taken, COUNT);
 });
 
@@ -43,8 +43,8 @@ test('few long elements take many steps too', (t) => {
 
 test('a long payload is checked in steps, and gives its elements one by one', (t) => {
   const payload = Buffer.concat(finish(elementsPayload('hash', fields())).result);
-  const { result, pauses } = finish(restoring(payload, BYTES_MAX, 0));
-  t.true(pauses >= COUNT / ITEMS_A_STEP);
+  const { result, pauses } = finish(decodeForRestore(payload, BYTES_MAX, 0));
+  t.true(pauses >= COUNT / ITEMS_PER_STEP);
   if (typeof result === 'string' || result.type === 'string') return t.fail('it is no collection');
   const shown = (elements: Iterable<Element>): string => Array.from(elements, (e) => `${e.name}=${e.value}`).join();
   t.is(shown(result.each()), shown(fields()));
@@ -52,12 +52,12 @@ test('a long payload is checked in steps, and gives its elements one by one', (t
 
 test('a field that comes again at the end of a long payload is found', (t) => {
   const payload = Buffer.concat(finish(elementsPayload('hash', [...fields(), ...fields(1)])).result);
-  t.is(finish(restoring(payload, BYTES_MAX, 0)).result, 'data');
+  t.is(finish(decodeForRestore(payload, BYTES_MAX, 0)).result, 'data');
 });
 
 test('a member that is twice in the payload of a set is there once', (t) => {
   const payload = Buffer.concat(finish(elementsPayload('set', [...fields(), ...fields(3)])).result);
-  const { result } = finish(restoring(payload, BYTES_MAX, 0));
+  const { result } = finish(decodeForRestore(payload, BYTES_MAX, 0));
   t.is(typeof result === 'object' && result.type === 'set' && [...result.each()].length, COUNT);
 });
 
@@ -66,8 +66,8 @@ test('a long stream is written and read in steps', (t) => {
   for (let at = 1; at <= COUNT; at++) stream.add(idOf(BigInt(at), 0n), [Buffer.from('field'), Buffer.from(`${at}`)]);
   const written = finish(streamPayload(stream));
   const payload = Buffer.concat(written.result);
-  const { result, pauses } = finish(restoring(payload, BYTES_MAX, 0));
-  t.true(Math.min(written.pauses, pauses) >= COUNT / ITEMS_A_STEP);
+  const { result, pauses } = finish(decodeForRestore(payload, BYTES_MAX, 0));
+  t.true(Math.min(written.pauses, pauses) >= COUNT / ITEMS_PER_STEP);
   if (typeof result === 'string' || result.type === 'string') return t.fail('it is no collection');
   t.true(Buffer.concat(finish(streamPayload(streamOf(result.each()))).result).equals(payload));
 });

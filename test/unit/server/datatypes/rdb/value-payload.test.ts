@@ -2,7 +2,7 @@ import test from 'ava';
 import fc from 'fast-check';
 import { crc64 } from '../../../../../server/datatypes/rdb/crc64.js';
 import { lzfDecompress } from '../../../../../server/datatypes/rdb/lzf.js';
-import { sealed } from '../../../../../server/datatypes/rdb/payload.js';
+import { appendFooter } from '../../../../../server/datatypes/rdb/payload.js';
 import { dumped, restored } from '../../../../../server/datatypes/rdb/value-payload.js';
 
 const MANY = 1_000_000;
@@ -87,7 +87,7 @@ test('a stream is restored and dumped whatever its times and counts are', (t) =>
   const id = '00'.repeat(16);
   const pending = `01${id}${highest}81${highest}`;
   const group = `0167${'00'.repeat(3)}${pending}010163${highest}01${id}`;
-  const stream = restored(sealed([Buffer.from(`13${'00'.repeat(9)}01${group}`, 'hex')]), MANY);
+  const stream = restored(appendFooter([Buffer.from(`13${'00'.repeat(9)}01${group}`, 'hex')]), MANY);
   if (typeof stream === 'string') return t.fail(stream);
   const payload = dumped(stream);
   const again = restored(payload, MANY);

@@ -3,12 +3,12 @@ import test from 'ava';
 import fc from 'fast-check';
 import { type Slot, slotOf } from '../../../../../cluster/ring/slots.js';
 import type { NodeClient, NodeReply } from '../../../../../server/client/node-client.js';
-import { sealed } from '../../../../../server/datatypes/rdb/payload.js';
+import { appendFooter } from '../../../../../server/datatypes/rdb/payload.js';
 import { ClusterKeys } from '../../../../../server/migration/from-redis/cluster-keys.js';
 import { Replay } from '../../../../../server/migration/from-redis/replay.js';
 import { type SourceCommand, wordsOf } from '../../../../../server/migration/from-redis/source-parser.js';
 import { Target } from '../../../../../server/migration/from-redis/target.js';
-import { type PlacedKey, TouchedKeys } from '../../../../../server/migration/from-redis/touched-keys.js';
+import { type DbKey, TouchedKeys } from '../../../../../server/migration/from-redis/touched-keys.js';
 import type { ReadValue, ValueReader } from '../../../../../server/migration/from-redis/value-reader.js';
 import type { KeyImport } from '../../../../../server/migration/import-export/import-keys.js';
 import { byMode, SEED } from '../../../../run-mode.js';
@@ -25,19 +25,19 @@ class Master {
   #offset = 0;
 
   constructor(port: number, { target, keys, masters }: Sides) {
-    const read = async (key: PlacedKey): Promise<ReadValue> => {
+    const read = async (key: DbKey): Promise<ReadValue> => {
       const count = this.counts.get(String(key.name));
       if (masters[1 - port].counts.has(String(key.name))) throw new Error(`ASK 0 127.0.0.1:${1 - port}`);
-      const payload = count === undefined ? undefined : sealed([Buffer.of(0, count)]);
+      const payload = count === undefined ? undefined : appendFooter([Buffer.of(0, count)]);
       return { key, payload, expiryMs: 0, offset: this.#offset };
     };
     this.reader = { address: { host: '127.0.0.1', port }, read } as unknown as ValueReader;
-    const parts = { target, keys: new TouchedKeys(async () => []), reader: this.reader, share: keys.shareOf(this) };
-    this.replay = new Replay(parts, { offset: 0, db: 0, wasRunUntil: 0 });
+    const parts = { target, keys: new TouchedKeys(async () => []), reader: this.reader, shard: keys.viewFor(this) };
+    this.replay = new Replay(parts, { offset: 0, db: 0, maybeAppliedUntil: 0 });
   }
 
-  holds(value: ReadValue): void {
-    this.replay.holds(value);
+  onRefetched(value: ReadValue): void {
+    this.replay.onRefetched(value);
   }
 
   write(...words: string[]): void {
@@ -48,7 +48,7 @@ class Master {
   }
 
   async deliver(count: number): Promise<void> {
-    for (const command of this.stream.splice(0, count)) await this.replay.take(command);
+    for (const command of this.stream.splice(0, count)) await this.replay.push(command);
   }
 }
 
@@ -62,8 +62,8 @@ class Sides {
   constructor() {
     const client = {
       isOpen: true,
-      ask: async (...words: unknown[]) => this.#answer(words.map(String)),
-      pass: async (bytes: Buffer) => this.#answer(wordsOf({ bytes }).map(String)),
+      call: async (...words: unknown[]) => this.#answer(words.map(String)),
+      callRaw: async (bytes: Buffer) => this.#answer(wordsOf({ bytes }).map(String)),
     } as unknown as NodeClient;
     const keys = {
       take: async ({ name, value }: { name: Buffer; value: Buffer }) => this.ours.set(String(name), value[0]),
@@ -71,7 +71,7 @@ class Sides {
     } as unknown as KeyImport;
     this.target = Object.assign(new Target(async () => client), { keys: async () => keys });
     this.masters.push(new Master(0, this), new Master(1, this));
-    for (const key of KEYS) this.keys.slots.settle(slotOfName(key), this.masters[0]);
+    for (const key of KEYS) this.keys.slots.assign(slotOfName(key), this.masters[0]);
   }
 
   #answer(words: string[]): NodeReply {
@@ -114,7 +114,7 @@ test('each key ends as it is at the source, in whatever order its masters are he
       else if (what === 'rest' || what === 'settle') await master.replay[what]();
       else if (what === 'arrive') {
         await catchUp();
-        keys.slots.settle(slotOfName(key), holder);
+        keys.slots.assign(slotOfName(key), holder);
       } else if (holder !== master) {
         master.write('restore-asking', key, '0', `${holder.counts.get(key)}`);
         holder.write('del', key);

@@ -4,7 +4,7 @@ import { Lag } from '../../../../../server/migration/from-redis/lag.js';
 function setUp() {
   const world = { nowMs: 0, applied: 100, info: 'role:master\r\nmaster_replid:a\r\nmaster_repl_offset:100\r\n' };
   const lag = new Lag({
-    ask: async () => world.info,
+    fetchInfo: async () => world.info,
     applied: () => ({ id: 'a', offset: world.applied }),
     nowMs: () => world.nowMs,
   });
@@ -14,7 +14,7 @@ function setUp() {
 test('only a recent answer of the source counts', async (t) => {
   const { world, lag } = setUp();
   t.is(lag.problem, 'has not answered yet');
-  await lag.look();
+  await lag.poll();
   t.is(lag.problem, undefined);
   world.nowMs = 6000;
   t.is(lag.problem, 'has not answered for 6 s');
@@ -23,15 +23,15 @@ test('only a recent answer of the source counts', async (t) => {
 
 test('a moment is reached once an offset that was sampled after it is written', async (t) => {
   const { world, lag } = setUp();
-  await lag.look();
+  await lag.poll();
   world.nowMs = 10;
   t.false(lag.hasReached(10));
   world.info = world.info.replace('100', '150');
-  await lag.look();
+  await lag.poll();
   t.deepEqual([lag.bytes, lag.hasReached(10)], [50, false]);
   world.applied = 150;
   world.info = world.info.replace('150', '200');
-  await lag.look();
+  await lag.poll();
   t.deepEqual([lag.bytes, lag.hasReached(10)], [50, true]);
 });
 
@@ -51,7 +51,7 @@ for (const [what, fields, problem] of [
   test(`the answer of ${what} does not count`, async (t) => {
     const { world, lag } = setUp();
     world.info = `${fields}\r\nmaster_repl_offset:100\r\n`;
-    await lag.look();
+    await lag.poll();
     t.regex(lag.problem ?? '', problem);
   });
 }

@@ -1,6 +1,6 @@
 import test from 'ava';
 import type { NodeClient, NodeReply } from '../../../../../server/client/node-client.js';
-import { sealed } from '../../../../../server/datatypes/rdb/payload.js';
+import { appendFooter } from '../../../../../server/datatypes/rdb/payload.js';
 import { Replay } from '../../../../../server/migration/from-redis/replay.js';
 import { type SourceCommand, wordsOf } from '../../../../../server/migration/from-redis/source-parser.js';
 import { Target } from '../../../../../server/migration/from-redis/target.js';
@@ -28,11 +28,11 @@ class Sides {
     return { kind: 'command', name, bytes, end: this.#offset };
   }
 
-  replay(wasRunUntil = 0): Replay {
+  replay(maybeAppliedUntil = 0): Replay {
     const client = {
       isOpen: true,
-      ask: async (name: string) => (/MULTI|EXEC/.test(name) ? this.#answer([name.toLowerCase()]) : Buffer.from('OK')),
-      pass: async (bytes: Buffer) => this.#answer(wordsOf({ bytes }).map(String)),
+      call: async (name: string) => (/MULTI|EXEC/.test(name) ? this.#answer([name.toLowerCase()]) : Buffer.from('OK')),
+      callRaw: async (bytes: Buffer) => this.#answer(wordsOf({ bytes }).map(String)),
     } as unknown as NodeClient;
     const keys = {
       take: async ({ name, value }: { name: Buffer; value: Buffer }) => this.ours.set(String(name), value[0]),
@@ -42,12 +42,12 @@ class Sides {
     const reader = {
       read: async (key: { readonly db: number; readonly name: Buffer }) => {
         this.reads.push(String(key.name));
-        const payload = sealed([Buffer.of(0, this.theirs.get(String(key.name)) ?? 0)]);
+        const payload = appendFooter([Buffer.of(0, this.theirs.get(String(key.name)) ?? 0)]);
         return { key, payload, expiryMs: 0, offset: this.#offset };
       },
     } as unknown as ValueReader;
     const touched = new TouchedKeys(async (_command, _getkeys, ...words) => [words[1]]);
-    return new Replay({ target, keys: touched, reader }, { offset: 0, db: 0, wasRunUntil });
+    return new Replay({ target, keys: touched, reader }, { offset: 0, db: 0, maybeAppliedUntil });
   }
 
   #answer([name, key]: readonly string[]): NodeReply {
@@ -74,7 +74,7 @@ for (const hasRun of [true, false]) {
     const sides = new Sides();
     const replay = sides.replay();
     sides.next = { reply: new Error('INDOUBT a write may still persist'), hasRun };
-    for (const key of ['a', 'b', 'a']) await replay.take(sides.write('incr', key));
+    for (const key of ['a', 'b', 'a']) await replay.push(sides.write('incr', key));
     // The source has written these before its values are read: they must not count again.
     const late = ['a', 'c', 'multi', 'b', 'exec'].map((key) =>
       key === 'multi' || key === 'exec' ? sides.write(key) : sides.write('incr', key),
@@ -82,8 +82,8 @@ for (const hasRun of [true, false]) {
     await replay.rest();
     await replay.settle();
     t.deepEqual(sides.reads.sort(), ['a', 'b']);
-    for (const command of late) await replay.take(command);
-    await replay.take(sides.write('incr', 'a'));
+    for (const command of late) await replay.push(command);
+    await replay.push(sides.write('incr', 'a'));
     await replay.settle();
     t.deepEqual(new Map([...sides.ours].sort()), new Map([...sides.theirs].sort()));
     t.deepEqual(sides.reads.sort(), ['a', 'b']);
@@ -96,10 +96,10 @@ test('what may have run before a new start is read, and what comes then runs', a
   const before = ['a', 'b', 'a'].map((key) => sides.write('incr', key));
   sides.ours.set('a', 1);
   const replay = sides.replay(before.at(-1)?.end);
-  for (const command of before) await replay.take(command);
+  for (const command of before) await replay.push(command);
   await replay.rest();
   t.deepEqual(sides.ours, sides.theirs);
-  await replay.take(sides.write('incr', 'a'));
+  await replay.push(sides.write('incr', 'a'));
   await replay.settle();
   t.deepEqual(
     sides.ours,
@@ -120,7 +120,7 @@ test('the keys of unknown commands are read, and the commands counted', async (t
     ['json.incr', 'j'],
     ['incr', 'b'],
   ]) {
-    await replay.take(sides.write(...words));
+    await replay.push(sides.write(...words));
     await replay.settle();
   }
   t.deepEqual(sides.ours, sides.theirs);
@@ -131,10 +131,10 @@ test('a flush of another database does not make a value that was read ahead coun
   const sides = new Sides();
   const replay = sides.replay();
   sides.next = { reply: new Error('INDOUBT a write may still persist'), hasRun: true };
-  await replay.take(sides.write('incr', 'a'));
+  await replay.push(sides.write('incr', 'a'));
   const late = [['select', '1'], ['flushdb'], ['select', '0'], ['incr', 'a']].map((words) => sides.write(...words));
   await replay.settle();
-  for (const command of late) await replay.take(command);
+  for (const command of late) await replay.push(command);
   await replay.settle();
   t.is(sides.ours.get('a'), 2);
 });

@@ -66,7 +66,7 @@ export async function startBench(t: ExecutionContext, settings: Record<string, u
     port,
     file: join(folder, 'dump.rdb'),
     ask: async (...words) =>
-      plain(await client.ask(...words.map((word) => (Buffer.isBuffer(word) ? word : `${word}`)))),
+      plain(await client.call(...words.map((word) => (Buffer.isBuffer(word) ? word : `${word}`)))),
     async disturbed(marker, fault, ...command) {
       const proxy = await FaultyProxy.start(port);
       let sent = '';

@@ -16,7 +16,7 @@ test('a key whose write was in doubt counts as written, and one that was there s
   ]);
   const asked: string[] = [];
   const client = {
-    ask: async (command: string, name: Buffer): Promise<NodeReply> => {
+    call: async (command: string, name: Buffer): Promise<NodeReply> => {
       if (command === 'DUMP') return [dumped({ type: 'string', words: [Buffer.from('v')] }), 0, [], []];
       if (command !== 'RESTORE') return null;
       asked.push(String(name));
@@ -49,11 +49,11 @@ test('strings go on many at a time after nodes were slow for a moment', async (t
     ['FILL', [new Error('INDOUBT the write may still persist'), 0]],
   ]);
   const asked: string[] = [];
-  const ask = async (command: string, word: Buffer | string): Promise<NodeReply> => {
+  const call = async (command: string, word: Buffer | string): Promise<NodeReply> => {
     asked.push(command === 'DYNAMO' ? String(word) : command);
     return replies.get(String(word))?.shift() ?? null;
   };
-  const keys = new KeyImport({ ask } as unknown as NodeClient, false);
+  const keys = new KeyImport({ call } as unknown as NodeClient, false);
   const value = Buffer.concat(encodeString(Buffer.from('v')));
   for (const name of ['first', 'second']) {
     await keys.take({

@@ -1,6 +1,6 @@
 import test from 'ava';
 import type { NodeClient, NodeReply } from '../../../../../server/client/node-client.js';
-import { sealed } from '../../../../../server/datatypes/rdb/payload.js';
+import { appendFooter } from '../../../../../server/datatypes/rdb/payload.js';
 import { dumped } from '../../../../../server/datatypes/rdb/value-payload.js';
 import { KeyExport } from '../../../../../server/migration/import-export/export-keys.js';
 import { KeyImport } from '../../../../../server/migration/import-export/import-keys.js';
@@ -10,14 +10,14 @@ const VALUE_BYTES = 256 * 1024;
 const VALUE = [dumped({ type: 'string', words: [Buffer.alloc(VALUE_BYTES, 'v')] }), 0, [], []];
 
 function nodeThat(ask: (...words: string[]) => NodeReply | Promise<NodeReply>): NodeClient {
-  return { ask: async (...words: string[]) => ask(...words) } as unknown as NodeClient;
+  return { call: async (...words: string[]) => ask(...words) } as unknown as NodeClient;
 }
 
 test('of large values an export asks for few at a time', async (t) => {
   const asked: number[] = [];
   let underWay = 0;
   const node = nodeThat((command, argument) => {
-    if (command === 'FUNCTION') return sealed([]);
+    if (command === 'FUNCTION') return appendFooter([]);
     if (command === 'SELECT') return argument === '0' ? Buffer.from('OK') : new Error('ERR DB index is out of range');
     if (command === 'DBSIZE') return KEYS;
     if (command === 'SCAN') return [Buffer.from('0'), Array.from({ length: KEYS }, (_, at) => Buffer.from(`k${at}`))];
@@ -43,7 +43,7 @@ test('of large values an export asks for few at a time', async (t) => {
 test('an export waits while nodes are missing', async (t) => {
   let isMissing = true;
   const node = nodeThat((command, argument) => {
-    if (command === 'FUNCTION') return sealed([]);
+    if (command === 'FUNCTION') return appendFooter([]);
     if (command === 'SELECT') return argument === '0' ? Buffer.from('OK') : new Error('ERR DB index is out of range');
     if (command === 'DBSIZE') return 1;
     if (command === 'SCAN') return [Buffer.from('0'), [Buffer.from('k')]];

@@ -1,12 +1,12 @@
 /** Races of `CopySession` that real servers produce only rarely. */
 import test, { type ExecutionContext } from 'ava';
 import { waitUntil } from '../../../../../scripts/harness/processes/wait.js';
-import { CopyBook } from '../../../../../server/migration/to-redis/copy-book.js';
 import {
   CopySession,
   type CopySource,
   type CopyTarget,
 } from '../../../../../server/migration/to-redis/copy-session.js';
+import { CopyState } from '../../../../../server/migration/to-redis/copy-state.js';
 import { BACKLOG_KEYS_MAX } from '../../../../../server/migration/to-redis/limits.js';
 
 const DEADLINE_MS = 120_000;
@@ -20,7 +20,7 @@ class Ends {
   size = (): number => this.cluster.size;
   beforeWrite = async (): Promise<void> => undefined;
   onNextBarrier: (() => Promise<void>) | undefined;
-  readonly book = new CopyBook();
+  readonly book = new CopyState();
   readonly session: CopySession;
 
   constructor(t: ExecutionContext) {
@@ -39,7 +39,7 @@ class Ends {
         yield namesIn(cluster);
       },
       database: async () => ({
-        ask: async (command, name) => {
+        call: async (command, name) => {
           if (command === 'EXISTS') return Number(cluster.has(`${name}`));
           return cluster.has(`${name}`) ? [Buffer.of(0), 0, [], []] : null;
         },

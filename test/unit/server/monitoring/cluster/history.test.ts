@@ -1,16 +1,16 @@
 import test from 'ava';
 import fc from 'fast-check';
 import type { Timers } from '../../../../../cluster/ports/timers.js';
-import { Distribution } from '../../../../../server/monitoring/cluster/durations.js';
+import { Distribution } from '../../../../../server/monitoring/cluster/latency-distribution.js';
 import { STEP_BYTES_MAX } from '../../../../../server/monitoring/cluster/limits.js';
 import {
   mergeHistory,
-  type ToldHistory,
-  type ToldStep,
+  type ReportedHistory,
+  type ReportedStep,
 } from '../../../../../server/monitoring/cluster/merge-history.js';
-import { Steps } from '../../../../../server/monitoring/cluster/steps.js';
+import { TimeSeries } from '../../../../../server/monitoring/cluster/time-series.js';
 import { fullInS } from '../../../../../server/monitoring/cluster/trend.js';
-import { LatencyBook } from '../../../../../server/monitoring/node/latency-book.js';
+import { LatencyRegistry } from '../../../../../server/monitoring/node/latency-registry.js';
 
 const USAGE = { residentBytes: 1, cachedBytes: 1, dataBytes: 1, diskUsedBytes: 1 };
 const ROOM = {
@@ -28,7 +28,7 @@ function packed(...counts: (readonly [us: number, count: number])[]): string {
   return distribution.packed();
 }
 
-function told(...steps: ToldStep[]): ToldHistory {
+function told(...steps: ReportedStep[]): ReportedHistory {
   return { firstMs: steps[0]?.[0] ?? null, steps, calls: [['get', 5]], room: ROOM };
 }
 
@@ -42,9 +42,9 @@ async function openBook() {
       Object.assign(next, { delayMs, run });
       return timer;
     },
-    endOfTurn: () => undefined,
+    endOfTick: () => undefined,
   };
-  return { book: new LatencyBook(timers), next };
+  return { book: new LatencyRegistry(timers), next };
 }
 
 test('percentiles of packed and added histograms are those of all values, within 3 %', async (t) => {
@@ -59,7 +59,7 @@ test('percentiles of packed and added histograms are those of all values, within
       for (const ofNode of nodes) {
         for (const us of ofNode) recording.record(us);
         const own = new Distribution();
-        recording.eachPresent((us, count) => own.add(us, count));
+        recording.forEachCurrent((us, count) => own.add(us, count));
         recording.rotate();
         sum.addPacked(own.packed());
       }
@@ -77,7 +77,7 @@ test('intervals end on the borders of the clock, also if the timer comes early o
   const { book, next } = await openBook();
   let nowMs = 1_003_500;
   const ends: number[] = [];
-  book.rotateOnBorders({ nowMs: () => nowMs, monotonicUs: () => 0 }, (endMs) => ends.push(endMs));
+  book.alignRotation({ nowMs: () => nowMs, monotonicUs: () => 0 }, (endMs) => ends.push(endMs));
   t.is(next.delayMs, 6500);
   for (nowMs of [1_009_999, 1_045_000, 1_050_001]) next.run();
   t.deepEqual(ends, [1_010_000, 1_020_000, 1_050_000]);
@@ -107,7 +107,7 @@ test('a slow node with few calls moves the p99.9 of the cluster, and not its p99
 });
 
 test('a node keeps an hour, and a bounded part of each step', (t) => {
-  const steps = new Steps();
+  const steps = new TimeSeries();
   const wide = packed(...Array.from({ length: 400 }, (_, at) => [2 ** (at / 16), 1000] as const));
   const commands = Array.from({ length: 20 }, (_, at) => ({
     name: `c${at}`,
@@ -126,7 +126,7 @@ test('a node keeps an hour, and a bounded part of each step', (t) => {
 });
 
 test('a command that waits counts as a call, and not in the durations of all', (t) => {
-  const steps = new Steps();
+  const steps = new TimeSeries();
   steps.add(10_000, USAGE, [
     { name: 'get', calls: 1, durations: packed([100, 1]), waits: false },
     { name: 'wait', calls: 2, durations: packed([5e6, 2]), waits: true },

@@ -22,21 +22,21 @@ function asked() {
       };
     },
     after: () => ({ stop: () => undefined }),
-    endOfTurn: () => undefined,
+    endOfTick: () => undefined,
   };
   const sampler = new KeySampler({ nowMs: () => 0, monotonicUs: () => nowUs }, timers, () => {
     draws++;
     state = (state * 48_271) % 2_147_483_647;
     return state / 2_147_483_647;
   });
-  sampler.ask();
+  sampler.query();
   return {
     sampler,
     draws: () => draws,
     send: (...words: string[]): void => {
       const args = words.map((word) => Buffer.from(word));
       const command = commands.find(args[0]);
-      if (command !== undefined) sampler.note(command.row, args, { db: 1 });
+      if (command !== undefined) sampler.record(command.row, args, { db: 1 });
     },
     pass: (seconds: number): void => {
       for (let left = seconds; left > 0; left--) {
@@ -53,7 +53,7 @@ test('a quiet node counts each key, and tells reads from writes', (t) => {
   send('GET', 'to');
   send('PING');
   pass(2);
-  t.deepEqual(sampler.ask(), {
+  t.deepEqual(sampler.query(), {
     seconds: 2,
     keys: [
       { db: 1, key: 'from', perSecond: 0.5, writesPerSecond: 0 },
@@ -73,7 +73,7 @@ test('a busy node finds hot keys that come in turn, with few samples', (t) => {
     }
     pass(1);
   }
-  const { seconds, keys } = sampler.ask();
+  const { seconds, keys } = sampler.query();
   t.is(seconds, 10);
   t.deepEqual(keys.map(({ key, perSecond }) => `${key} ${Math.round(perSecond / 1000)}`).sort(), ['one 10', 'two 5']);
   t.true(draws() < 20_000, 'of 240,000 requests');
@@ -83,20 +83,20 @@ test('many keys in a request, and long ones, take little memory', (t) => {
   const { sampler, send, pass } = asked();
   send('MGET', ...Array.from({ length: 1600 }, () => 'same'));
   pass(1);
-  t.like(sampler.ask().keys, [{ key: 'same', perSecond: 1600 }]);
+  t.like(sampler.query().keys, [{ key: 'same', perSecond: 1600 }]);
   for (let key = 0; key < 1000; key++) send('GET', String(key).padEnd(60_000));
-  t.true(sampler.ask().keys.length < 20);
+  t.true(sampler.query().keys.length < 20);
 });
 
 test('sampling ends half a minute after the last question', (t) => {
   const { sampler, send, pass } = asked();
   pass(29);
-  sampler.ask();
+  sampler.query();
   pass(29);
   t.true(sampler.isOn);
   send('GET', 'key');
   pass(1);
   t.false(sampler.isOn);
-  t.deepEqual(sampler.ask(), { seconds: 0, keys: [] });
+  t.deepEqual(sampler.query(), { seconds: 0, keys: [] });
   t.true(sampler.isOn);
 });

@@ -18,7 +18,7 @@ test('the survey begins with a question, and ends when nobody asks any more', as
   const running = new Set<object>();
   const watched: Timers = {
     every: (periodMs, callback) => timers.every(periodMs, callback),
-    endOfTurn: (callback) => timers.endOfTurn(callback),
+    endOfTick: (callback) => timers.endOfTick(callback),
     after: (delayMs, callback) => {
       const ended = (): void => void running.delete(timer);
       const timer = timers.after(delayMs, () => {
@@ -42,10 +42,10 @@ test('the survey begins with a question, and ends when nobody asks any more', as
   const survey = new SizeSurvey(node, watched);
   t.teardown(() => survey.close());
   t.is(running.size, 0);
-  t.deepEqual(await survey.ask(), { partitions: 0, isComplete: false });
-  await waitUntil('all is walked', SEEN_MS, async () => (await survey.ask()).isComplete || 'not yet');
+  t.deepEqual(await survey.query(), { partitions: 0, isComplete: false });
+  await waitUntil('all is walked', SEEN_MS, async () => (await survey.query()).isComplete || 'not yet');
   aheadUs = SURVEY_MS * 1000;
   minuteOver();
   await waitUntil('nothing runs', SEEN_MS, () => running.size === 0 || `${running.size} timers`);
-  t.deepEqual(await survey.ask(), { partitions: 0, isComplete: false });
+  t.deepEqual(await survey.query(), { partitions: 0, isComplete: false });
 });

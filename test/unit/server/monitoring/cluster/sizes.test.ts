@@ -2,46 +2,46 @@ import test from 'ava';
 import { Address } from '../../../../../cluster/ring/address.js';
 import type { Partition } from '../../../../../cluster/ring/slots.js';
 import type { KeySize } from '../../../../../server/monitoring/cluster/key-size.js';
-import { Largest } from '../../../../../server/monitoring/cluster/largest.js';
-import { LARGEST_KEPT } from '../../../../../server/monitoring/cluster/limits.js';
+import { LargestKeys } from '../../../../../server/monitoring/cluster/largest-keys.js';
+import { RANKED_KEYS_MAX } from '../../../../../server/monitoring/cluster/limits.js';
 import { isOutdated, withRows } from '../../../../../server/monitoring/cluster/row-tally.js';
 
 const addressOf = (key: string) => new Address(0 as Partition, 0, key);
 
-function put(largest: Largest, key: string, size: KeySize): void {
+function put(largest: LargestKeys, key: string, size: KeySize): void {
   largest.put({ ...size, address: addressOf(key), tally: undefined, readUs: 0, flushedUpTo: 0 });
 }
 
 test('of many keys the largest are kept by each measure, and few others', (t) => {
-  const largest = new Largest();
+  const largest = new LargestKeys();
   put(largest, 'queue', { type: 'list', bytes: 1, elements: 1 });
   for (let n = 1; n <= 5000; n++) {
     put(largest, `string ${n}`, { type: 'string', bytes: 100 + n, elements: null });
     put(largest, `set ${n}`, { type: 'set', bytes: 2, elements: 10_000 - n });
   }
   const first = (measure: 'bytes' | 'elements' | 'queued') => largest.ranked(measure).map(({ address }) => address.key);
-  const places = Array.from({ length: LARGEST_KEPT }, (_, place) => place);
+  const places = Array.from({ length: RANKED_KEYS_MAX }, (_, place) => place);
   t.deepEqual(
-    first('bytes').slice(0, LARGEST_KEPT),
+    first('bytes').slice(0, RANKED_KEYS_MAX),
     places.map((place) => `string ${5000 - place}`),
   );
   t.deepEqual(
-    first('elements').slice(0, LARGEST_KEPT),
+    first('elements').slice(0, RANKED_KEYS_MAX),
     places.map((place) => `set ${place + 1}`),
   );
   t.deepEqual(first('queued'), ['queue']);
-  t.true(first('bytes').length <= 4 * LARGEST_KEPT);
+  t.true(first('bytes').length <= 4 * RANKED_KEYS_MAX);
 
   const small = { type: 'string', bytes: 5, elements: null } as const;
-  t.false(largest.wants(small));
+  t.false(largest.qualifies(small));
   largest.remove(addressOf('string 5000'));
-  t.true(largest.wants(small), 'a place is free');
+  t.true(largest.qualifies(small), 'a place is free');
 });
 
 test('what was counted of a large collection is scaled to the rows that it has now', (t) => {
   const head: KeySize = { type: 'list', bytes: 50, elements: 0 };
   const summary = { count: 100, sum: 7 };
-  const tally = { rows: 100, bytes: 9000, elements: 500, isWhole: true, summary, atUs: 0 };
+  const tally = { rows: 100, bytes: 9000, elements: 500, isComplete: true, summary, atUs: 0 };
   t.like(withRows(head, tally, summary), { bytes: 9050, elements: 500 });
   t.like(withRows(head, tally, { count: 150, sum: 8 }), { bytes: 13_550, elements: 750 });
   t.like(withRows(head, undefined, summary), { bytes: 50, elements: 100 });

@@ -1,6 +1,6 @@
 import test from 'ava';
+import { buildHistogram } from '../../../../../server/monitoring/node/latency-recording.js';
 import { LATENCY_US_MAX } from '../../../../../server/monitoring/node/limits.js';
-import { buildHistogram } from '../../../../../server/monitoring/node/recording.js';
 
 test('the integer lookup finds the same bucket as the library', (t) => {
   const histogram = buildHistogram(32);

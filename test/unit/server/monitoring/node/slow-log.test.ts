@@ -1,5 +1,5 @@
 import test from 'ava';
-import { SLOW_LEFT_MIN } from '../../../../../server/monitoring/node/limits.js';
+import { SLOW_COMPACT_MIN } from '../../../../../server/monitoring/node/limits.js';
 import { SlowLog } from '../../../../../server/monitoring/node/slow-log.js';
 
 const CLOCK = { nowMs: () => 5000, monotonicUs: () => 0 };
@@ -10,7 +10,7 @@ function texts(log: SlowLog, count: number): string[] {
 
 test('keeps the last requests, however many came before', (t) => {
   const log = new SlowLog(CLOCK, () => 3);
-  for (let i = 0; i < SLOW_LEFT_MIN * 5; i++) {
+  for (let i = 0; i < SLOW_COMPACT_MIN * 5; i++) {
     log.add(20_000, [Buffer.from('get'), Buffer.from(`${i}`)], '127.0.0.1:1', '');
     const newest = Array.from({ length: Math.min(3, i + 1) }, (_, back) => `${i - back}:get ${i - back}`);
     t.deepEqual(texts(log, 10), newest);
@@ -20,7 +20,7 @@ test('keeps the last requests, however many came before', (t) => {
   log.reset();
   t.deepEqual([log.length, texts(log, 10)], [0, []]);
   log.add(20_000, [Buffer.from('ping')], '127.0.0.1:1', '');
-  t.deepEqual(texts(log, 10), [`${SLOW_LEFT_MIN * 5}:ping`]);
+  t.deepEqual(texts(log, 10), [`${SLOW_COMPACT_MIN * 5}:ping`]);
 });
 
 test('keeps more or fewer as its length is changed, from the next request on', (t) => {

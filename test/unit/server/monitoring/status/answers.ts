@@ -1,5 +1,5 @@
 /** Replies of nodes as `cartwheel status` gets them. */
-import { answerOf, type NodeAnswer } from '../../../../../server/monitoring/status/node-answer.js';
+import { type NodeResponse, parseResponse } from '../../../../../server/monitoring/status/node-response.js';
 
 /** The id of the node on port 7000 + `k`. */
 export function idOf(k: number): string {
@@ -7,7 +7,7 @@ export function idOf(k: number): string {
 }
 
 /** What the node says of itself; `more` are further lines of INFO. */
-export function answerFrom(k: number, more: readonly string[] = [], transfers: unknown = []): NodeAnswer {
+export function answerFrom(k: number, more: readonly string[] = [], transfers: unknown = []): NodeResponse {
   const info = [
     '# Server',
     'cartwheel_version:0.1.0',
@@ -24,7 +24,7 @@ export function answerFrom(k: number, more: readonly string[] = [], transfers: u
     'db3:keys=5,expires=0,avg_ttl=0',
     ...more,
   ];
-  const answer = answerOf([info.join('\r\n'), transfers, 'cluster_state:ok\r\n']);
+  const answer = parseResponse([info.join('\r\n'), transfers, 'cluster_state:ok\r\n']);
   if (typeof answer === 'string') throw new Error(answer);
   return answer;
 }
@@ -67,8 +67,11 @@ export function transferRow(
 }
 
 /** The users in the reply of `ACL LIST`. `option`: that of `CONFIG GET cluster-users`. */
-export function told(users: unknown, option: readonly string[] = ['cluster-users', 'yes']): Pick<NodeAnswer, 'users'> {
-  const answer = answerOf([`node_id:${idOf(1)}`, [], '', users, option]);
+export function told(
+  users: unknown,
+  option: readonly string[] = ['cluster-users', 'yes'],
+): Pick<NodeResponse, 'users'> {
+  const answer = parseResponse([`node_id:${idOf(1)}`, [], '', users, option]);
   if (typeof answer === 'string') throw new Error(answer);
   return { users: answer.users };
 }

@@ -1,12 +1,12 @@
 import test from 'ava';
 import { statusOf } from '../../../../../server/monitoring/status/cluster-status.js';
-import { answerOf, type NodeAnswer } from '../../../../../server/monitoring/status/node-answer.js';
+import { type NodeResponse, parseResponse } from '../../../../../server/monitoring/status/node-response.js';
 import { answerFrom, idOf, memberLine, told, transferRow } from './answers.js';
 
 const AT = new Date(1_700_000_000_000);
 const LINES = [memberLine(1), memberLine(2, { zone: 'b', weight: 2 }), memberLine(3, { reachable: false })];
 
-function statusFrom(view: NodeAnswer, ...others: readonly (readonly [number, NodeAnswer])[]) {
+function statusFrom(view: NodeResponse, ...others: readonly (readonly [number, NodeResponse])[]) {
   const answers = new Map([[idOf(1), view], ...others.map(([k, answer]) => [idOf(k), answer] as const)]);
   return statusOf('10.0.0.1:7001', view, answers, AT);
 }
@@ -94,6 +94,6 @@ test('a node that does not know of transfers has none', (t) => {
 });
 
 test('what is no cartwheel node is said to be none', (t) => {
-  t.is(answerOf(['redis_version:7.0.15\r\n', [], '']), 'it is no cartwheel node');
-  t.is(answerOf([new Error('NOAUTH Authentication required.'), [], '']), 'NOAUTH Authentication required.');
+  t.is(parseResponse(['redis_version:7.0.15\r\n', [], '']), 'it is not a cartwheel node');
+  t.is(parseResponse([new Error('NOAUTH Authentication required.'), [], '']), 'NOAUTH Authentication required.');
 });

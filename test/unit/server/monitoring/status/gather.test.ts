@@ -1,14 +1,14 @@
 import net from 'node:net';
 import test from 'ava';
 import { readStatusOptions } from '../../../../../server/cli/status-options.js';
-import { askNode, type Credentials, type Reply } from '../../../../../server/client/ask-node.js';
+import { type Credentials, queryNode, type Reply } from '../../../../../server/client/query-node.js';
 import {
   bytesText,
   countText,
   durationText,
   latencyText,
   progressBar,
-} from '../../../../../server/monitoring/status/amounts.js';
+} from '../../../../../server/monitoring/status/format.js';
 import { gatherStatus } from '../../../../../server/monitoring/status/gather.js';
 import type { ClusterStatus } from '../../../../../server/monitoring/status/status-fields.js';
 import { LiveServer } from '../../commands/live-server.js';
@@ -30,7 +30,7 @@ function gather(port: number, credentials?: Credentials): Promise<ClusterStatus>
 }
 
 function ask(port: number, commands: readonly (readonly string[])[], credentials?: Credentials): Promise<Reply[]> {
-  return inTime(() => askNode('127.0.0.1', port, commands, credentials));
+  return inTime(() => queryNode('127.0.0.1', port, commands, credentials));
 }
 
 test('a node is asked about the cluster and about itself', async (t) => {
@@ -80,7 +80,7 @@ test('what speaks another protocol is named: a port for TLS sends an alert', asy
   t.teardown(() => server.close());
   const address = server.address();
   const port = typeof address === 'object' && address !== null ? address.port : 0;
-  const message = `127.0.0.1:${port} does not speak the Redis protocol; --tls where this is its port for TLS`;
+  const message = `127.0.0.1:${port} does not speak the Redis protocol; use --tls if this is its TLS port`;
   await t.throwsAsync(gather(port), { message });
 });
 

@@ -18,7 +18,7 @@ export class SteppedTurns {
     this.timers = {
       after: () => NEVER,
       every: () => NEVER,
-      endOfTurn: (call: () => void) => void this.#due.push(call),
+      endOfTick: (call: () => void) => void this.#due.push(call),
     };
     this.clock = { nowMs: now, monotonicUs: now };
   }

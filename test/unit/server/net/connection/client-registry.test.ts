@@ -1,7 +1,7 @@
 import test from 'ava';
-import { clientLine } from '../../../../../server/net/connection/client-line.js';
+import { formatClientInfo } from '../../../../../server/net/connection/client-info.js';
 import { LINGER_US } from '../../../../../server/net/connection/limits.js';
-import type { ReplySlot } from '../../../../../server/net/connection/reply-line.js';
+import type { ReplySlot } from '../../../../../server/net/connection/reply-queue.js';
 import { Loopback, until } from './loopback.js';
 
 function pong(slot: ReplySlot): void {
@@ -53,7 +53,7 @@ test('a client is not idle while what it has sent waits or is being read', async
   connection?.requests.suspend();
   loopback.pass(11);
   t.is(loopback.clients.count, 1);
-  t.false(connection?.isAwaited);
+  t.false(connection?.isIdle);
   connection?.requests.resume();
   connection?.replies.flush();
   loopback.pass(11);
@@ -121,7 +121,7 @@ test('a client that was told goodbye and does not close its end is cut off', asy
 test('a client is described by the fields of Redis 7.0, in its order, and those that came later', async (t) => {
   const loopback = await Loopback.start((slot, _args, connection) => {
     connection.lastCommand = 'client|list';
-    slot.out.verbatim('txt', `${clientLine(connection, connection.createdUs + 3_500_000)}\n`);
+    slot.out.verbatim('txt', `${formatClientInfo(connection, connection.createdUs + 3_500_000)}\n`);
     slot.complete();
   });
   const client = await loopback.connect();

@@ -1,7 +1,11 @@
 import test from 'ava';
 import fc from 'fast-check';
-import { AWAITED_BYTES_MAX, TURN_BYTES_MAX, WRITE_BYTES_MAX } from '../../../../../server/net/connection/limits.js';
-import type { ReplySlot } from '../../../../../server/net/connection/reply-line.js';
+import {
+  EXPECTED_REPLY_BYTES_MAX,
+  TICK_WRITE_BYTES_MAX,
+  WRITE_BYTES_MAX,
+} from '../../../../../server/net/connection/limits.js';
+import type { ReplySlot } from '../../../../../server/net/connection/reply-queue.js';
 import { type Answer, Loopback, until } from './loopback.js';
 
 /** `now …`: echoed at once; `later …`: kept in `waiting`. */
@@ -87,7 +91,7 @@ test('a reply may be written in parts while it is its turn, and while it is not'
 });
 
 test('of replies that are longer, a client is written so much at a stretch', async (t) => {
-  const value = Buffer.alloc(10 * TURN_BYTES_MAX, 'v');
+  const value = Buffer.alloc(10 * TICK_WRITE_BYTES_MAX, 'v');
   const atOnce: number[] = [];
   const loopback = await Loopback.start((slot, _args, connection) => {
     const before = connection.replies.bytesSent;
@@ -99,7 +103,7 @@ test('of replies that are longer, a client is written so much at a stretch', asy
   client.send('GET\r\nGET\r\n');
   await until(() => client.receivedBytes === 2 * bulk(value.toString()).length);
   t.is(atOnce.length, 2);
-  for (const bytes of atOnce) t.true(bytes <= TURN_BYTES_MAX + WRITE_BYTES_MAX, `${bytes} bytes`);
+  for (const bytes of atOnce) t.true(bytes <= TICK_WRITE_BYTES_MAX + WRITE_BYTES_MAX, `${bytes} bytes`);
   await loopback.stop();
 });
 
@@ -285,7 +289,7 @@ test('a reply that grows beyond client-output-buffer-limit is not kept, and ends
 for (const what of ['long', 'short, and made from long values'] as const) {
   test(`of answers that are ${what}, a client has few under way, and all come in order`, async (t) => {
     const count = 100;
-    const bytes = AWAITED_BYTES_MAX / 4;
+    const bytes = EXPECTED_REPLY_BYTES_MAX / 4;
     const { answer, waiting } = answerer();
     const loopback = await Loopback.start(answer);
     const client = await loopback.connect();
@@ -305,7 +309,7 @@ for (const what of ['long', 'short, and made from long values'] as const) {
       expected += bulk(reply);
     }
     await client.receives(expected);
-    t.true(most <= AWAITED_BYTES_MAX / bytes + 2, `${most} under way`);
+    t.true(most <= EXPECTED_REPLY_BYTES_MAX / bytes + 2, `${most} under way`);
     await loopback.stop();
   });
 }
@@ -314,7 +318,7 @@ test('a request that is taken up while the one before it is being answered keeps
   const waiting: ReplySlot[] = [];
   const loopback = await Loopback.start((slot, args, connection) => {
     slot.args = args;
-    if (String(args[0]) === 'alone') connection.requests.runAlone(slot, () => waiting.push(slot));
+    if (String(args[0]) === 'alone') connection.requests.runExclusive(slot, () => waiting.push(slot));
     else waiting.push(slot);
   });
   t.teardown(() => loopback.stop());

@@ -4,7 +4,7 @@ import {
   OUTSTANDING_MAX,
   OUTSTANDING_SMALL,
 } from '../../../../../server/net/connection/limits.js';
-import type { ReplySlot } from '../../../../../server/net/connection/reply-line.js';
+import type { ReplySlot } from '../../../../../server/net/connection/reply-queue.js';
 import { RUN_REQUESTS_MAX } from '../../../../../server/protocol/resp/limits.js';
 import { Loopback, until } from './loopback.js';
 
@@ -87,8 +87,8 @@ test('a client that goes is heard of though its requests are held behind a comma
     await until(() => waiting.length === 1);
     const connection = loopback.newest();
     if (isHeldFirst) connection.requests.hold();
-    connection.block = { end: undefined, mayEnd: true };
-    connection.requests.hearEnd();
+    connection.block = { end: undefined, canUnblock: true };
+    connection.requests.watchDisconnect();
     if (!isHeldFirst) connection.requests.hold();
     client.send('*1\r\n$4\r\nPING\r\n');
     client.socket.end();

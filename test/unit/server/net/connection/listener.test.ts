@@ -3,9 +3,9 @@ import net from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import test from 'ava';
-import { clientLine } from '../../../../../server/net/connection/client-line.js';
+import { formatClientInfo } from '../../../../../server/net/connection/client-info.js';
 import { ListenError } from '../../../../../server/net/connection/listen-error.js';
-import type { ReplySlot } from '../../../../../server/net/connection/reply-line.js';
+import type { ReplySlot } from '../../../../../server/net/connection/reply-queue.js';
 import { Loopback, TestClient, until } from './loopback.js';
 
 function pong(slot: ReplySlot): void {
@@ -33,16 +33,16 @@ test('clients come through a Unix socket, in the place of one that was left', as
   });
   const path = join(folder, 'redis.sock');
   writeFileSync(path, 'left');
-  await loopback.listener.listenLocally({ path, mode: 0o770, backlog: 10 });
+  await loopback.listener.listenUnix({ path, mode: 0o770, backlog: 10 });
   t.is(statSync(path).mode & 0o777, 0o770);
   const client = new TestClient(net.connect(path));
   client.send('PING\r\n');
   await client.receives('+OK\r\n');
   t.is(loopback.newest().address, `${path}:0`);
-  t.regex(clientLine(loopback.newest(), 0), / flags=U /);
+  t.regex(formatClientInfo(loopback.newest(), 0), / flags=U /);
   client.socket.end();
   const missing = { path: join(folder, 'none', 'redis.sock'), mode: undefined, backlog: 10 };
-  await t.throwsAsync(loopback.listener.listenLocally(missing), { message: /^cannot listen on the Unix socket / });
+  await t.throwsAsync(loopback.listener.listenUnix(missing), { message: /^cannot listen on the Unix socket / });
 });
 
 test('an address in use is named', async (t) => {

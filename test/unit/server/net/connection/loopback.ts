@@ -11,7 +11,7 @@ import { ClientRegistry } from '../../../../../server/net/connection/client-regi
 import type { ClientConnection } from '../../../../../server/net/connection/connection.js';
 import type { ClientLimits } from '../../../../../server/net/connection/limits.js';
 import { ClientListener } from '../../../../../server/net/connection/listener.js';
-import type { ReplySlot } from '../../../../../server/net/connection/reply-line.js';
+import type { ReplySlot } from '../../../../../server/net/connection/reply-queue.js';
 import { CommandTable } from '../../../../../server/protocol/catalog/command-table.js';
 import { CommandCatalogue } from '../../../../../server/protocol/catalog/known-commands.js';
 
@@ -63,7 +63,7 @@ export class Loopback {
     };
     this.clients = new ClientRegistry(world, limits);
     const login = new Login(new User('default', new CommandCatalogue(new CommandTable([])), true));
-    login.isStranger = false;
+    login.needsAuth = false;
     this.listener = new ClientListener(world, this.clients, limits, {
       // No command of these tests asks the cluster for anything.
       openSession: () =>
@@ -74,7 +74,7 @@ export class Loopback {
       openLogin: () => login,
       doorFault: () => undefined,
       dispatch: (connection, args) => answer(connection.replies.open(), args, connection),
-      times: { note: () => undefined },
+      times: { observe: () => undefined },
     });
   }
 

@@ -4,7 +4,7 @@ import {
   OUTPUT_HOLD_BYTES,
   OUTPUT_STALL_US,
 } from '../../../../../server/net/connection/limits.js';
-import type { ReplySlot } from '../../../../../server/net/connection/reply-line.js';
+import type { ReplySlot } from '../../../../../server/net/connection/reply-queue.js';
 import { RUN_REQUESTS_MAX } from '../../../../../server/protocol/resp/limits.js';
 import { Loopback, type TestClient, until } from './loopback.js';
 
@@ -69,7 +69,7 @@ test('a client that is held and goes on not reading is closed after a while', as
   t.true(passes > 1);
   t.is(loopback.clients.totals.outputBufferCloses, 1);
   t.is(loopback.clients.totals.queuedBytes, 0);
-  t.true(loopback.logged.some(({ message }) => message === 'A client that does not read is closed'));
+  t.true(loopback.logged.some(({ message }) => message === 'Closing a client that does not read its replies'));
   await loopback.stop();
 });
 

@@ -9,7 +9,7 @@ test('a transaction keeps little more memory than its requests have bytes, whate
   for (let at = 0; at < 1000; at++) {
     const value = read.subarray(at, at + 1 + (at % 90) * (at % 7));
     transaction.add([Buffer.from('set'), value]);
-    transaction.keep();
+    transaction.copyArguments();
     bytes += 3 + value.length;
     // What others ask meanwhile.
     Buffer.from('y'.repeat(3000));
@@ -26,13 +26,13 @@ test('a client may watch many short keys or some long ones, and what is refused 
   const long = Buffer.alloc(WATCHED_BYTES_MAX / 4);
   const ofLong = new WatchedKeys();
   t.deepEqual(
-    [[long, long, long], [long, long], [long], [Buffer.of(1)]].map((names) => ofLong.expect(names)),
+    [[long, long, long], [long, long], [long], [Buffer.of(1)]].map((names) => ofLong.reserve(names)),
     [true, false, true, false],
   );
   const ofShort = new WatchedKeys();
   const names = new Array<Buffer>(WATCHED_KEYS_MAX / 2).fill(Buffer.of(1));
   t.deepEqual(
-    [names, names, [Buffer.of(1)]].map((some) => ofShort.expect(some)),
+    [names, names, [Buffer.of(1)]].map((some) => ofShort.reserve(some)),
     [true, true, false],
   );
 });

@@ -1,7 +1,7 @@
 import test from 'ava';
-import { Tracker, type TrackingChoice } from '../../../../../server/notifications/tracking/tracker.js';
+import { Tracker, type TrackerOptions } from '../../../../../server/notifications/tracking/tracker.js';
 
-const DEFAULT: TrackingChoice = {
+const DEFAULT: TrackerOptions = {
   redirect: 0,
   isBroadcast: false,
   isOptIn: false,
@@ -9,7 +9,7 @@ const DEFAULT: TrackingChoice = {
   isNoLoop: false,
 };
 
-function trackerOf(choice: Partial<TrackingChoice> = {}) {
+function trackerOf(choice: Partial<TrackerOptions> = {}) {
   const client = { resp: 3 as const, outstanding: 0, replies: { push: () => undefined } };
   const tracker = new Tracker(
     client,
@@ -25,23 +25,23 @@ test('a client hears again of a key that changed while it was being read, behind
   client.outstanding = 1;
   tracker.changed('k', '', 8, false);
   t.deepEqual(tracker.takeDue(), [['k']]);
-  tracker.answered({ names: ['other'], began: 7 });
+  tracker.onReply({ names: ['other'], startSequence: 7 });
   t.deepEqual(tracker.takeDue(), []);
-  tracker.answered({ names: ['k'], began: 7 });
+  tracker.onReply({ names: ['k'], startSequence: 7 });
   t.deepEqual(tracker.takeDue(), [['k']]);
-  tracker.answered({ names: ['k'], began: 8 });
+  tracker.onReply({ names: ['k'], startSequence: 8 });
   t.deepEqual(tracker.takeDue(), []);
 });
 
 test('where all keys may have changed, a client hears by name of those that it was reading, before and behind the reply', (t) => {
   const { tracker } = trackerOf();
-  const reads = { names: ['k'], began: 2 };
-  tracker.reads(reads);
+  const reads = { names: ['k'], startSequence: 2 };
+  tracker.beginRead(reads);
   tracker.allChanged(3);
   t.deepEqual(tracker.takeDue(), [['k'], undefined]);
-  tracker.answered({ names: ['later'], began: 3 });
+  tracker.onReply({ names: ['later'], startSequence: 3 });
   t.deepEqual(tracker.takeDue(), []);
-  tracker.answered(reads);
+  tracker.onReply(reads);
   t.deepEqual(tracker.takeDue(), [['k']]);
   tracker.allChanged(4);
   t.deepEqual(tracker.takeDue(), [undefined]);
@@ -65,14 +65,14 @@ test('keys of one turn are told together for each prefix with BCAST, else one by
 test('what CLIENT CACHING says is for the next command, or for the next transaction', (t) => {
   const { tracker } = trackerOf({ isOptIn: true });
   const tracks = (fullName: string): boolean => {
-    tracker.commandBegins(fullName);
+    tracker.beginCommand(fullName);
     return tracker.tracksReads;
   };
   t.false(tracks('get'));
   tracks('client|caching');
-  tracker.isCachingGiven = true;
+  tracker.hasCachingFlag = true;
   t.deepEqual(['get', 'get'].map(tracks), [true, false]);
   tracks('client|caching');
-  tracker.isCachingGiven = true;
+  tracker.hasCachingFlag = true;
   t.deepEqual(['multi', 'exec', 'get'].map(tracks), [true, true, false]);
 });

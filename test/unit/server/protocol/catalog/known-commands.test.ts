@@ -29,7 +29,7 @@ test('a command is found by its name in any letter case, and from its row', (t) 
   t.deepEqual(
     ['get', 'pfdebug', 'dynamo|leave'].map((name) => {
       const known = catalogue.find(name);
-      return [known?.isOwn, known?.isOfRedis];
+      return [known?.isImplemented, known?.isInRedis];
     }),
     [
       [true, true],

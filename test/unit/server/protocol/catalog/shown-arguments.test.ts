@@ -1,7 +1,7 @@
 import test from 'ava';
 import { commandRows } from '../../../../../server/commands/table.js';
 import { CommandTable } from '../../../../../server/protocol/catalog/command-table.js';
-import { shownArguments } from '../../../../../server/protocol/catalog/described-command.js';
+import { redactArguments } from '../../../../../server/protocol/catalog/described-command.js';
 
 const commands = new CommandTable(commandRows);
 
@@ -9,7 +9,7 @@ function shown(fullName: string, line: string): string {
   const row = commands.findFull(fullName)?.row;
   if (row === undefined) throw new Error(`no command ${fullName}`);
   const words = line.split(' ').map((word) => Buffer.from(word));
-  return shownArguments(row, words).join(' ');
+  return redactArguments(row, words).join(' ');
 }
 
 test('passwords and rules of users are not shown to others', (t) => {

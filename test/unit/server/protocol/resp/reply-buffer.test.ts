@@ -1,10 +1,10 @@
 import test from 'ava';
 import fc from 'fast-check';
 import {
+  POOLED_BUFFER_BYTES_MAX,
   REPLY_BYTES_INITIAL,
-  REPLY_BYTES_KEPT,
-  REPLY_BYTES_UNMOVED,
   REPLY_CHUNK_BYTES,
+  ZERO_COPY_REPLY_BYTES_MIN,
 } from '../../../../../server/protocol/resp/limits.js';
 import { ReplyBuffer, type RespVersion } from '../../../../../server/protocol/resp/reply-buffer.js';
 import { BufferPool } from '../../../../../server/protocol/resp/reply-memory.js';
@@ -94,7 +94,7 @@ test('replies stand one behind the other, however many and however long they are
         if (what > 1) continue;
         lots.push(Buffer.from(all.first()));
         const memory = all.dropFirst();
-        if (memory !== undefined) pool.give(memory);
+        if (memory !== undefined) pool.release(memory);
       }
       all.append(out);
       out.clear();
@@ -120,7 +120,7 @@ test('small buffers are used again, and those that are still needed or grew larg
   t.is(out.dropFirst()?.buffer, first);
   out.ok();
   t.not(out.first().buffer, first);
-  out.bulk(Buffer.alloc(REPLY_BYTES_KEPT));
+  out.bulk(Buffer.alloc(POOLED_BUFFER_BYTES_MAX));
   const large = out.first().buffer;
   out.clear();
   for (let i = 0; i < 3; i++) {
@@ -143,10 +143,10 @@ test('what is written of a long reply stays where it is, in chunks that are used
     while (out.length > 0) {
       const lot = out.first();
       t.true(lot.length <= REPLY_CHUNK_BYTES);
-      t.true(lot.length >= REPLY_BYTES_UNMOVED || lot.length === out.length);
+      t.true(lot.length >= ZERO_COPY_REPLY_BYTES_MIN || lot.length === out.length);
       const memory = out.dropFirst();
       t.is(memory?.buffer, lot.buffer);
-      if (memory !== undefined) pool.give(memory);
+      if (memory !== undefined) pool.release(memory);
       if (memory?.length === REPLY_CHUNK_BYTES) seen.add(memory.buffer);
     }
   };
@@ -161,16 +161,16 @@ test('what is written of a long reply stays where it is, in chunks that are used
 test('the memory of a reply between the two sizes is used again, and bytes that others send too are left alone', (t) => {
   const pool = new BufferPool();
   const out = new ReplyBuffer(pool);
-  const value = Buffer.alloc(4 * REPLY_BYTES_KEPT, 'v');
+  const value = Buffer.alloc(4 * POOLED_BUFFER_BYTES_MAX, 'v');
   const memoryOfOne = (): Buffer => {
     out.bulk(value);
     const memory = out.dropFirst();
     if (memory === undefined) return t.fail() as never;
-    pool.give(memory);
+    pool.release(memory);
     return memory;
   };
   t.is(memoryOfOne(), memoryOfOne());
-  for (const bytes of [REPLY_CHUNK_BYTES, 4 * REPLY_BYTES_KEPT]) {
+  for (const bytes of [REPLY_CHUNK_BYTES, 4 * POOLED_BUFFER_BYTES_MAX]) {
     out.share(Buffer.alloc(bytes, 's'));
     t.is(out.first().length, bytes);
     t.is(out.dropFirst(), undefined);

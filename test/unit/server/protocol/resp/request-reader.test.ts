@@ -6,7 +6,7 @@ import {
   type RequestLimits,
   RUN_REQUESTS_MAX,
 } from '../../../../../server/protocol/resp/limits.js';
-import { RequestReader, RequestRun, type RequestTaker } from '../../../../../server/protocol/resp/request-reader.js';
+import { RequestReader, RequestRun, type RequestSink } from '../../../../../server/protocol/resp/request-reader.js';
 
 const LIMITS: RequestLimits = { bulkBytesMax: 512 * 1024 * 1024, queryBufferBytesMax: 64 * 1024 * 1024 };
 
@@ -28,7 +28,7 @@ function readerOf(limits: RequestLimits = LIMITS): { reader: RequestReader; hear
 }
 
 /** Of a taker: what it hears of faults where there should be none. */
-function faultless(t: ExecutionContext): Pick<RequestTaker, 'keep' | 'protocolError' | 'queryBufferFull'> {
+function faultless(t: ExecutionContext): Pick<RequestSink, 'keep' | 'protocolError' | 'queryBufferFull'> {
   return { keep: Buffer.from, protocolError: (text) => t.fail(text), queryBufferFull: () => t.fail() };
 }
 

@@ -1,0 +1,52 @@
+/** HOT PATH. Decodes a stored object into the `KeyState` that collection commands work on. */
+
+import type { PlacementDependencies } from '../quorum/dependencies.js';
+import type { Address } from '../ring/address.js';
+import type { Elements } from '../storage/replica/elements.js';
+import type { ObjectBytes } from '../versioning/codec.js';
+import { siblingsIn } from '../versioning/codec.js';
+import { tombstoneClock } from '../versioning/collection-fold.js';
+import type { FoldedSibling } from '../versioning/counter-fold.js';
+import { newestKind, siblingCount } from '../versioning/encoded.js';
+import { foldSiblings } from '../versioning/folded.js';
+import { LARGE } from '../versioning/kinds.js';
+import { decodeHeader } from '../versioning/large-collection.js';
+import type { VersionVector } from '../versioning/object.js';
+import { isLive } from '../versioning/object.js';
+import type { KeyState } from './data-type.js';
+
+const NO_SIBLINGS: readonly FoldedSibling[] = [];
+const EMPTY_CLOCK: VersionVector = new Map();
+
+/** The values of the result are slices of `object`. */
+export function keyStateOf(
+  { keyspaces, replica }: Pick<PlacementDependencies, 'keyspaces' | 'replica'>,
+  address: Address,
+  object: ObjectBytes | null,
+  nowMs: number,
+): KeyState {
+  const flushedUpTo = replica.flushedUpTo(address.db);
+  if (object === null) return { newest: undefined, siblings: NO_SIBLINGS, seen: EMPTY_CLOCK, flushedUpTo, nowMs };
+  const values = foldSiblings(siblingsIn(object), nowMs);
+  if (values.length === 1 && isLive(values[0], nowMs)) {
+    return { newest: values[0], siblings: NO_SIBLINGS, seen: EMPTY_CLOCK, flushedUpTo, nowMs };
+  }
+  const visible = keyspaces.ofRow(address).reconcile === 'newest' ? values.slice(0, 1) : values;
+  const newest = visible.find((value) => isLive(value, nowMs));
+  const siblings = values.filter((value) => value !== newest && isLive(value, nowMs));
+  return { newest, siblings, seen: tombstoneClock(values), flushedUpTo, nowMs };
+}
+
+/**
+ * Passes the header's `hidden` clock to the replica. Hidden rows are not counted, so replicas match however far each
+ * has swept them.
+ */
+export function hideByHeader(elements: Elements, address: Address, { newest }: KeyState): void {
+  if (newest?.kind === LARGE) elements.hide(address, decodeHeader(newest.value).hidden);
+}
+
+export function mayHaveRows(object: ObjectBytes): boolean {
+  return siblingCount(object) > 1
+    ? siblingsIn(object).some(({ kind }) => kind === LARGE)
+    : newestKind(object) === LARGE;
+}

@@ -1,0 +1,290 @@
+/**
+ * Compares a collection's element rows with other replicas, and exchanges the rows that differ. It needs no quorum,
+ * because the quorum read of the header has already checked that. It uses whichever replicas are reachable, possibly
+ * none.
+ */
+
+import { mergeRow, readLocal } from '../background/replica-calls.js';
+import { chunksOf } from '../bytes/chunks.js';
+import { countReachable, type Target } from '../placement/target.js';
+import { sleep } from '../ports/timers.js';
+import type { QuorumDependencies, ReadDependencies } from '../quorum/dependencies.js';
+import { placementOf } from '../quorum/key-placement.js';
+import { encodeSameVersions, type HeldVersion, isSame as isSameVersion } from '../quorum/same-versions.js';
+import type { Address } from '../ring/address.js';
+import type { Summary } from '../storage/counts/tally.js';
+import { BUFFER } from '../storage/replica/replica.js';
+import { versionFingerprint } from '../versioning/encoded.js';
+import type { Peer } from '../wire/peer.js';
+import { getFrom, putTo, queryPeer } from '../wire/peer-calls.js';
+import { QUERY_KIND } from '../wire/queries.js';
+import { hiddenBy } from './element-rows.js';
+import {
+  COMPARED_WITH_ALL_BELOW,
+  EXCHANGE_CONCURRENCY,
+  EXCHANGE_FROM_TRY,
+  NAMES_PER_PAGE,
+  SYNC_RETRY_MS,
+  SYNC_TRIES_MAX,
+  SYNCED_MAX,
+} from './limits.js';
+import { loadRows, storeFailure } from './row-source.js';
+import { MISSED, NAMES, queryCollection, SUMMARY } from './summary-message.js';
+
+export class ReplicaSync {
+  readonly #node: QuorumDependencies;
+  /**
+   * For each address name, the leadership period (`ledSinceUs`) in which the collection was compared. Within a period,
+   * all writes go through this node.
+   */
+  readonly #comparedIn = new Map<string, number>();
+  /** The address names of collections that were compared while acknowledged rows could be unreachable. */
+  readonly #partial = new Set<string>();
+
+  constructor(quorum: QuorumDependencies) {
+    this.#node = quorum;
+  }
+
+  /** HOT PATH. Whether the collection was compared since this node last became its leader, or since eligibility or claims changed. */
+  isCurrent(address: Address): boolean {
+    const { targets, ledSinceUs } = placementOf(this.#node, address);
+    if (targets.length === 1) return true;
+    if (this.#partial.size > 0 && this.#partial.has(address.name) && this.#reachesAllWrites(address)) return false;
+    return this.#comparedIn.get(address.name) === ledSinceUs;
+  }
+
+  /** Whether unreachable nodes may hold acknowledged rows that this node lacks. The collection must then not be deleted as empty. */
+  mayLackRows(address: Address): boolean {
+    return this.#partial.has(address.name) || !this.#reachesAllWrites(address);
+  }
+
+  /** Whether fewer than W of the primaries and their fallbacks are unreachable, so that every acknowledged write is on a reachable node. */
+  #reachesAllWrites(address: Address): boolean {
+    const { targets, n, written } = placementOf(this.#node, address);
+    const { w, sloppy } = this.#node.keyspaces.ofRow(address);
+    const holders = Math.min(targets.length, sloppy ? written + n : written);
+    return holders - countReachable(targets, 0, holders) < w;
+  }
+
+  /** Records that the leader has compared the rows, or has just written all of them itself. */
+  markSynced(address: Address, ledSinceUs = placementOf(this.#node, address).ledSinceUs): void {
+    if (this.#comparedIn.size >= SYNCED_MAX) {
+      this.#comparedIn.clear();
+      this.#partial.clear();
+    }
+    this.#partial.delete(address.name);
+    this.#comparedIn.set(address.name, ledSinceUs);
+  }
+
+  invalidate({ name }: Address): void {
+    this.#comparedIn.delete(name);
+    this.#partial.delete(name);
+  }
+
+  /** Checks whether the other replicas already have the same rows. This is fast, because no rows are exchanged. */
+  confirm(address: Address): Promise<boolean> {
+    return this.syncWithReplicas(address, false);
+  }
+
+  /**
+   * Called on the leader. A large collection is compared with only R - 1 primaries, so that a recovering node does not
+   * delay it. A small one is compared with all caught-up primaries: its header may have arrived before its rows, and it
+   * must not be mistaken for empty.
+   *
+   * Resolves to false if a required replica failed or kept changing. Rejects with `StoreError`.
+   */
+  async syncWithReplicas(address: Address, mayExchange = true): Promise<boolean> {
+    const { replica, leaders } = this.#node;
+    const { ledSinceUs } = placementOf(this.#node, address);
+    const { peers, needed } = this.#peersOf(address);
+    const reachedAllWrites = this.#reachesAllWrites(address);
+    // The peers may have to count their rows too, so let them start in parallel.
+    if (replica.elements.knownSummary(address) === undefined) {
+      for (const peer of peers.slice(0, needed)) void summaryAt(this.#node, { peer }, address);
+    }
+    const { count } = await replica.elements.summary(address);
+    const isSmall = count < COMPARED_WITH_ALL_BELOW;
+    if (mayExchange && (isSmall || !leaders.areAllCaughtUp)) await this.#catchUp(address);
+    let agreed = 0;
+    for (const peer of peers) {
+      if (agreed >= needed && count > 0 && !(isSmall && leaders.isNodeCaughtUp({ id: peer.id, peer }))) break;
+      if (await this.#compare(peer, address, mayExchange, agreed < needed)) agreed++;
+    }
+    if (agreed < needed) return false;
+    if (mayExchange && isSmall) await this.#compareWithTransitional(address);
+    this.markSynced(address, ledSinceUs);
+    if (!reachedAllWrites || !this.#reachesAllWrites(address)) this.#partial.add(address.name);
+    return true;
+  }
+
+  /** During rebalancing, the header may have come from a non-primary replica that keeps no hints for the rows. */
+  async #compareWithTransitional(address: Address): Promise<void> {
+    const { targets, n, written } = placementOf(this.#node, address);
+    if (countReachable(targets, 0, n) === n) return;
+    for (const { peer } of targets.slice(n, written))
+      if (peer?.reachable() === true) await this.#compare(peer, address, true, false);
+  }
+
+  /** Exchanges differing rows with one peer, and resolves to whether both now match. Rejects with `StoreError`. */
+  syncWithPeer(address: Address, peer: Peer): Promise<boolean> {
+    return this.#compare(peer, address, true, true);
+  }
+
+  /** Like `syncWithReplicas`, but only for the given rows. */
+  async syncRows(owner: Address, rows: readonly Address[]): Promise<boolean> {
+    const { replica } = this.#node;
+    const { peers, needed } = this.#peersOf(owner);
+    let agreed = 0;
+    for (const peer of peers) {
+      if (agreed >= needed) break;
+      if ((await loadRows(replica, rows)) !== undefined) return false;
+      const held = rows.map((address): HeldVersion => {
+        const object = replica.peek(address);
+        return { address, fingerprint: object ? replica.fingerprint(address, object) : 0 };
+      });
+      const response = await queryPeer(peer, QUERY_KIND.sameVersions, encodeSameVersions(held).subarray(1));
+      if (typeof response === 'string' || response.length < rows.length) continue;
+      const differing = rows.filter((_, index) => !isSameVersion(response, index));
+      if ((await Promise.all(differing.map((row) => this.#exchangeRow(peer, row)))).every(Boolean)) agreed++;
+    }
+    return agreed >= needed;
+  }
+
+  /** Returns the reachable primaries, caught-up ones first, and how many of them must match. */
+  #peersOf(address: Address): { peers: Peer[]; needed: number } {
+    const { keyspaces, leaders } = this.#node;
+    const { targets, n } = placementOf(this.#node, address);
+    const primaries = targets
+      .slice(0, n)
+      .sort((a, b) => Number(leaders.isNodeCaughtUp(b)) - Number(leaders.isNodeCaughtUp(a)));
+    const peers = primaries.flatMap(({ peer }) => (peer?.reachable() === true ? [peer] : []));
+    return { peers, needed: Math.min(keyspaces.ofRow(address).r - 1, peers.length) };
+  }
+
+  /** With `isNeeded`, waits for a peer that is still counting its rows. */
+  async #compare(peer: Peer, address: Address, mayExchange: boolean, isNeeded: boolean): Promise<boolean> {
+    const { replica, world } = this.#node;
+    for (let tries = 0; tries < SYNC_TRIES_MAX; tries++) {
+      const theirs = await summaryAt(this.#node, { peer }, address);
+      if (theirs === 'late' && isNeeded && peer.reachable()) continue;
+      if (theirs === undefined || theirs === 'late') return false;
+      if (isSameSummary(theirs, await replica.elements.summary(address))) return true;
+      // If this node was down recently, its peers hold hints for the rows that it missed.
+      if (mayExchange && tries === 0 && (await this.#catchUp(address))) continue;
+      // The first attempts only wait, because the differing rows may still be in flight.
+      if (tries >= EXCHANGE_FROM_TRY) {
+        if (!mayExchange || (!isNeeded && tries > EXCHANGE_FROM_TRY)) return false;
+        await this.#exchange(peer, address);
+        // A replica that had no rows before the exchange has not yet recorded which rows the header hides.
+        hideByLocalHeader(this.#node, address);
+      }
+      await sleep(world.timers, SYNC_RETRY_MS);
+    }
+    return false;
+  }
+
+  /**
+   * Fetches the rows that peers have hinted for this node, and sends them the rows hinted for them. Returns whether
+   * there were any.
+   */
+  async #catchUp(address: Address): Promise<boolean> {
+    const { targets, n } = placementOf(this.#node, address);
+    let count = 0;
+    // Include the fallbacks, which may have accepted writes for the primaries.
+    for (const { peer } of targets.slice(0, 2 * n)) {
+      if (peer?.reachable() === true) count += await this.#catchUpWith(peer, address);
+    }
+    return count > 0;
+  }
+
+  async #catchUpWith(peer: Peer, address: Address): Promise<number> {
+    const { hints, replica, routes } = this.#node;
+    const missed = hints.missedElements(peer.id, address);
+    for (const chunk of chunksOf(missed, EXCHANGE_CONCURRENCY)) {
+      await Promise.all(chunk.map((row) => this.#exchangeRow(peer, row)));
+    }
+    let count = missed.length;
+    for (let from = 0; ; ) {
+      const response = await queryCollection(peer, routes, { kind: 'missed', owner: address, from }, MISSED);
+      if (typeof response === 'string') return count;
+      const { next, rows } = response;
+      await Promise.all(rows.map(({ name, object }) => mergeRow(replica, address.element(name), object, BUFFER)));
+      count += rows.length;
+      if (next === 0) return count;
+      from = next;
+    }
+  }
+
+  /** Syncs differing rows in both directions. */
+  async #exchange(peer: Peer, address: Address): Promise<void> {
+    const { replica, routes } = this.#node;
+    // Sync the header first, because it determines which elements are visible.
+    await this.#exchangeRow(peer, address);
+    let from = '';
+    for (;;) {
+      const theirs = await queryCollection(peer, routes, { kind: 'names', owner: address, from }, NAMES);
+      if (typeof theirs === 'string') return;
+      const isLast = theirs.length < NAMES_PER_PAGE;
+      const to = isLast ? undefined : `${theirs.at(-1)?.name}\0`;
+      const range = { from, ...(to !== undefined && { to }), visibleOnly: true, limit: Number.POSITIVE_INFINITY };
+      const ours = await replica.elements.read(address, range);
+      const others = new Map(theirs.map(({ name, fingerprint }) => [name, fingerprint]));
+      const differing: string[] = [];
+      for (const { name, object } of ours) {
+        if (others.get(name) !== versionFingerprint(object)) differing.push(name);
+        others.delete(name);
+      }
+      differing.push(...others.keys());
+      for (const chunk of chunksOf(differing, EXCHANGE_CONCURRENCY)) {
+        await Promise.all(chunk.map((name) => this.#exchangeRow(peer, address.element(name))));
+      }
+      if (to === undefined) return;
+      from = to;
+    }
+  }
+
+  /** Syncs one row. Resolves to whether the local row now includes the peer's version. */
+  async #exchangeRow(peer: Peer, row: Address): Promise<boolean> {
+    const { replica } = this.#node;
+    if (replica.peek(row) === undefined) await readLocal(replica, row);
+    const held = replica.peek(row);
+    const copy = await getFrom(peer, row, held ? versionFingerprint(held) : 0);
+    if (copy === 'same') return true;
+    if (copy !== 'nothing' && !Buffer.isBuffer(copy)) return false;
+    if (copy !== 'nothing' && !(await mergeRow(replica, row, copy, BUFFER))) return false;
+    const joined = replica.peek(row);
+    if (joined === undefined || joined === null) return true;
+    // If only this node was behind, the peer already has the merged row.
+    const isTheirs = Buffer.isBuffer(copy) && versionFingerprint(joined) === versionFingerprint(copy);
+    if (!isTheirs) await putTo(peer, row, joined, BUFFER);
+    return true;
+  }
+}
+
+/** Hides the rows left by deleted collections under this key. The key's header row must be in memory. */
+export function hideByLocalHeader({ replica, world }: ReadDependencies, owner: Address): void {
+  const hidden = hiddenBy(replica.peek(owner) ?? null, world.clock.nowMs());
+  if (hidden !== undefined) replica.elements.hide(owner, hidden);
+}
+
+/**
+ * Fetches a replica's count and checksum of a collection's rows. Returns undefined if the replica is unavailable, or
+ * 'late' if it may still be counting: a million rows take longer than the request timeout.
+ */
+export async function summaryAt(
+  { replica, routes }: ReadDependencies,
+  { peer }: Pick<Target, 'peer'>,
+  owner: Address,
+): Promise<Summary | 'late' | undefined> {
+  if (peer === undefined) {
+    const summary = await replica.elements.summary(owner).catch(storeFailure);
+    return 'code' in summary ? undefined : summary;
+  }
+  const response = await queryCollection(peer, routes, { kind: 'summary', owner }, SUMMARY);
+  if (response === 'timeout') return 'late';
+  return typeof response === 'string' ? undefined : response;
+}
+
+export function isSameSummary(a: Summary, b: Summary | 'late' | undefined): boolean {
+  return typeof b === 'object' && a.count === b.count && a.sum === b.sum;
+}

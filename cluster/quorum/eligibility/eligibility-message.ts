@@ -1,0 +1,71 @@
+/**
+ * Leader eligibility messages: the body of `QUERY_KIND.leads`, and its responses. Little-endian; append-only.
+ *
+ * ```
+ *   note      u8 1 | last u8 | members 16 | count u32 | count × (node 20, epoch u64, revoked epoch u64, caught-up epoch u64)
+ *                    members: digest of membership and ownership. last 1: confirm even if the digests differ
+ *             u8 4 | the same, and after each entry: 0, or 1 | version u64 | count u32 | count × (prefix text, number u64)
+ *                    protocol 13: a note with prefix claims
+ *   response  a note. last 1: confirmed; 0: the nodes must synchronize their membership first
+ *   reach     u8 2 | node 20        can the receiver reach that node?
+ *   response  u8: 1 if it can
+ *   owed      u8 3                  how many hints does the receiver hold for the sender?
+ *   response  u32
+ * ```
+ */
+
+import {
+  decode,
+  encode,
+  FLAG,
+  fieldsOf,
+  listOf,
+  maybe,
+  NODE_ID,
+  oneOf,
+  rawOf,
+  TEXT,
+  U32,
+  U64,
+  type ValueOf,
+} from '../../bytes/codecs.js';
+import type { NodeId } from '../../ring/ring.js';
+import type { Claim, ClaimList } from './claims.js';
+import type { Eligibility, EligibilityTable } from './eligibility-table.js';
+
+const ELIGIBILITY = { node: NODE_ID, epoch: U64, revoked: U64, caughtUp: U64 };
+const CLAIMS = fieldsOf<ClaimList>({ version: U64, list: listOf(fieldsOf<Claim>({ prefix: TEXT, number: U64 })) });
+const NOTE = { isLast: FLAG, members: rawOf(16) };
+const MESSAGE = oneOf('kind', {
+  note: [1, { ...NOTE, eligibility: listOf(fieldsOf<Omit<Eligibility, 'claims'>>(ELIGIBILITY)) }],
+  reach: [2, { node: NODE_ID }],
+  owed: [3, {}],
+  claims: [4, { ...NOTE, eligibility: listOf(fieldsOf<Eligibility>({ ...ELIGIBILITY, claims: maybe(CLAIMS) })) }],
+});
+
+export type EligibilityMessage = ValueOf<typeof MESSAGE>;
+
+export const HINT_COUNT_QUERY = encode(MESSAGE, { kind: 'owed' });
+
+/** Includes only entries that changed after view version `after`, which the receiver has confirmed. */
+export function encodeNote(eligibility: EligibilityTable, members: Buffer, isLast: boolean, after = 0): Buffer {
+  const changed = eligibility.changedSince(after);
+  const kind = changed.some(({ claims }) => claims !== undefined) ? 'claims' : 'note';
+  return encode(MESSAGE, { kind, isLast, members, eligibility: changed });
+}
+
+export function encodeReach(node: NodeId): Buffer {
+  return encode(MESSAGE, { kind: 'reach', node });
+}
+
+/** Encodes the response to `owed`. An unknown count is sent as the maximum. */
+export function encodeHintCount(writes: number | undefined): Buffer {
+  return encode(U32, Math.min(writes ?? HINT_COUNT_MAX, HINT_COUNT_MAX));
+}
+
+const HINT_COUNT_MAX = 0xffffffff;
+
+/** Throws `MalformedFields`. */
+export function readEligibilityMessage(body: Buffer): EligibilityMessage {
+  return decode(MESSAGE, Buffer.from(body));
+}

@@ -1,0 +1,70 @@
+import type { Placement } from '../../placement/placement.js';
+import type { Target } from '../../placement/target.js';
+import type { Address } from '../../ring/address.js';
+import type { NodeId } from '../../ring/ring.js';
+import type { Peer } from '../../wire/peer.js';
+
+/** Work that starts once this node may act as the leader of a key. */
+export interface LeaderWaiter {
+  readonly address: Address;
+  begin(): void;
+  /** Called if this node cannot act as the key's leader. */
+  redirect(): void;
+}
+
+export interface ProgramKey {
+  readonly address: Address;
+  /** The key is predicted, not declared by the program. */
+  readonly isGuess?: boolean;
+}
+
+/** The interface of leader selection (`leader-selection.ts`) for higher layers. */
+export interface LeaderView {
+  /** How many of this node's peers, counted from the oldest, that node has confirmed to know. */
+  peersKnownTo(id: NodeId): number;
+  /** Whether a peer is not among the `known` oldest. */
+  isNewerPeer(id: NodeId, known: number): boolean;
+  readonly isStopped: boolean;
+  /**
+   * HOT PATH. Returns the leader of the key, or of the placement's unclaimed keys if `address` is omitted. Returns
+   * undefined if no primary is eligible.
+   */
+  leaderOf(placement: Placement, address?: Address): Target | undefined;
+  /** HOT PATH. A program on these keys is queued here. This node may claim their prefix later. */
+  noteProgram(keys: readonly ProgramKey[]): void;
+  /** HOT PATH. Whether that node is known to be ineligible. */
+  isIneligible(id: NodeId): boolean;
+  /** HOT PATH. Counts a job towards prefix claims. `isReceived` means that another node forwarded it. */
+  noteJob(address: Address, isReceived: boolean): void;
+  /** This node's epoch: the number of its latest period of eligibility. */
+  readonly epoch: number;
+  /** Whether this node is still eligible in that epoch. */
+  isInEpoch(epoch: number): boolean;
+  /** HOT PATH. Whether that epoch of another node is known to have ended. */
+  hasEnded(id: NodeId, epoch: number): boolean;
+  /** HOT PATH. Whether this node leads the key, and all reachable nodes know it. */
+  canLead(placement: Placement, address: Address): boolean;
+  /** Calls one of the waiter's methods, at once or when the other nodes have confirmed who leads its key. */
+  begin(waiter: LeaderWaiter): void;
+  /**
+   * After a stall, resolves once the other nodes have confirmed this node's view of the leaders. Returns undefined if
+   * there was no stall.
+   */
+  whenReconfirmed(): Promise<void> | undefined;
+  /** Returns the relay for a node that is not directly reachable, or undefined if none exists or none is needed. */
+  via(id: NodeId): Peer | undefined;
+  isNodeCaughtUp(target: Target): boolean;
+  /** HOT PATH. Detects that this node has stalled, even before timers have run again. */
+  checkStall(): void;
+  /** Makes this node ineligible for a while, for example because its store is failing. */
+  stepDown(): void;
+  /** HOT PATH. Whether this node and all reachable nodes are caught up. A read that includes a primary then needs only R responses. */
+  readonly areAllCaughtUp: boolean;
+  /**
+   * How many responses a read needs, besides R, to see every write acknowledged with W = `w`. It is 0 if one of `primaries`, which have
+   * responded, is caught up.
+   */
+  readersNeeded(primaries: readonly Target[], w: number): number;
+  /** A replica has rejected a write of this node as leader. It leads no key until all reachable nodes have confirmed who is eligible. */
+  writeRejected(): void;
+}

@@ -1,0 +1,123 @@
+/**
+ * Sends an orphan, an object that this node neither owns nor has a hint for, to the key's primaries, and removes it
+ * once a write quorum has it.
+ *
+ * An orphan older than the tombstone grace period could resurrect a deleted key. It is dropped unsent if no primary's
+ * version history reaches back to it. It is also dropped if a primary has a tombstone for it, which might be reaped
+ * before the orphan arrives.
+ */
+
+import { readLocal } from '../../background/replica-calls.js';
+import type { Target } from '../../placement/target.js';
+import type { Address } from '../../ring/address.js';
+import type { ScannedRow } from '../../storage/replica/partition-scan.js';
+import { decodeObject } from '../../versioning/codec.js';
+import { highestCounter, newestLiveSibling, versionFingerprint } from '../../versioning/encoded.js';
+import { hasSeen } from '../../versioning/object.js';
+import type { Peer } from '../../wire/peer.js';
+import { getFrom, putTo } from '../../wire/peer-calls.js';
+import type { FallbackCleanup } from './fallback-cleanup.js';
+import { type HandoffNode, handoffDurability } from './handoff-node.js';
+
+export class OrphanHandoff {
+  /** Address names of the orphans being handed off. */
+  readonly #inFlight = new Set<string>();
+
+  /** `graceMs` is the tombstone grace period. */
+  constructor(
+    private readonly node: HandoffNode,
+    private readonly cleanup: FallbackCleanup,
+    private readonly graceMs: number,
+  ) {}
+
+  /** Whether a copy of the key may be on its way to the primaries. */
+  isInFlight({ name }: Address): boolean {
+    return this.#inFlight.has(name);
+  }
+
+  /** Never rejects. An orphan that cannot be handed off now is kept for a later attempt. */
+  async handOff(row: ScannedRow): Promise<void> {
+    const { name } = row.address;
+    this.#inFlight.add(name);
+    // The scanned row may be outdated. If the object has since been removed here, the key may have been deleted and
+    // reaped everywhere.
+    if (await this.#isHeld(row)) await this.#deliver(row);
+    this.#inFlight.delete(name);
+  }
+
+  async #isHeld({ address, record }: ScannedRow): Promise<boolean> {
+    const held = await readLocal(this.node.replica, address);
+    return typeof held === 'object' && held !== null && versionFingerprint(held) === versionFingerprint(record);
+  }
+
+  async #deliver({ address, record }: ScannedRow): Promise<void> {
+    const { routes, keyspaces, counters } = this.node;
+    const keyspace = keyspaces.ofRow(address);
+    const { targets, n, written } = routes.placement(address.partition, keyspace.n);
+    const primaries = reachablePeers(targets.slice(0, n));
+    const transitional = reachablePeers(targets.slice(n, written));
+    // While the partition moves, require the same extra acknowledgements as a put.
+    const needed = Math.min(keyspace.w, n) + transitional.length;
+    if (primaries.length + transitional.length < needed) return;
+    if (this.#isOld(record)) {
+      const known = await this.#isKnown(address, record, primaries);
+      if (known === 'perhaps' || (known === 'no' && primaries.length < n)) return;
+      if (known === 'no' || known === 'deleted') {
+        counters.orphans_forgotten++;
+        this.cleanup.remove(address, versionFingerprint(record));
+        return;
+      }
+    }
+    const durability = handoffDurability(this.node, address);
+    const stored = await Promise.all(
+      [...primaries, ...transitional].map((peer) => putTo(peer, address, record, durability)),
+    );
+    if (stored.filter((isStored) => isStored).length < needed) return;
+    counters.orphans_handed_over++;
+    this.cleanup.remove(address, versionFingerprint(record));
+  }
+
+  #isOld(record: Buffer): boolean {
+    return this.node.hybridClock.ageMs(highestCounter(record)) > this.graceMs;
+  }
+
+  /**
+   * Whether a primary has held the key continuously since the orphan was written. Returns `deleted` if a primary has a
+   * deletion that supersedes the orphan, and `perhaps` if a missing response leaves it open.
+   */
+  async #isKnown(
+    address: Address,
+    record: Buffer,
+    peers: readonly Peer[],
+  ): Promise<'yes' | 'no' | 'perhaps' | 'deleted'> {
+    const fingerprint = versionFingerprint(record);
+    const copies = await Promise.all(peers.map((peer) => getFrom(peer, address, fingerprint)));
+    const nowMs = this.node.world.clock.nowMs();
+    if (
+      copies.some((copy) => typeof copy === 'object' && newestLiveSibling(copy, nowMs) < 0 && supersedes(copy, record))
+    ) {
+      return 'deleted';
+    }
+    if (copies.some((copy) => copy === 'same' || (typeof copy === 'object' && hasHeldSince(copy, record))))
+      return 'yes';
+    return copies.every((copy) => copy === 'nothing' || typeof copy === 'object') ? 'no' : 'perhaps';
+  }
+}
+
+/**
+ * Whether a primary has held the key since `orphan` was written: its version supersedes the orphan, or has a clock
+ * entry at least as old. A key that was reaped and recreated has only newer entries.
+ */
+function hasHeldSince(held: Buffer, orphan: Buffer): boolean {
+  return supersedes(held, orphan) || Math.min(...decodeObject(held).clock.values()) <= highestCounter(orphan);
+}
+
+/** Whether the held version has seen everything in `orphan`. */
+function supersedes(held: Buffer, orphan: Buffer): boolean {
+  const { clock } = decodeObject(held);
+  return decodeObject(orphan).siblings.every(({ dot }) => hasSeen(clock, dot));
+}
+
+function reachablePeers(targets: readonly Target[]): Peer[] {
+  return targets.flatMap(({ peer }) => (peer?.reachable() === true ? [peer] : []));
+}

@@ -1,0 +1,63 @@
+/** Verifies received replication groups with an anti-entropy exchange against their primaries, many groups at once. */
+
+import type { Pause } from '../../background/pause.js';
+import type { NodeId } from '../../ring/ring.js';
+import type { Peer } from '../../wire/peer.js';
+import type { SharedTree } from '../anti-entropy/comparison.js';
+import { Exchange } from '../anti-entropy/exchange.js';
+import type { RebalanceNode } from './rebalance-node.js';
+import { type ReplicationGroup, rolesOf } from './roles.js';
+import { groupIdOf } from './transfer-rows.js';
+
+/** Verification must include recent writes, which a normal exchange skips. */
+const NO_RECENT_WINDOW_MS = 0;
+
+/** A replication group, and the peers to compare it with. */
+export interface GroupToVerify {
+  readonly group: ReplicationGroup;
+  readonly peers: readonly Peer[];
+}
+
+export class Verifier {
+  constructor(
+    private readonly node: RebalanceNode,
+    private readonly pause: Pause,
+  ) {}
+
+  /** The group's other reachable primaries. */
+  partnersOf(group: ReplicationGroup): Peer[] {
+    const { membership, peers } = this.node;
+    return rolesOf(membership, group).primaries.flatMap((id) => {
+      const peer = id === membership.self.id ? undefined : peers.get(id);
+      return peer?.reachable() === true ? [peer] : [];
+    });
+  }
+
+  /** Compares and repairs these groups. Returns, by group id, the peers that now have the same data. Never rejects. */
+  async verify(requests: readonly GroupToVerify[]): Promise<Map<number, Set<NodeId>>> {
+    const byPeer = new Map<Peer, SharedTree[]>();
+    for (const { group, peers } of requests) {
+      for (const peer of peers) byPeer.set(peer, [...(byPeer.get(peer) ?? []), group]);
+    }
+    const equal = new Map<number, Set<NodeId>>();
+    await Promise.all(
+      [...byPeer].map(async ([peer, groups]) => {
+        for (const groupId of await this.#syncWith(peer, groups)) {
+          equal.set(groupId, (equal.get(groupId) ?? new Set<NodeId>()).add(peer.id));
+        }
+      }),
+    );
+    return equal;
+  }
+
+  async #syncWith(peer: Peer, groups: readonly SharedTree[]): Promise<number[]> {
+    const { forest, counters } = this.node;
+    const usable = groups.filter(({ partition }) => forest.isBuilt(partition));
+    const exchange = new Exchange(this.node, peer, this.pause, NO_RECENT_WINDOW_MS);
+    const { trees, partitions, fault } = await exchange.run(usable);
+    if (fault === undefined) counters.exchanges++;
+    else counters.exchanges_broken_off++;
+    if (fault !== undefined) return [];
+    return trees.filter(({ partition }) => partitions.get(partition)?.failed === 0).map(groupIdOf);
+  }
+}

@@ -1,0 +1,66 @@
+/**
+ * The request that a partition's first primary sends to other nodes to reap tombstones. Little-endian.
+ *
+ * ```
+ *   request:   kind u8 | round u8 | partition u16 | count u16 | count × (db u8 | fingerprint u32 | key)
+ *   response:  count × u8: 1, yes; 0, no                       (empty: malformed request)
+ *   round:     1: do you hold exactly this version, and is it old enough?   2: drop it
+ *              3: do you hold exactly this version, of any age?             4: drop it
+ *              5: do you hold no version of this key?
+ *   key:       length u32, then that many bytes
+ * ```
+ */
+
+import { FieldReader, FieldWriter } from '../../bytes/byte-fields.js';
+import { chunksByBytes } from '../../bytes/chunks.js';
+import { Address } from '../../ring/address.js';
+import type { Partition } from '../../ring/slots.js';
+import { REAP_KEY_BYTES_MAX, REAP_KEYS_MAX } from './limits.js';
+
+/** One version of one key. */
+export interface Candidate {
+  readonly address: Address;
+  /** See `versionFingerprint`. */
+  readonly fingerprint: number;
+}
+
+// Round numbers are part of the wire format: only append new ones.
+export const ROUND_HELD = 1;
+export const ROUND_DROP = 2;
+export const ROUND_HELD_YOUNG = 3;
+export const ROUND_DROP_YOUNG = 4;
+export const ROUND_ABSENT = 5;
+export const ROUNDS: readonly number[] = [ROUND_HELD, ROUND_DROP, ROUND_HELD_YOUNG, ROUND_DROP_YOUNG, ROUND_ABSENT];
+
+export interface ReapRequest {
+  readonly round: number;
+  readonly partition: Partition;
+  readonly candidates: readonly Candidate[];
+}
+
+/** Encodes the request body, without the kind byte. */
+export function encodeReapRequest({ round, partition, candidates }: ReapRequest): Buffer {
+  const writer = new FieldWriter().u8(round).u16(partition).u16(candidates.length);
+  for (const { address, fingerprint } of candidates) writer.u8(address.db).u32(fingerprint).text(address.key);
+  return writer.finish();
+}
+
+/** Throws `MalformedFields`. */
+export function decodeReapRequest(body: Buffer): ReapRequest {
+  const reader = new FieldReader(body);
+  const round = reader.u8();
+  const partition = reader.u16() as Partition;
+  const candidates: Candidate[] = [];
+  for (let left = reader.u16(); left > 0; left--) {
+    const db = reader.u8();
+    const fingerprint = reader.u32();
+    candidates.push({ address: new Address(partition, db, reader.text()), fingerprint });
+  }
+  reader.end();
+  return { round, partition, candidates };
+}
+
+/** Splits the candidates into batches that fit in one request each. */
+export function splitIntoRequests<C extends Candidate>(candidates: readonly C[]): C[][] {
+  return [...chunksByBytes(candidates, ({ address }) => address.key.length, REAP_KEY_BYTES_MAX, REAP_KEYS_MAX)];
+}

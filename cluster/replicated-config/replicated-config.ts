@@ -1,0 +1,246 @@
+/**
+ * Named configuration entries replicated to all nodes, such as function libraries and ACL users. A change is
+ * acknowledged once every reachable node has it on disk. Nodes also sync on each new link.
+ */
+
+import type { Failure } from '../failure.js';
+import type { PeerSet } from '../membership/peers.js';
+import type { Store, StoreError } from '../ports/store.js';
+import type { Timer } from '../ports/timers.js';
+import type { World } from '../ports/world.js';
+import type { NodeId } from '../ring/ring.js';
+import { DurableRow } from '../storage/disk/durable-row.js';
+import type { HybridClock } from '../versioning/hybrid-clock.js';
+import type { Peer } from '../wire/peer.js';
+import { queryPeer } from '../wire/peer-calls.js';
+import { QUERY_KIND, type QueryResponder } from '../wire/queries.js';
+import {
+  type ConfigRequest,
+  type ConfigSummary,
+  decodeConfigRequest,
+  decodePart,
+  encodeConfigRequest,
+  encodePart,
+  NOT_ON_DISK,
+  ON_DISK,
+} from './config-message.js';
+import { configRow } from './config-row.js';
+import { type ConfigState, configBytes, type EntryVersion, joinConfig, latestStamp, newerIn } from './config-state.js';
+import { CONFIG_BYTES_MAX, RETRY_MS } from './limits.js';
+
+/** One category of replicated configuration. */
+export interface ConfigKind {
+  readonly name: 'libraries' | 'users' | 'following' | 'strict keyspaces';
+  /** The `QUERY_KIND` that replicates this category. */
+  readonly queryKind: number;
+  /** Log changes at debug level only. */
+  readonly changesOften?: true;
+}
+
+export const LIBRARIES: ConfigKind = { name: 'libraries', queryKind: QUERY_KIND.libraries };
+export const USERS: ConfigKind = { name: 'users', queryKind: QUERY_KIND.users };
+/** The Redis server from which the cluster replicates, and the progress. */
+export const FOLLOWING: ConfigKind = { name: 'following', queryKind: QUERY_KIND.following, changesOften: true };
+
+export const STRICT_RULES: ConfigKind = { name: 'strict keyspaces', queryKind: QUERY_KIND.strictRules };
+
+export interface ReplicatedConfigDependencies {
+  readonly world: Pick<World, 'timers' | 'log'>;
+  readonly store: Store;
+  readonly peers: Pick<PeerSet, 'get' | 'values'>;
+  readonly hybridClock: Pick<HybridClock, 'next' | 'observe'>;
+  readonly self: NodeId;
+}
+
+/** New values by entry name. Undefined deletes the entry. */
+export type ConfigChanges = ReadonlyMap<string, Buffer | undefined>;
+
+export class ReplicatedConfig {
+  readonly #kind: ConfigKind;
+  readonly #deps: ReplicatedConfigDependencies;
+  readonly #row: DurableRow<ConfigState>;
+  #state: ConfigState;
+  /** The latest state on disk. */
+  #stored: ConfigState;
+  #retry: Timer | undefined;
+  #stopped = false;
+  #onUpdate: () => void = () => undefined;
+  /** Whether a sync with any peer has completed. */
+  #hasSynced = false;
+  #onFirst: () => void = () => undefined;
+
+  /** `loaded` is the state read from this node's store. */
+  constructor(kind: ConfigKind, deps: ReplicatedConfigDependencies, loaded: ConfigState) {
+    this.#kind = kind;
+    this.#deps = deps;
+    this.#state = loaded;
+    this.#stored = loaded;
+    this.#row = new DurableRow(
+      deps.store,
+      configRow(kind.name),
+      () => this.#state,
+      (stored) => {
+        this.#stored = stored;
+      },
+    );
+    deps.hybridClock.observe(latestStamp(loaded));
+  }
+
+  /** The current state. Every change replaces the object. */
+  get state(): ConfigState {
+    return this.#state;
+  }
+
+  /** Sets the listener for changes received from other nodes. */
+  onUpdate(listener: () => void): void {
+    this.#onUpdate = listener;
+  }
+
+  /** Resolves after the first sync with a peer, or after `withinMs` at the latest. */
+  whenSynced(withinMs: number): Promise<void> {
+    return new Promise((resolve) => {
+      if (this.#hasSynced) return resolve();
+      const timer = this.#deps.world.timers.after(withinMs, resolve);
+      this.#onFirst = () => {
+        timer.stop();
+        resolve();
+      };
+    });
+  }
+
+  /**
+   * Applies the changes atomically; with `flushes`, also deletes all other entries. Takes effect locally at once, and
+   * resolves when all reachable nodes have it on disk. Other nodes catch up when they reconnect.
+   */
+  async change(changes: ConfigChanges, flushes = false): Promise<Failure | undefined> {
+    const { hybridClock, self } = this.#deps;
+    const flushedUpTo = flushes ? hybridClock.next() : 0;
+    const versions = new Map<string, EntryVersion>();
+    for (const [name, text] of changes) versions.set(name, { stamp: hybridClock.next(), node: self, text });
+    const part = { flushedUpTo, versions };
+    const changed = joinConfig(this.#state, part);
+    const adds = [...changes.values()].some((text) => text !== undefined);
+    if (adds && configBytes(changed) > CONFIG_BYTES_MAX) {
+      return {
+        code: 'Refused',
+        reason: `the total size of all ${this.#kind.name} must not exceed ${CONFIG_BYTES_MAX} bytes`,
+      };
+    }
+    this.#state = changed;
+    const peers = [...this.#deps.peers.values()].filter((peer) => peer.reachable());
+    const [error, ...failures] = await Promise.all([this.#save(), ...peers.map((peer) => this.#push(peer, part))]);
+    if (error !== undefined) return { code: 'StoreFailed', reason: error.message };
+    return failures.find((failure) => failure !== undefined);
+  }
+
+  /** Pulls the changes that this node lacks from a peer. Call on each new link. Never rejects. */
+  async syncFrom(peer: Peer): Promise<void> {
+    for (;;) {
+      const answer = await this.#query(peer, { kind: 'list others', summary: this.#state });
+      const part = typeof answer === 'string' ? undefined : decodePart(answer);
+      // Repeat until nothing is new, because the changes may not fit in one response.
+      if (part === undefined || !this.#merge(part, peer.id)) {
+        this.#hasSynced ||= typeof answer !== 'string';
+        if (this.#hasSynced) this.#onFirst();
+        return;
+      }
+      void this.#save();
+    }
+  }
+
+  /** Pulls changes from all reachable peers. Never rejects. */
+  async syncFromAll(): Promise<void> {
+    await Promise.all([...this.#deps.peers.values()].map((peer) => this.syncFrom(peer)));
+  }
+
+  /** Serves this category's query. */
+  readonly answer: QueryResponder = (from, body, answer) => {
+    const request = decodeConfigRequest(body);
+    if (request?.kind === 'list others') {
+      answer(encodePart(this.#deltaFor(request.summary)));
+      if (this.#isBehind(request.summary)) this.#syncFromNode(from);
+    } else if (request?.kind === 'news') {
+      this.#merge(request.part, from);
+      void this.#save().then((error) => answer(Buffer.of(error === undefined ? ON_DISK : NOT_ON_DISK)));
+    } else {
+      answer(Buffer.alloc(0));
+    }
+  };
+
+  async stop(): Promise<void> {
+    this.#stopped = true;
+    this.#retry?.stop();
+    await this.#row.idle();
+  }
+
+  async #push(peer: Peer, part: ConfigState): Promise<Failure | undefined> {
+    const answer = await this.#query(peer, { kind: 'news', part });
+    if (answer === 'unreachable' || (answer !== 'refused' && answer[0] === ON_DISK)) return undefined;
+    const { host, port } = peer.address;
+    const reason = answer === 'refused' ? 'it is overloaded' : 'its store failed';
+    return { code: 'OutcomeUnknown', reason: `${host}:${port} has not stored the change yet: ${reason}` };
+  }
+
+  /** Retries after timeouts for as long as the peer is reachable. */
+  async #query(peer: Peer, request: ConfigRequest): Promise<Buffer | 'unreachable' | 'refused'> {
+    const bytes = encodeConfigRequest(request);
+    for (;;) {
+      if (!peer.reachable() || this.#stopped) return 'unreachable';
+      const answer = await queryPeer(peer, this.#kind.queryKind, bytes);
+      if (answer !== 'timeout') return answer;
+    }
+  }
+
+  /** Returns the entries that a peer with this summary lacks, up to the response size limit. */
+  #deltaFor({ versions }: ConfigSummary): ConfigState {
+    let bytes = 0;
+    const lacking = newerIn(this.#state.versions, versions).filter(([name, { text }]) => {
+      const isFirst = bytes === 0;
+      bytes += name.length + (text?.length ?? 0);
+      return isFirst || bytes <= CONFIG_BYTES_MAX;
+    });
+    return { flushedUpTo: this.#state.flushedUpTo, versions: new Map(lacking) };
+  }
+
+  #isBehind({ flushedUpTo, versions }: ConfigSummary): boolean {
+    const own = this.#state;
+    if (flushedUpTo > own.flushedUpTo) return true;
+    return newerIn(versions, own.versions).some(([, { stamp }]) => stamp > own.flushedUpTo);
+  }
+
+  #syncFromNode(id: NodeId): void {
+    const peer = this.#deps.peers.get(id);
+    if (peer !== undefined) void this.syncFrom(peer);
+  }
+
+  /** Merges a peer's state. Returns whether anything changed. */
+  #merge(part: ConfigState, source: NodeId): boolean {
+    const joined = joinConfig(this.#state, part);
+    if (joined === this.#state) return false;
+    this.#state = joined;
+    this.#deps.hybridClock.observe(latestStamp(part));
+    const { name, changesOften } = this.#kind;
+    this.#deps.world.log[changesOften ? 'debug' : 'info'](
+      { [name]: part.versions.size },
+      `${name} were changed through another node`,
+    );
+    this.#onUpdate();
+    // The source may not reach all of this node's peers. Syncing sends them our summary, and they pull if they are
+    // behind.
+    for (const peer of this.#deps.peers.values()) if (peer.id !== source) void this.syncFrom(peer);
+    return true;
+  }
+
+  /** Resolves when the current state is on disk, or with the store error. */
+  async #save(): Promise<StoreError | undefined> {
+    if (this.#stored === this.#state) return undefined;
+    const error = await this.#row.save();
+    if (error === undefined || this.#stopped) return error;
+    this.#deps.world.log.error({ reason: error.message }, `the ${this.#kind.name} could not be stored`);
+    this.#retry ??= this.#deps.world.timers.after(RETRY_MS, () => {
+      this.#retry = undefined;
+      void this.#save();
+    });
+    return error;
+  }
+}

@@ -1,0 +1,117 @@
+/**
+ * HOT PATH. Orders one client's updates and commands per key. Each blocks later requests on its key until it has a
+ * reply. Queued increments are summed into one, and queued commands are sent as a batch.
+ */
+
+import type { CommandRequest } from '../collections/key-command.js';
+import type { CommandDone, LargeRead, ModifyDone } from '../executor/keys.js';
+import type { Failure } from '../failure.js';
+import type { Address } from '../ring/address.js';
+import type { Update } from '../updates/update.js';
+import { ClientOrder, orderingKey } from './client-order.js';
+import type { ClientCommand } from './commands-request.js';
+import { type IncrementDone, IncrementSum } from './increment-sum.js';
+import { UpdateRequest } from './leader-request.js';
+import { COMMANDS_PER_REQUEST_MAX } from './limits.js';
+import type { RequestBatcher } from './request-batcher.js';
+
+export class ClientUpdates {
+  /** Also orders the client's gets and puts. */
+  readonly order = new ClientOrder<IncrementSum | CommandBatch>();
+
+  constructor(private readonly batcher: RequestBatcher) {}
+
+  /** As `Keys.modify`. */
+  modify<T>(address: Address, change: Update, state: T, done: ModifyDone<T>): void {
+    if (this.order.isWritable(orderingKey(address)) || !this.#deferIfBusy(address, change, state, done))
+      this.#sendUpdate(address, change, state, done);
+  }
+
+  #deferIfBusy<T>(address: Address, change: Update, state: T, done: ModifyDone<T>): boolean {
+    if (change.kind !== 'increment')
+      return this.order.waitsToWrite(orderingKey(address), () => this.modify(address, change, state, done));
+    const answer: IncrementDone = (failure, applied, value, object) => done(state, failure, applied, value, object);
+    const last = this.order.lastQueued.get(orderingKey(address));
+    if (last instanceof IncrementSum && last.address.db === address.db && last.tryAdd(change, answer)) return true;
+    return this.#enqueueIfBusy(new IncrementSum(address, change, answer));
+  }
+
+  #sendUpdate<T>(address: Address, change: Update, state: T, done: ModifyDone<T>): void {
+    this.order.hold(orderingKey(address));
+    new UpdateRequest(this.batcher, address, change, ({ failure, applied, previous, object }) => {
+      done(state, failure, applied, previous, object);
+      this.order.release(orderingKey(address));
+    }).start();
+  }
+
+  /** Queues the request and returns true if its key is busy. Later requests may then be combined with it. */
+  #enqueueIfBusy(queued: IncrementSum | CommandBatch): boolean {
+    const held = orderingKey(queued.address);
+    const waits = this.order.waitsToWrite(held, () => this.#run(queued));
+    if (waits) this.order.lastQueued.set(held, queued);
+    return waits;
+  }
+
+  #sendSum(sum: IncrementSum): void {
+    const { address } = sum;
+    this.#sendUpdate(address, sum.change, sum, (_sum, failure, _applied, value, object) => {
+      // Increments that must be retried individually go to the front of the queue.
+      for (const alone of sum.ended(failure, value, object).reverse()) {
+        this.order.holdWith(orderingKey(address), () => this.#run(alone));
+      }
+    });
+  }
+
+  /** As `Keys.command`. */
+  command(address: Address, request: CommandRequest, done: CommandDone, read: LargeRead | undefined): void {
+    const { order } = this;
+    const isNext = read?.isContinuation === true;
+    const isFree = !isNext && order.isWritable(orderingKey(address));
+    const last = isNext || isFree ? undefined : order.lastQueued.get(orderingKey(address));
+    if (last instanceof CommandBatch && last.address.db === address.db && last.tryAdd(request, done, read)) return;
+    const batch = new CommandBatch(address, order);
+    batch.tryAdd(request, done, read);
+    if (isNext) order.runNext(orderingKey(address), () => this.#run(batch));
+    else if (isFree || !this.#enqueueIfBusy(batch)) this.#send(batch);
+  }
+
+  /** Runs the queued increments or commands. */
+  #run(queued: IncrementSum | CommandBatch): void {
+    const held = orderingKey(queued.address);
+    if (this.order.lastQueued.get(held) === queued) this.order.lastQueued.delete(held);
+    if (this.order.waitsToWrite(held, () => this.#run(queued))) return;
+    if (queued instanceof CommandBatch) this.#send(queued);
+    else this.#sendSum(queued);
+  }
+
+  #send({ address, commands, isShared }: CommandBatch): void {
+    this.order.hold(orderingKey(address));
+    this.batcher.commands(address, commands, isShared);
+  }
+}
+
+/** Commands on one key that a client pipelines behind an in-flight request. The last reply releases the key. */
+class CommandBatch {
+  readonly commands: ClientCommand[] = [];
+  /** As for `RequestBatcher.commands`. */
+  isShared = false;
+  #unanswered = 0;
+
+  constructor(
+    readonly address: Address,
+    readonly order: Pick<ClientOrder<unknown>, 'release'>,
+  ) {}
+
+  /** Returns false if the batch is full. */
+  tryAdd(request: CommandRequest, done: CommandDone, read: LargeRead | undefined): boolean {
+    if (this.commands.length >= COMMANDS_PER_REQUEST_MAX) return false;
+    this.isShared = this.commands.length === 0 && read?.isShared === true;
+    this.#unanswered++;
+    const answered = (failure: Failure | undefined, answer: Buffer | undefined): void => {
+      done(failure, answer);
+      if (--this.#unanswered === 0) this.order.release(orderingKey(this.address));
+    };
+    this.commands.push({ request, onlyReads: read !== undefined, answered });
+    return true;
+  }
+}

@@ -1,0 +1,271 @@
+/**
+ * This node's clients that are blocked in commands such as `BLPOP`. Each key's leader keeps the wait queue. This node
+ * registers its clients there, renews the registrations periodically, and retries a client's command when a leader
+ * wakes it.
+ */
+
+import { withTimeout } from '../../background/deadline.js';
+import { tryDecode } from '../../bytes/byte-fields.js';
+import { chunksByBytes } from '../../bytes/chunks.js';
+import type { PeerSet } from '../../membership/peers.js';
+import type { Timer } from '../../ports/timers.js';
+import type { QuorumDependencies } from '../../quorum/dependencies.js';
+import { leaderOf } from '../../quorum/key-placement.js';
+import type { Address } from '../../ring/address.js';
+import type { NodeId } from '../../ring/ring.js';
+import type { CollectionType } from '../../versioning/collection.js';
+import { newestLiveSibling } from '../../versioning/encoded.js';
+import type { Peer } from '../../wire/peer.js';
+import { queryPeer } from '../../wire/peer-calls.js';
+import { QUERY_KIND, type QueryResponder } from '../../wire/queries.js';
+import {
+  decodeKeys,
+  decodeMessage,
+  decodeOutcome,
+  encodeMessage,
+  encodeOutcome,
+  type WaiterAtKey,
+  type WaiterAtSet,
+} from './blocking-message.js';
+import { type AwaitedKey, LeaderQueues } from './leader-queues.js';
+import { ENTER_MS_MAX, LEAVE_DELAY_MS, MESSAGE_BYTES, RENEW_MS, SET_KEYS_MIN, WAKE_CHECK_MS } from './limits.js';
+import { KeySplitter, type KeysByLeader } from './split-keys.js';
+import type { Outcome, Waiter } from './wait-queue.js';
+
+const NOTHING = Buffer.alloc(0);
+const DONE = Buffer.of(0);
+
+export interface BlockedClient {
+  /** The hybrid clock counter at which the client blocked. */
+  readonly id: number;
+  readonly type: CollectionType;
+  /** See `WaiterAtKey`. */
+  readonly group?: string | undefined;
+  /** Returns the keys. Their addresses can change between calls because of `SWAPDB`. */
+  readonly addresses: () => readonly Address[];
+  /** Retries the command on these keys, or on all its keys if undefined. Never rejects. */
+  readonly attempt: (keys: ReadonlySet<string> | undefined) => Promise<Outcome>;
+}
+
+interface LocalWaiter extends BlockedClient {
+  /** The keys in whose wait queues the client is registered individually. */
+  registeredKeys: readonly Address[];
+  /** Used instead of individual registrations if the client has many keys. */
+  sets: KeysByLeader | undefined;
+  /** The attempt in flight. */
+  trying: Promise<Outcome> | undefined;
+  /** The next attempt, which collects the keys of wake-ups that arrive meanwhile. An undefined key means any key. */
+  next: { readonly keys: Set<string | undefined>; readonly outcome: Promise<Outcome> } | undefined;
+}
+
+export class BlockedClients {
+  readonly #waiters = new Map<number, LocalWaiter>();
+  readonly #awaitedKeys: LeaderQueues;
+  readonly #splitter = new KeySplitter((address) => leaderOf(this.node, address)?.id);
+  /** Unsent key set changes, by leader. */
+  readonly #setChanges = new Map<NodeId, { left: number[]; entered: WaiterAtSet[] }>();
+  #leaveTimer: Timer | undefined;
+  #renewTimer: Timer | undefined;
+  #isRenewalDue = false;
+
+  constructor(
+    private readonly node: QuorumDependencies,
+    private readonly peers: PeerSet,
+    private readonly self: NodeId,
+    private readonly isUpgraded: () => boolean,
+  ) {
+    const { clock, timers } = node.world;
+    this.#awaitedKeys = new LeaderQueues({
+      clock,
+      timers,
+      mayHold: (address) => this.#mayHold(address),
+      decodeKeys: (keys) => tryDecode(() => decodeKeys(keys, node.routes.partitionCount)) ?? [],
+      wake: (waiter, { key }) => this.#wake(waiter, key),
+      listen: (written) => node.replica.onKeyWritten('waiting', written),
+    });
+    // Leaders may change when a peer goes up or down, so register again.
+    peers.onAdded((peer) => peer.onReachableChange(() => this.#renewSoon()));
+  }
+
+  /** Registers a blocked client. Resolves once it is in the wait queues of its keys, or after `ENTER_MS_MAX`. */
+  async begin(client: BlockedClient): Promise<void> {
+    const { timers } = this.node.world;
+    const waiter: LocalWaiter = { ...client, registeredKeys: [], sets: undefined, trying: undefined, next: undefined };
+    this.#waiters.set(waiter.id, waiter);
+    this.#renewTimer ??= timers.every(RENEW_MS, () => this.#notifyLeaders('enter', this.#waiters.values()));
+    await withTimeout(timers, ENTER_MS_MAX, Promise.all(this.#notifyLeaders('enter', [waiter])));
+  }
+
+  /** Retries a client's command although none of its keys was written. */
+  retry(id: number): void {
+    void this.#attempt(id, undefined);
+  }
+
+  /** Deregisters a client that is no longer blocked. */
+  end(id: number): void {
+    const waiter = this.#waiters.get(id);
+    if (waiter === undefined) return;
+    this.#waiters.delete(id);
+    if (waiter.sets === undefined) this.#notifyLeaders('leave', [waiter]);
+    else this.#leaveSets(id, waiter.sets);
+    if (this.#waiters.size > 0) return;
+    this.#renewTimer?.stop();
+    this.#renewTimer = undefined;
+  }
+
+  /** The keys that this node leads, and for which clients of any node wait. */
+  awaitedKeys(): AwaitedKey[] {
+    return this.#awaitedKeys.awaited();
+  }
+
+  readonly answer: QueryResponder = (from, body, answer) => {
+    const message = tryDecode(() => decodeMessage(body, this.node.routes.partitionCount));
+    if (message === undefined) {
+      answer(NOTHING);
+      return;
+    }
+    if (message.kind === 'call') {
+      void this.#attempt(message.id, message.key).then((outcome) => answer(encodeOutcome(outcome)));
+      return;
+    }
+    if (message.kind === 'sets') this.#awaitedKeys.changeSets(from, message);
+    else this.#awaitedKeys[message.kind](from, message.entries);
+    answer(DONE);
+  };
+
+  stop(): void {
+    this.#renewTimer?.stop();
+    this.#renewTimer = undefined;
+    this.#leaveTimer?.stop();
+    this.#waiters.clear();
+    this.#awaitedKeys.stop();
+  }
+
+  /** Serializes a client's attempts, because several leaders may wake it for different keys at once. */
+  async #attempt(id: number, key: string | undefined): Promise<Outcome> {
+    const waiter = this.#waiters.get(id);
+    if (waiter === undefined) return 'gone';
+    if (waiter.trying === undefined) return this.#try(waiter, new Set([key]));
+    if (waiter.next === undefined) {
+      const keys = new Set<string | undefined>();
+      const outcome = waiter.trying.then(() => {
+        waiter.next = undefined;
+        return this.#waiters.get(id) === waiter ? this.#try(waiter, keys) : 'gone';
+      });
+      waiter.next = { keys, outcome };
+    }
+    waiter.next.keys.add(key);
+    return waiter.next.outcome;
+  }
+
+  async #try(waiter: LocalWaiter, keys: ReadonlySet<string | undefined>): Promise<Outcome> {
+    waiter.trying = waiter.attempt(keys.has(undefined) ? undefined : (keys as ReadonlySet<string>));
+    const outcome = await waiter.trying;
+    waiter.trying = undefined;
+    return outcome;
+  }
+
+  /**
+   * Wakes a waiter. Resolves to `gone` if its node becomes unreachable; the waiter regains its position when that node
+   * registers it again.
+   */
+  #wake({ node, id }: Waiter, key: string): Promise<Outcome> {
+    if (node === this.self) return this.#attempt(id, key);
+    const peer = this.peers.get(node);
+    if (peer === undefined) return Promise.resolve('gone');
+    return new Promise((resolve) => {
+      const check = this.node.world.timers.every(WAKE_CHECK_MS, () => {
+        if (!peer.reachable()) ended('gone');
+      });
+      const ended = (outcome: Outcome): void => {
+        check.stop();
+        resolve(outcome);
+      };
+      void queryPeer(peer, QUERY_KIND.waiting, encodeMessage({ kind: 'call', id, key })).then((answer) =>
+        ended(typeof answer === 'string' ? 'gone' : decodeOutcome(answer)),
+      );
+    });
+  }
+
+  #renewSoon(): void {
+    if (this.#isRenewalDue || this.#waiters.size === 0) return;
+    this.#isRenewalDue = true;
+    this.node.world.timers.endOfTick(() => {
+      this.#isRenewalDue = false;
+      this.#notifyLeaders('enter', this.#waiters.values());
+    });
+  }
+
+  /** Registers or deregisters the waiters with the leader of each key. Returns the pending responses. */
+  #notifyLeaders(kind: 'enter' | 'leave', waiters: Iterable<LocalWaiter>): Promise<unknown>[] {
+    const byLeader = new Map<Peer | undefined, WaiterAtKey[]>();
+    for (const waiter of waiters) {
+      const { id, type, group } = waiter;
+      if (kind === 'enter') this.#locate(waiter);
+      for (const address of waiter.registeredKeys) {
+        const leader = leaderOf(this.node, address);
+        if (leader === undefined) continue;
+        const entries = byLeader.get(leader.peer) ?? [];
+        byLeader.set(leader.peer, entries);
+        entries.push({ id, type, address, ...(group !== undefined && { group }) });
+      }
+    }
+    const answers = this.#sendSetChanges();
+    for (const [peer, entries] of byLeader) {
+      if (peer === undefined) this.#awaitedKeys[kind](this.self, entries);
+      else {
+        for (const batch of chunksByBytes(entries, ({ address }) => address.key.length, MESSAGE_BYTES)) {
+          answers.push(queryPeer(peer, QUERY_KIND.waiting, encodeMessage({ kind, entries: batch })));
+        }
+      }
+    }
+    return answers;
+  }
+
+  /** Updates the waiter's keys. If it has many, their sets are queued for the leaders. */
+  #locate(waiter: LocalWaiter): void {
+    const { id, type } = waiter;
+    const addresses = waiter.addresses();
+    const hasMany = addresses.length >= SET_KEYS_MIN && type !== 'stream' && this.isUpgraded();
+    const sets = hasMany ? this.#splitter.split(addresses) : undefined;
+    waiter.sets = sets && [...sets.values()].every(({ length }) => length <= MESSAGE_BYTES) ? sets : undefined;
+    waiter.registeredKeys = waiter.sets === undefined ? addresses : [];
+    for (const [leader, keys] of waiter.sets ?? []) this.#changesFor(leader).entered.push({ id, type, keys });
+  }
+
+  /** If a leader wakes this waiter meanwhile, the wake-up passes to the next one. */
+  #leaveSets(id: number, sets: KeysByLeader): void {
+    for (const leader of sets.keys()) this.#changesFor(leader).left.push(id);
+    this.#leaveTimer ??= this.node.world.timers.after(LEAVE_DELAY_MS, () => this.#sendSetChanges());
+  }
+
+  #changesFor(leader: NodeId): { left: number[]; entered: WaiterAtSet[] } {
+    const changes = this.#setChanges.get(leader) ?? { left: [], entered: [] };
+    this.#setChanges.set(leader, changes);
+    return changes;
+  }
+
+  #sendSetChanges(): Promise<unknown>[] {
+    const answers: Promise<unknown>[] = [];
+    this.#leaveTimer?.stop();
+    this.#leaveTimer = undefined;
+    for (const [leader, changes] of this.#setChanges) {
+      this.#setChanges.delete(leader);
+      if (leader === this.self) this.#awaitedKeys.changeSets(leader, changes);
+      const peer = this.peers.get(leader);
+      if (peer === undefined) continue;
+      const [first = [], ...more] = chunksByBytes(changes.entered, ({ keys }) => keys.length, MESSAGE_BYTES);
+      for (const entered of [first, ...more]) {
+        const left = entered === first ? changes.left : [];
+        answers.push(queryPeer(peer, QUERY_KIND.waiting, encodeMessage({ kind: 'sets', left, entered })));
+      }
+    }
+    return answers;
+  }
+
+  #mayHold(address: Address): boolean {
+    const object = this.node.replica.peek(address);
+    // A key that is not in memory may still have elements on disk.
+    return object === undefined || (object !== null && newestLiveSibling(object, this.node.world.clock.nowMs()) >= 0);
+  }
+}

@@ -1,0 +1,131 @@
+/**
+ * Messages about blocked clients: the bodies of `QUERY_KIND.waiting` and its responses. Little-endian; append-only.
+ *
+ * ```
+ *   enter   u8 1 | count u32 | count × (id u64 | type u8 | db u8 | length u32, key)
+ *                  to the leader: registers waiters. For a stream, an optional consumer group follows
+ *   leave   u8 2 | as enter
+ *                  to the leader: deregisters waiters
+ *   call    u8 3 | id u64 | length u32, key
+ *                  from the leader: wakes a waiter for this key, or for any key if omitted. Response: outcome u8
+ *   sets    u8 4 | count u32 | count × id u64 | count u32 | count × (id u64 | type u8 | length u32, keys)
+ *                  to the leader, since protocol 13: waiters with many keys that leave, then those that enter
+ *   keys    any number of (db u8 | length u32, key)
+ * ```
+ */
+
+import { FieldReader, FieldWriter, MalformedFields } from '../../bytes/byte-fields.js';
+import { Address, DB_COUNT } from '../../ring/address.js';
+import { type CollectionType, TYPES } from '../../versioning/collection.js';
+import type { Outcome } from './wait-queue.js';
+
+const CODES = { enter: 1, leave: 2, call: 3, sets: 4 } as const;
+/** The indexes are part of the wire format: only append new outcomes. */
+const OUTCOMES: readonly Outcome[] = ['served', 'nothing', 'gone'];
+
+/** A blocked client and one of its keys. */
+export interface WaiterAtKey {
+  readonly id: number;
+  readonly type: CollectionType;
+  /** For a stream: the consumer group, as a binary string. Undefined for a plain reader. */
+  readonly group?: string;
+  readonly address: Address;
+}
+
+/** A waiter, and all its keys that one node leads. */
+export interface WaiterAtSet extends Pick<WaiterAtKey, 'id' | 'type'> {
+  /** From `encodeKeys`. */
+  readonly keys: string;
+}
+
+export interface SetChanges {
+  readonly left: readonly number[];
+  readonly entered: readonly WaiterAtSet[];
+}
+
+export type BlockingMessage =
+  | ({ readonly kind: 'sets' } & SetChanges)
+  | { readonly kind: 'enter' | 'leave'; readonly entries: readonly WaiterAtKey[] }
+  | { readonly kind: 'call'; readonly id: number; readonly key?: string };
+
+export function encodeMessage(message: BlockingMessage): Buffer {
+  const writer = new FieldWriter().u8(CODES[message.kind]);
+  if (message.kind === 'call') {
+    writer.u64(message.id);
+    return (message.key === undefined ? writer : writer.text(message.key)).finish();
+  }
+  if (message.kind === 'sets') {
+    writer.u32(message.left.length);
+    for (const id of message.left) writer.u64(id);
+    writer.u32(message.entered.length);
+    for (const { id, type, keys } of message.entered) writer.u64(id).u8(TYPES.indexOf(type)).text(keys);
+    return writer.finish();
+  }
+  writer.u32(message.entries.length);
+  for (const { id, type, group, address } of message.entries) {
+    writer.u64(id).u8(TYPES.indexOf(type)).u8(address.db).text(address.key);
+    if (type === 'stream') writer.optionalBytes(group === undefined ? undefined : Buffer.from(group, 'latin1'));
+  }
+  return writer.finish();
+}
+
+/** Throws `MalformedFields`. */
+export function decodeMessage(body: Buffer, partitionCount: number): BlockingMessage {
+  const reader = new FieldReader(body);
+  const code = reader.u8();
+  if (code === CODES.call) {
+    const id = reader.u64();
+    return reader.isAtEnd() ? { kind: 'call', id } : { kind: 'call', id, key: reader.text() };
+  }
+  if (code === CODES.sets) return readSets(reader);
+  if (code !== CODES.enter && code !== CODES.leave) throw new MalformedFields(`unknown message code ${code}`);
+  const entries: WaiterAtKey[] = [];
+  for (let left = reader.u32(); left > 0; left--) {
+    const [id, type, db] = [reader.u64(), TYPES[reader.u8()], reader.u8()];
+    if (type === undefined || db >= DB_COUNT) throw new MalformedFields('a type or a database does not exist');
+    const address = Address.of(db, reader.bytes(), partitionCount);
+    const group = type === 'stream' ? reader.optionalBytes()?.toString('latin1') : undefined;
+    entries.push({ id, type, address, ...(group !== undefined && { group }) });
+  }
+  return { kind: code === CODES.enter ? 'enter' : 'leave', entries };
+}
+
+function readSets(reader: FieldReader): BlockingMessage {
+  const left: number[] = [];
+  const entered: WaiterAtSet[] = [];
+  for (let count = reader.u32(); count > 0; count--) left.push(reader.u64());
+  for (let count = reader.u32(); count > 0; count--) {
+    const [id, type] = [reader.u64(), TYPES[reader.u8()]];
+    if (type === undefined) throw new MalformedFields('a type does not exist');
+    entered.push({ id, type, keys: reader.text() });
+  }
+  return { kind: 'sets', left, entered };
+}
+
+/** A binary string, by which a leader finds a known set without decoding it. */
+export function encodeKeys(addresses: readonly Address[]): string {
+  const writer = new FieldWriter();
+  for (const { db, key } of addresses) writer.u8(db).text(key);
+  return writer.finish().toString('latin1');
+}
+
+/** Throws `MalformedFields`. */
+export function decodeKeys(keys: string, partitionCount: number): Address[] {
+  const reader = new FieldReader(Buffer.from(keys, 'latin1'));
+  const addresses: Address[] = [];
+  while (!reader.isAtEnd()) {
+    const db = reader.u8();
+    if (db >= DB_COUNT) throw new MalformedFields('a database does not exist');
+    addresses.push(Address.of(db, reader.bytes(), partitionCount));
+  }
+  return addresses;
+}
+
+export function encodeOutcome(outcome: Outcome): Buffer {
+  return Buffer.of(OUTCOMES.indexOf(outcome));
+}
+
+/** An empty or unknown response counts as `gone`. */
+export function decodeOutcome(response: Buffer): Outcome {
+  return OUTCOMES[response[0] ?? OUTCOMES.length] ?? 'gone';
+}

@@ -1,0 +1,210 @@
+/** Cluster-wide pub/sub. Routes messages between nodes; the server layer manages the subscribed clients. */
+
+import { MalformedFields } from '../../bytes/byte-fields.js';
+import { readU32, writeU32 } from '../../bytes/words.js';
+import type { PeerSet } from '../../membership/peers.js';
+import type { Timer, Timers } from '../../ports/timers.js';
+import type { NodeId } from '../../ring/ring.js';
+import { RECOVERY_DETECTION_MS } from '../../wire/limits.js';
+import type { Peer } from '../../wire/peer.js';
+import { queryPeer } from '../../wire/peer-calls.js';
+import { QUERY_KIND, type QueryResponder } from '../../wire/queries.js';
+import { RETRY_MS } from './limits.js';
+import { GREETING, readMessage } from './message.js';
+import { Neighbour } from './neighbour.js';
+import { SubscriptionAnnouncer } from './subscription-announcer.js';
+import type { ChannelKind, Compile, Topic, TopicCount, TopicCounts, TopicKind } from './topics.js';
+
+const REJECTED = Buffer.alloc(0);
+const DONE = Buffer.of(0);
+
+export interface LocalSubscribers {
+  /**
+   * Delivers a message to local subscribers and returns the number of deliveries. `message` is valid only during the
+   * call.
+   */
+  deliver(kind: ChannelKind, channel: string, message: Buffer): number;
+  /** Returns the number of deliveries that a message to this channel would cause. */
+  receivers(kind: ChannelKind, channel: string): number;
+  /** All topics that have subscribers. The set may change during iteration. */
+  topics(): Iterable<TopicCount>;
+  readonly compile: Compile;
+}
+
+const NO_SUBSCRIBERS: LocalSubscribers = {
+  deliver: () => 0,
+  receivers: () => 0,
+  topics: () => [],
+  compile: () => () => false,
+};
+
+export class ClusterPubSub {
+  readonly #timers: Timers;
+  readonly #process: number;
+  readonly #announcer: SubscriptionAnnouncer;
+  readonly #neighbours = new Map<NodeId, Neighbour>();
+  /** Publishers blocked by backpressure from a slow peer. */
+  #waiting: (() => void)[] = [];
+  /** Active during startup, while peers may not have connected to this node yet. */
+  #starting: Timer | undefined;
+  /** Callbacks that confirm the subscriptions made during startup. */
+  readonly #unconfirmed: (() => void)[] = [];
+  #subscribers = NO_SUBSCRIBERS;
+  #onUpdate: () => void = () => undefined;
+
+  /** `process` identifies this node's incarnation. */
+  constructor(timers: Timers, peers: PeerSet, process: number) {
+    this.#timers = timers;
+    this.#process = process;
+    this.#announcer = new SubscriptionAnnouncer(timers, this.#process, () => this.#subscribers.topics());
+    peers.onAdded((peer) => this.#add(peer));
+    peers.onRemoved((peer) => {
+      this.#announcer.removePeer(peer);
+      if (this.#neighbours.get(peer.id)?.peer === peer) this.#neighbours.delete(peer.id);
+      this.#resumePublishers();
+    });
+  }
+
+  /**
+   * Starts delivering messages to `subscribers`. Call once, before any client subscribes. Until then, this node does
+   * not greet its peers or announce subscriptions.
+   */
+  serve(subscribers: LocalSubscribers): void {
+    this.#subscribers = subscribers;
+    this.#starting = this.#timers.after(RECOVERY_DETECTION_MS, () => this.#endStart());
+    this.#endStartIfGreeted();
+    for (const neighbour of this.#neighbours.values()) if (neighbour.peer.reachable()) this.#handshake(neighbour);
+  }
+
+  /** Registers a listener for possible changes in other nodes' subscriptions. */
+  onRemoteUpdate(listener: () => void): void {
+    this.#onUpdate = listener;
+  }
+
+  /** Announces new subscriber counts to the peers. Calls `done` once they will route matching messages to this node. */
+  changed(topics: readonly TopicCount[], done: () => void = () => undefined): void {
+    this.#announcer.change(topics, () => {
+      if (this.#starting === undefined) done();
+      else this.#unconfirmed.push(done);
+    });
+  }
+
+  /** HOT PATH. Sends a message to its subscribers on all nodes. Returns the number of deliveries. */
+  publish(kind: ChannelKind, channel: string, message: Buffer): number {
+    let receivers = this.#subscribers.deliver(kind, channel, message);
+    for (const neighbour of this.#neighbours.values()) receivers += neighbour.publish(kind, channel, message);
+    return receivers;
+  }
+
+  /** Returns the count that `publish` would, without sending anything. */
+  receivers(kind: ChannelKind, channel: string): number {
+    let receivers = this.#subscribers.receivers(kind, channel);
+    for (const topics of this.#remoteTopics()) receivers += topics.receivers(kind, channel);
+    return receivers;
+  }
+
+  /** Whether any peer's outbox is full, in which case publishers should wait. */
+  get isFull(): boolean {
+    for (const { outbox } of this.#neighbours.values()) if (outbox.isFull) return true;
+    return false;
+  }
+
+  /** Calls `publish` as soon as no outbox is full, possibly immediately. */
+  whenWritable(publish: () => void): void {
+    if (this.isFull) this.#waiting.push(publish);
+    else publish();
+  }
+
+  /** How many clients of other nodes have subscribed to a topic. */
+  remoteCount(topic: Topic): number {
+    let sum = 0;
+    for (const topics of this.#remoteTopics()) sum += topics.count(topic);
+    return sum;
+  }
+
+  /** The topics that have subscribers at other nodes. Some may be named twice. */
+  *remoteNames(kind: TopicKind): Generator<string, void> {
+    for (const topics of this.#remoteTopics()) yield* topics.names(kind);
+  }
+
+  /**
+   * Yields the subscriptions of reachable peers. Clients of an unreachable peer have left or will reconnect to another
+   * node.
+   */
+  *#remoteTopics(): Generator<TopicCounts, void> {
+    for (const { peer, topics } of this.#neighbours.values()) if (peer.reachable()) yield topics;
+  }
+
+  readonly answer: QueryResponder = (from, body, answer) => {
+    try {
+      const message = readMessage(body, (kind, channel, bytes) => this.#subscribers.deliver(kind, channel, bytes));
+      const neighbour = this.#neighbours.get(from);
+      if (message === 'greeting') {
+        if (neighbour !== undefined) neighbour.hasGreeted = true;
+        this.#endStartIfGreeted();
+        return answer(this.#greetingResponse());
+      }
+      if (message !== 'messages') {
+        neighbour?.applyUpdate(message);
+        this.#onUpdate();
+      }
+      // Reject an update from a peer that is not known yet. The peer will retry.
+      answer(message === 'messages' || neighbour !== undefined ? DONE : REJECTED);
+    } catch (error) {
+      if (!(error instanceof MalformedFields)) throw error;
+      answer(REJECTED);
+    }
+  };
+
+  stop(): void {
+    this.#announcer.stop();
+    this.#endStart();
+  }
+
+  #endStartIfGreeted(): void {
+    if ([...this.#neighbours.values()].every(({ hasGreeted }) => hasGreeted)) this.#endStart();
+  }
+
+  #endStart(): void {
+    this.#starting?.stop();
+    this.#starting = undefined;
+    for (const confirm of this.#unconfirmed.splice(0)) confirm();
+  }
+
+  #add(peer: Peer): void {
+    const compile: Compile = (pattern) => this.#subscribers.compile(pattern);
+    const neighbour = new Neighbour(peer, this.#timers, compile, () => this.#resumePublishers());
+    this.#neighbours.set(peer.id, neighbour);
+    peer.onReachableChange((reachable) => {
+      neighbour.setIncarnation(undefined);
+      if (!reachable) this.#announcer.removePeer(peer);
+      else if (this.#subscribers !== NO_SUBSCRIBERS) this.#handshake(neighbour);
+      this.#onUpdate();
+    });
+  }
+
+  #handshake(neighbour: Neighbour): void {
+    void this.#greet(neighbour);
+    void this.#announcer.sendSnapshot(neighbour.peer);
+  }
+
+  #greetingResponse(): Buffer {
+    const answer = Buffer.alloc(4);
+    writeU32(answer, 0, this.#process);
+    return answer;
+  }
+
+  async #greet(neighbour: Neighbour): Promise<void> {
+    const answer = await queryPeer(neighbour.peer, QUERY_KIND.messages, GREETING);
+    if (typeof answer !== 'string' && answer.length === 4) neighbour.setIncarnation(readU32(answer, 0));
+    else if (neighbour.peer.reachable()) {
+      this.#timers.after(RETRY_MS, () => {
+        if (neighbour.peer.reachable()) void this.#greet(neighbour);
+      });
+    }
+  }
+
+  #resumePublishers(): void {
+    while (this.#waiting.length > 0 && !this.isFull) this.#waiting.shift()?.();
+  }
+}

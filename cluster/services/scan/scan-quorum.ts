@@ -1,0 +1,50 @@
+/**
+ * Determines which nodes must respond to a scan of a partition. This depends on a keyspace's N and R, so each class of
+ * keyspaces has its own quorum. A scan queries all classes together.
+ */
+
+import type { Keyspaces } from '../../placement/keyspaces/keyspaces.js';
+import type { Placement } from '../../placement/placement.js';
+import type { Target } from '../../placement/target.js';
+
+/** The keyspaces with the same N and the same setting of `sloppy`. */
+export interface QuorumClass {
+  readonly n: number;
+  readonly sloppy: boolean;
+  /** The highest R of these keyspaces. */
+  readonly r: number;
+}
+
+/** The nodes to query for one class of keyspaces. */
+export interface ScanQuorum {
+  readonly primaries: readonly Target[];
+  /** Fallback nodes, in preference order. */
+  readonly fallbacks: readonly Target[];
+  /** Number of responses required. */
+  readonly needed: number;
+}
+
+/** Groups the configured keyspaces into classes. */
+export function quorumClasses(keyspaces: Keyspaces): readonly QuorumClass[] {
+  const classes = new Map<string, QuorumClass>();
+  for (const row of keyspaces.rows()) {
+    const name = `${row.n} ${row.sloppy}`;
+    classes.set(name, { n: row.n, sloppy: row.sloppy, r: Math.max(row.r, classes.get(name)?.r ?? 1) });
+  }
+  return [...classes.values()];
+}
+
+/** Returns the index in `classes` of the key's class. */
+export function quorumClassOf(classes: readonly QuorumClass[], keyspaces: Keyspaces, key: string): number {
+  if (classes.length === 1) return 0;
+  const row = keyspaces.of(key);
+  return classes.findIndex(({ n, sloppy }) => n === row.n && sloppy === row.sloppy);
+}
+
+export function scanQuorumOf({ r, sloppy }: QuorumClass, { targets, n }: Placement): ScanQuorum {
+  return {
+    primaries: targets.slice(0, n),
+    fallbacks: sloppy ? targets.slice(n) : [],
+    needed: Math.min(r, n),
+  };
+}

@@ -1,0 +1,84 @@
+import type { Address } from '../../ring/address.js';
+import { siblingExpiryMs } from '../../versioning/codec.js';
+import { newestLiveSibling } from '../../versioning/encoded.js';
+import type { Entry } from '../cache/entry.js';
+import { EXPIRING } from '../cache/record.js';
+import { EXPIRY_SAMPLE_STEPS } from './limits.js';
+
+/** Weight of a new sample in the moving average. */
+const SAMPLE_WEIGHT = 0.1;
+
+/**
+ * Expiry statistics for `INFO`. A key is counted as expired when its local record is overwritten or removed, not at its
+ * expiry time. Each of its N replicas therefore counts it once.
+ */
+export class ExpiryStats {
+  /** Keys that had expired when they were overwritten, deleted or reaped. */
+  expired = 0;
+  /** Called for each expired key, during the write that replaces or removes it. */
+  onExpired: ((address: Address, expiryMs: number) => void) | undefined = undefined;
+  readonly #averagesMs = new Map<number, number>();
+  readonly #walks = new Map<number, Iterator<Entry>>();
+
+  constructor(
+    private readonly nowMs: () => number,
+    private readonly entriesOf: (db: number) => Iterable<Entry>,
+  ) {}
+
+  /** HOT PATH for keys with an expiry. Called when the key's record is removed, or replaced by `next`. */
+  recordRemoval(key: Pick<Entry, 'address'>, record: Buffer, next: Buffer | undefined): void {
+    const expiryMs = expiryOf(record);
+    // A merge can replace the record by one with the same expired value. That does not count.
+    if (expiryMs > this.nowMs() || (next !== undefined && expiryOf(next) === expiryMs)) return;
+    this.expired++;
+    this.onExpired?.(key.address, expiryMs);
+  }
+
+  /**
+   * Returns a moving average of the database's TTLs in ms, or 0 if none was sampled. Each call samples a few cached
+   * keys, resuming where the previous call stopped.
+   */
+  averageTtlMs(db: number): number {
+    const nowMs = this.nowMs();
+    let sumMs = 0;
+    let count = 0;
+    for (let step = 0; step < EXPIRY_SAMPLE_STEPS; step++) {
+      const entry = this.#next(db);
+      if (entry === undefined) break;
+      const record = entry.liveness === EXPIRING ? entry.record : undefined;
+      const leftMs = record === undefined ? 0 : expiryOf(record) - nowMs;
+      if (leftMs <= 0) continue;
+      sumMs += leftMs;
+      count++;
+    }
+    const before = this.#averagesMs.get(db);
+    if (count === 0) return Math.round(before ?? 0);
+    const sampleMs = sumMs / count;
+    const averageMs = before === undefined ? sampleMs : before + (sampleMs - before) * SAMPLE_WEIGHT;
+    this.#averagesMs.set(db, averageMs);
+    return Math.round(averageMs);
+  }
+
+  reset(): void {
+    this.expired = 0;
+  }
+
+  /** The next entry. Undefined at the end of the table; the next call starts again. */
+  #next(db: number): Entry | undefined {
+    let walk = this.#walks.get(db);
+    if (walk === undefined) {
+      walk = this.entriesOf(db)[Symbol.iterator]();
+      this.#walks.set(db, walk);
+    }
+    const { value, done } = walk.next();
+    if (done !== true) return value;
+    this.#walks.delete(db);
+    return undefined;
+  }
+}
+
+/** The expiry of the newest value; 0 if it has none. */
+function expiryOf(record: Buffer): number {
+  const at = newestLiveSibling(record, 0);
+  return at < 0 ? 0 : siblingExpiryMs(record, at);
+}

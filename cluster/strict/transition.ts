@@ -1,0 +1,247 @@
+/**
+ * The transition of keys to strict mode. A node whose configuration changed publishes new rules, after which no node
+ * serves those keys with eventual consistency. All nodes then run the three `STEPS` in lockstep, and the keys are
+ * served again as strict.
+ */
+
+import { tryDecode } from '../bytes/byte-fields.js';
+import { decode, encode, U64 } from '../bytes/codecs.js';
+import type { ConfigState } from '../replicated-config/config-state.js';
+import type { ReplicatedConfig } from '../replicated-config/replicated-config.js';
+import type { Address } from '../ring/address.js';
+import { ownerKey } from '../ring/address.js';
+import type { NodeId } from '../ring/ring.js';
+import type { Peer } from '../wire/peer.js';
+import type { Bootstrap } from './begin-epoch.js';
+import type { StrictRows } from './disk.js';
+import { POLL_MS, TRANSITION_POLL_MS } from './limits.js';
+import type { TransitionStatus } from './queries.js';
+import {
+  areSame,
+  changedRules,
+  NO_PREFIXES,
+  NO_RULES,
+  nOfKey,
+  PREFIXES,
+  type Prefixes,
+  prefixesOf,
+  RULES,
+  type StrictRules,
+  withChanges,
+} from './rules.js';
+import type { StrictNode } from './strict-node.js';
+
+export interface TransitionParts {
+  readonly replicatedConfig: ReplicatedConfig;
+  readonly evicts: () => boolean;
+  /** Whether this node has delivered all its hints. */
+  readonly hasNoHints: () => boolean;
+  /** Compares replicas with the peer. Resolves to whether both have the same rows. */
+  readonly compare: (peer: Peer) => Promise<boolean>;
+  /** Starts epochs for the groups with this N that this node is leader of. Resolves to whether all have one. */
+  readonly bootstrap: (n: number) => Promise<boolean>;
+  /** Called when keys have become strict. */
+  readonly onComplete: () => Promise<void>;
+}
+
+const STEPS = ['ending writes under way', 'delivering hints', 'comparing replicas'] as const;
+const CONFIGURED = 'configured';
+
+export class Transition implements Bootstrap {
+  /** HOT PATH. Whether any key is strict. */
+  isOn = false;
+  /** Describes what the transition is waiting for, or '' if nothing. */
+  waitsFor = '';
+  #rules = NO_RULES;
+  /** Id of the last rules that all nodes agreed on. */
+  #agreedId = 0;
+  #configState: ConfigState | undefined;
+  /** The previous and current local configuration, until the change is published in the rules. */
+  #unpublished: { readonly before: Prefixes; readonly now: Prefixes } | undefined;
+  #own: Omit<TransitionStatus, 'configured'> = { rules: 0, steps: 0, blocker: '' };
+
+  /** Throws `MalformedFields`. */
+  constructor(
+    private readonly node: StrictNode,
+    private readonly parts: TransitionParts,
+    rows: StrictRows,
+  ) {
+    const row = rows.get(CONFIGURED);
+    const [before, now] = [row === undefined ? NO_PREFIXES : decode(PREFIXES, row), prefixesOf(node.keyspaces.rows())];
+    this.#unpublished = areSame(before, now) ? undefined : { before, now };
+    parts.replicatedConfig.onUpdate(() => this.#read());
+    node.rpc.on(node.queries.turning, () => ({ ...this.#own, configured: now }));
+    this.#read();
+  }
+
+  get rules(): StrictRules {
+    return this.#rules;
+  }
+
+  get isAgreed(): boolean {
+    return this.#agreedId === this.#rules.id || this.#rules.bootstrapped.size === 0;
+  }
+
+  /** The strict prefixes, including locally configured ones that are not published yet. */
+  get prefixes(): Prefixes {
+    return withChanges(this.#rules.wanted, NO_PREFIXES, this.#unpublished?.now ?? NO_PREFIXES);
+  }
+
+  /** HOT PATH. Whether the key is strict or becoming strict, and so must not be served with eventual consistency. */
+  covers(address: Address): boolean {
+    if (!this.isOn) return false;
+    const key = ownerKey(address);
+    return (
+      nOfKey(this.#rules.wanted, key) > 0 || (this.#unpublished !== undefined && nOfKey(this.#unpublished.now, key) > 0)
+    );
+  }
+
+  /** HOT PATH. Whether a key (binary string) has completed the transition and can be served as strict. */
+  serves(key: string): boolean {
+    const { before, wanted } = this.#rules;
+    const { n } = this.node.keyspaces.of(key);
+    return nOfKey(wanted, key) === n && (this.isAgreed || before.every((prefixes) => nOfKey(prefixes, key) === n));
+  }
+
+  bootstrappedAt(n: number): number {
+    return this.#rules.bootstrapped.get(n) ?? 0;
+  }
+
+  isBootstrapping(n: number): boolean {
+    return this.bootstrappedAt(n) > this.#agreedId;
+  }
+
+  /** Restarts the transition, so that every group is assigned initial voters again. */
+  async resetVoters(): Promise<void> {
+    await this.#publish(changedRules(NO_RULES, true, this.#rules.wanted, this.node.hybridClock.next()));
+  }
+
+  async run(): Promise<void> {
+    let hasTransitioned = false;
+    do {
+      while (this.#unpublished !== undefined || !this.isAgreed) {
+        hasTransitioned = true;
+        this.waitsFor = await this.#advance();
+        if (this.waitsFor !== '' && !(await this.node.pause.sleep(TRANSITION_POLL_MS))) return;
+      }
+      this.waitsFor = '';
+      if (hasTransitioned && this.#own.steps === STEPS.length) await this.parts.onComplete();
+      hasTransitioned = false;
+    } while (await this.node.pause.sleep(POLL_MS));
+  }
+
+  /** Tries to advance the transition. Returns what it is waiting for, or '' to continue immediately. */
+  async #advance(): Promise<string> {
+    const { rpc, membership, queries, self } = this.node;
+    const { id } = this.#rules;
+    const all = new Map<NodeId, TransitionStatus | undefined>();
+    const requests = membership.nodes().map((member) => [member.id, null] as const);
+    await rpc.gather(queries.turning, requests, (reply, nodeId) => all.set(nodeId, reply?.answer));
+    if (id !== this.#rules.id) return '';
+    const [absent] = [...all].find(([, status]) => status?.rules !== id) ?? [];
+    // Proving that no rules exist takes a response from every node.
+    const others = [...all].flatMap(([nodeId, status]) => (nodeId === self ? [] : (status ?? [])));
+    const isKnown =
+      absent === undefined || (id !== 0 && others.length > 0 && others.every(({ rules }) => rules === id));
+    const { before, now } = this.#unpublished ?? {};
+    // Removing a prefix also needs every node, to confirm that none still configures it.
+    const removesPrefix = [...(before ?? [])].some(([prefix, n]) => n > 0 && !now?.get(prefix));
+    if (before && now && (removesPrefix ? absent === undefined : isKnown)) {
+      return this.#publishConfigured(
+        before,
+        now,
+        others.map(({ configured }) => configured),
+      );
+    }
+    if (absent !== undefined) {
+      await this.parts.replicatedConfig.syncFromAll();
+      return `${this.#nameOf(absent)} is down, or has not received the change yet`;
+    }
+    const steps = Math.min(...Array.from(all.values(), (status) => status?.steps ?? 0));
+    if (steps === STEPS.length) {
+      await this.#change('settled', encode(U64, id));
+      return '';
+    }
+    if (this.#own.steps === steps && (await this.#step(id, steps))) return '';
+    const [slowest = self, status] = [...all].find(([, each]) => each?.steps === steps) ?? [];
+    return `${this.#nameOf(slowest)} is at step ${steps + 1} of ${STEPS.length}, ${status?.blocker || STEPS[steps]}`;
+  }
+
+  /** Returns whether the step is done. */
+  async #step(rules: number, steps: number): Promise<boolean> {
+    const blocker = await [() => this.#drainWrites(), () => this.#hintsLeft(), () => this.#compare()][steps]();
+    if (rules === this.#rules.id) this.#own = { rules, steps: steps + Number(blocker === ''), blocker };
+    return blocker === '';
+  }
+
+  async #drainWrites(): Promise<string> {
+    const { disk, table, keyspaces, writes } = this.node;
+    const other = [...this.#rules.wanted].find(([prefix, n]) => n > 0 && keyspaces.of(prefix).n !== n);
+    if (other !== undefined) return `where the strict keys do not have N = ${other[1]}`;
+    if (this.parts.evicts()) return 'where keys are evicted';
+    await new Promise<void>((resolve) =>
+      table.whenUnlocked(
+        () => true,
+        () => writes.whenCompleted(resolve),
+      ),
+    );
+    // This sync also makes the rules durable.
+    return (await disk.sync()) ? '' : 'where the store fails';
+  }
+
+  #hintsLeft(): string {
+    const { keyspaces, routes } = this.node;
+    const moves = keyspaces.ns.some((n) => routes.own(n).some((partition) => routes.placement(partition, n).isMoving));
+    return moves ? 'where partitions move' : this.parts.hasNoHints() ? '' : STEPS[1];
+  }
+
+  async #compare(): Promise<string> {
+    const { disk, peers, replica } = this.node;
+    for (const peer of [...peers.values()]) if (!(await this.parts.compare(peer))) return STEPS[2];
+    if ((await replica.writeDirty()) !== undefined || !(await disk.sync())) return 'where the store fails';
+    for (const n of this.#rules.bootstrapped.keys()) if (!(await this.parts.bootstrap(n))) return 'finding voters';
+    return '';
+  }
+
+  async #publishConfigured(before: Prefixes, now: Prefixes, others: readonly Prefixes[]): Promise<string> {
+    const { disk, hybridClock } = this.node;
+    const wanted = withChanges(this.#rules.wanted, before, now, others);
+    if (!areSame(wanted, this.#rules.wanted)) {
+      await this.#publish(changedRules(this.#rules, this.isAgreed, wanted, hybridClock.next()));
+    }
+    this.#unpublished = undefined;
+    this.#read();
+    disk.put(CONFIGURED, encode(PREFIXES, now));
+    await disk.sync();
+    return '';
+  }
+
+  #publish(rules: StrictRules): Promise<void> {
+    this.node.world.log.info({ prefixes: JSON.stringify([...rules.wanted.keys()]) }, 'the strict keyspaces change');
+    return this.#change('rules', encode(RULES, rules));
+  }
+
+  /** Publishes a change. Nodes that miss it catch up later. */
+  async #change(name: 'rules' | 'settled', text: Buffer): Promise<void> {
+    const publishing = this.parts.replicatedConfig.change(new Map([[name, text]]));
+    this.#read();
+    await publishing;
+  }
+
+  #read(): void {
+    const { state } = this.parts.replicatedConfig;
+    if (state !== this.#configState) {
+      const [rules, agreed] = ['rules', 'settled'].map((name) => state.versions.get(name)?.text);
+      this.#rules = (rules && tryDecode(() => decode(RULES, rules))) ?? NO_RULES;
+      this.#agreedId = (agreed && tryDecode(() => decode(U64, agreed))) ?? 0;
+      this.#configState = state;
+    }
+    if (this.#own.rules !== this.#rules.id) this.#own = { rules: this.#rules.id, steps: 0, blocker: '' };
+    this.isOn = this.#rules.wanted.size + (this.#unpublished?.now.size ?? 0) > 0;
+  }
+
+  #nameOf(id: NodeId): string {
+    const member = this.node.membership.nodes().find((each) => each.id === id);
+    return member === undefined ? id : `${member.host}:${member.port}`;
+  }
+}

@@ -1,0 +1,89 @@
+/**
+ * `INCREX`: increments a number within bounds and optionally sets its expiry. Concurrent increments on different nodes
+ * are summed.
+ */
+
+import { FieldReader, FieldWriter, MalformedFields } from '../bytes/byte-fields.js';
+import { type Decimal, decimalText, parseDecimal, unitsAt } from '../versioning/decimal.js';
+import { applyIncrement } from './increment.js';
+import { type Operation, type OperationUpdate, operate } from './operation.js';
+import { type UpdateOutcome, unchanged } from './update-kind.js';
+
+// Indexes are sent on the wire, so only append.
+const EXPIRIES = ['kept', 'given', 'given if none'] as const;
+
+export interface BoundedIncrement {
+  readonly by: Decimal;
+  readonly isFloat: boolean;
+  readonly min: Decimal;
+  readonly max: Decimal;
+  /** If true, an out-of-range result is clamped to the nearest bound. If false, the number is left unchanged. */
+  readonly saturates: boolean;
+  readonly expiry: (typeof EXPIRIES)[number];
+  /** Unix time in ms, or 0 for no expiry. */
+  readonly expiryMs: number;
+}
+
+const CODE = 8;
+const FLOAT = 1;
+const SATURATES = 2;
+
+/** The response is the new value and the amount added, separated by a space. */
+export function boundedIncrement(update: BoundedIncrement): OperationUpdate {
+  const { by, isFloat, min, max, saturates, expiry, expiryMs } = update;
+  const writer = new FieldWriter().u8((isFloat ? FLOAT : 0) | (saturates ? SATURATES : 0));
+  for (const number of [by, min, max]) writer.text(decimalText(number));
+  return {
+    ...operate(CODE, writer.u8(EXPIRIES.indexOf(expiry)).u64(expiryMs)),
+    notifyAs: { for: isFloat ? 'incrbyfloat' : 'incrby', expiryMs },
+  };
+}
+
+function read(reader: FieldReader): BoundedIncrement {
+  const flags = reader.u8();
+  const [by, min, max] = [readNumber(reader), readNumber(reader), readNumber(reader)];
+  const expiry = EXPIRIES[reader.u8()];
+  if (expiry === undefined) throw new MalformedFields('unknown expiry mode');
+  const [isFloat, saturates] = [(flags & FLOAT) !== 0, (flags & SATURATES) !== 0];
+  return { by, isFloat, min, max, saturates, expiry, expiryMs: reader.u64() };
+}
+
+function readNumber(reader: FieldReader): Decimal {
+  const number = parseDecimal(reader.bytes());
+  if (number === undefined || number === 'infinite') throw new MalformedFields('increment is not a number');
+  return number;
+}
+
+const SCALE = 17;
+const sum = (one: Decimal, other: Decimal): Decimal => ({
+  units: unitsAt(one, SCALE) + unitsAt(other, SCALE),
+  scale: SCALE,
+});
+const isLess = (one: Decimal, other: Decimal): boolean => unitsAt(one, SCALE) < unitsAt(other, SCALE);
+
+export const BOUNDED_INCREMENT: Operation = {
+  bytesMax(args) {
+    const reader = new FieldReader(args);
+    read(reader);
+    reader.end();
+    return 0;
+  },
+  apply({ live, values }, args, env): UpdateOutcome {
+    const { by, isFloat, min, max, saturates, expiry, expiryMs } = read(new FieldReader(args));
+    const current = live[0] ?? values[0];
+    const zero: Decimal = { units: 0n, scale: 0 };
+    // Adding zero reads the current value and checks that it is numeric.
+    const before = applyIncrement(current, { by: zero, isFloat }, env);
+    if (before.refusal !== undefined) return before;
+    const oldValue = parseDecimal(before.previous ?? Buffer.alloc(0));
+    if (oldValue === undefined || oldValue === 'infinite') throw new Error('counter value is not a finite number');
+    const wanted = sum(oldValue, by);
+    const clamped = isLess(wanted, min) ? min : isLess(max, wanted) ? max : wanted;
+    if (clamped !== wanted && !saturates) return unchanged(Buffer.from(`${decimalText(oldValue)} 0`));
+    const added = sum(clamped, { units: -oldValue.units, scale: oldValue.scale });
+    const keeps = expiry === 'kept' || (expiry === 'given if none' && (live[0]?.expiryMs ?? 0) !== 0);
+    const outcome = applyIncrement(current, { by: added, isFloat }, env, keeps ? undefined : expiryMs);
+    if (outcome.refusal !== undefined) return outcome;
+    return { ...outcome, previous: Buffer.from(`${outcome.previous?.toString('latin1')} ${decimalText(added)}`) };
+  },
+};

@@ -1,0 +1,118 @@
+/** The interface that every kind of update implements, with its input and outcome types. */
+
+import type { FieldReader, FieldWriter } from '../bytes/byte-fields.js';
+import type { ActorId } from '../versioning/actor.js';
+import { collectionClock, encodeSeen } from '../versioning/collection.js';
+import type { FoldedSibling } from '../versioning/counter-fold.js';
+import type { Written } from '../versioning/encoded.js';
+import { COLLECTION, LARGE } from '../versioning/kinds.js';
+import type { LargeHeader } from '../versioning/large-collection.js';
+import { decodeHeader } from '../versioning/large-collection.js';
+import { type Dot, isLive, joinClocks, type Sibling, type VersionVector } from '../versioning/object.js';
+
+/** The current contents of a key. All lists are ordered newest first. */
+export interface KeyState {
+  readonly siblings: readonly Sibling[];
+  /** The siblings after merging counters and collections, including deleted and expired values. */
+  readonly values: readonly FoldedSibling[];
+  /** The values that are visible to a read. */
+  readonly live: readonly FoldedSibling[];
+}
+
+/** The state of the local node that an update depends on. */
+export interface UpdateEnv {
+  readonly nowMs: number;
+  /** If set, only the newest value can be visible (see `visibleSibling`). A context still covers all siblings. */
+  readonly newestDecides: boolean;
+  /** The actor that increments are attributed to, which also issues the key's next dot. */
+  readonly actor: ActorId;
+  /**
+   * The epoch for a counter created on a missing key. Undefined if this node cannot be sure that the key is missing.
+   */
+  readonly absentEpoch: Dot | undefined;
+  /** For a large collection, returns each actor's latest element write. */
+  readonly elementsSeen?: () => VersionVector;
+}
+
+/** The result of an update. If `written` is undefined, nothing is written. */
+export interface UpdateOutcome {
+  /** Whether the command should report that the update took effect. */
+  readonly applied: boolean;
+  /** The newest live value before the update, or an operation's response. */
+  readonly previous: Buffer | undefined;
+  /** Error message if the current value does not permit the update. Nothing is written in that case. */
+  readonly refusal?: string;
+  readonly written: readonly Written[] | undefined;
+  readonly context: VersionVector | undefined;
+  /**
+   * Backdates the write by up to this many µs, while keeping it newer than the value it was derived from. Concurrent
+   * writes that the update has not seen then win over it.
+   */
+  readonly backdateUs?: number;
+}
+
+/** Encodes and applies one kind of update, whose data type is `C`. All functions are pure. */
+export interface UpdateKind<C> {
+  /** Identifies the kind in a forwarded request (`forward-message.ts`). Existing codes must not change. */
+  readonly code: number;
+  /** Encodes the update's fields. `isRetry` means that another node may already have applied it. */
+  encode(writer: FieldWriter, update: C, isRetry: boolean): void;
+  /** Throws `MalformedFields`. */
+  decode(reader: FieldReader, isRetry: boolean): C;
+  /** Returns the maximum length of the resulting value. */
+  bytesMax(update: C): number;
+  apply(state: KeyState, update: C, env: UpdateEnv): UpdateOutcome;
+  /**
+   * Applies an update that may already have been applied. Values with a counter up to `sinceCounter` predate the
+   * original request. Returns undefined if the first attempt's outcome, or the correct reply, cannot be determined.
+   */
+  applyRetry(state: KeyState, update: C, env: UpdateEnv, sinceCounter: number): UpdateOutcome | undefined;
+}
+
+export const TOMBSTONE: Written = { tombstone: true, expiryMs: 0, value: Buffer.alloc(0) };
+export const WRONG_TYPE = 'WRONGTYPE Operation against a key holding the wrong kind of value';
+
+/**
+ * Returns the tombstone that replaces all of a key's values. For a collection, it carries the clock of the element
+ * writes that the delete observed.
+ */
+export function tombstoneOf({ values }: KeyState, { elementsSeen }: UpdateEnv): Written {
+  const collection = values.find(({ kind, tombstone }) => !tombstone && (kind === COLLECTION || kind === LARGE));
+  if (collection === undefined) return TOMBSTONE;
+  const { kind, value } = collection;
+  const seen =
+    kind === COLLECTION ? collectionClock(value) : deletionClock(decodeHeader(value), elementsSeen?.() ?? new Map());
+  return { tombstone: true, expiryMs: 0, value: encodeSeen(seen) };
+}
+
+/**
+ * Returns the clock of all writes observed by the deletion of a large collection. `rows` is the clock of its element
+ * rows.
+ */
+export function deletionClock({ hidden, grownFrom }: LargeHeader, rows: VersionVector): VersionVector {
+  return joinClocks(joinClocks(hidden, grownFrom), rows);
+}
+
+export function unchanged(previous: Buffer | undefined): UpdateOutcome {
+  return { applied: false, previous, written: undefined, context: undefined };
+}
+
+export function refused(refusal: string): UpdateOutcome {
+  return { ...unchanged(undefined), refusal };
+}
+
+export function changed(
+  previous: Buffer | undefined,
+  written: readonly Written[] | undefined,
+  context?: VersionVector,
+): UpdateOutcome {
+  return { applied: true, previous, written, context };
+}
+
+export function wasDeletedSince({ siblings }: KeyState, counter: number): boolean {
+  return siblings.some(({ tombstone, dot }) => tombstone && dot.counter > counter);
+}
+
+export function liveSiblings({ siblings }: KeyState, nowMs: number): Sibling[] {
+  return siblings.filter((sibling) => isLive(sibling, nowMs));
+}

@@ -1,0 +1,42 @@
+/**
+ * When a transaction stores a large collection, it stages the element rows before writing the header. The old header
+ * would not hide them, so staged rows use a special actor and are visible only when the header's `hidden` clock is
+ * exactly one below their counter:
+ *
+ * ```
+ *   hidden[actor] = counter - 1    visible
+ *   higher                         superseded
+ *   lower, or no header            staged; deleted if the header never arrives
+ * ```
+ */
+import { type ActorId, actorBytes } from './actor.js';
+import { type Dot, hasSeen, type VersionVector } from './object.js';
+
+/** Prefix of staging actors. No node's random incarnation starts with it. */
+const STAGING_PREFIX = 'ffffffff';
+
+/**
+ * Returns the actor under which `actor` stages rows, given the current header's `hidden` clock. It alternates between
+ * two IDs, so a visible row and a staged row can coexist as siblings, and each staged row replaces the one from two
+ * generations earlier.
+ */
+export function stagingActor(actor: ActorId, hidden: VersionVector): ActorId {
+  const [one, other] = stagingActorsOf(actor);
+  return (hidden.get(one) ?? 0) > (hidden.get(other) ?? 0) ? other : one;
+}
+
+export function stagingActorsOf(actor: ActorId): ActorId[] {
+  let hash = 0x811c9dc5;
+  for (const byte of actorBytes(actor)) hash = Math.imul(hash ^ byte, 0x01000193);
+  return [hash >>> 0, ~hash >>> 0].map((id) => (STAGING_PREFIX + id.toString(16).padStart(8, '0')) as ActorId);
+}
+
+/** Whether a row last written at `dot` is invisible under a header with this `hidden` clock. */
+export function isHidden(hidden: VersionVector, dot: Dot): boolean {
+  return hasSeen(hidden, dot) || awaitsHeader(hidden, dot);
+}
+
+/** Whether the row is staged and its header has not been written yet. */
+export function awaitsHeader(hidden: VersionVector, { actor, counter }: Dot): boolean {
+  return actor[0] === STAGING_PREFIX[0] && actor.startsWith(STAGING_PREFIX) && (hidden.get(actor) ?? 0) < counter - 1;
+}

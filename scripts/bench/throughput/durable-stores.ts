@@ -1,0 +1,179 @@
+/**
+ * The three-node stores that strict mode is compared with, each with a non-pipelining client. All acknowledge a write
+ * once two nodes have it.
+ */
+import { spawn, spawnSync } from 'node:child_process';
+import { mkdirSync } from 'node:fs';
+import { connect } from 'node:http2';
+import { join } from 'node:path';
+import { startAll } from '../../harness/processes/local-nodes.js';
+import { freePorts } from '../../harness/processes/ports.js';
+import { RedisServer } from '../../harness/processes/redis-server.js';
+import { infoFields } from '../../harness/processes/send-command.js';
+import { waitUntil } from '../../harness/processes/wait.js';
+import { requestOf } from '../background/request-pipe.js';
+import { makeCluster } from './bench-cluster.js';
+import { ExpectClient } from './expect-client.js';
+
+const NODES = 3;
+const READY_MS = 60_000;
+const GRPC_HEADER_BYTES = 5;
+
+/** `get` expects the key to hold `value`. Both methods reject on an unexpected reply. */
+export interface StoreClient {
+  set(key: string, value: string): Promise<unknown>;
+  get(key: string, value: string): Promise<unknown>;
+  close(): void;
+}
+
+export interface DurableStore {
+  readonly name: string;
+  readonly pids: () => readonly (number | undefined)[];
+  readonly ready: () => Promise<unknown>;
+  readonly open: () => Promise<StoreClient>;
+  readonly kill: () => void;
+}
+
+export async function cartwheelStore(
+  name: string,
+  nodeArgs: readonly string[],
+  baseDir: string,
+): Promise<DurableStore> {
+  const { nodes } = await makeCluster(
+    'side',
+    { name: name.replaceAll(' ', '-'), nodeCount: NODES, nodeArgs },
+    baseDir,
+    undefined,
+  );
+  return {
+    name,
+    pids: () => nodes.map(({ pid }) => pid),
+    async ready() {
+      await startAll(nodes, READY_MS);
+      for (const { port } of nodes) {
+        const isServed = async () => (await infoFields(port, 'dynamo')).get('strict_state') !== 'turning' || 'not yet';
+        await waitUntil('keys are served', READY_MS, isServed);
+      }
+    },
+    open: () => respClient(nodes[0].port, '', ''),
+    kill() {
+      for (const node of nodes) node.signal('SIGKILL');
+    },
+  };
+}
+
+/**
+ * Redis gives weaker guarantees: `GET` reads only the master, which may have been replaced, and `WAIT` does not wait
+ * for the replica's fsync.
+ */
+export async function redisStore(baseDir: string): Promise<DurableStore> {
+  const ports = await freePorts(NODES);
+  const servers = ports.map((port, at) => {
+    const dir = join(baseDir, `redis-${at}`);
+    mkdirSync(dir);
+    const role = at === 0 ? ['--repl-diskless-sync-delay', '0'] : ['--replicaof', '127.0.0.1', `${ports[0]}`];
+    return RedisServer.launch(port, dir, ['--appendonly', 'yes', '--appendfsync', 'always', ...role]);
+  });
+  const isLinked = async (port: number): Promise<true | string> =>
+    (await infoFields(port, 'replication')).get('master_link_status') === 'up' || 'no link';
+  return {
+    name: 'Redis, WAIT 1, appendfsync always',
+    pids: () => servers.map(({ pid }) => pid),
+    async ready() {
+      await Promise.all(servers.map((server) => server.ready(READY_MS)));
+      for (const port of ports.slice(1)) await waitUntil('a replica follows', READY_MS, () => isLinked(port));
+    },
+    open: () => respClient(ports[0], requestOf('WAIT', '1', '0'), ':[12]\r\n'),
+    kill() {
+      for (const server of servers) server.kill();
+    },
+  };
+}
+
+/** Returns undefined if `etcd` is not on the PATH. */
+export async function etcdStore(baseDir: string): Promise<DurableStore | undefined> {
+  if (spawnSync('etcd', ['--version']).status !== 0) return undefined;
+  const urls = (await freePorts(2 * NODES)).map((port) => `http://127.0.0.1:${port}`);
+  const [forClients, forPeers] = [urls.slice(0, NODES), urls.slice(NODES)];
+  const members = forPeers.map((url, at) => {
+    const options = {
+      name: `m${at}`,
+      'data-dir': join(baseDir, `etcd-${at}`),
+      'listen-client-urls': forClients[at],
+      'advertise-client-urls': forClients[at],
+      'listen-peer-urls': url,
+      'initial-advertise-peer-urls': url,
+      'initial-cluster': forPeers.map((each, number) => `m${number}=${each}`).join(),
+    };
+    return spawn(
+      'etcd',
+      Object.entries(options).map(([name, value]) => `--${name}=${value}`),
+      { stdio: 'ignore' },
+    );
+  });
+  const isReady = (): Promise<true | string> => {
+    const client = grpcClient(forClients[0]);
+    return client
+      .set('ready', 'yes')
+      .then(() => true as const, String)
+      .finally(client.close);
+  };
+  return {
+    name: 'etcd',
+    pids: () => members.map(({ pid }) => pid),
+    ready: () => waitUntil('etcd answers', READY_MS, isReady),
+    open: async () => grpcClient(forClients[0]),
+    kill() {
+      for (const member of members) member.kill('SIGKILL');
+    },
+  };
+}
+
+/** `suffix` is a command sent after each `SET`, and `suffixReply` is a regex for its reply. */
+async function respClient(port: number, suffix: string, suffixReply: string): Promise<StoreClient> {
+  const connection = await ExpectClient.open(port);
+  const done = new RegExp(`^\\+OK\r\n${suffixReply}$`);
+  return {
+    set: (key, value) => connection.send(requestOf('SET', key, value) + suffix, done),
+    get: (key, value) => connection.send(requestOf('GET', key), `$${value.length}\r\n${value}\r\n`),
+    close: () => connection.close(),
+  };
+}
+
+/**
+ * A minimal etcd gRPC client. `PutRequest` starts with key and value, and `RangeRequest` with the key. Each field must
+ * be under 128 bytes.
+ */
+function grpcClient(url: string): StoreClient {
+  const session = connect(url).on('error', () => undefined);
+  const call = (method: string, fields: readonly string[], expected: string): Promise<void> =>
+    new Promise((resolve, reject) => {
+      const message = fields.map((text, at) => String.fromCharCode(((at + 1) << 3) | 2, text.length) + text).join('');
+      const body = Buffer.from('\0'.repeat(GRPC_HEADER_BYTES) + message, 'latin1');
+      body.writeUInt32BE(message.length, 1);
+      const stream = session.request({
+        ':method': 'POST',
+        ':path': `/etcdserverpb.KV/${method}`,
+        'content-type': 'application/grpc',
+        te: 'trailers',
+      });
+      let [response, status]: unknown[] = [''];
+      stream.setEncoding('latin1').on('data', (text: string) => {
+        response += text;
+      });
+      stream.on('trailers', (trailers) => {
+        status = trailers['grpc-status'];
+      });
+      stream
+        .on('error', reject)
+        .on('end', () =>
+          status === '0' && `${response}`.includes(expected) ? resolve() : reject(new Error(`etcd: status ${status}`)),
+        );
+      stream.end(body);
+    });
+  return {
+    set: (key, value) => call('Put', [key, value], ''),
+    get: (key, value) => call('Range', [key], value),
+    close: () => session.destroy(),
+  };
+}

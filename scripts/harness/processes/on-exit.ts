@@ -1,0 +1,5 @@
+/** Runs `cleanUp` when this process exits, including on SIGINT, SIGTERM and SIGHUP. */
+export function onExit(cleanUp: () => void): void {
+  process.on('exit', cleanUp);
+  for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process.on(signal, () => process.exit(1));
+}

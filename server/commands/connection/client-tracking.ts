@@ -1,0 +1,156 @@
+/** `CLIENT TRACKING` and related subcommands: invalidation messages for client-side caching. */
+import type { ClientConnection } from '../../net/connection/connection.js';
+import type { TrackerOptions } from '../../notifications/tracking/tracker.js';
+import { integerOf, keyword } from '../arguments/words.js';
+import type { Call, CommandRow } from '../command.js';
+import { fail, SYNTAX_ERROR } from '../command-error.js';
+import { binary, OK, respond, setOf } from '../reply.js';
+
+const ONE_REDIRECT = 'ERR A client can only redirect to a single other client';
+const NO_REDIRECT_TARGET = 'ERR The client ID you want redirect to does not exist';
+const PREFIX_WITHOUT_BCAST = 'ERR PREFIX option requires BCAST mode to be enabled';
+const OTHER_BCAST =
+  "ERR You can't switch BCAST mode on/off before disabling tracking for this client, and then re-enabling it with a different mode.";
+const OPT_WITH_BCAST = 'ERR OPTIN and OPTOUT are not compatible with BCAST';
+const BOTH_OPTS = "ERR You can't specify both OPTIN mode and OPTOUT mode";
+const OTHER_OPT =
+  "ERR You can't switch OPTIN/OPTOUT mode before disabling tracking for this client, and then re-enabling it with a different mode.";
+const NOT_TRACKING =
+  'ERR CLIENT CACHING can be called only when the client is in tracking mode with OPTIN or OPTOUT mode enabled';
+const YES_WITHOUT_OPTIN = 'ERR CLIENT CACHING YES is only valid when tracking is enabled in OPTIN mode.';
+const NO_WITHOUT_OPTOUT = 'ERR CLIENT CACHING NO is only valid when tracking is enabled in OPTOUT mode.';
+
+interface TrackingOptions {
+  readonly choice: TrackerOptions;
+  readonly prefixes: readonly string[];
+}
+
+/** Parses the options after `ON` or `OFF`. */
+function optionsOf(args: readonly Buffer[], isClient: (id: number) => boolean): TrackingOptions {
+  const words = new Set<string>();
+  const prefixes: string[] = [];
+  let redirect = 0;
+  for (let at = 3; at < args.length; at++) {
+    const word = keyword(args[at]);
+    const value = args[at + 1];
+    if (['BCAST', 'OPTIN', 'OPTOUT', 'NOLOOP'].includes(word)) {
+      words.add(word);
+    } else if (word === 'PREFIX' && value !== undefined) {
+      prefixes.push(value.toString('latin1'));
+      at++;
+    } else if (word === 'REDIRECT' && value !== undefined) {
+      if (redirect !== 0) fail(ONE_REDIRECT);
+      const id = integerOf(value);
+      redirect = Number(id);
+      if (!isClient(redirect)) fail(NO_REDIRECT_TARGET);
+      at++;
+    } else {
+      fail(SYNTAX_ERROR);
+    }
+  }
+  const choice = {
+    redirect,
+    isBroadcast: words.has('BCAST'),
+    isOptIn: words.has('OPTIN'),
+    isOptOut: words.has('OPTOUT'),
+    isNoLoop: words.has('NOLOOP'),
+  };
+  return { choice, prefixes };
+}
+
+/** Returns an error if the options conflict with each other or with the current tracking mode. */
+function trackingError({ tracker }: ClientConnection, { choice, prefixes }: TrackingOptions): string | undefined {
+  const { isBroadcast, isOptIn, isOptOut } = choice;
+  const before = tracker?.options;
+  if (!isBroadcast && prefixes.length > 0) return PREFIX_WITHOUT_BCAST;
+  if (before !== undefined && before.isBroadcast !== isBroadcast) return OTHER_BCAST;
+  if (isBroadcast && (isOptIn || isOptOut)) return OPT_WITH_BCAST;
+  if (isOptIn && isOptOut) return BOTH_OPTS;
+  if ((isOptIn && before?.isOptOut === true) || (isOptOut && before?.isOptIn === true)) return OTHER_OPT;
+  return overlap(prefixes, [...(tracker?.prefixes ?? [])]);
+}
+
+function overlap(prefixes: readonly string[], existing: readonly string[]): string | undefined {
+  for (const [at, prefix] of prefixes.entries()) {
+    const known = existing.find((other) => overlaps(prefix, other));
+    const given = prefixes.slice(at + 1).find((other) => overlaps(prefix, other));
+    const what = known === undefined ? `another provided prefix '${given}'` : `an existing prefix '${known}'`;
+    if (known === undefined && given === undefined) continue;
+    return `ERR Prefix '${prefix}' overlaps with ${what}. Prefixes for a single client must not overlap.`;
+  }
+  return undefined;
+}
+
+function overlaps(a: string, b: string): boolean {
+  return a.startsWith(b) || b.startsWith(a);
+}
+
+function tracking({ server, connection, args, slot }: Call) {
+  const options = optionsOf(args, (id) => server.clients.byId(id) !== undefined);
+  const word = keyword(args[2]);
+  if (word !== 'ON' && word !== 'OFF') fail(SYNTAX_ERROR);
+  const error = word === 'ON' ? trackingError(connection, options) : undefined;
+  if (error !== undefined) fail(error, 'latin1');
+  const done = (): void => respond(slot, OK);
+  if (word === 'OFF') {
+    server.tracking.end(connection);
+    return done();
+  }
+  // Hold later requests until tracking is active, so that no read misses its invalidation.
+  connection.requests.runExclusive(slot, () => {
+    if (connection.isDisconnected) return slot.complete();
+    void server.tracking.begin(connection, options.choice, options.prefixes).then(done);
+  });
+}
+
+function caching({ connection, args, slot }: Call) {
+  const { tracker } = connection;
+  if (tracker === undefined) fail(NOT_TRACKING);
+  const word = keyword(args[2]);
+  if (word !== 'YES' && word !== 'NO') fail(SYNTAX_ERROR);
+  if (word === 'YES' && !tracker.options.isOptIn) fail(YES_WITHOUT_OPTIN);
+  if (word === 'NO' && !tracker.options.isOptOut) fail(NO_WITHOUT_OPTOUT);
+  tracker.hasCachingFlag = true;
+  respond(slot, OK);
+}
+
+function getRedirect({ connection, slot }: Call) {
+  respond(slot, connection.tracker?.options.redirect ?? -1);
+}
+
+function trackingInfo({ connection, slot }: Call) {
+  const { tracker } = connection;
+  respond(slot, {
+    flags: setOf(flagsOf(connection)),
+    redirect: tracker?.options.redirect ?? -1,
+    prefixes: [...(tracker?.prefixes ?? [])].sort().map(binary),
+  });
+}
+
+function flagsOf({ tracker }: ClientConnection): readonly string[] {
+  if (tracker === undefined) return ['off'];
+  const { options, hasCachingFlag, isBroken } = tracker;
+  const flags: readonly (readonly [string, boolean])[] = [
+    ['on', true],
+    ['bcast', options.isBroadcast],
+    ['optin', options.isOptIn],
+    ['caching-yes', options.isOptIn && hasCachingFlag],
+    ['optout', options.isOptOut],
+    ['caching-no', options.isOptOut && hasCachingFlag],
+    ['noloop', options.isNoLoop],
+    ['broken_redirect', isBroken],
+  ];
+  return flags.flatMap(([name, isOn]) => (isOn ? [name] : []));
+}
+
+/** Subcommands of `CLIENT`. */
+export const trackingSubcommands: readonly CommandRow[] = [
+  { name: 'tracking', summary: 'Notifies the client when keys it has read change on any node', run: tracking },
+  { name: 'caching', summary: 'Chooses whether the keys of the next command are tracked', run: caching },
+  {
+    name: 'getredir',
+    summary: 'Returns the id of the client that receives the invalidation messages',
+    run: getRedirect,
+  },
+  { name: 'trackinginfo', summary: 'Returns the tracking settings of this connection', run: trackingInfo },
+];

@@ -1,0 +1,266 @@
+/**
+ * `MULTI`, `EXEC` and `WATCH`. Queued commands run atomically on locked keys (`cluster/executor/`). Their replies are
+ * buffered until the writes have committed.
+ */
+
+import type { Keys } from '../../../cluster/executor/keys.js';
+import type { Failure } from '../../../cluster/failure.js';
+import { REQUESTS_PER_TICK, UNBATCHED_KEYS_MAX } from '../../net/admission/limits.js';
+import type { ClientConnection } from '../../net/connection/connection.js';
+import { WATCHED_BYTES_MAX, WATCHED_KEYS_MAX } from '../../net/connection/limits.js';
+import { ReplySlot } from '../../net/connection/reply-queue.js';
+import { type Outgoing, QueuedRequests, type WatchedKey, WatchedKeys } from '../../net/connection/transaction.js';
+import { repliesSynchronously } from '../../protocol/catalog/described-command.js';
+import type { ReplyBuffer } from '../../protocol/resp/reply-buffer.js';
+import { checkKeys } from '../arguments/key-argument.js';
+import { type CommandRow, type Handler, refuse } from '../command.js';
+import { CommandError, fail } from '../command-error.js';
+import { errorOf } from '../errors.js';
+import { Gather } from '../gather.js';
+import { readRow } from '../key-access.js';
+import { ABSENT_STATE, hasNewElements, isVisible, type KeySnapshot, snapshotKey, stateOf } from '../key-state.js';
+import { type Program, runProgram, type Steps } from '../program.js';
+import { sendAll } from '../pubsub/publish.js';
+import { OK, respond } from '../reply.js';
+import type { Server } from '../server.js';
+import { hasUnnamedKeys, keysOf } from './transaction-keys.js';
+
+const WITHOUT_MULTI = 'ERR EXEC without MULTI';
+const EXEC_ABORT = 'EXECABORT Transaction discarded because of previous errors.';
+const NOT_ATOMIC: Failure = {
+  code: 'Refused',
+  reason: 'a transaction on strict keys can not have commands that name no key, such as FLUSHDB or KEYS',
+};
+
+const multi: Handler = ({ connection, slot }) => {
+  if (connection.transaction !== undefined) fail('ERR MULTI calls can not be nested');
+  connection.transaction = new QueuedRequests();
+  respond(slot, OK);
+};
+
+const discard: Handler = ({ connection, slot }) => {
+  if (connection.transaction === undefined) fail('ERR DISCARD without MULTI');
+  connection.endTransaction();
+  respond(slot, OK);
+};
+
+const exec: Handler = ({ server, connection, args, slot }) => {
+  const { transaction, watched } = connection;
+  const { command } = slot;
+  /** Monitors see `EXEC` after the commands that it runs. */
+  const show = (): void => {
+    if (server.monitors.isOn && command !== undefined) server.monitors.feed(connection, command, args);
+  };
+  if (transaction !== undefined) connection.endTransaction();
+  if (transaction === undefined || transaction.isAborted) {
+    show();
+    return refuse(server, slot, transaction === undefined ? WITHOUT_MULTI : EXEC_ABORT);
+  }
+  const { requests } = transaction;
+  const { keys } = watched;
+  const execReplies = connection.replies.newBuffer();
+  execReplies.resp = slot.resp;
+  // An earlier `WATCH` may still be in flight.
+  const isShort = watched.isComplete && areShort(server, requests);
+  const begin = (): void => {
+    runTransaction(server, connection, execReplies, { requests, watched: keys, isExclusive: !isShort }, (outcome) => {
+      show();
+      if (outcome instanceof CommandError) return refuse(server, slot, outcome.text);
+      if (outcome === 'changed') slot.out.nullArray();
+      else {
+        slot.out.array(requests.length);
+        slot.out.append(execReplies);
+      }
+      execReplies.clear();
+      slot.complete();
+    });
+  };
+  slot.delaysFlush = true;
+  if (isShort) begin();
+  else connection.requests.runExclusive(slot, begin);
+};
+
+/** These commands change connection state or read keys that they do not name. */
+const EXCLUSIVE_COMMANDS: readonly string[] = ['select', 'sort', 'sort_ro'];
+
+/**
+ * Whether the transaction is small, completes synchronously and leaves connection state unchanged. It can then overlap
+ * with the client's other requests, because per-key queues preserve their order.
+ */
+function areShort(server: Server, requests: readonly Buffer[][]): boolean {
+  // Monitors must see a client's commands in order.
+  if (requests.length >= REQUESTS_PER_TICK || server.monitors.isOn) return false;
+  let words = 0;
+  for (const args of requests) {
+    const row = server.commands.resolve(args)?.row;
+    if (row === undefined || EXCLUSIVE_COMMANDS.includes(row.name) || !repliesSynchronously(row)) return false;
+    words += args.length;
+  }
+  return words <= UNBATCHED_KEYS_MAX;
+}
+
+interface Queued {
+  readonly requests: readonly Buffer[][];
+  readonly watched: readonly WatchedKey[];
+  /** Whether the client's later requests wait for the `EXEC` reply. */
+  readonly isExclusive: boolean;
+}
+
+type Outcome = 'done' | 'changed' | CommandError;
+
+/** Runs the commands, unless a watched key has changed. */
+function runTransaction(
+  server: Server,
+  connection: ClientConnection,
+  execReplies: ReplyBuffer,
+  { requests, watched, isExclusive }: Queued,
+  done: (outcome: Outcome) => void,
+): void {
+  let outcome: Outcome = 'done';
+  const outbox: Outgoing[] = [];
+  const finish = (failure?: Failure): void => {
+    if (failure === undefined && outcome === 'done') sendAll(server, outbox);
+    done(failure ? errorOf(failure) : outcome);
+  };
+  const { selected } = connection;
+  const run = (keys: Keys, end: () => void): void => {
+    // Discard earlier output: the transaction is rerun if it needs more keys.
+    execReplies.clear();
+    outbox.length = 0;
+    const begin = (change: Outcome): void => {
+      outcome = change;
+      if (outcome !== 'done') {
+        end();
+        return;
+      }
+      const { selected: later, transaction } = connection;
+      connection.selected = selected;
+      connection.transaction = undefined;
+      connection.session = keys;
+      connection.executing = requests.length;
+      connection.execReplies = execReplies;
+      connection.outbox = outbox;
+      const shouldContinue = (): boolean => keys.requireOwnBatch();
+      runAll(server, connection, execReplies, requests, shouldContinue, () => {
+        connection.executing = 0;
+        connection.execReplies = undefined;
+        connection.outbox = undefined;
+        connection.session = connection.clusterSession;
+        // Restore the state set by requests pipelined after this `EXEC`.
+        connection.transaction = transaction;
+        if (!isExclusive) connection.selected = later;
+        end();
+      });
+    };
+    if (watched.length === 0) begin('done');
+    else runProgram<Outcome>(keys, () => firstChange(server, keys, watched), begin);
+  };
+  const wanted = keysOf(server, connection, requests, watched);
+  if (!hasUnnamedKeys(server, requests)) connection.clusterSession.transact(wanted, run, finish);
+  else if (wanted.some(({ address }) => server.node.strict.covers(address))) finish(NOT_ATOMIC);
+  else run(connection.clusterSession, finish);
+}
+
+/**
+ * Runs the requests sequentially, buffers their replies, then calls `done`. Yields to the event loop after each batch,
+ * or stops there if `shouldContinue` returns false.
+ */
+function runAll(
+  { clock }: Server,
+  connection: ClientConnection,
+  execReplies: ReplyBuffer,
+  requests: readonly Buffer[][],
+  shouldContinue: () => boolean,
+  done: () => void,
+): void {
+  const { replies } = connection;
+  const slot = new ReplySlot({
+    out: execReplies,
+    isNext: () => true,
+    newBuffer: () => execReplies,
+    complete: (answered) => replies.measure(answered),
+  });
+  let next = 0;
+  const resume = (): void => {
+    for (let step = 0; step < REQUESTS_PER_TICK; step++) {
+      const request = requests[next++];
+      if (request === undefined) {
+        done();
+        return;
+      }
+      slot.open(clock.monotonicUs(), execReplies.resp, false, 0);
+      connection.dispatch(request, slot);
+      if (slot.isComplete) continue;
+      slot.onComplete = resume;
+      return;
+    }
+    if (shouldContinue()) setImmediate(resume);
+    else done();
+  };
+  resume();
+}
+
+const watch: Handler = (call) => {
+  const { server, connection, args } = call;
+  if (connection.transaction !== undefined) fail('ERR WATCH inside MULTI is not allowed');
+  checkKeys(call, 1);
+  const { db, selected: number, session, watched } = connection;
+  if (!watched.reserve(args.slice(1))) {
+    fail(`ERR a client may watch ${WATCHED_KEYS_MAX} keys of ${WATCHED_BYTES_MAX} bytes at a time`);
+  }
+  const gather = new Gather<WatchedKey>(call, args.length - 1, (keys) => {
+    for (const key of keys) if (key !== undefined) watched.keys.push(key);
+    return OK;
+  });
+  gather.send((index) => {
+    const address = session.addressOf(db, args[index + 1]);
+    const program: Program<KeySnapshot> = (keys) => snapshotKey(server, keys, address);
+    runProgram(session, program, (mark) => {
+      if (mark instanceof CommandError) gather.arrived(index, mark.failure, undefined);
+      else gather.arrived(index, undefined, { number, address, ...mark });
+    });
+  });
+};
+
+const unwatch: Handler = ({ connection, slot }) => {
+  connection.watched = new WatchedKeys();
+  respond(slot, OK);
+};
+
+/** Whether a watched key has changed. */
+function* firstChange(server: Server, keys: Keys, watched: readonly WatchedKey[]): Steps<Outcome> {
+  for (const { number, address, state, timestamp } of watched) {
+    const dbNow = keys.storedDatabase(number);
+    const object = yield* readRow(keys, address.in(dbNow));
+    const now = stateOf(server, address, object);
+    // A key that was and still is missing is unchanged, even if `SWAPDB` or a reaped tombstone altered its state.
+    const isStillMissing = (dbNow !== address.db || now === ABSENT_STATE) && !isVisible(now) && !isVisible(state);
+    if (now !== state && !isStillMissing) return 'changed';
+    if (hasNewElements(keys, address.in(dbNow), object, { state, timestamp })) return 'changed';
+  }
+  return 'done';
+}
+
+export const transactionCommands: readonly CommandRow[] = [
+  { name: 'multi', summary: 'Start queuing commands for EXEC to run atomically', run: multi },
+  {
+    name: 'exec',
+    complexity: 'Depends on commands in the transaction',
+    summary: 'Run the queued commands atomically',
+    isShown: 'by itself',
+    run: exec,
+  },
+  {
+    name: 'discard',
+    complexity: 'O(N), when N is the number of queued commands',
+    summary: 'Discard the commands queued since MULTI',
+    run: discard,
+  },
+  {
+    name: 'watch',
+    complexity: 'O(1) for every key.',
+    summary: 'Make EXEC run nothing if one of the keys has changed',
+    run: watch,
+  },
+  { name: 'unwatch', summary: 'Forget the watched keys', run: unwatch },
+];

@@ -1,0 +1,139 @@
+/** Hash field expiry, as in Redis 7.4. */
+import type { KeyCall } from '../../datatypes/key-type.js';
+import { HASH, type Keyed } from '../../datatypes/keyed.js';
+import { keyword, parseInt64 } from '../arguments/words.js';
+import type { CommandRow } from '../command.js';
+import { NOT_AN_INTEGER } from '../command-error.js';
+import { onKey } from '../on-key.js';
+
+const NO_FIELD = -2;
+const NO_EXPIRY = -1;
+const UNCHANGED = 0;
+const CHANGED = 1;
+const DELETED = 2;
+
+/** Expiry value of a field without a TTL. */
+const NEVER = 0;
+/** Later times are refused, as in Redis. */
+const LATEST_MS = 2n ** 46n - 1n;
+const NOT_POSITIVE = 'ERR Number of fields must be a positive integer';
+const NOT_ABOVE_ZERO = 'ERR Parameter `numFields` should be greater than 0';
+
+/** The conditions under which `HEXPIRE` sets a new expiry. */
+const CONDITIONS: Readonly<Record<string, ((currentMs: number, newMs: number) => boolean) | undefined>> = {
+  NX: (currentMs) => currentMs === NEVER,
+  XX: (currentMs) => currentMs !== NEVER,
+  GT: (currentMs, newMs) => currentMs !== NEVER && newMs > currentMs,
+  LT: (currentMs, newMs) => currentMs === NEVER || newMs < currentMs,
+};
+
+const EACH_FIELD = 'O(N) where N is the number of specified fields';
+
+interface Units {
+  readonly msInUnit: 1 | 1000;
+  /** True for a Unix timestamp, false for a TTL. */
+  readonly isAbsolute: boolean;
+}
+
+/** The expiry options of `HGETEX` and `HSETEX`. */
+export const FIELD_EXPIRY_OPTIONS: ReadonlyMap<string, Units> = new Map([
+  ['EX', { msInUnit: 1000, isAbsolute: false }],
+  ['PX', { msInUnit: 1, isAbsolute: false }],
+  ['EXAT', { msInUnit: 1000, isAbsolute: true }],
+  ['PXAT', { msInUnit: 1, isAbsolute: true }],
+]);
+
+const COMMAND_UNITS: readonly (readonly [expire: string, time: string, units: Units, about: string])[] = [
+  ['hexpire', 'httl', { msInUnit: 1000, isAbsolute: false }, 'in seconds from now on'],
+  ['hpexpire', 'hpttl', { msInUnit: 1, isAbsolute: false }, 'in milliseconds from now on'],
+  ['hexpireat', 'hexpiretime', { msInUnit: 1000, isAbsolute: true }, 'as a UNIX timestamp'],
+  ['hpexpireat', 'hpexpiretime', { msInUnit: 1, isAbsolute: true }, 'as a UNIX timestamp in milliseconds'],
+];
+
+/** Parses a trailing `FIELDS count field…` at index `at`. Returns the fields or an error message. */
+export function fieldsAt(args: readonly Buffer[], at: number, badCount = NOT_POSITIVE): readonly string[] | string {
+  if (keyword(args[at]) !== 'FIELDS') {
+    return 'ERR Mandatory argument FIELDS is missing or not at the right position';
+  }
+  const count = parseInt64(args[at + 1]) ?? 0n;
+  if (count < 1n) return badCount;
+  const fields = args.slice(at + 2);
+  if (count !== BigInt(fields.length)) return 'ERR The `numfields` parameter must match the number of arguments';
+  return fields.map((field) => field.toString('latin1'));
+}
+
+/** Writes one integer per field, or returns an error message. Calls `resultOf` only for existing fields. */
+function replyPerField(
+  hash: Keyed,
+  { args, out }: KeyCall,
+  at: number,
+  badCount: string,
+  resultOf: (field: string, expiryMs: number) => number,
+): string | undefined {
+  const fields = fieldsAt(args, at, badCount);
+  if (typeof fields === 'string') return fields;
+  out.array(fields.length);
+  for (const field of fields) {
+    out.integer(hash.has(field) ? resultOf(field, hash.expiryMs(field)) : NO_FIELD);
+  }
+  return undefined;
+}
+
+/** Returns the absolute expiry in ms, or an error message for the command `name`. */
+export function readTime(argument: Buffer, units: Units, nowMs: number, name: Buffer): number | string {
+  const time = parseInt64(argument);
+  if (time === undefined) return NOT_AN_INTEGER;
+  if (time < 0n) return 'ERR invalid expire time, must be >= 0';
+  const expiryMs = time * BigInt(units.msInUnit) + BigInt(units.isAbsolute ? 0 : nowMs);
+  if (expiryMs <= LATEST_MS) return Number(expiryMs);
+  return `ERR invalid expire time in '${name.toString('latin1').toLowerCase()}' command`;
+}
+
+function expireRow(name: string, units: Units, about: string): CommandRow {
+  return onKey(HASH, {
+    name,
+    summary: `Set when fields of a hash expire, ${about}`,
+    complexity: EACH_FIELD,
+    run(hash, call) {
+      const { args, nowMs } = call;
+      const newMs = readTime(args[2], units, nowMs, args[0]);
+      if (typeof newMs === 'string') return newMs;
+      const isMet = CONDITIONS[keyword(args[3])];
+      return replyPerField(hash, call, isMet === undefined ? 3 : 4, NOT_ABOVE_ZERO, (field, currentMs) => {
+        if (isMet?.(currentMs, newMs) === false) return UNCHANGED;
+        if (newMs <= nowMs) return hash.delete(field) ? DELETED : NO_FIELD;
+        hash.expire(field, newMs);
+        return CHANGED;
+      });
+    },
+  });
+}
+
+function timeRow(name: string, { msInUnit, isAbsolute }: Units, about: string): CommandRow {
+  return onKey(HASH, {
+    name,
+    summary: `Get when fields of a hash expire, ${about}`,
+    complexity: EACH_FIELD,
+    run: (hash, call) =>
+      replyPerField(hash, call, 2, NOT_POSITIVE, (_field, currentMs) =>
+        currentMs === NEVER ? NO_EXPIRY : Math.ceil((currentMs - (isAbsolute ? 0 : call.nowMs)) / msInUnit),
+      ),
+  });
+}
+
+/** `HEXPIRE`, `HTTL` and similar commands. */
+export const fieldExpiryCommands: readonly CommandRow[] = [
+  ...COMMAND_UNITS.map(([expire, , units, about]) => expireRow(expire, units, about)),
+  ...COMMAND_UNITS.map(([, time, units, about]) => timeRow(time, units, about)),
+  onKey(HASH, {
+    name: 'hpersist',
+    summary: 'Remove the expiry from fields of a hash',
+    complexity: EACH_FIELD,
+    run: (hash, call) =>
+      replyPerField(hash, call, 2, NOT_POSITIVE, (field, currentMs) => {
+        if (currentMs === NEVER) return NO_EXPIRY;
+        hash.expire(field, NEVER);
+        return CHANGED;
+      }),
+  }),
+];

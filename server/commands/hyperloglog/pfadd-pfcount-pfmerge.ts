@@ -1,0 +1,115 @@
+/** `PFADD`, `PFCOUNT` and `PFMERGE`. */
+
+import type { Address } from '../../../cluster/ring/address.js';
+import { WRONG_TYPE } from '../../../cluster/updates/update-kind.js';
+import type { ObjectBytes } from '../../../cluster/versioning/codec.js';
+import { REGISTERS } from '../../datatypes/hyperloglog/registers.js';
+import { STRING } from '../../datatypes/key-type.js';
+import { checkKeys, keysAt } from '../arguments/key-argument.js';
+import type { CommandRow, Handler } from '../command.js';
+import { fail } from '../command-error.js';
+import { callFunction, type FunctionCall, functionOf } from '../function-call.js';
+import { Gather } from '../gather.js';
+import { decodeAs, readRow } from '../key-access.js';
+import { onKey } from '../on-key.js';
+import { runAtomically } from '../program.js';
+import { encoded } from '../reply.js';
+import type { Server } from '../server.js';
+import { estimatedCount } from './estimate.js';
+import { Sketch } from './sketch.js';
+
+/** Returns the key's sketch, an error message, or undefined if the key is missing. */
+function sketchIn(server: Server, address: Address, object: ObjectBytes | undefined): Sketch | string | undefined {
+  const text = decodeAs(server, address, object, STRING);
+  return text === undefined ? WRONG_TYPE : text.value && Sketch.of(text.value, text.siblings);
+}
+
+const count: Handler = (call) => {
+  const { server, connection, args } = call;
+  checkKeys(call, 1);
+  const { db, session } = connection;
+  const union = new Uint8Array(REGISTERS);
+  let singleCount = 0n;
+  const gather = new Gather<string>(call, args.length - 1, (errors) => {
+    for (const error of errors) if (error !== undefined) fail(error);
+    return args.length === 2 ? singleCount : estimatedCount(union);
+  });
+  gather.send((index) => {
+    const address = session.addressOf(db, args[index + 1]);
+    session.get(address, index, (at, failure, object) => {
+      const sketch = sketchIn(server, address, object);
+      server.statistics.countLookup(sketch !== undefined);
+      if (sketch instanceof Sketch) {
+        if (args.length === 2) singleCount = sketch.count();
+        else sketch.mergeInto(union);
+      }
+      gather.arrived(at, failure, typeof sketch === 'string' ? sketch : undefined);
+    });
+  });
+};
+
+/** Merges all keys into the first one. */
+const merge: Handler = (call) => {
+  const addresses = keysAt(call, 1);
+  runAtomically(call, addresses, function* (keys) {
+    const registers = Buffer.alloc(REGISTERS);
+    let isDense = false;
+    for (const address of addresses) {
+      const sketch = sketchIn(call.server, address, yield* readRow(keys, address));
+      if (typeof sketch === 'string') fail(sketch);
+      sketch?.mergeInto(registers);
+      isDense ||= sketch?.isDense === true;
+      yield;
+    }
+    const request: FunctionCall = [functionOf(hyperloglogCommands, 'pfmerge'), registers, isDense ? 'dense' : 'sparse'];
+    return encoded(yield* callFunction(keys, addresses[0], request));
+  });
+};
+
+export const hyperloglogCommands: readonly CommandRow[] = [
+  onKey(STRING, {
+    name: 'pfadd',
+    summary: 'Add elements to a HyperLogLog, which counts different ones without keeping them',
+    takesMany: true,
+    run(text, { args, out }) {
+      const sketch = text.value === undefined ? Sketch.empty() : Sketch.of(text.value, text.siblings);
+      if (typeof sketch === 'string') return sketch;
+      let isChanged = text.value === undefined;
+      for (const element of args.slice(2)) isChanged = sketch.add(element) || isChanged;
+      if (isChanged) text.set(sketch.serialize());
+      out.integer(isChanged ? 1 : 0);
+      return undefined;
+    },
+  }),
+  {
+    name: 'pfcount',
+    keys: {
+      first: 1,
+      last: -1,
+      step: 1,
+      flags: ['RW', 'access'],
+      notes: 'RW because it may change the internal representation of the key, and propagate to replicas',
+    },
+    complexity:
+      'O(1) with a very small average constant time when called with a single key. O(N) with N being the number of keys, and much bigger constant times, when called with multiple keys.',
+    summary: 'Estimate how many different elements were added to HyperLogLogs, with an error of 0.81 %',
+    run: count,
+  },
+  {
+    ...onKey(STRING, {
+      name: 'pfmerge',
+      complexity: 'O(N) to merge N HyperLogLogs, but with high constant times.',
+      summary: 'Atomically merge HyperLogLogs into one',
+      // Runs on the target key, with the registers and encoding computed by `merge` as arguments.
+      run(text, { args: [, , registers, form], out }) {
+        const sketch = text.value === undefined ? Sketch.empty() : Sketch.of(text.value, text.siblings);
+        if (typeof sketch === 'string') return sketch;
+        sketch.merge(registers, form.toString() === 'dense');
+        text.set(sketch.serialize());
+        out.ok();
+        return undefined;
+      },
+    }),
+    run: merge,
+  },
+];

@@ -1,0 +1,102 @@
+/** Commands for keys of any type: deletion, existence, type. */
+
+import type { Keys, ModifyDone } from '../../../cluster/executor/keys.js';
+import type { Failure } from '../../../cluster/failure.js';
+import type { Address } from '../../../cluster/ring/address.js';
+import { checkKeys, keyAt } from '../arguments/key-argument.js';
+import type { CommandRow, Handler } from '../command.js';
+import { respondWith } from '../errors.js';
+import { Gather } from '../gather.js';
+import { DELETE } from '../key-access.js';
+import { simple } from '../reply.js';
+import type { Server } from '../server.js';
+import { oneIfApplied, updateKey } from '../single-key.js';
+import { visibleType } from '../visible-sibling.js';
+
+const del: Handler = (call) => {
+  const { connection, args } = call;
+  if (args.length === 2) return updateKey(call, DELETE, oneIfApplied);
+  checkKeys(call, 1);
+  const { db, session } = connection;
+  let deleted = 0;
+  const gather = new Gather<undefined>(call, args.length - 1, () => deleted);
+  const arrived: ModifyDone<number> = (index, failure, applied) => {
+    if (applied) deleted++;
+    gather.arrived(index, failure, undefined);
+  };
+  gather.send((index) => {
+    const address = session.addressOf(db, args[index + 1]);
+    session.modify(address, DELETE, index, arrived);
+  });
+};
+
+/**
+ * Looks up a key's type, which is undefined if the key is missing. Avoids re-encoding a collection that a transaction
+ * has loaded.
+ */
+function readType(
+  server: Server,
+  keys: Keys,
+  address: Address,
+  done: (failure?: Failure, type?: string) => void,
+): void {
+  const found: typeof done = (failure, type) => {
+    if (failure === undefined) server.statistics.countLookup(type !== undefined);
+    done(failure, type);
+  };
+  const live = keys.liveType?.(address);
+  if (live !== undefined) found(undefined, live);
+  else keys.get(address, undefined, (_state, failure, object) => found(failure, visibleType(server, address, object)));
+}
+
+const exists: Handler = (call) => {
+  const { server, connection, args } = call;
+  if (args.length === 2) {
+    return readType(server, connection.session, keyAt(call, 1), (failure, found) =>
+      respondWith(call, failure, () => (found ? 1 : 0)),
+    );
+  }
+  checkKeys(call, 1);
+  const { db, session } = connection;
+  const gather = new Gather<string>(
+    call,
+    args.length - 1,
+    (types) => types.filter((type) => type !== undefined).length,
+  );
+  gather.send((at) => {
+    readType(server, session, session.addressOf(db, args[at + 1]), (failure, type) =>
+      gather.arrived(at, failure, type),
+    );
+  });
+};
+
+const type: Handler = (call) => {
+  readType(call.server, call.connection.session, keyAt(call, 1), (failure, found) =>
+    respondWith(call, failure, () => simple(found ?? 'none')),
+  );
+};
+
+const PER_KEY = 'O(N) where N is the number of keys that will be removed.';
+
+export const keyCommands: readonly CommandRow[] = [
+  {
+    name: 'del',
+    complexity: PER_KEY,
+    summary: 'Delete keys, with all siblings that a read of R replicas finds',
+    run: del,
+  },
+  { name: 'unlink', complexity: PER_KEY, summary: 'Delete keys; the same as DEL', run: del },
+  {
+    name: 'exists',
+    complexity: 'O(N) where N is the number of keys to check.',
+    summary: 'Count how many of the given keys exist',
+    run: exists,
+  },
+  {
+    name: 'touch',
+    complexity: 'O(N) where N is the number of keys that will be touched.',
+    summary: 'Count how many of the given keys exist. Reads are not recorded',
+    run: exists,
+  },
+  { name: 'type', summary: 'Get the type of the value stored at a key', run: type },
+];

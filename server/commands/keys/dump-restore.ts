@@ -1,0 +1,241 @@
+/** `DUMP` and `RESTORE`: values in the formats of Redis and Valkey. */
+
+import type { Work } from '../../../cluster/collections/key-command.js';
+import { runToCompletion } from '../../../cluster/collections/key-command.js';
+import type { Keys } from '../../../cluster/executor/keys.js';
+import type { Address } from '../../../cluster/ring/address.js';
+import type { Sibling } from '../../datatypes/rdb/file-parser.js';
+import { decodeForRestore, type RestoredValue } from '../../datatypes/rdb/restored-value.js';
+import type { PayloadError } from '../../datatypes/rdb/value-payload.js';
+import { WRITTEN_TYPES } from '../../datatypes/rdb/value-types.js';
+import { RDB_VERSION } from '../../datatypes/rdb/versioned-payload.js';
+import { replaceCollection } from '../../datatypes/replace-collection.js';
+import { absoluteExpiryMs } from '../arguments/expiry.js';
+import { keyAt } from '../arguments/key-argument.js';
+import { integerOf, keyword, parseInt64 } from '../arguments/words.js';
+import type { Call, CommandRow, Handler } from '../command.js';
+import { asCommandError, CommandError, fail, NOT_AN_INTEGER, SYNTAX_ERROR, wrongArity } from '../command-error.js';
+import { DELETE, putString, readRow, update } from '../key-access.js';
+import { type Program, runAtomically, runDirectly, type Steps } from '../program.js';
+import { OK, type Reply } from '../reply.js';
+import type { Server } from '../server.js';
+import { EMPTY_CONTEXT, setIfAbsent } from '../strings/put-string.js';
+import { hasVisibleValue, keepsSiblings } from '../visible-sibling.js';
+import { copyCollection } from './copy-collection.js';
+import { dumpVersion } from './dump-version.js';
+import { readDumped } from './read-dumped.js';
+
+const BUSY_KEY = 'BUSYKEY Target key name already exists.';
+const BAD_VERSION = `ERR VERSION must be an RDB version from ${RDB_VERSION.redis70} to ${RDB_VERSION.redis88}`;
+const ONLY_STRINGS = 'ERR only strings have siblings';
+const STRICT_SIBLINGS = 'ERR the key has siblings, which a strict keyspace can not store';
+const FREQ_MAX = 255n;
+const FIRST_OPTION = 4;
+const NEVER = 0;
+const EXPIRED = 1;
+/** `RESTORE … REPLACE` writes collections up to this size without reading the key first. */
+const BLIND_WRITE_ELEMENTS_MAX = 512;
+/** Larger collection payloads are parsed incrementally, with the key locked. */
+const SYNC_PARSE_BYTES_MAX = 32 * 1024;
+const PAYLOAD_ERRORS: Readonly<Record<Exclude<PayloadError, 'too long'>, string>> = {
+  footer: 'ERR DUMP payload version or checksum are wrong',
+  data: 'ERR Bad data format',
+  module: 'ERR Bad data format: this is the value of a module, and there are no modules here',
+  'unknown type': 'ERR Bad data format: values of this type are not known here',
+};
+
+const dump: Handler = (call) => {
+  const { server, slot, args } = call;
+  const hasVersion = args.length === 4 && keyword(args[2]) === 'VERSION';
+  if (args.length !== 2 && !hasVersion) fail(wrongArity('dump'));
+  const address = keyAt(call, 1);
+  if (hasVersion) {
+    const version = Number(parseInt64(args[3]));
+    if (!(version >= RDB_VERSION.redis70 && version <= RDB_VERSION.redis88)) fail(BAD_VERSION);
+    return runDirectly(call, (keys) => dumpVersion(call, keys, address, version));
+  }
+  runDirectly(call, function* (keys) {
+    const { dumped } = yield* readDumped(server, keys, address);
+    server.statistics.countLookup(dumped !== undefined);
+    slot.readBytes = dumped?.payload.length ?? 0;
+    return dumped?.payload;
+  });
+};
+
+interface RestoreOptions {
+  readonly replaces: boolean;
+  readonly isAbsolute: boolean;
+  /** Older concurrent values, newest first. */
+  readonly siblings: readonly Sibling[];
+}
+
+/** `IDLETIME` and `FREQ` are validated but ignored. */
+function parseOptions(args: readonly Buffer[]): RestoreOptions {
+  let replaces = false;
+  let isAbsolute = false;
+  const siblings: Sibling[] = [];
+  let given: 'IDLETIME' | 'FREQ' | undefined;
+  for (let i = FIRST_OPTION; i < args.length; i++) {
+    const word = keyword(args[i]);
+    const hasValue = i + 1 < args.length;
+    if (word === 'REPLACE') {
+      replaces = true;
+    } else if (word === 'ABSTTL') {
+      isAbsolute = true;
+    } else if (word === 'SIBLING' && i + 2 < args.length) {
+      const expiryMs = Number(parseInt64(args[i + 2]));
+      if (!(expiryMs >= 0 && expiryMs <= Number.MAX_SAFE_INTEGER)) fail(NOT_AN_INTEGER);
+      siblings.push({ value: args[i + 1], expiryMs });
+      i += 2;
+    } else if ((word === 'IDLETIME' || word === 'FREQ') && hasValue && (given === undefined || given === word)) {
+      const value = integerOf(args[++i]);
+      if (word === 'IDLETIME' && value < 0n) fail('ERR Invalid IDLETIME value, must be >= 0');
+      if (word === 'FREQ' && (value < 0n || value > FREQ_MAX)) fail('ERR Invalid FREQ value, must be >= 0 and <= 255');
+      given = word;
+    } else {
+      fail(SYNTAX_ERROR);
+    }
+  }
+  return { replaces, isAbsolute, siblings };
+}
+
+const restore: Handler = (call) => {
+  const { server, connection, args } = call;
+  const address = keyAt(call, 1);
+  const options = parseOptions(args);
+  const { replaces } = options;
+  if (options.siblings.length > 0) return restoreSiblings(call, address, options);
+  function* parse(): Work<Restorable | CommandError> {
+    try {
+      return yield* parseRestore(server, args, options);
+    } catch (thrown) {
+      return asCommandError(thrown);
+    }
+  }
+  if (args[3].length > SYNC_PARSE_BYTES_MAX && args[3][0] !== WRITTEN_TYPES.string) {
+    return runAtomically(call, [address], function* (tx) {
+      return yield* restoreKey(server, tx, address, yield* parse(), replaces);
+    });
+  }
+  const given = runToCompletion(parse());
+  // Charge the parse to the time slice: it is slower than most commands, and thousands of payloads may be pipelined.
+  connection.context.scheduler.recordReply(server.clock.monotonicUs());
+  const program: Program = (keys) => restoreKey(server, keys, address, given, replaces);
+  // A string takes one update or one put, so it needs no transaction.
+  if (given instanceof CommandError || given.value.type === 'string') runDirectly(call, program);
+  // Read the key first: if it is missing, a large collection's elements can be written directly to their own rows.
+  else if (!replaces || given.value.count > BLIND_WRITE_ELEMENTS_MAX) runAtomically(call, [address], program);
+  else runAtomically(call, [], program, [address]);
+};
+
+/** `RESTORE … SIBLING value expiry …`: writes the payload's string and its older siblings atomically. */
+function restoreSiblings(call: Call, address: Address, options: RestoreOptions): void {
+  const { server, args } = call;
+  if (server.node.strict.covers(address)) fail(STRICT_SIBLINGS);
+  const given = runToCompletion(parseRestore(server, args, options));
+  if (given.value.type !== 'string') fail(ONLY_STRINGS);
+  const max = server.config.valueMaxLen;
+  if (options.siblings.some(({ value }) => value.length > max)) fail(tooLong(max));
+  // An expired newest value is written too: with reconcile=newest it must go on hiding the older ones.
+  const siblings = [{ value: given.value.text, expiryMs: given.expiryMs ?? EXPIRED }, ...options.siblings];
+  runAtomically(call, [address], function* (tx) {
+    if (!options.replaces && hasVisibleValue(server, address, yield* readRow(tx, address))) fail(BUSY_KEY);
+    // The oldest sibling replaces the current value. The others use an empty context, so they become its siblings.
+    for (const [index, { value, expiryMs }] of siblings.toReversed().entries()) {
+      yield* putString(tx, address, index === 0 ? undefined : EMPTY_CONTEXT, value, expiryMs);
+      yield;
+    }
+    return OK;
+  });
+}
+
+function tooLong(max: number): string {
+  return `ERR value is longer than ${max} bytes (value-max-len)`;
+}
+
+interface Restorable {
+  readonly value: RestoredValue;
+  /** Absolute expiry in ms, or 0 for none. Undefined if it has passed or overflows. */
+  readonly expiryMs: number | undefined;
+}
+
+/** Decodes the payload and TTL of `RESTORE`. */
+function* parseRestore(server: Server, args: readonly Buffer[], { isAbsolute }: RestoreOptions): Work<Restorable> {
+  const ttl = integerOf(args[2]);
+  if (ttl < 0n) fail('ERR Invalid TTL value, must be >= 0');
+  const max = server.config.valueMaxLen;
+  const given = yield* decodeForRestore(args[3], max, server.clock.nowMs());
+  if (given === 'too long') fail(tooLong(max));
+  if (typeof given === 'string') fail(PAYLOAD_ERRORS[given]);
+  const nowMs = server.clock.nowMs();
+  if (given.type !== 'string' && given.isExpired) return { value: given, expiryMs: undefined };
+  if (ttl === 0n) return { value: given, expiryMs: NEVER };
+  const expiryMs = absoluteExpiryMs(ttl, 'milliseconds', isAbsolute, nowMs);
+  return { value: given, expiryMs: expiryMs !== undefined && expiryMs > nowMs ? expiryMs : undefined };
+}
+
+function* restoreKey(
+  server: Server,
+  keys: Keys,
+  address: Address,
+  given: Restorable | CommandError,
+  replaces: boolean,
+): Steps<Reply> {
+  if (given instanceof CommandError || given.expiryMs === undefined) {
+    // As in Redis, an existing key is reported before wrong arguments.
+    if (!replaces && hasVisibleValue(server, address, yield* readRow(keys, address))) fail(BUSY_KEY);
+    if (given instanceof CommandError) throw given;
+    // The new value has already expired, so only delete the old one, as Redis does.
+    if (replaces) yield* update(keys, address, DELETE);
+    return OK;
+  }
+  const { value, expiryMs } = given;
+  if (value.type !== 'string') {
+    return (yield* copyCollection(keys, address, { ...value, expiryMs }, replaces, () => true)) ? OK : fail(BUSY_KEY);
+  }
+  const set = setIfAbsent(server, address, value.text, expiryMs);
+  if (!replaces) return (yield* update(keys, address, set)) ? OK : fail(BUSY_KEY);
+  // Replacing all siblings needs a read-modify-write: an update without a context supersedes every version it reads.
+  if (keepsSiblings(server, address)) yield* update(keys, address, { ...set, condition: 'always', context: undefined });
+  else yield* putString(keys, address, undefined, value.text, expiryMs);
+  return OK;
+}
+
+export const dumpCommands: readonly CommandRow[] = [
+  {
+    name: 'dump',
+    complexity:
+      'O(1) to access the key and additional O(N*M) to serialize it, where N is the number of Redis objects composing the value and M their average size. For small string values the time complexity is thus O(1)+O(1*M) where M is small, so simply O(1).',
+    summary:
+      'Return the value of a key in the format of an RDB file, which Redis 7.0 restores; with VERSION also its expiry and siblings',
+    arity: -2,
+    extraArguments: [{ name: 'rdb-version', type: 'integer', token: 'VERSION', flags: ['optional'] }],
+    run: dump,
+  },
+  {
+    name: 'restore',
+    complexity:
+      'O(1) to create the new key and additional O(N*M) to reconstruct the serialized value, where N is the number of Redis objects composing the value and M their average size. For small string values the time complexity is thus O(1)+O(1*M) where M is small, so simply O(1). However for sorted set values the complexity is O(N*M*log(N)) because inserting values into sorted sets is O(log(N)).',
+    summary: 'Create a key from what DUMP returned, here, in Redis up to 8.8 or in Valkey up to 9.1',
+    extraArguments: [
+      {
+        name: 'sibling',
+        type: 'block',
+        token: 'SIBLING',
+        flags: ['optional', 'multiple', 'multiple_token'],
+        arguments: [
+          { name: 'value', type: 'string' },
+          { name: 'unix-time-milliseconds', type: 'unix-time' },
+        ],
+      },
+    ],
+    onKey: replaceCollection,
+    run: restore,
+  },
+  {
+    name: 'restore-asking',
+    isForSystem: true,
+    summary: 'RESTORE, as MIGRATE of a node of a Redis Cluster sends it',
+    run: restore,
+  },
+];

@@ -1,0 +1,121 @@
+/** `RENAME`, `RENAMENX`, `COPY` and `MOVE`. Each is atomic across both keys. */
+
+import type { Keys } from '../../../cluster/executor/keys.js';
+import type { Address } from '../../../cluster/ring/address.js';
+import { decodeObject } from '../../../cluster/versioning/codec.js';
+import { foldSiblings } from '../../../cluster/versioning/folded.js';
+import { isLive } from '../../../cluster/versioning/object.js';
+import { storedDatabaseOf } from '../arguments/database-argument.js';
+import { keyAt } from '../arguments/key-argument.js';
+import { keyword } from '../arguments/words.js';
+import type { Call, CommandRow, Handler } from '../command.js';
+import { fail, NO_SUCH_KEY, SYNTAX_ERROR } from '../command-error.js';
+import { DELETE, putString, readRow, update } from '../key-access.js';
+import { runAtomically, type Steps } from '../program.js';
+import { OK, type Reply } from '../reply.js';
+import type { Server } from '../server.js';
+import { contextOfPlainPut, EMPTY_CONTEXT, setIfAbsent } from '../strings/put-string.js';
+import { hasVisibleValue, keepsSiblings } from '../visible-sibling.js';
+import { copyCollection } from './copy-collection.js';
+
+const SAME_OBJECT = 'ERR source and destination objects are the same';
+
+/** The outcome: done, no value under the old key, or the new key already exists. */
+type Outcome = 'done' | 'no source' | 'not free';
+
+interface Transfer {
+  readonly source: Address;
+  readonly target: Address;
+  /** Whether the new key may already exist. */
+  readonly replaces: boolean;
+  readonly keepsSource: boolean;
+}
+
+function run(call: Call, transfer: Transfer, reply = (outcome: Outcome): Reply => (outcome === 'done' ? 1 : 0)): void {
+  const { server, connection } = call;
+  // In an `EXEC` or a script, a later command may change the source.
+  const isLast = connection.usesClusterSession && connection.executing === 0;
+  runAtomically(call, [transfer.source, transfer.target], function* (tx) {
+    return reply(yield* transferKey(server, tx, transfer, isLast));
+  });
+}
+
+function* transferKey(server: Server, tx: Keys, transfer: Transfer, isLast: boolean): Steps<Outcome> {
+  const { source, target, replaces, keepsSource } = transfer;
+  if (source.name === target.name) {
+    if (!hasVisibleValue(server, source, yield* readRow(tx, source))) return 'no source';
+    return replaces ? 'done' : 'not free';
+  }
+  const open = tx.openKey(source);
+  if (open?.live.type.name === undefined) return yield* transferString(server, tx, transfer);
+  const collection = { type: open.live.type.name, expiryMs: open.expiryMs, each: () => open.live.each() };
+  if (!(yield* copyCollection(tx, target, collection, replaces, () => isLast && tx.requireOwnBatch())))
+    return 'not free';
+  if (!keepsSource) yield* update(tx, source, DELETE);
+  return 'done';
+}
+
+/** Copies all siblings if the keyspace exposes them, otherwise only the newest value. The newest is written last. */
+function* transferString(server: Server, tx: Keys, transfer: Transfer): Steps<Outcome> {
+  const { source, target, replaces, keepsSource } = transfer;
+  const object = yield* readRow(tx, source);
+  if (object === undefined) return 'no source';
+  const { clock, siblings } = decodeObject(object);
+  const nowMs = server.clock.nowMs();
+  const values = foldSiblings(siblings, nowMs);
+  const live = (keepsSiblings(server, source) ? values : values.slice(0, 1)).filter((value) => isLive(value, nowMs));
+  // A collection that could not be opened has no live element.
+  if (live.length === 0 || live[0].kind !== undefined) return 'no source';
+  const [oldest, ...others] = live.filter(({ kind }) => kind === undefined).reverse();
+  if (replaces) yield* putString(tx, target, contextOfPlainPut(server, target), oldest.value, oldest.expiryMs);
+  else if (!(yield* update(tx, target, setIfAbsent(server, target, oldest.value, oldest.expiryMs)))) return 'not free';
+  for (const { value, expiryMs } of others) yield* putString(tx, target, EMPTY_CONTEXT, value, expiryMs);
+  if (!keepsSource) yield* update(tx, source, { kind: 'delete', context: clock });
+  return 'done';
+}
+
+function renameHandler(replaces: boolean): Handler {
+  return (call) =>
+    run(call, { source: keyAt(call, 1), target: keyAt(call, 2), replaces, keepsSource: false }, (outcome) => {
+      if (outcome === 'no source') fail(NO_SUCH_KEY);
+      return replaces ? OK : Number(outcome === 'done');
+    });
+}
+
+const copy: Handler = (call) => {
+  const { server, args } = call;
+  const source = keyAt(call, 1);
+  let target = keyAt(call, 2);
+  let replaces = false;
+  for (let i = 3; i < args.length; i++) {
+    const word = keyword(args[i]);
+    if (word === 'REPLACE') replaces = true;
+    else if (word === 'DB' && i + 1 < args.length) target = target.in(storedDatabaseOf(server, args[++i]));
+    else fail(SYNTAX_ERROR);
+  }
+  if (source.name === target.name) fail(SAME_OBJECT);
+  run(call, { source, target, replaces, keepsSource: true });
+};
+
+const move: Handler = (call) => {
+  const source = keyAt(call, 1);
+  const db = storedDatabaseOf(call.server, call.args[2]);
+  if (db === source.db) fail(SAME_OBJECT);
+  run(call, { source, target: source.in(db), replaces: false, keepsSource: false });
+};
+
+export const renameCommands: readonly CommandRow[] = [
+  { name: 'rename', summary: 'Atomically rename a key', run: renameHandler(true) },
+  {
+    name: 'renamenx',
+    summary: 'Atomically rename a key, only if the new key does not exist',
+    run: renameHandler(false),
+  },
+  {
+    name: 'copy',
+    complexity: 'O(N) worst case for collections, where N is the number of nested items. O(1) for string values.',
+    summary: 'Atomically copy a key',
+    run: copy,
+  },
+  { name: 'move', summary: 'Atomically move a key to another database', run: move },
+];

@@ -1,0 +1,211 @@
+/**
+ * `SCAN`, `KEYS` and `RANDOMKEY`. They cover the entire cluster from any node, except for clients that query every
+ * master (`scan-scope.ts`). Each runs exclusively on its connection, so it sees the client's earlier writes and none of
+ * its later ones.
+ */
+import { setImmediate } from 'node:timers/promises';
+import type { Failure } from '../../../cluster/failure.js';
+import { type Partition, partitionOf, SLOT_COUNT, type Slot, slotOf } from '../../../cluster/ring/slots.js';
+import {
+  cursorOf,
+  FIRST_POSITION,
+  positionOf,
+  type ScanPosition,
+} from '../../../cluster/services/scan/scan-position.js';
+import type { ClientConnection } from '../../net/connection/connection.js';
+import type { ReplySlot } from '../../net/connection/reply-queue.js';
+import { filterOf, INVALID_CURSOR, parseCursor, parseScanOptions } from '../arguments/scan-arguments.js';
+import { keyword, parseInt64 } from '../arguments/words.js';
+import { type Call, type CommandRow, type Handler, refuse } from '../command.js';
+import { fail, SYNTAX_ERROR } from '../command-error.js';
+import { replyIfFailed } from '../errors.js';
+import { binary, respond } from '../reply.js';
+import { isNodeScoped, isNodeScopedFor } from '../scan-scope.js';
+import type { Server } from '../server.js';
+import { visibleType } from '../visible-sibling.js';
+
+/** Maximum keys per `SCAN` reply, regardless of COUNT. */
+const COUNT_MAX = 1_000;
+/**
+ * Default COUNT of the first `SCAN` call (10 in Redis). Later calls default to `COUNT_MAX`: a client that continues
+ * probably wants all keys, and every page costs round trips to other nodes.
+ */
+const COUNT_FIRST = 100;
+/** Keys fetched per scan step of `KEYS`. */
+const KEYS_PER_STEP = 1_000;
+/** Keys written to the `KEYS` reply per event loop tick. */
+const KEYS_PER_TICK = 5_000;
+/** Upper bound on the RESP framing per key. */
+const BULK_OVERHEAD_BYTES = 16;
+
+const scan: Handler = (call) => runScan(call, call.args);
+
+/** `CLUSTERSCAN`: a cluster-wide `SCAN` with an optional `SLOT` filter. */
+const clusterScan: Handler = (call) => {
+  const { args } = call;
+  const at = args.findIndex((word, index) => index > 1 && index % 2 === 0 && keyword(word) === 'SLOT');
+  if (at < 0) return runScan(call, args, 'cluster');
+  const wanted = args[at + 1] && parseInt64(args[at + 1]);
+  if (wanted === undefined || wanted < 0n || wanted >= SLOT_COUNT) {
+    fail(args.length === at + 1 ? SYNTAX_ERROR : 'ERR Invalid or out of range slot');
+  }
+  runScan(call, args.toSpliced(at, 2), Number(wanted) as Slot);
+};
+
+/** `scope` restricts the scan to one slot, or forces a cluster-wide scan. */
+function runScan(call: Call, args: readonly Buffer[], scope?: Slot | 'cluster'): void {
+  const { server, slot, connection } = call;
+  const cursor = parseCursor(args[1]);
+  if (cursor === undefined) fail(INVALID_CURSOR);
+  const options = parseScanOptions(args, 2, 'keys', cursor === 0 ? COUNT_FIRST : COUNT_MAX);
+  if (typeof options === 'string') fail(options);
+  const position = positionOf(cursor, server.node.routes.partitionCount);
+  if (position === undefined) {
+    writeScan(slot, undefined, []);
+    return;
+  }
+  connection.requests.runExclusive(slot, () => {
+    const { walk, leadership } = server.node;
+    const { matches, count, type, isClusterWide } = options;
+    const isNodeScoped = !isClusterWide && scope === undefined && isNodeScopedFor('scan', server, connection);
+    const isLed = isNodeScoped ? leadership.ledRecently.bind(leadership) : undefined;
+    const ofSlot = typeof scope === 'number' ? partitionOf(scope, server.node.routes.partitionCount) : undefined;
+    const isWalked = ofSlot === undefined ? isLed : (partition: Partition) => partition === ofSlot;
+    void walk.step(connection.db, position, Math.min(count, COUNT_MAX), isWalked).then(async (step) => {
+      if (refusesWalk(server, slot, step)) return;
+      const isInSlot = (key: string): boolean =>
+        typeof scope !== 'number' || slotOf(Buffer.from(key, 'latin1')) === scope;
+      const matching = step.keys.filter((key) => matches(key) && isInSlot(key));
+      const keys = type === undefined ? matching : await keysOfType(server, connection, matching, type);
+      if (!refusesWalk(server, slot, keys)) writeScan(slot, step.next, keys);
+    });
+  });
+}
+
+/** Filters keys by type. Reads every key, as Redis does. */
+async function keysOfType(
+  server: Server,
+  { db, session }: ClientConnection,
+  keys: readonly string[],
+  type: string,
+): Promise<readonly string[] | Failure> {
+  let failed: Failure | undefined;
+  const areOfType = await Promise.all(
+    keys.map(
+      (key) =>
+        new Promise<boolean>((resolve) => {
+          const address = session.addressOf(db, Buffer.from(key, 'latin1'));
+          session.get(address, undefined, (_state, failure, object) => {
+            failed ??= failure;
+            resolve(failure === undefined && visibleType(server, address, object) === type.toLowerCase());
+          });
+        }),
+    ),
+  );
+  return failed ?? keys.filter((_key, at) => areOfType[at]);
+}
+
+function writeScan(slot: ReplySlot, next: ScanPosition | undefined, keys: readonly string[]): void {
+  respond(slot, [String(cursorOf(next)), keys.map(binary)]);
+}
+
+const keys: Handler = ({ server, slot, connection, args }) => {
+  connection.requests.runExclusive(slot, () => {
+    void matchingKeys(server, connection, args[1].toString('latin1')).then((found) => {
+      if (typeof found === 'string') refuse(server, slot, found);
+      else if (!refusesWalk(server, slot, found)) void writeManyKeys(slot, found.keys);
+    });
+  });
+};
+
+/** Writes the reply in chunks, yielding to other clients in between. */
+async function writeManyKeys(slot: ReplySlot, keys: readonly string[]): Promise<void> {
+  slot.out.array(keys.length);
+  for (let at = 0; at < keys.length; at += KEYS_PER_TICK) {
+    if (at > 0) await setImmediate();
+    for (const key of keys.slice(at, at + KEYS_PER_TICK)) slot.out.bulk(Buffer.from(key, 'latin1'));
+  }
+  slot.complete();
+}
+
+/** Returns all matching keys, a cluster failure, or an error message if the reply would be too large. */
+async function matchingKeys(
+  server: Server,
+  connection: ClientConnection,
+  pattern: string,
+): Promise<{ readonly keys: readonly string[] } | Failure | string> {
+  const matches = filterOf(pattern);
+  const { walk, leadership } = server.node;
+  const { db } = connection;
+  const led = isNodeScoped(server, connection) ? new Set(leadership.led()) : undefined;
+  const isWalked = led && ((partition: Partition) => led.has(partition));
+  const found: string[] = [];
+  let bytes = 0;
+  let position: ScanPosition | undefined = FIRST_POSITION;
+  while (position !== undefined) {
+    const step: Awaited<ReturnType<typeof walk.step>> = await walk.step(db, position, KEYS_PER_STEP, isWalked);
+    if ('code' in step) return step;
+    for (const key of step.keys.filter(matches)) {
+      found.push(key);
+      bytes += key.length + BULK_OVERHEAD_BYTES;
+    }
+    const max = server.config.clientOutputBufferLimit.normal;
+    if (bytes > max) return `ERR the reply would be over ${max} bytes long (client-output-buffer-limit); use SCAN`;
+    position = step.next;
+  }
+  return { keys: found };
+}
+
+const randomKey: Handler = ({ server, slot, connection }) => {
+  connection.requests.runExclusive(slot, () => {
+    void server.node.walk.sampleKeys(connection.db).then((found) => {
+      if (refusesWalk(server, slot, found)) return;
+      const key = found[Math.floor(Math.random() * found.length)];
+      respond(slot, key && binary(key));
+    });
+  });
+};
+
+/** If the scan failed, replies with the error and returns true. */
+function refusesWalk<T extends object>(server: Server, slot: ReplySlot, outcome: T | Failure): outcome is Failure {
+  return 'code' in outcome && replyIfFailed(server, slot, outcome);
+}
+
+/**
+ * Omits Redis's command tips to fan out to all nodes. Clients unaware of `scan-scope` would get every key from every
+ * node.
+ */
+export const keyspaceScanCommands: readonly CommandRow[] = [
+  {
+    name: 'scan',
+    complexity:
+      'O(1) for every call. O(N) for a complete iteration, including enough command calls for the cursor to return back to 0. N is the number of elements inside the collection.',
+    summary:
+      'Iterate over the keys of the whole cluster. A scan can continue at any node, also while nodes come and go',
+    tips: ['nondeterministic_output'],
+    run: scan,
+  },
+  {
+    name: 'clusterscan',
+    // Valkey routes by the cursor as if it were a key. Here any node can serve it.
+    keys: undefined,
+    complexity: 'O(N) where N is the number of elements returned.',
+    summary: 'Iterate over the keys of the whole cluster, or of one slot, through any node',
+    tips: ['nondeterministic_output'],
+    run: clusterScan,
+  },
+  {
+    name: 'keys',
+    complexity:
+      'O(N) with N being the number of keys in the database, under the assumption that the key names in the database and the given pattern have limited length.',
+    summary: 'Find all keys of the cluster that match a pattern. Refused if the reply would be too long',
+    tips: ['nondeterministic_output_order'],
+    run: keys,
+  },
+  {
+    name: 'randomkey',
+    summary: 'Return some key of the cluster; not all are equally likely',
+    tips: ['nondeterministic_output'],
+    run: randomKey,
+  },
+];

@@ -1,0 +1,48 @@
+/** `LMPOP`, `BLPOP`, `BRPOP` and `BLMPOP`: atomically pop from the first non-empty list. */
+import type { CommandRow } from '../command.js';
+import type { FunctionCall } from '../function-call.js';
+import { blockingPop, multiPop, withKey } from '../pop-first.js';
+import { ENDS, type End } from './lmove.js';
+import { POPS, PUSHES } from './lpush-lpop.js';
+
+const COST = 'O(N+M) where N is the number of provided keys and M is the number of elements returned.';
+const EACH_KEY = 'O(N) where N is the number of provided keys.';
+
+/** Undoes a pop by pushing the values back in reverse order. */
+function undoPop(end: End): (popped: readonly string[]) => FunctionCall {
+  return (popped) => [PUSHES[end], ...popped.toReversed()];
+}
+
+const many = multiPop({
+  type: 'list',
+  undo: undoPop,
+  ends: ENDS,
+  command: ({ end, count }) => [POPS[end], String(count)],
+});
+
+export const listMultiPopCommands: readonly CommandRow[] = [
+  {
+    name: 'lmpop',
+    complexity: COST,
+    summary: 'Atomically pop values from the first non-empty list',
+    ...many.nonBlocking,
+  },
+  {
+    name: 'blmpop',
+    complexity: COST,
+    summary: 'As LMPOP, but waits until a list has a value',
+    ...many.blocking,
+  },
+  {
+    name: 'blpop',
+    complexity: EACH_KEY,
+    summary: 'Remove the first value of the first list that has one, and return it. Waits until there is one',
+    run: blockingPop({ type: 'list', command: [POPS.LEFT], reply: withKey, undo: undoPop('LEFT') }),
+  },
+  {
+    name: 'brpop',
+    complexity: EACH_KEY,
+    summary: 'Remove the last value of the first list that has one, and return it. Waits until there is one',
+    run: blockingPop({ type: 'list', command: [POPS.RIGHT], reply: withKey, undo: undoPop('RIGHT') }),
+  },
+];

@@ -1,0 +1,51 @@
+import type { ChannelKind } from '../../../cluster/services/pubsub/topics.js';
+import type { Outgoing } from '../../net/connection/transaction.js';
+import type { CommandRow, Handler } from '../command.js';
+import { respond } from '../reply.js';
+import type { Server } from '../server.js';
+
+const NOTHING = Buffer.alloc(0);
+
+/**
+ * Publishes only after the client's earlier commands complete, so that a subscriber who then reads a key sees their
+ * writes. For the same reason, transactions and scripts publish when they end.
+ */
+function publishHandler(kind: ChannelKind): Handler {
+  return ({ server, connection, args, slot }) => {
+    const { pubSub } = server.node;
+    const channel = args[1]?.toString('latin1') ?? '';
+    const message = args[2] ?? NOTHING;
+    if (connection.outbox !== undefined) {
+      connection.outbox.push({ kind, channel, message });
+      respond(slot, pubSub.receivers(kind, channel));
+      return;
+    }
+    const publish = (): void => {
+      // Publish first: as in Redis, a publisher that is also subscribed gets the message before the reply.
+      const receivers = pubSub.publish(kind, channel, message);
+      respond(slot, receivers);
+    };
+    if (connection.replies.isFirst(slot) && !pubSub.isFull) publish();
+    else connection.requests.runExclusive(slot, () => pubSub.whenWritable(publish));
+  };
+}
+
+/** Publishes the messages buffered by a transaction or script. */
+export function sendAll({ node }: Server, outgoing: readonly Outgoing[]): void {
+  for (const { kind, channel, message } of outgoing) node.pubSub.publish(kind, channel, message);
+}
+
+export const publishingCommands: readonly CommandRow[] = [
+  {
+    name: 'publish',
+    complexity: 'O(N+M) where N is the number of subscribers and M is the number of patterns',
+    summary: 'Sends a message to all subscribers of a channel, at any node',
+    run: publishHandler('channel'),
+  },
+  {
+    name: 'spublish',
+    complexity: 'O(N) where N is the number of subscribers',
+    summary: 'Sends a message to all subscribers of a shard channel, at any node',
+    run: publishHandler('shard'),
+  },
+];

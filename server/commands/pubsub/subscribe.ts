@@ -1,0 +1,87 @@
+import type { TopicKind } from '../../../cluster/services/pubsub/topics.js';
+import type { ReplySlot } from '../../net/connection/reply-queue.js';
+import type { Subscriptions } from '../../notifications/pubsub/subscriptions.js';
+import { type CommandRow, type Handler, refuse } from '../command.js';
+
+/** The subscribe or unsubscribe confirmation for one channel or pattern. */
+interface Confirmation {
+  readonly name: Buffer | undefined;
+  /** The client's subscription count after the change. */
+  readonly count: number;
+}
+
+/** As in Redis, channel and pattern subscriptions share one count. */
+function countOf(subscriptions: Subscriptions | undefined, kind: TopicKind): number {
+  if (subscriptions === undefined) return 0;
+  if (kind === 'shard') return subscriptions.count(kind);
+  return subscriptions.count('channel') + subscriptions.count('pattern');
+}
+
+/** Sends one push reply per name, even under `CLIENT REPLY OFF`. */
+function confirm(slot: ReplySlot, word: string, confirmations: readonly Confirmation[]): void {
+  slot.isMuted = false;
+  const { out } = slot;
+  for (const { name, count } of confirmations) {
+    out.push(3);
+    out.bulkText(word);
+    if (name === undefined) out.nullBulk();
+    else out.bulk(name);
+    out.integer(count);
+  }
+  slot.complete();
+}
+
+/** Replies once the subscription is active on all reachable nodes. */
+function subscribeHandler(kind: TopicKind, word: string): Handler {
+  return ({ server, connection, args, slot }) => {
+    if (kind === 'shard' && connection.executing > 0) {
+      return refuse(server, slot, `ERR ${word.toUpperCase()} isn't allowed for a DENY BLOCKING client`);
+    }
+    connection.requests.runExclusive(slot, () => {
+      if (connection.isDisconnected) return slot.complete();
+      const changed = new Map<string, number>();
+      const confirmations = args.slice(1).map((name) => {
+        const topic = server.subscribers.add(connection, kind, name.toString('latin1'));
+        if (topic !== undefined) changed.set(topic.name, topic.count);
+        return { name, count: countOf(connection.subscriptions, kind) };
+      });
+      const topics = [...changed].map(([name, count]) => ({ kind, name, count }));
+      server.node.pubSub.changed(topics, () => confirm(slot, word, confirmations));
+    });
+  };
+}
+
+/** Without arguments, removes all subscriptions of this kind. */
+function unsubscribeHandler(kind: TopicKind, word: string): Handler {
+  return ({ server, connection, args, slot }) => {
+    connection.requests.runExclusive(slot, () => {
+      const { subscriptions } = connection;
+      const all = [...(subscriptions?.names(kind) ?? [])].map((name) => Buffer.from(name, 'latin1'));
+      const confirmations = (args.length > 1 ? args.slice(1) : all).map((name) => {
+        const topic = server.subscribers.remove(connection, kind, name.toString('latin1'));
+        if (topic !== undefined) server.node.pubSub.changed([topic]);
+        return { name, count: countOf(connection.subscriptions, kind) };
+      });
+      confirm(
+        slot,
+        word,
+        confirmations.length > 0 ? confirmations : [{ name: undefined, count: countOf(subscriptions, kind) }],
+      );
+    });
+  };
+}
+
+function rowsOf(kind: TopicKind, prefix: string, what: string): CommandRow[] {
+  const [subscribe, unsubscribe] = [`${prefix}subscribe`, `${prefix}unsubscribe`];
+  const common = { complexity: 'O(N) where N is the number of names', takesMany: true } as const;
+  return [
+    { ...common, name: subscribe, summary: `Subscribes to ${what}`, run: subscribeHandler(kind, subscribe) },
+    { ...common, name: unsubscribe, summary: `Unsubscribes from ${what}`, run: unsubscribeHandler(kind, unsubscribe) },
+  ];
+}
+
+export const subscribingCommands: readonly CommandRow[] = [
+  ...rowsOf('channel', '', 'channels'),
+  ...rowsOf('pattern', 'p', 'all channels that match patterns'),
+  ...rowsOf('shard', 's', 'shard channels'),
+];

@@ -1,0 +1,76 @@
+/** An in-process client that calls this node's command handlers without a socket or ACL checks. */
+import RedisParser from 'redis-parser';
+import type { NodeReply } from '../../client/node-client.js';
+import type { ClientConnection } from '../../net/connection/connection.js';
+import { ReplySlot } from '../../net/connection/reply-queue.js';
+import type { Handler } from '../command.js';
+import type { Server } from '../server.js';
+
+/** How long to run before yielding to other clients. */
+const TIME_SLICE_US = 1_000;
+
+export class InProcessClient {
+  readonly #server: Server;
+  readonly #connection: ClientConnection;
+  /** The database that `SELECT` has chosen. */
+  #selected = 0;
+  #sliceStartUs = 0;
+  #nextTick: Promise<void> | undefined;
+
+  /** Commands run on behalf of `connection`, which must have no other request in flight. */
+  constructor(server: Server, connection: ClientConnection) {
+    this.#server = server;
+    this.#connection = connection;
+  }
+
+  /** Runs a command. Rejects if the connection has closed. */
+  async call(...words: readonly (Buffer | string)[]): Promise<NodeReply> {
+    await this.yieldIfDue();
+    if (this.#connection.isDisconnected) throw new Error('the client has gone');
+    const args = words.map((word) => (typeof word === 'string' ? Buffer.from(word) : word));
+    return new Promise((resolve) => this.#run(args, (reply) => resolve(parseReply(reply))));
+  }
+
+  /** Waits for a later tick if the time slice is used up. */
+  async yieldIfDue(): Promise<void> {
+    const { clock } = this.#server;
+    if (this.#nextTick === undefined && clock.monotonicUs() - this.#sliceStartUs > TIME_SLICE_US) {
+      this.#nextTick = new Promise((resolve) => {
+        const goOnInTurn = (): void => {
+          this.#nextTick = undefined;
+          this.#sliceStartUs = clock.monotonicUs();
+          resolve();
+        };
+        this.#connection.context.scheduler.deferLong({ goOnInTurn });
+      });
+    }
+    await this.#nextTick;
+  }
+
+  #run(args: Buffer[], onReply: (reply: Buffer) => void): void {
+    const connection = this.#connection;
+    const out = connection.replies.newBuffer();
+    const complete = (): void => onReply(out.takeAll());
+    const slot = new ReplySlot({ out, isNext: () => true, newBuffer: () => out, complete });
+    const found = this.#server.commands.resolve(args);
+    if (!found) throw new Error(`there is no command ${args[0]}`);
+    const { selected } = connection;
+    connection.selected = this.#selected;
+    (found.row.run as Handler)({ server: this.#server, connection, args, slot });
+    this.#selected = connection.selected;
+    connection.selected = selected;
+  }
+}
+
+/** Parses a RESP2 reply, returning strings as buffers. */
+function parseReply(reply: Buffer): NodeReply {
+  let result: NodeReply = null;
+  const take = (value: unknown): void => {
+    result = value as NodeReply;
+  };
+  const returnFatalError = (error: Error): void => {
+    throw error;
+  };
+  new RedisParser({ returnBuffers: true, returnReply: take, returnError: take, returnFatalError }).execute(reply);
+  return result;
+}

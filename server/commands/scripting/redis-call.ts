@@ -1,0 +1,194 @@
+/** Implements `redis.call`: runs the normal command handlers inside the script's transaction. */
+import type { Keys } from '../../../cluster/executor/keys.js';
+import { denialOf } from '../../acl/permission.js';
+import { READ_ONLY } from '../../migration/from-redis/following.js';
+import type { ClientConnection } from '../../net/connection/connection.js';
+import { ReplySlot } from '../../net/connection/reply-queue.js';
+import type { Outgoing } from '../../net/connection/transaction.js';
+import type { Command } from '../../protocol/catalog/command-table.js';
+import { repliesSynchronously } from '../../protocol/catalog/described-command.js';
+import type { ReplyBuffer } from '../../protocol/resp/reply-buffer.js';
+import type { InterruptPoint, ScriptHost, Stop } from '../../scripting/script-host.js';
+import type { TimeBudget } from '../../scripting/time-budget.js';
+import type { Handler } from '../command.js';
+import type { Server } from '../server.js';
+import type { ScriptRecord } from './script-record.js';
+
+/** Handlers that check their own arity reply with this prefix. Scripts get `WRONG_COUNT` instead. */
+const WRONG_ARITY = '-ERR wrong number of arguments for ';
+const WRONG_COUNT = 'ERR Wrong number of args calling Redis command from script';
+const NOT_ALLOWED = 'ERR This Redis command is not allowed from script';
+const REFUSALS = {
+  command: "ERR The user executing the script can't run this command or subcommand",
+  key: "ERR The user executing the script can't access at least one of the keys mentioned in the command arguments",
+  channel: "ERR The user executing the script can't publish to the channel mentioned in the command",
+} as const;
+/** These commands have side effects, so read-only scripts may not call them. */
+const PUBLISHING: readonly string[] = ['publish', 'spublish'];
+const LEVELS = ['debug', 'debug', 'info', 'warn'] as const;
+const ERROR = 45; // ASCII `-`
+
+/** A script's permissions beyond ACL rules, and the collectors for its side effects. */
+export interface ScriptRights {
+  readonly isReadonly: boolean;
+  /** Allows writes even when the node is out of memory. */
+  readonly writesAnyway: boolean;
+  /** Buffers the messages that the script publishes. */
+  readonly outbox: Outgoing[];
+  /** Called with each command's first argument, which is usually its key. */
+  readonly uses: ((key: Buffer) => void) | undefined;
+  readonly record: ScriptRecord;
+}
+
+/** Cached command properties that are checked on every call from a script. */
+interface Traits {
+  readonly run: Handler;
+  readonly isAllowed: boolean;
+  readonly writes: boolean;
+  readonly publishes: boolean;
+  readonly needsMemory: boolean;
+}
+
+const TRAITS = new WeakMap<Command, Traits>();
+
+/** Captures the replies of a script's commands. */
+class ScriptSlot extends ReplySlot {
+  /** An already encoded reply, which bypasses `out`. */
+  sent: Buffer | undefined;
+
+  constructor(out: ReplyBuffer) {
+    super({ out, isNext: () => true, newBuffer: () => out, complete: () => undefined });
+  }
+
+  override send(reply: Buffer): void {
+    this.sent = reply;
+    this.isComplete = true;
+  }
+}
+
+/** Commands run one at a time, so all scripts of a server share a slot. */
+const SLOTS = new WeakMap<Server, ScriptSlot>();
+
+export class ScriptCalls implements ScriptHost {
+  /** The database that the script has selected. */
+  #selected: number;
+  #hasWritten = false;
+
+  constructor(
+    private readonly server: Server,
+    private readonly connection: ClientConnection,
+    private readonly keys: Keys,
+    private readonly rights: ScriptRights,
+    private readonly pace: TimeBudget,
+  ) {
+    this.#selected = connection.selected;
+  }
+
+  call(args: Buffer[], resp: 2 | 3): Buffer | Stop {
+    this.pace.calls++;
+    const command = this.server.commands.resolve(args);
+    if (command === undefined) return this.#reject(command, 'ERR Unknown Redis command called from script');
+    const traits = TRAITS.get(command) ?? this.#traits(command, args);
+    const refusal = this.#refusal(command, traits, args);
+    if (refusal !== undefined) return this.#reject(command, refusal);
+    this.#hasWritten ||= traits.writes;
+    const connection = this.connection;
+    const slot = SLOTS.get(this.server) ?? this.#newSlot();
+    const { out } = slot;
+    slot.resp = out.resp = resp;
+    out.isOverfull = false;
+    slot.isComplete = false;
+    const { session, selected, outbox } = connection;
+    // Track keys for client-side caching before they are read, since the script may not have declared them.
+    if (connection.tracker !== undefined) this.server.tracking.trackReads(connection, connection.tracker, args);
+    connection.session = this.keys;
+    connection.outbox = this.rights.outbox;
+    if (args[1] !== undefined) this.rights.uses?.(args[1]);
+    connection.selected = this.#selected;
+    if (this.server.events.isOn) connection.session = this.server.events.observe(connection, command);
+    traits.run({ server: this.server, connection, args, slot });
+    const { sent } = slot;
+    slot.sent = undefined;
+    this.#selected = connection.selected;
+    const db = connection.selected;
+    connection.session = session;
+    connection.selected = selected;
+    connection.outbox = outbox;
+    if (this.keys.isStuck) {
+      out.clear();
+      return 'again';
+    }
+    if (!slot.isComplete) {
+      // Abandon the slot, so that the command's late reply is discarded.
+      this.#newSlot();
+      this.server.log.error({ command: command.fullName }, 'a command did not answer a script at once');
+      return this.#reject(command, NOT_ALLOWED);
+    }
+    const reply = sent ?? out.takeAll();
+    this.rights.record.ran(command, args, db, reply);
+    const isWrongCount = reply[0] === ERROR && reply.toString('latin1', 0, WRONG_ARITY.length) === WRONG_ARITY;
+    return isWrongCount ? Buffer.from(`-${WRONG_COUNT}\r\n`) : reply;
+  }
+
+  mayRun(args: readonly Buffer[]): boolean | undefined {
+    const command = this.server.commands.resolve(args);
+    if (command === undefined) return undefined;
+    return denialOf(this.connection.login.user, command, args) === undefined;
+  }
+
+  log(level: number, text: string): void {
+    this.server.log[LEVELS[level] ?? 'info']({ script: true }, text);
+  }
+
+  mustStop(look: InterruptPoint): Stop | 'pause' | undefined {
+    return this.pace.next(look);
+  }
+
+  hasTimeLeft(): boolean {
+    return this.pace.hasTimeLeft;
+  }
+
+  #newSlot(): ScriptSlot {
+    const slot = new ScriptSlot(this.connection.replies.newBuffer());
+    SLOTS.set(this.server, slot);
+    return slot;
+  }
+
+  #reject(command: Command | undefined, error: string): Buffer {
+    this.rights.record.rejected(command, error);
+    return Buffer.from(`-${error}\r\n`, 'latin1');
+  }
+
+  #traits(command: Command, args: readonly Buffer[]): Traits {
+    const { flags, name } = command.row;
+    const container = this.server.commands.find(args[0]);
+    const traits = {
+      run: command.row.run as Handler,
+      isAllowed: [command, container].some((each) => each && repliesSynchronously(each.row)),
+      writes: flags.includes('write'),
+      publishes: PUBLISHING.includes(name),
+      needsMemory: flags.includes('denyoom'),
+    };
+    TRAITS.set(command, traits);
+    return traits;
+  }
+
+  #refusal(command: Command, traits: Traits, args: readonly Buffer[]): string | undefined {
+    if (!command.matchesArity(args.length)) return WRONG_COUNT;
+    const { isAllowed, writes, publishes, needsMemory } = traits;
+    if (!isAllowed) return NOT_ALLOWED;
+    if (this.rights.isReadonly && (writes || publishes))
+      return 'ERR Write commands are not allowed from read-only scripts.';
+    if (writes && this.connection.follows !== this.server.following.id) return READ_ONLY;
+    // As in Redis, a script that has already written may continue when memory is full.
+    const mayLackMemory = needsMemory && !this.#hasWritten && !this.rights.writesAnyway;
+    if (mayLackMemory && this.server.node.evictor.isOutOfMemory) {
+      return "OOM command not allowed when used memory > 'maxmemory'.";
+    }
+    const denial = this.connection.login.isUnrestricted
+      ? undefined
+      : this.server.access.denial(this.connection, command, args, 'lua');
+    if (denial === undefined) return undefined;
+    return REFUSALS[denial.kind];
+  }
+}

@@ -1,0 +1,82 @@
+/** `SADD`, `SREM`, `SMEMBERS`, `SISMEMBER`, `SMISMEMBER`, `SCARD` and `SSCAN`. */
+import { elementScan } from '../../datatypes/element-scan.js';
+import { type MemberSet, SET } from '../../datatypes/member-set.js';
+import { eachOf } from '../../datatypes/work.js';
+import type { CommandRow } from '../command.js';
+import { onKey } from '../on-key.js';
+
+export const setCommands: readonly CommandRow[] = [
+  onKey(SET, {
+    name: 'sadd',
+    complexity:
+      'O(1) for each element added, so O(N) to add N elements when the command is called with multiple arguments.',
+    summary: 'Add members to a set. Returns how many of them are new',
+    *run(set, { args, out }) {
+      let added = 0;
+      yield* eachOf(args.slice(2), (member) => {
+        if (set.add(member.toString('latin1'))) added++;
+      });
+      out.integer(added);
+      return undefined;
+    },
+  }),
+  onKey(SET, {
+    name: 'srem',
+    complexity: 'O(N) where N is the number of members to be removed.',
+    summary: 'Remove members from a set. Returns how many there were',
+    *run(set, { args, out }) {
+      let removed = 0;
+      yield* eachOf(args.slice(2), (member) => {
+        if (set.delete(member.toString('latin1'))) removed++;
+      });
+      out.integer(removed);
+      return undefined;
+    },
+  }),
+  onKey(SET, {
+    name: 'smembers',
+    complexity: 'O(N) where N is the set cardinality.',
+    summary: 'Get all members of a set',
+    *run(set, { out }) {
+      out.set(set.size);
+      yield* eachOf(set.names(), (name) => out.bulk(Buffer.from(name, 'latin1')));
+      return undefined;
+    },
+  }),
+  onKey(SET, {
+    name: 'sismember',
+    summary: 'Check whether a set has a member',
+    run(set, { args, out }) {
+      out.integer(set.has(args[2].toString('latin1')) ? 1 : 0);
+      return undefined;
+    },
+  }),
+  onKey(SET, {
+    name: 'smismember',
+    complexity: 'O(N) where N is the number of elements being checked for membership',
+    summary: 'Check whether a set has each of several members',
+    run(set, { args, out }) {
+      out.array(args.length - 2);
+      for (const member of args.slice(2)) out.integer(set.has(member.toString('latin1')) ? 1 : 0);
+      return undefined;
+    },
+  }),
+  onKey(SET, {
+    name: 'scard',
+    summary: 'Count the members of a set',
+    run(set, { out }) {
+      out.integer(set.size);
+      return undefined;
+    },
+  }),
+  onKey(SET, {
+    name: 'sscan',
+    complexity:
+      'O(1) for every call. O(N) for a complete iteration, including enough command calls for the cursor to return back to 0. N is the number of elements inside the collection.',
+    summary: 'Iterate over the members of a set. A scan can continue at any node',
+    ...elementScan<MemberSet>(
+      (set) => set.isOrdered,
+      () => [],
+    ),
+  }),
+];

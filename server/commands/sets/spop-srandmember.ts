@@ -1,0 +1,50 @@
+/** `SPOP` and `SRANDMEMBER`: random members of a set. */
+
+import type { Work } from '../../../cluster/collections/key-command.js';
+import { type MemberSet, SET } from '../../datatypes/member-set.js';
+import { randomNames } from '../../datatypes/random-names.js';
+import { replySizeError } from '../../datatypes/reply-size.js';
+import { eachOf } from '../../datatypes/work.js';
+import { parsePopCount } from '../arguments/pop-arguments.js';
+import { parseSampleOptions } from '../arguments/sample-arguments.js';
+import type { CommandRow } from '../command.js';
+import { onParsed } from '../parsed-row.js';
+import { binary, writeReply } from '../reply.js';
+import { writeMembers } from './member-replies.js';
+
+function* popRandom(set: MemberSet, count: number): Work<readonly string[]> {
+  const members = yield* randomNames(set, count);
+  yield* eachOf(members, (member) => set.delete(member));
+  return members;
+}
+
+export const setRandomCommands: readonly CommandRow[] = [
+  onParsed(SET, {
+    name: 'spop',
+    complexity: 'Without the count argument O(1), otherwise O(N) where N is the value of the passed count.',
+    summary: 'Remove random members from a set and return them',
+    parse: parsePopCount,
+    *run(set, count, { out }) {
+      const members = yield* popRandom(set, count ?? 1);
+      if (count !== undefined) yield* writeMembers(out, members);
+      else writeReply(out, members.map(binary)[0]);
+      return undefined;
+    },
+  }),
+  onParsed(SET, {
+    name: 'srandmember',
+    complexity: 'Without the count argument O(1), otherwise O(N) where N is the absolute value of the passed count.',
+    summary: 'Get random members of a set. With a negative count they may repeat',
+    parse: (args) => parseSampleOptions(args).count,
+    *run(set, count, { out }) {
+      const members = yield* randomNames(set, count ?? 1);
+      if (count !== undefined) {
+        const error = count < 0 ? replySizeError(members.map(({ length }) => length)) : undefined;
+        if (error === undefined) yield* writeMembers(out, members, 'array');
+        return error;
+      }
+      writeReply(out, members.map(binary)[0]);
+      return undefined;
+    },
+  }),
+];

@@ -1,0 +1,63 @@
+/** `ZMPOP`, `BZPOPMIN`, `BZPOPMAX` and `BZMPOP`: atomically pop from the first non-empty sorted set. */
+
+import { namedFunction } from '../../datatypes/key-function.js';
+import type { CommandRow } from '../command.js';
+import { type FunctionCall, functionOf } from '../function-call.js';
+import { blockingPop, multiPop, withKey } from '../pop-first.js';
+import { zaddCommands } from './zadd-zincrby-zrem.js';
+import { POPPING_COST, popPairs, zpopCommands } from './zpopmin-zpopmax.js';
+
+const ZADD = functionOf(zaddCommands, 'zadd');
+const ZMPOP = namedFunction('zmpop', popPairs);
+const EACH_KEY = 'O(log(N)) with N being the number of elements in the sorted set.';
+
+/** Undoes a pop. `popped` alternates members and scores. */
+function undo(popped: readonly string[]): FunctionCall {
+  const pairs = popped.flatMap((score, at) => (at % 2 === 0 ? [] : [score, popped[at - 1]]));
+  // `NX` preserves a score written since the pop.
+  return [ZADD, 'NX', ...pairs];
+}
+
+const many = multiPop({
+  type: 'zset',
+  undo: () => undo,
+  ends: ['MIN', 'MAX'],
+  command: ({ end, count }) => [ZMPOP, end, String(count)],
+});
+
+/** Length of the RESP header of a two-element array. */
+const ARRAY_BYTES = '*2\r\n'.length;
+
+/** An array of the key, the member and its score. */
+function withMember(key: Buffer, popped: Buffer): Buffer {
+  return withKey(key, popped.subarray(ARRAY_BYTES), 3);
+}
+
+export const zsetMultiPopCommands: readonly CommandRow[] = [
+  {
+    name: 'zmpop',
+    complexity: `O(K) + ${POPPING_COST}`,
+    summary: 'Atomically pop the members with the lowest or highest scores from the first non-empty sorted set',
+    onKey: popPairs,
+    ...many.nonBlocking,
+  },
+  {
+    name: 'bzmpop',
+    complexity: `O(K) + ${POPPING_COST}`,
+    summary: 'As ZMPOP, but waits until a sorted set has a member',
+    ...many.blocking,
+  },
+  {
+    name: 'bzpopmin',
+    complexity: EACH_KEY,
+    summary: 'Remove the member with the lowest score from the first sorted set that has one. Waits until there is one',
+    run: blockingPop({ type: 'zset', command: [functionOf(zpopCommands, 'zpopmin')], reply: withMember, undo }),
+  },
+  {
+    name: 'bzpopmax',
+    complexity: EACH_KEY,
+    summary:
+      'Remove the member with the highest score from the first sorted set that has one. Waits until there is one',
+    run: blockingPop({ type: 'zset', command: [functionOf(zpopCommands, 'zpopmax')], reply: withMember, undo }),
+  },
+];

@@ -1,0 +1,114 @@
+/** The `ZRANGE` and `ZREMRANGEBY…` families, `ZCOUNT` and `ZLEXCOUNT`. */
+
+import { SORTED_SET, type SortedSet } from '../../datatypes/sorted-set.js';
+import type { CommandRow } from '../command.js';
+import { onParsed } from '../parsed-row.js';
+import { writeMembers } from './member-replies.js';
+import { parseLexBounds, parseScoreBounds, type RangeForm, readRange, readRanks } from './range-arguments.js';
+import { type Bounds, membersOf, type RankRange, rangeOfRanks, rangeWithin } from './rank-ranges.js';
+
+const COST = 'O(log(N)+M) where N is the number of members in the sorted set and M the number of those that are';
+const COUNT_COST = 'O(log(N)) where N is the number of members in the sorted set.';
+
+type Named = Pick<CommandRow, 'name' | 'summary'>;
+type ReadBounds = (min: Buffer, max: Buffer) => Bounds;
+
+function rangeRow(row: Named, form: RangeForm): CommandRow {
+  return onParsed(SORTED_SET, {
+    ...row,
+    complexity: `${COST} returned.`,
+    parse: (args) => readRange(args, form),
+    *run(members, { section, withScores }, { out }) {
+      if (members.size === 0) out.array(0);
+      else yield* writeMembers(out, yield* membersOf(members, section(members)), withScores);
+      return undefined;
+    },
+  });
+}
+
+function countRow(row: Named, read: ReadBounds): CommandRow {
+  return onParsed(SORTED_SET, {
+    ...row,
+    complexity: COUNT_COST,
+    parse: ([, , min, max]) => read(min as Buffer, max as Buffer),
+    run(members, bounds, { out }) {
+      out.integer(rangeWithin(members, bounds).count);
+      return undefined;
+    },
+  });
+}
+
+type FindSection = (members: SortedSet) => RankRange;
+
+function removalRow(row: Named, read: (min: Buffer, max: Buffer) => FindSection): CommandRow {
+  return onParsed(SORTED_SET, {
+    ...row,
+    complexity: `${COST} removed.`,
+    parse: ([, , min, max]) => read(min as Buffer, max as Buffer),
+    *run(members, find, { out }) {
+      const { rank, count } = find(members);
+      yield* members.removeAt(rank, count);
+      out.integer(count);
+      return undefined;
+    },
+  });
+}
+
+function within(read: ReadBounds): (min: Buffer, max: Buffer) => FindSection {
+  return (min, max) => {
+    const bounds = read(min, max);
+    return (members) => rangeWithin(members, bounds);
+  };
+}
+
+function betweenRanks(first: Buffer, last: Buffer): FindSection {
+  const ranks = readRanks(first, last);
+  return (members) => rangeOfRanks(members, ...ranks, false);
+}
+
+export const rangeCommands: readonly CommandRow[] = [
+  rangeRow({ name: 'zrange', summary: 'Get the members of a sorted set between two ranks, scores or names' }, {}),
+  rangeRow(
+    { name: 'zrevrange', summary: 'Get the members of a sorted set between two ranks, the last one first' },
+    { by: 'rank', isReverse: true },
+  ),
+  rangeRow(
+    { name: 'zrangebyscore', summary: 'Get the members of a sorted set between two scores' },
+    { by: 'score', isReverse: false },
+  ),
+  rangeRow(
+    { name: 'zrevrangebyscore', summary: 'Get the members of a sorted set between two scores, the last one first' },
+    { by: 'score', isReverse: true },
+  ),
+  rangeRow(
+    { name: 'zrangebylex', summary: 'Get the members of a sorted set between two names, if all scores are equal' },
+    { by: 'name', isReverse: false },
+  ),
+  rangeRow(
+    {
+      name: 'zrevrangebylex',
+      summary: 'Get the members of a sorted set between two names, the last one first, if all scores are equal',
+    },
+    { by: 'name', isReverse: true },
+  ),
+  countRow({ name: 'zcount', summary: 'Count the members of a sorted set between two scores' }, parseScoreBounds),
+  countRow(
+    { name: 'zlexcount', summary: 'Count the members of a sorted set between two names, if all scores are equal' },
+    parseLexBounds,
+  ),
+  removalRow(
+    { name: 'zremrangebyrank', summary: 'Remove the members of a sorted set between two ranks' },
+    betweenRanks,
+  ),
+  removalRow(
+    { name: 'zremrangebyscore', summary: 'Remove the members of a sorted set between two scores' },
+    within(parseScoreBounds),
+  ),
+  removalRow(
+    {
+      name: 'zremrangebylex',
+      summary: 'Remove the members of a sorted set between two names, if all scores are equal',
+    },
+    within(parseLexBounds),
+  ),
+];

@@ -1,0 +1,28 @@
+import { SORTED_SET } from '../../datatypes/sorted-set.js';
+import { keyAt } from '../arguments/key-argument.js';
+import type { CommandRow, Handler } from '../command.js';
+import { readCollection } from '../key-access.js';
+import { runAtomically } from '../program.js';
+import { AS_SCORED, replaceKey } from '../replace-key.js';
+import { readRange } from './range-arguments.js';
+import { membersOf } from './rank-ranges.js';
+
+const store: Handler = (call) => {
+  const { server, args } = call;
+  const query = readRange(args.slice(1), {}, false);
+  const [target, source] = [keyAt(call, 1), keyAt(call, 2)];
+  runAtomically(call, [target, source], function* (tx) {
+    const members = yield* readCollection(server, tx, source, [SORTED_SET]);
+    return yield* replaceKey(tx, target, AS_SCORED, yield* membersOf(members, query.section(members)));
+  });
+};
+
+/** `ZRANGESTORE`. */
+export const rangeStoreCommands: readonly CommandRow[] = [
+  {
+    name: 'zrangestore',
+    complexity: 'O(log(N)+M) where N is the number of members in the source, and M the number of members stored.',
+    summary: 'Atomically store a range of a sorted set in another key',
+    run: store,
+  },
+];

@@ -1,0 +1,144 @@
+import type { Work } from '../../../cluster/collections/key-command.js';
+import type { Element } from '../../../cluster/versioning/collection.js';
+import type { KeyCall, KeyFunction } from '../../datatypes/key-type.js';
+import { deliveries, idleMs, isIdle, type Pending } from '../../datatypes/pending-entry.js';
+import { STREAM, type Stream } from '../../datatypes/stream.js';
+import type { Group } from '../../datatypes/stream-group.js';
+import { idText } from '../../datatypes/stream-id.js';
+import { entriesReadAt } from '../../datatypes/stream-lag.js';
+import { entryId } from '../../datatypes/stream-parts.js';
+import { firstOf, writeEntries, writeEntry } from './entry-replies.js';
+
+/** The error for a blocked client whose stream is deleted. */
+export const STREAM_GONE = 'UNBLOCKED the stream key no longer exists';
+const GROUP_GONE = 'NOGROUP the consumer group this client was blocked on no longer exists';
+
+type Run = (stream: Stream, group: Group, call: KeyCall) => void;
+
+/** Finds the group that the arguments name. */
+function onGroup(run: Run): KeyFunction<Stream> {
+  return {
+    type: STREAM,
+    run(stream, call) {
+      const [, key, name, , id, , , isWaiting] = call.args.map((word) => word.toString('latin1'));
+      const group = stream.group(name ?? '');
+      if (group === undefined) {
+        if (isWaiting !== '') return stream.size === 0 ? STREAM_GONE : GROUP_GONE;
+        return `NOGROUP No such key '${key}' or consumer group '${name}' in XREADGROUP with GROUP option`;
+      }
+      if (id === '>' && !group.knowsLate) return afterLate(run, stream, group, call);
+      run(stream, group, call);
+      return undefined;
+    },
+  };
+}
+
+function* afterLate(run: Run, stream: Stream, group: Group, call: KeyCall): Work<undefined> {
+  yield* group.findLate(stream.upTo(group.lastId));
+  run(stream, group, call);
+}
+
+/**
+ * The internal call `xreadgroup key group consumer id count noack waiting`. The id `>` reads undelivered entries. A
+ * 16-byte id reads the consumer's pending entries after it. An empty id only checks that the group exists.
+ */
+export const readOfGroup = onGroup((stream, group, call) => {
+  const { args, out } = call;
+  const id = args[4].toString('latin1');
+  if (id === '') out.ok();
+  else if (id === '>') readNew(stream, group, call);
+  else readHistory(stream, group, id, call);
+});
+
+/** The name under which `claimOfGroup` is registered. */
+export const CLAIM = 'xreadgroup claim';
+
+/**
+ * The internal call `xreadgroup claim key group consumer > count noack waiting idle-ms`. Claims entries pending for at
+ * least `idle-ms`, then reads new ones. If there are none, replies with the ms until an entry becomes claimable, or
+ * null.
+ */
+export const claimOfGroup = onGroup((stream, group, call) => {
+  const { args, out, nowMs } = call;
+  const minIdleMs = Number(args[8].toString('latin1'));
+  const limit = countIn(args);
+  const idle: Pending[] = [];
+  let nextMs: number | undefined;
+  for (const pending of group.delivered) {
+    if (idle.length >= limit) break;
+    if (stream.entry(pending.id) === undefined) continue;
+    if (!isIdle(pending, nowMs, minIdleMs)) {
+      nextMs = pending.deliveredMs + minIdleMs - nowMs;
+      break;
+    }
+    idle.push(pending);
+  }
+  const consumer = args[3].toString('latin1');
+  if (idle.length > 0) group.touch(consumer, nowMs, true);
+  for (const { id, count } of idle) group.assign(id, consumer, nowMs, count + 1);
+  const entries = deliverNew(stream, group, call, limit - idle.length);
+  if (idle.length + entries.length === 0) {
+    if (nextMs === undefined) out.nullBulk();
+    else out.integer(nextMs);
+    return;
+  }
+  out.array(idle.length + entries.length);
+  for (const pending of idle) {
+    const entry = stream.entry(pending.id) as Element;
+    writeEntry(out, entry, [idleMs(pending, nowMs), deliveries(pending.count)]);
+  }
+  for (const entry of entries) writeEntry(out, entry, [0, 0]);
+});
+
+function countIn(args: readonly Buffer[]): number {
+  return Number(args[5].toString('latin1')) || Number.POSITIVE_INFINITY;
+}
+
+function readNew(stream: Stream, group: Group, call: KeyCall): void {
+  const entries = deliverNew(stream, group, call, countIn(call.args));
+  if (entries.length === 0) call.out.nullBulk();
+  else writeEntries(call.out, entries);
+}
+
+/** Delivers up to `limit` of the group's undelivered entries to the consumer. */
+function deliverNew(stream: Stream, group: Group, { args, nowMs }: KeyCall, limit: number): readonly Element[] {
+  const entries = firstOf(stream.unreadBy(group), limit);
+  if (entries.length === 0) return entries;
+  const consumer = args[3].toString('latin1');
+  const mustAcknowledge = args[6].length === 0;
+  group.touch(consumer, nowMs, mustAcknowledge);
+  for (const entry of entries) {
+    const id = entryId(entry);
+    if (id > group.lastId) {
+      group.entriesRead = entriesReadAt(stream, group, id);
+      group.lastId = id;
+    } else if (group.entriesRead !== undefined) {
+      group.entriesRead++;
+    }
+    group.markRead(entry);
+    if (mustAcknowledge) group.assign(id, consumer, nowMs, 1);
+  }
+  group.save();
+  return entries;
+}
+
+function readHistory(stream: Stream, group: Group, afterId: string, { args, out, nowMs }: KeyCall): void {
+  const name = args[3].toString('latin1');
+  group.touch(name, nowMs);
+  const pending = group.consumer(name)?.pending;
+  const count = Number(args[5].toString('latin1')) || Number.POSITIVE_INFINITY;
+  const rank = pending?.rankOf(({ id }) => id <= afterId) ?? 0;
+  const history = firstOf(pending?.from(rank) ?? [], count);
+  out.array(history.length);
+  for (const { id, count: before } of history) {
+    const entry = stream.entry(id);
+    if (entry === undefined) {
+      out.array(2);
+      out.bulkText(idText(id));
+      out.nullArray();
+    } else {
+      group.assign(id, name, nowMs, before + 1);
+      writeEntry(out, entry);
+    }
+  }
+}

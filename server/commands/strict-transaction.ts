@@ -1,0 +1,68 @@
+/**
+ * Some commands make several requests: one per key, or one per page of a large value. On strict keys they run as an
+ * implicit transaction, as if wrapped in `MULTI`. Write commands not listed here are already atomic.
+ */
+
+import { TRANSACTION_KEYS_MAX } from '../../cluster/executor/limits.js';
+import type { WantedKey } from '../../cluster/executor/locked-key.js';
+import { ReplySlot } from '../net/connection/reply-queue.js';
+import type { Command } from '../protocol/catalog/command-table.js';
+import { keyPositions, repliesSynchronously } from '../protocol/catalog/described-command.js';
+import { retainCall } from './blocking.js';
+import type { Call, Handler } from './command.js';
+import { replyIfFailed } from './errors.js';
+
+const MULTI_REQUEST_WRITES: readonly string[] = ['mset', 'del', 'unlink', 'sort'];
+
+/** Runs the command as a transaction if strict keys require it. Returns false if the caller should run it normally. */
+export function tryAsTransaction(command: Command<Handler>, call: Call): boolean {
+  const wanted =
+    isMultiRequest(command) && call.connection.usesClusterSession ? strictKeysOf(command, call) : undefined;
+  if (wanted !== undefined) runAsTransaction(command, retainCall(call), wanted);
+  return wanted !== undefined;
+}
+
+function isMultiRequest({ row }: Command): boolean {
+  const { flags, name } = row;
+  if (name === 'get' || flags.includes('blocking') || flags.includes('stale') || !repliesSynchronously(row))
+    return false;
+  return flags.includes('readonly') || MULTI_REQUEST_WRITES.includes(name);
+}
+
+/**
+ * Returns the command's keys if all are strict. Returns undefined if any is not, if there are none, or if there are too
+ * many for a transaction.
+ */
+function strictKeysOf({ row }: Command, { server, connection, args }: Call): WantedKey[] | undefined {
+  const positions = keyPositions(row, args) ?? [];
+  if (positions.length === 0 || positions.length > TRANSACTION_KEYS_MAX) return undefined;
+  const wanted = positions.map((at) => ({ address: connection.addressOf(args[at]), reads: true }));
+  return wanted.every(({ address }) => server.node.strict.covers(address)) ? wanted : undefined;
+}
+
+function runAsTransaction(command: Command<Handler>, call: Call, wanted: readonly WantedKey[]): void {
+  const { server, connection, slot } = call;
+  const { selected } = connection;
+  const reply = connection.replies.newBuffer();
+  reply.resp = slot.resp;
+  connection.session.transact(
+    wanted,
+    (within, end) => {
+      reply.clear();
+      const inner = new ReplySlot({ out: reply, isNext: () => true, newBuffer: () => reply, complete: () => end() });
+      inner.open(slot.startedUs, reply.resp, false, 0);
+      inner.command = command;
+      const { session, selected: later, executing } = connection;
+      Object.assign(connection, { session: within, selected, executing: 1 });
+      command.row.run({ ...call, slot: inner });
+      Object.assign(connection, { session, selected: later, executing });
+    },
+    (failure) => {
+      if (!replyIfFailed(server, slot, failure)) {
+        slot.out.append(reply);
+        slot.complete();
+      }
+      reply.clear();
+    },
+  );
+}

@@ -1,0 +1,93 @@
+/** `MSETNX` and `MSETEX`: atomically set all keys or none. */
+
+import type { Keys } from '../../../cluster/executor/keys.js';
+import type { Address } from '../../../cluster/ring/address.js';
+import { checkKeys, checkValues } from '../arguments/key-argument.js';
+import { INT32_MAX, parseInt64 } from '../arguments/words.js';
+import type { Call, CommandRow, Handler } from '../command.js';
+import { fail, SYNTAX_ERROR, wrongArity } from '../command-error.js';
+import { readRows } from '../key-access.js';
+import { runAtomically, type Steps, waitFor } from '../program.js';
+import { expiryOfKey } from '../visible-sibling.js';
+import { contextOfPlainPut } from './put-string.js';
+import { parseSetArguments, type SetArguments } from './set-arguments.js';
+
+interface Pair {
+  readonly address: Address;
+  readonly value: Buffer;
+}
+
+const msetnx: Handler = (call) => {
+  const { connection, args } = call;
+  if (args.length % 2 === 0) fail(wrongArity('msetnx'));
+  checkKeys(call, 1, 2);
+  checkValues(call, 2, 2);
+  setAtomically(call, pairsIn(connection, args.slice(1)), { condition: 'absent', keepTtl: false, expiryMs: 0 });
+};
+
+const msetex: Handler = (call) => {
+  const { server, connection, args } = call;
+  const count = parseInt64(args[1]) ?? 0n;
+  if (count < 1n || count > INT32_MAX) fail('ERR invalid numkeys value');
+  const end = 2 + 2 * Number(count);
+  if (end > args.length) fail('ERR wrong number of key-value pairs');
+  const options = parseSetArguments(args, server.clock.nowMs(), end, 'msetex');
+  const { condition, keepTtl, expiryMs, get, token } = options;
+  if (typeof condition !== 'string' || get || token !== undefined) fail(SYNTAX_ERROR);
+  checkKeys(call, 2, 2);
+  checkValues(call, 3, 2);
+  setAtomically(call, pairsIn(connection, args.slice(2, end)), { condition, keepTtl, expiryMs });
+};
+
+/** The keys with their values. If a key is given twice, its last value counts, as in Redis. */
+function pairsIn({ db, session }: Call['connection'], words: readonly Buffer[]): readonly Pair[] {
+  const pairs = new Map<string, Pair>();
+  for (let at = 0; at < words.length; at += 2) {
+    const address = session.addressOf(db, words[at]);
+    pairs.set(address.key, { address, value: words[at + 1] });
+  }
+  return [...pairs.values()];
+}
+
+type Options = Pick<SetArguments, 'condition' | 'keepTtl' | 'expiryMs'>;
+
+/** Sets all keys if each of them meets the condition. */
+function setAtomically(call: Call, pairs: readonly Pair[], { condition, keepTtl, expiryMs }: Options): void {
+  const { server } = call;
+  const addresses = pairs.map(({ address }) => address);
+  const [read, writeOnly] = condition !== 'always' || keepTtl ? [addresses, []] : [[], addresses];
+  function* program(keys: Keys): Steps<number> {
+    const expiries: (number | undefined)[] = [];
+    let isMet = true;
+    yield* readRows(keys, read, (at, object) => {
+      expiries[at] = expiryOfKey(server, addresses[at], object);
+      isMet &&= condition === 'always' || (expiries[at] !== undefined) === (condition === 'present');
+      return isMet;
+    });
+    if (!isMet) return 0;
+    const rows = pairs.map(({ address, value }, at) => ({
+      address,
+      context: contextOfPlainPut(server, address),
+      written: { tombstone: false, expiryMs: keepTtl ? (expiries[at] ?? 0) : expiryMs, value },
+    }));
+    yield* waitFor((done) => keys.putMany(rows, done));
+    return 1;
+  }
+  runAtomically(call, read, program, writeOnly);
+}
+
+export const atomicMsetCommands: readonly CommandRow[] = [
+  {
+    name: 'msetnx',
+    complexity: 'O(N) where N is the number of keys to set.',
+    summary: 'Atomically set multiple keys, only if none of them exist',
+    run: msetnx,
+  },
+  {
+    name: 'msetex',
+    keys: { first: 2, last: -1, step: 2, countAt: 1, flags: ['OW', 'update'] },
+    complexity: 'O(N) where N is the number of keys to set.',
+    summary: 'Atomically set multiple keys and their expiry, optionally only if all or none of them exist',
+    run: msetex,
+  },
+];

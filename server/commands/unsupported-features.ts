@@ -1,0 +1,59 @@
+/**
+ * Commands for features that Cartwheel lacks: modules, failover and Redis internals. They reply like a Redis without
+ * those features.
+ */
+
+import { always, type CommandRow, runSubcommand } from './command.js';
+import { fail } from './command-error.js';
+import { HELP_ROW } from './subcommand-help.js';
+
+function unsupported(name: string, summary: string, error: string): CommandRow {
+  return { name, summary: `Always refused: ${summary}`, run: () => fail(error) };
+}
+
+const NO_MODULES =
+  'ERR MODULE command not allowed. If the enable-module-command option is set to "local", you can run it from a local connection, otherwise you need to set this option in the configuration file, and then restart the server.';
+
+const modules: readonly CommandRow[] = [
+  { name: 'list', summary: 'Returns an empty list: modules are not supported', run: always([]) },
+  unsupported('load', 'modules are not supported', NO_MODULES),
+  unsupported('loadex', 'modules are not supported', NO_MODULES),
+  unsupported('unload', 'modules are not supported', NO_MODULES),
+  HELP_ROW,
+];
+
+export const unsupportedFeatures: readonly CommandRow[] = [
+  {
+    name: 'module',
+    summary: 'A container for module commands; modules are not supported',
+    complexity: 'Depends on subcommand.',
+    subcommands: modules,
+    run: runSubcommand,
+  },
+  unsupported(
+    'failover',
+    'there is no master to replace',
+    'ERR FAILOVER not allowed in cluster mode. Use CLUSTER FAILOVER command instead.',
+  ),
+  unsupported(
+    'trimslots',
+    'a node drops migrated slots automatically',
+    'ERR TRIMSLOTS is not needed: a node drops migrated slots automatically.',
+  ),
+  {
+    ...unsupported(
+      'pfdebug',
+      'it is internal to the Redis test suite',
+      'ERR PFDEBUG is internal to the Redis test suite. GET shows the bytes of a HyperLogLog.',
+    ),
+    isForSystem: true,
+  },
+  {
+    ...unsupported(
+      'pfselftest',
+      'it is internal to the Redis test suite',
+      'ERR PFSELFTEST is internal to the Redis test suite, and is not supported.',
+    ),
+    isForSystem: true,
+  },
+];

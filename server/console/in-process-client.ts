@@ -1,0 +1,104 @@
+/**
+ * The console talks to its node through an in-process client connection, so that ACLs, failed logins, `ACL LOG` and
+ * `CLIENT LIST` work as for any client.
+ */
+import type { Socket } from 'node:net';
+import { Duplex } from 'node:stream';
+import { denialOf } from '../acl/permission.js';
+import { NodeClient, type NodeReply } from '../client/node-client.js';
+import type { Credentials } from '../client/query-node.js';
+import type { Server } from '../commands/server.js';
+import type { ClientConnection, ClientSocket } from '../net/connection/connection.js';
+import { HttpError } from './http-error.js';
+
+/** Registers an in-process socket with the node as a client connection. */
+export type Adopt = (socket: ClientSocket) => ClientConnection;
+
+export type Word = string | Buffer;
+
+const STATUS_OF_ERROR: Readonly<Record<string, number>> = { NOAUTH: 401, WRONGPASS: 401, NOPERM: 403 };
+
+export class InProcessClient {
+  readonly #connection: ClientConnection;
+  readonly #client: NodeClient;
+
+  /** The connection reports the addresses of the `browser` socket as its own. */
+  constructor(
+    private readonly server: Server,
+    adopt: Adopt,
+    browser: Socket,
+  ) {
+    const [clientEnd, serverEnd] = streamPair();
+    const { remoteAddress, remotePort, localAddress, localPort } = browser;
+    this.#connection = adopt(Object.assign(serverEnd, { remoteAddress, remotePort, localAddress, localPort }));
+    this.#connection.name = 'console';
+    this.#client = new NodeClient(clientEnd, 'the node', true);
+  }
+
+  get isOpen(): boolean {
+    return !this.#connection.isClosed;
+  }
+
+  /** The authenticated user. The name is latin1. */
+  get user(): { readonly name: string; readonly needsNoPassword: boolean } {
+    return this.#connection.login.user;
+  }
+
+  /**
+   * Authenticates. Without credentials, succeeds only if the default user needs no password. Rejects with an
+   * `HttpError`.
+   */
+  async logIn(credentials: Credentials | undefined): Promise<void> {
+    if (credentials !== undefined) await this.call('AUTH', credentials.user, credentials.password);
+    if (this.#connection.login.needsAuth) throw new HttpError(401, 'NOAUTH Authentication required.');
+  }
+
+  /** Runs a command. Rejects with an `HttpError` on an error reply or a closed connection. */
+  async call(...words: readonly Word[]): Promise<Exclude<NodeReply, Error>> {
+    const reply = await this.#client.call(...words).catch(() => {
+      throw new HttpError(401, 'The node has closed this login.');
+    });
+    if (!(reply instanceof Error)) return reply;
+    throw new HttpError(STATUS_OF_ERROR[reply.message.split(' ', 1)[0] ?? ''] ?? 502, reply.message);
+  }
+
+  /**
+   * Checks the user's ACL for a command that has no subcommands. Unlike running the command, this adds no `ACL LOG`
+   * entry.
+   */
+  canRun(...words: readonly Word[]): boolean {
+    const args = words.map((word) => Buffer.from(word));
+    const command = args[0] && this.server.commands.find(args[0]);
+    return command !== undefined && denialOf(this.#connection.login.user, command, args) === undefined;
+  }
+
+  close(): void {
+    this.#client.close();
+  }
+}
+
+/** Creates an in-memory socket pair. Data written to one end arrives at the other in a later tick. */
+function streamPair(): [Duplex, Duplex] {
+  const end = (other: () => Duplex): Duplex =>
+    new Duplex({
+      read: () => undefined,
+      write: (bytes: Buffer, _encoding, done) => {
+        // Copy, because the node reuses its reply buffers.
+        const copy = Buffer.from(bytes);
+        setImmediate(() => {
+          other().push(copy);
+          done();
+        });
+      },
+      final: (done) => {
+        other().destroy();
+        done();
+      },
+      destroy: (error, done) => {
+        other().destroy();
+        done(error);
+      },
+    });
+  const pair: [Duplex, Duplex] = [end(() => pair[1]), end(() => pair[0])];
+  return pair;
+}

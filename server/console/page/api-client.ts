@@ -1,0 +1,98 @@
+/** The browser's API client. The login is kept in `sessionStorage`, so it lasts until the tab closes. */
+import { useEffect, useState } from 'preact/hooks';
+import type { Api, LoginInfo } from '../api-types.js';
+
+const STORAGE_KEY = 'cartwheel login';
+const DEFAULT_TIMEOUT_MS = 60_000;
+
+/** A failed API call. `status` is the HTTP status, or 0 if there was no response. */
+export class ApiError extends Error {
+  constructor(
+    readonly status: number,
+    message: string,
+  ) {
+    super(message);
+  }
+}
+
+/** Emits `end` when the node no longer accepts the session token. */
+export const login = new EventTarget();
+
+export function storedLogin(): LoginInfo | undefined {
+  return JSON.parse(sessionStorage.getItem(STORAGE_KEY) ?? 'null') ?? undefined;
+}
+
+export function storeLogin(welcome: LoginInfo | undefined): void {
+  sessionStorage.setItem(STORAGE_KEY, JSON.stringify(welcome ?? null));
+}
+
+/** Calls an API endpoint. Rejects with an `ApiError`. */
+export async function callApi<Name extends keyof Api>(
+  name: Name,
+  request: Api[Name][0],
+  timeoutMs = DEFAULT_TIMEOUT_MS,
+): Promise<Api[Name][1]> {
+  const token = storedLogin()?.token ?? '';
+  const throwUnreachable = (): never => {
+    throw new ApiError(0, 'This node does not answer.');
+  };
+  const response = await fetch(`api/${name}`, {
+    method: 'POST',
+    headers: { 'content-type': 'application/json', authorization: `Bearer ${token}` },
+    body: JSON.stringify(request),
+    signal: AbortSignal.timeout(timeoutMs),
+  }).catch(throwUnreachable);
+  if (response.ok) return response.json().catch(throwUnreachable);
+  if (response.status === 401 && name !== 'login' && token === storedLogin()?.token)
+    login.dispatchEvent(new Event('end'));
+  throw new ApiError(response.status, (await response.text().catch(throwUnreachable)).trim());
+}
+
+export interface QueryState<Data> {
+  /** The last successful response, kept even if a later request failed. */
+  readonly data?: Data;
+  readonly failure?: ApiError;
+}
+
+/**
+ * Runs `request` on mount and whenever `inputs` change. With `intervalMs`, also polls while the tab is visible.
+ * `request` receives the previous response for the same inputs.
+ */
+export function useQuery<Data>(
+  request: (previous: Data | undefined) => Promise<Data>,
+  inputs: readonly unknown[],
+  intervalMs?: number | ((data: Data | undefined) => number),
+): QueryState<Data> {
+  const subject = JSON.stringify(inputs);
+  const [state, setState] = useState<QueryState<Data> & { readonly subject?: string }>({});
+  useEffect(() => {
+    const ended = new AbortController();
+    let data: Data | undefined;
+    let timer = 0;
+    const poll = async (): Promise<void> => {
+      let failure: ApiError | undefined;
+      try {
+        data = await request(data);
+      } catch (error) {
+        failure = error instanceof ApiError ? error : new ApiError(500, String(error));
+      }
+      if (ended.signal.aborted) return;
+      // On a permission error, clear the data and stop polling, which would flood `ACL LOG`.
+      const isRefused = failure?.status === 403;
+      setState({ subject, data: isRefused ? undefined : data, failure });
+      if (intervalMs === undefined || isRefused) return;
+      timer = setTimeout(whenVisible, typeof intervalMs === 'number' ? intervalMs : intervalMs(data));
+    };
+    const whenVisible = (): void => {
+      if (document.hidden)
+        document.addEventListener('visibilitychange', whenVisible, { once: true, signal: ended.signal });
+      else void poll();
+    };
+    void poll();
+    return () => {
+      ended.abort();
+      clearTimeout(timer);
+    };
+  }, [subject]);
+  return state.subject === subject ? state : {};
+}

@@ -1,0 +1,76 @@
+/** The cluster health banner, listing each problem with its remedy. */
+import type { ComponentChildren } from 'preact';
+import type { StatusReport } from '../../monitoring/cluster/status-report.js';
+import { countText } from '../../monitoring/status/format.js';
+import type { QueryState } from './api-client.js';
+import { Advice, countOf, timeText } from './components.js';
+import { addressOf } from './nodes.js';
+
+const FAULTS_SHOWN = 3;
+
+export function HealthBanner({ status: { data, failure } }: { status: QueryState<StatusReport> }) {
+  if (failure?.status === 403) {
+    return <Banner kind="unknown" title="Your user may not see whether all is well" more="It needs +dynamo|status." />;
+  }
+  if (failure !== undefined)
+    return <Banner kind="bad" title={failure.message} more={data && <OtherConsoles status={data} />} />;
+  if (data === undefined) return <Banner kind="unknown" title="Asking …" />;
+  if (data.faults.length === 0) return <Banner kind="good" title="All is well" more={summaryOf(data)} />;
+  const lines = data.faults.map((what, at) => (
+    <li>
+      <b>{what}.</b> <Advice text={data.remedies[at] ?? ''} />
+    </li>
+  ));
+  const isWritable = data.state === 'ok';
+  return (
+    <Banner
+      kind={isWritable ? 'poor' : 'bad'}
+      title="Not well"
+      more={isWritable ? 'The cluster takes writes.' : 'Clients get errors.'}
+    >
+      <ul>{lines.slice(0, FAULTS_SHOWN)}</ul>
+      {lines.length > FAULTS_SHOWN && (
+        <details>
+          <summary>{lines.length - FAULTS_SHOWN} more</summary>
+          <ul>{lines.slice(FAULTS_SHOWN)}</ul>
+        </details>
+      )}
+    </Banner>
+  );
+}
+
+function Banner(props: { kind: string; title: string; more?: ComponentChildren; children?: ComponentChildren }) {
+  return (
+    <section class={`verdict ${props.kind}`}>
+      <h1 aria-live="polite">{props.title}</h1>
+      <p>{props.more}</p>
+      {props.children}
+    </section>
+  );
+}
+
+function summaryOf({ nodes, keys, views }: StatusReport): string {
+  const sum = (field: 'commandsPerSecond' | 'clients'): number =>
+    Object.values(views).reduce((total, view) => total + view[field], 0);
+  const moves = nodes.some(({ toReceive, state }) => toReceive > 0 || state === 'leaving');
+  return [
+    countOf(nodes.length, 'node'),
+    countOf(keys, 'key'),
+    `${countText(sum('commandsPerSecond'))} commands a second`,
+    ...(moves ? ['partitions are moving'] : []),
+  ].join(' · ');
+}
+
+/** Links to the consoles of other nodes, shown when this node stops responding. */
+function OtherConsoles({ status: { nodes, views, askedId, at } }: { status: StatusReport }) {
+  const others = nodes.filter(({ id }) => id !== askedId && (views[id]?.consolePort ?? 0) > 0).slice(0, FAULTS_SHOWN);
+  return (
+    <>
+      Last updated at {timeText(at)}. {others.length > 0 && 'Look at another node:'}
+      {others.map((node) => {
+        const address = addressOf({ ...node, port: views[node.id]?.consolePort ?? 0 });
+        return <a href={`//${address}/`}>{address}</a>;
+      })}
+    </>
+  );
+}

@@ -1,0 +1,78 @@
+/**
+ * Generates the names of list elements, which sort in list order. Concurrent pushes on different nodes get different
+ * names, and the elements of one push stay contiguous.
+ *
+ * ```
+ *   position u48 | writer u24        top level: each push takes the next lower or higher position
+ *   … | position u32 | writer u24    nested: the elements of one push, or inserts after an element
+ * ```
+ *
+ * Fields are big-endian because names are compared bytewise. An element sorts before those nested under it.
+ */
+import { LIST_POSITION_BYTES as TOP_BYTES } from '../../cluster/versioning/collection.js';
+
+const NESTED_BYTES = 4;
+const WRITER_BYTES = 3;
+const TOP_MIDDLE = 2 ** 47;
+const NESTED_MIDDLE = 2 ** 31;
+
+/**
+ * Returns the name for a list's first element. `writer` is a tiebreaker that concurrent writers are unlikely to share.
+ */
+export function firstPosition(writer: number): string {
+  return encodeLevel(TOP_MIDDLE, TOP_BYTES, writer);
+}
+
+/** Returns a name before the head or after the tail. `end` is the name of that head or tail element. */
+export function outerPosition(end: string, isBefore: boolean, writer: number): string {
+  return encodeLevel(numberIn(end, 0, TOP_BYTES) + (isBefore ? -1 : 1), TOP_BYTES, writer);
+}
+
+/** Returns the name of element `index` in a multi-element push at `position`. */
+export function positionWithin(position: string, index: number, writer: number): string {
+  return position + encodeLevel(NESTED_MIDDLE + index, NESTED_BYTES, writer);
+}
+
+/** Returns a name between two neighbours. Names stay short even after thousands of inserts at the same point. */
+export function positionBetween(before: string, after: string, writer: number): string {
+  const next = adjacent(before, 1, writer);
+  if (next !== undefined && next > before && next < after) return next;
+  if (after.startsWith(before)) {
+    const previous = adjacent(after.slice(0, before.length + NESTED_BYTES + WRITER_BYTES), -1, writer);
+    if (previous !== undefined && previous > before && previous < after) return previous;
+  }
+  return before + encodeLevel(NESTED_MIDDLE, NESTED_BYTES, writer);
+}
+
+/** Returns the name at the next or previous position on the same level, or undefined on overflow. */
+function adjacent(name: string, step: 1 | -1, writer: number): string | undefined {
+  const isTop = name.length === TOP_BYTES + WRITER_BYTES;
+  const bytes = isTop ? TOP_BYTES : NESTED_BYTES;
+  const at = name.length - WRITER_BYTES - bytes;
+  const position = numberIn(name, at, bytes) + step;
+  return position < 0 || position >= 256 ** bytes
+    ? undefined
+    : name.slice(0, at) + encodeLevel(position, bytes, writer);
+}
+
+function numberIn(name: string, at: number, bytes: number): number {
+  let number = 0;
+  for (let i = at; i < at + bytes; i++) number = number * 256 + name.charCodeAt(i);
+  return number;
+}
+
+/** Encodes one level of a name. A single `String.fromCharCode` call is much faster than appending byte by byte. */
+function encodeLevel(position: number, bytes: number, writer: number): string {
+  // Bitwise operators use only the low 32 bits.
+  const end = String.fromCharCode(
+    position >>> 24,
+    (position >>> 16) & 0xff,
+    (position >>> 8) & 0xff,
+    position & 0xff,
+    (writer >>> 16) & 0xff,
+    (writer >>> 8) & 0xff,
+    writer & 0xff,
+  );
+  const high = Math.floor(position / 2 ** 32);
+  return bytes === TOP_BYTES ? String.fromCharCode(high >>> 8, high & 0xff) + end : end;
+}

@@ -1,0 +1,115 @@
+/**
+ * The elements of a list, stream or array, sorted by name and accessible by name or rank. Small collections hold
+ * objects; large ones are packed into buffers.
+ */
+import { binarySearch } from '../../cluster/bytes/binary-search.js';
+import { PackedElements, UNPACKED_MAX } from '../../cluster/collections/packed/packed-elements.js';
+import type { Element } from '../../cluster/versioning/collection.js';
+
+export class OrderedElements {
+  #unpacked: Element[];
+  #packed: PackedElements | undefined;
+
+  /** `elements` must be sorted by name. */
+  constructor(elements: readonly Element[]) {
+    this.#unpacked = [...elements];
+    this.#packIfLarge();
+  }
+
+  get size(): number {
+    return this.#packed?.size ?? this.#unpacked.length;
+  }
+
+  /** Returns the element at a zero-based rank. */
+  at(rank: number): Element | undefined {
+    const packed = this.#packed;
+    if (rank < 0 || rank >= this.size) return undefined;
+    if (packed === undefined) return this.#unpacked[rank];
+    packed.order.seekRank(rank);
+    return packed.records.element(packed.order.pointer);
+  }
+
+  get(name: string): Element | undefined {
+    if (this.#packed !== undefined) return this.#packed.get(name);
+    const element = this.#unpacked[this.countBefore(name)];
+    return element?.name === name ? element : undefined;
+  }
+
+  countBefore(name: string): number {
+    const unpacked = this.#unpacked;
+    if (this.#packed === undefined) return binarySearch(unpacked.length, (rank) => unpacked[rank].name < name);
+    this.#packed.has(name);
+    return this.#packed.order.rank;
+  }
+
+  /** Inserts an element with a new name at `rank`, which must be its sorted position. */
+  insert(rank: number, element: Element): void {
+    const packed = this.#packed;
+    if (packed !== undefined) {
+      packed.order.seekRank(rank);
+      packed.order.insert(0, packed.records.add(element));
+      return;
+    }
+    if (rank === this.#unpacked.length) this.#unpacked.push(element);
+    else this.#unpacked.splice(rank, 0, element);
+    this.#packIfLarge();
+  }
+
+  /** Inserts an element, or replaces the one with the same name. */
+  put(element: Element): void {
+    if (this.#packed !== undefined) {
+      this.#packed.put(element);
+      return;
+    }
+    const rank = this.countBefore(element.name);
+    if (this.#unpacked[rank]?.name === element.name) this.#unpacked[rank] = element;
+    else this.insert(rank, element);
+  }
+
+  remove(rank: number): Element | undefined {
+    const element = this.at(rank);
+    if (element === undefined) return undefined;
+    if (this.#packed !== undefined) this.#packed.deleteAtCursor(element.name);
+    else if (rank === 0) this.#unpacked.shift();
+    else this.#unpacked.splice(rank, 1);
+    return element;
+  }
+
+  /** Applies changes by name. An undefined element is a deletion. */
+  applyChanges(changes: Iterable<readonly [string, Element | undefined]>): void {
+    for (const [name, element] of changes) {
+      if (element !== undefined) this.put(element);
+      else if (this.#packed !== undefined) this.#packed.delete(name);
+      else if (this.get(name) !== undefined) this.remove(this.countBefore(name));
+    }
+  }
+
+  /** Iterates forwards or backwards from `rank`. The collection must not be modified during iteration. */
+  from(rank: number, isReverse = false): Iterable<Element> {
+    return this.#packed?.from(rank, isReverse) ?? walk(this.#unpacked, rank, isReverse);
+  }
+
+  /** Returns `count` values starting at `rank`. The range must exist. */
+  values(rank: number, count: number): readonly Buffer[] {
+    const packed = this.#packed;
+    if (packed === undefined) return this.#unpacked.slice(rank, rank + count).map(({ value }) => value);
+    packed.order.seekRank(rank);
+    return packed.order.values(count);
+  }
+
+  all(): readonly Element[] {
+    return [...(this.#packed?.from(0) ?? this.#unpacked)];
+  }
+
+  #packIfLarge(): void {
+    if (this.#unpacked.length <= UNPACKED_MAX) return;
+    const unpacked = this.#unpacked;
+    this.#packed = new PackedElements();
+    this.#unpacked = [];
+    for (const element of unpacked) this.insert(this.size, element);
+  }
+}
+
+function* walk(elements: readonly Element[], rank: number, isReverse: boolean): Generator<Element, void> {
+  for (let at = rank; at >= 0 && at < elements.length; at += isReverse ? -1 : 1) yield elements[at];
+}

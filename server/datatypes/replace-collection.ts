@@ -1,0 +1,68 @@
+/** Replaces a key's value with an entire collection, for `RESTORE`, `RENAME`, `COPY` and `MOVE`. */
+
+import type { DataType } from '../../cluster/collections/data-type.js';
+import { clockAfter } from '../../cluster/collections/data-type.js';
+import type { RollbackLog } from '../../cluster/collections/rollback-log.js';
+import { type Collection, decodeCollection, type Element } from '../../cluster/versioning/collection.js';
+import { encodeWithExpiry } from '../../cluster/versioning/collection-expiry.js';
+import { COLLECTION } from '../../cluster/versioning/kinds.js';
+import type { KeyFunction } from './key-type.js';
+import { List } from './list.js';
+
+/** A key of any type that is about to be overwritten. */
+class Replaceable {
+  written: (Pick<Collection, 'type' | 'elements'> & { readonly expiryMs: number }) | undefined;
+
+  constructor(
+    readonly isMissing: boolean,
+    private readonly log: RollbackLog,
+  ) {}
+
+  /** The elements get new dots, because their existing dots belong to another key. */
+  put(collection: Buffer, expiryMs: number): void {
+    const { type, elements } = decodeCollection(collection);
+    this.written = { type, elements: type === 'list' ? this.#pushed(elements) : this.#withNewDots(elements), expiryMs };
+  }
+
+  #withNewDots(elements: readonly Element[]): readonly Element[] {
+    const dot = this.log.replaced();
+    return elements.map(({ name, value, expiryMs }) => ({ name, value, dot, expiryMs }));
+  }
+
+  /** List elements get new positions, so that concurrent writes to the same list do not collide. */
+  #pushed(elements: readonly Element[]): readonly Element[] {
+    const list = new List([], this.log);
+    list.push(
+      elements.map(({ value }) => value),
+      false,
+    );
+    return list.elements();
+  }
+}
+
+const ANY_TYPE: DataType<Replaceable> = {
+  open: ({ newest }, log) => new Replaceable(newest === undefined, log),
+  replaces: true,
+  isMissing: ({ isMissing, written }) => isMissing && written === undefined,
+  close({ written }, held, dot) {
+    if (written === undefined) throw new Error('nothing was written');
+    const { expiryMs, ...collection } = written;
+    const clock = clockAfter(held, dot);
+    return { tombstone: false, kind: COLLECTION, ...encodeWithExpiry({ ...collection, clock }, expiryMs) };
+  },
+};
+
+/**
+ * Internal command `name key condition expiry collection`. The condition is `NX` or empty, and the expiry is Unix time
+ * in ms. Replies 1 if it wrote the collection, otherwise 0.
+ */
+export const replaceCollection: KeyFunction<Replaceable> = {
+  type: ANY_TYPE,
+  run(key, { args: [, , condition, expiry, collection], out }) {
+    if (collection === undefined) return 'ERR there is nothing to write';
+    const mayWrite = key.isMissing || condition?.length === 0;
+    if (mayWrite) key.put(collection, Number(expiry?.toString('latin1')));
+    out.integer(mayWrite ? 1 : 0);
+    return undefined;
+  },
+};

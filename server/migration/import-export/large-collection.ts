@@ -1,0 +1,190 @@
+/**
+ * Writes a large collection in steps, so that its node keeps serving other clients. Until it is complete the key has a provisional TTL. So an
+ * interrupted import leaves no partial collection for long, and a key that was deleted or evicted between two steps is noticed.
+ */
+import type { CollectionType } from '../../../cluster/versioning/collection.js';
+import type { NodeClient, NodeReply } from '../../client/node-client.js';
+import { withRetries } from '../../client/retry.js';
+import type { FileKey } from '../../datatypes/rdb/file-parser.js';
+import { MalformedData, RdbReader } from '../../datatypes/rdb/rdb-reader.js';
+import { dumped } from '../../datatypes/rdb/value-payload.js';
+import { partsOf, type RdbValue, typeOf } from '../../datatypes/rdb/value-types.js';
+
+type StepType = Exclude<CollectionType, 'stream'>;
+/** The elements sent in one command. */
+type Step = Pick<RdbValue, 'words' | 'expiriesMs'>;
+
+/** Smaller values are written with a single `RESTORE`. */
+const LARGE_BYTES = 128 * 1024;
+const STEP_WORDS = 2000;
+const STEP_BYTES = 256 * 1024;
+/** The provisional TTL, and the remainder at which it is renewed. */
+const PROVISIONAL_TTL_MS = 600_000;
+const RENEW_BELOW_MS = PROVISIONAL_TTL_MS / 2;
+/** Every provisional expiry ends in this millisecond value, so that a later import can recognise it. */
+const MARKER_MS = 373;
+const CHANGED = 'it was deleted, evicted or changed while it was written';
+
+const ADD_COMMANDS: Readonly<Record<StepType, string>> = {
+  list: 'RPUSH',
+  set: 'SADD',
+  hash: 'HSET',
+  zset: 'ZADD',
+  array: 'ARMSET',
+};
+
+/** Whether a value must be written in steps. */
+export function isLargeCollection(key: FileKey): boolean {
+  return key.value.length >= LARGE_BYTES && !['string', 'stream'].includes(typeOf(key));
+}
+
+/** Whether this can be the provisional expiry of a partial collection. */
+export function isPartialExpiry(expiryMs: number): boolean {
+  return expiryMs % 1000 === MARKER_MS && expiryMs <= partialExpiry();
+}
+
+function partialExpiry(): number {
+  return Math.floor((Date.now() + PROVISIONAL_TTL_MS) / 1000) * 1000 + MARKER_MS;
+}
+
+export class LargeCollectionImport {
+  readonly #client: NodeClient;
+  readonly #key: FileKey;
+  readonly #type: StepType;
+  #provisionalExpiryMs = 0;
+  /** Number of words (names and values) written so far. */
+  #written = 0;
+
+  constructor(client: NodeClient, key: FileKey) {
+    this.#client = client;
+    this.#key = key;
+    this.#type = typeOf(key) as StepType;
+  }
+
+  /** Writes the collection. Like `RESTORE`, resolves to an error reply on failure. */
+  async write(replaces: boolean): Promise<NodeReply> {
+    const { name, expiryMs } = this.#key;
+    try {
+      for (const { words, expiriesMs } of this.#steps()) {
+        const reply = this.#written === 0 ? await this.#begin(words, replaces) : await this.#add(words);
+        const failure = reply instanceof Error ? reply : await this.#expire(words, expiriesMs);
+        if (failure !== undefined) return await this.#abort(failure);
+        this.#written += words.length;
+      }
+    } catch (error) {
+      if (!(error instanceof MalformedData)) throw error;
+      return this.#abort(new Error(`its value is damaged: ${error.message}`));
+    }
+    // Nothing was written because all fields have expired.
+    if (this.#written === 0) return replaces ? this.#call('DEL', name) : null;
+    // A step after a deletion creates the key again, without the provisional TTL.
+    if (!(await this.#hasProvisionalTtl())) return new Error(CHANGED);
+    if (this.#type === 'list' && (await this.#call('LLEN', name)) !== this.#written) {
+      return this.#abort(new Error(CHANGED));
+    }
+    const reply = await this.#call(...(expiryMs === 0 ? ['PERSIST', name] : ['PEXPIREAT', name, `${expiryMs}`]));
+    const isGone = reply === 0 && (await this.#call('EXISTS', name)) === 0;
+    return isGone ? new Error(CHANGED) : reply;
+  }
+
+  #begin(words: readonly Buffer[], replaces: boolean): Promise<NodeReply> {
+    this.#provisionalExpiryMs = partialExpiry();
+    const payload = dumped({ type: this.#type, words });
+    const restore = ['RESTORE', this.#key.name, `${this.#provisionalExpiryMs}`, payload, 'ABSTTL'];
+    return withRetries(async (mayBeDone) => {
+      const isForced = replaces || (mayBeDone && (await this.#hasProvisionalTtl()));
+      return this.#client.call(...restore, ...(isForced ? ['REPLACE'] : []));
+    });
+  }
+
+  async #add(words: readonly Buffer[]): Promise<NodeReply> {
+    const { name } = this.#key;
+    if (this.#provisionalExpiryMs - Date.now() < RENEW_BELOW_MS) {
+      if (!(await this.#hasProvisionalTtl())) return new Error(CHANGED);
+      this.#provisionalExpiryMs = partialExpiry();
+      const reply = await this.#call('PEXPIREAT', name, `${this.#provisionalExpiryMs}`);
+      if (reply instanceof Error) return reply;
+    }
+    const elements = this.#type === 'zset' ? scored(words) : this.#type === 'array' ? indexed(words) : words;
+    return withRetries(async (mayBeDone) => {
+      // `RPUSH` is not idempotent, so check the length before retrying. The other types can simply be resent.
+      const length = mayBeDone && this.#type === 'list' ? await this.#client.call('LLEN', name) : undefined;
+      if (length instanceof Error || length === this.#written + words.length) return length;
+      return this.#client.call(ADD_COMMANDS[this.#type], name, ...elements);
+    });
+  }
+
+  /** Sets the TTLs of hash fields. Returns the first error, if any. */
+  async #expire(words: readonly Buffer[], expiriesMs: readonly number[] = []): Promise<Error | undefined> {
+    const fields = new Map<number, Buffer[]>();
+    for (const [at, expiryMs] of expiriesMs.entries()) {
+      if (expiryMs === 0) continue;
+      const name = words[2 * at];
+      const others = fields.get(expiryMs);
+      if (others === undefined) fields.set(expiryMs, [name]);
+      else others.push(name);
+    }
+    const replies = await Promise.all(
+      Array.from(fields, ([expiryMs, names]) =>
+        this.#call('HPEXPIREAT', this.#key.name, `${expiryMs}`, 'FIELDS', `${names.length}`, ...names),
+      ),
+    );
+    return replies.find((reply) => reply instanceof Error);
+  }
+
+  /** Deletes the partial collection and returns the error. */
+  async #abort(reply: Error): Promise<Error> {
+    if (await this.#hasProvisionalTtl()) await this.#call('DEL', this.#key.name);
+    return reply;
+  }
+
+  #call(...words: readonly (Buffer | string)[]): Promise<NodeReply> {
+    return withRetries(() => this.#client.call(...words));
+  }
+
+  /** Whether the key still holds this import's partial collection. */
+  async #hasProvisionalTtl(): Promise<boolean> {
+    return (
+      this.#provisionalExpiryMs !== 0 && (await this.#call('PEXPIRETIME', this.#key.name)) === this.#provisionalExpiryMs
+    );
+  }
+
+  *#steps(): Generator<Step, void> {
+    let words: Buffer[] = [];
+    let expiriesMs: number[] = [];
+    let bytes = 0;
+    const isPaired = this.#type !== 'list' && this.#type !== 'set';
+    const nowMs = Date.now();
+    for (const batch of partsOf(new RdbReader(this.#key.value), this.#key)) {
+      for (const [at, word] of batch.words.entries()) {
+        const expiryMs = batch.expiriesMs?.[Math.floor(at / 2)] ?? 0;
+        if (expiryMs !== 0 && expiryMs <= nowMs) continue;
+        words.push(word);
+        bytes += word.length;
+        if (isPaired && words.length % 2 !== 0) continue;
+        if (batch.expiriesMs !== undefined) expiriesMs.push(expiryMs);
+        if (words.length < STEP_WORDS && bytes < STEP_BYTES) continue;
+        yield { words, expiriesMs };
+        words = [];
+        expiriesMs = [];
+        bytes = 0;
+      }
+    }
+    if (words.length > 0) yield { words, expiriesMs };
+  }
+}
+
+/** Builds `ARMSET` arguments: index, value, … The insert cursor was already sent in the first step. */
+function indexed(words: readonly Buffer[]): (Buffer | string)[] {
+  return words.map((word, at) => (at % 2 === 0 ? `${word.readBigUInt64BE()}` : word));
+}
+
+/** Builds `ZADD` arguments: score, member, … */
+function scored(words: readonly Buffer[]): (Buffer | string)[] {
+  return words.flatMap((word, at) => {
+    if (at % 2 === 0) return [];
+    const score = word.readDoubleLE();
+    const text = Object.is(score, -0) ? '-0' : `${score}`.replace('Infinity', 'inf');
+    return [text, words[at - 1] as Buffer];
+  });
+}

@@ -1,0 +1,46 @@
+/** The commands that collect a node's status, and the parsing of their replies. */
+import { type InfoFields, readInfo } from '../../client/info-text.js';
+
+export interface NodeResponse {
+  readonly info: InfoFields;
+  /** The reply to `DYNAMO TRANSFERS`, which older nodes do not support. */
+  readonly transfers: unknown;
+  /** ACL rules by user name. Undefined if the node keeps node-local users, or the login may not list them. */
+  readonly users: ReadonlyMap<string, string> | undefined;
+}
+
+/** The `INFO` sections requested from every node. */
+export const SECTIONS = ['server', 'membership', 'dynamo', 'healing', 'latency', 'keyspace', 'persistence', 'tls'];
+
+/** Returns the commands to send to a node. `sections` are `INFO` sections to request in addition to `SECTIONS`. */
+export function statusCommands(...sections: readonly string[]): readonly (readonly string[])[] {
+  return [
+    ['INFO', ...SECTIONS, ...sections],
+    ['DYNAMO', 'TRANSFERS'],
+    ['CLUSTER', 'INFO'],
+    ['ACL', 'LIST'],
+    ['CONFIG', 'GET', 'cluster-users'],
+  ];
+}
+
+/**
+ * Parses the replies to `statusCommands`. Returns an error message if `INFO` failed or the server is not a Cartwheel
+ * node.
+ */
+export function parseResponse([info, transfers, cluster, users, option]: readonly unknown[]): NodeResponse | string {
+  if (typeof info !== 'string') return info instanceof Error ? info.message : 'it does not answer INFO';
+  const fields = readInfo(`${info}\r\n${typeof cluster === 'string' ? cluster : ''}`);
+  if (!fields.has('node_id')) return 'it is not a cartwheel node';
+  const hasLocalUsers = Array.isArray(option) && option[1] === 'no';
+  return { info: fields, transfers, users: hasLocalUsers ? undefined : usersIn(users) };
+}
+
+/** Each line is `user NAME RULES`. */
+function usersIn(lines: unknown): ReadonlyMap<string, string> | undefined {
+  if (!Array.isArray(lines)) return undefined;
+  return new Map(
+    lines
+      .map((line) => /^user (\S+) (.*)$/s.exec(String(line))?.slice(1) ?? [])
+      .map(([name = '', rules = '']) => [name, rules]),
+  );
+}

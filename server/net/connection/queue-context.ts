@@ -1,0 +1,23 @@
+import type { Clock } from '../../../cluster/ports/clock.js';
+import type { CommandTimings } from '../../monitoring/node/command-timings.js';
+import type { BufferPool } from '../../protocol/resp/reply-memory.js';
+import type { RequestMemory } from '../../protocol/resp/request-bytes.js';
+import type { ClientScheduler } from '../admission/client-scheduler.js';
+import type { ClientLimits } from './limits.js';
+import type { FlushQueue } from './socket-writer.js';
+import type { TrafficTotals } from './traffic-totals.js';
+
+/** State shared by the request and reply queues of all connections. */
+export interface QueueContext {
+  readonly limits: ClientLimits;
+  readonly clock: Clock;
+  /** Limits each client's time per tick. */
+  readonly scheduler: ClientScheduler;
+  readonly pool: BufferPool;
+  /** Storage for the bytes received from clients. */
+  readonly requestMemory: RequestMemory;
+  readonly totals: TrafficTotals;
+  readonly flushes: FlushQueue;
+  /** Records command durations. */
+  readonly timings: Pick<CommandTimings, 'observe'>;
+}

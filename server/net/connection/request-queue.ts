@@ -1,0 +1,343 @@
+/** HOT PATH: each request passes here. */
+import type { Duplex } from 'node:stream';
+import { ownCopy } from '../../protocol/resp/request-bytes.js';
+import { RequestReader } from '../../protocol/resp/request-reader.js';
+import type { Schedulable } from '../admission/client-scheduler.js';
+import type { ClientState } from './client-state.js';
+import { BLOCKED_INPUT_BYTES_MAX, FULL_READ_BYTES, TICK_READ_BYTES_MAX } from './limits.js';
+import type { QueueContext } from './queue-context.js';
+import type { ReplyQueue, ReplySlot } from './reply-queue.js';
+
+/** The names of commands that run scripts. */
+const SCRIPTS = /^(eval|evalsha|fcall)(_ro)?$/i;
+
+/** The connection that owns a request queue. */
+interface RequestingClient extends ClientState {
+  /** Total bytes and requests received from the client. */
+  bytesIn: number;
+  commandCount: number;
+  /** Requests that were not answered yet. */
+  readonly outstanding: number;
+  lastInteractionUs: number;
+  readonly replies: ReplyQueue;
+  /** Whether the connection has stopped accepting requests, and whether replies can no longer be delivered. */
+  readonly isClosed: boolean;
+  readonly isDisconnected: boolean;
+  /** Executes a request. */
+  dispatch(args: Buffer[]): void;
+  /** Replies with a protocol error and closes the connection. */
+  refuse(text: string): void;
+  /** Continues work that was waiting for output to drain or for requests to finish. */
+  checkEmpty(): void;
+  close(reason: string): void;
+  closeAfterReplies(): void;
+}
+
+/**
+ * The ordered requests of one client. Decides whether each is dispatched now, or waits for an earlier request, output
+ * buffer space or the client's next time slice. Parsed requests are queued. Other input stays in the reader or the
+ * socket.
+ */
+export class RequestQueue implements Schedulable {
+  readonly #connection: RequestingClient;
+  readonly #socket: Duplex;
+  readonly #context: QueueContext;
+  readonly #reader: RequestReader;
+  /** Whether dispatch is stopped until `resume`. */
+  #isSuspended = false;
+  /** Parsed requests awaiting dispatch. There are few, because parsing stops in the meantime. */
+  #waiting: Buffer[][] = [];
+  /** A protocol error to report after the queued requests. No request can follow it. */
+  #protocolError: string | undefined;
+  #isDraining = false;
+  /** The pending or running exclusive command. Later requests wait for it. */
+  #exclusive: { readonly slot: ReplySlot; readonly begin: () => void; hasBegun: boolean } | undefined;
+  /** In-flight scripts that may access any key. They run in order, and exclude all other commands of this client. */
+  readonly #scripts = new Set<ReplySlot>();
+  /** Whether a command is waiting for those scripts to finish. */
+  #awaitsScripts = false;
+  /** Whether dispatch is suspended while the socket is still read to detect a disconnect. */
+  #isBlocked = false;
+  /** Whether dispatch is paused until fewer replies are in flight. */
+  #awaitsReplies = false;
+  #inputEnded = false;
+  /** Bytes that arrived in consecutive full reads. */
+  #burstBytes = 0;
+
+  constructor(connection: RequestingClient, socket: Duplex, context: QueueContext) {
+    this.#connection = connection;
+    this.#socket = socket;
+    this.#context = context;
+    this.#reader = new RequestReader(context.limits, {
+      request: (args) => this.#onRequest(args),
+      // A blocked client's input may be buffered for a long time. A private copy avoids pinning a buffer shared with
+      // other clients.
+      keep: (bytes) => (this.#isBlocked ? ownCopy(bytes) : context.requestMemory.keep(bytes)),
+      protocolError: (text) => this.#refuse(`ERR ${text}`),
+      queryBufferFull: () => {
+        context.totals.queryBufferCloses++;
+        connection.close('its request outgrew client-query-buffer-limit');
+      },
+      needsAuth: () => connection.login.needsAuth,
+      keys: {
+        expect: (bytes, start, end) => connection.session.prefetcher.expect(connection.db, bytes, start, end),
+        fetch: () => connection.session.prefetcher.fetch(),
+      },
+    });
+  }
+
+  /** Bytes that were read, but are not complete requests yet. */
+  get bytes(): number {
+    return this.#reader.bufferedBytes;
+  }
+
+  /** Whether reading is paused. */
+  get isHeld(): boolean {
+    return this.#reader.holding;
+  }
+
+  /** Whether an exclusive command is pending or running. Commands inside a transaction are exclusive. */
+  get isExclusive(): boolean {
+    return this.#exclusive !== undefined || this.#connection.executing > 0;
+  }
+
+  /** Stops dispatch until `resume`. For a command whose result affects the meaning of later requests. */
+  suspend(): void {
+    this.#isSuspended = true;
+    this.hold();
+  }
+
+  /**
+   * Like `suspend`, for long waits. Keeps reading up to a limit, because only a read detects a disconnect. As in Redis,
+   * a half-close counts as a disconnect.
+   */
+  suspendBlocked(): void {
+    this.#isSuspended = true;
+    this.#reader.hold();
+    this.#isBlocked = true;
+  }
+
+  /** Switches from `suspend` to the behavior of `suspendBlocked`, when the command starts a possibly unbounded wait. */
+  markBlocked(): void {
+    this.#isBlocked = true;
+    if (this.#inputEnded) this.ended();
+    else this.watchDisconnect();
+  }
+
+  /** Dispatches the queued requests until one of them suspends the queue again. */
+  resume(): void {
+    const connection = this.#connection;
+    this.#isBlocked = false;
+    if (this.#exclusive !== undefined) return;
+    this.#awaitsScripts = false;
+    this.#isSuspended = false;
+    if (this.#isDraining) return;
+    this.#isDraining = true;
+    while (!this.#isSuspended && !connection.isClosed) {
+      const args = this.#waiting.shift();
+      if (args === undefined) break;
+      this.#run(args);
+    }
+    this.#isDraining = false;
+    if (!this.#isSuspended && this.#protocolError !== undefined && !connection.isClosed)
+      connection.refuse(this.#protocolError);
+    if (!connection.isDisconnected) connection.checkEmpty();
+  }
+
+  /** Runs the command that suspended the queue, then the later requests, unless the command suspends it again. */
+  resumeWith(command: () => void): void {
+    this.#isBlocked = false;
+    if (this.#exclusive === undefined) this.#isSuspended = false;
+    command();
+    if (!this.#isSuspended) this.resume();
+  }
+
+  /**
+   * Calls `begin` once all earlier commands have replied, and holds later requests until `slot` is completed. For
+   * commands on the whole keyspace. Commands on a single key stay ordered without this.
+   */
+  runExclusive(slot: ReplySlot, begin: () => void): void {
+    if (this.isExclusive) {
+      begin();
+      return;
+    }
+    this.#exclusive = { slot, begin, hasBegun: false };
+    this.suspend();
+    this.#beginExclusive();
+  }
+
+  /** Whether a script that may access any key is in flight. */
+  get hasScripts(): boolean {
+    return this.#scripts.size > 0;
+  }
+
+  /** Like `runExclusive`, for a script that may access any key. Consecutive scripts of this kind can be pipelined. */
+  runAsScript(slot: ReplySlot, begin: () => void): void {
+    if (this.isExclusive || this.#connection.outstanding > this.#scripts.size + 1) {
+      this.runExclusive(slot, begin);
+      return;
+    }
+    this.#scripts.add(slot);
+    begin();
+  }
+
+  /**
+   * Resumes the requests that were waiting for the reply in `slot`. This method and those below are for the connection
+   * and its reply queue only.
+   */
+  onReply(slot: ReplySlot): void {
+    if (this.#scripts.size > 0) this.#scripts.delete(slot);
+    // Resuming can reuse `slot` for another request, so compare it first.
+    if (this.#exclusive?.slot === slot) {
+      this.#exclusive = undefined;
+      this.resume();
+    } else if (this.#exclusive !== undefined) {
+      this.#beginExclusive();
+    } else if (this.#awaitsScripts && !this.hasScripts) {
+      this.resume();
+    }
+    if (!this.#awaitsReplies || this.#connection.replies.expectsTooMuch(0.5)) return;
+    this.#awaitsReplies = false;
+    this.#context.scheduler.defer(this);
+  }
+
+  /** Handles input from the socket. `chunk` may be overwritten after this call. */
+  received(chunk: Buffer): void {
+    const connection = this.#connection;
+    const { clock, scheduler, totals } = this.#context;
+    connection.bytesIn += chunk.length;
+    totals.bytesIn += chunk.length;
+    totals.reads++;
+    if (connection.isClosed) return;
+    const nowUs = clock.monotonicUs();
+    connection.lastInteractionUs = nowUs;
+    if (connection.replica !== undefined) {
+      connection.replica.receive(chunk);
+      return;
+    }
+    if (!scheduler.begin(nowUs) && !this.#reader.holding) this.#yieldTick();
+    this.#reader.feed(chunk);
+    scheduler.end();
+    // Limit the bytes read per tick from a client that sends continuously, because parsing takes time too.
+    this.#burstBytes = chunk.length < FULL_READ_BYTES ? 0 : this.#burstBytes + chunk.length;
+    if (this.#burstBytes >= TICK_READ_BYTES_MAX && !this.#reader.holding) this.#yieldTick();
+    if (this.#reader.holding && this.#reader.bufferedBytes > BLOCKED_INPUT_BYTES_MAX) this.#socket.pause();
+  }
+
+  /** Handles the end of the client's input. */
+  ended(): void {
+    this.#inputEnded = true;
+    const { isClosed, block } = this.#connection;
+    if (this.#isBlocked) this.#connection.close('it closed the connection');
+    else if (!isClosed && (!this.#reader.holding || block !== undefined)) this.#connection.closeAfterReplies();
+  }
+
+  /**
+   * Pauses reading until `resumeReading`. A blocked client's socket is paused only once its input buffer is full: see
+   * `watchDisconnect`.
+   */
+  hold(): void {
+    this.#reader.hold();
+    if (this.#connection.block === undefined) this.#socket.pause();
+  }
+
+  /**
+   * Keeps reading the socket while requests are held, because only a read detects a disconnect. Call when a command
+   * blocks.
+   */
+  watchDisconnect(): void {
+    if (this.#reader.holding && this.#reader.bufferedBytes <= BLOCKED_INPUT_BYTES_MAX) this.#socket.resume();
+  }
+
+  /** Resumes paused reading, unless something else still prevents it. */
+  resumeReading(): void {
+    if (!this.#reader.holding || !this.#canResumeReading()) return;
+    const connection = this.#connection;
+    const { clock, scheduler } = this.#context;
+    connection.lastInteractionUs = clock.monotonicUs();
+    const isFirst = !scheduler.isServing;
+    if (isFirst) scheduler.begin(connection.lastInteractionUs);
+    const isDrained = this.#reader.release();
+    if (isFirst) scheduler.end();
+    if (!isDrained || connection.isClosed) return;
+    if (this.#inputEnded) connection.closeAfterReplies();
+    else this.#socket.resume();
+  }
+
+  /** Stops accepting requests. */
+  stop(): void {
+    this.#reader.stop();
+  }
+
+  onDisconnected(): void {
+    this.#reader.stop();
+    this.#awaitsReplies = false;
+  }
+
+  /** Called only by the scheduler. */
+  goOnInTurn(): void {
+    if (!this.#connection.isDisconnected) this.resume();
+  }
+
+  /** Starts the exclusive command if all earlier commands have replied. */
+  #beginExclusive(): void {
+    const exclusive = this.#exclusive;
+    if (exclusive === undefined || exclusive.hasBegun || !this.#connection.replies.isFirst(exclusive.slot)) return;
+    exclusive.hasBegun = true;
+    exclusive.begin();
+  }
+
+  #canResumeReading(): boolean {
+    const { isClosed, replies } = this.#connection;
+    return !isClosed && !this.#mustQueue && !this.#socket.destroyed && !replies.isOverfull(0.5);
+  }
+
+  /** Whether new requests must be queued instead of dispatched. */
+  get #mustQueue(): boolean {
+    return this.#isSuspended || this.#waiting.length > 0;
+  }
+
+  #onRequest(args: Buffer[]): void {
+    this.#connection.commandCount++;
+    if (this.#mustQueue) this.#waiting.push(args);
+    else this.#run(args);
+  }
+
+  #run(args: Buffer[]): void {
+    const connection = this.#connection;
+    if (this.#scripts.size > 0 && !SCRIPTS.test(args[0]?.toString('latin1') ?? '')) {
+      this.#waiting.unshift(args);
+      this.#awaitsScripts = true;
+      this.suspend();
+      return;
+    }
+    connection.dispatch(args);
+    if (connection.replies.isOverfull(1)) this.hold();
+    if (this.#isSuspended || connection.isClosed) return;
+    if (connection.replies.expectsTooMuch(1)) {
+      this.#pauseDispatch();
+      this.#awaitsReplies = true;
+    } else if (this.#context.scheduler.shouldYield) {
+      this.#yieldTick();
+    }
+  }
+
+  /** Defers the client's remaining requests to a later tick. */
+  #yieldTick(): void {
+    this.#burstBytes = 0;
+    this.#pauseDispatch();
+    this.#context.scheduler.defer(this);
+  }
+
+  /** Stops dispatch until the scheduler calls `runDeferred`. */
+  #pauseDispatch(): void {
+    this.#isSuspended = true;
+    this.#reader.hold();
+  }
+
+  /** Reports a protocol error, after any requests that are still queued. */
+  #refuse(text: string): void {
+    if (this.#mustQueue) this.#protocolError = text;
+    else this.#connection.refuse(text);
+  }
+}

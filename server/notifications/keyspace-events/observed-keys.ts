@@ -1,0 +1,249 @@
+/** A transparent `Keys` wrapper that records a command's key accesses for keyspace notifications. */
+
+import type { CommandRequest } from '../../../cluster/collections/key-command.js';
+import { requestBytes } from '../../../cluster/collections/key-command.js';
+import type {
+  ClientPut,
+  CommandDone,
+  Keys,
+  LargeRead,
+  ModifyDone,
+  OpenKey,
+  PutsDone,
+  TransactionBody,
+  WriteDone,
+} from '../../../cluster/executor/keys.js';
+import type { WantedKey } from '../../../cluster/executor/locked-key.js';
+import type { Failure } from '../../../cluster/failure.js';
+import type { ReadDone } from '../../../cluster/quorum/get.js';
+import type { Address } from '../../../cluster/ring/address.js';
+import type { Update } from '../../../cluster/updates/update.js';
+import type { ObjectBytes } from '../../../cluster/versioning/codec.js';
+import type { Written } from '../../../cluster/versioning/encoded.js';
+import type { VersionVector } from '../../../cluster/versioning/object.js';
+import type { KeyPrefetcher } from '../../../cluster/wire/messages.js';
+import { CHANGED, HAS_FACTS, requestingFacts, splitFacts, WAS_MISSING } from '../../datatypes/key-facts.js';
+import { firstWords } from '../../datatypes/key-function.js';
+import type { KeyAccess } from './key-access.js';
+
+/** Number of leading arguments needed to determine the event, as in `zadd key NX GT CH INCR`. */
+const LEADING_ARGS = 7;
+
+/** A group of key accesses that take effect atomically. */
+export interface Step {
+  readonly accesses: KeyAccess[];
+  hasEnded: boolean;
+}
+
+/** Receives the steps of a command. */
+export interface KeyObserver {
+  /** Whether the observer needs to know which keys were missing, which costs extra reads. */
+  readonly detectsMissing: boolean;
+  readonly nowMs: () => number;
+  readonly exists: (address: Address, object: ObjectBytes | undefined) => boolean;
+  beginStep(): Step;
+  endStep(step: Step): void;
+}
+
+export class ObservedKeys implements Keys {
+  readonly #keys: Keys;
+  readonly #observer: KeyObserver;
+  /** The step of the enclosing transaction. If undefined, each operation is its own step. */
+  readonly #outerStep: Step | undefined;
+
+  constructor(keys: Keys, observer: KeyObserver, outerStep?: Step) {
+    this.#keys = keys;
+    this.#observer = observer;
+    this.#outerStep = outerStep;
+  }
+
+  get usesUndeclared(): boolean {
+    return this.#keys.usesUndeclared === true;
+  }
+
+  get missing(): readonly Address[] | undefined {
+    return this.#keys.missing;
+  }
+
+  get isStuck(): boolean {
+    return this.#keys.isStuck;
+  }
+
+  get prefetcher(): KeyPrefetcher {
+    return this.#keys.prefetcher;
+  }
+
+  abortRun(): void {
+    this.#keys.abortRun();
+  }
+
+  requireOwnBatch(): boolean {
+    return this.#keys.requireOwnBatch();
+  }
+
+  savepoint(): (() => void) | undefined {
+    const undo = this.#keys.savepoint();
+    const accesses = this.#outerStep?.accesses;
+    if (undo === undefined || accesses === undefined) return undo;
+    const count = accesses.length;
+    return () => {
+      undo();
+      accesses.length = count;
+    };
+  }
+
+  storedDatabase(number: number): number {
+    return this.#keys.storedDatabase(number);
+  }
+
+  addressOf(db: number, key: Buffer): Address {
+    return this.#keys.addressOf(db, key);
+  }
+
+  get<T>(address: Address, state: T, done: ReadDone<T>): void {
+    if (!this.#observer.detectsMissing) {
+      this.#keys.get(address, state, done);
+      return;
+    }
+    const step = this.#begin();
+    const access = newAccess(address, 'read');
+    step.accesses.push(access);
+    this.#keys.get(address, undefined, (_state, failure, object) => {
+      if (failure === undefined) access.flags = HAS_FACTS | (this.#observer.exists(address, object) ? 0 : WAS_MISSING);
+      this.#end(step);
+      done(state, failure, object);
+    });
+  }
+
+  getMany(addresses: readonly Address[], done: ReadDone<number>): void {
+    if (!this.#observer.detectsMissing) this.#keys.getMany(addresses, done);
+    else for (const [index, address] of addresses.entries()) this.get(address, index, done);
+  }
+
+  put<T>(address: Address, context: VersionVector | undefined, written: Written, state: T, done: WriteDone<T>): void {
+    const ended = this.#observeWrites([newAccess(address, 'write', written.expiryMs)]);
+    this.#keys.put(address, context, written, undefined, (_state, failure, object) => {
+      ended(failure, true);
+      done(state, failure, object);
+    });
+  }
+
+  putMany(rows: readonly ClientPut[], done: PutsDone): void {
+    const ended = this.#observeWrites(
+      rows.map(({ address, written }) => newAccess(address, 'write', written.expiryMs)),
+    );
+    this.#keys.putMany(rows, (failure) => {
+      ended(failure, true);
+      done(failure);
+    });
+  }
+
+  modify<T>(address: Address, change: Update, state: T, done: ModifyDone<T>): void {
+    const ended = this.#observeWrites([this.#accessOfChange(address, change)]);
+    this.#keys.modify(address, change, undefined, (_state, failure, applied, previous, object) => {
+      ended(failure, applied);
+      done(state, failure, applied, previous, object);
+    });
+  }
+
+  elementsClock(address: Address): VersionVector {
+    return this.#keys.elementsClock(address);
+  }
+
+  /** Always false while detecting missing keys, to force a read. */
+  isOpen(address: Address): boolean {
+    return !this.#observer.detectsMissing && this.#keys.isOpen(address);
+  }
+
+  openKey(address: Address, names?: readonly string[]): OpenKey | undefined {
+    return this.#keys.openKey(address, names);
+  }
+
+  command(address: Address, request: CommandRequest, done: CommandDone, read?: LargeRead): void {
+    const step = this.#begin();
+    const access = newAccess(address, 'write', 0, firstWords(requestBytes(request), LEADING_ARGS));
+    step.accesses.push(access);
+    const onDone: CommandDone = (failure, response) => {
+      const { reply, facts } = response === undefined ? { reply: undefined, facts: 0 } : splitFacts(response);
+      access.flags = facts;
+      this.#end(step);
+      done(failure, reply);
+    };
+    this.#keys.command(address, requestingFacts(requestBytes(request)), onDone, read);
+  }
+
+  /** A transaction is one step. It may be retried with more keys, which discards the accesses recorded so far. */
+  transact(
+    wanted: readonly WantedKey[],
+    run: TransactionBody,
+    done: (failure: Failure | undefined) => void,
+    mayNeedMore?: boolean,
+  ): void {
+    const step = this.#begin();
+    const before = step.accesses.length;
+    this.#keys.transact(
+      wanted,
+      (within, end) => {
+        step.accesses.length = before;
+        run(new ObservedKeys(within, this.#observer, step), end);
+      },
+      (failure) => {
+        if (failure !== undefined) step.accesses.length = before;
+        this.#end(step);
+        done(failure);
+      },
+      mayNeedMore,
+    );
+  }
+
+  #begin(): Step {
+    return this.#outerStep ?? this.#observer.beginStep();
+  }
+
+  #end(step: Step): void {
+    if (step !== this.#outerStep) this.#observer.endStep(step);
+  }
+
+  #accessOfChange(address: Address, change: Update): KeyAccess {
+    const { kind } = change;
+    if (kind === 'set') {
+      return newAccess(address, 'write', change.keepExpiry ? 0 : change.expiryMs, [], change.returnsPrevious);
+    }
+    if (kind === 'operate' && change.notifyAs !== undefined) {
+      return newAccess(address, 'write', change.notifyAs.expiryMs, [change.notifyAs.for]);
+    }
+    if (kind !== 'expire') return newAccess(address, kind === 'delete' ? 'delete' : 'write');
+    const { expiryMs } = change;
+    return newAccess(address, expiryMs !== 0 && expiryMs <= this.#observer.nowMs() ? 'delete' : 'expire', expiryMs);
+  }
+
+  /** Records writes that are about to start, checking for missing keys if required. Returns the completion callback. */
+  #observeWrites(accesses: readonly KeyAccess[]): (failure: Failure | undefined, isChanged: boolean) => void {
+    const step = this.#begin();
+    const missing = new Set<string>();
+    for (const access of accesses) {
+      step.accesses.push(access);
+      if (!this.#observer.detectsMissing) continue;
+      this.#keys.get(access.address, access.address, (address, failure, object) => {
+        if (failure === undefined && !this.#observer.exists(address, object)) missing.add(address.name);
+      });
+    }
+    return (failure, isChanged) => {
+      // Only the first write of a key creates it.
+      for (const access of failure === undefined ? accesses : []) {
+        access.flags = HAS_FACTS | (isChanged ? CHANGED : 0) | (missing.delete(access.address.name) ? WAS_MISSING : 0);
+      }
+      this.#end(step);
+    };
+  }
+}
+
+function newAccess(
+  address: Address,
+  kind: KeyAccess['kind'],
+  expiryMs = 0,
+  args: readonly string[] = [],
+  returnsPrevious = false,
+): KeyAccess {
+  return { address, kind, args, expiryMs, returnsPrevious, flags: 0 };
+}

@@ -1,0 +1,46 @@
+import test from 'ava';
+import { MalformedFields } from '../../../../../cluster/bytes/byte-fields.js';
+import { Address } from '../../../../../cluster/ring/address.js';
+import {
+  type BlockingMessage,
+  decodeMessage,
+  decodeOutcome,
+  encodeMessage,
+  encodeOutcome,
+} from '../../../../../cluster/services/blocking/blocking-message.js';
+
+const PARTITIONS = 64;
+const address = Address.of(3, Buffer.from('\x00k\xff', 'latin1'), PARTITIONS);
+const MESSAGES: readonly BlockingMessage[] = [
+  { kind: 'enter', entries: [{ id: 2 ** 50, type: 'zset', address }] },
+  {
+    kind: 'enter',
+    entries: [
+      { id: 1, type: 'stream', address },
+      { id: 2, type: 'stream', group: 'a\xff', address },
+    ],
+  },
+  { kind: 'sets', left: [1, 2], entered: [{ id: 3, type: 'list', keys: '\x00k\xff' }] },
+  { kind: 'leave', entries: [] },
+  { kind: 'call', id: 7 },
+  { kind: 'call', id: 7, key: '\x00k\xff' },
+];
+
+test('a message arrives as it was sent', (t) => {
+  for (const message of MESSAGES) t.deepEqual(decodeMessage(encodeMessage(message), PARTITIONS), message);
+});
+
+test('bytes that are no message are refused', (t) => {
+  const [enter] = MESSAGES;
+  const bytes = encodeMessage(enter as BlockingMessage);
+  for (let length = 0; length < bytes.length; length++) {
+    t.throws(() => decodeMessage(bytes.subarray(0, length), PARTITIONS), { instanceOf: MalformedFields });
+  }
+  t.throws(() => decodeMessage(Buffer.of(9), PARTITIONS), { instanceOf: MalformedFields });
+});
+
+test('a node that can not answer a call has nobody waiting', (t) => {
+  for (const outcome of ['served', 'nothing', 'gone'] as const) t.is(decodeOutcome(encodeOutcome(outcome)), outcome);
+  t.is(decodeOutcome(Buffer.alloc(0)), 'gone');
+  t.is(decodeOutcome(Buffer.of(9)), 'gone');
+});

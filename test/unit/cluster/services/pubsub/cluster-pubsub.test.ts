@@ -1,0 +1,277 @@
+/** Nodes of one process, whose links a test cuts. */
+import test from 'ava';
+import type { PeerSet } from '../../../../../cluster/membership/peers.js';
+import type { NodeId } from '../../../../../cluster/ring/ring.js';
+import { ClusterPubSub, type LocalSubscribers } from '../../../../../cluster/services/pubsub/cluster-pubsub.js';
+import { UNACKED_BYTES_MAX } from '../../../../../cluster/services/pubsub/limits.js';
+import { type TopicCount, TopicCounts, type TopicKind } from '../../../../../cluster/services/pubsub/topics.js';
+import { RECOVERY_DETECTION_MS } from '../../../../../cluster/wire/limits.js';
+import type { Peer, ReplyHandler } from '../../../../../cluster/wire/peer.js';
+import { ManualWorld } from '../../storage/disk/manual-world.js';
+
+const SETTLED_MS = 2_000;
+const CHANNEL = 'news';
+
+/** A link from one node to another. */
+class Link {
+  isUp = false;
+  /** How many frames of messages went over it. */
+  frames = 0;
+  readonly id: NodeId;
+  #callbacks: ((isUp: boolean) => void)[] = [];
+
+  constructor(
+    readonly from: Node,
+    readonly to: () => Node,
+  ) {
+    this.id = to().id;
+  }
+
+  reachable = (): boolean => this.isUp;
+
+  onReachableChange(callback: (isUp: boolean) => void): void {
+    this.#callbacks.push(callback);
+  }
+
+  /** The process that has asked for news is no more. */
+  forget(): void {
+    this.#callbacks = [];
+  }
+
+  turn(isUp: boolean): void {
+    this.isUp = isUp;
+    for (const callback of this.#callbacks) callback(isUp);
+  }
+
+  query(handler: ReplyHandler, question: Buffer): void {
+    const peer = this as unknown as Peer;
+    if (!this.isUp) {
+      handler.failed(peer, 'unreachable');
+      return;
+    }
+    const body = Buffer.from(question.subarray(1));
+    if (body.readUInt8(0) === 3) this.frames++;
+    const { timers } = this.from.world;
+    timers.after(1, () => {
+      if (!this.isUp) return handler.failed(peer, 'unreachable');
+      this.to().messages.answer(this.from.id, body, (reply) =>
+        timers.after(1, () => handler.forwardReplied(peer, reply)),
+      );
+    });
+  }
+}
+
+class Node implements LocalSubscribers {
+  readonly id: NodeId;
+  readonly links: Link[] = [];
+  readonly heard: string[] = [];
+  messages: ClusterPubSub;
+  counts = new TopicCounts(this.compile);
+  #lives = 0;
+
+  constructor(
+    readonly world: ManualWorld,
+    name: string,
+  ) {
+    this.id = name.repeat(40) as NodeId;
+    this.messages = this.#begin();
+  }
+
+  compile(pattern: string) {
+    return (channel: string): boolean => channel.startsWith(pattern);
+  }
+
+  deliver(kind: 'channel' | 'shard', channel: string, message: Buffer): number {
+    const count = this.receivers(kind, channel);
+    if (count > 0) this.heard.push(message.toString());
+    return count;
+  }
+
+  receivers(kind: 'channel' | 'shard', channel: string): number {
+    return this.counts.receivers(kind, channel);
+  }
+
+  *topics(): Generator<TopicCount, void> {
+    for (const kind of ['channel', 'pattern', 'shard'] as const) {
+      for (const name of this.counts.names(kind)) yield { kind, name, count: this.counts.count({ kind, name }) };
+    }
+  }
+
+  /** Resolves when the subscription is confirmed. */
+  subscribe(kind: TopicKind, name: string, count = 1): Promise<void> {
+    const topic = { kind, name, count };
+    this.counts.set(topic);
+    return this.world.timers.until(new Promise((resolve) => this.messages.changed([topic], resolve)));
+  }
+
+  publish(message: string): number {
+    return this.messages.publish('channel', CHANNEL, Buffer.from(message));
+  }
+
+  /** The process dies, and another one begins with the same links. They are still down. */
+  restart(): void {
+    this.messages.stop();
+    for (const link of this.links) link.forget();
+    this.counts = new TopicCounts(this.compile);
+    this.messages = this.#begin();
+  }
+
+  #begin(): ClusterPubSub {
+    const links = this.links as unknown as Peer[];
+    const peers: PeerSet = {
+      get: (id) => links.find((link) => link.id === id),
+      values: () => links,
+      onAdded: (callback) => {
+        this.added = callback;
+        for (const link of links) callback(link);
+      },
+      onRemoved: () => undefined,
+    };
+    this.#lives++;
+    const messages = new ClusterPubSub(this.world.timers, peers, this.#lives);
+    messages.serve(this);
+    return messages;
+  }
+
+  added: (peer: Peer) => void = () => undefined;
+
+  linkTo(other: Node): Link {
+    const link = new Link(this, () => other);
+    this.links.push(link);
+    this.added(link as unknown as Peer);
+    return link;
+  }
+}
+
+async function pair() {
+  const world = new ManualWorld();
+  const [publisher, subscriber] = [new Node(world, 'a'), new Node(world, 'b')];
+  const [there, back] = [publisher.linkTo(subscriber), subscriber.linkTo(publisher)];
+  const settle = () => world.timers.advance(SETTLED_MS);
+  return { world, publisher, subscriber, there, back, settle };
+}
+
+test('a message goes to a node only if somebody there wants it, and those of a turn go together', async (t) => {
+  const { publisher, subscriber, there, back, settle } = await pair();
+  there.turn(true);
+  back.turn(true);
+  await settle();
+  t.is(publisher.publish('nobody'), 0);
+  await settle();
+  t.is(there.frames, 0);
+  await subscriber.subscribe('channel', CHANNEL, 2);
+  await subscriber.subscribe('pattern', 'ne');
+  t.deepEqual([publisher.publish('one'), publisher.publish('two')], [3, 3]);
+  await settle();
+  t.is(there.frames, 1);
+  t.deepEqual(subscriber.heard, ['one', 'two']);
+  await subscriber.subscribe('channel', CHANNEL, 0);
+  await subscriber.subscribe('pattern', 'ne', 0);
+  t.is(publisher.publish('three'), 0);
+  await settle();
+  t.is(there.frames, 1);
+});
+
+test('a node that has not told yet what it wants gets everything, also after a restart', async (t) => {
+  const { publisher, subscriber, there, back, settle } = await pair();
+  there.turn(true);
+  await subscriber.subscribe('channel', CHANNEL);
+  publisher.publish('before it can tell');
+  await settle();
+  back.turn(true);
+  await settle();
+  t.is(publisher.publish('told'), 1);
+  await settle();
+  there.turn(false);
+  back.turn(false);
+  subscriber.restart();
+  there.turn(true);
+  await settle();
+  await subscriber.subscribe('channel', CHANNEL);
+  publisher.publish('in its next life');
+  await settle();
+  t.deepEqual(subscriber.heard, ['before it can tell', 'told', 'in its next life']);
+});
+
+test('a subscription at a node that has just started is confirmed when the others can send there', async (t) => {
+  const { world, publisher, subscriber, there, back, settle } = await pair();
+  there.turn(true);
+  back.turn(true);
+  await settle();
+  there.turn(false);
+  back.turn(false);
+  subscriber.restart();
+  world.timers.after(10, () => back.turn(true));
+  world.timers.after(50, () => there.turn(true));
+  await subscriber.subscribe('channel', CHANNEL);
+  publisher.publish('first');
+  await settle();
+  t.deepEqual(subscriber.heard, ['first']);
+});
+
+test('a node that is away holds up the subscriptions of a new one only for a while', async (t) => {
+  const { world, subscriber } = await pair();
+  subscriber.restart();
+  await subscriber.subscribe('channel', CHANNEL);
+  t.is(world.timers.elapsedMs, RECOVERY_DETECTION_MS);
+  await subscriber.subscribe('channel', 'other');
+  t.is(world.timers.elapsedMs, RECOVERY_DETECTION_MS);
+});
+
+test('what was told while a link was down is told when it is up again', async (t) => {
+  const { publisher, subscriber, there, back, settle } = await pair();
+  there.turn(true);
+  back.turn(true);
+  await settle();
+  back.turn(false);
+  await subscriber.subscribe('channel', CHANNEL);
+  t.is(publisher.publish('missed'), 0);
+  back.turn(true);
+  await settle();
+  t.is(publisher.publish('heard'), 1);
+  await settle();
+  t.deepEqual(subscriber.heard, ['heard']);
+});
+
+test('subscribers at a node that is away do not count until it is back', async (t) => {
+  const { publisher, subscriber, there, back, settle } = await pair();
+  there.turn(true);
+  back.turn(true);
+  await settle();
+  await subscriber.subscribe('channel', CHANNEL);
+  const counts = () => [
+    publisher.publish('x'),
+    publisher.messages.receivers('channel', CHANNEL),
+    publisher.messages.remoteCount({ kind: 'channel', name: CHANNEL }),
+    [...publisher.messages.remoteNames('channel')].length,
+  ];
+  t.deepEqual(counts(), [1, 1, 1, 1]);
+  there.turn(false);
+  t.deepEqual(counts(), [0, 0, 0, 0]);
+  there.turn(true);
+  t.deepEqual(counts(), [1, 1, 1, 1]);
+});
+
+test('publishers wait while a node does not keep up, and go on when it does or is away', async (t) => {
+  const { publisher, subscriber, there, back, settle } = await pair();
+  there.turn(true);
+  back.turn(true);
+  await settle();
+  await subscriber.subscribe('channel', CHANNEL);
+  const long = Buffer.alloc(UNACKED_BYTES_MAX / 4);
+  const fill = (): string[] => {
+    const done: string[] = [];
+    for (let count = 0; count < 5; count++) publisher.messages.publish('channel', CHANNEL, long);
+    t.true(publisher.messages.isFull);
+    publisher.messages.whenWritable(() => done.push('goes on'));
+    t.deepEqual(done, []);
+    return done;
+  };
+  const first = fill();
+  await settle();
+  t.deepEqual(first, ['goes on']);
+  const second = fill();
+  there.turn(false);
+  await settle();
+  t.deepEqual(second, ['goes on']);
+});

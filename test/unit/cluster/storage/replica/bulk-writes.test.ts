@@ -1,0 +1,203 @@
+import test from 'ava';
+import { StoreError } from '../../../../../cluster/ports/store.js';
+import { RETRY_MAX_MS } from '../../../../../cluster/storage/journal/limits.js';
+import type { Elements } from '../../../../../cluster/storage/replica/elements.js';
+import { BULK_COLLECTION_MIN, BULK_ROWS_MIN, PAGE_ROWS_MAX } from '../../../../../cluster/storage/replica/limits.js';
+import { BUFFER, FSYNC, LOG, STORED } from '../../../../../cluster/storage/replica/replica.js';
+import { mergeTogether } from '../../../../../cluster/storage/replica/when-known.js';
+import { addressAt } from '../../../address-at.js';
+import { ManualWorld } from '../disk/manual-world.js';
+import { copyOfDisk, foreignObject, OpenedReplica, partitionOfKey, shownValue } from './opened-replica.js';
+
+const OWNER = addressAt(partitionOfKey('long'), 0, 'long');
+const ACTOR = 'ff00000000000001';
+const MEMORY = { memoryBytesMax: 100_000_000 };
+const ROWS = 256;
+
+/** Not in the order of their rows. */
+const names = (prefix: string, count = ROWS): string[] => Array.from({ length: count }, (_, at) => prefix + at);
+
+/** Resolves when the replica has acknowledged them. Without a value they are deleted. */
+function write(opened: OpenedReplica, some: readonly string[], counter: number, value?: string, isAtomic = false) {
+  const { replica, world } = opened;
+  const addresses = some.map((name) => OWNER.element(name));
+  const objects = some.map(() => foreignObject(ACTOR, counter, value ?? '', value === undefined));
+  return world.timers.until(
+    new Promise((stored) => {
+      if (mergeTogether(replica, { addresses, objects, isAtomic }, BUFFER, { stored }) === STORED) stored(undefined);
+    }),
+  );
+}
+
+async function withLongCollection(): Promise<OpenedReplica> {
+  const opened = await OpenedReplica.openWarm(new ManualWorld(), MEMORY);
+  await write(opened, names('first', BULK_COLLECTION_MIN + ROWS), 1, 'first');
+  await opened.world.timers.until(opened.replica.writeDirty());
+  return opened;
+}
+
+const inMemory = ({ replica }: OpenedReplica, some: readonly string[]): number =>
+  some.filter((name) => replica.peek(OWNER.element(name))).length;
+
+async function valuesOf({ replica, world }: OpenedReplica, prefix: string): Promise<(string | undefined)[]> {
+  const range = { from: prefix, to: `${prefix}~`, limit: 2 * ROWS };
+  return (await world.timers.until(replica.elements.read(OWNER, range))).map(({ object }) => shownValue(object));
+}
+
+async function afterCrash({ store, world }: OpenedReplica): Promise<OpenedReplica> {
+  return OpenedReplica.openWarm(world, { ...MEMORY, disk: copyOfDisk(store.crash('process')) });
+}
+
+test('elements that come and go in lots take no room in memory or in the journal, and outlast a crash', async (t) => {
+  const opened = await withLongCollection();
+  const { journalBytes } = opened.replica.stats();
+  await write(opened, names('stays'), 2, 'v');
+  await write(opened, names('goes'), 3, 'v');
+  await write(opened, names('goes').sort(), 4);
+  t.is(inMemory(opened, [...names('stays'), ...names('goes')]), 0);
+  t.is(opened.replica.stats().journalBytes, journalBytes);
+  const summary = opened.replica.elements.knownSummary(OWNER);
+  t.is(summary?.count, BULK_COLLECTION_MIN + 2 * ROWS);
+  const next = await afterCrash(opened);
+  t.deepEqual(await next.world.timers.until(next.replica.elements.summary(OWNER)), summary);
+  t.deepEqual(await valuesOf(next, 'stays'), Array(ROWS).fill('v'));
+});
+
+test('a lot that comes late is merged with what has left memory', async (t) => {
+  const opened = await withLongCollection();
+  await write(opened, names('m'), 3);
+  await write(opened, names('m'), 2, 'late');
+  t.deepEqual(await valuesOf(opened, 'm'), []);
+});
+
+test('the journal does not undo the deletion of many elements that it holds', async (t) => {
+  const opened = await withLongCollection();
+  await write(opened, names('first'), 2);
+  await opened.world.timers.until(opened.replica.writeDirty());
+  const next = await afterCrash(opened);
+  t.is(await next.world.timers.until(next.replica.elements.count(OWNER)), BULK_COLLECTION_MIN);
+});
+
+test('a lot in the order of its rows is merged with what the store has, and no row is loaded', async (t) => {
+  const opened = await withLongCollection();
+  const sorted = names('m').sort();
+  await write(opened, sorted, 2, 'v');
+  const { loads } = opened.replica.stats();
+  await write(opened, sorted.slice(0, ROWS / 2), 3);
+  t.is(opened.replica.stats().loads, loads);
+  t.is(opened.replica.elements.knownSummary(OWNER)?.count, BULK_COLLECTION_MIN + ROWS + ROWS / 2);
+  t.deepEqual(await valuesOf(await afterCrash(opened), 'm'), Array(ROWS / 2).fill('v'));
+});
+
+test('a lot that the store has refused is shown, and is written when the store works again', async (t) => {
+  const opened = await withLongCollection();
+  opened.store.failWrites = 'broken';
+  t.like(await write(opened, names('m'), 2, 'v'), { code: 'StoreFailed' });
+  t.deepEqual(await valuesOf(opened, 'm'), Array(ROWS).fill('v'));
+  t.like(await opened.world.timers.until(opened.replica.writeDirty()), { code: 'StoreFailed' });
+  t.is(opened.replica.countsToSave(), undefined);
+  opened.store.failWrites = undefined;
+  await opened.world.timers.advance(RETRY_MAX_MS + 10);
+  t.deepEqual(await valuesOf(await afterCrash(opened), 'm'), Array(ROWS).fill('v'));
+});
+
+test('a lot that is written once more does not undo a later one', async (t) => {
+  const opened = await withLongCollection();
+  const { store, world } = opened;
+  const { write: writeRows } = store;
+  store.write = (_writes, _sync, done) => {
+    store.write = writeRows;
+    world.timers.after(50, () => done(new StoreError('broken')));
+  };
+  const first = write(opened, names('m').sort(), 2, 'first');
+  const later = await write(opened, names('m').sort(), 3, 'later');
+  await first;
+  await world.timers.advance(RETRY_MAX_MS + 10);
+  t.deepEqual(await valuesOf(opened, 'm'), Array(ROWS).fill(later === undefined ? 'later' : 'first'));
+});
+
+test('a lot that is synced outlasts a loss of power with those before it, also if it brings nothing new', async (t) => {
+  const opened = await withLongCollection();
+  const { replica, store, world } = opened;
+  const sorted = names('n').sort();
+  await write(opened, names('m').sort(), 2, 'v');
+  await write(opened, sorted, 2, 'v');
+  const addresses = sorted.map((name) => OWNER.element(name));
+  const rows = { addresses, objects: sorted.map(() => foreignObject(ACTOR, 2, 'v')), isAtomic: false };
+  await world.timers.until(new Promise((stored) => mergeTogether(replica, rows, FSYNC, { stored })));
+  const next = await OpenedReplica.openWarm(world, { ...MEMORY, disk: store.crash('power') });
+  t.deepEqual([...(await valuesOf(next, 'm')), ...(await valuesOf(next, 'n'))], Array(2 * ROWS).fill('v'));
+});
+
+test('an element that is written again while its lot waits stays in memory', async (t) => {
+  const opened = await withLongCollection();
+  const lot = write(opened, names('m'), 2, 'v');
+  opened.replica.merge(OWNER.element('m0'), foreignObject(ACTOR, 3, 'again'), LOG, { stored: () => undefined });
+  await lot;
+  await opened.world.timers.advance(10);
+  t.is(inMemory(opened, names('m')), 1);
+  t.is((await valuesOf(await afterCrash(opened), 'm'))[0], 'again');
+});
+
+test('a scan for a lot is not used if one of its rows has left memory since', async (t) => {
+  const opened = await withLongCollection();
+  const { replica, store, world } = opened;
+  const sorted = names('m').sort();
+  await write(opened, sorted, 2, 'v');
+  const scan = store.scan.bind(store);
+  let goOn = (): void => undefined;
+  const held = new Promise<void>((resolve) => (goOn = resolve));
+  store.scan = (...asked) => {
+    const rows = scan(...asked);
+    return { next: (count) => held.then(() => rows.next(count)), close: () => rows.close() };
+  };
+  const addresses = sorted.map((name) => OWNER.element(name));
+  const objects = sorted.map(() => foreignObject(ACTOR, 3, 'older'));
+  const late = new Promise((stored) =>
+    mergeTogether(replica, { addresses, objects, isAtomic: false }, LOG, { stored }),
+  );
+  replica.merge(addresses[5], foreignObject(ACTOR, 4, 'newer'), LOG, { stored: () => undefined });
+  await world.timers.advance(10);
+  await world.timers.until(replica.flush());
+  replica.setMemoryLimit(1);
+  await world.timers.advance(1_000);
+  t.is(inMemory(opened, sorted), 0);
+  replica.setMemoryLimit(MEMORY.memoryBytesMax);
+  goOn();
+  await world.timers.until(late);
+  t.is((await valuesOf(opened, 'm'))[5], 'newer');
+});
+
+test('few elements, changed ones, those of a transaction and those of a cache are no lot', async (t) => {
+  const opened = await withLongCollection();
+  await write(opened, names('few', BULK_ROWS_MIN - 1), 2, 'v');
+  await write(opened, names('changed'), 3, 'v');
+  await write(opened, names('changed'), 4, 'w');
+  await write(opened, names('whole'), 5, 'v', true);
+  opened.replica.space.bytesMax = MEMORY.memoryBytesMax;
+  await write(opened, names('cached'), 6, 'v');
+  await opened.world.timers.until(opened.replica.writeDirty());
+  t.deepEqual(
+    ['few', 'changed', 'whole', 'cached'].map((prefix) => inMemory(opened, names(prefix))),
+    [BULK_ROWS_MIN - 1, ROWS, ROWS, ROWS],
+  );
+});
+
+test('a page of elements ends where very many were deleted, and the next ones go on from there', async (t) => {
+  const opened = await withLongCollection();
+  const { replica, world } = opened;
+  await write(opened, names('gone', 3 * PAGE_ROWS_MAX), 2);
+  await write(opened, names('last', 10), 3, 'v');
+  await world.timers.until(replica.flush());
+  const counts: number[] = [];
+  for (let from: string | undefined = 'first~'; from !== undefined; ) {
+    const page: Awaited<ReturnType<Elements['page']>> = await world.timers.until(
+      replica.elements.page(OWNER, from, ROWS),
+    );
+    counts.push(page.elements.length);
+    from = page.next;
+  }
+  t.deepEqual(counts, [0, 0, 0, 10]);
+  const { elements, next } = await world.timers.until(replica.elements.page(OWNER, 'last', 4));
+  t.deepEqual([elements.length, next], [4, 'last3\0']);
+});

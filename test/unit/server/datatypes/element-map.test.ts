@@ -1,0 +1,82 @@
+import test from 'ava';
+import fc from 'fast-check';
+import { runToCompletion } from '../../../../cluster/collections/key-command.js';
+import { UNPACKED_MAX } from '../../../../cluster/collections/packed/packed-elements.js';
+import type { ActorId } from '../../../../cluster/versioning/actor.js';
+import type { Element } from '../../../../cluster/versioning/collection.js';
+import { ElementMap } from '../../../../server/datatypes/element-map.js';
+import { randomNames } from '../../../../server/datatypes/random-names.js';
+
+const names = fc.uniqueArray(fc.string({ unit: 'binary-ascii', maxLength: 12 }), { maxLength: 400 });
+
+function elementOf(name: string): Element {
+  return { name, value: Buffer.alloc(0), dot: { actor: 'a' as ActorId, counter: 1 }, expiryMs: 0 };
+}
+
+function numbered(count: number): string[] {
+  return Array.from({ length: count }, (_, index) => `a long field ${index}`);
+}
+
+/** `isPacked`: it has had many. */
+function keeping(held: readonly string[], isPacked = false): ElementMap {
+  const gone = numbered(isPacked ? UNPACKED_MAX + 1 : 0);
+  const byName = new ElementMap(gone.map(elementOf));
+  for (const name of gone) byName.delete(name);
+  for (const name of held) byName.put(elementOf(name));
+  return byName;
+}
+
+test('a scan gives once each name that is there all the time, whatever comes and goes, and at other nodes', (t) => {
+  const run = fc.property(names, names, fc.integer({ min: 1, max: 30 }), (staying, others, count) => {
+    const passing = others.filter((name) => !staying.includes(name));
+    // Another node has them packed, or in another order, and has other ones besides.
+    const nodes = [keeping(staying, true), keeping(staying.toReversed())];
+    const found: string[] = [];
+    let cursor = 0;
+    let step = 0;
+    do {
+      const order = nodes[step % 2];
+      for (const name of passing.slice(step)) order.put(elementOf(name));
+      for (const name of passing.slice(step * 2)) if (step % 3 === 0) order.delete(name);
+      const page = order.scanAfter(cursor, count);
+      found.push(...page.names);
+      cursor = page.next;
+      step++;
+    } while (cursor !== 0);
+    t.deepEqual(found.filter((name) => staying.includes(name)).sort(), [...staying].sort());
+  });
+  t.notThrows(() => fc.assert(run));
+});
+
+for (const isPacked of [false, true]) {
+  test(`a page has as many names as were asked for, until there are no more${isPacked ? ', packed' : ''}`, (t) => {
+    const order = keeping(numbered(25), isPacked);
+    const first = order.scanAfter(0, 10);
+    const second = order.scanAfter(first.next, 10);
+    const third = order.scanAfter(second.next, 10);
+    t.deepEqual([first.names.length, second.names.length, third.names.length, third.next], [10, 10, 5, 0]);
+    t.deepEqual(order.scanAfter(Number.MAX_SAFE_INTEGER, 10), { names: [], next: 0 });
+  });
+}
+
+for (const [size, counts] of [
+  [4, [1, 2, 3, 4, 5, -1, -9]],
+  [2_000, [1, 50, 1_999, 2_000, -1, -5_000]],
+] as const) {
+  test(`each of ${size} names is drawn sooner or later, and comes once unless it may repeat`, (t) => {
+    const byName = keeping(numbered(size));
+    const collection = { byName, names: () => byName.names() };
+    for (const count of counts) {
+      const seen = new Set<string>();
+      while (seen.size < size) {
+        const names = runToCompletion(randomNames(collection, count));
+        t.is(names.length, count < 0 ? -count : Math.min(count, size));
+        if (count > 0) t.is(new Set(names).size, names.length);
+        for (const name of names) seen.add(name);
+      }
+      t.deepEqual([...seen].sort(), numbered(size).sort());
+    }
+    for (const name of numbered(size)) byName.delete(name);
+    t.deepEqual(runToCompletion(randomNames(collection, -3)), []);
+  });
+}

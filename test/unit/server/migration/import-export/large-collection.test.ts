@@ -1,0 +1,110 @@
+import test from 'ava';
+import type { NodeClient, NodeReply } from '../../../../../server/client/node-client.js';
+import { encodeLength, encodeString } from '../../../../../server/datatypes/rdb/rdb-writer.js';
+import { restored } from '../../../../../server/datatypes/rdb/value-payload.js';
+import { WRITTEN_TYPES } from '../../../../../server/datatypes/rdb/value-types.js';
+import { LargeCollectionImport } from '../../../../../server/migration/import-export/large-collection.js';
+import { Prng } from '../../../../simulation/prng.js';
+
+const ELEMENTS = Array.from({ length: 9_000 }, (_, index) => `element ${index % 1_000}`);
+const LIST = Buffer.concat([
+  encodeLength(ELEMENTS.length),
+  ...ELEMENTS.flatMap((element) => encodeString(Buffer.from(element))),
+]);
+const KEY = { kind: 'key', db: 0, name: Buffer.from('k'), type: WRITTEN_TYPES.list, version: 10, expiryMs: 0 } as const;
+const AGAIN = new Error('INDOUBT a node has just died');
+
+/** A node with one key. Some of its answers do not tell whether it has done what was asked. */
+class UnsureNode {
+  list: string[] | undefined;
+  expiryMs = -1;
+  asked = 0;
+
+  constructor(
+    readonly isUnsure: () => boolean,
+    readonly isDone: () => boolean,
+  ) {}
+
+  async call(...words: readonly (Buffer | string)[]): Promise<NodeReply> {
+    this.asked++;
+    if (!this.isUnsure()) return this.#run(words);
+    if (this.isDone()) this.#run(words);
+    return AGAIN;
+  }
+
+  #run([command, , ...rest]: readonly (Buffer | string)[]): NodeReply {
+    const { list } = this;
+    switch (command) {
+      case 'RESTORE': {
+        if (list !== undefined && !rest.includes('REPLACE')) return new Error('BUSYKEY it is there');
+        const value = restored(rest[1] as Buffer, Number.POSITIVE_INFINITY);
+        if (typeof value === 'string') return new Error(value);
+        this.list = value.words.map(String);
+        this.expiryMs = Number(rest[0]);
+        return Buffer.from('OK');
+      }
+      case 'RPUSH':
+        this.list = [...(list ?? []), ...rest.map(String)];
+        return this.list.length;
+      case 'DEL':
+        this.list = undefined;
+        return 1;
+      case 'PERSIST': {
+        const had = Number(this.expiryMs !== -1);
+        this.expiryMs = -1;
+        return had;
+      }
+      case 'LLEN':
+        return list?.length ?? 0;
+      case 'EXISTS':
+        return Number(list !== undefined);
+      case 'PEXPIRETIME':
+        return list === undefined ? -2 : this.expiryMs;
+      default:
+        return new Error(`${command} is not known`);
+    }
+  }
+}
+
+function write(node: UnsureNode, replaces = false, value = LIST): Promise<NodeReply> {
+  return new LargeCollectionImport(node as unknown as NodeClient, { ...KEY, value }).write(replaces);
+}
+
+test('each element comes once and in its place, whatever answers get lost', async (t) => {
+  const random = new Prng(1);
+  const nodes = Array.from(
+    { length: 10 },
+    () =>
+      new UnsureNode(
+        () => random.chance(0.2),
+        () => random.chance(0.5),
+      ),
+  );
+  await Promise.all(nodes.map((node) => write(node)));
+  for (const { list, expiryMs } of nodes) {
+    t.deepEqual(list, ELEMENTS);
+    t.is(expiryMs, -1);
+  }
+});
+
+test('a key that is there stays, unless it is to be replaced', async (t) => {
+  const node = new UnsureNode(
+    () => node.asked === 1,
+    () => false,
+  );
+  node.list = ['mine'];
+  t.regex(String(await write(node)), /BUSYKEY/);
+  t.deepEqual(node.list, ['mine']);
+  await write(node, true);
+  t.deepEqual(node.list, ELEMENTS);
+});
+
+test('of a value that is damaged behind its beginning nothing stays', async (t) => {
+  const node = new UnsureNode(
+    () => false,
+    () => false,
+  );
+  t.regex(String(await write(node, false, LIST.subarray(0, -1))), /its value is damaged/);
+  t.is(node.list, undefined);
+  t.true(node.asked > 4);
+});

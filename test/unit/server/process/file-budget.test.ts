@@ -1,0 +1,19 @@
+import test from 'ava';
+import { completeConfig } from '../../../../server/config/config.js';
+import { ConfigError } from '../../../../server/config/config-lines.js';
+import { fileBudget } from '../../../../server/process/file-budget.js';
+
+const ALONE = completeConfig({});
+const IN_CLUSTER = completeConfig({ clusterSecret: 'x'.repeat(16) });
+
+test('clients get the files that the process, the store and the other nodes leave', (t) => {
+  t.like(fileBudget(ALONE, 256), { storeFiles: 64, clientsMax: 126 });
+  t.like(fileBudget(IN_CLUSTER, 256), { storeFiles: 64, clientsMax: 96 });
+  t.like(fileBudget(IN_CLUSTER, 20_000), { storeFiles: 768, clientsMax: 18_672 });
+  t.is(fileBudget(IN_CLUSTER, Number.POSITIVE_INFINITY).clientsMax, Number.POSITIVE_INFINITY);
+  t.true(fileBudget(ALONE).clientsMax > 0);
+});
+
+test('with too few files for anybody there is no start', (t) => {
+  t.throws(() => fileBudget(ALONE, 64), { instanceOf: ConfigError, message: /only 64 files open/ });
+});

@@ -1,0 +1,23 @@
+import test from 'ava';
+import { FIRST_SLICE_US, TimeBudget } from '../../../../server/scripting/time-budget.js';
+
+test('a script pauses when it has worked for a slice, and not when it has waited for the processor', (t) => {
+  let [nowUs, usedUs] = [0, 0];
+  const { cpuUsage } = process;
+  t.teardown(() => {
+    process.cpuUsage = cpuUsage;
+  });
+  process.cpuUsage = (before) => ({ user: usedUs - (before?.user ?? 0), system: 0 });
+  const after = (pace: TimeBudget, passedUs: number, workedUs: number): string | undefined => {
+    nowUs += passedUs;
+    usedUs += workedUs;
+    return pace.next('can pause');
+  };
+  const begin = (): TimeBudget => new TimeBudget({ monotonicUs: () => nowUs }, FIRST_SLICE_US, () => true);
+  const half = FIRST_SLICE_US / 2;
+  const working = begin();
+  t.deepEqual([after(working, half, half), after(working, half, half)], [undefined, 'pause']);
+  const waiting = begin();
+  t.deepEqual([after(waiting, 100 * half, 10), after(waiting, 100 * half, 10)], [undefined, undefined]);
+  t.is(after(waiting, half, half), 'pause');
+});
