@@ -8,7 +8,6 @@ import { READY_MS, runProgram, TestCluster, temporaryFolder } from './processes.
 
 const PAGES = [
   'README.md',
-  'cluster/guarantees.md',
   ...readdirSync('server/docs')
     .filter((name) => name.endsWith('.md'))
     .map((page) => `server/docs/${page}`),

@@ -16,7 +16,7 @@ const SHOWING = [
 
 test('the rules on the page on security take away all commands that show names of keys', async (t) => {
   const page = readFileSync('server/docs/security.md', 'utf8');
-  const [, rules = ''] = /To keep names from a user, .*: `(-[^`]+)`/.exec(page) ?? [];
+  const [, rules = ''] = /To hide key names from a user, .*: `(-[^`]+)`/.exec(page) ?? [];
   const server = await LiveServer.start();
   t.teardown(() => server.stop());
   const admin = await server.connect();
