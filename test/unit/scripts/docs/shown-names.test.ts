@@ -5,6 +5,9 @@ import { LiveServer } from '../../server/commands/live-server.js';
 /** They show names of keys to a user without a right to these keys, as in Redis. */
 const SHOWING = [
   'SCAN 0',
+  'CLUSTERSCAN 0',
+  'HOTKEYS GET',
+  'COMMANDLOG GET 1 slow',
   'KEYS *',
   'RANDOMKEY',
   'CLUSTER GETKEYSINSLOT 15495 10',
@@ -29,7 +32,7 @@ test('the rules on the page on security take away all commands that show names o
   await blind.ask('HELLO 3 AUTH blind x');
   t.regex(await sees.ask('GET a'), /^-NOPERM/);
   for (const command of SHOWING) {
-    t.true(page.includes(`\`${command.replace(/ (?:0|\*|15495 10)$/, '')}\``), command);
+    t.true(page.includes(`\`${command.replace(/ (?:0|\*|15495 10|1 slow)$/, '')}\``), command);
     t.notRegex(await sees.ask(command), /^-/, command);
     t.regex(await blind.ask(command), /^-NOPERM/, command);
   }
