@@ -7,13 +7,13 @@ const FAMILIES: readonly (readonly [group: string, name: string, promise?: strin
   [
     'string',
     'strings',
-    'Read-modify-write commands are atomic while all nodes can reach each other. Increments on different sides of a network partition are added up later. Until then two clients can get the same result, and `INCREX` can exceed its bounds. `INCRBYFLOAT` is exact to 17 decimals. `MSET` is not atomic',
+    'Read-modify-write commands are atomic while all nodes can reach each other. Increments on different sides of a network partition are added up later. Until then two clients can get the same result, and `INCREX` can exceed its bounds. `INCRBYFLOAT` is exact to 17 decimals. `MSET` is [only partly atomic](#multi-key-commands)',
   ],
   ['bitmap', 'bitmaps', 'As for strings'],
   [
     'generic',
     'keys',
-    '`SCAN` and `KEYS` cover the whole cluster, through any node. Without `COUNT`, `SCAN` returns about 100 keys at first and then 1,000 at a time, not 10. `SORT` accepts `BY` and `GET` as a standalone Redis does, and compares strings byte by byte. Without `STORE`, other clients may change the keys of these patterns while it reads them',
+    '`SCAN` and `KEYS` [normally cover the whole cluster](#all-keys-scan-keys-randomkey-dbsize). `SORT` accepts `BY` and `GET` as a standalone Redis does, and compares strings byte by byte. Without `STORE`, `SORT` does not read its `BY` and `GET` keys atomically',
   ],
   [
     'connection',
@@ -33,7 +33,7 @@ const FAMILIES: readonly (readonly [group: string, name: string, promise?: strin
   [
     'list',
     'lists',
-    '[Blocked clients are served in arrival order](#commands-that-wait), across all nodes. `LMOVE` and `LMPOP` are atomic. [Concurrent changes merge](#when-two-nodes-change-a-key-at-once)',
+    '[Blocked clients are served in arrival order](#blocking-commands), across all nodes. `LMOVE` and `LMPOP` are atomic. [Concurrent changes merge](#when-two-nodes-change-a-key-at-once)',
   ],
   [
     'hash',
@@ -44,7 +44,7 @@ const FAMILIES: readonly (readonly [group: string, name: string, promise?: strin
   [
     'sorted-set',
     'sorted sets',
-    '[Blocked clients are served in arrival order](#commands-that-wait), across all nodes. Commands on several sorted sets are atomic. [Concurrent changes merge](#when-two-nodes-change-a-key-at-once)',
+    '[Blocked clients are served in arrival order](#blocking-commands), across all nodes. Commands on several sorted sets are atomic. [Concurrent changes merge](#when-two-nodes-change-a-key-at-once)',
   ],
   [
     'stream',
@@ -67,7 +67,7 @@ const FAMILIES: readonly (readonly [group: string, name: string, promise?: strin
   [
     'hyperloglog',
     'hyperloglog',
-    'The strings are identical to those of Redis, except for the cached cardinality: `PFCOUNT` is read-only here',
+    'Values are encoded as in Redis, but `PFCOUNT` does not update the cached cardinality',
   ],
 ];
 

@@ -169,7 +169,7 @@ export function commandTable(): string {
   const lines = commandRows.map(({ name, group, arity, since, summary, subcommands }) => {
     const inner = (subcommands ?? []).map((subcommand) => subcommand.name.toUpperCase()).join(', ');
     const about = inner === '' ? summary : `${summary}: ${inner}`;
-    const count = arity < 0 ? `${-arity} or more` : `${arity}`;
+    const count = arity < 0 ? `${-arity}+` : `${arity}`;
     return `| \`${name.toUpperCase()}\` | ${group} | ${count} | ${since} | ${about} |`;
   });
   return ['| command | group | arity | since | what it does |', '|---|---|---|---|---|', ...lines, ''].join('\n');

@@ -156,13 +156,13 @@ export const OPTION_ROWS = [
     'reconcile',
     oneOf('newest', 'siblings'),
     'newest',
-    'Effect of a `SET` without a version token: `newest` replaces the value, `siblings` adds a sibling.',
+    'Effect of a `SET` without a `CONTEXT` token: `newest` replaces the value, `siblings` adds a sibling.',
   ),
   row(
     'durability',
     oneOf('buffer', 'log', 'fsync-one', 'fsync'),
     'log',
-    'What a replica does before it acknowledges a write. `buffer`: keeps it in memory; `log`: writes it to a file; `fsync-one`: as `log`, and the coordinating node syncs its copy; `fsync`: syncs it.',
+    'How replicas store a write before acknowledging it. `buffer` keeps it in memory. `log` appends it to a file without syncing. `fsync-one` also syncs that file on the coordinator, and `fsync` syncs it on every replica.',
   ),
   row(
     'strict',
@@ -183,7 +183,7 @@ export const OPTION_ROWS = [
     'maxmemory',
     size(0, 1024 * GB),
     0,
-    "Memory for cached and unflushed objects. 0 means 1/32 of the machine's memory, between 100mb and 2gb. Other values below 8mb are raised to 8mb.",
+    "Memory limit for cached keys and for writes not yet flushed to disk. 0 means 1/32 of the machine's memory, between 100mb and 2gb. Other values below 8mb are raised to 8mb.",
     { mutable: true },
   ),
   row(
@@ -246,7 +246,7 @@ export const OPTION_ROWS = [
     'protocol-version-max',
     integer(1, VERSION_MAX),
     VERSION_MAX,
-    "Highest peer protocol version to use. Set it to the previous release's version to allow a downgrade during an upgrade, then remove it. Values below 11 mean 11. Has no effect once the upgrade is complete.",
+    "Highest peer protocol version to use. Set it to the previous release's version to keep a downgrade possible during a rolling upgrade, and remove it afterwards. Values below 11 mean 11. Has no effect once the upgrade is complete.",
   ),
   row('request-timeout-ms', milliseconds(10, 600_000), 1000, 'How long a read or write waits for replicas.'),
   row(

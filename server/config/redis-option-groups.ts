@@ -3,14 +3,14 @@
  * logged. See `option-aliases.ts` for aliases.
  */
 
-export type Effect = 'heard' | 'at start';
+export type Effect = 'immediate' | 'at start';
 
 export interface OptionGroup {
   /** Why these options have no effect, or what to use instead. */
   readonly explanation: string;
   /** Space-separated option names. `name=a|b` lists the values that already match Cartwheel's behaviour. */
   readonly options: string;
-  /** When other values take effect: always (`heard`), only at startup (`at start`), or never (undefined). */
+  /** When other values take effect: at once (`immediate`), only at startup (`at start`), or never (undefined). */
   readonly effect?: Effect;
 }
 
@@ -59,7 +59,7 @@ export const OPTION_GROUPS: readonly OptionGroup[] = [
     explanation: 'collections have a single encoding; these affect only what `OBJECT ENCODING` reports',
     options: `hash-max-listpack-entries=512 hash-max-listpack-value=64 set-max-intset-entries=512
       zset-max-listpack-entries=128 zset-max-listpack-value=64`,
-    effect: 'heard',
+    effect: 'immediate',
   },
   {
     explanation: 'collections have a single encoding',
@@ -82,12 +82,12 @@ export const OPTION_GROUPS: readonly OptionGroup[] = [
   {
     explanation: '`CLUSTER SLOT-STATS` also reports time and traffic per slot',
     options: 'cluster-slot-stats-enabled=no',
-    effect: 'heard',
+    effect: 'immediate',
   },
   {
     explanation: '`REPLICAOF` uses them to authenticate with the source server',
     options: 'masterauth masteruser',
-    effect: 'heard',
+    effect: 'immediate',
   },
   {
     explanation: 'all nodes are equal: there is no master-replica replication',

@@ -34,9 +34,12 @@ export const TLS_OPTION_ROWS = [
   }),
   row('tls-ciphers', ciphers, '', 'Ciphers for TLSv1.2 and earlier, in OpenSSL syntax.', {
     mutable: true,
-    defaultDoc: "Node's",
+    defaultDoc: 'the Node.js default',
   }),
-  row('tls-ciphersuites', ciphers, '', 'Cipher suites for TLSv1.3.', { mutable: true, defaultDoc: "Node's" }),
+  row('tls-ciphersuites', ciphers, '', 'Cipher suites for TLSv1.3.', {
+    mutable: true,
+    defaultDoc: 'the Node.js default',
+  }),
   row('tls-prefer-server-ciphers', yesNo, false, "Prefer the server's cipher order to the client's.", {
     mutable: true,
   }),

@@ -100,7 +100,7 @@ function parseOperation(args: readonly Buffer[]): IndexRange & { readonly operat
 export const arrayAggregateCommands: readonly CommandRow[] = [
   onParsed(ARRAY, {
     name: 'arop',
-    summary: 'Add up, compare, count or combine the bits of the values in a range',
+    summary: 'Aggregate a range of an array, for example by sum, minimum or bitwise AND',
     parse: parseOperation,
     *run(array, { start, end, operation }, { args, out }) {
       if (operation === undefined) out.integer(array.countBetween(start, end));

@@ -117,7 +117,7 @@ export const arrayElementCommands: readonly CommandRow[] = [
   }),
   onParsed(ARRAY, {
     name: 'argetrange',
-    summary: 'Get the values in a range of indexes, and a null for each hole',
+    summary: 'Get the values in a range of indexes, with null for unset indexes',
     parse: parseIndexRange,
     *run(array, range, { out }) {
       const { start, end } = range;
@@ -130,7 +130,7 @@ export const arrayElementCommands: readonly CommandRow[] = [
   }),
   onParsed(ARRAY, {
     name: 'arscan',
-    summary: 'Get the indexes and values in a range, without its holes',
+    summary: 'Get the indexes and values in a range, skipping unset indexes',
     parse: parseScan,
     *run(array, { start, end, limit }, { out }) {
       const found = array.between(start, end, limit);

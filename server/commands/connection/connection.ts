@@ -143,7 +143,7 @@ function select({ server, connection, args, slot }: Call) {
 export const connectionCommands: readonly CommandRow[] = [
   {
     name: 'auth',
-    summary: 'Logs in as a user of this node',
+    summary: 'Authenticates the connection',
     secretArguments: allFrom(1),
     run: withBarrier(auth),
   },
@@ -157,5 +157,5 @@ export const connectionCommands: readonly CommandRow[] = [
   },
   { name: 'quit', summary: 'Closes the connection after all replies are sent', run: quit },
   { name: 'reset', summary: 'Resets the connection to the state of a new one', run: withBarrier(reset) },
-  { name: 'select', summary: 'Chooses the database of this connection, also in a cluster', run: select },
+  { name: 'select', summary: 'Selects the database of this connection, even in cluster mode', run: select },
 ];

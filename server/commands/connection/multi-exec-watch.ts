@@ -259,7 +259,7 @@ export const transactionCommands: readonly CommandRow[] = [
   {
     name: 'watch',
     complexity: 'O(1) for every key.',
-    summary: 'Make EXEC run nothing if one of the keys has changed',
+    summary: 'Abort the next EXEC if any of the given keys changes',
     run: watch,
   },
   { name: 'unwatch', summary: 'Forget the watched keys', run: unwatch },

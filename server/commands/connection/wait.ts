@@ -63,13 +63,13 @@ export const waitCommands: readonly CommandRow[] = [
     name: 'wait',
     tips: [],
     summary:
-      'Wait until that many replicas, besides the coordinating node, hold the last 32 keys that this connection wrote',
+      'Wait until a given number of replicas, excluding the coordinator, have the last 32 keys that this connection wrote',
     run: wait,
   },
   {
     name: 'waitaof',
     tips: [],
-    summary: 'Wait until the last 32 keys that this connection wrote are on the disks of that many nodes, synced',
+    summary: 'Wait until the last 32 keys that this connection wrote are synced to disk on a given number of nodes',
     run: waitaof,
   },
 ];

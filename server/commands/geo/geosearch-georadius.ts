@@ -86,7 +86,7 @@ function radiusRow(name: string, summary: string, center: SearchForm['center']):
     name,
     keys: { ...SOURCE, parts },
     complexity: COST,
-    summary: `${summary}, or store it`,
+    summary: `${summary}, optionally storing the result`,
     ...(reading.onKey && { onKey: reading.onKey }),
     run: (call) => (storePositionIn(call.args, form) === undefined ? reading.run : store)(call),
   };

@@ -44,8 +44,8 @@ export const FIELD_EXPIRY_OPTIONS: ReadonlyMap<string, Units> = new Map([
 ]);
 
 const COMMAND_UNITS: readonly (readonly [expire: string, time: string, units: Units, about: string])[] = [
-  ['hexpire', 'httl', { msInUnit: 1000, isAbsolute: false }, 'in seconds from now on'],
-  ['hpexpire', 'hpttl', { msInUnit: 1, isAbsolute: false }, 'in milliseconds from now on'],
+  ['hexpire', 'httl', { msInUnit: 1000, isAbsolute: false }, 'in seconds from now'],
+  ['hpexpire', 'hpttl', { msInUnit: 1, isAbsolute: false }, 'in milliseconds from now'],
   ['hexpireat', 'hexpiretime', { msInUnit: 1000, isAbsolute: true }, 'as a UNIX timestamp'],
   ['hpexpireat', 'hpexpiretime', { msInUnit: 1, isAbsolute: true }, 'as a UNIX timestamp in milliseconds'],
 ];
@@ -92,7 +92,7 @@ export function readTime(argument: Buffer, units: Units, nowMs: number, name: Bu
 function expireRow(name: string, units: Units, about: string): CommandRow {
   return onKey(HASH, {
     name,
-    summary: `Set when fields of a hash expire, ${about}`,
+    summary: `Set the expiry of hash fields, ${about}`,
     complexity: EACH_FIELD,
     run(hash, call) {
       const { args, nowMs } = call;
@@ -112,7 +112,7 @@ function expireRow(name: string, units: Units, about: string): CommandRow {
 function timeRow(name: string, { msInUnit, isAbsolute }: Units, about: string): CommandRow {
   return onKey(HASH, {
     name,
-    summary: `Get when fields of a hash expire, ${about}`,
+    summary: `Get the expiry of hash fields, ${about}`,
     complexity: EACH_FIELD,
     run: (hash, call) =>
       replyPerField(hash, call, 2, NOT_POSITIVE, (_field, currentMs) =>

@@ -156,7 +156,7 @@ export const fieldOptionCommands: readonly CommandRow[] = [
   onKey(HASH, {
     name: 'hgetdel',
     complexity: 'O(N) where N is the number of specified fields',
-    summary: 'Get the values of fields of a hash, and delete these',
+    summary: 'Get and delete fields of a hash',
     *run(hash, { args, out }) {
       const fields = fieldsAt(args, 2);
       if (typeof fields === 'string') return fields;

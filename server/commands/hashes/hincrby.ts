@@ -31,7 +31,7 @@ function sum(a: Decimal, b: Decimal): Decimal {
 export const hashNumberCommands: readonly CommandRow[] = [
   onKey(HASH, {
     name: 'hincrby',
-    summary: 'Add to the integer of a field of a hash',
+    summary: 'Increment the integer value of a hash field',
     check: (args) => (parseInteger(args[3]) === undefined ? NOT_AN_INTEGER : undefined),
     run(hash, { args, out }) {
       const field = binaryText(args[2]);
@@ -47,7 +47,7 @@ export const hashNumberCommands: readonly CommandRow[] = [
   }),
   onKey(HASH, {
     name: 'hincrbyfloat',
-    summary: 'Add to the number of a field of a hash, exactly to 17 decimals',
+    summary: 'Increment a hash field by a decimal number, exact to 17 decimals',
     check: (args) => floatError(args[3]),
     run(hash, { args, out }) {
       const field = binaryText(args[2]);

@@ -95,7 +95,7 @@ export const hashCommands: readonly CommandRow[] = [
   onKey(HASH, {
     name: 'hdel',
     complexity: 'O(N) where N is the number of fields to be removed.',
-    summary: 'Delete fields of a hash. Returns how many there were',
+    summary: 'Delete fields of a hash. Returns the number removed',
     run: countFields((hash, field) => hash.delete(field)),
   }),
   onKey(HASH, {
@@ -113,7 +113,7 @@ export const hashCommands: readonly CommandRow[] = [
   }),
   onKey(HASH, {
     name: 'hstrlen',
-    summary: 'Get the length of the value of a field of a hash',
+    summary: 'Get the length of the value of a hash field',
     run(hash, { args, out }) {
       out.integer(hash.get(binaryText(args[2]))?.length ?? 0);
       return undefined;

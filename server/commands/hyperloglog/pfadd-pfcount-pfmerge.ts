@@ -69,7 +69,7 @@ const merge: Handler = (call) => {
 export const hyperloglogCommands: readonly CommandRow[] = [
   onKey(STRING, {
     name: 'pfadd',
-    summary: 'Add elements to a HyperLogLog, which counts different ones without keeping them',
+    summary: 'Add elements to a HyperLogLog',
     takesMany: true,
     run(text, { args, out }) {
       const sketch = text.value === undefined ? Sketch.empty() : Sketch.of(text.value, text.siblings);
@@ -92,7 +92,7 @@ export const hyperloglogCommands: readonly CommandRow[] = [
     },
     complexity:
       'O(1) with a very small average constant time when called with a single key. O(N) with N being the number of keys, and much bigger constant times, when called with multiple keys.',
-    summary: 'Estimate how many different elements were added to HyperLogLogs, with an error of 0.81 %',
+    summary: 'Estimate the number of distinct elements in HyperLogLogs, with a standard error of 0.81 %',
     run: count,
   },
   {

@@ -82,7 +82,7 @@ export const keyCommands: readonly CommandRow[] = [
   {
     name: 'del',
     complexity: PER_KEY,
-    summary: 'Delete keys, with all siblings that a read of R replicas finds',
+    summary: 'Delete keys, including all siblings found by a quorum read',
     run: del,
   },
   { name: 'unlink', complexity: PER_KEY, summary: 'Delete keys; the same as DEL', run: del },
@@ -95,7 +95,7 @@ export const keyCommands: readonly CommandRow[] = [
   {
     name: 'touch',
     complexity: 'O(N) where N is the number of keys that will be touched.',
-    summary: 'Count how many of the given keys exist. Reads are not recorded',
+    summary: 'Count how many of the given keys exist. Does not reset their idle time',
     run: exists,
   },
   { name: 'type', summary: 'Get the type of the value stored at a key', run: type },

@@ -206,8 +206,7 @@ export const dumpCommands: readonly CommandRow[] = [
     name: 'dump',
     complexity:
       'O(1) to access the key and additional O(N*M) to serialize it, where N is the number of Redis objects composing the value and M their average size. For small string values the time complexity is thus O(1)+O(1*M) where M is small, so simply O(1).',
-    summary:
-      'Return the value of a key in the format of an RDB file, which Redis 7.0 restores; with VERSION also its expiry and siblings',
+    summary: 'Serialize a value in RDB format; with VERSION, also return its expiry and siblings',
     arity: -2,
     extraArguments: [{ name: 'rdb-version', type: 'integer', token: 'VERSION', flags: ['optional'] }],
     run: dump,
@@ -216,7 +215,7 @@ export const dumpCommands: readonly CommandRow[] = [
     name: 'restore',
     complexity:
       'O(1) to create the new key and additional O(N*M) to reconstruct the serialized value, where N is the number of Redis objects composing the value and M their average size. For small string values the time complexity is thus O(1)+O(1*M) where M is small, so simply O(1). However for sorted set values the complexity is O(N*M*log(N)) because inserting values into sorted sets is O(log(N)).',
-    summary: 'Create a key from what DUMP returned, here, in Redis up to 8.8 or in Valkey up to 9.1',
+    summary: 'Create a key from a DUMP payload of Cartwheel, Redis or Valkey',
     extraArguments: [
       {
         name: 'sibling',
@@ -235,7 +234,7 @@ export const dumpCommands: readonly CommandRow[] = [
   {
     name: 'restore-asking',
     isForSystem: true,
-    summary: 'RESTORE, as MIGRATE of a node of a Redis Cluster sends it',
+    summary: 'Variant of RESTORE that Redis Cluster nodes send during MIGRATE',
     run: restore,
   },
 ];

@@ -225,7 +225,7 @@ export const migrateCommands: readonly CommandRow[] = [
     takesMany: true,
     complexity:
       'O(N) to read and send the keys, where N is the number of their elements, and as much for the server that takes them.',
-    summary: 'Send keys to another server, and delete them here once it has taken them',
+    summary: 'Move keys to another server',
     run: migrate,
   },
 ];

@@ -181,7 +181,7 @@ export const keyspaceScanCommands: readonly CommandRow[] = [
     complexity:
       'O(1) for every call. O(N) for a complete iteration, including enough command calls for the cursor to return back to 0. N is the number of elements inside the collection.',
     summary:
-      'Iterate over the keys of the whole cluster. A scan can continue at any node, also while nodes come and go',
+      'Iterate over the keys of the whole cluster. A scan can continue at any node, even while nodes join or leave',
     tips: ['nondeterministic_output'],
     run: scan,
   },
@@ -204,7 +204,7 @@ export const keyspaceScanCommands: readonly CommandRow[] = [
   },
   {
     name: 'randomkey',
-    summary: 'Return some key of the cluster; not all are equally likely',
+    summary: 'Return a random key of the cluster; the distribution is not uniform',
     tips: ['nondeterministic_output'],
     run: randomKey,
   },

@@ -30,19 +30,19 @@ export const listMultiPopCommands: readonly CommandRow[] = [
   {
     name: 'blmpop',
     complexity: COST,
-    summary: 'As LMPOP, but waits until a list has a value',
+    summary: 'Blocking variant of LMPOP',
     ...many.blocking,
   },
   {
     name: 'blpop',
     complexity: EACH_KEY,
-    summary: 'Remove the first value of the first list that has one, and return it. Waits until there is one',
+    summary: 'Remove the first value of the first non-empty list and return it, blocking if all are empty',
     run: blockingPop({ type: 'list', command: [POPS.LEFT], reply: withKey, undo: undoPop('LEFT') }),
   },
   {
     name: 'brpop',
     complexity: EACH_KEY,
-    summary: 'Remove the last value of the first list that has one, and return it. Waits until there is one',
+    summary: 'Remove the last value of the first non-empty list and return it, blocking if all are empty',
     run: blockingPop({ type: 'list', command: [POPS.RIGHT], reply: withKey, undo: undoPop('RIGHT') }),
   },
 ];

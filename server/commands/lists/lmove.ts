@@ -77,12 +77,12 @@ export const listMoveCommands: readonly CommandRow[] = [
   },
   {
     name: 'blmove',
-    summary: 'As LMOVE, but waits until the first list has a value',
+    summary: 'Blocking variant of LMOVE',
     run: (call) => move(call, endOf(call.args[3]), endOf(call.args[4]), call.args[5]),
   },
   {
     name: 'brpoplpush',
-    summary: 'As RPOPLPUSH, but waits until the first list has a value',
+    summary: 'Blocking variant of RPOPLPUSH',
     run: (call) => move(call, 'RIGHT', 'LEFT', call.args[3]),
   },
 ];

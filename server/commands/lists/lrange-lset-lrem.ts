@@ -27,7 +27,7 @@ export const listCommands: readonly CommandRow[] = [
   }),
   onKey(LIST, {
     name: 'lindex',
-    summary: 'Get the value at an index of a list. Negative ones count from the end',
+    summary: 'Get the value at an index of a list. Negative indexes count from the end',
     run(list, { args, out }) {
       const index = parseInt64(args[2]);
       if (list.size > 0 && index === undefined) return NOT_AN_INTEGER;

@@ -143,13 +143,13 @@ export const replicaCommands: readonly CommandRow[] = [
   {
     name: 'sync',
     complexity: 'O(N) with N being the number of keys in the cluster',
-    summary: 'Sends a dump file of the whole cluster, and then what changes, to redis-cli --rdb or a replica of Redis',
+    summary: 'Streams an RDB file of the whole cluster, then later writes, to redis-cli --rdb or a Redis replica',
     run: sync,
   },
   {
     name: 'psync',
     complexity: 'O(N) with N being the number of keys in the cluster',
-    summary: 'As SYNC, with a line before the file that replicas expect',
+    summary: 'Like SYNC, but starts with the FULLRESYNC reply that Redis replicas expect',
     run: sync,
   },
 ];

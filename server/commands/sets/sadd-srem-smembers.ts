@@ -23,7 +23,7 @@ export const setCommands: readonly CommandRow[] = [
   onKey(SET, {
     name: 'srem',
     complexity: 'O(N) where N is the number of members to be removed.',
-    summary: 'Remove members from a set. Returns how many there were',
+    summary: 'Remove members from a set. Returns the number removed',
     *run(set, { args, out }) {
       let removed = 0;
       yield* eachOf(args.slice(2), (member) => {

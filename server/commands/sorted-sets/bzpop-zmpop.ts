@@ -44,20 +44,19 @@ export const zsetMultiPopCommands: readonly CommandRow[] = [
   {
     name: 'bzmpop',
     complexity: `O(K) + ${POPPING_COST}`,
-    summary: 'As ZMPOP, but waits until a sorted set has a member',
+    summary: 'Blocking variant of ZMPOP',
     ...many.blocking,
   },
   {
     name: 'bzpopmin',
     complexity: EACH_KEY,
-    summary: 'Remove the member with the lowest score from the first sorted set that has one. Waits until there is one',
+    summary: 'Remove the member with the lowest score from the first non-empty sorted set, blocking if all are empty',
     run: blockingPop({ type: 'zset', command: [functionOf(zpopCommands, 'zpopmin')], reply: withMember, undo }),
   },
   {
     name: 'bzpopmax',
     complexity: EACH_KEY,
-    summary:
-      'Remove the member with the highest score from the first sorted set that has one. Waits until there is one',
+    summary: 'Remove the member with the highest score from the first non-empty sorted set, blocking if all are empty',
     run: blockingPop({ type: 'zset', command: [functionOf(zpopCommands, 'zpopmax')], reply: withMember, undo }),
   },
 ];

@@ -85,13 +85,14 @@ export function zaddRow(
 
 export const zaddCommands: readonly CommandRow[] = [
   zaddRow({ name: 'zadd', summary: 'Add members to a sorted set, or update their scores' }, (args) => parseZadd(args)),
-  zaddRow({ name: 'zincrby', summary: 'Add to the score of a member of a sorted set. Returns the new score' }, (args) =>
-    parseZadd(args, true),
+  zaddRow(
+    { name: 'zincrby', summary: 'Increment the score of a member of a sorted set. Returns the new score' },
+    (args) => parseZadd(args, true),
   ),
   onKey(SORTED_SET, {
     name: 'zrem',
     complexity: COST,
-    summary: 'Remove members from a sorted set. Returns how many there were',
+    summary: 'Remove members from a sorted set. Returns the number removed',
     *run(members, { args, out }) {
       let removed = 0;
       yield* eachOf(args.slice(2), (name) => {

@@ -67,9 +67,12 @@ function betweenRanks(first: Buffer, last: Buffer): FindSection {
 }
 
 export const rangeCommands: readonly CommandRow[] = [
-  rangeRow({ name: 'zrange', summary: 'Get the members of a sorted set between two ranks, scores or names' }, {}),
   rangeRow(
-    { name: 'zrevrange', summary: 'Get the members of a sorted set between two ranks, the last one first' },
+    { name: 'zrange', summary: 'Get the members of a sorted set in a rank, score or lexicographical range' },
+    {},
+  ),
+  rangeRow(
+    { name: 'zrevrange', summary: 'Get the members of a sorted set between two ranks, in reverse order' },
     { by: 'rank', isReverse: true },
   ),
   rangeRow(
@@ -77,23 +80,29 @@ export const rangeCommands: readonly CommandRow[] = [
     { by: 'score', isReverse: false },
   ),
   rangeRow(
-    { name: 'zrevrangebyscore', summary: 'Get the members of a sorted set between two scores, the last one first' },
+    { name: 'zrevrangebyscore', summary: 'Get the members of a sorted set between two scores, in reverse order' },
     { by: 'score', isReverse: true },
   ),
   rangeRow(
-    { name: 'zrangebylex', summary: 'Get the members of a sorted set between two names, if all scores are equal' },
+    {
+      name: 'zrangebylex',
+      summary: 'Get the members of a sorted set in a lexicographical range, if all scores are equal',
+    },
     { by: 'name', isReverse: false },
   ),
   rangeRow(
     {
       name: 'zrevrangebylex',
-      summary: 'Get the members of a sorted set between two names, the last one first, if all scores are equal',
+      summary: 'Get the members of a sorted set in a lexicographical range, in reverse order, if all scores are equal',
     },
     { by: 'name', isReverse: true },
   ),
   countRow({ name: 'zcount', summary: 'Count the members of a sorted set between two scores' }, parseScoreBounds),
   countRow(
-    { name: 'zlexcount', summary: 'Count the members of a sorted set between two names, if all scores are equal' },
+    {
+      name: 'zlexcount',
+      summary: 'Count the members of a sorted set in a lexicographical range, if all scores are equal',
+    },
     parseLexBounds,
   ),
   removalRow(
@@ -107,7 +116,7 @@ export const rangeCommands: readonly CommandRow[] = [
   removalRow(
     {
       name: 'zremrangebylex',
-      summary: 'Remove the members of a sorted set between two names, if all scores are equal',
+      summary: 'Remove the members of a sorted set in a lexicographical range, if all scores are equal',
     },
     within(parseLexBounds),
   ),

@@ -88,7 +88,7 @@ export const pendingCommands: readonly CommandRow[] = [
   onKey(STREAM, {
     name: 'xack',
     complexity: 'O(1) for each message ID processed.',
-    summary: 'Acknowledge entries: their group is done with them',
+    summary: 'Acknowledge pending entries of a consumer group',
     run: acknowledge,
   }),
   onParsed(STREAM, {

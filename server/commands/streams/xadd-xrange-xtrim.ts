@@ -156,7 +156,7 @@ export const streamCommands: readonly CommandRow[] = [
     },
   }),
   rangeRow('xrange', false, 'Get the entries between two ids of a stream'),
-  rangeRow('xrevrange', true, 'Get the entries between two ids of a stream, the last one first'),
+  rangeRow('xrevrange', true, 'Get the entries between two ids of a stream, in reverse order'),
   onKey(STREAM, {
     name: 'xdel',
     complexity: 'O(1) for each single item to delete in the stream, regardless of the stream size.',
@@ -182,7 +182,7 @@ export const streamCommands: readonly CommandRow[] = [
   }),
   onParsed(STREAM, {
     name: 'xsetid',
-    summary: 'Set the last id of a stream, and what it knows about earlier entries',
+    summary: 'Set the last id and related metadata of a stream',
     parse: parseXsetid,
     run: setLast,
   }),

@@ -55,7 +55,7 @@ function record(stream: Stream, { args, out, nowMs }: KeyCall): string | undefin
 export const idempotencyCommands: readonly CommandRow[] = [
   onKey(STREAM, {
     name: 'xcfgset',
-    summary: 'Set how long, and for how many entries of each producer, a stream remembers what was added with IDMP',
+    summary: 'Set the retention limits for the idempotency ids (IDMP) of a stream',
     run: configure,
   }),
   onKey(STREAM, {

@@ -131,7 +131,7 @@ export const groupCommands: readonly CommandRow[] = [
   {
     name: 'xgroup',
     complexity: 'Depends on subcommand.',
-    summary: 'Groups of consumers, which share the entries of a stream',
+    summary: 'Manage consumer groups',
     onKey: onGroup,
     subcommands: [
       {

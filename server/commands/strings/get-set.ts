@@ -139,7 +139,7 @@ export const stringCommands: readonly CommandRow[] = [
   {
     name: 'get',
     arity: -2,
-    summary: 'Get the value of a key; with CONTEXT all its siblings and a token to replace them',
+    summary: 'Get the value of a key; with CONTEXT, get all siblings and a context token',
     extraArguments: [{ name: 'context', type: 'pure-token', token: 'CONTEXT', flags: ['optional'] }],
     run: get,
   },
@@ -153,7 +153,7 @@ export const stringCommands: readonly CommandRow[] = [
       flagsFor: setKeyFlags,
       notes: 'RW and ACCESS due to the optional `GET` argument',
     },
-    summary: 'Set the string value of a key; with CONTEXT it replaces what the token has seen and returns a new token',
+    summary: 'Set the string value of a key; with CONTEXT, replace the versions that the token covers',
     extraArguments: [{ name: 'token', type: 'string', token: 'CONTEXT', flags: ['optional'] }],
     run: set,
   },

@@ -81,6 +81,6 @@ test('keys stand where the row says, or the arguments do not fit', (t) => {
 test('the table for people has a line for each command and names subcommands', (t) => {
   const markdown = commandTable();
   t.is(markdown.trim().split('\n').length, commandRows.length + 2);
-  t.true(markdown.includes('| `GET` | string | 2 or more | 1.0.0 |'));
+  t.true(markdown.includes('| `GET` | string | 2+ | 1.0.0 |'));
   t.true(markdown.includes('SETNAME'));
 });
