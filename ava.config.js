@@ -1,6 +1,6 @@
 import { availableParallelism } from 'node:os';
 
-/** Files start in this order: first those of real processes, which wait much of the time, and last the many short ones. */
+/** Start order: tests with real processes first, because they mostly wait, and the many short tests last. */
 const ORDER = ['integration/', 'simulation/', 'commands/', 'fuzz/', 'unit/'].map((folder) => `dist/test/${folder}`);
 
 function rank(path) {
@@ -22,9 +22,9 @@ export default {
   require: ['./dist/test/seed-properties.js'],
   workerThreads: false,
   nodeArguments: V8_FLAGS,
-  // Tests of processes wait much of the time, so more files than cores are needed to keep the cores busy.
+  // Integration tests mostly wait, so more files than cores are needed to keep the cores busy.
   concurrency: availableParallelism() + 2,
-  // This ends a run that hangs; it is no limit on speed. On a busy machine one simulation may be silent for minutes.
+  // This timeout detects hangs, not slow tests. On a busy machine one simulation may be silent for minutes.
   timeout: '10m',
   sortTestFiles: (one, other) => rank(one) - rank(other) || one.localeCompare(other),
 };

@@ -1,8 +1,8 @@
--- Runs the codes of libraries, which register their functions. It gets:
+-- Runs the code of function libraries, which registers their functions. Arguments:
 --   host                        as in prelude.lua, with register(name, callback, description, flags...)
---   globals                     what functions find while they run: as scripts, but without KEYS and ARGV
+--   globals                     the globals of a running function: those of scripts, without KEYS and ARGV
 --   protected, missing, refuse  make tables read-only
--- It returns what runs one code, and tells why that has failed.
+-- Returns a function that loads one library and reports any error.
 local host, globals, protected, missing, refuse = ...
 local error, type, next, pcall, rawget, select, tostring, unpack = error, type, next, pcall, rawget, select, tostring, unpack
 local find, lower = string.find, string.lower
@@ -16,7 +16,7 @@ local FLAGS = {
   ['allow-cross-slot-keys'] = true,
 }
 
--- The names of the functions that the present code has registered. Nil: no code runs.
+-- Names of the functions registered by the library being loaded. Nil when no library is loading.
 local registered
 
 local function fail(text)
@@ -39,7 +39,7 @@ local function flagsOf(list)
   return flags
 end
 
--- The named arguments of redis.register_function: what each must be.
+-- Validators for the named arguments of redis.register_function.
 local NAMED = {
   function_name = function(value)
     return textOf(value, 'function_name argument given to redis.register_function must be a string')
@@ -107,7 +107,7 @@ local loading = {
   }, missing),
 }
 
--- The globals of a library, and of its functions. While its code runs, it finds nothing but that.
+-- The environment of a library and its functions. While the library loads, only `loading` is visible.
 local environment = setmetatable({}, {
   __index = function(_, name)
     local value = rawget(registered and loading or globals, name)

@@ -1,14 +1,14 @@
--- What scripts find in place of Lua's own globals. `longFormat` stands in front. It runs once in each interpreter, and gets:
---   call, pcall, log, sha1hex, setresp, checkcommand    functions of the host
---   version, versionNumber                              of Redis
---   functions                                           the text of functions.lua
---   libraries, null                                     by name, the text of cjson and its like; the value of `cjson.null`
+-- Builds the sandboxed globals for scripts, once per interpreter. format.lua is prepended. The host passes in:
+--   call, pcall, log, sha1hex, setresp, checkcommand    host functions
+--   version, versionNumber                              the Redis version
+--   functions                                           the source of functions.lua
+--   libraries, null                                     library sources by name, such as cjson; the value of `cjson.null`
 --   readMsgpack                                         decodes one value for cmsgpack
---   isStopping                                          tells whether the host has ended the script
---   look                                                lets the host look whether the script has to end
---   threadFor, hasPaused, isHidden                      for the coroutines in which a script and its `pcall`s run, so that it can pause
---   takesLong                                           is told that what comes next may take long
--- It returns the environment of scripts, a function that sets KEYS and ARGV, what runs the codes of libraries, and what adds their place to errors.
+--   isStopping                                          returns whether the host has aborted the script
+--   look                                                lets the host check whether to abort the script
+--   threadFor, hasPaused, isHidden                      manage the coroutines that let a script and its `pcall`s yield
+--   takesLong                                           notifies the host that the next operation may be slow
+-- Returns the script environment, a setter for KEYS and ARGV, the library loader, and a handler that adds locations to errors.
 local host = ...
 local error, type, pairs, ipairs, next, select, unpack = error, type, pairs, ipairs, next, select, unpack
 local setmetatable, getmetatable, rawget, rawset = setmetatable, getmetatable, rawget, rawset
@@ -19,7 +19,7 @@ local wrap, create, resume = coroutine.wrap, coroutine.create, coroutine.resume
 local running, yield = coroutine.running, coroutine.yield
 local isStopping, threadFor, hasPaused, isHidden = host.isStopping, host.threadFor, host.hasPaused, host.isHidden
 
--- Protected tables are empty ones in front of the real ones, by which `pairs` and its like find these.
+-- A read-only table is an empty proxy. This maps each proxy to its real table, for `pairs` and similar functions.
 local behind = setmetatable({}, { __mode = 'k' })
 
 local function refuse()
@@ -65,13 +65,13 @@ function globals.setmetatable(t, meta)
   return setmetatable(t, meta)
 end
 
--- When the host has ended a script, no `pcall` may catch that.
+-- A script must not be able to catch its own abort with `pcall`.
 local function passOn(...)
   if isStopping() then error(nil, 0) end
   return ...
 end
 
--- As in Redis, the error of a command is caught as its text.
+-- As in Redis, `pcall` returns a command's error as a string.
 local function caught(isFine, fault, ...)
   if not isFine and type(fault) == 'table' and type(fault.err) == 'string' then fault = fault.err end
   return isFine, fault, ...
@@ -82,7 +82,7 @@ local function toEnd(thread, ...)
   return ...
 end
 
--- Nothing can pause in Lua's own `pcall`. A coroutine catches errors too.
+-- Code cannot yield inside Lua's built-in `pcall`, so use a coroutine, which also catches errors.
 function globals.pcall(...)
   local thread = threadFor((...))
   if not thread then return caught(passOn(pcall(...))) end
@@ -154,10 +154,10 @@ function redis.status_reply(text, ...)
   return single('ok', text)
 end
 
--- What a function of C does can't be ended. A search by a pattern with several repetitions can take years, and one for a long text minutes.
--- What may take more than so many steps, or works on so many bytes, has to run where it holds up nobody.
+-- C functions cannot be interrupted. Matching a pattern with several repetitions can take years, and a long search minutes.
+-- Calls that may exceed these step or byte limits must run where they do not block other clients.
 local STEPS_MAX, BYTES_MAX = 1e8, 2e6
--- After others the host looks at the clock: the interpreter itself does so only after many instructions.
+-- After a call on a string this long, the host checks the time limit. The interpreter only checks after many instructions.
 local LONG_TEXT = 1000
 local repetitions = setmetatable({}, { __mode = 'k' })
 local find, gmatch, gsub, lower, match = string.find, string.gmatch, string.gsub, string.lower, string.match
@@ -168,9 +168,9 @@ local function guard(isPlain, text, pattern)
   local count = isPlain and 0 or repetitions[pattern]
   if not count then
     local _
-    -- `%b` and `%1` look through the text as repetitions do.
+    -- `%b` and `%1` scan the string, so they count as repetitions.
     _, count = gsub(gsub(pattern, '%%[b%d]', '*'), '[-*+?]', '')
-    -- An anchored one begins at one place only.
+    -- An anchored pattern is tried at only one position.
     if count > 1 and sub(pattern, 1, 1) == '^' then count = count - 1 end
     repetitions[pattern] = count
   end
@@ -255,7 +255,7 @@ local function setArguments(keys, arguments)
   globals.ARGV = arguments
 end
 
--- These are C in Redis, so what they find wrong is said of the line that has called them.
+-- Redis implements these libraries in C, so their errors are attributed to the calling line.
 local isLibrary = {}
 for name in pairs(host.libraries) do isLibrary['@' .. name] = true end
 

@@ -1,4 +1,4 @@
-"""Jobs a second of RQ and Celery on servers at 127.0.0.1, in turn, and their ratio to the last one: python-queues.py PORT... REDIS_PORT"""
+"""Measures RQ and Celery jobs per second on each local server, relative to the last. Usage: python-queues.py PORT... REDIS_PORT"""
 import sys
 from statistics import median
 from time import perf_counter
@@ -9,13 +9,13 @@ from redis import Redis
 from rq import Queue, SimpleWorker
 
 JOBS = 500
-# One more comes before, and only warms up.
+# Measured rounds, after one warm-up round.
 ROUNDS = 3
 RESULT_S = 60
 
 
 def rq_work(port):
-    """One worker on a full queue."""
+    """Measures one worker draining a prefilled queue."""
     connection = Redis('127.0.0.1', port)
     queue = Queue('cartwheel-bench', connection=connection)
     jobs = [queue.enqueue('operator.neg', number, result_ttl=RESULT_S) for number in range(JOBS)]
@@ -27,7 +27,7 @@ def rq_work(port):
 
 
 def celery_results(port):
-    """From the first task that is sent to the last result."""
+    """Measures from sending the first task to receiving the last result."""
     url = f'redis://127.0.0.1:{port}'
     app = Celery('bench', broker=url, backend=url, set_as_current=False)
     app.conf.update(result_expires=RESULT_S, task_default_queue='cartwheel-bench')

@@ -1,5 +1,5 @@
 # Alert rules for Prometheus. Each cluster is a job whose name begins with "cartwheel".
-# A rolling restart sets off none of them, if each node is back within ten minutes.
+# A rolling restart triggers none of them if each node is back within ten minutes.
 groups:
   - name: cartwheel-wake-somebody
     rules:
@@ -8,7 +8,7 @@ groups:
         for: 1m
         labels: { severity: critical }
         annotations:
-          summary: "Prometheus gets metrics from no node of {{ $labels.job }}"
+          summary: "Prometheus cannot scrape any node of {{ $labels.job }}"
           description: The cluster is down, or its address or password is wrong. Try cartwheel status.
 
       - alert: CartwheelCannotWrite
@@ -17,25 +17,25 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "{{ $labels.instance }} reaches too few nodes to write"
-          description: Start the nodes that are down, or mend the network. INFO peers says which are missing.
+          description: Start the nodes that are down, or repair the network. INFO peers lists the unreachable nodes.
 
-      # min: a node that is cut off misses all others, and is itself only one.
+      # Use min, because a single isolated node reports all other nodes as down.
       - alert: CartwheelTwoNodesDown
         expr: min by (job) (cartwheel_nodes - cartwheel_nodes_reachable) >= 2
         for: 1m
         labels: { severity: critical }
         annotations:
           summary: "{{ $value }} nodes of {{ $labels.job }} are down"
-          description: Some keys have one copy left, or none. Start the nodes again.
+          description: Some keys have at most one replica left. Restart the nodes.
 
-      # One burst stays in the rate for a minute, so this takes failures that go on for more than another.
+      # A single burst affects the rate for one minute, so only failures that last over a minute trigger this.
       - alert: CartwheelQuorumFailures
         expr: sum by (job, operation) (rate(cartwheel_quorum_failures_total[1m])) > 0
         for: 2m
         labels: { severity: critical }
         annotations:
           summary: "Too few replicas of {{ $labels.job }} answer a {{ $labels.operation }}"
-          description: Clients get errors. INFO peers says which nodes are away or slow.
+          description: Clients get errors. INFO peers shows which nodes are down or slow.
 
       - alert: CartwheelWritesRefused
         expr: rate(cartwheel_waiting_writes_refused_total[1m]) > 0
@@ -43,7 +43,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "{{ $labels.instance }} refuses writes"
-          description: Clients write faster than replicas take it. Look for a slow disk, or add nodes.
+          description: Clients write faster than replicas can store the data. Look for a slow disk, or add nodes.
 
       - alert: CartwheelDiskFull
         expr: cartwheel_disk_nearly_full == 1
@@ -51,21 +51,21 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "The disk of {{ $labels.instance }} is nearly full"
-          description: The node refuses writes that need more room. Delete keys, or give it a larger disk.
+          description: The node rejects writes that need more disk space. Delete keys, or give it a larger disk.
 
       - alert: CartwheelStoreFailures
         expr: increase(cartwheel_store_failures_total[5m]) > 0
         labels: { severity: critical }
         annotations:
-          summary: "The store of {{ $labels.instance }} fails"
-          description: Its disk fails, or files cannot be written. Its log says more.
+          summary: "{{ $labels.instance }} has storage errors"
+          description: The disk is failing, or files cannot be written. See the node's log.
 
       - alert: CartwheelCertificateExpired
         expr: cartwheel_tls_certificate_expiry_timestamp_seconds - time() <= 0
         labels: { severity: critical }
         annotations:
           summary: "The certificate of {{ $labels.instance }} for {{ $labels.link }} has expired"
-          description: New connections fail. Replace the files; the node reads them by itself.
+          description: New connections fail. Replace the files; the node reloads them automatically.
 
   - name: cartwheel-look-today
     rules:
@@ -75,7 +75,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "No node of {{ $labels.job }} reaches {{ $labels.peer }}"
-          description: Start it again. After a day it has to fetch all its data anew.
+          description: Restart the node. After a day of downtime, it must validate its partitions against other replicas.
 
       - alert: CartwheelLinksDown
         expr: |
@@ -86,10 +86,10 @@ groups:
         for: 10m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.instance }} misses {{ $value }} of the nodes that others reach"
-          description: Look at the network and the firewall for peer ports. INFO peers gives the reason.
+          summary: "{{ $labels.instance }} cannot reach {{ $value }} of the nodes that others can reach"
+          description: Check the network and the firewall rules for the peer ports. INFO peers gives the reason.
 
-      # While a node is down, CartwheelNodeDown says so.
+      # Suppressed while a node is down, which CartwheelNodeDown reports.
       - alert: CartwheelNoMetrics
         expr: |
           up{job=~"cartwheel.*"} == 0
@@ -98,7 +98,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "Prometheus gets no metrics from {{ $labels.instance }}"
-          description: No rule watches this node. Look at its console-port and the password, or remove a node that has left.
+          description: This node is not monitored. Check its console-port and the password, or remove the target if the node has left.
 
       - alert: CartwheelHintsStuck
         expr: |
@@ -107,15 +107,15 @@ groups:
         for: 1h
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.instance }} keeps hints although all nodes are up"
-          description: A node does not get what it missed. Look at INFO healing and the logs.
+          summary: "{{ $labels.instance }} has undelivered hints although all nodes are up"
+          description: A node is not receiving the writes that it missed. Check INFO healing and the logs.
 
       - alert: CartwheelHintsDropped
         expr: increase(cartwheel_hints_dropped_total{reason="full"}[10m]) > 0
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.instance }} has no room for more hints"
-          description: A node was down for long. It is repaired by comparison, which takes longer.
+          summary: "{{ $labels.instance }} is dropping hints because hint-bytes-max is reached"
+          description: A node has missed too many writes for hinted handoff. Anti-entropy will repair it, which takes longer.
 
       - alert: CartwheelPartitionsUnsettled
         expr: |
@@ -124,8 +124,8 @@ groups:
         for: 1d
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.instance }} has unsettled partitions although all nodes are up"
-          description: Deletions cannot be forgotten, and take room. INFO healing says which nodes it waits for.
+          summary: "{{ $labels.instance }} has partitions awaiting validation although all nodes are up"
+          description: Tombstones cannot be purged until validation ends. INFO healing shows which nodes it is waiting for.
 
       - alert: CartwheelClockWrong
         expr: cartwheel_clock_right == 0
@@ -133,23 +133,23 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "The clock of {{ $labels.instance }} differs from those of other nodes"
-          description: Mend the time service (NTP) of that machine.
+          description: Fix time synchronization (NTP) on that machine.
 
-      # They differ for as long as a change goes from node to node.
+      # Keyspaces differ temporarily while a configuration change is rolled out.
       - alert: CartwheelKeyspacesDiffer
         expr: max by (job) (cartwheel_nodes_with_other_keyspaces) > 0
         for: 1h
         labels: { severity: warning }
         annotations:
           summary: "The nodes of {{ $labels.job }} have different keyspaces"
-          description: cartwheel status names the difference. Give all nodes the same keyspace options.
+          description: cartwheel status shows the difference. Give all nodes the same keyspace options.
 
       - alert: CartwheelMemoryHigh
         expr: redis_memory_used_rss_bytes{job=~"cartwheel.*"} / redis_total_system_memory_bytes > 0.85
         for: 10m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.instance }} takes {{ $value | humanizePercentage }} of its machine's memory"
+          summary: "{{ $labels.instance }} uses {{ $value | humanizePercentage }} of its machine's memory"
           description: Lower maxmemory.
 
       - alert: CartwheelDiskLow
@@ -165,8 +165,8 @@ groups:
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.instance }} lacks processor time"
-          description: Look what else runs on its machine, and whether that swaps.
+          summary: "{{ $labels.instance }} has a high event loop delay"
+          description: Check the machine for CPU contention and swapping.
 
       - alert: CartwheelConnectionsRejected
         expr: increase(redis_rejected_connections_total{job=~"cartwheel.*"}[5m]) > 0
@@ -181,11 +181,11 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "Logins at {{ $labels.instance }} fail"
-          description: Somebody tries passwords, or an app has a wrong one. ACL LOG says who.
+          description: An application has a wrong password, or an attacker is guessing passwords. ACL LOG shows the clients.
 
       - alert: CartwheelCertificateEndsSoon
         expr: cartwheel_tls_certificate_expiry_timestamp_seconds - time() > 0 < 14 * 86400
         labels: { severity: warning }
         annotations:
-          summary: "The certificate of {{ $labels.instance }} for {{ $labels.link }} ends within 14 days"
-          description: Replace the files; the node reads them by itself.
+          summary: "The certificate of {{ $labels.instance }} for {{ $labels.link }} expires within 14 days"
+          description: Replace the files; the node reloads them automatically.

@@ -1,4 +1,4 @@
-# A Prometheus for the three nodes of `npm start`:
+# Prometheus configuration for the three nodes of `npm start`:
 #
 #   prometheus --config.file scripts/deploy/monitoring/prometheus.yml --storage.tsdb.path data/prometheus --web.listen-address 127.0.0.1:9090
 global:
@@ -9,7 +9,7 @@ rule_files:
   - alerts.yml
 
 scrape_configs:
-  # One job for each cluster. The rules look at jobs whose names begin with "cartwheel".
+  # Use one job per cluster. The alert rules match jobs whose names begin with "cartwheel".
   - job_name: cartwheel
     # If the default user has a password:
     # basic_auth:

@@ -1,4 +1,4 @@
--- Arguments as the functions of Lua's own libraries take them, with the same errors. Each library begins with this text.
+-- Argument checks with the same rules and errors as Lua's standard library. Prepended to each library.
 local ceil, floor = math.ceil, math.floor
 local error, tonumber, tostring, type = error, tonumber, tostring, type
 
@@ -11,7 +11,7 @@ local function wrongType(expected, value, position, name, given)
   return badArgument(position, name, expected .. ' expected, got ' .. found)
 end
 
--- The functions of a library call these directly: level 3 is the line of the script.
+-- Library functions call these directly, so error level 3 is the calling line of the script.
 local function checkNumber(value, position, name, given)
   local number = tonumber(value)
   if number == nil then error(wrongType('number', value, position, name, given), 3) end
@@ -25,7 +25,7 @@ local function checkString(value, position, name, given)
   return tostring(value)
 end
 
--- A C `int`: without the fraction and of 32 bits.
+-- Converts to a C `int`: drops the fraction and keeps 32 bits.
 local function toInt(number)
   if not (number > -2 ^ 63 and number < 2 ^ 63) then return 0 end
   number = number < 0 and ceil(number) or floor(number)

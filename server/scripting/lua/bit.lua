@@ -1,7 +1,7 @@
--- `bit`: operations on 32 bits. Lua 5.1 has numbers only, so bits are kept as a number from 0 to 2^32 - 1.
+-- `bit`: 32-bit operations. Lua 5.1 has no integer type, so values are doubles from 0 to 2^32 - 1.
 local format, frexp, ipairs, select, sub = string.format, math.frexp, ipairs, select, string.sub
 
--- What two groups of four bits have in common.
+-- Lookup table for the bitwise AND of two 4-bit values.
 local COMMON = {}
 for one = 0, 15 do
   for other = 0, 15 do
@@ -13,7 +13,7 @@ for one = 0, 15 do
   end
 end
 
--- Rounds as adding 2^52 + 2^51 does: the lowest 32 bits of that sum's fraction are the result, for huge numbers too.
+-- Rounds by adding 2^52 + 2^51. The result is the low 32 bits of the sum's mantissa, even for huge numbers.
 local function toBits(value, position, name, given)
   local number = tonumber(value)
   if number == nil then error(wrongType('number', value, position, name, given), 3) end
@@ -44,7 +44,7 @@ local function unary(name, operation)
   end
 end
 
--- Looks at the first argument and then from the last one backwards: the error is about the first wrong one in that order.
+-- Checks the first argument, then the rest from last to first. This order decides which bad argument is reported.
 local function ofMany(name, operation)
   return function(...)
     local given = select('#', ...)
@@ -56,7 +56,7 @@ local function ofMany(name, operation)
   end
 end
 
--- The operation gets the bits and 2^places.
+-- `operation` receives the value and 2 to the power of the shift count.
 local function shift(name, operation)
   return function(...)
     local value, places = ...

@@ -1,5 +1,5 @@
--- `cjson`: JSON. Apps call it thousands of times a second. The chunk gets the value of `cjson.null`: a light userdata of 0,
--- which Lua itself can't make.
+-- `cjson`: JSON encoding and decoding (hot path). The host passes in `cjson.null`, a null light userdata,
+-- because Lua code cannot create one.
 local null = ...
 local byte, find, format, gsub, match, sub = string.byte, string.find, string.format, string.gsub, string.match, string.sub
 local char, concat, huge, ipairs, next, rawget, select = string.char, table.concat, math.huge, ipairs, next, rawget, select
@@ -15,7 +15,7 @@ for code = 0, 127 do
 end
 local UNESCAPED = { ['"'] = '"', ['\\'] = '\\', ['/'] = '/', b = '\b', t = '\t', n = '\n', f = '\f', r = '\r' }
 
--- A key without escapes and what surrounds it.
+-- Matches an object key without escapes, and its delimiters.
 local FIRST_KEY = '^[ \t\r\n]*"([^"\\]*)"[ \t\r\n]*:[ \t\r\n]*()'
 local NEXT_KEY = '^[ \t\r\n]*,[ \t\r\n]*"([^"\\]*)"[ \t\r\n]*:[ \t\r\n]*()'
 
@@ -23,8 +23,8 @@ local TOKENS = {
   ['{'] = 'T_OBJ_BEGIN', ['}'] = 'T_OBJ_END', ['['] = 'T_ARR_BEGIN', [']'] = 'T_ARR_END', [':'] = 'T_COLON', [','] = 'T_COMMA',
 }
 
--- What C's `strtod` reads, the longest first. `tonumber` refuses what only looks like it. No two repetitions of the same characters follow
--- each other: with those a long number would take a time that grows with its square.
+-- Number formats of C's `strtod`, longest first; `tonumber` rejects false matches. Adjacent repetitions never match the same
+-- characters, because backtracking would then take quadratic time on a long number.
 local NUMBERS = {
   '^[-+]?[iI][nN][fF][iI][nN][iI][tT][yY]', '^[-+]?[iI][nN][fF]', '^[-+]?[nN][aA][nN]%([%w_]*%)', '^[-+]?[nN][aA][nN]',
 }
@@ -32,16 +32,16 @@ for _, digits in ipairs({ '0[xX]%x+%.%x*', '0[xX]%.%x+', '0[xX]%x+', '%d+%.%d*',
   NUMBERS[#NUMBERS + 1] = '^[-+]?' .. digits .. '[eEpP][-+]?%d+'
   NUMBERS[#NUMBERS + 1] = '^[-+]?' .. digits
 end
--- Numbers that JSON does not have.
+-- Number formats that are not valid JSON.
 local INVALID_NUMBERS = { '^%+', '^%-?0[xX%d]', '^%-?[iI][nN][fF]', '^%-?[nN][aA][nN]' }
 
--- The pattern for strings without escapes has the ranges of most letters first, which halves its time.
+-- The pattern for strings without escapes lists the most common character ranges first, which halves matching time.
 local function quote(text)
   if not find(text, '^[]-~0-[#-. !\128-\255]*$') then text = gsub(text, '[%c"\\/]', ESCAPES) end
   return '"' .. text .. '"'
 end
 
--- Objects have the same keys again and again: their texts are kept, up to a number.
+-- A bounded cache of encoded object keys, because the same keys recur.
 local KEYS_MAX, KEY_BYTES_MAX = 500, 50
 local keys, keyCount = {}, 0
 
@@ -53,7 +53,7 @@ local function quoteKey(key)
   return text
 end
 
--- The table of the last text's parts, kept for the next one unless it holds much.
+-- The output buffer, reused between calls unless it has grown large.
 local spare
 local KEPT_BYTES_MAX = 10000
 
@@ -64,7 +64,7 @@ local function toUtf8(point)
   return char(0xf0 + point / 0x40000, 0x80 + point / 0x1000 % 0x40, 0x80 + point / 0x40 % 0x40, 0x80 + point % 0x40)
 end
 
--- Reads `\uXXXX`, or two of them that are one character. Gives it and the place behind it, or nothing.
+-- Reads `\uXXXX` or a surrogate pair. Returns the character and the next position, or nil.
 local function readUnicode(text, at)
   local digits = match(text, '^\\u(%x%x%x%x)', at)
   if digits == nil then return nil end
@@ -76,7 +76,7 @@ local function readUnicode(text, at)
   return toUtf8(0x10000 + (point - 0xd800) * 0x400 + second - 0xdc00), at + 12
 end
 
--- Reads a string whose first quote stands before `at`. Gives it and the place behind it, or nothing, an error and its place.
+-- Reads a string starting at `at`, after the opening quote. Returns it and the next position, or nil, an error and its position.
 local function readString(text, at)
   local ending = find(text, '"', at, true)
   if ending then
@@ -110,7 +110,7 @@ local function matchesAny(text, at, patterns)
   return false
 end
 
--- Gives the number that begins here and the place behind it, or nothing.
+-- Returns the number at this position and the next position, or nil.
 local function readNumber(text, at, takesInvalid)
   if not takesInvalid and matchesAny(text, at, INVALID_NUMBERS) then return nil end
   for _, pattern in ipairs(NUMBERS) do
@@ -121,7 +121,7 @@ local function readNumber(text, at, takesInvalid)
   return nil
 end
 
--- For errors: what stands here, and where.
+-- Describes the token at this position, for error messages.
 local function describe(text, at, takesInvalid)
   at = find(text, '[^ \t\r\n]', at)
   if at == nil then return 'T_END', #text + 1 end
@@ -140,21 +140,21 @@ local function describe(text, at, takesInvalid)
   return 'invalid token', at
 end
 
--- The library with settings of its own.
+-- Creates an instance of the library with its own settings.
 local function new()
   local convertsSparse, sparseRatio, sparseSafe = false, 2, 10
   local encodeDepthMax, decodeDepthMax = 1000, 1000
   local encodesInvalid, decodesInvalid, keepsBuffer = false, true, true
   local precision = 14
-  -- Of the text that is being decoded.
+  -- State of the current decode call.
   local hasEscapes
 
-  -- Errors name the line of the script, which is `depth` calls further away than the first value's.
+  -- Errors must point at the script's line, so the error level grows with the nesting `depth`.
   local function refuse(value, reason, depth)
     error('Cannot serialise ' .. type(value) .. ': ' .. reason, depth + 4)
   end
 
-  -- Numbers go into the text as Lua writes them, which is with 14 digits too.
+  -- Lua's default number format also has 14 digits, so numbers need no explicit formatting at that precision.
   local function numberToJson(number, depth)
     if number - number ~= 0 then
       if not encodesInvalid then refuse(number, 'must not be NaN or Inf', depth + 1) end
@@ -164,7 +164,7 @@ local function new()
     return precision == 14 and number or format('%.' .. precision .. 'g', number)
   end
 
-  -- Gives how many items an array has, holes too, or 0 for an object. C counts in 32 bits.
+  -- Returns an array's length including holes, or 0 for an object. The C implementation counts in 32 bits.
   local function arrayLength(value, depth)
     local last, items = 0, 0
     for key in next, value do
@@ -179,7 +179,7 @@ local function new()
     return last, last == items
   end
 
-  -- Puts the text of a value behind the first `count` parts and gives the new count.
+  -- Appends the encoded value after the first `count` parts and returns the new count.
   local function append(parts, count, value, depth)
     local kind = type(value)
     count = count + 1
@@ -240,7 +240,7 @@ local function new()
     return find(text, '[^ \t\r\n]', at) or #text + 1
   end
 
-  -- Any key, with its colon. Most are found by a pattern.
+  -- Reads any object key and its colon. Most keys are matched by a faster pattern instead.
   local function readKey(text, at, depth)
     at = skip(text, at)
     local key, behind
@@ -258,7 +258,7 @@ local function new()
     error('Found too many nested data structures (' .. depth .. ') at character ' .. at, depth + 3)
   end
 
-  -- Gives the value that begins here and the place behind it.
+  -- Returns the value at this position and the next position.
   function read(text, at, depth)
     local first = byte(text, at)
     if first == 32 or first == 10 or first == 13 or first == 9 then
@@ -314,7 +314,7 @@ local function new()
     elseif first == 110 and sub(text, at, at + 3) == 'null' then
       return null, at + 4
     elseif first then
-      -- Most numbers; the others are for `readNumber`, as are those that another letter may belong to.
+      -- Fast path for common numbers. `readNumber` handles the rest, including those followed by a letter.
       local digits = decodesInvalid and match(text, '^[-%d][%d.]*%f[^-%w.]', at)
       local number, behind = digits and tonumber(digits), nil
       if number then return number, at + #digits end
@@ -330,7 +330,7 @@ local function new()
     if given > most then error(badArgument(most + 1, name, 'found too many arguments'), 3) end
   end
 
-  -- Settings are given back; an argument that is not nil changes them first.
+  -- Each setting function returns the current value, after applying a non-nil argument.
   local function toInteger(value, position, name, before, least, most)
     if value == nil then return before end
     local number = tonumber(value)

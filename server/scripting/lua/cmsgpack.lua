@@ -1,15 +1,15 @@
--- `cmsgpack`: MessagePack without binary and extension types. Apps call it thousands of times a second.
+-- `cmsgpack`: MessagePack without binary and extension types (hot path).
 local concat, next, select, unpack = table.concat, next, select, unpack
 
 local DEPTH_MAX = 16
--- The most values that Lua's `unpack` can return.
+-- Maximum number of values that Lua's `unpack` can return.
 local RESULTS_MAX = 7997
 
 local BYTES = {}
 for code = 0, 255 do
   BYTES[code] = char(code)
 end
--- What is packed most: the heads of short strings, and the numbers that are one byte.
+-- Precomputed encodings for the common cases: short string headers and one-byte integers.
 local SHORT, SMALL = {}, {}
 for length = 0, 31 do
   SHORT[length] = BYTES[0xa0 + length]
@@ -18,7 +18,7 @@ for number = -0x20, 0x7f do
   SMALL[number] = BYTES[number % 256]
 end
 
--- The head of a string, an array or a map: `short` with the length in it, or `long` and two bytes, or the next code and four.
+-- Encodes a string, array or map header: `short` plus the length, `long` and a 2-byte length, or `long` + 1 and a 4-byte length.
 local function head(length, short, shortMax, long)
   if length <= shortMax then return BYTES[short + length] end
   if length <= 0xffff then return char(long, length / 256, length % 256) end
@@ -50,7 +50,7 @@ local function packNumber(number)
   return '\203' .. wordToBytes(high) .. wordToBytes(low)
 end
 
--- Whether the keys are the numbers from 1 to their count, in whatever order.
+-- Whether the keys are exactly 1 to n, in any order.
 local function isArray(value)
   local count, last = 0, 0
   for key in next, value do
@@ -61,7 +61,7 @@ local function isArray(value)
   return count == last
 end
 
--- Puts the bytes of a value behind the first `count` parts and gives the new count.
+-- Appends the encoded value after the first `count` parts and returns the new count.
 local function append(parts, count, value, depth)
   local kind = type(value)
   if kind == 'string' then
@@ -82,7 +82,7 @@ local function append(parts, count, value, depth)
     parts[start] = '\192'
     return start
   end
-  -- Most arrays give their keys in order, so that one walk finds that out and packs them.
+  -- Most arrays iterate in index order, so a single pass can both detect and pack them.
   local length, isInOrder = 0, true
   count = start
   for key, item in next, value do
@@ -114,7 +114,7 @@ local function append(parts, count, value, depth)
   return count
 end
 
--- The table of the last call's parts, kept for the next one unless it holds much.
+-- The output buffer, reused between calls unless it has grown large.
 local spare
 local KEPT_BYTES_MAX = 10000
 
@@ -135,7 +135,7 @@ local TOO_MANY = 'stack overflow (too many return values at once; use unpack_one
 -- See msgpack-reader.ts.
 local _, read = ...
 
--- Gives up to `limit` values that begin behind `offset` bytes, after the offset of the next one if `isPart`.
+-- Returns up to `limit` values starting at byte `offset`. If `isPart`, the next offset is returned first.
 local function readMany(text, limit, offset, isPart)
   if offset < 0 or limit < 0 then
     error('Invalid request to unpack with offset of ' .. offset .. ' and limit of ' .. #text .. '.', 3)
@@ -176,7 +176,7 @@ return {
     limit = toInt(checkNumber(limit, 2, 'unpack_limit', given))
     offset = offset == nil and 0 or toInt(checkNumber(offset, 3, 'unpack_limit', given))
     text = checkString(text, 1, 'unpack_limit', given)
-    -- Without a limit and an offset it is `unpack`.
+    -- Without a limit or an offset, this is the same as `unpack`.
     if limit == 0 and offset == 0 then return readMany(text, huge, 0, false) end
     return readMany(text, limit, offset, true)
   end,

@@ -1,13 +1,13 @@
--- `string.format` for integers of 64 bits, as Redis has them: a C `long` has 32 here. The prelude begins with this text.
+-- `string.format` with 64-bit integers, as in Redis. This interpreter's C `long` has 32 bits. Prepended to the prelude.
 local longFormat
 do
   local find, format, gsub, rep, sub = string.find, string.format, string.gsub, string.rep, string.sub
   local floor, select, tonumber, type, unpack = math.floor, select, tonumber, type, unpack
-  -- By conversion: how many digits are taken at a time, and how these are written.
+  -- For each conversion specifier: the divisor that yields four digits, and the format of those digits.
   local BASES = { d = 10 ^ 4, o = 8 ^ 4, x = 16 ^ 4, X = 16 ^ 4 }
   local DIGITS = { d = '%04d', o = '%04o', x = '%04x', X = '%04X' }
 
-  -- The digits of an integer of 64 bits without its sign, given as two words. 0 has none.
+  -- Returns the digits of an unsigned 64-bit integer given as two words. Zero yields an empty string.
   local function digitsOf(high, low, kind)
     local base, text = BASES[kind], ''
     while high > 0 or low > 0 do
@@ -18,7 +18,7 @@ do
     return (gsub(text, '^0+', ''))
   end
 
-  -- What C makes of a number that it has to take for a `long`.
+  -- Emulates the C cast from a double to a 64-bit `long`.
   local function toLong(number, isSigned)
     if number >= 2 ^ 63 and not isSigned then return number < 2 ^ 64 and floor(number) or 0 end
     if not (number > -2 ^ 63 and number < 2 ^ 63) then return -2 ^ 63 end
@@ -46,7 +46,7 @@ do
     return rep(' ', missing) .. sign .. digits
   end
 
-  -- Whether C writes all numbers among the arguments right.
+  -- Whether all numeric arguments fit the built-in 32-bit formatter.
   local function areShort(count, value, ...)
     if count == 0 then return true end
     local number = type(value) == 'string' and tonumber(value) or value
@@ -61,7 +61,7 @@ do
       at = at + 1
       if not find(kind, '[diouxX]') then return nil end
       local number = tonumber(values[at])
-      -- C tells what is wrong with others.
+      -- Leave invalid conversions to the built-in formatter, which reports the error.
       if number == nil or #flags > 5 or #width > 2 or #precision > 3 then return nil end
       values[at] = integer(flags, width, precision, kind, number)
       return '%s'

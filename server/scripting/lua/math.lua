@@ -1,6 +1,6 @@
--- `math` with the random numbers of Redis: those of `drand48` in C, so that a seed gives the same ones everywhere.
+-- `math` with Redis's random number generator (`drand48`), so that a seed yields the same sequence everywhere.
 local HALF, WHOLE = 2 ^ 24, 2 ^ 48
--- x = x * 0x5DEECE66D + 11, in 48 bits. Numbers of Lua are exact up to 53 bits, so both factors are halved.
+-- x = x * 0x5DEECE66D + 11, modulo 2^48. Lua numbers are exact up to 53 bits, so both factors are split into 24-bit halves.
 local FACTOR_HIGH, FACTOR_LOW = 0x5DE, 0xECE66D
 local high, low = 0x1234AB, 0xCD330E
 

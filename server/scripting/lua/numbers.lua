@@ -1,14 +1,14 @@
--- Numbers as bytes, for the libraries that pack: words of 32 bits, and IEEE 754 in one or two of them.
+-- Binary number encodings for `struct` and `cmsgpack`: 32-bit words, and IEEE 754 floats and doubles.
 local byte, char, sub = string.byte, string.char, string.sub
 local frexp, huge, ldexp, max, min = math.frexp, math.huge, math.ldexp, math.max, math.min
 local NAN = tonumber('nan')
 
--- Four bytes, the highest first. `char` drops fractions.
+-- Encodes four big-endian bytes. `char` drops fractions.
 local function wordToBytes(word)
   return char(word / 2 ^ 24, word / 2 ^ 16 % 256, word / 2 ^ 8 % 256, word % 256)
 end
 
--- The unsigned word of `size` bytes, at most four, that begins at `at`.
+-- Reads an unsigned big-endian integer of `size` bytes (at most four) at position `at`.
 local function bytesToWord(text, at, size)
   local a, b, c, d = byte(text, at, at + size - 1)
   if d then return ((a * 256 + b) * 256 + c) * 256 + d end
@@ -17,13 +17,13 @@ local function bytesToWord(text, at, size)
   return a or 0
 end
 
--- Whether a number has a minus, which -0 and some NaN have too, and its size.
+-- Returns the sign bit and the magnitude. The sign bit is also set for -0 and negative NaN.
 local function signAndSize(number)
   local isNegative = number < 0 or number == 0 and 1 / number < 0 or number ~= number and sub(tostring(number), 1, 1) == '-'
   return isNegative and 2 ^ 31 or 0, isNegative and -number or number
 end
 
--- The exponent's offset keeps the highest bit of the fraction apart; numbers below the normal ones have no such bit.
+-- Normal numbers have an implicit leading mantissa bit, which the exponent offset accounts for. Subnormal numbers have none.
 local function doubleToWords(number)
   local sign, size = signAndSize(number)
   if size == 0 then return sign, 0 end
@@ -35,7 +35,7 @@ local function doubleToWords(number)
   return sign + (biased - 1) * 2 ^ 20 + floor(fraction / 2 ^ 32), fraction % 2 ^ 32
 end
 
--- Rounds to the nearest float, and half way to the even one.
+-- Rounds to the nearest float, with ties to even.
 local function floatToWord(number)
   local sign, size = signAndSize(number)
   if size == 0 then return sign end

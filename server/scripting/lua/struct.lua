@@ -1,4 +1,4 @@
--- `struct`: C structures as strings. Sizes are those of Linux with 64 bits.
+-- `struct`: packs C structures into strings, with the type sizes of 64-bit Linux.
 local find, match, rep, reverse = string.find, string.match, string.rep, string.reverse
 local select, unpack, concat = select, unpack, table.concat
 
@@ -7,7 +7,7 @@ local SIGNED = { b = true, h = true, l = true, i = true }
 local INTEGERS = { b = true, B = true, h = true, H = true, l = true, L = true, T = true, i = true, I = true }
 local INTEGER_BYTES_MAX = 32
 local ALIGNMENT = 8
--- As many values can Lua's `unpack` give.
+-- Maximum number of values that Lua's `unpack` can return.
 local RESULTS_MAX = 7997
 
 local function band(number, mask)
@@ -19,7 +19,7 @@ local function band(number, mask)
   return common
 end
 
--- Reads a number of the format: gives it, or `default`, and the place behind it. Level 4 of its error is the script.
+-- Reads a size from the format. Returns it (or `default`) and the next position. Error level 4 is the script.
 local function readSize(format, at, default)
   local digits = match(format, '^%d+', at)
   if digits == nil then return default, at end
@@ -28,8 +28,8 @@ local function readSize(format, at, default)
   return size, at + #digits
 end
 
--- Steps through a format: `layout` holds where the next option begins, the order of bytes and the alignment.
--- Gives the option, its size and the padding before it, of which `length` bytes stand before. Level 3 is the script.
+-- Reads the next format option. `layout` holds the position in the format, the byte order and the alignment.
+-- Returns the option, its size, and the padding needed after `length` bytes of data. Error level 3 is the script.
 local function nextOption(layout, length)
   local format, at = layout.format, layout.at
   local option = sub(format, at, at)
@@ -49,7 +49,7 @@ local function nextOption(layout, length)
   return option, size, band(mask + 1 - band(length, mask), mask)
 end
 
--- Options that stand for no value.
+-- Handles options that consume no value, such as byte order and alignment.
 local function control(layout, option, name)
   if option == '<' or option == '>' then
     layout.isBig = option == '>'
@@ -66,7 +66,7 @@ local function newLayout(format)
   return { format = match(format, '^%Z*'), at = 1, isBig = false, alignment = 1 }
 end
 
--- What does not fit into 64 bits becomes what x86-64 makes of it.
+-- Numbers outside the 64-bit range are converted as on x86-64.
 local function packInteger(number, size)
   if number >= 2 ^ 64 then
     number = 0
@@ -80,7 +80,7 @@ local function packInteger(number, size)
   return size <= 8 and sub(bytes, 9 - size) or rep('\0', size - 8) .. bytes
 end
 
--- `bytes` has the highest first; of more than eight the last eight count. The sign is where a C shift by 8 * size - 1 finds it.
+-- `bytes` is big-endian, and only its last eight bytes count. The sign bit is the one that `1 << (8 * size - 1)` selects in C.
 local function unpackInteger(bytes, isSigned)
   local size = #bytes
   local low = bytesToWord(bytes, max(size - 3, 1), min(size, 4))
@@ -192,7 +192,7 @@ local function size(...)
     local option, bytes, padding = nextOption(layout, length)
     if option == 's' then error(badArgument(1, 'size', "option 's' has no fixed size"), 2) end
     if option == 'c' and bytes == 0 then error(badArgument(1, 'size', "option 'c0' has no fixed size"), 2) end
-    -- It does not mind letters that mean nothing.
+    -- `struct.size` ignores unknown alphanumeric options.
     if not find(option, '%w') then control(layout, option, 'size') end
     length = length + padding + bytes
   end

@@ -1,4 +1,4 @@
-"""Sends tasks of Celery through the node on one port to a worker at the other. Ends with an error if a result is not as it should be."""
+"""Sends Celery tasks through one node to a worker on another. Fails on an unexpected result."""
 import sys
 
 from celery import Celery, chord, group, signature

@@ -1,4 +1,4 @@
-"""Uses the cluster client of redis-py with nodes that call themselves standalone. Ends with an error if one is not as it should be."""
+"""Runs the redis-py cluster client against nodes that report standalone mode. Fails on an unexpected result."""
 import sys
 
 import redis

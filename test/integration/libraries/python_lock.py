@@ -1,4 +1,4 @@
-"""Takes, extends and releases the lock of redis-py through the nodes on two ports. Ends with an error if one is not as it should be."""
+"""Acquires, extends and releases a redis-py lock through two nodes. Fails on an unexpected result."""
 import sys
 
 import redis

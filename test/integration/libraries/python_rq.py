@@ -1,4 +1,4 @@
-"""Queues jobs of RQ through the node on one port and works on them through the other. Ends with an error if one is not as it should be."""
+"""Enqueues RQ jobs through one node and processes them through another. Fails on an unexpected result."""
 import sys
 from datetime import timedelta
 

@@ -1,4 +1,4 @@
-# Sends jobs of Sidekiq through the node on one port to a worker at the other, which loads this file too, until all are done.
+# Enqueues Sidekiq jobs through one node and waits for a worker on another node to finish them. The worker also loads this file.
 require 'sidekiq/api'
 
 Redis.silence_deprecations = true
