@@ -17,7 +17,7 @@ export interface StatusOptions extends NodeAddress {
 
 export const STATUS_USAGE = `Usage: cartwheel status [--port P] [--host H] [--user U] [--pass W] [--tls …] [--watch] [--json]
 ${CONNECTION_USAGE}  --watch    refreshes every second, until Ctrl-C
-  --json     prints a JSON object, or one per line with --watch; see server/monitoring/status/README.md for the fields
+  --json     prints a JSON object, or one per line with --watch; see server/docs/status-json.md for the fields
 The other nodes are queried too, with the same user, password and TLS settings.
 The first line shows whether the cluster is healthy. Exit code: 0 if it is, 2 if not, 1 if the node does not respond.\n`;
 

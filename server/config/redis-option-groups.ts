@@ -3,14 +3,14 @@
  * logged. See `option-aliases.ts` for aliases.
  */
 
-export type Effect = 'immediate' | 'at start';
+export type Effect = 'applied' | 'applied at startup';
 
 export interface OptionGroup {
   /** Why these options have no effect, or what to use instead. */
   readonly explanation: string;
   /** Space-separated option names. `name=a|b` lists the values that already match Cartwheel's behaviour. */
   readonly options: string;
-  /** When other values take effect: at once (`immediate`), only at startup (`at start`), or never (undefined). */
+  /** Whether other values are applied always, only at startup, or never (undefined). */
   readonly effect?: Effect;
 }
 
@@ -59,7 +59,7 @@ export const OPTION_GROUPS: readonly OptionGroup[] = [
     explanation: 'collections have a single encoding; these affect only what `OBJECT ENCODING` reports',
     options: `hash-max-listpack-entries=512 hash-max-listpack-value=64 set-max-intset-entries=512
       zset-max-listpack-entries=128 zset-max-listpack-value=64`,
-    effect: 'immediate',
+    effect: 'applied',
   },
   {
     explanation: 'collections have a single encoding',
@@ -82,12 +82,12 @@ export const OPTION_GROUPS: readonly OptionGroup[] = [
   {
     explanation: '`CLUSTER SLOT-STATS` also reports time and traffic per slot',
     options: 'cluster-slot-stats-enabled=no',
-    effect: 'immediate',
+    effect: 'applied',
   },
   {
     explanation: '`REPLICAOF` uses them to authenticate with the source server',
     options: 'masterauth masteruser',
-    effect: 'immediate',
+    effect: 'applied',
   },
   {
     explanation: 'all nodes are equal: there is no master-replica replication',
@@ -125,19 +125,19 @@ export const OPTION_GROUPS: readonly OptionGroup[] = [
   {
     explanation: 'with `appendonly yes`, `always` means `durability fsync`',
     options: 'appendfsync=everysec|no',
-    effect: 'at start',
+    effect: 'applied at startup',
   },
   {
     explanation: 'as in Redis. With `port 0` and a Unix socket, clients can connect only through the socket',
     options: 'rename-command unixsocket= unixsocketperm=0',
-    effect: 'at start',
+    effect: 'applied at startup',
   },
   {
     explanation:
       'they supply defaults for `announce-host`, `peer-port`, `zone`, `tls-cluster` and `tls-cluster-cert-file` with its key and passphrase',
     options: `cluster-announce-ip= cluster-announce-hostname= cluster-port=0 availability-zone= tls-replication=no tls-client-cert-file=
       tls-client-key-file= tls-client-key-file-pass=`,
-    effect: 'at start',
+    effect: 'applied at startup',
   },
   {
     explanation: 'nodes announce `announce-host` with `port`, `tls-port` and `peer-port`',

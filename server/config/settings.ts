@@ -95,7 +95,7 @@ export class Settings {
 }
 
 function isStartupOnly(option: RedisOption | undefined): option is RedisOption {
-  return option?.effect === 'at start';
+  return option?.effect === 'applied at startup';
 }
 
 function isKnown(name: string): boolean {

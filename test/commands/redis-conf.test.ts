@@ -35,7 +35,7 @@ test('CONFIG SET takes what Redis takes of the options that only Redis has', asy
   for (let at = 0; at < told.length; at += 2) {
     const [name, value] = [`${told[at]}`, `${told[at + 1]}`];
     const option = redisOption(canonicalName(name));
-    if (option === undefined || (option.effect === 'at start' && !isNativeValue(option, value))) continue;
+    if (option === undefined || (option.effect === 'applied at startup' && !isNativeValue(option, value))) continue;
     const reply = await sendCommand(redis.port, 'CONFIG', 'SET', name, value).catch(String);
     const refusal = new Settings(completeConfig({})).change([[name, value]]);
     t.is(refusal === undefined, reply === 'OK', `${name} ${value}: ${reply}`);
