@@ -182,7 +182,7 @@ test.serial('the local cluster names a port that is in use', async (t) => {
 });
 
 test.serial(
-  'the local cluster tells when a node dies, the others go on, and it names one that was brought back by hand',
+  'the local cluster tells when a node dies, the others go on, and it names one that was restarted manually',
   async (t) => {
     const base = await basePort();
     const folder = folderFor(t);
@@ -198,7 +198,7 @@ test.serial(
     await waitUntil('it is back', READY_MS, async () => (await sendCommand(base + 1, 'PING')) === 'PONG' || 'no PONG');
     child.kill('SIGTERM');
     t.is(await within(ended, STOP_MS), 0, printed());
-    t.true(printed().includes(`Node ${base + 1} was brought back by hand`), printed());
+    t.true(printed().includes(`Node ${base + 1} was restarted manually`), printed());
     t.false(printed().includes('All nodes have stopped'));
     back.child.kill('SIGTERM');
     t.is(await within(back.ended, STOP_MS), 0, back.printed());

@@ -120,7 +120,7 @@ async function start(t: ExecutionContext, args: readonly string[] = []): Promise
 
 /** What a joiner says of seeds of which nothing comes. */
 function waitsOf(joiner: NodeProcess): LogLine[] {
-  return linesOf(joiner).filter(({ msg }) => String(msg).startsWith('a seed gave no history'));
+  return linesOf(joiner).filter(({ msg }) => String(msg).startsWith('could not fetch the membership log from a seed'));
 }
 
 function linesOf(node: NodeProcess): LogLine[] {

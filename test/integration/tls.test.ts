@@ -121,10 +121,10 @@ test('who has no certificate, one of another authority, an expired one or an old
 
   const log = cluster.node(0).start.logPath;
   for (const reason of [
-    'shows no certificate',
-    'CA that is not trusted',
+    'presented no certificate',
+    'from an untrusted CA',
     'has expired',
-    'no version of TLS',
+    'no common TLS version',
     'no TLS',
   ]) {
     await waitUntil(

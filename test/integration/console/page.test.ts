@@ -50,16 +50,16 @@ test.serial('a node is killed and comes back, a fourth joins, and the page tells
   const dead = `127.0.0.1:${cluster.node(2).port}`;
 
   await cluster.node(2).kill();
-  await verdict(page, `${dead} is down. Start it again`);
+  await verdict(page, `${dead} is down. Restart the node`);
   await client.mset('a', 1, 'b', 2, 'c', 3);
-  await shown(page, 'Under way', new RegExp(`${dead} has missed \\d+ writes`));
-  await shown(page, 'Reachability', `Nobody who answers reaches ${dead}`);
+  await shown(page, 'In progress', new RegExp(`${dead} has missed \\d+ writes`));
+  await shown(page, 'Reachability', `No responding node can reach ${dead}`);
   await shown(page, 'Ring', '256 lack a copy');
   t.is(await page.locator('.ring .owner.down').count(), 1);
 
   await cluster.revive(2);
   await verdict(page, 'All is well');
-  await shown(page, 'Under way', 'No transfers, no hints');
+  await shown(page, 'In progress', 'No transfers, no hints');
 
   const fourth = await cluster.join();
   await shown(page, 'Ring', '4 nodes');

@@ -95,14 +95,14 @@ test.serial('bad requests get a reason, and the login goes on', async (t) => {
     ['key', '{', 400, /no JSON/],
     ['key', 'null', 400, /'db' must be a whole number/],
     ['key', { db: -1, key: 'k' }, 400, /'db'/],
-    ['key', { db: 0, key: '€' }, 400, /one char a byte/],
+    ['key', { db: 0, key: '€' }, 400, /a latin1 string/],
     ['key', { db: 9999, key: 'k' }, 502, /out of range/],
     ['keys', { db: 0, prefix: '', type: '', cursor: 'x' }, 502, /invalid cursor/],
     ['elements', { db: 0, key: 'k', type: 'constructor', cursor: '' }, 400, /no elements/],
     ['elements', { db: 0, key: 'k', type: 'hash', cursor: '' }, 502, /WRONGTYPE/],
     ['merge', { db: 0, key: 'k', token: 'x', value: 'w' }, 502, /BADCONTEXT/],
     ['groups', { streams: [{ db: 0, key: 'k' }, 1] }, 400, /'db'/],
-    ['constructor', {}, 404, /no such question/],
+    ['constructor', {}, 404, /Unknown API endpoint/],
     ['login', { user: 'x'.repeat(20_000) }, 413, /at most/],
   ];
   for (const [name, body, status, reason] of cases) {

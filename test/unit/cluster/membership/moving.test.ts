@@ -173,7 +173,7 @@ test('a copy of the folder of a node that runs is refused', async (t) => {
   third?.crash();
   copy.disk = third && copyOf(third);
   await third?.start({});
-  await t.throwsAsync(copy.start({ seeds: [SEED] }), { message: /runs already, at 10\.0\.0\.3:17000: .* a copy/ });
+  await t.throwsAsync(copy.start({ seeds: [SEED] }), { message: /is already running at 10\.0\.0\.3:17000: .* a copy/ });
   await net.stop();
 });
 
@@ -233,8 +233,8 @@ test('a founder that has left says so when it is started again on an empty folde
   await net.timers.advance(3000);
   await net.agree();
   t.is(second.open.state(), 'gone');
-  t.true(second.log.lines.some(({ message }) => message.startsWith('this node has left its cluster before')));
-  t.regex(String(await net.timers.until(second.open.meet(first.member))), /no member any more/);
+  t.true(second.log.lines.some(({ message }) => message.startsWith('this node has already left its cluster')));
+  t.regex(String(await net.timers.until(second.open.meet(first.member))), /no longer a member/);
   await net.stop();
 });
 

@@ -59,7 +59,7 @@ for (const [name, rows] of [
 }
 
 for (const [versionMax, warning] of [
-  [VERSION_MAX - 1, /^protocol-version-max keeps the upgrade of the cluster from its end/],
+  [VERSION_MAX - 1, /^protocol-version-max prevents the cluster upgrade from being finalized/],
   [VERSION_MIN - 1, /^protocol-version-max is too low: .* lowest supported version, and its upgrade does not end/],
 ] as const) {
   test(`protocol-version-max ${versionMax} keeps a single node from finishing its upgrade, and the log says so`, async (t) => {

@@ -256,7 +256,7 @@ test('what the peers of a process that stood still have asked is not done, also 
   const { link, state } = member(world);
   world.freeze(1_500);
   world.advance(300);
-  t.regex(world.logText(), /stood still/);
+  t.regex(world.logText(), /stalled/);
   link.write(Buffer.from(GOLDEN.put));
   world.settle();
   t.not(state.closed, '');

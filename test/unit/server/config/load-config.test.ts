@@ -87,7 +87,7 @@ test('options that only Redis has do not keep a node from starting, and those th
   });
   t.is(
     ignoredOptionsMessage({ hz: '1', 'syslog-ident': 'x', 'dynamic-hz': 'no' }),
-    'options of Redis that have no effect here: hz, dynamic-hz (these tune Redis internals that Cartwheel does not share); syslog-ident (the log goes to logfile, in one form)',
+    'options of Redis that have no effect here: hz, dynamic-hz (these tune Redis internals that Cartwheel does not share); syslog-ident (logs go to logfile in a fixed format)',
   );
   t.is(ignoredOptionsMessage(load({ argv: ['--appendonly', 'no', '--save', ''] }).foreign), undefined);
   t.is(load({ argv: ['c.conf'], files: { 'c.conf': 'save 900 1\nsave 300 10' } }).foreign.save, '900 1 300 10');
@@ -286,7 +286,7 @@ test('quorums larger than n, and keyspace lines that say nothing useful, are ref
   );
   t.regex(messageOf(t, { argv: ['--keyspace', 'a:', 'x=4'] }), /unknown setting 'x'/);
   t.regex(messageOf(t, { argv: ['--keyspace', 'a:', 'n=99'] }), /bad value '99' for 'n' .*expected 1 to 16/);
-  t.regex(messageOf(t, { argv: ['--keyspace', 'n=3'] }), /begins with the prefix/);
+  t.regex(messageOf(t, { argv: ['--keyspace', 'n=3'] }), /the key prefix is missing/);
 });
 
 test('a malformed keyspace row names itself and its form, wherever it stands', (t) => {
@@ -309,7 +309,7 @@ test('a malformed keyspace row names itself and its form, wherever it stands', (
     t.regex(messageOf(t, { environment: { CARTWHEEL_KEYSPACE: `a: n=1;${row}` } }), message);
   }
   const files = { 'c.conf': 'keyspace "" n=1' };
-  t.regex(messageOf(t, { argv: ['c.conf'], files }), /it begins with the prefix of its keys; expected a prefix/);
+  t.regex(messageOf(t, { argv: ['c.conf'], files }), /the key prefix is missing; expected a prefix/);
   const missing = /option 'keyspace' \(.*\) has no value: expected a prefix, then some of n=, /;
   t.regex(messageOf(t, { argv: ['--keyspace'] }), missing);
   t.regex(messageOf(t, { argv: ['c.conf'], files: { 'c.conf': 'keyspace' } }), missing);
@@ -317,11 +317,11 @@ test('a malformed keyspace row names itself and its form, wherever it stands', (
 
 test('a word that is neither known nor a file is named, with the one that may have been meant', (t) => {
   for (const [word, meant] of [
-    ['staus', /^'staus' is no word that cartwheel knows, nor a file: did you mean 'cartwheel status'\?/],
-    ['STATUS', /^'STATUS' is no word .*: see cartwheel --help/],
+    ['staus', /^'staus' is neither a subcommand nor a readable file: did you mean 'cartwheel status'\?/],
+    ['STATUS', /^'STATUS' is neither a subcommand .*: see cartwheel --help/],
     ['help', /did you mean 'cartwheel --help'\?/],
     ['versoin', /did you mean 'cartwheel --version'\?/],
-    ['start', /^'start' is no word/],
+    ['start', /^'start' is neither a subcommand/],
     ['c.conf', /^can't read configuration file 'c\.conf'/],
   ] as const) {
     t.regex(messageOf(t, { argv: [word] }), meant);
@@ -347,7 +347,7 @@ test('the secret can come from a file', (t) => {
   t.regex(messageOf(t, { argv }), /can't read cluster-secret-file '.*\/secret': no such file/);
   t.regex(
     messageOf(t, { argv: [...argv, '--cluster-secret', SECRET], files: { secret: SECRET } }),
-    /exclude each other/,
+    /are mutually exclusive/,
   );
 });
 
@@ -399,7 +399,7 @@ test('peers may be silent for one to eight seconds, and requests must wait as lo
   t.is(load(argvOf(1000, 100)).peerTimeoutMs, 1000);
   t.is(load(argvOf(8000, 8000)).peerTimeoutMs, 8000);
   for (const peerMs of [999, 8001]) t.regex(messageOf(t, argvOf(peerMs, 10_000)), /peer-timeout-ms.*1000 to 8000/);
-  t.regex(messageOf(t, argvOf(5000, 1000)), /needs a 'request-timeout-ms' that is as long: 1000 is less than 5000/);
+  t.regex(messageOf(t, argvOf(5000, 1000)), /needs a 'request-timeout-ms' at least as long: 1000 is less than 5000/);
 });
 
 test('a node that joins needs seeds and a secret, and is no founder', (t) => {
@@ -407,7 +407,7 @@ test('a node that joins needs seeds and a secret, and is no founder', (t) => {
   t.regex(messageOf(t, { argv: seeds }), /cluster-secret.* at least 16 characters .* it has 0/);
   const secret = ['--cluster-secret', SECRET];
   t.deepEqual(load({ argv: [...seeds, ...secret] }).seeds, ['10.0.0.1:17001', '10.0.0.2:7002@17002']);
-  t.regex(messageOf(t, { argv: [...seeds, ...secret, '--peers', 'a:1'] }), /'peers' and 'seeds' exclude each other/);
+  t.regex(messageOf(t, { argv: [...seeds, ...secret, '--peers', 'a:1'] }), /'peers' and 'seeds' are mutually exclusive/);
   t.regex(messageOf(t, { argv: [...secret, '--seeds', '10.0.0.1'] }), /'10.0.0.1' is not of the form host:peerport/);
   t.regex(messageOf(t, { argv: [...seeds, ...secret, '--bind', '*'] }), /announce-host/);
 });

@@ -139,7 +139,7 @@ test.serial('a node that leaves waits for one that is to take over from it and i
   t.like(waits, { direction: 'outgoing', peer: id, etaSeconds: undefined });
   t.true(Math.abs((waits?.waitsSinceMs ?? 0) - beganMs) <= 2_000);
   const said = cluster.world.log.lines.filter(({ message }) =>
-    /waits for one that is down.*CLUSTER FORGET/.test(message),
+    /waiting for a node that is down.*CLUSTER FORGET/.test(message),
   );
   t.is(said.length, 2, 'after five seconds, and a minute later');
   t.like(said[0]?.fields, { node: id, partitions: waits?.partitionsTotal });

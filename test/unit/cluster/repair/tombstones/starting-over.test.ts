@@ -55,8 +55,8 @@ test('a node that was away too long takes over what the others have, and nothing
   t.is(cluster.node(0).aside(), 0);
   t.is(cluster.node(0).opened.identity.quarantine, undefined);
   const lines = cluster.world.log.lines.map(({ message }) => message);
-  t.true(lines.some((line) => line.startsWith('this node was away for longer than deletions are remembered')));
-  t.true(lines.some((line) => line.startsWith('nothing has to be settled any more')));
+  t.true(lines.some((line) => line.startsWith('this node was down for longer than the tombstone grace period')));
+  t.true(lines.some((line) => line.startsWith('validation finished')));
 });
 
 test('a node that was away for less keeps what it has', async (t) => {

@@ -86,8 +86,8 @@ test('what has no meaning here says why', async (t) => {
   for (const [request, answer] of [
     ['TRIMSLOTS RANGES 1 0 5', /^-ERR TRIMSLOTS is not needed/],
     ['CLUSTER SYNCSLOTS ACK', /^-ERR The ring assigns the slots/],
-    ['PFDEBUG GETREG key', /^-ERR PFDEBUG serves the tests of Redis/],
-    ['PFSELFTEST', /^-ERR PFSELFTEST serves the tests of Redis/],
+    ['PFDEBUG GETREG key', /^-ERR PFDEBUG is internal to the Redis test suite/],
+    ['PFSELFTEST', /^-ERR PFSELFTEST is internal to the Redis test suite/],
     ['BGSAVE CANCEL', /^-ERR Background saving is currently not in progress/],
     ['SHUTDOWN SAFE FAILOVER', /^-ERR SHUTDOWN SAFE is refused by a node that has slots/],
   ] as const) {

@@ -56,7 +56,7 @@ test('what is no replication is refused', (t) => {
     return () => new SourceParser().push(Buffer.from(`+CONTINUE\r\n${head}`));
   };
   t.throws(after('GET / HTTP/1.1\r\n'), { message: /no commands/ });
-  t.throws(after('*1\r\n+PING\r\n'), { message: /without the length/ });
+  t.throws(after('*1\r\n+PING\r\n'), { message: /not a bulk string/ });
   t.throws(after('*x\r\n'), { message: /no number/ });
   t.throws(() => new SourceParser().push(Buffer.from('+FULLRESYNC a 1\r\n-ERR no memory\r\n')), {
     message: /no memory/,

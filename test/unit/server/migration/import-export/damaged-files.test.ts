@@ -45,10 +45,10 @@ test('the message says what is wrong with a file', async (t) => {
   const { whole, run } = await prepare(t);
   const damages: readonly (readonly [bytes: Buffer, says: RegExp])[] = [
     [Buffer.from('REDIS0015\x1d and more'), /byte 9: values of type 29 are not known/],
-    [Buffer.from('something else'), /byte 0: this is no RDB file/],
-    [Buffer.from('RED'), /byte 0: this is no RDB file/],
-    [COMMAND, /byte 0: this is no RDB file, but an append-only file/],
-    [whole.subarray(0, -12), /byte \d+: the file is cut off/],
+    [Buffer.from('something else'), /byte 0: not an RDB file/],
+    [Buffer.from('RED'), /byte 0: not an RDB file/],
+    [COMMAND, /byte 0: not an RDB file, but an append-only file/],
+    [whole.subarray(0, -12), /byte \d+: the file is truncated/],
     [Buffer.concat([whole.subarray(0, -8), Buffer.alloc(8, 1)]), /the checksum of the whole file is wrong/],
     [Buffer.concat([whole, COMMAND]), /followed by 32 bytes of commands: this is an append-only file/],
     [Buffer.concat([whole, whole]), /followed by \d+ bytes of unknown content/],

@@ -45,7 +45,7 @@ test('a key whose write was in doubt counts as written, and one that was there s
 
 test('strings go on many at a time after nodes were slow for a moment', async (t) => {
   const replies = new Map<string, NodeReply[]>([
-    ['EMPTY', [new Error('TRYAGAIN not all nodes have told'), Buffer.from('1'), null]],
+    ['EMPTY', [new Error('TRYAGAIN not all nodes have reported'), Buffer.from('1'), null]],
     ['FILL', [new Error('INDOUBT the write may still persist'), 0]],
   ]);
   const asked: string[] = [];

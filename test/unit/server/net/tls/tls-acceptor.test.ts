@@ -129,9 +129,9 @@ test('each refusal is told of the connection that it is about', async (t) => {
   const porch = await Porch.open(authority, files);
   t.teardown(() => porch.close());
   for (const [options, reason] of [
-    [stranger, /CA that is not trusted here/],
+    [stranger, /from an untrusted CA/],
     [{ ca: stranger.ca }, /it presented no certificate/],
-    [stranger, /CA that is not trusted here/],
+    [stranger, /from an untrusted CA/],
   ] as const) {
     const before = porch.reasons.length;
     const client = connect({ host: '127.0.0.1', port: porch.port, ...options });

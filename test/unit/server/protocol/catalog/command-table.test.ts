@@ -43,7 +43,7 @@ test('subcommands are found by their full names', (t) => {
 test('a name that stands twice is a mistake', (t) => {
   const [row] = commandRows;
   if (row === undefined) return t.fail();
-  t.throws(() => new CommandTable([row, row]), { message: /stands twice/ });
+  t.throws(() => new CommandTable([row, row]), { message: /duplicate command name/ });
 });
 
 test('rows are complete and consistent', (t) => {
