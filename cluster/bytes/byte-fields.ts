@@ -1,4 +1,4 @@
-import { writeKey } from '../wire/messages.js';
+import { writeKey } from './short-bytes.js';
 import { allocBytes, copyBytes, partOf, textOf } from './short-bytes.js';
 import { readU16, readU32, readU64, writeU32, writeU64 } from './words.js';
 

@@ -1,7 +1,6 @@
 /**
  * Composable binary codecs. Fields are written in sequence, little-endian. A list is a u32 count followed by its items.
  */
-import type { NodeId } from '../ring/ring.js';
 import { FieldReader, FieldWriter, MalformedFields, readEach } from './byte-fields.js';
 
 /** `read` throws `MalformedFields`. Its result may be a slice of the input. */
@@ -38,7 +37,6 @@ export const UTF8: Codec<string> = {
   read: (from) => from.bytes().toString(),
 };
 export const BYTES: Codec<Buffer> = { write: (to, value) => to.bytes(value), read: (from) => from.bytes() };
-export const NODE_ID = hexOf(20) as Codec<NodeId>;
 export const NO_FIELDS: Codec<null> = { write: () => undefined, read: () => null };
 
 export function rawOf(bytes: number): Codec<Buffer> {

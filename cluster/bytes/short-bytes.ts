@@ -107,3 +107,12 @@ export function bytesOfText(text: string): Buffer {
   writeText(text, bytes, 0);
   return bytes;
 }
+
+/** For short keys a loop is faster than a native call. */
+const KEY_LOOP_MAX = 24;
+
+export function writeKey(bytes: Buffer, at: number, key: string): void {
+  const { length } = key;
+  if (length > KEY_LOOP_MAX) bytes.write(key, at, 'latin1');
+  else for (let i = 0; i < length; i++) bytes[at + i] = key.charCodeAt(i);
+}

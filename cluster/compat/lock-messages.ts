@@ -31,21 +31,8 @@
  */
 
 import { FieldReader, FieldWriter, MalformedFields } from '../bytes/byte-fields.js';
-import {
-  type Codec,
-  decode,
-  encode,
-  enumOf,
-  fieldsOf,
-  listOf,
-  NODE_ID,
-  oneOf,
-  prefixed,
-  rawOf,
-  U32,
-  U64,
-  type ValueOf,
-} from '../bytes/codecs.js';
+import {type Codec, decode, encode, enumOf, fieldsOf, listOf, oneOf, prefixed, rawOf, U32, U64, type ValueOf} from '../bytes/codecs.js';
+import { NODE_ID } from '../ring/node-id-codec.js';
 import type { Granted, LockedKey, LockRequest } from '../executor/locked-key.js';
 import type { Failure } from '../failure.js';
 import type { FinalRow } from '../quorum/write-all.js';

@@ -4,23 +4,8 @@
  */
 
 import { MalformedFields } from '../bytes/byte-fields.js';
-import {
-  type Codec,
-  decode,
-  encode,
-  FLAG,
-  fieldsOf,
-  listOf,
-  mapOf,
-  maybe,
-  NO_FIELDS,
-  NODE_ID,
-  TEXT,
-  U8,
-  U32,
-  U64,
-  where,
-} from '../bytes/codecs.js';
+import {type Codec, decode, encode, FLAG, fieldsOf, listOf, mapOf, maybe, NO_FIELDS, TEXT, U8, U32, U64, where} from '../bytes/codecs.js';
+import { NODE_ID } from '../ring/node-id-codec.js';
 import type { FinalRow } from '../quorum/write-all.js';
 import type { Address } from '../ring/address.js';
 import type { ObjectBytes } from '../versioning/codec.js';

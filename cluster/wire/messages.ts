@@ -12,6 +12,7 @@ import { objectError } from '../versioning/codec.js';
 import { appendHeader } from './frames.js';
 import { AS_LEADER, CLOSING_TEXT_BYTES_MAX, DURABILITY_MAX, keyError } from './limits.js';
 import type { OutBuffer } from './out-buffer.js';
+import { writeKey } from '../bytes/short-bytes.js';
 
 // Message kinds. Codes are never reused and body layouts never change (see PROTOCOL.md).
 export const HELLO = 1;
@@ -371,14 +372,7 @@ function writePutHeader(bytes: Buffer, at: number, { partition, db, key }: Addre
   writeKey(bytes, at + PUT_FIELDS_BYTES, key);
 }
 
-/** For short keys a loop is faster than a native call. */
-const KEY_LOOP_MAX = 24;
 
-export function writeKey(bytes: Buffer, at: number, key: string): void {
-  const { length } = key;
-  if (length > KEY_LOOP_MAX) bytes.write(key, at, 'latin1');
-  else for (let i = 0; i < length; i++) bytes[at + i] = key.charCodeAt(i);
-}
 
 function copyObject(bytes: Buffer, at: number, object: Buffer, objectLength: number): void {
   if (object.length - objectLength <= TAIL_BYTES_MAX) bytes.set(object, at);

@@ -22,7 +22,8 @@ import { objectError } from '../versioning/codec.js';
 import type { RowGroup } from '../versioning/row-group.js';
 import { appendHeader } from './frames.js';
 import { AS_LEADER, DURABILITY_MAX } from './limits.js';
-import { addressError, type KeyPrefetcher, PUT_TOGETHER, TARGET_BYTES, writeKey } from './messages.js';
+import {addressError, type KeyPrefetcher, PUT_TOGETHER, TARGET_BYTES} from './messages.js';
+import { writeKey } from '../bytes/short-bytes.js';
 import type { OutBuffer } from './out-buffer.js';
 
 const HEADER_BYTES = TARGET_BYTES + 1;

@@ -7,7 +7,7 @@ import { TOPIC_KINDS } from '../../cluster/services/pubsub/topics.js';
 import { RateLimitedLog } from '../../cluster/wire/rate-limited-log.js';
 import type { Config } from '../config/config.js';
 import type { Settings } from '../config/settings.js';
-import type { Subscriptions } from '../notifications/pubsub/subscriptions.js';
+import type { TopicKind } from '../../cluster/services/pubsub/topics.js';
 import type { Command, CommandTable } from '../protocol/catalog/command-table.js';
 import { AccessLog, type DenialContext, type DenialReason } from './access-log.js';
 import { WAITING_MAX } from './limits.js';
@@ -27,7 +27,7 @@ export interface AccessClient {
   readonly isClosed: boolean;
   /** Whether the client is inside `MULTI`. */
   readonly isInTransaction: boolean;
-  readonly subscriptions: Subscriptions | undefined;
+  readonly subscriptions: { names(kind: TopicKind): Iterable<string> } | undefined;
   /** Returns the client's `CLIENT LIST` line. */
   describe(nowUs: number): string;
   close(reason: string): void;

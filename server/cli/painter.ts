@@ -1,11 +1,4 @@
-/** The terminal to write to: the parts of `process.stdout` that are needed. */
-export interface Terminal {
-  readonly isTTY?: boolean | undefined;
-  /** Columns and rows of the terminal; 0 if unknown. */
-  readonly columns?: number | undefined;
-  readonly rows?: number | undefined;
-  write(text: string): boolean;
-}
+import { type Terminal } from '../migration/import-export/progress-line.js';
 
 // ECMA-48 escape sequences and xterm private modes. Using the alternate screen preserves the terminal's previous
 // content.

@@ -11,7 +11,7 @@ import type { ClientConnection, RequestHandler } from '../net/connection/connect
 import { TRANSACTION_BYTES_MAX, TRANSACTION_REQUESTS_MAX } from '../net/connection/limits.js';
 import type { ReplySlot } from '../net/connection/reply-queue.js';
 import type { QueuedRequests } from '../net/connection/transaction.js';
-import type { Tracker } from '../notifications/tracking/tracker.js';
+import type { Tracker } from '../net/connection/tracker.js';
 import type { Command, CommandTable } from '../protocol/catalog/command-table.js';
 import type { Call, Handler } from './command.js';
 import { wrongArity } from './command-error.js';

@@ -16,7 +16,7 @@ import { newestKind } from '../../cluster/versioning/encoded.js';
 import { COLLECTION, LARGE } from '../../cluster/versioning/kinds.js';
 import type { VersionVector } from '../../cluster/versioning/object.js';
 import { ALL_ELEMENTS, encodeRequest } from '../datatypes/key-function.js';
-import { KEYS_PER_BATCH } from '../net/admission/limits.js';
+import { KEYS_PER_BATCH } from '../net/connection/limits.js';
 import { fail } from './command-error.js';
 import { errorOf } from './errors.js';
 import { isErrorReply, send } from './function-call.js';

@@ -3,13 +3,15 @@ import { DB_COUNT } from '../../cluster/ring/address.js';
 import { EVICTION_POLICIES } from '../../cluster/storage/cache/eviction-policy.js';
 import { PEER_TIMEOUT_MS_MAX, SILENT_MAX_MS } from '../../cluster/wire/limits.js';
 import { VERSION_MAX } from '../../cluster/wire/versions.js';
-import { SLOW_ENTRIES_MAX } from '../monitoring/node/limits.js';
 import { REDIS_VERSION } from '../protocol/redis-version.js';
 import { eventClasses } from './event-classes.js';
 import { type OptionRow, row } from './option-row.js';
 import { bytes, file, integer, listOf, milliseconds, oneOf, powerOfTwo, size, text, yesNo } from './option-types.js';
 import { outputLimits } from './output-limits.js';
 import { TLS_OPTION_ROWS } from './tls-options.js';
+
+/** Upper limit for `slowlog-max-len`. An entry takes some 5 KiB at worst. */
+const SLOW_ENTRIES_MAX = 100_000;
 
 export type { OptionRow } from './option-row.js';
 

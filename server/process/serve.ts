@@ -4,7 +4,7 @@ import { StoreError } from '../../cluster/ports/store.js';
 import { filesOnDisk } from '../config/config-files.js';
 import { ConfigError } from '../config/config-lines.js';
 import { loadConfig } from '../config/load-config.js';
-import { ListenError } from '../net/connection/listen-error.js';
+import { ListenError } from '../net/listen-error.js';
 import { TlsError } from '../net/tls/tls-files.js';
 import { enableBatchScheduling } from './batch-scheduling.js';
 import { openStore } from './open-store.js';

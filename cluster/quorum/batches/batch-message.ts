@@ -1,7 +1,8 @@
 /** HOT PATH. The body of `QUERY_KIND.batch`, and its response. `wire/PROTOCOL.md` specifies the bytes. */
 
 import { FieldReader, FieldWriter, MalformedFields, readEach } from '../../bytes/byte-fields.js';
-import { BYTES, enumOf, fieldsOf, listOf, NODE_ID, U64 } from '../../bytes/codecs.js';
+import {BYTES, enumOf, fieldsOf, listOf, U64} from '../../bytes/codecs.js';
+import { NODE_ID } from '../../ring/node-id-codec.js';
 import { partOf } from '../../bytes/short-bytes.js';
 import type { Address } from '../../ring/address.js';
 import type { NodeId } from '../../ring/ring.js';

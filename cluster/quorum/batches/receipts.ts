@@ -5,7 +5,8 @@
 
 import { addTo } from '../../bytes/add-to.js';
 import { FieldWriter, readFields, tryDecode } from '../../bytes/byte-fields.js';
-import { BYTES, decode, encode, fieldsOf, NODE_ID, oneOf, restOf, U32, U64, type ValueOf } from '../../bytes/codecs.js';
+import {BYTES, decode, encode, fieldsOf, oneOf, restOf, U32, U64, type ValueOf} from '../../bytes/codecs.js';
+import { NODE_ID } from '../../ring/node-id-codec.js';
 import { copyOf } from '../../bytes/short-bytes.js';
 import type { Timer } from '../../ports/timers.js';
 import type { NodeId } from '../../ring/ring.js';

@@ -5,7 +5,7 @@
 import { type Collection, decodeCollection } from '../../../cluster/versioning/collection.js';
 import { parseInteger } from '../../../cluster/versioning/decimal.js';
 import { arrayUsage } from '../arrays/arinfo.js';
-import { allocated, OBJECT_BYTES, stringBytes, TABLE_ENTRY_BYTES } from './redis-memory.js';
+import { allocated, OBJECT_BYTES, stringBytes, TABLE_ENTRY_BYTES } from '../redis-memory.js';
 
 /** Sizes of Redis's internal structures. */
 const TABLE_BYTES = 56;

@@ -8,7 +8,7 @@ import { double, OK, respond, verbatim } from '../reply.js';
 import type { Server } from '../server.js';
 import { HELP_ROW } from '../subcommand-help.js';
 import { collectionUsage } from './collection-memory.js';
-import { keyUsage, valueUsage } from './redis-memory.js';
+import { keyUsage, valueUsage } from '../redis-memory.js';
 
 /** `MEMORY DOCTOR` makes no diagnosis for a smaller dataset. */
 const DOCTOR_BYTES_MIN = 5 * 1024 * 1024;

@@ -1,6 +1,6 @@
 /** `CLIENT TRACKING` and related subcommands: invalidation messages for client-side caching. */
 import type { ClientConnection } from '../../net/connection/connection.js';
-import type { TrackerOptions } from '../../notifications/tracking/tracker.js';
+import type { TrackerOptions } from '../../net/connection/tracker.js';
 import { integerOf, keyword } from '../arguments/words.js';
 import type { Call, CommandRow } from '../command.js';
 import { fail, SYNTAX_ERROR } from '../command-error.js';

@@ -5,7 +5,8 @@
 
 import type { Keys } from '../../../cluster/executor/keys.js';
 import type { Failure } from '../../../cluster/failure.js';
-import { REQUESTS_PER_TICK, UNBATCHED_KEYS_MAX } from '../../net/admission/limits.js';
+import { UNBATCHED_KEYS_MAX } from '../../net/connection/limits.js';
+import { REQUESTS_PER_TICK } from '../../net/connection/limits.js';
 import type { ClientConnection } from '../../net/connection/connection.js';
 import { WATCHED_BYTES_MAX, WATCHED_KEYS_MAX } from '../../net/connection/limits.js';
 import { ReplySlot } from '../../net/connection/reply-queue.js';

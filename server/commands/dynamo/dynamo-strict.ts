@@ -11,21 +11,8 @@ import { type Call, refuse } from '../command.js';
 import { fail, SYNTAX_ERROR } from '../command-error.js';
 import { replyIfFailed } from '../errors.js';
 import { binary, OK, respond } from '../reply.js';
-import type { Server } from '../server.js';
+import { strictFields } from '../info/info-strict.js';
 
-/** Status fields, also shown in `INFO`. Partition counts cover the replication groups led by this node. */
-export function strictFields({ node }: Server): (readonly [name: string, value: string | number])[] {
-  const { keyspaces, waitsFor, groups, withoutMajority, shortOfVoters, openVotes, epochsBegun } = node.strict.stats();
-  const isTransitioning = waitsFor !== '' || keyspaces.some(({ isServed }) => !isServed);
-  return [
-    ['state', keyspaces.length === 0 ? 'off' : isTransitioning ? 'turning' : 'on'],
-    ['partitions_led', groups],
-    ['partitions_without_majority', withoutMajority],
-    ['partitions_short_of_voters', shortOfVoters],
-    ['open_votes', openVotes],
-    ['epochs_begun', epochsBegun],
-  ];
-}
 
 export function strict({ server, slot, args }: Call): void {
   if (args.length === 2) {

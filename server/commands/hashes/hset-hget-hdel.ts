@@ -1,7 +1,7 @@
 /** Commands that read and write fields of a hash. */
 
 import { binaryText } from '../../../cluster/bytes/short-bytes.js';
-import { elementScan, isPacked } from '../../datatypes/element-scan.js';
+import { elementScan, isPacked } from '../element-scan.js';
 import type { KeyFunction } from '../../datatypes/key-type.js';
 import { HASH, type Keyed } from '../../datatypes/keyed.js';
 import { replySizeError } from '../../datatypes/reply-size.js';

@@ -1,6 +1,6 @@
 import type { TopicKind } from '../../../cluster/services/pubsub/topics.js';
 import type { ReplySlot } from '../../net/connection/reply-queue.js';
-import type { Subscriptions } from '../../notifications/pubsub/subscriptions.js';
+import type { Subscriptions } from '../../net/connection/subscriptions.js';
 import { type CommandRow, type Handler, refuse } from '../command.js';
 
 /** The subscribe or unsubscribe confirmation for one channel or pattern. */

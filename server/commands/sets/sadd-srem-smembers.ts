@@ -1,5 +1,5 @@
 /** `SADD`, `SREM`, `SMEMBERS`, `SISMEMBER`, `SMISMEMBER`, `SCARD` and `SSCAN`. */
-import { elementScan } from '../../datatypes/element-scan.js';
+import { elementScan } from '../element-scan.js';
 import { type MemberSet, SET } from '../../datatypes/member-set.js';
 import { eachOf } from '../../datatypes/work.js';
 import type { CommandRow } from '../command.js';

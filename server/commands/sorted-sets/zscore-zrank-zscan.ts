@@ -1,5 +1,5 @@
 /** `ZCARD`, `ZSCORE`, `ZMSCORE`, `ZRANK`, `ZREVRANK` and `ZSCAN`. */
-import { elementScan, isPacked } from '../../datatypes/element-scan.js';
+import { elementScan, isPacked } from '../element-scan.js';
 import { SORTED_SET, type SortedSet } from '../../datatypes/sorted-set.js';
 import { doubleText } from '../../protocol/resp/number-text.js';
 import type { ReplyBuffer } from '../../protocol/resp/reply-buffer.js';

@@ -1,4 +1,3 @@
-import type { Terminal } from '../../cli/painter.js';
 import { durationText, progressBar } from '../../monitoring/status/format.js';
 
 const BAR_CHARS = 30;
@@ -34,4 +33,13 @@ export class ProgressLine {
   end(): void {
     if (this.#output.isTTY === true) this.#output.write('\r\x1b[K');
   }
+}
+
+/** The terminal to write to: the parts of `process.stdout` that are needed. */
+export interface Terminal {
+  readonly isTTY?: boolean | undefined;
+  /** Columns and rows of the terminal; 0 if unknown. */
+  readonly columns?: number | undefined;
+  readonly rows?: number | undefined;
+  write(text: string): boolean;
 }

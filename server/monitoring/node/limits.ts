@@ -16,8 +16,6 @@ export const HOT_KEYS_MAX = 10_000;
 export const SLOW_ARGUMENTS_MAX = 32;
 /** Bytes of one argument that the slow log keeps. As in Redis. */
 export const SLOW_ARGUMENT_BYTES_MAX = 128;
-/** Upper limit for `slowlog-max-len`. An entry takes some 5 KiB at worst. */
-export const SLOW_ENTRIES_MAX = 100_000;
 /** The slow log is compacted only after this many entries have been removed. */
 export const SLOW_COMPACT_MIN = 128;
 /** Maximum samples per event in `LATENCY HISTORY`, as in Redis. There is at most one per second. */

@@ -1,6 +1,6 @@
 import type { ClusterNode } from '../../../cluster/node.js';
 import type { ClientRegistry } from '../../net/connection/client-registry.js';
-import { codeOf } from '../../net/connection/listen-error.js';
+import { codeOf } from '../../net/listen-error.js';
 
 /** Memory usage of this process, in bytes. */
 export interface ProcessMemory {

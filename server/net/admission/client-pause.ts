@@ -2,7 +2,7 @@
 import type { Clock } from '../../../cluster/ports/clock.js';
 import type { Timer, Timers } from '../../../cluster/ports/timers.js';
 import type { ClientConnection } from '../connection/connection.js';
-import { PAUSE_STEP_MS_MAX } from '../connection/limits.js';
+import { PAUSE_STEP_MS_MAX } from './limits.js';
 
 /**
  * `CLIENT PAUSE`: commands of all clients, or only those that write, wait until the pause is over. Monitors are not

@@ -7,7 +7,7 @@ import type { Login } from '../../acl/login.js';
 import type { ReplyBuffer } from '../../protocol/resp/reply-buffer.js';
 import { formatClientInfo } from './client-info.js';
 import { ClientState } from './client-state.js';
-import { endpointText } from './endpoint.js';
+import { endpointText } from '../endpoint.js';
 import type { QueueContext } from './queue-context.js';
 import { ReplyQueue, type ReplySlot } from './reply-queue.js';
 import { RequestQueue } from './request-queue.js';

@@ -8,7 +8,7 @@ import { RateLimitedLog } from '../../../cluster/wire/rate-limited-log.js';
 import { readingShared } from '../../../cluster/wire/shared-reads.js';
 import { BufferPool } from '../../protocol/resp/reply-memory.js';
 import { RequestMemory } from '../../protocol/resp/request-bytes.js';
-import { ClientScheduler } from '../admission/client-scheduler.js';
+import { ClientScheduler } from './client-scheduler.js';
 import type { TlsAcceptor } from '../tls/tls-acceptor.js';
 import type { ClientRegistry } from './client-registry.js';
 import type { ClientSocket, ConnectionContext, RequestHandler } from './connection.js';

@@ -1,7 +1,7 @@
 import { chmodSync, rmSync } from 'node:fs';
 import net from 'node:net';
 import type { RateLimitedLog } from '../../../cluster/wire/rate-limited-log.js';
-import { codeOf, ListenError } from './listen-error.js';
+import { codeOf, ListenError } from '../listen-error.js';
 
 /** Where to listen, as in redis.conf: `*` and `::*` mean all addresses. A leading `-` makes an address optional. */
 export interface PortOptions {

@@ -1,8 +1,8 @@
 import type { Clock } from '../../../cluster/ports/clock.js';
-import type { CommandTimings } from '../../monitoring/node/command-timings.js';
+import type { Command } from '../../protocol/catalog/command-table.js';
 import type { BufferPool } from '../../protocol/resp/reply-memory.js';
 import type { RequestMemory } from '../../protocol/resp/request-bytes.js';
-import type { ClientScheduler } from '../admission/client-scheduler.js';
+import type { ClientScheduler } from './client-scheduler.js';
 import type { ClientLimits } from './limits.js';
 import type { FlushQueue } from './socket-writer.js';
 import type { TrafficTotals } from './traffic-totals.js';
@@ -19,5 +19,6 @@ export interface QueueContext {
   readonly totals: TrafficTotals;
   readonly flushes: FlushQueue;
   /** Records command durations. */
-  readonly timings: Pick<CommandTimings, 'observe'>;
+  readonly timings: {
+observe(command: Command, args: readonly Buffer[], us: number, client: { readonly address: string; readonly name: string }, replyBytes: number): void;};
 }

@@ -1,6 +1,6 @@
 /** HOT PATH: every reply passes from its slot through the connection's reply queue to the socket. */
 import type { Duplex } from 'node:stream';
-import type { ReadKeys } from '../../notifications/tracking/tracker.js';
+import type { ReadKeys } from './tracker.js';
 import type { Command } from '../../protocol/catalog/command-table.js';
 import { SHARED_BYTES_MIN } from '../../protocol/resp/limits.js';
 import { ReplyBuffer, type RespVersion } from '../../protocol/resp/reply-buffer.js';

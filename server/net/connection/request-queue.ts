@@ -2,7 +2,7 @@
 import type { Duplex } from 'node:stream';
 import { ownCopy } from '../../protocol/resp/request-bytes.js';
 import { RequestReader } from '../../protocol/resp/request-reader.js';
-import type { Schedulable } from '../admission/client-scheduler.js';
+import type { Schedulable } from './client-scheduler.js';
 import type { ClientState } from './client-state.js';
 import { BLOCKED_INPUT_BYTES_MAX, FULL_READ_BYTES, TICK_READ_BYTES_MAX } from './limits.js';
 import type { QueueContext } from './queue-context.js';

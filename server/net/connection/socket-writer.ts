@@ -3,7 +3,7 @@ import type { Duplex } from 'node:stream';
 import type { Clock } from '../../../cluster/ports/clock.js';
 import type { Timers } from '../../../cluster/ports/timers.js';
 import { DirectWriter } from '../../../cluster/wire/direct-writes.js';
-import type { ClientScheduler } from '../admission/client-scheduler.js';
+import type { ClientScheduler } from './client-scheduler.js';
 
 /** Writes to a socket one chunk at a time, because a socket reports progress only when an entire write completes. */
 export class SocketWriter {

@@ -15,7 +15,7 @@ import type { Timer, Timers } from '../../../cluster/ports/timers.js';
 import type { Link, LinkEvents, Listener, PeerAddress, Transport } from '../../../cluster/ports/transport.js';
 import { acceptPlain, acceptSocket, dialPlain, listenOn, SocketLink } from '../../../cluster/wire/node-transport.js';
 import { LINK_REFUSED, RateLimitedLog } from '../../../cluster/wire/rate-limited-log.js';
-import { ListenError } from '../connection/listen-error.js';
+import { ListenError } from '../listen-error.js';
 import { describeDialError } from './handshake-error.js';
 import { LINK_UPGRADE_PERIOD_MS } from './limits.js';
 import type { TransportSecurity } from './transport-security.js';

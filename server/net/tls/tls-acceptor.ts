@@ -12,7 +12,7 @@
 import type { Socket } from 'node:net';
 import { createServer, type Server, type TLSSocket } from 'node:tls';
 import type { Timer, Timers } from '../../../cluster/ports/timers.js';
-import { endpointText } from '../connection/endpoint.js';
+import { endpointText } from '../endpoint.js';
 import { describeHandshakeError } from './handshake-error.js';
 import { type AcceptorLimits, REJECT_LINGER_MS } from './limits.js';
 import type { TlsSide } from './tls-setup.js';

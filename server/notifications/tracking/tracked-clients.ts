@@ -6,7 +6,7 @@ import type { Command, CommandTable } from '../../protocol/catalog/command-table
 import { keyPositions } from '../../protocol/catalog/described-command.js';
 import { brokenRedirect, invalidation } from './invalidation.js';
 import { TrackedKeys } from './tracked-keys.js';
-import { Tracker, type TrackerOptions } from './tracker.js';
+import { Tracker, type TrackerOptions } from '../../net/connection/tracker.js';
 
 /** Script commands count as reads of their declared keys, which are fetched before the script accesses them. */
 const SCRIPTS: readonly string[] = ['eval', 'evalsha', 'fcall', 'eval_ro', 'evalsha_ro', 'fcall_ro'];

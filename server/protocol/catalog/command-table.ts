@@ -1,6 +1,6 @@
 /** HOT PATH: `find` allocates nothing. */
 
-import type { Recording } from '../../monitoring/node/latency-recording.js';
+import type { LatencyRecorder } from '../../../cluster/ports/latency.js';
 import { ARGUMENTS_MAX, FEW_ARGUMENTS } from '../resp/limits.js';
 import type { DescribedCommand } from './described-command.js';
 
@@ -29,7 +29,7 @@ export class Command<Run = unknown> {
   /** How often the handler was not called because of a wrong number of arguments. */
   rejectedCalls = 0;
   /** The latency histogram. Undefined before the first call. */
-  recording: Recording | undefined = undefined;
+  recording: LatencyRecorder | undefined = undefined;
 
   constructor(row: DescribedCommand<Run>, container?: string) {
     this.row = row;

@@ -9,7 +9,7 @@ import { FAILURES_FREE, WAITING_MAX } from '../../../../server/acl/limits.js';
 import type { Login } from '../../../../server/acl/login.js';
 import { completeConfig, type GivenValues } from '../../../../server/config/config.js';
 import { Settings } from '../../../../server/config/settings.js';
-import type { Subscriptions } from '../../../../server/notifications/pubsub/subscriptions.js';
+import type { Subscriptions } from '../../../../server/net/connection/subscriptions.js';
 import { commands } from './fixtures.js';
 
 /** A connection without a socket. */

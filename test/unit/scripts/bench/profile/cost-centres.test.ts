@@ -13,7 +13,7 @@ test('a function belongs to the part of the program that it stands in', (t) => {
   const places = [
     ['server/protocol/resp/request-reader.js', 'parse requests'],
     ['server/protocol/resp/reply-buffer.js', 'replies'],
-    ['server/net/admission/client-scheduler.js', 'client connections'],
+    ['server/net/connection/client-scheduler.js', 'client connections'],
     ['server/commands/dispatch.js', 'dispatch, commands'],
     ['server/protocol/catalog/command-table.js', 'dispatch, commands'],
     ['server/monitoring/node/command-timings.js', 'dispatch, commands'],

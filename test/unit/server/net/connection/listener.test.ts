@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import test from 'ava';
 import { formatClientInfo } from '../../../../../server/net/connection/client-info.js';
-import { ListenError } from '../../../../../server/net/connection/listen-error.js';
+import { ListenError } from '../../../../../server/net/listen-error.js';
 import type { ReplySlot } from '../../../../../server/net/connection/reply-queue.js';
 import { Loopback, TestClient, until } from './loopback.js';
 

@@ -1,5 +1,5 @@
 import test from 'ava';
-import { Tracker, type TrackerOptions } from '../../../../../server/notifications/tracking/tracker.js';
+import { Tracker, type TrackerOptions } from '../../../../../server/net/connection/tracker.js';
 
 const DEFAULT: TrackerOptions = {
   redirect: 0,
