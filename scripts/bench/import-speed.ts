@@ -21,7 +21,7 @@ import { freePorts } from '../harness/processes/ports.js';
 import { RedisServer } from '../harness/processes/redis-server.js';
 import { sendCommand } from '../harness/processes/send-command.js';
 import { generate } from './load/generate.js';
-import { decode, emptyHistogram, percentileMs } from './load/latencies.js';
+import { decode, emptyHistogram, percentileMs } from '../harness/load/latencies.js';
 import type { Traffic } from './load/traffic.js';
 import { median } from './throughput/median.js';
 

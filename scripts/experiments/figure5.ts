@@ -1,7 +1,7 @@
 /**
  * Reproduces figure 5 of the Dynamo paper: p99.9 latency over time of buffered versus direct writes, under bursty load.
  */
-import { textTable } from '../bench/throughput/text-table.js';
+import { textTable } from '../harness/text-table.js';
 import { lineChart } from './chart.js';
 import { MeasuredCluster, quorumText, type Testbed } from './cluster.js';
 import { Clients, LatencyStats, msText, runLoad, type ScheduledRequest, SHOWN_HEADER, warmUp } from './open-loop.js';

@@ -4,7 +4,7 @@
  * idle.
  */
 import slotOfKey from 'cluster-key-slot';
-import { RequestPipe, requestOf } from '../bench/background/request-pipe.js';
+import { RequestPipe, requestOf } from '../harness/load/request-pipe.js';
 import { MAIN_THREAD, threadTimes } from '../bench/profile/threads.js';
 import { sendCommand } from '../harness/processes/send-command.js';
 import { pause, waitUntil } from '../harness/processes/wait.js';

@@ -1,6 +1,6 @@
 /** Compares settings of N, R and W (Dynamo, sections 4.5 and 6) by read latency, write latency and stale reads. */
 import { Redis } from 'ioredis';
-import { textTable } from '../bench/throughput/text-table.js';
+import { textTable } from '../harness/text-table.js';
 import { pause } from '../harness/processes/wait.js';
 import { barChart } from './chart.js';
 import { MeasuredCluster, type Quorum, quorumText, type Testbed } from './cluster.js';

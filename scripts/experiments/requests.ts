@@ -1,5 +1,5 @@
 /** The keys and requests that the experiments' clients send. */
-import { requestOf } from '../bench/background/request-pipe.js';
+import { requestOf } from '../harness/load/request-pipe.js';
 
 export const KEYS = 5_000;
 const VALUE = 'x'.repeat(100);

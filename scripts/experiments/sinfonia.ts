@@ -3,7 +3,7 @@
  * across transactions, but focus it within one. One machine can't run thirty nodes at full speed, so they are
  * simulated, using CPU costs measured first on five real nodes.
  */
-import { textTable } from '../bench/throughput/text-table.js';
+import { textTable } from '../harness/text-table.js';
 import { barsSvgOf } from '../harness/drawing/bars.js';
 import type { Testbed } from './cluster.js';
 import { measureTimes } from './measured-times.js';

@@ -3,7 +3,7 @@
  * contacts any node.
  */
 import slotOfKey from 'cluster-key-slot';
-import { textTable } from '../bench/throughput/text-table.js';
+import { textTable } from '../harness/text-table.js';
 import { sendCommand } from '../harness/processes/send-command.js';
 import { barChart } from './chart.js';
 import { MeasuredCluster, quorumText, type Testbed } from './cluster.js';

@@ -1,6 +1,6 @@
 /** How many versions reads see (Dynamo, section 6.3): clients read carts, merge them, and write them with their context. */
 import { Redis } from 'ioredis';
-import { textTable } from '../bench/throughput/text-table.js';
+import { textTable } from '../harness/text-table.js';
 import { pause } from '../harness/processes/wait.js';
 import { addItem, readCart } from './cart.js';
 import { barChart } from './chart.js';

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import test from 'ava';
 import { HistogramLogReader } from 'hdr-histogram-js';
 import { generate } from '../../scripts/bench/load/generate.js';
-import { decode } from '../../scripts/bench/load/latencies.js';
+import { decode } from '../../scripts/harness/load/latencies.js';
 import type { Traffic } from '../../scripts/bench/load/traffic.js';
 import { removeDir } from '../../scripts/harness/processes/remove-dir.js';
 import { temporaryFolder } from './processes.js';

@@ -1,4 +1,4 @@
-import { type OnReply, RequestPipe, requestOf } from './request-pipe.js';
+import { type OnReply, RequestPipe, requestOf } from '../../harness/load/request-pipe.js';
 
 const PIPES = 8;
 const VALUE_BYTES = 100;

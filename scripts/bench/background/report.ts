@@ -1,5 +1,5 @@
 import type { Histogram } from 'hdr-histogram-js';
-import { textTable } from '../throughput/text-table.js';
+import { textTable } from '../../harness/text-table.js';
 
 /** Client latencies and background progress measured in one setting. */
 export interface Outcome {

@@ -4,7 +4,7 @@ import { connect, type Socket } from 'node:net';
 import { NAMES } from '../throughput/comparison.js';
 import { processMemory } from '../throughput/memory.js';
 import type { Progress } from '../throughput/rounds.js';
-import { textTable } from '../throughput/text-table.js';
+import { textTable } from '../../harness/text-table.js';
 import { bytesCell } from './report.js';
 import { SPARE_FILES, startTwo } from './two-servers.js';
 

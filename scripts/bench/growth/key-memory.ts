@@ -10,7 +10,7 @@ import { fillKeys } from '../background/fill.js';
 import { collectGarbage, recorderFlags } from '../profile/recording.js';
 import { processMemory } from '../throughput/memory.js';
 import type { Progress } from '../throughput/rounds.js';
-import { textTable } from '../throughput/text-table.js';
+import { textTable } from '../../harness/text-table.js';
 import { benchmarkKey } from './axis-runner.js';
 
 const READY_MS = 60_000;

@@ -12,7 +12,7 @@ import { infoField } from '../../harness/processes/send-command.js';
 import { waitUntil } from '../../harness/processes/wait.js';
 import { portsLeaderLast } from '../throughput/replica-ports.js';
 import type { Progress } from '../throughput/rounds.js';
-import { textTable } from '../throughput/text-table.js';
+import { textTable } from '../../harness/text-table.js';
 import { type BystanderLatency, beginBystanders, clientOf } from './bystanders.js';
 import {
   KEY,

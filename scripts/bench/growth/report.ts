@@ -3,7 +3,7 @@
 import type { Test } from '../throughput/plan.js';
 import { cpuText, rateText } from '../throughput/report.js';
 import type { Run } from '../throughput/rounds.js';
-import { textTable } from '../throughput/text-table.js';
+import { textTable } from '../../harness/text-table.js';
 import type { Axis } from './axes.js';
 import { type Mark, marksOf } from './cliffs.js';
 

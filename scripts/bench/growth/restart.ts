@@ -9,7 +9,7 @@ import { connectedPeers, infoField, sendCommand } from '../../harness/processes/
 import { waitUntil } from '../../harness/processes/wait.js';
 import { fillKeys } from '../background/fill.js';
 import type { Progress } from '../throughput/rounds.js';
-import { textTable } from '../throughput/text-table.js';
+import { textTable } from '../../harness/text-table.js';
 import { benchmarkKey } from './axis-runner.js';
 
 const READY_MS = 120_000;

@@ -3,7 +3,7 @@
  * stdout.
  */
 import { writeFileSync } from 'node:fs';
-import { UnreachableError } from './connections.js';
+import { UnreachableError } from '../../harness/load/connections.js';
 import { Generation } from './generation.js';
 import type { Report, Traffic } from './traffic.js';
 

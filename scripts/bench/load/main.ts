@@ -13,12 +13,13 @@ import { RedisServer } from '../../harness/processes/redis-server.js';
 import { removeDir } from '../../harness/processes/remove-dir.js';
 import { pause } from '../../harness/processes/wait.js';
 import { GeneratorError, generate } from './generate.js';
-import { decode } from './latencies.js';
+import { decode } from '../../harness/load/latencies.js';
 import { LoadedCluster } from './loaded-cluster.js';
 import { type Outcome, outcomeTable, percentilePlot } from './outcomes.js';
 import { type Options, parseOptions, USAGE } from './plan.js';
 import { SCENARIOS, type Scenario } from './scenarios.js';
-import type { Address, Tally, Traffic } from './traffic.js';
+import type { Address } from '../../harness/load/connections.js';
+import type { Tally, Traffic } from './traffic.js';
 
 const READY_MS = 30_000;
 const CAPACITY_SHARE = 0.5;

@@ -3,8 +3,8 @@ import type { Histogram } from 'hdr-histogram-js';
 import { type Axis, colorOf, decadesAxis } from '../../harness/drawing/frame.js';
 import { svgOf } from '../../harness/drawing/plot.js';
 import { median } from '../throughput/median.js';
-import { textTable } from '../throughput/text-table.js';
-import { decode, percentileMs } from './latencies.js';
+import { textTable } from '../../harness/text-table.js';
+import { decode, percentileMs } from '../../harness/load/latencies.js';
 import type { Tally } from './traffic.js';
 
 /** One run's results and its display name. */

@@ -1,7 +1,8 @@
 /** Command-line options of the load generator. */
 import { parseArgs } from 'node:util';
 import { HELP } from '../../harness/processes/command-line.js';
-import type { Address, Traffic } from './traffic.js';
+import type { Address } from '../../harness/load/connections.js';
+import type { Traffic } from './traffic.js';
 
 const LOCALHOST = '127.0.0.1';
 

@@ -1,5 +1,5 @@
 /** Generates the RESP-encoded commands of a load. */
-import { requestOf } from '../background/request-pipe.js';
+import { requestOf } from '../../harness/load/request-pipe.js';
 import type { Mix } from './traffic.js';
 
 const KEY_DIGITS = 12;

@@ -1,10 +1,5 @@
 /** The load generator's input and output types. */
-
-/** Where a server listens. */
-export interface Address {
-  readonly host: string;
-  readonly port: number;
-}
+import type { Address } from '../../harness/load/connections.js';
 
 /** The requests of a load: gets and puts of random keys. */
 export interface Mix {

@@ -1,5 +1,5 @@
 /** The tables of a profile. */
-import { textTable } from '../throughput/text-table.js';
+import { textTable } from '../../harness/text-table.js';
 import { type CallFrame, IDLE, pathOf } from './cost-centres.js';
 import { type SelfCost, sumBy } from './self-costs.js';
 import type { ThreadTimes } from './threads.js';

@@ -3,7 +3,7 @@
 import { median, medianRun } from './median.js';
 import { cpuText, rateText } from './report.js';
 import type { Run, TestRuns } from './rounds.js';
-import { textTable } from './text-table.js';
+import { textTable } from '../../harness/text-table.js';
 
 /** Results of one test and load for the other revision, the working tree and redis-server, with one run per round. */
 export interface Comparison {

@@ -11,7 +11,7 @@ import { freePorts } from '../../harness/processes/ports.js';
 import { RedisServer } from '../../harness/processes/redis-server.js';
 import { infoFields } from '../../harness/processes/send-command.js';
 import { waitUntil } from '../../harness/processes/wait.js';
-import { requestOf } from '../background/request-pipe.js';
+import { requestOf } from '../../harness/load/request-pipe.js';
 import { makeCluster } from './bench-cluster.js';
 import { ExpectClient } from './expect-client.js';
 

@@ -2,7 +2,7 @@
  * A pub/sub load that waits for delivery, which redis-benchmark cannot do. Each publisher has its own channel with one
  * subscriber on another node, and publishes again once the previous message has arrived.
  */
-import { requestOf } from '../background/request-pipe.js';
+import { requestOf } from '../../harness/load/request-pipe.js';
 import { ExpectClient } from './expect-client.js';
 import { type Measurement, measured } from './measurement.js';
 import type { Load } from './plan.js';

@@ -8,7 +8,7 @@ import { measured } from './measurement.js';
 import { medianRun } from './median.js';
 import { PLAIN } from './plan.js';
 import type { Run, RunLength } from './rounds.js';
-import { textTable } from './text-table.js';
+import { textTable } from '../../harness/text-table.js';
 
 const KEYS = 10_000;
 const VALUE = 'x'.repeat(PLAIN.valueBytes);

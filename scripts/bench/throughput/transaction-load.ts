@@ -2,7 +2,7 @@
  * Transactions, which redis-benchmark can't send. Each client writes `MULTI`, two `SET`s of random keys and `EXEC` at once, and
  * waits for the answers before it sends the next.
  */
-import { requestOf } from '../background/request-pipe.js';
+import { requestOf } from '../../harness/load/request-pipe.js';
 import { ExpectClient } from './expect-client.js';
 import { type Measurement, measured } from './measurement.js';
 import type { Load } from './plan.js';

@@ -15,7 +15,7 @@ import { encodeOwnership } from '../../../cluster/membership/ownership.js';
 import type { Partition } from '../../../cluster/ring/slots.js';
 import { FRAME_HEADER_BYTES } from '../../../cluster/wire/frames.js';
 import { median } from '../../bench/throughput/median.js';
-import { textTable } from '../../bench/throughput/text-table.js';
+import { textTable } from '../../harness/text-table.js';
 
 export const NODE_COUNTS = [10, 100, 1_000] as const;
 const FOUNDERS = 3;

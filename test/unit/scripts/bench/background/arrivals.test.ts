@@ -1,5 +1,5 @@
 import test from 'ava';
-import { Arrivals, poissonGaps } from '../../../../../scripts/bench/background/arrivals.js';
+import { Arrivals, poissonGaps } from '../../../../../scripts/harness/load/arrivals.js';
 
 function takeAll(arrivals: Arrivals, nowUs: number): number[] {
   const due: number[] = [];

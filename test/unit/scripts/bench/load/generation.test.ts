@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { createServer, type Socket } from 'node:net';
 import test from 'ava';
 import { Generation } from '../../../../../scripts/bench/load/generation.js';
-import { decode } from '../../../../../scripts/bench/load/latencies.js';
+import { decode } from '../../../../../scripts/harness/load/latencies.js';
 
 test('a closed loop goes on once a server that closed all connections takes new ones', async (t) => {
   const sockets = new Set<Socket>();

@@ -7,7 +7,7 @@ import {
   PerSecondLatencies,
   percentileMs,
   record,
-} from '../../../../../scripts/bench/load/latencies.js';
+} from '../../../../../scripts/harness/load/latencies.js';
 
 test('a log has a histogram for each second in which requests were due, and its reader finds them', (t) => {
   const latencies = new PerSecondLatencies();

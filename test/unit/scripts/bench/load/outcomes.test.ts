@@ -1,5 +1,5 @@
 import test from 'ava';
-import { emptyHistogram, encode, record } from '../../../../../scripts/bench/load/latencies.js';
+import { emptyHistogram, encode, record } from '../../../../../scripts/harness/load/latencies.js';
 import {
   type Outcome,
   outcomeTable,

@@ -1,7 +1,7 @@
 import test from 'ava';
 import { targetRatio } from '../../../../../scripts/bench/throughput/plan.js';
 import { memoryTable, type Result, resultTable } from '../../../../../scripts/bench/throughput/report.js';
-import { textTable } from '../../../../../scripts/bench/throughput/text-table.js';
+import { textTable } from '../../../../../scripts/harness/text-table.js';
 
 const REDIS = { operationsPerSecond: 100_000, p50Ms: 0.25, p99Ms: 0.5, cpuUs: undefined };
 

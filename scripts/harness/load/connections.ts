@@ -1,12 +1,17 @@
 /** A connection pool across several servers. A lost connection reconnects to the next server. */
 
-import { pause } from '../../harness/processes/wait.js';
-import { type OnReply, RequestPipe } from '../background/request-pipe.js';
-import type { Address } from './traffic.js';
+import { pause } from '../processes/wait.js';
+import { type OnReply, RequestPipe } from './request-pipe.js';
 
 /** The pause between two attempts to reach a server. */
 const RETRY_MS = 20;
 const DRAIN_CHECK_MS = 10;
+
+/** Where a server listens. */
+export interface Address {
+  readonly host: string;
+  readonly port: number;
+}
 
 /** No server can be reached. */
 export class UnreachableError extends Error {}

@@ -12,7 +12,10 @@ export type OnReply = (pipe: RequestPipe, dueUs: number, isError: boolean, reaso
 /** Called when a connection closes, after its in-flight requests have failed. */
 export type OnClose = (pipe: RequestPipe) => void;
 
-/** A pipelined connection to a node. */
+/**
+ * The load generator's pipelined connection. Unlike `NodeClient`, it discards reply values and allocates no promise or
+ * buffer per request, because it shares the cores with the servers that it measures.
+ */
 export class RequestPipe {
   readonly #socket: Socket;
   readonly #onReply: OnReply;
