@@ -1,5 +1,4 @@
-import { writeKey } from './short-bytes.js';
-import { allocBytes, copyBytes, partOf, textOf } from './short-bytes.js';
+import { allocBytes, copyBytes, partOf, textOf, writeKey } from './short-bytes.js';
 import { readU16, readU32, readU64, writeU32, writeU64 } from './words.js';
 
 /** Appends little-endian fields to a growing buffer. */

@@ -31,12 +31,25 @@
  */
 
 import { FieldReader, FieldWriter, MalformedFields } from '../bytes/byte-fields.js';
-import {type Codec, decode, encode, enumOf, fieldsOf, listOf, oneOf, prefixed, rawOf, U32, U64, type ValueOf} from '../bytes/codecs.js';
-import { NODE_ID } from '../ring/node-id-codec.js';
+import {
+  type Codec,
+  decode,
+  encode,
+  enumOf,
+  fieldsOf,
+  listOf,
+  oneOf,
+  prefixed,
+  rawOf,
+  U32,
+  U64,
+  type ValueOf,
+} from '../bytes/codecs.js';
 import type { Granted, LockedKey, LockRequest } from '../executor/locked-key.js';
 import type { Failure } from '../failure.js';
 import type { FinalRow } from '../quorum/write-all.js';
 import type { Address } from '../ring/address.js';
+import { NODE_ID } from '../ring/node-id-codec.js';
 import { FAILURE } from '../routing/forward-message.js';
 import type { Extent } from '../storage/counts/collection-counts.js';
 import { BUFFER, type Durability, FSYNC, LOG } from '../storage/replica/replica.js';

@@ -20,7 +20,23 @@
  */
 
 import { MalformedFields } from '../bytes/byte-fields.js';
-import {BYTES, type Codec, decode, encode, FLAG, fieldsOf, hexOf, listOf, oneOf, prefixed, rawOf, U32, U64, UTF8, type ValueOf} from '../bytes/codecs.js';
+import {
+  BYTES,
+  type Codec,
+  decode,
+  encode,
+  FLAG,
+  fieldsOf,
+  hexOf,
+  listOf,
+  oneOf,
+  prefixed,
+  rawOf,
+  U32,
+  U64,
+  UTF8,
+  type ValueOf,
+} from '../bytes/codecs.js';
 import { NODE_ID } from '../ring/node-id-codec.js';
 import type { NodeId } from '../ring/ring.js';
 import { type EventId, INCARNATION_BYTES } from './event.js';

@@ -8,12 +8,12 @@
  * ```
  */
 
+import { writeKey } from '../bytes/short-bytes.js';
 import { readU16, readU32, writeU16, writeU32 } from '../bytes/words.js';
 import { Address } from '../ring/address.js';
 import type { Partition } from '../ring/slots.js';
 import type { Replica } from '../storage/replica/replica.js';
-import {addressError} from '../wire/messages.js';
-import { writeKey } from '../bytes/short-bytes.js';
+import { addressError } from '../wire/messages.js';
 import { QUERY_KIND, type QueryResponder } from '../wire/queries.js';
 
 const ROW_FIELDS_BYTES = 11;

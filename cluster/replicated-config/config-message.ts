@@ -1,5 +1,17 @@
 import { readFields } from '../bytes/byte-fields.js';
-import {BYTES, type Codec, encode, fieldsOf, mapOf, maybe, oneOf, TEXT, U64, type ValueOf, where} from '../bytes/codecs.js';
+import {
+  BYTES,
+  type Codec,
+  encode,
+  fieldsOf,
+  mapOf,
+  maybe,
+  oneOf,
+  TEXT,
+  U64,
+  type ValueOf,
+  where,
+} from '../bytes/codecs.js';
 import { NODE_ID } from '../ring/node-id-codec.js';
 import { COUNTER_MAX } from '../versioning/hybrid-clock.js';
 import type { ConfigState, EntryVersion, VersionStamp } from './config-state.js';

@@ -7,9 +7,9 @@
  * copy.
  */
 
-import {decode, encode, fieldsOf, mapOf, U32, U64} from '../bytes/codecs.js';
-import { NODE_ID } from '../ring/node-id-codec.js';
+import { decode, encode, fieldsOf, mapOf, U32, U64 } from '../bytes/codecs.js';
 import type { World } from '../ports/world.js';
+import { NODE_ID } from '../ring/node-id-codec.js';
 import type { NodeId } from '../ring/ring.js';
 import type { StrictDisk, StrictRows } from './disk.js';
 

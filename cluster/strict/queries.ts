@@ -4,10 +4,25 @@
  */
 
 import { MalformedFields } from '../bytes/byte-fields.js';
-import {type Codec, decode, encode, FLAG, fieldsOf, listOf, mapOf, maybe, NO_FIELDS, TEXT, U8, U32, U64, where} from '../bytes/codecs.js';
-import { NODE_ID } from '../ring/node-id-codec.js';
+import {
+  type Codec,
+  decode,
+  encode,
+  FLAG,
+  fieldsOf,
+  listOf,
+  mapOf,
+  maybe,
+  NO_FIELDS,
+  TEXT,
+  U8,
+  U32,
+  U64,
+  where,
+} from '../bytes/codecs.js';
 import type { FinalRow } from '../quorum/write-all.js';
 import type { Address } from '../ring/address.js';
+import { NODE_ID } from '../ring/node-id-codec.js';
 import type { ObjectBytes } from '../versioning/codec.js';
 import { addressIn, CLOCK, OBJECT } from '../wire/row-fields.js';
 import {

@@ -4,6 +4,7 @@
  * Decoders validate every length. They return an error message for an invalid body, and undefined otherwise.
  */
 
+import { writeKey } from '../bytes/short-bytes.js';
 import { readU16, readU32, writeU16, writeU32 } from '../bytes/words.js';
 import { Address, NO_ADDRESS } from '../ring/address.js';
 import type { NodeId } from '../ring/ring.js';
@@ -12,7 +13,6 @@ import { objectError } from '../versioning/codec.js';
 import { appendHeader } from './frames.js';
 import { AS_LEADER, CLOSING_TEXT_BYTES_MAX, DURABILITY_MAX, keyError } from './limits.js';
 import type { OutBuffer } from './out-buffer.js';
-import { writeKey } from '../bytes/short-bytes.js';
 
 // Message kinds. Codes are never reused and body layouts never change (see PROTOCOL.md).
 export const HELLO = 1;
@@ -371,8 +371,6 @@ function writePutHeader(bytes: Buffer, at: number, { partition, db, key }: Addre
   writeU32(bytes, at + 4, key.length);
   writeKey(bytes, at + PUT_FIELDS_BYTES, key);
 }
-
-
 
 function copyObject(bytes: Buffer, at: number, object: Buffer, objectLength: number): void {
   if (object.length - objectLength <= TAIL_BYTES_MAX) bytes.set(object, at);

@@ -14,6 +14,7 @@
  * keys' leader.
  */
 
+import { writeKey } from '../bytes/short-bytes.js';
 import { readU16, readU32, writeU16, writeU32 } from '../bytes/words.js';
 import { Address } from '../ring/address.js';
 import type { NodeId } from '../ring/ring.js';
@@ -22,8 +23,7 @@ import { objectError } from '../versioning/codec.js';
 import type { RowGroup } from '../versioning/row-group.js';
 import { appendHeader } from './frames.js';
 import { AS_LEADER, DURABILITY_MAX } from './limits.js';
-import {addressError, type KeyPrefetcher, PUT_TOGETHER, TARGET_BYTES} from './messages.js';
-import { writeKey } from '../bytes/short-bytes.js';
+import { addressError, type KeyPrefetcher, PUT_TOGETHER, TARGET_BYTES } from './messages.js';
 import type { OutBuffer } from './out-buffer.js';
 
 const HEADER_BYTES = TARGET_BYTES + 1;

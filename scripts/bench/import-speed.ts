@@ -13,6 +13,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { pipeline } from 'node:stream/promises';
 import { parseArgs } from 'node:util';
+import { decode, emptyHistogram, percentileMs } from '../harness/load/latencies.js';
 import { cpuTimeUs, exitedChildrenUs } from '../harness/processes/cpu-time.js';
 import { localNodes, startAll } from '../harness/processes/local-nodes.js';
 import type { NodeProcess } from '../harness/processes/node-process.js';
@@ -21,7 +22,6 @@ import { freePorts } from '../harness/processes/ports.js';
 import { RedisServer } from '../harness/processes/redis-server.js';
 import { sendCommand } from '../harness/processes/send-command.js';
 import { generate } from './load/generate.js';
-import { decode, emptyHistogram, percentileMs } from '../harness/load/latencies.js';
 import type { Traffic } from './load/traffic.js';
 import { median } from './throughput/median.js';
 

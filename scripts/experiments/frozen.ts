@@ -2,10 +2,11 @@
  * Measures the effect of stalled replicas. Clients use two of five nodes, and the other three are frozen at random
  * (SIGSTOP), one at a time. No client uses a frozen node, since it would have to wait whatever the cluster does.
  */
-import { textTable } from '../harness/text-table.js';
+
 import type { NodeProcess } from '../harness/processes/node-process.js';
 import { infoField } from '../harness/processes/send-command.js';
 import { pause } from '../harness/processes/wait.js';
+import { textTable } from '../harness/text-table.js';
 import { barChart } from './chart.js';
 import { MeasuredCluster, quorumText, type Testbed } from './cluster.js';
 import { Clients, LatencyStats, runLoad, type ScheduledRequest, SHOWN_HEADER, warmUp } from './open-loop.js';

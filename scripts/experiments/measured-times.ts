@@ -4,8 +4,8 @@
  * idle.
  */
 import slotOfKey from 'cluster-key-slot';
-import { RequestPipe, requestOf } from '../harness/load/request-pipe.js';
 import { MAIN_THREAD, threadTimes } from '../bench/profile/threads.js';
+import { RequestPipe, requestOf } from '../harness/load/request-pipe.js';
 import { sendCommand } from '../harness/processes/send-command.js';
 import { pause, waitUntil } from '../harness/processes/wait.js';
 import { MeasuredCluster, type Testbed } from './cluster.js';

@@ -3,10 +3,10 @@
  * is measured from the scheduled send time, so a stall is charged to every request it delays (no coordinated omission).
  */
 import { Arrivals, nowUs } from '../harness/load/arrivals.js';
-import type { RequestPipe } from '../harness/load/request-pipe.js';
 import { Connections } from '../harness/load/connections.js';
 import { averageMs, emptyHistogram, percentileMs, record } from '../harness/load/latencies.js';
 import { startMetronome } from '../harness/load/metronome.js';
+import type { RequestPipe } from '../harness/load/request-pipe.js';
 
 const HOST = '127.0.0.1';
 /** How long to wait for replies after the last request. Replies still missing then count as errors. */

@@ -1,7 +1,7 @@
 /** Compares settings of N, R and W (Dynamo, sections 4.5 and 6) by read latency, write latency and stale reads. */
 import { Redis } from 'ioredis';
-import { textTable } from '../harness/text-table.js';
 import { pause } from '../harness/processes/wait.js';
+import { textTable } from '../harness/text-table.js';
 import { barChart } from './chart.js';
 import { MeasuredCluster, type Quorum, quorumText, type Testbed } from './cluster.js';
 import { Clients, LatencyStats, msText, runLoad, type ScheduledRequest, warmUp } from './open-loop.js';

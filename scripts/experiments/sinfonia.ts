@@ -3,8 +3,9 @@
  * across transactions, but focus it within one. One machine can't run thirty nodes at full speed, so they are
  * simulated, using CPU costs measured first on five real nodes.
  */
-import { textTable } from '../harness/text-table.js';
+
 import { barsSvgOf } from '../harness/drawing/bars.js';
+import { textTable } from '../harness/text-table.js';
 import type { Testbed } from './cluster.js';
 import { measureTimes } from './measured-times.js';
 import type { Plan } from './plan.js';

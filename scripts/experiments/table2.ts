@@ -3,8 +3,8 @@
  * contacts any node.
  */
 import slotOfKey from 'cluster-key-slot';
-import { textTable } from '../harness/text-table.js';
 import { sendCommand } from '../harness/processes/send-command.js';
+import { textTable } from '../harness/text-table.js';
 import { barChart } from './chart.js';
 import { MeasuredCluster, quorumText, type Testbed } from './cluster.js';
 import { Clients, LatencyStats, msText, runLoad, warmUp } from './open-loop.js';

@@ -1,7 +1,7 @@
 /** How many versions reads see (Dynamo, section 6.3): clients read carts, merge them, and write them with their context. */
 import { Redis } from 'ioredis';
-import { textTable } from '../harness/text-table.js';
 import { pause } from '../harness/processes/wait.js';
+import { textTable } from '../harness/text-table.js';
 import { addItem, readCart } from './cart.js';
 import { barChart } from './chart.js';
 import { MeasuredCluster, quorumText, type Testbed } from './cluster.js';

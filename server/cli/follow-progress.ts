@@ -1,8 +1,8 @@
 /** The progress line of `cartwheel follow`. */
 
 import type { FollowRun } from '../migration/from-redis/follow-run.js';
+import type { Terminal } from '../migration/import-export/progress-line.js';
 import { bytesText, countText, durationText } from '../monitoring/status/format.js';
-import { type Terminal } from '../migration/import-export/progress-line.js';
 
 const PERIOD_MS = 250;
 /** Without a terminal, a line is printed when the state changes, and otherwise at this interval. */

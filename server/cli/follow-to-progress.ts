@@ -1,9 +1,9 @@
 /** The status line of `cartwheel follow --to`. */
 
+import type { Terminal } from '../migration/import-export/progress-line.js';
 import type { CopyRun } from '../migration/to-redis/copy-run.js';
 import { CONFIRMED_MS_MAX } from '../migration/to-redis/limits.js';
 import { countText, durationText } from '../monitoring/status/format.js';
-import { type Terminal } from '../migration/import-export/progress-line.js';
 
 const PERIOD_MS = 500;
 /** If the output is not a terminal, an unchanged state is repeated at this interval. */

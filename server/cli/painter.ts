@@ -1,4 +1,4 @@
-import { type Terminal } from '../migration/import-export/progress-line.js';
+import type { Terminal } from '../migration/import-export/progress-line.js';
 
 // ECMA-48 escape sequences and xterm private modes. Using the alternate screen preserves the terminal's previous
 // content.

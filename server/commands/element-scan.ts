@@ -4,9 +4,9 @@
 
 import type { ScanStep } from '../../cluster/collections/data-type.js';
 import { NAME_CURSOR_MIN } from '../../cluster/collections/key-command.js';
-import { INVALID_CURSOR, parseCursor, parseScanOptions } from './arguments/scan-arguments.js';
 import type { ElementMap, ScanPage } from '../datatypes/element-map.js';
 import type { KeyFunction } from '../datatypes/key-type.js';
+import { INVALID_CURSOR, parseCursor, parseScanOptions } from './arguments/scan-arguments.js';
 
 /** Longest name or value that Redis allows in a listpack-encoded hash or sorted set. */
 const PACKED_BYTES_MAX = 64;

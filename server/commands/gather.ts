@@ -1,9 +1,7 @@
 import type { Failure } from '../../cluster/failure.js';
 import { CombinedOutcome } from '../../cluster/quorum/outcome.js';
 import type { Schedulable } from '../net/connection/client-scheduler.js';
-import { BATCH_BYTES_MAX } from '../net/connection/limits.js';
-import { KEYS_PER_BATCH } from '../net/connection/limits.js';
-import { UNBATCHED_KEYS_MAX } from '../net/connection/limits.js';
+import { BATCH_BYTES_MAX, KEYS_PER_BATCH, UNBATCHED_KEYS_MAX } from '../net/connection/limits.js';
 import type { Call } from './command.js';
 import { respondWith } from './errors.js';
 import type { Reply } from './reply.js';

@@ -38,5 +38,8 @@ test('sibling folders do not import each other in a cycle', (t) => {
 test('every top-level source folder has a layer rule in the linter', (t) => {
   const rules = readFileSync('.biome-layers.json', 'utf8');
   const layers = new Set(sources.flatMap((file) => /^[^/]+\/[^/]+\//.exec(file)?.[0] ?? []));
-  t.deepEqual([...layers].filter((layer) => !rules.includes(`"${layer}`)), []);
+  t.deepEqual(
+    [...layers].filter((layer) => !rules.includes(`"${layer}`)),
+    [],
+  );
 });

@@ -1,10 +1,10 @@
 /** HOT PATH. The body of `QUERY_KIND.batch`, and its response. `wire/PROTOCOL.md` specifies the bytes. */
 
 import { FieldReader, FieldWriter, MalformedFields, readEach } from '../../bytes/byte-fields.js';
-import {BYTES, enumOf, fieldsOf, listOf, U64} from '../../bytes/codecs.js';
-import { NODE_ID } from '../../ring/node-id-codec.js';
+import { BYTES, enumOf, fieldsOf, listOf, U64 } from '../../bytes/codecs.js';
 import { partOf } from '../../bytes/short-bytes.js';
 import type { Address } from '../../ring/address.js';
+import { NODE_ID } from '../../ring/node-id-codec.js';
 import type { NodeId } from '../../ring/ring.js';
 import { BUFFER, type Durability, FSYNC, LOG } from '../../storage/cache/waiters.js';
 import type { ObjectBytes } from '../../versioning/codec.js';

@@ -5,10 +5,10 @@
 
 import { addTo } from '../../bytes/add-to.js';
 import { FieldWriter, readFields, tryDecode } from '../../bytes/byte-fields.js';
-import {BYTES, decode, encode, fieldsOf, oneOf, restOf, U32, U64, type ValueOf} from '../../bytes/codecs.js';
-import { NODE_ID } from '../../ring/node-id-codec.js';
+import { BYTES, decode, encode, fieldsOf, oneOf, restOf, U32, U64, type ValueOf } from '../../bytes/codecs.js';
 import { copyOf } from '../../bytes/short-bytes.js';
 import type { Timer } from '../../ports/timers.js';
+import { NODE_ID } from '../../ring/node-id-codec.js';
 import type { NodeId } from '../../ring/ring.js';
 import type { QueryResponder } from '../../wire/queries.js';
 import type { QuorumDependencies } from '../dependencies.js';

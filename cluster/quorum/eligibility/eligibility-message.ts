@@ -14,7 +14,20 @@
  * ```
  */
 
-import {decode, encode, FLAG, fieldsOf, listOf, maybe, oneOf, rawOf, TEXT, U32, U64, type ValueOf} from '../../bytes/codecs.js';
+import {
+  decode,
+  encode,
+  FLAG,
+  fieldsOf,
+  listOf,
+  maybe,
+  oneOf,
+  rawOf,
+  TEXT,
+  U32,
+  U64,
+  type ValueOf,
+} from '../../bytes/codecs.js';
 import { NODE_ID } from '../../ring/node-id-codec.js';
 import type { NodeId } from '../../ring/ring.js';
 import type { Claim, ClaimList } from './claims.js';

@@ -1,8 +1,8 @@
 /** The client load that runs during background work: 50% GET and 50% SET on a small key set. */
 import { build, type Histogram } from 'hdr-histogram-js';
-import { pause } from '../../harness/processes/wait.js';
 import { Arrivals, nowUs } from '../../harness/load/arrivals.js';
 import { RequestPipe, requestOf } from '../../harness/load/request-pipe.js';
+import { pause } from '../../harness/processes/wait.js';
 
 const KEYS = 10_000;
 const PIPES_PER_NODE = 16;

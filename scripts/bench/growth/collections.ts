@@ -3,17 +3,17 @@
  * is trimmed continuously, so only its history grows.
  */
 import { join } from 'node:path';
+import { type OnReply, RequestPipe, requestOf } from '../../harness/load/request-pipe.js';
 import { localNodes, startAll } from '../../harness/processes/local-nodes.js';
 import { NodeProcess } from '../../harness/processes/node-process.js';
 import { freePorts } from '../../harness/processes/ports.js';
 import { RedisServer } from '../../harness/processes/redis-server.js';
 import { sendCommand } from '../../harness/processes/send-command.js';
 import { pause, waitUntil } from '../../harness/processes/wait.js';
-import { type OnReply, RequestPipe, requestOf } from '../../harness/load/request-pipe.js';
+import { textTable } from '../../harness/text-table.js';
 import { collectGarbage, recorderFlags } from '../profile/recording.js';
 import { processMemory } from '../throughput/memory.js';
 import type { Progress } from '../throughput/rounds.js';
-import { textTable } from '../../harness/text-table.js';
 import type { KindName } from './large-key-cases.js';
 import type { Options } from './options.js';
 import { waitForIdle } from './wait-for-idle.js';

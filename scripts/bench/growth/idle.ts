@@ -1,10 +1,10 @@
 /** The cost of idle connections for a node, and for a redis-server. */
 import { readFileSync } from 'node:fs';
 import { connect, type Socket } from 'node:net';
+import { textTable } from '../../harness/text-table.js';
 import { NAMES } from '../throughput/comparison.js';
 import { processMemory } from '../throughput/memory.js';
 import type { Progress } from '../throughput/rounds.js';
-import { textTable } from '../../harness/text-table.js';
 import { bytesCell } from './report.js';
 import { SPARE_FILES, startTwo } from './two-servers.js';
 

@@ -6,11 +6,11 @@ import { NodeProcess } from '../../harness/processes/node-process.js';
 import { freePorts } from '../../harness/processes/ports.js';
 import { infoField, infoFields } from '../../harness/processes/send-command.js';
 import { waitUntil } from '../../harness/processes/wait.js';
+import { textTable } from '../../harness/text-table.js';
 import { fillKeys } from '../background/fill.js';
 import { collectGarbage, recorderFlags } from '../profile/recording.js';
 import { processMemory } from '../throughput/memory.js';
 import type { Progress } from '../throughput/rounds.js';
-import { textTable } from '../../harness/text-table.js';
 import { benchmarkKey } from './axis-runner.js';
 
 const READY_MS = 60_000;

@@ -10,9 +10,9 @@ import { freePorts } from '../../harness/processes/ports.js';
 import { RedisServer } from '../../harness/processes/redis-server.js';
 import { infoField } from '../../harness/processes/send-command.js';
 import { waitUntil } from '../../harness/processes/wait.js';
+import { textTable } from '../../harness/text-table.js';
 import { portsLeaderLast } from '../throughput/replica-ports.js';
 import type { Progress } from '../throughput/rounds.js';
-import { textTable } from '../../harness/text-table.js';
 import { type BystanderLatency, beginBystanders, clientOf } from './bystanders.js';
 import {
   KEY,

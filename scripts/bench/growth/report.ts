@@ -1,9 +1,9 @@
 /** Formats the growth benchmark's results. */
 
+import { textTable } from '../../harness/text-table.js';
 import type { Test } from '../throughput/plan.js';
 import { cpuText, rateText } from '../throughput/report.js';
 import type { Run } from '../throughput/rounds.js';
-import { textTable } from '../../harness/text-table.js';
 import type { Axis } from './axes.js';
 import { type Mark, marksOf } from './cliffs.js';
 

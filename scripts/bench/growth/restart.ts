@@ -7,9 +7,9 @@ import type { NodeProcess } from '../../harness/processes/node-process.js';
 import { freePorts } from '../../harness/processes/ports.js';
 import { connectedPeers, infoField, sendCommand } from '../../harness/processes/send-command.js';
 import { waitUntil } from '../../harness/processes/wait.js';
+import { textTable } from '../../harness/text-table.js';
 import { fillKeys } from '../background/fill.js';
 import type { Progress } from '../throughput/rounds.js';
-import { textTable } from '../../harness/text-table.js';
 import { benchmarkKey } from './axis-runner.js';
 
 const READY_MS = 120_000;

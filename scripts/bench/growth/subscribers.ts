@@ -2,11 +2,11 @@
 import type { Socket } from 'node:net';
 import { join } from 'node:path';
 import { requestOf } from '../../harness/load/request-pipe.js';
+import { textTable } from '../../harness/text-table.js';
 import { collectGarbage, recorderFlags } from '../profile/recording.js';
 import { median } from '../throughput/median.js';
 import { processMemory } from '../throughput/memory.js';
 import type { Progress } from '../throughput/rounds.js';
-import { textTable } from '../../harness/text-table.js';
 import { openFilesMax, openIdle } from './idle.js';
 import { SPARE_FILES, startTwo } from './two-servers.js';
 

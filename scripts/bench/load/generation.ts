@@ -1,11 +1,11 @@
 /** One run of the load generator. */
 
-import { pause, waitUntil } from '../../harness/processes/wait.js';
 import { Arrivals, nowUs, poissonGaps } from '../../harness/load/arrivals.js';
-import type { RequestPipe } from '../../harness/load/request-pipe.js';
 import { Connections } from '../../harness/load/connections.js';
 import { emptyHistogram, encode, PerSecondLatencies, record } from '../../harness/load/latencies.js';
 import { startMetronome } from '../../harness/load/metronome.js';
+import type { RequestPipe } from '../../harness/load/request-pipe.js';
+import { pause, waitUntil } from '../../harness/processes/wait.js';
 import { Requests } from './requests.js';
 import type { Tally, Traffic } from './traffic.js';
 

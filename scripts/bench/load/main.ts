@@ -6,6 +6,8 @@
 import { mkdirSync, mkdtempSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
+import type { Address } from '../../harness/load/connections.js';
+import { decode } from '../../harness/load/latencies.js';
 import { orUsage } from '../../harness/processes/command-line.js';
 import { onExit } from '../../harness/processes/on-exit.js';
 import { freePorts } from '../../harness/processes/ports.js';
@@ -13,12 +15,10 @@ import { RedisServer } from '../../harness/processes/redis-server.js';
 import { removeDir } from '../../harness/processes/remove-dir.js';
 import { pause } from '../../harness/processes/wait.js';
 import { GeneratorError, generate } from './generate.js';
-import { decode } from '../../harness/load/latencies.js';
 import { LoadedCluster } from './loaded-cluster.js';
 import { type Outcome, outcomeTable, percentilePlot } from './outcomes.js';
 import { type Options, parseOptions, USAGE } from './plan.js';
 import { SCENARIOS, type Scenario } from './scenarios.js';
-import type { Address } from '../../harness/load/connections.js';
 import type { Tally, Traffic } from './traffic.js';
 
 const READY_MS = 30_000;

@@ -2,9 +2,9 @@
 import type { Histogram } from 'hdr-histogram-js';
 import { type Axis, colorOf, decadesAxis } from '../../harness/drawing/frame.js';
 import { svgOf } from '../../harness/drawing/plot.js';
-import { median } from '../throughput/median.js';
-import { textTable } from '../../harness/text-table.js';
 import { decode, percentileMs } from '../../harness/load/latencies.js';
+import { textTable } from '../../harness/text-table.js';
+import { median } from '../throughput/median.js';
 import type { Tally } from './traffic.js';
 
 /** One run's results and its display name. */

@@ -1,7 +1,7 @@
 /** Command-line options of the load generator. */
 import { parseArgs } from 'node:util';
-import { HELP } from '../../harness/processes/command-line.js';
 import type { Address } from '../../harness/load/connections.js';
+import { HELP } from '../../harness/processes/command-line.js';
 import type { Traffic } from './traffic.js';
 
 const LOCALHOST = '127.0.0.1';

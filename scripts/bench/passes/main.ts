@@ -7,8 +7,8 @@ import { HELP, orUsage } from '../../harness/processes/command-line.js';
 import { UNBUNDLED_PROGRAM } from '../../harness/processes/node-start.js';
 import { onExit } from '../../harness/processes/on-exit.js';
 import { removeDir } from '../../harness/processes/remove-dir.js';
-import { type BuiltRevision, buildRevision, RevisionError } from '../throughput/revision.js';
 import { textTable } from '../../harness/text-table.js';
+import { type BuiltRevision, buildRevision, RevisionError } from '../throughput/revision.js';
 import { countPasses, REQUEST_KINDS } from './count-passes.js';
 
 const USAGE = `Usage: npm run passes -- [--compare REV] [--files]

@@ -1,9 +1,9 @@
 /** Compares the working tree's results with those of another revision. */
 
+import { textTable } from '../../harness/text-table.js';
 import { median, medianRun } from './median.js';
 import { cpuText, rateText } from './report.js';
 import type { Run, TestRuns } from './rounds.js';
-import { textTable } from '../../harness/text-table.js';
 
 /** Results of one test and load for the other revision, the working tree and redis-server, with one run per round. */
 export interface Comparison {

@@ -6,12 +6,12 @@ import { spawn, spawnSync } from 'node:child_process';
 import { mkdirSync } from 'node:fs';
 import { connect } from 'node:http2';
 import { join } from 'node:path';
+import { requestOf } from '../../harness/load/request-pipe.js';
 import { startAll } from '../../harness/processes/local-nodes.js';
 import { freePorts } from '../../harness/processes/ports.js';
 import { RedisServer } from '../../harness/processes/redis-server.js';
 import { infoFields } from '../../harness/processes/send-command.js';
 import { waitUntil } from '../../harness/processes/wait.js';
-import { requestOf } from '../../harness/load/request-pipe.js';
 import { makeCluster } from './bench-cluster.js';
 import { ExpectClient } from './expect-client.js';
 

@@ -1,6 +1,6 @@
+import { textTable } from '../../harness/text-table.js';
 import { targetRatio } from './plan.js';
 import type { Run } from './rounds.js';
-import { textTable } from '../../harness/text-table.js';
 
 /** Median results of one test and load, for a cluster and for redis-server. */
 export interface Result {

@@ -3,12 +3,12 @@
  * with the same kind of client.
  */
 import { cpuTimeUs } from '../../harness/processes/cpu-time.js';
+import { textTable } from '../../harness/text-table.js';
 import { cartwheelStore, type DurableStore, etcdStore, redisStore } from './durable-stores.js';
 import { measured } from './measurement.js';
 import { medianRun } from './median.js';
 import { PLAIN } from './plan.js';
 import type { Run, RunLength } from './rounds.js';
-import { textTable } from '../../harness/text-table.js';
 
 const KEYS = 10_000;
 const VALUE = 'x'.repeat(PLAIN.valueBytes);

@@ -4,11 +4,11 @@ import { always, type Call, type CommandRow, runSubcommand } from '../command.js
 import { fail, SYNTAX_ERROR } from '../command-error.js';
 import { describeHandler } from '../keys/object.js';
 import { encodingOf } from '../keys/object-encoding.js';
+import { keyUsage, valueUsage } from '../redis-memory.js';
 import { double, OK, respond, verbatim } from '../reply.js';
 import type { Server } from '../server.js';
 import { HELP_ROW } from '../subcommand-help.js';
 import { collectionUsage } from './collection-memory.js';
-import { keyUsage, valueUsage } from '../redis-memory.js';
 
 /** `MEMORY DOCTOR` makes no diagnosis for a smaller dataset. */
 const DOCTOR_BYTES_MIN = 5 * 1024 * 1024;

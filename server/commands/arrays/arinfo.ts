@@ -9,11 +9,11 @@ import { ARRAY_CURSOR, type Element } from '../../../cluster/versioning/collecti
 import { INDEX_MAX, indexOfName } from '../../datatypes/array-names.js';
 import { ARRAY } from '../../datatypes/sparse-array.js';
 import { eachOf } from '../../datatypes/work.js';
-import { allocated, OBJECT_BYTES } from '../redis-memory.js';
 import { keyword, parseInt64 } from '../arguments/words.js';
 import type { CommandRow } from '../command.js';
 import { fail, SYNTAX_ERROR } from '../command-error.js';
 import { onParsed } from '../parsed-row.js';
+import { allocated, OBJECT_BYTES } from '../redis-memory.js';
 import { inlineDouble } from './arop.js';
 import { writeIndex } from './indexes.js';
 

@@ -5,10 +5,13 @@
 
 import type { Keys } from '../../../cluster/executor/keys.js';
 import type { Failure } from '../../../cluster/failure.js';
-import { UNBATCHED_KEYS_MAX } from '../../net/connection/limits.js';
-import { REQUESTS_PER_TICK } from '../../net/connection/limits.js';
 import type { ClientConnection } from '../../net/connection/connection.js';
-import { WATCHED_BYTES_MAX, WATCHED_KEYS_MAX } from '../../net/connection/limits.js';
+import {
+  REQUESTS_PER_TICK,
+  UNBATCHED_KEYS_MAX,
+  WATCHED_BYTES_MAX,
+  WATCHED_KEYS_MAX,
+} from '../../net/connection/limits.js';
 import { ReplySlot } from '../../net/connection/reply-queue.js';
 import { type Outgoing, QueuedRequests, type WatchedKey, WatchedKeys } from '../../net/connection/transaction.js';
 import { repliesSynchronously } from '../../protocol/catalog/described-command.js';

@@ -10,9 +10,8 @@ import { keyword } from '../arguments/words.js';
 import { type Call, refuse } from '../command.js';
 import { fail, SYNTAX_ERROR } from '../command-error.js';
 import { replyIfFailed } from '../errors.js';
-import { binary, OK, respond } from '../reply.js';
 import { strictFields } from '../info/info-strict.js';
-
+import { binary, OK, respond } from '../reply.js';
 
 export function strict({ server, slot, args }: Call): void {
   if (args.length === 2) {

@@ -1,7 +1,6 @@
 /** Commands that read and write fields of a hash. */
 
 import { binaryText } from '../../../cluster/bytes/short-bytes.js';
-import { elementScan, isPacked } from '../element-scan.js';
 import type { KeyFunction } from '../../datatypes/key-type.js';
 import { HASH, type Keyed } from '../../datatypes/keyed.js';
 import { replySizeError } from '../../datatypes/reply-size.js';
@@ -9,6 +8,7 @@ import { eachOf, inSteps } from '../../datatypes/work.js';
 import type { ReplyBuffer } from '../../protocol/resp/reply-buffer.js';
 import type { CommandRow } from '../command.js';
 import { wrongArity } from '../command-error.js';
+import { elementScan, isPacked } from '../element-scan.js';
 import { onKey } from '../on-key.js';
 import { writeField, writeValue } from './field-replies.js';
 

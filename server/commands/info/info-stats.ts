@@ -2,10 +2,10 @@
 
 import type { LatencySummary } from '../../monitoring/node/latency-recording.js';
 import { COMMAND_PREFIX } from '../../monitoring/node/latency-registry.js';
-import { strictFields } from './info-strict.js';
 import type { Server } from '../server.js';
 import { counterFields } from './info-healing.js';
 import type { InfoField, InfoSection } from './info-section.js';
+import { strictFields } from './info-strict.js';
 
 function commandFields({ commands }: Server): InfoField[] {
   const fields: InfoField[] = [];

@@ -1,8 +1,9 @@
 /** `SADD`, `SREM`, `SMEMBERS`, `SISMEMBER`, `SMISMEMBER`, `SCARD` and `SSCAN`. */
-import { elementScan } from '../element-scan.js';
+
 import { type MemberSet, SET } from '../../datatypes/member-set.js';
 import { eachOf } from '../../datatypes/work.js';
 import type { CommandRow } from '../command.js';
+import { elementScan } from '../element-scan.js';
 import { onKey } from '../on-key.js';
 
 export const setCommands: readonly CommandRow[] = [

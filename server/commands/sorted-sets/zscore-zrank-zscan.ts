@@ -1,11 +1,12 @@
 /** `ZCARD`, `ZSCORE`, `ZMSCORE`, `ZRANK`, `ZREVRANK` and `ZSCAN`. */
-import { elementScan, isPacked } from '../element-scan.js';
+
 import { SORTED_SET, type SortedSet } from '../../datatypes/sorted-set.js';
 import { doubleText } from '../../protocol/resp/number-text.js';
 import type { ReplyBuffer } from '../../protocol/resp/reply-buffer.js';
 import { keyword } from '../arguments/words.js';
 import type { CommandRow } from '../command.js';
 import { SYNTAX_ERROR, wrongArity } from '../command-error.js';
+import { elementScan, isPacked } from '../element-scan.js';
 import { onKey } from '../on-key.js';
 
 /** Redis's default `zset-max-listpack-entries`. */

@@ -6,9 +6,7 @@
 import type { Clock } from '../../../cluster/ports/clock.js';
 import type { Timers } from '../../../cluster/ports/timers.js';
 import type { ClientConnection } from '../connection/connection.js';
-import { WRITES_ADMITTED_PER_TICK } from './limits.js';
-import { BACKPRESSURE_TIMEOUTS_MAX } from './limits.js';
-import { BACKPRESSURE_POLL_MS } from './limits.js';
+import { BACKPRESSURE_POLL_MS, BACKPRESSURE_TIMEOUTS_MAX, WRITES_ADMITTED_PER_TICK } from './limits.js';
 
 /** The node's capacity for in-flight writes. */
 export interface WriteCapacity {

@@ -1,9 +1,7 @@
 /** HOT PATH. */
 import type { Clock } from '../../../cluster/ports/clock.js';
 import type { Timers } from '../../../cluster/ports/timers.js';
-import { HEAVY_BUDGET_US } from './limits.js';
-import { TICK_BUDGET_US } from './limits.js';
-import { CLIENT_SLICE_US } from './limits.js';
+import { CLIENT_SLICE_US, HEAVY_BUDGET_US, TICK_BUDGET_US } from './limits.js';
 
 /** A client whose requests can be deferred to a later tick. */
 export interface Schedulable {

@@ -2,10 +2,10 @@ import type { Keys } from '../../../cluster/executor/keys.js';
 import type { Address } from '../../../cluster/ring/address.js';
 import type { Session } from '../../../cluster/routing/session.js';
 import type { Login } from '../../acl/login.js';
-import type { Subscriptions } from './subscriptions.js';
-import type { Tracker } from './tracker.js';
 import type { ReplyBuffer, RespVersion } from '../../protocol/resp/reply-buffer.js';
 import { VALUE_BYTES_ESTIMATE_MIN } from './limits.js';
+import type { Subscriptions } from './subscriptions.js';
+import type { Tracker } from './tracker.js';
 import { type Outgoing, type QueuedRequests, WatchedKeys } from './transaction.js';
 
 /** The state of a blocked command. */

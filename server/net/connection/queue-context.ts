@@ -20,5 +20,12 @@ export interface QueueContext {
   readonly flushes: FlushQueue;
   /** Records command durations. */
   readonly timings: {
-observe(command: Command, args: readonly Buffer[], us: number, client: { readonly address: string; readonly name: string }, replyBytes: number): void;};
+    observe(
+      command: Command,
+      args: readonly Buffer[],
+      us: number,
+      client: { readonly address: string; readonly name: string },
+      replyBytes: number,
+    ): void;
+  };
 }

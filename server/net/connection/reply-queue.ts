@@ -1,6 +1,5 @@
 /** HOT PATH: every reply passes from its slot through the connection's reply queue to the socket. */
 import type { Duplex } from 'node:stream';
-import type { ReadKeys } from './tracker.js';
 import type { Command } from '../../protocol/catalog/command-table.js';
 import { SHARED_BYTES_MIN } from '../../protocol/resp/limits.js';
 import { ReplyBuffer, type RespVersion } from '../../protocol/resp/reply-buffer.js';
@@ -22,6 +21,7 @@ import {
 import { PushedMessages } from './pushed-messages.js';
 import type { QueueContext } from './queue-context.js';
 import { SocketWriter } from './socket-writer.js';
+import type { ReadKeys } from './tracker.js';
 
 const NO_ARGUMENTS: readonly Buffer[] = [];
 

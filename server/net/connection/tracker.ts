@@ -1,7 +1,6 @@
 /** One client's tracking state: its options and pending invalidations. */
 import type { RespVersion } from '../../protocol/resp/reply-buffer.js';
-import { RACING_KEYS_MAX } from './limits.js';
-import { OWN_WRITES_MAX } from './limits.js';
+import { OWN_WRITES_MAX, RACING_KEYS_MAX } from './limits.js';
 
 /** The part of a connection that tracking uses. */
 export interface CachingClient {

@@ -5,8 +5,8 @@
  */
 import type { ClusterPubSub } from '../../../cluster/services/pubsub/cluster-pubsub.js';
 import type { TopicCount } from '../../../cluster/services/pubsub/topics.js';
-import type { Subscribers } from '../pubsub/subscribers.js';
 import type { Subscriber } from '../../net/connection/subscriptions.js';
+import type { Subscribers } from '../pubsub/subscribers.js';
 
 const KIND = 'shard';
 /** Starts with NUL to avoid clashing with client channels. */

@@ -7,9 +7,9 @@ import {
   type TopicCount,
   type TopicKind,
 } from '../../../cluster/services/pubsub/topics.js';
+import { type Subscriber, Subscriptions } from '../../net/connection/subscriptions.js';
 import { compileExactGlob } from '../../protocol/catalog/glob.js';
 import { EncodedMessage } from './encoded-message.js';
-import { type Subscriber, Subscriptions } from '../../net/connection/subscriptions.js';
 
 const MESSAGE_TYPES = { channel: 'message', shard: 'smessage' } as const;
 

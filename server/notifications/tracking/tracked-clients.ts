@@ -2,11 +2,11 @@
 import type { Timers } from '../../../cluster/ports/timers.js';
 import type { Tracking, WriteListener } from '../../../cluster/services/tracking/tracking.js';
 import type { ClientConnection } from '../../net/connection/connection.js';
+import { Tracker, type TrackerOptions } from '../../net/connection/tracker.js';
 import type { Command, CommandTable } from '../../protocol/catalog/command-table.js';
 import { keyPositions } from '../../protocol/catalog/described-command.js';
 import { brokenRedirect, invalidation } from './invalidation.js';
 import { TrackedKeys } from './tracked-keys.js';
-import { Tracker, type TrackerOptions } from '../../net/connection/tracker.js';
 
 /** Script commands count as reads of their declared keys, which are fetched before the script accesses them. */
 const SCRIPTS: readonly string[] = ['eval', 'evalsha', 'fcall', 'eval_ro', 'evalsha_ro', 'fcall_ro'];

@@ -127,7 +127,8 @@ export function keyPositions(row: DescribedCommand, args: readonly Buffer[]): re
   const { parts, find } = row.keys;
   if (parts === undefined || find !== undefined) return positionsIn(row.keys, args);
   // A trailing list of keys may be empty, as in `PFMERGE destination`. The keys before it still count.
-  const isEmptyList = ({ first, last, countAt, find }: KeySpec): boolean => last === -1 && first === args.length && (countAt ?? find) === undefined;
+  const isEmptyList = ({ first, last, countAt, find }: KeySpec): boolean =>
+    last === -1 && first === args.length && (countAt ?? find) === undefined;
   const found = parts.map((part) => (isEmptyList(part) ? [] : positionsIn(part, args)));
   return found.includes(undefined) ? undefined : found.flatMap((positions) => positions ?? []);
 }

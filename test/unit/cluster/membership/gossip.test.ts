@@ -63,7 +63,8 @@ test('a node waits for its seed, and says so and why at once and each half minut
   const first = net.add(memberAt(1));
   const second = net.add(memberAt(2));
   const starting = second.start({ seeds: [SEED] });
-  const waits = () => second.log.lines.filter(({ message }) => message.startsWith('could not fetch the membership log from a seed'));
+  const waits = () =>
+    second.log.lines.filter(({ message }) => message.startsWith('could not fetch the membership log from a seed'));
   await net.timers.advance(1);
   t.is(waits().length, 1);
   await net.timers.advance(35_000);
@@ -282,7 +283,11 @@ test('of two nodes that replace the same dead one the first gets its tokens, and
     first.open.ring().owners.some((owner, at) => owner === id && before[at] === third.id),
   );
   t.true(kept.length > 0);
-  t.true(first.log.lines.some(({ fields, message }) => fields.what === 'replace' && /joins as an additional member/.test(message)));
+  t.true(
+    first.log.lines.some(
+      ({ fields, message }) => fields.what === 'replace' && /joins as an additional member/.test(message),
+    ),
+  );
   await net.stop();
 });
 

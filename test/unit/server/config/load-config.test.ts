@@ -407,7 +407,10 @@ test('a node that joins needs seeds and a secret, and is no founder', (t) => {
   t.regex(messageOf(t, { argv: seeds }), /cluster-secret.* at least 16 characters .* it has 0/);
   const secret = ['--cluster-secret', SECRET];
   t.deepEqual(load({ argv: [...seeds, ...secret] }).seeds, ['10.0.0.1:17001', '10.0.0.2:7002@17002']);
-  t.regex(messageOf(t, { argv: [...seeds, ...secret, '--peers', 'a:1'] }), /'peers' and 'seeds' are mutually exclusive/);
+  t.regex(
+    messageOf(t, { argv: [...seeds, ...secret, '--peers', 'a:1'] }),
+    /'peers' and 'seeds' are mutually exclusive/,
+  );
   t.regex(messageOf(t, { argv: [...secret, '--seeds', '10.0.0.1'] }), /'10.0.0.1' is not of the form host:peerport/);
   t.regex(messageOf(t, { argv: [...seeds, ...secret, '--bind', '*'] }), /announce-host/);
 });

@@ -1,5 +1,4 @@
 import test from 'ava';
-import { emptyHistogram, encode, record } from '../../../../../scripts/harness/load/latencies.js';
 import {
   type Outcome,
   outcomeTable,
@@ -7,6 +6,7 @@ import {
   percentilePlot,
   wrapped,
 } from '../../../../../scripts/bench/load/outcomes.js';
+import { emptyHistogram, encode, record } from '../../../../../scripts/harness/load/latencies.js';
 
 /** A thousand latencies of 0.1 ms to 100 ms. */
 function histogramOfThousand() {

@@ -1,6 +1,6 @@
 import test, { type ExecutionContext } from 'ava';
-import { WriteBackpressure } from '../../../../../server/net/admission/write-backpressure.js';
 import { BACKPRESSURE_TIMEOUTS_MAX } from '../../../../../server/net/admission/limits.js';
+import { WriteBackpressure } from '../../../../../server/net/admission/write-backpressure.js';
 import { ManualWorld } from '../../../cluster/storage/disk/manual-world.js';
 import { Loopback, type TestClient, until } from '../connection/loopback.js';
 

@@ -1,8 +1,6 @@
 import test from 'ava';
 import { ClientScheduler } from '../../../../../server/net/connection/client-scheduler.js';
-import { HEAVY_BUDGET_US } from '../../../../../server/net/connection/limits.js';
-import { TICK_BUDGET_US } from '../../../../../server/net/connection/limits.js';
-import { CLIENT_SLICE_US } from '../../../../../server/net/connection/limits.js';
+import { CLIENT_SLICE_US, HEAVY_BUDGET_US, TICK_BUDGET_US } from '../../../../../server/net/connection/limits.js';
 import { SteppedTurns } from '../admission/stepped-turns.js';
 
 /** Serves one client whose requests take so long; says whether it should wait then. */

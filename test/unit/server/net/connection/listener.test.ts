@@ -4,8 +4,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import test from 'ava';
 import { formatClientInfo } from '../../../../../server/net/connection/client-info.js';
-import { ListenError } from '../../../../../server/net/listen-error.js';
 import type { ReplySlot } from '../../../../../server/net/connection/reply-queue.js';
+import { ListenError } from '../../../../../server/net/listen-error.js';
 import { Loopback, TestClient, until } from './loopback.js';
 
 function pong(slot: ReplySlot): void {
