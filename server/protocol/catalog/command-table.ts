@@ -4,6 +4,12 @@ import type { LatencyRecorder } from '../../../cluster/ports/latency.js';
 import { ARGUMENTS_MAX, FEW_ARGUMENTS } from '../resp/limits.js';
 import type { DescribedCommand } from './described-command.js';
 
+/** A command's latency histogram, which monitoring/ provides. "Current" is the interval being recorded. */
+interface CommandLatencies extends LatencyRecorder {
+  readonly hasCurrent: boolean;
+  forEachCurrent(visit: (us: number, count: number) => void): void;
+}
+
 const UPPER_A = 65;
 const UPPER_Z = 90;
 const TO_LOWER = 32;
@@ -29,7 +35,7 @@ export class Command<Run = unknown> {
   /** How often the handler was not called because of a wrong number of arguments. */
   rejectedCalls = 0;
   /** The latency histogram. Undefined before the first call. */
-  recording: LatencyRecorder | undefined = undefined;
+  recording: CommandLatencies | undefined = undefined;
 
   constructor(row: DescribedCommand<Run>, container?: string) {
     this.row = row;
