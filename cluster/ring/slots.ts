@@ -6,6 +6,9 @@
  *   slot       b13 b12 … b6 | b5 … b0
  *   partition  ^^^^^^^^^^^^            (Q = 256: eight bits)
  * ```
+ *
+ * The cluster-key-slot package is not used because it disagrees with Redis after an empty hash tag: it maps
+ * `foo{}{bar}` to slot 4015 instead of 8363. It does not export its CRC16 separately.
  */
 export type Slot = number & { readonly brand: 'Slot' };
 export type Partition = number & { readonly brand: 'Partition' };

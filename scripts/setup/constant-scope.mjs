@@ -5,11 +5,12 @@
 
 const IMPORT = /^import (?:(\{[^}]*\}|\* as [\w$]+|[\w$]+) from )?["'][^"']+["'];/gm;
 const EXPORT = /^export (\{[^}]*\});$/m;
+const TOP_LEVEL_AWAIT = /^(?:var .* = )?await /m;
 
 /** Moves the code of one of esbuild's chunks into a function. Line numbers stay the same, for the source map. */
 export function inConstantScope(chunk) {
   const [statement, list] = EXPORT.exec(chunk) ?? [];
-  // Entry points export nothing, and may await at the top level.
+  // Entry points export nothing.
   if (statement === undefined) return chunk;
   const exported = [...new Set(specifiers(list).map((names) => names[0]))];
   const assigned = exported.find((name) => chunk.includes(`  ${name} = `) && chunk.includes(`\nvar ${name};`));
@@ -21,7 +22,8 @@ export function inConstantScope(chunk) {
   const body = chunk
     .replace(IMPORT, (text) => text.replace(/[^\n]/g, ''))
     .replace(EXPORT, () => `return { ${own} }; })(${imported}); ${statement}`);
-  return `${head} const { ${own} } = (function (${imported}) { ${body}`;
+  const opening = TOP_LEVEL_AWAIT.test(chunk) ? 'await (async function' : '(function';
+  return `${head} const { ${own} } = ${opening} (${imported}) { ${body}`;
 }
 
 /** Parses an import or export clause: `{ a, b as c }` becomes `[['a'], ['b', 'c']]`. */

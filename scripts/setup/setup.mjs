@@ -32,6 +32,8 @@ const PROGRAM_DIR = join(DIST, 'program');
 const BUNDLED_GLOBALS = join(ROOT, 'scripts', 'setup', 'bundled-globals.mjs');
 const BUNDLED_PAKO = join(ROOT, 'scripts', 'setup', 'bundled-pako.mjs');
 const BUNDLED_HISTOGRAM = join(ROOT, 'scripts', 'setup', 'bundled-histogram.mjs');
+/** The XXH3 part of hash-wasm. The package's entry point contains all of its algorithms. */
+const BUNDLED_HASH = 'hash-wasm/dist/xxhash3.umd.min.js';
 /** Compiler configuration that excludes the tests. */
 const PROGRAM_ONLY = join(ROOT, 'scripts', 'setup', 'program.tsconfig.json');
 /** The console's front end. It runs in browsers, so it has its own tsconfig, which is used only for type checking. */
@@ -227,7 +229,7 @@ function bundle() {
     entryPoints: { main: MAIN, 'script-worker': SCRIPT_WORKER },
     outdir: PROGRAM_DIR,
     inject: [BUNDLED_GLOBALS],
-    alias: { pako: BUNDLED_PAKO, 'hdr-histogram-js': BUNDLED_HISTOGRAM },
+    alias: { pako: BUNDLED_PAKO, 'hdr-histogram-js': BUNDLED_HISTOGRAM, 'hash-wasm': BUNDLED_HASH },
     bundle: true,
     splitting: true,
     sourcemap: true,

@@ -17,3 +17,8 @@ test('a start of a node loads nothing for histogram logs, which it never writes'
   t.regex(program, /getValueAtPercentile/);
   t.notRegex(program, /HistogramLogWriter/);
 });
+
+test('the bundle contains XXH3 but not the other algorithms of hash-wasm', (t) => {
+  t.true(program.includes('createXXHash3'));
+  t.false(program.includes('createSHA256'));
+});

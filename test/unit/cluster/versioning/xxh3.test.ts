@@ -1,3 +1,4 @@
+import { execFileSync } from 'node:child_process';
 import test from 'ava';
 import { xxh3 } from '../../../../cluster/versioning/xxh3.js';
 
@@ -33,4 +34,12 @@ function testBuffer(length: number): Buffer {
 test('hashes are those of xxHash, for each way in which lengths are treated', (t) => {
   const bytes = testBuffer(2367);
   for (const [length, hash] of VECTORS) t.is(xxh3(bytes.subarray(0, length)), hash, `${length}`);
+});
+
+test('hashing a large value does not make V8 check buffers for detachment', (t) => {
+  const url = new URL('../../../../cluster/versioning/xxh3.js', import.meta.url);
+  const trace = (code: string) =>
+    String(execFileSync(process.execPath, ['--trace-protector-invalidation', '-e', code]));
+  t.regex(trace('new WebAssembly.Memory({ initial: 1 }).grow(1)'), /ArrayBufferDetaching/);
+  t.notRegex(trace(`import('${url}').then(({ xxh3 }) => xxh3(Buffer.alloc(2 ** 24)))`), /ArrayBufferDetaching/);
 });
