@@ -2,11 +2,15 @@
 import type { ConnectionOptions } from 'node:tls';
 import { type ParseArgsConfig, parseArgs } from 'node:util';
 import { nearestWord } from '../config/nearest-word.js';
-import type { Credentials } from './query-node.js';
 import { readTlsFiles, type TlsFlags } from './tls-files.js';
 
 export type Environment = Readonly<Record<string, string | undefined>>;
 type OptionTable = NonNullable<ParseArgsConfig['options']>;
+
+export interface Credentials {
+  readonly user: string;
+  readonly password: string;
+}
 
 /** Everything needed to connect to a node. */
 export interface NodeAddress {

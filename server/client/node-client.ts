@@ -1,20 +1,33 @@
-import { connect } from 'node:net';
+import { connect, type Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { connect as connectSecurely } from 'node:tls';
 import RedisParser from 'redis-parser';
-import type { NodeAddress } from './connection-options.js';
-import type { Credentials } from './query-node.js';
+import { encodeCommand } from '../protocol/resp/encode-command.js';
+import type { Credentials, NodeAddress } from './connection-options.js';
 
-/** Maximum RESP overhead per argument: a length of up to ten digits, plus the type byte and CRLFs. */
-const FRAME_BYTES_MAX = 16;
-/** Up to this size, copying in a loop is faster than `Buffer.copy`. */
-const LOOPED_BYTES_MAX = 48;
 const TIMEOUT_TICKS = 10;
-const CR = 13;
-const LF = 10;
 
 /** A parsed RESP2 reply, with strings as buffers and an error reply as an `Error`. */
 export type NodeReply = Buffer | number | null | Error | readonly NodeReply[];
+
+/** A `NodeClient` whose replies contain strings instead of buffers. */
+export interface TextClient {
+  call(...args: readonly (Buffer | string)[]): Promise<unknown>;
+  callRaw(command: Buffer): Promise<unknown>;
+  listen(onPush: (message: unknown) => void, onError: (error: Error) => void): void;
+  close(): void;
+}
+
+/** The server sent data that is not RESP. */
+export class NotRespError extends Error {}
+
+/** Starts connecting, over TLS if `tls` is given. The socket buffers writes until it is connected. */
+export function openSocket(host: string, port: number, tls?: NodeAddress['tls']): Socket {
+  const socket = tls === undefined ? connect({ host, port }) : connectSecurely({ ...tls, host, port });
+  // Disable Nagle's algorithm, so that the last packet of a pipeline does not wait for the earlier ones to be
+  // acknowledged.
+  return socket.setNoDelay();
+}
 
 /** Returns the arguments of `AUTH`. Omits the default user, because Redis before version 6 has no users. */
 export function authArgs({ user, password }: Credentials): readonly string[] {
@@ -55,7 +68,7 @@ export class NodeClient {
       stringNumbers: isExact,
       returnReply: (reply) => onReply(this.#isExact ? restoreNumbers(reply) : reply),
       returnError: onReply,
-      returnFatalError: () => this.#fail('does not speak the Redis protocol, or only over TLS'),
+      returnFatalError: () => this.#fail('does not speak the Redis protocol, or only over TLS', NotRespError),
     });
     socket.on('data', (chunk) => this.#parser.execute(chunk));
     socket.on('error', ({ message }) => this.#fail(`can't be reached: ${message}`));
@@ -71,11 +84,7 @@ export class NodeClient {
     signal?: AbortSignal,
     timeoutMs?: number,
   ): Promise<NodeClient> {
-    const socket = tls === undefined ? connect({ host, port }) : connectSecurely({ ...tls, host, port });
-    // Disable Nagle's algorithm, so that the last packet of a pipeline does not wait for the earlier ones to be
-    // acknowledged.
-    socket.setNoDelay();
-    const client = new NodeClient(socket, `${host}:${port}`);
+    const client = new NodeClient(openSocket(host, port, tls), `${host}:${port}`);
     if (timeoutMs !== undefined) client.#failIfSilent(timeoutMs);
     signal?.addEventListener('abort', () => client.close(), { once: true });
     const reply = await (credentials === undefined
@@ -88,13 +97,20 @@ export class NodeClient {
     return client;
   }
 
+  /** Creates a client that decodes strings as UTF-8. `socket` is used as is, without logging in. */
+  static forText(socket: Duplex, address: string): TextClient {
+    const client = new NodeClient(socket, address);
+    client.#parser.setReturnBuffers(false);
+    return client;
+  }
+
   get isOpen(): boolean {
     return this.#error === undefined;
   }
 
   /** Sends a command and resolves with its reply, which may be an `Error`. Rejects only if the connection fails. */
   call(...args: readonly (Buffer | string)[]): Promise<NodeReply> {
-    return this.#send(requestOf(args));
+    return this.callRaw(encodeCommand(args));
   }
 
   /** From now on, integers outside JavaScript's safe range are returned as digits in a buffer. */
@@ -105,10 +121,6 @@ export class NodeClient {
 
   /** Like `call`, for a command that is already RESP-encoded. */
   callRaw(command: Buffer): Promise<NodeReply> {
-    return this.#send(command);
-  }
-
-  #send(request: Buffer): Promise<NodeReply> {
     return new Promise((resolve, reject) => {
       if (this.#error !== undefined) {
         reject(this.#error);
@@ -116,7 +128,7 @@ export class NodeClient {
       }
       this.#waiting.push({ resolve, reject });
       this.#socket.cork();
-      this.#socket.write(request);
+      this.#socket.write(command);
       process.nextTick(() => this.#socket.uncork());
     });
   }
@@ -145,9 +157,9 @@ export class NodeClient {
     this.#socket.on('close', () => clearInterval(timer));
   }
 
-  #fail(reason: string): void {
+  #fail(reason: string, ErrorType: new (message: string) => Error = Error): void {
     if (this.#error === undefined) {
-      this.#error = new Error(`${this.#address} ${reason}`);
+      this.#error = new ErrorType(`${this.#address} ${reason}`);
       this.#onError(this.#error);
     }
     for (const { reject } of this.#waiting.splice(0).slice(this.#next)) reject(this.#error);
@@ -164,35 +176,4 @@ function restoreNumbers(reply: unknown): unknown {
   if (Array.isArray(reply)) return reply.map(restoreNumbers);
   if (typeof reply !== 'string') return reply;
   return Number.isSafeInteger(Number(reply)) ? Number(reply) : Buffer.from(reply);
-}
-
-/**
- * Encodes a command into a single buffer, because the overhead of many small buffers would exceed the cost of copying.
- */
-function requestOf(args: readonly (Buffer | string)[]): Buffer {
-  let length = FRAME_BYTES_MAX;
-  for (const arg of args) length += byteLength(arg) + FRAME_BYTES_MAX;
-  const bytes = Buffer.allocUnsafe(length);
-  let at = writeLine(bytes, 0, `*${args.length}`);
-  for (const arg of args) {
-    at = writeLine(bytes, at, `$${byteLength(arg)}`);
-    if (typeof arg === 'string') at += bytes.write(arg, at);
-    else if (arg.length > LOOPED_BYTES_MAX) at += arg.copy(bytes, at);
-    else for (let from = 0; from < arg.length; from++) bytes[at++] = arg[from];
-    at = writeLine(bytes, at, '');
-  }
-  return bytes.subarray(0, at);
-}
-
-function byteLength(arg: Buffer | string): number {
-  return typeof arg === 'string' ? Buffer.byteLength(arg) : arg.length;
-}
-
-/** Writes `ascii` and CRLF, and returns the next offset. */
-function writeLine(bytes: Buffer, from: number, ascii: string): number {
-  let at = from;
-  for (let index = 0; index < ascii.length; index++) bytes[at++] = ascii.charCodeAt(index);
-  bytes[at++] = CR;
-  bytes[at++] = LF;
-  return at;
 }

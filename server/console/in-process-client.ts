@@ -5,8 +5,8 @@
 import type { Socket } from 'node:net';
 import { Duplex } from 'node:stream';
 import { denialOf } from '../acl/permission.js';
+import type { Credentials } from '../client/connection-options.js';
 import { NodeClient, type NodeReply } from '../client/node-client.js';
-import type { Credentials } from '../client/query-node.js';
 import type { Server } from '../commands/server.js';
 import type { ClientConnection, ClientSocket } from '../net/connection/connection.js';
 import { HttpError } from './http-error.js';

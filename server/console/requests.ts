@@ -2,7 +2,7 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { hostname } from 'node:os';
 import { extname } from 'node:path';
-import type { Credentials } from '../client/query-node.js';
+import type { Credentials } from '../client/connection-options.js';
 import type { Server } from '../commands/server.js';
 import { metricsText } from '../monitoring/metrics/metrics.js';
 import { versionText } from '../protocol/product-version.js';

@@ -1,10 +1,8 @@
-import { connect, type Socket } from 'node:net';
-import RedisParser from 'redis-parser';
+import { openClient } from '../../scripts/harness/processes/send-command.js';
 import { pause } from '../../scripts/harness/processes/wait.js';
-import { requestOf } from '../commands/request.js';
+import { NotRespError, type TextClient } from '../../server/client/node-client.js';
 import type { Prng } from '../simulation/prng.js';
 
-const HOST = '127.0.0.1';
 const KEYS = 20;
 const ROUND_PAUSE_MS = 3;
 /** If a client has no reply after this time, the node has forgotten it. */
@@ -41,37 +39,25 @@ export class Guard {
   readonly #possible = new Map<string, Set<string | null>>();
   /** Refused writes of each key, and until when they may still take effect, in ms. */
   readonly #late = new Map<string, { readonly value: string | null; readonly untilMs: number }[]>();
-  readonly #waiting: ((reply: Reply) => void)[] = [];
   #stopped = false;
   #serial = 0;
   #lastRefusal = '';
 
   private constructor(
-    private readonly socket: Socket,
+    private readonly client: TextClient,
     private readonly prng: Prng,
     private readonly prefix: string,
   ) {
-    const parser = new RedisParser({
-      returnReply: (reply: Reply) => this.#waiting.shift()?.(reply),
-      returnError: (error) => this.#waiting.shift()?.(error),
-      returnFatalError: (error) => this.#fault(`replies are no RESP: ${error.message}`),
-    });
-    socket.setNoDelay(true);
-    socket.on('data', (chunk: Buffer) => parser.execute(chunk));
-    socket.on('error', () => undefined);
-    socket.on('close', () => {
-      if (!this.#stopped) this.#fault('its connection was closed');
-      for (const settle of this.#waiting.splice(0)) settle(new Error('closed'));
-    });
+    client.listen(
+      () => undefined,
+      (error) => {
+        if (!this.#stopped || error instanceof NotRespError) this.#fault(error.message);
+      },
+    );
   }
 
   static async open(port: number, prng: Prng, prefix: string): Promise<Guard> {
-    const socket = connect(port, HOST);
-    await new Promise<void>((resolve, reject) => {
-      socket.once('connect', resolve);
-      socket.once('error', reject);
-    });
-    return new Guard(socket, prng, prefix);
+    return new Guard(await openClient(port), prng, prefix);
   }
 
   get report(): GuardReport {
@@ -92,7 +78,7 @@ export class Guard {
       await this.#round();
       await pause(ROUND_PAUSE_MS);
     }
-    this.socket.destroy();
+    this.client.close();
   }
 
   stop(): void {
@@ -163,17 +149,12 @@ export class Guard {
 
   async #ask(words: readonly string[]): Promise<Reply> {
     const startMs = performance.now();
-    const reply = await new Promise<Reply>((resolve) => {
-      const late = setTimeout(() => {
-        this.#fault(`${words[0]} had no answer for ${ANSWER_MS} ms`);
-        this.socket.destroy();
-      }, ANSWER_MS);
-      this.#waiting.push((value) => {
-        clearTimeout(late);
-        resolve(value);
-      });
-      this.socket.write(requestOf(words.map((word) => Buffer.from(word))));
-    });
+    const late = setTimeout(() => {
+      this.#fault(`${words[0]} had no answer for ${ANSWER_MS} ms`);
+      this.client.close();
+    }, ANSWER_MS);
+    const reply = (await this.client.call(...words).catch((error) => error)) as Reply;
+    clearTimeout(late);
     this.#answered++;
     this.#worstMs = Math.max(this.#worstMs, performance.now() - startMs);
     return reply;

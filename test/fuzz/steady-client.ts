@@ -1,9 +1,7 @@
-import { connect, type Socket } from 'node:net';
 import { build, type Histogram } from 'hdr-histogram-js';
-import RedisParser from 'redis-parser';
-import { requestOf } from '../commands/request.js';
+import { openClient } from '../../scripts/harness/processes/send-command.js';
+import type { TextClient } from '../../server/client/node-client.js';
 
-const HOST = '127.0.0.1';
 const PERIOD_MS = 5;
 const US_MAX = 120_000_000;
 const KEYS = 100;
@@ -26,31 +24,15 @@ export class SteadyClient {
   #latencies = emptyHistogram();
   #errors = 0;
   #sent = 0;
-  readonly #dueUs: number[] = [];
   readonly #timer: NodeJS.Timeout;
   #nextUs = nowUs();
 
-  private constructor(private readonly socket: Socket) {
-    const answered = (isError: boolean): void => {
-      const dueUs = this.#dueUs.shift();
-      if (dueUs === undefined) return;
-      this.#latencies.recordValue(Math.min(US_MAX, Math.max(1, Math.round(nowUs() - dueUs))));
-      if (isError) this.#errors++;
-    };
-    const parser = new RedisParser({ returnReply: () => answered(false), returnError: () => answered(true) });
-    socket.setNoDelay(true);
-    socket.on('data', (chunk: Buffer) => parser.execute(chunk));
-    socket.on('error', () => undefined);
+  private constructor(private readonly client: TextClient) {
     this.#timer = setInterval(() => this.#send(), PERIOD_MS);
   }
 
   static async open(port: number): Promise<SteadyClient> {
-    const socket = connect(port, HOST);
-    await new Promise<void>((resolve, reject) => {
-      socket.once('connect', resolve);
-      socket.once('error', reject);
-    });
-    return new SteadyClient(socket);
+    return new SteadyClient(await openClient(port));
   }
 
   /** What was seen since the last call. */
@@ -70,7 +52,7 @@ export class SteadyClient {
 
   stop(): void {
     clearInterval(this.#timer);
-    this.socket.destroy();
+    this.client.close();
   }
 
   #send(): void {
@@ -78,8 +60,14 @@ export class SteadyClient {
       const key = Buffer.from(`steady:${this.#sent % KEYS}`);
       const words = this.#sent % 2 === 0 ? [Buffer.from('SET'), key, VALUE] : [Buffer.from('GET'), key];
       this.#sent++;
-      this.#dueUs.push(this.#nextUs);
-      this.socket.write(requestOf(words));
+      const dueUs = this.#nextUs;
+      this.client.call(...words).then(
+        (reply) => {
+          this.#latencies.recordValue(Math.min(US_MAX, Math.max(1, Math.round(nowUs() - dueUs))));
+          if (reply instanceof Error) this.#errors++;
+        },
+        () => undefined,
+      );
     }
   }
 }

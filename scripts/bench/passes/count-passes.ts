@@ -4,10 +4,9 @@ import { join } from 'node:path';
 import { localNodes, startAll } from '../../harness/processes/local-nodes.js';
 import { NodeProcess } from '../../harness/processes/node-process.js';
 import { freePorts } from '../../harness/processes/ports.js';
-import { request, sendCommand } from '../../harness/processes/send-command.js';
+import { openClient, sendCommand, throwIfError } from '../../harness/processes/send-command.js';
 import { pause, waitUntil } from '../../harness/processes/wait.js';
 import { recorderFlags, startRecording, stopRecording } from '../profile/recording.js';
-import { ExpectClient } from '../throughput/expect-client.js';
 import { type Coverage, inAllRounds, passedFiles } from './passed-files.js';
 
 const NODES = 3;
@@ -65,10 +64,9 @@ async function tagLedElsewhere(port: number): Promise<string> {
 }
 
 async function send(port: number, words: (number: number) => string): Promise<void> {
-  const connection = await ExpectClient.open(port);
+  const connection = await openClient(port);
   try {
-    for (let number = 0; number < REQUESTS; number++)
-      await connection.send(request(words(number).split(' ')), /^[+:].*\r\n$/);
+    for (let number = 0; number < REQUESTS; number++) throwIfError(await connection.call(...words(number).split(' ')));
   } finally {
     connection.close();
   }

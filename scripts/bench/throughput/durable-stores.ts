@@ -6,14 +6,13 @@ import { spawn, spawnSync } from 'node:child_process';
 import { mkdirSync } from 'node:fs';
 import { connect } from 'node:http2';
 import { join } from 'node:path';
-import { requestOf } from '../../harness/load/request-pipe.js';
+import type { TextClient } from '../../../server/client/node-client.js';
 import { startAll } from '../../harness/processes/local-nodes.js';
 import { freePorts } from '../../harness/processes/ports.js';
 import { RedisServer } from '../../harness/processes/redis-server.js';
-import { infoFields } from '../../harness/processes/send-command.js';
+import { expectReply, infoFields, openClient, throwIfError } from '../../harness/processes/send-command.js';
 import { waitUntil } from '../../harness/processes/wait.js';
 import { makeCluster } from './bench-cluster.js';
-import { ExpectClient } from './expect-client.js';
 
 const NODES = 3;
 const READY_MS = 60_000;
@@ -55,7 +54,7 @@ export async function cartwheelStore(
         await waitUntil('keys are served', READY_MS, isServed);
       }
     },
-    open: () => respClient(nodes[0].port, '', ''),
+    open: () => respClient(nodes[0].port, set),
     kill() {
       for (const node of nodes) node.signal('SIGKILL');
     },
@@ -83,7 +82,7 @@ export async function redisStore(baseDir: string): Promise<DurableStore> {
       await Promise.all(servers.map((server) => server.ready(READY_MS)));
       for (const port of ports.slice(1)) await waitUntil('a replica follows', READY_MS, () => isLinked(port));
     },
-    open: () => respClient(ports[0], requestOf('WAIT', '1', '0'), ':[12]\r\n'),
+    open: () => respClient(ports[0], setAndWait),
     kill() {
       for (const server of servers) server.kill();
     },
@@ -129,13 +128,21 @@ export async function etcdStore(baseDir: string): Promise<DurableStore | undefin
   };
 }
 
-/** `suffix` is a command sent after each `SET`, and `suffixReply` is a regex for its reply. */
-async function respClient(port: number, suffix: string, suffixReply: string): Promise<StoreClient> {
-  const connection = await ExpectClient.open(port);
-  const done = new RegExp(`^\\+OK\r\n${suffixReply}$`);
+async function set(client: TextClient, key: string, value: string): Promise<void> {
+  expectReply(await client.call('SET', key, value), 'OK');
+}
+
+/** Pipelines `SET` with a `WAIT` that blocks until one replica has the write. */
+async function setAndWait(client: TextClient, key: string, value: string): Promise<void> {
+  const [, replicas] = await Promise.all([set(client, key, value), client.call('WAIT', '1', '0')]);
+  if (throwIfError(replicas) === 0) throw new Error('no replica has acknowledged the write');
+}
+
+async function respClient(port: number, write: typeof set): Promise<StoreClient> {
+  const connection = await openClient(port);
   return {
-    set: (key, value) => connection.send(requestOf('SET', key, value) + suffix, done),
-    get: (key, value) => connection.send(requestOf('GET', key), `$${value.length}\r\n${value}\r\n`),
+    set: (key, value) => write(connection, key, value),
+    get: async (key, value) => expectReply(await connection.call('GET', key), value),
     close: () => connection.close(),
   };
 }

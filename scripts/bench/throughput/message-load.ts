@@ -2,8 +2,9 @@
  * A pub/sub load that waits for delivery, which redis-benchmark cannot do. Each publisher has its own channel with one
  * subscriber on another node, and publishes again once the previous message has arrived.
  */
-import { requestOf } from '../../harness/load/request-pipe.js';
-import { ExpectClient } from './expect-client.js';
+import type { TextClient } from '../../../server/client/node-client.js';
+import { encodeCommand } from '../../../server/protocol/resp/encode-command.js';
+import { expectReply, openClient, throwIfError } from '../../harness/processes/send-command.js';
 import { type Measurement, measured } from './measurement.js';
 import type { Load } from './plan.js';
 
@@ -11,9 +12,9 @@ import type { Load } from './plan.js';
 export async function runMessages(port: number, load: Load, count: number): Promise<Measurement> {
   const { connections, valueBytes, perSecond } = load;
   const message = 'x'.repeat(valueBytes);
-  const opened: ExpectClient[] = [];
-  const open = async (to: number): Promise<ExpectClient> => {
-    const connection = await ExpectClient.open(to);
+  const opened: TextClient[] = [];
+  const open = async (to: number): Promise<TextClient> => {
+    const connection = await openClient(to);
     opened.push(connection);
     return connection;
   };
@@ -23,9 +24,9 @@ export async function runMessages(port: number, load: Load, count: number): Prom
       Array.from({ length: connections }, async (_, at) => {
         const channel = `channel:${at}`;
         const listener = await open(others[at % others.length] ?? port);
-        await listener.send(requestOf('SUBSCRIBE', channel), `*3\r\n$9\r\nsubscribe\r\n${bulk(channel)}:1\r\n`);
-        const arrival = `*3\r\n$7\r\nmessage\r\n${bulk(channel)}${bulk(message)}`;
-        return { listener, arrival, sender: await open(port), request: requestOf('PUBLISH', channel, message) };
+        expectReply(await listener.call('SUBSCRIBE', channel), `subscribe,${channel},1`);
+        const arrival = `message,${channel},${message}`;
+        return { listener, arrival, sender: await open(port), request: encodeCommand(['PUBLISH', channel, message]) };
       }),
     );
     const latenciesMs: number[] = [];
@@ -39,10 +40,11 @@ export async function runMessages(port: number, load: Load, count: number): Prom
           const waitMs = dueMs - performance.now();
           if (waitMs > 0) await new Promise((resolve) => void setTimeout(resolve, waitMs));
           const sentMs = stepMs > 0 && waitMs <= 0 ? dueMs : performance.now();
-          const answered = sender.send(request, /^:\d+\r\n$/);
-          await listener.receive(arrival);
-          latenciesMs.push(performance.now() - sentMs);
-          await answered;
+          const delivered = nextPush(listener).then((push) => {
+            latenciesMs.push(performance.now() - sentMs);
+            expectReply(push, arrival);
+          });
+          await Promise.all([delivered, sender.callRaw(request).then(throwIfError)]);
         }
       }),
     );
@@ -53,13 +55,13 @@ export async function runMessages(port: number, load: Load, count: number): Prom
 }
 
 /** Returns the other nodes' ports, or `port` itself for a standalone server. */
-async function portsOfOthers(port: number, open: (to: number) => Promise<ExpectClient>): Promise<readonly number[]> {
-  const reply = await (await open(port)).send(requestOf('CLUSTER', 'NODES'), /^(\$\d+\r\n[\s\S]*\n\r\n|-.*\r\n)$/);
+async function portsOfOthers(port: number, open: (to: number) => Promise<TextClient>): Promise<readonly number[]> {
+  const reply = String(await (await open(port)).call('CLUSTER', 'NODES'));
   const ports = Array.from(reply.matchAll(/ 127\.0\.0\.1:(\d+)@/g), ([, digits]) => Number(digits));
   const others = ports.filter((other) => other !== port);
   return others.length === 0 ? [port] : others;
 }
 
-function bulk(text: string): string {
-  return `$${text.length}\r\n${text}\r\n`;
+function nextPush(client: TextClient): Promise<unknown> {
+  return new Promise((resolve, reject) => client.listen(resolve, reject));
 }

@@ -1,5 +1,6 @@
-import { connect } from 'node:net';
-import RedisParser from 'redis-parser';
+import { once } from 'node:events';
+import { NodeClient, openSocket, type TextClient } from '../../../server/client/node-client.js';
+import { encodeCommand } from '../../../server/protocol/resp/encode-command.js';
 
 const HOST = '127.0.0.1';
 /** Only meant to catch hangs. A node can be slow to reply when many processes share a core. */
@@ -9,28 +10,33 @@ const REPLY_TIMEOUT_MS = 15_000;
  * Sends one command on a new connection and returns the reply. Rejects on an error reply, on a connection error, or
  * after fifteen seconds without a reply.
  */
-export function sendCommand(port: number, ...args: readonly string[]): Promise<unknown> {
-  return new Promise((resolve, reject) => {
-    const socket = connect(port, HOST);
-    const settle = (action: () => void): void => {
-      socket.destroy();
-      action();
-    };
-    const parser = new RedisParser({
-      returnReply: (reply: unknown) => settle(() => resolve(reply)),
-      returnError: (error) => settle(() => reject(error)),
-    });
-    socket.setTimeout(REPLY_TIMEOUT_MS, () => settle(() => reject(new Error(`no answer from port ${port}`))));
-    socket.on('error', (error) => settle(() => reject(error)));
-    socket.on('close', () => reject(new Error(`port ${port} closed the connection`)));
-    socket.on('data', (chunk) => parser.execute(chunk));
-    socket.write(request(args));
-  });
+export async function sendCommand(port: number, ...args: readonly string[]): Promise<unknown> {
+  const socket = openSocket(HOST, port);
+  socket.setTimeout(REPLY_TIMEOUT_MS, () => socket.destroy(new Error(`no answer from port ${port}`)));
+  const client = NodeClient.forText(socket, `port ${port}`);
+  try {
+    return throwIfError(await client.callRaw(encodeCommand(args)));
+  } finally {
+    client.close();
+  }
 }
 
-/** Encodes a command in RESP. */
-export function request(args: readonly string[]): string {
-  return `*${args.length}\r\n${args.map((arg) => `$${Buffer.byteLength(arg)}\r\n${arg}\r\n`).join('')}`;
+/** Connects to a local server without sending anything. Commands on this connection have no timeout. */
+export async function openClient(port: number): Promise<TextClient> {
+  const socket = openSocket(HOST, port);
+  await once(socket, 'connect');
+  return NodeClient.forText(socket, `port ${port}`);
+}
+
+/** Returns `reply`, or throws it if it is an error reply. */
+export function throwIfError(reply: unknown): unknown {
+  if (reply instanceof Error) throw reply;
+  return reply;
+}
+
+/** Throws unless `reply` is `expected`. An array is compared as its comma-separated elements. */
+export function expectReply(reply: unknown, expected: string): void {
+  if (String(reply) !== expected) throw new Error(`unexpected reply: ${reply}`);
 }
 
 /** Returns the value of one `INFO` field. Rejects if the field is missing. */

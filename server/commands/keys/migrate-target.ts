@@ -1,9 +1,8 @@
 /**
  * The connection to the target of `MIGRATE`. It is closed if it stays idle for the timeout while a reply is pending.
  */
-import { connect, type Socket } from 'node:net';
-import { connect as connectSecurely } from 'node:tls';
-import { NodeClient, type NodeReply } from '../../client/node-client.js';
+import type { Socket } from 'node:net';
+import { NodeClient, type NodeReply, openSocket } from '../../client/node-client.js';
 import type { TransportSecurity } from '../../net/tls/transport-security.js';
 
 const CONNECT_ERROR = 'IOERR error or timeout writing to target instance';
@@ -36,7 +35,6 @@ export class MigrateTarget {
   private constructor(socket: Socket, { host, port, timeoutMs }: TargetAddress) {
     const client = new NodeClient(socket, `${host}:${port}`);
     this.#client = client;
-    socket.setNoDelay();
     socket.setTimeout(timeoutMs, () => {
       if (this.#waiting > 0) client.close();
     });
@@ -50,11 +48,8 @@ export class MigrateTarget {
     const { host, port, login, db } = address;
     if (!(port > 0 && port < 65_536)) throw new MigrationError(CONNECT_ERROR, true);
     // As in Redis, `tls-cluster yes` enables TLS here, and any certificate from the configured CA is trusted.
-    const socket =
-      security.mode === 'yes'
-        ? connectSecurely({ ...security.dial, host, port, checkServerIdentity: () => undefined })
-        : connect({ host, port });
-    const server = new MigrateTarget(socket, address);
+    const tls = security.mode === 'yes' ? { ...security.dial, checkServerIdentity: () => undefined } : undefined;
+    const server = new MigrateTarget(openSocket(host, port, tls), address);
     try {
       if (login.length > 0) await server.request('AUTH', ...login);
       await server.request('SELECT', db);

@@ -1,4 +1,7 @@
-/** An in-process client that calls this node's command handlers without a socket or ACL checks. */
+/**
+ * Calls this node's command handlers directly. A `NodeClient` would need a connection of its own, with ACL checks,
+ * whereas a replica needs permission only for `SYNC` or `PSYNC`, not for the commands that read the keys.
+ */
 import RedisParser from 'redis-parser';
 import type { NodeReply } from '../../client/node-client.js';
 import type { ClientConnection } from '../../net/connection/connection.js';

@@ -12,6 +12,7 @@ import {
   writingCommands,
 } from '../../migration/to-redis/read-value.js';
 import type { StreamedReply } from '../../migration/to-redis/streamed-reply.js';
+import { encodeCommand } from '../../protocol/resp/encode-command.js';
 import type { Server } from '../server.js';
 import { ReplicaInput } from './replica-input.js';
 import type { SentFile } from './send-rdb.js';
@@ -109,7 +110,7 @@ export class ReplicaLink implements CopyTarget {
       throw new Error(`${describeKey(key)} could not be read: ${reason}`);
     if (performance.now() - this.#pingedMs < PING_MS) return;
     this.#pingedMs = performance.now();
-    await this.#reply.write(requestBytes(['PING']));
+    await this.#reply.write(encodeCommand(['PING']));
   }
 
   keys(): never {
@@ -167,14 +168,6 @@ export class ReplicaLink implements CopyTarget {
   #send(db: number, commands: readonly Words[]): Promise<void> {
     const all = db === this.#selected ? commands : [['SELECT', `${db}`], ...commands];
     this.#selected = db;
-    return this.#reply.write(Buffer.concat(all.map(requestBytes)));
+    return this.#reply.write(Buffer.concat(all.map(encodeCommand)));
   }
-}
-
-function requestBytes(words: Words): Buffer {
-  const parts = words.flatMap((word) => {
-    const bytes = typeof word === 'string' ? Buffer.from(word) : word;
-    return [Buffer.from(`$${bytes.length}\r\n`), bytes, Buffer.from('\r\n')];
-  });
-  return Buffer.concat([Buffer.from(`*${words.length}\r\n`), ...parts]);
 }

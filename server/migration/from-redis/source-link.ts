@@ -1,8 +1,11 @@
-/** One replication connection to a source, which treats this program as a replica. */
-import { connect, type Socket } from 'node:net';
-import { connect as connectSecurely } from 'node:tls';
+/**
+ * One replication connection to a source, which treats this program as a replica. It cannot be a `NodeClient`: the RDB
+ * file is not valid RESP, acknowledgements get no reply, and the stream is spooled as raw bytes before it is parsed.
+ */
+import type { Socket } from 'node:net';
 import type { NodeAddress } from '../../client/connection-options.js';
-import { authArgs } from '../../client/node-client.js';
+import { authArgs, openSocket } from '../../client/node-client.js';
+import { encodeCommand } from '../../protocol/resp/encode-command.js';
 import { type SourceCommand, SourceParser } from './source-parser.js';
 import type { Spool } from './spool.js';
 
@@ -49,12 +52,11 @@ export class SourceLink {
 
   constructor({ host, port, credentials, tls }: NodeAddress, from: Position | undefined, spool: Spool) {
     this.#spool = spool;
-    const socket = tls === undefined ? connect({ host, port }) : connectSecurely({ ...tls, host, port });
+    const socket = openSocket(host, port, tls);
     this.#socket = socket;
     this.#from = from;
     this.applied = from?.offset ?? 0;
     this.#parser = new SourceParser(this.applied);
-    socket.setNoDelay();
     // Not `socket.setTimeout`: every acknowledgement would reset that.
     this.#silence = setInterval(() => {
       if (!spool.isFull) socket.destroy(new Error('it has sent nothing for a minute'));
@@ -132,8 +134,6 @@ export class SourceLink {
   }
 
   #send(...words: readonly string[]): void {
-    this.#socket.write(
-      `*${words.length}\r\n${words.map((word) => `$${Buffer.byteLength(word)}\r\n${word}\r\n`).join('')}`,
-    );
+    this.#socket.write(encodeCommand(words));
   }
 }

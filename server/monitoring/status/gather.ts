@@ -1,5 +1,6 @@
 import type { ConnectionOptions } from 'node:tls';
-import { type Credentials, queryNode } from '../../client/query-node.js';
+import type { Credentials } from '../../client/connection-options.js';
+import { queryNode } from '../../client/query-node.js';
 import { nodesIn, statusOf } from './cluster-status.js';
 import { type NodeResponse, parseResponse, statusCommands } from './node-response.js';
 import type { ClusterStatus } from './status-fields.js';

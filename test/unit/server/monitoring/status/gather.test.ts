@@ -1,7 +1,8 @@
 import net from 'node:net';
 import test from 'ava';
 import { readStatusOptions } from '../../../../../server/cli/status-options.js';
-import { type Credentials, queryNode, type Reply } from '../../../../../server/client/query-node.js';
+import type { Credentials } from '../../../../../server/client/connection-options.js';
+import { queryNode, type Reply } from '../../../../../server/client/query-node.js';
 import {
   bytesText,
   countText,
