@@ -1,8 +1,9 @@
 /**
  * Reproduces figure 5 of the Dynamo paper: p99.9 latency over time of buffered versus direct writes, under bursty load.
  */
+
+import { type Chart, lineChart } from '../harness/chart.js';
 import { textTable } from '../harness/text-table.js';
-import { lineChart } from './chart.js';
 import { MeasuredCluster, quorumText, type Testbed } from './cluster.js';
 import { Clients, LatencyStats, msText, runLoad, type ScheduledRequest, SHOWN_HEADER, warmUp } from './open-loop.js';
 import type { Plan } from './plan.js';
@@ -81,7 +82,7 @@ export async function figure5(testbed: Testbed, { seconds, rate }: Plan): Promis
   }
   clients.close();
   await cluster.stop();
-  return { report: reportOf(lines, rate), svg: chartOf(lines, rate), violations: [] };
+  return { report: reportOf(lines, rate), chart: chartOf(lines, rate), violations: [] };
 }
 
 function reportOf(lines: readonly Series[], rate: number): string {
@@ -115,17 +116,18 @@ function worst(windows: readonly LatencyStats[]): number {
   return Math.max(...windows.map((window) => window.percentileMs(99.9)));
 }
 
-function chartOf(lines: readonly Series[], rate: number): string {
+function chartOf(lines: readonly Series[], rate: number): Chart {
   const titles = {
     title: 'p99.9 of writes: object buffer and direct writes (Dynamo, figure 5)',
     subtitle: `${NODES} nodes, ${quorumText(QUORUM)}; ${rate} writes a second on average, in bursts of a second`,
     xLabel: 'seconds',
     yLabel: 'ms (logarithmic)',
   };
-  const times = lines[0]?.windows.map((_, i) => (i + 1) * WINDOW_S) ?? [];
   const series = lines.map(({ name, windows }) => ({
     name,
-    values: windows.map((window) => (window.latencies.totalCount === 0 ? undefined : window.percentileMs(99.9))),
+    points: windows.flatMap((window, i) =>
+      window.latencies.totalCount === 0 ? [] : [{ x: (i + 1) * WINDOW_S, y: window.percentileMs(99.9) }],
+    ),
   }));
-  return lineChart(titles, times, series);
+  return lineChart(titles, series);
 }

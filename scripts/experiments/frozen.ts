@@ -3,11 +3,11 @@
  * (SIGSTOP), one at a time. No client uses a frozen node, since it would have to wait whatever the cluster does.
  */
 
+import { barChart, type Chart } from '../harness/chart.js';
 import type { NodeProcess } from '../harness/processes/node-process.js';
 import { infoField } from '../harness/processes/send-command.js';
 import { pause } from '../harness/processes/wait.js';
 import { textTable } from '../harness/text-table.js';
-import { barChart } from './chart.js';
 import { MeasuredCluster, quorumText, type Testbed } from './cluster.js';
 import { Clients, LatencyStats, runLoad, type ScheduledRequest, SHOWN_HEADER, warmUp } from './open-loop.js';
 import type { Plan } from './plan.js';
@@ -63,7 +63,7 @@ export async function frozen(testbed: Testbed, { seconds, rate }: Plan): Promise
   const hedged = await Promise.all(['hedged_reads', 'hedged_puts'].map((name) => sumOfInfo(clientPorts, name)));
   clients.close();
   await cluster.stop();
-  return { report: reportOf([baseline, freezes], hedged, rate), svg: chartOf([baseline, freezes]), violations: [] };
+  return { report: reportOf([baseline, freezes], hedged, rate), chart: chartOf([baseline, freezes]), violations: [] };
 }
 
 function settingOf(name: string): Setting {
@@ -107,7 +107,7 @@ function reportOf(settings: readonly Setting[], [reads, puts]: readonly number[]
   ].join('\n');
 }
 
-function chartOf(settings: readonly Setting[]): string {
+function chartOf(settings: readonly Setting[]): Chart {
   const titles = {
     title: 'Client latency when replicas stall for 200 ms',
     subtitle: `${NODES} nodes, ${quorumText(QUORUM)}; the clients' own nodes are not frozen`,

@@ -5,6 +5,7 @@
 import { mkdirSync, mkdtempSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
+import { renderSvg } from '../harness/chart.js';
 import { orUsage } from '../harness/processes/command-line.js';
 import { onExit } from '../harness/processes/on-exit.js';
 import { removeDir } from '../harness/processes/remove-dir.js';
@@ -36,11 +37,11 @@ async function run(plan: Plan): Promise<void> {
   mkdirSync(plan.out, { recursive: true });
   for (const name of plan.names) {
     console.error(`… ${name}`);
-    const { report, svg, violations } = await RUN[name](testbed, plan);
+    const { report, chart, violations } = await RUN[name](testbed, plan);
     console.log(`${report}\n`);
     const file = join(plan.out, name);
     writeFileSync(`${file}.txt`, `${report}\n`);
-    writeFileSync(`${file}.svg`, svg);
+    writeFileSync(`${file}.svg`, await renderSvg(chart));
     console.log(`Saved to ${resolve(file)}.txt and .svg\n`);
     for (const violation of violations) {
       console.error(violation);

@@ -1,8 +1,8 @@
 /** Compares settings of N, R and W (Dynamo, sections 4.5 and 6) by read latency, write latency and stale reads. */
 import { Redis } from 'ioredis';
+import { barChart, type Chart } from '../harness/chart.js';
 import { pause } from '../harness/processes/wait.js';
 import { textTable } from '../harness/text-table.js';
-import { barChart } from './chart.js';
 import { MeasuredCluster, type Quorum, quorumText, type Testbed } from './cluster.js';
 import { Clients, LatencyStats, msText, runLoad, type ScheduledRequest, warmUp } from './open-loop.js';
 import type { Plan } from './plan.js';
@@ -64,7 +64,7 @@ export async function quorums(testbed: Testbed, { seconds, rate }: Plan): Promis
   const violations = outcomes
     .filter(({ quorum, stale }) => stale > 0 && quorum.r + quorum.w > quorum.n)
     .map(({ quorum, stale }) => `${quorumText(quorum)}: ${stale} reads missed a write that was acknowledged`);
-  return { report: reportOf(outcomes, rate), svg: chartOf(outcomes), violations };
+  return { report: reportOf(outcomes, rate), chart: chartOf(outcomes), violations };
 }
 
 /** Returns the prefix of the keyspace with the given N, R and W. */
@@ -117,7 +117,7 @@ function reportOf(outcomes: readonly Outcome[], rate: number): string {
   ].join('\n');
 }
 
-function chartOf(outcomes: readonly Outcome[]): string {
+function chartOf(outcomes: readonly Outcome[]): Chart {
   const titles = {
     title: 'What N, R and W cost',
     subtitle: `${NODES} nodes of one machine, half reads, half writes`,

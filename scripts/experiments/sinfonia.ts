@@ -4,7 +4,7 @@
  * simulated, using CPU costs measured first on five real nodes.
  */
 
-import { barsSvgOf } from '../harness/drawing/bars.js';
+import { barChart, type Chart } from '../harness/chart.js';
 import { textTable } from '../harness/text-table.js';
 import type { Testbed } from './cluster.js';
 import { measureTimes } from './measured-times.js';
@@ -19,7 +19,6 @@ const KEYS = 16;
 const LEADER_COUNTS = [1, 2, 4, 8, 16] as const;
 /** Number of transactions to simulate per second of `--seconds`. */
 const MEASURED_PER_SECOND = 75;
-const TICKS = 5;
 
 /** Results for one number of leaders per transaction. */
 interface Row {
@@ -40,7 +39,7 @@ export async function sinfonia(testbed: Testbed, { seconds }: Plan): Promise<Res
   }
   const failed = rows.reduce((sum, { random, same }) => sum + random.failed + same.failed, 0);
   const violations = failed === 0 ? [] : [`${failed} transactions failed although no faults were injected`];
-  return { report: reportOf(times, rows), svg: chartOf(rows), violations };
+  return { report: reportOf(times, rows), chart: chartOf(rows), violations };
 }
 
 function reportOf(times: ServiceTimes, rows: readonly Row[]): string {
@@ -88,30 +87,19 @@ function timesTable({ origin, leader, replica }: ServiceTimes): string {
   );
 }
 
-function chartOf(rows: readonly Row[]): string {
-  const max = Math.max(...rows.flatMap(({ random, same }) => [random.rate, same.rate]), 1);
-  const step = roundStep(max / TICKS);
-  const ticks = Array.from({ length: Math.ceil(max / step) + 1 }, (_, at) => ({
-    value: at * step,
-    label: String(at * step),
-  }));
-  return barsSvgOf({
+function chartOf(rows: readonly Row[]): Chart {
+  const titles = {
     title: 'Spread the load across transactions, focus it within one',
     subtitle: `${NODES} simulated nodes; each transaction writes ${KEYS} keys`,
     xLabel: 'leaders per transaction',
-    y: { title: 'transactions per second', scale: 'linear', low: 0, high: ticks.at(-1)?.value ?? step, ticks },
-    groups: rows.map(({ leaders }) => String(leaders)),
-    series: [
-      { name: 'random leaders', values: rows.map(({ random }) => random.rate) },
-      { name: 'fixed leaders', values: rows.map(({ same }) => same.rate) },
-    ],
-  });
-}
-
-/** Rounds `min` up to 1, 2 or 5 times a power of ten. */
-function roundStep(min: number): number {
-  const power = 10 ** Math.floor(Math.log10(min));
-  return power * ([1, 2, 5].find((factor) => factor * power >= min) ?? 10);
+    yLabel: 'transactions per second',
+  };
+  const series = [
+    { name: 'random leaders', values: rows.map(({ random }) => random.rate) },
+    { name: 'fixed leaders', values: rows.map(({ same }) => same.rate) },
+  ];
+  const groups = rows.map(({ leaders }) => String(leaders));
+  return barChart(titles, groups, series, 'linear');
 }
 
 function percent(share: number): string {

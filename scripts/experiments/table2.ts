@@ -3,9 +3,9 @@
  * contacts any node.
  */
 import slotOfKey from 'cluster-key-slot';
+import { barChart, type Chart } from '../harness/chart.js';
 import { sendCommand } from '../harness/processes/send-command.js';
 import { textTable } from '../harness/text-table.js';
-import { barChart } from './chart.js';
 import { MeasuredCluster, quorumText, type Testbed } from './cluster.js';
 import { Clients, LatencyStats, msText, runLoad, warmUp } from './open-loop.js';
 import type { Plan } from './plan.js';
@@ -59,7 +59,7 @@ export async function table2(testbed: Testbed, { seconds, rate }: Plan): Promise
   );
   clients.close();
   await cluster.stop();
-  return { report: reportOf([server, client], rate), svg: chartOf([server, client]), violations: [] };
+  return { report: reportOf([server, client], rate), chart: chartOf([server, client]), violations: [] };
 }
 
 /** Returns the port of each slot's master according to `CLUSTER SLOTS`. */
@@ -94,7 +94,7 @@ function measured(reads: LatencyStats, writes: LatencyStats): number[] {
   return [reads.percentileMs(99.9), writes.percentileMs(99.9), reads.averageMs, writes.averageMs];
 }
 
-function chartOf(routings: readonly Routing[]): string {
+function chartOf(routings: readonly Routing[]): Chart {
   const titles = {
     title: 'Client-driven and server-driven coordination (Dynamo, table 2)',
     subtitle: `${NODES} nodes, ${quorumText(QUORUM)}; hollow: the paper's`,

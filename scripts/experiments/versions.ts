@@ -1,9 +1,9 @@
 /** How many versions reads see (Dynamo, section 6.3): clients read carts, merge them, and write them with their context. */
 import { Redis } from 'ioredis';
+import { barChart, type Chart } from '../harness/chart.js';
 import { pause } from '../harness/processes/wait.js';
 import { textTable } from '../harness/text-table.js';
 import { addItem, readCart } from './cart.js';
-import { barChart } from './chart.js';
 import { MeasuredCluster, quorumText, type Testbed } from './cluster.js';
 import type { Plan } from './plan.js';
 import { SeededRandom } from './requests.js';
@@ -51,7 +51,7 @@ export async function versions(testbed: Testbed, { seconds, rate }: Plan): Promi
   const violations = outcomes.flatMap(({ name, lost }) =>
     lost > 0 ? [`${name}: ${lost} items that were written are gone`] : [],
   );
-  return { report: reportOf(outcomes), svg: chartOf(outcomes), violations };
+  return { report: reportOf(outcomes), chart: chartOf(outcomes), violations };
 }
 
 /** Runs the shopping workload, then checks that every acknowledged item is still in its cart. */
@@ -140,7 +140,7 @@ function reportOf(outcomes: readonly Outcome[]): string {
   ].join('\n');
 }
 
-function chartOf(outcomes: readonly Outcome[]): string {
+function chartOf(outcomes: readonly Outcome[]): Chart {
   const titles = {
     title: 'Versions seen by reads (Dynamo, section 6.3)',
     subtitle: `${NODES} nodes, ${quorumText(QUORUM)}, ${CLIENTS} concurrent writers; hollow: the paper's`,

@@ -6,6 +6,7 @@
 import { mkdirSync, mkdtempSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
+import { renderSvg } from '../../harness/chart.js';
 import type { Address } from '../../harness/load/connections.js';
 import { decode } from '../../harness/load/latencies.js';
 import { orUsage } from '../../harness/processes/command-line.js';
@@ -128,7 +129,7 @@ async function run(options: Options): Promise<void> {
   const outcomes = options.isComparison ? await compare(options) : await measureTargets(options);
   const { mix, connections, arrivals } = options.traffic;
   const title = `${connections} connections, ${mix.keys} keys, values of ${mix.valueBytes} bytes, ${arrivals} arrivals`;
-  writeFileSync(join(options.dir, 'percentiles.svg'), percentilePlot(title, outcomes));
+  writeFileSync(join(options.dir, 'percentiles.svg'), await renderSvg(percentilePlot(title, outcomes)));
   console.log(
     `\n${outcomeTable(outcomes)}\n\nlost: without an answer, as the connection broke; the write may have taken place\n${resolve(options.dir)}: percentiles.svg, and an HdrHistogram log each`,
   );

@@ -1,7 +1,6 @@
 /** Formats load test results as a table and a plot. */
 import type { Histogram } from 'hdr-histogram-js';
-import { type Axis, colorOf, decadesAxis } from '../../harness/drawing/frame.js';
-import { svgOf } from '../../harness/drawing/plot.js';
+import { type Chart, lineChart } from '../../harness/chart.js';
 import { decode, percentileMs } from '../../harness/load/latencies.js';
 import { textTable } from '../../harness/text-table.js';
 import { median } from '../throughput/median.js';
@@ -28,7 +27,6 @@ const HEADER = [
 /** Plot points per "nine" on the percentile axis (90, 99, 99.9, …). */
 const POINTS_PER_NINE = 30;
 const NINES_MIN = 3;
-const LEGEND_CHARACTERS = 26;
 
 /**
  * Formats latency percentiles, measured from scheduled send times, and the generator's own lag. The median per-second
@@ -53,19 +51,21 @@ export function outcomeTable(outcomes: readonly Outcome[]): string {
 }
 
 /** Plots each run's latency by percentile, with equal width for each "nine". */
-export function percentilePlot(title: string, outcomes: readonly Outcome[]): string {
+export function percentilePlot(title: string, outcomes: readonly Outcome[]): Chart {
   const histograms = outcomes.map(({ tally }) => decode(tally.latencies));
   const nines = Math.max(NINES_MIN, ...histograms.map(({ totalCount }) => Math.floor(Math.log10(totalCount + 1))));
-  const curves = histograms.map((histogram, index) => ({ color: colorOf(index), points: percentileCurve(histogram) }));
-  const heights = curves.flatMap(({ points }) => points.map(({ y }) => y));
-  return svgOf({
+  const curves = outcomes.map(({ name }, index) => ({ name, points: percentileCurve(histograms[index]) }));
+  const titles = {
     title,
     subtitle: 'latency in ms from when a request was due (coordinated omission corrected), logarithmic',
-    x: percentileAxis(nines),
-    y: decadesAxis('ms', Math.min(...heights), Math.max(...heights)),
-    curves,
-    legend: outcomes.map(({ name }, index) => ({ color: colorOf(index), lines: wrapped(name) })),
-  });
+    xLabel: 'percentile of requests',
+    yLabel: 'ms',
+  };
+  const axis = {
+    values: Array.from({ length: nines + 1 }, (_, k) => 10 ** k),
+    labelExpr: "format(100 - 100 / datum.value, '.10~f')",
+  };
+  return lineChart(titles, curves, { x: { scale: { type: 'log', domain: [1, 10 ** nines], clamp: true }, axis } });
 }
 
 /**
@@ -79,26 +79,4 @@ export function percentileCurve(histogram: Histogram): { readonly x: number; rea
     const x = 10 ** (step / POINTS_PER_NINE);
     return { x, y: percentileMs(histogram, 100 * (1 - 1 / x)) };
   });
-}
-
-function percentileAxis(nines: number): Axis {
-  const ticks = Array.from({ length: nines + 1 }, (_, k) => ({ value: 10 ** k, label: percentileLabel(k) }));
-  return { title: 'percentile of requests', scale: 'logarithmic', low: 1, high: 10 ** nines, ticks };
-}
-
-/** 0 → `0`, 1 → `90`, 3 → `99.9`. */
-function percentileLabel(nines: number): string {
-  if (nines === 0) return '0';
-  return nines === 1 ? '90' : `99${nines === 2 ? '' : `.${'9'.repeat(nines - 2)}`}`;
-}
-
-/** Word-wraps text to the legend's width. */
-export function wrapped(words: string): string[] {
-  const lines: string[] = [];
-  for (const word of words.split(' ')) {
-    const last = lines.at(-1);
-    if (last === undefined || last.length + 1 + word.length > LEGEND_CHARACTERS) lines.push(word);
-    else lines[lines.length - 1] = `${last} ${word}`;
-  }
-  return lines;
 }

@@ -2,57 +2,34 @@
  * Plots load balancing efficiency against metadata size: solid lines for our measurements, dashed lines for the Dynamo
  * paper's.
  */
-import type { Axis } from '../../harness/drawing/frame.js';
-import { type Curve, svgOf } from '../../harness/drawing/plot.js';
+import { type Chart, lineChart } from '../../harness/chart.js';
 import { FIGURE_8, NODES, PRIMARIES } from './paper.js';
-import type { Point, Study } from './study.js';
-
-/** The metadata axis is logarithmic, unlike the paper's. */
-const METADATA: Axis = {
-  title: 'metadata at each node: entries of its table (logarithmic)',
-  scale: 'logarithmic',
-  low: 30,
-  high: 40_000,
-  ticks: [30, 100, 300, 1_000, 3_000, 10_000, 30_000].map((value) => ({ value, label: value.toLocaleString('en') })),
-};
-const EFFICIENCY: Axis = {
-  title: '',
-  scale: 'linear',
-  low: 0.4,
-  high: 1,
-  ticks: [0.4, 0.5, 0.6, 0.7, 0.8, 0.9, 1].map((value) => ({ value, label: value.toFixed(1) })),
-};
+import type { Study } from './study.js';
 
 const STRATEGIES = [
-  { color: '#b3541e', lines: ['1: random tokens', 'ranges between them'] },
-  { color: '#5b6c7d', lines: ['2: random tokens', 'equal partitions'] },
-  { color: '#0b6e4f', lines: ['3: Q/S tokens per node', 'as used by Cartwheel'] },
-] as const;
+  '1: random tokens, ranges between them',
+  '2: random tokens, equal partitions',
+  '3: Q/S tokens per node, as used by Cartwheel',
+];
 
-/** @returns an SVG document */
-export function chartOf({ measured, seed, trials }: Study): string {
-  const paper = STRATEGIES.map((_, k) =>
-    FIGURE_8.map(({ tokensPerNode, efficiencies }) => ({
-      metadata: NODES * tokensPerNode,
-      efficiency: efficiencies[k] ?? 0,
-    })),
-  );
-  return svgOf({
+export function chartOf({ measured, seed, trials }: Study): Chart {
+  const titles = {
     title: `Load balancing efficiency, S = ${NODES}, N = ${PRIMARIES} (Dynamo, figure 8)`,
-    subtitle: `mean load / load of the hottest node; strategies 1 and 2: mean of ${trials} rings, seed ${seed}`,
-    x: METADATA,
-    y: EFFICIENCY,
-    curves: STRATEGIES.flatMap(({ color }, k) => [
-      { ...curve(paper[k] ?? [], color), isDashed: true, markers: 'hollow' as const },
-      { ...curve(measured[k] ?? [], color), markers: 'filled' as const },
-    ]),
-    legend: [
-      ...STRATEGIES,
-      { lines: ['filled: measured', "hollow, dashed: the paper's,", 'read off its figure (±0.01)'] },
+    subtitle: [
+      `filled: measured (strategies 1 and 2: mean of ${trials} rings, seed ${seed})`,
+      "hollow, dashed: the paper's, read off its figure (±0.01)",
     ],
+    xLabel: 'metadata at each node: entries of its table (logarithmic)',
+    yLabel: 'mean load / load of the hottest node',
+  };
+  const curves = STRATEGIES.flatMap((name, k) => [
+    { name, isDashed: true, points: FIGURE_8.map((row) => ({ x: NODES * row.tokensPerNode, y: row.efficiencies[k] })) },
+    { name, points: measured[k].map(({ metadata, efficiency }) => ({ x: metadata, y: efficiency })) },
+  ]);
+  return lineChart(titles, curves, {
+    // The metadata axis is logarithmic, unlike the paper's.
+    x: { scale: { type: 'log', domain: [30, 40_000] }, axis: { values: [30, 100, 300, 1_000, 3_000, 10_000, 30_000] } },
+    y: { scale: { domain: [0.4, 1], clamp: true } },
+    hasMarkers: true,
   });
-}
-
-function curve(points: readonly Point[], color: string): Curve {
-  return { color, points: points.map(({ metadata, efficiency }) => ({ x: metadata, y: efficiency })) };
 }

@@ -10,6 +10,7 @@
  */
 import { writeFile } from 'node:fs/promises';
 import { resolve } from 'node:path';
+import { renderSvg } from '../../harness/chart.js';
 import { chartOf } from './chart.js';
 import { NODES, PARTITIONS_OF_STRATEGY_2, PRIMARIES } from './paper.js';
 import { type Plan, readPlan } from './plan.js';
@@ -31,7 +32,7 @@ async function runStudy({ seed, trials, svg }: Plan): Promise<void> {
   console.log("  the size of its first points (T = 2) can't be read and is inferred.\n");
   console.log(`${studyTable(result)}\n`);
   console.log(`Strategy 3 with each number of partitions:\n\n${partitionTable(result)}\n`);
-  await writeFile(svg, chartOf(result));
+  await writeFile(svg, await renderSvg(chartOf(result)));
   console.log(`Chart saved to ${resolve(svg)}`);
 }
 

@@ -4,8 +4,8 @@ import {
   outcomeTable,
   percentileCurve,
   percentilePlot,
-  wrapped,
 } from '../../../../../scripts/bench/load/outcomes.js';
+import { renderSvg } from '../../../../../scripts/harness/chart.js';
 import { emptyHistogram, encode, record } from '../../../../../scripts/harness/load/latencies.js';
 
 /** A thousand latencies of 0.1 ms to 100 ms. */
@@ -49,20 +49,12 @@ test('a curve goes as far as there is a latency beyond, a nine as wide as the on
   t.deepEqual(percentileCurve(emptyHistogram()), []);
 });
 
-test('the plot has a curve and a name for each run, and marks for each nine', (t) => {
-  const svg = percentilePlot('a title', [OUTCOME, NOTHING]);
-  t.is(svg.match(/<polyline /g)?.length, 2);
+test('the plot has a curve and a name for each run, and marks for each nine', async (t) => {
+  const svg = await renderSvg(percentilePlot('a title', [OUTCOME, NOTHING, { ...OUTCOME, name: 'again' }]));
+  t.is(svg.match(/"line mark"/g)?.length, 2);
   for (const words of ['a title', 'three nodes', 'nobody there', '90', '99', '99.9', '0.1', '100']) {
     t.true(svg.includes(`>${words}<`), words);
   }
   t.false(/NaN|Infinity/.test(svg));
-  t.false(/NaN|Infinity/.test(percentilePlot('nothing', [NOTHING])));
-});
-
-test('a long name has several lines in the legend', (t) => {
-  t.deepEqual(wrapped('the killed node comes back with an empty folder'), [
-    'the killed node comes back',
-    'with an empty folder',
-  ]);
-  t.deepEqual(wrapped('redis-server'), ['redis-server']);
+  t.false(/NaN|Infinity/.test(await renderSvg(percentilePlot('nothing', [NOTHING]))));
 });

@@ -3,6 +3,7 @@ import { chartOf } from '../../../../../scripts/experiments/ring-study/chart.js'
 import { FIGURE_8 } from '../../../../../scripts/experiments/ring-study/paper.js';
 import { readPlan } from '../../../../../scripts/experiments/ring-study/plan.js';
 import { partitionsWithin, study, studyTable } from '../../../../../scripts/experiments/ring-study/study.js';
+import { renderSvg } from '../../../../../scripts/harness/chart.js';
 
 const result = study(1, 3);
 
@@ -10,7 +11,7 @@ test('the same seed gives the same study, in a table and a drawing', (t) => {
   const again = study(1, 3);
   t.deepEqual(again, result);
   t.is(studyTable(again), studyTable(result));
-  t.is(chartOf(again), chartOf(result));
+  t.deepEqual(chartOf(again), chartOf(result));
 });
 
 test('a number of partitions never takes more metadata than it is compared with', (t) => {
@@ -37,14 +38,14 @@ test("the order of the strategies from a thousand entries on is the paper's: 3, 
   }
 });
 
-test('each curve of the drawing has all its points within the plot', (t) => {
-  const svg = chartOf(result);
+test('each curve of the drawing has all its points within the plot', async (t) => {
+  const svg = await renderSvg(chartOf(result));
   t.true(svg.startsWith('<svg xmlns="http://www.w3.org/2000/svg"') && svg.endsWith('</svg>\n'));
-  t.is(svg.match(/<polyline /g)?.length, 6);
-  const circles = [...svg.matchAll(/<circle cx="([\d.]+)" cy="([\d.]+)"/g)];
+  t.is(svg.match(/"line mark"/g)?.length, 6);
+  const circles = [...svg.matchAll(/"point" transform="translate\(([\d.]+),([\d.]+)\)/g)];
   t.is(circles.length, 3 * FIGURE_8.length + result.measured.flat().length);
   for (const [, cx, cy] of circles) {
-    t.true(Number(cx) >= 70 && Number(cx) <= 610 && Number(cy) >= 60 && Number(cy) <= 450, `${cx} ${cy}`);
+    t.true(Number(cx) <= 600 && Number(cy) <= 390, `${cx} ${cy}`);
   }
 });
 
