@@ -32,7 +32,7 @@ export function restoredLibraries(payload: Buffer, bytesMax: number): Buffer[] |
       codes.push(code);
     }
   } catch (error) {
-    if (error instanceof TooLong) return `ERR all libraries together may have ${bytesMax} bytes`;
+    if (error instanceof TooLong) return `ERR the total size of all libraries must not exceed ${bytesMax} bytes`;
     if (error instanceof MalformedData) return 'ERR Failed loading library payload';
     throw error;
   }

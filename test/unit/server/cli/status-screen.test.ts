@@ -106,7 +106,7 @@ test('while nodes come and go their transfers have bars', (t) => {
     screen(view, [2, receiver]),
     `
 NOT WELL: 10.0.0.1:7003 does not answer; 10.0.0.1:7004 is down
-cluster as 10.0.0.1:7001 sees it: 3 nodes and 1 leaving, 256 partitions, 2,010 keys on the 2 that answer, 1 transfer under way, history of 4, all agree
+cluster as 10.0.0.1:7001 sees it: 3 nodes and 1 leaving, 256 partitions, 2,010 keys on the 2 that answer, 1 transfer in progress, history of 4, all agree
 
   node             zone  weight   share  state             link         keys  hints  get p99.9  put p99.9
   10.0.0.1:7001 *  a          1  25.0 %  member            up          1,005      0    1.21 ms          -

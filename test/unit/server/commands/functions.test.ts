@@ -80,7 +80,7 @@ test.serial('libraries that are too large are refused', async (t) => {
   client.socket.write(`*3\r\n${bulk('FUNCTION')}${bulk('LOAD')}${bulk(code)}`, 'latin1');
   t.regex(
     await client.ask('PING'),
-    /^-ERR all libraries together may have 8388608 bytes; nothing was written\r\n\+PONG/,
+    /^-ERR the total size of all libraries must not exceed 8388608 bytes; nothing was written\r\n\+PONG/,
   );
   t.is(await client.ask('FUNCTION LIST'), '*0\r\n');
 });

@@ -145,7 +145,10 @@ test('options of modules are taken', (t) => {
   const file = 'loadmodule ./modules/rejson.so\nloadmodule ./b.so x\nsearch-timeout 500\nbf.error-rate 0.1';
   const { foreign } = load({ argv: ['c.conf'], files: { 'c.conf': file } });
   t.is(foreign.loadmodule, './modules/rejson.so ./b.so x');
-  t.regex(ignoredOptionsMessage(foreign) ?? '', /loadmodule \(there are no modules.*search-timeout, bf\.error-rate/);
+  t.regex(
+    ignoredOptionsMessage(foreign) ?? '',
+    /loadmodule \(modules cannot be loaded.*search-timeout, bf\.error-rate/,
+  );
 });
 
 test('the policies of Redis say what goes when memory is full', (t) => {

@@ -29,7 +29,7 @@ class Cluster {
     } as PeerSet;
     const targets = IDS.map((other): Target => ({ id: other, peer: peers.get(other) }));
     const routes = { placement: () => ({ targets }), partitionCount: 16 } as unknown as Routes;
-    const world = { clock: { nowMs: () => this.nowMs }, timers: { endOfTurn: queueMicrotask } };
+    const world = { clock: { nowMs: () => this.nowMs }, timers: { endOfTick: queueMicrotask } };
     const node = new ExpiryNotifier(world as never, set, routes, { ofRow: () => ({ n: 3 }) } as never, id);
     node.setListener(({ key }) => this.told.push(`${id} ${key}`));
     this.#nodes.set(id, node);

@@ -55,11 +55,13 @@ test('what is no replication is refused', (t) => {
   const after = (head: string): (() => SourceEvent[]) => {
     return () => new SourceParser().push(Buffer.from(`+CONTINUE\r\n${head}`));
   };
-  t.throws(after('GET / HTTP/1.1\r\n'), { message: /no commands/ });
+  t.throws(after('GET / HTTP/1.1\r\n'), { message: /not a RESP array/ });
   t.throws(after('*1\r\n+PING\r\n'), { message: /not a bulk string/ });
-  t.throws(after('*x\r\n'), { message: /no number/ });
+  t.throws(after('*x\r\n'), { message: /not a number/ });
   t.throws(() => new SourceParser().push(Buffer.from('+FULLRESYNC a 1\r\n-ERR no memory\r\n')), {
     message: /no memory/,
   });
-  t.throws(() => new SourceParser().push(Buffer.from('+FULLRESYNC a 1\r\n$EOF:short\r\n')), { message: /no length/ });
+  t.throws(() => new SourceParser().push(Buffer.from('+FULLRESYNC a 1\r\n$EOF:short\r\n')), {
+    message: /invalid snapshot length/,
+  });
 });

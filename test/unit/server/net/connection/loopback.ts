@@ -68,7 +68,7 @@ export class Loopback {
       // No command of these tests asks the cluster for anything.
       openSession: () =>
         Object.create(Session.prototype, {
-          ahead: { value: { expect: () => undefined, fetch: () => undefined } },
+          prefetcher: { value: { expect: () => undefined, fetch: () => undefined } },
           storedDatabase: { value: () => 0 },
         }),
       openLogin: () => login,
