@@ -41,11 +41,11 @@ export class ClientLatency {
   tick(isBaseline: boolean): void {
     const slice = this.#recent.rotate();
     this.#operations[this.#ticks % RECENT_TICKS] = this.#recent.closedCount;
-    this.#minute.addSlice(slice, this.#recent.closedCount);
+    this.#minute.addSlice(slice);
     this.#ticks++;
     if (this.#ticks % RECENT_TICKS === 0) this.#minute.rotate();
     if (!isBaseline) return;
-    this.#baseline.addSlice(slice, this.#recent.closedCount);
+    this.#baseline.addSlice(slice);
     this.#baseline.rotate();
   }
 

@@ -4,29 +4,30 @@
  * by the same stall count once: the p99 determines how long to wait for a peer, and a peer that stalls would otherwise
  * earn more time with each request it delays.
  */
+import { createHistogram, type HistogramLayout, valueAtRank } from '../ports/histogram.js';
 
 /** A window ends after this many samples; or after a second, if there are enough for a p99; or after ten seconds. */
 const WINDOW_SAMPLES_MAX = 512;
 const WINDOW_SAMPLES_ENOUGH = 128;
 const WINDOW_US = 1_000_000;
 const WINDOW_US_MAX = 10_000_000;
-const BUCKETS = 32 * 4;
 /** The p99 is computed again after this many samples. */
 const REFRESH = 64;
 /** The initial p99 estimate. */
 const GUESS_US = 10_000;
+const US_MIN = 4;
 const US_MAX = 2 ** 31 - 1;
+const LAYOUT: HistogramLayout = { valueMax: US_MAX, bucketsPerDoubling: 4 };
 /** Minimum weight of the newest sample in the moving average. */
 const WEIGHT_MIN = 1 / 8;
 /** A sample that comes this long after the previous one replaces all earlier ones. */
 const DECAY_US = 250_000;
 
 export class RoundTrips {
-  private counts = new Uint32Array(BUCKETS);
-  private total = 0;
+  private current = createHistogram(LAYOUT, 32);
+  /** The samples of the previous and the current window. */
+  private both = createHistogram(LAYOUT, 32);
   private beganUs = 0;
-  private countsBefore = new Uint32Array(BUCKETS);
-  private totalBefore = 0;
   private sinceRefresh = 0;
   private p99 = GUESS_US;
   private average = 0;
@@ -44,11 +45,11 @@ export class RoundTrips {
     // Skip a slow sample that overlaps the previous slow one, since both had the same cause.
     if (us <= this.p99 || nowUs - us >= this.slowEndUs) {
       if (us > this.p99) this.slowEndUs = nowUs;
-      const bucket = bucketOf(us);
-      this.counts[bucket] = (this.counts[bucket] ?? 0) + 1;
-      this.total += 1;
+      const clampedUs = us >= US_MIN ? (us < US_MAX ? Math.trunc(us) : US_MAX) : US_MIN;
+      this.current.recordValue(clampedUs);
+      this.both.recordValue(clampedUs);
     }
-    if (this.sinceRefresh >= REFRESH || this.total + this.totalBefore < REFRESH) this.refresh();
+    if (this.sinceRefresh >= REFRESH || this.both.totalCount < REFRESH) this.refresh();
   }
 
   /** Returns the time-weighted moving average, or 0 before the first sample. */
@@ -63,40 +64,20 @@ export class RoundTrips {
 
   private isWindowOver(nowUs: number): boolean {
     const ageUs = nowUs - this.beganUs;
-    if (ageUs < WINDOW_US) return this.total >= WINDOW_SAMPLES_MAX;
-    return this.total >= WINDOW_SAMPLES_ENOUGH || ageUs >= WINDOW_US_MAX;
+    if (ageUs < WINDOW_US) return this.current.totalCount >= WINDOW_SAMPLES_MAX;
+    return this.current.totalCount >= WINDOW_SAMPLES_ENOUGH || ageUs >= WINDOW_US_MAX;
   }
 
   private rotate(nowUs: number): void {
-    const isLongAgo = nowUs - this.beganUs >= 2 * WINDOW_US_MAX;
-    const { counts } = this;
-    this.counts = this.countsBefore.fill(0);
-    this.countsBefore = isLongAgo ? counts.fill(0) : counts;
-    this.totalBefore = isLongAgo ? 0 : this.total;
-    this.total = 0;
+    [this.both, this.current] = [this.current, this.both];
+    this.current.reset();
+    if (nowUs - this.beganUs >= 2 * WINDOW_US_MAX) this.both.reset();
     this.beganUs = nowUs;
   }
 
   private refresh(): void {
     this.sinceRefresh = 0;
-    let above = Math.floor((this.total + this.totalBefore) / 100);
-    for (let i = BUCKETS - 1; i >= 0; i--) {
-      above -= (this.counts[i] ?? 0) + (this.countsBefore[i] ?? 0);
-      if (above < 0) {
-        this.p99 = bucketEndUs(i);
-        return;
-      }
-    }
+    const count = this.both.totalCount;
+    if (count > 0) this.p99 = valueAtRank(this.both, count - Math.floor(count / 100));
   }
-}
-
-function bucketOf(us: number): number {
-  const clamped = Math.min(Math.max(Math.trunc(us), 4), US_MAX);
-  const power = 31 - Math.clz32(clamped);
-  return power * 4 + ((clamped >>> (power - 2)) & 3);
-}
-
-function bucketEndUs(bucket: number): number {
-  const power = bucket >>> 2;
-  return 2 ** power + ((bucket & 3) + 1) * 2 ** (power - 2) - 1;
 }

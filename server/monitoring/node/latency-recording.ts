@@ -1,7 +1,7 @@
-import { build, type Histogram } from 'hdr-histogram-js';
+import type { Histogram } from 'hdr-histogram-js';
+import { createHistogram, forEachBucket } from '../../../cluster/ports/histogram.js';
 import type { LatencyRecorder } from '../../../cluster/ports/latency.js';
-import { forEachBucket, withIntegerLookup } from './histogram-counts.js';
-import { INTERVAL_COUNT, LATENCY_US_MAX, SIGNIFICANT_DIGITS } from './limits.js';
+import { INTERVAL_COUNT, LATENCY_BUCKETS_PER_DOUBLING, LATENCY_US_MAX } from './limits.js';
 
 /** Latency statistics for one period, in µs. */
 export interface LatencySummary {
@@ -22,20 +22,9 @@ export interface LatencySummaries {
 /** Bucket k counts the values above 2^(k-1) and up to 2^k µs. The last one also counts all longer ones. */
 const BUCKET_COUNT = Math.ceil(Math.log2(LATENCY_US_MAX)) + 1;
 
-/**
- * 32-bit counters suffice for one interval. The library's WebAssembly variant is avoided: growing its memory detaches
- * an ArrayBuffer, after which V8 checks for detachment on every access to any buffer.
- */
+/** 32-bit counters suffice for one interval. */
 export function buildHistogram(counterBits: 32 | 64): Histogram {
-  return withIntegerLookup(
-    build({
-      bitBucketSize: counterBits,
-      autoResize: false,
-      lowestDiscernibleValue: 1,
-      highestTrackableValue: LATENCY_US_MAX,
-      numberOfSignificantValueDigits: SIGNIFICANT_DIGITS,
-    }),
-  );
+  return createHistogram({ valueMax: LATENCY_US_MAX, bucketsPerDoubling: LATENCY_BUCKETS_PER_DOUBLING }, counterBits);
 }
 
 /** Summaries, with the state they were computed from. */

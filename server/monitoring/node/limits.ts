@@ -1,10 +1,7 @@
 /** Latencies are clamped to one minute. */
 export const LATENCY_US_MAX = 60_000_000;
-/**
- * Two digits (1 %), as in Redis. A histogram then takes about 5 KiB, so 100 recordings of seven histograms each stay
- * below 5 MiB.
- */
-export const SIGNIFICANT_DIGITS = 2;
+/** A precision of two significant digits (1 %), as in Redis. */
+export const LATENCY_BUCKETS_PER_DOUBLING = 128;
 /** The last minute consists of this many intervals. */
 export const INTERVAL_COUNT = 6;
 export const INTERVAL_MS = 10_000;

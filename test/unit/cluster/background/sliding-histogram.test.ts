@@ -37,7 +37,7 @@ test('slices of one histogram can be gathered in another', (t) => {
   for (let round = 0; round < 3; round++) {
     for (let i = 0; i < 10; i++) fine.record(300);
     const slice = fine.rotate();
-    coarse.addSlice(slice, fine.closedCount);
+    coarse.addSlice(slice);
   }
   coarse.rotate();
   t.is(fine.count, 20);
