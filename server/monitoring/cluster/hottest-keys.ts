@@ -56,7 +56,6 @@ export class HottestKeys {
     const isVisible = visibilityFilter(query);
     const hottest = keys
       .filter(({ key }) => isVisible(key))
-      .sort(HOTTEST_FIRST)
       .slice(0, query.count + EXTRA_KEYS)
       .map((key) => ({ ...key, db: logicalDbOf(this.node.databases, key.db) }));
     return { seconds, keys: truncateToFit(hottest, keyBytes) };

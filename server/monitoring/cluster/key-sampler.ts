@@ -6,6 +6,7 @@ import type { Clock } from '../../../cluster/ports/clock.js';
 import type { Timer, Timers } from '../../../cluster/ports/timers.js';
 import { KEY_BYTES_MAX } from '../../../cluster/wire/limits.js';
 import { type DescribedCommand, keyFlags, keyPositions } from '../../protocol/catalog/described-command.js';
+import { HotKeyTracker } from '../node/hot-key-tracker.js';
 import {
   MS_PER_S,
   SAMPLE_BYTES,
@@ -20,17 +21,13 @@ import type { HotKey } from './report-fields.js';
 
 const BURST_FACTOR = 8;
 
-interface AccessCounts {
-  samples: number;
-  /** Estimated totals, extrapolated from the samples. */
-  calls: number;
-  writes: number;
-}
+/** `calls` and `writes` are estimated totals, extrapolated from the samples. */
+type Metric = 'samples' | 'calls' | 'writes';
 
 interface Second {
   readonly fromUs: number;
-  /** The map key is the stored database number as one character, followed by the key name. */
-  readonly keys: Map<string, AccessCounts>;
+  /** A tracked key is the stored database number as one character, followed by the key name. */
+  readonly keys: HotKeyTracker<Metric>;
 }
 
 export class KeySampler {
@@ -60,7 +57,7 @@ export class KeySampler {
     if (--this.#untilNext === 0) this.#sample(row, args, client.db);
   }
 
-  /** Returns the recently sampled keys, unordered, with stored database numbers. Starts or extends sampling. */
+  /** Returns the recently sampled keys, hottest first, with stored database numbers. Starts or extends sampling. */
   query(): { readonly seconds: number; readonly keys: HotKey[] } {
     this.#lastQueryUs = this.clock.monotonicUs();
     const [first] = this.#seconds;
@@ -69,10 +66,10 @@ export class KeySampler {
       return { seconds: 0, keys: [] };
     }
     const seconds = Math.max(1, this.#lastQueryUs - first.fromUs) / US_PER_MS / MS_PER_S;
-    const sums = new Map<string, AccessCounts>();
-    for (const { keys } of this.#seconds) for (const [name, counts] of keys) add(sums, name, counts);
+    const sums = new HotKeyTracker<Metric>();
+    for (const { keys } of this.#seconds) sums.addAll(keys);
     const keys: HotKey[] = [];
-    for (const [name, { samples, calls, writes }] of sums) {
+    for (const [name, { samples, calls, writes }] of sums.ranking('calls')) {
       if (samples < SAMPLES_MIN && calls > samples) continue;
       keys.push({
         db: name.charCodeAt(0),
@@ -101,7 +98,10 @@ export class KeySampler {
   }
 
   #nextSecond(): void {
-    this.#seconds = [...this.#seconds.slice(-SAMPLED_SECONDS), { fromUs: this.clock.monotonicUs(), keys: new Map() }];
+    this.#seconds = [
+      ...this.#seconds.slice(-SAMPLED_SECONDS),
+      { fromUs: this.clock.monotonicUs(), keys: new HotKeyTracker() },
+    ];
     this.#setSampleRate(Math.max(1, Math.ceil(this.#offered / SAMPLES_PER_SECOND)));
     this.#offered = 0;
   }
@@ -132,7 +132,7 @@ export class KeySampler {
       // Keys over the length limit are rejected by the server, so they are not counted.
       if (second === undefined || row.keys === undefined || key.length > KEY_BYTES_MAX) continue;
       const writes = keyFlags(row.keys, positions[at], args).includes('RO') ? 0 : calls;
-      add(second.keys, String.fromCharCode(db) + key.toString('latin1'), { samples: 1, calls, writes });
+      second.keys.add(String.fromCharCode(db) + key.toString('latin1'), { samples: 1, calls, writes });
     }
     this.#offered += cost * this.#oneIn;
     this.#taken += cost;
@@ -140,15 +140,4 @@ export class KeySampler {
     if (this.#taken > 2 * SAMPLES_PER_SECOND) this.#setSampleRate(this.#oneIn * BURST_FACTOR);
     else this.#drawGap();
   }
-}
-
-function add(sums: Map<string, AccessCounts>, name: string, { samples, calls, writes }: AccessCounts): void {
-  const sum = sums.get(name);
-  if (sum === undefined) {
-    sums.set(name, { samples, calls, writes });
-    return;
-  }
-  sum.samples += samples;
-  sum.calls += calls;
-  sum.writes += writes;
 }

@@ -4,6 +4,7 @@ import { slotOf } from '../../../cluster/ring/slots.js';
 import type { Command } from '../../protocol/catalog/command-table.js';
 import { keyPositions } from '../../protocol/catalog/described-command.js';
 import type { CommandTimings } from './command-timings.js';
+import { HotKeyTracker } from './hot-key-tracker.js';
 import { HOT_KEYS_MAX } from './limits.js';
 
 const MS_PER_S = 1000;
@@ -33,7 +34,7 @@ export class HotKeys {
   readonly all: Load = { us: 0, bytes: 0 };
   readonly selected: Load = { us: 0, bytes: 0 };
   readonly sampled: Load = { us: 0, bytes: 0 };
-  #keys = new Map<string, Load>();
+  readonly #keys = new HotKeyTracker<keyof Load>();
   #endMs: number | undefined;
   #keysSeen = 0;
 
@@ -64,7 +65,8 @@ export class HotKeys {
 
   /** Returns the top keys by `metric`, as latin1 strings. */
   hottest(metric: keyof Load): (readonly [key: string, amount: number])[] {
-    return this.#sorted(metric)
+    return this.#keys
+      .ranking(metric)
       .slice(0, this.options.count)
       .map(([key, load]) => [key, Math.round(load[metric])]);
   }
@@ -86,23 +88,9 @@ export class HotKeys {
     const counted = wanted.filter(() => this.#keysSeen++ % sample === 0);
     if (counted.length > 0) add(this.sampled, us, bytes);
     for (const key of counted) {
-      const name = key.toString('latin1');
-      const load = this.#keys.get(name) ?? { us: 0, bytes: 0 };
-      add(load, us / keys.length, bytes / keys.length);
-      this.#keys.set(name, load);
+      this.#keys.add(key.toString('latin1'), { us: us / keys.length, bytes: bytes / keys.length });
     }
-    if (this.#keys.size > HOT_KEYS_MAX) this.#evictCold();
-  }
-
-  /** Drops the colder keys. A hot key that is dropped by mistake soon reappears. */
-  #evictCold(): void {
-    const { metrics } = this.options;
-    const hot = metrics.flatMap((metric) => this.#sorted(metric).slice(0, HOT_KEYS_MAX / 2 / metrics.length));
-    this.#keys = new Map(hot);
-  }
-
-  #sorted(metric: keyof Load): [string, Load][] {
-    return [...this.#keys].sort(([, a], [, b]) => b[metric] - a[metric]);
+    this.#keys.trim(HOT_KEYS_MAX, this.options.metrics);
   }
 }
 

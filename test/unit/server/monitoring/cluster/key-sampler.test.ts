@@ -56,8 +56,8 @@ test('a quiet node counts each key, and tells reads from writes', (t) => {
   t.deepEqual(sampler.query(), {
     seconds: 2,
     keys: [
-      { db: 1, key: 'from', perSecond: 0.5, writesPerSecond: 0 },
       { db: 1, key: 'to', perSecond: 1, writesPerSecond: 0.5 },
+      { db: 1, key: 'from', perSecond: 0.5, writesPerSecond: 0 },
     ],
   });
 });
