@@ -10,13 +10,22 @@ import { type ConfigState, EMPTY_CONFIG } from './config-state.js';
 export type ConfigRowName = 'libraries' | 'users' | 'configured users' | 'following' | 'strict keyspaces';
 
 export function configRow(name: ConfigRowName): RowFormat<ConfigState> {
-  return { key: storageKey(STORAGE_KIND.meta, 0, 0, name), encode: encodePart };
+  return { key: rowKey(name), encode: encodePart };
 }
 
-/** Loads the row. Rejects with `StoreError`, also if the row is damaged. */
-export async function loadConfigState(store: Store, name: ConfigRowName): Promise<ConfigState> {
-  const row = await readRow(store, configRow(name).key);
-  const state = row === undefined ? EMPTY_CONFIG : decodePart(row);
+export function rowKey(name: string): Buffer {
+  return storageKey(STORAGE_KIND.meta, 0, 0, name);
+}
+
+/** Resolves to undefined for a missing row. Rejects a damaged one, because ignoring it could undo deletions. */
+export async function loadRow<T>(store: Store, name: string, decode: (row: Buffer) => T): Promise<T | undefined> {
+  const row = await readRow(store, rowKey(name));
+  if (row === undefined) return undefined;
+  const state = decode(row);
   if (state === undefined) throw new StoreError(`the row of the ${name} is damaged`);
   return state;
+}
+
+export async function loadConfigState(store: Store, name: ConfigRowName): Promise<ConfigState> {
+  return (await loadRow(store, name, decodePart)) ?? EMPTY_CONFIG;
 }

@@ -4,15 +4,9 @@
  */
 
 import type { Failure } from '../failure.js';
-import type { PeerSet } from '../membership/peers.js';
-import type { Store, StoreError } from '../ports/store.js';
-import type { Timer } from '../ports/timers.js';
-import type { World } from '../ports/world.js';
 import type { NodeId } from '../ring/ring.js';
-import { DurableRow } from '../storage/disk/durable-row.js';
 import type { HybridClock } from '../versioning/hybrid-clock.js';
 import type { Peer } from '../wire/peer.js';
-import { queryPeer } from '../wire/peer-calls.js';
 import { QUERY_KIND, type QueryResponder } from '../wire/queries.js';
 import {
   type ConfigRequest,
@@ -26,7 +20,8 @@ import {
 } from './config-message.js';
 import { configRow } from './config-row.js';
 import { type ConfigState, configBytes, type EntryVersion, joinConfig, latestStamp, newerIn } from './config-state.js';
-import { CONFIG_BYTES_MAX, RETRY_MS } from './limits.js';
+import { CONFIG_BYTES_MAX } from './limits.js';
+import { type QueryResult, ReplicatedState, type ReplicationDependencies } from './replicated-state.js';
 
 /** One category of replicated configuration. */
 export interface ConfigKind {
@@ -44,10 +39,7 @@ export const FOLLOWING: ConfigKind = { name: 'following', queryKind: QUERY_KIND.
 
 export const STRICT_RULES: ConfigKind = { name: 'strict keyspaces', queryKind: QUERY_KIND.strictRules };
 
-export interface ReplicatedConfigDependencies {
-  readonly world: Pick<World, 'timers' | 'log'>;
-  readonly store: Store;
-  readonly peers: Pick<PeerSet, 'get' | 'values'>;
+export interface ReplicatedConfigDependencies extends ReplicationDependencies {
   readonly hybridClock: Pick<HybridClock, 'next' | 'observe'>;
   readonly self: NodeId;
 }
@@ -58,12 +50,7 @@ export type ConfigChanges = ReadonlyMap<string, Buffer | undefined>;
 export class ReplicatedConfig {
   readonly #kind: ConfigKind;
   readonly #deps: ReplicatedConfigDependencies;
-  readonly #row: DurableRow<ConfigState>;
-  #state: ConfigState;
-  /** The latest state on disk. */
-  #stored: ConfigState;
-  #retry: Timer | undefined;
-  #stopped = false;
+  readonly #state: ReplicatedState<ConfigState>;
   #onUpdate: () => void = () => undefined;
   /** Whether a sync with any peer has completed. */
   #hasSynced = false;
@@ -73,22 +60,20 @@ export class ReplicatedConfig {
   constructor(kind: ConfigKind, deps: ReplicatedConfigDependencies, loaded: ConfigState) {
     this.#kind = kind;
     this.#deps = deps;
-    this.#state = loaded;
-    this.#stored = loaded;
-    this.#row = new DurableRow(
-      deps.store,
-      configRow(kind.name),
-      () => this.#state,
-      (stored) => {
-        this.#stored = stored;
-      },
-    );
+    this.#state = new ReplicatedState(deps, loaded, {
+      ...kind,
+      row: configRow(kind.name),
+      join: joinConfig,
+      // The request carries this node's summary, so a peer that is behind pulls the changes.
+      syncWith: (peer) => void this.syncFrom(peer),
+      onMerged: (_before, part) => this.#onMerged(part),
+    });
     deps.hybridClock.observe(latestStamp(loaded));
   }
 
   /** The current state. Every change replaces the object. */
   get state(): ConfigState {
-    return this.#state;
+    return this.#state.current;
   }
 
   /** Sets the listener for changes received from other nodes. */
@@ -118,7 +103,7 @@ export class ReplicatedConfig {
     const versions = new Map<string, EntryVersion>();
     for (const [name, text] of changes) versions.set(name, { stamp: hybridClock.next(), node: self, text });
     const part = { flushedUpTo, versions };
-    const changed = joinConfig(this.#state, part);
+    const changed = joinConfig(this.state, part);
     const adds = [...changes.values()].some((text) => text !== undefined);
     if (adds && configBytes(changed) > CONFIG_BYTES_MAX) {
       return {
@@ -126,25 +111,22 @@ export class ReplicatedConfig {
         reason: `the total size of all ${this.#kind.name} must not exceed ${CONFIG_BYTES_MAX} bytes`,
       };
     }
-    this.#state = changed;
-    const peers = [...this.#deps.peers.values()].filter((peer) => peer.reachable());
-    const [error, ...failures] = await Promise.all([this.#save(), ...peers.map((peer) => this.#push(peer, part))]);
-    if (error !== undefined) return { code: 'StoreFailed', reason: error.message };
-    return failures.find((failure) => failure !== undefined);
+    this.#state.current = changed;
+    return this.#state.broadcast((peer) => this.#query(peer, { kind: 'news', part }, (body) => body[0] === ON_DISK));
   }
 
   /** Pulls the changes that this node lacks from a peer. Call on each new link. Never rejects. */
   async syncFrom(peer: Peer): Promise<void> {
     for (;;) {
-      const answer = await this.#query(peer, { kind: 'list others', summary: this.#state });
-      const part = typeof answer === 'string' ? undefined : decodePart(answer);
+      const answer = await this.#query(peer, { kind: 'list others', summary: this.state }, decodePart);
+      const part = typeof answer === 'string' ? undefined : answer;
       // Repeat until nothing is new, because the changes may not fit in one response.
-      if (part === undefined || !this.#merge(part, peer.id)) {
+      if (part === undefined || !this.#state.merge(part, peer.id)) {
         this.#hasSynced ||= typeof answer !== 'string';
         if (this.#hasSynced) this.#onFirst();
         return;
       }
-      void this.#save();
+      void this.#state.save();
     }
   }
 
@@ -160,50 +142,35 @@ export class ReplicatedConfig {
       answer(encodePart(this.#deltaFor(request.summary)));
       if (this.#isBehind(request.summary)) this.#syncFromNode(from);
     } else if (request?.kind === 'news') {
-      this.#merge(request.part, from);
-      void this.#save().then((error) => answer(Buffer.of(error === undefined ? ON_DISK : NOT_ON_DISK)));
+      this.#state.merge(request.part, from);
+      void this.#state.save().then((error) => answer(Buffer.of(error === undefined ? ON_DISK : NOT_ON_DISK)));
     } else {
       answer(Buffer.alloc(0));
     }
   };
 
-  async stop(): Promise<void> {
-    this.#stopped = true;
-    this.#retry?.stop();
-    await this.#row.idle();
+  stop(): Promise<void> {
+    return this.#state.stop();
   }
 
-  async #push(peer: Peer, part: ConfigState): Promise<Failure | undefined> {
-    const answer = await this.#query(peer, { kind: 'news', part });
-    if (answer === 'unreachable' || (answer !== 'refused' && answer[0] === ON_DISK)) return undefined;
-    const { host, port } = peer.address;
-    const reason = answer === 'refused' ? 'it is overloaded' : 'its store failed';
-    return { code: 'OutcomeUnknown', reason: `${host}:${port} has not stored the change yet: ${reason}` };
-  }
-
-  /** Retries after timeouts for as long as the peer is reachable. */
-  async #query(peer: Peer, request: ConfigRequest): Promise<Buffer | 'unreachable' | 'refused'> {
-    const bytes = encodeConfigRequest(request);
-    for (;;) {
-      if (!peer.reachable() || this.#stopped) return 'unreachable';
-      const answer = await queryPeer(peer, this.#kind.queryKind, bytes);
-      if (answer !== 'timeout') return answer;
-    }
+  #query<Reply>(peer: Peer, request: ConfigRequest, read: (body: Buffer) => Reply): Promise<QueryResult<Reply>> {
+    if (!peer.reachable() || this.#state.isStopped) return Promise.resolve('unreachable');
+    return this.#state.query(peer, () => encodeConfigRequest(request), read);
   }
 
   /** Returns the entries that a peer with this summary lacks, up to the response size limit. */
   #deltaFor({ versions }: ConfigSummary): ConfigState {
     let bytes = 0;
-    const lacking = newerIn(this.#state.versions, versions).filter(([name, { text }]) => {
+    const lacking = newerIn(this.state.versions, versions).filter(([name, { text }]) => {
       const isFirst = bytes === 0;
       bytes += name.length + (text?.length ?? 0);
       return isFirst || bytes <= CONFIG_BYTES_MAX;
     });
-    return { flushedUpTo: this.#state.flushedUpTo, versions: new Map(lacking) };
+    return { flushedUpTo: this.state.flushedUpTo, versions: new Map(lacking) };
   }
 
   #isBehind({ flushedUpTo, versions }: ConfigSummary): boolean {
-    const own = this.#state;
+    const own = this.state;
     if (flushedUpTo > own.flushedUpTo) return true;
     return newerIn(versions, own.versions).some(([, { stamp }]) => stamp > own.flushedUpTo);
   }
@@ -213,11 +180,7 @@ export class ReplicatedConfig {
     if (peer !== undefined) void this.syncFrom(peer);
   }
 
-  /** Merges a peer's state. Returns whether anything changed. */
-  #merge(part: ConfigState, source: NodeId): boolean {
-    const joined = joinConfig(this.#state, part);
-    if (joined === this.#state) return false;
-    this.#state = joined;
+  #onMerged(part: ConfigState): void {
     this.#deps.hybridClock.observe(latestStamp(part));
     const { name, changesOften } = this.#kind;
     this.#deps.world.log[changesOften ? 'debug' : 'info'](
@@ -225,22 +188,5 @@ export class ReplicatedConfig {
       `${name} were changed through another node`,
     );
     this.#onUpdate();
-    // The source may not reach all of this node's peers. Syncing sends them our summary, and they pull if they are
-    // behind.
-    for (const peer of this.#deps.peers.values()) if (peer.id !== source) void this.syncFrom(peer);
-    return true;
-  }
-
-  /** Resolves when the current state is on disk, or with the store error. */
-  async #save(): Promise<StoreError | undefined> {
-    if (this.#stored === this.#state) return undefined;
-    const error = await this.#row.save();
-    if (error === undefined || this.#stopped) return error;
-    this.#deps.world.log.error({ reason: error.message }, `the ${this.#kind.name} could not be stored`);
-    this.#retry ??= this.#deps.world.timers.after(RETRY_MS, () => {
-      this.#retry = undefined;
-      void this.#save();
-    });
-    return error;
   }
 }

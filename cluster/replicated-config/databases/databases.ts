@@ -1,18 +1,14 @@
-/** Implements FLUSHDB, FLUSHALL and SWAPDB, and replicates their state to all nodes (README.md). */
+/** Implements FLUSHDB, FLUSHALL and SWAPDB, and replicates their state to all nodes (../README.md). */
 
 import type { Counters } from '../../counters.js';
 import type { Failure } from '../../failure.js';
-import type { PeerSet } from '../../membership/peers.js';
-import type { Store, StoreError } from '../../ports/store.js';
-import type { Timer } from '../../ports/timers.js';
-import type { World } from '../../ports/world.js';
 import { DB_COUNT } from '../../ring/address.js';
 import type { NodeId } from '../../ring/ring.js';
-import { DurableRow } from '../../storage/disk/durable-row.js';
 import type { Replica } from '../../storage/replica/replica.js';
 import { COUNTERS_PER_MS, type HybridClock } from '../../versioning/hybrid-clock.js';
 import type { Peer } from '../../wire/peer.js';
 import { QUERY_KIND, type QueryResponder } from '../../wire/queries.js';
+import { type QueryResult, ReplicatedState, type ReplicationDependencies } from '../replicated-state.js';
 import {
   ACCEPTED,
   type DatabaseResponse,
@@ -35,12 +31,9 @@ import {
   swapped,
   watermarkOf,
 } from './database-state.js';
-import { AHEAD_MS, RETRY_MS } from './limits.js';
+import { AHEAD_MS } from './limits.js';
 
-export interface DatabasesDependencies {
-  readonly world: World;
-  readonly store: Store;
-  readonly peers: PeerSet;
+export interface DatabasesDependencies extends ReplicationDependencies {
   readonly replica: Pick<Replica, 'flushUpTo'>;
   readonly hybridClock: HybridClock;
   readonly counters: Counters;
@@ -54,52 +47,54 @@ export interface Unswept {
   readonly upTo: number;
 }
 
-type SyncResult = DatabaseResponse | 'unreachable' | 'refused';
-
 export class Databases {
   /** A checksum of the state, equal on nodes that are in sync. */
   stamp = 0;
-  /** Equals `stamp` once the current state is on disk; undefined until then. */
-  storedStamp: number | undefined;
   readonly #deps: DatabasesDependencies;
-  readonly #row: DurableRow<StoredDatabases>;
-  #state: DatabaseState;
-  /** The latest state on disk. */
-  #stored: DatabaseState;
+  readonly #state: ReplicatedState<DatabaseState>;
   #swept: readonly number[];
-  #retry: Timer | undefined;
   #onFlushed: () => void = () => undefined;
   #changed: () => void = () => undefined;
-  #stopped = false;
 
   /** `loaded` is the state read from this node's store. Its flushes take effect immediately. */
   constructor(deps: DatabasesDependencies, loaded: StoredDatabases) {
     this.#deps = deps;
-    this.#state = loaded.state;
-    this.#stored = loaded.state;
     this.#swept = loaded.swept;
-    this.#row = new DurableRow(
-      deps.store,
-      DATABASE_ROW,
-      () => ({ state: this.#state, swept: this.#swept }),
-      (now) => this.#onStored(now.state),
-    );
+    this.#state = new ReplicatedState(deps, loaded.state, {
+      name: 'flush and swap state of the databases',
+      queryKind: QUERY_KIND.databases,
+      row: { key: DATABASE_ROW.key, encode: (state) => DATABASE_ROW.encode({ state, swept: this.#swept }) },
+      join: joinStates,
+      syncWith: (peer) => void this.#sync(peer, IMMEDIATELY),
+      onMerged: (before) => {
+        this.#onChanged(before);
+        void this.#state.save();
+      },
+      onStored: (before) => {
+        if (this.#state.stored.watermarks !== before.watermarks) this.#onFlushed();
+      },
+    });
     this.#apply(loaded.state);
+  }
+
+  /** Equals `stamp` once the current state is on disk; undefined until then. */
+  get storedStamp(): number | undefined {
+    return this.#state.stored === this.#state.current ? this.stamp : undefined;
   }
 
   /** HOT PATH. Maps a client-visible database number to its stored database. */
   stored(number: number): number {
-    return this.#state.order.stored[number] ?? number;
+    return this.#state.current.order.stored[number] ?? number;
   }
 
   /** Changes with every `SWAPDB`. 0: there was none. */
   get swapStamp(): number {
-    return this.#state.order.stamp;
+    return this.#state.current.order.stamp;
   }
 
   /** The counter up to which a stored database was flushed. 0: never. */
   flushedUpTo(db: number): number {
-    return watermarkOf(this.#state, db);
+    return watermarkOf(this.#state.current, db);
   }
 
   /** Calls `callback` when a flush is on disk here, so that its rows may be swept. */
@@ -114,13 +109,13 @@ export class Databases {
 
   /** The databases that still have to be swept here, and whose flush is on disk. */
   unswept(): Unswept[] {
-    return this.#stored.watermarks.flatMap((upTo, db) => (upTo > (this.#swept[db] ?? 0) ? [{ db, upTo }] : []));
+    return this.#state.stored.watermarks.flatMap((upTo, db) => (upTo > (this.#swept[db] ?? 0) ? [{ db, upTo }] : []));
   }
 
   /** Records that all rows up to these watermarks have been removed from the store. */
   async markSwept(databases: readonly Unswept[]): Promise<void> {
     this.#swept = this.#swept.map((before, db) => databases.find((each) => each.db === db)?.upTo ?? before);
-    await this.#save();
+    await this.#state.save({ evenIfUnchanged: true });
   }
 
   /**
@@ -132,18 +127,16 @@ export class Databases {
     const { counters, hybridClock } = this.#deps;
     hybridClock.observe(hybridClock.nowUs() + AHEAD_MS * COUNTERS_PER_MS);
     const upTo = hybridClock.next();
-    this.#adopt(flushed(this.#state, dbs, upTo));
     counters.flushes++;
-    return (await this.#pushToAll()) ?? upTo;
+    return (await this.#commit(flushed(this.#state.current, dbs, upTo))) ?? upTo;
   }
 
   /** Swaps the databases that clients mean by the numbers `a` and `b`. Resolves as `flush` does. */
   async swap(a: number, b: number): Promise<Failure | undefined> {
     await this.#pullFromAll();
     const { counters, hybridClock, self } = this.#deps;
-    this.#adopt(swapped(this.#state, a, b, hybridClock.next(), self));
     counters.database_swaps++;
-    return this.#pushToAll();
+    return this.#commit(swapped(this.#state.current, a, b, hybridClock.next(), self));
   }
 
   /**
@@ -151,7 +144,7 @@ export class Databases {
    * before any data is returned.
    */
   greet(peer: Peer): void {
-    this.#sync(peer, IMMEDIATELY, () => undefined);
+    void this.#sync(peer, IMMEDIATELY);
   }
 
   /** Serves `QUERY_KIND.databases`. */
@@ -161,92 +154,53 @@ export class Databases {
       answer(Buffer.alloc(0));
       return;
     }
-    this.#merge(request.state, from);
-    if (request.when === IMMEDIATELY || this.#stored === this.#state) {
+    this.#state.merge(request.state, from);
+    if (request.when === IMMEDIATELY || this.#state.stored === this.#state.current) {
       answer(this.#response(ACCEPTED));
     } else {
-      void this.#save().then((error) => answer(this.#response(error === undefined ? ACCEPTED : NOT_STORED)));
+      void this.#state.save().then((error) => answer(this.#response(error === undefined ? ACCEPTED : NOT_STORED)));
     }
   };
 
-  async stop(): Promise<void> {
-    this.#stopped = true;
-    this.#retry?.stop();
-    await this.#row.idle();
+  stop(): Promise<void> {
+    return this.#state.stop();
   }
 
   #response(verdict: number): Buffer {
-    return encodeResponse({ verdict, counter: this.#deps.hybridClock.last, state: this.#state });
+    return encodeResponse({ verdict, counter: this.#deps.hybridClock.last, state: this.#state.current });
   }
 
   /** Merges the state and the hybrid clock of every reachable peer. */
   async #pullFromAll(): Promise<void> {
-    for (const [, result] of await this.#syncAll(IMMEDIATELY)) {
+    const pending = this.#state.reachablePeers().map((peer) => this.#sync(peer, IMMEDIATELY));
+    for (const result of await Promise.all(pending)) {
       if (typeof result !== 'string') this.#deps.hybridClock.observe(result.counter);
     }
   }
 
-  /** Stores this node's state on its own disk and at all reachable peers. */
-  async #pushToAll(): Promise<Failure | undefined> {
-    const [error, result] = await Promise.all([this.#save(), this.#syncAll(ONCE_STORED)]);
-    if (error !== undefined) return { code: 'StoreFailed', reason: error.message };
-    for (const [peer, each] of result) {
-      if (each === 'unreachable' || (typeof each !== 'string' && each.verdict === ACCEPTED)) continue;
-      const reason = `${nameOf(peer)} has not stored the change yet: ${reasonOf(each)}`;
-      return { code: 'OutcomeUnknown', reason };
-    }
-    return undefined;
+  /** Applies a local change, and stores it here and on all reachable peers. */
+  #commit(state: DatabaseState): Promise<Failure | undefined> {
+    const before = this.#state.current;
+    this.#state.current = state;
+    this.#onChanged(before);
+    return this.#state.broadcast(async (peer) => {
+      const result = await this.#sync(peer, ONCE_STORED);
+      return typeof result === 'string' ? result : result.verdict === ACCEPTED;
+    });
   }
 
-  #syncAll(when: number): Promise<[Peer, SyncResult][]> {
-    const pending: Promise<[Peer, SyncResult]>[] = [];
-    for (const peer of this.#deps.peers.values()) {
-      if (!peer.reachable()) continue;
-      pending.push(new Promise((resolve) => this.#sync(peer, when, (result) => resolve([peer, result]))));
-    }
-    return Promise.all(pending);
+  /** Exchanges state with a peer. The peer's flushes take effect before its next response is read. */
+  #sync(peer: Peer, when: number): Promise<QueryResult<DatabaseResponse>> {
+    const request = (): Buffer => encodeDatabaseRequest({ when, state: this.#state.current });
+    return this.#state.query(peer, request, (body) => {
+      const response = decodeResponse(body);
+      if (response !== undefined) this.#state.merge(response.state, peer.id);
+      return response ?? 'refused';
+    });
   }
 
-  /**
-   * Exchanges state with a peer, retrying timeouts while it is reachable. Uses callbacks rather than promises, so that
-   * the peer's state is applied before its next response is read.
-   */
-  #sync(peer: Peer, when: number, done: (result: SyncResult) => void): void {
-    const request = Buffer.concat([
-      Buffer.of(QUERY_KIND.databases),
-      encodeDatabaseRequest({ when, state: this.#state }),
-    ]);
-    peer.query(
-      {
-        forwardReplied: (_peer, body) => {
-          const answer = decodeResponse(body);
-          if (answer !== undefined) this.#merge(answer.state, peer.id);
-          done(answer ?? 'refused');
-        },
-        failed: (_peer, reason) => {
-          if (reason === 'timeout' && peer.reachable() && !this.#stopped) this.#sync(peer, when, done);
-          else done(reason === 'refused' ? 'refused' : 'unreachable');
-        },
-      },
-      request,
-    );
-  }
-
-  /** Merges a peer's state, and forwards any change to the other peers. */
-  #merge(state: DatabaseState, source: NodeId): void {
-    const joined = joinStates(this.#state, state);
-    if (joined === this.#state) return;
-    this.#adopt(joined);
-    void this.#save();
-    // The source may not reach all of this node's peers.
-    for (const peer of this.#deps.peers.values()) {
-      if (peer.id !== source && peer.reachable()) this.#sync(peer, IMMEDIATELY, () => undefined);
-    }
-  }
-
-  #adopt(state: DatabaseState): void {
-    const before = this.#state;
-    this.#state = state;
+  #onChanged(before: DatabaseState): void {
+    const state = this.#state.current;
     this.#apply(state);
     const dbs = state.watermarks.flatMap((upTo, db) => (upTo > watermarkOf(before, db) ? [db] : []));
     if (state.order !== before.order) {
@@ -261,45 +215,9 @@ export class Databases {
   #apply(state: DatabaseState): void {
     const { hybridClock, replica } = this.#deps;
     this.stamp = stampOf(state);
-    this.storedStamp = state === this.#stored ? this.stamp : undefined;
     hybridClock.observe(highestStamp(state));
     for (const [db, upTo] of state.watermarks.entries()) if (upTo > 0) replica.flushUpTo(db, upTo);
   }
-
-  async #save(): Promise<StoreError | undefined> {
-    const error = await this.#row.save();
-    if (error !== undefined) {
-      this.#deps.world.log.error(
-        { reason: error.message },
-        'the flush and swap state of the databases could not be stored',
-      );
-      this.#retryLater();
-    }
-    return error;
-  }
-
-  #onStored(state: DatabaseState): void {
-    const before = this.#stored;
-    this.#stored = state;
-    if (state === this.#state) this.storedStamp = this.stamp;
-    if (state.watermarks !== before.watermarks) this.#onFlushed();
-  }
-
-  #retryLater(): void {
-    if (this.#retry !== undefined || this.#stopped) return;
-    this.#retry = this.#deps.world.timers.after(RETRY_MS, () => {
-      this.#retry = undefined;
-      if (this.#stored !== this.#state) void this.#save();
-    });
-  }
-}
-
-function nameOf({ address }: Peer): string {
-  return `${address.host}:${address.port}`;
-}
-
-function reasonOf(result: Exclude<SyncResult, 'unreachable'>): string {
-  return typeof result === 'string' ? 'it is overloaded' : 'its store failed';
 }
 
 /** The databases that were swapped: `3:5` means that number 3 is the stored database 5. */

@@ -4,9 +4,6 @@
  */
 export const AHEAD_MS = 500;
 
-/** Retry interval for a failed write of the state. */
-export const RETRY_MS = 1_000;
-
 /** How many keys the sweep removes together, as one slice of background work. */
 export const SWEEP_KEYS = 64;
 /** If keys were being written, or the store has failed, the sweep of a partition is repeated after this time. */
