@@ -3,6 +3,9 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import test from 'ava';
 
+/** May import everything, so it needs no rule. */
+const TOP_LAYER = 'scripts/setup/';
+
 const sources = ['cluster', 'server', 'scripts'].flatMap((root) =>
   readdirSync(root, { recursive: true, encoding: 'utf8' })
     .filter((file) => /\.(tsx?|mjs)$/.test(file))
@@ -39,7 +42,7 @@ test('every top-level source folder has a layer rule in the linter', (t) => {
   const rules = readFileSync('.biome-layers.json', 'utf8');
   const layers = new Set(sources.flatMap((file) => /^[^/]+\/[^/]+\//.exec(file)?.[0] ?? []));
   t.deepEqual(
-    [...layers].filter((layer) => !rules.includes(`"${layer}`)),
+    [...layers].filter((layer) => !rules.includes(`"${layer}`) && layer !== TOP_LAYER),
     [],
   );
 });
