@@ -5,16 +5,16 @@ const HOST = '127.0.0.1';
 
 /**
  * Called when a request completes. `dueUs` is the value passed to `send`. `reason` is the server's error message, if
- * any.
+ * any, and `reply` is the value of a successful reply.
  */
-export type OnReply = (pipe: RequestPipe, dueUs: number, isError: boolean, reason?: string) => void;
+export type OnReply = (pipe: RequestPipe, dueUs: number, isError: boolean, reason?: string, reply?: unknown) => void;
 
 /** Called when a connection closes, after its in-flight requests have failed. */
 export type OnClose = (pipe: RequestPipe) => void;
 
 /**
- * The load generator's pipelined connection. Unlike `NodeClient`, it discards reply values and allocates no promise or
- * buffer per request, because it shares the cores with the servers that it measures.
+ * The load generator's pipelined connection. Unlike `NodeClient`, it allocates no promise or buffer
+ * per request, because it shares the cores with the servers that it measures.
  */
 export class RequestPipe {
   readonly #socket: Socket;
@@ -30,7 +30,7 @@ export class RequestPipe {
     this.#onReply = onReply;
     this.#onClose = onClose;
     const parser = new RedisParser({
-      returnReply: () => this.#end(false),
+      returnReply: (reply) => this.#end(false, undefined, reply),
       returnError: ({ message }) => this.#end(true, message),
     });
     socket.on('data', (chunk) => parser.execute(chunk));
@@ -79,13 +79,13 @@ export class RequestPipe {
     this.#socket.destroy();
   }
 
-  #end(isError: boolean, reason?: string): void {
+  #end(isError: boolean, reason?: string, reply?: unknown): void {
     const dueUs = this.#due[this.#head++] ?? 0;
     if (this.#head === this.#due.length) {
       this.#due = [];
       this.#head = 0;
     }
-    this.#onReply(this, dueUs, isError, reason);
+    this.#onReply(this, dueUs, isError, reason, reply);
   }
 
   #close(): void {

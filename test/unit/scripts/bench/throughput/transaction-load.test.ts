@@ -33,3 +33,8 @@ test('a transaction that fails ends the run with what the server said', async (t
   const { port } = await serve('-TRYAGAIN later\r\n');
   await t.throwsAsync(runTransactions(port, PLAIN, 120), { message: /TRYAGAIN later/ });
 });
+
+test('an error inside the reply to EXEC ends the run', async (t) => {
+  const { port } = await serve('*2\r\n+OK\r\n-OOM full\r\n');
+  await t.throwsAsync(runTransactions(port, PLAIN, 120), { message: /OOM full/ });
+});
