@@ -143,7 +143,7 @@ test.serial('HTML that clients wrote is text in every view, on a phone too', asy
   await open(page, 'Queues');
   await shown(page, 'Queues', `list${HTML}list10`);
   await shown(page, 'Queues', `empty${HTML}list01`);
-  await shown(page, 'Groups of consumers', `stream${HTML}${HTML}1011-1`);
+  await shown(page, 'Consumer groups', `stream${HTML}${HTML}1011-1`);
   await isHarmless();
   await open(page, 'Hot & big');
   await shown(page, 'Big keys', `hash${HTML}`);

@@ -92,7 +92,7 @@ test.serial('bad requests get a reason, and the login goes on', async (t) => {
   await client.set('k', 'v');
   const api = await loggedIn(address);
   const cases: [name: string, body: unknown, status: number, reason: RegExp][] = [
-    ['key', '{', 400, /no JSON/],
+    ['key', '{', 400, /not valid JSON/],
     ['key', 'null', 400, /'db' must be a whole number/],
     ['key', { db: -1, key: 'k' }, 400, /'db'/],
     ['key', { db: 0, key: '€' }, 400, /a latin1 string/],
