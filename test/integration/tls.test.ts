@@ -125,7 +125,7 @@ test('who has no certificate, one of another authority, an expired one or an old
     'from an untrusted CA',
     'has expired',
     'no common TLS version',
-    'no TLS',
+    'does not use TLS',
   ]) {
     await waitUntil(
       `the log says: ${reason}`,

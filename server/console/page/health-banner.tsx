@@ -14,7 +14,7 @@ export function HealthBanner({ status: { data, failure } }: { status: QueryState
   }
   if (failure !== undefined)
     return <Banner kind="bad" title={failure.message} more={data && <OtherConsoles status={data} />} />;
-  if (data === undefined) return <Banner kind="unknown" title="Asking …" />;
+  if (data === undefined) return <Banner kind="unknown" title="Loading …" />;
   if (data.faults.length === 0) return <Banner kind="good" title="All is well" more={summaryOf(data)} />;
   const lines = data.faults.map((what, at) => (
     <li>

@@ -171,7 +171,7 @@ test.serial('keys and elements come a page at a time', async (t) => {
   await page.goto(`${address}#view=keys&db=3&prefix=a*`);
   const seen: string[] = [];
   for (let number = 1; ; number++) {
-    await page.locator('.card', { hasText: `page ${number}`, hasNotText: 'Asking' }).waitFor();
+    await page.locator('.card', { hasText: `page ${number}`, hasNotText: 'Loading' }).waitFor();
     seen.push(...(await page.locator('.key-list bdi').allTextContents()));
     if (await page.getByRole('button', { name: 'Next' }).isDisabled()) break;
     await page.getByRole('button', { name: 'Next' }).click();
@@ -203,7 +203,7 @@ test.serial('users see and do what they may, and one without rights sees nothing
   await verdict(page, 'may not see');
   for (const view of ['cluster', 'load', 'top', 'queues', 'keys', 'keys&key=cart:1']) {
     await page.goto(`${address}#view=${view}`);
-    await page.locator('main', { hasText: 'NOPERM', hasNotText: 'Asking' }).waitFor();
+    await page.locator('main', { hasText: 'NOPERM', hasNotText: 'Loading' }).waitFor();
   }
   t.notRegex((await Promise.all(bodies)).join(), new RegExp(`secret:|cart:1|:${cluster.node(0).port}\\b`));
   await page.getByRole('button', { name: 'Log out' }).click();
