@@ -1,6 +1,6 @@
 /**
- * Tracks keys as they move between the masters of a source Redis Cluster. The README explains why every key converges
- * to its value at the source.
+ * Tracks keys as they move between the masters of a source Redis Cluster. "Slot migration" in `../README.md` explains
+ * why every key converges to its value at the source.
  */
 import { setTimeout } from 'node:timers/promises';
 import { slotOf } from '../../../cluster/ring/slots.js';
