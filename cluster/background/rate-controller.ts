@@ -28,7 +28,7 @@ export interface RateOptions {
 
 /** The measurements of one tick. A value is undefined if there were too few samples. */
 export interface Measurements {
-  /** Clients' gets and puts in the last seconds. */
+  /** Number of client gets and puts in the last few seconds. */
   readonly operations: number;
   readonly recentP99Us: number | undefined;
   readonly minuteP99Us: number | undefined;

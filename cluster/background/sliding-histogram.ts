@@ -22,7 +22,7 @@ export class SlidingHistogram implements LatencyRecorder {
   #open: Histogram;
   #openAt = 0;
 
-  /** `slices`: how many closed slices the window has. */
+  /** `slices` is the number of closed slices in the window. */
   constructor(slices: number) {
     this.#slices = Array.from({ length: slices + 1 }, () => createHistogram(LAYOUT, 32));
     this.#open = this.#slices[0];

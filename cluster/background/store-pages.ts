@@ -1,6 +1,8 @@
 import type { Store, StoreRow } from '../ports/store.js';
 
-/** The rows of a range, `size` at a time. The last page is shorter, and may be empty. Rejects with `StoreError`. */
+/**
+ * Yields the rows of a range in pages of `size`. The last page is shorter, and may be empty. Rejects with `StoreError`.
+ */
 export async function* pagesOf(
   store: Store,
   { from, to }: { readonly from: Buffer; readonly to: Buffer },

@@ -8,7 +8,7 @@ export const POOLED_BYTES_MIN = 4 * 1024;
 const BLOCK_BYTES_MAX = 8 * 1024 * 1024;
 /** Maximum memory kept for reuse. */
 const KEPT_BYTES_MAX = 32 * 1024 * 1024;
-/** Number of block lengths between one power of two and the next. */
+/** Number of size classes between consecutive powers of two. */
 const STEPS = 4;
 
 declare const spare: unique symbol;

@@ -58,7 +58,7 @@ export class FieldWriter {
     return this;
   }
 
-  /** The length as a u32, then the bytes. */
+  /** Writes the length as a u32, then the bytes. */
   bytes(value: Uint8Array): this {
     return this.u32(value.length).raw(value);
   }
@@ -87,7 +87,7 @@ export class FieldWriter {
     return this;
   }
 
-  /** 0 as a u8 for undefined, otherwise 1 and then `bytes`. */
+  /** Writes a u8 presence flag, followed by the length-prefixed value if it is defined. */
   optionalBytes(value: Uint8Array | undefined): this {
     return value === undefined ? this.u8(0) : this.u8(1).bytes(value);
   }
@@ -188,12 +188,12 @@ export class FieldReader {
 
   /** Throws if there are unread bytes. */
   end(): void {
-    if (this.#at !== this.#end) throw new MalformedFields('bytes follow the last field');
+    if (this.#at !== this.#end) throw new MalformedFields('trailing bytes after the last field');
   }
 
   #take(count: number): number {
     const start = this.#at;
-    if (start + count > this.#end) throw new MalformedFields('a field is cut off');
+    if (start + count > this.#end) throw new MalformedFields('a field is truncated');
     this.#at += count;
     return start;
   }

@@ -47,9 +47,9 @@ export function hexOf(bytes: number): Codec<string> {
   return { write: (to, value) => to.hex(value, bytes), read: (from) => from.hex(bytes) };
 }
 
-/** One of `values`, as its index in a u8. */
+/** Codec for an enum, encoded as a u8 index into `values`. */
 export function enumOf<const T>(values: readonly T[]): Codec<T> {
-  const index = where(U8, (at) => at < values.length, 'a code is not known');
+  const index = where(U8, (at) => at < values.length, 'unknown enum code');
   return { write: (to, value) => to.u8(values.indexOf(value)), read: (from) => values[index.read(from)] };
 }
 
@@ -87,7 +87,7 @@ export function listOf<T>(item: Codec<T>, count = U32): Codec<readonly T[]> {
   };
 }
 
-/** Items without a count, up to the end of the message. */
+/** Codec for a list that has no count prefix and extends to the end of the message. */
 export function restOf<T>(item: Codec<T>): Codec<readonly T[]> {
   return {
     write(to, items) {
@@ -114,7 +114,7 @@ export function mapOf<K, V>(key: Codec<K>, value: Codec<V>): Codec<ReadonlyMap<K
   };
 }
 
-/** A u8 says whether the value follows. */
+/** Codec for an optional value, prefixed with a u8 presence flag. */
 export function maybe<T>(codec: Codec<T>): Codec<T | undefined> {
   const isPresent = enumOf([false, true]);
   return {
@@ -147,7 +147,7 @@ type Variant<Tag extends string, V extends Variants> = {
   [Name in keyof V]: Record<Tag, Name> & { readonly [Field in keyof V[Name][1]]: ValueOf<V[Name][1][Field]> };
 }[keyof V];
 
-/** A union whose property `tag` names the variant: its code as a u8, and then its fields. */
+/** Codec for a union discriminated by the property `tag`. Encodes the variant's code as a u8, then its fields. */
 export function oneOf<Tag extends string, V extends Variants>(tag: Tag, variants: V): Codec<Variant<Tag, V>> {
   const byCode = new Map<number, Codec<unknown>>();
   for (const [name, [code, fields]] of Object.entries(variants)) {
@@ -155,7 +155,7 @@ export function oneOf<Tag extends string, V extends Variants>(tag: Tag, variants
   }
   const variant = (code: number): Codec<Variant<Tag, V>> => {
     const codec = byCode.get(code);
-    if (codec === undefined) throw new MalformedFields(`${tag} ${code} is not known`);
+    if (codec === undefined) throw new MalformedFields(`unknown ${tag} ${code}`);
     return codec as Codec<Variant<Tag, V>>;
   };
   return {

@@ -79,7 +79,7 @@ export function sharedCopyOf(from: Uint8Array, start: number, end: number): Buff
   return copies[index];
 }
 
-/** Samples the length and four bytes. Only for caches, where a collision costs no more than a miss. */
+/** A cheap hash of the length and four sampled bytes. Use it only for caches, where a collision just causes a miss. */
 export function hashOfShort(bytes: Uint8Array, start: number, end: number): number {
   const length = end - start;
   if (length === 0) return 0;
@@ -87,7 +87,7 @@ export function hashOfShort(bytes: Uint8Array, start: number, end: number): numb
   return Math.imul((bytes[start] | inner | (bytes[end - 1] << 24)) ^ (length << 5), 0x9e3779b1) >>> 22;
 }
 
-/** Whether a binary string has these bytes. */
+/** Whether the binary string `text` equals `bytes[start .. end)`. */
 export function isTextOf(text: string, bytes: Uint8Array, start: number, end: number): boolean {
   if (text.length !== end - start) return false;
   for (let at = text.length - 1; at >= 0; at--) if (text.charCodeAt(at) !== bytes[start + at]) return false;

@@ -73,7 +73,10 @@ export function unseenElements({ hidden, grownFrom }: LargeHeader, { elements }:
   return elements.filter(({ dot }) => !hasSeen(hidden, dot) && !hasSeen(grownFrom, dot));
 }
 
-/** The live one-row siblings of a header, merged. They exist if the collection grew on only one side of a network partition. */
+/**
+ * Returns the merge of the live one-row collections that are siblings of a many-row header. Such siblings arise if the
+ * collection was converted to many rows on only one side of a network partition.
+ */
 export function oneRowSibling(object: ObjectBytes, { newest, nowMs }: KeyState): Collection | undefined {
   if (newest?.kind !== LARGE || siblingCount(object) === 1) return undefined;
   const { type } = decodeHeader(newest.value);

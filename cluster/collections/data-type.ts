@@ -1,4 +1,7 @@
-/** The interface between the cluster and the server's data types. The cluster stores elements and knows no command. */
+/**
+ * The interface between the cluster and the server's data types. The cluster stores elements, but does not implement
+ * any commands.
+ */
 
 import type { CollectionType, Element } from '../versioning/collection.js';
 import { collectionClock } from '../versioning/collection.js';
@@ -9,7 +12,7 @@ import type { Dot, VersionVector } from '../versioning/object.js';
 import type { PackedElements } from './packed/packed-elements.js';
 import type { ElementChanges, RollbackLog } from './rollback-log.js';
 
-/** The stored state from which a live value is built. */
+/** The stored state of a key, from which its `LiveValue` is decoded. */
 export interface KeyState {
   /** The newest value, if it is live. */
   readonly newest: FoldedSibling | undefined;
@@ -17,7 +20,7 @@ export interface KeyState {
   readonly siblings: readonly FoldedSibling[];
   /** The clock of earlier deleted collections under this key. A new collection starts from it. */
   readonly seen: VersionVector;
-  /** Writes up to this counter were flushed. */
+  /** Writes with a counter up to this value were deleted by FLUSHDB or FLUSHALL. */
   readonly flushedUpTo: number;
   readonly nowMs: number;
 }
@@ -32,10 +35,13 @@ export interface Gap {
   readonly count: number;
 }
 
-/** An end of a gap. */
+/** Which end of the gap (the unloaded middle of a list or stream) to load. */
 export type Side = 'front' | 'back' | 'both';
 
-/** Thrown by a data type when a command reaches into a gap. The command is rolled back, and runs again with more elements. */
+/**
+ * Thrown when a command accesses the unloaded middle of a list or stream. The command is rolled back, and rerun after
+ * more elements are loaded.
+ */
 export class NotLoaded extends Error {
   constructor(readonly side: Side) {
     super('elements of a collection are not loaded');
@@ -57,7 +63,7 @@ export interface DataType<T = unknown> {
   each?(value: T): Iterable<Element>;
   /** Adds elements from another key as new writes. */
   copy?(value: T, elements: readonly Element[]): void;
-  /** The elements with the names that `copy` would give them, if these differ. */
+  /** Returns the elements renamed as `copy` would store them, or undefined if their names would not change. */
   named?(value: T, elements: Iterable<Element>): Iterable<Element> | undefined;
   /** Sets elements without logging them. Used to load elements and to roll back writes. */
   applyChanges?(value: T, changes: ElementChanges): void;

@@ -51,14 +51,14 @@ const WRITE_TIMEOUT: Failure = {
 export interface Growing {
   readonly address: Address;
   readonly type: CollectionType;
-  /** The collection's clock, with the writes of the batch. */
+  /** The collection's vector clock, including the current batch's writes. */
   readonly clock: VersionVector;
   /**
    * The collection's clock before the batch. Empty if the batch created it, or if no row may be visible before the
    * commit.
    */
   readonly committed: VersionVector;
-  /** The clock of the key's object. */
+  /** The vector clock of the object in the key's own row. */
   readonly keyClock: VersionVector;
   /** The `hidden` clock of the current header, if this collection replaces a many-row one. */
   readonly hiddenBefore: VersionVector;
@@ -87,7 +87,10 @@ export class Growth {
     private readonly keepAlive: () => void = () => undefined,
   ) {}
 
-  /** Writes the rows, and resolves to the header. After a failure nothing of the batch is visible. `dot` is a new dot of the key. */
+  /**
+   * Writes the element rows, and resolves to the new header. On failure, none of the batch's writes are visible. `dot`
+   * must be a fresh dot for the key.
+   */
   async grow(growing: Growing, dot: Dot): Promise<Grown | Failure> {
     const { address, type, clock, committed } = growing;
     const stored = await this.target.seen();
@@ -98,7 +101,8 @@ export class Growth {
     const staged = { actor: stagingActor(dot.actor, growing.hiddenBefore), counter: dot.counter };
     const hidden = new Map(hiddenExcept(superseded, kept)).set(staged.actor, staged.counter - 1);
     const keptNames = new Set(kept.map(({ name }) => name));
-    // An interrupted growth may have left rows of elements that were removed since. The header cannot hide those.
+    // An interrupted conversion may have left rows for elements that have since been removed. The header cannot hide
+    // them, so they must be deleted.
     const hasLeftovers = kept.some(({ dot: { actor } }) => (stored.get(actor) ?? 0) > (hidden.get(actor) ?? 0));
     const deletions = hasLeftovers ? await this.#deletions(address, superseded, keptNames) : [];
     if ('code' in deletions) return deletions;
@@ -135,7 +139,7 @@ export class Growth {
     return failure ?? { ...header, grownFrom: joinClocks(header.grownFrom, clock) };
   }
 
-  /** The elements that keep their dots. */
+  /** Returns the previously committed elements that can keep their original dots in the conversion. */
   async #keptElements(growing: Growing, superseded: VersionVector): Promise<Element[] | Failure> {
     const { address, committed } = growing;
     if (committed.size === 0) return [];

@@ -28,7 +28,7 @@ export type Need =
   | { readonly kind: 'sample' }
   /** The command may access any element. A list or stream may still have an unloaded middle (the gap). */
   | { readonly kind: 'any' }
-  /** More elements at one side of the gap. */
+  /** More elements from one end of the unloaded middle of a list or stream. */
   | { readonly kind: 'gap'; readonly side: Side }
   | { readonly kind: 'all' };
 
@@ -71,7 +71,7 @@ export interface KeyCommand {
   run(live: LiveValue | undefined, key: KeyContext): Buffer | Work<Buffer>;
 }
 
-/** A command, or its `bytes`. */
+/** A command, in decoded or encoded form. */
 export type CommandRequest = KeyCommand | Buffer;
 
 export function requestBytes(request: CommandRequest): Buffer {

@@ -40,7 +40,10 @@ import type { RowSource } from './row-source.js';
 import { LocalRows, loadRows, storeFailure } from './row-source.js';
 import { ScansByName } from './scans-by-name.js';
 
-/** Other nodes have written rows while they were loaded or used. Nothing was written, and the batch can be retried. */
+/**
+ * Other nodes changed the collection's rows while this node was loading or using them. Nothing was written, and the
+ * batch can be retried.
+ */
 export const KEEPS_CHANGING: Failure = { code: 'Overloaded', reason: 'a collection keeps changing while it is read' };
 
 /** A locked key that holds a many-row collection. */
@@ -89,7 +92,7 @@ export class LargeCollections<P extends Preloading = Preloading> {
     return new LocalRows(this.#quorum, address, this.options.oneRowElementsMax);
   }
 
-  /** A collection with nothing loaded yet. */
+  /** Creates the in-memory form of a many-row collection, with no elements loaded yet. */
   create(
     { address, held, leaderRows }: Pick<LargeKey, 'address' | 'held'> & Partial<Pick<LargeKey, 'leaderRows'>>,
     pause: LoaderOptions['pause'] = () => endOfTick(this.#quorum.world.timers),
@@ -130,7 +133,10 @@ export class LargeCollections<P extends Preloading = Preloading> {
     this.#grown.set(name, rowNames);
   }
 
-  /** Other nodes may have written rows that this one lacks. The collection is compared again before its next use. */
+  /**
+   * Call when other nodes may have written rows that this node lacks. Forces a sync with the other replicas before the
+   * collection's next use.
+   */
   invalidate(address: Address): void {
     this.cache.remove(address);
     this.sync.invalidate(address);
@@ -229,7 +235,10 @@ export class LargeCollections<P extends Preloading = Preloading> {
     return 'code' in rows ? rows : this.#use(key, rows);
   }
 
-  /** After a restart or an outage, counting or comparing a million rows takes seconds. Commands that name their elements need neither. */
+  /**
+   * Loads elements without first counting the rows or comparing them across replicas, which takes seconds for a million
+   * rows after a restart or outage. Commands that access elements by name need neither step.
+   */
   async #loadUnverified(key: LargeKey, needs: readonly Need[]): Promise<ManyRows | Failure | undefined> {
     const { address } = key;
     const namesElements = needs.every((need) => need.kind === 'names' && need.names.length > 0);
@@ -285,7 +294,7 @@ export class LargeCollections<P extends Preloading = Preloading> {
     return failure ?? rows;
   }
 
-  /** Loads more into a collection, and keeps its uncommitted writes. */
+  /** Loads more elements into a collection, preserving its uncommitted writes. */
   async #extend(key: LargeKey, rows: ManyRows, needs: readonly Need[]): Promise<Failure | undefined> {
     const { address, loader, source } = rows;
     if (rows.isComplete) return undefined;
@@ -367,7 +376,10 @@ export class LargeCollections<P extends Preloading = Preloading> {
     return 'later';
   }
 
-  /** Loads a collection that has just grown from the replica's memory, if no other row has appeared since. */
+  /**
+   * Fast path for a collection that was just converted to many rows: loads it from the replica's cache, provided that
+   * no rows were added since.
+   */
   #loadGrown(rows: ManyRows, { count }: Summary): boolean {
     const { address, header, loader, source } = rows;
     const names = this.#grown.get(address.name);

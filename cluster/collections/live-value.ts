@@ -32,7 +32,7 @@ export abstract class LiveValue {
     return this.type.each?.(this.value) ?? [];
   }
 
-  /** Sets elements without logging them. */
+  /** Sets elements without recording them in the undo log. */
   applyChanges(changes: ElementChanges): void {
     this.type.applyChanges?.(this.value, changes);
   }

@@ -25,10 +25,16 @@ import type { LoaderOptions } from './row-loader.js';
 import { RowLoader } from './row-loader.js';
 import type { RowSource } from './row-source.js';
 
-/** `guess`: some named elements are not in memory. A command may run as if they were absent, to find out what else it needs. */
+/**
+ * Whether the elements that a command needs are loaded. `guess` means that some are not, but the command may do a trial
+ * run that treats them as absent, to discover what else it needs.
+ */
 export type Coverage = 'yes' | 'guess' | 'no';
 
-/** A row to write. `counter` is that of its element's dot; undefined for a tombstone or a run. */
+/**
+ * A row to write. `counter` comes from the element's dot. It is undefined for a tombstone, or for a row that packs
+ * several elements (a run).
+ */
 export interface DirtyRow {
   readonly address: Address;
   readonly name: string;

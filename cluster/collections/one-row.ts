@@ -72,7 +72,7 @@ export class OneRow extends LiveValue {
 }
 
 interface CachedRow {
-  /** Undefined from a checkout until the next check-in, which may never come. */
+  /** Undefined while a batch has the value checked out. The batch may never check it back in. */
   live: OneRow | undefined;
   /** The key's object, of which `live` is the decoded form. */
   object: ObjectBytes;

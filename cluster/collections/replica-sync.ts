@@ -38,14 +38,17 @@ export class ReplicaSync {
    * all writes go through this node.
    */
   readonly #comparedIn = new Map<string, number>();
-  /** The address names of collections that were compared while acknowledged rows could be unreachable. */
+  /** Address names of the collections that were synced while unreachable nodes may have held acknowledged rows. */
   readonly #partial = new Set<string>();
 
   constructor(quorum: QuorumDependencies) {
     this.#node = quorum;
   }
 
-  /** HOT PATH. Whether the collection was compared since this node last became its leader, or since eligibility or claims changed. */
+  /**
+   * HOT PATH. Whether the collection has been synced with its replicas since this node became its leader, and since
+   * leader eligibility or prefix claims last changed.
+   */
   isCurrent(address: Address): boolean {
     const { targets, ledSinceUs } = placementOf(this.#node, address);
     if (targets.length === 1) return true;

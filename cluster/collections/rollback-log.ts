@@ -51,7 +51,7 @@ export class RollbackLog {
     return this.#dot;
   }
 
-  /** The number of writes, which is also a savepoint. */
+  /** The number of logged writes. Can be used as a savepoint. */
   get length(): number {
     return this.#entries.length;
   }

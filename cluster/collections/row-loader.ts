@@ -189,7 +189,7 @@ export class RowLoader {
     return this.loadMore('both', this.rows.source.elementsPerEnd);
   }
 
-  /** Loads about `count` more elements at a side of the gap. */
+  /** Loads about `count` more elements from the given end of the unloaded range. */
   async loadMore(side: Side, count: number): Promise<Failure | undefined> {
     for (const isReverse of side === 'both' ? [false, true] : [side === 'back']) {
       const unloaded = this.#unloaded;
@@ -266,7 +266,7 @@ export class RowLoader {
     const { nowMs, flushedUpTo } = this.options;
     const read = elementsIn(name, object, this.rows.header, nowMs);
     this.rows.runs?.add(name, read);
-    // A flush may have removed only a part of a run.
+    // A row may pack several elements, and a database flush may have removed only some of them.
     for (const element of read.elements)
       if (element.dot.counter > flushedUpTo) this.#pending.set(element.name, element);
     return read.elements.length;

@@ -47,7 +47,7 @@ const rest = [3, { id: U64, from: U64 }] as const;
 export const REST_QUERY = oneOf('kind', { rest });
 
 export const collectionQuery = withAddresses((address) => {
-  const owner = where(address, ({ db }) => db < DB_COUNT, 'a database does not exist');
+  const owner = where(address, ({ db }) => db < DB_COUNT, 'invalid database number');
   return oneOf('kind', {
     summary: [1, { owner }],
     names: [2, { owner, from: TEXT }],

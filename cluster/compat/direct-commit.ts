@@ -66,7 +66,7 @@ export function commitDirectly(
   return commitAt(client, id, parts, peers, Math.max(1, Math.min(w, n) - 1), durabilityPlan(keyspace));
 }
 
-/** `needed`: how many peers must have the rows before this node merges them. */
+/** `needed` is the number of peers that must store the rows before this node merges them locally. */
 async function commitAt(
   client: Participants,
   id: number,

@@ -177,7 +177,7 @@ export class Grants {
     if (grant?.locks.isEnded === false) grant.locks.unlock();
   }
 
-  /** The rows of a commit that this node knows of. */
+  /** Returns the rows of the given commit, or an empty array if this node has no record of it. */
   rowsOf(owner: NodeId, id: number): readonly FinalRow[] {
     return this.#commits.get(nameOf(owner, id))?.rows ?? [];
   }
@@ -246,7 +246,7 @@ export class Grants {
     const { owner, incarnation } = batch;
     const isReachable =
       this.peers.get(owner)?.reachable() === true || this.deps.quorum.leaders.via(owner) !== undefined;
-    // A node that has restarted knows nothing of its batches.
+    // A restarted node has lost its batches, so their locks are orphaned.
     const isAlive = owner === this.self || (isReachable && this.#incarnationOf(owner) === incarnation);
     return !isAlive || this.#ageMs(batch) > GRANT_MS_MAX;
   }

@@ -187,7 +187,7 @@ function bytesOf({ name, object }: Element): number {
   return name.length + objectLength(object);
 }
 
-/** The first items that fit in one message: at least one. */
+/** Returns as many leading items as fit in one message, but at least one. */
 function fitting<T>(items: readonly T[], bytesOfItem: (item: T) => number): readonly T[] {
   return chunksByBytes(items, bytesOfItem, FETCH_BYTES).next().value ?? [];
 }

@@ -13,7 +13,7 @@ export const FAILED_CHECKS_MAX = 2;
  * keys.
  */
 export const COMMIT_LATE_MS = 300;
-/** How long a new leader waits for other nodes to write the commits that they know. */
+/** How long a new leader waits for other nodes to finish writing their pending commits. */
 export const COMMIT_WAIT_MS_MAX = 2 * COMMIT_LATE_MS;
 /** Commits larger than this go directly to the replicas instead of through the leaders. */
 export const COMMIT_BYTES_MAX = 8 * 1024 * 1024;

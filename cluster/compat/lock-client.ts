@@ -95,7 +95,10 @@ export class LockClient implements RemoteLeaders {
     addTo(this.#ended, peer, id);
   }
 
-  /** An unanswered lock request may still arrive, after the batch has ended. Nothing else would release these locks. */
+  /**
+   * Sends unlock requests repeatedly. An unanswered lock request may still arrive after the batch has ended, and
+   * nothing else would release its locks.
+   */
   async keepUnlocking(peer: Peer, id: number): Promise<void> {
     for (let ms = 0; ms < GRANT_MS_MAX && !this.quorum.leaders.isStopped; ms += GRANTS_CHECK_MS) {
       await sleep(this.quorum.world.timers, GRANTS_CHECK_MS);
@@ -214,7 +217,7 @@ class BatchLocks implements RemoteLocks {
     if (peer === undefined)
       return new Promise((resolve) => client.grants.commit(leader.id, id, changed, rows.length, resolve));
     const pending = client.send(peer, { kind: 'commit', id, own: rows.length, changed, durability: undefined });
-    // A stalled leader is not waited for, because its successor must find the rows.
+    // Do not wait for a stalled leader: the rows must be written in time for the next leader to read them.
     const response = await withTimeout(client.quorum.world.timers, COMMIT_LATE_MS, pending);
     if (typeof response !== 'string') {
       const failure = tryDecode(() => failureIn(response));

@@ -19,7 +19,10 @@ import { decodeLockQuery, encodeGranted, lockMessages, type TransactionQuery } f
 
 const EMPTY = Buffer.alloc(0);
 const DONE = Buffer.of(0);
-/** A node of protocol 11 asks for all elements in one object if it has never had a direct link to this one. */
+/**
+ * Returned to a protocol 11 node that requests a whole collection as one object, which it does if it has never had a
+ * direct link to this node.
+ */
 const NO_LINK: Failure = {
   code: 'Overloaded',
   reason: 'a large collection can not be locked through a relay during an upgrade',

@@ -49,7 +49,7 @@ export interface BatchDependencies extends LockDependencies {
   readonly isCache: () => boolean;
 }
 
-/** The state of a slot before a write. `live` is the value whose log had `length` entries. */
+/** A slot's state before a write. `length` is the length of the undo log of `live` at that point. */
 interface Undo {
   readonly slot: Slot;
   readonly object: ObjectBytes | null;
@@ -326,7 +326,7 @@ export class Batch {
     else this.remote.abort([...this.leaders.values()]);
   }
 
-  /** Returns the live values to the caches. */
+  /** Returns the decoded values to their caches. */
   checkIn(isIntact: (slot: Slot, rows: ManyRows) => boolean): void {
     const { large, oneRows } = this.deps;
     for (const slot of this.slots.values()) {

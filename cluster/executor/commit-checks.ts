@@ -1,4 +1,7 @@
-/** What a commit sends to the replicas besides its rows: the versions that its jobs have read without a quorum, and their receipts. */
+/**
+ * The metadata that a commit sends to replicas along with its rows: the versions that were read without a quorum, for
+ * validation, and the receipts (recorded replies) of forwarded requests.
+ */
 
 import type { Failure } from '../failure.js';
 import { type BatchContent, EMPTY_BATCH, type ReadKey, type ReceiptList } from '../quorum/batches/batch-message.js';
@@ -27,7 +30,10 @@ export class CommitChecks {
     for (const { request, state } of jobs) if (request !== undefined && state !== 'ended') this.#tracked.push(request);
   }
 
-  /** Whether another node must confirm something before the batch may write ordinary puts. */
+  /**
+   * Whether the batch still needs another node to validate its reads or record its forwarded requests before it can be
+   * written as ordinary puts.
+   */
   get arePending(): boolean {
     return this.batch.unverified.length > 0 || (this.#tracked.length > 0 && !this.#isAnnounced);
   }
@@ -59,7 +65,10 @@ export class CommitChecks {
     return this.failureOf(await confirmAtReplica(deps.batches, deps.batches.routeOf(content), content));
   }
 
-  /** Ordinary puts carry no receipts. So another node must first know that these requests may take effect, or their origins could repeat them. */
+  /**
+   * Notifies another node that the forwarded requests may take effect. Ordinary puts carry no receipts, so without this
+   * an origin node could retry a request that was already applied.
+   */
   async announce(): Promise<Failure | undefined> {
     const { batches, quorum } = this.batch.deps;
     const isDue = !this.#isAnnounced && this.#tracked.length > 0;

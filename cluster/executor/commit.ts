@@ -300,7 +300,7 @@ export class Commit implements BatchListener {
   /** Encodes a slot's rows and adds them to the commit. Returns 'slow' if that needs I/O or would take long. */
   #encode(slot: Slot): Failure | 'slow' | undefined {
     const { key, manyRows } = slot;
-    // The jobs that have used the slot ran before the flush, so their writes are flushed too.
+    // The jobs that used this key ran before the database was flushed, so their writes are discarded too.
     if (slot.isFlushed) {
       slot.oneRow = undefined;
       return undefined;
@@ -484,7 +484,7 @@ export class Commit implements BatchListener {
   #abort(failure: Failure | undefined): void {
     const isDrained = this.#isTooLarge || this.#dirty.size > 0;
     if (isDrained || this.#mayBeApplied) {
-      // Drained logs cannot be rolled back, so the next batch reads these rows again.
+      // The undo logs are already drained, so rollback is impossible. The next batch must reread these rows.
       for (const slot of this.batch.slots.values()) {
         slot.oneRow = undefined;
         slot.object = slot.key.object;

@@ -31,7 +31,7 @@ export interface QueuePosition {
   readonly at: number;
 }
 
-/** Programs that will share a batch. */
+/** Programs (transactions, scripts or multi-key commands) that will share a batch. */
 class ProgramGroup implements QueuePosition {
   readonly jobs: Job[] = [];
   /** The address names of the programs' keys. */
@@ -123,7 +123,9 @@ export class Executor {
     this.#keyQueues.submit(job, address);
   }
 
-  /** Queues a program. `after` is the position of an earlier program of its client with some of the same keys. */
+  /**
+   * Queues a program. `after` is the queue position of an earlier program from the same client with overlapping keys.
+   */
   submitProgram(job: Job, after: QueuePosition | undefined): QueuePosition {
     if (job.request === undefined) this.deps.quorum.counters.transactions++;
     this.deps.quorum.leaders.noteProgram(job.keys);

@@ -5,7 +5,10 @@ import type { Job } from './job.js';
 
 type Grouped = Pick<Job, 'client' | 'mayNeedMore' | 'keys'>;
 
-/** Groups that share no key. The jobs of one client that may use undeclared keys are in one group. */
+/**
+ * Splits jobs into groups with disjoint keys. All jobs of one client that may use undeclared keys go into the same
+ * group.
+ */
 export function byKeys<T extends Grouped>(jobs: readonly T[]): T[][] {
   /** A union-find forest. Each job's parent is an earlier job of its group, or the job itself. */
   const parents = jobs.map((_, at) => at);

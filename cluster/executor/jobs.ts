@@ -1,4 +1,6 @@
-/** HOT PATH. The three kinds of job. They differ in what they carry; all run on a `Tx`. */
+/**
+ * HOT PATH. The three job types: a single-key update, commands on one key, and a multi-key program. All run on a `Tx`.
+ */
 
 import type { CommandRequest, Work } from '../collections/key-command.js';
 import type { Failure } from '../failure.js';

@@ -1,4 +1,7 @@
-/** Reads keys that this node has locked as their leader, and turns what the replicas hold into the state on which jobs run. */
+/**
+ * Reads the keys that this node has locked as leader, and merges the replicas' versions into the state that jobs run
+ * on.
+ */
 
 import { chunksOf } from '../bytes/chunks.js';
 import { copyOf } from '../bytes/short-bytes.js';
@@ -35,7 +38,7 @@ import { decodeHeader, encodeHeader } from '../versioning/large-collection.js';
 import { READ_BATCH_SIZE } from './limits.js';
 import type { LockedKey, LockRequest } from './locked-key.js';
 
-/** Both are undefined if the key is missing, or was not read. */
+/** The result of a quorum read. Both fields are undefined if the key is missing or was not read. */
 export interface QuorumRead {
   readonly failure: Failure | undefined;
   readonly object: ObjectBytes | undefined;
@@ -128,7 +131,8 @@ export class KeyReader {
     // The database may have been flushed since the read.
     const survivors = read && replica.survivorsOf(address.db, read);
     const joined = local === null || survivors === undefined ? (local ?? survivors) : joinBytes(local, survivors);
-    // The actor must also be valid for element rows, and only the current one is.
+    // A collection with element rows must use this node's current actor, the only one that is also valid for those
+    // rows.
     const minting = replica.mintingActor(joined !== undefined && mayHaveRows(joined) ? null : local);
     // Copy the bytes, because later writes reuse the replica's memory.
     const actor = minting === identity.actorBytes ? minting : Buffer.from(minting);

@@ -88,7 +88,10 @@ export interface Keys {
    * rerun.
    */
   readonly isStuck: boolean;
-  /** In a transaction: whether it has used an undeclared key that was locked at once, and so is not `missing`. */
+  /**
+   * Transactions only: whether an undeclared key was used and could be locked immediately. Such keys are not listed in
+   * `missing`.
+   */
   readonly usesUndeclared?: boolean;
   /** Ends this run early, so that it is rerun once the `missing` keys are locked. Only valid if keys are missing. */
   abortRun(): void;

@@ -3,9 +3,11 @@ import { GROUP_ROWS_MAX } from '../quorum/limits.js';
 /** Maximum jobs per batch of single-key jobs, and per batch of programs. */
 export const KEY_JOBS_MAX = 256;
 export const PROGRAM_JOBS_MAX = 128;
-/** A batch that single-key jobs share takes no further key once it has this many writes. */
+/** A batch shared by single-key jobs accepts no more keys once it has this many writes. */
 export const SHARED_WRITES_MAX = 512;
-/** A batch starts no further job after this time. It commits, and other requests run. */
+/**
+ * Time slice of a batch. When it runs out, the batch starts no more jobs and commits, so that other requests can run.
+ */
 export const BATCH_MS_MAX = 20;
 /**
  * The current tick's batch accepts no more jobs once it has this many writes. It also rejects commands with more
@@ -15,7 +17,10 @@ export const TICK_WRITES_MAX = 4_096;
 /** A lower write limit for tick batches that contain programs, so that their rows fit in one crash-atomic group. */
 export const TICK_ATOMIC_WRITES_MAX = (GROUP_ROWS_MAX * 3) / 4;
 
-/** A program with more keys runs without locks, so other jobs can come between its commands. */
+/**
+ * Maximum keys that a transaction or script can lock. With more, it runs without locks, and other jobs can interleave
+ * with its commands.
+ */
 export const TRANSACTION_KEYS_MAX = 10_000;
 /** Maximum reruns of a job caused by undeclared keys. */
 export const TRANSACTION_RUNS_MAX = 1_000;
@@ -49,10 +54,10 @@ export const RENEW_MS = 1_000;
  * revoked.
  */
 export const COMMIT_MS_MAX = 8_000;
-/** More changed elements than this are encoded and written in steps. */
+/** Maximum changed elements encoded synchronously. Larger changes are encoded and written incrementally. */
 export const SYNC_ENCODE_MAX = 4_096;
 
 /** A commit prefetches the memory of this many element rows at a time. */
 export const PREFETCHED_ROWS = 64;
-/** The origin of a forwarded command gets the key's object with the reply if it is no longer than this. */
+/** Maximum size of a key's object that is sent back to the origin node with the reply to a forwarded command. */
 export const REPLY_OBJECT_BYTES_MAX = 4 * 1024;

@@ -1,6 +1,7 @@
 /**
- * The locks that one batch holds on keys that this node leads. The batch runs here, or at another node that `compat/` serves. A key is
- * locked, then leadership is confirmed, then R replicas are read: so the read sees every earlier job, and no later one can overtake it.
+ * The locks that one batch holds on keys that this node leads. The batch runs locally, or on another node through
+ * `compat/`. The order is: lock the key, confirm leadership, read R replicas. The read therefore sees every earlier
+ * job, and no later job can overtake it.
  */
 
 import type { LargeCollections } from '../collections/large-collections.js';
@@ -52,7 +53,7 @@ export class LockSet implements LockHolder {
     return wanted.every(({ address }) => this.deps.table.isFree(address.name));
   }
 
-  /** Locks in the order of the names, so that no two batches deadlock. Free keys are locked during this call. Never rejects. */
+  /** Locks keys in name order to prevent deadlocks. Uncontended keys are locked synchronously. Never rejects. */
   async lock(wanted: readonly LockRequest[], waitMs?: number): Promise<Granted | Failure> {
     const { quorum, reader, strict, table } = this.deps;
     const { clock } = quorum.world;

@@ -64,7 +64,7 @@ export interface LockRequest extends WantedKey {
   readonly rows?: 'own' | 'asked' | undefined;
 }
 
-/** A key as its leader has locked and read it. */
+/** The state of a key after its leader has locked and read it. */
 export interface LockedKey {
   readonly address: Address;
   readonly object: ObjectBytes | null;

@@ -47,7 +47,7 @@ export class BatchRunner {
 
   constructor(
     private readonly deps: BatchDependencies,
-    /** Is called if the next jobs on these keys may start before these have ended. */
+    /** Called if the keys are unlocked early, so that the next jobs can start before the current ones finish. */
     private readonly unlocked?: () => void,
   ) {
     this.#sinceUs = deps.quorum.world.clock.monotonicUs();

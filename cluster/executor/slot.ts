@@ -109,7 +109,7 @@ export class Slot implements KeyContext, LargeKey {
     return this.held.newest?.kind === LARGE;
   }
 
-  /** The clock of the element rows. Complete once they are counted. */
+  /** The combined vector clock of the element rows. It is complete only after the rows have been counted. */
   get rowClock(): VersionVector {
     return this.leaderRows?.clock() ?? this.quorum.replica.elements.clock(this.address);
   }

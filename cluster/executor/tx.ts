@@ -67,11 +67,11 @@ export class Tx implements Keys {
   usesUndeclared = false;
   /** Why the job cannot run in this batch. */
   failure: Failure | undefined;
-  /** Whether the job takes long, and must run again in a batch of its own. */
+  /** Whether the job is long-running and must be rerun in its own batch. */
   needsOwnBatch = false;
   hasEnded = false;
   onEnd: (() => void) | undefined;
-  /** The slot of the latest call. */
+  /** The slot of the most recently accessed key. */
   lastSlot: Slot | undefined;
   readonly #batch: Batch;
   readonly #isSingleKey: boolean;
@@ -79,7 +79,7 @@ export class Tx implements Keys {
   readonly #nowMs: number;
   #missed: Map<string, Address> | undefined;
 
-  /** `isAlone`: no job on other keys waits for this one. */
+  /** `isAlone` is true if no job on other keys is waiting for this job. */
   constructor(batch: Batch, job: { readonly address: Address | undefined }, isAlone: boolean) {
     this.#batch = batch;
     this.#isSingleKey = job.address !== undefined;
@@ -346,7 +346,10 @@ export class Tx implements Keys {
     return coverage === 'no' ? undefined : rows;
   }
 
-  /** Whether the clock of the element rows is complete, which a deletion needs. If not, the run is stuck. */
+  /**
+   * Whether the vector clock of the element rows is complete, as a deletion requires. If not, the job must be rerun
+   * once the clock is loaded.
+   */
   #isCounted(slot: Slot): boolean {
     if (!slot.isManyRows || this.#batch.deps.large.isCounted(slot)) return true;
     this.#recordNeed(slot, NEEDS_CLOCK, true);
@@ -385,7 +388,10 @@ export class Tx implements Keys {
     return slot;
   }
 
-  /** Whether a single command only adds something, which merges with whatever the unreachable replicas hold. */
+  /**
+   * Whether a single-key command may proceed without a read quorum, because it is additive and will merge with whatever
+   * the unreachable replicas hold.
+   */
   #merges(address: Address, { code }: Failure, use: Update | KeyCommand | 'overwrites' | undefined): boolean {
     if (code !== 'ReadQuorumNotMet' || !this.#isSingleKey || typeof use !== 'object') return false;
     if ('merges' in use) return use.merges;

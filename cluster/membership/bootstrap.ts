@@ -98,7 +98,7 @@ class JoiningNode implements GossipParty {
     if (typeof node === 'string') return node;
     const error = await exchange(this, { id: node.id, address: seed }, (body) => node.send(body));
     node.close();
-    if (this.known === undefined) return error ?? 'it knows of no cluster';
+    if (this.known === undefined) return error ?? 'it is not part of any cluster';
     const events = this.known.view.history.events.length;
     this.world.log.info({ ...audit(node.id, seed, 'history'), events }, 'received the membership log of the cluster');
     return undefined;

@@ -52,7 +52,7 @@ export class ClusterView {
     return this.#nodes;
   }
 
-  /** HOT PATH. There is a ring as soon as there is a founder. */
+  /** HOT PATH. Returns the ring. Throws if no founding member is known yet. */
   ring(): Ring {
     if (this.#ring === undefined) throw new Error('there is no ring without members');
     return this.#ring;

@@ -22,7 +22,7 @@ import type { NodeId } from '../ring/ring.js';
 import { TEXT_BYTES_MAX } from './limits.js';
 import type { Member } from './membership.js';
 
-/** Append-only: a number never gets another meaning. */
+/** Append-only: never reuse or renumber a code. */
 export const EVENT_KIND = { found: 1, join: 2, leave: 3, forget: 4, gone: 5, replace: 6, update: 7 } as const;
 
 export type EventKind = keyof typeof EVENT_KIND;
@@ -31,7 +31,10 @@ export type EventKind = keyof typeof EVENT_KIND;
 export interface EventId {
   /** µs since 1970, by a hybrid clock. 0 for the founders of the cluster. */
   readonly counter: number;
-  /** 12 hex digits that identify the process which made the event. For a founder: the beginning of its id. */
+  /**
+   * 12 hex digits that identify the process that created the event. A founding event uses the first digits of the node
+   * id.
+   */
   readonly incarnation: string;
 }
 
@@ -101,7 +104,7 @@ export function makeEvent(dot: EventId, by: NodeId, content: EventContent): Memb
 
 /** Decodes an event from a copy of `source`, or returns an error message. */
 export function readEvent(source: Buffer): MembershipEvent | string {
-  if (source.length < BODY_AT) return 'an event is cut off';
+  if (source.length < BODY_AT) return 'an event is truncated';
   const bytes = Buffer.from(source);
   const dot = readDot(bytes, DOT_AT);
   if (!Number.isSafeInteger(dot.counter)) return 'the counter of an event is too high';
@@ -119,13 +122,13 @@ export function readId(bytes: Buffer, at: number): NodeId {
 
 function readContent(kind: EventKind, node: NodeId, body: Buffer): EventContent | string {
   if (kind === 'leave' || kind === 'forget' || kind === 'gone') {
-    return body.length === 0 ? { kind, node } : `a ${kind} is too long`;
+    return body.length === 0 ? { kind, node } : `${kind} event is too long`;
   }
   const read = readMember(node, body);
   if (typeof read === 'string') return read;
   const { member, end } = read;
-  if (kind !== 'replace') return body.length === end ? { kind, node, member } : `a ${kind} is too long`;
-  if (body.length !== end + ID_BYTES) return 'a replace names no node';
+  if (kind !== 'replace') return body.length === end ? { kind, node, member } : `${kind} event is too long`;
+  if (body.length !== end + ID_BYTES) return 'replace event has no valid id for the replaced node';
   return { kind, node, member, replaced: readId(body, end) };
 }
 
@@ -145,7 +148,7 @@ function textBytes(text: string): Buffer {
 function readMember(id: NodeId, body: Buffer): { member: Member; end: number } | string {
   const host = readText(body, TEXTS_AT);
   const zone = host && readText(body, host.end);
-  if (host === undefined || zone === undefined) return 'the address of a node is cut off';
+  if (host === undefined || zone === undefined) return 'the address of a node is truncated';
   const weight = body.readUInt16LE(4);
   if (weight === 0) return 'the weight of a node is 0';
   const member = {

@@ -33,7 +33,10 @@ export class Fold {
 
   constructor(private readonly partitionCount: number) {}
 
-  /** The state after all `events`. Those before the index `changedAt` are the same as in the previous call. */
+  /**
+   * Returns the state after applying all `events`. Events before index `changedAt` must be unchanged since the previous
+   * call.
+   */
   after(events: readonly MembershipEvent[], changedAt: number): Folded {
     while ((this.#snapshots.at(-1)?.count ?? 0) > changedAt) this.#snapshots.pop();
     const start = this.#snapshots.at(-1);
@@ -92,7 +95,7 @@ class Step {
 
   apply(content: EventContent, counter: number): void {
     switch (content.kind) {
-      // A founder that is not among the first events is invalid.
+      // Founding events are valid only at the start of the log.
       case 'found':
         return;
       case 'join':

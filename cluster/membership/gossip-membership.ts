@@ -122,7 +122,7 @@ export class GossipMembership implements ElasticMembership {
   /** Handles `QUERY_KIND.gossip`. */
   readonly respond: QueryResponder = (from, body, reply, address = from) => {
     handleGossip(this.own, { id: from, address }, Buffer.from(body)).then(reply, (error: unknown) => {
-      this.own.logStoreError(error, 'gossip could not be answered');
+      this.own.logStoreError(error, 'failed to respond to gossip');
       reply(Buffer.alloc(0));
     });
   };
@@ -205,7 +205,7 @@ export class GossipMembership implements ElasticMembership {
       const isDown = ({ id }: Member) => id !== this.self.id && !this.#links.isReachable(id);
       await this.#probeSeeds(partner === undefined || this.nodes().some(isDown));
     } catch (error) {
-      this.own.logStoreError(error, 'a round of gossip has failed');
+      this.own.logStoreError(error, 'gossip round failed');
     }
   }
 

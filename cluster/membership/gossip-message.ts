@@ -68,7 +68,7 @@ const delta = { events: listOf(BYTES), ownerships: listOf(BYTES) };
 const dots = listOf(fieldsOf<EventId>({ incarnation: hexOf(INCARNATION_BYTES), counter: U64 }));
 const marks = listOf(fieldsOf<NodeOwnershipVersion>({ node: NODE_ID, version: U64, dirId: hexOf(DIR_ID_BYTES) }));
 
-/** Append-only: a number never gets another meaning. */
+/** Append-only: never reuse or renumber a code. */
 const STEPS = oneOf('step', {
   digest: [1, { ...introduction, history: rawOf(DIGEST_BYTES), events: U32, ownerships: rawOf(DIGEST_BYTES) }],
   same: [2, {}],

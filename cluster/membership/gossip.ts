@@ -51,7 +51,7 @@ export async function exchange(party: GossipParty, other: GossipPeer, send: Send
     party.refused(other, response.text);
     return response.text;
   }
-  if (response.step !== 'lists') return `a digest was answered by '${response.step}'`;
+  if (response.step !== 'lists') return `unexpected response to a gossip digest: '${response.step}'`;
   const own = await party.side();
   const relation = relationOf(own, other.id, response);
   if (relation === 'foreign') {
@@ -66,7 +66,7 @@ export async function exchange(party: GossipParty, other: GossipPeer, send: Send
     party.refused(other, reply.text);
     return reply.text;
   }
-  if (reply.step !== 'parcel') return `a parcel was answered by '${reply.step}'`;
+  if (reply.step !== 'parcel') return `unexpected response to a gossip update: '${reply.step}'`;
   if (relation === 'adopts') return party.adopt(reply, Buffer.from(response.founders), other);
   if (relation === 'same') party.merge(reply, other);
   return undefined;

@@ -308,8 +308,8 @@ export class LocalMembership implements GossipParty {
   }
 
   #eventError({ dot, content }: MembershipEvent): string | undefined {
-    if (content !== undefined && (dot.counter === 0) !== (content.kind === 'found')) return 'its counter is impossible';
-    return dot.counter > COUNTER_MAX ? 'its time is impossible' : undefined;
+    if (content !== undefined && (dot.counter === 0) !== (content.kind === 'found')) return 'invalid event counter';
+    return dot.counter > COUNTER_MAX ? 'timestamp out of range' : undefined;
   }
 
   #readOwnerships(parts: readonly Buffer[], from: GossipPeer): Ownership[] {
@@ -317,7 +317,7 @@ export class LocalMembership implements GossipParty {
       const ownership = readOwnership(bytes, this.#view.partitionCount);
       const isImpossible =
         typeof ownership !== 'string' && ownership.kind === 'declared' && ownership.version > COUNTER_MAX;
-      const error = isImpossible ? 'its time is impossible' : ownership;
+      const error = isImpossible ? 'timestamp out of range' : ownership;
       if (typeof error !== 'string') return [error];
       this.audit.refused('holding', from.id, from.address, error);
       return [];

@@ -97,7 +97,7 @@ export function foundersIdOf(events: readonly MembershipEvent[]): Buffer {
   return hash.digest();
 }
 
-/** The dot of a founder's event. Every node makes the same one. */
+/** Returns the id of a founding event. It is deterministic, so all nodes compute the same id. */
 export function foundingDot(id: NodeId): EventId {
   return { counter: 0, incarnation: id.slice(0, 12) };
 }

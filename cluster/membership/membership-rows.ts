@@ -71,7 +71,7 @@ export class MembershipRows {
     const { from, to } = kindRange(STORAGE_KIND.membership);
     for await (const row of rowsOf(this.store, from, to)) {
       const name = storedKey(row.key);
-      if (row.value.length === 0) log.warn({ row: printable(name) }, 'a row of the membership is damaged');
+      if (row.value.length === 0) log.warn({ row: printable(name) }, 'a membership row is damaged');
       else if (name === 'format') checkFormat(row.value);
       else if (name === 'folder') dirId = row.value.toString('hex');
       else if (name === 'node' && row.value.length === ID_BYTES) node = row.value.toString('hex') as NodeId;
@@ -80,8 +80,7 @@ export class MembershipRows {
         const error = name.startsWith(EVENT_PREFIX)
           ? keep(events, readEvent(row.value))
           : keep(ownerships, readOwnership(row.value, this.partitionCount));
-        if (error !== undefined)
-          log.warn({ row: printable(name), reason: error }, 'a row of the membership is damaged');
+        if (error !== undefined) log.warn({ row: printable(name), reason: error }, 'a membership row is damaged');
       }
     }
     return { dirId: dirId?.length === 2 * DIR_ID_BYTES ? dirId : undefined, node, isJoining, events, ownerships };

@@ -39,7 +39,7 @@ export interface OwnershipVersion {
   readonly dirId: string;
 }
 
-/** 6 random bytes that identify a data folder as long as it exists. */
+/** Length of the random id that permanently identifies a data directory. */
 export const DIR_ID_BYTES = 6;
 const NO_DIR_ID = '0'.repeat(2 * DIR_ID_BYTES);
 const FORMAT = 1;

@@ -48,13 +48,13 @@ export class Peers implements PeerSet {
     this.#removed.push(callback);
   }
 
-  /** Dials all links, and from now on each new one. */
+  /** Connects to all peers, and to any that are added later. */
   start(): void {
     this.#started = true;
     for (const peer of this.#byId.values()) peer.start();
   }
 
-  /** Closes all links, and dials no more. */
+  /** Closes all links and stops reconnecting. */
   stop(): void {
     this.#started = false;
     for (const peer of this.#byId.values()) peer.stop();

@@ -29,7 +29,7 @@ export function peerListError(self: ListedNode, peers: readonly ListedNode[]): s
   for (const peer of peers) {
     const other = ports.get(addressOf(peer));
     if (other !== undefined && other !== peer.port)
-      return `${addressOf(peer)} is named with the ports ${other} and ${peer.port}`;
+      return `${addressOf(peer)} is listed with conflicting ports ${other} and ${peer.port}`;
     ports.set(addressOf(peer), peer.port);
   }
   return peers.length === 0 ? undefined : zoneError(self, peers);
@@ -40,7 +40,7 @@ function zoneError(self: ListedNode, peers: readonly ListedNode[]): string | und
   for (const peer of peers) {
     const zone = peer.zone ?? '';
     const other = zones.get(addressOf(peer)) ?? zone;
-    if (other !== zone) return `${addressOf(peer)} is named with the zones '${other}' and '${zone}'`;
+    if (other !== zone) return `${addressOf(peer)} is listed with conflicting zones '${other}' and '${zone}'`;
     zones.set(addressOf(peer), zone);
   }
   const listed = zones.get(addressOf(self));
@@ -48,7 +48,7 @@ function zoneError(self: ListedNode, peers: readonly ListedNode[]): string | und
   if (listed === undefined && (own !== '' || [...zones.values()].some((zone) => zone !== '')))
     return `a list with zones must name this node too: ${addressOf(self)}`;
   if (listed !== undefined && own !== '' && own !== listed)
-    return `this node is in the zone '${own}', and in '${listed}' by the list`;
+    return `this node is in the zone '${own}', but the peer list says '${listed}'`;
   return undefined;
 }
 

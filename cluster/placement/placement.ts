@@ -28,7 +28,7 @@ import type { Target } from './target.js';
  * ownership changes.
  */
 export interface Placement {
-  /** The primaries, then the receivers, the retiring holders, and the fallbacks. */
+  /** In order: primaries, nodes receiving the partition, former primaries that still hold it, and fallbacks. */
   readonly targets: readonly Target[];
   /** The number of primaries. */
   readonly n: number;
@@ -41,7 +41,7 @@ export interface Placement {
   /** The index of this node in `targets`; -1 if it is not there. */
   readonly ownPosition: number;
   readonly isPrimary: boolean;
-  /** Whether this node is a primary or a receiver, or still holds the keys. */
+  /** Whether this node is a primary, is receiving the partition, or still holds it as a former primary. */
   readonly isOwn: boolean;
   /**
    * Whether the partition is being rebalanced, so that its holders differ from the ring's assignment. Nothing is reaped
@@ -68,7 +68,7 @@ export function roleAt({ n, receivers, written }: Placement, position: number): 
   return position < written ? 'retiring' : 'fallback';
 }
 
-/** Whether the node at this index of `targets` was a holder when the placement was made. */
+/** Whether the node at this index of `targets` held the partition's data when the placement was computed. */
 export function isHolder({ n, receivers, retiring, written, isMoving }: Placement, position: number): boolean {
   const noneHolds = isMoving && receivers === 0 && retiring === 0;
   return !noneHolds && position < written && (position < n || position >= n + receivers);

@@ -30,11 +30,11 @@ export class Routes {
   /** Maps each assignment of nodes to roles to its `Placement.group` number. */
   readonly #groups = new Map<string, number>();
   #ring: Ring;
-  /** Nodes that can be targets: this one, and those with a link. */
+  /** The nodes that requests can be routed to: this node and its peers. */
   #known: readonly NodeId[] = [];
   /** Nodes that are leaving, and so are off the ring, in the order of their ids. */
   #leaving: readonly NodeId[] = [];
-  /** Whether all nodes of the ring can be targets. */
+  /** Whether every node on the ring is in `#known`. */
   #knowsRing = false;
 
   /** After a change of the membership, `peers` must be updated before this object. */

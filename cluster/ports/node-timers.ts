@@ -20,7 +20,7 @@ class Stage {
     return this.#waiting.length === 0;
   }
 
-  /** Work that is added meanwhile waits for the next run. */
+  /** Runs the queued callbacks. Callbacks added during the run wait for the next run. */
   run(): void {
     const due = this.#waiting;
     if (due.length === 0) return;
@@ -44,7 +44,7 @@ let isEnding = false;
 function schedule(): void {
   if (isScheduled) return;
   isScheduled = true;
-  // In the check phase all readable sockets have been read.
+  // By the event loop's check phase, all readable sockets have been read.
   setImmediate(run);
 }
 

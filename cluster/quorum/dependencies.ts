@@ -22,8 +22,9 @@ export interface HintKeeper {
   /** Records that `target` missed a write of this key. Does not wait for the hint to be stored. */
   note(target: NodeId, address: Address): void;
   /**
-   * As `note`, for a fallback of `target`. Returns STORED if the hint is already as durable as requested; otherwise `waiter` is called
-   * when it is. A hint beyond the limits is dropped and counted, but the result is the same, because the object itself stays.
+   * Like `note`, but used when this node is a fallback for `target`. Returns STORED if the hint is already as durable
+   * as requested; otherwise calls `waiter` once it is. A hint over the limits is dropped and counted, but still
+   * reported as stored, because the object itself is kept.
    */
   keep(target: NodeId, address: Address, durability: Durability, waiter: WriteWaiter): StoreResult;
   /** Returns the elements of the collection `owner` that have hints for `target`. */

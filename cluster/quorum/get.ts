@@ -60,7 +60,10 @@ export class GetOperation<T> implements GetHandler, LoadWaiter, Hedgeable {
   #sameMask = 0;
   /** Fallbacks with a lower index were sent a request, or are unreachable. */
   #nextFallback: number;
-  /** By index: a primary's version if it differed from ours. Most gets never need it. */
+  /**
+   * The versions of primaries that differed from the local version, by position in the preference list. Allocated
+   * lazily.
+   */
   #different: (ObjectBytes | null | undefined)[] | undefined;
   #localFailure: Failure | undefined;
   /** The version that this get last read from, or merged into, the local replica. */
@@ -86,7 +89,7 @@ export class GetOperation<T> implements GetHandler, LoadWaiter, Hedgeable {
     this.node.counters.coordinated_gets++;
     const { replica } = this.node;
     const object = replica.peek(this.address);
-    // The get does not wait to load a local replica that would not count.
+    // Skip loading the local replica if it would not count towards R.
     if (object === undefined && replica.serves(this.address.partition)) replica.load(this.address, this);
     else this.#readOthers(object ?? null, this.#startedUs);
   }
@@ -104,7 +107,7 @@ export class GetOperation<T> implements GetHandler, LoadWaiter, Hedgeable {
 
   late(peer: Peer): void {
     if (this.#finished || (this.#endedMask & bitOf(this.#positionOf(peer))) !== 0) return;
-    // Fallbacks only replace primaries: N nodes in all.
+    // Fallbacks only replace primaries, so read at most N nodes in total.
     if (this.#tally.attainable >= this.placement.n) return;
     if (this.#queryNext(this.node.world.clock.monotonicUs())) this.node.counters.hedged_reads++;
     this.#advance();
@@ -321,7 +324,9 @@ export class GetOperation<T> implements GetHandler, LoadWaiter, Hedgeable {
   }
 }
 
-/** The bit for an index in the masks. None for higher indexes, which only fallbacks have. */
+/**
+ * Returns the mask bit for a position in the preference list, or 0 from position 31 on, where there are only fallbacks.
+ */
 function bitOf(position: number): number {
   return position < 31 ? 1 << position : 0;
 }

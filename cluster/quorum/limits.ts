@@ -30,7 +30,7 @@ export const WRITE_BYTES_IN_FLIGHT_MAX = 2 * BATCH_BYTES_MAX;
  * memory.
  */
 export const WRITE_SHARE_MAX = (DIRTY_SHARE_MAX - PINNED_SHARE_MAX) / 3;
-/** This many bytes, or one write of any size, are always allowed. */
+/** Lower bound of the limit on write bytes in flight. A single write of any size is always allowed. */
 export const WRITE_BYTES_IN_FLIGHT_MIN = 1024 * 1024;
 /**
  * The in-flight limit is multiplied by WRITE_LIMIT_BACKOFF when a write takes more than this fraction of the request

@@ -62,7 +62,9 @@ export function asPartialWrite(failure: Failure): Failure {
   }
 }
 
-/** Chooses which of two failures to report: one that may have written, or else one that names what is wrong with a store. */
+/**
+ * Chooses which of two failures to report. Prefers one after which data may have been written, then a store failure.
+ */
 export function moreInformative(first: Failure, second: Failure): Failure {
   const weight = (failure: Failure): number => (mayHaveWritten(failure) ? 2 : failure.code === 'StoreFailed' ? 1 : 0);
   return weight(second) > weight(first) ? second : first;

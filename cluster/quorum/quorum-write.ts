@@ -60,7 +60,7 @@ export class QuorumWrite implements PutHandler, WriteWaiter, LoadWaiter {
   #fallbacks: Fallbacks | undefined;
   #finished = false;
 
-  /** Several rows must be a group (see `replicate.ts`). */
+  /** All `rows` must have the same replicas and settings (see `replicate.ts`). */
   constructor(
     private readonly node: WriteDependencies,
     private readonly rows: readonly RowPut[],
@@ -235,7 +235,7 @@ export class QuorumWrite implements PutHandler, WriteWaiter, LoadWaiter {
     this.#sent = true;
     this.#generation = this.node.writes.track();
     const { targets, n, written, isOwn } = this.placement;
-    // The local replica's response is expected already.
+    // The tally already includes the pending local response.
     this.#tally.expect(isOwn ? written - 1 : written);
     if (written > n) this.#tally.awaitTransitional(countReachable(targets, n, written));
     for (let position = 0; position < written; position++) {
@@ -275,7 +275,7 @@ export class QuorumWrite implements PutHandler, WriteWaiter, LoadWaiter {
     return true;
   }
 
-  /** Whether the node is a receiver or a retiring holder. */
+  /** Whether the node is receiving the partition, or is a former primary that still holds it. */
   #isTransitional(id: NodeId): boolean {
     const { targets, n, written } = this.placement;
     for (let position = n; position < written; position++) if (targets[position]?.id === id) return true;

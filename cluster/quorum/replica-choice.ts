@@ -9,7 +9,6 @@ import type { Peer } from '../wire/peer.js';
 
 /** Response times below this count as equal, so that queue length decides. */
 const EQUAL_UNDER_US = 1000;
-/** Higher than any rank. */
 const HIGHEST = Number.POSITIVE_INFINITY;
 /** A replica that is skipped is probed again after this time, because it may have become fast. */
 export const PROBE_INTERVAL_US = 500_000;

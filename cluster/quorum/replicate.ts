@@ -58,7 +58,7 @@ export function replicateSeparately(
   for (const row of rows) replicate(node, [row], policy, ended);
 }
 
-/** Whether the rows would be written in one step. */
+/** Whether the rows would be replicated as a single atomic write. */
 export function formOneWrite(node: WriteDependencies, rows: readonly RowPut[]): boolean {
   const [group, ...others] = groupsOf(node, rows);
   return others.length === 0 && (rows.length === 1 || group?.isOneWrite === true);

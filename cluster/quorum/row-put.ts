@@ -58,7 +58,7 @@ export function finalRow(address: Address, final: ObjectBytes): RowPut {
   return { address, context: undefined, written: [], final };
 }
 
-/** `sum` plus the bytes that the row writes. */
+/** Reducer that adds the size of the row's values to `sum`. */
 export function addValueBytes(sum: number, { written, final }: RowPut): number {
   let bytes = sum + (final?.length ?? 0);
   for (const { value } of written) bytes += value.length;

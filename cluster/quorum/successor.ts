@@ -66,14 +66,16 @@ export function successorOf(
   return encodeObject(capped);
 }
 
-/** The counter of a value that counts as written `us` µs ago, but after `current`. Only primaries backdate. */
+/**
+ * Returns a counter that dates a write `us` µs in the past, but still after `current`. Only primaries backdate writes.
+ */
 export function backdatedCounter(
   { hybridClock, replica }: VersioningDependencies,
   { db }: Address,
   current: ObjectBytes | null,
   us: number,
 ): number {
-  // The counter after the current one is left free for this (`hybrid-clock.ts`).
+  // The hybrid clock reserves `before + 1` for backdated writes (see `hybrid-clock.ts`).
   const before = current === null ? replica.flushedUpTo(db) : highestCounter(current);
   return Math.max(before + 1, hybridClock.next() - us);
 }

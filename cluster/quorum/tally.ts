@@ -32,7 +32,7 @@ export class Tally {
     return this.#regular + this.#transitional;
   }
 
-  /** The most successes that primaries and fallbacks can still reach without a further request. */
+  /** The maximum number of successes from primaries and fallbacks if no more requests are sent. */
   get attainable(): number {
     return this.#regular + this.#outstanding;
   }

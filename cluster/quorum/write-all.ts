@@ -28,7 +28,10 @@ export interface FinalRow {
  */
 export type WriteScope = 'key' | 'led' | 'whole' | 'part';
 
-/** Where the rows are. `local`: every read at this node includes them. `elsewhere`: other replicas may have what this one lacks. */
+/**
+ * How far a write got. `local`: all reads on this node see the rows. `elsewhere`: other replicas may have rows that the
+ * local replica lacks.
+ */
 export type WriteProgress = 'nowhere' | 'local' | 'elsewhere';
 
 type Done = (failure: Failure | undefined) => void;

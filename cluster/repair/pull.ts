@@ -36,7 +36,7 @@ export interface PulledRow {
 
 export interface PulledPage {
   readonly rows: readonly PulledRow[];
-  /** The next page begins after this. Undefined if this was the last one. */
+  /** Cursor for the next page, or undefined on the last page. */
   readonly next: KeyCursor | undefined;
 }
 

@@ -22,7 +22,7 @@ export async function loadRow<T>(store: Store, name: string, decode: (row: Buffe
   const row = await readRow(store, rowKey(name));
   if (row === undefined) return undefined;
   const state = decode(row);
-  if (state === undefined) throw new StoreError(`the row of the ${name} is damaged`);
+  if (state === undefined) throw new StoreError(`the stored ${name} row is damaged`);
   return state;
 }
 

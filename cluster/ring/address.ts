@@ -23,7 +23,7 @@ const INTERNED_COUNT = 1024;
 /** The cache of `Address.intern`, indexed by key hash. */
 const interned = new Array<Address | undefined>(INTERNED_COUNT).fill(undefined);
 let internedPartitionCount = 0;
-/** Starts every name that is not just the key. */
+/** Prefix of every address name that includes a database number (see `addressName`). */
 const ESCAPE = '\0';
 
 export class Address {
@@ -156,7 +156,7 @@ function elementKey(owner: string, name: string): string {
   return String.fromCharCode(length >>> 16, (length >>> 8) & 0xff, length & 0xff) + owner + name;
 }
 
-/** Where the name starts in the key of an element. */
+/** Returns the offset of the element name within an element row's key. */
 export function nameAt(key: string): number {
   return OWNER_LENGTH_BYTES + ((key.charCodeAt(0) << 16) | (key.charCodeAt(1) << 8) | key.charCodeAt(2));
 }

@@ -77,7 +77,7 @@ function goesBefore(one: ZoneQueue, other: ZoneQueue, surplus: (number: number) 
   return (surplus(b) - surplus(a) || one.tokens / one.weight - other.tokens / other.weight || a - b) < 0;
 }
 
-/** Webster's quotient of a node for its next token. */
+/** A node's priority for its next token under Webster's apportionment method. */
 function quotient(tokens: number, weight: number): number {
   return (tokens + 0.5) / weight;
 }

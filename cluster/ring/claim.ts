@@ -74,7 +74,7 @@ function reassign(ring: Int32Array, due: readonly number[], held: readonly numbe
     moves++;
   }
   for (const [taker, wanted] of lacking.entries()) {
-    // The new tokens should be spread evenly over the ring, so each search starts where an even spread has the token.
+    // Start each search at the token's ideal position, so that the new tokens are spread evenly over the ring.
     const offset = Math.floor((taker * ring.length) / due.length);
     for (let k = 0; k < wanted; k++) {
       const ideal = (offset + Math.floor((k * ring.length) / wanted)) % ring.length;
@@ -92,7 +92,9 @@ function reassign(ring: Int32Array, due: readonly number[], held: readonly numbe
   return moves;
 }
 
-/** Of the nodes that lack tokens, the one that fits best at the partition. If several do, the one that lacks most. */
+/**
+ * Returns the best node for the partition among those that still need tokens. Ties go to the node that needs the most.
+ */
 function bestTaker(ring: Int32Array, partition: number, lacking: readonly number[], spacing: Spacing): number {
   let best = FREE;
   let bestPenalty = Number.POSITIVE_INFINITY;

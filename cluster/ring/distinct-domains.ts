@@ -18,7 +18,10 @@ export function maxDistinctDomains(walk: readonly number[], zones: Int32Array, h
     else known.push(node);
   }
   const holders = new Map<number, number>();
-  /** Finds a host for the zone. If another zone has that host, it must find a new one. */
+  /**
+   * Augmenting step of a bipartite matching: assigns a host to the zone, and reassigns any zone that already has that
+   * host.
+   */
   const augment = (zone: number, visited: Set<number>): boolean => {
     for (const node of ofZone.get(zone) ?? []) {
       const host = hosts[node] ?? 0;

@@ -43,7 +43,7 @@ class Search {
     this.#movesLeft = extraMovesMax;
   }
 
-  /** @returns whether anything was exchanged */
+  /** Runs one optimisation pass. Returns whether any tokens were swapped. */
   round(): boolean {
     let improved = false;
     let moved = this.#all.filter((position) => this.#moved(position) === 1);

@@ -91,7 +91,9 @@ class Pool {
     return best;
   }
 
-  /** Negative if `one` has more members of its zone left than `other`; or as many, and more of its host. */
+  /**
+   * Comparator that puts first the node whose zone has more unplaced nodes. Ties go to the node whose host has more.
+   */
   #fewerLeft(one: number, other: number): number {
     return (
       (this.#leftOfZone[this.#zones[other] ?? 0] ?? 0) - (this.#leftOfZone[this.#zones[one] ?? 0] ?? 0) ||

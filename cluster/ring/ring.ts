@@ -109,7 +109,7 @@ export class Ring {
     return [...visited, ...this.#tokenless.slice(rotation), ...this.#tokenless.slice(0, rotation)];
   }
 
-  /** The first `count` nodes that the walk meets. */
+  /** Returns the first `count` distinct nodes found by walking the ring from the partition. */
   #walkPrefix(partition: Partition, count: number): number[] {
     const visited: number[] = [];
     const seen = new Uint8Array(this.#ids.length);

@@ -44,8 +44,8 @@ export class ZoneSpread {
   }
 
   /**
-   * The first `count` nodes of the order, from only the beginning of a walk. Undefined if the beginning is too short
-   * for that.
+   * Computes the first `count` nodes of the preference list from a prefix of the ring walk. Returns undefined if the
+   * prefix is not enough to determine them.
    */
   firstOf(beginning: readonly number[], count: number): readonly number[] | undefined {
     if (this.#isCrossed) return undefined;

@@ -21,7 +21,7 @@ export class ClientUpdates {
 
   constructor(private readonly batcher: RequestBatcher) {}
 
-  /** As `Keys.modify`. */
+  /** See `Keys.modify`. */
   modify<T>(address: Address, change: Update, state: T, done: ModifyDone<T>): void {
     if (this.order.isWritable(orderingKey(address)) || !this.#deferIfBusy(address, change, state, done))
       this.#sendUpdate(address, change, state, done);
@@ -62,7 +62,7 @@ export class ClientUpdates {
     });
   }
 
-  /** As `Keys.command`. */
+  /** See `Keys.command`. */
   command(address: Address, request: CommandRequest, done: CommandDone, read: LargeRead | undefined): void {
     const { order } = this;
     const isNext = read?.isContinuation === true;
@@ -93,7 +93,7 @@ export class ClientUpdates {
 /** Commands on one key that a client pipelines behind an in-flight request. The last reply releases the key. */
 class CommandBatch {
   readonly commands: ClientCommand[] = [];
-  /** As for `RequestBatcher.commands`. */
+  /** Whether this is a single read whose reply may be shared with other clients. */
   isShared = false;
   #unanswered = 0;
 

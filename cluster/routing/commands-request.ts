@@ -34,7 +34,7 @@ export interface ClientCommand {
 export class CommandsRequest extends LeaderRequest {
   #commands: readonly ClientCommand[];
   readonly #onEnd: (() => void) | undefined;
-  /** For a single read: the commands of other clients that get the same answer. */
+  /** Identical reads from other clients that share this read's reply. */
   #sharers: ClientCommand[] | undefined;
   #change: OperationUpdate | undefined;
   /** The replies, if the commands ran on this node. */
@@ -48,7 +48,7 @@ export class CommandsRequest extends LeaderRequest {
 
   /** Returns false if the request would exceed the command limit. */
   tryAdd(commands: readonly ClientCommand[]): boolean {
-    assert(this.acceptedAt === 0, 'commands join a request that was sent');
+    assert(this.acceptedAt === 0, 'cannot add commands to a request that was already sent');
     if (this.#commands.length + commands.length > COMMANDS_PER_REQUEST_MAX) return false;
     this.#commands = this.#commands.concat(commands);
     return true;
@@ -56,7 +56,7 @@ export class CommandsRequest extends LeaderRequest {
 
   /** Adds identical reads that share the reply of this request's single command. */
   share(commands: readonly ClientCommand[]): void {
-    assert(this.acceptedAt === 0, 'a read shares an answer that was requested before it');
+    assert(this.acceptedAt === 0, 'a read cannot share the reply to a request that was already sent');
     this.#sharers ??= [];
     this.#sharers.push(...commands);
   }

@@ -6,7 +6,7 @@ import type { DeadlineTracker } from '../wire/forward-stamp.js';
 import type { DeferredReplies } from './deferred-replies.js';
 import type { OpenRequests } from './open-requests.js';
 
-/** Times and identity for the requests that nodes forward to each other. */
+/** Deadline settings and sender identity for forwarded requests. */
 export interface Forwarding {
   /** A random id for this process. */
   readonly process: number;

@@ -51,11 +51,11 @@ export interface Modification extends Accepted {
   readonly change: Update;
   /** Whether an earlier attempt may already have run. */
   readonly isRetry: boolean;
-  /** Set if the origin may ask for its outcome. */
+  /** Set if the origin node may query the request's outcome later. */
   readonly ticket?: Ticket | undefined;
 }
 
-/** The result. `object` is there if the operation succeeded and the key holds something. */
+/** The result of a forwarded request. `object` is set if the request succeeded and the key has a stored object. */
 export interface ForwardedReply {
   readonly failure: Failure | undefined;
   readonly applied: boolean;
@@ -65,7 +65,7 @@ export interface ForwardedReply {
   readonly isWritten?: boolean;
 }
 
-/** A reply that says only whether something has failed. */
+/** Builds a reply that carries only success or failure. */
 export function bareReply(failure: Failure | undefined): ForwardedReply {
   return { failure, applied: false, previous: undefined, object: undefined };
 }
@@ -77,7 +77,7 @@ const FIELDS_BYTES = 128;
 // Request kinds are part of the wire format. Updates use 0x43 to 0x47, and 2 to 8 must not be reused.
 const KIND_GET = 0x01;
 const KIND_PUT = 0x42;
-/** Added to the kind of a change that another node may have run already. */
+/** Flag in the kind byte that marks an update that another node may already have run. */
 const RETRY = 0x80;
 const APPLIED_AND_WRITTEN = 2;
 const SEEN = 0x20;
@@ -103,7 +103,7 @@ export function encodeRequest(request: ForwardedRequest, partitionCount: number,
   return writer.finish();
 }
 
-/** Appends a change to the body of a FORWARD_TOGETHER. */
+/** Appends an update request to the body of a FORWARD_TOGETHER frame. */
 export function appendRequest(writer: FieldWriter, request: Modification, partitionCount: number): void {
   const at = writer.u32(0).length;
   writeRequest(writer, request, partitionCount);

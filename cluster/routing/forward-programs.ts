@@ -1,4 +1,4 @@
-/** HOT PATH. Sends programs to the leader of their keys, in one message. */
+/** HOT PATH. Forwards programs (multi-key jobs such as scripts) to the leader of their keys, in one message. */
 
 import { FieldWriter, tryDecode } from '../bytes/byte-fields.js';
 import { decode } from '../bytes/codecs.js';
@@ -22,7 +22,10 @@ import { NO_REPLY, PROGRAMS, type ProgramResult, programResults } from './progra
 const UNKNOWN: Failure = { code: 'OutcomeUnknown', reason: 'the leader of its keys has not confirmed the commit' };
 const MEMORY = Buffer.allocUnsafeSlow(REPLY_BUFFER_BYTES);
 
-/** Ends the jobs, except those that have had no effect and may run at this node. Never rejects. */
+/**
+ * Forwards the jobs and completes them. Jobs that had no effect at the leader are left pending, so that they can run
+ * locally. Never rejects.
+ */
 export async function forwardPrograms(
   node: RoutingDependencies,
   leader: Peer,
@@ -53,7 +56,8 @@ export async function forwardPrograms(
     outcomes = await Promise.all(
       outcomes.map((it, at) => (it === 'unknown' ? openRequests.outcomeOf(tickets[at]) : it)),
     );
-    // A batch without writes leaves no receipts. Its jobs must not run again after later jobs of their client.
+    // A read-only batch leaves no receipts, so its jobs appear not to have run. They must not be rerun after later jobs
+    // from the same client.
     const isRun = (job: ProgramJob): boolean => outcomes[jobs.indexOf(job)] !== 'not run';
     for (const sequence of byClientAndKeys(jobs))
       for (const job of sequence.slice(0, sequence.findLastIndex(isRun) + 1)) if (!isRun(job)) job.end(LEADER_GONE);
@@ -64,7 +68,8 @@ export async function forwardPrograms(
     quorum.counters.transactions_sent++;
     jobs[at].end(outcome !== 'unknown' && jobs[at].forwardable?.acceptReply(outcome) ? undefined : UNKNOWN);
   }
-  // Running them here takes remote locks, which would make a slow leader decline even more.
+  // Prefer forwarding declined jobs again. Running them here takes remote locks, which would make a slow leader decline
+  // even more jobs.
   const left = jobs.filter(({ state }) => state !== 'ended');
   const mayOffer = results.length > 0 && offers < PROGRAM_OFFERS_MAX && results.every((it) => it.status !== 'unsuited');
   if (left.length > 0 && mayOffer && leader.reachable()) await forwardPrograms(node, leader, left, offers + 1);
@@ -74,7 +79,8 @@ function readResults({ quorum }: RoutingDependencies, body: Buffer): readonly Pr
   const response = tryDecode(() => decode(programResults(quorum.routes.partitionCount), body));
   if (response !== undefined && !rejectsCounter(quorum, response.counter, 'a forwarded script')) {
     quorum.hybridClock.observe(response.counter);
-    // The batch may reach this replica later, and the client's next plain put must replace what it has written.
+    // Merge the rows now. Replication may reach this node later, and the client's next plain put must supersede these
+    // writes.
     for (const { address, object } of response.rows)
       if (isPrimary(quorum, address)) quorum.replica.merge(address, object, BUFFER, IGNORE_RESULT);
   }

@@ -29,7 +29,7 @@ export class ForwardOperation extends RoutedRequest implements Hedgeable {
   readonly #done: (reply: ForwardedReply) => void;
   readonly #tried: Target[] = [];
   readonly #request: GetOrPut;
-  /** Coordinators that have not answered yet. There are two if the first was late with a get. */
+  /** Number of coordinators that have not responded yet. It is 2 for a hedged get. */
   #inFlight = 0;
   #isEnded = false;
   /** The number of passes over the list of coordinators. */
@@ -62,7 +62,7 @@ export class ForwardOperation extends RoutedRequest implements Hedgeable {
     this.start();
   }
 
-  /** If the coordinator is late with a get, another primary runs it too, and the first answer counts. */
+  /** Hedges a slow get by also sending it to another primary. The first response wins. */
   late(peer: Peer): void {
     if (this.#isEnded || this.#inFlight !== 1) return;
     // The late peer has already declined or failed, and its replacement has its own deadline.
@@ -97,7 +97,10 @@ export class ForwardOperation extends RoutedRequest implements Hedgeable {
     this.#done(reply);
   }
 
-  /** The next coordinator. After a stall all may have declined the request as late, so they are tried again. */
+  /**
+   * Returns the next coordinator to try. After a stall, all candidates may have declined the request as expired, so
+   * they are retried.
+   */
   #next(): Target | undefined {
     const target = coordinatorOf(this.node.quorum, this.address, this.#tried);
     if (target !== undefined || this.failure !== undefined || this.#rounds >= ROUNDS_MAX) return target;
@@ -139,7 +142,7 @@ function anyPrimaryMayCoordinate({ keyspaces }: QuorumDependencies, address: Add
   return r + w > n;
 }
 
-/** The primary that will probably answer first, if the first one of the list is late. */
+/** If the first primary is slow, returns the primary that is expected to respond fastest. */
 function fasterPrimary(node: QuorumDependencies, address: Address): Target | undefined {
   if (!anyPrimaryMayCoordinate(node, address)) return undefined;
   const placement = placementOf(node, address);

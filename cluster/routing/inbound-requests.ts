@@ -1,4 +1,4 @@
-/** HOT PATH. Serves all requests of peers: those to this replica, the forwarded ones, and queries. */
+/** HOT PATH. Serves all requests from peers: replica reads and writes, forwarded requests, and queries. */
 
 import { MalformedFields } from '../bytes/byte-fields.js';
 import { NOT_LEADER } from '../executor/locked-key.js';
@@ -52,7 +52,10 @@ export class InboundRequests extends ReplicaRequests implements PeerRequests {
     this.#queries.dispatch(from.peerId, body, (reply) => from.replyForward(requestId, reply), from.remoteAddress);
   }
 
-  /** Starts the `count` requests that follow the stamp of `body`. Each is answered by itself, so none waits for another. */
+  /**
+   * Starts the `count` requests that follow the deadline stamp in `body`. Each gets its own response, so none waits for
+   * another.
+   */
   #receive(from: Inbound, firstId: number, count: number, body: Buffer, decode: Decode): void {
     const { replica, routes, world } = this.#node.quorum;
     const stamp = decodeStamp(body);
@@ -112,7 +115,10 @@ export class InboundRequests extends ReplicaRequests implements PeerRequests {
   }
 }
 
-/** In a reply, a store failure means that something may be written. One that has written nothing becomes a failed quorum. */
+/**
+ * On the wire, a store failure implies that data may have been written. If nothing was written, report a failed quorum
+ * instead.
+ */
 function toWireFailure(failure: Failure, w: number): Failure {
   if (failure.code !== 'StoreFailed' || !isRetryable(failure)) return failure;
   return { code: 'WriteQuorumNotMet', answered: 0, needed: isDiskFull(failure) ? 0 : w, attempted: false };

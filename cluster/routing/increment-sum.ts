@@ -8,7 +8,7 @@ import type { Increment } from '../updates/increment.js';
 import type { ObjectBytes } from '../versioning/codec.js';
 import { INCREMENTS_SUMMED_MAX } from './limits.js';
 
-/** Receives the new value, and the object after all increments of the sum. */
+/** Receives the value after this increment, and the object after all the combined increments. */
 export type IncrementDone = (
   failure: Failure | undefined,
   applied: boolean,
@@ -20,7 +20,7 @@ export type IncrementDone = (
 const SUM_MAX = BigInt(Number.MAX_SAFE_INTEGER);
 
 export class IncrementSum {
-  /** All increments as one change. */
+  /** All increments combined into one update. */
   change: Increment;
   readonly #parts: { readonly change: Increment; readonly answer: IncrementDone }[];
 

@@ -75,7 +75,7 @@ export abstract class LeaderRequest extends RoutedRequest implements Modificatio
     this.ticket = undefined;
   }
 
-  /** Finds out the outcome of the last transmission. Calls `unknown` if that is not possible. */
+  /** Queries the outcome of the last attempt. Calls `unknown` if it cannot be determined. */
   protected recover(unknown: () => void): void {
     const { ticket } = this;
     this.ticket = undefined;
@@ -146,17 +146,18 @@ export abstract class LeaderRequest extends RoutedRequest implements Modificatio
 
   forwardReplied(peer: Peer, body: Buffer): void {
     const { quorum } = this.node;
-    // The answers of commands are only used during this call, so long ones need no copy.
+    // Command replies are used only during this call, so large ones need not be copied.
     const isKept = body.length <= REPLY_OBJECT_BYTES_MAX || !isCommand(this.change);
     const reply = this.readReply(peer, isKept ? copyOf(body) : body);
     this.repliedBy = peer;
     const { object } = reply;
     const isUsable = object !== undefined && !rejectsCounter(quorum, highestCounter(object), 'a forwarded change');
-    // W other replicas may have the object before this one, and the client's next plain put must replace it.
+    // Merge the object now. The write may reach W replicas before this one, and the client's next plain put must
+    // supersede it.
     if (isUsable && isPrimary(quorum, this.address)) quorum.replica.merge(this.address, object, BUFFER, IGNORE_RESULT);
     if (reply.failure !== undefined && mayHaveWritten(reply.failure)) this.recover(() => this.answered(reply, false));
     else {
-      // Answers that have to be fetched can still be lost.
+      // Keep the ticket open if the reply must be fetched separately, because it can still be lost.
       if (reply.previous === undefined || !isCommand(this.change) || !isReplyHandle(reply.previous)) this.closeTicket();
       this.answered(reply, false);
     }
@@ -176,7 +177,7 @@ export abstract class LeaderRequest extends RoutedRequest implements Modificatio
     else super.answered(failure && isDiskFull(failure) ? bareReply(DISK_FULL) : reply, isHere);
   }
 
-  /** Tries again shortly, unless it has done so for `limitMs`. */
+  /** Retries after a short delay, unless the request has already been retrying for `limitMs`. */
   #retryLater(limitMs: number, refusal?: Failure): void {
     const { clock, timers } = this.node.quorum.world;
     const nowUs = clock.monotonicUs();

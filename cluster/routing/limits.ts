@@ -13,10 +13,15 @@ export const PUT_DEADLINE_MS_MIN = 20;
 /** How many of its last written keys a session remembers for `WAIT`. */
 export const LAST_WRITES_MAX = 32;
 
-/** Maximum requests in a frame to a leader. It takes no more once it has this many bytes; a longer request travels alone. */
+/**
+ * Maximum requests per frame to a leader, and the size at which a frame is full. A larger request gets its own frame.
+ */
 export const FRAME_REQUESTS_MAX = 512;
 export const FRAME_BYTES_FULL = 64 * 1024;
-/** Maximum commands in one request, and maximum requests in flight per key: the second travels while the leader runs the first. */
+/**
+ * Maximum commands per request, and maximum requests in flight per key. With two, one can be in transit while the
+ * leader runs the other.
+ */
 export const COMMANDS_PER_REQUEST_MAX = 256;
 export const REQUESTS_IN_FLIGHT_MAX = 2;
 /** Maximum increments combined into one update. They fail together. */
@@ -29,7 +34,7 @@ export const INCREMENTS_SUMMED_MAX = 128;
 export const LEADER_WAIT_MS_MAX = 4_000;
 export const LEADER_CHECK_MS = 5;
 export const NO_QUORUM_WAIT_MS = 100;
-/** A request for a busy key is sent again after this pause, for at most this long. */
+/** Retry interval and total retry time for a request on a busy key. */
 export const RESEND_MS = 100;
 export const RESEND_MS_MAX = 60_000;
 /** How long an origin waits for a reachable node to report the outcome of a request. */

@@ -13,7 +13,7 @@ import type { Peer } from '../wire/peer.js';
 import { QUERY_KIND } from '../wire/queries.js';
 import { OUTCOME_MS_MAX } from './limits.js';
 
-/** One transmission of a request. Its owner sets `isClosed` once it no longer needs the outcome. */
+/** One attempt to forward a request. The sender sets `isClosed` once it no longer needs the outcome. */
 export interface OpenTicket extends Ticket {
   readonly leader: Peer;
   /** The key by which the request was routed. */
@@ -56,7 +56,10 @@ export class OpenRequests {
     return ticket;
   }
 
-  /** Asks the leader, and if that does not know, every other member: any of them may have been a fallback. Closes the ticket. Never rejects. */
+  /**
+   * Queries the leader for a request's outcome. If the leader does not know, queries all other members, since any may
+   * have been a fallback. Closes the ticket. Never rejects.
+   */
   async outcomeOf(ticket: OpenTicket): Promise<RequestOutcome> {
     let outcome = await this.reportOf(ticket.leader, ticket);
     if (outcome === 'unknown' && hasWitness(this.quorum, ticket.address)) {

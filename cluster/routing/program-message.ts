@@ -1,4 +1,4 @@
-/** The body of `QUERY_KIND.programs` after its stamp, and the response. */
+/** Codecs for the `QUERY_KIND.programs` request (the part after the deadline stamp) and its response. */
 
 import { BYTES, enumOf, FLAG, fieldsOf, listOf, U8, U64, type ValueOf } from '../bytes/codecs.js';
 import { OBJECT, withAddresses } from '../wire/row-fields.js';

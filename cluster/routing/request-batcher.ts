@@ -20,7 +20,7 @@ import { FRAME_BYTES_FULL, FRAME_REQUESTS_MAX, REQUESTS_IN_FLIGHT_MAX } from './
 const READ = '\u0100';
 const FRAME_BYTES_EXPECTED = 1024;
 
-/** The commands for one key, or the identical reads of it. */
+/** Queues either the commands on one key, or identical reads that share a reply. */
 interface CommandQueue {
   readonly name: string;
   readonly waiting: CommandsRequest[];
@@ -56,7 +56,8 @@ export class RequestBatcher implements Transport {
       if (queue.waiting.length === 0) this.#enqueue(queue, address, commands);
       else queue.waiting[0].share(commands);
     } else if (commands.some(({ onlyReads }) => onlyReads) || isLeader(this.node.quorum, address)) {
-      // The answers of reads may be long, and should hold up no others. The local executor batches by itself.
+      // Skip batching: read replies may be large and should not delay other requests, and the local executor does its
+      // own batching.
       new CommandsRequest(this, address, commands).start();
     } else {
       const queue = this.#queueOf(name);

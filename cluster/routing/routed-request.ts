@@ -95,7 +95,10 @@ export abstract class RoutedRequest implements QueryHandler {
     this.start();
   }
 
-  /** If an earlier run may have taken effect, a last run without effect does not prove that nothing was written. */
+  /**
+   * Fails the request. If an earlier attempt may have written, its failure is reported, because `last` could wrongly
+   * claim that nothing was written.
+   */
   protected fail(last = this.failure ?? noQuorum(this.node.quorum, this.address, this.onlyReads)): void {
     this.#end(bareReply(this.isRetry ? this.failure : last));
   }

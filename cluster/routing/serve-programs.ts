@@ -32,7 +32,10 @@ export interface ReceivedProgram {
 /** Returns undefined if this node cannot run the program. */
 export type ProgramDecoder = (request: Buffer) => ReceivedProgram | undefined;
 
-/** A client within one message. Once one of its jobs has failed, no other starts, so the origin can run them in order. */
+/**
+ * Per-client state for one forwarded message. Once a job fails, the client's remaining jobs do not start, so the origin
+ * node can run them in order.
+ */
 class RemoteClient implements JobClient {
   uncommittedJobs = 0;
   hasFailed = false;
@@ -62,7 +65,7 @@ class ReceivedJob extends Job implements ProgramResult {
   }
 
   override declines({ needsOwnBatch, missing }: Tx, batch: Batch): boolean {
-    // Only a commit at one leader carries receipts.
+    // Receipts are recorded only for commits that involve a single leader.
     if (this.client.hasFailed || batch.remote !== undefined) return true;
     const reply = this.program?.takeReply();
     const keys = missing.length === 0 ? undefined : [...this.keys, ...missing.map(toRead)];
@@ -72,7 +75,7 @@ class ReceivedJob extends Job implements ProgramResult {
     return this.status === 'unsuited';
   }
 
-  /** Adds the short strings and tombstones that its batch has committed under its keys. */
+  /** Adds to `rows` the small strings and tombstones that were committed for this job's keys. */
   addRows(rows: Map<string, FinalRow>): void {
     if (this.status !== 'committed') return;
     for (const { address } of this.keys) {

@@ -47,7 +47,7 @@ export function coordinate(
     new GetOperation(quorum, address, undefined, done).start();
     return;
   }
-  // The write must get a higher counter than the moment at which it was requested.
+  // The write's counter must be later than the hybrid time at which the request was accepted.
   quorum.hybridClock.observe(request.acceptedAt);
   if (table.waits(address, () => coordinate(node, request, respond, notAfterUs))) return;
   const row = { address, context: request.context, written: [request.written] };
@@ -56,7 +56,7 @@ export function coordinate(
   );
 }
 
-/** `notAfterUs` and `origin` are given for the request of another node. */
+/** Runs a request as the key's leader. `notAfterUs` and `origin` are set only for forwarded requests. */
 export function runAtLeader(
   node: RoutingDependencies,
   request: Modification,

@@ -116,7 +116,7 @@ export class Session implements Keys, JobClient {
     return Address.of(db, key, this.#node.routes.partitionCount);
   }
 
-  /** Whether this node is the whole cluster, so that a job can lock further keys like this one without waiting. */
+  /** Whether a job can lock this key without waiting, which holds for non-strict keys in a single-node cluster. */
   locksImmediately(address: Address): boolean {
     return placementOf(this.#node, address).targets.length === 1 && !this.#isStrict(address);
   }
@@ -392,7 +392,8 @@ export class Session implements Keys, JobClient {
       order.beginTransaction(held, executor.submitProgram(job, after));
     const unloaded = isStrict ? [] : job.keys.filter(({ address }) => this.#mayWaitUnsent(address));
     const position = unloaded.length > 0 ? undefined : order.positionAfter(held);
-    // If it queued behind earlier jobs, so would all later ones, and a busy client would never return to the tick's batch.
+    // Wait and retry the fast path instead of queueing. If this job queued, all later ones would too, and a busy client
+    // would never get back to the per-tick batch.
     const retries = mayRunNow && !isFree && wanted.length > 0;
     if (position !== undefined && !retries) {
       submit(position === 'anywhere' ? undefined : position);

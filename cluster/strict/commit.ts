@@ -46,14 +46,17 @@ import { groupOf, noMajority, type StrictNode } from './strict-node.js';
 
 const TOO_LARGE: Failure = {
   code: 'Refused',
-  reason: `a transaction on strict keys may write ${PREPARE_BYTES_MAX} bytes`,
+  reason: `a transaction on strict keys may write at most ${PREPARE_BYTES_MAX} bytes`,
 };
 const DISKS_FULL: Failure = {
   code: 'StoreFailed',
-  reason: 'ENOSPC: the disks of the voters are nearly full, and take only deletions',
+  reason: 'ENOSPC: the disks of the voters are nearly full, and only deletions are accepted',
   wroteNothing: true,
 };
-const OUTCOME_UNKNOWN: Failure = { code: 'OutcomeUnknown', reason: 'a majority of voters went away during the vote' };
+const OUTCOME_UNKNOWN: Failure = {
+  code: 'OutcomeUnknown',
+  reason: 'a majority of voters became unreachable during the vote',
+};
 
 /** The combined responses to a prepare request. */
 interface PrepareResult {

@@ -52,7 +52,7 @@ export class QuickReads {
     this.#learned.set(group, config);
   };
 
-  /** As `StrictKeys.read`. */
+  /** See `StrictKeys.read`. */
   read(address: Address, done: FastReadDone): Pick<QuickRead, 'withdraw'> {
     const read = new QuickRead(address, done);
     if (this.#queued.push(read) === 1) this.node.world.timers.endOfTick(this.#send);

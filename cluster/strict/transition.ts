@@ -217,7 +217,10 @@ export class Transition implements Bootstrap {
   }
 
   #publish(rules: StrictRules): Promise<void> {
-    this.node.world.log.info({ prefixes: JSON.stringify([...rules.wanted.keys()]) }, 'the strict keyspaces change');
+    this.node.world.log.info(
+      { prefixes: JSON.stringify([...rules.wanted.keys()]) },
+      'the strict keyspaces are changing',
+    );
     return this.#change('rules', encode(RULES, rules));
   }
 

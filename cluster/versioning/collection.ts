@@ -202,17 +202,19 @@ export function collectionTypeOf(value: Buffer): CollectionType {
 
 /** Validates an encoded collection. Returns an error message, or undefined if it is valid. */
 export function collectionError(value: Buffer): string | undefined {
-  if (value.length < HEADER_BYTES || value[0] !== 0) return 'collection is cut off';
-  if (value[1] % HAS_ROWS >= TYPES.length) return `collections of type ${value[1]} are not known`;
+  if (value.length < HEADER_BYTES || value[0] !== 0) return 'collection is truncated';
+  if (value[1] % HAS_ROWS >= TYPES.length) return `unknown collection type ${value[1]}`;
   const actors = value[2];
   let at = HEADER_BYTES + actors * CLOCK_ENTRY_BYTES;
-  if (value.length < at + 4) return 'collection is cut off';
+  if (value.length < at + 4) return 'collection is truncated';
   for (let left = readU32(value, at), next = at + 4; ; left--) {
     at = next;
     if (left === 0) {
-      return at === value.length || at + EXPIRY_BYTES === value.length ? undefined : 'bytes follow the collection';
+      return at === value.length || at + EXPIRY_BYTES === value.length
+        ? undefined
+        : 'trailing bytes after the collection';
     }
-    if (at + 10 > value.length) return 'element is cut off';
+    if (at + 10 > value.length) return 'element is truncated';
     if (value[at] >= actors) return 'element has an unknown actor';
     const flags = value[at + 9];
     if (flags > FLAGS_MAX) return 'element has unknown flags';
@@ -220,7 +222,7 @@ export function collectionError(value: Buffer): string | undefined {
     next = next < 0 ? next : skipBytes(value, next);
     if ((flags & HAS_SUMS) !== 0 && next >= 0) next = skipBytes(value, next);
     if ((flags & HAS_ROW) !== 0 && next >= 0) next = skipBytes(value, next);
-    if (next < 0) return 'element is cut off';
+    if (next < 0) return 'element is truncated';
   }
 }
 

@@ -30,7 +30,7 @@ import {
   writeUnits,
 } from './units.js';
 
-/** What one actor has added and subtracted since the epoch. Both only grow. */
+/** The amounts that one actor has added and subtracted in the counter's current epoch. Both only grow. */
 export interface Totals {
   readonly added: bigint;
   readonly subtracted: bigint;
@@ -65,7 +65,9 @@ const EXACT_TOTALS_MAX = 8;
 
 const EPOCH_BYTES = ACTOR_BYTES + 8;
 const HEADER_BYTES = 2 + EPOCH_BYTES + 8;
-/** The number of totals is stored in a byte. */
+/**
+ * Maximum size of an encoded counter. It has at most 255 per-actor totals, because their count is stored in one byte.
+ */
 const ENCODED_BYTES_MAX =
   1 + TEXT_BYTES_MAX + HEADER_BYTES + UNITS_BYTES_MAX + 1 + 255 * (ACTOR_BYTES + 2 * UNITS_BYTES_MAX);
 /** Scratch buffer for encoding, since a counter's length is not known in advance. */
@@ -172,9 +174,9 @@ export function epochCounterIn(bytes: Buffer, at: number): number {
 
 /** Returns an error message unless the value is a valid counter in canonical form. */
 export function counterError(value: Buffer): string | undefined {
-  if (value.length === 0) return 'counter is cut off';
+  if (value.length === 0) return 'counter is truncated';
   const header = 1 + value[0];
-  if (value.length < header + HEADER_BYTES) return 'counter is cut off';
+  if (value.length < header + HEADER_BYTES) return 'counter is truncated';
   const scale = value[header];
   if ((scale !== 0 && scale !== 17) || value[header + 1] > 1) return 'counter has unknown flags';
   for (const word of [header + 2 + ACTOR_BYTES, header + HEADER_BYTES - 8]) {
@@ -182,7 +184,7 @@ export function counterError(value: Buffer): string | undefined {
   }
   const baseAt = header + HEADER_BYTES;
   const totalsAt = unitsEnd(value, baseAt);
-  if (value.length < totalsAt + 1) return 'counter is cut off';
+  if (value.length < totalsAt + 1) return 'counter is truncated';
   let isCanonical =
     isCanonicalUnits(value, baseAt) && (value[header + 1] === 1 || isZero(value, header + 2, EPOCH_BYTES));
   let sum = readShortUnits(value, baseAt);
@@ -193,7 +195,7 @@ export function counterError(value: Buffer): string | undefined {
     const addedAt = at + ACTOR_BYTES;
     const subtractedAt = unitsEnd(value, addedAt);
     const end = unitsEnd(value, subtractedAt);
-    if (value.length < end) return 'counter is cut off';
+    if (value.length < end) return 'counter is truncated';
     if (isNegative(value, addedAt) || isNegative(value, subtractedAt)) return 'counter has a negative total';
     const isInOrder = previousAt < 0 || value.compare(value, previousAt, previousAt + ACTOR_BYTES, at, addedAt) > 0;
     isCanonical &&= isInOrder && isCanonicalUnits(value, addedAt) && isCanonicalUnits(value, subtractedAt);
@@ -201,7 +203,7 @@ export function counterError(value: Buffer): string | undefined {
     previousAt = at;
     at = end;
   }
-  if (at !== value.length) return 'bytes follow the counter';
+  if (at !== value.length) return 'trailing bytes after the counter';
   const isExact = scale === 0 && count <= EXACT_TOTALS_MAX && !Number.isNaN(sum);
   const text = isExact ? `${sum}` : decimalText(counterValue(decodeCounter(value)));
   return isCanonical && isTextAt(value, 1, header, text) ? undefined : 'counter is not in canonical form';

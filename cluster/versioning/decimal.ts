@@ -23,7 +23,7 @@ const INT64_MIN = -(2n ** 63n);
 const EXPONENT_MAX = 400;
 /** The exponent limit for hexadecimal floats. */
 const BINARY_EXPONENT_MAX = 1330;
-/** Longer texts are not numbers, as in Redis. */
+/** Maximum length of a string that is parsed as a number, as in Redis. */
 const TEXT_BYTES_MAX = 5119;
 
 /**

@@ -26,7 +26,7 @@ interface ValueKind {
 }
 
 export const COUNTER = 2;
-/** Also the value of a row that several elements of a large list share. */
+/** A collection stored in one row. Also used for a row that packs several elements of a large list. */
 export const COLLECTION = 3;
 /** A collection whose elements have rows of their own. */
 export const LARGE = 4;

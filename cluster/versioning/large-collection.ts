@@ -51,7 +51,7 @@ function hiddenEnd(value: Buffer): number {
 /** Validates an encoded header. Returns an error message, or undefined if it is valid. */
 export function headerError(value: Buffer): string | undefined {
   if (value.length <= TYPE_END || value[0] !== 0) return 'collection header is cut off';
-  if (value[1] >= TYPES.length) return `collections of type ${value[1]} are not known`;
+  if (value[1] >= TYPES.length) return `unknown collection type ${value[1]}`;
   const end = hiddenEnd(value);
   const clocks = [value.subarray(TYPE_END, end), ...(end < value.length ? [value.subarray(end)] : [])];
   return clocks.every((clock) => encodeSeen(decodeSeen(clock)).equals(clock))

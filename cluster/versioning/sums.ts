@@ -20,7 +20,7 @@ interface Total {
 }
 
 export interface Sums {
-  /** The write that the totals were added to. */
+  /** The dot of the write that set the base value to which the totals are added. */
   readonly epoch: Dot;
   readonly totals: ReadonlyMap<ActorId, Total>;
 }
@@ -186,7 +186,7 @@ export function decodeSummed(bytes: Buffer): Pick<Summed, 'value' | 'sums'> {
 export function summedError(bytes: Buffer): string | undefined {
   const isValid =
     bytes.length >= 2 && bytes[0] === 0 && decodeSums(bytes.subarray(2 + bytes.readUInt8(1))) !== undefined;
-  return isValid ? undefined : 'the number of an element is cut off';
+  return isValid ? undefined : 'the numeric state of an element is truncated';
 }
 
 /** Returns the end offset. */

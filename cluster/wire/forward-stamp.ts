@@ -43,7 +43,10 @@ export function decodeStamp(body: Buffer): Stamp | undefined {
   return { process: readU32(body, 0), sentUs: readU64(body, 4), withinMs: readU32(body, 12) };
 }
 
-/** The shortest delay of a node's stamps, and when it was seen. */
+/**
+ * The smallest observed difference between a peer's send timestamp and the local arrival time, and when it was
+ * observed.
+ */
 interface Baseline {
   readonly process: number;
   delayUs: number;

@@ -49,7 +49,7 @@ export class FrameDecoder {
   /** The pooled block that backs `partial`, if any. */
   private borrowed: PooledBlock | undefined;
 
-  /** `frameBytesMax` limits `length` + 4. It may be changed between frames. */
+  /** `frameBytesMax` is the maximum frame size, including the 4-byte length field. It may be changed between frames. */
   constructor(
     private readonly handler: FrameHandler,
     public frameBytesMax: number,
@@ -153,7 +153,7 @@ export class FrameDecoder {
   }
 
   private lengthError(length: number): string {
-    if (looksLikeTls(length)) return 'the other end speaks TLS, which is not spoken here';
+    if (looksLikeTls(length)) return 'the other end uses TLS, but this end does not';
     return length < LENGTH_MIN
       ? `frame length ${length} is shorter than a frame's header`
       : `frame of ${length + LENGTH_BYTES} bytes is longer than ${this.frameBytesMax}`;

@@ -25,9 +25,9 @@ import { unsupportedVersion, VERSION_MIN } from './versions.js';
 export const NONCE_BYTES = 32;
 const GREETING_BYTES = 96;
 
-// The line feed at the end reveals streams that were treated as text.
+// The trailing line feed detects streams corrupted by newline conversion.
 const MAGIC = Buffer.from('CTWHEEL\n', 'latin1');
-/** Bit 0 is retired. It is always set, and no bit is read. */
+/** Feature bits, which receivers currently ignore. Bit 0 is obsolete but always set. */
 const FEATURES = 1;
 /**
  * A HELLO advertises a minimum version no higher than this. A listener on an unsupported release then sends its
@@ -198,9 +198,9 @@ function extensionOf({ bytes }: Greeting): Buffer {
 /** Reads the other side's greeting and compares it with our own. Fields that later versions append are ignored. */
 function readGreeting(party: Party, body: Buffer): Greeting | (HandshakeStep & { step: 'refuse' }) {
   if (body.length < MAGIC.length || body.compare(MAGIC, 0, MAGIC.length, 0, MAGIC.length) !== 0) {
-    return { step: 'refuse', reason: 'malformed', text: 'not a peer: the magic is wrong', notifyPeer: false };
+    return { step: 'refuse', reason: 'malformed', text: 'not a peer: wrong magic bytes', notifyPeer: false };
   }
-  if (body.length < GREETING_BYTES) return refuse('malformed', 'greeting is cut off');
+  if (body.length < GREETING_BYTES) return refuse('malformed', 'greeting is truncated');
   const bytes = Buffer.from(body);
   const versionMin = bytes.readUInt16LE(8);
   const versionMax = bytes.readUInt16LE(10);
@@ -222,7 +222,7 @@ function readGreeting(party: Party, body: Buffer): Greeting | (HandshakeStep & {
   return { bytes, identity: { nodeId, actor: readActor(bytes, ACTOR_AT), version } };
 }
 
-/** A process has only one cluster, so its id is not hashed again for each link. */
+/** Caches the hash of the cluster name, which is the same for every link of a process. */
 let lastClusterId = { name: '', id: clusterIdOf('') };
 
 function clusterId(name: string): Buffer {

@@ -117,7 +117,7 @@ export interface InboundOwner {
   /** Whether this process just stalled for longer than the request timeout or the peer's `peerTimeoutMs`. */
   hasStalled(nowUs: number, peerTimeoutMs: number): boolean;
   authenticated(link: InboundLink, identity: PeerIdentity): void;
-  /** Called exactly once, and last. */
+  /** Called exactly once, as the link's last event. */
   closed(link: InboundLink, reason: string): void;
 }
 
@@ -268,7 +268,7 @@ export class InboundLink implements LinkEvents, FrameHandler, Inbound {
     const operationsAt = start + TOGETHER_COUNT_BYTES;
     const count = end < operationsAt ? 0 : readU16(bytes, start);
     // Bound the count by the body size, or a tiny frame could trigger many replies.
-    if (count === 0 || count > end - operationsAt) return 'FORWARD_TOGETHER is cut off';
+    if (count === 0 || count > end - operationsAt) return 'FORWARD_TOGETHER is truncated';
     this.nextRequestId = (firstId + count) >>> 0;
     if (this.receivedUs < this.declineUntilUs) for (let at = 0; at < count; at++) this.decline((firstId + at) >>> 0);
     else this.requests.forwardTogether(this, firstId, count, bytes.subarray(operationsAt, end));
@@ -400,7 +400,7 @@ export class InboundLink implements LinkEvents, FrameHandler, Inbound {
   /** If a peer does not read its replies, no more of its requests are read. Beyond a limit the link is closed. */
   private applyBackpressure(queuedBytes: number): void {
     if (queuedBytes > this.queuedMax) {
-      this.close('overflow', `the peer does not read: ${queuedBytes} bytes wait to be sent`);
+      this.close('overflow', `the peer is not reading: ${queuedBytes} bytes are queued`);
     } else if (queuedBytes > REPLY_BYTES_PAUSE && !this.paused) {
       this.paused = true;
       this.link.pause();

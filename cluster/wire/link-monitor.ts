@@ -39,7 +39,7 @@ export class LinkMonitor {
   /** Swapped with `#active` on each tick. */
   #spare: MonitoredLink[] = [];
   #cursor = 0;
-  /** How many idle links are due, including fractions. */
+  /** Number of idle links due for a check. The fractional part carries over to the next tick. */
   #due = 0;
   #timer: Timer | undefined;
   /** The current timer's delay, in ticks. */
@@ -145,7 +145,7 @@ export class LinkMonitor {
     return Math.min(SKIPPED_TICKS_MAX, Math.max(1, ticks));
   }
 
-  /** How many idle links become due in each tick, including fractions. */
+  /** Average number of idle links to check per tick. May be fractional. */
   #idleChecksPerTick(): number {
     const count = this.#links.length;
     return count / Math.max(1, idleCheckPeriodMs(count) / this.tickMs);

@@ -265,7 +265,7 @@ export class PutFields {
 
   /** Reads the body in `bytes[start .. end)`. `object` becomes a slice of it. */
   read(bytes: Buffer, start: number, end: number, partitionCount: number): string | undefined {
-    if (end - start < PUT_FIELDS_BYTES) return 'PUT is cut off';
+    if (end - start < PUT_FIELDS_BYTES) return 'PUT is truncated';
     const partition = readU16(bytes, start);
     const db = bytes[start + 2];
     this.durability = bytes[start + 3] & ~AS_LEADER;
@@ -273,16 +273,16 @@ export class PutFields {
     const keyBytes = readU32(bytes, start + 4);
     const error = addressError(partition, partitionCount, db, keyBytes);
     if (error !== undefined) return error;
-    if (this.durability > DURABILITY_MAX) return `durability ${this.durability} is not known`;
+    if (this.durability > DURABILITY_MAX) return `unknown durability ${this.durability}`;
     const keyStart = start + PUT_FIELDS_BYTES;
     const keyEnd = keyStart + keyBytes;
-    if (keyEnd > end) return 'key is cut off';
+    if (keyEnd > end) return 'key is truncated';
     this.address = new Address(partition as Partition, db, bytes.toString('latin1', keyStart, keyEnd));
     this.object = bytes.subarray(keyEnd, end);
     return objectError(this.object);
   }
 
-  /** Releases the slice. */
+  /** Drops the reference to the input buffer. */
   clear(): void {
     this.object = NO_BYTES;
   }
@@ -296,7 +296,7 @@ export class PutHintedFields {
 
   /** Reads the body in `bytes[start .. end)`. `put.object` becomes a slice of it. */
   read(bytes: Buffer, start: number, end: number, partitionCount: number): string | undefined {
-    if (end - start < TARGET_BYTES) return 'PUT_HINTED is cut off';
+    if (end - start < TARGET_BYTES) return 'PUT_HINTED is truncated';
     this.target = bytes.toString('hex', start, start + TARGET_BYTES) as NodeId;
     return this.put.read(bytes, start + TARGET_BYTES, end, partitionCount);
   }
@@ -309,7 +309,7 @@ export class GetFields {
 
   /** Reads the body in `bytes[start .. end)`. */
   read(bytes: Buffer, start: number, end: number, partitionCount: number): string | undefined {
-    if (end - start < GET_FIELDS_BYTES) return 'GET is cut off';
+    if (end - start < GET_FIELDS_BYTES) return 'GET is truncated';
     const partition = readU16(bytes, start);
     const db = bytes[start + 2];
     const keyStart = start + GET_FIELDS_BYTES;
@@ -329,15 +329,15 @@ export class GetReplyFields {
   /** Reads the body in `bytes[start .. end)`. `object` becomes a slice of it. */
   read(bytes: Buffer, start: number, end: number): string | undefined {
     this.object = undefined;
-    if (end === start) return 'GET_REPLY is cut off';
+    if (end === start) return 'GET_REPLY is truncated';
     const verdict = bytes[start];
     this.same = verdict === SAME;
     if (verdict === OBJECT) {
       this.object = bytes.subarray(start + 1, end);
       return objectError(this.object);
     }
-    if (verdict > OBJECT) return `verdict ${verdict} of a GET_REPLY is not known`;
-    return end === start + 1 ? undefined : 'bytes follow the verdict';
+    if (verdict > OBJECT) return `unknown GET_REPLY verdict ${verdict}`;
+    return end === start + 1 ? undefined : 'trailing bytes after the verdict';
   }
 }
 
@@ -348,7 +348,7 @@ export function addressError(
   db: number,
   keyBytes: number,
 ): string | undefined {
-  if (partition >= partitionCount) return `partition ${partition} is not one of ${partitionCount}`;
+  if (partition >= partitionCount) return `partition ${partition} is out of range for ${partitionCount} partitions`;
   return keyError(db, keyBytes);
 }
 

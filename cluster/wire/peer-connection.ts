@@ -34,7 +34,7 @@ export interface ConnectionOwner {
   connected(connection: PeerConnection, identity: PeerIdentity): void;
   /** Handles a reply frame. Returns an error message if it is invalid. */
   replied(kind: number, requestId: number, bytes: Buffer, start: number, end: number): string | undefined;
-  /** Called exactly once, and last. */
+  /** Called exactly once, as the connection's last event. */
   closed(connection: PeerConnection, reason: string): void;
 }
 
@@ -83,7 +83,7 @@ export class PeerConnection implements LinkEvents, FrameHandler {
     this.handshake = new DiallingHandshake(partyOf(options), world.random.bytes(NONCE_BYTES), id);
     this.link = world.transport.dial(address, this);
     this.writer = new BatchedWriter(world.timers, this.link, (bytes) => {
-      if (bytes > this.queuedMax) this.close('overflow', `the peer does not read: ${bytes} bytes wait to be sent`);
+      if (bytes > this.queuedMax) this.close('overflow', `the peer is not reading: ${bytes} bytes are queued`);
     });
   }
 
@@ -196,7 +196,7 @@ export class PeerConnection implements LinkEvents, FrameHandler {
   }
 
   private onPong(requestId: number): string | undefined {
-    if (this.pingSentUs === NO_PING || requestId !== this.pingId) return `PONG ${requestId} answers no PING`;
+    if (this.pingSentUs === NO_PING || requestId !== this.pingId) return `PONG ${requestId} has no matching PING`;
     this.pingSentUs = NO_PING;
     return undefined;
   }

@@ -49,7 +49,7 @@ export class PeerService implements InboundOwner {
     this.listener = undefined;
     this.sweep?.stop();
     this.sweep = undefined;
-    for (const link of this.links) link.close('stopping', 'the node stops');
+    for (const link of this.links) link.close('stopping', 'the node is stopping');
     if (this.links.size === 0) return;
     await new Promise<void>((resolve) => {
       this.drained = resolve;

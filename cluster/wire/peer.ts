@@ -322,9 +322,9 @@ export class Peer implements ConnectionOwner, MonitoredLink {
     this.redial.stop();
     const { connection } = this;
     this.connection = undefined;
-    connection?.close('stopping', 'the node stops');
+    connection?.close('stopping', 'the node is stopping');
     const wasReachable = this.reachability.reachable;
-    this.reachability.linkLost('this node stops');
+    this.reachability.linkLost('this node is stopping');
     this.lost(wasReachable);
   }
 

@@ -92,16 +92,16 @@ export class RowGroupFields implements RowGroup {
   read(bytes: Buffer, start: number, end: number, partitionCount: number): string | undefined {
     this.addresses = [];
     this.objects = [];
-    if (end - start <= HEADER_BYTES) return 'PUT_TOGETHER is cut off';
+    if (end - start <= HEADER_BYTES) return 'PUT_TOGETHER is truncated';
     let hasNoTarget = true;
     for (let at = start; at < start + TARGET_BYTES; at++) hasNoTarget &&= bytes[at] === 0;
     this.target = hasNoTarget ? undefined : (bytes.toString('hex', start, start + TARGET_BYTES) as NodeId);
     this.isAtomic = (bytes[start + TARGET_BYTES] & NOT_ATOMIC) === 0;
     this.durability = bytes[start + TARGET_BYTES] & ~NOT_ATOMIC & ~AS_LEADER;
     this.isFromLeader = (bytes[start + TARGET_BYTES] & AS_LEADER) !== 0;
-    if (this.durability > DURABILITY_MAX) return `durability ${this.durability} is not known`;
+    if (this.durability > DURABILITY_MAX) return `unknown durability ${this.durability}`;
     for (let at = start + HEADER_BYTES; at < end; ) {
-      if (end - at < ROW_FIELDS_BYTES) return 'a row is cut off';
+      if (end - at < ROW_FIELDS_BYTES) return 'a row is truncated';
       const partition = readU16(bytes, at);
       const db = bytes[at + 2];
       const keyBytes = readU32(bytes, at + 3);
@@ -110,7 +110,7 @@ export class RowGroupFields implements RowGroup {
       const keyAt = at + ROW_FIELDS_BYTES;
       const objectAt = keyAt + keyBytes;
       const next = objectAt + readU32(bytes, at + 7);
-      if (next > end) return 'a row is cut off';
+      if (next > end) return 'a row is truncated';
       const object = bytes.subarray(objectAt, next);
       const invalid = objectError(object);
       if (invalid !== undefined) return invalid;

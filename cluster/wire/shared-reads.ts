@@ -20,13 +20,19 @@ interface Handle {
   readStop(): number;
 }
 
-/** Longer reads are passed on at once, because copying them would cost more than it saves. */
+/**
+ * Maximum size of a read that is buffered. Larger reads are delivered immediately, because copying them would cost more
+ * than it saves.
+ */
 const SHORT_READ_BYTES = 4 * 1024;
 const GATHERED_BYTES = 256 * 1024;
 
 type Received = (bytes: Buffer) => void;
 
-/** The memory that sockets read into, followed by the collected reads. Each of these has a receiver and an end offset. */
+/**
+ * Holds the area that sockets read into, followed by the buffered reads. Each buffered read has a callback and an end
+ * offset.
+ */
 const gathered = Buffer.allocUnsafeSlow(READ_BYTES + GATHERED_BYTES);
 const memory = gathered.subarray(0, READ_BYTES);
 const gatheredMemory = gathered.buffer;

@@ -15,7 +15,7 @@ export class StampRounds {
   readonly #world: { readonly clock: Clock; readonly timers: Timers };
   readonly #peers: { values(): Iterable<Peer> };
   readonly #forwarding: Omit<Stamp, 'sentUs'>;
-  /** How many peers are due, including fractions. */
+  /** Number of peers due to be sent a timestamp. The fractional part carries over to the next tick. */
   #due = 0;
   #cursor = 0;
   #ticks: Timer | undefined;

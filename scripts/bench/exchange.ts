@@ -62,8 +62,8 @@ async function run(): Promise<boolean> {
   const [first, second] = nodes;
   await fill(nodes);
   const traffic = new Traffic();
-  first.meet(nodes, traffic);
-  second.meet(nodes, traffic);
+  first.connect(nodes, traffic);
+  second.connect(nodes, traffic);
   const startedMs = Date.now();
   const [report] = (await first.antiEntropy?.exchangeNow()) ?? [];
   const seconds = (Date.now() - startedMs) / 1000;

@@ -66,9 +66,9 @@ async function simulateFast(load: SimulatedLoad): Promise<SimulatedOutcome> {
     delayUs: DELAY_US,
     tampering: {
       world: (machine, world) => {
-        const processor = new Processor(small.scheduler, machine.life);
+        const processor = new Processor(small.scheduler, machine.incarnation);
         processors.set(machine, processor);
-        return { ...world, transport: processor.behind(world.transport, () => costOfBytes(times, PARTITIONS)) };
+        return { ...world, transport: processor.wrapTransport(world.transport, () => costOfBytes(times, PARTITIONS)) };
       },
     },
   });
@@ -86,7 +86,7 @@ async function simulateFast(load: SimulatedLoad): Promise<SimulatedOutcome> {
       costUs += part.leader === machine ? leader.part + part.keys.length * leader.key : origin.leader;
     const wanted = parts.flatMap(({ keys }) => keys);
     processors.get(machine)?.work(costUs, () => {
-      small.ask<boolean>(
+      small.request<boolean>(
         machine,
         (session, respond) =>
           session.transact(

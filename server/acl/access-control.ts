@@ -65,7 +65,7 @@ export class AccessControl {
   /** The `flushedUpTo` of the last full replacement of users that this node has handled. */
   #replacedUpTo = 0;
 
-  /** Throws `ConfigError` if the users of the configuration or of the ACL file can't be read. */
+  /** Throws `ConfigError` if the users in the configuration or the ACL file cannot be loaded. */
   constructor(deps: AccessDeps) {
     const { settings, clock } = deps;
     this.#deps = deps;
@@ -182,7 +182,7 @@ export class AccessControl {
     return denial;
   }
 
-  /** Creates or changes a user. Returns Redis's error, without its code, if that fails. */
+  /** Creates or updates a user. On failure, returns Redis's error text without the `ERR` prefix. */
   setUser(name: string, rules: readonly string[], caller: AccessClient): string | undefined {
     const refusal = this.users.set(name, rules);
     if (refusal === undefined) {

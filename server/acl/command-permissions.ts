@@ -5,7 +5,7 @@ import type { CommandCatalogue, KnownCommand } from '../protocol/catalog/known-c
 export class CommandPermissions {
   /** Whether all commands are allowed, including future ones. Cleared as soon as any command is revoked. */
   allowsAll = false;
-  /** Whether the rules begin with `+@all`, so that commands of later versions are allowed. */
+  /** Whether the rules begin with `+@all`, which also allows commands added in future versions. */
   startFromAll = false;
   /** Incremented on every change, to invalidate cached descriptions. */
   version = 0;

@@ -7,7 +7,7 @@ export function hashPassword(password: Buffer): string {
   return createHash('sha256').update(password).digest('hex');
 }
 
-/** Whether this is a hash of a password: 64 hex digits in lower case. */
+/** Whether `text` is a valid password hash: 64 lowercase hex digits. */
 export function isPasswordHash(text: string): boolean {
   return /^[0-9a-f]{64}$/.test(text);
 }

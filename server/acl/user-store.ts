@@ -36,7 +36,7 @@ export class UserStore {
   /** The last applied value of `requirepass`. */
   #requirepass: string;
 
-  /** Reads the users of the configuration, or of the ACL file. Throws `ConfigError`. */
+  /** Loads the users from the configuration or the ACL file. Throws `ConfigError`. */
   constructor(settings: Settings, commands: CommandTable) {
     const { config } = settings;
     this.catalogue = new CommandCatalogue(commands);
@@ -127,7 +127,10 @@ export class UserStore {
     return { removed, changed: changed.map(([name]) => name) };
   }
 
-  /** Creates or changes a user. Applies all rules or none. Returns Redis's error, without its code, if that fails. */
+  /**
+   * Creates or updates a user, applying all rules or none. On failure, returns Redis's error text without the `ERR`
+   * prefix.
+   */
   set(name: string, words: readonly string[]): string | undefined {
     const refusal = this.#set(name, words);
     if (refusal === undefined) this.#changed();

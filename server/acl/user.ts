@@ -1,7 +1,7 @@
 import type { CommandCatalogue } from '../protocol/catalog/known-commands.js';
 import { Selector } from './selector.js';
 
-/** Redis's setting for payloads of `RESTORE`. We keep and show it, but always check payloads. */
+/** Redis's ACL flag for validating `RESTORE` payloads. It is stored and reported, but payloads are always validated. */
 type PayloadCheck = 'sanitize-payload' | 'skip-sanitize-payload';
 
 /** An ACL user with its passwords and permissions. */

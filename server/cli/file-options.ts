@@ -11,17 +11,17 @@ import { RDB_VERSION } from '../datatypes/rdb/versioned-payload.js';
 /** The options of `cartwheel import`, `export` and `backup`. */
 export interface FileOptions {
   readonly file: string;
-  /** Import: keys of the file overwrite existing ones. */
+  /** Import: overwrite existing keys. */
   readonly replaces: boolean;
   /** Import: write the readable part of a damaged file, instead of nothing. */
   readonly allowsDamaged: boolean;
   /** Import: only read the file, without contacting a node. */
   readonly checksOnly: boolean;
-  /** Export: the newest RDB version that the reader of the file knows. */
+  /** Export: the newest RDB version that the target server can load. */
   readonly version: number;
   /** Set for a backup without `--version`: use the oldest RDB version that can represent all keys. */
   readonly fitsVersion: boolean;
-  /** Name every key that differs, not only the first ones. */
+  /** List every differing key instead of truncating the list. */
   readonly listsAll: boolean;
   /** How long the node may be silent while requests are in flight. */
   readonly timeoutMs: number;

@@ -38,7 +38,7 @@ export function readFollowOptions(argv: readonly string[], environment: Environm
   const parsed = parseCommandLine(argv, OPTIONS, 1);
   if (typeof parsed === 'string') return parsed;
   const { values, positionals } = parsed;
-  if (values.merge && values.replace) return 'only one of --merge and --replace is possible';
+  if (values.merge && values.replace) return '--merge and --replace are mutually exclusive';
   const [url] = positionals;
   if (url === undefined) return 'expected the address of a server';
   const source = REMOTE_SOURCE.read(url, values, environment, (text) => printError('cartwheel follow', text));

@@ -54,11 +54,12 @@ function stateText({ followers, target, movingSlots, problem, isFinishing }: Fol
   const lost = followers.find(({ state }) => state === 'connecting');
   if (lost !== undefined) return `${lost.problem}`;
   if (followers.some(({ state }) => state === 'copying')) return `copying: ${countText(target.keysWritten)} keys`;
-  if (movingSlots > 0) return `slots move at the source: ${countText(movingSlots)}. Wait until they have arrived`;
+  if (movingSlots > 0)
+    return `slots migrating at the source: ${countText(movingSlots)}. Wait for the migration to finish`;
   if (problem !== undefined) return `not in sync: ${problem}`;
   const bytes = followers.reduce((sum, { lag }) => sum + lag.bytes, 0);
   const seconds = Math.max(...followers.map(({ lag }) => lag.seconds));
   const behind = bytes === 0 ? 'nothing behind' : `${bytesText(bytes)} and ${durationText(seconds)} behind`;
-  if (isFinishing) return `finishing: ${behind}. A second Ctrl-C exits at once, and clients still only read`;
-  return `following: ${behind}. Ctrl-C ends it, and clients write here`;
+  if (isFinishing) return `finishing: ${behind}. A second Ctrl-C exits at once and leaves the cluster read-only`;
+  return `following: ${behind}. Ctrl-C ends it and makes the cluster writable`;
 }

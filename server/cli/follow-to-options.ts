@@ -38,7 +38,7 @@ export function readFollowToOptions(argv: readonly string[], environment: Enviro
   const parsed = parseCommandLine(argv, OPTIONS, 0);
   if (typeof parsed === 'string') return parsed;
   const { values } = parsed;
-  if (values.merge && values.replace) return 'only one of --merge and --replace is possible';
+  if (values.merge && values.replace) return '--merge and --replace are mutually exclusive';
   const to = REMOTE_TARGET.read(values.to ?? '', values, environment, (text) => printError('cartwheel follow', text));
   if (typeof to === 'string') return `--to: ${to}`;
   const from = readNodeAddress(values, environment);

@@ -130,7 +130,7 @@ async function endFollowing(cluster: TargetNodes, { target }: FollowRun, cluster
   target.own?.remove();
 }
 
-/** Returns the exit code. */
+/** Prints the summary and returns the exit code. */
 function printResult({ target, followers, incompleteReason }: FollowRun): number {
   const print = (text: string, count: number): void => {
     if (count > 0) process.stdout.write(`${text}: ${countText(count)}\n`);

@@ -16,15 +16,15 @@ import { type FileOptions, IMPORT_USAGE, readFileOptions } from './file-options.
 /** The labels of the counts, in the order in which they are printed. */
 const COUNT_TEXTS: readonly (readonly [name: keyof ImportCounts, text: string])[] = [
   ['written', 'keys written'],
-  ['libraries', 'libraries of functions loaded'],
-  ['librariesKept', 'libraries of functions that were there already, with the same code'],
+  ['libraries', 'function libraries loaded'],
+  ['librariesKept', 'function libraries that were there already, with the same code'],
   ['kept', 'keys that were there already, with the same value'],
   ['expired', 'keys that have expired since'],
   ['differing', 'keys that differ from the file and stay (--replace overwrites them)'],
-  ['librariesDiffering', 'libraries of functions that differ from the file and stay (--replace overwrites them)'],
-  ['ofModules', 'values of modules left out'],
+  ['librariesDiffering', 'function libraries that differ from the file and stay (--replace overwrites them)'],
+  ['ofModules', 'module values left out'],
   ['refused', 'keys refused'],
-  ['librariesRefused', 'libraries of functions refused'],
+  ['librariesRefused', 'function libraries refused'],
 ];
 
 const warn = (text: string): void => printError('cartwheel import', text);
@@ -66,7 +66,7 @@ async function check({ file, checksOnly }: FileOptions): Promise<void> {
   }
   if (!checksOnly) return;
   warnAbout(file, parser);
-  print('libraries of functions', counts.libraries);
+  print('function libraries', counts.libraries);
   print('keys', counts.keys + parser.counted);
 }
 
@@ -122,7 +122,7 @@ async function importFile({ file, replaces, listsAll }: FileOptions, client: Nod
   report.end();
   if (keys.usedDatabases.length > 0) {
     const databases = keys.usedDatabases.join(', ');
-    process.stdout.write(`databases that had keys before, of which those not in the file stay: ${databases}\n`);
+    process.stdout.write(`databases that were not empty (keys not in the file were kept): ${databases}\n`);
   }
   return report.count === 0 && change === undefined && later.length === 0 ? 0 : 1;
 }

@@ -18,7 +18,7 @@ export function missingLibraryText(error: unknown): string | undefined {
   };
   const name = ['@harperfast/rocksdb-js', process.platform, process.arch, ...cLibrary()].join('-');
   const version = optionalDependencies[name];
-  if (version === undefined) return `there is no library of RocksDB for ${process.platform} on ${process.arch}`;
+  if (version === undefined) return `no RocksDB library is available for ${process.platform} on ${process.arch}`;
   return (
     'the library of RocksDB is missing, as npm leaves it out on Node before 22.18; ' +
     `install it where cartwheel is: npm install ${npmPrefixArgs(dirname(PACKAGE_PATH))} ${name}@${version}`

@@ -31,7 +31,7 @@ export async function runReplicaofChild(): Promise<number> {
   const open = async (): Promise<NodeClient> => {
     const client = pipes.pop();
     // Running out of pipes means a reconnect, and pipes only break when the node exits.
-    if (client === undefined) throw new FatalFollowError('the node has ended');
+    if (client === undefined) throw new FatalFollowError('the node has stopped');
     return client;
   };
   process.on('SIGINT', () => undefined);

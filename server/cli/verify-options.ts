@@ -39,7 +39,7 @@ const OPTIONS = {
   'recheck-delay-ms': { type: 'string', default: '1000' },
   'timeout-ms': { type: 'string', default: '30000' },
 } as const;
-/** The longest delay that a timer of Node accepts. */
+/** The maximum delay of a Node.js timer. */
 const DURATION_MS_MAX = 2 ** 31 - 1;
 
 /** Returns an error message for invalid arguments, or '' for `--help`. */

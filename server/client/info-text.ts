@@ -1,4 +1,4 @@
-/** The fields of an `INFO` reply by their names. */
+/** The fields of an `INFO` reply, keyed by name. */
 export type InfoFields = ReadonlyMap<string, string>;
 
 /** Parses `name:value` lines, ignoring section headers and empty lines. */

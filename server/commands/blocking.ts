@@ -166,7 +166,10 @@ class BlockingCommand {
     });
   }
 
-  /** At the leader, pops share batches with pushes. A transaction would keep the keys locked for several round trips. */
+  /**
+   * Whether the pop can run as a single command at the key's leader, where it is batched with pushes. A transaction
+   * would keep the keys locked for several round trips.
+   */
   #popsAtLeader(addresses: readonly Address[]): boolean {
     return this.#spec.isOneCommand === true && addresses.every((address) => this.#server.node.hasReceipts(address));
   }
@@ -178,7 +181,7 @@ class BlockingCommand {
     if (this.#isEnding || (isWaiting && pause.appliesTo(connection, true))) return 'gone';
     const beganUs = clock.monotonicUs();
     const attempt = this.#spec.attempt(only);
-    // A waiting client may disconnect, and only a transaction can then be rolled back.
+    // A blocked client may disconnect during the attempt, so it needs a transaction, which can be rolled back.
     const skipsTransaction = !isWaiting && attempt.addresses.length === 1 && this.#popsAtLeader(attempt.addresses);
     this.#isTrying = true;
     const result = await new Promise<AttemptResult>((resolve) => {

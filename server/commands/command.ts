@@ -30,7 +30,7 @@ export function withRedisMetadata(row: CommandRow, container?: string): Describe
   const { extraArguments = [], subcommands, onKey: _onKey, ...own } = row;
   const { arity, flags, categories, since, group, ...more } = { ...redisCommand(fullName), ...own };
   if (arity === undefined || !flags || !categories || since === undefined || group === undefined) {
-    throw new Error(`the row of ${fullName} is incomplete, and Redis has no such command`);
+    throw new Error(`the definition of ${fullName} is incomplete, and Redis has no such command`);
   }
   const inner = subcommands?.map((subcommand) => withRedisMetadata(subcommand, row.name));
   const all = [...(more.arguments ?? []), ...extraArguments];

@@ -31,7 +31,7 @@ export type FunctionCall = readonly [called: NamedFunction, ...args: (Buffer | s
 /** Returns the key function that implements the named command. */
 export function functionOf(rows: readonly CommandRow[], name: string): NamedFunction {
   const called = rows.find((row) => row.name === name)?.onKey;
-  assert(called !== undefined, `${name} is not a function of one key`);
+  assert(called !== undefined, `${name} is not a single-key command`);
   return namedFunction(name, called);
 }
 

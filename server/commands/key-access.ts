@@ -151,7 +151,7 @@ export function* readLarge(
   if (isErrorReply(response)) throw errorOf(TOO_MANY);
   if (response.length > 0) return { object: header, response };
   if (isLocked) throw errorOf(TOO_LARGE);
-  // Without a lock the key may have been deleted meanwhile.
+  // The key is not locked, so it may have been deleted since its header was read.
   return {};
 }
 

@@ -19,12 +19,12 @@ import { CommandError, caught } from './command-error.js';
 import { errorOf } from './errors.js';
 import type { Reply } from './reply.js';
 
-/** A program pauses after this many `yield`s, or this much time. */
+/** Limits of one time slice: a program returns to the event loop after this many `yield`s or microseconds. */
 const SLICE_YIELDS_MAX = 1_000;
 const SLICE_US_MAX = 3_000;
-/** The first slice is longer, because a job that pauses may have to restart in a batch of its own. */
+/** The first time slice is longer, because a command that pauses may have to restart in its own execution batch. */
 const FIRST_SLICE_US_MAX = 10_000;
-/** A reply with more items is encoded in slices. */
+/** A reply with more items than this is encoded over several time slices. */
 const REPLY_ITEMS_MAX = 1_000;
 
 /** A bare `yield` allows a pause. A yielded function starts a request, and resumes the program with the response. */
@@ -61,7 +61,7 @@ export function runAtomically(
   connection.session.transact(wanted, run, (failure) => finish(call, failure ? errorOf(failure) : result));
 }
 
-/** Runs a program without a transaction of its own, and replies. */
+/** Runs a program without starting a transaction, and sends its result to the client. */
 export function runDirectly(call: Call, program: Program): void {
   const { session, usesClusterSession } = call.connection;
   runProgram(session, program, (result) => finish(call, result), usesClusterSession ? call.server.clock : undefined);
@@ -95,7 +95,7 @@ export function runProgram<T>(
         });
         if (--pending > 0) return;
       } else if (clock !== undefined && (count >= SLICE_YIELDS_MAX || clock.monotonicUs() >= untilUs)) {
-        // No client sees this error, because the job runs again.
+        // No client sees this error, because the command is retried in its own execution batch.
         if (!keys.requireOwnBatch()) return done(new CommandError('ERR the command was interrupted'));
         setImmediate(runSlice, SLICE_US_MAX);
         return;
@@ -109,7 +109,10 @@ function isSteps<T>(started: T | Steps<T> | CommandError): started is Steps<T> {
   return typeof started === 'object' && isGeneratorObject(started);
 }
 
-/** Waits for the response to a request, and throws its failure. The program continues without a pause. */
+/**
+ * Waits for the response to a request, and throws if the request failed. The program resumes as soon as the response
+ * arrives.
+ */
 export function* waitFor<T = void>(
   request: (done: (failure: Failure | undefined, value: T) => void) => void,
 ): Steps<T> {

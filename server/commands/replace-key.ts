@@ -36,7 +36,7 @@ export const AS_LIST: Inserter<string | undefined> = {
   element: (value = '') => newElement('', Buffer.from(value, 'latin1')),
 };
 
-/** Members of a sorted set. */
+/** Inserts the items as sorted set members. */
 export const AS_SCORED: Inserter<Member> = {
   command: functionOf(zaddCommands, 'zadd'),
   args: ({ name, score }) => [String(score), name],

@@ -28,7 +28,7 @@ export function simple(text: string): Reply {
   return (out) => out.simple(text);
 }
 
-/** A bulk string with one byte for each character. */
+/** Converts a binary (latin1) string to a bulk string reply. */
 export function binary(text: string): Buffer {
   return Buffer.from(text, 'latin1');
 }
@@ -49,7 +49,7 @@ export function setOf(items: readonly Reply[]): Reply {
   };
 }
 
-/** A reply that is encoded already. */
+/** Wraps bytes that are already RESP-encoded. */
 export function encoded(bytes: Buffer): Reply {
   return (out) => out.raw(bytes);
 }
@@ -71,7 +71,7 @@ export function writeReply(out: ReplyBuffer, reply: Reply): void {
   }
 }
 
-/** Writes the reply and completes the slot. */
+/** Writes the reply into its reply slot and marks the slot complete. */
 export function respond(slot: ReplySlot, reply: Reply): void {
   writeReply(slot.out, reply);
   slot.complete();

@@ -6,7 +6,7 @@ export interface GivenOption {
   readonly name: string;
   /** The option's arguments as latin1 (one character per byte). */
   readonly words: readonly string[];
-  /** For messages: `cart.conf line 3`, `--port`, `CARTWHEEL_PORT`. */
+  /** Where the option was set, for error messages: `cart.conf line 3`, `--port` or `CARTWHEEL_PORT`. */
   readonly source: string;
 }
 

@@ -16,7 +16,7 @@ import { decodeUtf8 } from './text-lines.js';
 
 /** Where a configuration comes from. */
 export interface ConfigSources {
-  /** The command line without node and the script. */
+  /** The command-line arguments, without the Node.js executable and script path. */
   readonly argv: readonly string[];
   readonly environment: Readonly<Record<string, string | undefined>>;
   readonly files: ConfigFiles;

@@ -70,7 +70,7 @@ export function powerOfTwo(min: number, max: number): OptionType<number> {
   };
 }
 
-// As in redis.conf: k, m and g count in thousands, kb, mb and gb in 1024s.
+// As in redis.conf: k, m and g are powers of 1000, and kb, mb and gb are powers of 1024.
 const SIZE_UNITS: ReadonlyMap<string, number> = new Map([
   ['', 1],
   ['b', 1],

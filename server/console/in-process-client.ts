@@ -56,7 +56,7 @@ export class InProcessClient {
   /** Runs a command. Rejects with an `HttpError` on an error reply or a closed connection. */
   async call(...words: readonly Word[]): Promise<Exclude<NodeReply, Error>> {
     const reply = await this.#client.call(...words).catch(() => {
-      throw new HttpError(401, 'The node has closed this login.');
+      throw new HttpError(401, 'The node has closed this session.');
     });
     if (!(reply instanceof Error)) return reply;
     throw new HttpError(STATUS_OF_ERROR[reply.message.split(' ', 1)[0] ?? ''] ?? 502, reply.message);

@@ -16,7 +16,7 @@ export const CHANGED = 4;
 export const TRIMMED = 8;
 /** A consumer was added to one of the stream's groups. */
 export const NEW_CONSUMER = 16;
-/** Elements of the collection were removed. */
+/** Flag: elements were removed from the collection. */
 export const REMOVED = 32;
 /** The change triggers no keyspace notification. */
 export const QUIET = 64;

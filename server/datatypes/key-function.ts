@@ -177,7 +177,7 @@ export function commandSetOf(functions: ReadonlyMap<string, NamedFunction>): Com
       const reader = new FieldReader(bytes);
       const resp = reader.u8() === 3 ? 3 : 2;
       const count = reader.u32();
-      if (count > WORDS_MAX) throw new MalformedFields('a command has too many words');
+      if (count > WORDS_MAX) throw new MalformedFields('a command has too many arguments');
       const args: Buffer[] = [];
       while (args.length < count) args.push(reader.bytes());
       const includesFacts = !reader.isAtEnd();

@@ -10,7 +10,10 @@ import { collectionType, type LoadedCollection } from './key-type.js';
 
 const EMPTY = Buffer.alloc(0);
 
-/** Names are binary strings. Members of a set have an empty value. */
+/**
+ * A collection of elements keyed by name, used for hashes and sets. Names are binary strings. Set members have an empty
+ * value.
+ */
 export class Keyed implements LoadedCollection {
   /** Callers must not modify this map. */
   readonly byName: ElementMap;

@@ -62,7 +62,7 @@ export class List implements LoadedCollection {
     }
   }
 
-  /** Replaces the value at an index that exists. */
+  /** Replaces the value at an existing index. */
   set(index: number, value: Buffer): void {
     const existing = this.#elements.at(index);
     if (existing !== undefined) this.#elements.put(this.#log.element(existing.name, value, 0, undefined, existing));

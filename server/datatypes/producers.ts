@@ -115,14 +115,14 @@ export class Producers {
     };
   }
 
-  /** Whether the settings were changed, or a record has not expired yet. */
+  /** Whether there is any idempotency state: non-default settings or an unexpired record. */
   hasState(nowMs: number): boolean {
     const { durationSeconds, namesMax } = this.#settings;
     const isDefault = durationSeconds === DEFAULTS.durationSeconds && namesMax === DEFAULTS.namesMax;
     return !isDefault || this.counts(nowMs).names > 0;
   }
 
-  /** The records that have not expired: producers by name, and their entries by id. */
+  /** Returns the unexpired idempotency records, with producers sorted by name and their entries by id. */
   records(nowMs: number): readonly ProducerRecords[] {
     const all = Array.from(this.#added, ([producer, names]) => ({
       producer,

@@ -36,7 +36,7 @@ const LENGTH_BYTES = 4;
 const WRITER_BYTES = 8;
 const HEADER_BYTES = WRITER_BYTES + 8;
 
-/** The name of an element that belongs to a group. */
+/** Builds the element name under which a piece of consumer group state is stored. */
 export function groupPart(letter: string, group: string, rest: string): string {
   const length = Buffer.alloc(LENGTH_BYTES);
   length.writeUInt32BE(group.length, 0);

@@ -4,7 +4,7 @@ import type { ClientLimits } from '../net/connection/limits.js';
 
 /** Returns the client limits as a live object that `CONFIG SET` updates immediately. */
 export function clientLimitsOf(settings: Settings): ClientLimits {
-  // No getters: these are read several times for each request.
+  // Plain fields rather than getters, because the limits are read several times per request.
   const limits = limitsOf(settings.config);
   settings.onChange((config) => Object.assign(limits, limitsOf(config)));
   return limits;

@@ -36,7 +36,6 @@ import { startMemoryReclaimer } from './reclaim-memory.js';
 
 const CLIENT_GRACE_MS = 2_000;
 
-/** A running server. */
 export interface RunningServer {
   /** Port for clients. */
   readonly port: number;

@@ -10,7 +10,7 @@ interface KeyTemplate {
   /** Index of the declared key, and the ending to strip from it to get the prefix. */
   readonly key: number;
   readonly tail: string;
-  /** Such as the colon of `KEYS[1] .. ":" .. ARGV[1]`. */
+  /** The text after the prefix, such as the colon in `KEYS[1] .. ":" .. ARGV[1]`. */
   readonly separator: string;
   /** The variable part: an argument index, nothing, or the next sequential id. */
   readonly middle: number | 'nothing' | 'next number';

@@ -47,7 +47,7 @@ interface Running {
   readonly end: (text: string) => void;
 }
 
-/** The long scripts of this process. */
+/** Manages the scripts that are too slow for the main thread and run in worker threads. */
 export class LongScripts {
   readonly #running = new Set<Running>();
   #threads = 0;

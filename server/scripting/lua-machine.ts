@@ -27,7 +27,7 @@ export const TYPE = {
 /** Status codes of a call or coroutine. Lua has more error codes than are listed here. */
 export const STATUS = { regular: 0, paused: 1, failed: 2 } as const;
 
-/** The functions of the module that are used here. Pointers and sizes are numbers. */
+/** The WebAssembly exports used here. Pointers and sizes are numbers. */
 interface LuaExports {
   readonly memory: WebAssembly.Memory;
   readonly __indirect_function_table: WebAssembly.Table;
@@ -122,7 +122,7 @@ function toWasmFunction(types: readonly number[], run: (...args: number[]) => nu
   return new WebAssembly.Instance(module, { e: { f: run } }).exports.f;
 }
 
-/** `(i32) -> i32`, and `(i32, i32) -> ()`. */
+/** WebAssembly type encodings of `(i32) -> i32` and `(i32, i32) -> ()`. */
 const FUNCTION = [0x60, 1, 0x7f, 1, 0x7f];
 const HOOK = [0x60, 2, 0x7f, 0x7f, 0];
 
@@ -183,7 +183,9 @@ export class LuaMachine {
     return this.#word(this.#word(this.L + CALL_AT) + RESULTS_AT) === 0;
   }
 
-  /** As `lua_gettop`. This and the next two members save a call into Lua. */
+  /**
+   * Equivalent to `lua_gettop`. This and the next two members read Lua's memory directly to avoid a WebAssembly call.
+   */
   get top(): number {
     return (this.#word(this.L + TOP_AT) - this.#word(this.L + BASE_AT)) / VALUE_BYTES;
   }
@@ -304,7 +306,7 @@ export class LuaMachine {
     if (count <= SCRATCH_BYTES) return this.#scratch;
     if (this.#largeScratch !== 0) this.lua.free(this.#largeScratch);
     this.#largeScratch = this.lua.malloc(count);
-    if (this.#largeScratch === 0) throw new RangeError('Lua has no memory for a value');
+    if (this.#largeScratch === 0) throw new RangeError('not enough Lua memory for a value');
     return this.#largeScratch;
   }
 

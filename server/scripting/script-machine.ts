@@ -17,7 +17,10 @@ import {
 /** Maximum cached compiled scripts and functions. The cache is cleared when it is full. */
 const COMPILED_MAX = 10_000;
 
-/** `again` and `long`: see `Stop`. */
+/**
+ * How a script run ended. `again` means that it needs more keys, and `long` that it is too slow for the main thread
+ * (see `Stop`).
+ */
 export type RunEnd = 'done' | 'again' | 'long' | 'paused';
 
 /** One interpreter, and the scripts that it has compiled. */

@@ -30,7 +30,7 @@ const SPECULATION_US_MAX = 200_000;
 /** Maximum scripts remembered as long-running. */
 const KNOWN_LONG_MAX = 1_000;
 
-/** A script with all that it needs to run. */
+/** A script and the inputs needed to run it. */
 export interface ScriptJob {
   readonly script: Script;
   readonly keys: readonly Buffer[];
@@ -54,7 +54,7 @@ export interface ScriptJob {
   readonly end: () => void;
 }
 
-/** A script between two slices. */
+/** A script that is paused between time slices. */
 interface SlicedRun {
   readonly job: ScriptJob;
   readonly paused: PausedScript;

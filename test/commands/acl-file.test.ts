@@ -1,4 +1,4 @@
-/** `ACL LOAD` and `ACL SAVE` on the same file contents as redis-server. */
+/** Compares `ACL LOAD` and `ACL SAVE` with redis-server on the same file contents. */
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -12,9 +12,9 @@ import { requestOf, wordsOf } from './request.js';
 const HASH = '2c26b46b68ffc68ff99b453c1d30413413422d706483bfa0f98a5e886266e7ae';
 const DEFAULT = 'user default on nopass ~* &* +@all';
 
-const folder = mkdtempSync(join(tmpdir(), 'cartwheel-acl-'));
+const dir = mkdtempSync(join(tmpdir(), 'cartwheel-acl-'));
 // Both servers use the same file, because its path is part of error texts.
-const path = join(folder, 'users.acl');
+const path = join(dir, 'users.acl');
 writeFileSync(path, `${DEFAULT}\n`);
 const redis = await RedisProcess.start(['--aclfile', path]);
 const live = await LiveServer.start({ aclfile: path, loginDelayMaxMs: 0 });
@@ -22,11 +22,11 @@ const live = await LiveServer.start({ aclfile: path, loginDelayMaxMs: 0 });
 test.after.always(async () => {
   await live.stop();
   await redis.stop();
-  rmSync(folder, { recursive: true, force: true });
+  rmSync(dir, { recursive: true, force: true });
 });
 
-/** The first reply to a new client. */
-async function answer(port: number, line: string): Promise<string> {
+/** Sends one command on a new connection and returns the raw reply. */
+async function replyTo(port: number, line: string): Promise<string> {
   const connection = await RawConnection.open(port);
   const { bytes } = await connection.exchange(requestOf(wordsOf(line)));
   connection.close();
@@ -69,16 +69,16 @@ for (const [index, content] of CONTENTS.entries()) {
     t.deepEqual(
       await comparison.differences(['ACL SETUSER w on nopass +@all', 'ACL LOAD'], 2),
       [],
-      'from the same start',
+      'both servers start with the same users',
     );
-    for (const { port } of [redis, live]) t.is(await answer(port, 'ACL WHOAMI'), '$7\r\ndefault\r\n');
+    for (const { port } of [redis, live]) t.is(await replyTo(port, 'ACL WHOAMI'), '$7\r\ndefault\r\n');
     writeFileSync(path, content, 'latin1');
     const steps = ['AUTH default foo', 'ACL LOAD', 'ACL LIST', 'ACL SETUSER default on nopass +@all ~* &*'];
     t.deepEqual(await comparison.differences(steps, index % 2 === 0 ? 2 : 3), []);
   });
 }
 
-test.serial('an ACL file that is not there is told as Redis tells it', async (t) => {
+test.serial('ACL LOAD reports a missing file as Redis does', async (t) => {
   rmSync(path, { force: true });
   t.deepEqual(await new Comparison(redis.port, live.port).differences(['ACL LOAD', 'ACL LIST'], 2), []);
 });
@@ -91,7 +91,7 @@ test.serial('ACL SAVE writes what Redis writes, and ACL LOAD reads it again', as
   const comparison = new Comparison(redis.port, live.port);
   const saved = async (port: number): Promise<string> => {
     rmSync(path, { force: true });
-    t.is(await answer(port, 'ACL SAVE'), '+OK\r\n');
+    t.is(await replyTo(port, 'ACL SAVE'), '+OK\r\n');
     return readFileSync(path, 'latin1');
   };
   t.deepEqual(await comparison.differences(['ACL LOAD', 'ACL LIST'], 2), []);
@@ -100,7 +100,7 @@ test.serial('ACL SAVE writes what Redis writes, and ACL LOAD reads it again', as
   t.deepEqual(await comparison.differences(['ACL SETUSER v on', 'ACL LOAD', 'ACL LIST'], 2), []);
 });
 
-test.serial('whoever is connected as another user than the default one is disconnected by ACL LOAD', async (t) => {
+test.serial('ACL LOAD disconnects clients authenticated as a non-default user', async (t) => {
   writeFileSync(path, `${DEFAULT}\nuser u on nopass +@all\n`);
   const comparison = new Comparison(redis.port, live.port);
   t.deepEqual(await comparison.differences(['ACL LOAD', 'AUTH u x', { last: 'ACL LOAD' }], 2), []);

@@ -21,7 +21,7 @@ test.after.always(async () => {
   await redis.stop();
 });
 
-/** What a user with these rules may run, on keys that the patterns of `ruleLists` tell apart. */
+/** Commands to check with `ACL DRYRUN`. Their keys match different key patterns of `ruleLists`. */
 const REQUESTS = [
   'GET a',
   'SET a1 x',
@@ -90,7 +90,11 @@ const REQUESTS = [
 ];
 
 /** A failure is reported with its seed and path, with which `fc.check` replays it. */
-async function holds(t: ExecutionContext, property: fc.IAsyncProperty<[string[]]>, numRuns = RUNS): Promise<void> {
+async function checkProperty(
+  t: ExecutionContext,
+  property: fc.IAsyncProperty<[string[]]>,
+  numRuns = RUNS,
+): Promise<void> {
   const { failed, seed, counterexamplePath, counterexample, errorInstance } = await fc.check(property, {
     numRuns,
   });
@@ -115,7 +119,7 @@ function quoted(rule: string): string {
 }
 
 for (const resp of [2, 3] as const) {
-  test.serial(`users of random rules are those of Redis (RESP${resp})`, async (t) => {
+  test.serial(`random ACL rules produce the same user as in Redis (RESP${resp})`, async (t) => {
     const comparison = new Comparison(redis.port, live.port);
     const property = fc.asyncProperty(ruleLists, async (rules) => {
       const found = await comparison.differences(
@@ -130,7 +134,7 @@ for (const resp of [2, 3] as const) {
       );
       if (found.length > 0) throw new Error(found.join('\n\n'));
     });
-    await holds(t, property);
+    await checkProperty(t, property);
   });
 }
 
@@ -180,7 +184,7 @@ const oddWords = fc.array(
   { maxLength: 5 },
 );
 
-test.serial('odd rules are refused, or taken, as by Redis', async (t) => {
+test.serial('malformed ACL rules are accepted or rejected as in Redis', async (t) => {
   const comparison = new Comparison(redis.port, live.port);
   const property = fc.asyncProperty(oddWords, async (words) => {
     const found = await comparison.differences(
@@ -189,10 +193,10 @@ test.serial('odd rules are refused, or taken, as by Redis', async (t) => {
     );
     if (found.length > 0) throw new Error(found.join('\n\n'));
   });
-  await holds(t, property, RUNS * 4);
+  await checkProperty(t, property, RUNS * 4);
 });
 
-test.serial('what each of the two describes is the same user for the other', async (t) => {
+test.serial('rules from our ACL LIST create the same user on both servers', async (t) => {
   const comparison = new Comparison(redis.port, live.port);
   const ours = await RawConnection.open(live.port);
   t.teardown(() => ours.close());
@@ -204,22 +208,22 @@ test.serial('what each of the two describes is the same user for the other', asy
     const found = await comparison.differences([`ACL SETUSER v ${line}`, 'ACL GETUSER v', 'ACL DELUSER v'], 2);
     if (found.length > 0) throw new Error(found.join('\n\n'));
   });
-  await holds(t, property);
+  await checkProperty(t, property);
 });
 
-test.serial('the commands of Redis are those of redis-server, with their arity, flags and categories', async (t) => {
+test.serial('our table of Redis commands matches redis-server in arity, flags and categories', async (t) => {
   const connection = await RawConnection.open(redis.port);
   t.teardown(() => connection.close());
   const tree = treeOf((await connection.exchange(requestOf(wordsOf('COMMAND')))).bytes);
   const theirs: [name: string, description: string][] = [];
-  const note = (command: unknown): void => {
+  const collect = (command: unknown): void => {
     if (!Array.isArray(command)) return;
     const [name, arity, flags, , , , categories, , , subcommands] = command;
     theirs.push([String(name), [arity, ...flags, ...categories].join(' ')]);
-    for (const subcommand of subcommands) note(subcommand);
+    for (const subcommand of subcommands) collect(subcommand);
   };
-  for (const command of tree) note(command);
-  // Later versions describe the others in another way.
+  for (const command of tree) collect(command);
+  // Skips commands whose metadata comes from a later Redis version.
   const compared = REDIS_NAMES.filter((name) => !LATER_NAMES.includes(name));
   const ours = compared.map((name) => {
     const { arity, flags = [], categories = [] } = redisCommand(name) ?? {};

@@ -9,17 +9,17 @@ import { treeOf } from './reply-tree.js';
 const LOGGED_FIELDS = /(?<= )(?:name|db|cmd|user|resp)=\S*/g;
 
 /**
- * The words of each text in order, without commands of our own. Redis lists rules in the order of a hash table with a
- * random seed.
+ * Sorts the words of each string and drops Cartwheel-only commands. Redis lists rules in randomly seeded hash table
+ * order.
  */
-function inOrder(answer: string): string {
-  return answer
+function sortRules(reply: string): string {
+  return reply
     .split('\r\n')
-    .map((line) => (/^\$\d+$/.test(line) ? '$' : wordsInOrder(line)))
+    .map((line) => (/^\$\d+$/.test(line) ? '$' : sortWords(line)))
     .join('\r\n');
 }
 
-function wordsInOrder(line: string): string {
+function sortWords(line: string): string {
   const words = line.split(/([ ()])/).filter((word) => !OWN_NAMES.has(word.slice(1)));
   return words
     .filter((word) => word.trim() !== '')
@@ -28,8 +28,8 @@ function wordsInOrder(line: string): string {
 }
 
 /** Leaves out commands that only one of the two servers has. */
-function sharedNames(answer: string): string {
-  const tree = treeOf(answer);
+function sharedNames(reply: string): string {
+  const tree = treeOf(reply);
   return typeof tree === 'string' ? tree : JSON.stringify(tree.filter((name) => SHARED_NAMES.has(String(name))).sort());
 }
 
@@ -39,37 +39,36 @@ const OWN_NAMES: ReadonlySet<string> = new Set(['@array', ...OUR_NAMES.filter((n
 
 export const aclDifferences: readonly AllowedDifference[] = [
   {
-    reason:
-      'single commands among the rules of a user stand in the order of our table, and ours have some that Redis does not; there it is that of a hash table',
+    reason: 'we list command rules in command table order and have extra commands; Redis uses hash table order',
     when: /^ACL (?:LIST|GETUSER)/i,
-    even: inOrder,
+    normalize: sortRules,
   },
   {
-    reason: 'Redis has the category of arrays from 8.8 on',
+    reason: 'the array category was added in Redis 8.8',
     when: /^ACL CAT$/i,
-    even: (answer) => answer.replace(/^\*22(.*)\$5\r\narray\r\n/s, '*21$1'),
+    normalize: (reply) => reply.replace(/^\*22(.*)\$5\r\narray\r\n/s, '*21$1'),
   },
   {
-    reason: 'a category tells the commands that the server has, in the order of its table',
+    reason: 'each server lists its own commands, in the order of its command table',
     when: /^ACL CAT \w+$/,
-    even: sharedNames,
+    normalize: sharedNames,
   },
   {
-    reason: 'passwords are drawn at random',
+    reason: 'generated passwords are random',
     when: /^ACL GENPASS/i,
-    even: (answer) => answer.replace(/\r\n[0-9a-f]+\r\n/, '\r\npassword\r\n'),
+    normalize: (reply) => reply.replace(/\r\n[0-9a-f]+\r\n/, '\r\npassword\r\n'),
   },
   {
-    reason: 'entries of the log are of different age, and describe connections as CLIENT LIST does',
+    reason: 'log entries differ in age, and their client info differs as in CLIENT LIST',
     when: /^ACL LOG/i,
-    even: (answer) =>
-      answer
+    normalize: (reply) =>
+      reply
         .replace(/(age-seconds\r\n)(?:\$\d+\r\n[\d.e-]+|,[\d.e-]+)\r\n/g, '$1')
         .replace(/\$\d+\r\nid=.*\r\n/g, (line) => (line.match(LOGGED_FIELDS) ?? []).join(' ')),
   },
   {
-    reason: 'a password is shown to nobody, whatever they may do',
+    reason: 'we never reveal the password, regardless of permissions',
     when: /^CONFIG GET requirepass$/,
-    even: (answer) => answer.replace(/\$\d+\r\n(?!requirepass).+\r\n$/, 'password'),
+    normalize: (reply) => reply.replace(/\$\d+\r\n(?!requirepass).+\r\n$/, 'password'),
   },
 ];

@@ -1,54 +1,54 @@
-/** Where the events of commands may differ from those of Redis 7.0. */
+/** The allowed differences from Redis 7.0 in keyspace notifications. */
 export interface EventDifference {
   readonly reason: string;
-  /** The steps to which it applies. */
+  /** Matches the steps that the difference applies to. */
   readonly when: RegExp;
-  /** The part of the events that must be equal. */
-  readonly even: (events: readonly string[]) => readonly string[];
+  /** Reduces the events to the part that must be equal. */
+  readonly normalize: (events: readonly string[]) => readonly string[];
 }
 
 export const eventDifferences: readonly EventDifference[] = [
   {
-    reason: 'steps of BITFIELD that undo each other change nothing here',
+    reason: 'BITFIELD operations that cancel out do not count as a change',
     when: /^BITFIELD .*(?:INCRBY|SET) .*(?:INCRBY|SET) /i,
-    even: without('setbit'),
+    normalize: without('setbit'),
   },
   {
-    reason: 'a BITFIELD that only makes the string longer has changed it',
+    reason: 'a BITFIELD that only extends the string counts as a change',
     when: /^BITFIELD .*OVERFLOW FAIL /i,
-    even: without('setbit'),
+    normalize: without('setbit'),
   },
   {
-    reason: 'MSETNX writes a key once that it is given several times',
+    reason: 'MSETNX writes a repeated key only once',
     when: /^MSETNX /i,
-    even: once,
+    normalize: unique,
   },
   {
     reason: 'XREAD looks once for each stream, and Redis twice',
     when: /^XREAD /i,
-    even: once,
+    normalize: unique,
   },
   {
     reason: 'commands that only read several keys read all of them, even if an earlier one is of another type',
     when: /^(?:SINTER|SUNION|SDIFF|PFCOUNT) k k\d$/i,
-    even: without('keymiss'),
+    normalize: without('keymiss'),
   },
   {
-    reason: 'a missing stream is told of by the error alone',
+    reason: 'a missing stream causes an error but no keymiss event',
     when: /^(?:XINFO|XREADGROUP|XCLAIM|XAUTOCLAIM) /i,
-    even: without('keymiss'),
+    normalize: without('keymiss'),
   },
   {
-    reason: 'members of large sets come in the order of another hash',
+    reason: 'member order in large sets depends on the hash function',
     when: /^SORT k BY k\* DESC /i,
-    even: (events) => events.toSorted(),
+    normalize: (events) => events.toSorted(),
   },
 ];
 
-function once(events: readonly string[]): readonly string[] {
+function unique(events: readonly string[]): readonly string[] {
   return [...new Set(events)];
 }
 
-function without(name: string): EventDifference['even'] {
+function without(name: string): EventDifference['normalize'] {
   return (events) => events.filter((event) => !event.includes(`:${name} `) && !event.endsWith(` ${name}`));
 }

@@ -1,35 +1,35 @@
 import { type AllowedDifference, documented } from './allowed-differences.js';
-import { evenTimes } from './allowed-stream-differences.js';
+import { maskTimes } from './allowed-stream-differences.js';
 import { treeOf } from './reply-tree.js';
 
-/** Where our replies may differ from those that were recorded, with reasons. Each must still occur. */
+/** The allowed differences from the recorded replies, with reasons. The tests fail if one no longer occurs. */
 export const recordedDifferences: readonly AllowedDifference[] = [
   {
-    reason: 'Redis has the fields that expire in the order of their times',
+    reason: 'Redis orders fields with a TTL by expiry time',
     when: /^HGETALL/,
-    even: (answer) => {
-      const pairs = treeOf(answer);
-      if (typeof pairs === 'string') return answer;
+    normalize: (reply) => {
+      const pairs = treeOf(reply);
+      if (typeof pairs === 'string') return reply;
       const texts = pairs.flatMap((field, at) => (at % 2 === 0 ? [JSON.stringify([field, pairs[at + 1]])] : []));
-      return answer.charAt(0) + texts.sort().join();
+      return reply.charAt(0) + texts.sort().join();
     },
   },
   {
-    reason: 'how long ago entries were delivered that are claimed',
+    reason: 'the idle time of claimed entries depends on the clock',
     when: /^XREADGROUP .*CLAIM/,
-    even: (answer) => answer.replaceAll(/\r\n:\d+(?=\r\n:)/g, 'idle'),
+    normalize: (reply) => reply.replaceAll(/\r\n:\d+(?=\r\n:)/g, 'idle'),
   },
   {
-    reason: 'ids of streams that are made from the time, and when consumers got entries',
+    reason: 'generated stream IDs and delivery times depend on the clock',
     when: /^X|^MULTI/,
-    even: evenTimes,
+    normalize: maskTimes,
   },
   {
     reason:
       'commands are described in our own words, without the history of Redis, and arguments without `display_text`',
     when: /^COMMAND DOCS/,
-    even: (answer) =>
-      JSON.stringify(documented(answer))
+    normalize: (reply) =>
+      JSON.stringify(documented(reply))
         .replaceAll(/"display_text","[^"]*",?/g, '')
         .replaceAll(',]', ']'),
   },

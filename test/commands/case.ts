@@ -1,8 +1,8 @@
 /**
- * One step of a case: a line of words (see `request.ts`), or
- * - `raw`: bytes as they are, one char each, with any number of requests in them;
- * - `last`: a line of words, or `rawLast` bytes, after which the server closes the connection;
- * - `until`: a line that is sent again and again until the reply is `reply`, for what time brings about.
+ * One step of a case: a command line (see `request.ts`), or
+ * - `raw`: raw bytes, one per character, holding any number of requests;
+ * - `last`: a command line (`rawLast`: raw bytes) after which the server closes the connection;
+ * - `until`: a command that is repeated until it returns `reply`, e.g. to wait for an expiry.
  */
 export type Step =
   | string
@@ -19,10 +19,10 @@ export interface CaseFamily {
   readonly cases: readonly Case[];
 }
 
-/** All keys that cases use in database 0, as words. */
+/** All keys that the cases use in database 0, quoted as in a command line. */
 export const CASE_KEYS: readonly string[] = ['k', 'k2', 'k3', '{t}a', '{t}b', '""', '"\\x00\\xff\\r\\n"'];
 
-/** Numbers as clients may write them: valid ones, odd ones, and some near the limits of 64 bits. */
+/** Numeric arguments: valid, malformed, and near the 64-bit limits. */
 export const NUMBERS: readonly string[] = [
   '0',
   '1',
@@ -58,7 +58,10 @@ export const NUMBERS: readonly string[] = [
   '9007199254740993',
 ];
 
-/** Numbers for options and commands that set an expiry. None of them expires while the case still runs. */
+/**
+ * Returns numeric arguments for an expiry option or command, except those that would expire the key in the middle of a
+ * case.
+ */
 export function numbersFor(expiry: string): readonly string[] {
   return expiry.endsWith('AT') ? NUMBERS : NUMBERS.filter((number) => number !== '1');
 }

@@ -7,11 +7,11 @@ import { Comparison } from './comparison.js';
 import { RedisProcess } from './redis-process.js';
 
 const RUNS = byMode(1, 30);
-/** A long timeout: these tests do not ask whether a busy machine answers in time. */
-const PATIENT = ['--login-delay-max-ms', '0', '--request-timeout-ms', '10000'];
+/** A long request timeout, so that a busy machine does not fail the tests. */
+const LONG_TIMEOUT_ARGS = ['--login-delay-max-ms', '0', '--request-timeout-ms', '10000'];
 
 const redis = await RedisProcess.start();
-const cluster = await TestCluster.start({ args: PATIENT });
+const cluster = await TestCluster.start({ args: LONG_TIMEOUT_ARGS });
 
 test.after.always(async () => {
   await cluster.close();
@@ -21,7 +21,7 @@ test.after.always(async () => {
 compareTable(test, new Comparison(redis.port, cluster.node(0).port));
 
 cluster.nodes.forEach(({ port }, index) => {
-  test.serial(`random commands are answered as by Redis through node ${index} of three`, async (t) => {
+  test.serial(`random commands match Redis through node ${index} of three`, async (t) => {
     await t.notThrowsAsync(compareOneByOne(new Comparison(redis.port, port), { resp: 2, runs: RUNS }));
   });
 });

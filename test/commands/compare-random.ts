@@ -8,27 +8,27 @@ import type { Comparison } from './comparison.js';
 import { commandLines, pipelines } from './random-commands.js';
 import { pipelineOf } from './request.js';
 
-/** To replay a failure: what fast-check printed as seed and path. */
+/** To replay a failure, set these to the seed and path that fast-check printed. */
 const { COMMANDS_SEED, COMMANDS_PATH } = process.env;
 
 export interface RandomRuns {
   readonly resp: 2 | 3;
   readonly runs: number;
-  /** The default if none is given. */
+  /** Defaults to the seed of the test run. */
   readonly seed?: number;
-  /** Which of the sequences of the seed. */
+  /** The fast-check path, which selects one of the sequences generated from the seed. */
   readonly path?: string;
 }
 
 /** Sends one command at a time, to find the first wrong reply. Rejects with the shortest sequence that differs. */
-export function compareOneByOne(comparison: Comparison, wishes: RandomRuns): Promise<void> {
-  return check(commandLines, wishes, (lines) => comparison.differences(lines, wishes.resp, true));
+export function compareOneByOne(comparison: Comparison, options: RandomRuns): Promise<void> {
+  return check(commandLines, options, (lines) => comparison.differences(lines, options.resp, true));
 }
 
 /** Sends all commands of a sequence in one write. */
-export function comparePipelines(comparison: Comparison, wishes: RandomRuns): Promise<void> {
-  return check(pipelines, wishes, (lines) =>
-    comparison.differences([{ raw: pipelineOf(lines).toString('latin1') }], wishes.resp, true),
+export function comparePipelines(comparison: Comparison, options: RandomRuns): Promise<void> {
+  return check(pipelines, options, (lines) =>
+    comparison.differences([{ raw: pipelineOf(lines).toString('latin1') }], options.resp, true),
   );
 }
 

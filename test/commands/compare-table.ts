@@ -1,4 +1,4 @@
-/** Declares the tests that compare all cases of the table, for a server of ours that `start` brings up. */
+/** Declares the tests that compare our server with Redis on the table of cases. */
 import type { TestFn } from 'ava';
 import { IS_LONG_RUN } from '../run-mode.js';
 import { unansweredByRedis } from './allowed-differences.js';
@@ -86,8 +86,8 @@ export function compareTable(
   const families = FAMILIES.filter(({ name }) => !except.includes(name));
   const thorough = families.map(({ name, cases }) => ({ name, cases: sampledCases(cases, THOROUGH_STEPS) }));
   const sampled = families.map(({ name, cases }) => ({ name, cases: sampledCases(cases) }));
-  // Random commands that ran before, perhaps against another server of ours, leave keys in Redis that no case removes.
-  test.serial('both servers are empty before the table', async (t) => {
+  // Earlier random tests may have left keys in Redis that no case removes.
+  test.serial('both servers are empty before the cases run', async (t) => {
     t.deepEqual(await comparison.differences(['DBSIZE'], 2, true), []);
   });
   for (const family of isThorough ? thorough : sampled) compare(test, comparison, family, 2, ' (RESP2)');
@@ -95,20 +95,23 @@ export function compareTable(
   for (const family of overtimeFamilies) compare(test, comparison, family, 2, '');
 
   for (const allowed of unansweredByRedis) {
-    test.serial(`Redis still leaves ${JSON.stringify(allowed.input)} without an answer, and ours closes`, async (t) => {
-      t.deepEqual(await comparison.unanswered(allowed), []);
-    });
+    test.serial(
+      `Redis still does not reply to ${JSON.stringify(allowed.input)}, while we close the connection`,
+      async (t) => {
+        t.deepEqual(await comparison.unanswered(allowed), []);
+      },
+    );
   }
 
-  // A sample of the cases need not meet them all.
+  // The short run samples the cases, so it may not hit every allowed difference.
   if (!IS_LONG_RUN) return;
   test.serial('every allowed difference still occurs', (t) => {
-    t.deepEqual(comparison.unmet(), []);
+    t.deepEqual(comparison.unusedDifferences(), []);
   });
 }
 
 function compare(test: TestFn, comparison: Comparison, { name, cases }: CaseFamily, resp: 2 | 3, suffix: string): void {
-  test.serial(`${name}: replies are those of Redis${suffix}`, async (t) => {
+  test.serial(`${name}: replies match Redis${suffix}`, async (t) => {
     const found: string[] = [];
     for (const steps of cases) found.push(...(await comparison.differences(steps, resp)));
     t.is(found.length, 0, found.join('\n\n'));

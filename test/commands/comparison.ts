@@ -1,55 +1,54 @@
 import { type AllowedDifference, allowedDifferences, type Unanswered } from './allowed-differences.js';
 import type { Case, Step } from './case.js';
-import { type Answer, type Asked, RawConnection } from './raw-connection.js';
+import { type CaseConnection, RawConnection, type RawReply } from './raw-connection.js';
 import { pipelineOf, requestOf, wordsOf } from './request.js';
-import { sameButForTime } from './time-replies.js';
-import { TurningConnection } from './turning-connection.js';
+import { RoundRobinConnection } from './round-robin-connection.js';
+import { matchesWithinTolerance } from './time-replies.js';
 import { UsedKeys } from './used-keys.js';
 
 const UNTIL_MS = 120_000;
-/** How long to wait for a reply that Redis may not send. A reply takes it less than a millisecond. */
+/** How long to wait before concluding that Redis will not reply. It normally replies within a millisecond. */
 const SILENCE_MS = 200;
-/** Whether all databases are empty. */
-const EMPTY = ['FLUSHALL'];
+const FLUSH_ALL = ['FLUSHALL'];
 const TEXT_SHOWN_MAX = 600;
-/** Our node answers this if other nodes did not answer in time. */
-const NOT_IN_TIME = /(?:^|\r\n)-(?:INDOUBT|NOREPLICAS|CLUSTERDOWN|TRYAGAIN) /;
+/** Matches the errors that our node returns when its peers do not respond in time. */
+const UNAVAILABLE = /(?:^|\r\n)-(?:INDOUBT|NOREPLICAS|CLUSTERDOWN|TRYAGAIN) /;
 const ATTEMPTS_MAX = 10;
 
-/** A connection for the steps of one case. */
-type Opening = (steps: Case, resp: 2 | 3) => Promise<Asked>;
+/** Opens a connection for the steps of one case. */
+type Connect = (steps: Case, resp: 2 | 3) => Promise<CaseConnection>;
 
-/** Whoever answers as ours should, and where ours may differ. */
+/** The reference server (live or recorded), and the allowed differences from it. */
 export interface Model {
-  readonly open: Opening;
+  readonly open: Connect;
   readonly allowed: readonly AllowedDifference[];
 }
 
-/** Asks Redis and our server the same and tells where the answers differ. */
+/** Sends the same commands to Redis and to our server, and reports differing replies. */
 export class Comparison {
   readonly #used = new Set<AllowedDifference>();
   readonly #keys = new UsedKeys();
 
   readonly #model: Model;
-  readonly #openOurs: Opening;
+  readonly #openOurs: Connect;
 
-  /** A number is a server's port. If there are several of ours, each step goes to the next node. */
-  constructor(model: Model | number, ours: Opening | number, ...furtherPorts: readonly number[]) {
+  /** Numbers are ports. If several of our ports are given, steps go to them round-robin. */
+  constructor(model: Model | number, ours: Connect | number, ...otherPorts: readonly number[]) {
     this.#model =
       typeof model === 'number' ? { open: () => RawConnection.open(model), allowed: allowedDifferences } : model;
     if (typeof ours !== 'number') this.#openOurs = ours;
-    else if (furtherPorts.length === 0) this.#openOurs = () => RawConnection.open(ours);
-    else this.#openOurs = () => TurningConnection.open([ours, ...furtherPorts]);
+    else if (otherPorts.length === 0) this.#openOurs = () => RawConnection.open(ours);
+    else this.#openOurs = () => RoundRobinConnection.open([ours, ...otherPorts]);
   }
 
   /**
-   * Runs a case on a new connection to each server. Returns a text for each step with different replies. First it
-   * empties all databases, or removes only the keys of the cases.
+   * Runs a case on a new connection to each server, and returns a description of each mismatch. First flushes all
+   * databases if `flushes` is set; otherwise deletes only the keys that cases use.
    */
-  async differences(steps: Case, resp: 2 | 3, empties = false): Promise<string[]> {
+  async differences(steps: Case, resp: 2 | 3, flushes = false): Promise<string[]> {
     for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
       const removal = this.#keys.removal();
-      const preparation = pipelineOf([`HELLO ${resp}`, ...(empties ? EMPTY : removal)]);
+      const preparation = pipelineOf([`HELLO ${resp}`, ...(flushes ? FLUSH_ALL : removal)]);
       const found = await this.#attempt(preparation, steps, resp);
       if (found !== undefined) return found;
       this.#keys.addAll();
@@ -58,28 +57,28 @@ export class Comparison {
   }
 
   /**
-   * Runs a case once. Undefined: other nodes took one of ours for dead because it was held up. That says nothing about
-   * replies.
+   * Runs a case once. Returns undefined if the attempt is inconclusive, because a stalled node was considered down by
+   * its peers.
    */
   async #attempt(preparation: Buffer, steps: Case, resp: 2 | 3): Promise<string[] | undefined> {
     const [redis, ours] = await Promise.all([this.#model.open(steps, resp), this.#openOurs(steps, resp)]);
     const found: string[] = [];
     try {
       const [, prepared] = await Promise.all([redis.exchange(preparation), ours.exchange(preparation)]);
-      if (NOT_IN_TIME.test(prepared.bytes)) return undefined;
+      if (UNAVAILABLE.test(prepared.bytes)) return undefined;
       const done: string[] = [];
       for (const step of steps) {
         this.#keys.add(step);
-        const [theirAnswer, ourAnswer] = await Promise.all([answerTo(redis, step), answerTo(ours, step)]);
-        if (NOT_IN_TIME.test(ourAnswer.bytes)) return undefined;
+        const [theirReply, ourReply] = await Promise.all([sendStep(redis, step), sendStep(ours, step)]);
+        if (UNAVAILABLE.test(ourReply.bytes)) return undefined;
         const text = textOf(step);
         done.push(text);
-        if (!this.#agree(text, done, theirAnswer, ourAnswer)) {
+        if (!this.#agree(text, done, theirReply, ourReply)) {
           found.push(
-            `${done.map(shown).join('\n')}\n  Redis: ${shownAnswer(theirAnswer)}\n  ours:  ${shownAnswer(ourAnswer)}`,
+            `${done.map(shown).join('\n')}\n  Redis: ${formatReply(theirReply)}\n  ours:  ${formatReply(ourReply)}`,
           );
         }
-        if (theirAnswer.end !== 'open' || ourAnswer.end !== 'open') break;
+        if (theirReply.end !== 'open' || ourReply.end !== 'open') break;
       }
     } finally {
       redis.close();
@@ -88,48 +87,45 @@ export class Comparison {
     return found;
   }
 
-  /** Sends input to which Redis does not reply. Returns replies that differ from `allowed`. */
+  /** Sends input to which Redis does not reply. Returns a description if either server behaves unexpectedly. */
   async unanswered({ input, ours: expected }: Unanswered): Promise<string[]> {
     const [redis, ours] = await Promise.all([this.#model.open([], 2), this.#openOurs([], 2)]);
     const bytes = Buffer.from(input, 'latin1');
-    const [theirAnswer, ourAnswer] = await Promise.all([
-      redis.exchangeLast(bytes, SILENCE_MS),
-      ours.exchangeLast(bytes),
-    ]);
+    const [theirReply, ourReply] = await Promise.all([redis.exchangeLast(bytes, SILENCE_MS), ours.exchangeLast(bytes)]);
     redis.close();
     ours.close();
-    const isAsSaid =
-      theirAnswer.bytes === '' &&
-      theirAnswer.end === 'late' &&
-      ourAnswer.end === 'closed' &&
-      expected.test(ourAnswer.bytes);
-    return isAsSaid
+    const isAsExpected =
+      theirReply.bytes === '' &&
+      theirReply.end === 'late' &&
+      ourReply.end === 'closed' &&
+      expected.test(ourReply.bytes);
+    return isAsExpected
       ? []
-      : [`${shown(input)}\n  Redis: ${shownAnswer(theirAnswer)}\n  ours:  ${shownAnswer(ourAnswer)}`];
+      : [`${shown(input)}\n  Redis: ${formatReply(theirReply)}\n  ours:  ${formatReply(ourReply)}`];
   }
 
   /** The allowed differences that did not occur. */
-  unmet(): string[] {
+  unusedDifferences(): string[] {
     return this.#model.allowed
       .filter((difference) => !this.#used.has(difference) && difference.mayBeAbsent !== true)
       .map(({ reason }) => reason);
   }
 
-  #agree(text: string, done: readonly string[], redis: Answer, ours: Answer): boolean {
+  #agree(text: string, done: readonly string[], redis: RawReply, ours: RawReply): boolean {
     if (redis.end === 'late' || ours.end === 'late') return false;
-    const [theirs, own] = [wholeOf(redis), wholeOf(ours)];
-    if (theirs === own || sameButForTime(text, done, theirs, own)) return true;
+    const [theirs, own] = [withEndMarker(redis), withEndMarker(ours)];
+    if (theirs === own || matchesWithinTolerance(text, done, theirs, own)) return true;
     const allowed = this.#model.allowed.filter(
       ({ when, after }) => when.test(text) && (after === undefined || after.test(done.join('\n'))),
     );
-    const difference = allowed.find(({ even }) => even(theirs) === even(own));
+    const difference = allowed.find(({ normalize }) => normalize(theirs) === normalize(own));
     if (difference !== undefined) this.#used.add(difference);
     return difference !== undefined;
   }
 }
 
-/** Sends a step, and again where it says so. */
-export async function answerTo(connection: Asked, step: Step): Promise<Answer> {
+/** Sends a step and returns the reply. An `until` step is repeated until its reply matches or it times out. */
+export async function sendStep(connection: CaseConnection, step: Step): Promise<RawReply> {
   if (typeof step === 'string') return connection.exchange(requestOf(wordsOf(step)));
   if ('raw' in step) return connection.exchange(Buffer.from(step.raw, 'latin1'));
   if ('rawLast' in step) return connection.exchangeLast(Buffer.from(step.rawLast, 'latin1'));
@@ -137,12 +133,12 @@ export async function answerTo(connection: Asked, step: Step): Promise<Answer> {
   const request = requestOf(wordsOf(step.until));
   const endMs = performance.now() + UNTIL_MS;
   for (;;) {
-    const answer = await connection.exchange(request);
-    if (answer.bytes === step.reply || performance.now() > endMs) return answer;
+    const reply = await connection.exchange(request);
+    if (reply.bytes === step.reply || performance.now() > endMs) return reply;
   }
 }
 
-function wholeOf({ bytes, end }: Answer): string {
+function withEndMarker({ bytes, end }: RawReply): string {
   return end === 'open' ? bytes : `${bytes}<${end}>`;
 }
 
@@ -158,6 +154,6 @@ function shown(text: string): string {
   return quoted.length > TEXT_SHOWN_MAX ? `${quoted.slice(0, TEXT_SHOWN_MAX)}… (${text.length} bytes)` : quoted;
 }
 
-function shownAnswer({ bytes, end }: Answer): string {
+function formatReply({ bytes, end }: RawReply): string {
   return shown(bytes) + (end === 'open' ? '' : `, ${end}`);
 }

@@ -1,4 +1,4 @@
-/** `DEBUG` as client libraries' test suites use it, where both servers allow it. */
+/** Compares the `DEBUG` subcommands that client libraries' test suites use, with `DEBUG` enabled on both servers. */
 import test from 'ava';
 import { LiveServer } from '../unit/server/commands/live-server.js';
 import { RawConnection } from './raw-connection.js';
@@ -13,7 +13,7 @@ test.after.always(async () => {
   await redis.stop();
 });
 
-/** Nothing in it can be compressed, as Redis does. */
+/** Incompressible, because Redis would otherwise report the compressed length. */
 const LONG = 'abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789';
 const TYPES = 'string integer double bignum null array set map attrib push verbatim true false nosuch STRING'.split(
   ' ',
@@ -49,20 +49,19 @@ const LINES: readonly string[] = [
 ];
 
 for (const resp of [2, 3]) {
-  test.serial(`DEBUG: replies are those of Redis (RESP${resp})`, async (t) => {
+  test.serial(`DEBUG: replies match Redis (RESP${resp})`, async (t) => {
     const connections = await Promise.all([redis.port, live.port].map((port) => RawConnection.open(port)));
-    const answers = (line: string) =>
+    const replies = (line: string) =>
       Promise.all(connections.map((connection) => connection.exchange(requestOf(wordsOf(line)))));
-    await answers(`HELLO ${resp}`);
+    await replies(`HELLO ${resp}`);
     for (const line of LINES) {
-      const [theirs, ours] = (await answers(line)).map(({ bytes }) => withoutPlace(bytes));
+      const [theirs, ours] = (await replies(line)).map(({ bytes }) => withoutAddressAndLru(bytes));
       t.is(ours, theirs, line);
     }
     for (const connection of connections) connection.close();
   });
 }
 
-/** Where a value stands in memory, and when it was used. */
-function withoutPlace(answer: string): string {
-  return answer.replace(/ at:0x[0-9a-f]+/, '').replace(/ lru:\d+ lru_seconds_idle:\d+/, '');
+function withoutAddressAndLru(reply: string): string {
+  return reply.replace(/ at:0x[0-9a-f]+/, '').replace(/ lru:\d+ lru_seconds_idle:\d+/, '');
 }

@@ -1,4 +1,7 @@
-/** Values of all types go from Redis here and back: Redis itself compares what comes back with what it had. */
+/**
+ * Round-trips values of all types from Redis through our server with `DUMP` and `RESTORE`. Redis compares the result
+ * with the original.
+ */
 import test, { type ExecutionContext } from 'ava';
 import { Redis } from 'ioredis';
 import { appendFooter } from '../../server/datatypes/rdb/payload.js';
@@ -19,7 +22,7 @@ test.after.always(async () => {
 });
 
 const long = (bytes: number): string => Array.from({ length: bytes }, (_, at) => (at * at * 7919) % 10).join('');
-/** Elements of each encoding that packed collections know. */
+/** Covers every element encoding of listpacks and ziplists. */
 const ELEMENTS = [
   ...['0', '12', '13', '127', '128', '-1', '-128', '-129', '4095', '4096', '-4096', '-4097', '32767', '-32769'],
   ...['8388607', '-8388609', '2147483647', '2147483648', '9223372036854775807', '-9223372036854775808'],
@@ -31,7 +34,7 @@ const pairs = (elements: readonly string[]): string[] => elements.flatMap((eleme
 const scored = (elements: readonly string[]): string[] =>
   elements.flatMap((element, at) => [['inf', '-inf', '1.5', '-0', '1e300', '3'][at % 6] ?? '0', element]);
 
-/** What Redis is told first, and then to make `k`. */
+/** The expected Redis encoding, the `CONFIG SET` arguments that force it, and the command that creates `k`. */
 const VALUES: readonly (readonly [encoding: string, settings: readonly string[], command: readonly string[]])[] = [
   ['raw', [], ['SET', 'k', 'abc'.repeat(1000)]],
   ['listpack', ['hash-max-listpack-value', '100000'], ['HSET', 'k', ...pairs(ELEMENTS)]],
@@ -48,27 +51,27 @@ const VALUES: readonly (readonly [encoding: string, settings: readonly string[],
 
 for (const [encoding, settings, command] of VALUES) {
   test.serial(
-    `Redis gets back what it dumped: ${command[0]} … ${command.at(-1)?.slice(0, 20)} as ${[encoding, ...settings].join(' ')}`,
+    `a Redis dump survives a round trip: ${command[0]} … ${command.at(-1)?.slice(0, 20)} as ${[encoding, ...settings].join(' ')}`,
     async (t) => {
       await theirs.flushall();
       const before = settings[0] === undefined ? [] : ((await theirs.config('GET', settings[0])) as string[]);
       if (settings.length > 0) await theirs.config('SET', ...(settings as [string, string]));
       await theirs.call(command[0] ?? '', ...command.slice(1).map((word) => Buffer.from(word, 'latin1')));
       t.is(await theirs.object('ENCODING', 'k'), encoding);
-      await returns(t, (await theirs.dumpBuffer('k')) as Buffer);
+      await assertRoundTrip(t, (await theirs.dumpBuffer('k')) as Buffer);
       if (before.length > 0) await theirs.config('SET', ...(before as [string, string]));
     },
   );
 }
 
-test.serial('Redis gets back a list with elements that stand alone', async (t) => {
+test.serial('a list with plain quicklist nodes survives a round trip', async (t) => {
   await theirs.flushall();
   await theirs.call('DEBUG', 'QUICKLIST-PACKED-THRESHOLD', '100b');
   await theirs.rpush('k', 'a', long(500), 'b', long(5000), 'c');
-  await returns(t, (await theirs.dumpBuffer('k')) as Buffer);
+  await assertRoundTrip(t, (await theirs.dumpBuffer('k')) as Buffer);
 });
 
-/** Forms of Redis before 7.0, which it still reads. */
+/** Legacy encodings that Redis 7.0 still reads. */
 const OLDER: readonly (readonly [name: string, type: number, value: readonly Buffer[]])[] = [
   ['zipmap', 9, encodeString(zipmap(['f', 'v', 'long', 'x'.repeat(300), '', '1']))],
   ['list as a ziplist', 10, encodeString(ziplist(ELEMENTS))],
@@ -95,11 +98,11 @@ for (const [name, type, value] of OLDER) {
     await theirs.flushall();
     const payload = appendFooter([Buffer.of(type), ...value]);
     await theirs.restore('k', 0, payload);
-    await returns(t, payload);
+    await assertRoundTrip(t, payload);
   });
 }
 
-test.serial('numbers that were added to are dumped and renamed as they are shown', async (t) => {
+test.serial('DUMP and RENAME preserve the value of incremented hash fields', async (t) => {
   await theirs.flushall();
   await ours.del('k', 'n');
   for (const client of [theirs, ours]) {
@@ -109,7 +112,7 @@ test.serial('numbers that were added to are dumped and renamed as they are shown
     await client.hincrby('k', 'f', 2);
   }
   t.is(await ours.hget('k', 'f'), '7');
-  await returns(t, (await ours.dumpBuffer('k')) as Buffer);
+  await assertRoundTrip(t, (await ours.dumpBuffer('k')) as Buffer);
 });
 
 test.serial('a list that was restored can be pushed to at both ends', async (t) => {
@@ -121,7 +124,7 @@ test.serial('a list that was restored can be pushed to at both ends', async (t) 
   t.deepEqual(await ours.lrange('pushed', 0, -1), ['a', 'b', 'c', 'd']);
 });
 
-test.serial('Redis gets back a stream with its groups and what they have not acknowledged', async (t) => {
+test.serial('a stream survives a round trip with its groups and pending entries', async (t) => {
   await theirs.flushall();
   for (let at = 1; at <= 250; at++) {
     const fields = at % 3 === 0 ? pairs(ELEMENTS.slice(at % 7, 20)) : ['f', `${at * at}`, 'g', ELEMENTS[at % 30] ?? ''];
@@ -132,13 +135,13 @@ test.serial('Redis gets back a stream with its groups and what they have not ack
   await theirs.xreadgroup('GROUP', 'some', 'c1', 'COUNT', 100, 'STREAMS', 'k', '>');
   await theirs.xreadgroup('GROUP', 'some', 'c2', 'COUNT', 3, 'STREAMS', 'k', '>');
   const payload = (await theirs.dumpBuffer('k')) as Buffer;
-  await returns(t, payload);
-  const about = async (key: string): Promise<unknown> => theirs.call('XINFO', 'STREAM', key, 'FULL', 'COUNT', '0');
-  t.deepEqual(await about('back'), await about('k'));
-  // What is deleted within a node stays there in Redis.
+  await assertRoundTrip(t, payload);
+  const streamInfo = async (key: string): Promise<unknown> => theirs.call('XINFO', 'STREAM', key, 'FULL', 'COUNT', '0');
+  t.deepEqual(await streamInfo('back'), await streamInfo('k'));
+  // Redis keeps deleted entries in their listpack node, so they appear in the dump.
   await theirs.xdel('k', '1-1', '9-4', '250-0');
-  await returns(t, (await theirs.dumpBuffer('k')) as Buffer);
-  t.deepEqual(await about('back'), await about('k'));
+  await assertRoundTrip(t, (await theirs.dumpBuffer('k')) as Buffer);
+  t.deepEqual(await streamInfo('back'), await streamInfo('k'));
 });
 
 test.serial('damaged collections are refused as Redis refuses them', async (t) => {
@@ -157,8 +160,8 @@ test.serial('damaged collections are refused as Redis refuses them', async (t) =
   }
 });
 
-/** Restores a payload here, and what is dumped here in Redis, where `k` has the value already. */
-async function returns(t: ExecutionContext, payload: Buffer): Promise<void> {
+/** Restores the payload on our server, dumps it back into Redis, and asserts that it equals Redis's `k`. */
+async function assertRoundTrip(t: ExecutionContext, payload: Buffer): Promise<void> {
   await ours.call('RESTORE', 'k', 0, payload, 'REPLACE');
   t.is(await ours.type('k'), await theirs.type('k'));
   await theirs.del('back');
@@ -228,7 +231,7 @@ function zipmap(elements: readonly string[]): Buffer {
   return Buffer.concat([Buffer.of(elements.length / 2), ...parts, Buffer.of(255)]);
 }
 
-/** Without a score: infinite. */
+/** An undefined score is encoded as +inf. */
 function textScores(members: readonly (readonly [member: string, score: string | undefined])[]): Buffer[] {
   return members.flatMap(([member, score]) => [
     ...encodeString(bytesOf(member)),

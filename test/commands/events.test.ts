@@ -7,8 +7,8 @@ import { LiveServer } from '../unit/server/commands/live-server.js';
 import { eventDifferences } from './allowed-event-differences.js';
 import type { Case } from './case.js';
 import { FAMILIES } from './compare-table.js';
-import { answerTo, textOf } from './comparison.js';
-import { HeardEvents } from './heard-events.js';
+import { sendStep, textOf } from './comparison.js';
+import { EventCollector } from './event-collector.js';
 import { RawConnection } from './raw-connection.js';
 import { RedisProcess } from './redis-process.js';
 import { pipelineOf } from './request.js';
@@ -16,55 +16,57 @@ import { sampledCases } from './sampled-cases.js';
 
 const CLASSES = 'KEAnm';
 const parsed = eventClasses.parse(CLASSES);
-const WAITS_MS = 60_000;
+const TIMEOUT_MS = 60_000;
 const used = new Set<unknown>();
 
 const redis = await RedisProcess.start(['--notify-keyspace-events', CLASSES]);
 const live = await LiveServer.start({ notifyKeyspaceEvents: parsed.ok && parsed.value, loginDelayMaxMs: 0 });
-const sides = await Promise.all([redis, live].map(async ({ port }) => ({ port, heard: await HeardEvents.open(port) })));
+const sides = await Promise.all(
+  [redis, live].map(async ({ port }) => ({ port, events: await EventCollector.open(port) })),
+);
 
 test.after.always(async () => {
-  for (const { heard } of sides) heard.close();
+  for (const { events } of sides) events.close();
   await live.stop();
   await redis.stop();
 });
 
 /** Runs a case on both servers. Returns a text for each step with different events. */
 async function differences(steps: Case): Promise<string[]> {
-  return (await areTogetherEqual(steps)) ? [] : differencesOfEach(steps);
+  return (await matchesWhenPipelined(steps)) ? [] : differencesPerStep(steps);
 }
 
 /** Sends a whole case at once, which is much faster. */
-async function areTogetherEqual(steps: Case): Promise<boolean> {
+async function matchesWhenPipelined(steps: Case): Promise<boolean> {
   const lines = steps.filter((step) => typeof step === 'string');
   if (lines.length < steps.length) return false;
   const [theirs, ours] = await Promise.all(
-    sides.map(async ({ port, heard }) => {
+    sides.map(async ({ port, events }) => {
       const connection = await RawConnection.open(port);
       await connection.exchange(pipelineOf(['FLUSHALL', ...lines]));
       connection.close();
-      return (await heard.take()).join('\n');
+      return (await events.take()).join('\n');
     }),
   );
   return theirs === ours;
 }
 
-async function differencesOfEach(steps: Case): Promise<string[]> {
+async function differencesPerStep(steps: Case): Promise<string[]> {
   const both = await Promise.all(
-    sides.map(async ({ port, heard }) => ({ heard, connection: await RawConnection.open(port) })),
+    sides.map(async ({ port, events }) => ({ events, connection: await RawConnection.open(port) })),
   );
   const found: string[] = [];
   const done: string[] = [];
   for (const step of ['FLUSHALL', ...steps]) {
     done.push(textOf(step));
-    const answers = await Promise.all(both.map(({ connection }) => answerTo(connection, step)));
-    const heard = await Promise.all(both.map((side) => side.heard.take()));
-    // A key may expire between the look that an event tells of and the answer.
-    const [theirs = [], ours = []] = typeof step === 'string' ? heard : heard.map(withoutMisses);
+    const replies = await Promise.all(both.map(({ connection }) => sendStep(connection, step)));
+    const events = await Promise.all(both.map((side) => side.events.take()));
+    // A key may expire between the lookup that emits `keymiss` and the reply.
+    const [theirs = [], ours = []] = typeof step === 'string' ? events : events.map(withoutMisses);
     if (!areEqual(textOf(step), theirs, ours)) {
       found.push(`${done.join('\n').slice(-600)}\n  Redis: ${theirs.join(', ')}\n  ours:  ${ours.join(', ')}`);
     }
-    if (answers.some(({ end }) => end !== 'open')) break;
+    if (replies.some(({ end }) => end !== 'open')) break;
   }
   for (const { connection } of both) connection.close();
   return found;
@@ -77,23 +79,25 @@ function withoutMisses(events: readonly string[]): readonly string[] {
 function areEqual(step: string, theirs: readonly string[], ours: readonly string[]): boolean {
   const isSame = (a: readonly string[], b: readonly string[]): boolean => a.join('\n') === b.join('\n');
   if (isSame(theirs, ours)) return true;
-  const allowed = eventDifferences.find(({ when, even }) => when.test(step) && isSame(even(theirs), even(ours)));
+  const allowed = eventDifferences.find(
+    ({ when, normalize }) => when.test(step) && isSame(normalize(theirs), normalize(ours)),
+  );
   if (allowed !== undefined) used.add(allowed);
   return allowed !== undefined;
 }
 
 for (const { name, cases } of FAMILIES) {
-  // It ends the connections of subscribers.
+  // These cases would disconnect the subscribers.
   if (name === 'CLIENT') continue;
-  test.serial(`${name}: events are those of Redis`, async (t) => {
+  test.serial(`${name}: keyspace events match Redis`, async (t) => {
     const found: string[] = [];
     for (const steps of sampledCases(cases)) found.push(...(await differences(steps)));
     t.is(found.length, 0, found.join('\n\n'));
   });
 }
 
-/** A command that waits, and what somebody else does then. */
-const waiting: readonly (readonly [waits: string, ...others: string[]])[] = [
+/** A blocking command, followed by the commands with which another client unblocks it. */
+const blockingCases: readonly (readonly [waits: string, ...others: string[]])[] = [
   ['BLPOP k 0', 'RPUSH k a'],
   ['BRPOP k2 k 0', 'LPUSH k a b'],
   ['BLMOVE k k2 LEFT RIGHT 0', 'RPUSH k a'],
@@ -108,30 +112,30 @@ const waiting: readonly (readonly [waits: string, ...others: string[]])[] = [
   ['XREADGROUP GROUP g c BLOCK 0 STREAMS {t}a >', 'XADD {t}a 1-1 a b'],
 ];
 
-test.serial('commands that have waited: events are those of Redis', async (t) => {
-  for (const [waits, ...others] of waiting) {
+test.serial('unblocked commands: keyspace events match Redis', async (t) => {
+  for (const [waits, ...others] of blockingCases) {
     const [theirs, ours] = await Promise.all(
-      sides.map(async ({ port, heard }) => {
+      sides.map(async ({ port, events }) => {
         const [waiter, other] = [await RawConnection.open(port), await RawConnection.open(port)];
         await other.exchange(pipelineOf(['FLUSHALL', 'XGROUP CREATE {t}a g $ MKSTREAM']));
-        await heard.take();
-        const answer = waiter.exchange(pipelineOf([waits]));
-        await waitUntil('it waits', WAITS_MS, async () => {
+        await events.take();
+        const reply = waiter.exchange(pipelineOf([waits]));
+        await waitUntil('the client is blocked', TIMEOUT_MS, async () => {
           const { bytes } = await other.exchange(pipelineOf(['INFO clients']));
           return /blocked_clients:1\b/.test(bytes) || 'no';
         });
         await other.exchange(pipelineOf(others));
-        await answer;
+        await reply;
         waiter.close();
         other.close();
-        return heard.take();
+        return events.take();
       }),
     );
     t.deepEqual(ours, theirs, waits);
   }
 });
 
-// A sample of the cases need not meet them all.
+// The short run samples the cases, so it may not hit every allowed difference.
 if (IS_LONG_RUN) {
   test.serial('every allowed difference still occurs', (t) => {
     t.deepEqual(

@@ -1,4 +1,4 @@
-/** What `FUNCTION DUMP` answers here is restored by Redis, and the other way round. */
+/** Redis can restore our `FUNCTION DUMP` payloads, and vice versa. */
 import test from 'ava';
 import { LiveServer } from '../unit/server/commands/live-server.js';
 import { RawConnection } from './raw-connection.js';
@@ -14,15 +14,15 @@ test.after.always(async () => {
   await redis.stop();
 });
 
-/** A long code, which Redis compresses, and a short one. */
+/** A long library, which Redis compresses, and a short one. */
 const CODES = [40, 1].map((lines, at) => {
   const comments = '-- the same words again and again\n'.repeat(lines);
   return `#!lua name=lib${at}\n${comments}redis.register_function('f${at}', function() return ${at} end)`;
 });
 
 for (const [name, from, to] of [
-  ['Redis restores what was dumped here', live.port, redis.port],
-  ['what Redis has dumped is restored', redis.port, live.port],
+  ['Redis restores our FUNCTION DUMP payload', live.port, redis.port],
+  ['FUNCTION RESTORE accepts a payload from Redis', redis.port, live.port],
 ] as const) {
   test.serial(name, async (t) => {
     const [source, target] = [await RawConnection.open(from), await RawConnection.open(to)];
@@ -30,24 +30,24 @@ for (const [name, from, to] of [
       source.close();
       target.close();
     });
-    const ask = async (connection: RawConnection, ...words: string[]): Promise<string> =>
+    const send = async (connection: RawConnection, ...words: string[]): Promise<string> =>
       (await connection.exchange(requestOf(words.map((word) => Buffer.from(word, 'latin1'))))).bytes;
-    await ask(source, 'FUNCTION', 'FLUSH');
-    await ask(target, 'FUNCTION', 'FLUSH');
-    for (const code of CODES) await ask(source, 'FUNCTION', 'LOAD', code);
-    const payload = String(treeOf(await ask(source, 'FUNCTION', 'DUMP')));
-    t.is(await ask(target, 'FUNCTION', 'RESTORE', payload), '+OK\r\n');
-    t.is(await ask(target, 'FCALL', 'f0', '0'), ':0\r\n');
-    t.is(await ask(target, 'FCALL', 'f1', '0'), ':1\r\n');
-    t.regex(await ask(target, 'FUNCTION', 'RESTORE', payload), /^-ERR Library lib[01] already exists/);
-    t.is(await ask(target, 'FUNCTION', 'RESTORE', payload, 'REPLACE'), '+OK\r\n');
-    await ask(target, 'FUNCTION', 'DELETE', 'lib0');
+    await send(source, 'FUNCTION', 'FLUSH');
+    await send(target, 'FUNCTION', 'FLUSH');
+    for (const code of CODES) await send(source, 'FUNCTION', 'LOAD', code);
+    const payload = String(treeOf(await send(source, 'FUNCTION', 'DUMP')));
+    t.is(await send(target, 'FUNCTION', 'RESTORE', payload), '+OK\r\n');
+    t.is(await send(target, 'FCALL', 'f0', '0'), ':0\r\n');
+    t.is(await send(target, 'FCALL', 'f1', '0'), ':1\r\n');
+    t.regex(await send(target, 'FUNCTION', 'RESTORE', payload), /^-ERR Library lib[01] already exists/);
+    t.is(await send(target, 'FUNCTION', 'RESTORE', payload, 'REPLACE'), '+OK\r\n');
+    await send(target, 'FUNCTION', 'DELETE', 'lib0');
     const other = "#!lua name=other\nredis.register_function('F0', function() return 'other' end)";
-    await ask(target, 'FUNCTION', 'LOAD', other);
-    t.is(await ask(target, 'FUNCTION', 'RESTORE', payload, 'REPLACE'), '-ERR Function f0 already exists\r\n');
-    t.is(await ask(target, 'FUNCTION', 'RESTORE', payload, 'FLUSH'), '+OK\r\n');
-    t.is(await ask(target, 'FUNCTION', 'DELETE', 'other'), '-ERR Library not found\r\n');
+    await send(target, 'FUNCTION', 'LOAD', other);
+    t.is(await send(target, 'FUNCTION', 'RESTORE', payload, 'REPLACE'), '-ERR Function f0 already exists\r\n');
+    t.is(await send(target, 'FUNCTION', 'RESTORE', payload, 'FLUSH'), '+OK\r\n');
+    t.is(await send(target, 'FUNCTION', 'DELETE', 'other'), '-ERR Library not found\r\n');
     const damaged = `${payload.slice(0, -1)}${payload.endsWith('x') ? 'y' : 'x'}`;
-    t.is(await ask(target, 'FUNCTION', 'RESTORE', damaged), '-ERR DUMP payload version or checksum are wrong\r\n');
+    t.is(await send(target, 'FUNCTION', 'RESTORE', damaged), '-ERR DUMP payload version or checksum are wrong\r\n');
   });
 }

@@ -1,35 +1,38 @@
 import type { Case } from './case.js';
-import type { Answer, Asked, RawConnection } from './raw-connection.js';
+import type { CaseConnection, RawConnection, RawReply } from './raw-connection.js';
 import { repliesIn } from './reply-tree.js';
 import { pipelineOf } from './request.js';
 
 const QUEUED = '+QUEUED\r\n';
-/** What has no place in a transaction, or does something else there. */
+/** Commands that are not allowed in a transaction, or behave differently there. */
 const NEVER_QUEUED = /^(?:MULTI|EXEC|DISCARD|WATCH|RESET|HELLO|AUTH|CLIENT|MONITOR|QUIT|\w*SUBSCRIBE)\b| BLOCK /i;
 
-/** The lines of a case that can run in one transaction. Undefined for others. */
+/** Returns the case's command lines, or undefined if they cannot all run in one transaction. */
 export function linesForTransaction(steps: Case): readonly string[] | undefined {
   const lines = steps.filter((step) => typeof step === 'string');
   return lines.length === steps.length && !lines.some((line) => NEVER_QUEUED.test(line)) ? lines : undefined;
 }
 
-/** Runs all lines of a case in one transaction when it is prepared. Then gives what they were answered, in their order. */
-export class OneTransaction implements Asked {
-  #answers: string[] | undefined;
+/**
+ * Runs a whole case in one transaction right after the first (setup) exchange. Later exchanges return the saved replies
+ * in order.
+ */
+export class OneTransaction implements CaseConnection {
+  #replies: string[] | undefined;
 
   constructor(
     private readonly connection: RawConnection,
     private readonly lines: readonly string[],
   ) {}
 
-  async exchange(input: Buffer): Promise<Answer> {
-    if (this.#answers !== undefined) return { bytes: this.#answers.shift() ?? '', end: 'open' };
+  async exchange(input: Buffer): Promise<RawReply> {
+    if (this.#replies !== undefined) return { bytes: this.#replies.shift() ?? '', end: 'open' };
     const prepared = await this.connection.exchange(input);
-    this.#answers = await this.#run();
+    this.#replies = await this.#run();
     return prepared;
   }
 
-  exchangeLast(input: Buffer): Promise<Answer> {
+  exchangeLast(input: Buffer): Promise<RawReply> {
     return this.exchange(input);
   }
 
@@ -37,7 +40,7 @@ export class OneTransaction implements Asked {
     this.connection.close();
   }
 
-  /** Lines that are refused before they are queued would make EXEC fail. So they are found out first. */
+  /** A command rejected at queue time would abort EXEC, so a dry run ending in DISCARD filters those out first. */
   async #run(): Promise<string[]> {
     const tried = (await this.#send(['MULTI', ...this.lines, 'DISCARD'])).slice(1, -1);
     const queued = this.lines.filter((_, index) => tried[index] === QUEUED);

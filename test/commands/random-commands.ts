@@ -1,11 +1,11 @@
-/** Random commands on a few keys, as lines of words, for both servers. */
+/** Generates random command sequences on a few keys, to run against both servers. */
 import fc from 'fast-check';
+import { fuzzedCommand } from './random-arguments.js';
 import { hashCommand, hyperloglogCommand } from './random-hashes.js';
 import { databaseCommand, keyCommand, serverCommand } from './random-keys.js';
 import { listCommand } from './random-lists.js';
 import { setCommand } from './random-sets.js';
-import { placeCommand, sortedSetCommand } from './random-sorted-sets.js';
-import { soup } from './random-soup.js';
+import { geoCommand, sortedSetCommand } from './random-sorted-sets.js';
 import { streamCommand } from './random-streams.js';
 import { stringCommand } from './random-strings.js';
 import { KEYS, key, several, time, value, words } from './random-words.js';
@@ -18,7 +18,10 @@ const setOption = fc.oneof(
   words('PXAT', time(true, true)),
 );
 const DATABASES = [2, 1, 0];
-/** Contains no number that is too long for a long double, because ours are exact beyond that. */
+/**
+ * This key only holds numbers that a long double represents exactly, because our arithmetic is more precise than
+ * Redis's.
+ */
 const FLOAT_KEY = fc.constant('{t}b');
 const condition = fc.constantFrom('NX', 'XX', 'GT', 'LT', 'gt', 'foo');
 
@@ -39,10 +42,10 @@ const command: fc.Arbitrary<string> = fc.oneof(
   { weight: 25, arbitrary: streamCommand },
   { weight: 12, arbitrary: keyCommand },
   { weight: 15, arbitrary: sortedSetCommand },
-  { weight: 4, arbitrary: placeCommand },
+  { weight: 4, arbitrary: geoCommand },
   { weight: 6, arbitrary: databaseCommand },
   { weight: 3, arbitrary: serverCommand },
-  { weight: 10, arbitrary: soup },
+  { weight: 10, arbitrary: fuzzedCommand },
   { weight: 2, arbitrary: words('MGET', several(key, 4)) },
   { weight: 2, arbitrary: words('MSET', several(words(key, value), 3)) },
   { weight: 1, arbitrary: words('MSET', several(value, 5)) },
@@ -76,10 +79,13 @@ const command: fc.Arbitrary<string> = fc.oneof(
   },
 );
 
-/** Keys that expire: ours still count until they are removed. */
+/**
+ * Matches commands that may set an expiry. Our DBSIZE counts expired keys until they are removed, so such sequences
+ * omit it.
+ */
 const EXPIRES = /EX|PX|RESTORE/i;
 
-/** Sequences of commands, with a look at all keys at the end. */
+/** Command sequences that end by reading all keys. */
 export const commandLines: fc.Arbitrary<string[]> = fc
   .array(command, { minLength: 1, maxLength: 60, size: 'max' })
   .map((lines) => [
@@ -97,13 +103,13 @@ export const commandLines: fc.Arbitrary<string[]> = fc
   ]);
 
 /**
- * Whether the reply depends on the time or on other keys, or an allowed difference can only be recognised from the
- * command's own line.
+ * Commands that must be compared one at a time: the reply depends on the clock or on other keys, or an allowed
+ * difference is matched against the command line.
  */
-const NEEDS_ITS_TURN =
+const NOT_PIPELINED =
   /^(?:P?TTL|P?EXPIRETIME|TIME|DBSIZE|KEYS|SCAN|RANDOMKEY|DUMP|OBJECT|HELLO|ACL|COMMAND|RESTORE|SMEMBERS|SINTER|SUNION|SDIFF|SPOP|SRANDMEMBER|SSCAN|SORT.* BY)\b|\\x00/i;
 
-/** Sequences whose replies are the same if all commands are sent at once. */
+/** Sequences that can be compared when sent as one pipeline. */
 export const pipelines: fc.Arbitrary<string[]> = commandLines.map((lines) =>
-  lines.filter((line) => !NEEDS_ITS_TURN.test(line)),
+  lines.filter((line) => !NOT_PIPELINED.test(line)),
 );

@@ -4,13 +4,13 @@ import { CASE_KEYS } from './case.js';
 import { key, several, words } from './random-words.js';
 
 const field = fc.constantFrom('a', 'b', 'c', '""', '"\\x00\\xff\\r\\n"', '7');
-/** All of them are short: Redis has no order for a hash with a long value. */
+/** Short values only: with a long value, Redis no longer preserves field order. */
 const value = fc.constantFrom('v', '""', '0', '-1', '12', '9223372036854775807', '"a b"', '"\\xff\\r\\n"');
-/** Only numbers for which a long double is exact come here. */
+/** This field only holds numbers that a long double represents exactly. */
 const FLOAT_FIELD = 'float';
 const number = fc.constantFrom('0.5', '-1.25', '2', '1e2', 'x', 'nan', 'inf');
 const integer = fc.constantFrom('1', '-1', '0', '9223372036854775807', '-9223372036854775808', 'x', '1.5', '""');
-/** Those that give all fields or none: which of them come is chance otherwise. */
+/** `HRANDFIELD` counts that return all fields or none, so that the reply is deterministic. */
 const drawCount = fc.constantFrom('0', '100', 'x', '9223372036854775808');
 const scanOption = fc.oneof(
   words('COUNT', fc.constantFrom('10', '1', '0', 'x')),
@@ -36,7 +36,7 @@ export const hashCommand: fc.Arbitrary<string> = fc.oneof(
   { weight: 3, arbitrary: words(name, key, several(fc.oneof(field, value), 4)) },
 );
 
-/** Nothing else uses these: our `PFCOUNT` does not change the string, as that of Redis does. */
+/** Keys reserved for HyperLogLogs, because Redis's `PFCOUNT` modifies the string and ours does not. */
 const sketch = fc.constantFrom(...CASE_KEYS.slice(5, 7));
 const element = fc.nat({ max: 300 }).map(String);
 

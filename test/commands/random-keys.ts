@@ -1,4 +1,4 @@
-/** Random commands on keys as such, on databases and on connections. */
+/** Random generic key commands, database commands and connection commands. */
 import fc from 'fast-check';
 import { payloadOf } from './cases/keys.js';
 import { key, several, time, value, words } from './random-words.js';
@@ -25,7 +25,7 @@ const restoreOption = fc.oneof(
   words('FREQ', fc.constantFrom('1', '255', '256', 'x')),
 );
 
-/** Commands that take keys to other names, other databases, or out of the server and in again. */
+/** Commands that rename, copy, move, dump or restore keys. */
 export const keyCommand: fc.Arbitrary<string> = fc.oneof(
   { weight: 3, arbitrary: words(fc.constantFrom('RENAME', 'RENAMENX'), key, key) },
   { weight: 3, arbitrary: words('COPY', key, key, several(fc.constantFrom('REPLACE', 'replace', 'foo'), 1)) },
@@ -39,7 +39,7 @@ export const keyCommand: fc.Arbitrary<string> = fc.oneof(
   { weight: 1, arbitrary: words('RESTORE', key, time(true, true), payload, 'ABSTTL', 'REPLACE') },
 );
 
-/** Commands that look at all keys of a database, or change which keys are there. */
+/** Commands that scan, select, swap or flush a database. */
 export const databaseCommand: fc.Arbitrary<string> = fc.oneof(
   { weight: 2, arbitrary: words('KEYS', pattern) },
   { weight: 2, arbitrary: words('SCAN', '0', 'COUNT', '1000', several(scanOption, 2)) },
@@ -53,7 +53,7 @@ export const databaseCommand: fc.Arbitrary<string> = fc.oneof(
   { weight: 1, arbitrary: words('DBSIZE') },
 );
 
-const asked = fc.oneof(
+const inspectedCommand = fc.oneof(
   words('GET', key),
   words('SET', key, value, 'GET'),
   words('MSET', several(words(key, value), 3)),
@@ -63,7 +63,7 @@ const asked = fc.oneof(
   words('NOSUCH'),
 );
 
-/** Commands about the connection, the server and its commands whose answers are the same for all who ask. */
+/** Connection, server and introspection commands with deterministic replies. */
 export const serverCommand: fc.Arbitrary<string> = fc.oneof(
   words('PING', several(value, 1)),
   words('ECHO', value),
@@ -71,7 +71,7 @@ export const serverCommand: fc.Arbitrary<string> = fc.oneof(
   words('CLIENT', 'GETNAME'),
   words('CLIENT', 'NO-EVICT', fc.constantFrom('on', 'off', 'maybe')),
   words('CONFIG', 'GET', fc.constantFrom('maxclients', 'timeout', 'databases', 'requirepass', 'nosuch', 'max[c]*')),
-  words('COMMAND', fc.constantFrom('GETKEYS', 'GETKEYSANDFLAGS'), asked),
+  words('COMMAND', fc.constantFrom('GETKEYS', 'GETKEYSANDFLAGS'), inspectedCommand),
   words('ACL', fc.constantFrom('WHOAMI', 'USERS', 'LIST', 'GETUSER nosuch', 'CAT nosuch', 'DRYRUN default GET k')),
   words('HELLO', fc.constantFrom('4', 'x', '3 AUTH a', '3 SETNAME', '3 foo')),
   words('AUTH', several(value, 3)),

@@ -1,4 +1,4 @@
-/** Random commands on lists. None of them waits for long. */
+/** Random list commands. Blocking commands use short timeouts. */
 import fc from 'fast-check';
 import { key, several, words } from './random-words.js';
 

@@ -1,4 +1,7 @@
-/** Random commands on sets, and `SORT`. Where chance decides, all members are asked for. */
+/**
+ * Random set commands and `SORT`. `SPOP` and `SRANDMEMBER` request all members or none, so that replies are
+ * deterministic.
+ */
 import fc from 'fast-check';
 import { key, several, words } from './random-words.js';
 
@@ -40,6 +43,6 @@ export const setCommand: fc.Arbitrary<string> = fc.oneof(
     several(words('MATCH', fc.constantFrom('*', '1*', 'a')), 1),
   ),
   { weight: 3, arbitrary: words('SORT', key, several(sortOption, 3)) },
-  // Where nothing else decides, elements of equal weight have an order only as numbers.
+  // No ALPHA here: ties between equal weights have a defined order only in a numeric sort.
   { weight: 2, arbitrary: words('SORT', key, 'BY', pattern, several(fc.constantFrom('DESC', 'GET #', 'GET k*'), 2)) },
 );

@@ -1,4 +1,4 @@
-/** Random commands on sorted sets and on places. */
+/** Random sorted set and geo commands. */
 import fc from 'fast-check';
 import { key, several, words } from './random-words.js';
 
@@ -81,7 +81,7 @@ const searchOption = fc.oneof(
 );
 const storeOption = fc.oneof(searchOption, words('STORE', key));
 
-export const placeCommand: fc.Arbitrary<string> = fc.oneof(
+export const geoCommand: fc.Arbitrary<string> = fc.oneof(
   { weight: 6, arbitrary: words('GEOADD', key, several(words(degrees, degrees, member), 4)) },
   words('GEOADD', key, several(fc.constantFrom('NX', 'XX', 'CH'), 2), words(degrees, degrees, member)),
   words(fc.constantFrom('GEOPOS', 'GEOHASH'), key, several(member, 3)),

@@ -1,4 +1,4 @@
-/** Random commands on streams. None of them waits for long, and no id is made from the time. */
+/** Random stream commands. Blocking commands use short timeouts, and no ID is generated from the clock. */
 import fc from 'fast-check';
 import { key, several, words } from './random-words.js';
 
@@ -26,7 +26,7 @@ const trimming = words(
   fc.constantFrom('0', '1', '2', '3', '5', '9', 'x'),
   several(words('LIMIT', count), 1),
 );
-const newOnes = fc.constantFrom('>', '>', '>', '0', '2', '$');
+const groupReadId = fc.constantFrom('>', '>', '>', '0', '2', '$');
 const claimOption = fc.oneof(
   fc.constantFrom('FORCE', 'JUSTID', 'TIME 1000', 'IDLE 50000', 'foo'),
   words('RETRYCOUNT', count),
@@ -72,12 +72,12 @@ export const streamCommand: fc.Arbitrary<string> = fc.oneof(
       several(fc.constant('NOACK'), 1),
       'STREAMS',
       key,
-      newOnes,
+      groupReadId,
     ),
   },
   {
     weight: 1,
-    arbitrary: words('XREADGROUP GROUP', group, consumer, 'BLOCK 2', 'STREAMS', key, key, newOnes, newOnes),
+    arbitrary: words('XREADGROUP GROUP', group, consumer, 'BLOCK 2', 'STREAMS', key, key, groupReadId, groupReadId),
   },
   { weight: 3, arbitrary: words('XACK', key, group, id, several(id, 2)) },
   { weight: 2, arbitrary: words('XPENDING', key, group) },

@@ -6,7 +6,7 @@ const index = fc.oneof(
   { weight: 8, arbitrary: fc.integer({ min: -12, max: 12 }).map(String) },
   { weight: 1, arbitrary: fc.constantFrom('x', '""', '9223372036854775807', '-9223372036854775808', '01', '1.5') },
 );
-/** Of a byte or a bit: short, so that strings stay so. */
+/** A byte or bit offset, kept small so that strings stay short. */
 const offset = fc.oneof(
   { weight: 8, arbitrary: fc.nat({ max: 40 }).map(String) },
   { weight: 1, arbitrary: fc.constantFrom('-1', 'x', '""', '#1', '4294967296', '9223372036854775807') },
@@ -23,7 +23,7 @@ const width = fc.oneof(
 );
 const fieldOffset = fc.oneof(
   offset,
-  fc.nat({ max: 5 }).map((place) => `#${place}`),
+  fc.nat({ max: 5 }).map((position) => `#${position}`),
 );
 const amount = fc.oneof(
   fc.integer({ min: -300, max: 300 }).map(String),

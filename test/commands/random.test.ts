@@ -17,11 +17,11 @@ test.after.always(async () => {
 });
 
 for (const resp of [2, 3] as const) {
-  test.serial(`random commands on few keys are answered as by Redis (RESP${resp})`, async (t) => {
+  test.serial(`random commands on a few keys match Redis (RESP${resp})`, async (t) => {
     await t.notThrowsAsync(compareOneByOne(comparison, { resp, runs: RUNS }));
   });
 
-  test.serial(`random pipelines on few keys are answered as by Redis (RESP${resp})`, async (t) => {
+  test.serial(`random pipelines on a few keys match Redis (RESP${resp})`, async (t) => {
     await t.notThrowsAsync(comparePipelines(comparison, { resp, runs: RUNS }));
   });
 }

@@ -1,34 +1,31 @@
 import { connect, type Socket } from 'node:net';
 import { requestOf } from './request.js';
 
-/** Against what hangs, no limit on speed. */
+/** Generous: it detects hangs and is not a performance check. */
 const DEADLINE_MS = 120_000;
 
-/**
- * Everything that a server answered to some input, with one character for each byte, and whether it closed the
- * connection.
- */
-export interface Answer {
+/** All bytes that a server sent in reply to some input (as latin1), and the state of the connection afterwards. */
+export interface RawReply {
   readonly bytes: string;
-  /** `late`: the answer had not ended when the deadline was over. */
+  /** `late`: the reply was still incomplete at the deadline. */
   readonly end: 'open' | 'closed' | 'late';
 }
 
-/** Who can be asked. */
-export interface Asked {
-  exchange(input: Buffer): Promise<Answer>;
-  exchangeLast(input: Buffer, deadlineMs?: number): Promise<Answer>;
+/** A real or fake connection on which the steps of a case run. */
+export interface CaseConnection {
+  exchange(input: Buffer): Promise<RawReply>;
+  exchangeLast(input: Buffer, deadlineMs?: number): Promise<RawReply>;
   close(): void;
 }
 
 /**
- * Sends bytes and returns the answer. An unknown command after the input marks the end, so that replies need not be
- * parsed: everybody gets the same answer to it.
+ * Sends raw bytes and returns the raw replies. An unknown command is appended as an end marker, so replies need not be
+ * parsed: every server returns the same error for it.
  */
-export class RawConnection implements Asked {
+export class RawConnection implements CaseConnection {
   #received = '';
   #closed = false;
-  #marks = 0;
+  #markerCount = 0;
   #wake: () => void = () => undefined;
 
   private constructor(private readonly socket: Socket) {
@@ -54,23 +51,23 @@ export class RawConnection implements Asked {
     });
   }
 
-  /** The answer to input that should leave the connection open. */
-  async exchange(input: Buffer): Promise<Answer> {
-    const mark = `<mark ${this.#marks++}>`;
-    // Redis 7.0 and Valkey go on with `, with args beginning with: `.
-    const markReply = `-ERR unknown command '${mark}'`;
-    this.socket.write(Buffer.concat([input, requestOf([Buffer.from(mark)])]));
-    const markAt = (): number => (this.#received.endsWith('\r\n') ? this.#received.lastIndexOf(markReply) : -1);
-    await this.#until(() => this.#closed || markAt() >= 0);
+  /** Sends input that should leave the connection open, and returns the replies. */
+  async exchange(input: Buffer): Promise<RawReply> {
+    const marker = `<mark ${this.#markerCount++}>`;
+    // A prefix only: Redis 7.0 and Valkey append `, with args beginning with: `.
+    const markerReply = `-ERR unknown command '${marker}'`;
+    this.socket.write(Buffer.concat([input, requestOf([Buffer.from(marker)])]));
+    const markerAt = (): number => (this.#received.endsWith('\r\n') ? this.#received.lastIndexOf(markerReply) : -1);
+    await this.#until(() => this.#closed || markerAt() >= 0);
     const bytes = this.#received;
-    const end = markAt();
+    const end = markerAt();
     this.#received = '';
     if (end >= 0) return { bytes: bytes.slice(0, end), end: 'open' };
     return { bytes, end: this.#closed ? 'closed' : 'late' };
   }
 
-  /** The answer to input after which the server should close the connection. */
-  async exchangeLast(input: Buffer, deadlineMs = DEADLINE_MS): Promise<Answer> {
+  /** Sends input after which the server should close the connection, and returns the replies. */
+  async exchangeLast(input: Buffer, deadlineMs = DEADLINE_MS): Promise<RawReply> {
     this.socket.write(input);
     await this.#until(() => this.#closed, deadlineMs);
     return { bytes: this.#received, end: this.#closed ? 'closed' : 'late' };
@@ -80,13 +77,13 @@ export class RawConnection implements Asked {
     this.socket.destroy();
   }
 
-  async #until(isSo: () => boolean, deadlineMs = DEADLINE_MS): Promise<void> {
+  async #until(condition: () => boolean, deadlineMs = DEADLINE_MS): Promise<void> {
     let isLate = false;
     const deadline = setTimeout(() => {
       isLate = true;
       this.#wake();
     }, deadlineMs);
-    while (!isSo() && !isLate) {
+    while (!condition() && !isLate) {
       await new Promise<void>((resolve) => {
         this.#wake = resolve;
       });

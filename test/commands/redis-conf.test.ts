@@ -1,4 +1,4 @@
-/** A redis.conf is good as it is. */
+/** An existing redis.conf is accepted unchanged. */
 import { readFileSync } from 'node:fs';
 import test from 'ava';
 import { sendCommand } from '../../scripts/harness/processes/send-command.js';
@@ -7,33 +7,33 @@ import { loadConfig } from '../../server/config/load-config.js';
 import { canonicalName } from '../../server/config/option-aliases.js';
 import { ignoredOptionsMessage, isNativeValue, redisOption } from '../../server/config/redis-options.js';
 import { Settings } from '../../server/config/settings.js';
-import { givenFiles } from '../unit/server/config/given-files.js';
+import { fakeFiles } from '../unit/server/config/fake-files.js';
 import { RedisProcess } from './redis-process.js';
 
-/** That of Debian's package. */
+/** The file shipped in Debian's package. */
 const STOCK = '/etc/redis/redis.conf';
 
 function load(content: string) {
-  return loadConfig({ argv: ['redis.conf'], environment: {}, files: givenFiles({ 'redis.conf': content }) });
+  return loadConfig({ argv: ['redis.conf'], environment: {}, files: fakeFiles({ 'redis.conf': content }) });
 }
 
-test('every option that Redis tells of is known, in one way or the other', async (t) => {
+test('every option that Redis reports is known as either a native or a Redis-only option', async (t) => {
   const redis = await RedisProcess.start();
   t.teardown(() => redis.stop());
-  const told = await sendCommand(redis.port, 'CONFIG', 'GET', '*');
-  if (!Array.isArray(told)) throw new Error(`${told}`);
-  const names = told.filter((_, index) => index % 2 === 0).map((name) => canonicalName(`${name}`));
+  const reported = await sendCommand(redis.port, 'CONFIG', 'GET', '*');
+  if (!Array.isArray(reported)) throw new Error(`${reported}`);
+  const names = reported.filter((_, index) => index % 2 === 0).map((name) => canonicalName(`${name}`));
   t.true(names.length > 150);
   for (const name of names) t.true((optionRow(name) === undefined) !== (redisOption(name) === undefined), name);
 });
 
-test('CONFIG SET takes what Redis takes of the options that only Redis has', async (t) => {
+test('CONFIG SET accepts a Redis-only option exactly when Redis does', async (t) => {
   const redis = await RedisProcess.start();
   t.teardown(() => redis.stop());
-  const told = await sendCommand(redis.port, 'CONFIG', 'GET', '*');
-  if (!Array.isArray(told)) throw new Error(`${told}`);
-  for (let at = 0; at < told.length; at += 2) {
-    const [name, value] = [`${told[at]}`, `${told[at + 1]}`];
+  const reported = await sendCommand(redis.port, 'CONFIG', 'GET', '*');
+  if (!Array.isArray(reported)) throw new Error(`${reported}`);
+  for (let at = 0; at < reported.length; at += 2) {
+    const [name, value] = [`${reported[at]}`, `${reported[at + 1]}`];
     const option = redisOption(canonicalName(name));
     if (option === undefined || (option.effect === 'applied at startup' && !isNativeValue(option, value))) continue;
     const reply = await sendCommand(redis.port, 'CONFIG', 'SET', name, value).catch(String);
@@ -42,7 +42,7 @@ test('CONFIG SET takes what Redis takes of the options that only Redis has', asy
   }
 });
 
-test('the file that comes with Redis is taken, with its port and its folder', (t) => {
+test('the stock redis.conf loads, including its port and directory', (t) => {
   const config = load(readFileSync(STOCK, 'utf8'));
   t.is(config.port, 6379);
   t.is(config.dir, '/var/lib/redis');

@@ -1,4 +1,4 @@
-/** Debian's `redis-server`, or another, as a process of its own: what our replies are compared with. */
+/** Runs the reference server for comparisons (by default Debian's `redis-server`) as a child process. */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -14,7 +14,7 @@ export class RedisProcess {
 
   private constructor(
     readonly port: number,
-    private readonly folder: string,
+    private readonly dir: string,
     private readonly launch: () => ChildProcess,
   ) {
     this.child = launch();
@@ -24,9 +24,9 @@ export class RedisProcess {
   static async start(options: readonly string[] = [], program = 'redis-server'): Promise<RedisProcess> {
     const [port] = await freePorts(1);
     if (port === undefined) throw new Error('there is no free port');
-    const folder = mkdtempSync(join(tmpdir(), 'cartwheel-redis-'));
-    const args = ['--port', `${port}`, '--bind', '127.0.0.1', '--save', '', '--appendonly', 'no', '--dir', folder];
-    const redis = new RedisProcess(port, folder, () => spawn(program, [...args, ...options], { stdio: 'ignore' }));
+    const dir = mkdtempSync(join(tmpdir(), 'cartwheel-redis-'));
+    const args = ['--port', `${port}`, '--bind', '127.0.0.1', '--save', '', '--appendonly', 'no', '--dir', dir];
+    const redis = new RedisProcess(port, dir, () => spawn(program, [...args, ...options], { stdio: 'ignore' }));
     try {
       await redis.ready();
     } catch (error) {
@@ -36,17 +36,17 @@ export class RedisProcess {
     return redis;
   }
 
-  /** Kills the process and starts it again, without its keys unless `options` made it keep them. */
+  /** Kills and restarts the process. Keys are lost unless `options` enabled persistence. */
   async restart(): Promise<void> {
     await this.kill();
     this.child = this.launch();
     await this.ready();
   }
 
-  /** Ends the process at once and removes its folder. */
+  /** Kills the process and removes its directory. */
   async stop(): Promise<void> {
     await this.kill();
-    rmSync(this.folder, { recursive: true, force: true });
+    rmSync(this.dir, { recursive: true, force: true });
   }
 
   private async ready(): Promise<void> {
@@ -56,7 +56,7 @@ export class RedisProcess {
       end = error.message;
     });
     child.on('exit', (code, signal) => {
-      end = `it ended with ${signal ?? code}`;
+      end = `exited with ${signal ?? code}`;
     });
     await waitUntil(
       'redis-server answers',

@@ -1,12 +1,15 @@
-/** A RESP2 or RESP3 reply as JSON-like data; what is an array, a map or a set in it can be told no more. */
+/** A RESP2 or RESP3 reply as nested arrays of strings. Arrays, maps and sets are not distinguished. */
 export type ReplyTree = string | readonly ReplyTree[];
 
-/** The first reply in `bytes`. Strings are as they came, other simple values with their first byte: `:5`, `_`. */
+/**
+ * Parses the first reply in `bytes`. Bulk strings yield their contents; other scalars keep their type prefix (`:5`,
+ * `_`).
+ */
 export function treeOf(bytes: string): ReplyTree {
   return readAt(bytes, 0).tree;
 }
 
-/** The replies in `bytes`, one behind the other, each as it came. */
+/** Splits `bytes` into individual raw replies. */
 export function repliesIn(bytes: string): string[] {
   const replies: string[] = [];
   let at = 0;
@@ -20,7 +23,7 @@ export function repliesIn(bytes: string): string[] {
 
 function readAt(bytes: string, from: number): { tree: ReplyTree; end: number } {
   const lineEnd = bytes.indexOf('\r\n', from);
-  if (lineEnd < 0) throw new Error(`not a whole reply: ${bytes}`);
+  if (lineEnd < 0) throw new Error(`incomplete reply: ${bytes}`);
   const type = bytes[from] ?? '';
   const line = bytes.slice(from + 1, lineEnd);
   const size = Number(line);
@@ -37,7 +40,7 @@ function readAt(bytes: string, from: number): { tree: ReplyTree; end: number } {
   return { tree: items, end };
 }
 
-/** The values under `names` of a list of names and values, in the order of `names`; what is not there is ''. */
+/** Looks up each of `names` in a flat list of name-value pairs. A missing name yields ''. */
 export function valuesOf(tree: ReplyTree | undefined, names: readonly string[]): ReplyTree[] {
   if (tree === undefined || typeof tree === 'string') return names.map(() => '');
   return names.map((name) => {

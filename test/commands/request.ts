@@ -1,9 +1,12 @@
-/** Requests as the case tables write them: words between single blanks, `"…"` around what is empty or unusual. */
+/**
+ * Parses and encodes the command lines of test cases: space-separated words, with double quotes around empty or special
+ * ones.
+ */
 
 const ESCAPES: Readonly<Record<string, string>> = { r: '\r', n: '\n', t: '\t', '"': '"', '\\': '\\' };
 const WORD = /"((?:[^"\\]|\\x[0-9a-fA-F]{2}|\\.)*)"|([^\s"]+)/y;
 
-/** `SET "a b" "\x00"` as arguments, one char a byte in the text. */
+/** Splits a line such as `SET "a b" "\x00"` into arguments. Each character is one byte. */
 export function wordsOf(line: string): Buffer[] {
   const words: Buffer[] = [];
   let at = 0;
@@ -14,7 +17,7 @@ export function wordsOf(line: string): Buffer[] {
     }
     WORD.lastIndex = at;
     const found = WORD.exec(line);
-    if (found === null) throw new Error(`not a line of words: ${line}`);
+    if (found === null) throw new Error(`malformed command line: ${line}`);
     words.push(Buffer.from(found[2] ?? unescaped(found[1] ?? ''), 'latin1'));
     at = WORD.lastIndex;
   }
@@ -27,14 +30,14 @@ function unescaped(text: string): string {
   );
 }
 
-/** Arguments in RESP, an array of bulk strings. */
+/** Encodes arguments as a RESP array of bulk strings. */
 export function requestOf(words: readonly Buffer[]): Buffer {
   const parts: Buffer[] = [Buffer.from(`*${words.length}\r\n`)];
   for (const word of words) parts.push(Buffer.from(`$${word.length}\r\n`), word, Buffer.from('\r\n'));
   return Buffer.concat(parts);
 }
 
-/** Lines of words as requests one behind the other. */
+/** Encodes command lines as pipelined requests. */
 export function pipelineOf(lines: readonly string[]): Buffer {
   return Buffer.concat(lines.map((line) => requestOf(wordsOf(line))));
 }

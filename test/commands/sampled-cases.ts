@@ -2,9 +2,11 @@ import { IS_LONG_RUN, SEED } from '../run-mode.js';
 import { Prng } from '../simulation/prng.js';
 import type { Case } from './case.js';
 
-/** For the first comparison of a family. Only families that are generated from combinations of arguments have more steps. */
+/**
+ * Step budget for the main comparison of a case family. Only families generated from argument combinations exceed it.
+ */
 export const THOROUGH_STEPS = 400;
-/** For a test that repeats the family in another setup. */
+/** Step budget when a family is repeated in another setup. */
 const REPEATED_STEPS = 15;
 
 /** A sample of about `stepsMax` steps from the cases of a family. The long run gets all cases. */

@@ -1,4 +1,4 @@
-/** Files and payloads of Redis 8.8 and Valkey 9.1 hold the same here as there. */
+/** RDB files and DUMP payloads from Redis 8.8 and Valkey 9.1 load with the same contents as on the original server. */
 import { readFileSync } from 'node:fs';
 import test, { type ExecutionContext } from 'ava';
 import fc from 'fast-check';
@@ -13,7 +13,7 @@ import { LiveServer } from '../unit/server/commands/live-server.js';
 import { RawConnection } from './raw-connection.js';
 import { MODELS, type ModelName } from './recorded/recorded-family.js';
 import { pipelineOf } from './request.js';
-import { questionsTo, readSaved, type Saved, savedPath } from './saved/saved-values.js';
+import { queriesFor, readSaved, type Saved, savedPath } from './saved/saved-values.js';
 
 const CHECKSUM_BYTES = 8;
 const VALUE_BYTES_MAX = 1024 * 1024;
@@ -25,10 +25,10 @@ for (const model of MODELS) {
   const saved = readSaved(model);
   const file = readFileSync(savedPath(model, 'rdb'));
 
-  test.serial(`a file of ${model} ${saved.version} is imported as it was there`, async (t) => {
-    const client = await emptied();
+  test.serial(`an RDB file from ${model} ${saved.version} is imported intact`, async (t) => {
+    const client = await flushAndConnect();
     t.teardown(() => client.close());
-    const keys = await imported(client, file);
+    const keys = await importFile(client, file);
     t.is(keys.counts.refused + keys.counts.librariesRefused, 0);
     const { written, libraries, ofModules } = keys.counts;
     const foreign = model === 'redis' ? 1 : 0;
@@ -37,25 +37,25 @@ for (const model of MODELS) {
     t.is(written, Object.keys(saved.dumps).length + 1 - foreign);
     if (foreign > 0) t.true(keys.examples.includes('"vectors": its type is vectorset, a module type'));
     t.is(String(await client.call('GET', 'elsewhere')), '3');
-    await answersAsThere(t, model, saved);
+    await assertRecordedReplies(t, model, saved);
   });
 
-  test.serial(`what ${model} ${saved.version} has saved comes back from an export for Redis 8`, async (t) => {
-    const client = await emptied();
+  test.serial(`data from ${model} ${saved.version} survives an export in Redis 8 format and a reimport`, async (t) => {
+    const client = await flushAndConnect();
     t.teardown(() => client.close());
-    const { written } = (await imported(client, file)).counts;
+    const { written } = (await importFile(client, file)).counts;
     const pieces: Buffer[] = [];
     const keys = new KeyExport(client, async (bytes) => void pieces.push(bytes), RDB_VERSION.redis88);
     await keys.run(() => undefined);
     t.is(keys.written, written);
-    const again = await emptied();
-    t.teardown(() => again.close());
-    t.is((await imported(again, Buffer.concat(pieces))).counts.written, written);
-    await answersAsThere(t, model, saved);
+    const second = await flushAndConnect();
+    t.teardown(() => second.close());
+    t.is((await importFile(second, Buffer.concat(pieces))).counts.written, written);
+    await assertRecordedReplies(t, model, saved);
   });
 
-  test.serial(`what ${model} ${saved.version} has dumped is restored as it was there`, async (t) => {
-    const client = await emptied();
+  test.serial(`DUMP payloads from ${model} ${saved.version} are restored intact`, async (t) => {
+    const client = await flushAndConnect();
     t.teardown(() => client.close());
     for (const [key, payload] of Object.entries(saved.dumps)) {
       const reply = String(await client.call('RESTORE', key, '0', Buffer.from(payload, 'base64')));
@@ -63,13 +63,13 @@ for (const model of MODELS) {
       else t.is(reply, 'OK', key);
     }
     t.is(String(await client.call('FUNCTION', 'RESTORE', Buffer.from(saved.libraries, 'base64'))), 'OK');
-    // A payload says nothing of the time to live of its key.
+    // A DUMP payload does not include the key's TTL.
     await client.call('PEXPIREAT', 'expires', '4102444800000');
-    await answersAsThere(t, model, saved);
+    await assertRecordedReplies(t, model, saved);
   });
 
-  test(`damage to a file or a payload of ${model} does no harm`, (t) => {
-    // Without a checksum, so that what is damaged is read.
+  test(`corrupt RDB files and payloads from ${model} cause no unexpected exception`, (t) => {
+    // Strip the checksum, so that the corrupt bytes reach the parser.
     const body = file.subarray(0, -CHECKSUM_BYTES);
     const change = fc.tuple(fc.double({ min: 0, max: 1, maxExcluded: true, noNaN: true }), fc.nat(255));
     const damaged = (bytes: Buffer, changes: readonly (readonly [part: number, byte: number])[]): Buffer => {
@@ -100,13 +100,13 @@ for (const model of MODELS) {
   });
 }
 
-async function emptied(): Promise<NodeClient> {
+async function flushAndConnect(): Promise<NodeClient> {
   const client = await NodeClient.open({ host: '127.0.0.1', port: live.port, credentials: undefined, tls: undefined });
   for (const command of [['FLUSHALL'], ['FUNCTION', 'FLUSH']]) await client.call(...command);
   return client;
 }
 
-async function imported(client: NodeClient, file: Buffer): Promise<KeyImport> {
+async function importFile(client: NodeClient, file: Buffer): Promise<KeyImport> {
   const keys = new KeyImport(client, false);
   const parser = new FileParser();
   for (const entry of [...parser.push(file), ...parser.flush()]) await keys.take(entry);
@@ -115,10 +115,10 @@ async function imported(client: NodeClient, file: Buffer): Promise<KeyImport> {
   return keys;
 }
 
-async function answersAsThere(t: ExecutionContext, model: ModelName, { answers }: Saved): Promise<void> {
+async function assertRecordedReplies(t: ExecutionContext, model: ModelName, { answers }: Saved): Promise<void> {
   const connection = await RawConnection.open(live.port);
   t.teardown(() => connection.close());
-  for (const question of questionsTo(model)) {
-    t.is((await connection.exchange(pipelineOf([question]))).bytes, answers[question], question);
+  for (const query of queriesFor(model)) {
+    t.is((await connection.exchange(pipelineOf([query]))).bytes, answers[query], query);
   }
 }

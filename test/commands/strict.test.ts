@@ -1,4 +1,4 @@
-/** The same comparison where all keys are strict: each command then takes another way. */
+/** Compares replies with Redis in strict mode, where every command takes a different code path. */
 import test from 'ava';
 import { byMode } from '../run-mode.js';
 import { LiveServer } from '../unit/server/commands/live-server.js';
@@ -27,20 +27,20 @@ test.after.always(async () => {
 for (const [name, cluster] of Object.entries(clusters)) {
   const [first = 0, ...others] = cluster.map(({ port }) => port);
 
-  test.serial(`random commands to ${name}, in turn, are answered as by one Redis`, async (t) => {
+  test.serial(`in strict mode, random commands sent round-robin to ${name} match Redis`, async (t) => {
     await t.notThrowsAsync(compareOneByOne(new Comparison(redis.port, first, ...others), { resp: 2, runs: RUNS }));
   });
 
-  test.serial(`random pipelines to one of ${name} are answered as by Redis`, async (t) => {
+  test.serial(`in strict mode, random pipelines sent to one of ${name} match Redis`, async (t) => {
     await t.notThrowsAsync(comparePipelines(new Comparison(redis.port, first), { resp: 3, runs: RUNS }));
   });
 }
 
-const NO_ONE_STEP: AllowedDifference = {
-  reason: 'a flush can not be a part of a transaction on strict keys, nor can a change of functions',
+const NOT_TRANSACTIONAL: AllowedDifference = {
+  reason: 'a transaction on strict keys cannot flush a database or change functions',
   when: /^MULTI|^EXISTS k k2$/,
   after: /MULTI.*(FLUSHDB|FUNCTION LOAD)/s,
-  even: () => '',
+  normalize: () => '',
 };
-const model = { open: () => RawConnection.open(redis.port), allowed: [...allowedDifferences, NO_ONE_STEP] };
+const model = { open: () => RawConnection.open(redis.port), allowed: [...allowedDifferences, NOT_TRANSACTIONAL] };
 compareTable(test, new Comparison(model, alone.port));

@@ -1,8 +1,8 @@
 import test from 'ava';
-import { sameButForTime } from './time-replies.js';
+import { matchesWithinTolerance } from './time-replies.js';
 
-test('times may differ by what a busy machine explains, and other replies may not', (t) => {
-  const isSame = (line: string, redis: string, ours: string) => sameButForTime(line, [], redis, ours);
+test('only time replies may differ, and only within the tolerance', (t) => {
+  const isSame = (line: string, redis: string, ours: string) => matchesWithinTolerance(line, [], redis, ours);
   t.true(isSame('OBJECT IDLETIME k', ':0\r\n', ':1\r\n'));
   t.false(isSame('OBJECT IDLETIME k', ':0\r\n', ':100\r\n'));
   t.false(isSame('OBJECT IDLETIME k', ':0\r\n', '$-1\r\n'));

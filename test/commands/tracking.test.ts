@@ -1,4 +1,4 @@
-/** What a client hears of keys that it has read, compared with Redis. */
+/** Compares the invalidation messages of `CLIENT TRACKING` with Redis. */
 import test, { type ExecutionContext } from 'ava';
 import { LiveServer } from '../unit/server/commands/live-server.js';
 import type { Case } from './case.js';
@@ -6,7 +6,7 @@ import { Comparison } from './comparison.js';
 import { RawConnection } from './raw-connection.js';
 import { RedisProcess } from './redis-process.js';
 
-/** `PING` follows each change, as the message about it comes behind the reply. */
+/** A `PING` follows each write, because the invalidation arrives after the write's reply. */
 const cases: readonly Case[] = [
   ['HELLO 3', 'CLIENT TRACKING ON', 'SET k v', 'GET k', 'SET k w', 'PING', 'SET k x', 'PING', 'GET k', 'DEL k', 'PING'],
   ['HELLO 3', 'CLIENT TRACKING ON', 'MGET k k2', 'MSET k 1 k2 2', 'PING', 'HGETALL k3', 'HSET k3 a b', 'PING'],
@@ -43,7 +43,7 @@ const cases: readonly Case[] = [
   ['CLIENT TRACKING ON', 'GET k', 'SET k v', 'PING'],
 ];
 
-test('a client hears of changed keys when and as Redis tells it', async (t) => {
+test('invalidation messages match Redis in content and order', async (t) => {
   const redis = await RedisProcess.start();
   const live = await LiveServer.start();
   t.teardown(() => Promise.all([live.stop(), redis.stop()]));
@@ -53,8 +53,8 @@ test('a client hears of changed keys when and as Redis tells it', async (t) => {
   t.is(found.length, 0, found.join('\n\n'));
 });
 
-/** Sends a line to a server of its own, and gives all that comes back. */
-async function asking(t: ExecutionContext): Promise<(line: string) => Promise<string>> {
+/** Starts a new server. Returns a function that sends a command and returns all bytes received. */
+async function startClient(t: ExecutionContext): Promise<(line: string) => Promise<string>> {
   const live = await LiveServer.start();
   const client = await RawConnection.open(live.port);
   t.teardown(() => {
@@ -64,20 +64,20 @@ async function asking(t: ExecutionContext): Promise<(line: string) => Promise<st
   return async (line) => (await client.exchange(Buffer.from(`${line}\r\n`))).bytes;
 }
 
-test('a client hears of keys that its script has read without naming them', async (t) => {
-  const ask = await asking(t);
-  await ask('HELLO 3');
-  await ask('CLIENT TRACKING ON');
-  await ask(`EVAL "return redis.call('GET', 'k')" 0`);
-  t.is(await ask('SET k v'), '+OK\r\n>2\r\n$10\r\ninvalidate\r\n*1\r\n$1\r\nk\r\n');
+test('undeclared keys that a script reads are tracked', async (t) => {
+  const send = await startClient(t);
+  await send('HELLO 3');
+  await send('CLIENT TRACKING ON');
+  await send(`EVAL "return redis.call('GET', 'k')" 0`);
+  t.is(await send('SET k v'), '+OK\r\n>2\r\n$10\r\ninvalidate\r\n*1\r\n$1\r\nk\r\n');
 });
 
-test('where too many keys are tracked, the first ones count as changed', async (t) => {
-  const ask = await asking(t);
-  await ask('HELLO 3');
-  await ask('CONFIG SET tracking-table-max-keys 2');
-  await ask('CLIENT TRACKING ON');
-  t.deepEqual([await ask('GET a'), await ask('GET b')], ['_\r\n', '_\r\n']);
-  t.is(await ask('GET c'), '_\r\n>2\r\n$10\r\ninvalidate\r\n*1\r\n$1\r\na\r\n');
-  t.regex(await ask('INFO stats'), /tracking_total_keys:2\r\ntracking_total_items:2\r\n/);
+test('the oldest keys are invalidated when the tracking table is full', async (t) => {
+  const send = await startClient(t);
+  await send('HELLO 3');
+  await send('CONFIG SET tracking-table-max-keys 2');
+  await send('CLIENT TRACKING ON');
+  t.deepEqual([await send('GET a'), await send('GET b')], ['_\r\n', '_\r\n']);
+  t.is(await send('GET c'), '_\r\n>2\r\n$10\r\ninvalidate\r\n*1\r\n$1\r\na\r\n');
+  t.regex(await send('INFO stats'), /tracking_total_keys:2\r\ntracking_total_items:2\r\n/);
 });

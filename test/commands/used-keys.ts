@@ -10,7 +10,7 @@ const WORDS = new Map(CASE_KEYS.map((word) => [wordsOf(word)[0]?.toString('latin
  * all of them before each of thousands of cases would take longer than the cases.
  */
 export class UsedKeys {
-  /** At first any of them may exist. */
+  /** Initially, any of the keys may exist. */
   readonly #words = new Set(CASE_KEYS);
 
   /** Called before each step. */
@@ -26,12 +26,12 @@ export class UsedKeys {
     }
   }
 
-  /** Any of them may exist again. */
+  /** Marks all keys as possibly existing. */
   addAll(): void {
     for (const word of CASE_KEYS) this.#words.add(word);
   }
 
-  /** Commands that remove these keys, and end in database 0. */
+  /** Returns commands that delete the tracked keys and leave database 0 selected. Resets the tracking. */
   removal(): string[] {
     if (this.#words.size === 0) return [];
     const removal = `DEL ${[...this.#words].join(' ')}`;
@@ -40,7 +40,7 @@ export class UsedKeys {
   }
 }
 
-/** The words of a step. Undefined if it may name keys in a form that can't be read. */
+/** Returns a step's command line, or undefined for raw bytes, whose keys are unknown. */
 function lineOf(step: Step): string | undefined {
   if (typeof step === 'string') return step;
   if ('last' in step) return step.last;

@@ -1,26 +1,25 @@
 import type { Prng } from '../simulation/prng.js';
 import { HostileConnection } from './hostile-connection.js';
 
-/** Where an attack goes. */
+/** The node under attack. */
 export interface Target {
-  /** The port that is attacked. */
   readonly port: number;
-  /** Reports something that must not happen, as the attacker has seen it. */
-  fault(text: string): void;
+  /** Reports incorrect behaviour of the node. */
+  fail(text: string): void;
 }
 
 /** One kind of attack. */
 export interface Attack {
   readonly name: string;
-  /** How often it is drawn, relative to the others. */
+  /** Relative probability of being picked. */
   readonly weight: number;
-  /** Runs once; all that it sends follows from `prng`. */
+  /** Runs the attack once. Everything it sends is determined by `prng`. */
   run(target: Target, prng: Prng): Promise<void>;
 }
 
 /**
- * Runs attacks over one connection: opens it, closes it, and reports replies that are invalid. Does nothing if the node
- * accepts no connection now.
+ * Opens a connection, runs `use`, reports malformed replies and disconnects. Does nothing if the node refuses the
+ * connection.
  */
 export async function overConnection(
   target: Target,
@@ -30,21 +29,21 @@ export async function overConnection(
   const connection = await HostileConnection.open(target.port);
   if (connection === undefined) return;
   await use(connection);
-  if (connection.fault !== undefined) target.fault(connection.fault);
-  leave(connection, prng);
+  if (connection.parseError !== undefined) target.fail(connection.parseError);
+  disconnect(connection, prng);
 }
 
-/** Ends the connection in one of the possible ways. */
-export function leave(connection: HostileConnection, prng: Prng): void {
+/** Closes or resets the connection, at random. */
+export function disconnect(connection: HostileConnection, prng: Prng): void {
   if (prng.chance(0.3)) connection.reset();
   else connection.end();
 }
 
-/** `bytes` cut at random places. */
-export function cut(bytes: Buffer, prng: Prng, piecesMax: number): Buffer[] {
-  const places = Array.from({ length: prng.below(piecesMax) }, () => prng.below(bytes.length + 1)).sort(
+/** Splits `bytes` at random offsets. */
+export function splitRandomly(bytes: Buffer, prng: Prng, piecesMax: number): Buffer[] {
+  const offsets = Array.from({ length: prng.below(piecesMax) }, () => prng.below(bytes.length + 1)).sort(
     (a, b) => a - b,
   );
-  const bounds = [0, ...places, bytes.length];
+  const bounds = [0, ...offsets, bytes.length];
   return bounds.slice(1).map((end, index) => bytes.subarray(bounds[index], end));
 }

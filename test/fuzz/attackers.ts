@@ -1,10 +1,10 @@
 import { Prng } from '../simulation/prng.js';
 import type { Attack } from './attack.js';
 
-const AT_ONCE = 6;
+const CONCURRENCY = 6;
 const RECENT_ATTACKS = 12;
 
-/** Which attacks are run. */
+/** Determines the sequence of attacks and how long it runs. */
 export interface AttackPlan {
   readonly seed: number;
   readonly durationMs: number;
@@ -12,25 +12,25 @@ export interface AttackPlan {
   readonly first?: number;
 }
 
-/** Runs several attackers at random ports. Each runs one attack after the other. */
+/** Runs concurrent attackers, each sending one attack after another to a random target port. */
 export class Attackers {
-  /** How many of each name have ended. */
+  /** Number of completed attacks, by name. */
   readonly counts = new Map<string, number>();
-  /** When this is true, no new attack begins. Running ones go on to their end. */
+  /** When true, no new attack starts. Running attacks finish. */
   isOver = false;
   readonly #plan: AttackPlan;
   readonly #attacks: readonly Attack[];
   readonly #ports: readonly number[];
-  readonly #fault: (text: string) => void;
+  readonly #fail: (text: string) => void;
   readonly #recent: string[] = [];
   #next: number;
 
-  /** Calls `fault` when an attacker has seen something that must not happen. */
-  constructor(plan: AttackPlan, attacks: readonly Attack[], ports: readonly number[], fault: (text: string) => void) {
+  /** `fail` is called when an attacker observes incorrect behaviour. */
+  constructor(plan: AttackPlan, attacks: readonly Attack[], ports: readonly number[], fail: (text: string) => void) {
     this.#plan = plan;
     this.#attacks = attacks;
     this.#ports = ports;
-    this.#fault = fault;
+    this.#fail = fail;
     this.#next = plan.first ?? 0;
   }
 
@@ -38,17 +38,17 @@ export class Attackers {
     return [...this.counts.values()].reduce((sum, count) => sum + count, 0);
   }
 
-  /** The names and numbers of the last that began. */
+  /** The numbers and names of the most recently started attacks. */
   get recent(): string {
     return this.#recent.join(', ');
   }
 
-  /** Resolves when the time is over and the last attack has ended. */
+  /** Resolves when the duration has elapsed and the last attack has finished. */
   async run(): Promise<void> {
     const timer = setTimeout(() => {
       this.isOver = true;
     }, this.#plan.durationMs);
-    await Promise.all(Array.from({ length: AT_ONCE }, () => this.#attacker()));
+    await Promise.all(Array.from({ length: CONCURRENCY }, () => this.#attacker()));
     clearTimeout(timer);
     this.isOver = true;
   }
@@ -58,17 +58,17 @@ export class Attackers {
     while (!this.isOver) {
       const number = this.#next++;
       const prng = new Prng((this.#plan.seed ^ Math.imul(number + 1, 0x9e3779b1)) >>> 0);
-      const attack = drawn(this.#attacks, prng);
+      const attack = pickWeighted(this.#attacks, prng);
       const port = prng.pick(this.#ports);
       this.#recent.push(`${number} ${attack.name}`);
       if (this.#recent.length > RECENT_ATTACKS) this.#recent.shift();
-      await attack.run({ port, fault: (text) => this.#fault(`attack ${number}, ${attack.name}: ${text}`) }, prng);
+      await attack.run({ port, fail: (text) => this.#fail(`attack ${number}, ${attack.name}: ${text}`) }, prng);
       this.counts.set(attack.name, (this.counts.get(attack.name) ?? 0) + 1);
     }
   }
 }
 
-function drawn(attacks: readonly Attack[], prng: Prng): Attack {
+function pickWeighted(attacks: readonly Attack[], prng: Prng): Attack {
   let at = prng.below(attacks.reduce((sum, { weight }) => sum + weight, 0));
   for (const attack of attacks) {
     at -= attack.weight;

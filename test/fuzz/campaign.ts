@@ -1,25 +1,27 @@
-/** Attacks real nodes with hostile clients, beside clients that behave, and judges the nodes. */
+/**
+ * Fuzzes real nodes with hostile clients while well-behaved clients keep working, then checks the health of the nodes.
+ */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { NodeProcess } from '../../scripts/harness/processes/node-process.js';
 import { pause, waitUntil } from '../../scripts/harness/processes/wait.js';
-import { TestCluster, WATCHFUL } from '../integration/processes.js';
+import { DEFAULT_PEER_TIMEOUT, TestCluster } from '../integration/processes.js';
 import { Prng } from '../simulation/prng.js';
 import { Attackers, type AttackPlan } from './attackers.js';
-import { Guard, type GuardReport } from './guard.js';
 import type { Cluster } from './hostile-peer.js';
 import { peerAttacks } from './peer-attacks.js';
+import { descriptorsOf, logBytes, memoryOf } from './process-stats.js';
 import { respAttacks } from './resp-attacks.js';
-import type { SteadyFigures } from './steady-client.js';
+import type { SteadyStats } from './steady-client.js';
 import { SteadyThread } from './steady-thread.js';
-import { descriptorsOf, logBytes, memoryOf } from './vitals.js';
+import { type VerifierReport, VerifyingClient } from './verifying-client.js';
 
 /** Which port is attacked. */
 export type AttackedPort = 'resp' | 'peer';
 
 export interface CampaignOptions extends AttackPlan {
   readonly port: AttackedPort;
-  /** Only attacks of which the name has this in it. */
+  /** Runs only attacks whose name contains this string. */
   readonly only?: string;
   /** Called about once a second. */
   readonly onProgress?: (progress: Progress) => void;
@@ -42,22 +44,22 @@ export interface NodeReport {
 }
 
 /**
- * What a well-behaved client saw of one server: before the attacks, in their first seconds, when much code runs for the
- * first time, and afterwards.
+ * A well-behaved client's latencies on one server: before the attacks, in their first seconds (when much code is still
+ * cold), and during the rest.
  */
-export interface Beside {
-  readonly before: SteadyFigures;
-  readonly first: SteadyFigures;
-  readonly rest: SteadyFigures;
+export interface PhaseLatencies {
+  readonly before: SteadyStats;
+  readonly first: SteadyStats;
+  readonly rest: SteadyStats;
 }
 
 export interface CampaignReport {
   readonly attacks: ReadonlyMap<string, number>;
-  readonly guards: readonly GuardReport[];
+  readonly verifiers: readonly VerifierReport[];
   readonly nodes: readonly NodeReport[];
-  readonly steady: readonly Beside[];
-  /** What must not happen. Empty: everything is all right. */
-  readonly faults: readonly string[];
+  readonly steady: readonly PhaseLatencies[];
+  /** The failures observed. Empty if the campaign passed. */
+  readonly failures: readonly string[];
 }
 
 const NODES = 2;
@@ -66,28 +68,25 @@ const MB = 1024 * 1024;
 const NODE_ARGS = ['--partitions', `${PARTITIONS}`, '--maxmemory', '64mb', '--durability', 'buffer'];
 const PEER_PORT_ARG = '--peer-port';
 const CLUSTER_NAME = 'cartwheel';
-const CALM_MS = 120_000;
-const SETTLE_MS = 1_000;
+const RECOVERY_TIMEOUT_MS = 120_000;
+const WARM_UP_MS = 1_000;
 /** How long the steady clients run before the attacks begin. */
-const CALM_SEEN_MS = 10_000;
-const FIRST_SEEN_MS = 5_000;
+const BASELINE_MS = 10_000;
+const FIRST_PHASE_MS = 5_000;
 /** How many more file descriptors a node may have than before. The store opens files as it grows. */
-const DESCRIPTORS_MORE_MAX = 60;
-/**
- * The most that a node may write to its log: some lines at the start, and some for each second, however long it is
- * attacked.
- */
+const EXTRA_DESCRIPTORS_MAX = 60;
+/** Log size limit for a node under attack: a fixed allowance plus a rate per second. */
 const LOG_BYTES_BASE = 64 * 1024;
-const LOG_BYTES_A_SECOND = 4 * 1024;
-/** The cache of 64 MiB times three, 120 MiB besides, and what the limits of clients let them have under way. */
+const LOG_BYTES_PER_SECOND = 4 * 1024;
+/** Three times the 64 MiB cache, plus 120 MiB, plus the in-flight data that the client limits allow. */
 const RSS_MAX = 1500 * MB;
 
-/** The nodes that a campaign attacks. */
+/** Starts the cluster to be fuzzed. */
 export function startTargets(): Promise<TestCluster> {
-  return TestCluster.start({ nodeCount: NODES, args: [...WATCHFUL, ...NODE_ARGS] });
+  return TestCluster.start({ nodeCount: NODES, args: [...DEFAULT_PEER_TIMEOUT, ...NODE_ARGS] });
 }
 
-/** Attacks until the time is over, then checks everything. Rejects only if the nodes do not start. */
+/** Fuzzes for the given duration, then runs the checks. Rejects only if the nodes fail to start. */
 export async function runCampaign(options: CampaignOptions): Promise<CampaignReport> {
   const cluster = await startTargets();
   try {
@@ -108,12 +107,12 @@ class Campaign {
   readonly #cluster: TestCluster;
   readonly #options: CampaignOptions;
   readonly #attackers: Attackers;
-  readonly #faults: string[] = [];
+  readonly #failures: string[] = [];
 
   constructor(cluster: TestCluster, options: CampaignOptions) {
     this.#cluster = cluster;
     this.#options = options;
-    const secret = readFileSync(join(cluster.folder, 'cluster-secret'), 'utf8').trim();
+    const secret = readFileSync(join(cluster.dir, 'cluster-secret'), 'utf8').trim();
     const clusterAt = (port: number): Cluster => ({
       port,
       secret,
@@ -123,7 +122,7 @@ class Campaign {
     const all = options.port === 'resp' ? respAttacks : peerAttacks(clusterAt);
     const attacks = all.filter(({ name }) => name.includes(options.only ?? ''));
     const ports = cluster.nodes.map((node) => (options.port === 'resp' ? node.port : peerPortOf(node)));
-    this.#attackers = new Attackers(options, attacks, ports, (text) => this.#fault(text));
+    this.#attackers = new Attackers(options, attacks, ports, (text) => this.#fail(text));
   }
 
   async run(): Promise<CampaignReport> {
@@ -131,17 +130,19 @@ class Campaign {
     for (const node of nodes) {
       void node.ended().then(() => {
         if (!this.#attackers.isOver)
-          this.#fault(`node ${node.port} died:\n${node.logTail(30)}\nlately: ${this.#attackers.recent}`);
+          this.#fail(`node ${node.port} died:\n${node.logTail(30)}\nrecent attacks: ${this.#attackers.recent}`);
         this.#attackers.isOver = true;
       });
     }
     const prng = new Prng(this.#options.seed);
-    const guards = await Promise.all(nodes.map((node, index) => Guard.open(node.port, prng.fork(), `guard${index}`)));
-    const watched = guards.map((guard) => guard.run());
+    const verifiers = await Promise.all(
+      nodes.map((node, index) => VerifyingClient.open(node.port, prng.fork(), `guard${index}`)),
+    );
+    const watched = verifiers.map((verifier) => verifier.run());
     let vitalsBefore: readonly Vitals[] = [];
     let startMs = 0;
-    const reporting = setInterval(() => this.#tell(guards), 1000);
-    const steady = await seenBeside(
+    const reporting = setInterval(() => this.#reportProgress(verifiers), 1000);
+    const steady = await measureLatencies(
       nodes.map(({ port }) => port),
       this.#options.durationMs,
       () => {
@@ -152,72 +153,80 @@ class Campaign {
     );
     clearInterval(reporting);
     const alive = nodes.every((node) => node.pid !== undefined);
-    if (alive) await this.#calm(vitalsBefore);
-    for (const guard of guards) guard.stop();
+    if (alive) await this.#awaitRecovery(vitalsBefore);
+    for (const verifier of verifiers) verifier.stop();
     await Promise.all(watched);
-    for (const { report } of guards.map((guard) => guard)) for (const fault of report.faults) this.#fault(fault);
+    for (const { report } of verifiers.map((verifier) => verifier))
+      for (const failure of report.failures) this.#fail(failure);
     const reports = alive ? nodes.map((node, index) => nodeReport(node, vitalsBefore[index])) : [];
-    for (const report of reports) this.#judge(report, performance.now() - startMs);
+    for (const report of reports) this.#checkResources(report, performance.now() - startMs);
     return {
       attacks: this.#attackers.counts,
-      guards: guards.map(({ report }) => report),
+      verifiers: verifiers.map(({ report }) => report),
       nodes: reports,
       steady,
-      faults: this.#faults,
+      failures: this.#failures,
     };
   }
 
   /** Waits until the nodes have freed what the attackers used. */
-  async #calm(before: readonly Vitals[]): Promise<void> {
-    await waitUntil('the nodes give their descriptors back', CALM_MS, () => {
+  async #awaitRecovery(before: readonly Vitals[]): Promise<void> {
+    await waitUntil('the nodes release their file descriptors', RECOVERY_TIMEOUT_MS, () => {
       const more = this.#cluster.nodes.map(
         (node, index) => vitalsOf(node).descriptors - (before[index]?.descriptors ?? 0),
       );
-      return more.every((count) => count <= DESCRIPTORS_MORE_MAX) || `they have ${more.join(' and ')} more`;
-    }).catch((error: unknown) => this.#fault(String(error)));
+      return more.every((count) => count <= EXTRA_DESCRIPTORS_MAX) || `they have ${more.join(' and ')} more`;
+    }).catch((error: unknown) => this.#fail(String(error)));
   }
 
-  /** `tookMs`: attacks that have begun run to their end, which takes long on a busy machine. */
-  #judge(report: NodeReport, tookMs: number): void {
-    if (report.rssPeak > RSS_MAX) this.#fault(`a node took ${Math.round(report.rssPeak / MB)} MiB`);
-    const logMax = LOG_BYTES_BASE + (tookMs / 1000) * LOG_BYTES_A_SECOND;
-    if (report.logBytes > logMax) this.#fault(`a node logged ${report.logBytes} bytes; at most ${logMax} are in order`);
+  /**
+   * `tookMs` is the actual duration. It can far exceed the planned one on a busy machine, because started attacks run
+   * to completion.
+   */
+  #checkResources(report: NodeReport, tookMs: number): void {
+    if (report.rssPeak > RSS_MAX) this.#fail(`a node used ${Math.round(report.rssPeak / MB)} MiB`);
+    const logMax = LOG_BYTES_BASE + (tookMs / 1000) * LOG_BYTES_PER_SECOND;
+    if (report.logBytes > logMax) this.#fail(`a node logged ${report.logBytes} bytes; the limit is ${logMax}`);
   }
 
-  #tell(guards: readonly Guard[]): void {
+  #reportProgress(verifiers: readonly VerifyingClient[]): void {
     const rssBytes = this.#cluster.nodes.map((node) => (node.pid === undefined ? 0 : memoryOf(node.pid).rss));
-    const answered = guards.reduce((sum, { report }) => sum + report.answered, 0);
+    const answered = verifiers.reduce((sum, { report }) => sum + report.answered, 0);
     this.#options.onProgress?.({ attacks: this.#attackers.count, answered, rssBytes });
   }
 
-  #fault(text: string): void {
-    this.#faults.push(text);
+  #fail(text: string): void {
+    this.#failures.push(text);
   }
 }
 
-/** Runs well-behaved clients at `ports`: for some seconds alone, then while `attack` runs. */
-export async function seenBeside(
+/** Measures the latency of well-behaved clients on `ports`, first as a baseline and then while `attack` runs. */
+export async function measureLatencies(
   ports: readonly number[],
-  calmMs: number,
+  baselineMs: number,
   attack: () => Promise<void>,
-): Promise<readonly Beside[]> {
+): Promise<readonly PhaseLatencies[]> {
   const steady = await SteadyThread.open(ports);
-  await pause(SETTLE_MS);
+  await pause(WARM_UP_MS);
   await steady.take();
-  await pause(Math.min(CALM_SEEN_MS, calmMs));
+  await pause(Math.min(BASELINE_MS, baselineMs));
   const before = await steady.take();
   const attacked = attack();
-  await pause(FIRST_SEEN_MS);
+  await pause(FIRST_PHASE_MS);
   const first = await steady.take();
   await attacked;
   const rest = await steady.take();
   await steady.stop();
-  return ports.map((_, at) => ({ before: seen(before[at]), first: seen(first[at]), rest: seen(rest[at]) }));
+  return ports.map((_, at) => ({
+    before: requireStats(before[at]),
+    first: requireStats(first[at]),
+    rest: requireStats(rest[at]),
+  }));
 }
 
-function seen(figures: SteadyFigures | undefined): SteadyFigures {
-  if (figures === undefined) throw new RangeError('a steady client tells nothing');
-  return figures;
+function requireStats(stats: SteadyStats | undefined): SteadyStats {
+  if (stats === undefined) throw new RangeError('a steady client reported no stats');
+  return stats;
 }
 
 interface Vitals {

@@ -1,4 +1,4 @@
-/** Clients that would have a node spend memory or time: large requests, large replies, and commands that cost much. */
+/** Attacks on a node's memory and CPU: large requests, large replies and expensive commands. */
 import { pause } from '../../scripts/harness/processes/wait.js';
 import { ARGUMENTS_MAX } from '../../server/protocol/resp/limits.js';
 import { requestOf } from '../commands/request.js';
@@ -24,7 +24,7 @@ const longLines: Attack = {
       const bytes = prng.pick([65_535, 65_536, 65_537, MIB]);
       await connection.send(Buffer.alloc(bytes, letter));
       await connection.send(Buffer.from(prng.pick(['', '\n', '\r\n'])));
-      if (bytes > 65_536 && !(await connection.closed())) target.fault(`a line of ${bytes} bytes was taken`);
+      if (bytes > 65_536 && !(await connection.closed())) target.fail(`a line of ${bytes} bytes was accepted`);
     }),
 };
 
@@ -50,8 +50,8 @@ const manyArguments: Attack = {
       const word = prng.pick(['', 'a', 'get', LARGE_KEY, '*', 'f1']);
       const count = prng.pick([MANY, MANY, MANY + 1, 100_000]);
       const element = Buffer.from(`$${word.length}\r\n${word}\r\n`);
-      const head = Buffer.concat([Buffer.from(`*${count}\r\n`), requestOf(first).subarray(4)]);
-      await connection.send(head);
+      const header = Buffer.concat([Buffer.from(`*${count}\r\n`), requestOf(first).subarray(4)]);
+      await connection.send(header);
       const step = Buffer.concat(Array.from({ length: 10_000 }, () => element));
       for (let left = count - first.length; left > 0 && !connection.isClosed; left -= 10_000) {
         await connection.send(left >= 10_000 ? step : step.subarray(0, left * element.length));
@@ -76,7 +76,7 @@ const unsentBulks: Attack = {
     }),
 };
 
-const HUGE_ASKED = [
+const LARGE_REPLY_COMMANDS = [
   'GET large',
   'ECHO',
   'COMMAND DOCS',
@@ -96,15 +96,15 @@ const slowReaders: Attack = {
         requestOf([Buffer.from('SET'), Buffer.from(LARGE_KEY), Buffer.alloc(prng.below(MIB), 'y')]),
       );
       connection.stopReading();
-      const asked = words(prng.pick(HUGE_ASKED));
-      if (asked[0]?.toString() === 'ECHO') asked.push(Buffer.alloc(prng.below(MIB), 'z'));
-      const request = requestOf(asked);
+      const command = words(prng.pick(LARGE_REPLY_COMMANDS));
+      if (command[0]?.toString() === 'ECHO') command.push(Buffer.alloc(prng.below(MIB), 'z'));
+      const request = requestOf(command);
       for (let left = prng.between(1, 200); left > 0 && !connection.isClosed; left--) await connection.send(request);
       await pause(prng.below(1500));
     }),
 };
 
-/** Requests of which each one may cost more than it should. */
+/** Returns a random command that could be disproportionately expensive. */
 function costlyCommand(prng: Prng): Buffer[] {
   const key = hostileKey(prng);
   const number = (): Buffer => hostileNumber(prng);

@@ -1,4 +1,7 @@
-/** Bodies of the peer protocol's requests drawn by a seed: sound ones, so that what is damaged afterwards goes deep. */
+/**
+ * Generates seeded random request bodies for the peer protocol. They are mostly well-formed, so that later corruption
+ * reaches deep into the decoders.
+ */
 
 import { encodeGossip } from '../../cluster/membership/gossip-message.js';
 import { encodeConfigRequest } from '../../cluster/replicated-config/config-message.js';
@@ -25,10 +28,10 @@ import type { Prng } from '../simulation/prng.js';
 const US_PER_MS = 1000;
 const KEYS = 20;
 const HUGE = Number.MAX_SAFE_INTEGER;
-/** With as many partitions each has one slot, so that any slot can be named. */
+/** Used as the partition count: with one slot per partition, any slot can be addressed. */
 const SLOTS = 16_384;
 
-/** Any partition but, now and then, one that is none. */
+/** Returns a random partition, occasionally out of range. */
 function anyPartition(prng: Prng, count: number): number {
   return prng.chance(0.05) ? prng.pick([count, 65_535]) : prng.below(count);
 }
@@ -41,7 +44,7 @@ function anyActor(prng: Prng): ActorId {
   return `${prng.pick(['00', '01', '7f', '80', 'ff'])}${'0'.repeat(14)}` as ActorId;
 }
 
-/** A time of a dot: past, now, or further ahead than a node believes. */
+/** Returns a timestamp for a dot: past, current, or further in the future than a node accepts. */
 function anyTime(prng: Prng): number {
   const nowUs = Date.now() * US_PER_MS;
   return prng.pick([0, 1, nowUs - 1_000_000, nowUs, nowUs + 1_000_000, nowUs + 3_600_000_000, HUGE]);
@@ -59,7 +62,7 @@ function anyCounterValue(prng: Prng): Buffer {
   });
 }
 
-/** A well-formed object, with counters and several siblings now and then. */
+/** Returns a well-formed stored object, sometimes with counters or several siblings. */
 export function anyObject(prng: Prng): Buffer {
   const clock = new Map<ActorId, number>();
   for (let left = prng.below(4); left >= 0; left--) clock.set(anyActor(prng), anyTime(prng));
@@ -179,7 +182,7 @@ export function forwardBody(prng: Prng): Buffer {
   return Buffer.concat([stamp, encodeRequest(prng.pick(requests), SLOTS)]);
 }
 
-/** The body of a QUERY. What nodes would take for news of the cluster is never sound. */
+/** The body of a QUERY. Membership updates are never valid, so they cannot change the cluster. */
 export function queryBody(prng: Prng, partitionCount: number): Buffer {
   const kinds = Object.values(QUERY_KIND);
   const kind = prng.chance(0.05) ? prng.below(256) : prng.pick(kinds);
@@ -211,7 +214,7 @@ export function queryBody(prng: Prng, partitionCount: number): Buffer {
   return Buffer.concat([Buffer.of(kind), body]);
 }
 
-/** Messages for channels, or what a peer claims to have subscribers for. */
+/** Returns a batch of pub/sub messages or a subscription update. */
 function messages(prng: Prng): Buffer {
   if (prng.chance(0.5)) {
     const batch = new MessageBatch();
@@ -230,7 +233,7 @@ function messages(prng: Prng): Buffer {
   });
 }
 
-/** Who waits at a peer for something, or a call for somebody who is not there. */
+/** Returns a message that registers or unregisters blocked clients, or wakes a nonexistent one. */
 function waiting(prng: Prng): Buffer {
   const entries = Array.from({ length: prng.below(50) }, () => ({
     id: prng.pick([1, 2, anyTime(prng)]),
@@ -246,7 +249,7 @@ function waiting(prng: Prng): Buffer {
   );
 }
 
-/** What a peer claims to know of libraries. Some load, and may stay. */
+/** Returns a replicated config message with function libraries. Some are valid and may remain loaded. */
 function libraries(prng: Prng): Buffer {
   const versions = Array.from({ length: prng.below(5) }, () => {
     const name = `lib${prng.below(5)}`;

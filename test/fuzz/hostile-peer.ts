@@ -7,11 +7,11 @@ import { pause } from '../../scripts/harness/processes/wait.js';
 import type { Prng } from '../simulation/prng.js';
 import { HostileConnection } from './hostile-connection.js';
 
-const ANSWER_MS = 5_000;
+const RESPONSE_TIMEOUT_MS = 5_000;
 const POLL_MS = 1;
 const FRAME_HEADER_BYTES = 9;
 
-/** What the nodes that are attacked go by. */
+/** The settings needed for a handshake with the target node. */
 export interface Cluster {
   readonly port: number;
   readonly secret: string;
@@ -19,7 +19,7 @@ export interface Cluster {
   readonly partitionCount: number;
 }
 
-/** A frame of the peer protocol; `length` is a wrong one where it is named. */
+/** Encodes a peer protocol frame. Pass `length` to declare a wrong length. */
 export function frame(kind: number, requestId: number, body: Buffer, length = 5 + body.length): Buffer {
   const header = Buffer.alloc(FRAME_HEADER_BYTES);
   header.writeUInt32LE(length >>> 0, 0);
@@ -28,7 +28,7 @@ export function frame(kind: number, requestId: number, body: Buffer, length = 5 
   return Buffer.concat([header, body]);
 }
 
-/** How a fuzzer that knows the secret presents itself: as a node that nobody knows. */
+/** Returns a handshake identity with the cluster's secret and a random, unknown node ID. */
 export function partyOf(cluster: Cluster, prng: Prng): Party {
   return {
     clusterName: cluster.clusterName,
@@ -41,16 +41,16 @@ export function partyOf(cluster: Cluster, prng: Prng): Party {
   };
 }
 
-/** The other side of the peer protocol, which keeps to it no longer than it likes. */
+/** A peer protocol client that can violate the protocol at any point. */
 export class HostilePeer {
   private nextRequestId = 1;
   private received = Buffer.alloc(0);
   /** Bodies of frames are kept only until the handshake is done. */
-  private isKeeping = true;
+  private isBuffering = true;
 
   private constructor(readonly connection: HostileConnection) {
     connection.socket.on('data', (chunk: Buffer) => {
-      if (this.isKeeping) this.received = Buffer.concat([this.received, chunk]);
+      if (this.isBuffering) this.received = Buffer.concat([this.received, chunk]);
     });
   }
 
@@ -59,7 +59,9 @@ export class HostilePeer {
     return connection && new HostilePeer(connection);
   }
 
-  /** A link whose handshake is done, or undefined where there is none: there may be too many handshakes at once. */
+  /**
+   * Connects and completes the handshake. Returns undefined on failure, e.g. if too many handshakes are in progress.
+   */
   static async shakeHands(cluster: Cluster, prng: Prng): Promise<HostilePeer | undefined> {
     const peer = await HostilePeer.open(cluster.port);
     if (peer === undefined) return undefined;
@@ -67,37 +69,37 @@ export class HostilePeer {
     await peer.connection.send(frame(HELLO, 0, handshake.hello()));
     const challenge = await peer.next(CHALLENGE);
     const step = challenge && handshake.receive(CHALLENGE, challenge);
-    if (step?.step !== 'send') return peer.gone();
+    if (step?.step !== 'send') return peer.abort();
     await peer.connection.send(frame(PROOF, 0, step.body));
-    if ((await peer.next(READY)) === undefined) return peer.gone();
-    peer.isKeeping = false;
+    if ((await peer.next(READY)) === undefined) return peer.abort();
+    peer.isBuffering = false;
     return peer;
   }
 
-  /** The body of the next frame if it is of that kind. */
+  /** Waits for the next frame and returns its body. Returns undefined if it is not of `kind` or does not arrive. */
   async next(kind: number): Promise<Buffer | undefined> {
-    const endMs = performance.now() + ANSWER_MS;
+    const endMs = performance.now() + RESPONSE_TIMEOUT_MS;
     while (performance.now() < endMs && !this.connection.isClosed) {
       const length = this.received.length < 4 ? undefined : this.received.readUInt32LE(0) + 4;
       if (length === undefined || this.received.length < length) {
         await pause(POLL_MS);
         continue;
       }
-      const whole = this.received.subarray(0, length);
+      const bytes = this.received.subarray(0, length);
       this.received = this.received.subarray(length);
-      return whole[4] === kind ? whole.subarray(FRAME_HEADER_BYTES) : undefined;
+      return bytes[4] === kind ? bytes.subarray(FRAME_HEADER_BYTES) : undefined;
     }
     return undefined;
   }
 
-  /** Sends a request under the number that is due. */
+  /** Sends a request with the next request ID. */
   request(kind: number, body: Buffer): Promise<void> {
     const id = this.nextRequestId;
     this.nextRequestId = (id + 1) >>> 0;
     return this.connection.send(frame(kind, id, body));
   }
 
-  private gone(): undefined {
+  private abort(): undefined {
     this.connection.end();
     return undefined;
   }

@@ -1,4 +1,4 @@
-/** Requests drawn by a seed: sound ones with odd arguments, and sound ones with damaged bytes. */
+/** Generates seeded random requests: well-formed ones with unusual arguments, and corrupted ones. */
 
 import { commandRows } from '../../server/commands/table.js';
 import type { DescribedCommand } from '../../server/protocol/catalog/described-command.js';
@@ -7,8 +7,8 @@ import type { Prng } from '../simulation/prng.js';
 import { hostileKey, hostileWord } from './hostile-words.js';
 
 /**
- * What an operator may do and what therefore ends, changes or empties a node as it should: the clients beside could not be
- * told from broken ones.
+ * Admin commands that legitimately stop, reconfigure or empty a node. The verifying clients would mistake their effects
+ * for failures.
  */
 const NOT_SENT = new Set([
   ...[
@@ -44,7 +44,7 @@ interface Callable {
   readonly row: DescribedCommand;
 }
 
-/** All commands that are sent, subcommands by themselves. */
+/** All commands to fuzz, with one entry per subcommand. */
 const CALLABLE: readonly Callable[] = commandRows.flatMap((row): Callable[] => {
   if (NOT_SENT.has(row.name) || row.name === 'debug') return [];
   if (row.subcommands === undefined) return [{ words: [row.name], row }];
@@ -56,12 +56,12 @@ const CALLABLE: readonly Callable[] = commandRows.flatMap((row): Callable[] => {
 const EXTRA_WORDS_MAX = 6;
 const DAMAGES_MAX = 5;
 
-/** A command with odd arguments, well framed. Most have a number of words that the command takes. */
+/** Returns a random command with unusual arguments, usually with a valid arity. */
 export function oddCommand(prng: Prng): Buffer[] {
   const { words, row } = prng.pick(CALLABLE);
-  const least = Math.abs(row.arity);
+  const minWords = Math.abs(row.arity);
   const extra = row.arity < 0 ? prng.below(EXTRA_WORDS_MAX) : 0;
-  const count = prng.chance(0.05) ? prng.below(12) : least + extra;
+  const count = prng.chance(0.05) ? prng.below(12) : minWords + extra;
   const request: Buffer[] = words.map((word) => Buffer.from(prng.chance(0.5) ? word.toUpperCase() : word));
   while (request.length < count) request.push(hostileWord(prng));
   const keyAt = row.keys?.first;
@@ -69,7 +69,7 @@ export function oddCommand(prng: Prng): Buffer[] {
   return request;
 }
 
-/** `oddCommand` as bytes; now and then as an inline request. */
+/** Encodes an `oddCommand`, occasionally as an inline request. */
 export function oddRequest(prng: Prng): Buffer {
   const words = oddCommand(prng);
   if (!prng.chance(0.1)) return requestOf(words);
@@ -77,7 +77,7 @@ export function oddRequest(prng: Prng): Buffer {
   return Buffer.concat([...words.flatMap((word) => [word, Buffer.from(' ')]), Buffer.from(end)]);
 }
 
-/** What stands where a header has a number. */
+/** Replacements for the count or length in a RESP header. */
 const HEADER_NUMBERS = [
   ...[
     '-1',
@@ -123,7 +123,7 @@ const HEADER_NUMBERS = [
   ...['9'.repeat(30), '9'.repeat(1000), '0'.repeat(1000), '9'.repeat(70_000)],
 ];
 
-/** A request whose counts and lengths are not those that it has. */
+/** Returns a request whose headers declare wrong counts and lengths. */
 export function wrongHeaders(prng: Prng): Buffer {
   const words = oddCommand(prng).slice(0, 4);
   const parts: string[] = [];
@@ -131,7 +131,7 @@ export function wrongHeaders(prng: Prng): Buffer {
     const number = prng.chance(0.35) ? prng.pick(HEADER_NUMBERS) : String(right);
     const written = prng.chance(0.05) ? prng.pick(['*', '$', ':', '+', '-', '\0', '\r', '\n', '%']) : mark;
     parts.push(written, number, prng.chance(0.1) ? prng.pick(['\n', '\r', '\n\r', '\r\r\n', '']) : '\r\n');
-    // Headers that come twice.
+    // Occasionally duplicate the header.
     if (prng.chance(0.05)) parts.push(mark, String(right), '\r\n');
   };
   header('*', words.length);
@@ -142,7 +142,7 @@ export function wrongHeaders(prng: Prng): Buffer {
   return Buffer.from(parts.join(''), 'latin1');
 }
 
-/** The bytes with some of them changed, cut out, doubled or moved; `other` is what pieces are taken from. */
+/** Returns a copy of `bytes` with parts flipped, removed, duplicated, inserted, or spliced in from `other`. */
 export function damaged(bytes: Buffer, other: Buffer, prng: Prng): Buffer {
   let result: Buffer = Buffer.from(bytes);
   for (let left = prng.between(1, DAMAGES_MAX); left > 0; left--) {

@@ -1,7 +1,7 @@
-/** Words of requests that a program stumbles over, beside sound ones, drawn by a seed. */
+/** Generates seeded random arguments: a mix of valid ones and edge cases. */
 import type { Prng } from '../simulation/prng.js';
 
-/** Keys that the hostile clients share; each has a few letters, so that they meet. */
+/** Number of keys that the hostile clients share. It is small so that their commands collide. */
 const HOSTILE_KEYS = 40;
 const LONG_BYTES_MAX = 200_000;
 

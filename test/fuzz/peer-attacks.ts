@@ -1,4 +1,4 @@
-/** What comes to the peer port: strangers before the handshake, and a node that knows the secret and does not behave. */
+/** Attacks on the peer port, both before the handshake and from a misbehaving peer that knows the secret. */
 
 import { DiallingHandshake, NONCE_BYTES } from '../../cluster/wire/handshake.js';
 import {
@@ -19,18 +19,17 @@ import {
 } from '../../cluster/wire/messages.js';
 import { pause } from '../../scripts/harness/processes/wait.js';
 import type { Prng } from '../simulation/prng.js';
-import { type Attack, cut, leave } from './attack.js';
+import { type Attack, disconnect, splitRandomly } from './attack.js';
 import { anyObject, forwardBody, getBody, groupBody, putBody, queryBody } from './hostile-bodies.js';
 import { type Cluster, frame, HostilePeer, partyOf } from './hostile-peer.js';
 import { damaged } from './hostile-requests.js';
 
 const MIB = 1024 * 1024;
-const CROWD = 100;
+const SILENT_CONNECTIONS = 100;
 const GREETING_BYTES = 96;
-/** Against what hangs: a busy node looks for late handshakes when it comes to it. */
-const CLOSED_MS = 120_000;
+/** Generous, because a busy node may be late in timing out handshakes. */
+const CLOSE_TIMEOUT_MS = 120_000;
 
-/** The attacks on the peer port of nodes of that cluster. */
 export function peerAttacks(clusterAt: (port: number) => Cluster): readonly Attack[] {
   const attack = (
     name: string,
@@ -40,20 +39,24 @@ export function peerAttacks(clusterAt: (port: number) => Cluster): readonly Atta
     name,
     weight,
     run: async (target, prng) => {
-      const fault = await run(clusterAt(target.port), prng);
-      if (fault !== undefined) target.fault(fault);
+      const failure = await run(clusterAt(target.port), prng);
+      if (failure !== undefined) target.fail(failure);
     },
   });
   return [
-    attack('random bytes', 4, (cluster, prng) => pour(cluster, prng, prng.bytes(prng.pick([1, 9, 100, 2000])))),
-    attack('a greeting with other fields', 8, otherGreeting),
+    attack('random bytes', 4, (cluster, prng) => sendBytes(cluster, prng, prng.bytes(prng.pick([1, 9, 100, 2000])))),
+    attack('a greeting with other fields', 8, corruptHello),
     attack('frames out of order', 6, outOfOrder),
     attack('a proof that was heard before', 3, replayedProof),
-    attack('another secret', 2, otherSecret),
+    attack('another secret', 2, wrongSecret),
     attack('frames too long for a stranger', 3, (cluster, prng) =>
-      pour(cluster, prng, frame(HELLO, 0, prng.bytes(50), prng.pick([0, 1, 4, 1021, 2 ** 24, 2 ** 31, 2 ** 32 - 1]))),
+      sendBytes(
+        cluster,
+        prng,
+        frame(HELLO, 0, prng.bytes(50), prng.pick([0, 1, 4, 1021, 2 ** 24, 2 ** 31, 2 ** 32 - 1])),
+      ),
     ),
-    attack('a crowd that says nothing', 1, crowd),
+    attack('a crowd that says nothing', 1, silentConnections),
     attack('a handshake byte by byte', 1, slowHandshake),
     attack('frames of any kind', 8, afterHandshake(anyFrame)),
     attack('damaged requests', 20, afterHandshake(damagedRequest)),
@@ -69,16 +72,16 @@ export function peerAttacks(clusterAt: (port: number) => Cluster): readonly Atta
   ];
 }
 
-async function pour(cluster: Cluster, prng: Prng, bytes: Buffer): Promise<undefined> {
+async function sendBytes(cluster: Cluster, prng: Prng, bytes: Buffer): Promise<undefined> {
   const peer = await HostilePeer.open(cluster.port);
   if (peer === undefined) return;
-  for (const piece of cut(bytes, prng, 4)) await peer.connection.send(piece);
+  for (const piece of splitRandomly(bytes, prng, 4)) await peer.connection.send(piece);
   await peer.connection.closed(prng.below(100));
-  leave(peer.connection, prng);
+  disconnect(peer.connection, prng);
 }
 
-/** A sound greeting of which one field is another: it must not come to a handshake that ends well. */
-async function otherGreeting(cluster: Cluster, prng: Prng): Promise<string | undefined> {
+/** Sends a HELLO with one corrupted field. The handshake must not succeed. */
+async function corruptHello(cluster: Cluster, prng: Prng): Promise<string | undefined> {
   const hello = new DiallingHandshake(partyOf(cluster, prng), prng.bytes(NONCE_BYTES), undefined).hello();
   const greeting = Buffer.from(hello);
   const [at, bytes] = prng.pick([
@@ -101,11 +104,11 @@ async function otherGreeting(cluster: Cluster, prng: Prng): Promise<string | und
   if (peer === undefined) return undefined;
   await peer.connection.send(frame(HELLO, 0, body));
   await peer.next(CHALLENGE);
-  // No proof of a handshake that both sides saw.
+  // A random proof, which cannot be valid for this handshake.
   await peer.connection.send(frame(PROOF, 0, prng.bytes(32)));
   const isReady = (await peer.next(READY)) !== undefined;
-  leave(peer.connection, prng);
-  return isReady ? 'a random proof was taken' : undefined;
+  disconnect(peer.connection, prng);
+  return isReady ? 'a random proof was accepted' : undefined;
 }
 
 async function outOfOrder(cluster: Cluster, prng: Prng): Promise<undefined> {
@@ -121,48 +124,48 @@ async function outOfOrder(cluster: Cluster, prng: Prng): Promise<undefined> {
       () => frame(QUERY, 1, queryBody(prng, cluster.partitionCount)),
     ])(),
   );
-  return pour(cluster, prng, Buffer.concat(frames));
+  return sendBytes(cluster, prng, Buffer.concat(frames));
 }
 
-/** A proof of one handshake, played back in another: the nonce of the other side is a new one. */
+/** Replays the proof from one handshake in another. It must fail, because the node uses a fresh nonce. */
 async function replayedProof(cluster: Cluster, prng: Prng): Promise<string | undefined> {
   const party = partyOf(cluster, prng);
   const handshake = new DiallingHandshake(party, prng.bytes(NONCE_BYTES), undefined);
-  const heard: Buffer[] = [];
+  const captured: Buffer[] = [];
   for (const _attempt of [1, 2]) {
     const peer = await HostilePeer.open(cluster.port);
     if (peer === undefined) return undefined;
     await peer.connection.send(frame(HELLO, 0, handshake.hello()));
     const challenge = await peer.next(CHALLENGE);
     if (challenge === undefined) {
-      leave(peer.connection, prng);
+      disconnect(peer.connection, prng);
       return undefined;
     }
-    if (heard.length === 0) {
+    if (captured.length === 0) {
       const step = handshake.receive(CHALLENGE, challenge);
-      if (step.step === 'send') heard.push(step.body);
+      if (step.step === 'send') captured.push(step.body);
     } else {
-      await peer.connection.send(frame(PROOF, 0, heard[0] ?? Buffer.alloc(0)));
+      await peer.connection.send(frame(PROOF, 0, captured[0] ?? Buffer.alloc(0)));
       const isReady = (await peer.next(READY)) !== undefined;
-      leave(peer.connection, prng);
-      return isReady ? 'a proof that was heard before was taken' : undefined;
+      disconnect(peer.connection, prng);
+      return isReady ? 'a replayed proof was accepted' : undefined;
     }
-    leave(peer.connection, prng);
+    disconnect(peer.connection, prng);
   }
   return undefined;
 }
 
-async function otherSecret(cluster: Cluster, prng: Prng): Promise<string | undefined> {
+async function wrongSecret(cluster: Cluster, prng: Prng): Promise<string | undefined> {
   const peer = await HostilePeer.shakeHands({ ...cluster, secret: 'another secret, long enough' }, prng);
   if (peer === undefined) return undefined;
-  leave(peer.connection, prng);
-  return 'another secret was taken';
+  disconnect(peer.connection, prng);
+  return 'a wrong secret was accepted';
 }
 
-async function crowd(cluster: Cluster, prng: Prng): Promise<string | undefined> {
-  const peers = await Promise.all(Array.from({ length: CROWD }, () => HostilePeer.open(cluster.port)));
-  const closed = await Promise.all(peers.map((peer) => peer?.connection.closed(CLOSED_MS)));
-  for (const peer of peers) if (peer !== undefined) leave(peer.connection, prng);
+async function silentConnections(cluster: Cluster, prng: Prng): Promise<string | undefined> {
+  const peers = await Promise.all(Array.from({ length: SILENT_CONNECTIONS }, () => HostilePeer.open(cluster.port)));
+  const closed = await Promise.all(peers.map((peer) => peer?.connection.closed(CLOSE_TIMEOUT_MS)));
+  for (const peer of peers) if (peer !== undefined) disconnect(peer.connection, prng);
   return closed.includes(false) ? 'a link without a handshake stayed open' : undefined;
 }
 
@@ -178,9 +181,9 @@ async function slowHandshake(cluster: Cluster, prng: Prng): Promise<string | und
     await peer.connection.send(hello.subarray(at, at + 1));
     await pause(prng.below(30));
   }
-  const isClosed = await peer.connection.closed(CLOSED_MS);
-  leave(peer.connection, prng);
-  return isClosed ? undefined : 'a handshake that does not end was waited for';
+  const isClosed = await peer.connection.closed(CLOSE_TIMEOUT_MS);
+  disconnect(peer.connection, prng);
+  return isClosed ? undefined : 'an incomplete handshake did not time out';
 }
 
 /** Sends a few frames over a link whose handshake is done. */
@@ -189,9 +192,9 @@ function afterHandshake(frameOf: (cluster: Cluster, prng: Prng) => Buffer) {
     const peer = await HostilePeer.shakeHands(cluster, prng);
     if (peer === undefined) return;
     const bytes = Buffer.concat(Array.from({ length: prng.between(1, 3) }, () => frameOf(cluster, prng)));
-    for (const piece of cut(bytes, prng, 4)) await peer.connection.send(piece);
+    for (const piece of splitRandomly(bytes, prng, 4)) await peer.connection.send(piece);
     await peer.connection.closed(prng.below(100));
-    leave(peer.connection, prng);
+    disconnect(peer.connection, prng);
   };
 }
 
@@ -213,24 +216,24 @@ function anyRequest(cluster: Cluster, prng: Prng): [kind: number, body: Buffer] 
   ])();
 }
 
-/** A sound request with damaged bytes, in a frame that is as long as it says. */
+/** Returns a corrupted request in a frame with a correct length. */
 function damagedRequest(cluster: Cluster, prng: Prng): Buffer {
   const [kind, body] = anyRequest(cluster, prng);
   if (kind !== PUT || prng.chance(0.5)) return frame(kind, 1, damaged(body, anyObject(prng), prng));
   return frame(kind, 1, putBody(prng, cluster.partitionCount, damaged(anyObject(prng), anyObject(prng), prng)));
 }
 
-/** Many requests that are well formed one by one; the link stays as long as none of them is not. */
+/** Sends many mostly well-formed requests. The link stays open until the first malformed one. */
 async function oddRequests(cluster: Cluster, prng: Prng): Promise<undefined> {
   const peer = await HostilePeer.shakeHands(cluster, prng);
   if (peer === undefined) return;
   for (let left = prng.between(1, 100); left > 0 && !peer.connection.isClosed; left--) {
     const [kind, body] = anyRequest(cluster, prng);
-    // An object is sound here; what it stands in need not be.
+    // Stored objects are valid here, but the enclosing request may not be.
     await peer.request(kind, kind === FORWARD && prng.chance(0.2) ? damaged(body, body, prng) : body);
   }
   await peer.connection.closed(prng.below(200));
-  leave(peer.connection, prng);
+  disconnect(peer.connection, prng);
 }
 
 async function longFrames(cluster: Cluster, prng: Prng): Promise<undefined> {
@@ -241,7 +244,7 @@ async function longFrames(cluster: Cluster, prng: Prng): Promise<undefined> {
   if (kind === QUERY) body[0] = prng.below(14);
   await peer.request(kind, body);
   await peer.connection.closed(prng.below(300));
-  leave(peer.connection, prng);
+  disconnect(peer.connection, prng);
 }
 
 async function unreadReplies(cluster: Cluster, prng: Prng): Promise<undefined> {
@@ -252,7 +255,7 @@ async function unreadReplies(cluster: Cluster, prng: Prng): Promise<undefined> {
     await peer.request(QUERY, queryBody(prng, cluster.partitionCount));
   }
   await pause(prng.below(500));
-  leave(peer.connection, prng);
+  disconnect(peer.connection, prng);
 }
 
 async function halfFrame(cluster: Cluster, prng: Prng): Promise<undefined> {
@@ -262,5 +265,5 @@ async function halfFrame(cluster: Cluster, prng: Prng): Promise<undefined> {
   const announced = prng.pick([body.length + 6, MIB, 16 * MIB]);
   await peer.connection.send(frame(kind, 1, body, announced));
   await pause(prng.below(200));
-  leave(peer.connection, prng);
+  disconnect(peer.connection, prng);
 }

@@ -5,39 +5,39 @@ import { freePorts } from '../../scripts/harness/processes/ports.js';
 import { RedisServer } from '../../scripts/harness/processes/redis-server.js';
 import { removeDir } from '../../scripts/harness/processes/remove-dir.js';
 import { Attackers, type AttackPlan } from './attackers.js';
-import { type Beside, seenBeside, startTargets } from './campaign.js';
+import { measureLatencies, type PhaseLatencies, startTargets } from './campaign.js';
 import { respAttacks } from './resp-attacks.js';
 
 const SERVERS = 2;
 const READY_MS = 60_000;
 
-/** What well-behaved clients see of a server. */
-export interface ServerBeside {
+/** A well-behaved client's latencies on one server. */
+export interface ServerLatencies {
   readonly server: string;
-  readonly beside: Beside;
+  readonly latencies: PhaseLatencies;
 }
 
 /**
- * Measures what well-behaved clients see of two redis-servers under the same attacks, and of nodes that are not
- * attacked. The latter shows the delays that come from the machine itself, whose few cores the attackers share. Replies
- * to the attackers are not checked.
+ * Control experiment: measures client latency on two redis-servers under the same attacks, and on nodes that are not
+ * attacked. The latter shows the delay caused by sharing CPU cores with the attackers. Replies to the attackers are not
+ * checked.
  */
-export async function besideRedis(plan: AttackPlan): Promise<readonly ServerBeside[]> {
+export async function measureRedisControl(plan: AttackPlan): Promise<readonly ServerLatencies[]> {
   const cluster = await startTargets();
-  const folder = mkdtempSync(join(tmpdir(), 'cartwheel-fuzz-'));
+  const dir = mkdtempSync(join(tmpdir(), 'cartwheel-fuzz-'));
   const ports = await freePorts(SERVERS);
-  const servers = ports.map((port) => RedisServer.launch(port, folder));
+  const servers = ports.map((port) => RedisServer.launch(port, dir));
   try {
     await Promise.all(servers.map((server) => server.ready(READY_MS)));
     const attackers = new Attackers(plan, respAttacks, ports, () => undefined);
-    const seen = await seenBeside([...ports, ...cluster.ports], plan.durationMs, () => attackers.run());
-    return seen.map((beside, at) => ({
-      server: at < SERVERS ? `redis-server ${at + 1}` : `node ${at - SERVERS + 1}, which is let alone`,
-      beside,
+    const seen = await measureLatencies([...ports, ...cluster.ports], plan.durationMs, () => attackers.run());
+    return seen.map((latencies, at) => ({
+      server: at < SERVERS ? `redis-server ${at + 1}` : `node ${at - SERVERS + 1} (not attacked)`,
+      latencies,
     }));
   } finally {
     await cluster.close();
     for (const server of servers) server.kill();
-    removeDir(folder);
+    removeDir(dir);
   }
 }

@@ -10,22 +10,22 @@ const ERROR_TYPE = '-'.charCodeAt(0);
 const ERROR_BYTES_KEPT = 200;
 
 /**
- * Counts the replies in a stream of RESP2 and RESP3, however it is cut, without keeping them. Throws if the bytes are
- * no valid replies: whatever a client sends, it must get valid ones.
+ * Counts RESP2 and RESP3 replies across arbitrary chunk boundaries, without storing them. Throws on a malformed reply,
+ * which no input may cause.
  */
 export class ReplyScanner {
-  /** Whole replies. */
+  /** Number of complete replies. */
   replies = 0;
-  /** The last error among them, its beginning only. */
+  /** The start of the most recent error reply. */
   lastError = '';
-  /** For each incomplete reply, from the outermost to the innermost: how many values are missing. */
+  /** Number of values still expected by each open aggregate, outermost first. */
   private readonly missing: number[] = [];
   private type = 0;
   private number = 0;
   private isNegative = false;
   private hasDigits = false;
   private line = '';
-  /** Bytes of a bulk string and its end of line that are still to come. */
+  /** Remaining bytes of the current bulk string, including its CRLF. */
   private bulkLeft = 0;
   private isInLine = false;
 
@@ -48,7 +48,7 @@ export class ReplyScanner {
   private begin(type: number): void {
     if (!LINE_TYPES.has(type) && !BULK_TYPES.has(type) && !LIST_TYPES.has(type) && type !== MAP_TYPE) {
       throw new Error(
-        `unexpected RESP type byte byte ${type} after ${this.replies} replies (last error: ${this.lastError})`,
+        `unexpected RESP type byte ${type} after ${this.replies} replies (last error: ${this.lastError})`,
       );
     }
     this.type = type;
@@ -82,7 +82,7 @@ export class ReplyScanner {
       return;
     }
     const digit = byte - DIGIT_0;
-    if (digit < 0 || digit > 9) throw new Error(`a length in a reply has byte ${byte}`);
+    if (digit < 0 || digit > 9) throw new Error(`unexpected byte ${byte} in a reply length`);
     this.hasDigits = true;
     this.number = this.number * 10 + digit;
   }
@@ -90,7 +90,7 @@ export class ReplyScanner {
   private lineEnded(): void {
     if (this.type === ERROR_TYPE) this.lastError = this.line.trimEnd();
     const isLine = LINE_TYPES.has(this.type);
-    if (!isLine && !this.hasDigits) throw new Error('a reply is without its length');
+    if (!isLine && !this.hasDigits) throw new Error('a reply has no length');
     const count = this.type === MAP_TYPE ? this.number * 2 : this.number;
     if (!isLine && !this.isNegative && BULK_TYPES.has(this.type)) this.bulkLeft = this.number + 2;
     else if (isLine || this.isNegative || count === 0) this.valueEnded();

@@ -1,10 +1,10 @@
-import { type Beside, type CampaignOptions, type CampaignReport, replayCommand } from './campaign.js';
-import type { SteadyFigures } from './steady-client.js';
+import { type CampaignOptions, type CampaignReport, type PhaseLatencies, replayCommand } from './campaign.js';
+import type { SteadyStats } from './steady-client.js';
 
-const US_A_MS = 1000;
+const US_PER_MS = 1000;
 const MB = 1024 * 1024;
 
-/** What a campaign found, in lines for people. */
+/** Formats a campaign's results as human-readable lines. */
 export function reportText(options: CampaignOptions, report: CampaignReport): string[] {
   const attacks = [...report.attacks.values()].reduce((sum, count) => sum + count, 0);
   const lines = [
@@ -12,7 +12,7 @@ export function reportText(options: CampaignOptions, report: CampaignReport): st
   ];
   for (const [name, count] of [...report.attacks].sort(([a], [b]) => (a < b ? -1 : 1)))
     lines.push(`  ${count} ${name}`);
-  for (const { answered, refused, lastRefusal, worstMs } of report.guards) {
+  for (const { answered, refused, lastRefusal, worstMs } of report.verifiers) {
     const refusals = refused === 0 ? 'none refused' : `${refused} refused (${lastRefusal})`;
     lines.push(`  beside it: ${answered} answers, ${refusals}, the slowest after ${Math.round(worstMs)} ms`);
   }
@@ -22,18 +22,18 @@ export function reportText(options: CampaignOptions, report: CampaignReport): st
     const files = `${node.descriptorsBefore} descriptors before, ${node.descriptorsAfter} after`;
     lines.push(`  a node: ${memory}; ${files}; ${node.logBytes} bytes of log`);
   }
-  for (const [at, beside] of report.steady.entries()) lines.push(besideText(`node ${at + 1}`, beside));
-  for (const fault of report.faults) lines.push(`  FAULT ${fault}`);
+  for (const [at, phases] of report.steady.entries()) lines.push(latencyText(`node ${at + 1}`, phases));
+  for (const failure of report.failures) lines.push(`  FAULT ${failure}`);
   return lines;
 }
 
-/** What a client that behaves saw of a server. */
-export function besideText(server: string, { before, first, rest }: Beside): string {
+/** Formats a well-behaved client's latencies on one server. */
+export function latencyText(server: string, { before, first, rest }: PhaseLatencies): string {
   return `  200 GET and SET a second at ${server}: ${latencies(before)}; attacked, first seconds: ${latencies(first)}; then: ${latencies(rest)}`;
 }
 
-function latencies({ count, p50Us, p99Us, maxUs, errors }: SteadyFigures): string {
-  const ms = (us: number): string => (us / US_A_MS).toFixed(1);
+function latencies({ count, p50Us, p99Us, maxUs, errors }: SteadyStats): string {
+  const ms = (us: number): string => (us / US_PER_MS).toFixed(1);
   const refused = errors === 0 ? '' : `, ${errors} errors`;
   return `${count} answers, p50 ${ms(p50Us)} ms, p99 ${ms(p99Us)} ms, at most ${ms(maxUs)} ms${refused}`;
 }

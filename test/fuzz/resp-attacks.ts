@@ -1,10 +1,10 @@
-/** What clients do to the port for clients, from stray bytes to whole protocols that are not ours. */
+/** Attacks on the client port, from random bytes to foreign protocols. */
 
 import { pause } from '../../scripts/harness/processes/wait.js';
 import { commandRows } from '../../server/commands/table.js';
 import { requestOf } from '../commands/request.js';
 import type { Prng } from '../simulation/prng.js';
-import { type Attack, cut, overConnection, type Target } from './attack.js';
+import { type Attack, overConnection, splitRandomly, type Target } from './attack.js';
 import { costlyAttacks } from './costly-attacks.js';
 import { HostileConnection } from './hostile-connection.js';
 import { damaged, oddCommand, oddRequest, wrongHeaders } from './hostile-requests.js';
@@ -12,17 +12,17 @@ import { hostileWord } from './hostile-words.js';
 
 const PIPELINE = 10_000;
 const WAITED_MS_MAX = 1_000;
-/** Writes of one key go one after the other. */
+/** Write pipelines are shorter, because writes to one key are serialised. */
 const WRITES = 1_000;
 const READS = ['PING', 'GET f1', 'nothing', 'ECHO x', 'SELECT 0'];
 const PING = requestOf([Buffer.from('PING')]);
-/** An unknown command: it gets one answer whoever asks, and whatever was asked before. */
-const MARK = requestOf([Buffer.from('<mark>')]);
+/** An unknown command, which gets exactly one reply in any connection state. */
+const END_MARKER = requestOf([Buffer.from('<mark>')]);
 
-/** Sends bytes, cut anyhow, and gives the server a moment to find something in them. */
-function pour(target: Target, prng: Prng, bytes: Buffer, piecesMax = 8): Promise<void> {
+/** Sends bytes in random chunks and waits briefly for a reply. */
+function sendBytes(target: Target, prng: Prng, bytes: Buffer, piecesMax = 8): Promise<void> {
   return overConnection(target, prng, async (connection) => {
-    for (const piece of cut(bytes, prng, piecesMax)) {
+    for (const piece of splitRandomly(bytes, prng, piecesMax)) {
       await connection.send(piece);
       if (prng.chance(0.2)) await pause(prng.below(5));
     }
@@ -37,7 +37,7 @@ const randomBytes: Attack = {
   run: (target, prng) => {
     const bytes = prng.bytes(prng.pick([1, 10, 100, 1000, 20_000]));
     const first = prng.pick(['', '*', '$', '*3\r\n', '*1\r\n$', '"', '\x16\x03\x01', '\0']);
-    return pour(target, prng, Buffer.concat([Buffer.from(first, 'latin1'), bytes]));
+    return sendBytes(target, prng, Buffer.concat([Buffer.from(first, 'latin1'), bytes]));
   },
 };
 
@@ -46,7 +46,7 @@ const damagedPipelines: Attack = {
   weight: 12,
   run: (target, prng) => {
     const requests = Array.from({ length: prng.between(1, 30) }, () => oddRequest(prng));
-    return pour(target, prng, damaged(Buffer.concat(requests), oddRequest(prng), prng));
+    return sendBytes(target, prng, damaged(Buffer.concat(requests), oddRequest(prng), prng));
   },
 };
 
@@ -55,35 +55,35 @@ const headers: Attack = {
   weight: 12,
   run: (target, prng) => {
     const requests = Array.from({ length: prng.between(1, 5) }, () => wrongHeaders(prng));
-    return pour(target, prng, Buffer.concat(requests));
+    return sendBytes(target, prng, Buffer.concat(requests));
   },
 };
 
-/** Sound framing, odd arguments: there must be a reply for each, in replies that are well formed. */
+/** Valid framing with unusual arguments: every command must get a well-formed reply. */
 const oddPipelines: Attack = {
   name: 'odd commands',
   weight: 16,
   run: (target, prng) =>
     overConnection(target, prng, async (connection) => {
-      const commands = Array.from({ length: prng.between(1, 60) }, () => oddCommand(prng)).filter(isAnswered);
-      for (const piece of cut(Buffer.concat([...commands.map(requestOf), MARK]), prng, 5)) await connection.send(piece);
-      const isWhole = await connection.replies(commands.length + 1);
-      if (!isWhole && !connection.isClosed && connection.fault === undefined) {
+      const commands = Array.from({ length: prng.between(1, 60) }, () => oddCommand(prng)).filter(repliesOnce);
+      for (const piece of splitRandomly(Buffer.concat([...commands.map(requestOf), END_MARKER]), prng, 5))
+        await connection.send(piece);
+      const isComplete = await connection.replies(commands.length + 1);
+      if (!isComplete && !connection.isClosed && connection.parseError === undefined) {
         const { replies } = connection.scanner;
         const unanswered = commands[replies]?.map((word) => word.toString('latin1', 0, 40)).join(' ');
-        target.fault(`${commands.length + 1} commands had ${replies} replies; none to: ${unanswered}`);
+        target.fail(`${commands.length + 1} commands had ${replies} replies; none to: ${unanswered}`);
       }
     }),
 };
 
-/** They wait for as long as they are told. */
 const BLOCKING = new Set(commandRows.filter(({ flags }) => flags.includes('blocking')).map(({ name }) => name));
 
 /**
- * Whether a connection has one reply for each request behind that one, and soon. `WAIT` waits as long as it is told, with 0 for good.
- * Subscriptions are answered once for each channel.
+ * Whether the command gets exactly one prompt reply and lets later commands get theirs. `WAIT` blocks until its timeout
+ * (forever with 0), and subscriptions reply once per channel.
  */
-function isAnswered(words: readonly Buffer[]): boolean {
+function repliesOnce(words: readonly Buffer[]): boolean {
   const [name = '', inner = '', third = ''] = words.map((word) => word.toString('latin1').toLowerCase());
   if (name === 'wait' && /^\d+$/.test(third)) return Number(third) > 0 && Number(third) <= WAITED_MS_MAX;
   if (BLOCKING.has(name) || name.endsWith('subscribe')) return false;
@@ -106,7 +106,7 @@ const mixed: Attack = {
           ),
       ])();
     });
-    return pour(target, prng, Buffer.concat(pieces));
+    return sendBytes(target, prng, Buffer.concat(pieces));
   },
 };
 
@@ -145,9 +145,9 @@ const longPipelines: Attack = {
       const request = requestOf(words.split(' ').map((word) => Buffer.from(word)));
       await connection.send(Buffer.concat(Array.from({ length: count }, () => request)));
       if (prng.chance(0.7)) {
-        const isWhole = await connection.replies(count);
+        const isComplete = await connection.replies(count);
         const { replies } = connection.scanner;
-        if (!isWhole) target.fault(`${count} times ${words} had ${replies} replies; closed: ${connection.isClosed}`);
+        if (!isComplete) target.fail(`${count} times ${words} had ${replies} replies; closed: ${connection.isClosed}`);
       }
     }),
 };
@@ -183,7 +183,7 @@ const otherProtocols: Attack = {
       '\x00\x00\x00\x17\xffSMBr',
       'CTWHEEL\n',
     ];
-    await pour(target, prng, Buffer.from(prng.pick(greetings), 'latin1'), 3);
+    await sendBytes(target, prng, Buffer.from(prng.pick(greetings), 'latin1'), 3);
   },
 };
 

@@ -1,8 +1,8 @@
-/** The port for clients under hostile clients for some seconds: `npm run fuzz` is the long form. */
+/** Fuzzes the client port for a few seconds. `npm run fuzz` runs longer campaigns. */
 import test from 'ava';
 import { shortCampaign } from './short-campaign.js';
 
-test('clients that do not behave harm neither a node nor the clients beside them', async (t) => {
+test('hostile clients harm neither a node nor its other clients', async (t) => {
   t.timeout(600_000);
   await shortCampaign(t, 'resp');
 });

@@ -7,8 +7,8 @@ const US_MAX = 120_000_000;
 const KEYS = 100;
 const VALUE = Buffer.alloc(100, 's');
 
-/** What the requests of a steady client took, in µs, from when each was due to its answer. */
-export interface SteadyFigures {
+/** Request latencies in µs, measured from the scheduled send time to the reply. */
+export interface SteadyStats {
   readonly count: number;
   readonly p50Us: number;
   readonly p99Us: number;
@@ -17,8 +17,8 @@ export interface SteadyFigures {
 }
 
 /**
- * A well-behaved client: 200 requests a second, `GET` and `SET` in turn. Each is sent when it is due, whether earlier
- * ones are answered or not. So if a node stops for a second, all requests of that second show it.
+ * An open-loop client that sends 200 requests per second, alternating `GET` and `SET`. It does not wait for replies, so
+ * a stall shows in the latency of every request scheduled during it.
  */
 export class SteadyClient {
   #latencies = emptyHistogram();
@@ -35,10 +35,10 @@ export class SteadyClient {
     return new SteadyClient(await openClient(port));
   }
 
-  /** What was seen since the last call. */
-  take(): SteadyFigures {
+  /** Returns the stats since the last call and resets them. */
+  take(): SteadyStats {
     const latencies = this.#latencies;
-    const figures = {
+    const stats = {
       count: latencies.totalCount,
       p50Us: latencies.getValueAtPercentile(50),
       p99Us: latencies.getValueAtPercentile(99),
@@ -47,7 +47,7 @@ export class SteadyClient {
     };
     this.#latencies = emptyHistogram();
     this.#errors = 0;
-    return figures;
+    return stats;
   }
 
   stop(): void {

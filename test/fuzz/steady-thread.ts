@@ -1,10 +1,10 @@
 import { once } from 'node:events';
 import { isMainThread, parentPort, Worker, workerData } from 'node:worker_threads';
-import { SteadyClient, type SteadyFigures } from './steady-client.js';
+import { SteadyClient, type SteadyStats } from './steady-client.js';
 
 /**
- * Runs steady clients in their own thread. The attackers create requests of a million words, which stops their thread.
- * Clients in the same thread would take that for a delay of the nodes.
+ * Runs the steady clients in a worker thread. Building huge requests blocks the attackers' thread, which would
+ * otherwise be measured as node latency.
  */
 export class SteadyThread {
   readonly #worker: Worker;
@@ -20,12 +20,12 @@ export class SteadyThread {
     return new SteadyThread(worker);
   }
 
-  /** What each client has seen since the last call, in the order of the ports. */
-  async take(): Promise<readonly SteadyFigures[]> {
-    const answer = once(this.#worker, 'message');
+  /** Returns each client's stats since the last call, in port order. */
+  async take(): Promise<readonly SteadyStats[]> {
+    const response = once(this.#worker, 'message');
     this.#worker.postMessage('take');
-    const [figures] = (await answer) as [SteadyFigures[]];
-    return figures;
+    const [stats] = (await response) as [SteadyStats[]];
+    return stats;
   }
 
   async stop(): Promise<void> {

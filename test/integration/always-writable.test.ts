@@ -3,23 +3,27 @@ import { Redis } from 'ioredis';
 import { waitUntil } from '../../scripts/harness/processes/wait.js';
 import { longTest } from '../long-test.js';
 import { byMode } from '../run-mode.js';
-import { READY_MS, TestCluster, WATCHFUL } from './processes.js';
+import { DEFAULT_PEER_TIMEOUT, READY_MS, TestCluster } from './processes.js';
 
-const SEEN_MS = 180_000;
-const CLIENTS_A_NODE = byMode(2, 8);
-/** Rounds of a client after the node was lost: the first are under way while it is still believed to be up. */
+const TIMEOUT_MS = 180_000;
+const CLIENTS_PER_NODE = byMode(2, 8);
+/** Rounds that each client runs after the node fails. The first ones start before the failure is detected. */
 const ROUNDS_AFTER = byMode(20, 100);
 
 for (const signal of ['SIGKILL', 'SIGSTOP'] as const) {
   test.serial(`clients of the other nodes see no error while one of three gets ${signal}`, async (t) => {
-    const cluster = await TestCluster.start({ args: signal === 'SIGSTOP' ? WATCHFUL : [] });
+    const cluster = await TestCluster.start({ args: signal === 'SIGSTOP' ? DEFAULT_PEER_TIMEOUT : [] });
     t.teardown(() => cluster.close());
     const load = new Load([cluster.node(1).port, cluster.node(2).port]);
     t.teardown(() => load.close());
-    await waitUntil('all clients work', READY_MS, () => load.roundsLeast >= 10 || `${load.roundsLeast} rounds`);
+    await waitUntil('all clients are running', READY_MS, () => load.roundsMin >= 10 || `${load.roundsMin} rounds`);
     cluster.node(0).signal(signal);
-    const enough = load.roundsMost + ROUNDS_AFTER;
-    await waitUntil('the clients go on', SEEN_MS, () => load.roundsLeast >= enough || `${load.roundsLeast} rounds`);
+    const enough = load.roundsMax + ROUNDS_AFTER;
+    await waitUntil(
+      'the clients make progress',
+      TIMEOUT_MS,
+      () => load.roundsMin >= enough || `${load.roundsMin} rounds`,
+    );
     await load.end();
     t.log(`the longest of ${load.requests} requests took ${Math.round(load.longestMs)} ms`);
     t.deepEqual(load.errors, []);
@@ -27,7 +31,7 @@ for (const signal of ['SIGKILL', 'SIGSTOP'] as const) {
   });
 }
 
-test.serial('with W = 2 a SET is taken while any two of five nodes are up, with one it is refused', async (t) => {
+test.serial('with W = 2, SET succeeds while two of five nodes are up and fails with only one', async (t) => {
   const cluster = await TestCluster.start({ nodeCount: 5 });
   t.teardown(() => cluster.close());
   const client = new Redis(cluster.node(4).port);
@@ -35,7 +39,7 @@ test.serial('with W = 2 a SET is taken while any two of five nodes are up, with 
   for (const index of [0, 1, 2]) await cluster.node(index).kill();
   for (let i = 0; i < 100; i++) t.is(await client.set(`k${i}`, 'v'), 'OK');
   await cluster.node(3).kill();
-  await waitUntil('the loss is noticed', SEEN_MS, async () => {
+  await waitUntil('the failure is detected', TIMEOUT_MS, async () => {
     const info = await client.info('dynamo');
     return info.includes('nodes_reachable:1\r\n') || 'not yet';
   });
@@ -43,8 +47,8 @@ test.serial('with W = 2 a SET is taken while any two of five nodes are up, with 
   await t.throwsAsync(client.get('k'), { message: /^CLUSTERDOWN 1 of 2/ });
 });
 
-test.serial('an increment that a replica did not answer is in doubt, and was done once at most', async (t) => {
-  const cluster = await TestCluster.start({ args: [...WATCHFUL, '--w', '3', '--sloppy', 'no'] });
+test.serial('an INCR that a replica does not acknowledge fails with INDOUBT and is applied at most once', async (t) => {
+  const cluster = await TestCluster.start({ args: [...DEFAULT_PEER_TIMEOUT, '--w', '3', '--sloppy', 'no'] });
   t.teardown(() => cluster.close());
   const client = new Redis(cluster.node(0).port);
   t.teardown(() => client.disconnect());
@@ -53,17 +57,17 @@ test.serial('an increment that a replica did not answer is in doubt, and was don
     for (;;) added = await client.incr('count');
   })();
   const failing = t.throwsAsync(adding, { message: /^INDOUBT .* may still persist$/ });
-  await waitUntil('the client counts', READY_MS, () => added > 0 || 'not yet');
-  // Not the leader: the origin could find out that a stalled leader has written nothing.
+  await waitUntil('the first INCR succeeds', READY_MS, () => added > 0 || 'not yet');
+  // Stall a node other than the leader, because the origin node can determine that a stalled leader wrote nothing.
   const last = new Redis(cluster.node(2).port);
   t.teardown(() => last.disconnect());
   const replica = cluster.node(/coordinated_modifies:0\b/.test(await last.info('everything')) ? 2 : 1);
-  // One is in flight, or the next one is before the node counts as down.
+  // An INCR is in flight now, or will be before the node is marked down.
   replica.signal('SIGSTOP');
   await failing;
   replica.signal('SIGCONT');
   let count = 0;
-  await waitUntil('all nodes answer', SEEN_MS, async () => {
+  await waitUntil('all nodes answer', TIMEOUT_MS, async () => {
     const reply = await client.incrby('count', 0).catch((error: unknown) => String(error));
     count = Number(reply);
     return typeof reply === 'number' || reply;
@@ -71,7 +75,7 @@ test.serial('an increment that a replica did not answer is in doubt, and was don
   t.true(count === added || count === added + 1, `${count} after ${added}`);
 });
 
-longTest('with W = 1 a SET is taken by whichever node is left', async (t) => {
+longTest('with W = 1, the last surviving node accepts SET', async (t) => {
   const cluster = await TestCluster.start({ args: ['--w', '1', '--r', '1'] });
   t.teardown(() => cluster.close());
   for (const index of [0, 1]) await cluster.node(index).kill();
@@ -81,7 +85,7 @@ longTest('with W = 1 a SET is taken by whichever node is left', async (t) => {
   t.is(await client.get('k7'), 'v');
 });
 
-/** Clients that write, read, set once and delete keys of their own, one after the other, until they are told to end. */
+/** Clients that loop over SET, GET, SET NX and DEL on their own keys until stopped. */
 class Load {
   readonly errors: string[] = [];
   readonly wrong: string[] = [];
@@ -93,15 +97,15 @@ class Load {
   #ending = false;
 
   constructor(ports: readonly number[]) {
-    this.#clients = ports.flatMap((port) => Array.from({ length: CLIENTS_A_NODE }, () => new Redis(port)));
+    this.#clients = ports.flatMap((port) => Array.from({ length: CLIENTS_PER_NODE }, () => new Redis(port)));
     this.#work = this.#clients.map((client, index) => this.#run(client, index));
   }
 
-  get roundsLeast(): number {
+  get roundsMin(): number {
     return Math.min(...this.#rounds);
   }
 
-  get roundsMost(): number {
+  get roundsMax(): number {
     return Math.max(...this.#rounds);
   }
 
@@ -128,10 +132,10 @@ class Load {
     }
   }
 
-  async #expect(what: string, expected: unknown, ask: () => Promise<unknown>): Promise<void> {
+  async #expect(what: string, expected: unknown, send: () => Promise<unknown>): Promise<void> {
     const startedMs = performance.now();
     try {
-      const reply = await ask();
+      const reply = await send();
       if (reply !== expected) this.wrong.push(`${what}: ${String(reply)}`);
     } catch (error) {
       this.errors.push(`${what}: ${error instanceof Error ? error.message : String(error)}`);

@@ -1,4 +1,6 @@
-/** What `server/docs/backup.md` promises: a file that is made while clients write, and comes into clusters of other sizes. */
+/**
+ * Tests the claims of `server/docs/backup.md`: a backup taken under write load restores into clusters of other sizes.
+ */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
@@ -7,14 +9,14 @@ import { Redis } from 'ioredis';
 import { NODE_PROGRAM, nodeFlags } from '../../scripts/harness/processes/node-start.js';
 import { removeDir } from '../../scripts/harness/processes/remove-dir.js';
 import { byMode } from '../run-mode.js';
-import { READY_MS, runProgram, TestCluster, temporaryFolder } from './processes.js';
+import { READY_MS, runProgram, TestCluster, temporaryDir } from './processes.js';
 
 const KEYS = 1_000;
 const COUNTERS = 50;
-const AGAIN_MS = 200;
+const RETRY_DELAY_MS = 200;
 const EXPIRY_MS = 4_102_444_800_000;
-/** Of the user that the page recommends. */
-const RIGHTS = /ACL SETUSER backup on '>secret' (.*)/.exec(readFileSync('server/docs/backup.md', 'utf8'))?.[1] ?? '';
+/** The ACL rules that the manual recommends for the backup user. */
+const ACL_RULES = /ACL SETUSER backup on '>secret' (.*)/.exec(readFileSync('server/docs/backup.md', 'utf8'))?.[1] ?? '';
 
 const cartwheel = (...words: (string | number)[]) =>
   runProgram(process.execPath, [...nodeFlags(), NODE_PROGRAM, ...words]);
@@ -22,14 +24,14 @@ const cartwheel = (...words: (string | number)[]) =>
 test.serial(
   'a backup is made while clients write and a node dies, and restored into clusters of other sizes',
   async (t) => {
-    const folder = temporaryFolder();
-    t.teardown(() => removeDir(folder));
-    const file = join(folder, 'backup.rdb');
+    const dir = temporaryDir();
+    t.teardown(() => removeDir(dir));
+    const file = join(dir, 'backup.rdb');
     const [before, after] = await backUp(file);
     const checked = await cartwheel('import', file, '--check');
     t.deepEqual(
       [checked.code, checked.output],
-      [0, `libraries of functions: 1\nkeys: ${(KEYS + COUNTERS + 2).toLocaleString('en-US')}\n`],
+      [0, `function libraries: 1\nkeys: ${(KEYS + COUNTERS + 2).toLocaleString('en-US')}\n`],
     );
 
     for (const nodeCount of byMode([1], [1, 5])) {
@@ -39,18 +41,18 @@ test.serial(
       try {
         const restored = await cartwheel('import', file, '--port', port);
         t.is(restored.code, 0, restored.errorOutput);
-        t.deepEqual(await surely(() => client.mget(names('key', KEYS))), names('value', KEYS));
-        t.is(await surely(() => client.pexpiretime('key:0')), EXPIRY_MS);
+        t.deepEqual(await withRetries(() => client.mget(names('key', KEYS))), names('value', KEYS));
+        t.is(await withRetries(() => client.pexpiretime('key:0')), EXPIRY_MS);
         t.is(await client.fcall('one', 0), 1);
-        const [, siblings] = (await surely(() => client.call('GET', 'cart', 'CONTEXT'))) as [string, string[]];
+        const [, siblings] = (await withRetries(() => client.call('GET', 'cart', 'CONTEXT'))) as [string, string[]];
         t.deepEqual(siblings, ['eggs', 'bread', 'milk']);
-        const counted = (await surely(() => client.mget(names('counter', COUNTERS)))).map(Number);
+        const counted = (await withRetries(() => client.mget(names('counter', COUNTERS)))).map(Number);
         t.true(
           counted.every((count, at) => count >= (before[at] ?? 0) && count <= (after[at] ?? 0)),
           `${counted}`,
         );
         await client.select(3);
-        t.is(await surely(() => client.get('elsewhere')), 'too');
+        t.is(await withRetries(() => client.get('elsewhere')), 'too');
       } finally {
         client.disconnect();
         await cluster.close();
@@ -59,27 +61,27 @@ test.serial(
   },
 );
 
-/** Gives how far the counters were when it began, and when it was over. */
+/** Takes a backup under load. Returns the counter values before and after it. */
 async function backUp(file: string): Promise<[before: number[], after: number[]]> {
-  // Cluster clients often need this, and a backup is whole all the same.
+  // Cluster clients often need this option. The backup must still be complete.
   const cluster = await TestCluster.start({ args: ['--scan-scope', 'node'] });
   const [port = 0, other = 0] = cluster.ports;
   const client = new Redis(other);
-  const counts = async () => (await surely(() => client.mget(names('counter', COUNTERS)))).map(Number);
-  // Of an increment that a dying node was at work on, nobody can say whether it counts. The bounds hold for it too.
+  const counts = async () => (await withRetries(() => client.mget(names('counter', COUNTERS)))).map(Number);
+  // An INCR in flight on the killed node may or may not be applied. The bounds hold either way.
   const count = () => Promise.all(names('counter', COUNTERS).map((name) => client.incr(name).catch(() => undefined)));
   try {
-    await surely(() => client.mset(names('key', KEYS).flatMap((name, at) => [name, `value:${at}`])));
-    await surely(() => client.pexpireat('key:0', EXPIRY_MS));
-    const [token] = (await surely(() => client.call('GET', 'cart', 'CONTEXT'))) as [string];
+    await withRetries(() => client.mset(names('key', KEYS).flatMap((name, at) => [name, `value:${at}`])));
+    await withRetries(() => client.pexpireat('key:0', EXPIRY_MS));
+    const [token] = (await withRetries(() => client.call('GET', 'cart', 'CONTEXT'))) as [string];
     for (const item of ['milk', 'bread', 'eggs']) await client.call('SET', 'cart', item, 'CONTEXT', token);
     await client.function('LOAD', '#!lua name=lib\nredis.register_function("one", function() return 1 end)');
     await client.select(3);
-    await surely(() => client.set('elsewhere', 'too'));
+    await withRetries(() => client.set('elsewhere', 'too'));
     await client.select(0);
-    await surely(() => client.mset(names('counter', COUNTERS).flatMap((name) => [name, 1])));
+    await withRetries(() => client.mset(names('counter', COUNTERS).flatMap((name) => [name, 1])));
     const user = new Redis(port);
-    await user.acl('SETUSER', 'backup', 'on', '>secret', ...RIGHTS.replaceAll("'", '').split(' '));
+    await user.acl('SETUSER', 'backup', 'on', '>secret', ...ACL_RULES.replaceAll("'", '').split(' '));
     user.disconnect();
 
     const before = await counts();
@@ -104,15 +106,15 @@ function names(word: string, count: number): string[] {
   return Array.from({ length: count }, (_, at) => `${word}:${at}`);
 }
 
-/** Nodes that have no processor for a second seem dead to the others, and commands are refused for that long. */
-async function surely<T>(ask: () => Promise<T>): Promise<T> {
+/** Retries until `READY_MS` has passed, because commands fail while a CPU-starved node is considered down. */
+async function withRetries<T>(send: () => Promise<T>): Promise<T> {
   const deadline = Date.now() + READY_MS;
   for (;;) {
     try {
-      return await ask();
+      return await send();
     } catch (error) {
       if (Date.now() > deadline) throw error;
-      await setTimeout(AGAIN_MS);
+      await setTimeout(RETRY_DELAY_MS);
     }
   }
 }

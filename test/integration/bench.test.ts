@@ -16,7 +16,7 @@ import { removeDir } from '../../scripts/harness/processes/remove-dir.js';
 import { sendCommand } from '../../scripts/harness/processes/send-command.js';
 import { longTest } from '../long-test.js';
 import { byMode } from '../run-mode.js';
-import { PATIENT, READY_MS, TestCluster } from './processes.js';
+import { LONG_TIMEOUTS, READY_MS, TestCluster } from './processes.js';
 
 const LOAD: Load = {
   ...PLAIN,
@@ -25,33 +25,33 @@ const LOAD: Load = {
   pipeline: 16,
   keys: 100,
 };
-const ALONE = ['--n', '1', '--r', '1', '--w', '1'];
-/** Patient: where many processes share a core a request may take long. */
-const CONTENDER = { name: 'single', nodeCount: 1, nodeArgs: [...ALONE, '--request-timeout-ms', '10000'] };
+const SINGLE_NODE_ARGS = ['--n', '1', '--r', '1', '--w', '1'];
+/** A long request timeout, because many processes may share a core. */
+const CONTENDER = { name: 'single', nodeCount: 1, nodeArgs: [...SINGLE_NODE_ARGS, '--request-timeout-ms', '10000'] };
 
-test('a node and redis-server take the same load in turn, and the CPU time of each is told', async (t) => {
-  const folder = mkdtempSync(join(tmpdir(), 'cartwheel-test-'));
+test('the benchmark runs the same load on a node and on redis-server, and reports CPU time', async (t) => {
+  const dir = mkdtempSync(join(tmpdir(), 'cartwheel-test-'));
   const [redisPort = 0] = await freePorts(1);
-  const redis = RedisServer.launch(redisPort, folder);
-  const side = await makeCluster(NAMES.present, CONTENDER, folder, undefined);
+  const redis = RedisServer.launch(redisPort, dir);
+  const side = await makeCluster(NAMES.present, CONTENDER, dir, undefined);
   t.teardown(async () => {
     redis.kill();
     await Promise.all(side.nodes.map((node) => node.kill()));
-    rmSync(folder, { recursive: true, force: true });
+    rmSync(dir, { recursive: true, force: true });
   });
   await Promise.all([redis.ready(READY_MS), startAll(side.nodes, READY_MS)]);
   for (const { port } of [redis, ...side.nodes]) {
     const { operationsPerSecond, p50Ms, p99Ms } = await runLoad(port, LOAD, 'EXEC', byMode(100, 500));
     t.true(operationsPerSecond > 0 && p50Ms > 0 && p99Ms >= p50Ms);
   }
-  const contestants = [clusterTarget(side), redisTarget(redis)];
-  const bouts = await runRounds(contestants, LOAD, { rounds: 1, runSeconds: 0.1 }, (text) => t.log(text));
+  const targets = [clusterTarget(side), redisTarget(redis)];
+  const results = await runRounds(targets, LOAD, { rounds: 1, runSeconds: 0.1 }, (text) => t.log(text));
   t.deepEqual(
-    bouts.map((bout) => bout.test),
+    results.map((result) => result.test),
     LOAD.tests,
   );
-  for (const bout of bouts) {
-    const { present, redis: reference } = comparisonOf('single', bout);
+  for (const result of results) {
+    const { present, redis: reference } = comparisonOf('single', result);
     for (const run of [...present, ...reference]) t.true(run.operationsPerSecond > 0);
     t.is(present.length, 1);
     t.is(reference.length, 1);
@@ -59,7 +59,7 @@ test('a node and redis-server take the same load in turn, and the CPU time of ea
   }
 });
 
-test('each row of queues measures its jobs once, and leaves no key behind', async (t) => {
+test('each queue benchmark measures its jobs once and leaves no keys behind', async (t) => {
   const cluster = await TestCluster.start();
   t.teardown(() => cluster.close());
   const { port } = cluster.node(0);
@@ -67,13 +67,13 @@ test('each row of queues measures its jobs once, and leaves no key behind', asyn
   if (load === undefined) throw new Error('there is no such load');
   for (const row of byMode(load.tests.slice(0, 1), load.tests)) {
     const seen: string[] = [];
-    const look = async () =>
+    const snapshot = async () =>
       seen.push(
         `${await sendCommand(port, 'GET', '{bull}:bench:id')} added, ${await sendCommand(port, 'ZCARD', '{bull}:bench:completed')} done`,
       );
     const { operationsPerSecond, p50Ms } = await runLoad(port, load, row, 20, async (part) => {
-      await look();
-      return part().finally(look);
+      await snapshot();
+      return part().finally(snapshot);
     });
     t.true(operationsPerSecond > 0 && p50Ms > 0, row);
     if (row.startsWith('add')) t.deepEqual(seen, ['null added, 0 done', '20 added, 0 done'], row);
@@ -83,21 +83,21 @@ test('each row of queues measures its jobs once, and leaves no key behind', asyn
   t.deepEqual(await sendCommand(port, 'KEYS', '*'), []);
 });
 
-test('a revision that git does not know is refused with its name', async (t) => {
+test('building an unknown git revision fails with an error that names it', async (t) => {
   const error = await t.throwsAsync(buildRevision('no-such-revision', join(tmpdir(), 'cartwheel-never-made')), {
     instanceOf: RevisionError,
   });
   t.regex(error?.message ?? '', /'no-such-revision'/);
 });
 
-longTest('strict keys are measured beside the available kind, and beside Redis with WAIT', async (t) => {
-  const folder = mkdtempSync(join(tmpdir(), 'cartwheel-test-'));
-  const rivals = await strictStores(folder, PATIENT);
+longTest('the strict benchmark compares strict keys with non-strict keys and with Redis using WAIT', async (t) => {
+  const dir = mkdtempSync(join(tmpdir(), 'cartwheel-test-'));
+  const stores = await strictStores(dir, LONG_TIMEOUTS);
   t.teardown(() => {
-    for (const rival of rivals) rival.kill();
-    removeDir(folder);
+    for (const store of stores) store.kill();
+    removeDir(dir);
   });
-  const table = await strictTable(rivals, { rounds: 1, runSeconds: 0.2 }, 100);
+  const table = await strictTable(stores, { rounds: 1, runSeconds: 0.2 }, 100);
   for (const name of ['SET  durability fsync', 'GET  strict yes', 'SET  Redis'])
     t.regex(table, new RegExp(`^${name}.* \\d+ +\\d+\\.\\d\\d `, 'm'));
 });

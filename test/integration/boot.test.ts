@@ -6,31 +6,31 @@ import { listenError } from '../../scripts/harness/processes/ports.js';
 import { removeDir } from '../../scripts/harness/processes/remove-dir.js';
 import { sendCommand } from '../../scripts/harness/processes/send-command.js';
 import { waitUntil, within } from '../../scripts/harness/processes/wait.js';
-import { basePort, launchLine, launchLocalCluster } from './launched.js';
-import { portPairs, READY_MS, runProgram, STOP_MS, TestCluster, temporaryFolder } from './processes.js';
+import { basePort, launchLine, launchLocalCluster } from './launch.js';
+import { portPairs, READY_MS, runProgram, STOP_MS, TestCluster, temporaryDir } from './processes.js';
 
-function folderFor(t: ExecutionContext): string {
-  const folder = temporaryFolder();
-  t.teardown(() => removeDir(folder));
-  return folder;
+function tempDirFor(t: ExecutionContext): string {
+  const dir = temporaryDir();
+  t.teardown(() => removeDir(dir));
+  return dir;
 }
 
 function runNode(...args: readonly (string | number)[]) {
   return runProgram(process.execPath, [...nodeFlags(), NODE_PROGRAM, ...args]);
 }
 
-test.serial('a node alone serves with default quorums and stops on SIGTERM with exit code 0', async (t) => {
+test.serial('a single node serves with default quorums and exits with code 0 on SIGTERM', async (t) => {
   const cluster = await TestCluster.start({ nodeCount: 1 });
   t.teardown(() => cluster.close());
   const node = cluster.node(0);
   t.is(await sendCommand(node.port, 'SET', 'k', 'v'), 'OK');
-  const end = await node.stop(STOP_MS, () => t.fail('it had to be killed'));
+  const end = await node.stop(STOP_MS, () => t.fail('the node had to be killed'));
   t.is(end?.code, 0, node.logTail());
   await cluster.revive(0);
   t.is(await sendCommand(node.port, 'GET', 'k'), 'v');
 });
 
-test.serial('on Linux, no thread of a node interrupts others each time that something arrives for it', async (t) => {
+test.serial('on Linux, every thread of a node uses SCHED_BATCH', async (t) => {
   const cluster = await TestCluster.start({ nodeCount: 1 });
   t.teardown(() => cluster.close());
   const threads = `/proc/${cluster.node(0).pid}/task`;
@@ -41,24 +41,21 @@ test.serial('on Linux, no thread of a node interrupts others each time that some
   t.pass();
 });
 
-/** `policy` in proc(5). */
+/** Returns a thread's scheduling policy (field `policy` in proc(5)). */
 function policyOf(task: string): string | undefined {
   const stat = readFileSync(join(task, 'stat'), 'utf8');
   return stat.slice(stat.lastIndexOf(')')).split(' ')[39];
 }
 
-test.serial(
-  'a node without TLS goes on when its terminal hangs up, and says that it has nothing to read again',
-  async (t) => {
-    const cluster = await TestCluster.start({ nodeCount: 1 });
-    t.teardown(() => cluster.close());
-    const node = cluster.node(0);
-    node.signal('SIGHUP');
-    const log = (): string => readFileSync(node.start.logPath, 'utf8');
-    await waitUntil('the signal is noticed', READY_MS, () => /SIGHUP is ignored/.test(log()) || 'not yet');
-    t.is(await sendCommand(node.port, 'SET', 'k', 'v'), 'OK');
-  },
-);
+test.serial('a node without TLS ignores SIGHUP and logs that it did', async (t) => {
+  const cluster = await TestCluster.start({ nodeCount: 1 });
+  t.teardown(() => cluster.close());
+  const node = cluster.node(0);
+  node.signal('SIGHUP');
+  const log = (): string => readFileSync(node.start.logPath, 'utf8');
+  await waitUntil('the signal is logged', READY_MS, () => /SIGHUP is ignored/.test(log()) || 'not yet');
+  t.is(await sendCommand(node.port, 'SET', 'k', 'v'), 'OK');
+});
 
 test.serial('SHUTDOWN stops a node cleanly', async (t) => {
   const cluster = await TestCluster.start({ nodeCount: 1 });
@@ -67,31 +64,31 @@ test.serial('SHUTDOWN stops a node cleanly', async (t) => {
   await sendCommand(node.port, 'SET', 'k', 'v');
   // No reply: the connection is closed.
   await t.throwsAsync(sendCommand(node.port, 'SHUTDOWN'), { message: /closed|ECONNRESET/ });
-  await waitUntil('the node is gone', STOP_MS, () => node.pid === undefined || 'it runs');
+  await waitUntil('the node exits', STOP_MS, () => node.pid === undefined || 'it runs');
   await cluster.revive(0);
   t.is(await sendCommand(node.port, 'GET', 'k'), 'v');
 });
 
 test.serial('an unknown option is named on standard error, with exit code 1', async (t) => {
-  const { code, errorOutput } = await runNode('--no-such-option', 'x', '--dir', folderFor(t));
+  const { code, errorOutput } = await runNode('--no-such-option', 'x', '--dir', tempDirFor(t));
   t.is(code, 1);
   t.regex(errorOutput, /no-such-option/);
 });
 
-test.serial('a mistyped word is named on standard error, with the one that was meant and exit code 1', async (t) => {
+test.serial('a mistyped subcommand prints a suggestion and exits with code 1', async (t) => {
   const { code, errorOutput } = await runNode('staus');
   t.is(code, 1);
   t.regex(errorOutput, /'staus' .* did you mean 'cartwheel status'\?/);
 });
 
-test.serial('a data folder that can not be made is named, with exit code 1', async (t) => {
+test.serial('a data directory that cannot be created is reported, with exit code 1', async (t) => {
   const { code, errorOutput } = await runNode('--port', '0', '--dir', '/proc/nope');
   t.is(code, 1);
   t.regex(errorOutput, /\/proc\/nope.*dir/);
 });
 
-test.serial('a bad value names its option, itself and its bounds, with exit code 1', async (t) => {
-  const { code, errorOutput } = await runNode('--port', '70000', '--dir', folderFor(t));
+test.serial('an invalid option value is reported with the option name and bounds, with exit code 1', async (t) => {
+  const { code, errorOutput } = await runNode('--port', '70000', '--dir', tempDirFor(t));
   t.is(code, 1);
   t.regex(errorOutput, /port/);
   t.regex(errorOutput, /70000/);
@@ -99,10 +96,10 @@ test.serial('a bad value names its option, itself and its bounds, with exit code
 });
 
 test.serial('a bad value in a configuration file is named with its bounds, with exit code 1', async (t) => {
-  const folder = folderFor(t);
-  const path = join(folder, 'cartwheel.conf');
+  const dir = tempDirFor(t);
+  const path = join(dir, 'cartwheel.conf');
   writeFileSync(path, '# as in redis.conf\nport 7001\nr 17\n');
-  const { code, errorOutput } = await runNode(path, '--dir', join(folder, 'data'));
+  const { code, errorOutput } = await runNode(path, '--dir', join(dir, 'data'));
   t.is(code, 1);
   t.regex(errorOutput, /'r'/);
   t.regex(errorOutput, /'17'.*1 to 16|1 to 16.*'17'/s);
@@ -113,56 +110,60 @@ test.serial('a port in use is named on standard error, with exit code 1', async 
   t.teardown(() => cluster.close());
   const [other] = await portPairs(1);
   const { port } = cluster.node(0);
-  const args = ['--port', port, '--peer-port', other?.peerPort ?? 0, '--dir', folderFor(t)];
+  const args = ['--port', port, '--peer-port', other?.peerPort ?? 0, '--dir', tempDirFor(t)];
   const { code, output, errorOutput } = await runNode(...args);
   t.is(code, 1);
   t.regex(output + errorOutput, new RegExp(`${port}`));
   t.regex(output + errorOutput, /in use/i);
 });
 
-test.serial('a peer port in use is told as plainly as one for clients', async (t) => {
+test.serial('a peer port in use is reported in one line, with exit code 1', async (t) => {
   const cluster = await TestCluster.start({ nodeCount: 1 });
   t.teardown(() => cluster.close());
   const [free] = await portPairs(1);
   const { port } = cluster.node(0);
   const secret = ['--cluster-secret', 'a secret of this test'];
-  const args = ['--port', free?.port ?? 0, '--peer-port', port, ...secret, '--dir', folderFor(t)];
+  const args = ['--port', free?.port ?? 0, '--peer-port', port, ...secret, '--dir', tempDirFor(t)];
   const { code, errorOutput } = await runNode(...args);
-  const told = `cartwheel: cannot listen on 127.0.0.1:${port} for other nodes (peer-port): the address is in use\n`;
-  t.deepEqual([code, errorOutput], [1, told]);
+  const expected = `cartwheel: cannot listen on 127.0.0.1:${port} for other nodes (peer-port): the address is in use\n`;
+  t.deepEqual([code, errorOutput], [1, expected]);
 });
 
-test.serial('an error quotes no escape sequences', async (t) => {
+test.serial('startup errors strip terminal escape sequences', async (t) => {
   const { code, errorOutput } = await runNode('--port', '\x1b[31mred\x1b[0m');
   t.is(code, 1);
   t.regex(errorOutput, /^cartwheel: bad value 'red' for option 'port'/);
 });
 
-test.serial('a second node on the folder of another is refused', async (t) => {
+test.serial('a node refuses to start on a data directory that is in use', async (t) => {
   const cluster = await TestCluster.start({ nodeCount: 1 });
   t.teardown(() => cluster.close());
   const [free] = await portPairs(1);
-  const folder = join(cluster.folder, `${cluster.node(0).port}`);
-  const args = ['--port', free?.port ?? 0, '--peer-port', free?.peerPort ?? 0, '--dir', folder];
+  const dir = join(cluster.dir, `${cluster.node(0).port}`);
+  const args = ['--port', free?.port ?? 0, '--peer-port', free?.peerPort ?? 0, '--dir', dir];
   const { code, output, errorOutput } = await runNode(...args);
   t.is(code, 1);
-  t.true((output + errorOutput).includes(folder), output + errorOutput);
+  t.true((output + errorOutput).includes(dir), output + errorOutput);
 });
 
 test.serial(
-  'the local cluster says how to connect, keeps its secret to itself and stops all nodes on SIGINT',
+  'the local cluster prints how to connect, protects its secret file and stops all nodes on SIGINT',
   async (t) => {
-    const folder = folderFor(t);
+    const dir = tempDirFor(t);
     const base = await basePort();
-    const { child, printed, ended } = launchLocalCluster(t, ['--base-port', base, '--dir', folder]);
-    await waitUntil('it says how to connect', READY_MS, () => printed().includes(`redis-cli -p ${base}`) || printed());
+    const { child, printed, ended } = launchLocalCluster(t, ['--base-port', base, '--dir', dir]);
+    await waitUntil(
+      'the connect command is printed',
+      READY_MS,
+      () => printed().includes(`redis-cli -p ${base}`) || printed(),
+    );
     const [address = ''] = /http:\S+/.exec(printed()) ?? [];
     t.regex(await (await fetch(address)).text(), /<title>Cartwheel/);
     t.is(await sendCommand(base, 'SET', 'k', 'v'), 'OK');
     t.is(await sendCommand(base + 2, 'GET', 'k'), 'v');
-    t.is(statSync(join(folder, 'cluster-secret')).mode & 0o777, 0o600);
+    t.is(statSync(join(dir, 'cluster-secret')).mode & 0o777, 0o600);
     t.deepEqual(
-      readdirSync(folder).filter((name) => name.endsWith('.log')),
+      readdirSync(dir).filter((name) => name.endsWith('.log')),
       [0, 1, 2].map((offset) => `${base + offset}.log`),
     );
     child.kill('SIGINT');
@@ -175,32 +176,36 @@ test.serial('the local cluster names a port that is in use', async (t) => {
   const cluster = await TestCluster.start({ nodeCount: 1 });
   t.teardown(() => cluster.close());
   const { port } = cluster.node(0);
-  const args = ['--nodes', 1, '--base-port', port, '--dir', folderFor(t)];
+  const args = ['--nodes', 1, '--base-port', port, '--dir', tempDirFor(t)];
   const { printed, ended } = launchLocalCluster(t, args);
   t.is(await within(ended, STOP_MS), 1);
   t.regex(printed(), new RegExp(`Port ${port} .* in use`));
 });
 
 test.serial(
-  'the local cluster tells when a node dies, the others go on, and it names one that was restarted manually',
+  'the local cluster reports a dead node, keeps serving, and mentions a manually restarted node on exit',
   async (t) => {
     const base = await basePort();
-    const folder = folderFor(t);
-    const { child, printed, ended } = launchLocalCluster(t, ['--base-port', base, '--dir', folder]);
-    await waitUntil('it is ready', READY_MS, () => printed().includes('Ctrl-C') || printed());
+    const dir = tempDirFor(t);
+    const { child, printed, ended } = launchLocalCluster(t, ['--base-port', base, '--dir', dir]);
+    await waitUntil('the cluster is ready', READY_MS, () => printed().includes('Ctrl-C') || printed());
     const pid = Number(new RegExp(`${base + 1} +process (\\d+)`).exec(printed())?.[1]);
     process.kill(pid, 'SIGKILL');
     const command = (): string | undefined => /To bring it back .*\n +(.*)\n/.exec(printed())?.[1];
-    await waitUntil('it says so, and how it comes back', READY_MS, () => command() !== undefined || printed());
+    await waitUntil('the restart command is printed', READY_MS, () => command() !== undefined || printed());
     t.true(printed().includes(`Node ${base + 1} has ended (SIGKILL)`));
     t.is(await sendCommand(base, 'SET', 'k', 'v'), 'OK');
-    const back = launchLine(t, command() ?? '');
-    await waitUntil('it is back', READY_MS, async () => (await sendCommand(base + 1, 'PING')) === 'PONG' || 'no PONG');
+    const restarted = launchLine(t, command() ?? '');
+    await waitUntil(
+      'the node has restarted',
+      READY_MS,
+      async () => (await sendCommand(base + 1, 'PING')) === 'PONG' || 'no PONG',
+    );
     child.kill('SIGTERM');
     t.is(await within(ended, STOP_MS), 0, printed());
     t.true(printed().includes(`Node ${base + 1} was restarted manually`), printed());
     t.false(printed().includes('All nodes have stopped'));
-    back.child.kill('SIGTERM');
-    t.is(await within(back.ended, STOP_MS), 0, back.printed());
+    restarted.child.kill('SIGTERM');
+    t.is(await within(restarted.ended, STOP_MS), 0, restarted.printed());
   },
 );

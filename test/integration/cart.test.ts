@@ -1,10 +1,13 @@
-/** The shopping cart of Dynamo §4.4: no add is lost when two clients change one cart at a time through two nodes. */
+/**
+ * The shopping cart of Dynamo §4.4: no item is lost when two clients update a cart concurrently through different
+ * nodes.
+ */
 import test from 'ava';
 import { Redis } from 'ioredis';
 import { TestCluster } from './processes.js';
 import { redisCli } from './redis-cli.js';
 
-/** What `GET key CONTEXT` answers. */
+/** The reply to `GET key CONTEXT`. */
 type CartReply = [token: string, siblings: string[]];
 /** Sends one command through the node of that index. */
 type Send = (node: number, ...words: string[]) => Promise<unknown>;
@@ -39,7 +42,7 @@ async function read(send: Send, node: number, key: string): Promise<CartReply> {
 }
 
 for (const { name, send } of CLIENTS) {
-  test(`with ${name}, two adds at a time are siblings afterwards, and a merge leaves one version`, async (t) => {
+  test(`with ${name}, concurrent cart updates create siblings, and a merge leaves one version`, async (t) => {
     const cart = `cart:${name}`;
     await send(0, 'SET', cart, 'milk');
     const [annsToken] = await read(send, 0, cart);
@@ -58,14 +61,14 @@ for (const { name, send } of CLIENTS) {
     for (const node of [0, 1, 2]) t.deepEqual((await read(send, node, cart))[1], ['milk,eggs,bread']);
   });
 
-  test(`with ${name}, a set without a token never overwrites in a cart`, async (t) => {
+  test(`with ${name}, SET without a context token adds a sibling instead of overwriting`, async (t) => {
     const cart = `cart:blind:${name}`;
     await send(0, 'SET', cart, 'one');
     await send(1, 'SET', cart, 'two');
     t.deepEqual((await read(send, 2, cart))[1].toSorted(), ['one', 'two']);
   });
 
-  test(`with ${name}, a delete takes away what its token has seen and nothing else`, async (t) => {
+  test(`with ${name}, DELEX removes only the versions covered by its context token`, async (t) => {
     const cart = `cart:delete:${name}`;
     await send(0, 'SET', cart, 'old');
     const [token] = await read(send, 0, cart);
@@ -74,7 +77,7 @@ for (const { name, send } of CLIENTS) {
     for (const node of [0, 1, 2]) t.deepEqual((await read(send, node, cart))[1], ['new']);
   });
 
-  test(`with ${name}, a token of another cart is refused and writes nothing`, async (t) => {
+  test(`with ${name}, a context token from another key is rejected and nothing is written`, async (t) => {
     const [mine, other] = [`cart:mine:${name}`, `cart:other:${name}`];
     await send(0, 'SET', other, 'theirs');
     const [token] = await read(send, 0, other);

@@ -1,38 +1,38 @@
-/** A certificate authority of a test, made by openssl in a folder of its own. */
+/** A test certificate authority, created with openssl in a temporary directory. */
 import { copyFileSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { runProgram, temporaryFolder } from './processes.js';
+import { runProgram, temporaryDir } from './processes.js';
 
 const CURVE = ['-newkey', 'ec', '-pkeyopt', 'ec_paramgen_curve:P-256'];
 const NAMES = 'subjectAltName=IP:127.0.0.1,DNS:localhost';
 
-export interface CertificateWishes {
-  /** 365 when not named; below 0: it has ended. */
+export interface CertificateOptions {
+  /** Validity period, 365 by default. A negative value creates an expired certificate. */
   readonly days?: number;
-  /** Of its key. */
+  /** Encrypts the private key. */
   readonly passphrase?: string;
 }
 
-/** A certificate and its key: paths of files in PEM. */
+/** Paths of a PEM certificate and its private key. */
 export interface CertificateFiles {
   readonly cert: string;
   readonly key: string;
 }
 
 export class TestAuthority {
-  /** Path of its own certificate. */
+  /** Path of the CA certificate. */
   readonly ca: string;
-  readonly folder: string;
+  readonly dir: string;
 
-  private constructor(folder: string) {
-    this.folder = folder;
-    this.ca = join(folder, 'ca.crt');
+  private constructor(dir: string) {
+    this.dir = dir;
+    this.ca = join(dir, 'ca.crt');
   }
 
   static async make(): Promise<TestAuthority> {
-    const authority = new TestAuthority(temporaryFolder());
-    const { folder, ca } = authority;
-    const key = join(folder, 'ca.key');
+    const authority = new TestAuthority(temporaryDir());
+    const { dir, ca } = authority;
+    const key = join(dir, 'ca.key');
     await openssl(
       'req',
       '-x509',
@@ -50,16 +50,16 @@ export class TestAuthority {
     return authority;
   }
 
-  async issue(name: string, { days = 365, passphrase }: CertificateWishes = {}): Promise<CertificateFiles> {
-    const at = (end: string): string => join(this.folder, `${name}.${end}`);
-    const secrecy = passphrase === undefined ? ['-noenc'] : ['-passout', `pass:${passphrase}`];
+  async issue(name: string, { days = 365, passphrase }: CertificateOptions = {}): Promise<CertificateFiles> {
+    const at = (end: string): string => join(this.dir, `${name}.${end}`);
+    const encryption = passphrase === undefined ? ['-noenc'] : ['-passout', `pass:${passphrase}`];
     const request = ['-subj', `/CN=${name}`, '-addext', NAMES, '-keyout', at('key'), '-out', at('csr')];
-    await openssl('req', ...CURVE, ...secrecy, ...request);
+    await openssl('req', ...CURVE, ...encryption, ...request);
     const signing = [
       '-CA',
       this.ca,
       '-CAkey',
-      join(this.folder, 'ca.key'),
+      join(this.dir, 'ca.key'),
       '-days',
       `${days}`,
       '-copy_extensions',
@@ -70,23 +70,23 @@ export class TestAuthority {
   }
 
   close(): void {
-    rmSync(this.folder, { recursive: true, force: true });
+    rmSync(this.dir, { recursive: true, force: true });
   }
 }
 
-/** What a client of TLS is given to show `files`, or no certificate. */
-export function shown(authority: TestAuthority, files?: CertificateFiles) {
+/** Returns TLS client options that trust `authority` and, if `files` is given, present that certificate. */
+export function clientTlsOptions(authority: TestAuthority, files?: CertificateFiles) {
   const ca = readFileSync(authority.ca);
   return files === undefined ? { ca } : { ca, cert: readFileSync(files.cert), key: readFileSync(files.key) };
 }
 
-/** Puts one certificate and key in the place of another, as an operator does. */
+/** Overwrites a certificate and key in place, as in a certificate rotation. */
 export function replaceFiles(from: CertificateFiles, to: CertificateFiles): void {
   copyFileSync(from.cert, to.cert);
   copyFileSync(from.key, to.key);
 }
 
-/** The options of a node that serves clients over TLS with these. */
+/** Returns the arguments that make a node serve TLS with this certificate. */
 export function tlsArgs(port: number, authority: TestAuthority, { cert, key }: CertificateFiles): string[] {
   const files = ['--tls-cert-file', cert, '--tls-key-file', key, '--tls-ca-cert-file', authority.ca];
   return ['--tls-port', `${port}`, ...files];

@@ -11,7 +11,7 @@ import { faultsMode } from '../../scripts/verify/chaos/schedule.js';
 import { STRICT } from '../../scripts/verify/chaos/strict.js';
 import { longTest } from '../long-test.js';
 import { byMode } from '../run-mode.js';
-import { portPairs, temporaryFolder } from './processes.js';
+import { portPairs, temporaryDir } from './processes.js';
 
 const NODES = 5;
 const FAULTS_MS = byMode(6_000, 60_000);
@@ -22,28 +22,30 @@ const STRICT_MS = 30_000;
 const DEADLINE_MS = 1_200_000;
 
 test.serial('no acknowledged write is lost and all replicas are equal after faults on five real nodes', (t) =>
-  endsWell(t, faultsMode(true), FAULTS_MS),
+  assertNoViolations(t, faultsMode(true), FAULTS_MS),
 );
 
-longTest('no read goes back in time while several nodes stall briefly at once', (t) => endsWell(t, PAUSES, PAUSES_MS));
+longTest('no read goes back in time while several nodes stall briefly at once', (t) =>
+  assertNoViolations(t, PAUSES, PAUSES_MS),
+);
 
 // These modes need tens of seconds for their first long absence, disk loss or total outage. Their short forms are
-// `strict.test.ts`, `simulation/away-for-long.test.ts` and `elastic.test.ts`.
+// `strict.test.ts`, `test/simulation/long-downtime.test.ts` and `elastic.test.ts`.
 longTest('strict keys behave as on one server amid all faults, and when all nodes are killed at once', (t) =>
-  endsWell(t, STRICT, STRICT_MS),
+  assertNoViolations(t, STRICT, STRICT_MS),
 );
 
 longTest('deleted keys stay deleted while nodes are down for less and for more than the tombstone grace period', (t) =>
-  endsWell(t, ROLLING, ROLLING_MS),
+  assertNoViolations(t, ROLLING, ROLLING_MS),
 );
 
 longTest('no acknowledged write is lost while nodes join, leave and are replaced amid the faults', (t) =>
-  endsWell(t, ELASTIC, ELASTIC_MS),
+  assertNoViolations(t, ELASTIC, ELASTIC_MS),
 );
 
-async function endsWell(t: ExecutionContext, mode: Mode, durationMs: number): Promise<void> {
+async function assertNoViolations(t: ExecutionContext, mode: Mode, durationMs: number): Promise<void> {
   t.timeout(DEADLINE_MS);
-  const dir = temporaryFolder();
+  const dir = temporaryDir();
   t.teardown(() => rmSync(dir, { recursive: true, force: true }));
   const lines: string[] = [];
   const result = await runChaos({

@@ -1,4 +1,4 @@
-/** `cartwheel import` and `cartwheel export`, with files of the installed Redis. */
+/** Tests `cartwheel import` and `cartwheel export` with RDB files of the installed Redis. */
 import { copyFile, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -8,40 +8,40 @@ import { Redis } from 'ioredis';
 import { NODE_PROGRAM, nodeFlags } from '../../scripts/harness/processes/node-start.js';
 import { RedisProcess } from '../commands/redis-process.js';
 import { byMode } from '../run-mode.js';
-import { cartwheel } from '../unit/server/migration/import-export/file-bench.js';
+import { cartwheel } from '../unit/server/migration/import-export/fixture.js';
 import { runProgram, TestCluster } from './processes.js';
 
 const PROGRAM = [...nodeFlags(), NODE_PROGRAM];
 const WRITE_PAUSE_MS = 2;
 const KEYS = byMode(500, 3000);
-/** With so many elements a collection comes in steps. */
+/** Enough elements that a collection is imported in several batches. */
 const MANY = Array.from({ length: byMode(12_000, 20_000) }, (_, index) => index);
 
-test.serial('a file of Redis comes into a cluster and back, while clients write', async (t) => {
-  const [cluster, redis, folder] = await Promise.all([
+test.serial('a Redis RDB file is imported while clients write, and exported back to Redis', async (t) => {
+  const [cluster, redis, dir] = await Promise.all([
     TestCluster.start({ nodeCount: byMode(1, 3) }),
     RedisProcess.start(['--enable-debug-command', 'yes']),
     mkdtemp(join(tmpdir(), 'cartwheel-files-')),
   ]);
-  t.teardown(() => Promise.all([cluster.close(), redis.stop(), rm(folder, { recursive: true })]));
+  t.teardown(() => Promise.all([cluster.close(), redis.stop(), rm(dir, { recursive: true })]));
   const [port = 0] = cluster.ports;
   const [theirs, ours] = [new Redis(redis.port), new Redis(port)];
   t.teardown(() => [theirs, ours].map((client) => client.disconnect()));
   await fill(theirs);
-  const [, dir = ''] = (await theirs.config('GET', 'dir')) as string[];
+  const [, redisDir = ''] = (await theirs.config('GET', 'dir')) as string[];
   await theirs.save();
-  const file = join(folder, 'dump.rdb');
-  await copyFile(join(dir, 'dump.rdb'), file);
+  const file = join(dir, 'dump.rdb');
+  await copyFile(join(redisDir, 'dump.rdb'), file);
 
   await ours.set('s1', 'newer');
-  let [writes, doubts, isOver] = [0, 0, false];
+  let [writes, inDoubt, isOver] = [0, 0, false];
   const writing = (async () => {
     while (!isOver) {
       await setTimeout(WRITE_PAUSE_MS);
       const reply = await ours.incr('counter').catch((error: Error) => error);
       if (typeof reply === 'number') writes++;
-      // Three nodes, the import and all other tests share two processors: one may be silent for a second.
-      else if (/^INDOUBT /.test(reply.message)) doubts++;
+      // On a busy test machine, a node may stall for a second.
+      else if (/^INDOUBT /.test(reply.message)) inDoubt++;
       else throw reply;
     }
   })();
@@ -49,23 +49,23 @@ test.serial('a file of Redis comes into a cluster and back, while clients write'
   isOver = true;
   await writing;
   const counted = Number(await ours.getdel('counter'));
-  t.true(writes <= counted && counted <= writes + doubts, `${counted} of ${writes} and ${doubts} in doubt`);
+  t.true(writes <= counted && counted <= writes + inDoubt, `${counted} of ${writes} and ${inDoubt} in doubt`);
   t.is(first.code, 1);
   t.regex(first.errorOutput, /^cartwheel import: db 0 "s1": the cluster has it with another value$/m);
   t.regex(first.output, new RegExp(`^keys written: ${(KEYS + 7).toLocaleString('en-US')}\n`));
   t.is(await ours.get('s1'), 'newer');
   const again = await cartwheel('import', file, '--port', port);
   t.regex(again.text, /^keys written: 0$/m);
-  t.is(countIn(again.text, 'libraries of functions that were there already'), 1);
+  t.is(countIn(again.text, 'function libraries that were there already'), 1);
   t.is(await ours.scard('large'), MANY.length);
   t.is((await cartwheel('import', file, '--port', port, '--replace')).code, 0);
   t.is(await ours.get('s1'), 'v1');
 
-  // Redis skips what it does not know: the sibling of a value.
+  // Create a sibling, which Redis must ignore when it loads the export.
   const [token] = (await ours.call('GET', 's2', 'CONTEXT')) as [string];
   for (const value of ['another', 'v2']) await ours.call('SET', 's2', value, 'CONTEXT', token);
 
-  const back = join(folder, 'back.rdb');
+  const back = join(dir, 'back.rdb');
   const exported = await cartwheel('export', back, '--port', port);
   t.is(exported.code, 0, exported.text);
   const pending = await theirs.xpending('the stream', 'group');
@@ -73,7 +73,7 @@ test.serial('a file of Redis comes into a cluster and back, while clients write'
   const libraries = await theirs.call('FUNCTION', 'LIST', 'WITHCODE');
   await theirs.flushall();
   await theirs.call('FUNCTION', 'FLUSH');
-  await copyFile(back, join(dir, 'dump.rdb'));
+  await copyFile(back, join(redisDir, 'dump.rdb'));
   await theirs.call('DEBUG', 'RELOAD', 'NOSAVE');
   t.is(await theirs.call('DEBUG', 'DIGEST'), before);
   t.deepEqual(await theirs.xpending('the stream', 'group'), pending);
@@ -81,7 +81,7 @@ test.serial('a file of Redis comes into a cluster and back, while clients write'
   t.regex((await cartwheel('export', back, '--port', port)).text, /exists already/);
 
   const bytes = await readFile(file);
-  const part = join(folder, 'part.rdb');
+  const part = join(dir, 'part.rdb');
   await writeFile(part, bytes.subarray(0, bytes.length / 2));
   await ours.flushall();
   const stopped = await cartwheel('import', part, '--damaged', '--port', port);
@@ -92,7 +92,7 @@ test.serial('a file of Redis comes into a cluster and back, while clients write'
   t.is(countIn(resumed.text, 'keys that were there already'), half);
 });
 
-test.serial('wrong arguments are explained', async (t) => {
+test.serial('import, export and backup explain invalid arguments', async (t) => {
   t.regex((await cartwheel('import')).text, /^cartwheel import: expected the name of a file\n/);
   t.regex((await cartwheel('export', 'a', 'b')).text, /^cartwheel export: unexpected word 'b'/);
   t.regex((await cartwheel('import', 'a', '--replaces')).text, /did you mean '--replace'\?/);
@@ -102,12 +102,12 @@ test.serial('wrong arguments are explained', async (t) => {
   t.is((await cartwheel('import', '--help')).code, 0);
 });
 
-/** The number behind a text. */
+/** Parses the count on the output line that starts with `text`. */
 function countIn(output: string, text: string): number {
   return Number(new RegExp(`^${text}.*: ([\\d,]+)$`, 'm').exec(output)?.[1]?.replaceAll(',', ''));
 }
 
-/** Each type in each of its encodings, in two databases, with expiries and a library. */
+/** Fills Redis with every type in every encoding, in two databases, plus TTLs and a function library. */
 async function fill(redis: Redis): Promise<void> {
   const pipeline = redis.pipeline();
   for (let at = 0; at < KEYS / 5; at++) {

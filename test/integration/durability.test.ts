@@ -5,39 +5,36 @@ import { sendCommand } from '../../scripts/harness/processes/send-command.js';
 import { byMode } from '../run-mode.js';
 import { STOP_MS, TestCluster } from './processes.js';
 
-const LANES = 32;
+const WORKERS = 32;
 const ACKNOWLEDGED_BEFORE_END = byMode(600, 5000);
-const READS_AT_ONCE = 200;
-const ALONE = ['--n', '1', '--r', '1', '--w', '1'];
+const READ_BATCH_SIZE = 200;
+const SINGLE_NODE_ARGS = ['--n', '1', '--r', '1', '--w', '1'];
 
-test.serial('what was acknowledged at durability log is there after SIGKILL of all three nodes', async (t) => {
+test.serial('with durability log, acknowledged writes survive SIGKILL of all three nodes', async (t) => {
   const cluster = await TestCluster.start({ args: ['--durability', 'log'] });
   t.teardown(() => cluster.close());
-  await nothingIsLost(t, cluster, (node) => node.kill());
+  await assertNoLoss(t, cluster, (node) => node.kill());
 });
 
-test.serial(
-  'what was acknowledged at durability buffer is there after all three nodes were stopped in order',
-  async (t) => {
-    const cluster = await TestCluster.start({ args: ['--durability', 'buffer'] });
-    t.teardown(() => cluster.close());
-    await nothingIsLost(t, cluster, terminate);
-  },
-);
+test.serial('with durability buffer, acknowledged writes survive a graceful shutdown of all three nodes', async (t) => {
+  const cluster = await TestCluster.start({ args: ['--durability', 'buffer'] });
+  t.teardown(() => cluster.close());
+  await assertNoLoss(t, cluster, terminate);
+});
 
-// Nothing is flushed before the end, so that all of it is in the buffer then.
+// A long flush interval, so that all writes are still buffered at shutdown.
 const BUFFERED = ['--durability', 'buffer', '--object-flush-ms', '60000'];
 
-test.serial('a node alone that is stopped by SIGTERM keeps what it has acknowledged from its buffer', async (t) => {
-  const cluster = await TestCluster.start({ nodeCount: 1, args: [...ALONE, ...BUFFERED] });
+test.serial('a single node flushes buffered writes on SIGTERM', async (t) => {
+  const cluster = await TestCluster.start({ nodeCount: 1, args: [...SINGLE_NODE_ARGS, ...BUFFERED] });
   t.teardown(() => cluster.close());
-  await nothingIsLost(t, cluster, terminate);
+  await assertNoLoss(t, cluster, terminate);
 });
 
-test.serial('a node alone that is stopped by SHUTDOWN keeps what it has acknowledged from its buffer', async (t) => {
-  const cluster = await TestCluster.start({ nodeCount: 1, args: [...ALONE, ...BUFFERED] });
+test.serial('a single node flushes buffered writes on SHUTDOWN', async (t) => {
+  const cluster = await TestCluster.start({ nodeCount: 1, args: [...SINGLE_NODE_ARGS, ...BUFFERED] });
   t.teardown(() => cluster.close());
-  await nothingIsLost(t, cluster, async (node) => {
+  await assertNoLoss(t, cluster, async (node) => {
     const ended = node.ended();
     // No reply: the connection is closed.
     await t.throwsAsync(sendCommand(node.port, 'SHUTDOWN'), { message: /closed|ECONNRESET/ });
@@ -45,8 +42,11 @@ test.serial('a node alone that is stopped by SHUTDOWN keeps what it has acknowle
   });
 });
 
-/** Writes without a pause until `end` has ended all nodes; then starts them, and reads all that was acknowledged through each. */
-async function nothingIsLost(
+/**
+ * Writes continuously until `end` has stopped all nodes. Then restarts them and reads every acknowledged key through
+ * each node.
+ */
+async function assertNoLoss(
   t: ExecutionContext,
   cluster: TestCluster,
   end: (node: NodeProcess) => Promise<void>,
@@ -58,8 +58,8 @@ async function nothingIsLost(
     const client = new Redis(port, '127.0.0.1');
     t.teardown(() => client.disconnect());
     const lost: string[] = [];
-    for (let at = 0; at < acknowledged.length; at += READS_AT_ONCE) {
-      const keys = acknowledged.slice(at, at + READS_AT_ONCE);
+    for (let at = 0; at < acknowledged.length; at += READ_BATCH_SIZE) {
+      const keys = acknowledged.slice(at, at + READ_BATCH_SIZE);
       const values = await Promise.all(keys.map((key) => client.get(key)));
       lost.push(...keys.filter((key, index) => values[index] !== valueFor(key)));
     }
@@ -76,23 +76,23 @@ function valueFor(key: string): string {
   return `value of ${key}`;
 }
 
-/** Writes through all nodes at once, ends all of them in the middle of it, and gives the keys that were acknowledged. */
+/** Writes through all nodes concurrently and stops them under load. Returns the acknowledged keys. */
 async function writeUntilEnded(cluster: TestCluster, end: (node: NodeProcess) => Promise<void>): Promise<string[]> {
   const acknowledged: string[] = [];
   let ended: Promise<unknown> | undefined;
   const clients = cluster.ports.map((port) => new Redis(port, '127.0.0.1', { retryStrategy: () => null }));
   for (const client of clients) {
     client.on('error', () => {
-      // The nodes end: the writes that are under way then fail, and are not counted.
+      // Expected when the nodes stop. Writes in flight fail and are not counted.
     });
   }
-  const writeOn = async (client: Redis, lane: string): Promise<void> => {
+  const writeLoop = async (client: Redis, worker: string): Promise<void> => {
     for (let index = 0; ; index++) {
-      const key = `${lane}:${index}`;
+      const key = `${worker}:${index}`;
       try {
         await client.set(key, valueFor(key));
       } catch {
-        // One that was refused, e.g. as the other nodes were gone first; where the connection is gone all are.
+        // A write can fail because the other nodes stopped first. Continue until this connection closes.
         if (client.status === 'end') return;
         continue;
       }
@@ -100,10 +100,10 @@ async function writeUntilEnded(cluster: TestCluster, end: (node: NodeProcess) =>
       if (acknowledged.length >= ACKNOWLEDGED_BEFORE_END) ended ??= Promise.all(cluster.nodes.map(end));
     }
   };
-  const lanes = clients.flatMap((client, node) =>
-    Array.from({ length: LANES }, (_, lane) => writeOn(client, `${node}:${lane}`)),
+  const workers = clients.flatMap((client, node) =>
+    Array.from({ length: WORKERS }, (_, worker) => writeLoop(client, `${node}:${worker}`)),
   );
-  await Promise.all(lanes);
+  await Promise.all(workers);
   await ended;
   for (const client of clients) client.disconnect();
   return acknowledged;

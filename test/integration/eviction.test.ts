@@ -1,4 +1,4 @@
-/** `maxmemory` with a policy that evicts, on real nodes. */
+/** Tests `maxmemory` eviction on real nodes. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import test from 'ava';
 import { Redis } from 'ioredis';
@@ -9,21 +9,24 @@ import { TestCluster } from './processes.js';
 
 const MEMORY_BYTES = byMode(8 * 1024 * 1024, 16 * 1024 * 1024);
 const VALUE = Buffer.alloc(10_000, 'v');
-/** Five times what a node may hold. */
+/** Enough writes to fill `maxmemory` five times. */
 const WRITES = Math.ceil((5 * MEMORY_BYTES) / VALUE.length);
-const LOT = 50;
-/** When a key was used is known to a quarter of a second: what a node may hold is written in eight of them, however fast the machine is. */
-const LOT_MS = (2_000 * LOT * VALUE.length) / MEMORY_BYTES;
-/** They are read after each lot. If keys went by chance, each of them would go five times. */
-const READ_KEYS = Array.from({ length: 20 }, (_, i) => `read:${i}`);
+const BATCH_SIZE = 50;
+/**
+ * The LRU clock has a resolution of 250 ms. Writes are paced so that filling `maxmemory` takes eight clock ticks,
+ * however fast the machine is.
+ */
+const BATCH_MS = (2_000 * BATCH_SIZE * VALUE.length) / MEMORY_BYTES;
+/** Read after every batch. Random eviction would evict each of these keys about five times. */
+const HOT_KEYS = Array.from({ length: 20 }, (_, i) => `read:${i}`);
 const MISSES_MAX = 5;
 /** Eviction is approximate: any single old key may survive. Random eviction would leave about 2 % of the older half. */
 const OLDER_EVICTED_SHARE_MIN = 0.995;
-const FORGOTTEN_MS = 60_000;
+const REAP_TIMEOUT_MS = 60_000;
 
 const field = async (port: number, section: string, name: string) => Number(await infoField(port, section, name));
 
-test('a cache that is written five times over stays within its bound, and keeps what is read', async (t) => {
+test('allkeys-lru stays within maxmemory and keeps hot keys when five times the limit is written', async (t) => {
   const cluster = await TestCluster.start({ args: ['--maxmemory', `${MEMORY_BYTES}`] });
   t.teardown(() => cluster.close());
   const clients = cluster.ports.map((port) => new Redis({ port, maxRetriesPerRequest: 0 }));
@@ -34,33 +37,33 @@ test('a cache that is written five times over stays within its bound, and keeps 
   if (client === undefined) throw new Error('there is no client');
   for (const port of cluster.ports)
     t.is(await sendCommand(port, 'CONFIG', 'SET', 'maxmemory-policy', 'allkeys-lru'), 'OK');
-  const fill = () => client.mset(READ_KEYS.flatMap((key) => [key, 'always']));
+  const fill = () => client.mset(HOT_KEYS.flatMap((key) => [key, 'always']));
   await fill();
-  let most = 0;
+  let peakBytes = 0;
   let misses = 0;
-  for (let from = 0; from < WRITES; from += LOT) {
-    const pause = sleep(LOT_MS);
+  for (let from = 0; from < WRITES; from += BATCH_SIZE) {
+    const pause = sleep(BATCH_MS);
     await Promise.all(
-      Array.from({ length: LOT }, (_, i) => clients[i % clients.length]?.set(`key:${from + i}`, VALUE)),
+      Array.from({ length: BATCH_SIZE }, (_, i) => clients[i % clients.length]?.set(`key:${from + i}`, VALUE)),
     );
-    // Which key was not used for longest is found by samples, as in Redis: one that is read may go now and then.
-    const read = await Promise.all(clients.map((each) => each.mget(READ_KEYS)));
+    // LRU is approximated by sampling, as in Redis, so a hot key is occasionally evicted.
+    const read = await Promise.all(clients.map((each) => each.mget(HOT_KEYS)));
     const missed = read.flat().filter((value) => value === null).length;
     misses += missed;
     if (missed > 0) await fill();
     await pause;
-    if (from % (10 * LOT) > 0) continue;
-    for (const port of cluster.ports) most = Math.max(most, await field(port, 'memory', 'data_bytes'));
+    if (from % (10 * BATCH_SIZE) > 0) continue;
+    for (const port of cluster.ports) peakBytes = Math.max(peakBytes, await field(port, 'memory', 'data_bytes'));
   }
   t.log(`${misses} misses`);
   t.true(misses / clients.length <= MISSES_MAX, `${misses} misses`);
-  t.true(most <= MEMORY_BYTES * 1.1, `${most} bytes`);
+  t.true(peakBytes <= MEMORY_BYTES * 1.1, `${peakBytes} bytes`);
   const older = Array.from({ length: Math.floor(WRITES / 2) }, (_, i) => `key:${i}`);
   const values = await client.mget(older);
   const evicted = older.filter((_, i) => values[i] === null);
   t.true(evicted.length >= older.length * OLDER_EVICTED_SHARE_MIN, `${evicted.length} of ${older.length} were evicted`);
   t.deepEqual(await client.getBuffer(`key:${WRITES - 1}`), VALUE);
-  await waitUntil('what was evicted is forgotten', FORGOTTEN_MS, async () => {
+  await waitUntil('the tombstones of evicted keys are reaped', REAP_TIMEOUT_MS, async () => {
     const left = await Promise.all(cluster.ports.map((port) => field(port, 'healing', 'tombstones_pending')));
     return left.every((count) => count === 0) || left.join(' ');
   });

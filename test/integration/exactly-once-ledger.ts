@@ -1,8 +1,11 @@
-/** Operations that leave a trace, and the check that each has taken effect as often as its reply allows. */
+/**
+ * Records non-idempotent operations and checks that each was applied exactly once if acknowledged, and at most once
+ * otherwise.
+ */
 import type { Redis } from 'ioredis';
 import type { Prng } from '../simulation/prng.js';
 
-/** Enough that every node leads some keys of each kind. */
+/** Enough that every node is the leader for some keys of each kind. */
 const SHARDS = 8;
 const APPEND = `for _, key in ipairs(KEYS) do redis.call('RPUSH', key, ARGV[1]) end return ARGV[1]`;
 const SHAPES = {
@@ -20,7 +23,7 @@ export interface Operation {
 
 interface Sent extends Operation {
   readonly id: string;
-  /** Undefined: it was not acknowledged. */
+  /** Undefined if the operation was not acknowledged. */
   reply?: unknown;
 }
 
@@ -28,7 +31,9 @@ export class Ledger {
   readonly #byKey = new Map<string, Sent[]>();
   #lastId = 0;
 
-  /** Each ledger has keys of its own, so that an unanswered operation cannot excuse a duplicate of another fault. */
+  /**
+   * Each ledger uses its own keys, so that an unanswered operation from one fault cannot mask a duplicate from another.
+   */
   constructor(private readonly name: string) {}
 
   choose(prng: Prng, client: number): Operation {

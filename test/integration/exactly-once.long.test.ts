@@ -16,7 +16,7 @@ const BURST_MS = 300;
 const DOWN_MS_MAX = 2_000;
 const FROZEN_MS = 5_000;
 const STARVED_MS = 3_000;
-/** Ends a fault that hangs. */
+/** Timeout for one fault round. */
 const FAULT_MS_MAX = 600_000;
 
 type Fault = (cluster: TestCluster, victim: number, prng: Prng) => Promise<void>;
@@ -89,7 +89,7 @@ class Round {
       await fault(this.cluster, this.victim, prng);
       this.#phase = 'after';
       await this.#caughtUp();
-      // The victim takes its keys back under load.
+      // Keep the load running while the victim regains leadership of its keys.
       await pause(CLIENT_PAUSE_MS_MAX);
     } finally {
       this.#isOver = true;

@@ -6,18 +6,20 @@ import { fileURLToPath } from 'node:url';
 import test from 'ava';
 import { EXPERIMENTS } from '../../scripts/experiments/plan.js';
 import { byMode } from '../run-mode.js';
-import { PATIENT_ENVIRONMENT } from './processes.js';
+import { LONG_TIMEOUTS_ENV } from './processes.js';
 
 const PROGRAM = fileURLToPath(new URL('../../scripts/experiments/main.js', import.meta.url));
 
-/** One after the other: each has up to five nodes. They share their harness, so `npm test` runs only the cheapest. */
+/**
+ * Serial, because each experiment runs up to five nodes. They share one harness, so `npm test` runs only the cheapest.
+ */
 for (const name of byMode<readonly string[]>(['table2'], EXPERIMENTS)) {
-  test.serial(`npm run experiments -- ${name} measures, and keeps a table and a drawing`, (t) => {
+  test.serial(`npm run experiments -- ${name} writes a table and a chart`, (t) => {
     t.timeout(900_000);
     const out = mkdtempSync(join(tmpdir(), 'cartwheel-test-experiments-'));
     t.teardown(() => rmSync(out, { recursive: true, force: true }));
     const args = [PROGRAM, name, '--seconds', '0.5', '--rate', '60', '--out', out];
-    const env = { ...process.env, ...(name !== 'frozen' && PATIENT_ENVIRONMENT) };
+    const env = { ...process.env, ...(name !== 'frozen' && LONG_TIMEOUTS_ENV) };
     const { status, stdout, stderr } = spawnSync(process.execPath, args, { encoding: 'utf8', env });
     t.is(status, 0, stderr);
     t.deepEqual(readdirSync(out).sort(), [`${name}.svg`, `${name}.txt`]);

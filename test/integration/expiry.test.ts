@@ -1,4 +1,4 @@
-/** Values whose time is over give their place back on real nodes. */
+/** Expired values release their disk space on real nodes. */
 import { readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'ava';
@@ -13,7 +13,7 @@ const GONE_MS = 60_000;
 const SMALL_MS = 180_000;
 const SMALL_BYTES = 15_000_000;
 
-test('thousands of keys that live for a second leave DBSIZE within a minute, and the disk soon', async (t) => {
+test('thousands of keys with a one-second TTL drop out of DBSIZE within a minute, and their disk space is reclaimed', async (t) => {
   const cluster = await TestCluster.start({ nodeCount: 1 });
   t.teardown(() => cluster.close());
   const [port = 0] = cluster.ports;
@@ -23,27 +23,27 @@ test('thousands of keys that live for a second leave DBSIZE within a minute, and
   for (let from = 0; from < KEYS; from += 500) {
     await Promise.all(Array.from({ length: 500 }, (_, i) => client.setex(`key:${from + i}`, 1, VALUE)));
   }
-  await waitUntil('only what does not expire counts', GONE_MS, async () => {
+  await waitUntil('DBSIZE counts only the persistent key', GONE_MS, async () => {
     const size = await sendCommand(port, 'DBSIZE');
     return size === 1 || `DBSIZE ${String(size)}`;
   });
   t.is(await sendCommand(port, 'RANDOMKEY'), 'stays');
   t.deepEqual(await sendCommand(port, 'KEYS', '*'), ['stays']);
-  // Saved now, and not within the next minutes.
+  // Force a save instead of waiting minutes for the next one.
   t.is(await sendCommand(port, 'SAVE'), 'OK');
   await waitUntil('the files are small', SMALL_MS, () => {
-    const bytes = bytesIn(cluster.folder);
+    const bytes = bytesIn(cluster.dir);
     return bytes < SMALL_BYTES || `${bytes} bytes`;
   });
   t.is(await sendCommand(port, 'GET', 'stays'), 'here');
 });
 
-function bytesIn(folder: string): number {
-  const entries = readdirSync(folder, { recursive: true, withFileTypes: true }).filter((entry) => entry.isFile());
+function bytesIn(dir: string): number {
+  const entries = readdirSync(dir, { recursive: true, withFileTypes: true }).filter((entry) => entry.isFile());
   return entries.reduce((bytes, { parentPath, name }) => bytes + sizeOf(join(parentPath, name)), 0);
 }
 
-/** A file may go as it is looked at. */
+/** Returns 0 if the file was deleted after it was listed. */
 function sizeOf(path: string): number {
   return statSync(path, { throwIfNoEntry: false })?.size ?? 0;
 }

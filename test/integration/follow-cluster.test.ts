@@ -1,4 +1,6 @@
-/** Moving from a Redis Cluster that changes meanwhile: slots move, masters come and go, and replicas are promoted. */
+/**
+ * Replicates from a Redis Cluster while its slots migrate, masters are added and removed, and replicas are promoted.
+ */
 import test, { type ExecutionContext } from 'ava';
 import { waitUntil } from '../../scripts/harness/processes/wait.js';
 import { connectEmptied, FollowRun, untilInfo } from './migration/follow-fixtures.js';
@@ -13,19 +15,19 @@ test.before(async () => {
 
 test.after.always(() => cluster.close());
 
-test.serial('the copy is exact though slots move and masters are replaced, without a second full copy', async (t) => {
-  const { source, follow, untilEqual } = await bothSides(t);
+test.serial('follow stays exact through slot migrations and failovers, without a second full sync', async (t) => {
+  const { source, follow, untilEqual } = await setUp(t);
   const [first, second] = source.masters;
-  const [heir, otherHeir] = await Promise.all([source.addReplica(first), source.addReplica(second)]);
+  const [replica, otherReplica] = await Promise.all([source.addReplica(first), source.addReplica(second)]);
   const program = follow();
   await untilEqual(program);
   await source.moveSlots(TAGS.slice(0, 6), second);
   await source.moveSlots(TAGS.slice(3, 9), first);
   await untilEqual(program);
 
-  await source.failOver(heir);
+  await source.failOver(replica);
   await untilEqual(program);
-  await source.replace(second, otherHeir);
+  await source.replace(second, otherReplica);
   await untilEqual(program);
 
   const added = await source.addMaster();
@@ -35,25 +37,28 @@ test.serial('the copy is exact though slots move and masters are replaced, witho
   t.is(await program.end('SIGINT'), 0, program.output);
 });
 
-test.serial('slots may move during the first copy and while follow is down, and a master may be flushed', async (t) => {
-  const { source, follow, untilEqual } = await bothSides(t);
-  const [first, second] = source.masters;
-  await source.write();
-  const killed = follow();
-  await source.moveSlots(TAGS.slice(0, 8), second);
-  await untilEqual(killed);
-  await killed.end('SIGKILL');
-  await source.moveSlots(TAGS.slice(4), first);
-  const program = follow();
-  await untilEqual(program);
+test.serial(
+  'follow handles slot migrations during the initial sync and its own downtime, and a flushed master',
+  async (t) => {
+    const { source, follow, untilEqual } = await setUp(t);
+    const [first, second] = source.masters;
+    await source.write();
+    const killed = follow();
+    await source.moveSlots(TAGS.slice(0, 8), second);
+    await untilEqual(killed);
+    await killed.end('SIGKILL');
+    await source.moveSlots(TAGS.slice(4), first);
+    const program = follow();
+    await untilEqual(program);
 
-  await second.client.flushall();
-  await untilEqual(program);
-  t.regex(program.output, /a master of the source was flushed: copying everything again/);
-});
+    await second.client.flushall();
+    await untilEqual(program);
+    t.regex(program.output, /a master of the source was flushed: copying everything again/);
+  },
+);
 
-test.serial('an end while a slot moves, or while a master is dead, is no success', async (t) => {
-  const { source, follow, untilEqual } = await bothSides(t);
+test.serial('follow exits with code 1 if stopped during a slot migration or while a master is down', async (t) => {
+  const { source, follow, untilEqual } = await setUp(t);
   const [, second] = source.masters;
   const moving = follow();
   await untilEqual(moving);
@@ -70,18 +75,18 @@ test.serial('an end while a slot moves, or while a master is dead, is no success
   t.regex(lost.output, /the copy may not be complete: there was no link to 127.0.0.1:\d+ at the end/);
 });
 
-test.serial('an end just after a slot has arrived waits for it, and is a success', async (t) => {
-  const { source, follow, untilEqual } = await bothSides(t);
+test.serial('follow stopped just after a slot migration catches up and exits with code 0', async (t) => {
+  const { source, follow, untilEqual } = await setUp(t);
   const program = follow();
   await untilEqual(program);
   const finish = await source.beginMove(TAGS[0]);
-  await program.until(/^slots move/);
+  await program.until(/^slots migrating/);
   await finish();
   t.is(await program.end('SIGINT'), 0, program.output);
 });
 
 test.serial('REPLICAOF follows all masters of a Redis Cluster', async (t) => {
-  const { source, ours } = await bothSides(t);
+  const { source, ours } = await setUp(t);
   await source.addMaster().then((third) => source.moveSlots(TAGS.slice(0, 3), third));
   await source.write();
   t.is(await ours.call('REPLICAOF', '127.0.0.1', source.masters[1].redis.port), 'OK');
@@ -90,8 +95,8 @@ test.serial('REPLICAOF follows all masters of a Redis Cluster', async (t) => {
   await waitUntil('the copy is equal', READY_MS, async () => (await source.differenceTo(ours)) ?? true, 200);
 });
 
-test.serial('MIGRATE of a node of a Redis Cluster brings its keys here', async (t) => {
-  const { source, ours } = await bothSides(t);
+test.serial('MIGRATE copies keys from a Redis Cluster node into Cartwheel', async (t) => {
+  const { source, ours } = await setUp(t);
   await source.write();
   for (const { client } of source.masters) {
     for (const key of await client.keys('*')) {
@@ -101,14 +106,14 @@ test.serial('MIGRATE of a node of a Redis Cluster brings its keys here', async (
   t.is(await source.differenceTo(ours), undefined);
 });
 
-async function bothSides(t: ExecutionContext) {
+async function setUp(t: ExecutionContext) {
   const source = new SourceCluster();
   t.teardown(() => source.close());
   const { port } = cluster.node(0);
   const [ours] = await Promise.all([connectEmptied(t, port), source.start()]);
   const follow = (...options: readonly string[]): FollowRun =>
     new FollowRun(t, `redis://127.0.0.1:${source.masters[0].redis.port}`, port, options);
-  /** Writes once more, and waits until all is here and no slot moves. */
+  /** Writes once more, then waits until both sides are equal and no slot is migrating. */
   const untilEqual = async (program: FollowRun): Promise<void> => {
     await source.write();
     await waitUntil(

@@ -1,4 +1,4 @@
-/** Moving from a running Redis: `REPLICAOF` and `cartwheel follow`, while clients write to the source and things break. */
+/** Replicates from a live Redis with `REPLICAOF` and `cartwheel follow`, under write load and faults. */
 import test, { type ExecutionContext } from 'ava';
 import type { Redis } from 'ioredis';
 import { waitUntil } from '../../scripts/harness/processes/wait.js';
@@ -9,7 +9,7 @@ import { READY_MS, TestCluster } from './processes.js';
 
 /** How many keys of each type are written in every pass. */
 const KEYS = byMode(4, 20);
-/** Between passes, so that the source is not faster than a copy can be. */
+/** Pause between write passes, so that replication can keep up. */
 const PAUSE_MS = 200;
 
 let cluster: TestCluster;
@@ -20,36 +20,36 @@ test.before(async () => {
 
 test.after.always(() => cluster.close());
 
-longTest('a copy is exact though the link, a node and the source break while clients write', async (t) => {
-  const { redis, theirs, ours } = await bothSides(t);
+longTest('REPLICAOF stays exact under load through failures of the link, of nodes and of the source', async (t) => {
+  const { redis, theirs, ours } = await setUp(t);
   const writer = new Writer(theirs);
   await writer.pass(10);
   const [first, second, third] = ours;
 
   t.is(await second.call('REPLICAOF', '127.0.0.1', redis.port), 'OK');
-  await writer.untilFollowed(third);
+  await writer.untilReplicated(third);
   await t.throwsAsync(third.set('key', 'of ours'), { message: /^READONLY/ });
   await t.throwsAsync(first.eval("return redis.call('SET', 'key', 'of ours')", 0), { message: /^READONLY/ });
-  await untilNoted(first, redis.port);
+  await untilLinkUp(first, redis.port);
 
   await theirs.call('CLIENT', 'KILL', 'TYPE', 'replica');
-  await writer.untilFollowed(third);
+  await writer.untilReplicated(third);
   await cluster.node(0).kill();
   await writer.pass(10);
   await cluster.revive(0);
-  await writer.untilFollowed(third);
-  // The node that copies.
+  await writer.untilReplicated(third);
+  // Kill the node that runs the replication link.
   await cluster.node(1).kill();
   await writer.pass(10);
   await cluster.revive(1);
-  await writer.untilFollowed(third);
+  await writer.untilReplicated(third);
   t.deepEqual(await contentOf(third), await contentOf(theirs));
-  // It was copied once. After that, only what came next was sent.
+  // Only the first sync was a full sync. All later ones were partial.
   t.regex(await theirs.info('stats'), /^sync_full:1\r$/m);
 
   await theirs.call('DEBUG', 'RESTART').catch(() => undefined);
   await writer.pass(10);
-  await writer.untilFollowed(third);
+  await writer.untilReplicated(third);
   t.deepEqual(await contentOf(third), await contentOf(theirs));
 
   t.is(await first.call('REPLICAOF', 'NO', 'ONE'), 'OK');
@@ -58,40 +58,43 @@ longTest('a copy is exact though the link, a node and the source break while cli
   t.is(await third.get('key'), 'of ours');
 });
 
-test.serial('cartwheel follow resumes after it was killed, survives the named node, and ends on Ctrl-C', async (t) => {
-  const { redis, theirs, ours } = await bothSides(t);
-  const [, , third] = ours;
-  const { port } = cluster.node(0);
-  const writer = new Writer(theirs);
-  await writer.pass(10);
-  await third.set('there', 'before');
-  const refused = new FollowRun(t, redis.url, port);
-  t.is(await refused.ended, 1);
-  t.regex(refused.output, /this cluster has keys: --replace deletes them/);
+test.serial(
+  'cartwheel follow resumes after SIGKILL, survives the loss of its target node, and exits on Ctrl-C',
+  async (t) => {
+    const { redis, theirs, ours } = await setUp(t);
+    const [, , third] = ours;
+    const { port } = cluster.node(0);
+    const writer = new Writer(theirs);
+    await writer.pass(10);
+    await third.set('there', 'before');
+    const refused = new FollowRun(t, redis.url, port);
+    t.is(await refused.ended, 1);
+    t.regex(refused.output, /this cluster has keys: --replace deletes them/);
 
-  const killed = new FollowRun(t, redis.url, port, ['--replace']);
-  await writer.untilFollowed(third);
-  await untilNoted(third, redis.port);
-  await killed.end('SIGKILL');
-  await writer.pass(3);
-  const run = new FollowRun(t, redis.url, port);
-  await writer.untilFollowed(third);
-  await Promise.all([cluster.node(0).kill(), writer.pass(3)]);
-  await writer.untilFollowed(third);
-  t.is(await run.end(), 0, run.output);
-  t.deepEqual(await contentOf(third), await contentOf(theirs));
-  t.regex(await theirs.info('stats'), /^sync_full:1\r$/m);
-  t.is(await third.set('key', 'of ours'), 'OK');
-});
+    const killed = new FollowRun(t, redis.url, port, ['--replace']);
+    await writer.untilReplicated(third);
+    await untilLinkUp(third, redis.port);
+    await killed.end('SIGKILL');
+    await writer.pass(3);
+    const run = new FollowRun(t, redis.url, port);
+    await writer.untilReplicated(third);
+    await Promise.all([cluster.node(0).kill(), writer.pass(3)]);
+    await writer.untilReplicated(third);
+    t.is(await run.end(), 0, run.output);
+    t.deepEqual(await contentOf(third), await contentOf(theirs));
+    t.regex(await theirs.info('stats'), /^sync_full:1\r$/m);
+    t.is(await third.set('key', 'of ours'), 'OK');
+  },
+);
 
-/** A new Redis, and a client of each node of the emptied cluster. */
-async function bothSides(t: ExecutionContext) {
+/** Starts a new Redis, flushes the cluster, and connects a client to each node. */
+async function setUp(t: ExecutionContext) {
   const redis = await startSource(t, ['--enable-debug-command', 'yes']);
   await connectEmptied(t, cluster.node(0).port);
   return { redis, theirs: redis.client, ours: cluster.ports.map((port) => connect(t, port)) };
 }
 
-/** Writes to the source what a wrong copy would show: nearly all of it counts twice if it is repeated. */
+/** Writes to the source with mostly non-idempotent commands, so that a replayed command shows in the data. */
 class Writer {
   #passes = 0;
 
@@ -121,12 +124,12 @@ class Writer {
     }
   }
 
-  /** Writes on until a node of ours has something of now, and then waits until it has all. */
-  async untilFollowed(ours: Redis): Promise<void> {
+  /** Keeps writing until a new write reaches our node, then waits until the node has caught up. */
+  async untilReplicated(ours: Redis): Promise<void> {
     const seen = async (): Promise<number> => Number(await ours.get('seen'));
     const from = this.#passes;
     await waitUntil(
-      'the copy goes on',
+      'replication makes progress',
       READY_MS,
       async () => {
         await this.pass(1);
@@ -136,19 +139,23 @@ class Writer {
       },
       PAUSE_MS,
     );
-    await waitUntil('the copy has all', READY_MS, async () => (await seen()) === this.#passes || 'it is behind');
+    await waitUntil(
+      'replication has caught up',
+      READY_MS,
+      async () => (await seen()) === this.#passes || 'it is behind',
+    );
   }
 }
 
-/** Who copies tells the nodes a little later that it follows, and where another could go on. */
-function untilNoted(ours: Redis, sourcePort: number): Promise<void> {
+/** The follower publishes its link state and resume offset to the nodes with a short delay. */
+function untilLinkUp(ours: Redis, sourcePort: number): Promise<void> {
   return waitUntil('ROLE says that the link is up', READY_MS, async () => {
     const role = String(await ours.call('ROLE'));
     return role.startsWith(`slave,127.0.0.1,${sourcePort},connected,`) || role;
   });
 }
 
-/** All keys of the databases that are written to, with their values in one order. */
+/** Returns all keys and values of the databases in use, in a canonical order. */
 async function contentOf(redis: Redis): Promise<ReadonlyMap<string, unknown>> {
   const content = new Map<string, unknown>();
   for (const db of [3, 0]) {

@@ -1,4 +1,7 @@
-/** Libraries of functions on real nodes: known on all of them, also on one that was down or has joined, and after all were killed. */
+/**
+ * Function libraries replicate to all nodes, including restarted and new ones, and survive a crash of the whole
+ * cluster.
+ */
 import test from 'ava';
 import { sendCommand } from '../../scripts/harness/processes/send-command.js';
 import { waitUntil } from '../../scripts/harness/processes/wait.js';
@@ -8,7 +11,7 @@ function library(name: string, result: string): string {
   return `#!lua name=${name}\nredis.register_function('${name}', function(keys) return redis.call('set', keys[1], '${result}') and redis.call('get', keys[1]) end)`;
 }
 
-test('a node that was down runs what was loaded meanwhile, and has forgotten what was deleted, as has the cluster after a crash', async (t) => {
+test('function loads and deletes reach a restarted node and a new node, and survive a cluster crash', async (t) => {
   const cluster = await TestCluster.start();
   t.teardown(() => cluster.close());
   const [first, second, third] = [cluster.node(0), cluster.node(1), cluster.node(2)];
@@ -29,9 +32,9 @@ test('a node that was down runs what was loaded meanwhile, and has forgotten wha
     return text === 'kept,after,fresh,ERR Function not found' || text;
   };
   await cluster.revive(2);
-  await waitUntil('the node that was down knows all', READY_MS, () => isRight(third.port));
+  await waitUntil('the restarted node has the current libraries', READY_MS, () => isRight(third.port));
   const joined = await cluster.join();
-  await waitUntil('a node that has joined knows all', READY_MS, () => isRight(joined.port));
+  await waitUntil('the new node has the current libraries', READY_MS, () => isRight(joined.port));
   await Promise.all(cluster.nodes.map((node) => node.kill()));
   await Promise.all(cluster.nodes.map((_, index) => cluster.revive(index)));
   for (const { port } of cluster.nodes) t.is(await isRight(port), true);

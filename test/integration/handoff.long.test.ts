@@ -8,7 +8,7 @@ const HANDED_OFF_MS = 180_000;
 /** One hash tag: all keys have the same primaries. */
 const KEYS = Array.from({ length: 200 }, (_, index) => `{cart}:${index}`);
 
-test('what two fallbacks took for two dead primaries reaches these, though the fallbacks were killed meanwhile', async (t) => {
+test('hints for two dead primaries are delivered even after both fallbacks crash and restart', async (t) => {
   const cluster = await TestCluster.start({ nodeCount: 5, args: ['--n', '3', '--r', '2', '--w', '2'] });
   t.teardown(() => cluster.close());
   const [p1, p2, p3, f1, f2] = await preferenceList(cluster);
@@ -16,7 +16,8 @@ test('what two fallbacks took for two dead primaries reaches these, though the f
     [p1, p2],
     [f1, f2],
   ];
-  // The second fallback may take a write after its client has the answer; and after a start hints are read from the disk.
+  // Poll, because the second fallback may store a write after the client's reply, and hints are loaded from disk after
+  // a restart.
   const waitUntilHinted = () =>
     waitUntil('the fallbacks have all hints', HANDED_OFF_MS, async () => {
       const pending = await sumOf(cluster, fallbacks, 'hints_pending');
@@ -30,7 +31,7 @@ test('what two fallbacks took for two dead primaries reaches these, though the f
   await Promise.all(fallbacks.map((index) => launch(cluster, index, 2)));
   await waitUntilHinted();
 
-  // From here on nobody but the fallbacks can bring the primaries anything.
+  // Kill the third primary, so that the data can only come from the fallbacks.
   await cluster.node(p3).kill();
   await Promise.all(primaries.map((index) => launch(cluster, index, 3)));
   await waitUntil('all hints are delivered', HANDED_OFF_MS, async () => {
@@ -38,7 +39,7 @@ test('what two fallbacks took for two dead primaries reaches these, though the f
     return pending === 0 || `${pending} are pending`;
   });
   t.is(await sumOf(cluster, fallbacks, 'hints_delivered'), KEYS.length * primaries.length);
-  await waitUntil('the copies leave', HANDED_OFF_MS, async () => {
+  await waitUntil('the fallbacks drop their copies', HANDED_OFF_MS, async () => {
     const copies = await sumOf(cluster, fallbacks, 'cached_objects');
     return copies === 0 || `${copies} are left`;
   });
@@ -76,7 +77,7 @@ async function launch(cluster: TestCluster, index: number, peers: number): Promi
   await node.ready(peers, READY_MS);
 }
 
-/** The numbers of the nodes in the order in which they serve the keys: three primaries, two fallbacks. */
+/** Returns the node indexes in preference list order: three primaries, then two fallbacks. */
 async function preferenceList(cluster: TestCluster): Promise<[number, number, number, number, number]> {
   const reply = JSON.stringify(await sendCommand(cluster.node(0).port, 'DYNAMO', 'OWNERS', KEYS[0] ?? ''));
   const ports = [...reply.matchAll(/127\.0\.0\.1:(\d+)/g)].map(([, port]) => Number(port));
@@ -84,7 +85,7 @@ async function preferenceList(cluster: TestCluster): Promise<[number, number, nu
   return [a, b, c, d, e];
 }
 
-/** The sum of a number of `INFO` over some nodes. */
+/** Sums a numeric `INFO` field over the given nodes. */
 async function sumOf(cluster: TestCluster, indexes: readonly number[], name: string): Promise<number> {
   let sum = 0;
   for (const index of indexes) {

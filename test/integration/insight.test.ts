@@ -1,4 +1,4 @@
-/** The reports about the whole cluster, while one of three nodes is killed and comes back, and a fourth joins and leaves. */
+/** Tests the cluster-wide reports while one of three nodes is killed and restarted, and a fourth joins and leaves. */
 import test from 'ava';
 import { Redis } from 'ioredis';
 import { sendCommand } from '../../scripts/harness/processes/send-command.js';
@@ -7,36 +7,36 @@ import type { BigKeysReport, HistoryReport, Report } from '../../server/monitori
 import { longTest } from '../long-test.js';
 import { TestCluster } from './processes.js';
 
-const SEEN_MS = 180_000;
-const GETS_A_NODE = 100;
+const TIMEOUT_MS = 180_000;
+const GETS_PER_NODE = 100;
 const BLOCKED_S = 3;
-/** Enough that each node leads some of them. */
+/** Enough lists that every node is the leader for some. */
 const LISTS = 8;
 const LIST_ELEMENTS = 600;
-/** With these the keys are more than a node's memory takes. */
+/** Filler keys that make the data set larger than a node's memory. */
 const FILLERS = 300;
 const FILLER_BYTES = 40_000;
 
-async function report<Told>(port: number, ...words: string[]): Promise<Told> {
+async function report<T>(port: number, ...words: string[]): Promise<T> {
   return JSON.parse(String(await sendCommand(port, 'DYNAMO', ...words)));
 }
 
-/** Resolves to the first report that `isSo`. */
-async function reportWhen<Told>(port: number, words: string, isSo: (told: Told) => boolean): Promise<Told> {
-  let told = await report<Told>(port, ...words.split(' '));
-  await waitUntil(`DYNAMO ${words} tells it`, SEEN_MS, async () => {
-    told = await report<Told>(port, ...words.split(' '));
-    return isSo(told) || JSON.stringify(told);
+/** Polls a `DYNAMO` report until it satisfies `predicate`, and returns it. */
+async function reportWhen<T>(port: number, words: string, predicate: (result: T) => boolean): Promise<T> {
+  let result = await report<T>(port, ...words.split(' '));
+  await waitUntil(`DYNAMO ${words} tells it`, TIMEOUT_MS, async () => {
+    result = await report<T>(port, ...words.split(' '));
+    return predicate(result) || JSON.stringify(result);
   });
-  return told;
+  return result;
 }
 
 const callsIn = ({ perSecond }: HistoryReport): number =>
   Math.round(10 * perSecond.reduce((sum: number, rate) => sum + (rate ?? 0), 0));
-const marksOf = ({ marks }: HistoryReport, id: string): string[] =>
+const eventsOf = ({ marks }: HistoryReport, id: string): string[] =>
   marks.filter(({ node }) => node === id).map(({ what }) => what);
 
-test.serial('HISTORY adds up the nodes, and marks what became of them', async (t) => {
+test.serial('DYNAMO HISTORY aggregates all nodes and records their lifecycle events', async (t) => {
   const cluster = await TestCluster.start();
   t.teardown(() => cluster.close());
   const [port, second] = cluster.ports;
@@ -46,22 +46,25 @@ test.serial('HISTORY adds up the nodes, and marks what became of them', async (t
   await client.set('key', 'value');
   await client.wait(5, BLOCKED_S * 1000);
   client.disconnect();
-  for (const one of cluster.ports) for (let left = GETS_A_NODE; left > 0; left--) await sendCommand(one, 'GET', 'key');
+  for (const one of cluster.ports)
+    for (let left = GETS_PER_NODE; left > 0; left--) await sendCommand(one, 'GET', 'key');
   await sendCommand(second, 'CONFIG', 'SET', 'maxmemory', '64mb', 'maxmemory-policy', 'allkeys-lru');
 
   const gets = await reportWhen<HistoryReport>(
     port,
     'HISTORY COMMAND get',
-    (told) => callsIn(told) === 3 * GETS_A_NODE,
+    (result) => callsIn(result) === 3 * GETS_PER_NODE,
   );
   t.true(gets.timesMs.every((ms) => ms % gets.stepMs === 0));
-  t.is(gets.commands.find(({ name }) => name === 'get')?.calls, 3 * GETS_A_NODE);
+  t.is(gets.commands.find(({ name }) => name === 'get')?.calls, 3 * GETS_PER_NODE);
   t.true(gets.p50Us.some((us) => us !== null && us > 0));
-  t.is(callsIn(await report(port, 'HISTORY', 'COMMAND', 'get', 'NODE', ids[2])), GETS_A_NODE);
+  t.is(callsIn(await report(port, 'HISTORY', 'COMMAND', 'get', 'NODE', ids[2])), GETS_PER_NODE);
   const blocked = await report<HistoryReport>(port, 'HISTORY', 'COMMAND', 'wait');
   const at = blocked.p50Us.findIndex((us) => us !== null);
   t.true((blocked.p50Us[at] ?? 0) > BLOCKED_S * 0.95e6);
-  const all = await reportWhen<HistoryReport>(port, 'HISTORY', (told) => marksOf(told, ids[1]).includes('changed'));
+  const all = await reportWhen<HistoryReport>(port, 'HISTORY', (result) =>
+    eventsOf(result, ids[1]).includes('changed'),
+  );
   t.not(all.p999Us[at], blocked.p50Us[at]);
   const bounded = all.nodes.find(({ id }) => id === ids[1]);
   t.like(bounded, { memoryMaxBytes: 64 * 2 ** 20, evicts: true, memoryFullInS: null });
@@ -70,7 +73,7 @@ test.serial('HISTORY adds up the nodes, and marks what became of them', async (t
 
   const since = `HISTORY SINCE ${all.timesMs.at(-1)}`;
   await cluster.node(2).kill();
-  const down = await reportWhen<HistoryReport>(port, since, (told) => marksOf(told, ids[2]).includes('down'));
+  const down = await reportWhen<HistoryReport>(port, since, (result) => eventsOf(result, ids[2]).includes('down'));
   t.deepEqual(down.silent, [ids[2]]);
   t.true(down.timesMs.every((ms) => !all.timesMs.includes(ms)));
   for (const name of ['HOTKEYS', 'BIGKEYS', 'QUEUES', 'SLOWLOG']) {
@@ -79,20 +82,20 @@ test.serial('HISTORY adds up the nodes, and marks what became of them', async (t
   await cluster.revive(2);
   const fourth = await cluster.join();
   const fourthId = String(await sendCommand(fourth.port, 'CLUSTER', 'MYID'));
-  await reportWhen<HistoryReport>(port, since, (told) => marksOf(told, fourthId).length === 2);
-  await waitUntil('it may leave', SEEN_MS, async () => {
+  await reportWhen<HistoryReport>(port, since, (result) => eventsOf(result, fourthId).length === 2);
+  await waitUntil('the fourth node is a full member', TIMEOUT_MS, async () => {
     const info = String(await sendCommand(fourth.port, 'INFO', 'all'));
     return /membership_state:member/.test(info) || info;
   });
   await cluster.leave(fourth);
-  const end = await reportWhen<HistoryReport>(port, since, (told) => marksOf(told, fourthId).includes('left'));
-  t.deepEqual(marksOf(end, ids[2]).sort(), ['down', 'started', 'started', 'up']);
-  t.deepEqual(marksOf(end, ids[1]), ['started', 'changed']);
-  t.deepEqual(marksOf(end, fourthId).sort(), ['joined', 'left', 'started']);
+  const end = await reportWhen<HistoryReport>(port, since, (result) => eventsOf(result, fourthId).includes('left'));
+  t.deepEqual(eventsOf(end, ids[2]).sort(), ['down', 'started', 'started', 'up']);
+  t.deepEqual(eventsOf(end, ids[1]), ['started', 'changed']);
+  t.deepEqual(eventsOf(end, fourthId).sort(), ['joined', 'left', 'started']);
 });
 
 longTest(
-  'BIGKEYS has each key once, of more than memory takes, with a node dead and after a restart of all',
+  'DYNAMO BIGKEYS lists each key once with data larger than memory, with a node down, and after restarts',
   async (t) => {
     const cluster = await TestCluster.start({ args: ['--maxmemory', '8mb'] });
     const [port] = cluster.ports;
@@ -115,11 +118,15 @@ longTest(
 
     await reportWhen(port, `BIGKEYS ${LISTS}`, isFound);
     await cluster.node(2).kill();
-    await reportWhen<BigKeysReport>(port, `BIGKEYS ${LISTS}`, (told) => told.silent.length === 1 && isFound(told));
+    await reportWhen<BigKeysReport>(
+      port,
+      `BIGKEYS ${LISTS}`,
+      (result) => result.silent.length === 1 && isFound(result),
+    );
     await cluster.revive(2);
     for (const index of [0, 1]) await cluster.restart(index, []);
-    const told = await reportWhen(cluster.node(2).port, `BIGKEYS ${LISTS}`, isFound);
-    t.true(isFound(told));
+    const result = await reportWhen(cluster.node(2).port, `BIGKEYS ${LISTS}`, isFound);
+    t.true(isFound(result));
     t.regex(String(await sendCommand(port, 'INFO', 'healing')), /^background_keys_survey:[1-9]/m);
   },
 );

@@ -16,40 +16,40 @@ const CALLS: readonly (readonly [script: string, ...args: string[]])[] = [
   ['bench/profile', '--quick', '--nodes', '1'],
 ];
 
-/** One after the other: each begins to start a cluster. */
+/** Serial, because each script starts a cluster. */
 for (const [script, ...args] of CALLS) {
-  test.serial(`scripts/${script} leaves no process and no folder behind when it is interrupted`, async (t) => {
+  test.serial(`scripts/${script} leaves no processes or directories behind on SIGINT`, async (t) => {
     t.timeout(4 * DEADLINE_MS);
-    const folder = mkdtempSync(join(tmpdir(), 'cartwheel-test-'));
-    t.teardown(() => rmSync(folder, { recursive: true, force: true }));
+    const dir = mkdtempSync(join(tmpdir(), 'cartwheel-test-'));
+    t.teardown(() => rmSync(dir, { recursive: true, force: true }));
     const program = fileURLToPath(new URL(`../../scripts/${script}/main.js`, import.meta.url));
-    const env = { ...process.env, TMPDIR: folder };
-    const child = spawn(process.execPath, [program, ...args], { cwd: folder, env, stdio: 'ignore' });
+    const env = { ...process.env, TMPDIR: dir };
+    const child = spawn(process.execPath, [program, ...args], { cwd: dir, env, stdio: 'ignore' });
     t.teardown(() => child.kill('SIGKILL'));
     const ended = new Promise<number | null>((resolve) => {
       child.once('exit', resolve);
     });
-    await waitUntil('a node starts', DEADLINE_MS, () => processesIn(folder).length > 0 || 'no process');
+    await waitUntil('a node starts', DEADLINE_MS, () => processesIn(dir).length > 0 || 'no process');
     child.kill('SIGINT');
     t.is(await ended, 1);
-    await waitUntil('all processes are gone', DEADLINE_MS, () => processesIn(folder).join() === '' || 'some run');
+    await waitUntil('all processes are gone', DEADLINE_MS, () => processesIn(dir).join() === '' || 'some run');
     t.deepEqual(
-      readdirSync(folder).filter((name) => name.startsWith('cartwheel-')),
+      readdirSync(dir).filter((name) => name.startsWith('cartwheel-')),
       [],
     );
   });
 }
 
-/** Process ids of what was started with data below `folder`. */
-function processesIn(folder: string): string[] {
-  return readdirSync('/proc').filter((name) => /^\d+$/.test(name) && commandLineOf(name).includes(`${folder}/`));
+/** Returns the IDs of processes whose command line contains a path under the directory. */
+function processesIn(dir: string): string[] {
+  return readdirSync('/proc').filter((name) => /^\d+$/.test(name) && commandLineOf(name).includes(`${dir}/`));
 }
 
 function commandLineOf(pid: string): string {
   try {
     return readFileSync(`/proc/${pid}/cmdline`, 'utf8');
   } catch {
-    // It has ended since.
+    // The process has already exited.
     return '';
   }
 }

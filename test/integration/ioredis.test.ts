@@ -1,4 +1,4 @@
-/** A stock ioredis goes on without an error while one of three nodes is killed and comes back. */
+/** A stock ioredis client sees no errors while one of three nodes is killed and restarted. */
 
 import test, { type ExecutionContext } from 'ava';
 import { Cluster, Redis } from 'ioredis';
@@ -6,7 +6,7 @@ import { byMode } from '../run-mode.js';
 import { cluster } from './shared-cluster.js';
 
 const KEYS = byMode(600, 10_000);
-const LANES = 50;
+const WORKERS = 50;
 const KILL_AFTER = byMode(120, 2000);
 const REVIVE_AFTER = byMode(300, 5000);
 const VICTIM = 2;
@@ -32,13 +32,13 @@ for (const { name, connect } of KINDS) {
     const errors: Error[] = [];
     client.on('error', (error: Error) => errors.push(error));
 
-    await workThroughAKill(client);
+    await runLoadWithKill(client);
     t.deepEqual(errors, []);
-    await allRightThroughEveryNode(t);
+    await verifyOnAllNodes(t);
   });
 }
 
-test.serial('a pipeline is answered in its order: what follows an MGET does not show in it', async (t) => {
+test.serial('a pipelined MGET does not see a later SET in the same pipeline', async (t) => {
   const client = new Redis(cluster.ports[0] ?? 0, '127.0.0.1');
   t.teardown(() => client.disconnect());
   const others = Array.from({ length: 10 }, (_, index) => `other:${index}`);
@@ -58,13 +58,13 @@ function valueFor(index: number): string {
   return `value ${index}`;
 }
 
-/** Sets and gets every key, many at a time; kills a node and starts it again on the way. Any failed command rejects. */
-async function workThroughAKill(client: Redis | Cluster): Promise<void> {
+/** Sets and reads back every key concurrently, while a node is killed and restarted. Rejects if any command fails. */
+async function runLoadWithKill(client: Redis | Cluster): Promise<void> {
   let done = 0;
   let revived: Promise<void> | undefined;
   let killed: Promise<void> | undefined;
-  const lane = async (first: number): Promise<void> => {
-    for (let index = first; index < KEYS; index += LANES) {
+  const worker = async (first: number): Promise<void> => {
+    for (let index = first; index < KEYS; index += WORKERS) {
       await client.set(`key:${index}`, valueFor(index));
       const value = await client.get(`key:${index}`);
       if (value !== valueFor(index)) throw new Error(`key:${index} is ${value} right after it was set`);
@@ -73,11 +73,11 @@ async function workThroughAKill(client: Redis | Cluster): Promise<void> {
       if (done >= REVIVE_AFTER) revived ??= Promise.resolve(killed).then(() => cluster.revive(VICTIM));
     }
   };
-  await Promise.all(Array.from({ length: LANES }, (_, first) => lane(first)));
+  await Promise.all(Array.from({ length: WORKERS }, (_, first) => worker(first)));
   await revived;
 }
 
-async function allRightThroughEveryNode(t: ExecutionContext): Promise<void> {
+async function verifyOnAllNodes(t: ExecutionContext): Promise<void> {
   const keys = Array.from({ length: KEYS }, (_, index) => `key:${index}`);
   for (const port of cluster.ports) {
     const client = new Redis(port, '127.0.0.1');

@@ -1,4 +1,4 @@
-/** The N of a keyspace is changed on one node after the other. */
+/** Changes a keyspace's N with a rolling restart. */
 import test from 'ava';
 import { Redis } from 'ioredis';
 import { infoField, sendCommand } from '../../scripts/harness/processes/send-command.js';
@@ -8,38 +8,38 @@ import { TestCluster } from './processes.js';
 const KEYS = Array.from({ length: 600 }, (_, index) => `cart:${index}`);
 const REPLICATED_MS = 240_000;
 const ARGS = ['--enable-debug-command', 'local', '--exchange-period-ms', '1000', '--transfer-settle-ms', '3000'];
-const FEW = ['--keyspace', 'cart: n=1 r=1 w=1'];
-const MANY = ['--keyspace', 'cart: n=3 r=2 w=2'];
+const ONE_REPLICA = ['--keyspace', 'cart: n=1 r=1 w=1'];
+const THREE_REPLICAS = ['--keyspace', 'cart: n=3 r=2 w=2'];
 
-test.serial('with N raised from 1 to 3, node by node, all three nodes come to hold every key', async (t) => {
+test.serial('raising N from 1 to 3 in a rolling restart replicates every key to all three nodes', async (t) => {
   t.timeout(900_000);
-  const cluster = await TestCluster.start({ args: [...ARGS, ...FEW] });
+  const cluster = await TestCluster.start({ args: [...ARGS, ...ONE_REPLICA] });
   t.teardown(() => cluster.close());
   await writeAll(cluster.node(0).port);
-  // A slow node is stood in for, so that some keys have a copy more.
-  const few = (await copies(cluster)).filter((count) => count < 3).length;
+  // Some keys may have an extra replica, written to a fallback while a node was slow.
+  const few = (await replicaCounts(cluster)).filter((count) => count < 3).length;
   t.true(few > KEYS.length / 2, `${few} keys have fewer than three copies`);
 
-  await cluster.restart(0, MANY);
+  await cluster.restart(0, THREE_REPLICAS);
   await waitUntil('all nodes say that the keyspaces differ', REPLICATED_MS, async () => {
-    const told = await Promise.all(cluster.ports.map((port) => infoField(port, 'membership', 'keyspaces_differ')));
-    return told.join() === '2,1,1' || told.join();
+    const values = await Promise.all(cluster.ports.map((port) => infoField(port, 'membership', 'keyspaces_differ')));
+    return values.join() === '2,1,1' || values.join();
   });
   const line = await infoField(cluster.node(1).port, 'membership', 'keyspaces_differ0');
   const id = String(await sendCommand(cluster.node(0).port, 'CLUSTER', 'MYID'));
   t.is(line, `id=${id},rows="cart:" has n=1 r=1 w=1 here and n=3 r=2 w=2 there`);
-  await cluster.restart(1, MANY);
-  await cluster.restart(2, MANY);
+  await cluster.restart(1, THREE_REPLICAS);
+  await cluster.restart(2, THREE_REPLICAS);
   await waitUntil('all nodes agree again', REPLICATED_MS, async () => {
-    const told = await Promise.all(cluster.ports.map((port) => infoField(port, 'membership', 'keyspaces_differ')));
-    return told.join() === '0,0,0' || told.join();
+    const values = await Promise.all(cluster.ports.map((port) => infoField(port, 'membership', 'keyspaces_differ')));
+    return values.join() === '0,0,0' || values.join();
   });
 
   await waitUntil('each key has three copies', REPLICATED_MS, async () => {
-    const missing = (await copies(cluster)).filter((count) => count < 3).length;
+    const missing = (await replicaCounts(cluster)).filter((count) => count < 3).length;
     return missing === 0 || `${missing} keys have fewer`;
   });
-  // Any one of the nodes may be lost now.
+  // The cluster now tolerates the loss of any one node.
   await cluster.node(2).kill();
   for (const index of [0, 1]) t.deepEqual(await readAll(cluster.node(index).port), KEYS.map(valueFor));
 });
@@ -66,8 +66,8 @@ async function readAll(port: number): Promise<(string | null)[]> {
   }
 }
 
-/** Of how many nodes each key is held. */
-async function copies(cluster: TestCluster): Promise<number[]> {
+/** Returns, for each key, the number of nodes that store it. */
+async function replicaCounts(cluster: TestCluster): Promise<number[]> {
   const counts = KEYS.map(() => 0);
   for (const port of cluster.ports) {
     const digests = await sendCommand(port, 'DEBUG', 'DIGEST-VALUE', ...KEYS);

@@ -3,7 +3,7 @@ import { nodeStart } from '../../scripts/harness/processes/node-start.js';
 import { runProgram } from './processes.js';
 
 const ENTRIES = 200_000;
-/** Prints how much memory the system has given for each byte of entries. */
+/** A script that prints the RSS growth per byte of cache entries. */
 const FILL = `
   const { EntryTable } = await import(process.argv[1]);
   // From now on malloc takes such memory from its heap.
@@ -17,11 +17,11 @@ const FILL = `
 `;
 const TABLE = new URL('../../cluster/storage/cache/entry-table.js', import.meta.url).href;
 
-test("entries take no more memory where V8's code lies behind the heap of malloc", async (t) => {
+test("cache entries use no extra memory when V8's code is mapped above the malloc heap", async (t) => {
   const { environment, flags } = nodeStart();
   const settings = Object.entries(environment).map(([name, value]) => `${name}=${value}`);
   const node = [process.execPath, ...flags, '--expose-gc', '--input-type=module', '--eval', FILL, TABLE];
-  // Without random addresses it does. Where that is not allowed, it may or may not.
+  // Disabling address randomisation forces that layout. If `setarch -R` is not permitted, the layout is random.
   const fixed = 'setarch -R true && exec setarch -R "$@"; exec "$@"';
   const { output } = await runProgram('env', [...settings, 'sh', '-c', fixed, 'sh', ...node]);
   t.true(Number(output) > 0.5 && Number(output) < 1.3, output);

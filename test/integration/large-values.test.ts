@@ -7,10 +7,10 @@ import { TestCluster } from './processes.js';
 const VALUE = Buffer.alloc(1024 * 1024, 'v');
 const CLIENTS = 30;
 const WRITES_EACH = byMode(1, 4);
-/** Much less than what the clients have under way: nobody may be refused for it. */
+/** Far less than the clients have in flight. No write may be rejected because of that. */
 const SMALL_MEMORY = ['--maxmemory', '8mb'];
-/** Only how much is under way is to be shown here, not how fast the machine is. */
-const PATIENT = ['--request-timeout-ms', '60000'];
+/** This tests backpressure, not the speed of the machine. */
+const LONG_TIMEOUT = ['--request-timeout-ms', '60000'];
 
 async function writeAll(t: ExecutionContext, cluster: TestCluster): Promise<void> {
   const [port = 0] = cluster.ports;
@@ -18,8 +18,8 @@ async function writeAll(t: ExecutionContext, cluster: TestCluster): Promise<void
   t.teardown(() => {
     for (const client of clients) client.disconnect();
   });
-  const writes = clients.flatMap((client, who) =>
-    Array.from({ length: WRITES_EACH }, (_, index) => client.set(`large:${who}:${index}`, VALUE)),
+  const writes = clients.flatMap((client, clientIndex) =>
+    Array.from({ length: WRITES_EACH }, (_, index) => client.set(`large:${clientIndex}:${index}`, VALUE)),
   );
   const outcomes = await Promise.allSettled(writes);
   const errors = outcomes.flatMap((outcome) => (outcome.status === 'rejected' ? [String(outcome.reason)] : []));
@@ -30,21 +30,18 @@ async function writeAll(t: ExecutionContext, cluster: TestCluster): Promise<void
   t.true(read?.equals(VALUE));
 }
 
-test.serial(
-  'writers of values that are larger together than the memory of the nodes wait, and none is refused',
-  async (t) => {
-    t.timeout(180_000);
-    const cluster = await TestCluster.start({ args: [...SMALL_MEMORY, ...PATIENT] });
-    t.teardown(() => cluster.close());
-    await writeAll(t, cluster);
-  },
-);
+test.serial('a cluster queues concurrent writes that together exceed maxmemory, and rejects none', async (t) => {
+  t.timeout(180_000);
+  const cluster = await TestCluster.start({ args: [...SMALL_MEMORY, ...LONG_TIMEOUT] });
+  t.teardown(() => cluster.close());
+  await writeAll(t, cluster);
+});
 
-test.serial('so do those of a node alone', async (t) => {
+test.serial('a single node queues concurrent writes that together exceed maxmemory, and rejects none', async (t) => {
   t.timeout(180_000);
   const cluster = await TestCluster.start({
     nodeCount: 1,
-    args: [...SMALL_MEMORY, ...PATIENT, '--n', '1', '--r', '1', '--w', '1'],
+    args: [...SMALL_MEMORY, ...LONG_TIMEOUT, '--n', '1', '--r', '1', '--w', '1'],
   });
   t.teardown(() => cluster.close());
   await writeAll(t, cluster);

@@ -6,19 +6,19 @@ import { generate } from '../../scripts/bench/load/generate.js';
 import type { Traffic } from '../../scripts/bench/load/traffic.js';
 import { decode } from '../../scripts/harness/load/latencies.js';
 import { removeDir } from '../../scripts/harness/processes/remove-dir.js';
-import { temporaryFolder } from './processes.js';
+import { temporaryDir } from './processes.js';
 import { cluster } from './shared-cluster.js';
 
-/** As much as a slow machine can do beside other work. */
+/** Requests per second, low enough for a slow, busy machine. */
 const RATE = 50;
 const SECONDS = 3;
 
-test('an open loop goes on at its rate when a node dies: what was under way there is lost, the others answer', async (t) => {
-  const folder = temporaryFolder();
+test('the open-loop load generator keeps its rate and accounts for every request when a node dies', async (t) => {
+  const dir = temporaryDir();
   t.teardown(async () => {
-    removeDir(folder);
+    removeDir(dir);
   });
-  const logPath = join(folder, 'latencies.hlog');
+  const logPath = join(dir, 'latencies.hlog');
   const traffic: Traffic = {
     addresses: cluster.nodes.map(({ port }) => ({ host: '127.0.0.1', port })),
     connections: 9,

@@ -1,9 +1,9 @@
 import { readFileSync } from 'node:fs';
 
-/** A line of a node's log, by the names of its fields. */
+/** A parsed line of a node's JSON log. */
 export type LogLine = Readonly<Record<string, unknown>>;
 
-/** The lines of a log that are objects. The last one is left out as long as it is being written. */
+/** Parses the JSON lines of a log file, skipping an incomplete last line. */
 export function logLines(path: string): LogLine[] {
   return readFileSync(path, 'utf8')
     .split('\n')

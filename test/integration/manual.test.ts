@@ -1,10 +1,10 @@
-/** What the manual has people type: each block of it runs as it stands there, beside three nodes. */
+/** Runs the manual's shell examples against a three-node cluster. */
 import { readdirSync, readFileSync, rmSync } from 'node:fs';
 import test from 'ava';
 import { NODE_PROGRAM, nodeFlags } from '../../scripts/harness/processes/node-start.js';
 import { infoFields } from '../../scripts/harness/processes/send-command.js';
 import { waitUntil } from '../../scripts/harness/processes/wait.js';
-import { READY_MS, runProgram, TestCluster, temporaryFolder } from './processes.js';
+import { READY_MS, runProgram, TestCluster, temporaryDir } from './processes.js';
 
 const PAGES = [
   'README.md',
@@ -12,24 +12,24 @@ const PAGES = [
     .filter((name) => name.endsWith('.md'))
     .map((page) => `server/docs/${page}`),
 ];
-/** These install or start something, need another program, wait for ever, or a node with a file of options. */
-const ELSEWHERE =
+/** Skips blocks that install or start something, need another program or a config file, or never exit. */
+const NOT_RUNNABLE =
   /\b(?:npm|openssl|prometheus --config|kill|PSUBSCRIBE|REWRITE)\b|cartwheel (?:--port|\/etc)|--watch|--tls|--rdb|cartwheel (?:follow|verify)|REPLICAOF|import dump\.rdb/;
-/** An address that is not of this machine. What names one never runs. */
-const ABROAD = /\b(?!127\.|0\.0\.0\.0)\d{1,3}(?:\.\d{1,3}){3}\b/;
+/** Matches a non-local IP address. Blocks that contain one are never run. */
+const REMOTE_ADDRESS = /\b(?!127\.|0\.0\.0\.0)\d{1,3}(?:\.\d{1,3}){3}\b/;
 
 const blocks = PAGES.flatMap((page) =>
   [...readFileSync(page, 'utf8').matchAll(/^```sh\n(.*?)^```$/gms)]
     .map(([, text = '']) => ({ page, text }))
-    .filter(({ text }) => !ELSEWHERE.test(text) && !ABROAD.test(text)),
+    .filter(({ text }) => !NOT_RUNNABLE.test(text) && !REMOTE_ADDRESS.test(text)),
 );
 
-test('each command in the manual does what it says', async (t) => {
+test('the shell examples in the manual run successfully', async (t) => {
   const cluster = await TestCluster.start({ args: ['--keyspace', 'lock: strict=yes'] });
-  const folder = temporaryFolder();
+  const dir = temporaryDir();
   t.teardown(async () => {
     await cluster.close();
-    rmSync(folder, { recursive: true });
+    rmSync(dir, { recursive: true });
   });
   t.true(blocks.length >= 5);
   for (const port of cluster.ports) {
@@ -41,20 +41,20 @@ test('each command in the manual does what it says', async (t) => {
   }
   const [first = 0, second = 0, third = 0] = cluster.ports;
   const program = [process.execPath, ...nodeFlags(), NODE_PROGRAM].map((word) => `'${word}'`);
-  // Without -e, redis-cli tells errors as it tells answers.
-  const around = `set -e
-    cd '${folder}'
+  // Without -e, redis-cli exits with code 0 on an error reply.
+  const preamble = `set -e
+    cd '${dir}'
     redis_cli() { case $1 in -p) ;; *) set -- -p ${first} "$@" ;; esac; command redis-cli -e "$@"; }
     cartwheel() { ${program.join(' ')} "$@"; }
     npx() { "$@"; }
     alias redis-cli=redis_cli`;
   for (const { page, text } of blocks) {
-    const here = text
+    const script = text
       .replaceAll(/\b70(?:01|11)\b/g, String(first))
       .replaceAll(/\b7002\b/g, String(second))
       .replaceAll(/\b7003\b/g, String(third))
       .replaceAll('/backup/', './');
-    const { code, output, errorOutput } = await runProgram('sh', ['-c', `${around}\n${here}`]);
+    const { code, output, errorOutput } = await runProgram('sh', ['-c', `${preamble}\n${script}`]);
     t.is(code, 0, `${page}\n${text}\n${output}${errorOutput}`);
   }
 });

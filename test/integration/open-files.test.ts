@@ -1,4 +1,4 @@
-/** A process that runs out of files to open. */
+/** Tests a node that runs out of file descriptors. */
 import { execFileSync } from 'node:child_process';
 import { readdirSync, readFileSync } from 'node:fs';
 import { connect } from 'node:net';
@@ -9,63 +9,68 @@ import { NODE_PROGRAM } from '../../scripts/harness/processes/node-start.js';
 import { removeDir } from '../../scripts/harness/processes/remove-dir.js';
 import { sendCommand } from '../../scripts/harness/processes/send-command.js';
 import { waitUntil } from '../../scripts/harness/processes/wait.js';
-import { launchLine } from './launched.js';
+import { launchLine } from './launch.js';
 import { logLines } from './log-lines.js';
-import { PATIENT, portPairs, READY_MS, temporaryFolder } from './processes.js';
+import { LONG_TIMEOUTS, portPairs, READY_MS, temporaryDir } from './processes.js';
 
-const FEW = 256;
-const AT_ONCE = 500;
-/** The longest that are journaled. */
+const FILE_LIMIT = 256;
+const BATCH_SIZE = 500;
+/** About the largest value stored in the journal. */
 const VALUE = 'x'.repeat(1_900);
-/** Makes RocksDB write tables soon. */
+/** Makes RocksDB flush SST files early. */
 const LITTLE_MEMORY = ['--maxmemory', '32mb'];
 const BATCHES = 60;
 
-/** Writes new keys until the store refuses some, or all batches are written. Gives the keys that were acknowledged. */
-async function fill(client: Redis, name: string): Promise<{ taken: string[]; refused: number }> {
-  const taken: string[] = [];
+/**
+ * Writes new keys until some are rejected or all batches are done. Returns the acknowledged keys and the number of
+ * rejections.
+ */
+async function fill(client: Redis, name: string): Promise<{ acknowledged: string[]; refused: number }> {
+  const acknowledged: string[] = [];
   let refused = 0;
   for (let batch = 0; batch < BATCHES && refused === 0; batch++) {
-    const keys = Array.from({ length: AT_ONCE }, (_, at) => `${name}:${batch}:${at}`);
-    const answers = await Promise.allSettled(keys.map((key) => client.set(key, VALUE)));
-    for (const [at, { status }] of answers.entries()) if (status === 'fulfilled') taken.push(keys[at] ?? '');
-    refused = answers.filter(({ status }) => status === 'rejected').length;
+    const keys = Array.from({ length: BATCH_SIZE }, (_, at) => `${name}:${batch}:${at}`);
+    const replies = await Promise.allSettled(keys.map((key) => client.set(key, VALUE)));
+    for (const [at, { status }] of replies.entries()) if (status === 'fulfilled') acknowledged.push(keys[at] ?? '');
+    refused = replies.filter(({ status }) => status === 'rejected').length;
   }
-  return { taken, refused };
+  return { acknowledged, refused };
 }
 
-test.serial('where few files may be open, idle clients leave enough of them for the store', async (t) => {
-  const folder = temporaryFolder();
-  t.teardown(() => removeDir(folder));
+test.serial('with a low file limit, maxclients is lowered so that the store keeps enough descriptors', async (t) => {
+  const dir = temporaryDir();
+  t.teardown(() => removeDir(dir));
   const [{ port, peerPort } = { port: 0, peerPort: 0 }] = await portPairs(1);
-  const options = ['--port', port, '--peer-port', peerPort, '--dir', folder, ...LITTLE_MEMORY].join(' ');
-  const node = launchLine(t, `sh -c 'ulimit -n ${FEW}; exec ${process.execPath} ${NODE_PROGRAM} ${options}'`);
-  await waitUntil('it answers', READY_MS, async () => (await sendCommand(port, 'PING')) === 'PONG' || 'not yet');
+  const options = ['--port', port, '--peer-port', peerPort, '--dir', dir, ...LITTLE_MEMORY].join(' ');
+  const node = launchLine(t, `sh -c 'ulimit -n ${FILE_LIMIT}; exec ${process.execPath} ${NODE_PROGRAM} ${options}'`);
+  await waitUntil('the node responds', READY_MS, async () => (await sendCommand(port, 'PING')) === 'PONG' || 'not yet');
   const client = new Redis(port, '127.0.0.1');
   t.teardown(() => client.disconnect());
   await client.ping();
-  const idle = Array.from({ length: 2 * FEW }, () => connect(port, '127.0.0.1').on('error', () => undefined));
+  const idle = Array.from({ length: 2 * FILE_LIMIT }, () => connect(port, '127.0.0.1').on('error', () => undefined));
   t.teardown(() => idle.forEach((socket) => void socket.destroy()));
   const { refused } = await fill(client, 'key');
   t.is(refused, 0, node.printed());
   const [, maxclients] = (await client.config('GET', 'maxclients')) as string[];
-  t.true(Number(maxclients) > 50 && Number(maxclients) < FEW, maxclients);
+  t.true(Number(maxclients) > 50 && Number(maxclients) < FILE_LIMIT, maxclients);
   t.regex(node.printed(), /maxclients is lowered/);
-  await t.throwsAsync(client.config('SET', 'maxclients', FEW), { message: /not able to handle .* try with \d+/ });
+  await t.throwsAsync(client.config('SET', 'maxclients', FILE_LIMIT), {
+    message: /not able to handle .* try with \d+/,
+  });
   node.child.kill();
   t.is(await node.ended, 0);
 });
 
-test.serial('a store that could not open a file is opened again, with all that was acknowledged', async (t) => {
-  const folder = temporaryFolder();
-  const [node] = localNodes(folder, await portPairs(1), [...PATIENT, ...LITTLE_MEMORY]);
+test.serial('a store that ran out of file descriptors is reopened with all acknowledged writes', async (t) => {
+  const dir = temporaryDir();
+  const [node] = localNodes(dir, await portPairs(1), [...LONG_TIMEOUTS, ...LITTLE_MEMORY]);
   t.truthy(node);
   if (node === undefined) return;
   t.teardown(async () => {
     await node.kill();
-    removeDir(folder);
+    removeDir(dir);
   });
-  const hasSaid = (text: string) => logLines(node.start.logPath).filter(({ msg }) => msg === text).length;
+  const timesLogged = (text: string) => logLines(node.start.logPath).filter(({ msg }) => msg === text).length;
   void node.launch();
   await node.ready(0, READY_MS);
   const client = new Redis(node.port, '127.0.0.1');
@@ -80,27 +85,32 @@ test.serial('a store that could not open a file is opened again, with all that w
   const used = new Set(readdirSync(`/proc/${pid}/fd`).map(Number));
   let free = 0;
   while (used.has(free)) free++;
-  // Linux tells the memory of a process in a file.
+  // INFO must work with no free descriptor, although Linux reports RSS through a /proc file.
   limitFiles(free);
   t.regex(await client.info('memory'), /^used_memory_rss:[1-9]/m);
-  const taken: string[] = [];
-  // The journal may lack a file first. It goes on by itself once there is one.
-  for (let round = 0; hasSaid('the store takes no writes') === 0; round++) {
+  const acknowledged: string[] = [];
+  // The journal may hit the limit first, and recovers by itself. Raise the limit gradually until the store fails
+  // instead.
+  for (let round = 0; timesLogged('the store is rejecting writes') === 0; round++) {
     limitFiles(free + round);
-    taken.push(...(await fill(client, `${round}`)).taken);
+    acknowledged.push(...(await fill(client, `${round}`)).acknowledged);
   }
   const ended = node.ended();
   limitFiles(hardLimit ?? '');
-  // Older versions of Node.js can't begin anew in the same process.
+  // Older versions of Node.js lack `process.execve`, so the node exits instead of restarting in place.
   if (!('execve' in process)) {
     t.deepEqual(await ended, { code: 1, signal: null });
     void node.launch();
   }
-  await waitUntil('the folder is opened again', READY_MS, () => hasSaid('data folder opened') === 2 || 'not yet');
+  await waitUntil(
+    'the data directory is reopened',
+    READY_MS,
+    () => timesLogged('data folder opened') === 2 || 'not yet',
+  );
   await node.ready(0, READY_MS);
-  for (let at = 0; at < taken.length; at += AT_ONCE) {
-    const some = taken.slice(at, at + AT_ONCE);
-    t.deepEqual(await client.mget(some), new Array(some.length).fill(VALUE));
+  for (let at = 0; at < acknowledged.length; at += BATCH_SIZE) {
+    const batch = acknowledged.slice(at, at + BATCH_SIZE);
+    t.deepEqual(await client.mget(batch), new Array(batch.length).fill(VALUE));
   }
   t.is(await client.set('after', 'it takes writes'), 'OK');
 });

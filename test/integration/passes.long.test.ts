@@ -5,7 +5,7 @@ import test from 'ava';
 
 const SCRIPT = fileURLToPath(new URL('../../scripts/bench/passes/main.js', import.meta.url));
 
-test('npm run passes finds the files of a SET, and those of hashes only for an HSET', async (t) => {
+test('npm run passes lists the source files that SET runs, and lists hash files only for HSET', async (t) => {
   t.timeout(180_000);
   const { stdout } = await promisify(execFile)(process.execPath, [SCRIPT, '--files']);
   const [set, hset, sums] = stdout.split('\n\n');

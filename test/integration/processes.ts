@@ -1,4 +1,4 @@
-/** Real nodes, each a process of its own with a folder of its own, for tests that use them as clients do. */
+/** Runs real nodes for black-box tests, each in its own process with its own data directory. */
 import assert from 'node:assert';
 import { spawn } from 'node:child_process';
 import { mkdtempSync } from 'node:fs';
@@ -19,69 +19,69 @@ import { removeDir } from '../../scripts/harness/processes/remove-dir.js';
 import { infoField, sendCommand } from '../../scripts/harness/processes/send-command.js';
 import { waitUntil, within } from '../../scripts/harness/processes/wait.js';
 
-/** How long a node may take until it answers and sees its peers. */
+/** Timeout for a node to start serving and connect to its peers. */
 export const READY_MS = 120_000;
-/** How long a node may take until it has handed everything over. */
-const LEFT_MS = 240_000;
-/** How long a node may take to stop in order. */
+/** Timeout for a leaving node to hand off its partitions and exit. */
+const LEAVE_MS = 240_000;
+/** Timeout for a graceful shutdown. */
 export const STOP_MS = 60_000;
 export const CATCH_UP_MS = 300_000;
 const PROGRAM_MS = 300_000;
-/** Where many processes share a core a request may take long, and a node may be silent for seconds: that is no error. */
-const PATIENCE = { 'request-timeout-ms': 10_000, 'peer-timeout-ms': PEER_TIMEOUT_MS_MAX };
-export const PATIENT = Object.entries(PATIENCE).flatMap(([name, ms]) => [`--${name}`, `${ms}`]);
-/** The same for nodes that another program starts. */
-export const PATIENT_ENVIRONMENT = Object.fromEntries(
-  Object.entries(PATIENCE).map(([name, ms]) => [`CARTWHEEL_${name.toUpperCase().replaceAll('-', '_')}`, `${ms}`]),
+/** Long timeouts, because a node can stall for seconds when many processes share a core. */
+const TIMEOUTS = { 'request-timeout-ms': 10_000, 'peer-timeout-ms': PEER_TIMEOUT_MS_MAX };
+export const LONG_TIMEOUTS = Object.entries(TIMEOUTS).flatMap(([name, ms]) => [`--${name}`, `${ms}`]);
+/** `LONG_TIMEOUTS` as environment variables, for nodes started by another program. */
+export const LONG_TIMEOUTS_ENV = Object.fromEntries(
+  Object.entries(TIMEOUTS).map(([name, ms]) => [`CARTWHEEL_${name.toUpperCase().replaceAll('-', '_')}`, `${ms}`]),
 );
-/** Who is silent is away after a second, as by default. For tests of frozen nodes, and for those which claim that no node is held up. */
-export const WATCHFUL = ['--peer-timeout-ms', `${SILENT_MAX_MS}`];
+/** Restores the default one-second failure detection. For tests that freeze a node, or assert that no node stalls. */
+export const DEFAULT_PEER_TIMEOUT = ['--peer-timeout-ms', `${SILENT_MAX_MS}`];
 
-export interface ClusterWishes {
-  /** 3 when not named. */
+export interface ClusterOptions {
+  /** Defaults to 3. */
   readonly nodeCount?: number;
-  /** Options for every node, e.g. `['--durability', 'buffer']`, behind `PATIENT`. */
+  /** Arguments for every node, e.g. `['--durability', 'buffer']`. They override `LONG_TIMEOUTS`. */
   readonly args?: readonly string[];
-  /** Leaves out `PATIENT`. */
+  /** Omits `LONG_TIMEOUTS`. */
   readonly hasDefaultTimeouts?: boolean;
-  /** Options of single nodes, which override those for every node. */
+  /** Per-node arguments, which override `args`. */
   readonly argsOf?: (index: number) => readonly string[];
   /** The program of another build, which the initial nodes run until `upgrade`. */
   readonly program?: string;
 }
 
-/** A cluster that is up. Its nodes can be killed and launched again; `close` leaves nothing behind. */
+/** A running cluster whose nodes can be killed and restarted. `close` removes all its processes and files. */
 export class TestCluster {
-  readonly folder: string;
+  readonly dir: string;
   readonly #args: readonly string[];
   readonly #nodes: NodeProcess[];
   readonly #seed: NodePorts;
 
-  private constructor(folder: string, nodes: readonly NodeProcess[], seed: NodePorts, args: readonly string[]) {
-    this.folder = folder;
+  private constructor(dir: string, nodes: readonly NodeProcess[], seed: NodePorts, args: readonly string[]) {
+    this.dir = dir;
     this.#nodes = [...nodes];
     this.#seed = seed;
     this.#args = args;
   }
 
-  /** The nodes that belong to the cluster, in the order in which they came. */
+  /** The current members, in the order in which they were added. */
   get nodes(): readonly NodeProcess[] {
     return this.#nodes;
   }
 
   /** Starts nodes on free ports and waits until each answers and sees all others. */
-  static async start(wishes: ClusterWishes = {}): Promise<TestCluster> {
-    const folder = temporaryFolder();
-    const ports = await portPairs(wishes.nodeCount ?? 3);
-    const args = [...(wishes.hasDefaultTimeouts === true ? [] : PATIENT), ...(wishes.args ?? [])];
-    const argsOf = wishes.argsOf ?? (() => []);
-    const { program = NODE_PROGRAM } = wishes;
-    const nodes = localNodes(folder, ports, args).map((node, index) =>
+  static async start(options: ClusterOptions = {}): Promise<TestCluster> {
+    const dir = temporaryDir();
+    const ports = await portPairs(options.nodeCount ?? 3);
+    const args = [...(options.hasDefaultTimeouts === true ? [] : LONG_TIMEOUTS), ...(options.args ?? [])];
+    const argsOf = options.argsOf ?? (() => []);
+    const { program = NODE_PROGRAM } = options;
+    const nodes = localNodes(dir, ports, args).map((node, index) =>
       withProgram(withArgs(node, argsOf(index)), program),
     );
     const [seed] = ports;
     assert(seed);
-    const cluster = new TestCluster(folder, nodes, seed, args);
+    const cluster = new TestCluster(dir, nodes, seed, args);
     try {
       await startAll(nodes, READY_MS);
     } catch (error) {
@@ -101,7 +101,7 @@ export class TestCluster {
     return this.nodes.map(({ port }) => port);
   }
 
-  /** Starts a node that was killed or stopped and waits until all see all others. */
+  /** Restarts a killed or stopped node and waits until all nodes are connected. */
   async revive(index: number): Promise<void> {
     const others = this.nodes.length - 1;
     const node = this.node(index);
@@ -110,7 +110,10 @@ export class TestCluster {
     await Promise.all(this.nodes.map((one) => one.ready(others, READY_MS)));
   }
 
-  /** Stops a node in order, starts it with further options, which override the ones that it had, and waits until it sees all others. */
+  /**
+   * Gracefully restarts a node with extra arguments, which override its earlier ones. Waits until all nodes are
+   * connected.
+   */
   async restart(index: number, args: readonly string[]): Promise<void> {
     const old = this.node(index);
     const end = await old.stop(STOP_MS, () => undefined);
@@ -125,38 +128,41 @@ export class TestCluster {
     await this.revive(index);
   }
 
-  /** Stops all nodes in order, and starts each on its folder at another address, which `peers` names on all of them. */
+  /**
+   * Gracefully stops all nodes and restarts them on new ports, with their old data directories and an updated `peers`
+   * option.
+   */
   async moveAll(): Promise<void> {
-    const folders = this.nodes.map(folderOf);
+    const dirs = this.nodes.map(dirOf);
     await Promise.all(this.nodes.map((node) => node.stop(STOP_MS, () => undefined)));
-    const ports = await portPairs(folders.length);
-    const moved = localNodes(this.folder, ports, this.#args);
-    this.#nodes.splice(0, folders.length, ...moved.map((node, k) => withArgs(node, ['--dir', folders[k] ?? ''])));
+    const ports = await portPairs(dirs.length);
+    const moved = localNodes(this.dir, ports, this.#args);
+    this.#nodes.splice(0, dirs.length, ...moved.map((node, k) => withArgs(node, ['--dir', dirs[k] ?? ''])));
     await startAll(this.nodes, READY_MS);
   }
 
-  /** Kills a node, and starts it on its folder at another address, which nobody is told. */
+  /** Kills a node and restarts it on new ports with its old data directory, without reconfiguring its peers. */
   async moveOne(index: number): Promise<void> {
     const old = this.node(index);
     await old.kill();
     const [ports] = await portPairs(1);
     assert(ports);
-    this.#nodes[index] = localNode(this.folder, ports, [...this.#args, '--dir', folderOf(old)]);
+    this.#nodes[index] = localNode(this.dir, ports, [...this.#args, '--dir', dirOf(old)]);
     await this.revive(index);
   }
 
-  /** Starts a node that joins by way of the first one, and waits until it answers. */
+  /** Starts a node that joins with the first node as its seed, and waits until it responds. */
   async join(args: readonly string[] = []): Promise<NodeProcess> {
     const [ports] = await portPairs(1);
     assert(ports);
-    return this.#add(joiningNode(this.folder, ports, [this.#seed], [...this.#args, ...args]));
+    return this.#add(joiningNode(this.dir, ports, [this.#seed], [...this.#args, ...args]));
   }
 
-  /** Starts a node that has the cluster's secret and knows nobody, and waits until it answers; gives its peer port too. */
+  /** Starts a node with the cluster's secret but no seeds, and waits until it responds. */
   async startAlone(): Promise<{ node: NodeProcess; peerPort: number }> {
     const [ports] = await portPairs(1);
     assert(ports);
-    return { node: await this.#add(localNode(this.folder, ports, this.#args)), peerPort: ports.peerPort };
+    return { node: await this.#add(localNode(this.dir, ports, this.#args)), peerPort: ports.peerPort };
   }
 
   async #add(node: NodeProcess): Promise<NodeProcess> {
@@ -166,28 +172,31 @@ export class TestCluster {
     return node;
   }
 
-  /** Asks a node to leave, waits until its process has ended by itself, and forgets it. Gives how it ended. */
+  /** Sends `DYNAMO LEAVE`, waits for the process to exit, and removes it from `nodes`. Returns the exit status. */
   async leave(node: NodeProcess): Promise<ExitStatus> {
     const ended = node.ended();
     await sendCommand(node.port, 'DYNAMO', 'LEAVE');
-    const end = await within(ended, LEFT_MS);
-    if (end === undefined) throw new Error(`node ${node.port} has not left within ${LEFT_MS} ms:\n${node.logTail()}`);
+    const end = await within(ended, LEAVE_MS);
+    if (end === undefined) throw new Error(`node ${node.port} has not left within ${LEAVE_MS} ms:\n${node.logTail()}`);
     this.forget(node);
     return end;
   }
 
-  /** The node belongs to the cluster no more; it must have ended. */
+  /** Removes a node from `nodes`. Its process must have exited. */
   forget(node: NodeProcess): void {
     this.#nodes.splice(this.#nodes.indexOf(node), 1);
   }
 
   async close(): Promise<void> {
     await Promise.all(this.nodes.map((node) => node.kill()));
-    removeDir(this.folder);
+    removeDir(this.dir);
   }
 }
 
-/** The manual's condition for restarting the next node. */
+/**
+ * Waits until no node has pending hints or is catching up, which the manual requires between the steps of a rolling
+ * restart.
+ */
 export function waitUntilCaughtUp(ports: readonly number[]): Promise<void> {
   return waitUntil('all nodes have caught up', CATCH_UP_MS, async () => {
     for (const port of ports) {
@@ -200,11 +209,11 @@ export function waitUntilCaughtUp(ports: readonly number[]): Promise<void> {
   });
 }
 
-function folderOf({ start: { args } }: NodeProcess): string {
+function dirOf({ start: { args } }: NodeProcess): string {
   return args[args.lastIndexOf('--dir') + 1] ?? '';
 }
 
-/** A node that is yet to be started, with further options: of an option that is given twice the later counts. */
+/** Returns an unstarted copy of a node with extra arguments. If an option is repeated, the last value wins. */
 function withArgs({ start }: NodeProcess, args: readonly string[]): NodeProcess {
   return new NodeProcess({ ...start, args: [...start.args, ...args] });
 }
@@ -213,8 +222,8 @@ function withProgram({ start }: NodeProcess, program: string): NodeProcess {
   return new NodeProcess({ ...start, program });
 }
 
-/** Makes a folder of its own for a test, which has to remove it. */
-export function temporaryFolder(): string {
+/** Creates a temporary directory. The caller must remove it. */
+export function temporaryDir(): string {
   return mkdtempSync(join(tmpdir(), 'cartwheel-test-'));
 }
 
@@ -228,15 +237,14 @@ export async function portPairs(count: number): Promise<NodePorts[]> {
   });
 }
 
-/** What a program printed and how it ended. */
 export interface ProgramResult {
-  /** The signal's name when it did not end by itself. */
+  /** The exit code, or the name of the signal that killed the program. */
   readonly code: number | string;
   readonly output: string;
   readonly errorOutput: string;
 }
 
-/** Runs a program to its end, which is forced after five minutes. */
+/** Runs a program to completion, killing it after five minutes. */
 export function runProgram(program: string, args: readonly (string | number)[], input = ''): Promise<ProgramResult> {
   return new Promise((resolve, reject) => {
     const child = spawn(program, args.map(String), { timeout: PROGRAM_MS, killSignal: 'SIGKILL' });

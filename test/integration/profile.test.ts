@@ -13,24 +13,23 @@ import {
 import { runLoad } from '../../scripts/bench/throughput/load-run.js';
 import { removeDir } from '../../scripts/harness/processes/remove-dir.js';
 import { byMode } from '../run-mode.js';
-import { PATIENT } from './processes.js';
+import { LONG_TIMEOUTS } from './processes.js';
 
 const REQUESTS = byMode(2500, 5000);
 
-test('a node is recorded while clients use it, and its time and memory have cost centres', async (t) => {
-  const folder = mkdtempSync(join(tmpdir(), 'cartwheel-test-'));
-  const wishes = parseOptions(['--nodes', '1']);
-  if (typeof wishes === 'string') throw new Error(wishes);
-  // A request may take long where many processes share a core.
-  const nodeArgs = [...wishes.nodeArgs, ...PATIENT];
-  const cluster = await ProfiledCluster.make(folder, { ...wishes, nodeArgs });
+test('the profiler attributes the CPU time and allocations of a node under load to cost centres', async (t) => {
+  const dir = mkdtempSync(join(tmpdir(), 'cartwheel-test-'));
+  const options = parseOptions(['--nodes', '1']);
+  if (typeof options === 'string') throw new Error(options);
+  const nodeArgs = [...options.nodeArgs, ...LONG_TIMEOUTS];
+  const cluster = await ProfiledCluster.make(dir, { ...options, nodeArgs });
   t.teardown(() => {
     cluster.kill();
-    removeDir(folder);
+    removeDir(dir);
   });
   await cluster.start();
-  const load = () => runLoad(cluster.port, wishes.load, 'SET', REQUESTS);
-  const [cpuFile, allocationFile] = [join(folder, 'cpu'), join(folder, 'allocations')];
+  const load = () => runLoad(cluster.port, options.load, 'SET', REQUESTS);
+  const [cpuFile, allocationFile] = [join(dir, 'cpu'), join(dir, 'allocations')];
   await cluster.record('cpu', cpuFile, load);
   await cluster.record('allocations', allocationFile, load);
   await cluster.stop();

@@ -1,4 +1,4 @@
-/** Subscribers whose node dies. */
+/** Tests pub/sub when a subscriber's node dies. */
 
 import test from 'ava';
 import { Redis } from 'ioredis';
@@ -6,11 +6,11 @@ import { waitUntil } from '../../scripts/harness/processes/wait.js';
 import { READY_MS } from './processes.js';
 import { cluster } from './shared-cluster.js';
 
-const SEEN_MS = 120_000;
+const TIMEOUT_MS = 120_000;
 const BEFORE = 200;
 const AFTER = 200;
 
-test('subscribers go on at another node when theirs is killed, and those elsewhere miss nothing', async (t) => {
+test('when a node is killed, its subscribers can resubscribe elsewhere and other subscribers miss no message', async (t) => {
   const clients: Redis[] = [];
   t.teardown(() => {
     for (const client of clients) client.disconnect();
@@ -21,43 +21,56 @@ test('subscribers go on at another node when theirs is killed, and those elsewhe
     clients.push(client);
     return client;
   };
-  const heardBy = (client: Redis): number[] => {
-    const heard: number[] = [];
-    client.on('message', (_, message) => heard.push(Number(message)));
-    return heard;
+  const collectMessages = (client: Redis): number[] => {
+    const received: number[] = [];
+    client.on('message', (_, message) => received.push(Number(message)));
+    return received;
   };
 
   const [steady, lost, publisher] = [connect(1), connect(0), connect(2)];
-  const [heard, heardBefore] = [steady, lost].map(heardBy);
+  const [received, receivedBefore] = [steady, lost].map(collectMessages);
   await Promise.all([steady.subscribe('news'), lost.subscribe('news')]);
   let sent = 0;
   const publish = async (count: number): Promise<void> => {
     for (let left = count; left > 0; left--) await publisher.publish('news', String(sent++));
   };
   await publish(BEFORE);
-  await waitUntil('all have heard', SEEN_MS, async () => heardBefore?.length === BEFORE || `${heardBefore?.length}`);
+  await waitUntil(
+    'the first batch is received',
+    TIMEOUT_MS,
+    async () => receivedBefore?.length === BEFORE || `${receivedBefore?.length}`,
+  );
 
-  const going = publish(AFTER);
+  const publishing = publish(AFTER);
   cluster.node(0).signal('SIGKILL');
-  const heir = connect(1);
-  const heardAfter = heardBy(heir);
-  await heir.subscribe('news');
-  await going;
+  const replacement = connect(1);
+  const receivedAfter = collectMessages(replacement);
+  await replacement.subscribe('news');
+  await publishing;
   const first = sent;
   await publish(AFTER);
-  await waitUntil('the last is heard', SEEN_MS, async () => heardAfter.includes(sent - 1) || `${heardAfter.at(-1)}`);
-  await waitUntil('the last is heard', SEEN_MS, async () => heard?.includes(sent - 1) || `${heard?.at(-1)}`);
+  await waitUntil(
+    'the new subscriber receives the last message',
+    TIMEOUT_MS,
+    async () => receivedAfter.includes(sent - 1) || `${receivedAfter.at(-1)}`,
+  );
+  await waitUntil(
+    'the unaffected subscriber receives the last message',
+    TIMEOUT_MS,
+    async () => received?.includes(sent - 1) || `${received?.at(-1)}`,
+  );
 
   const all = Array.from({ length: sent }, (_, number) => number);
-  t.deepEqual(heard, all);
-  t.deepEqual(heardBefore, all.slice(0, heardBefore?.length));
-  t.deepEqual(heardAfter, all.slice(sent - heardAfter.length));
-  t.true(heardAfter.length >= sent - first);
+  t.deepEqual(received, all);
+  t.deepEqual(receivedBefore, all.slice(0, receivedBefore?.length));
+  t.deepEqual(receivedAfter, all.slice(sent - receivedAfter.length));
+  t.true(receivedAfter.length >= sent - first);
 
-  // Whoever comes back hears of all that is published after its subscription, and is counted everywhere: there a little earlier.
+  // The reconnected client must receive messages again and be counted by PUBLISH on other nodes. It may be counted
+  // slightly before it receives anything.
   await cluster.revive(0);
-  await waitUntil('the first client is back', READY_MS, async () => {
+  await waitUntil('the original subscriber has reconnected', READY_MS, async () => {
     const count = await publisher.publish('news', 'again');
-    return (count === 3 && heardBefore?.some(Number.isNaN) === true) || String(count);
+    return (count === 3 && receivedBefore?.some(Number.isNaN) === true) || String(count);
   });
 });

@@ -7,12 +7,12 @@ import { cluster } from './shared-cluster.js';
 
 const SLOT_COUNT = 16_384;
 
-test('what redis-cli sets through one node it gets through every node', async (t) => {
+test('a key set with redis-cli through one node is readable through every node', async (t) => {
   await redisCli(cluster.node(0).port, 'SET', 'greeting', 'hello');
   for (const port of cluster.ports) t.is(await redisCli(port, 'GET', 'greeting'), 'hello');
 });
 
-test('redis-cli -c reads and writes without being sent to another node', async (t) => {
+test('redis-cli -c reads and writes without redirections', async (t) => {
   for (const key of ['a', 'b', 'c', 'd']) {
     const args = ['-p', cluster.node(1).port, '-c', 'SET', key, key.toUpperCase()];
     const { output } = await runProgram('redis-cli', args);
@@ -22,9 +22,9 @@ test('redis-cli -c reads and writes without being sent to another node', async (
   t.deepEqual(output.trim().split('\n'), ['A', 'B', 'C', 'D']);
 });
 
-test('redis-cli sends a file of commands and each is answered in order', async (t) => {
+test('redis-cli gets replies in order for commands read from stdin', async (t) => {
   const commands = ['SET list:1 one', 'GET list:1', 'DEL list:1', 'GET list:1', 'PING'];
-  // Again where a busy machine kept a node silent for so long that something was refused.
+  // Retry if a node stalled on a busy machine and a command was rejected.
   let output = '';
   await waitUntil('nothing is refused', READY_MS, async () => {
     ({ output } = await runProgram('redis-cli', ['-p', cluster.node(0).port], `${commands.join('\n')}\n`));
@@ -33,11 +33,11 @@ test('redis-cli sends a file of commands and each is answered in order', async (
   t.deepEqual(output.split('\n').slice(0, 5), ['OK', 'one', '1', '', 'PONG']);
 });
 
-test('redis-cli --pipe loads many keys in one go', async (t) => {
+test('redis-cli --pipe bulk-loads keys', async (t) => {
   const count = 5000;
   const commands = Array.from({ length: count }, (_, index) => `SET pipe:${index} ${index}\r\n`).join('');
-  // Again where a busy machine kept a node silent for so long that writes were refused.
-  await waitUntil('all are written', READY_MS, async () => {
+  // Retry if a node stalled on a busy machine and writes were rejected.
+  await waitUntil('all keys are written', READY_MS, async () => {
     const { code, output } = await runProgram('redis-cli', ['-p', cluster.node(0).port, '--pipe'], commands);
     t.regex(output, new RegExp(`errors: \\d+, replies: ${count}`));
     return (code === 0 && output.includes('errors: 0,')) || output;
@@ -47,22 +47,25 @@ test('redis-cli --pipe loads many keys in one go', async (t) => {
 
 type SlotsRow = [first: number, last: number, first: [host: string, port: number]];
 
-/** What each node answers to CLUSTER SLOTS, once they answer the same: each leaves out who is silent, as one may be on a busy machine. */
-async function slotsOfAll(): Promise<SlotsRow[]> {
+/**
+ * Returns the CLUSTER SLOTS reply once all nodes agree. Replies omit unreachable nodes, so they can differ briefly on a
+ * busy machine.
+ */
+async function agreedSlots(): Promise<SlotsRow[]> {
   let rows: SlotsRow[] = [];
-  await waitUntil('all nodes answer the same', READY_MS, async () => {
-    const answers = await Promise.all(cluster.ports.map((port) => redisCli(port, 'CLUSTER', 'SLOTS')));
+  await waitUntil('all nodes agree on CLUSTER SLOTS', READY_MS, async () => {
+    const replies = await Promise.all(cluster.ports.map((port) => redisCli(port, 'CLUSTER', 'SLOTS')));
     const connected = await Promise.all(cluster.ports.map((port) => connectedPeers(port)));
-    rows = answers[0] as SlotsRow[];
+    rows = replies[0] as SlotsRow[];
     const isAgreed =
-      connected.every((count) => count === 2) && new Set(answers.map((each) => JSON.stringify(each))).size === 1;
-    return isAgreed || JSON.stringify(answers);
+      connected.every((count) => count === 2) && new Set(replies.map((each) => JSON.stringify(each))).size === 1;
+    return isAgreed || JSON.stringify(replies);
   });
   return rows;
 }
 
-test('the nodes agree on the ring: CLUSTER SLOTS names every slot once, with every node as a coordinator somewhere', async (t) => {
-  const rows = await slotsOfAll();
+test('CLUSTER SLOTS is the same on all nodes, covers every slot, and lists every node as a master', async (t) => {
+  const rows = await agreedSlots();
   const named = rows.reduce((sum, [first, last]) => sum + last - first + 1, 0);
   t.is(named, SLOT_COUNT);
   const masters = new Set(rows.map(([, , [, port]]) => port));
@@ -83,6 +86,6 @@ test('CLUSTER INFO, MYID, NODES, SHARDS and KEYSLOT answer as in Redis Cluster',
   t.is(await redisCli(port, 'CLUSTER', 'KEYSLOT', '{user1000}.following'), 3443);
 });
 
-test('an unknown command is refused in the words of Redis', async (t) => {
+test('an unknown command fails with the same error as in Redis', async (t) => {
   await t.throwsAsync(redisCli(cluster.node(0).port, 'NOSUCH', 'thing'), { message: /ERR unknown command 'NOSUCH'/ });
 });

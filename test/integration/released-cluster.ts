@@ -9,7 +9,7 @@ import type { NodeProcess } from '../../scripts/harness/processes/node-process.j
 import { removeDir } from '../../scripts/harness/processes/remove-dir.js';
 import { infoField } from '../../scripts/harness/processes/send-command.js';
 import { waitUntil } from '../../scripts/harness/processes/wait.js';
-import { PATIENT, READY_MS, temporaryFolder } from './processes.js';
+import { LONG_TIMEOUTS, READY_MS, temporaryDir } from './processes.js';
 
 const RELEASED = new URL('../../../test/integration/released/', import.meta.url);
 
@@ -26,7 +26,6 @@ export function threeNodes(basePort: number): readonly ArchivedNode[] {
   return [1, 2, 3].map((n) => [`n${n}`, { port: basePort + n, peerPort: basePort + 10 + n }] as const);
 }
 
-/** The path of an archive. */
 export function archivePath(archive: string): string {
   return fileURLToPath(new URL(archive, RELEASED));
 }
@@ -37,15 +36,15 @@ export async function startReleased(
   fixture: Fixture,
   args: readonly string[] = [],
 ): Promise<readonly NodeProcess[]> {
-  const folder = temporaryFolder();
-  execFileSync('tar', ['xzf', archivePath(fixture.archive), '-C', folder]);
-  writeFileSync(join(folder, 'cluster-secret'), fixture.secret);
-  for (const [directory, { port }] of fixture.nodes) renameSync(join(folder, directory), join(folder, `${port}`));
+  const dir = temporaryDir();
+  execFileSync('tar', ['xzf', archivePath(fixture.archive), '-C', dir]);
+  writeFileSync(join(dir, 'cluster-secret'), fixture.secret);
+  for (const [directory, { port }] of fixture.nodes) renameSync(join(dir, directory), join(dir, `${port}`));
   const ports = fixture.nodes.map(([, own]) => own);
-  const nodes = localNodes(folder, ports, [...PATIENT, ...args]);
+  const nodes = localNodes(dir, ports, [...LONG_TIMEOUTS, ...args]);
   t.teardown(async () => {
     await Promise.all(nodes.map((node) => node.kill()));
-    removeDir(folder);
+    removeDir(dir);
   });
   await startAll(nodes, READY_MS);
   for (const { port } of nodes) await waitUntilValidated(port);

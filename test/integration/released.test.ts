@@ -1,4 +1,4 @@
-/** Folders that earlier versions wrote are opened whole. What is in them: `released/README.md`. */
+/** Data directories written by earlier releases open without loss. `released/README.md` describes their contents. */
 import test from 'ava';
 import { Redis } from 'ioredis';
 import { sendCommand } from '../../scripts/harness/processes/send-command.js';
@@ -15,7 +15,7 @@ const WITH_COLLECTIONS = {
 };
 const SIBLINGS = ['--keyspace', 'cart: reconcile=siblings'];
 
-test.serial('a cluster of disk format 7 has all that it held, through every node', async (t) => {
+test.serial('a cluster of disk format 7 serves all its data through every node', async (t) => {
   const nodes = await start(t, FIRST, SIBLINGS);
   for (const { port } of nodes) {
     for (let n = 1; n <= 200; n++) t.is(await sendCommand(port, 'GET', `str:${n}`), `value-${n}`);
@@ -36,7 +36,7 @@ test.serial('a cluster of disk format 7 has all that it held, through every node
   }
 });
 
-test.serial('a cluster with collections has all that it held, through every node', async (t) => {
+test.serial('a cluster of disk format 7 serves all its collections through every node', async (t) => {
   const nodes = await start(t, WITH_COLLECTIONS, SIBLINGS);
   for (const { port } of nodes) {
     const is = async (expected: unknown, ...command: readonly string[]): Promise<void> =>
@@ -90,7 +90,7 @@ test.serial('a cluster with collections has all that it held, through every node
     await is('166274.1516', 'GEODIST', 'geo', 'Palermo', 'Catania');
     await is(3, 'FCALL', 'fixture_add', '0', '1', '2');
     await waitUntil(
-      'the nodes have counted',
+      'DBSIZE counts all keys',
       READY_MS,
       async () => (await sendCommand(port, 'DBSIZE')) === 243 || 'not yet',
     );
@@ -98,17 +98,17 @@ test.serial('a cluster with collections has all that it held, through every node
 });
 
 test.serial(
-  'a protocol version that is no longer spoken counts as the lowest that is, and the log says so',
+  'an obsolete protocol-version-max is raised to the lowest supported version, and this is logged',
   async (t) => {
     const [node] = await start(t, FIRST, [...SIBLINGS, '--protocol-version-max', '1']);
     const lines = () => logLines(node?.start.logPath ?? '');
     t.true(lines().some(({ asked, spoken }) => asked === 1 && spoken === 11));
     const hasLink = () => lines().some(({ msg, version }) => msg === 'the peer is reachable' && version === 11);
-    await waitUntil('a link of version 11 is established', READY_MS, () => hasLink() || 'none does');
+    await waitUntil('a link of version 11 is established', READY_MS, () => hasLink() || 'no such link');
   },
 );
 
-test('a node of disk format 7 has what RocksDB had in compressed tables', async (t) => {
+test('a node of disk format 7 reads data from compressed RocksDB tables', async (t) => {
   const [ports] = await portPairs(1);
   t.truthy(ports);
   if (ports === undefined) return;

@@ -9,7 +9,7 @@ import { infoFields, sendCommand } from '../../scripts/harness/processes/send-co
 import { waitForConvergence } from '../../scripts/verify/chaos/convergence.js';
 import { SEED } from '../run-mode.js';
 import { Prng } from '../simulation/prng.js';
-import { CATCH_UP_MS, STOP_MS, TestCluster, temporaryFolder, waitUntilCaughtUp } from './processes.js';
+import { CATCH_UP_MS, STOP_MS, TestCluster, temporaryDir, waitUntilCaughtUp } from './processes.js';
 import { UpgradeLoad } from './upgrade-load.js';
 import {
   Counters,
@@ -34,12 +34,12 @@ const STATE_COUNT = 1 + 2 * NODE_COUNT;
 const PROBLEMS_SHOWN = 30;
 const TEST_MS = 1_800_000;
 
-const buildFolder = temporaryFolder();
+const buildDir = temporaryDir();
 let releaseProgram: string;
 
 test.before(async (t) => {
   t.timeout(TEST_MS);
-  const built = await buildRevision(RELEASE, join(buildFolder, 'release')).catch((error: Error) => {
+  const built = await buildRevision(RELEASE, join(buildDir, 'release')).catch((error: Error) => {
     throw new Error(
       `Could not build release ${RELEASE}, which must be in the git history (in a shallow clone, run "git fetch --unshallow"): ${error.message}`,
     );
@@ -47,7 +47,7 @@ test.before(async (t) => {
   releaseProgram = built.program;
 });
 
-test.after.always(() => removeDir(buildFolder));
+test.after.always(() => removeDir(buildDir));
 
 for (const shutdown of ['stopped', 'killed'] as const) {
   test.serial(`a rolling upgrade loses and repeats no write when the old nodes are ${shutdown}`, async (t) => {

@@ -1,4 +1,4 @@
-/** A Redis Cluster to move away from, and what its operator and its clients do meanwhile. */
+/** A Redis Cluster that serves as a migration source, with helpers for writes, resharding and failover. */
 import { Redis } from 'ioredis';
 import { slotOf } from '../../cluster/ring/slots.js';
 import { freePorts } from '../../scripts/harness/processes/ports.js';
@@ -6,13 +6,13 @@ import { waitUntil } from '../../scripts/harness/processes/wait.js';
 import { RedisProcess } from '../commands/redis-process.js';
 import { READY_MS } from './processes.js';
 
-/** The keys with one of these are in one slot. */
+/** Hash tags. All keys with the same tag share a slot. */
 export const TAGS = Array.from({ length: 12 }, (_, index) => `{tag ${index}}`);
 const OPTIONS = [
   ...['--cluster-enabled', 'yes', '--repl-diskless-sync-delay', '0', '--repl-backlog-size', '100mb'],
   ...['--cluster-allow-replica-migration', 'no', '--repl-ping-replica-period', '3600'],
 ];
-const FAILOVER_AGAIN_MS = 10_000;
+const FAILOVER_RETRY_MS = 10_000;
 const REDIRECTION = /^(MOVED|ASK) \d+ .*:(\d+)$/;
 
 interface SourceNode {
@@ -27,7 +27,7 @@ export class SourceCluster {
   #nodes: SourceNode[] = [];
   #passes = 0;
 
-  /** With two masters. */
+  /** Starts the cluster with two masters. */
   async start(): Promise<void> {
     const [first, second] = [await this.addMaster(), await this.addMaster()];
     await first.client.call('CLUSTER', 'ADDSLOTSRANGE', 0, 8000);
@@ -50,62 +50,62 @@ export class SourceCluster {
   async addReplica(master: SourceNode): Promise<SourceNode> {
     const node = await this.#add();
     await waitUntil(
-      'it is a replica',
+      'CLUSTER REPLICATE succeeds',
       READY_MS,
       async () => (await node.client.call('CLUSTER', 'REPLICATE', master.id)) === 'OK' || 'refused',
     );
-    await this.#untilSaid(node, ['INFO', 'replication'], /master_link_status:up/);
+    await this.#untilReply(node, ['INFO', 'replication'], /master_link_status:up/);
     // A master votes only for a node that it knows to be a replica.
     for (const voter of this.masters)
-      await this.#untilSaid(voter, ['CLUSTER', 'NODES'], new RegExp(`${node.id} \\S+ slave`));
+      await this.#untilReply(voter, ['CLUSTER', 'NODES'], new RegExp(`${node.id} \\S+ slave`));
     return node;
   }
 
-  /** Redis gives up a failover that has not ended after five seconds. So it is asked for again. */
-  async failOver(heir: SourceNode): Promise<void> {
-    // A master does not vote for a replica that knows an older epoch of its slots. The next election would be a minute later.
-    await waitUntil('all know the same epochs', READY_MS, async () => {
+  /** Promotes a replica. Retries, because Redis aborts a manual failover after five seconds. */
+  async failOver(replica: SourceNode): Promise<void> {
+    // Masters do not vote for a replica with a stale config epoch, and the next election would be a minute later.
+    await waitUntil('all nodes agree on the epochs', READY_MS, async () => {
       const views = await Promise.all(
         this.#nodes.map(async ({ client }) => epochsIn(String(await client.call('CLUSTER', 'NODES')))),
       );
       return new Set(views).size === 1 || views.join(' and ');
     });
-    let askedMs = Number.NEGATIVE_INFINITY;
+    let requestedMs = Number.NEGATIVE_INFINITY;
     await waitUntil('the replica has taken over', READY_MS, async () => {
-      const role = String(await heir.client.call('ROLE'));
+      const role = String(await replica.client.call('ROLE'));
       if (role.startsWith('master')) return true;
-      if (performance.now() - askedMs < FAILOVER_AGAIN_MS) return role;
-      askedMs = performance.now();
-      return String(await heir.client.call('CLUSTER', 'FAILOVER'));
+      if (performance.now() - requestedMs < FAILOVER_RETRY_MS) return role;
+      requestedMs = performance.now();
+      return String(await replica.client.call('CLUSTER', 'FAILOVER'));
     });
-    await this.#untilMaster(heir);
+    await this.#untilMaster(replica);
   }
 
-  /** Kills a master whose replica has all. */
-  async replace(master: SourceNode, heir: SourceNode): Promise<void> {
+  /** Waits for the replica to catch up, kills its master, and promotes it. */
+  async replace(master: SourceNode, replica: SourceNode): Promise<void> {
     const [offset] = /master_repl_offset:\d+/.exec(await master.client.info('replication')) ?? [''];
-    await this.#untilSaid(heir, ['INFO', 'replication'], new RegExp(offset));
+    await this.#untilReply(replica, ['INFO', 'replication'], new RegExp(offset));
     master.client.disconnect();
     await master.redis.stop();
     this.#nodes = this.#nodes.filter((node) => node !== master);
-    await heir.client.call('CLUSTER', 'FAILOVER', 'TAKEOVER');
-    await this.#untilMaster(heir);
+    await replica.client.call('CLUSTER', 'FAILOVER', 'TAKEOVER');
+    await this.#untilMaster(replica);
   }
 
-  async #untilMaster(heir: SourceNode): Promise<void> {
-    await this.#untilSaid(heir, ['ROLE'], /^master/);
+  async #untilMaster(replica: SourceNode): Promise<void> {
+    await this.#untilReply(replica, ['ROLE'], /^master/);
     await this.#untilAgreed();
     const roles = await Promise.all(this.#nodes.map(({ client }) => client.call('ROLE')));
     this.masters = this.#nodes.filter((_, at) => String(roles[at]).startsWith('master'));
   }
 
-  /** Clients write before each key goes. */
+  /** Migrates the slots of `tags`, with client writes between the batches of keys. */
   async moveSlots(tags: readonly string[], to: SourceNode): Promise<void> {
     for (const tag of tags) if ((await this.#ownerOf(tag)) !== to) await (await this.beginMove(tag, to))();
     await this.#untilAgreed();
   }
 
-  /** Resolves to what moves the keys, and ends the move. */
+  /** Starts a slot migration. Returns a function that moves the keys and completes it. */
   async beginMove(tag: string, wanted?: SourceNode): Promise<() => Promise<void>> {
     const slot = slotOf(Buffer.from(tag));
     const from = await this.#ownerOf(tag);
@@ -124,7 +124,7 @@ export class SourceCluster {
     };
   }
 
-  /** Nearly all of it counts twice if it is repeated. */
+  /** Writes with mostly non-idempotent commands, so that a replayed command shows in the data. */
   async write(tags: readonly string[] = TAGS): Promise<void> {
     const pass = `${++this.#passes}`;
     for (const tag of tags) {
@@ -136,7 +136,7 @@ export class SourceCluster {
     }
   }
 
-  /** The first key that another server has otherwise. */
+  /** Describes the first key that differs on `other`, or returns undefined if none does. */
   async differenceTo(other: Redis): Promise<string | undefined> {
     const holders = new Map<string, Redis>();
     for (const { client } of this.masters) for (const key of await client.keys('*')) holders.set(key, client);
@@ -153,14 +153,14 @@ export class SourceCluster {
     let [{ client }] = this.masters;
     for (let isAsking = false; ; ) {
       if (isAsking) await client.asking();
-      const fault = await client.call(name, ...words).then(
+      const failure = await client.call(name, ...words).then(
         () => undefined,
         (error: Error) => error,
       );
-      if (fault === undefined) return;
-      const [, word, port] = REDIRECTION.exec(fault.message) ?? [];
+      if (failure === undefined) return;
+      const [, word, port] = REDIRECTION.exec(failure.message) ?? [];
       const next = this.#nodes.find(({ redis }) => redis.port === Number(port));
-      if (next === undefined) throw fault;
+      if (next === undefined) throw failure;
       [client, isAsking] = [next.client, word === 'ASK'];
     }
   }
@@ -185,18 +185,18 @@ export class SourceCluster {
 
   async #untilAgreed(): Promise<void> {
     for (const node of this.#nodes) {
-      await this.#untilSaid(node, ['CLUSTER', 'INFO'], /cluster_state:ok/);
-      for (const { id } of this.#nodes) await this.#untilSaid(node, ['CLUSTER', 'NODES'], new RegExp(`^${id}`, 'm'));
+      await this.#untilReply(node, ['CLUSTER', 'INFO'], /cluster_state:ok/);
+      for (const { id } of this.#nodes) await this.#untilReply(node, ['CLUSTER', 'NODES'], new RegExp(`^${id}`, 'm'));
     }
-    await waitUntil('all name the same masters', READY_MS, async () => {
+    await waitUntil('all nodes agree on the slot owners', READY_MS, async () => {
       const views = await Promise.all(this.#nodes.map(({ client }) => client.cluster('SLOTS')));
       const texts = new Set(views.map((view) => view.map(([first, last, [, port]]) => [first, last, port]).join()));
       return texts.size === 1 || [...texts].join(' and ');
     });
   }
 
-  #untilSaid({ client }: SourceNode, [name, ...words]: readonly string[], wanted: RegExp): Promise<void> {
-    return waitUntil(`${name} says ${wanted}`, READY_MS, async () => {
+  #untilReply({ client }: SourceNode, [name, ...words]: readonly string[], wanted: RegExp): Promise<void> {
+    return waitUntil(`the reply to ${name} matches ${wanted}`, READY_MS, async () => {
       const reply = String(await client.call(name, ...words));
       return wanted.test(reply) || reply;
     });

@@ -9,17 +9,17 @@ import type { ClusterStatus } from '../../server/monitoring/status/status-fields
 import { longTest } from '../long-test.js';
 import { READY_MS, runProgram, TestCluster } from './processes.js';
 
-const CALM = /^all is well\ncluster as .* sees it: 3 nodes, 256 partitions, 20 keys, nothing moves/;
+const HEALTHY = /^all is well\ncluster as .* sees it: 3 nodes, 256 partitions, 20 keys, nothing moves/;
 const STATUS = [...nodeFlags(), NODE_PROGRAM, 'status'];
 
-test.serial('status tells every node and its keys, for people and for machines', async (t) => {
+test.serial('cartwheel status reports all nodes and the key count, as text and as JSON', async (t) => {
   const cluster = await TestCluster.start();
   t.teardown(() => cluster.close());
   const [port = 0] = cluster.ports;
   for (let k = 0; k < 20; k++) await sendCommand(port, 'SET', `k${k}`, 'v');
   let status: ClusterStatus | undefined;
-  // A node may be too slow to answer the first time, where many processes share a core.
-  await waitUntil('all nodes are reached and answer', READY_MS, async () => {
+  // Retry, because a node may respond too slowly on a busy machine.
+  await waitUntil('all nodes are reachable and respond', READY_MS, async () => {
     const { code, output, errorOutput } = await runProgram(process.execPath, [...STATUS, '--port', port, '--json']);
     if (code !== 0) return errorOutput;
     status = JSON.parse(output) as ClusterStatus;
@@ -32,60 +32,63 @@ test.serial('status tells every node and its keys, for people and for machines',
     cluster.ports.toSorted((a, b) => a - b),
   );
   t.true(status?.nodes.every(({ state }) => state === 'member'));
-  await waitUntil('people are told the same', READY_MS, async () => {
+  await waitUntil('the text output reports a healthy cluster', READY_MS, async () => {
     const { code, output } = await runProgram(process.execPath, [...STATUS, '--port', port]);
-    return (code === 0 && CALM.test(output)) || output;
+    return (code === 0 && HEALTHY.test(output)) || output;
   });
 });
 
-test.serial('DYNAMO STATUS has the verdict of cartwheel status, and what each node sees', async (t) => {
+test.serial('DYNAMO STATUS reports the same problems as cartwheel status, plus the view of each node', async (t) => {
   const cluster = await TestCluster.start();
   t.teardown(() => cluster.close());
   const [port = 0] = cluster.ports;
   const dead = cluster.node(2);
   const deadId = await sendCommand(dead.port, 'CLUSTER', 'MYID');
   const report = async () => JSON.parse(String(await sendCommand(port, 'DYNAMO', 'STATUS'))) as StatusReport;
-  await waitUntil('all is well', READY_MS, async () => (await report()).faults.join() || true);
+  await waitUntil('the cluster is healthy', READY_MS, async () => (await report()).faults.join() || true);
   await dead.kill();
   await sendCommand(port, 'SET', 'missed', 'v');
-  let told = await report();
-  await waitUntil('both others miss it, and one keeps a hint', READY_MS, async () => {
-    told = await report();
-    const views = Object.values(told.views);
+  let latest = await report();
+  await waitUntil('both peers report the node unreachable, and one holds a hint', READY_MS, async () => {
+    latest = await report();
+    const views = Object.values(latest.views);
     const missing = views.filter(({ unreached }) => unreached.join() === deadId);
     return (missing.length === 2 && views.some(({ hints }) => hints[0]?.node === deadId)) || JSON.stringify(views);
   });
   const { output } = await runProgram(process.execPath, [...STATUS, '--port', port, '--json']);
-  t.deepEqual(told.faults, [`127.0.0.1:${dead.port} is down`]);
-  t.deepEqual(told.faults, (JSON.parse(output) as ClusterStatus).faults);
-  t.regex(told.remedies[0] ?? '', new RegExp(`CLUSTER FORGET ${deadId}`));
-  t.deepEqual([...new Set(told.ring.owners)].sort(), [0, 1, 2]);
-  t.is(told.ring.short.length, told.partitions);
+  t.deepEqual(latest.faults, [`127.0.0.1:${dead.port} is down`]);
+  t.deepEqual(latest.faults, (JSON.parse(output) as ClusterStatus).faults);
+  t.regex(latest.remedies[0] ?? '', new RegExp(`CLUSTER FORGET ${deadId}`));
+  t.deepEqual([...new Set(latest.ring.owners)].sort(), [0, 1, 2]);
+  t.is(latest.ring.short.length, latest.partitions);
 });
 
-longTest('a node that comes back catches up until it has what it missed, also what no hint was kept of', async (t) => {
-  const cluster = await TestCluster.start({ args: ['--hint-bytes-max', '1mb'] });
-  t.teardown(() => cluster.close());
-  const [port = 0] = cluster.ports;
-  await cluster.node(2).kill();
-  const client = new Redis({ port });
-  const keys = Array.from({ length: 8000 }, (_, k) => `k${k}`);
-  await Promise.all(keys.map((key) => client.set(key, 'v')));
-  t.notRegex(await client.info('healing'), /^hints_dropped_full:0\r?$/m);
-  await cluster.revive(2);
-  await waitUntil('it has caught up', READY_MS, async () => {
-    const { output } = await runProgram(process.execPath, [...STATUS, '--port', port, '--json']);
-    const { nodes } = JSON.parse(output) as ClusterStatus;
-    return nodes.every(({ reachable, catchesUp }) => reachable && catchesUp === false) || output;
-  });
-  for (const key of keys.filter((_, k) => k % 40 === 0)) {
-    const versions = (await client.call('DYNAMO', 'VERSIONS', key)) as unknown[];
-    t.is(versions[versions.indexOf('equal') + 1], 1, key);
-  }
-  client.disconnect();
-});
+longTest(
+  'a restarted node reports catching up until it has all missed writes, including those whose hints were dropped',
+  async (t) => {
+    const cluster = await TestCluster.start({ args: ['--hint-bytes-max', '1mb'] });
+    t.teardown(() => cluster.close());
+    const [port = 0] = cluster.ports;
+    await cluster.node(2).kill();
+    const client = new Redis({ port });
+    const keys = Array.from({ length: 8000 }, (_, k) => `k${k}`);
+    await Promise.all(keys.map((key) => client.set(key, 'v')));
+    t.notRegex(await client.info('healing'), /^hints_dropped_full:0\r?$/m);
+    await cluster.revive(2);
+    await waitUntil('the node has caught up', READY_MS, async () => {
+      const { output } = await runProgram(process.execPath, [...STATUS, '--port', port, '--json']);
+      const { nodes } = JSON.parse(output) as ClusterStatus;
+      return nodes.every(({ reachable, catchesUp }) => reachable && catchesUp === false) || output;
+    });
+    for (const key of keys.filter((_, k) => k % 40 === 0)) {
+      const versions = (await client.call('DYNAMO', 'VERSIONS', key)) as unknown[];
+      t.is(versions[versions.indexOf('equal') + 1], 1, key);
+    }
+    client.disconnect();
+  },
+);
 
-test.serial('status --watch shows a node that dies, and ends with 0 on Ctrl-C', async (t) => {
+test.serial('status --watch shows a node failure and exits with code 0 on Ctrl-C', async (t) => {
   const cluster = await TestCluster.start();
   t.teardown(() => cluster.close());
   const [port = 0] = cluster.ports;
@@ -97,21 +100,25 @@ test.serial('status --watch shows a node that dies, and ends with 0 on Ctrl-C', 
   });
   const ended = new Promise<number | null>((resolve) => child.on('close', (code) => resolve(code)));
   const screens = () => printed.split(/^(?=cluster as )/m);
-  const showsCalm = () => screens().some((screen) => screen.includes('3 nodes') && !screen.includes('DOWN'));
-  await waitUntil('it shows the cluster', READY_MS, () => showsCalm() || printed);
+  const showsHealthy = () => screens().some((screen) => screen.includes('3 nodes') && !screen.includes('DOWN'));
+  await waitUntil('the watch shows a healthy cluster', READY_MS, () => showsHealthy() || printed);
   await cluster.node(2).kill();
   const { length } = printed;
-  await waitUntil('the first line and the exit code say so', READY_MS, async () => {
+  await waitUntil('the first line and the exit code report the failure', READY_MS, async () => {
     const { code, output } = await runProgram(process.execPath, [...STATUS, '--port', port]);
     return (code === 2 && /^NOT WELL: 127\.0\.0\.1:\d+ is down\n/.test(output)) || `${code}: ${output}`;
   });
-  await waitUntil('it shows that one is gone', READY_MS, () => printed.slice(length).includes('DOWN') || printed);
-  t.false(printed.includes('\x1b'), 'it is no terminal');
+  await waitUntil(
+    'the watch shows the node as down',
+    READY_MS,
+    () => printed.slice(length).includes('DOWN') || printed,
+  );
+  t.false(printed.includes('\x1b'), 'no escape sequences without a terminal');
   child.kill('SIGINT');
   t.is(await ended, 0);
 });
 
-test.serial('status of a node that is not there says so, with exit code 1', async (t) => {
+test.serial('cartwheel status reports an unreachable node and exits with code 1', async (t) => {
   const cluster = await TestCluster.start({ nodeCount: 1 });
   const [port = 0] = cluster.ports;
   await cluster.close();

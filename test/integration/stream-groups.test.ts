@@ -1,23 +1,23 @@
-/** Consumers of one group at all nodes, while one of these dies with what it has not acknowledged. */
+/** A consumer group spread over all nodes, one of which dies while its consumers have pending entries. */
 
 import test from 'ava';
 import { Redis } from 'ioredis';
 import { waitUntil } from '../../scripts/harness/processes/wait.js';
 import { cluster } from './shared-cluster.js';
 
-const SEEN_MS = 120_000;
+const TIMEOUT_MS = 120_000;
 const STREAM = 'jobs';
 const ENTRIES_BEFORE = 60;
 const ENTRIES_AFTER = 150;
 const CONSUMERS = ['a', 'b', 'c', 'd'];
-/** These are at the node that dies. They acknowledge nothing. */
+/** Consumers on the node that is killed. They read entries but never acknowledge them. */
 const IDLE_CONSUMERS = ['x', 'y'];
-/** What others have not acknowledged for so long is taken over. */
+/** Minimum idle time before another consumer claims a pending entry. */
 const IDLE_MS = 1_000;
 
 type Entries = readonly (readonly [id: string, fields: readonly string[]])[];
 
-test('each entry of a group is acknowledged once while a node with some of its consumers dies', async (t) => {
+test('each stream entry is acknowledged exactly once when a node with pending consumers dies', async (t) => {
   const clients: Redis[] = [];
   t.teardown(() => {
     for (const client of clients) client.disconnect();
@@ -31,9 +31,9 @@ test('each entry of a group is acknowledged once while a node with some of its c
   const writer = connect(1);
   await writer.xgroup('CREATE', STREAM, 'group', '$', 'MKSTREAM');
 
-  /** How often each was acknowledged. */
+  /** Number of successful XACKs per entry ID. */
   const acknowledged = new Map<string, number>();
-  /** Nobody knows whether these were. */
+  /** IDs whose XACK failed with an unknown outcome. */
   const uncertain = new Set<string>();
   let isOver = false;
   const acknowledge = async (client: Redis, entries: Entries): Promise<void> => {
@@ -45,17 +45,28 @@ test('each entry of a group is acknowledged once while a node with some of its c
       acknowledged.set(id, (acknowledged.get(id) ?? 0) + count);
     }
   };
-  const work = async (own: string, index: number): Promise<void> => {
+  const work = async (consumer: string, index: number): Promise<void> => {
     const client = connect(1 + (index % 2));
     while (!isOver) {
       try {
-        const read = await client.xreadgroup('GROUP', 'group', own, 'COUNT', 5, 'BLOCK', 200, 'STREAMS', STREAM, '>');
+        const read = await client.xreadgroup(
+          'GROUP',
+          'group',
+          consumer,
+          'COUNT',
+          5,
+          'BLOCK',
+          200,
+          'STREAMS',
+          STREAM,
+          '>',
+        );
         const [, entries = []] = (read?.[0] ?? []) as unknown as [string, Entries?];
         await acknowledge(client, entries);
-        const [, idle] = (await client.xautoclaim(STREAM, 'group', own, IDLE_MS, '0')) as [string, Entries];
+        const [, idle] = (await client.xautoclaim(STREAM, 'group', consumer, IDLE_MS, '0')) as [string, Entries];
         await acknowledge(client, idle);
       } catch {
-        // The others take over what it has not acknowledged.
+        // Other consumers will claim this consumer's pending entries.
         if (client.status === 'end') return;
       }
     }
@@ -71,16 +82,16 @@ test('each entry of a group is acknowledged once while a node with some of its c
     }
   };
   await add(ENTRIES_BEFORE);
-  for (const own of IDLE_CONSUMERS) {
-    const read = await connect(0).xreadgroup('GROUP', 'group', own, 'COUNT', 20, 'STREAMS', STREAM, '>');
+  for (const consumer of IDLE_CONSUMERS) {
+    const read = await connect(0).xreadgroup('GROUP', 'group', consumer, 'COUNT', 20, 'STREAMS', STREAM, '>');
     const [, entries = []] = (read?.[0] ?? []) as unknown as [string, Entries?];
     t.is(entries.length, 20);
   }
   const workers = CONSUMERS.map(work);
-  const further = add(ENTRIES_AFTER);
+  const adding = add(ENTRIES_AFTER);
   cluster.node(0).signal('SIGKILL');
-  await further;
-  await waitUntil('all is acknowledged', SEEN_MS, async () => {
+  await adding;
+  await waitUntil('all entries are acknowledged', TIMEOUT_MS, async () => {
     const missing = added.filter((id) => !acknowledged.has(id) && !uncertain.has(id));
     const [pending] = (await writer.xpending(STREAM, 'group')) as [number];
     return (missing.length === 0 && pending === 0) || `${missing.length} are missing, and ${pending} pending`;

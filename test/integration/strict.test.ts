@@ -9,9 +9,9 @@ import { READY_MS, TestCluster } from './processes.js';
 
 const LONG_MS = 600_000;
 const RETRY_MS = 20;
-const TURNS = 8;
+const ROUNDS = 8;
 const STRICT = ['--keyspace', 'mutex: strict=yes'];
-/** As Redisson has them: a hash with the holder and how often it has the lock. */
+/** Redisson's lock scripts. The lock is a hash that maps the holder to its reentry count. */
 const REDISSON_LOCK = `if redis.call('exists', KEYS[1]) == 0 or redis.call('hexists', KEYS[1], ARGV[2]) == 1 then
   redis.call('hincrby', KEYS[1], ARGV[2], 1) redis.call('pexpire', KEYS[1], ARGV[1]) return nil end return redis.call('pttl', KEYS[1])`;
 const REDISSON_UNLOCK = `if redis.call('hincrby', KEYS[1], ARGV[1], -1) == 0 then
@@ -26,7 +26,7 @@ function open(t: ExecutionContext, index: number): Redis {
   return client;
 }
 
-async function untilAll(state: string): Promise<void> {
+async function untilStrictState(state: string): Promise<void> {
   for (const port of cluster.ports) {
     await waitUntil(`strict keys are ${state}`, READY_MS, async () => {
       const fields = await infoFields(port, 'dynamo');
@@ -36,13 +36,13 @@ async function untilAll(state: string): Promise<void> {
   }
 }
 
-test.serial('a keyspace of a running cluster turns strict with one restart, and keeps its keys', async (t) => {
+test.serial('restarting one node makes a keyspace strict across the cluster and keeps its keys', async (t) => {
   t.timeout(LONG_MS);
   const client = open(t, 0);
   await client.set('mutex:string', 'before');
   await client.rpush('mutex:list', ...Array.from({ length: 2_000 }, (_, at) => at));
   await cluster.restart(2, STRICT);
-  await untilAll('on');
+  await untilStrictState('on');
   t.deepEqual(
     [await client.get('mutex:string'), await client.rpop('mutex:list'), await client.llen('mutex:list')],
     ['before', '1999', 1999],
@@ -55,7 +55,7 @@ test.serial('a keyspace of a running cluster turns strict with one restart, and 
   ]);
 });
 
-test.serial('what can not be strict is refused, with the reason', async (t) => {
+test.serial('operations that strict mode does not support are rejected with a reason', async (t) => {
   const client = open(t, 0);
   const both = { message: /strict keys and others can not be in one transaction.*nothing was written$/ };
   await t.throwsAsync(client.multi().set('mutex:a', 1).set('other', 1).exec(), both);
@@ -68,7 +68,7 @@ test.serial('what can not be strict is refused, with the reason', async (t) => {
   await t.throwsAsync(client.call('DYNAMO', 'FENCE', 'mutex:list', 'me'), { message: /^WRONGTYPE/ });
 });
 
-test.serial('each holder of a lock gets a higher number, and nobody else gets one', async (t) => {
+test.serial('DYNAMO FENCE returns increasing fencing tokens, and only to the lock holder', async (t) => {
   const clients = [0, 1, 2].map((index) => open(t, index));
   let last = 0;
   for (const [at, client] of [...clients, ...clients].entries()) {
@@ -82,10 +82,10 @@ test.serial('each holder of a lock gets a higher number, and nobody else gets on
   }
 });
 
-test.serial('a pop waits for a push through another node', async (t) => {
+test.serial('BLPOP on strict keys is woken by a push through another node', async (t) => {
   const popping = open(t, 0).blpop('mutex:none', 'mutex:queue', 0);
   await waitUntil(
-    'it waits',
+    'the client is blocked',
     READY_MS,
     async () => (await infoFields(cluster.node(0).port, 'clients')).get('blocked_clients') === '1' || 'not yet',
   );
@@ -93,12 +93,12 @@ test.serial('a pop waits for a push through another node', async (t) => {
   t.deepEqual(await popping, ['mutex:queue', 'job']);
 });
 
-type UnderLock = (client: Redis, who: string, run: () => Promise<void>) => Promise<void>;
+type UnderLock = (client: Redis, holder: string, run: () => Promise<void>) => Promise<void>;
 
 const LOCKS: Readonly<Record<string, UnderLock>> = {
-  Redlock: (client, _who, run) =>
+  Redlock: (client, _holder, run) =>
     new Redlock([client], { retryCount: -1, retryDelay: RETRY_MS }).using(['mutex:redlock'], LONG_MS, run),
-  async 'redis-semaphore'(client, _who, run) {
+  async 'redis-semaphore'(client, _holder, run) {
     const mutex = new Mutex(client, 'semaphore', {
       lockTimeout: LONG_MS,
       acquireTimeout: LONG_MS,
@@ -108,21 +108,21 @@ const LOCKS: Readonly<Record<string, UnderLock>> = {
     await run();
     await mutex.release();
   },
-  async "Redisson's pattern"(client, who, run) {
+  async "Redisson's pattern"(client, holder, run) {
     const isMine = async () =>
-      (await client.eval(REDISSON_LOCK, 1, 'mutex:redisson', LONG_MS, who)) === null || 'taken';
+      (await client.eval(REDISSON_LOCK, 1, 'mutex:redisson', LONG_MS, holder)) === null || 'taken';
     await waitUntil('the lock is free', READY_MS, isMine, RETRY_MS);
     await run();
-    await client.eval(REDISSON_UNLOCK, 2, 'mutex:redisson', 'redisson_lock__channel:{mutex:redisson}', who);
+    await client.eval(REDISSON_UNLOCK, 2, 'mutex:redisson', 'redisson_lock__channel:{mutex:redisson}', holder);
   },
 };
 
 for (const [name, underLock] of Object.entries(LOCKS)) {
-  test.serial(`${name}: one holder at a time`, async (t) => {
+  test.serial(`${name} provides mutual exclusion on strict keys`, async (t) => {
     t.timeout(LONG_MS);
     const sum = `mutex:sum of ${name}`;
     const add = async (client: Redis, at: number): Promise<void> => {
-      for (let turn = 0; turn < TURNS; turn++) {
+      for (let round = 0; round < ROUNDS; round++) {
         await underLock(
           client,
           `client ${at}`,
@@ -131,39 +131,42 @@ for (const [name, underLock] of Object.entries(LOCKS)) {
       }
     };
     await Promise.all([0, 1, 2, 0].map((index) => open(t, index)).map(add));
-    t.is(await open(t, 1).get(sum), `${4 * TURNS}`);
+    t.is(await open(t, 1).get(sum), `${4 * ROUNDS}`);
   });
 }
 
-test.serial('one node of three may die; without a majority nothing is done, and nothing was lost', async (t) => {
-  t.timeout(LONG_MS);
-  const client = open(t, 0);
-  const keys = Array.from({ length: 20 }, (_, at) => `mutex:count ${at}`);
-  await cluster.node(1).kill();
-  for (const key of keys) t.is(await client.incr(key), 1);
-  await cluster.node(2).kill();
-  await cluster.node(0).kill();
-  void cluster.node(0).launch();
-  await cluster.node(0).ready(0, READY_MS);
-  const down = { message: /^CLUSTERDOWN / };
-  for (const ask of [() => client.get(keys[0]), () => client.incr(keys[0]), () => client.flushall()])
-    await t.throwsAsync(ask, down);
-  const isTold = async () =>
-    /strict keys that have no majority/.test(`${await client.call('DYNAMO', 'STATUS')}`) || 'not yet';
-  await waitUntil('the status says so', READY_MS, isTold);
-  void cluster.node(2).launch();
-  await cluster.revive(1);
-  await untilAll('on');
-  t.deepEqual(
-    await open(t, 1).mget(keys),
-    keys.map(() => '1'),
-  );
-});
+test.serial(
+  'strict keys tolerate one failed node of three, reject commands without a majority, and lose nothing',
+  async (t) => {
+    t.timeout(LONG_MS);
+    const client = open(t, 0);
+    const keys = Array.from({ length: 20 }, (_, at) => `mutex:count ${at}`);
+    await cluster.node(1).kill();
+    for (const key of keys) t.is(await client.incr(key), 1);
+    await cluster.node(2).kill();
+    await cluster.node(0).kill();
+    void cluster.node(0).launch();
+    await cluster.node(0).ready(0, READY_MS);
+    const down = { message: /^CLUSTERDOWN / };
+    for (const send of [() => client.get(keys[0]), () => client.incr(keys[0]), () => client.flushall()])
+      await t.throwsAsync(send, down);
+    const isReported = async () =>
+      /strict keys that have no majority/.test(`${await client.call('DYNAMO', 'STATUS')}`) || 'not yet';
+    await waitUntil('the status reports the missing majority', READY_MS, isReported);
+    void cluster.node(2).launch();
+    await cluster.revive(1);
+    await untilStrictState('on');
+    t.deepEqual(
+      await open(t, 1).mget(keys),
+      keys.map(() => '1'),
+    );
+  },
+);
 
-test.serial('a keyspace is available again when the line is gone from the configuration', async (t) => {
+test.serial('a keyspace leaves strict mode after a restart with strict=no', async (t) => {
   t.timeout(LONG_MS);
   await cluster.restart(2, ['--keyspace', 'mutex: strict=no']);
-  await untilAll('off');
+  await untilStrictState('off');
   t.deepEqual(await open(t, 0).multi().get('mutex:string').set('other', 1).exec(), [
     [null, 'before'],
     [null, 'OK'],

@@ -1,4 +1,4 @@
-/** One connection over TLS as a test sees it: what becomes of its handshake and of a PING. */
+/** A minimal TLS client for testing handshakes. */
 import { type ConnectionOptions, connect, type TLSSocket } from 'node:tls';
 import { within } from '../../scripts/harness/processes/wait.js';
 
@@ -20,7 +20,7 @@ export class TlsClient {
     socket.on('close', () => this.#wake());
   }
 
-  /** Connects. Rejects where the handshake fails. */
+  /** Rejects if the handshake fails. */
   static open(port: number, options: ConnectionOptions): Promise<TlsClient> {
     return new Promise((resolve, reject) => {
       const socket = connect({ host: HOST, port, ...options }, () => {
@@ -32,7 +32,10 @@ export class TlsClient {
     });
   }
 
-  /** Sends PING; gives the reply, or 'closed'. With TLSv1.3 a client hears only then that it was refused. */
+  /**
+   * Sends PING and returns the reply, or 'closed'. With TLS 1.3, this is when a client learns that its certificate was
+   * rejected.
+   */
   async ping(): Promise<string> {
     this.#received = '';
     const ended = new Promise<string>((resolve) => {
@@ -48,12 +51,12 @@ export class TlsClient {
     return reply;
   }
 
-  /** Sends a command to which there is no answer. */
+  /** Sends a command without waiting for a reply. */
   send(command: string): void {
     this.#socket.write(`${command}\r\n`);
   }
 
-  /** SHA-256 of the certificate that the node has shown. */
+  /** SHA-256 fingerprint of the node's certificate. */
   get fingerprint(): string {
     return this.#socket.getPeerCertificate().fingerprint256;
   }
@@ -63,8 +66,8 @@ export class TlsClient {
   }
 }
 
-/** What a client comes to: the reply to its PING, 'closed', or the code of the error that ended its handshake. */
-export async function outcome(port: number, options: ConnectionOptions): Promise<string> {
+/** Connects and sends PING. Returns the reply, 'closed', or the error code of a failed handshake. */
+export async function tryPing(port: number, options: ConnectionOptions): Promise<string> {
   try {
     const client = await TlsClient.open(port, options);
     const reply = await client.ping();

@@ -1,4 +1,4 @@
-/** Certificates change under a node that runs; what is wrong with them is told before it starts. */
+/** Tests certificate reloading on a running node, and TLS configuration errors at startup. */
 import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'ava';
@@ -6,22 +6,22 @@ import { NODE_PROGRAM } from '../../scripts/harness/processes/node-start.js';
 import { freePorts } from '../../scripts/harness/processes/ports.js';
 import { infoField, sendCommand } from '../../scripts/harness/processes/send-command.js';
 import { waitUntil } from '../../scripts/harness/processes/wait.js';
-import { replaceFiles, shown, TestAuthority, tlsArgs } from './certificates.js';
+import { clientTlsOptions, replaceFiles, TestAuthority, tlsArgs } from './certificates.js';
 import { logLines } from './log-lines.js';
-import { runProgram, TestCluster, temporaryFolder } from './processes.js';
-import { outcome, TlsClient } from './tls-client.js';
+import { runProgram, TestCluster, temporaryDir } from './processes.js';
+import { TlsClient, tryPing } from './tls-client.js';
 
-const NOTICED_MS = 120_000;
+const TIMEOUT_MS = 120_000;
 
 test.serial(
-  'new connections get the certificate that took the place of the old one, and old connections live on',
+  'after a certificate reload, new connections use the new certificate and existing ones stay open',
   async (t) => {
     const authority = await TestAuthority.make();
     t.teardown(() => authority.close());
     const node = await authority.issue('node');
     const second = await authority.issue('second');
     const third = await authority.issue('third', { days: 400 });
-    const options = shown(authority, await authority.issue('client'));
+    const options = clientTlsOptions(authority, await authority.issue('client'));
     const [tlsPort = 0] = await freePorts(1);
     const cluster = await TestCluster.start({ nodeCount: 1, args: tlsArgs(tlsPort, authority, node) });
     t.teardown(() => cluster.close());
@@ -36,23 +36,27 @@ test.serial(
     t.teardown(() => early.close());
     const first = early.fingerprint;
 
-    // By the files themselves.
+    // Reload triggered by a file change.
     replaceFiles(second, node);
-    await waitUntil('the new files count', NOTICED_MS, async () => (await certificateNow()) !== first || 'not yet');
+    await waitUntil(
+      'the new certificate is in use',
+      TIMEOUT_MS,
+      async () => (await certificateNow()) !== first || 'not yet',
+    );
     t.is(await early.ping(), '+PONG');
     const next = await certificateNow();
 
-    // A broken file changes nothing, and the log says so.
+    // An invalid file is logged and ignored.
     writeFileSync(node.cert, 'no certificate');
     const reason = `can't use tls-cert-file '${node.cert}': it holds no certificate`;
     const complaint = () =>
       logLines(cluster.node(0).start.logPath).find((line) => String(line.reason).startsWith(reason));
-    await waitUntil('the broken file is noticed', NOTICED_MS, () => complaint() !== undefined || 'not yet');
+    await waitUntil('the broken file is noticed', TIMEOUT_MS, () => complaint() !== undefined || 'not yet');
     t.is(complaint()?.level, 50);
     t.true(Number(await infoField(port, 'tls', 'tls_reloads_failed')) > 0);
     t.is(await certificateNow(), next);
 
-    // By CONFIG SET: the certificate and its key together; a bad pair is refused in Redis's words.
+    // Reload by CONFIG SET. Certificate and key must be set together; a mismatched pair gets Redis's error text.
     await t.throwsAsync(sendCommand(port, 'CONFIG', 'SET', 'tls-cert-file', third.cert), {
       message:
         /^ERR CONFIG SET failed \(possibly related to argument 'tls-cert-file'\) - Unable to update TLS configuration\. Check server logs\.$/,
@@ -67,25 +71,25 @@ test.serial(
     t.not(await certificateNow(), next);
     t.is(await infoField(port, 'tls', 'tls_certificate_days_left'), '399');
 
-    // By a signal, which the process survives.
+    // Reload by SIGHUP, which must not kill the process.
     const reloads = Number(await infoField(port, 'tls', 'tls_reloads'));
     cluster.node(0).signal('SIGHUP');
     await waitUntil(
-      'the signal is followed',
-      NOTICED_MS,
+      'SIGHUP triggers a reload',
+      TIMEOUT_MS,
       async () => Number(await infoField(port, 'tls', 'tls_reloads')) > reloads || 'not yet',
     );
     t.is(await early.ping(), '+PONG');
   },
 );
 
-test.serial('what is wrong with TLS is told at the start, by option and file, with exit code 1', async (t) => {
+test.serial('TLS configuration errors at startup name the option and file, with exit code 1', async (t) => {
   const authority = await TestAuthority.make();
   t.teardown(() => authority.close());
   const node = await authority.issue('node');
   const other = await authority.issue('other');
   const locked = await authority.issue('locked', { passphrase: 'not told' });
-  const dir = temporaryFolder();
+  const dir = temporaryDir();
   t.teardown(() => rmSync(dir, { recursive: true, force: true }));
   const [tlsPort = 0] = await freePorts(1);
   const start = (...args: readonly string[]) =>
@@ -123,18 +127,18 @@ test.serial('what is wrong with TLS is told at the start, by option and file, wi
   }
 });
 
-test.serial('a node without a plaintext port serves clients over TLS only, with a folder of authorities', async (t) => {
+test.serial('a node without a plaintext port serves only TLS clients, using tls-ca-cert-dir', async (t) => {
   const authority = await TestAuthority.make();
   t.teardown(() => authority.close());
   const { cert, key } = await authority.issue('node');
-  const options = shown(authority, await authority.issue('client'));
+  const options = clientTlsOptions(authority, await authority.issue('client'));
   const [tlsPort = 0] = await freePorts(1);
-  const dir = temporaryFolder();
+  const dir = temporaryDir();
   t.teardown(() => rmSync(dir, { recursive: true, force: true }));
-  const files = ['--tls-cert-file', cert, '--tls-key-file', key, '--tls-ca-cert-dir', authority.folder];
+  const files = ['--tls-cert-file', cert, '--tls-key-file', key, '--tls-ca-cert-dir', authority.dir];
   const node = runProgram('node', [NODE_PROGRAM, '--port', 0, '--tls-port', tlsPort, '--dir', dir, ...files]);
-  await waitUntil('it serves', NOTICED_MS, async () => {
-    const reply = await outcome(tlsPort, options);
+  await waitUntil('the node responds', TIMEOUT_MS, async () => {
+    const reply = await tryPing(tlsPort, options);
     return reply === '+PONG' || reply;
   });
   await t.throwsAsync(sendCommand(tlsPort, 'PING'));

@@ -1,4 +1,4 @@
-/** Clients come over TLS: stock ones are served, and who has no good certificate is not. */
+/** Tests client TLS: stock clients work, and clients without a valid certificate are rejected. */
 import { readFileSync } from 'node:fs';
 import anyTest, { type TestFn } from 'ava';
 import { Cluster, Redis } from 'ioredis';
@@ -6,9 +6,9 @@ import { NODE_PROGRAM } from '../../scripts/harness/processes/node-start.js';
 import { freePorts } from '../../scripts/harness/processes/ports.js';
 import { infoField, sendCommand } from '../../scripts/harness/processes/send-command.js';
 import { waitUntil } from '../../scripts/harness/processes/wait.js';
-import { type CertificateFiles, shown, TestAuthority, tlsArgs } from './certificates.js';
+import { type CertificateFiles, clientTlsOptions, TestAuthority, tlsArgs } from './certificates.js';
 import { runProgram, TestCluster } from './processes.js';
-import { outcome } from './tls-client.js';
+import { tryPing } from './tls-client.js';
 
 const PASSPHRASE = 'the passphrase of this test';
 const LOGGED_MS = 60_000;
@@ -40,30 +40,30 @@ test.after.always(async (t) => {
   t.context.authority?.close();
 });
 
-/** The words that make redis-cli show `files`. */
-function cliWords({ authority, client }: Context, port: number): (string | number)[] {
+/** Returns the redis-cli arguments for connecting with the client certificate. */
+function cliArgs({ authority, client }: Context, port: number): (string | number)[] {
   return ['-p', port, '--tls', '--cacert', authority.ca, '--cert', client.cert, '--key', client.key];
 }
 
 test('redis-cli reads through one node what it wrote through another, over TLS and without', async (t) => {
   const [first = 0, second = 0] = t.context.tlsPorts;
-  t.is((await runProgram('redis-cli', [...cliWords(t.context, first), 'SET', 'cli', 'milk'])).output, 'OK\n');
-  t.is((await runProgram('redis-cli', [...cliWords(t.context, second), 'GET', 'cli'])).output, 'milk\n');
+  t.is((await runProgram('redis-cli', [...cliArgs(t.context, first), 'SET', 'cli', 'milk'])).output, 'OK\n');
+  t.is((await runProgram('redis-cli', [...cliArgs(t.context, second), 'GET', 'cli'])).output, 'milk\n');
   t.is(await sendCommand(t.context.cluster.ports[2] ?? 0, 'GET', 'cli'), 'milk');
 });
 
-test('each client is told the ports that speak what it speaks', async (t) => {
+test('CLUSTER commands report TLS ports to TLS clients and plaintext ports to others', async (t) => {
   const { cluster, tlsPorts } = t.context;
   const [port = 0] = tlsPorts;
-  const over = async (...words: string[]) =>
-    (await runProgram('redis-cli', [...cliWords(t.context, port), ...words])).output;
-  await waitUntil('the nodes have told their ports', LOGGED_MS, async () => {
-    const members = await over('INFO', 'members');
+  const overTls = async (...words: string[]) =>
+    (await runProgram('redis-cli', [...cliArgs(t.context, port), ...words])).output;
+  await waitUntil('all TLS ports have been announced', LOGGED_MS, async () => {
+    const members = await overTls('INFO', 'members');
     return tlsPorts.every((known) => members.includes(`tls_port=${known}`)) || members;
   });
-  const slots = await over('CLUSTER', 'SLOTS');
-  const nodes = await over('CLUSTER', 'NODES');
-  const shards = (await over('CLUSTER', 'SHARDS')).split('\n');
+  const slots = await overTls('CLUSTER', 'SLOTS');
+  const nodes = await overTls('CLUSTER', 'NODES');
+  const shards = (await overTls('CLUSTER', 'SHARDS')).split('\n');
   const plainSlots = JSON.stringify(await sendCommand(cluster.ports[0] ?? 0, 'CLUSTER', 'SLOTS'));
   for (const [index, tlsPort] of tlsPorts.entries()) {
     const plain = cluster.ports[index] ?? 0;
@@ -77,15 +77,15 @@ test('each client is told the ports that speak what it speaks', async (t) => {
 
 test('ioredis and its Cluster work over TLS', async (t) => {
   const { authority, client, tlsPorts } = t.context;
-  const tls = shown(authority, client);
+  const tls = clientTlsOptions(authority, client);
   const [port = 0] = tlsPorts;
   const redis = new Redis({ port, host: '127.0.0.1', tls });
   t.teardown(() => redis.disconnect());
   t.is(await redis.set('ioredis', 'bread'), 'OK');
   t.is(await redis.get('ioredis'), 'bread');
-  const whole = 'x'.repeat(1_000_000);
-  t.is(await redis.set('large', whole), 'OK');
-  t.is(await redis.get('large'), whole);
+  const largeValue = 'x'.repeat(1_000_000);
+  t.is(await redis.set('large', largeValue), 'OK');
+  t.is(await redis.get('large'), largeValue);
   const all = new Cluster([{ port, host: '127.0.0.1' }], { redisOptions: { tls } });
   t.teardown(() => all.disconnect());
   const keys = Array.from({ length: 200 }, (_, index) => `cluster:${index}`);
@@ -100,23 +100,23 @@ test('ioredis and its Cluster work over TLS', async (t) => {
   );
 });
 
-test('who has no certificate, one of another authority, an expired one or an old TLS is refused, counted and logged', async (t) => {
+test('clients with a missing, untrusted or expired certificate or an old TLS version are rejected, counted and logged', async (t) => {
   const { authority, cluster, tlsPorts } = t.context;
   const [port = 0] = tlsPorts;
   const [plainPort = 0] = cluster.ports;
-  const strange = await TestAuthority.make();
-  t.teardown(() => strange.close());
-  const { ca } = shown(authority);
-  const stranger = { ...shown(strange, await strange.issue('stranger')), ca };
-  const expired = shown(authority, await authority.issue('expired', { days: -1 }));
+  const foreignCa = await TestAuthority.make();
+  t.teardown(() => foreignCa.close());
+  const { ca } = clientTlsOptions(authority);
+  const untrusted = { ...clientTlsOptions(foreignCa, await foreignCa.issue('stranger')), ca };
+  const expired = clientTlsOptions(authority, await authority.issue('expired', { days: -1 }));
   const old = { minVersion: 'TLSv1', maxVersion: 'TLSv1.1', ciphers: 'DEFAULT@SECLEVEL=0' } as const;
   const before = Number(await infoField(plainPort, 'tls', 'tls_handshakes_failed'));
 
-  t.is(await outcome(port, shown(authority, t.context.client)), '+PONG');
-  t.not(await outcome(port, { ca }), '+PONG');
-  t.not(await outcome(port, stranger), '+PONG');
-  t.not(await outcome(port, expired), '+PONG');
-  t.regex(await outcome(port, { ...shown(authority, t.context.client), ...old }), /PROTOCOL|ECONNRESET/);
+  t.is(await tryPing(port, clientTlsOptions(authority, t.context.client)), '+PONG');
+  t.not(await tryPing(port, { ca }), '+PONG');
+  t.not(await tryPing(port, untrusted), '+PONG');
+  t.not(await tryPing(port, expired), '+PONG');
+  t.regex(await tryPing(port, { ...clientTlsOptions(authority, t.context.client), ...old }), /PROTOCOL|ECONNRESET/);
   await t.throwsAsync(sendCommand(port, 'PING'), undefined, 'without TLS');
 
   const log = cluster.node(0).start.logPath;
@@ -133,43 +133,43 @@ test('who has no certificate, one of another authority, an expired one or an old
       () => readFileSync(log, 'utf8').includes(reason) || 'not yet',
     );
   }
-  await waitUntil('all of them are counted', LOGGED_MS, async () => {
+  await waitUntil('all failed handshakes are counted', LOGGED_MS, async () => {
     const failed = Number(await infoField(plainPort, 'tls', 'tls_handshakes_failed'));
-    return failed >= before + 5 || `${failed - before} are`;
+    return failed >= before + 5 || `${failed - before} counted`;
   });
   t.is(await sendCommand(plainPort, 'PING'), 'PONG');
 });
 
-test('a node that asks for no certificate serves who has none; one that leaves it open, all but bad ones', async (t) => {
+test('tls-auth-clients optional rejects only invalid certificates, and tls-auth-clients no accepts any client', async (t) => {
   const { authority, cluster, tlsPorts } = t.context;
   const port = tlsPorts[1] ?? 0;
   const plainPort = cluster.ports[1] ?? 0;
-  const { ca } = shown(authority);
-  const expired = shown(authority, await authority.issue('ended', { days: -1 }));
+  const { ca } = clientTlsOptions(authority);
+  const expired = clientTlsOptions(authority, await authority.issue('ended', { days: -1 }));
   t.is(await sendCommand(plainPort, 'CONFIG', 'SET', 'tls-auth-clients', 'optional'), 'OK');
-  t.is(await outcome(port, { ca }), '+PONG');
-  t.not(await outcome(port, expired), '+PONG');
+  t.is(await tryPing(port, { ca }), '+PONG');
+  t.not(await tryPing(port, expired), '+PONG');
   t.is(await sendCommand(plainPort, 'CONFIG', 'SET', 'tls-auth-clients', 'no'), 'OK');
-  t.is(await outcome(port, { ca }), '+PONG');
-  t.is(await outcome(port, expired), '+PONG');
+  t.is(await tryPing(port, { ca }), '+PONG');
+  t.is(await tryPing(port, expired), '+PONG');
   t.is(await sendCommand(plainPort, 'CONFIG', 'SET', 'tls-auth-clients', 'yes'), 'OK');
-  t.not(await outcome(port, { ca }), '+PONG');
+  t.not(await tryPing(port, { ca }), '+PONG');
 });
 
-test('cartwheel status asks all nodes over TLS', async (t) => {
+test('cartwheel status queries all nodes over TLS', async (t) => {
   const { authority, client, tlsPorts } = t.context;
   const words = ['-p', tlsPorts[0] ?? 0, '--tls', '--cacert', authority.ca, '--cert', client.cert, '--key', client.key];
   await waitUntil('all nodes answer', LOGGED_MS, async () => {
     const { code, output, errorOutput } = await runProgram('node', [NODE_PROGRAM, 'status', ...words, '--json']);
     if (code !== 0) return errorOutput;
     const { nodes } = JSON.parse(output) as { nodes: { answered: boolean; tlsPort: number }[] };
-    const told = nodes.map(({ tlsPort }) => tlsPort).toSorted();
-    return (nodes.every(({ answered }) => answered) && told.join() === tlsPorts.toSorted().join()) || output;
+    const reported = nodes.map(({ tlsPort }) => tlsPort).toSorted();
+    return (nodes.every(({ answered }) => answered) && reported.join() === tlsPorts.toSorted().join()) || output;
   });
   t.pass();
 });
 
-test('no passphrase and no key is shown or logged; that a certificate ends soon is', async (t) => {
+test('passphrases and private keys are never shown or logged, and an upcoming certificate expiry is reported', async (t) => {
   const { cluster } = t.context;
   const [port = 0] = cluster.ports;
   const shownOptions = (await sendCommand(port, 'CONFIG', 'GET', 'tls-*')) as string[];

@@ -1,4 +1,4 @@
-/** Clients of a cluster that cache what they read. */
+/** Tests client-side caching (`CLIENT TRACKING`) across the nodes of a cluster. */
 
 import test, { type ExecutionContext } from 'ava';
 import { Redis } from 'ioredis';
@@ -7,7 +7,7 @@ import { waitUntil } from '../../scripts/harness/processes/wait.js';
 import { byMode } from '../run-mode.js';
 import { cluster } from './shared-cluster.js';
 
-const SEEN_MS = 60_000;
+const TIMEOUT_MS = 60_000;
 const ROUNDS = byMode(30, 100);
 const KEYS = ['a', 'b', 'c'];
 
@@ -27,14 +27,14 @@ async function connectCaching(t: ExecutionContext, port: number) {
   return { client, cache };
 }
 
-test('the cache of node-redis shows what is written at other nodes, also when one is killed', async (t) => {
+test('the node-redis cache is invalidated by writes through other nodes, even when one is killed', async (t) => {
   const readers = await Promise.all([0, 1].map((index) => connectCaching(t, cluster.node(index).port)));
   const write = async (writer: Redis, from: number): Promise<void> => {
     for (let round = from; round < from + ROUNDS; round++) {
       const key = KEYS[round % KEYS.length] ?? '';
       await writer.set(key, round);
       for (const { client } of readers) {
-        await waitUntil('the new value is seen', SEEN_MS, async () => {
+        await waitUntil('the new value is seen', TIMEOUT_MS, async () => {
           const value = await client.get(key);
           return value === `${round}` || `${value}`;
         });
@@ -51,49 +51,49 @@ test('the cache of node-redis shows what is written at other nodes, also when on
   await write(connect(t, cluster.node(2).port), 2 * ROUNDS);
 });
 
-test('the cache of node-redis lets go of keys that expire, are deleted or flushed', async (t) => {
+test('the node-redis cache drops keys that are expired, deleted or flushed', async (t) => {
   const { client } = await connectCaching(t, cluster.node(0).port);
   const writer = connect(t, cluster.node(1).port);
-  const shows = (key: string, value: string | null) =>
-    waitUntil(`${key} is ${value}`, SEEN_MS, async () => {
+  const waitForValue = (key: string, value: string | null) =>
+    waitUntil(`${key} is ${value}`, TIMEOUT_MS, async () => {
       const now = await client.get(key);
       return now === value || `${now}`;
     });
-  const ways = [
+  const removals = [
     () => writer.pexpire('key', 100),
     () => writer.del('key'),
     () => writer.flushdb(),
     () => writer.swapdb(0, 1),
   ];
-  for (const end of ways) {
+  for (const remove of removals) {
     await writer.set('key', 'value');
-    await shows('key', 'value');
-    await end();
-    await shows('key', null);
+    await waitForValue('key', 'value');
+    await remove();
+    await waitForValue('key', null);
   }
   t.pass();
 });
 
-test('a client of RESP2 hears of changes at another node through a subscriber', async (t) => {
+test('a RESP2 client receives invalidations from another node through REDIRECT', async (t) => {
   const [reader, subscriber, writer] = [0, 0, 1].map((index) => connect(t, cluster.node(index).port, 2));
   if (reader === undefined || subscriber === undefined || writer === undefined) throw new Error('a client is missing');
-  const heard: unknown[] = [];
-  subscriber.on('message', (channel, keys) => heard.push([channel, keys]));
+  const received: unknown[] = [];
+  subscriber.on('message', (channel, keys) => received.push([channel, keys]));
   const id = await subscriber.client('ID');
   await subscriber.subscribe('__redis__:invalidate');
   await reader.call('CLIENT', 'TRACKING', 'ON', 'REDIRECT', String(id));
   await reader.get('key');
   await writer.set('key', 'value');
-  await waitUntil('a message comes', SEEN_MS, async () => heard.length > 0 || 'none');
-  t.deepEqual(heard[0], ['__redis__:invalidate', 'key']);
+  await waitUntil('an invalidation arrives', TIMEOUT_MS, async () => received.length > 0 || 'none');
+  t.deepEqual(received[0], ['__redis__:invalidate', 'key']);
   await writer.flushall();
-  // ioredis shows no keys as an empty text.
-  await waitUntil('the flush is heard', SEEN_MS, async () => {
-    return JSON.stringify(heard).includes('["__redis__:invalidate",""]') || JSON.stringify(heard);
+  // ioredis reports the null key list of a flush as an empty string.
+  await waitUntil('the flush invalidation arrives', TIMEOUT_MS, async () => {
+    return JSON.stringify(received).includes('["__redis__:invalidate",""]') || JSON.stringify(received);
   });
   t.regex(await reader.info('clients'), /tracking_clients:1\r/);
   subscriber.disconnect();
-  await waitUntil('the redirection is known to be broken', SEEN_MS, async () => {
+  await waitUntil('the redirection is known to be broken', TIMEOUT_MS, async () => {
     await reader.get('key');
     await writer.set('key', 'value');
     const line = String(await reader.call('CLIENT', 'INFO'));
@@ -101,39 +101,40 @@ test('a client of RESP2 hears of changes at another node through a subscriber', 
   });
 });
 
-test('with BCAST a client hears of all keys that begin so, wherever they are written', async (t) => {
+test('with BCAST, writes through another node invalidate keys that match a prefix', async (t) => {
   const client = createClient({
     socket: { host: '127.0.0.1', port: cluster.node(0).port },
     RESP: 3,
     emitInvalidate: true,
   });
   client.on('error', () => undefined);
-  const heard = new Set<string | null>();
-  client.on('invalidate', (key) => heard.add(key === null ? null : String(key)));
+  const received = new Set<string | null>();
+  client.on('invalidate', (key) => received.add(key === null ? null : String(key)));
   await client.connect();
   t.teardown(() => client.destroy());
   await client.sendCommand(['CLIENT', 'TRACKING', 'OFF']);
   await client.sendCommand(['CLIENT', 'TRACKING', 'ON', 'BCAST', 'PREFIX', 'user:', 'PREFIX', 'cart:']);
   const writer = connect(t, cluster.node(1).port);
-  const hears = (key: string) => waitUntil(`${key} is heard`, SEEN_MS, async () => heard.has(key) || [...heard].join());
+  const waitForInvalidation = (key: string) =>
+    waitUntil(`${key} is invalidated`, TIMEOUT_MS, async () => received.has(key) || [...received].join());
   await writer.set('other:1', 'x');
   await writer.set('user:1', 'x');
   await writer.hset('cart:1', 'milk', 1);
-  await Promise.all([hears('user:1'), hears('cart:1')]);
-  t.false(heard.has('other:1'));
+  await Promise.all([waitForInvalidation('user:1'), waitForInvalidation('cart:1')]);
+  t.false(received.has('other:1'));
 });
 
-test('a client that was told to drop all because a node has died still hears of the keys that it had read', async (t) => {
+test('keys stay tracked after a node failure triggers a full invalidation', async (t) => {
   const [reader, subscriber, writer] = [0, 0, 1].map((index) => connect(t, cluster.node(index).port, 2));
-  const heard: string[] = [];
-  subscriber.on('message', (_channel, keys) => heard.push(`${keys}`));
+  const received: string[] = [];
+  subscriber.on('message', (_channel, keys) => received.push(`${keys}`));
   const id = await subscriber.client('ID');
   await subscriber.subscribe('__redis__:invalidate');
   await reader.call('CLIENT', 'TRACKING', 'ON', 'REDIRECT', String(id));
   await reader.get('key');
   await cluster.node(2).kill();
-  await waitUntil('all is to be dropped', SEEN_MS, async () => heard.includes('') || 'not yet');
+  await waitUntil('the full invalidation arrives', TIMEOUT_MS, async () => received.includes('') || 'not yet');
   await writer.set('key', 'value');
-  await waitUntil('the key is named', SEEN_MS, async () => heard.includes('key') || 'not yet');
+  await waitUntil('the key is invalidated', TIMEOUT_MS, async () => received.includes('key') || 'not yet');
   t.pass();
 });

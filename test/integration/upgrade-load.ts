@@ -6,7 +6,7 @@ import { errorKind, saysNothingWritten } from '../../scripts/verify/chaos/errors
 import type { Prng } from '../simulation/prng.js';
 import type { Operation, Outcome, Workload } from './upgrade-workloads.js';
 
-const LANES_PER_NODE = 4;
+const WORKERS_PER_NODE = 4;
 /** Leaves CPU time for the nodes to start and catch up. */
 const THINK_MS_MAX = 20;
 const PROGRESS_MS = 300_000;
@@ -18,7 +18,7 @@ export class UpgradeLoad {
   readonly failures = new Map<string, number>();
   readonly #clients: Clients;
   readonly #operations: readonly [name: string, run: Operation][];
-  readonly #lanes: readonly Promise<void>[];
+  readonly #workers: readonly Promise<void>[];
   /** The acknowledged requests of the current `serve` call, by operation and port. */
   #acknowledged = new Map<string, number>();
   #isStopped = false;
@@ -26,8 +26,8 @@ export class UpgradeLoad {
   constructor(ports: readonly number[], workloads: readonly Workload[], prng: Prng) {
     this.#clients = new Clients(ports);
     this.#operations = workloads.flatMap(({ operations }) => Object.entries(operations));
-    this.#lanes = ports.flatMap((port) =>
-      Array.from({ length: LANES_PER_NODE }, () => this.#runLane(port, prng.fork())),
+    this.#workers = ports.flatMap((port) =>
+      Array.from({ length: WORKERS_PER_NODE }, () => this.#runWorker(port, prng.fork())),
     );
   }
 
@@ -47,7 +47,7 @@ export class UpgradeLoad {
   /** Stops sending, and waits until the nodes have answered all requests, including those that timed out at the client. */
   async drain(): Promise<void> {
     this.#isStopped = true;
-    await Promise.all(this.#lanes);
+    await Promise.all(this.#workers);
     await waitUntil('all requests are answered', PROGRESS_MS, async (): Promise<true> => {
       await Promise.all(this.#clients.connected().map((client) => client.ping()));
       return true;
@@ -59,7 +59,7 @@ export class UpgradeLoad {
     this.#clients.close();
   }
 
-  async #runLane(port: number, prng: Prng): Promise<void> {
+  async #runWorker(port: number, prng: Prng): Promise<void> {
     while (!this.#isStopped) {
       const client = this.#clientOf(port);
       const [name, run] = prng.pick(this.#operations);

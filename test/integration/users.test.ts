@@ -1,4 +1,4 @@
-/** Users and passwords, as unmodified clients use them on a cluster. */
+/** Tests ACL users and passwords on a cluster with stock clients. */
 import { readFileSync } from 'node:fs';
 import { networkInterfaces } from 'node:os';
 import test from 'ava';
@@ -14,7 +14,7 @@ import { READY_MS, runProgram, TestCluster } from './processes.js';
 const STATUS = [...nodeFlags(), NODE_PROGRAM, 'status'];
 const ALICE = { username: 'alice', password: 'wonderland' };
 const SECRETS = ['wonderland', 'sesame', 'simsim'];
-const NO_RIGHT = /NOPERM this user has no permissions to access one of the keys/;
+const NO_KEY_PERMISSION = /NOPERM this user has no permissions to access one of the keys/;
 
 let cluster: TestCluster;
 
@@ -25,40 +25,37 @@ test.before(async () => {
 });
 test.after.always(() => cluster?.close());
 
-test.serial('a client that has not logged in is told so, whatever it asks, and is let in once it has', async (t) => {
+test.serial('a client gets NOAUTH until it authenticates', async (t) => {
   const client = await RawConnection.open(cluster.node(0).port);
   t.teardown(() => client.close());
-  const answer = async (line: string): Promise<string> => (await client.exchange(requestOf(wordsOf(line)))).bytes;
+  const send = async (line: string): Promise<string> => (await client.exchange(requestOf(wordsOf(line)))).bytes;
   for (const line of ['GET cart:1', 'PING', 'INFO', 'CONFIG GET requirepass', 'DYNAMO TRANSFERS', 'ACL LIST']) {
-    t.is(await answer(line), '-NOAUTH Authentication required.\r\n');
+    t.is(await send(line), '-NOAUTH Authentication required.\r\n');
   }
-  t.is(await answer('AUTH simsim'), '-WRONGPASS invalid username-password pair or user is disabled.\r\n');
-  t.is(await answer('AUTH sesame'), '+OK\r\n');
-  t.is(await answer('CONFIG GET requirepass'), '*2\r\n$11\r\nrequirepass\r\n$8\r\n********\r\n');
+  t.is(await send('AUTH simsim'), '-WRONGPASS invalid username-password pair or user is disabled.\r\n');
+  t.is(await send('AUTH sesame'), '+OK\r\n');
+  t.is(await send('CONFIG GET requirepass'), '*2\r\n$11\r\nrequirepass\r\n$8\r\n********\r\n');
 });
 
-test.serial(
-  'ioredis logs in by name and password, plain and as Cluster, and gets what its user may have',
-  async (t) => {
-    const clients: (Redis | Cluster)[] = [
-      new Redis(cluster.node(0).port, '127.0.0.1', ALICE),
-      new Redis(cluster.node(1).port, '127.0.0.1', { ...ALICE, protocol: 2 }),
-      new Cluster(
-        cluster.ports.map((port) => ({ host: '127.0.0.1', port })),
-        { redisOptions: ALICE },
-      ),
-    ];
-    for (const [index, client] of clients.entries()) {
-      t.teardown(() => client.disconnect());
-      await client.set(`cart:${index}`, 'milk');
-      t.is(await client.get(`cart:${index}`), 'milk');
-      await t.throwsAsync(client.set('other', 'x'), { message: NO_RIGHT });
-      await t.throwsAsync(client.config('GET', '*'), { message: /NOPERM .* 'config\|get' command/ });
-    }
-  },
-);
+test.serial('ioredis authenticates as a user, standalone and as Cluster, and is restricted by its ACL', async (t) => {
+  const clients: (Redis | Cluster)[] = [
+    new Redis(cluster.node(0).port, '127.0.0.1', ALICE),
+    new Redis(cluster.node(1).port, '127.0.0.1', { ...ALICE, protocol: 2 }),
+    new Cluster(
+      cluster.ports.map((port) => ({ host: '127.0.0.1', port })),
+      { redisOptions: ALICE },
+    ),
+  ];
+  for (const [index, client] of clients.entries()) {
+    t.teardown(() => client.disconnect());
+    await client.set(`cart:${index}`, 'milk');
+    t.is(await client.get(`cart:${index}`), 'milk');
+    await t.throwsAsync(client.set('other', 'x'), { message: NO_KEY_PERMISSION });
+    await t.throwsAsync(client.config('GET', '*'), { message: /NOPERM .* 'config\|get' command/ });
+  }
+});
 
-test.serial('ioredis is told of a wrong password', async (t) => {
+test.serial('ioredis gets WRONGPASS for a wrong password', async (t) => {
   const client = new Redis(cluster.node(0).port, '127.0.0.1', { password: 'simsim', retryStrategy: () => null });
   t.teardown(() => client.disconnect());
   const error = await new Promise<Error>((resolve) => client.once('error', resolve));
@@ -85,7 +82,7 @@ test.serial('redis-cli logs in with --user and --pass, with -a, and by REDISCLI_
   t.regex((await runProgram('redis-cli', [...words, 'GET', 'cart:9'])).output, /NOAUTH/);
 });
 
-test.serial('cartwheel status logs in at all nodes', async (t) => {
+test.serial('cartwheel status authenticates with all nodes', async (t) => {
   const { port } = cluster.node(0);
   const words = [...STATUS, '--port', port, '--json'];
   await waitUntil('all nodes answer', READY_MS, async () => {
@@ -105,16 +102,16 @@ test.serial('cartwheel status logs in at all nodes', async (t) => {
 });
 
 test.serial(
-  'who keeps failing waits longer and longer, the connections of others do not, and the log has no password',
+  'repeated login failures are increasingly delayed without affecting other connections, and no password is logged',
   async (t) => {
     const { port, start } = cluster.node(1);
     const failing = await RawConnection.open(port);
-    const inside = await RawConnection.open(port);
+    const authenticated = await RawConnection.open(port);
     t.teardown(() => failing.close());
-    t.teardown(() => inside.close());
-    await inside.exchange(requestOf(wordsOf('AUTH sesame')));
+    t.teardown(() => authenticated.close());
+    await authenticated.exchange(requestOf(wordsOf('AUTH sesame')));
     const denied = async (): Promise<number> => {
-      const { bytes } = await inside.exchange(requestOf(wordsOf('INFO stats')));
+      const { bytes } = await authenticated.exchange(requestOf(wordsOf('INFO stats')));
       return Number(/acl_access_denied_auth:(\d+)/.exec(bytes)?.[1]);
     };
     const startMs = performance.now();
@@ -124,14 +121,15 @@ test.serial(
     await waitUntil('some logins have failed', READY_MS, async () => (await denied()) >= 5 || `${await denied()}`);
     const { bytes } = await attempts;
     t.is(bytes.split('-WRONGPASS').length - 1, 12);
-    // Four cost nothing, and then each waits for the one before: 50, 100, 200 and 400 ms, if none is forgotten meanwhile.
+    // The first four failures are not delayed. Later ones wait 50, 100, 200 and 400 ms, unless the failure count decays
+    // in the meantime.
     t.true(performance.now() - startMs >= 700);
     t.is(await denied(), 12);
     const log = readFileSync(start.logPath, 'utf8');
     t.regex(log, /"audit":true,"who":"default","from":"127\.0\.0\.1:\d+","what":"login failed"/);
-    await inside.exchange(requestOf(wordsOf('ACL SETUSER bob >simsim')));
+    await authenticated.exchange(requestOf(wordsOf('ACL SETUSER bob >simsim')));
     t.regex(readFileSync(start.logPath, 'utf8'), /"audit":true,"who":"default",.*"what":"user set","user":"bob"/);
-    await inside.exchange(requestOf(wordsOf('CONFIG SET requirepass sesame timeout 0')));
+    await authenticated.exchange(requestOf(wordsOf('CONFIG SET requirepass sesame timeout 0')));
     t.regex(
       readFileSync(start.logPath, 'utf8'),
       /"audit":true,"who":"default","from":"127\.0\.0\.1:\d+","what":"options set","options":"timeout 0, requirepass \*{8}"/,
@@ -143,11 +141,11 @@ test.serial(
   },
 );
 
-test.serial('without a password a client from elsewhere is turned away in the words of Redis', async (t) => {
+test.serial('protected mode rejects a non-loopback client with the same error as Redis', async (t) => {
   const outside = Object.values(networkInterfaces())
     .flatMap((addresses) => addresses ?? [])
     .find(({ family, internal }) => family === 'IPv4' && !internal)?.address;
-  // A machine that has no other address than loopback has nobody to turn away.
+  // If the machine has only a loopback address, no rejection can be provoked.
   const host = outside ?? '127.0.0.1';
   const redis = await RedisProcess.start(['--bind', '*']);
   t.teardown(() => redis.stop());

@@ -1,8 +1,8 @@
 /**
- * Decides whether a refused request was justified. It is only if too few nodes could have served it: fewer than W (R
- * for reads) were up and could talk to each other for longer than it takes to notice. With a sloppy quorum all nodes
- * count, otherwise only the primaries of the key that hold its partition: one that has lost its disk counts again once it has
- * received all (`cluster/placement/placement.ts`).
+ * Checks whether the failure of a request was justified. It is justified only if fewer than W nodes (R for reads) had
+ * been up and mutually reachable for longer than failure detection takes. With a sloppy quorum all nodes count.
+ * Otherwise only primaries that hold the key's partition count, so a node that lost its disk counts again only once it
+ * is rebuilt (`cluster/placement/placement.ts`).
  */
 
 import type { Failure } from '../../cluster/failure.js';
@@ -13,39 +13,45 @@ import type { Connectivity } from './connectivity.js';
 import type { Request } from './history.js';
 import type { Machine } from './machine.js';
 
-/** A lost link is noticed within 1.6 s, or when it is an idle link's turn. A restored link is noticed within 2 s. */
+/**
+ * A lost link is detected within 1.6 s, or at its next periodic check if it is idle. A restored link is detected within
+ * 2 s.
+ */
 const DETECTION_US = 3_000_000;
-/** For this long after its start nothing is expected of a node. */
+/** Grace period after a node joins, during which it is not expected to serve. */
 const NEWCOMER_US = 20_000_000;
-/** One-way delays and waits for a disk that a request may be made of, with all that it may have to queue behind. */
+/**
+ * Upper bounds on the one-way network delays and disk waits of one request, including those of requests queued ahead of
+ * it.
+ */
 const DELAYS_MAX = 60;
 const DISK_WAITS_MAX = 12;
 
-export interface AvailabilitySurroundings {
+export interface AvailabilityDeps {
   readonly cluster: Cluster;
-  readonly connectivity: Pick<Connectivity, 'look' | 'steadySince' | 'isSteady' | 'isUp'>;
-  readonly options: Pick<ClusterOptions, 'temper' | 'diskMsMax' | 'requestTimeoutMs'>;
+  readonly connectivity: Pick<Connectivity, 'poll' | 'steadySince' | 'isSteady' | 'isUp'>;
+  readonly options: Pick<ClusterOptions, 'networkProfile' | 'diskMsMax' | 'requestTimeoutMs'>;
   readonly rowOf: (key: string) => KeyspaceRow;
 }
 
 export class Availability {
-  readonly #around: AvailabilitySurroundings;
-  readonly #isPatient: boolean;
+  readonly #deps: AvailabilityDeps;
+  readonly #hasAmpleTimeout: boolean;
 
-  constructor(around: AvailabilitySurroundings) {
-    this.#around = around;
-    this.#isPatient = isPatient(around.options);
+  constructor(deps: AvailabilityDeps) {
+    this.#deps = deps;
+    this.#hasAmpleTimeout = hasAmpleTimeout(deps.options);
   }
 
-  /** Whether no request can time out because of delays of the simulated world. */
-  get isPatient(): boolean {
-    return this.#isPatient;
+  /** True if simulated network and disk latency alone cannot make a request time out. */
+  get hasAmpleTimeout(): boolean {
+    return this.#hasAmpleTimeout;
   }
 
-  /** Why the refusal of `request` was not justified. Undefined if it was. */
-  faultIn(request: Request, failure: Failure): string | undefined {
-    if (!this.#isPatient || failure.code === 'Refused' || failure.code === 'Overloaded') return undefined;
-    this.#around.connectivity.look();
+  /** Returns a violation if the request should not have failed, otherwise undefined. */
+  checkFailure(request: Request, failure: Failure): string | undefined {
+    if (!this.#hasAmpleTimeout || failure.code === 'Refused' || failure.code === 'Overloaded') return undefined;
+    this.#deps.connectivity.poll();
     const serving = this.#serving(request, failure.code === 'OutcomeUnknown');
     const needed = this.#needed(request);
     if (serving === undefined || serving.length < needed) return undefined;
@@ -54,60 +60,60 @@ export class Availability {
   }
 
   /**
-   * The nodes that could serve the request the whole time. Undefined: not known. `isUnknown`: the answer was that a node
-   * may have run the request, which can be any node.
+   * Returns the nodes that could have served the request throughout, or undefined if that cannot be determined.
+   * `isUnknown` means that the outcome was in doubt, which any node can cause.
    */
   #serving({ host, key, startedUs }: Request, isUnknown: boolean): readonly Machine[] | undefined {
-    const { cluster, connectivity, rowOf } = this.#around;
+    const { cluster, connectivity, rowOf } = this.#deps;
     const { n, sloppy } = rowOf(key);
     const sinceUs = startedUs - DETECTION_US - idleCheckPeriodMs(cluster.machines.length) * 1000;
     if (cluster.lastExitUs >= sinceUs) return undefined;
-    // Who comes or goes is needed by nobody, as far as any nodes will do.
+    // Ignore nodes that are joining or leaving. A sloppy quorum does not depend on them.
     const machines = cluster.machines.filter(
-      ({ standing, standingSinceUs }) => standing === 'in' && standingSinceUs < startedUs - NEWCOMER_US,
+      ({ status, statusSinceUs }) => status === 'in' && statusSinceUs < startedUs - NEWCOMER_US,
     );
     if ((!sloppy || isUnknown) && machines.length < cluster.machines.length) return undefined;
-    const own = machines.find((machine) => machine.host === host);
+    const origin = machines.find((machine) => machine.host === host);
     const steady = connectivity.steadySince(sinceUs);
-    if (own === undefined || !machines.every((machine) => steady.includes(machine))) return undefined;
+    if (origin === undefined || !machines.every((machine) => steady.includes(machine))) return undefined;
     for (const a of machines) {
       for (const b of machines) if (!connectivity.isSteady(a, b, sinceUs)) return undefined;
     }
     const known = new Set(
       cluster
-        .membership(own)
+        .membership(origin)
         .nodes()
         .map(({ id }) => id),
     );
     const up = machines.filter(
-      (machine) => known.has(machine.id) && connectivity.isUp(machine, machine) && connectivity.isUp(own, machine),
+      (machine) => known.has(machine.id) && connectivity.isUp(machine, machine) && connectivity.isUp(origin, machine),
     );
-    if (!up.includes(own) || !up.every((a) => up.every((b) => connectivity.isUp(a, b)))) return undefined;
+    if (!up.includes(origin) || !up.every((a) => up.every((b) => connectivity.isUp(a, b)))) return undefined;
     if (sloppy) return up;
     const partition = cluster.partitionOf(key);
-    // Any of them may coordinate the request, and goes by what it has heard.
+    // Any of these nodes may coordinate the request using its own membership view, so all views must agree.
     const isHolder = ({ id }: Machine): boolean =>
       up.every(({ node }) => node?.membership.holds(id, partition, n) === true);
-    const primaries = cluster.primariesOf(key, n, own);
+    const primaries = cluster.primariesOf(key, n, origin);
     return up.filter((machine) => primaries.includes(machine) && isHolder(machine));
   }
 
-  /** No quorum is larger than the cluster. */
+  /** Returns the quorum that the request needs, capped at the cluster size. */
   #needed({ key, kind, host }: Request): number {
-    const { cluster, rowOf } = this.#around;
-    const own = cluster.machines.find((machine) => machine.host === host);
-    const size = cluster.membership(own).members().length;
+    const { cluster, rowOf } = this.#deps;
+    const origin = cluster.machines.find((machine) => machine.host === host);
+    const size = cluster.membership(origin).members().length;
     const row = rowOf(key);
     const [r, w] = [Math.min(row.r, size), Math.min(row.w, size)];
-    // An increment needs no quorum of what it reads.
+    // An increment needs no read quorum.
     if (kind === 'put' || kind === 'increment') return w;
     return kind === 'get' ? r : Math.max(r, w);
   }
 }
 
-/** Whether no request runs out of time for reasons of the world: then a refusal needs another reason. */
-function isPatient({ temper, diskMsMax, requestTimeoutMs }: AvailabilitySurroundings['options']): boolean {
-  const { delayUs, jitterUs, grainUs, slowChance, refuseChance } = temper;
+/** True if simulated latency and refused connections cannot explain a failed request. */
+function hasAmpleTimeout({ networkProfile, diskMsMax, requestTimeoutMs }: AvailabilityDeps['options']): boolean {
+  const { delayUs, jitterUs, grainUs, slowChance, refuseChance } = networkProfile;
   const delayMs = ((delayUs + jitterUs + grainUs) * (slowChance > 0 ? 10 : 1)) / 1000;
   return refuseChance === 0 && delayMs * DELAYS_MAX + diskMsMax * DISK_WAITS_MAX < requestTimeoutMs;
 }

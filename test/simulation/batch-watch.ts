@@ -1,4 +1,6 @@
-/** Tells the ledger which rows the nodes send, accept and put. It changes no behaviour. */
+/**
+ * Instruments the commit path to report to the ledger which rows nodes send, accept and put. Does not change behaviour.
+ */
 
 import { BatchReplica } from '../../cluster/quorum/batches/batch-replica.js';
 import { BatchSender } from '../../cluster/quorum/batches/batch-sender.js';
@@ -10,7 +12,7 @@ interface BatchWatcher {
   /** Not called for a retransmission. */
   sent(row: FinalRow): void;
   accepted(row: FinalRow): void;
-  /** Called before an ordinary put writes the local replica, and without rows afterwards. */
+  /** Called with the rows before an ordinary put writes to the local replica, and with an empty list afterwards. */
   putting(rows: readonly RowPut[]): void;
 }
 

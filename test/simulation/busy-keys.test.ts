@@ -1,28 +1,28 @@
-/** Staged: transactions want a key without a pause, as those of a busy queue do. */
+/** Scripted scenario: back-to-back transactions on one key, as on a busy job queue. */
 import test from 'ava';
 import { heapBytes } from '../unit/heap-bytes.js';
-import { BUSY_MS } from './busy.js';
+import { add, Scenario } from './scenario.js';
 import { ROW } from './small-cluster.js';
-import { add, Story } from './story.js';
+import { TEST_TIMEOUT_MS } from './test-timeout.js';
 
 const TRANSACTIONS = 24;
-/** What each of them holds, as a script does its arguments. */
+/** Length of the array that each transaction retains, like a script's arguments. */
 const NUMBERS = 128 * 1024;
 
-test('a node forgets the transactions that have ended, also while others follow them without a gap', async (t) => {
-  t.timeout(BUSY_MS);
-  const story = await Story.begin([ROW]);
-  const [key, lead] = story.key();
+test('finished transactions are garbage collected even while their key is continuously locked', async (t) => {
+  t.timeout(TEST_TIMEOUT_MS);
+  const scenario = await Scenario.begin([ROW]);
+  const [key, leader] = scenario.key();
   const heap: number[] = [];
-  const ask = (): void => {
+  const submit = (): void => {
     const held = new Array<number>(NUMBERS).fill(0.5);
-    story.transact(lead, [key], async (within) => {
-      if (heap.push(heapBytes()) < TRANSACTIONS) ask();
+    scenario.transact(leader, [key], async (within) => {
+      if (heap.push(heapBytes()) < TRANSACTIONS) submit();
       await add(within, key, held.length);
     });
   };
-  ask();
-  await story.until('all transactions', () => heap.length === TRANSACTIONS);
+  submit();
+  await scenario.until('all transactions', () => heap.length === TRANSACTIONS);
   const allBytes = TRANSACTIONS * NUMBERS * 8;
   t.true(heap[TRANSACTIONS - 1] - heap[0] < allBytes / 4);
 });

@@ -1,16 +1,16 @@
-/** The conditions that a run must meet. Each check is pure: it reads what was recorded, and calls `violation`. */
+/** The invariants of a simulation run. Each check only reads the recorded history and reports through `violation`. */
 import { decodeObject } from '../../cluster/versioning/codec.js';
 import { withoutExpired } from '../../cluster/versioning/expired.js';
 import { isLive, type VersionedObject } from '../../cluster/versioning/object.js';
 import type { History, Request } from './history.js';
 import { type DotName, dotName, type Ledger } from './ledger.js';
 
-const AFTER_ALL_MS = Number.MAX_SAFE_INTEGER;
+const END_OF_TIME_MS = Number.MAX_SAFE_INTEGER;
 
 type Violation = (text: string) => void;
 
 /**
- * An acknowledged write must be among the siblings at the end, or replaced by a write that knew of it, or reaped (see
+ * At the end, every acknowledged write must be a sibling, be causally superseded by one, or have been reaped (see
  * `Ledger.excusedOf`).
  */
 export function checkNoLostWrite(
@@ -21,7 +21,7 @@ export function checkNoLostWrite(
 ): void {
   const histories = new Map<string, ReadonlySet<DotName>>();
   for (const request of history.requests) {
-    // Increments are checked as a sum (`Counting`).
+    // Increments are checked as a sum (`CounterChecker`).
     if (request.outcome !== 'acknowledged' || request.kind === 'get' || request.kind === 'increment') continue;
     let final = histories.get(request.key);
     if (final === undefined) {
@@ -32,7 +32,7 @@ export function checkNoLostWrite(
   }
 }
 
-/** No client may see a value that nobody has written to that key. */
+/** No client may see a value that was never written to that key. */
 export function checkNoInvention(
   history: History,
   ledger: Ledger,
@@ -78,24 +78,27 @@ export function checkNoResurrection(
   }
 }
 
-/** All replicas of a key must hold the same bytes. `copies`: by key, what each primary holds. */
+/** All replicas of a key must hold the same bytes. `replicas` maps each key to the record on each primary. */
 export function checkConvergence(
-  copies: ReadonlyMap<string, ReadonlyMap<string, Buffer | undefined>>,
+  replicas: ReadonlyMap<string, ReadonlyMap<string, Buffer | undefined>>,
   violation: Violation,
 ): void {
-  for (const [key, byHost] of copies) {
-    // Each lets go of values with a time to live by the time that it goes by, which was wrong where most clocks were.
-    const [first, ...others] = [...byHost.values()].map((bytes) => bytes && withoutExpired(bytes, AFTER_ALL_MS));
+  for (const [key, byHost] of replicas) {
+    // Ignore values with a TTL. Each replica expires them by its own idea of the time, which can be wrong if most
+    // clocks were.
+    const [first, ...others] = [...byHost.values()].map((bytes) => bytes && withoutExpired(bytes, END_OF_TIME_MS));
     const same = others.every((other) =>
       first === undefined || other === undefined ? first === other : first.equals(other),
     );
     if (same) continue;
-    violation(`no convergence: ${key}: ${[...byHost].map(([host, bytes]) => `${host} ${inShort(bytes)}`).join('; ')}`);
+    violation(
+      `no convergence: ${key}: ${[...byHost].map(([host, bytes]) => `${host} ${summarize(bytes)}`).join('; ')}`,
+    );
   }
 }
 
-/** A copy as its clock and its siblings, without the values. */
-function inShort(bytes: Buffer | undefined): string {
+/** Formats a record as its version vector and sibling dots, without values. */
+function summarize(bytes: Buffer | undefined): string {
   if (bytes === undefined) return 'nothing';
   const { clock, siblings } = decodeObject(bytes);
   const seen = [...clock].map(([actor, counter]) => dotName({ actor, counter })).join(' ');
@@ -103,8 +106,8 @@ function inShort(bytes: Buffer | undefined): string {
 }
 
 /**
- * A get must find every write that was acknowledged before it began, or a later one that knew of it, and every earlier
- * write of its own session. This holds if R + W > N (`overlaps` tells for which keys) and no fault has taken an
+ * A get must see, or see a causal successor of, every write that was acknowledged before it began and every earlier
+ * write of its session. This holds for keys with R + W > N (`overlaps`), provided that no fault has destroyed an
  * acknowledged write.
  */
 export function checkReads(
@@ -120,7 +123,7 @@ export function checkReads(
     ofKey.push(request);
     writes.set(request.key, ofKey);
   }
-  /** By key and what was found there: many reads find the same. */
+  /** Caches causal histories by key and version, since many reads return the same version. */
   const histories = new Map<string, ReadonlySet<DotName>>();
   for (const get of history.requests) {
     if (get.kind !== 'get' || get.outcome !== 'acknowledged' || !overlaps(get.key)) continue;

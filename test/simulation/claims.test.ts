@@ -4,55 +4,55 @@ import { ReplicaSync } from '../../cluster/collections/replica-sync.js';
 import { LeaderSelection } from '../../cluster/quorum/eligibility/leader-selection.js';
 import { CLAIM } from '../../cluster/quorum/eligibility/limits.js';
 import { VERSION_MAX } from '../../cluster/wire/versions.js';
-import { breaks } from './breaks.js';
-import { BUSY_MS } from './busy.js';
 import { runCommand } from './command.js';
 import type { Machine } from './machine.js';
 import { DB } from './row-name.js';
+import { add, Scenario } from './scenario.js';
 import { ROW } from './small-cluster.js';
-import { add, Story } from './story.js';
+import { stubMethod } from './stub-method.js';
+import { TEST_TIMEOUT_MS } from './test-timeout.js';
 
 const LOGGED = { ...ROW, durability: 'log' } as const;
 const PIPELINE = 3;
 
-async function begin(t: ExecutionContext, nodes = 3, options: Parameters<typeof Story.begin>[2] = {}) {
-  t.timeout(BUSY_MS);
+async function begin(t: ExecutionContext, nodes = 3, options: Parameters<typeof Scenario.begin>[2] = {}) {
+  t.timeout(TEST_TIMEOUT_MS);
   const byNode = new Map<unknown, LeaderSelection>();
   const { start } = LeaderSelection.prototype;
-  breaks(t, LeaderSelection.prototype, 'start', function (this: LeaderSelection, isUnready) {
+  stubMethod(t, LeaderSelection.prototype, 'start', function (this: LeaderSelection, isUnready) {
     byNode.set(Reflect.get(this, 'deps').self, this);
     start.call(this, isUnready);
   });
-  const story = await Story.begin([LOGGED], nodes, { jitterUs: 2_000, ...options });
-  const leadsAt = ({ id }: Machine) => byNode.get(id) as LeaderSelection;
+  const scenario = await Scenario.begin([LOGGED], nodes, { jitterUs: 2_000, ...options });
+  const selectionAt = ({ id }: Machine) => byNode.get(id) as LeaderSelection;
   /** The leaders of the keys, in the views of all running nodes. */
   const leadersOf = (keys: readonly string[]) =>
     new Set(
-      story.machines.flatMap((machine) =>
+      scenario.machines.flatMap((machine) =>
         keys.flatMap((key) => {
           const { node } = machine;
           if (node === undefined) return [];
           const address = node.openSession().addressOf(DB, Buffer.from(key));
-          return leadsAt(machine).leaderOf(node.routes.placement(address.partition, ROW.n), address)?.id;
+          return selectionAt(machine).leaderOf(node.routes.placement(address.partition, ROW.n), address)?.id;
         }),
       ),
     );
-  return { story, leadsAt, leadersOf };
+  return { story: scenario, leadsAt: selectionAt, leadersOf };
 }
 
-/** One key of each leader. */
-function keysOf(story: Story, prefix: string): string[] {
-  return story.machines.map((machine) => story.keyLedBy(machine, prefix));
+/** Returns one key led by each node. */
+function keysOf(scenario: Scenario, prefix: string): string[] {
+  return scenario.machines.map((machine) => scenario.keyLedBy(machine, prefix));
 }
 
-async function runPrograms(story: Story, machines: readonly Machine[], keys: readonly string[], count: number) {
+async function runPrograms(scenario: Scenario, machines: readonly Machine[], keys: readonly string[], count: number) {
   for (let at = 0; at < count; at++) {
-    const asked = machines.map((machine) =>
-      story.transact(machine, keys, async (within) => {
+    const requests = machines.map((machine) =>
+      scenario.transact(machine, keys, async (within) => {
         for (const key of keys) add(within, key, 1);
       }),
     );
-    await story.until('programs to end', () => asked.every(({ answer }) => answer !== undefined));
+    await scenario.until('programs to end', () => requests.every(({ answer }) => answer !== undefined));
   }
 }
 
@@ -64,33 +64,33 @@ class Pipelines {
   readonly #sent: { key: string; client: Machine; item: string; reply?: string }[] = [];
 
   constructor(
-    private readonly story: Story,
+    private readonly scenario: Scenario,
     prefixes: readonly string[],
     private readonly pauseMs: number,
   ) {
-    this.lists = prefixes.flatMap((prefix) => keysOf(story, prefix));
-    this.#counters = prefixes.flatMap((prefix) => keysOf(story, prefix));
-    for (const machine of story.machines) this.#send(machine);
+    this.lists = prefixes.flatMap((prefix) => keysOf(scenario, prefix));
+    this.#counters = prefixes.flatMap((prefix) => keysOf(scenario, prefix));
+    for (const machine of scenario.machines) this.#send(machine);
   }
 
-  /** Resolves to what one leader per key could not have done. */
+  /** Stops the clients and returns the violations: results that are impossible with a single leader per key. */
   async end(): Promise<string[]> {
-    const { story } = this;
-    await story.small.live(0);
-    await story.small.calm(2_000_000);
-    const wrong = [...story.small.violations];
+    const { scenario } = this;
+    await scenario.small.runFor(0);
+    await scenario.small.recover(2_000_000);
+    const wrong = [...scenario.small.violations];
     for (const key of [...this.lists, ...this.#counters]) {
       const sent = this.#sent.filter((each) => each.key === key);
       const done = sent.filter(({ reply }) => reply !== undefined);
       if (done.length < sent.length / 4) wrong.push(`${key}: little progress`);
       if (new Set(done.map(({ reply }) => reply)).size < done.length) wrong.push(`${key}: equal replies`);
       if (this.#counters.includes(key)) {
-        const sum = Number(await story.run(story.node(2), 'get', key));
+        const sum = Number(await scenario.run(scenario.node(2), 'get', key));
         if (!(sum >= done.length && sum <= sent.length)) wrong.push(`${key}: wrong sum`);
         continue;
       }
-      const held = (await story.run(story.node(2), 'lrange', key, '0', '-1')).split(' ');
-      for (const machine of story.machines) {
+      const held = (await scenario.run(scenario.node(2), 'lrange', key, '0', '-1')).split(' ');
+      for (const machine of scenario.machines) {
         const own = new Set(done.filter(({ client }) => client === machine).map(({ item }) => item));
         if (held.filter((item) => own.has(item)).join() !== [...own].join()) wrong.push(`${key}: wrong items`);
       }
@@ -99,12 +99,12 @@ class Pipelines {
   }
 
   #send(client: Machine): void {
-    const { small } = this.story;
+    const { small } = this.scenario;
     if (small.isOver) return;
-    const next = () => void this.story.later(this.pauseMs).then(() => this.#send(client));
+    const next = () => void this.scenario.sleep(this.pauseMs).then(() => this.#send(client));
     const keys = Array.from({ length: PIPELINE }, () => [...this.lists, ...this.#counters]).flat();
     let left = keys.length;
-    const isUp = small.ask<true>(
+    const isUp = small.request<true>(
       client,
       (session, answer) => {
         for (const key of keys) {
@@ -127,63 +127,63 @@ class Pipelines {
   }
 }
 
-test.serial('programs from all nodes give their prefix one leader, until it is idle', async (t) => {
-  const { story, leadersOf } = await begin(t);
-  const keys = keysOf(story, 'q:mail:');
-  await runPrograms(story, story.machines, keys, 3 * CLAIM.programs);
-  t.is(leadersOf([...keys, ...keysOf(story, 'q:mail:job:')]).size, 1);
-  t.is(leadersOf(keysOf(story, 'q:other:')).size, 3);
-  await story.pass(CLAIM.idleMs + CLAIM.changeMs);
+test.serial('transactions from all nodes on one prefix give it a single leader until it goes idle', async (t) => {
+  const { story: scenario, leadersOf } = await begin(t);
+  const keys = keysOf(scenario, 'q:mail:');
+  await runPrograms(scenario, scenario.machines, keys, 3 * CLAIM.programs);
+  t.is(leadersOf([...keys, ...keysOf(scenario, 'q:mail:job:')]).size, 1);
+  t.is(leadersOf(keysOf(scenario, 'q:other:')).size, 3);
+  await scenario.advance(CLAIM.idleMs + CLAIM.changeMs);
   t.is(leadersOf(keys).size, 3);
-  for (const key of keys) t.is(await story.run(story.node(1), 'get', key), `${9 * CLAIM.programs}`);
+  for (const key of keys) t.is(await scenario.run(scenario.node(1), 'get', key), `${9 * CLAIM.programs}`);
 });
 
 test.serial('a cluster with an older node makes no claims', async (t) => {
-  const { story, leadersOf } = await begin(t, 3, { protocolVersionMax: VERSION_MAX - 1 });
-  const keys = keysOf(story, 'q:');
-  for (const machine of story.machines) {
+  const { story: scenario, leadersOf } = await begin(t, 3, { protocolVersionMax: VERSION_MAX - 1 });
+  const keys = keysOf(scenario, 'q:');
+  for (const machine of scenario.machines) {
     machine.crash('process');
     machine.options = { ...machine.options, protocolVersionMax: VERSION_MAX };
-    await story.small.calm(3_000_000);
-    await runPrograms(story, [machine], keys, 2 * CLAIM.programs);
-    await story.pass(CLAIM.changeMs);
-    t.is(leadersOf(keys).size, machine === story.node(3) ? 1 : 3);
+    await scenario.small.recover(3_000_000);
+    await runPrograms(scenario, [machine], keys, 2 * CLAIM.programs);
+    await scenario.advance(CLAIM.changeMs);
+    t.is(leadersOf(keys).size, machine === scenario.node(3) ? 1 : 3);
   }
 });
 
 test.serial('a claim ends when keys under its prefix become strict', async (t) => {
-  const { story, leadsAt } = await begin(t);
-  const [claimant, other] = story.machines;
-  const [keys, strictKeys] = [keysOf(story, 'q:'), keysOf(story, 'q:strict:')];
-  leadsAt(claimant).setClaims(['q:', 'r:']);
-  await runPrograms(story, [claimant], strictKeys, 1);
-  await story.pass(500);
+  const { story: scenario, leadsAt: selectionAt } = await begin(t);
+  const [claimant, other] = scenario.machines;
+  const [keys, strictKeys] = [keysOf(scenario, 'q:'), keysOf(scenario, 'q:strict:')];
+  selectionAt(claimant).setClaims(['q:', 'r:']);
+  await runPrograms(scenario, [claimant], strictKeys, 1);
+  await scenario.advance(500);
   other.crash('process');
   other.options = {
     ...other.options,
     keyspaces: [LOGGED, { ...LOGGED, prefix: 'q:strict:', sloppy: false, strict: true }],
   };
-  await story.small.calm(5_000_000);
-  for (const some of [keys, strictKeys]) await runPrograms(story, [claimant], some, 2 * CLAIM.programs);
-  await story.pass(CLAIM.changeMs);
-  t.deepEqual(leadsAt(claimant).claimed, ['r:']);
-  for (const key of strictKeys) t.is(await story.run(other, 'get', key), `${1 + 2 * CLAIM.programs}`);
+  await scenario.small.recover(5_000_000);
+  for (const some of [keys, strictKeys]) await runPrograms(scenario, [claimant], some, 2 * CLAIM.programs);
+  await scenario.advance(CLAIM.changeMs);
+  t.deepEqual(selectionAt(claimant).claimed, ['r:']);
+  for (const key of strictKeys) t.is(await scenario.run(other, 'get', key), `${1 + 2 * CLAIM.programs}`);
 });
 
 /** Two nodes claim overlapping prefixes at the same time, and release them one after the other. */
 async function claimAndRelease(t: ExecutionContext, nodes: number): Promise<string[]> {
-  const { story, leadsAt } = await begin(t, nodes);
-  const clients = new Pipelines(story, ['q:', 'q:a:'], 1);
-  await story.pass(20);
+  const { story: scenario, leadsAt: selectionAt } = await begin(t, nodes);
+  const clients = new Pipelines(scenario, ['q:', 'q:a:'], 1);
+  await scenario.advance(20);
   for (const at of [1, 2]) {
-    const [one, other] = [leadsAt(story.node(at)), leadsAt(story.node(at + 1))];
+    const [one, other] = [selectionAt(scenario.node(at)), selectionAt(scenario.node(at + 1))];
     one.setClaims(['q:']);
     other.setClaims(['q:', 'q:a:']);
-    for (const leads of [one, other]) {
-      await story.pass(60);
-      leads.setClaims([]);
+    for (const selection of [one, other]) {
+      await scenario.advance(60);
+      selection.setClaims([]);
     }
-    await story.pass(60);
+    await scenario.advance(60);
   }
   return [...(await clients.end()), ...(clients.failures > 0 ? ['failed commands'] : [])];
 }
@@ -194,37 +194,37 @@ for (const nodes of [3, 5]) {
   });
 }
 
-/** How many appends are lost if the old and the new leader each get one while a claim is on its way. */
+/** Counts the appends that are lost when the old and the new leader both receive one while a claim is propagating. */
 async function lostAppends(t: ExecutionContext): Promise<number> {
-  const { story, leadsAt } = await begin(t);
-  const [first, claimant] = story.machines;
-  const keys = Array.from({ length: 8 }, () => story.keyLedBy(first, 'q:'));
-  await story.run(first, 'append', story.keyLedBy(first), 'confirms its view');
-  story.delay(claimant, first, 150);
-  leadsAt(claimant).setClaims(['q:']);
+  const { story: scenario, leadsAt: selectionAt } = await begin(t);
+  const [first, claimant] = scenario.machines;
+  const keys = Array.from({ length: 8 }, () => scenario.keyLedBy(first, 'q:'));
+  await scenario.run(first, 'append', scenario.keyLedBy(first), 'confirms its view');
+  scenario.delay(claimant, first, 150);
+  selectionAt(claimant).setClaims(['q:']);
   for (const key of keys) {
-    for (const machine of [claimant, first]) story.command(machine, 'append', key, 'x');
-    await story.pass(10);
+    for (const machine of [claimant, first]) scenario.command(machine, 'append', key, 'x');
+    await scenario.advance(10);
   }
-  await story.pass(2_000);
+  await scenario.advance(2_000);
   let lost = 0;
-  for (const key of keys) lost += 2 - (await story.run(first, 'get', key)).length;
+  for (const key of keys) lost += 2 - (await scenario.run(first, 'get', key)).length;
   return lost;
 }
 
-test.serial('a claim that takes effect without a hand-over is detected', async (t) => {
+test.serial('a claim that takes effect without a leadership transfer is detected', async (t) => {
   t.is(await lostAppends(t), 0);
-  breaks(t, LeaderSelection.prototype, 'canLead', function (this: LeaderSelection, placement, address) {
+  stubMethod(t, LeaderSelection.prototype, 'canLead', function (this: LeaderSelection, placement, address) {
     return this.leaderOf(placement, address)?.peer === undefined;
   });
   t.true((await lostAppends(t)) > 0);
 });
 
-const FAULTS: Record<string, (story: Story, claimant: Machine) => void> = {
-  crashes: (_story, claimant) => claimant.crash('process'),
-  stalls: (_story, claimant) => claimant.freeze(2_000_000),
-  'is partitioned': (story, claimant) => story.cutOff(claimant),
-  restarts(_story, claimant) {
+const FAULTS: Record<string, (scenario: Scenario, claimant: Machine) => void> = {
+  crashes: (_scenario, claimant) => claimant.crash('process'),
+  stalls: (_scenario, claimant) => claimant.freeze(2_000_000),
+  'is partitioned': (scenario, claimant) => scenario.cutOff(claimant),
+  restarts(_scenario, claimant) {
     claimant.crash('process');
     claimant.start();
   },
@@ -232,52 +232,52 @@ const FAULTS: Record<string, (story: Story, claimant: Machine) => void> = {
 
 for (const [name, fault] of Object.entries(FAULTS)) {
   test.serial(`a claim ends without loss when its node ${name}`, async (t) => {
-    const { story, leadsAt, leadersOf } = await begin(t);
-    const clients = new Pipelines(story, ['q:'], 50);
-    leadsAt(story.node(1)).setClaims(['q:']);
-    await story.pass(300);
+    const { story: scenario, leadsAt: selectionAt, leadersOf } = await begin(t);
+    const clients = new Pipelines(scenario, ['q:'], 50);
+    selectionAt(scenario.node(1)).setClaims(['q:']);
+    await scenario.advance(300);
     t.is(leadersOf(clients.lists).size, 1);
-    fault(story, story.node(1));
-    await story.pass(3_000);
-    await story.small.calm(1_000_000);
+    fault(scenario, scenario.node(1));
+    await scenario.advance(3_000);
+    await scenario.small.recover(1_000_000);
     t.deepEqual(await clients.end(), []);
     t.is(leadersOf(clients.lists).size, 3);
   });
 }
 
 test.serial('a node that joins learns the claims', async (t) => {
-  const { story, leadsAt, leadersOf } = await begin(t, 3, { isElastic: true });
-  const claimant = story.node(1);
-  leadsAt(claimant).setClaims(['q:']);
-  const clients = new Pipelines(story, ['q:'], 50);
-  story.join();
-  await story.pass(4_000);
+  const { story: scenario, leadsAt: selectionAt, leadersOf } = await begin(t, 3, { isElastic: true });
+  const claimant = scenario.node(1);
+  selectionAt(claimant).setClaims(['q:']);
+  const clients = new Pipelines(scenario, ['q:'], 50);
+  scenario.join();
+  await scenario.advance(4_000);
   t.deepEqual(await clients.end(), []);
   t.is(clients.failures, 0);
   for (let at = 0; at < 32; at++) {
-    const [key, ...primaries] = story.key('q:');
+    const [key, ...primaries] = scenario.key('q:');
     t.deepEqual([...leadersOf([key])], [primaries.includes(claimant) ? claimant.id : primaries[0].id]);
   }
 });
 
 test.serial('each leader of a large collection compares its rows again after a claim or a release', async (t) => {
-  const { story, leadsAt } = await begin(t, 3, { smallElementsMax: 4 });
-  const [key, first, claimant, third] = story.key('q:');
+  const { story: scenario, leadsAt: selectionAt } = await begin(t, 3, { smallElementsMax: 4 });
+  const [key, first, claimant, third] = scenario.key('q:');
   const items = [...'abcdefgh'];
-  await story.run(third, 'rpush', key, ...items);
+  await scenario.run(third, 'rpush', key, ...items);
   let comparisons = 0;
   const { syncWithReplicas } = ReplicaSync.prototype;
-  breaks(t, ReplicaSync.prototype, 'syncWithReplicas', function (this: ReplicaSync, ...args) {
+  stubMethod(t, ReplicaSync.prototype, 'syncWithReplicas', function (this: ReplicaSync, ...args) {
     comparisons++;
     return syncWithReplicas.apply(this, args);
   });
   for (const [at, leader] of [claimant, first, claimant, first].entries()) {
     comparisons = 0;
-    leadsAt(claimant).setClaims(leader === claimant ? ['q:'] : []);
-    await story.pass(10);
-    t.is(await story.run(leader, 'lpop', key), items.shift() ?? '');
-    t.is(await story.run(third, 'rpush', key, `${at}`), `:${items.push(`${at}`)}`);
+    selectionAt(claimant).setClaims(leader === claimant ? ['q:'] : []);
+    await scenario.advance(10);
+    t.is(await scenario.run(leader, 'lpop', key), items.shift() ?? '');
+    t.is(await scenario.run(third, 'rpush', key, `${at}`), `:${items.push(`${at}`)}`);
     t.true(comparisons > 0);
   }
-  t.is(await story.run(third, 'lrange', key, '0', '-1'), items.join(' '));
+  t.is(await scenario.run(third, 'lrange', key, '0', '-1'), items.join(' '));
 });

@@ -1,4 +1,7 @@
-/** A client of a simulated cluster. It uses one node until that fails, and remembers what it was shown. */
+/**
+ * A simulated client. It uses one node until that node fails, and remembers the versions it has read for use as write
+ * contexts.
+ */
 
 import type { Failure } from '../../cluster/failure.js';
 import type { Session } from '../../cluster/routing/session.js';
@@ -7,7 +10,7 @@ import { decodeObject, type ObjectBytes } from '../../cluster/versioning/codec.j
 import { objectLength } from '../../cluster/versioning/encoded.js';
 import type { VersionVector } from '../../cluster/versioning/object.js';
 import type { Cluster } from './cluster.js';
-import type { Counting } from './counting.js';
+import type { CounterChecker } from './counter-checker.js';
 import type { History, Request } from './history.js';
 import { dotName, type Ledger, writtenValue } from './ledger.js';
 import type { Machine } from './machine.js';
@@ -16,64 +19,66 @@ import type { Prng } from './prng.js';
 import type { Scheduler } from './scheduler.js';
 
 const RECONNECT_US_MAX = 200_000;
-const LOOK_US = 5_000;
-/** How many of a hundred requests add to a number, and how often to all of them at once. */
+const POLL_US = 5_000;
+/**
+ * Percentage of requests that are increments, and the probability that such a request increments all counters at once.
+ */
 const INCREMENT_PERCENT = 15;
-const TOGETHER_CHANCE = 0.3;
+const ALL_COUNTERS_CHANCE = 0.3;
 
-export interface ClientSurroundings {
+export interface ClientDeps {
   readonly scheduler: Scheduler;
   readonly cluster: Cluster;
   readonly history: History;
   readonly ledger: Ledger;
-  readonly counting: Counting;
-  /** The keys that clients use now. */
+  readonly counting: CounterChecker;
+  /** Returns the current working set of keys. */
   readonly keysNow: () => readonly string[];
   readonly readPercent: number;
-  /** How many of a hundred writes read first. */
+  /** Percentage of writes that are read-modify-writes. */
   readonly modifyPercent: number;
-  /** The longest pause between two requests, µs. */
+  /** Maximum think time between requests. */
   readonly thinkUsMax: number;
-  /** Whether a put without a context stands beside what is there. */
+  /** Whether a put without a context creates a sibling instead of overwriting. */
   readonly keepsSiblings: (key: string) => boolean;
   readonly nextId: () => number;
   readonly violation: (text: string) => void;
-  /** Whether a key is read elsewhere as soon as a write of it is acknowledged. */
+  /** Whether each acknowledged write is immediately read back through a random node. */
   readonly readsBack: boolean;
-  /** Why a request should not have failed in this way. Undefined if it may. */
-  readonly faultIn: (request: Request, failure: Failure) => string | undefined;
+  /** Returns a violation if the request should not have failed in this way, otherwise undefined. */
+  readonly checkFailure: (request: Request, failure: Failure) => string | undefined;
   readonly working: () => boolean;
 }
 
-interface Shown {
+interface SeenVersion {
   readonly clock: VersionVector;
   readonly dots: readonly string[];
 }
 
 export class Client {
-  readonly #around: ClientSurroundings;
+  readonly #deps: ClientDeps;
   readonly #random: Prng;
   readonly #name: number;
-  readonly #shown = new Map<string, Shown>();
+  readonly #seen = new Map<string, SeenVersion>();
   #machine: Machine | undefined;
   #session: Session | undefined;
-  #life: Machine['life'];
+  #incarnation: Machine['incarnation'];
   #sessionId = 0;
   readonly #waitingFor = new Set<Request>();
 
-  constructor(name: number, random: Prng, around: ClientSurroundings) {
+  constructor(name: number, random: Prng, deps: ClientDeps) {
     this.#name = name;
     this.#random = random;
-    this.#around = around;
+    this.#deps = deps;
   }
 
-  /** Begins to send requests, for as long as the run wants them. */
+  /** Sends requests until `working` returns false. */
   start(): void {
-    this.#thinkThen(() => this.#work(), this.#around.thinkUsMax);
+    this.#thinkThen(() => this.#work(), this.#deps.thinkUsMax);
   }
 
   #work(): void {
-    if (!this.#around.working()) return;
+    if (!this.#deps.working()) return;
     this.#connect();
     if (this.#session === undefined) {
       this.#thinkThen(() => this.#work(), RECONNECT_US_MAX);
@@ -81,63 +86,63 @@ export class Client {
     }
     // Some clients pipeline: they send requests before earlier ones are answered.
     const count = this.#random.chance(0.2) ? this.#random.between(2, 5) : 1;
-    const keys = this.#around.keysNow();
+    const keys = this.#deps.keysNow();
     const key = this.#random.pick(keys);
     for (let i = 0; i < count; i++) this.#request(this.#random.chance(0.7) ? key : this.#random.pick(keys));
     this.#await();
   }
 
-  /** Goes on when all have been answered, or when the node is gone. */
+  /** Continues once all pending requests are answered or the node is gone. */
   #await(): void {
     if (!this.#isConnected()) {
       this.#session = undefined;
       this.#waitingFor.clear();
       this.#thinkThen(() => this.#work(), RECONNECT_US_MAX);
     } else if (this.#waitingFor.size > 0) {
-      this.#around.scheduler.after(LOOK_US, undefined, () => this.#await());
+      this.#deps.scheduler.after(POLL_US, undefined, () => this.#await());
     } else {
       if (this.#random.chance(0.05)) this.#session = undefined;
-      this.#thinkThen(() => this.#work(), this.#around.thinkUsMax);
+      this.#thinkThen(() => this.#work(), this.#deps.thinkUsMax);
     }
   }
 
-  /** Reports requests that its node has not answered. To be called long after the last one. */
-  checkAnswers(): void {
+  /** Reports unanswered requests as violations. Call it long after the last request. */
+  checkAllAnswered(): void {
     if (!this.#isConnected()) return;
     for (const { kind, id, key, host } of this.#waitingFor) {
-      this.#around.violation(`no answer: ${kind} ${id} of ${key} at ${host}`);
+      this.#deps.violation(`no answer: ${kind} ${id} of ${key} at ${host}`);
     }
   }
 
   #isConnected(): boolean {
-    return this.#session !== undefined && this.#life?.alive === true && this.#life.node !== undefined;
+    return this.#session !== undefined && this.#incarnation?.alive === true && this.#incarnation.node !== undefined;
   }
 
   #connect(): void {
     if (this.#isConnected()) return;
-    this.#machine = this.#random.pick(this.#around.cluster.machines);
-    this.#life = this.#machine.life;
-    this.#session = this.#life?.node?.openSession();
-    this.#sessionId = this.#around.nextId();
+    this.#machine = this.#random.pick(this.#deps.cluster.machines);
+    this.#incarnation = this.#machine.incarnation;
+    this.#session = this.#incarnation?.node?.openSession();
+    this.#sessionId = this.#deps.nextId();
   }
 
   #request(key: string): void {
     if (this.#random.below(100) < INCREMENT_PERCENT) {
-      const { keys } = this.#around.counting;
-      // Those that are asked for together may be done in one step.
-      const together = this.#random.chance(TOGETHER_CHANCE) ? keys : [this.#random.pick(keys)];
+      const { keys } = this.#deps.counting;
+      // Increments that are sent together may be executed as one batch.
+      const together = this.#random.chance(ALL_COUNTERS_CHANCE) ? keys : [this.#random.pick(keys)];
       for (const each of together) this.#increment(each);
       return;
     }
     const dice = this.#random.below(100);
-    if (this.#random.below(100) < this.#around.readPercent) this.#get(key);
-    else if (dice >= this.#around.modifyPercent) this.#put(key);
+    if (this.#random.below(100) < this.#deps.readPercent) this.#get(key);
+    else if (dice >= this.#deps.modifyPercent) this.#put(key);
     else this.#modify(key);
   }
 
   #get(key: string): void {
     const request = this.#begin(key, 'get');
-    this.#session?.get(this.#around.cluster.addressOf(key), undefined, (_state, failure, object) => {
+    this.#session?.get(this.#deps.cluster.addressOf(key), undefined, (_state, failure, object) => {
       this.#end(request, failure, true, object);
     });
   }
@@ -147,7 +152,7 @@ export class Client {
     const request = this.#begin(key, 'put', context);
     const written = { tombstone: false, expiryMs: 0, value: this.#drawValue(request) };
     this.#session?.put(
-      this.#around.cluster.addressOf(key),
+      this.#deps.cluster.addressOf(key),
       clockOf(context),
       written,
       undefined,
@@ -163,7 +168,7 @@ export class Client {
     const request = this.#begin(key, kind, context);
     const change = this.#drawChange(kind, request, clockOf(context));
     this.#session?.modify(
-      this.#around.cluster.addressOf(key),
+      this.#deps.cluster.addressOf(key),
       change,
       undefined,
       (_state, failure, applied, _previous, object) => {
@@ -173,13 +178,13 @@ export class Client {
   }
 
   #increment(key: string): void {
-    const { counting } = this.#around;
+    const { counting } = this.#deps;
     const request = this.#begin(key, 'increment');
     const by = this.#random.between(1, 5);
-    counting.asked(key, by);
+    counting.requested(key, by);
     const change: Update = { kind: 'increment', by: { units: BigInt(by), scale: 0 }, isFloat: false };
     this.#session?.modify(
-      this.#around.cluster.addressOf(key),
+      this.#deps.cluster.addressOf(key),
       change,
       undefined,
       (_state, failure, applied, _previous, object) => {
@@ -191,7 +196,7 @@ export class Client {
 
   #drawChange(kind: 'set' | 'delete' | 'expire', request: Request, context: VersionVector | undefined): Update {
     const inMs = this.#random.pick([200, 5_000, 3_600_000]);
-    const expiryMs = EPOCH_MS + Math.floor(this.#around.scheduler.nowUs / 1000) + inMs;
+    const expiryMs = EPOCH_MS + Math.floor(this.#deps.scheduler.nowUs / 1000) + inMs;
     if (kind === 'delete') return { kind, context };
     if (kind === 'expire') return { kind, condition: 0, expiryMs: this.#random.chance(0.2) ? 0 : expiryMs };
     const condition = this.#random.pick(['always', 'absent', 'present'] as const);
@@ -204,18 +209,18 @@ export class Client {
     return writtenValue(id, this.#random.chance(0.03) ? this.#random.below(5_000) : this.#random.below(40));
   }
 
-  #drawContext(key: string): Shown | 'all' | 'none' {
-    const shown = this.#shown.get(key);
-    if (shown !== undefined && this.#random.chance(0.6)) return shown;
-    return this.#around.keepsSiblings(key) ? 'none' : 'all';
+  #drawContext(key: string): SeenVersion | 'all' | 'none' {
+    const seen = this.#seen.get(key);
+    if (seen !== undefined && this.#random.chance(0.6)) return seen;
+    return this.#deps.keepsSiblings(key) ? 'none' : 'all';
   }
 
-  #begin(key: string, kind: Request['kind'], context: Shown | 'all' | 'none' = 'all'): Request {
-    const { history, ledger, nextId } = this.#around;
+  #begin(key: string, kind: Request['kind'], context: SeenVersion | 'all' | 'none' = 'all'): Request {
+    const { history, ledger, nextId } = this.#deps;
     const host = this.#machine?.host ?? '';
-    const life = this.#life;
+    const incarnation = this.#incarnation;
     const session = this.#sessionId;
-    const request = history.begin({ id: nextId(), client: this.#name, session, host, life, key, kind });
+    const request = history.begin({ id: nextId(), client: this.#name, session, host, incarnation, key, kind });
     this.#waitingFor.add(request);
     if (kind !== 'get') {
       ledger.intend({ id: request.id, key, kind, context: typeof context === 'string' ? context : context.dots });
@@ -224,41 +229,41 @@ export class Client {
   }
 
   #end(request: Request, failure: Failure | undefined, applied: boolean, bytes: ObjectBytes | undefined): void {
-    const { history, ledger, violation, faultIn } = this.#around;
+    const { history, ledger, violation, checkFailure } = this.#deps;
     if (request.endedAt !== undefined) violation(`answered twice: ${request.kind} ${request.id} of ${request.key}`);
     this.#waitingFor.delete(request);
     ledger.answered(request.id);
     history.end(request, failure === undefined && applied ? 'acknowledged' : 'refused');
     if (failure !== undefined) {
-      const fault = faultIn(request, failure);
-      if (fault !== undefined) violation(fault);
+      const problem = checkFailure(request, failure);
+      if (problem !== undefined) violation(problem);
       return;
     }
-    if (this.#around.readsBack && applied && request.kind !== 'get') this.#readBack(request.key);
+    if (this.#deps.readsBack && applied && request.kind !== 'get') this.#readBack(request.key);
     if (bytes === undefined) {
-      this.#shown.delete(request.key);
+      this.#seen.delete(request.key);
       return;
     }
-    // The node may go on using its buffer.
+    // Copy the bytes, because the node may reuse its buffer.
     const object = decodeObject(Buffer.from(bytes.subarray(0, objectLength(bytes))));
     request.object = object;
-    this.#shown.set(request.key, { clock: object.clock, dots: object.siblings.map(({ dot }) => dotName(dot)) });
+    this.#seen.set(request.key, { clock: object.clock, dots: object.siblings.map(({ dot }) => dotName(dot)) });
     if (applied && (request.kind === 'delete' || request.kind === 'expire' || request.kind === 'increment')) {
       const [newest] = object.siblings;
       request.dot = newest === undefined ? undefined : dotName(newest.dot);
     }
   }
 
-  /** Uses any node, with a new session. So only acknowledged writes must be visible. */
+  /** Reads the key through a random node on a new session, so only acknowledged writes have to be visible. */
   #readBack(key: string): void {
-    const { cluster, history, nextId } = this.#around;
-    const { host, life, node } = this.#random.pick(cluster.machines);
+    const { cluster, history, nextId } = this.#deps;
+    const { host, incarnation, node } = this.#random.pick(cluster.machines);
     const request = history.begin({
       id: nextId(),
       client: this.#name,
       session: nextId(),
       host,
-      life,
+      incarnation,
       key,
       kind: 'get',
     });
@@ -270,11 +275,11 @@ export class Client {
   }
 
   #thinkThen(next: () => void, upToUs: number): void {
-    this.#around.scheduler.after(this.#random.below(upToUs), undefined, next);
+    this.#deps.scheduler.after(this.#random.below(upToUs), undefined, next);
   }
 }
 
-function clockOf(context: Shown | 'all' | 'none'): VersionVector | undefined {
+function clockOf(context: SeenVersion | 'all' | 'none'): VersionVector | undefined {
   if (context === 'all') return undefined;
   return context === 'none' ? new Map() : context.clock;
 }

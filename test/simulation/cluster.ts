@@ -1,4 +1,4 @@
-/** The machines of one run, on one network. Some are there when it begins; others come and go. */
+/** A simulated cluster: the machines of one run and their network. Machines can join and leave during the run. */
 
 import type { Membership } from '../../cluster/membership/membership.js';
 import { nodeIdOf } from '../../cluster/membership/node-id.js';
@@ -12,8 +12,8 @@ import type { Partition } from '../../cluster/ring/slots.js';
 import { VERSION_MAX } from '../../cluster/wire/versions.js';
 import { keyFunctions } from '../../server/commands/table.js';
 import { commandSetOf } from '../../server/datatypes/key-function.js';
-import { Machine, type MachineSurroundings, PEER_PORT, type Tampering } from './machine.js';
-import { Network, type NetworkTemper } from './network.js';
+import { Machine, type MachineDeps, PEER_PORT, type Tampering } from './machine.js';
+import { Network, type NetworkProfile } from './network.js';
 import type { Prng } from './prng.js';
 import { addressNamed } from './row-name.js';
 import type { Scheduler } from './scheduler.js';
@@ -21,7 +21,7 @@ import type { Trace } from './trace.js';
 
 const PORT = 6379;
 
-/** For how long things are remembered, and how far clocks may be from true time; ms. */
+/** Retention periods and clock error bounds. */
 export interface Times {
   readonly tombstoneGraceMs: number;
   readonly hintWindowMs: number;
@@ -31,37 +31,37 @@ export interface Times {
 
 export interface ClusterOptions {
   readonly times: Times;
-  /** Those that are there when the run begins. */
+  /** Initial number of nodes. */
   readonly nodes: number;
-  /** Whether nodes gossip, so that others can join; else they are a fixed list. */
+  /** If true, membership is gossiped and nodes can join. Otherwise it is a static list. */
   readonly isElastic: boolean;
   readonly partitionCount: number;
   readonly keyspaces: readonly KeyspaceRow[];
-  readonly temper: NetworkTemper;
+  readonly networkProfile: NetworkProfile;
   readonly diskMs: (random: Prng) => number;
-  /** The longest that `diskMs` gives. */
+  /** Upper bound of `diskMs`. */
   readonly diskMsMax: number;
   readonly exchangePeriodMs: number;
   readonly requestTimeoutMs: number;
   readonly clockEntriesMax: number;
   readonly memoryBytesMax: number;
-  /** Whether keys are evicted; where they are, what is left of dead ones is forgotten soon. */
+  /** Enables eviction, which also makes nodes purge the remains of dead keys early. */
   readonly evicts?: boolean;
   readonly flushPeriodMs: number;
-  /** Whether nodes run commands of collections. If not, rows of elements are rows like others. */
+  /** Enables collection commands. Without them, element rows are treated as ordinary rows. */
   readonly hasCollections?: boolean;
-  /** As for a node. */
+  /** See `NodeOptions`. */
   readonly smallElementsMax?: number | undefined;
   readonly protocolVersionMax?: number | undefined;
-  /** How long a holder that retires waits until all have heard who holds what now. */
+  /** How long a former owner of a partition waits for the new ownership to reach all nodes before it retires. */
   readonly retireAfterMs: number;
 }
 
-/** How a machine that was not there from the beginning comes in. */
-export interface Entry {
-  /** Whom it asks for the history. */
+/** How a new machine joins the running cluster. */
+export interface JoinOptions {
+  /** The nodes from which it fetches the membership log. */
   readonly seeds: readonly Machine[];
-  /** Whose tokens it takes. */
+  /** The dead machine whose tokens it takes over. */
   readonly replaces?: Machine;
 }
 
@@ -69,7 +69,7 @@ export class Cluster {
   readonly network: Network;
   readonly #options: ClusterOptions;
   readonly #random: Prng;
-  readonly #around: MachineSurroundings;
+  readonly #deps: MachineDeps;
   readonly #founders: readonly { host: string; port: number; peerPort: number }[];
   readonly #list: StaticMembership;
   readonly #byId = new Map<NodeId, Machine>();
@@ -84,14 +84,14 @@ export class Cluster {
     trace: Trace,
     tampering: Tampering,
     opened: (machine: Machine, node: ClusterNode) => void,
-    broke: (reason: string) => void,
+    onError: (reason: string) => void,
   ) {
     this.#options = options;
-    this.network = new Network(scheduler, random.fork(), options.temper, trace);
+    this.network = new Network(scheduler, random.fork(), options.networkProfile, trace);
     this.#random = random;
     const { network } = this;
-    const left = (machine: Machine): void => this.setStanding(machine, 'out');
-    this.#around = { scheduler, network, trace, tampering, diskMs: options.diskMs, opened, left, broke };
+    const left = (machine: Machine): void => this.setStatus(machine, 'out');
+    this.#deps = { scheduler, network, trace, tampering, diskMs: options.diskMs, opened, left, onError };
     this.#founders = Array.from({ length: options.nodes }, (_, i) => addressOf(`n${i + 1}`));
     const [first] = this.#founders;
     if (first === undefined) throw new Error('a cluster needs a machine');
@@ -99,75 +99,75 @@ export class Cluster {
     for (const { host } of this.#founders) this.#make(host, this.#membershipOf(host, undefined));
   }
 
-  /** Those that are in the cluster, are to be, or are leaving it. */
+  /** All machines that are members, joining or leaving. */
   get machines(): readonly Machine[] {
     return this.#machines;
   }
 
-  /** When the last machine went that will not come back, simulated µs. */
+  /** Simulated time at which a machine last left the cluster permanently. */
   get lastExitUs(): number {
     return this.#lastExitUs;
   }
 
-  /** A new machine, not started yet. */
-  add(entry: Entry): Machine {
+  /** Adds a joining machine without starting it. */
+  add(join: JoinOptions): Machine {
     const host = `n${this.#count + 1}`;
-    const machine = this.#make(host, this.#membershipOf(host, entry));
-    machine.standing = 'joining';
+    const machine = this.#make(host, this.#membershipOf(host, join));
+    machine.status = 'joining';
     return machine;
   }
 
-  /** A machine that is not in yet tries otherwise, from its next start on. */
-  enterBy(machine: Machine, entry: Entry): void {
-    machine.options = this.#nodeOptions(machine.host, this.#membershipOf(machine.host, entry));
+  /** Changes the join options of a machine that has not joined yet. Takes effect at its next start. */
+  setJoinOptions(machine: Machine, join: JoinOptions): void {
+    machine.options = this.#nodeOptions(machine.host, this.#membershipOf(machine.host, join));
   }
 
-  setStanding(machine: Machine, standing: Machine['standing']): void {
-    machine.standing = standing;
-    machine.standingSinceUs = this.#around.scheduler.nowUs;
-    if (standing !== 'out') return;
+  setStatus(machine: Machine, status: Machine['status']): void {
+    machine.status = status;
+    machine.statusSinceUs = this.#deps.scheduler.nowUs;
+    if (status !== 'out') return;
     this.#machines = this.#machines.filter((each) => each !== machine);
-    this.#lastExitUs = this.#around.scheduler.nowUs;
+    this.#lastExitUs = this.#deps.scheduler.nowUs;
     for (const other of this.#machines) this.#renewSeeds(other);
   }
 
-  /** The others hear only now that a machine has gone for good, and begin to copy what it held. */
-  exitIsKnown(): void {
-    this.#lastExitUs = this.#around.scheduler.nowUs;
+  /** Records that the cluster has just learned of a machine's permanent loss and begins to re-replicate its data. */
+  noteExitKnown(): void {
+    this.#lastExitUs = this.#deps.scheduler.nowUs;
   }
 
   /**
-   * With an empty disk a node whose seeds have all gone could not come back, so operators name another one. A node that waits
-   * for the old ones already says so in its log, and is started again.
+   * Gives a node a new seed if all its seeds have left, as an operator would. Otherwise it could not rejoin after
+   * losing its disk. A node that is already waiting for the old seeds is restarted.
    */
   #renewSeeds(machine: Machine): void {
     const { membership } = machine.options;
     if (!('seeds' in membership) || membership.seeds.length === 0) return;
     if (membership.seeds.some((seed) => this.#machines.some(({ host }) => host === seed.host))) return;
-    const seed = this.#machines.find((other) => other !== machine && other.standing === 'in');
+    const seed = this.#machines.find((other) => other !== machine && other.status === 'in');
     if (seed === undefined) return;
     const seeds = [{ host: seed.host, port: PEER_PORT }];
     machine.options = this.#nodeOptions(machine.host, { ...membership, seeds });
-    machine.startAnew();
+    machine.restartIfOpening();
   }
 
-  /** Whether every node is open and can talk to every other. */
-  isWhole(): boolean {
+  /** Whether every node is running and can reach every other node. */
+  isFullyConnected(): boolean {
     return this.machines.every((machine) => {
       const { node } = machine;
       return node?.membership.nodes().every(({ id }) => node.isReachable(id)) === true;
     });
   }
 
-  /** The machines that are to hold a key, as the node of `by` sees it: the first N of its preference list. */
+  /** Returns the first N machines of the key's preference list, as seen by the node on `by`. */
   primariesOf(key: string, n: number, by?: Machine): readonly Machine[] {
     const ids = this.membership(by).ring().preferenceList(this.partitionOf(key)).slice(0, n);
     return ids.flatMap((id) => this.machineOf(id) ?? []);
   }
 
-  /** Who is in the cluster, as the node of `by` sees it, or the first that is open. */
+  /** Returns the membership as seen by the node on `by`, or else by the first running member. */
   membership(by?: Machine): Membership {
-    const open = by?.node ?? this.#machines.find(({ node, standing }) => node !== undefined && standing === 'in')?.node;
+    const open = by?.node ?? this.#machines.find(({ node, status }) => node !== undefined && status === 'in')?.node;
     return open?.membership ?? this.#list;
   }
 
@@ -175,7 +175,7 @@ export class Cluster {
     return this.#byId.get(id);
   }
 
-  /** The record that a machine's process holds for a key, as far as that is in memory. */
+  /** Returns the machine's in-memory record of a key, without reading its disk. */
   recordInMemory(machine: Machine, key: string): Buffer | null | undefined {
     return machine.node?.replica.peek(this.addressOf(key));
   }
@@ -190,20 +190,20 @@ export class Cluster {
 
   #make(host: string, membership: NodeOptions['membership']): Machine {
     this.#count++;
-    const machine = new Machine(host, this.#nodeOptions(host, membership), this.#random.fork(), this.#around);
+    const machine = new Machine(host, this.#nodeOptions(host, membership), this.#random.fork(), this.#deps);
     this.#machines = [...this.#machines, machine];
     this.#byId.set(machine.id, machine);
     return machine;
   }
 
-  #membershipOf(host: string, entry: Entry | undefined): NodeOptions['membership'] {
+  #membershipOf(host: string, join: JoinOptions | undefined): NodeOptions['membership'] {
     const { partitionCount } = this.#options;
     const self = addressOf(host);
     if (!this.#options.isElastic) return new StaticMembership(self, this.#founders, partitionCount);
-    const { replaces, seeds = [] } = entry ?? {};
+    const { replaces, seeds = [] } = join ?? {};
     return {
       self: { id: nodeIdOf(host, PEER_PORT), ...self, zone: '', weight: 1 },
-      founders: entry === undefined ? this.#list.members() : [],
+      founders: join === undefined ? this.#list.members() : [],
       seeds: seeds.map((seed) => ({ host: seed.host, port: PEER_PORT })),
       replace: replaces?.id,
       partitionCount,

@@ -9,14 +9,14 @@ import { DB } from './row-name.js';
 
 const LENGTH_MAX = 2 ** 20;
 
-/** Those that change a string. */
-const CHANGES: Readonly<Record<string, (...args: readonly string[]) => Update>> = {
+/** Read-modify-write commands on strings. */
+const UPDATES: Readonly<Record<string, (...args: readonly string[]) => Update>> = {
   append: (text = '') => appendUpdate(Buffer.from(text), LENGTH_MAX),
   setrange: (offset, text = '') => setRangeUpdate(Number(offset), Buffer.from(text)),
   incrby: (by = '') => ({ kind: 'increment', by: { units: BigInt(by), scale: 0 }, isFloat: false }),
 };
 
-/** Those that answer whether they were applied. */
+/** Commands whose reply is 1 if they were applied and 0 otherwise. */
 const CONDITIONAL: Readonly<Record<string, (...args: readonly string[]) => Update>> = {
   del: () => ({ kind: 'delete', context: undefined }),
   setnx: (text = '') => ({
@@ -30,7 +30,7 @@ const CONDITIONAL: Readonly<Record<string, (...args: readonly string[]) => Updat
   }),
 };
 
-/** Runs a command on one key, which is its first argument. The reply comes as its words, without their lengths. */
+/** Runs a single-key command whose first argument is the key. The reply is flattened by `wordsOf`. */
 export function runCommand(
   keys: Keys,
   words: readonly string[],
@@ -57,9 +57,9 @@ export function runCommand(
     });
     return;
   }
-  const change = CHANGES[name]?.(...args);
-  if (change !== undefined) {
-    keys.modify(address, change, undefined, (_state, failure, _isApplied, answer) =>
+  const update = UPDATES[name]?.(...args);
+  if (update !== undefined) {
+    keys.modify(address, update, undefined, (_state, failure, _isApplied, answer) =>
       done(failure, answer?.toString() ?? ''),
     );
     return;
@@ -71,7 +71,7 @@ export function runCommand(
   keys.command(address, request, (failure, reply) => done(failure, wordsOf(reply?.toString() ?? '')));
 }
 
-/** A reply as its words. */
+/** Flattens a RESP reply to space-separated words, dropping the length headers. */
 export function wordsOf(reply: string): string {
   const lines = reply.split('\r\n').filter(Boolean);
   return lines.length === 1 ? (lines[0] ?? '') : lines.filter((line) => !/^[*$]/.test(line)).join(' ');

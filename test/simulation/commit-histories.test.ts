@@ -1,15 +1,18 @@
-/** Staged histories of the commit protocol. One that names a rule runs a second time without that rule, and must then fail. */
+/**
+ * Scripted histories of the commit protocol. A history that names a protocol rule in `needs` is run again with that
+ * rule disabled, and must then fail.
+ */
 
 import assert from 'node:assert/strict';
 import test from 'ava';
-import { BUSY_MS } from './busy.js';
 import { MUTATIONS } from './commit-mutations.js';
 import { COMMIT_MS, CommitStage, call, LARGE, SMALL, X, Y, Z } from './commit-stage.js';
-import { add } from './story.js';
+import { add } from './scenario.js';
+import { TEST_TIMEOUT_MS } from './test-timeout.js';
 
 const IN_DOUBT = 'OutcomeUnknown';
-/** Until a silent node has been replaced. */
-const NOTICED_MS = 2_500;
+/** Time until an unresponsive leader has been replaced. */
+const FAILOVER_MS = 2_500;
 
 interface Setting {
   readonly nodes?: number;
@@ -24,12 +27,12 @@ function history(
   play: (s: CommitStage) => Promise<void>,
 ): void {
   test.serial(title, async (t) => {
-    t.timeout(BUSY_MS);
+    t.timeout(TEST_TIMEOUT_MS);
     await t.notThrowsAsync(play(await CommitStage.begin(nodes, durability, isElastic)));
   });
   if (needs === undefined) return;
   test.serial(`fails without ${needs}: ${title}`, async (t) => {
-    t.timeout(BUSY_MS);
+    t.timeout(TEST_TIMEOUT_MS);
     const stage = await CommitStage.begin(nodes, durability, isElastic);
     MUTATIONS[needs](t);
     const { actual, expected } = await t.throwsAsync(play(stage), { instanceOf: assert.AssertionError });
@@ -43,59 +46,63 @@ history('an increment sees a SET that its leader lacks', { needs: 'the version c
   await s.endsWith({ [Z]: '6' });
 });
 
-history('a refused run leaves nothing in cached lists', { needs: 'the version check of read-only keys' }, async (s) => {
-  await s.setUnseenBy(s.leader);
-  const copied = s.story.transact(s.leader, [Z, SMALL, LARGE], async (within) => {
-    const value = await call(within, 'get', Z);
-    for (const list of [SMALL, LARGE]) {
-      if (value === '1') await call(within, 'LPOP', list);
-      await call(within, 'RPUSH', list, value);
-    }
-  });
-  assert.equal(await s.reply(copied), 'done');
-  await s.endsWith({ [SMALL]: 'a b 5', [LARGE]: 'a b c d e f 5' });
-});
+history(
+  'a transaction attempt that replicas reject leaves no changes in cached lists',
+  { needs: 'the version check of read-only keys' },
+  async (s) => {
+    await s.setUnseenBy(s.leader);
+    const copied = s.scenario.transact(s.leader, [Z, SMALL, LARGE], async (within) => {
+      const value = await call(within, 'get', Z);
+      for (const list of [SMALL, LARGE]) {
+        if (value === '1') await call(within, 'LPOP', list);
+        await call(within, 'RPUSH', list, value);
+      }
+    });
+    assert.equal(await s.reply(copied), 'done');
+    await s.endsWith({ [SMALL]: 'a b 5', [LARGE]: 'a b c d e f 5' });
+  },
+);
 
 history('jobs that share a refused batch or wait behind it take effect once', {}, async (s) => {
   await s.setUnseenBy(s.leader);
-  const pop = (list: string) => s.story.command(s.second, 'LPOP', list);
-  const asked = [s.story.command(s.second, 'incrby', Z, '1'), pop(SMALL), pop(LARGE)];
-  await s.story.pass(COMMIT_MS);
-  asked.push(pop(SMALL), pop(LARGE));
-  for (const [at, reply] of [...'6aabb'].entries()) assert.equal(await s.reply(asked[at]), reply);
+  const pop = (list: string) => s.scenario.command(s.second, 'LPOP', list);
+  const pending = [s.scenario.command(s.second, 'incrby', Z, '1'), pop(SMALL), pop(LARGE)];
+  await s.scenario.advance(COMMIT_MS);
+  pending.push(pop(SMALL), pop(LARGE));
+  for (const [at, reply] of [...'6aabb'].entries()) assert.equal(await s.reply(pending[at]), reply);
   await s.endsWith({ [LARGE]: 'c d e f' });
 });
 
 history('a batch that one replica accepts commits once, and reaches the one that refused it', {}, async (s) => {
   await s.setUnseenBy(s.leader, s.second);
-  const asked = s.story.transact(s.leader, [X, Z], async (within) =>
+  const pending = s.scenario.transact(s.leader, [X, Z], async (within) =>
     add(within, X, Number(await call(within, 'get', Z))),
   );
-  assert.equal(await s.reply(asked), 'done');
-  await s.story.pass(20 * COMMIT_MS);
+  assert.equal(await s.reply(pending), 'done');
+  await s.scenario.advance(20 * COMMIT_MS);
   assert(s.hasSame(s.third, s.leader, X));
   await s.endsWith({ [X]: '2', [Z]: '5' });
 });
 
 for (const leaderDies of [false, true]) {
   history(
-    `one replica refuses, the other applies and dies${leaderDies ? ', then the leader' : ''}: in doubt, whole, and never rerun`,
+    `one replica rejects a batch, the other applies it and dies${leaderDies ? ', then the leader' : ''}: in doubt, atomic and never rerun`,
     leaderDies ? {} : { needs: 'a new actor after an undecided batch' },
     async (s) => {
       await s.setUnseenBy(s.leader, s.second);
-      s.story.delay(s.second, s.leader, NOTICED_MS);
+      s.scenario.delay(s.second, s.leader, FAILOVER_MS);
       let runs = 0;
-      const asked = s.story.transact(s.leader, [X, Y, Z], async (within) => {
+      const pending = s.scenario.transact(s.leader, [X, Y, Z], async (within) => {
         runs++;
         for (const key of [X, Y]) add(within, key, 10);
       });
-      await s.story.pass(COMMIT_MS);
+      await s.scenario.advance(COMMIT_MS);
       s.second.crash('process');
       s.reset(s.second, s.leader);
-      assert.equal(await s.reply(asked), IN_DOUBT);
+      assert.equal(await s.reply(pending), IN_DOUBT);
       if (leaderDies) s.leader.crash('process');
       s.leader.start();
-      await s.story.pass(2 * NOTICED_MS);
+      await s.scenario.advance(2 * FAILOVER_MS);
       assert.equal(await s.run(s.leader, 'incrby', X, '100'), '101');
       await s.endsWith({ [X]: '111', [Y]: '11' });
       assert.equal(runs, 1);
@@ -104,19 +111,19 @@ for (const leaderDies of [false, true]) {
 }
 
 history(
-  'an undecided batch cannot succeed after its leader has gone on',
+  'an undecided batch cannot succeed after its leader has moved on to later commands',
   { nodes: 4, needs: 'a new epoch after an undecided batch' },
   async (s) => {
     const [origin] = s.others;
     await s.setUnseenBy(s.leader, s.second);
-    s.story.delay(s.third, s.second, 500);
+    s.scenario.delay(s.third, s.second, 500);
     const [releaseReport, releaseBatch] = [s.hold(s.second, 'outcome'), s.hold(s.second)];
-    s.story.command(origin, 'incrby', Z, '1');
-    const first = s.story.command(origin, 'LPOP', LARGE);
-    await s.story.pass(COMMIT_MS);
+    s.scenario.command(origin, 'incrby', Z, '1');
+    const first = s.scenario.command(origin, 'LPOP', LARGE);
+    await s.scenario.advance(COMMIT_MS);
     s.reset(s.leader, s.second);
-    const next = s.story.command(s.leader, 'LPOP', LARGE);
-    await s.story.pass(400);
+    const next = s.scenario.command(s.leader, 'LPOP', LARGE);
+    await s.scenario.advance(400);
     releaseBatch();
     releaseReport();
     assert.notEqual(await s.reply(first), await s.reply(next));
@@ -124,14 +131,14 @@ history(
 );
 
 history(
-  'a batch that reached no replica does not return with its leader',
+  'a batch that reached no replica does not reappear when its leader restarts',
   { needs: 'the leader writing last' },
   async (s) => {
     for (const replica of [s.second, s.third]) s.hold(replica);
-    const asked = s.story.command(s.third, 'incrby', X, '1');
-    await s.story.pass(COMMIT_MS);
+    const pending = s.scenario.command(s.third, 'incrby', X, '1');
+    await s.scenario.advance(COMMIT_MS);
     s.leader.crash('process');
-    assert.equal(await s.reply(asked), '2');
+    assert.equal(await s.reply(pending), '2');
     await s.endsWith({ [X]: '2' });
   },
 );
@@ -141,41 +148,41 @@ for (const [list, rest] of [
   [LARGE, 'b c d e f'],
 ]) {
   history(
-    `the leader dies after one replica accepted a pop of ${list}: the original reply`,
+    `the client gets the original reply if the leader dies after one replica accepted a pop of ${list}`,
     list === SMALL ? { needs: 'receipts' } : {},
     async (s) => {
-      const asked = await s.acceptedOnlyBy(s.third, s.second, 'LPOP', list);
+      const pending = await s.acceptedOnlyBy(s.third, s.second, 'LPOP', list);
       s.leader.crash('process');
-      assert.equal(await s.reply(asked), 'a');
+      assert.equal(await s.reply(pending), 'a');
       await s.endsWith({ [list]: rest });
     },
   );
 }
 
 history(
-  'that replica stalls until the others have gone on: in doubt',
+  'a request is in doubt if the only replica that accepted it stalls until the others have moved on',
   { needs: 'distrust of a tail after a lost epoch' },
   async (s) => {
-    const asked = await s.acceptedOnlyBy(s.third, s.third, 'LPOP', SMALL);
-    s.third.freeze(3 * NOTICED_MS * 1_000);
+    const pending = await s.acceptedOnlyBy(s.third, s.third, 'LPOP', SMALL);
+    s.third.freeze(3 * FAILOVER_MS * 1_000);
     s.leader.crash('process');
     s.leader.start();
-    await s.story.pass(2 * NOTICED_MS);
+    await s.scenario.advance(2 * FAILOVER_MS);
     assert.equal(await s.run(s.second, 'LPOP', SMALL), 'a');
-    assert.equal(await s.reply(asked), IN_DOUBT);
+    assert.equal(await s.reply(pending), IN_DOUBT);
     await s.endsWith({ [SMALL]: 'b' });
   },
 );
 
 history(
-  'that replica restarts: in doubt',
+  'a request is in doubt if the only replica that accepted it restarts',
   { durability: 'fsync', needs: 'distrust of a restarted node' },
   async (s) => {
-    const asked = await s.acceptedOnlyBy(s.third, s.second, 'incrby', X, '1');
+    const pending = await s.acceptedOnlyBy(s.third, s.second, 'incrby', X, '1');
     s.leader.crash('power');
     s.third.crash('process');
     s.third.start();
-    assert.equal(await s.reply(asked), IN_DOUBT);
+    assert.equal(await s.reply(pending), IN_DOUBT);
     await s.endsWith({ [X]: '2' });
   },
 );
@@ -189,15 +196,15 @@ history(
     assert.equal(await s.run(s.second, 'incrby', Y, '1'), '2');
     s.third.crash('process');
     s.leader.start();
-    await s.story.pass(2 * NOTICED_MS);
+    await s.scenario.advance(2 * FAILOVER_MS);
     assert.equal(await s.run(s.second, 'incrby', X, '1'), '3');
   },
 );
 
 history('a batch survives although its leader stalls, is replaced and returns', {}, async (s) => {
-  const asked = await s.acceptedOnlyBy(s.third, s.second, 'incrby', X, '1');
-  s.leader.freeze(NOTICED_MS * 1_000);
-  assert.equal(await s.reply(asked), '2');
+  const pending = await s.acceptedOnlyBy(s.third, s.second, 'incrby', X, '1');
+  s.leader.freeze(FAILOVER_MS * 1_000);
+  assert.equal(await s.reply(pending), '2');
   assert.equal(await s.run(s.second, 'incrby', X, '1'), '3');
   assert.equal(await s.run(s.leader, 'incrby', X, '1'), '4');
   await s.endsWith({ [X]: '4' });
@@ -205,26 +212,30 @@ history('a batch survives although its leader stalls, is replaced and returns', 
 
 history('a batch of a replaced leader is refused', { needs: 'the epoch check' }, async (s) => {
   const releases = [s.hold(s.second), s.hold(s.third)];
-  s.story.command(s.leader, 'LPOP', LARGE);
-  await s.story.pass(COMMIT_MS);
+  s.scenario.command(s.leader, 'LPOP', LARGE);
+  await s.scenario.advance(COMMIT_MS);
   s.leader.crash('process');
   assert.equal(await s.run(s.second, 'LLEN', LARGE), ':6');
   for (const release of releases) release();
   await s.endsWith({ [LARGE]: 'a b c d e f' });
 });
 
-history('a batch arrives after its request was sent again', { nodes: 4, needs: 'the fence at replicas' }, async (s) => {
-  const releases = [s.hold(s.second), s.hold(s.third)];
-  const asked = s.story.command(s.others[0], 'incrby', X, '1');
-  await s.story.pass(COMMIT_MS);
-  s.reset(s.others[0], s.leader);
-  await s.story.pass(COMMIT_MS);
-  for (const release of releases) release();
-  assert.equal(await s.reply(asked), '2');
-  await s.endsWith({ [X]: '2' });
-});
+history(
+  'a delayed batch has no effect after its request was resent',
+  { nodes: 4, needs: 'the fence at replicas' },
+  async (s) => {
+    const releases = [s.hold(s.second), s.hold(s.third)];
+    const pending = s.scenario.command(s.others[0], 'incrby', X, '1');
+    await s.scenario.advance(COMMIT_MS);
+    s.reset(s.others[0], s.leader);
+    await s.scenario.advance(COMMIT_MS);
+    for (const release of releases) release();
+    assert.equal(await s.reply(pending), '2');
+    await s.endsWith({ [X]: '2' });
+  },
+);
 
-history('a request arrives after it was sent again', { needs: 'the fence at the leader' }, async (s) => {
+history('a delayed request has no effect after it was resent', { needs: 'the fence at the leader' }, async (s) => {
   const peer = s.second.node?.peers.get(s.leader.id);
   assert(peer !== undefined);
   const forward = peer.forwardTogether.bind(peer);
@@ -232,7 +243,7 @@ history('a request arrives after it was sent again', { needs: 'the fence at the 
     const late = Buffer.from(body);
     peer.forwardTogether = forward;
     request.failed(peer, 'timeout');
-    void s.story.later(5 * COMMIT_MS).then(() => forward([{ forwardReplied() {}, failed() {} }], late));
+    void s.scenario.sleep(5 * COMMIT_MS).then(() => forward([{ forwardReplied() {}, failed() {} }], late));
   };
   assert.equal(await s.run(s.second, 'incrby', X, '1'), '2');
   await s.endsWith({ [X]: '2' });
@@ -244,11 +255,11 @@ history(
   async (s) => {
     const [fallback, origin] = s.others;
     for (const replica of [s.second, s.third]) s.hold(replica);
-    const asked = s.story.command(origin, 'incrby', X, '1');
-    await s.story.pass(COMMIT_MS);
-    for (const one of [s.leader, fallback]) for (const other of [s.second, s.third, origin]) s.story.cut(one, other);
-    await s.until(() => s.story.holds(fallback, X));
-    assert.equal(await s.reply(asked), IN_DOUBT);
+    const pending = s.scenario.command(origin, 'incrby', X, '1');
+    await s.scenario.advance(COMMIT_MS);
+    for (const one of [s.leader, fallback]) for (const other of [s.second, s.third, origin]) s.scenario.cut(one, other);
+    await s.until(() => s.scenario.holds(fallback, X));
+    assert.equal(await s.reply(pending), IN_DOUBT);
     await s.endsWith({ [X]: '2' });
   },
 );
@@ -257,25 +268,25 @@ history(
   'the leader is cut off with a node that joins unknown to the origin',
   { isElastic: true, needs: 'the exclusion of new members as witnesses' },
   async (s) => {
-    const { cluster } = s.story.small;
+    const { cluster } = s.scenario.small;
     for (const replica of [s.second, s.third]) s.hold(replica);
-    const asked = s.story.command(s.third, 'incrby', X, '1');
-    await s.story.pass(COMMIT_MS);
+    const pending = s.scenario.command(s.third, 'incrby', X, '1');
+    await s.scenario.advance(COMMIT_MS);
     const joiner = cluster.add({ seeds: [s.leader] });
-    for (const one of [s.leader, joiner]) for (const other of [s.second, s.third]) s.story.cut(one, other);
+    for (const one of [s.leader, joiner]) for (const other of [s.second, s.third]) s.scenario.cut(one, other);
     joiner.start();
-    assert.equal(await s.reply(asked), '2');
-    await s.story.pass(NOTICED_MS);
+    assert.equal(await s.reply(pending), '2');
+    await s.scenario.advance(FAILOVER_MS);
     await s.endsWith({ [X]: '2' });
   },
 );
 
 history('both other primaries die with a batch in flight: it commits through fallbacks', { nodes: 5 }, async (s) => {
   for (const replica of [s.second, s.third]) s.hold(replica);
-  const asked = s.story.command(s.others[0], 'incrby', X, '1');
-  await s.story.pass(COMMIT_MS);
+  const pending = s.scenario.command(s.others[0], 'incrby', X, '1');
+  await s.scenario.advance(COMMIT_MS);
   for (const replica of [s.second, s.third]) replica.crash('process');
-  assert.equal(await s.reply(asked), '2');
+  assert.equal(await s.reply(pending), '2');
   assert.equal(await s.run(s.others[0], 'incrby', X, '1'), '3');
   await s.endsWith({ [X]: '3' });
 });
@@ -286,12 +297,12 @@ history(
   async (s) => {
     // A leader whose store lags sends no rows in batches.
     Object.defineProperty(s.leader.node?.replica, 'canBuffer', { value: false });
-    s.story.delay(s.leader, s.others[0], NOTICED_MS);
-    const asked = s.story.command(s.others[0], 'incrby', X, '1');
-    await s.story.pass(COMMIT_MS);
+    s.scenario.delay(s.leader, s.others[0], FAILOVER_MS);
+    const pending = s.scenario.command(s.others[0], 'incrby', X, '1');
+    await s.scenario.advance(COMMIT_MS);
     s.leader.crash('process');
     s.reset(s.leader, s.others[0]);
-    assert.equal(await s.reply(asked), IN_DOUBT);
+    assert.equal(await s.reply(pending), IN_DOUBT);
     await s.endsWith({ [X]: '2' });
   },
 );
@@ -301,11 +312,11 @@ for (const runner of ['the leader', 'a node that is no replica']) {
     `with fsync-one a transaction at ${runner} survives a power loss everywhere`,
     { nodes: 4, durability: 'fsync-one' },
     async (s) => {
-      const asked = s.story.transact(runner === 'the leader' ? s.leader : s.others[0], [X], async (within) =>
+      const pending = s.scenario.transact(runner === 'the leader' ? s.leader : s.others[0], [X], async (within) =>
         add(within, X, 1),
       );
-      assert.equal(await s.reply(asked), 'done');
-      for (const machine of s.story.machines) machine.crash('power');
+      assert.equal(await s.reply(pending), 'done');
+      for (const machine of s.scenario.machines) machine.crash('power');
       await s.endsWith({ [X]: '2' });
     },
   );
@@ -313,11 +324,11 @@ for (const runner of ['the leader', 'a node that is no replica']) {
 
 history('a leader dies while a list grows: an element popped before the next growth stays popped', {}, async (s) => {
   const replicas = [s.second, s.third];
-  s.story.command(s.leader, 'RPUSH', SMALL, ...'xyz');
-  // It has read the key, and has not written yet.
-  await s.story.pass(0.75);
-  for (const replica of replicas) s.story.delay(s.leader, replica, 10 * COMMIT_MS);
-  await s.story.pass(COMMIT_MS);
+  s.scenario.command(s.leader, 'RPUSH', SMALL, ...'xyz');
+  // At this point the leader has read the key but not yet written it.
+  await s.scenario.advance(0.75);
+  for (const replica of replicas) s.scenario.delay(s.leader, replica, 10 * COMMIT_MS);
+  await s.scenario.advance(COMMIT_MS);
   s.leader.crash('process');
   for (const replica of replicas) s.reset(s.leader, replica);
   assert.equal(await s.run(s.second, 'LPOP', SMALL), 'a');
@@ -329,18 +340,18 @@ history('a leader dies while a list grows: an element popped before the next gro
 async function separateThird(s: CommitStage): Promise<void> {
   for (const one of [s.leader, s.second]) {
     for (const other of [s.third, ...s.others]) {
-      s.story.cut(one, other);
+      s.scenario.cut(one, other);
       s.reset(one, other);
     }
   }
-  await s.story.pass(2 * NOTICED_MS);
+  await s.scenario.advance(2 * FAILOVER_MS);
 }
 
 const LACKS_ROWS = { nodes: 5, needs: 'the check for unreachable rows' } as const;
 
 history('a leader that has the header of a grown list but no rows does not delete it', LACKS_ROWS, async (s) => {
   s.hold(s.third);
-  s.story.cut(s.leader, s.third);
+  s.scenario.cut(s.leader, s.third);
   assert.equal(await s.run(s.leader, 'RPUSH', SMALL, ...'cdef'), ':6');
   // Read repair copies only the header.
   await s.run(s.third, 'get', SMALL);
@@ -350,7 +361,7 @@ history('a leader that has the header of a grown list but no rows does not delet
 });
 
 history('a leader that pops all elements it has does not delete one that it has missed', LACKS_ROWS, async (s) => {
-  s.story.cut(s.leader, s.third);
+  s.scenario.cut(s.leader, s.third);
   assert.equal(await s.run(s.leader, 'RPUSH', LARGE, 'g'), ':7');
   await separateThird(s);
   assert.equal(await s.run(s.third, 'LPOP', LARGE, '9'), 'a b c d e f');
@@ -363,17 +374,17 @@ history('a list that was emptied during a network partition is deleted at its ne
   assert.equal(await s.run(s.third, 'RPUSH', LARGE, 'g'), ':1');
   assert.equal(await s.run(s.third, 'LPOP', LARGE), 'g');
   await s.endsWith({ [LARGE]: '*0' });
-  assert(!s.story.holds(s.leader, LARGE));
+  assert(!s.scenario.holds(s.leader, LARGE));
 });
 
 history('a flood of SETs at every replica starves no job', {}, async (s) => {
   const flood = async (): Promise<void> => {
-    for (const machine of s.story.machines) s.story.set(machine, Z, '5');
-    await s.story.pass(0.25);
+    for (const machine of s.scenario.machines) s.scenario.set(machine, Z, '5');
+    await s.scenario.advance(0.25);
   };
   await flood();
-  const reader = s.story.transact(s.leader, [X, Z], async (within) => add(within, X, 1));
-  const unrelated = s.story.command(s.second, 'incrby', Y, '1');
+  const reader = s.scenario.transact(s.leader, [X, Z], async (within) => add(within, X, 1));
+  const unrelated = s.scenario.command(s.second, 'incrby', Y, '1');
   for (let round = 0; round < 200 && !(reader.answer && unrelated.answer); round++) await flood();
   assert.deepEqual([reader.answer, unrelated.answer], ['done', '2']);
   await s.endsWith({ [X]: '2', [Y]: '2' });
@@ -385,7 +396,7 @@ history('a pipeline of pushes keeps its order while the leader dies and returns'
   const elements = Array.from({ length: 60 }, (_, at) => String(at));
   for (const [at, element] of elements.entries()) {
     void call(session, 'RPUSH', SMALL, element);
-    await s.story.pass(at < 20 ? 0.4 : 2);
+    await s.scenario.advance(at < 20 ? 0.4 : 2);
     if (at === 10) s.leader.crash('process');
     if (at === 25) s.leader.start();
   }
@@ -394,15 +405,15 @@ history('a pipeline of pushes keeps its order while the leader dies and returns'
 
 for (const role of ['leader', 'second', 'third'] as const) {
   history(`a primary (${role}) is starved of CPU for five seconds: late replies, no errors`, {}, async (s) => {
-    const asked = [];
+    const pending = [];
     for (const ms of [300, 900, 1_200, 700, 1_900]) {
-      for (const origin of s.story.machines)
-        if (origin !== s[role]) asked.push(s.story.command(origin, 'incrby', X, '1'));
-      await s.story.pass(0.75);
+      for (const origin of s.scenario.machines)
+        if (origin !== s[role]) pending.push(s.scenario.command(origin, 'incrby', X, '1'));
+      await s.scenario.advance(0.75);
       s[role].freeze(ms * 1_000);
-      await s.story.pass(ms);
+      await s.scenario.advance(ms);
     }
-    for (const each of asked) assert.match(await s.reply(each), /^\d+$/);
-    await s.endsWith({ [X]: String(1 + asked.length) });
+    for (const each of pending) assert.match(await s.reply(each), /^\d+$/);
+    await s.endsWith({ [X]: String(1 + pending.length) });
   });
 }

@@ -1,4 +1,4 @@
-/** Each of these removes one rule of the commit protocol until the test ends. */
+/** Mutations for mutation testing. Each disables one rule of the commit protocol until the test ends. */
 
 import type { ExecutionContext } from 'ava';
 import { ReplicaSync } from '../../cluster/collections/replica-sync.js';
@@ -12,7 +12,7 @@ import { OpenRequests } from '../../cluster/routing/open-requests.js';
 import { LOG } from '../../cluster/storage/cache/waiters.js';
 import { Replica } from '../../cluster/storage/replica/replica.js';
 import { IGNORE_RESULT } from '../../cluster/wire/ignore-result.js';
-import { breaks } from './breaks.js';
+import { stubMethod } from './stub-method.js';
 
 const { refusal } = BatchReplica.prototype;
 const { send } = BatchSender.prototype;
@@ -21,11 +21,11 @@ const { reportOf } = OpenRequests.prototype;
 
 export const MUTATIONS = {
   'the version check of written keys': (t) =>
-    breaks(t, BatchReplica.prototype, 'refusal', function (this: BatchReplica, leader, batch) {
+    stubMethod(t, BatchReplica.prototype, 'refusal', function (this: BatchReplica, leader, batch) {
       return refusal.call(this, leader, batch, batch.reads);
     }),
   'the version check of read-only keys': (t) =>
-    breaks(t, BatchReplica.prototype, 'refusal', function (this: BatchReplica, leader, batch, checks) {
+    stubMethod(t, BatchReplica.prototype, 'refusal', function (this: BatchReplica, leader, batch, checks) {
       return refusal.call(
         this,
         leader,
@@ -34,37 +34,37 @@ export const MUTATIONS = {
       );
     }),
   'the epoch check': (t) =>
-    breaks(t, BatchReplica.prototype, 'refusal', function (this: BatchReplica, leader, batch, checks) {
+    stubMethod(t, BatchReplica.prototype, 'refusal', function (this: BatchReplica, leader, batch, checks) {
       return refusal.call(this, leader, { ...batch, epoch: Number.POSITIVE_INFINITY }, checks);
     }),
   'the leader writing last': (t) =>
-    breaks(t, BatchSender.prototype, 'send', function (this: BatchSender, peers, content, ...rest) {
+    stubMethod(t, BatchSender.prototype, 'send', function (this: BatchSender, peers, content, ...rest) {
       for (const { address, object } of content.rows) this.node.replica.merge(address, object, LOG, IGNORE_RESULT);
       send.call(this, peers, content, ...rest);
     }),
-  receipts: (t) => breaks(t, Receipts.prototype, 'keep', () => undefined),
-  'the fence at replicas': (t) => breaks(t, Receipts.prototype, 'isFenced', () => false),
+  receipts: (t) => stubMethod(t, Receipts.prototype, 'keep', () => undefined),
+  'the fence at replicas': (t) => stubMethod(t, Receipts.prototype, 'isFenced', () => false),
   'the fence at the leader': (t) =>
-    breaks(t, Receipts.prototype, 'begin', function (this: Receipts, request) {
+    stubMethod(t, Receipts.prototype, 'begin', function (this: Receipts, request) {
       begin.call(this, request);
       return true;
     }),
   'reports from all members': (t) =>
-    breaks(t, OpenRequests.prototype, 'reportOf', async function (this: OpenRequests, peer, ticket) {
+    stubMethod(t, OpenRequests.prototype, 'reportOf', async function (this: OpenRequests, peer, ticket) {
       const outcome = await reportOf.call(this, peer, ticket);
       return peer !== ticket.leader && peer?.reachable() === false ? 'not run' : outcome;
     }),
-  'the exclusion of new members as witnesses': (t) => breaks(t, CommitChecks.prototype, 'isWitness', () => true),
+  'the exclusion of new members as witnesses': (t) => stubMethod(t, CommitChecks.prototype, 'isWitness', () => true),
   'distrust of a restarted node': (t) =>
-    breaks(t, Receipts.prototype, 'report', async function (this: Receipts, ...query) {
+    stubMethod(t, Receipts.prototype, 'report', async function (this: Receipts, ...query) {
       const outcome = await report.apply(this, query);
       return outcome.kind === 'none' ? { ...outcome, knownMs: RECEIPT_MS } : outcome;
     }),
-  'tail completion before a hand-over': (t) => breaks(t, BatchReplica.prototype, 'completeTails', () => []),
-  'distrust of a tail after a lost epoch': (t) => breaks(t, LeaderSelection.prototype, 'isInEpoch', () => true),
-  'the announcement of ordinary puts': (t) => breaks(t, CommitChecks.prototype, 'announce', async () => undefined),
-  'a new actor after an undecided batch': (t) => breaks(t, Replica.prototype, 'renewActor', () => undefined),
+  'tail completion before a hand-over': (t) => stubMethod(t, BatchReplica.prototype, 'completeTails', () => []),
+  'distrust of a tail after a lost epoch': (t) => stubMethod(t, LeaderSelection.prototype, 'isInEpoch', () => true),
+  'the announcement of ordinary puts': (t) => stubMethod(t, CommitChecks.prototype, 'announce', async () => undefined),
+  'a new actor after an undecided batch': (t) => stubMethod(t, Replica.prototype, 'renewActor', () => undefined),
   'a new epoch after an undecided batch': (t) =>
-    breaks(t, LeaderSelection.prototype, 'stepDown', LeaderSelection.prototype.writeRejected),
-  'the check for unreachable rows': (t) => breaks(t, ReplicaSync.prototype, 'mayLackRows', () => false),
+    stubMethod(t, LeaderSelection.prototype, 'stepDown', LeaderSelection.prototype.writeRejected),
+  'the check for unreachable rows': (t) => stubMethod(t, ReplicaSync.prototype, 'mayLackRows', () => false),
 } satisfies Record<string, (t: ExecutionContext) => void>;

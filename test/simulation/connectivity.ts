@@ -1,16 +1,18 @@
-/** Knows which machines could talk to each other, and since when. It checks from time to time. Nodes never see it. */
+/**
+ * Tracks, by polling, which machines can reach each other and since when. Only the checks use this; nodes never see it.
+ */
 import type { Cluster } from './cluster.js';
-import type { Life, Machine } from './machine.js';
+import type { Incarnation, Machine } from './machine.js';
 import type { Scheduler } from './scheduler.js';
 
-const LOOK_US = 50_000;
-/** With more machines there are fewer checks, because the number of pairs grows with the square. */
-const MACHINES_USUAL = 20;
+const POLL_US = 50_000;
+/** Larger clusters are polled less often, because the number of pairs grows quadratically. */
+const FULL_RATE_MACHINES_MAX = 20;
 
-/** The state of two machines, or of one with itself: works, certainly does not, or something in between. */
+/** The state of a link, or of a machine when paired with itself. `odd` means degraded or uncertain. */
 type State = 'up' | 'down' | 'odd';
 
-interface Watched {
+interface PairState {
   state: State;
   sinceUs: number;
 }
@@ -18,27 +20,27 @@ interface Watched {
 export class Connectivity {
   readonly #scheduler: Scheduler;
   readonly #cluster: Cluster;
-  readonly #pairs = new Map<Machine, Map<Machine, Watched>>();
-  readonly #lives = new Map<Machine, Life | undefined>();
+  readonly #pairs = new Map<Machine, Map<Machine, PairState>>();
+  readonly #incarnations = new Map<Machine, Incarnation | undefined>();
 
   constructor(scheduler: Scheduler, cluster: Cluster) {
     this.#scheduler = scheduler;
     this.#cluster = cluster;
   }
 
-  /** Begins to look. */
+  /** Starts polling. */
   start(): void {
-    this.look();
-    const pairs = Math.max(1, this.#cluster.machines.length / MACHINES_USUAL) ** 2;
-    this.#scheduler.after(LOOK_US * pairs, undefined, () => this.start());
+    this.poll();
+    const pairs = Math.max(1, this.#cluster.machines.length / FULL_RATE_MACHINES_MAX) ** 2;
+    this.#scheduler.after(POLL_US * pairs, undefined, () => this.start());
   }
 
-  /** Something has happened between two machines that a check can't see. */
+  /** Records a transient fault between two machines that polling would miss. */
   disturb(a: Machine, b: Machine): void {
-    this.#note(a, b, 'odd');
+    this.#record(a, b, 'odd');
   }
 
-  /** The machines that have not changed since `sinceUs`, neither themselves nor in their connections. */
+  /** Returns the machines that have been continuously up or continuously down since `sinceUs`. */
   steadySince(sinceUs: number): readonly Machine[] {
     return this.#cluster.machines.filter((machine) => {
       const { state, sinceUs: since } = this.#of(machine, machine);
@@ -46,37 +48,38 @@ export class Connectivity {
     });
   }
 
-  /** Whether the two have not changed towards each other since `sinceUs`. */
+  /** Whether the link has been continuously up or continuously down since `sinceUs`. */
   isSteady(a: Machine, b: Machine, sinceUs: number): boolean {
     const { state, sinceUs: since } = this.#of(a, b);
     return state !== 'odd' && since <= sinceUs;
   }
 
-  /** Whether the two can talk to each other, both ways. */
+  /** Whether the link works in both directions. */
   isUp(a: Machine, b: Machine): boolean {
     return this.#of(a, b).state === 'up';
   }
 
-  /** Takes note of how all is now. */
-  look(): void {
+  /** Records the current state of all machines and links. */
+  poll(): void {
     const { machines } = this.#cluster;
     for (const machine of machines) {
-      if (this.#lives.get(machine) !== machine.life) this.#note(machine, machine, 'odd');
-      this.#lives.set(machine, machine.life);
-      this.#note(machine, machine, this.#stateOf(machine));
+      if (this.#incarnations.get(machine) !== machine.incarnation) this.#record(machine, machine, 'odd');
+      this.#incarnations.set(machine, machine.incarnation);
+      this.#record(machine, machine, this.#stateOf(machine));
     }
-    for (const a of machines) for (const b of machines) if (a.host < b.host) this.#note(a, b, this.#between(a, b));
+    for (const a of machines) for (const b of machines) if (a.host < b.host) this.#record(a, b, this.#between(a, b));
   }
 
   #stateOf(machine: Machine): State {
-    const { life, node, diskFactor } = machine;
+    const { incarnation, node, diskFactor } = machine;
     const { nowUs } = this.#scheduler;
-    if (life === undefined || life.frozenUntilUs > nowUs) return 'down';
+    if (incarnation === undefined || incarnation.frozenUntilUs > nowUs) return 'down';
     const slow = diskFactor !== 1 || this.#cluster.network.isSlow(machine.host);
-    const ill = life.store?.failWrites !== undefined || life.store?.failReads !== undefined;
-    // A node that starts over takes writes and is not read, for as long as too few others can tell it what was deleted.
-    const startsOver = (node?.validator.pendingCount ?? 0) > 0;
-    return node === undefined || startsOver || slow || ill ? 'odd' : 'up';
+    const hasDiskErrors = incarnation.store?.failWrites !== undefined || incarnation.store?.failReads !== undefined;
+    // A node that is validating its partitions accepts writes but serves no reads until enough peers can tell it which
+    // keys were deleted.
+    const isValidating = (node?.validator.pendingCount ?? 0) > 0;
+    return node === undefined || isValidating || slow || hasDiskErrors ? 'odd' : 'up';
   }
 
   #between(a: Machine, b: Machine): State {
@@ -85,11 +88,11 @@ export class Connectivity {
     return cut ? 'down' : 'up';
   }
 
-  #of(a: Machine, b: Machine): Watched {
+  #of(a: Machine, b: Machine): PairState {
     return a.host < b.host ? this.#ofOrdered(a, b) : this.#ofOrdered(b, a);
   }
 
-  #ofOrdered(a: Machine, b: Machine): Watched {
+  #ofOrdered(a: Machine, b: Machine): PairState {
     let others = this.#pairs.get(a);
     if (others === undefined) {
       others = new Map();
@@ -103,7 +106,7 @@ export class Connectivity {
     return watched;
   }
 
-  #note(a: Machine, b: Machine, state: State): void {
+  #record(a: Machine, b: Machine, state: State): void {
     const watched = this.#of(a, b);
     if (watched.state === state) return;
     watched.state = state;

@@ -1,4 +1,4 @@
-/** What a disk holds of each row, read as a node reads it that starts on it: rows of keys, and the journal over them. */
+/** Reads a simulated disk the way a starting node would: the data rows with the journal replayed on top. */
 
 import { elementsOf, type KeyCursor } from '../../cluster/ring/address.js';
 import { STORAGE_KIND, storedAddress } from '../../cluster/storage/disk/layout.js';
@@ -6,10 +6,10 @@ import type { MemoryDisk } from '../../cluster/storage/disk/memory-store.js';
 import { readJournalRow } from '../../cluster/storage/journal/journal-row.js';
 import { DB, nameOfRow } from './row-name.js';
 
-/** By the name of the row: its record. */
+/** Maps row names to records. */
 export type DiskView = ReadonlyMap<string, Buffer>;
 
-/** `level`: as its system has it, or as it is synced. */
+/** `level` is `rows` to include writes that are still in the OS cache, or `synced` for fsynced data only. */
 export function viewOf(disk: MemoryDisk | undefined, level: 'rows' | 'synced' = 'rows'): DiskView {
   const view = new Map<string, Buffer>();
   const journal: string[] = [];
@@ -18,11 +18,11 @@ export function viewOf(disk: MemoryDisk | undefined, level: 'rows' | 'synced' = 
     if (kind === STORAGE_KIND.journal) journal.push(name);
     if (kind !== STORAGE_KIND.data) continue;
     const address = storedAddress(Buffer.from(name, 'latin1'));
-    if (isShown(address)) view.set(nameOfRow(address), value);
+    if (isInTestDb(address)) view.set(nameOfRow(address), value);
   }
   for (const name of journal.sort()) {
     readJournalRow(disk?.[level].get(name) ?? Buffer.alloc(0), (address, record) => {
-      if (!isShown(address)) return;
+      if (!isInTestDb(address)) return;
       if (record.length === 0) view.delete(nameOfRow(address));
       else view.set(nameOfRow(address), record);
     });
@@ -30,6 +30,6 @@ export function viewOf(disk: MemoryDisk | undefined, level: 'rows' | 'synced' = 
   return view;
 }
 
-function isShown({ db }: KeyCursor): boolean {
+function isInTestDb({ db }: KeyCursor): boolean {
   return db === DB || db === elementsOf(DB);
 }

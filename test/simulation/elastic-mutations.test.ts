@@ -1,6 +1,6 @@
 /**
- * As `mutations.test.ts`, where nodes come and go: each way to lose a partition that moves must be found out within a few
- * seeds.
+ * Mutation tests for rebalancing (see `mutations.test.ts`). Each injected bug that loses data of a moving partition
+ * must be detected within a few seeds.
  */
 import test from 'ava';
 import { type ElasticMembership, isElastic } from '../../cluster/membership/membership.js';
@@ -10,16 +10,16 @@ import type { WriteWaiter } from '../../cluster/storage/replica/replica.js';
 import { versionFingerprint } from '../../cluster/versioning/encoded.js';
 import { longTest } from '../long-test.js';
 import { byMode } from '../run-mode.js';
-import { BUSY_MS } from './busy.js';
-import { type Broken, findViolation } from './find-violation.js';
+import { putAsFallback, putAsPrimary } from './displaced-primaries.js';
+import { findViolation, type MutationOptions } from './find-violation.js';
 import type { Tampering } from './machine.js';
-import { putAsFallback, putAsPrimary } from './moved-away.js';
 import { simulate } from './simulation.js';
+import { TEST_TIMEOUT_MS } from './test-timeout.js';
 
 const FIRST_SEED = 7_000;
-const NOBODY: WriteWaiter = { stored: () => undefined };
+const IGNORE_RESULT: WriteWaiter = { stored: () => undefined };
 
-const MOVES: Broken = {
+const MOVES: MutationOptions = {
   isElastic: true,
   nodes: 4,
   durability: 'fsync',
@@ -30,10 +30,18 @@ const MOVES: Broken = {
   durationMs: 6_000,
 };
 
-/** Nobody is left to hand over what a receiver lacks, and nothing mends it later. */
-const LOSSES: Broken = { ...MOVES, faults: ['forget', 'replace', 'join'], exchangePeriodMs: 0, readsRepair: false };
+/** Old owners die instead of handing off their data, and neither anti-entropy nor read repair fills the gaps. */
+const LOSSES: MutationOptions = {
+  ...MOVES,
+  faults: ['forget', 'replace', 'join'],
+  exchangePeriodMs: 0,
+  readsRepair: false,
+};
 
-/** What of the places of this node is wanted of it and held by it; called after each change. */
+/**
+ * After each membership change, calls `act` for every partition and N, with whether this node should hold it and
+ * whether it does.
+ */
 function afterChanges(
   node: ClusterNode,
   act: (membership: ElasticMembership, partition: Partition, n: number, isWanted: boolean, holds: boolean) => void,
@@ -56,8 +64,8 @@ function afterChanges(
 }
 
 for (const [name, moves] of Object.entries({ MOVES, LOSSES })) {
-  test.serial(`where nothing is broken the same seeds pass: ${name}`, async (t) => {
-    t.timeout(BUSY_MS);
+  test.serial(`the rebalancing seeds pass without a mutation: ${name}`, async (t) => {
+    t.timeout(TEST_TIMEOUT_MS);
     for (let seed = FIRST_SEED; seed < FIRST_SEED + byMode(1, 3); seed++) {
       const { violations } = await simulate({ seed, durationMs: 5_000, ...moves });
       t.deepEqual(violations, []);
@@ -65,9 +73,9 @@ for (const [name, moves] of Object.entries({ MOVES, LOSSES })) {
   });
 }
 
-longTest('a receiver that declares without having pulled is found out', async (t) => {
-  t.timeout(BUSY_MS);
-  const broken: Broken = {
+longTest('detects a new owner that declares a partition without having fetched it', async (t) => {
+  t.timeout(TEST_TIMEOUT_MS);
+  const broken: MutationOptions = {
     ...LOSSES,
     tampering: {
       node: (_machine, node) =>
@@ -79,32 +87,30 @@ longTest('a receiver that declares without having pulled is found out', async (t
   t.truthy(await findViolation(t, broken, /^(no convergence|lost write)/));
 });
 
-longTest(
-  'a holder that is not wanted any more, and drops what it has without a look, is found to lose writes',
-  async (t) => {
-    t.timeout(BUSY_MS);
-    const broken: Broken = {
-      ...MOVES,
-      firstSeed: 7_001,
-      tampering: {
-        node: (_machine, node) =>
-          afterChanges(node, (membership, partition, n, isWanted, holds) => {
-            if (isWanted || !holds) return;
-            void membership.declare([{ partition, n, holds: false }]);
-            void node.replica.scans.scanPartition(partition, (rows) => {
-              for (const { address, record } of rows) node.replica.drop(address, versionFingerprint(record), NOBODY);
-              return true;
-            });
-          }),
-      },
-    };
-    t.truthy(await findViolation(t, broken, /^lost write/));
-  },
-);
+longTest('detects lost writes when a former owner drops a partition without handing it off', async (t) => {
+  t.timeout(TEST_TIMEOUT_MS);
+  const broken: MutationOptions = {
+    ...MOVES,
+    firstSeed: 7_001,
+    tampering: {
+      node: (_machine, node) =>
+        afterChanges(node, (membership, partition, n, isWanted, holds) => {
+          if (isWanted || !holds) return;
+          void membership.declare([{ partition, n, holds: false }]);
+          void node.replica.scans.scanPartition(partition, (rows) => {
+            for (const { address, record } of rows)
+              node.replica.drop(address, versionFingerprint(record), IGNORE_RESULT);
+            return true;
+          });
+        }),
+    },
+  };
+  t.truthy(await findViolation(t, broken, /^lost write/));
+});
 
-longTest('puts that are not sent to a receiver are found out', async (t) => {
-  t.timeout(BUSY_MS);
-  const broken: Broken = {
+longTest('detects puts that are not sent to the node receiving a partition', async (t) => {
+  t.timeout(TEST_TIMEOUT_MS);
+  const broken: MutationOptions = {
     ...LOSSES,
     firstSeed: 7_003,
     tampering: {
@@ -112,7 +118,9 @@ longTest('puts that are not sent to a receiver are found out', async (t) => {
         const placement = routes.placement.bind(routes);
         routes.placement = (partition, n) => {
           const placed = placement(partition, n);
-          const targets = placed.targets.filter((_, place) => place < placed.n || place >= placed.n + placed.receivers);
+          const targets = placed.targets.filter(
+            (_, position) => position < placed.n || position >= placed.n + placed.receivers,
+          );
           return { ...placed, targets, receivers: 0, written: placed.written - placed.receivers };
         };
       },
@@ -121,7 +129,7 @@ longTest('puts that are not sent to a receiver are found out', async (t) => {
   t.truthy(await findViolation(t, broken, /^no convergence/));
 });
 
-/** A node mints all its dots under the actor of its first one: what left it does not begin another epoch. */
+/** Mutation: a node mints all dots with its first actor id, instead of taking a new one after data has moved away. */
 const ONE_ACTOR: Tampering = {
   node(_machine, { replica }) {
     const minting = replica.mintingActor.bind(replica);
@@ -133,26 +141,23 @@ const ONE_ACTOR: Tampering = {
   },
 };
 
-test.serial(
-  'a node stands in for the primaries of a key that was moved away from it, and nothing is lost',
-  async (t) => {
-    t.timeout(BUSY_MS);
-    const { again, lost } = await putAsFallback({});
-    t.true(again > 0);
-    t.deepEqual(lost, []);
-  },
-);
+test.serial('no write is lost when a node is the fallback for a key that was moved away from it', async (t) => {
+  t.timeout(TEST_TIMEOUT_MS);
+  const { again, lost } = await putAsFallback({});
+  t.true(again > 0);
+  t.deepEqual(lost, []);
+});
 
-test.serial('an actor that is used again for a key that was moved away is found to lose writes', async (t) => {
-  t.timeout(BUSY_MS);
+test.serial('detects lost writes when an actor id is reused for a key that was moved away', async (t) => {
+  t.timeout(TEST_TIMEOUT_MS);
   const { again, lost } = await putAsFallback(ONE_ACTOR);
   t.is(lost.length, again);
 });
 
 test.serial(
-  'a partition that has come back loses nothing by the old actor: its rows are there before it is written',
+  'reusing an actor id is harmless for a partition that moves back, since its rows arrive before any write',
   async (t) => {
-    t.timeout(BUSY_MS);
+    t.timeout(TEST_TIMEOUT_MS);
     for (const tampering of [{}, ONE_ACTOR]) {
       const { again, lost } = await putAsPrimary(tampering);
       t.true(again > 0);

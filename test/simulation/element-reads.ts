@@ -1,7 +1,7 @@
 import type { Elements } from '../../cluster/storage/replica/elements.js';
 
-/** How many rows each read of these elements gives from now on. */
-export function readsOf(elements: Elements): number[] {
+/** Instruments `elements.read`. Returns a live array with the number of rows that each later read returns. */
+export function recordReads(elements: Elements): number[] {
   const reads: number[] = [];
   const read = elements.read.bind(elements);
   elements.read = async (owner, range) => {

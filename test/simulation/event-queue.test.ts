@@ -2,7 +2,7 @@ import test from 'ava';
 import fc from 'fast-check';
 import { EventQueue } from './event-queue.js';
 
-test('events leave in the order of their keys, and those of one key as they came', (t) => {
+test('the event queue returns events in key order, and FIFO for equal keys', (t) => {
   const steps = fc.array(fc.oneof(fc.integer({ min: 0, max: 9 }), fc.constant('take' as const)), { maxLength: 3_000 });
   fc.assert(
     fc.property(steps, (plan) => {
@@ -23,7 +23,7 @@ test('events leave in the order of their keys, and those of one key as they came
   );
 });
 
-test('a queue of thousands grows, and is empty in the end', (t) => {
+test('the event queue grows to thousands of events and drains in order', (t) => {
   const queue = new EventQueue<number>();
   for (let i = 0; i < 5_000; i++) queue.push((i * 7) % 5_000, (i * 7) % 5_000);
   for (let i = 0; i < 5_000; i++) if (queue.take() !== i) t.fail(`not in order at ${i}`);

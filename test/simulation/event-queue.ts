@@ -1,15 +1,15 @@
 /**
- * Events in the order of their keys; those of one key in the order in which they came. A binary heap whose keys lie in arrays
- * of numbers beside the events: most of what a long run does to its queue is to compare keys.
+ * A priority queue of events, ordered by key and FIFO for equal keys. It is a binary heap that stores the keys in
+ * separate typed arrays, because key comparisons dominate its cost.
  */
 export class EventQueue<Event> {
   #keys = new Float64Array(1024);
-  /** When it came, as a number that rises with each event. */
+  /** Insertion sequence numbers, used to break ties. */
   #orders = new Float64Array(1024);
   readonly #events: Event[] = [];
   #order = 0;
 
-  /** The least key; Infinity: the queue is empty. */
+  /** The smallest key, or Infinity if the queue is empty. */
   get firstKey(): number {
     return this.#events.length === 0 ? Number.POSITIVE_INFINITY : (this.#keys[0] ?? 0);
   }
@@ -23,7 +23,7 @@ export class EventQueue<Event> {
     while (at > 0) {
       const parent = (at - 1) >> 1;
       const parentKey = keys[parent] ?? 0;
-      // Of those of the same key it is the last.
+      // The new event goes after existing events with the same key.
       if (parentKey <= key) break;
       keys[at] = parentKey;
       orders[at] = orders[parent] ?? 0;
@@ -35,18 +35,18 @@ export class EventQueue<Event> {
     events[at] = event;
   }
 
-  /** The first event, which leaves the queue; there must be one. */
+  /** Removes and returns the first event. Throws if the queue is empty. */
   take(): Event {
     const events = this.#events;
     const first = events[0];
     const last = events.pop();
     if (first === undefined || last === undefined) throw new RangeError('the queue is empty');
-    if (events.length > 0) this.#sink(last, this.#keys[events.length] ?? 0, this.#orders[events.length] ?? 0);
+    if (events.length > 0) this.#siftDown(last, this.#keys[events.length] ?? 0, this.#orders[events.length] ?? 0);
     return first;
   }
 
-  /** Puts the event that was the last to where it belongs, from the top down. */
-  #sink(event: Event, key: number, order: number): void {
+  /** Sifts the former last event down from the root. */
+  #siftDown(event: Event, key: number, order: number): void {
     const events = this.#events;
     const keys = this.#keys;
     const orders = this.#orders;
@@ -65,10 +65,10 @@ export class EventQueue<Event> {
     events[at] = event;
   }
 
-  /** Whether the event at this place comes before one with these keys. */
-  #isBefore(place: number, key: number, order: number): boolean {
-    const placeKey = this.#keys[place] ?? 0;
-    return placeKey < key || (placeKey === key && (this.#orders[place] ?? 0) < order);
+  /** Whether the event at `index` sorts before the given key and sequence number. */
+  #isBefore(index: number, key: number, order: number): boolean {
+    const keyAtIndex = this.#keys[index] ?? 0;
+    return keyAtIndex < key || (keyAtIndex === key && (this.#orders[index] ?? 0) < order);
   }
 
   #grow(): void {

@@ -1,8 +1,11 @@
-/** Keys that are evicted in a run: any node deletes any key that it holds, and soon forgets it with the others. */
+/**
+ * Injects evictions: a random primary evicts a random key that it holds, and the replicas reap the tombstone soon
+ * after.
+ */
 
 import { isLiveRecord } from '../../cluster/storage/cache/record.js';
 import type { Cluster } from './cluster.js';
-import { isCounted } from './counting.js';
+import { isCounterKey } from './counter-checker.js';
 import type { Ledger } from './ledger.js';
 import type { Prng } from './prng.js';
 import type { Scheduler } from './scheduler.js';
@@ -10,7 +13,7 @@ import type { Trace } from './trace.js';
 
 const PAUSE_US_MAX = 400_000;
 
-export interface EvictionSurroundings {
+export interface EvictionDeps {
   readonly scheduler: Scheduler;
   readonly cluster: Cluster;
   readonly ledger: Ledger;
@@ -22,28 +25,28 @@ export interface EvictionSurroundings {
 
 export class Evictions {
   readonly #random: Prng;
-  readonly #around: EvictionSurroundings;
+  readonly #deps: EvictionDeps;
 
-  constructor(random: Prng, around: EvictionSurroundings) {
+  constructor(random: Prng, deps: EvictionDeps) {
     this.#random = random;
-    this.#around = around;
+    this.#deps = deps;
   }
 
-  /** Begins, and goes on for as long as clients work. */
+  /** Evicts at random intervals for as long as the clients run. */
   start(): void {
-    const { scheduler, working } = this.#around;
+    const { scheduler, working } = this.#deps;
     scheduler.after(this.#random.below(PAUSE_US_MAX), undefined, () => {
       if (!working()) return;
-      this.#strike();
+      this.#evictOne();
       this.start();
     });
   }
 
-  #strike(): void {
-    const { cluster, keysNow, ledger, nextId, trace } = this.#around;
+  #evictOne(): void {
+    const { cluster, keysNow, ledger, nextId, trace } = this.#deps;
     const { host, node } = this.#random.pick(cluster.machines);
     const key = this.#random.pick(keysNow());
-    if (node === undefined || isCounted(key)) return;
+    if (node === undefined || isCounterKey(key)) return;
     const address = cluster.addressOf(key);
     const record = node.replica.peek(address);
     const { isPrimary } = node.routes.placement(address.partition, node.keyspaces.ofRow(address).n);

@@ -1,25 +1,25 @@
-/** Staged: a node alone, whose clients write keys that live for a second. */
+/** Scripted scenario: a client writes keys with a one-second TTL to a single node. */
 import test from 'ava';
-import { BUSY_MS } from './busy.js';
 import { Prng } from './prng.js';
 import { DB } from './row-name.js';
 import { ROW, SmallCluster } from './small-cluster.js';
+import { TEST_TIMEOUT_MS } from './test-timeout.js';
 
-const KEYS_A_SECOND = 20;
+const KEYS_PER_SECOND = 20;
 const SECONDS = 600;
-/** Longer than the journal has rows of a key, and than it takes to find that nobody uses it. */
-const LEFT_AFTER_SECONDS = 200;
+/** Long enough for a key to leave the journal and be found idle. */
+const RESIDENT_SECONDS_MAX = 200;
 const SECOND_US = 1_000_000;
 
 test.serial('memory does not grow with keys that have expired', async (t) => {
-  t.timeout(BUSY_MS);
+  t.timeout(TEST_TIMEOUT_MS);
   const small = new SmallCluster({ nodes: 1, random: new Prng(1), keyspaces: [{ ...ROW, n: 1, r: 1, w: 1 }] });
   await small.open();
   const { scheduler } = small;
   const node = small.machines[0]?.node;
   const session = node?.openSession();
   for (let second = 0; second < SECONDS; second++) {
-    for (let n = 0; n < KEYS_A_SECOND; n++) {
+    for (let n = 0; n < KEYS_PER_SECOND; n++) {
       const address = session?.addressOf(DB, Buffer.from(`key:${second}:${n}`));
       const expiryMs = (node?.clock.nowMs() ?? 0) + 1_000;
       const written = { tombstone: false, expiryMs, value: Buffer.from('x') };
@@ -28,8 +28,8 @@ test.serial('memory does not grow with keys that have expired', async (t) => {
     await scheduler.run(scheduler.nowUs + SECOND_US);
   }
   const entries = node?.replica.stats().entries ?? 0;
-  t.true(entries > 0 && entries < KEYS_A_SECOND * LEFT_AFTER_SECONDS, `${entries}`);
-  await scheduler.run(scheduler.nowUs + LEFT_AFTER_SECONDS * SECOND_US);
+  t.true(entries > 0 && entries < KEYS_PER_SECOND * RESIDENT_SECONDS_MAX, `${entries}`);
+  await scheduler.run(scheduler.nowUs + RESIDENT_SECONDS_MAX * SECOND_US);
   t.is(node?.replica.stats().entries, 0);
-  t.is(node?.reaper.stats().tombstonesPending, KEYS_A_SECOND * SECONDS, 'the store has them');
+  t.is(node?.reaper.stats().tombstonesPending, KEYS_PER_SECOND * SECONDS, 'the tombstones remain in the store');
 });

@@ -1,19 +1,19 @@
 /**
- * What goes wrong in a run: faults, one after another and sometimes several at once, drawn from some kinds. What an
- * acknowledged write may lose by them is decided in `losses.ts`; the rest of the world knows no mercy.
+ * Injects random faults into a run, one after another and sometimes several at once. `losses.ts` restricts the faults
+ * that could destroy an acknowledged write. All others are unrestricted.
  */
 import type { MemoryDisk } from '../../cluster/storage/disk/memory-store.js';
-import { CHANGE_KINDS, type Changes } from './changes.js';
 import type { Cluster, Times } from './cluster.js';
 import type { Connectivity } from './connectivity.js';
 import type { Flushes } from './flushes.js';
 import type { Losses } from './losses.js';
 import type { Machine } from './machine.js';
+import { CHANGE_KINDS, type MembershipChanges } from './membership-changes.js';
 import type { Prng } from './prng.js';
 import type { Scheduler } from './scheduler.js';
 import type { Trace } from './trace.js';
 
-const TROUBLE_KINDS = [
+const BASIC_KINDS = [
   'kill',
   'unplug',
   'stop',
@@ -29,84 +29,91 @@ const TROUBLE_KINDS = [
   'older',
   'flush',
 ] as const;
-/** What may happen in a run, beside what clients ask for. */
-export const FAULT_KINDS = [...TROUBLE_KINDS, 'clock', ...CHANGE_KINDS] as const;
+/** All fault kinds, including membership changes. */
+export const FAULT_KINDS = [...BASIC_KINDS, 'clock', ...CHANGE_KINDS] as const;
 export type FaultKind = (typeof FAULT_KINDS)[number];
 
 const GAPS_US_MAX = [400_000, 1_500_000, 5_000_000];
 const DOWNS_US_MAX = [50_000, 1_000_000, 4_000_000];
-const CALM_US_MAX = 6_000_000;
-/** Shorter than what anyone would notice, as long as it takes to be taken for down, and far longer. */
+const QUIET_US_MAX = 6_000_000;
+/** Maximum durations of a network partition: too short to detect, about long enough to detect, and much longer. */
 const CUTS_US_MAX = [400_000, 4_000_000, 20_000_000];
 const FREEZES_US_MAX = [500_000, 3_000_000, 12_000_000];
 const SLOW_US_MAX = 5_000_000;
 const SLOW_DISK_FACTOR = 30;
 const DISK_FAILURE_US_MAX = 1_500_000;
-/** A node that was away for nearly the grace may find that it was away for longer. */
+/**
+ * Safety margin, because a node that was down for nearly the tombstone grace period may measure its downtime as longer.
+ */
 const GRACE_MARGIN_MS = 1_500;
-const AT_ONCE_MAX = 3;
-/** How wrong a clock may be, ms: minutes, days, years. */
+const SIMULTANEOUS_MAX = 3;
+/** Maximum clock errors, on the scale of minutes, days and years. */
 const CLOCK_ERRORS_MS_MAX = [600_000, 400_000_000, 100_000_000_000];
-/** Of the runs in which clocks jump a little: in how many they are that wrong too; how often all are at once. */
+/**
+ * Probability that a run with clock skew also has large clock errors, and that such an error affects all clocks at
+ * once.
+ */
 const WRONG_CLOCKS_CHANCE = 0.5;
 const ALL_CLOCKS_CHANCE = 0.2;
-/** In how many of the runs databases are flushed: what is flushed is not missed, whatever else has gone wrong. */
+/** Probability that a run includes flushes. Kept low because a flush hides lost writes. */
 const FLUSH_CHANCE = 0.2;
-/** Older copies of a disk that are kept, of all machines together. */
-const COPIES_MAX = 8;
+/** Maximum number of old disk snapshots kept, across all machines. */
+const SNAPSHOTS_MAX = 8;
 
-export interface FaultSurroundings {
+export interface FaultDeps {
   readonly scheduler: Scheduler;
   readonly cluster: Cluster;
   readonly trace: Trace;
   readonly losses: Losses;
   readonly connectivity: Connectivity;
-  readonly changes: Changes;
+  readonly changes: MembershipChanges;
   readonly flushes: Flushes;
-  /** Whether nodes may come and go. */
+  /** Whether nodes may join and leave. */
   readonly isElastic: boolean;
-  /** Whether keys are evicted. An older copy of a disk then brings back what was evicted since: nothing else is promised. */
+  /**
+   * Whether eviction is on. If so, disk snapshots are not restored, because they are allowed to resurrect evicted keys.
+   */
   readonly evicts: boolean;
-  /** What may go wrong; drawn if absent. */
+  /** The fault kinds to inject. Chosen at random if undefined. */
   readonly kinds: readonly FaultKind[] | undefined;
-  /** Draws what clocks show. */
+  /** Random source for clock errors. */
   readonly clocks: Prng;
   readonly times: Times;
-  /** How many times longer than usual it is from one fault to the next. */
-  readonly pace: number;
+  /** Multiplier for the time between faults and for downtimes. */
+  readonly timeScale: number;
 }
 
-interface Copy {
+interface Snapshot {
   readonly machine: Machine;
   readonly disk: MemoryDisk;
 }
 
 export class Faults {
   readonly #random: Prng;
-  readonly #around: FaultSurroundings;
+  readonly #deps: FaultDeps;
   readonly #kinds: readonly FaultKind[];
   readonly #gapUsMax: number;
   readonly #downUsMax: number;
-  readonly #acts: Record<FaultKind, (machine: Machine, other: Machine) => void>;
-  readonly #copies: Copy[] = [];
+  readonly #injectors: Record<FaultKind, (machine: Machine, other: Machine) => void>;
+  readonly #snapshots: Snapshot[] = [];
   readonly #counts = new Map<FaultKind, number>();
-  /** How wrong most clocks are, ms. */
+  /** The error shared by the majority of clocks. */
   #commonErrorMs = 0;
   #ended = false;
 
-  constructor(random: Prng, around: FaultSurroundings) {
+  constructor(random: Prng, deps: FaultDeps) {
     this.#random = random;
-    this.#around = around;
-    // Swarm testing (Groce et al. 2012): a run that draws from few kinds of faults gets further with each.
-    const changes = around.isElastic ? CHANGE_KINDS.filter(() => random.chance(0.6)) : [];
-    const drawn = TROUBLE_KINDS.filter((kind) => random.chance(kind === 'flush' ? FLUSH_CHANCE : 0.4));
-    const wrongClocks = drawn.includes('skew') && around.clocks.chance(WRONG_CLOCKS_CHANCE) ? ['clock' as const] : [];
-    const kinds = around.kinds ?? [...drawn, ...wrongClocks, ...changes];
-    this.#kinds = kinds.length === 0 ? TROUBLE_KINDS : kinds;
-    around.losses.disksFail = this.#kinds.includes('disk');
-    this.#gapUsMax = random.pick(GAPS_US_MAX) * around.pace;
-    this.#downUsMax = random.pick(DOWNS_US_MAX) * around.pace;
-    this.#acts = {
+    this.#deps = deps;
+    // Swarm testing (Groce et al. 2012): a run with only a few fault kinds explores each more deeply.
+    const changes = deps.isElastic ? CHANGE_KINDS.filter(() => random.chance(0.6)) : [];
+    const drawn = BASIC_KINDS.filter((kind) => random.chance(kind === 'flush' ? FLUSH_CHANCE : 0.4));
+    const wrongClocks = drawn.includes('skew') && deps.clocks.chance(WRONG_CLOCKS_CHANCE) ? ['clock' as const] : [];
+    const kinds = deps.kinds ?? [...drawn, ...wrongClocks, ...changes];
+    this.#kinds = kinds.length === 0 ? BASIC_KINDS : kinds;
+    deps.losses.disksFail = this.#kinds.includes('disk');
+    this.#gapUsMax = random.pick(GAPS_US_MAX) * deps.timeScale;
+    this.#downUsMax = random.pick(DOWNS_US_MAX) * deps.timeScale;
+    this.#injectors = {
       kill: (machine) => this.#kill(machine),
       unplug: (machine) => this.#crash(machine, 'power'),
       stop: (machine) => this.#stop(machine),
@@ -120,37 +127,37 @@ export class Faults {
       disk: (machine) => this.#failDisk(machine),
       slow: (machine) => this.#slow(machine),
       empty: (machine) => this.#loseDisk(machine, undefined),
-      older: (machine) => this.#restoreCopy(machine),
-      flush: (machine) => around.flushes.strike(machine),
-      join: () => around.changes.join(),
-      leave: (machine) => around.changes.leave(machine),
-      forget: (machine) => around.changes.forget(machine),
-      replace: (machine) => around.changes.replace(machine),
+      older: (machine) => this.#restoreSnapshot(machine),
+      flush: (machine) => deps.flushes.inject(machine),
+      join: () => deps.changes.join(),
+      leave: (machine) => deps.changes.leave(machine),
+      forget: (machine) => deps.changes.forget(machine),
+      replace: (machine) => deps.changes.replace(machine),
     };
   }
 
-  /** Whether nothing goes wrong: nodes come and go, and that in good order. */
+  /** True if the only events are graceful joins and leaves. */
   get isOrderly(): boolean {
     return this.#kinds.every((kind) => kind === 'join' || kind === 'leave');
   }
 
-  /** How often each kind of fault struck, for people. */
+  /** Human-readable counts of the injected faults by kind. */
   get summary(): string {
     return [...this.#counts].map(([kind, count]) => `${kind} ${count}`).join(', ');
   }
 
   start(): void {
-    // Clocks are not together when a run begins.
-    if (this.#kinds.includes('skew')) for (const machine of this.#around.cluster.machines) this.#skew(machine);
+    // Start with clocks that are already skewed.
+    if (this.#kinds.includes('skew')) for (const machine of this.#deps.cluster.machines) this.#skew(machine);
     this.#later(() => this.#next(), this.#gapUsMax);
   }
 
-  /** No more faults: the network heals, all machines run. */
+  /** Stops injecting faults, heals the network and starts all machines. */
   end(): void {
     this.#ended = true;
-    this.#around.trace.line('world', 'faults end');
-    this.#around.cluster.network.heal();
-    for (const machine of this.#around.cluster.machines) {
+    this.#deps.trace.line('world', 'faults end');
+    this.#deps.cluster.network.heal();
+    for (const machine of this.#deps.cluster.machines) {
       machine.thaw();
       machine.diskFactor = 1;
       if (this.#kinds.includes('clock')) machine.skewMs = 0;
@@ -160,123 +167,132 @@ export class Faults {
 
   #next(): void {
     if (this.#ended) return;
-    const { machines } = this.#around.cluster;
-    this.#maybeCopy(this.#random.pick(machines));
-    const atOnce = this.#random.chance(0.1) ? this.#random.between(2, AT_ONCE_MAX) : 1;
-    for (let i = 0; i < atOnce; i++) {
+    const { machines } = this.#deps.cluster;
+    this.#maybeSnapshot(this.#random.pick(machines));
+    const count = this.#random.chance(0.1) ? this.#random.between(2, SIMULTANEOUS_MAX) : 1;
+    for (let i = 0; i < count; i++) {
       const machine = this.#random.pick(machines);
       const other = this.#random.pick(machines.filter((each) => each !== machine));
       const kind = this.#random.pick(this.#kinds);
       this.#counts.set(kind, (this.#counts.get(kind) ?? 0) + 1);
-      this.#acts[kind](machine, other);
+      this.#injectors[kind](machine, other);
     }
-    // A calm now and then: what is always broken shows less.
-    this.#later(() => this.#next(), this.#random.chance(0.2) ? CALM_US_MAX * this.#around.pace : this.#gapUsMax);
+    // Add an occasional quiet period. A cluster that is always broken exposes fewer bugs.
+    this.#later(() => this.#next(), this.#random.chance(0.2) ? QUIET_US_MAX * this.#deps.timeScale : this.#gapUsMax);
   }
 
   #kill(machine: Machine): void {
     this.#crash(machine, 'process');
-    if (!this.#around.losses.mayKillAll() || !this.#random.chance(0.2)) return;
-    for (const each of this.#around.cluster.machines) this.#crash(each, 'process');
+    if (!this.#deps.losses.mayKillAll() || !this.#random.chance(0.2)) return;
+    for (const each of this.#deps.cluster.machines) this.#crash(each, 'process');
   }
 
   #crash(machine: Machine, loss: 'process' | 'power'): void {
     const downUs = this.#random.below(this.#downUsMax);
-    const suffered = this.#startsOver(machine, downUs, loss === 'power' ? 'synced' : 'rows') ? 'disk' : loss;
-    if (machine.life === undefined || !this.#around.losses.mayLose(machine, suffered)) return;
+    const suffered = this.#mayExceedGrace(machine, downUs, loss === 'power' ? 'synced' : 'rows') ? 'disk' : loss;
+    if (machine.incarnation === undefined || !this.#deps.losses.mayLose(machine, suffered)) return;
     machine.crash(loss);
-    this.#around.scheduler.after(downUs, undefined, () => machine.start());
+    this.#deps.scheduler.after(downUs, undefined, () => machine.start());
   }
 
-  /** Whether a node that is down for so long, and keeps that much of its disk, may find that it was away for too long, and forget what it has. */
-  #startsOver(machine: Machine, downUs: number, kept: 'rows' | 'synced' = 'rows'): boolean {
-    const { tombstoneGraceMs } = this.#around.times;
+  /**
+   * Whether a node that is down for `downUs` may find on restart that it exceeded the tombstone grace period, and
+   * discard its data. `kept` is the part of the disk that survives.
+   */
+  #mayExceedGrace(machine: Machine, downUs: number, kept: 'rows' | 'synced' = 'rows'): boolean {
+    const { tombstoneGraceMs } = this.#deps.times;
     const clock = machine.node?.hybridClock;
     if (clock === undefined) return true;
-    const awayMs = clock.spanMs(machine.lastSignMs(kept) ?? 0, clock.nowMs()) + downUs / 1000;
-    return awayMs + GRACE_MARGIN_MS > tombstoneGraceMs;
+    const downtimeMs = clock.spanMs(machine.lastHeartbeatMs(kept) ?? 0, clock.nowMs()) + downUs / 1000;
+    return downtimeMs + GRACE_MARGIN_MS > tombstoneGraceMs;
   }
 
-  /** Puts a copy of the disk, or an empty one, in its place. */
-  #loseDisk(machine: Machine, copy: MemoryDisk | undefined): void {
-    if (machine.life === undefined || !this.#around.losses.mayLose(machine, 'disk')) return;
+  /** Replaces the machine's disk with a snapshot, or with an empty disk. */
+  #loseDisk(machine: Machine, snapshot: MemoryDisk | undefined): void {
+    if (machine.incarnation === undefined || !this.#deps.losses.mayLose(machine, 'disk')) return;
     machine.crash('process');
-    machine.replaceDisk(copy);
+    machine.replaceDisk(snapshot);
     this.#later(() => machine.start(), this.#downUsMax);
   }
 
-  #restoreCopy(machine: Machine): void {
-    const copies = this.#copies.filter((copy) => copy.machine === machine);
-    if (copies.length === 0 || this.#around.evicts) return;
-    const { disk } = this.#random.pick(copies);
+  #restoreSnapshot(machine: Machine): void {
+    const snapshots = this.#snapshots.filter((snapshot) => snapshot.machine === machine);
+    if (snapshots.length === 0 || this.#deps.evicts) return;
+    const { disk } = this.#random.pick(snapshots);
     this.#loseDisk(machine, { rows: new Map(disk.rows), unsynced: [], synced: new Map(disk.synced) });
   }
 
-  #maybeCopy(machine: Machine): void {
+  #maybeSnapshot(machine: Machine): void {
     if (!this.#kinds.includes('older') || machine.disk === undefined || !this.#random.chance(0.5)) return;
-    this.#copies.push({ machine, disk: machine.copyOfDisk() });
-    if (this.#copies.length > COPIES_MAX) this.#copies.splice(this.#random.below(COPIES_MAX), 1);
+    this.#snapshots.push({ machine, disk: machine.snapshotDisk() });
+    if (this.#snapshots.length > SNAPSHOTS_MAX) this.#snapshots.splice(this.#random.below(SNAPSHOTS_MAX), 1);
   }
 
   #stop(machine: Machine): void {
-    // Without its disk a node does not stop in good order; that is a kill, and has rules of its own.
-    if (machine.life?.store?.failWrites !== undefined) return;
+    // A node with a failing disk cannot shut down cleanly. That would amount to a kill, which has its own loss rules.
+    if (machine.incarnation?.store?.failWrites !== undefined) return;
     const downUs = this.#random.below(this.#downUsMax);
-    if (this.#startsOver(machine, downUs) && !this.#around.losses.mayLose(machine, 'disk')) return;
-    machine.stop(() => this.#around.scheduler.after(downUs, undefined, () => machine.start()));
+    if (this.#mayExceedGrace(machine, downUs) && !this.#deps.losses.mayLose(machine, 'disk')) return;
+    machine.stop(() => this.#deps.scheduler.after(downUs, undefined, () => machine.start()));
   }
 
-  /** Nothing gets from one side to the other for a while, nor back unless `oneWay`. */
+  /**
+   * Blocks traffic from `side` to `otherSide` for a random time, and in the reverse direction too unless `oneWay` is
+   * set.
+   */
   #cut(side: readonly Machine[], otherSide: readonly Machine[], oneWay: boolean): void {
-    const { network } = this.#around.cluster;
+    const { network } = this.#deps.cluster;
     const durationUs = this.#random.below(this.#random.pick(CUTS_US_MAX));
     const drops = this.#random.chance(0.3);
     const names = [side, otherSide].map((machines) => machines.map(({ host }) => host).join(','));
     const how = drops ? 'drops' : 'holds back';
-    this.#around.trace.line('world', `${how} ${names.join(oneWay ? ' > ' : ' <> ')} for ${durationUs} µs`);
+    this.#deps.trace.line('world', `${how} ${names.join(oneWay ? ' > ' : ' <> ')} for ${durationUs} µs`);
     for (const a of side) {
       for (const b of otherSide) {
         if (drops) network.drop(a.host, b.host, durationUs);
         else network.stall(a.host, b.host, durationUs);
         if (!oneWay) network.stall(b.host, a.host, durationUs);
-        // What is dropped may be over before anybody looks.
-        this.#around.connectivity.disturb(a, b);
+        // The fault may be over before the next connectivity poll.
+        this.#deps.connectivity.disturb(a, b);
       }
     }
   }
 
   #isolate(machine: Machine): void {
-    for (const other of this.#around.cluster.machines) {
+    for (const other of this.#deps.cluster.machines) {
       if (other !== machine) this.#cut([machine], [other], this.#random.chance(0.3));
     }
   }
 
-  /** Two parts of the cluster, of any size, that do not hear each other, or of which one does not hear the other. */
+  /** Splits the cluster into two random groups, with traffic blocked in one or both directions. */
   #partition(): void {
-    const { machines } = this.#around.cluster;
+    const { machines } = this.#deps.cluster;
     const side = machines.filter(() => this.#random.chance(0.5));
     const otherSide = machines.filter((machine) => !side.includes(machine));
     if (side.length > 0 && otherSide.length > 0) this.#cut(side, otherSide, this.#random.chance(0.3));
   }
 
   #reset(a: Machine, b: Machine): void {
-    this.#around.trace.line('world', `resets ${a.host} - ${b.host}`);
-    this.#around.cluster.network.reset(a.host, b.host);
-    this.#around.connectivity.disturb(a, b);
+    this.#deps.trace.line('world', `resets ${a.host} - ${b.host}`);
+    this.#deps.cluster.network.reset(a.host, b.host);
+    this.#deps.connectivity.disturb(a, b);
   }
 
-  /** The wall clock jumps, forwards or backwards; the process, if one runs, sees it at once. */
+  /** Steps the wall clock forwards or backwards. A running process sees the jump immediately. */
   #skew(machine: Machine): void {
-    const { skewMsMax } = this.#around.times;
+    const { skewMsMax } = this.#deps.times;
     machine.skewMs = this.#commonErrorMs + this.#random.between(-skewMsMax, skewMsMax);
-    this.#around.trace.line(machine.host, `clock is ${machine.skewMs} ms off`);
+    this.#deps.trace.line(machine.host, `clock is ${machine.skewMs} ms off`);
   }
 
-  /** The wall clock of a machine is set to a time that is far off, or right again; never of half of them, but now and then of all. */
+  /**
+   * Gives a machine a large clock error, or corrects it. Only a minority of clocks deviate at a time, but occasionally
+   * all get the same error.
+   */
   #setClock(machine: Machine): void {
-    const { clocks, cluster, times, trace } = this.#around;
-    const mostMs = clocks.pick(CLOCK_ERRORS_MS_MAX);
-    const errorMs = clocks.between(-mostMs, mostMs);
+    const { clocks, cluster, times, trace } = this.#deps;
+    const errorMsMax = clocks.pick(CLOCK_ERRORS_MS_MAX);
+    const errorMs = clocks.between(-errorMsMax, errorMsMax);
     if (clocks.chance(ALL_CLOCKS_CHANCE)) {
       this.#commonErrorMs = errorMs;
       for (const each of cluster.machines) each.skewMs = errorMs;
@@ -293,31 +309,31 @@ export class Faults {
   #slow(machine: Machine): void {
     const durationUs = this.#random.below(SLOW_US_MAX);
     const what = this.#random.pick(['disk', 'network'] as const);
-    this.#around.trace.line(machine.host, `has a slow ${what} for ${durationUs} µs`);
+    this.#deps.trace.line(machine.host, `has a slow ${what} for ${durationUs} µs`);
     if (what === 'network') {
-      this.#around.cluster.network.slow(machine.host, durationUs);
+      this.#deps.cluster.network.slow(machine.host, durationUs);
       return;
     }
     machine.diskFactor = SLOW_DISK_FACTOR;
-    this.#around.scheduler.after(durationUs, undefined, () => {
+    this.#deps.scheduler.after(durationUs, undefined, () => {
       machine.diskFactor = 1;
     });
   }
 
   #failDisk(machine: Machine): void {
-    const store = machine.life?.store;
+    const store = machine.incarnation?.store;
     if (store === undefined || machine.node === undefined) return;
     const durationUs = this.#random.below(DISK_FAILURE_US_MAX);
-    this.#around.trace.line(machine.host, `disk fails for ${durationUs} µs`);
+    this.#deps.trace.line(machine.host, `disk fails for ${durationUs} µs`);
     store.failWrites = 'the disk is full';
     if (this.#random.chance(0.5)) store.failReads = 'the disk can not be read';
-    this.#around.scheduler.after(durationUs, undefined, () => {
+    this.#deps.scheduler.after(durationUs, undefined, () => {
       store.failWrites = undefined;
       store.failReads = undefined;
     });
   }
 
   #later(callback: () => void, upToUs: number): void {
-    this.#around.scheduler.after(this.#random.below(upToUs), undefined, callback);
+    this.#deps.scheduler.after(this.#random.below(upToUs), undefined, callback);
   }
 }

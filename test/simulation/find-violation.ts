@@ -1,4 +1,4 @@
-/** For tests that break a node: seeds are run until the check that is there for it has found it. */
+/** Helper for mutation tests: runs seeds until a check detects the injected bug. */
 import type { ExecutionContext } from 'ava';
 import { type SimulationOptions, simulate } from './simulation.js';
 
@@ -6,16 +6,16 @@ const FIRST_SEED = 7_000;
 const SEEDS_MAX = 60;
 const DURATION_MS = 5_000;
 
-export type Broken = Omit<SimulationOptions, 'seed' | 'durationMs'> & {
+export type MutationOptions = Omit<SimulationOptions, 'seed' | 'durationMs'> & {
   readonly durationMs?: number;
-  /** Where to begin: one that is known to show what few others do. */
+  /** The seed to start from, for a bug that only few seeds are known to expose. */
   readonly firstSeed?: number;
 };
 
-/** The first violation of the kind `expected`; undefined: no seed shows one. */
+/** Returns the first violation that matches `expected`, or undefined if no seed produces one. */
 export async function findViolation(
   t: ExecutionContext,
-  { firstSeed = FIRST_SEED, ...broken }: Broken,
+  { firstSeed = FIRST_SEED, ...broken }: MutationOptions,
   expected: RegExp,
 ): Promise<string | undefined> {
   for (let i = 0; i < SEEDS_MAX; i++) {

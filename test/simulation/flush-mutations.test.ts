@@ -1,30 +1,30 @@
-/** What the simulator checks of flushes must be able to fail: each rule that is left out is found out. */
+/** Mutation tests for the flush checks: disabling any rule of the flush protocol must be detected. */
 import test from 'ava';
 import { Watermarks } from '../../cluster/storage/counts/watermarks.js';
 import { longTest } from '../long-test.js';
 import { byMode } from '../run-mode.js';
-import { BUSY_MS } from './busy.js';
-import { type Broken, findViolation } from './find-violation.js';
+import { findViolation, type MutationOptions } from './find-violation.js';
 import { simulate } from './simulation.js';
+import { TEST_TIMEOUT_MS } from './test-timeout.js';
 
-const FLUSHES: Broken = {
+const FLUSHES: MutationOptions = {
   faults: ['flush', 'kill', 'isolate'],
   nodes: 4,
   durability: 'log',
   workload: { keys: 4, readPercent: 5 },
 };
 
-test.serial('flushes beside nodes that are down or cut off do what they promise', async (t) => {
-  t.timeout(BUSY_MS);
+test.serial('flushes keep their guarantees while nodes are down or partitioned', async (t) => {
+  t.timeout(TEST_TIMEOUT_MS);
   for (let seed = 7_000; seed < 7_000 + byMode(1, 4); seed++) {
     const { violations } = await simulate({ seed, durationMs: 5_000, isElastic: false, ...FLUSHES });
     t.deepEqual(violations, []);
   }
 });
 
-test.serial('nodes that are not asked about databases when a link stands are found out', async (t) => {
-  t.timeout(BUSY_MS);
-  const tampering: Broken['tampering'] = {
+test.serial('detects nodes that do not exchange database state when they connect', async (t) => {
+  t.timeout(TEST_TIMEOUT_MS);
+  const tampering: MutationOptions['tampering'] = {
     node(_machine, { databases }) {
       databases.greet = () => undefined;
     },
@@ -38,8 +38,8 @@ test.serial('nodes that are not asked about databases when a link stands are fou
   );
 });
 
-longTest('a replica that takes what was flushed from others is found out', async (t) => {
-  t.timeout(BUSY_MS);
+longTest('detects a replica that accepts flushed data from its peers', async (t) => {
+  t.timeout(TEST_TIMEOUT_MS);
   const { isFlushed, survivorsOf } = Watermarks.prototype;
   let isMerging = false;
   Watermarks.prototype.isFlushed = function (db, object) {
@@ -48,7 +48,7 @@ longTest('a replica that takes what was flushed from others is found out', async
   Watermarks.prototype.survivorsOf = function (db, object) {
     return isMerging ? object : survivorsOf.call(this, db, object);
   };
-  const tampering: Broken['tampering'] = {
+  const tampering: MutationOptions['tampering'] = {
     node(_machine, { replica }) {
       const merge = replica.merge.bind(replica);
       replica.merge = (...write) => {
@@ -60,18 +60,18 @@ longTest('a replica that takes what was flushed from others is found out', async
     },
   };
   try {
-    // Who was cut off is brought what is older than a flush, and of many keys some are not written again afterwards.
+    // An isolated node later receives data from before a flush. With many keys, some of it is never overwritten.
     const workload = { keys: 60, readPercent: 5 };
-    const often: Broken = { ...FLUSHES, faults: ['flush', 'isolate'], workload, tampering, firstSeed: 7_014 };
+    const often: MutationOptions = { ...FLUSHES, faults: ['flush', 'isolate'], workload, tampering, firstSeed: 7_014 };
     t.truthy(await findViolation(t, often, /^(outlived a flush|no convergence)/));
   } finally {
     Object.assign(Watermarks.prototype, { isFlushed, survivorsOf });
   }
 });
 
-test.serial('a watermark that is lower than what was acknowledged before is found out', async (t) => {
-  t.timeout(BUSY_MS);
-  const tampering: Broken['tampering'] = {
+test.serial('detects a flush watermark that is below earlier acknowledged writes', async (t) => {
+  t.timeout(TEST_TIMEOUT_MS);
+  const tampering: MutationOptions['tampering'] = {
     node(_machine, { replica }) {
       const flushUpTo = replica.flushUpTo.bind(replica);
       replica.flushUpTo = (db, counter) => flushUpTo(db, counter - 10_000_000);
@@ -80,11 +80,11 @@ test.serial('a watermark that is lower than what was acknowledged before is foun
   t.truthy(await findViolation(t, { ...FLUSHES, tampering, firstSeed: 7_003 }, /^outlived a flush/));
 });
 
-longTest('a node that goes on minting below what was flushed is found out', async (t) => {
-  t.timeout(BUSY_MS);
-  const tampering: Broken['tampering'] = {
+longTest('detects a node that keeps minting dots below the flush watermark', async (t) => {
+  t.timeout(TEST_TIMEOUT_MS);
+  const tampering: MutationOptions['tampering'] = {
     node(_machine, { databases, replica }) {
-      // Heard of by the replica alone: the clock of the node does not know.
+      // Raise the watermark in the replica only, without advancing the node's clock.
       const { flush } = databases;
       databases.flush = async (dbs) => {
         const upTo = await flush.call(databases, dbs);

@@ -1,13 +1,13 @@
 /**
- * Flushes of the database that clients use, and swaps, as something that happens in a run. What must hold of them:
+ * Injects flushes of the clients' database, and database swaps, and checks these invariants:
  *
- * - whoever could be reached all along has been told by the time of the OK;
- * - what such a node acknowledged before the flush began is gone, and comes into no answer of a node that was told;
- * - what it mints after the OK is above the watermark, and so is not excused when it gets lost;
- * - in the end all nodes know the same.
+ * - Every node that stayed reachable knows of a flush by the time it is acknowledged.
+ * - Writes that such a node acknowledged before the flush are gone, and no notified node returns them.
+ * - Dots that it mints after the flush are above the watermark, so the flush does not excuse their loss.
+ * - At the end, all nodes agree on the state of the databases.
  *
- * What nodes that could not be reached have taken is before or after by their own clocks: the watermark decides, and the checks of
- * a run excuse what is up to it.
+ * Writes accepted by unreachable nodes are ordered against the flush by those nodes' clocks. The checks excuse the loss
+ * of any write up to the watermark.
  */
 import type { ClusterNode } from '../../cluster/node.js';
 import { decodeObject } from '../../cluster/versioning/codec.js';
@@ -15,7 +15,7 @@ import { VALUE_KINDS } from '../../cluster/versioning/kinds.js';
 import type { Cluster } from './cluster.js';
 import type { History, Request } from './history.js';
 import { type DotName, dotName, type Ledger } from './ledger.js';
-import type { Life, Machine } from './machine.js';
+import type { Incarnation, Machine } from './machine.js';
 import type { Prng } from './prng.js';
 import { DB, nameOfRow } from './row-name.js';
 import type { Trace } from './trace.js';
@@ -23,7 +23,7 @@ import type { Trace } from './trace.js';
 const SWAP_CHANCE = 0.2;
 const DATABASES = 16;
 
-export interface FlushSurroundings {
+export interface FlushDeps {
   readonly cluster: Cluster;
   readonly trace: Trace;
   readonly history: History;
@@ -31,49 +31,49 @@ export interface FlushSurroundings {
   readonly violation: (text: string) => void;
 }
 
-/** A flush that was answered with OK. */
+/** An acknowledged flush. */
 interface Flush {
   readonly upTo: number;
   readonly host: string;
   readonly startedAt: number;
   readonly endedAt: number;
-  /** Those that could be reached all along, and the one that ran it. */
-  readonly toldHosts: ReadonlySet<string>;
+  /** The node that ran the flush and the nodes that stayed reachable throughout. */
+  readonly notifiedHosts: ReadonlySet<string>;
 }
 
-/** Of which flush a process was told, and from which place in the order of calls and answers on it must know. */
-interface Told {
+/** A flush watermark, and the logical time in the history from which a process must know it. */
+interface Notification {
   readonly upTo: number;
   readonly at: number;
 }
 
 export class Flushes {
   readonly #random: Prng;
-  readonly #around: FlushSurroundings;
+  readonly #deps: FlushDeps;
   readonly #acknowledged: Flush[] = [];
-  /** By process: of which flushes it was told, in that order. */
-  readonly #toldOf = new Map<Life, Told[]>();
+  /** The flushes that each process was notified of, in order. */
+  readonly #notifications = new Map<Incarnation, Notification[]>();
   #begun = 0;
 
-  constructor(random: Prng, around: FlushSurroundings) {
+  constructor(random: Prng, deps: FlushDeps) {
     this.#random = random;
-    this.#around = around;
+    this.#deps = deps;
   }
 
-  /** Whether any flush was asked for: it may have happened, whatever came of it. */
+  /** Whether any flush was requested. Even a failed one may have taken effect. */
   get anyBegun(): boolean {
     return this.#begun > 0;
   }
 
-  /** Looks at what the node mints from now on. */
-  watch({ host, life }: Machine, { replica }: ClusterNode): void {
-    if (life === undefined) return;
+  /** Checks that every dot the node mints from now on is above the watermarks it knows. */
+  watch({ host, incarnation }: Machine, { replica }: ClusterNode): void {
+    if (incarnation === undefined) return;
     const store = replica.store.bind(replica);
     replica.store = (address, record, durability, waiter) => {
-      const upTo = this.#toldBy(life, Number.POSITIVE_INFINITY);
+      const upTo = this.#watermarkAt(incarnation, Number.POSITIVE_INFINITY);
       const [newest] = decodeObject(record).siblings;
       if (newest !== undefined && newest.dot.counter <= upTo) {
-        this.#around.violation(
+        this.#deps.violation(
           `flushed before it was written: ${dotName(newest.dot)} of ${nameOfRow(address)} at ${host}`,
         );
       }
@@ -81,17 +81,17 @@ export class Flushes {
     };
   }
 
-  /** Has the node of the machine flush, or now and then swap two databases. */
-  strike(machine: Machine): void {
-    const { life, node } = machine;
-    if (life === undefined || node === undefined) return;
+  /** Makes the machine's node flush the database or, occasionally, swap two databases. */
+  inject(machine: Machine): void {
+    const { incarnation, node } = machine;
+    if (incarnation === undefined || node === undefined) return;
     if (this.#random.chance(SWAP_CHANCE)) {
       const [a, b] = [this.#random.below(DATABASES), this.#random.below(DATABASES)];
-      this.#around.trace.line(machine.host, `swaps the databases ${a} and ${b}`);
+      this.#deps.trace.line(machine.host, `swaps the databases ${a} and ${b}`);
       void node.databases.swap(a, b);
       return;
     }
-    const { cluster, history, trace } = this.#around;
+    const { cluster, history, trace } = this.#deps;
     trace.line(machine.host, 'flushes');
     this.#begun++;
     const startedAt = history.mark();
@@ -101,32 +101,32 @@ export class Flushes {
       if (view?.reachable === true) reachable.set(each, view.changes);
     }
     void node.databases.flush([DB]).then((upTo) => {
-      if (!life.alive || typeof upTo !== 'number') return;
+      if (!incarnation.alive || typeof upTo !== 'number') return;
       const reached = cluster.machines.filter((each) => {
         if (each === machine) return true;
         const changes = reachable.get(each);
         return each.node !== undefined && changes !== undefined && changes === node.peers.get(each.id)?.view().changes;
       });
       trace.line(machine.host, `has flushed up to ${upTo}, with ${reached.map(({ host }) => host).join(',')}`);
-      for (const each of reached) this.#wasTold(each, upTo);
+      for (const each of reached) this.#recordNotified(each, upTo);
       this.#acknowledged.push({
         upTo,
         host: machine.host,
         startedAt,
         endedAt: history.mark(),
-        toldHosts: new Set(reached.map(({ host }) => host)),
+        notifiedHosts: new Set(reached.map(({ host }) => host)),
       });
     });
   }
 
   /**
-   * What of a key no one need find: it is up to the watermark that all nodes know in the end, or it was added to a number
-   * that is.
+   * Returns the writes of a key that may be missing: those up to the final watermark, and increments of a base value
+   * below it.
    */
   excusedOf(key: string): ReadonlySet<DotName> {
     const upTo = this.#finalWatermark();
     const names = new Set<DotName>();
-    for (const { name, sibling } of this.#around.ledger.mintedOf(key)) {
+    for (const { name, sibling } of this.#deps.ledger.mintedOf(key)) {
       const { dot, kind, value } = sibling;
       const addsTo = kind === undefined ? undefined : VALUE_KINDS.get(kind)?.baseCounter(value, 0);
       if (dot.counter <= upTo || (addsTo !== undefined && addsTo < upTo)) names.add(name);
@@ -134,23 +134,23 @@ export class Flushes {
     return names;
   }
 
-  /** At the end, when all has settled. */
-  check(keys: readonly string[], shown: (key: string) => readonly DotName[]): void {
-    const { cluster, history, violation } = this.#around;
+  /** Checks the invariants at the end, once the cluster has converged. */
+  check(keys: readonly string[], finalDots: (key: string) => readonly DotName[]): void {
+    const { cluster, history, violation } = this.#deps;
     const known = new Set(cluster.machines.map(({ node }) => JSON.stringify(knownTo(node))));
     if (known.size > 1) violation(`no agreement about databases: ${[...known].join(' or ')}`);
     for (const key of keys) {
       const excused = this.excusedOf(key);
-      for (const name of shown(key)) if (excused.has(name)) violation(`outlived a flush: ${key} holds ${name}`);
+      for (const name of finalDots(key)) if (excused.has(name)) violation(`outlived a flush: ${key} holds ${name}`);
     }
     for (const flush of this.#acknowledged) for (const request of history.requests) this.#checkRequest(flush, request);
   }
 
-  #checkRequest({ upTo, host, startedAt, endedAt, toldHosts }: Flush, request: Request): void {
-    const { ledger, violation } = this.#around;
+  #checkRequest({ upTo, host, startedAt, endedAt, notifiedHosts }: Flush, request: Request): void {
+    const { ledger, violation } = this.#deps;
     const { id, key, kind, outcome } = request;
-    if (kind === 'get' && request.startedAt > endedAt && request.life !== undefined) {
-      if (this.#toldBy(request.life, request.startedAt) < upTo) return;
+    if (kind === 'get' && request.startedAt > endedAt && request.incarnation !== undefined) {
+      if (this.#watermarkAt(request.incarnation, request.startedAt) < upTo) return;
       for (const { dot } of request.object?.siblings ?? []) {
         if (dot.counter <= upTo) violation(`outlived a flush: get ${id} of ${key} was shown ${dotName(dot)}`);
       }
@@ -159,31 +159,31 @@ export class Flushes {
     if (kind === 'get' || outcome !== 'acknowledged' || (request.endedAt ?? startedAt) >= startedAt) return;
     for (const name of request.dot === undefined ? ledger.dotsOf(id) : [request.dot]) {
       const minted = ledger.mintedOf(key).find((each) => each.name === name);
-      if (minted !== undefined && minted.sibling.dot.counter > upTo && toldHosts.has(minted.host)) {
+      if (minted !== undefined && minted.sibling.dot.counter > upTo && notifiedHosts.has(minted.host)) {
         violation(`outlived a flush: ${kind} ${id} of ${key} at ${minted.host} was before that at ${host}`);
       }
     }
   }
 
-  #wasTold({ host, life, node }: Machine, upTo: number): void {
-    if (life === undefined) return;
+  #recordNotified({ host, incarnation, node }: Machine, upTo: number): void {
+    if (incarnation === undefined) return;
     if (node !== undefined && node.databases.flushedUpTo(DB) < upTo) {
-      this.#around.violation(`not told of a flush: ${host}`);
+      this.#deps.violation(`not told of a flush: ${host}`);
       return;
     }
-    const told = this.#toldOf.get(life) ?? [];
-    told.push({ upTo, at: this.#around.history.mark() });
-    this.#toldOf.set(life, told);
+    const notifications = this.#notifications.get(incarnation) ?? [];
+    notifications.push({ upTo, at: this.#deps.history.mark() });
+    this.#notifications.set(incarnation, notifications);
   }
 
-  /** The highest watermark of which the process had been told by then. */
-  #toldBy(life: Life, at: number): number {
-    const told = this.#toldOf.get(life) ?? [];
-    return told.reduce((highest, each) => (each.at < at ? Math.max(highest, each.upTo) : highest), 0);
+  /** Returns the highest watermark that the process was notified of before logical time `at`. */
+  #watermarkAt(incarnation: Incarnation, at: number): number {
+    const notifications = this.#notifications.get(incarnation) ?? [];
+    return notifications.reduce((highest, each) => (each.at < at ? Math.max(highest, each.upTo) : highest), 0);
   }
 
   #finalWatermark(): number {
-    return Math.max(0, ...this.#around.cluster.machines.map(({ node }) => node?.databases.flushedUpTo(DB) ?? 0));
+    return Math.max(0, ...this.#deps.cluster.machines.map(({ node }) => node?.databases.flushedUpTo(DB) ?? 0));
   }
 }
 

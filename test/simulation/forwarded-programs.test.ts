@@ -1,4 +1,4 @@
-/** A program that is forwarded to the leader of its key takes effect once. */
+/** Tests that a program (a script or transaction) forwarded to the leader of its key takes effect exactly once. */
 import test from 'ava';
 import type { ForwardableProgram } from '../../cluster/executor/jobs.js';
 import type { TransactionBody } from '../../cluster/executor/keys.js';
@@ -6,15 +6,15 @@ import { BUSY_MS } from '../../cluster/executor/limits.js';
 import { toRead } from '../../cluster/executor/locked-key.js';
 import type { Session } from '../../cluster/routing/session.js';
 import { DB } from './row-name.js';
-import { add, put, Story } from './story.js';
+import { add, put, Scenario } from './scenario.js';
 
 const SETTLED_MS = 5_000;
 
 /** The program adds 1 to the key. `atLeader` is called when the leader has run it. */
 async function begin() {
-  const story = await Story.begin(undefined, 3);
-  await story.pass(SETTLED_MS);
-  const [key, leader, origin, third] = story.key();
+  const scenario = await Scenario.begin(undefined, 3);
+  await scenario.advance(SETTLED_MS);
+  const [key, leader, origin, third] = scenario.key();
   const wantedBy = (session: Session) => [toRead(session.addressOf(DB, Buffer.from(key)))];
   const run: TransactionBody = (within, end) => {
     add(within, key, 1);
@@ -41,81 +41,82 @@ async function begin() {
         session.transact(wantedBy(session), run, (failure) => answer(failure?.code ?? reply), false, portable);
         next?.(session);
       };
-      story.small.ask(origin, send, resolve);
+      scenario.small.request(origin, send, resolve);
     });
   };
-  return { story, key, leader, origin, third, forward };
+  return { story: scenario, key, leader, origin, third, forward };
 }
 
 test.serial('if the leader dies before a replica has accepted, the program runs at its origin', async (t) => {
-  const { story, key, leader, origin, forward } = await begin();
+  const { story: scenario, key, leader, origin, forward } = await begin();
   let hasRun = false;
   const reply = forward(() => {
-    story.cutOff(leader);
+    scenario.cutOff(leader);
     hasRun = true;
   });
-  await story.until('the leader to run it', () => hasRun);
+  await scenario.until('the leader to run it', () => hasRun);
   leader.crash('process');
-  t.is(await story.end(reply), 'at the origin');
-  story.heal();
-  await story.pass(SETTLED_MS);
-  t.deepEqual(await story.read(origin, key), ['1']);
+  t.is(await scenario.waitFor(reply), 'at the origin');
+  scenario.heal();
+  await scenario.advance(SETTLED_MS);
+  t.deepEqual(await scenario.read(origin, key), ['1']);
 });
 
 test.serial('if the leader dies after one replica has accepted, the reply comes from the receipt', async (t) => {
-  const { story, key, leader, origin, third, forward } = await begin();
+  const { story: scenario, key, leader, origin, third, forward } = await begin();
   const reply = forward(() => {
-    story.cut(leader, origin);
-    story.delay(third, leader, SETTLED_MS);
+    scenario.cut(leader, origin);
+    scenario.delay(third, leader, SETTLED_MS);
   });
-  await story.until('a replica to accept', () => story.holds(third, key));
+  await scenario.until('a replica to accept', () => scenario.holds(third, key));
   leader.crash('process');
-  t.is(await story.end(reply), 'at the leader');
-  t.deepEqual(await story.read(origin, key), ['1']);
+  t.is(await scenario.waitFor(reply), 'at the leader');
+  t.deepEqual(await scenario.read(origin, key), ['1']);
 });
 
 test.serial('if the leader and the replica that has accepted both die, the outcome is unknown', async (t) => {
-  const { story, key, leader, origin, third, forward } = await begin();
-  const reply = forward(() => story.cut(leader, origin));
-  await story.until('a replica to accept', () => story.holds(third, key));
+  const { story: scenario, key, leader, origin, third, forward } = await begin();
+  const reply = forward(() => scenario.cut(leader, origin));
+  await scenario.until('a replica to accept', () => scenario.holds(third, key));
   for (const machine of [leader, third]) machine.crash('process');
-  t.is(await story.end(reply), 'OutcomeUnknown');
+  t.is(await scenario.waitFor(reply), 'OutcomeUnknown');
 });
 
 test.serial('a program that arrives after its origin has run it has no second effect', async (t) => {
-  const { story, key, leader, origin, forward } = await begin();
-  story.delay(origin, leader, SETTLED_MS);
-  t.is(await story.end(forward()), 'at the origin');
-  await story.pass(2 * SETTLED_MS);
-  t.deepEqual(await story.readEverywhere(key), ['1', '1', '1']);
+  const { story: scenario, key, leader, origin, forward } = await begin();
+  scenario.delay(origin, leader, SETTLED_MS);
+  t.is(await scenario.waitFor(forward()), 'at the origin');
+  await scenario.advance(2 * SETTLED_MS);
+  t.deepEqual(await scenario.readEverywhere(key), ['1', '1', '1']);
 });
 
 test.serial('a program whose key stays locked returns to its origin', async (t) => {
-  const { story, key, leader, origin, forward } = await begin();
-  story.transact(leader, [key], () => story.later(SETTLED_MS));
-  await story.pass(10);
-  t.is(await story.end(forward()), 'at the origin');
+  const { story: scenario, key, leader, origin, forward } = await begin();
+  scenario.transact(leader, [key], () => scenario.sleep(SETTLED_MS));
+  await scenario.advance(10);
+  t.is(await scenario.waitFor(forward()), 'at the origin');
   t.is(origin.node?.counters.outcomes_recovered, 0);
-  t.deepEqual(await story.read(origin, key), ['1']);
+  t.deepEqual(await scenario.read(origin, key), ['1']);
 });
 
 test.serial("the client's next put replaces what its forwarded program has written", async (t) => {
-  const { story, key, origin, forward } = await begin();
-  t.is(await story.end(forward(undefined, (session) => put(session, key, 'next'))), 'at the leader');
-  await story.pass(SETTLED_MS);
-  t.deepEqual(await story.read(origin, key), ['next']);
+  const { story: scenario, key, origin, forward } = await begin();
+  t.is(await scenario.waitFor(forward(undefined, (session) => put(session, key, 'next'))), 'at the leader');
+  await scenario.advance(SETTLED_MS);
+  t.deepEqual(await scenario.read(origin, key), ['next']);
 });
 
 test.serial('a program that a slow leader has declined is offered again', async (t) => {
-  const { story, key, leader, origin, forward } = await begin();
-  // Together they take longer than a forwarded program waits, but none makes the key busy.
+  const { story: scenario, key, leader, origin, forward } = await begin();
+  // Together these transactions outlast the wait limit of a forwarded program, but neither is long enough to mark the
+  // key as busy.
   const occupy = (times: number): unknown =>
-    story.transact(leader, [key], async () => {
+    scenario.transact(leader, [key], async () => {
       if (times > 1) occupy(times - 1);
-      await story.later(BUSY_MS * 0.6);
+      await scenario.sleep(BUSY_MS * 0.6);
     });
   occupy(2);
-  await story.pass(10);
-  t.is(await story.end(forward()), 'at the leader');
-  t.deepEqual(await story.read(origin, key), ['1']);
+  await scenario.advance(10);
+  t.is(await scenario.waitFor(forward()), 'at the leader');
+  t.deepEqual(await scenario.read(origin, key), ['1']);
 });

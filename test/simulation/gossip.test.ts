@@ -1,18 +1,18 @@
-/** How news spreads in clusters of the real membership code, alone: no wire, no data. */
+/** Tests how membership updates spread by gossip, using the real membership code without the transport or any data. */
 import test from 'ava';
 import { byMode } from '../run-mode.js';
 import { GossipNet } from '../unit/cluster/membership/gossip-net.js';
-import { memberAt } from '../unit/cluster/membership/histories.js';
-import { BUSY_MS } from './busy.js';
+import { memberAt } from '../unit/cluster/membership/membership-fixtures.js';
+import { TEST_TIMEOUT_MS } from './test-timeout.js';
 
 const NODES = 100;
 const SEEDS = byMode(1, 6);
 const ROUND_MS = 1_000;
 const ROUNDS_MAX = 15;
-const REST_ROUNDS = 10;
+const IDLE_ROUNDS = 10;
 
-/** Other members draw otherwise: `seed` says which they are. */
-async function founded(nodes: number, seed: number): Promise<GossipNet> {
+/** Starts a converged cluster. `seed` selects the member ids, which determine the nodes' random choices. */
+async function startNet(nodes: number, seed: number): Promise<GossipNet> {
   const net = new GossipNet();
   const members = Array.from({ length: nodes }, (_, k) => memberAt(seed * NODES + k + 1, { zone: `zone ${k % 3}` }));
   for (const member of members) await net.add(member).start({ founders: members });
@@ -20,9 +20,9 @@ async function founded(nodes: number, seed: number): Promise<GossipNet> {
   return net;
 }
 
-/** The first node leaves: how many nodes know, by round. */
-async function curveOf(seed: number): Promise<number[]> {
-  const net = await founded(NODES, seed);
+/** Makes the first node leave, and returns how many nodes know of it after each round. */
+async function spreadCurve(seed: number): Promise<number[]> {
+  const net = await startNet(NODES, seed);
   const [first] = net.nodes;
   if (first === undefined) throw new Error('a net needs a node');
   await net.timers.until(first.open.leave());
@@ -36,9 +36,9 @@ async function curveOf(seed: number): Promise<number[]> {
 }
 
 test.serial('a hundred nodes agree within fifteen rounds of a change, whatever the seed', async (t) => {
-  t.timeout(BUSY_MS);
+  t.timeout(TEST_TIMEOUT_MS);
   const curves: number[][] = [];
-  for (let seed = 1; seed <= SEEDS; seed++) curves.push(await curveOf(seed));
+  for (let seed = 1; seed <= SEEDS; seed++) curves.push(await spreadCurve(seed));
   const rounds = Math.max(...curves.map((curve) => curve.length));
   for (let round = 0; round < rounds; round++) {
     const known = curves.map((curve) => curve[round] ?? NODES);
@@ -48,16 +48,16 @@ test.serial('a hundred nodes agree within fifteen rounds of a change, whatever t
   t.true(curves.every((curve) => curve.at(-1) === NODES));
 });
 
-test.serial('what a node at rest sends does not grow with the cluster', async (t) => {
-  t.timeout(BUSY_MS);
+test.serial('the gossip traffic of an idle node does not grow with the cluster size', async (t) => {
+  t.timeout(TEST_TIMEOUT_MS);
   const bytes: number[] = [];
   for (const nodes of [10, 100]) {
-    const net = await founded(nodes, 1);
+    const net = await startNet(nodes, 1);
     await net.timers.advance(5 * ROUND_MS);
     net.bytes = 0;
-    await net.timers.advance(REST_ROUNDS * ROUND_MS);
-    const each = net.bytes / nodes / REST_ROUNDS;
-    t.log(`${nodes} nodes: ${each.toFixed(1)} bytes a node and round`);
+    await net.timers.advance(IDLE_ROUNDS * ROUND_MS);
+    const each = net.bytes / nodes / IDLE_ROUNDS;
+    t.log(`${nodes} nodes: ${each.toFixed(1)} bytes per node per round`);
     bytes.push(each);
     await net.stop();
   }

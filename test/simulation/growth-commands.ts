@@ -1,9 +1,11 @@
-/** The commands with which `growth.ts` changes and reads each type of collection, as a map from names to values. */
+/** The commands that `growth.ts` uses to treat every collection type as a map from names to values. */
 type Words = readonly string[];
 type Entry = [name: string, value: string];
 
 export interface CollectionCommands {
-  /** Adds an element made from a unique number. `element` gives its entry, from the reply. */
+  /**
+   * Builds a command that adds an element derived from a unique number. `element` returns its entry, given the reply.
+   */
   add(key: string, number: number): { readonly words: Words; element(reply: string): Entry };
   update?(key: string, name: string, value: string): Words;
   increment?(key: string, name: string, by: number): Words;

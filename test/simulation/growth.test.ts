@@ -1,7 +1,7 @@
 import test from 'ava';
 import { byMode, SEED } from '../run-mode.js';
-import { BUSY_MS } from './busy.js';
 import { simulateGrowth } from './growth.js';
+import { TEST_TIMEOUT_MS } from './test-timeout.js';
 
 const SEEDS = Array.from({ length: byMode(1, 20) }, (_, index) => SEED + index);
 /** Limits on the elements of one row, against collections of 3 to about 20 elements. */
@@ -11,7 +11,7 @@ const GROWS = 8;
 
 for (const [size, rowElementsMax] of Object.entries({ 'one row': NEVER_GROWS, 'many rows': ALREADY_LARGE })) {
   test.serial(`collections of ${size} keep the acknowledged writes of both sides of a network partition`, async (t) => {
-    t.timeout(BUSY_MS);
+    t.timeout(TEST_TIMEOUT_MS);
     for (const seed of SEEDS) {
       const { violations, acknowledged } = await simulateGrowth({ seed, rowElementsMax });
       t.deepEqual(violations, [], `seed ${seed}`);
@@ -21,7 +21,7 @@ for (const [size, rowElementsMax] of Object.entries({ 'one row': NEVER_GROWS, 'm
 }
 
 test.serial('collections that grow during a network partition keep every acknowledged write', async (t) => {
-  t.timeout(BUSY_MS);
+  t.timeout(TEST_TIMEOUT_MS);
   for (const seed of SEEDS) {
     const { violations, grown } = await simulateGrowth({ seed, rowElementsMax: GROWS });
     t.deepEqual(violations, [], `seed ${seed}`);
@@ -30,7 +30,7 @@ test.serial('collections that grow during a network partition keep every acknowl
 });
 
 test.serial('a side with one replica and a fallback accepts additions to large collections', async (t) => {
-  t.timeout(BUSY_MS);
+  t.timeout(TEST_TIMEOUT_MS);
   for (const seed of SEEDS) {
     const { rejections } = await simulateGrowth({ seed, rowElementsMax: ALREADY_LARGE });
     t.deepEqual(rejections, [], `seed ${seed}`);

@@ -6,7 +6,7 @@ import { mayHaveRows } from '../../cluster/collections/key-state.js';
 import { COLLECTION_COMMANDS, type CollectionCommands } from './growth-commands.js';
 import type { Machine } from './machine.js';
 import { Prng } from './prng.js';
-import { REFUSED, Story } from './story.js';
+import { REFUSED, Scenario } from './scenario.js';
 
 const STEPS = 150;
 const KEYS_PER_TYPE = 2;
@@ -18,7 +18,7 @@ const STEP_MS = 20;
 
 export interface GrowthRun {
   readonly seed: number;
-  /** The most elements that one row holds. */
+  /** Maximum number of elements stored in one row. */
   readonly rowElementsMax: number;
 }
 
@@ -54,25 +54,25 @@ interface Model {
 const COUNTER = 'counter';
 
 export async function simulateGrowth({ seed, rowElementsMax }: GrowthRun): Promise<GrowthResult> {
-  const story = await Story.begin(undefined, 4, { smallElementsMax: rowElementsMax });
-  return new GrowthSimulation(story, new Prng(seed)).run();
+  const scenario = await Scenario.begin(undefined, 4, { smallElementsMax: rowElementsMax });
+  return new GrowthSimulation(scenario, new Prng(seed)).run();
 }
 
 class GrowthSimulation {
-  readonly #story: Story;
+  readonly #scenario: Scenario;
   readonly #random: Prng;
   readonly #rejections: string[] = [];
   #acknowledged = 0;
   #lastNumber = 0;
 
-  constructor(story: Story, random: Prng) {
-    this.#story = story;
+  constructor(scenario: Scenario, random: Prng) {
+    this.#scenario = scenario;
     this.#random = random;
   }
 
   async run(): Promise<GrowthResult> {
-    const story = this.#story;
-    const [first, ...others] = story.machines;
+    const scenario = this.#scenario;
+    const [first, ...others] = scenario.machines;
     const left = [first, this.#random.pick(others)];
     const right = others.filter((machine) => !left.includes(machine));
     const models: Model[] = [];
@@ -81,40 +81,40 @@ class GrowthSimulation {
         models.push(await this.#create(`${type}:${this.#random.below(1_000)}:${count}`, commands, [left, right]));
       }
     }
-    await story.pass(DETECTION_MS);
-    for (const one of left) for (const other of right) story.cut(one, other);
-    await story.pass(DETECTION_MS);
+    await scenario.advance(DETECTION_MS);
+    for (const one of left) for (const other of right) scenario.cut(one, other);
+    await scenario.advance(DETECTION_MS);
     for (let step = 0; step < STEPS; step++) {
       const model = this.#random.pick(models);
       await this.#change(model, this.#random.pick(model.sides), step);
-      await story.pass(STEP_MS);
+      await scenario.advance(STEP_MS);
     }
-    story.heal();
-    await story.pass(REPAIR_MS);
+    scenario.heal();
+    await scenario.advance(REPAIR_MS);
     const violations: string[] = [];
     for (const model of models) {
       // The first write after the merge may be one that rewrites only the header.
-      if (this.#random.chance(0.5)) await this.#expire(this.#random.pick(story.machines), model.key);
-      for (const machine of story.machines) violations.push(...(await this.#check(model, machine)));
+      if (this.#random.chance(0.5)) await this.#expire(this.#random.pick(scenario.machines), model.key);
+      for (const machine of scenario.machines) violations.push(...(await this.#check(model, machine)));
     }
     const grown = models.filter(({ sides }) => sides.some(({ hasGrown }) => hasGrown)).length;
-    violations.push(...story.small.violations);
+    violations.push(...scenario.small.violations);
     return { violations, rejections: this.#rejections, acknowledged: this.#acknowledged, grown };
   }
 
   async #create(key: string, commands: CollectionCommands, sides: readonly (readonly Machine[])[]): Promise<Model> {
-    const machine = this.#story.node(1);
+    const machine = this.#scenario.node(1);
     const initial = new Map<string, string>();
     for (let count = this.#random.between(3, 7); count > 0; count--) {
       const { words, element } = commands.add(key, ++this.#lastNumber);
-      initial.set(...element(await this.#story.run(machine, ...words)));
+      initial.set(...element(await this.#scenario.run(machine, ...words)));
     }
-    if (commands.increment) await this.#story.run(machine, ...commands.increment(key, COUNTER, 1));
+    if (commands.increment) await this.#scenario.run(machine, ...commands.increment(key, COUNTER, 1));
     return {
       key,
       commands,
       initial,
-      wasLarge: this.#isLarge(key, this.#story.machines),
+      wasLarge: this.#isLarge(key, this.#scenario.machines),
       sum: 1,
       sides: sides.map((machines) => ({ machines, elements: new Map(initial), changes: new Map(), hasGrown: false })),
     };
@@ -155,17 +155,20 @@ class GrowthSimulation {
     side.hasGrown ||= !model.wasLarge && this.#isLarge(key, side.machines);
   }
 
-  /** The size does not tell, because a stream also has elements that clients do not see. */
+  /**
+   * Checks the record rather than the element count, because a stream also has internal elements that clients do not
+   * see.
+   */
   #isLarge(key: string, machines: readonly Machine[]): boolean {
     return machines.some((machine) => {
-      const record = this.#story.small.cluster.recordInMemory(machine, key);
+      const record = this.#scenario.small.cluster.recordInMemory(machine, key);
       return record && mayHaveRows(record);
     });
   }
 
   /** The reply, or undefined if the command was rejected. No node fails during a command, so none is in doubt. */
   async #send(machine: Machine, words: readonly string[]): Promise<string | undefined> {
-    const reply = await this.#story.tells(machine, ...words);
+    const reply = await this.#scenario.tryRun(machine, ...words);
     if (reply === REFUSED) return undefined;
     if (reply.startsWith('-')) throw new Error(`${words.join(' ')}: ${reply}`);
     this.#acknowledged++;
@@ -174,13 +177,13 @@ class GrowthSimulation {
 
   /** Sets or removes an expiry far in the future. */
   async #expire(machine: Machine, key: string): Promise<void> {
-    const expiryMs = this.#random.chance(0.7) ? Math.floor(this.#story.nowMs) + HOUR_MS : 0;
-    const request = this.#story.change(machine, key, { kind: 'expire', condition: 0, expiryMs });
-    await this.#story.until('the expiry', () => request.answer !== undefined);
+    const expiryMs = this.#random.chance(0.7) ? Math.floor(this.#scenario.nowMs) + HOUR_MS : 0;
+    const request = this.#scenario.change(machine, key, { kind: 'expire', condition: 0, expiryMs });
+    await this.#scenario.until('the expiry', () => request.answer !== undefined);
   }
 
   async #check({ key, commands, initial, sides, sum }: Model, machine: Machine): Promise<string[]> {
-    const reply = await this.#story.tells(machine, ...commands.read(key));
+    const reply = await this.#scenario.tryRun(machine, ...commands.read(key));
     if (reply === REFUSED) return [`${key} cannot be read at ${machine.host}`];
     const entries = commands.parse(reply.split(' '));
     const found = new Map(entries);

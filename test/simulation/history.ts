@@ -1,9 +1,7 @@
-/**
- * Records what the clients saw: each request and its answer, in the order of a counter that rises with each of them.
- */
+/** Records every client request and its outcome, ordered by a logical clock that ticks at each start and end. */
 import type { VersionedObject } from '../../cluster/versioning/object.js';
 import type { DotName } from './ledger.js';
-import type { Life } from './machine.js';
+import type { Incarnation } from './machine.js';
 
 export interface Request {
   readonly id: number;
@@ -11,8 +9,8 @@ export interface Request {
   /** Requests of one session to one key take effect in order. */
   readonly session: number;
   readonly host: string;
-  /** Of the node that was asked. */
-  readonly life: Life | undefined;
+  /** The incarnation of the node that received the request. */
+  readonly incarnation: Incarnation | undefined;
   readonly key: string;
   readonly kind: 'get' | 'put' | 'set' | 'delete' | 'expire' | 'increment';
   readonly startedAt: number;
@@ -22,7 +20,7 @@ export interface Request {
   endedAt: number | undefined;
   /** `acknowledged`: it took effect. `refused`: it failed or did not apply. `unknown`: no answer. */
   outcome: 'unknown' | 'acknowledged' | 'refused';
-  /** The result of a get; the object after a write. */
+  /** The object that a get returned or that a write produced. */
   object: VersionedObject | undefined;
   /** The dot of an acknowledged write that carries no value. */
   dot: DotName | undefined;
@@ -33,12 +31,12 @@ export class History {
   readonly #nowUs: () => number;
   #now = 0;
 
-  /** `nowUs`: simulated time. */
+  /** `nowUs` returns the simulated time. */
   constructor(nowUs: () => number) {
     this.#nowUs = nowUs;
   }
 
-  begin(fields: Pick<Request, 'id' | 'client' | 'session' | 'host' | 'life' | 'key' | 'kind'>): Request {
+  begin(fields: Pick<Request, 'id' | 'client' | 'session' | 'host' | 'incarnation' | 'key' | 'kind'>): Request {
     const request: Request = {
       ...fields,
       startedAt: this.#now++,
@@ -53,7 +51,7 @@ export class History {
     return request;
   }
 
-  /** A number in the order of requests and answers, for other events. */
+  /** Returns a logical timestamp that orders another event relative to the requests. */
   mark(): number {
     return this.#now++;
   }
@@ -64,7 +62,7 @@ export class History {
     request.outcome = outcome;
   }
 
-  /** Requests of clients by what became of them, for people. */
+  /** Human-readable request counts by kind and outcome. */
   summary(): string {
     const counts = new Map<string, number>();
     for (const { kind, outcome } of this.requests) {

@@ -3,52 +3,52 @@ import assert from 'node:assert/strict';
 import test from 'ava';
 import { REFUSED_MS_MAX, RETRY_MS } from '../../cluster/executor/limits.js';
 import { toRead } from '../../cluster/executor/locked-key.js';
-import { BUSY_MS } from './busy.js';
 import { DB } from './row-name.js';
+import { add, Scenario } from './scenario.js';
 import { ROW } from './small-cluster.js';
-import { add, Story } from './story.js';
+import { TEST_TIMEOUT_MS } from './test-timeout.js';
 
 const BLIND_MS = 300;
 
 async function open(r: number = ROW.r) {
-  const story = await Story.begin([{ ...ROW, r }], 3);
-  const [key, leader, origin, third] = story.key();
+  const scenario = await Scenario.begin([{ ...ROW, r }], 3);
+  const [key, leader, origin, third] = scenario.key();
   let blindUntilMs = 0;
   const session = leader.node?.openSession();
   for (const other of [origin, third]) {
-    const peer = session?.soleLeader([toRead(session.addressOf(DB, Buffer.from(story.keyLedBy(other))))])?.peer;
+    const peer = session?.soleLeader([toRead(session.addressOf(DB, Buffer.from(scenario.keyLedBy(other))))])?.peer;
     assert(peer !== undefined);
     const reachable = peer.reachable.bind(peer);
-    peer.reachable = () => story.nowMs >= blindUntilMs && reachable();
+    peer.reachable = () => scenario.nowMs >= blindUntilMs && reachable();
   }
   const blind = (ms: number): void => {
-    blindUntilMs = story.nowMs + ms;
+    blindUntilMs = scenario.nowMs + ms;
   };
   const transact = async (onRun?: () => void): Promise<string | undefined> => {
-    const asked = story.transact(origin, [key], async (within) => {
+    const pending = scenario.transact(origin, [key], async (within) => {
       onRun?.();
       add(within, key, 1);
     });
-    await story.until('the transaction', () => asked.answer !== undefined);
-    return asked.answer;
+    await scenario.until('the transaction', () => pending.answer !== undefined);
+    return pending.answer;
   };
-  return { story, key, origin, third, blind, transact };
+  return { story: scenario, key, origin, third, blind, transact };
 }
 
 test.serial('a transaction is retried if the leader cannot read its key', async (t) => {
-  t.timeout(BUSY_MS);
-  const { story, key, origin, blind, transact } = await open();
+  t.timeout(TEST_TIMEOUT_MS);
+  const { story: scenario, key, origin, blind, transact } = await open();
   blind(BLIND_MS);
   t.is(await transact(), 'done');
-  t.deepEqual(await story.read(origin, key), ['1']);
+  t.deepEqual(await scenario.read(origin, key), ['1']);
 });
 
 test.serial('a transaction is retried if the leader refuses its commit', async (t) => {
-  t.timeout(BUSY_MS);
-  const { story, key, origin, blind, transact } = await open();
+  t.timeout(TEST_TIMEOUT_MS);
+  const { story: scenario, key, origin, blind, transact } = await open();
   let runs = 0;
   t.is(await transact(() => ++runs === 1 && blind(BLIND_MS)), 'done');
-  t.deepEqual([runs, await story.read(origin, key)], [2, ['1']]);
+  t.deepEqual([runs, await scenario.read(origin, key)], [2, ['1']]);
 });
 
 for (const [name, args, reply, length] of [
@@ -56,28 +56,28 @@ for (const [name, args, reply, length] of [
   ['RPUSH', ['c'], ':3', ':3'],
 ] as const) {
   test.serial(`${name} is retried if only the leader lacks a quorum`, async (t) => {
-    t.timeout(BUSY_MS);
-    const { story, key, origin, blind } = await open();
-    await story.run(origin, 'RPUSH', key, 'a', 'b');
+    t.timeout(TEST_TIMEOUT_MS);
+    const { story: scenario, key, origin, blind } = await open();
+    await scenario.run(origin, 'RPUSH', key, 'a', 'b');
     blind(BLIND_MS);
-    t.is(await story.run(origin, name, key, ...args), reply);
-    t.is(await story.run(origin, 'LLEN', key), length);
+    t.is(await scenario.run(origin, name, key, ...args), reply);
+    t.is(await scenario.run(origin, 'LLEN', key), length);
   });
 }
 
 test.serial('retries end if the leader neither recovers nor is replaced', async (t) => {
-  t.timeout(BUSY_MS);
-  const { story, key, origin, blind, transact } = await open();
+  t.timeout(TEST_TIMEOUT_MS);
+  const { story: scenario, key, origin, blind, transact } = await open();
   blind(3 * REFUSED_MS_MAX);
-  t.deepEqual([await transact(), await story.run(origin, 'LPOP', key)], ['ReadQuorumNotMet', 'ReadQuorumNotMet']);
+  t.deepEqual([await transact(), await scenario.run(origin, 'LPOP', key)], ['ReadQuorumNotMet', 'ReadQuorumNotMet']);
 });
 
-test.serial('nothing waits if the origin lacks the quorum too', async (t) => {
-  t.timeout(BUSY_MS);
-  const { story, key, origin, third, transact } = await open(3);
+test.serial('requests fail without retries if the origin lacks a quorum too', async (t) => {
+  t.timeout(TEST_TIMEOUT_MS);
+  const { story: scenario, key, origin, third, transact } = await open(3);
   third.crash('process');
-  await story.pass(REFUSED_MS_MAX);
-  const startMs = story.nowMs;
-  t.deepEqual([await transact(), await story.run(origin, 'LPOP', key)], ['ReadQuorumNotMet', 'ReadQuorumNotMet']);
-  t.true(story.nowMs - startMs < RETRY_MS);
+  await scenario.advance(REFUSED_MS_MAX);
+  const startMs = scenario.nowMs;
+  t.deepEqual([await transact(), await scenario.run(origin, 'LPOP', key)], ['ReadQuorumNotMet', 'ReadQuorumNotMet']);
+  t.true(scenario.nowMs - startMs < RETRY_MS);
 });

@@ -1,4 +1,4 @@
-/** Looks into a node that should be idle. */
+/** Inspects the internals of a node that should be idle. */
 
 import type { SessionDependencies } from '../../cluster/routing/session.js';
 import type { Machine } from './machine.js';
@@ -16,7 +16,7 @@ export function isCaughtUp(machine: Machine): boolean {
   return leaders.isInEpoch(leaders.epoch) && leaders.areAllCaughtUp;
 }
 
-/** What the node still holds for requests that have ended. */
+/** Returns a violation for each resource that the node still holds for finished requests. */
 export function leaksAt(machine: Machine): string[] {
   const [{ node, host }, parts] = [machine, partsOf(machine)];
   if (node === undefined || parts === undefined) return [];

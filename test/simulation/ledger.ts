@@ -1,15 +1,15 @@
 /**
- * What really happened to each key: every write that a node minted a dot for, and what that write was entitled to
- * supersede. The version vectors are what is under test, so they are not asked: a write's past is spelt out.
+ * The ground truth for each key: every write for which a node minted a dot, and the writes that it was entitled to
+ * supersede. Version vectors are under test, so the causal past of each write is recorded explicitly:
  *
- * - a put with a context: the siblings that its client was shown, and their past;
- * - a put with an empty context: nothing;
- * - a put without one: the siblings that the coordinator held when it minted;
- * - a read-modify-write: whatever its clock covers (it read a quorum that can't be seen from here);
- * - what runs after its client was answered (an attempt of it was late) supersedes nothing that came after the answer.
+ * - A put with a context supersedes the siblings that its client read, and their past.
+ * - A put with an empty context supersedes nothing.
+ * - A put without a context supersedes the siblings that the coordinator held.
+ * - A read-modify-write supersedes whatever its clock covers, since its quorum read is not visible here.
+ * - A delayed attempt that runs after its client got a reply supersedes nothing written after that reply.
  *
- * A row of a batch counts as written once a replica accepts the batch, or its leader falls back to ordinary puts. So a node that shows a row of
- * a refused batch has invented it.
+ * A row in a batch counts as written once a replica accepts the batch or the leader falls back to ordinary puts.
+ * Returning a row of a rejected batch is therefore reported as an invented value.
  */
 
 import { Batch } from '../../cluster/executor/batch.js';
@@ -20,12 +20,12 @@ import { decodeObject, type ObjectBytes } from '../../cluster/versioning/codec.j
 import { type Dot, hasSeen, isLive, type Sibling, type VersionedObject } from '../../cluster/versioning/object.js';
 import type { RowGroup } from '../../cluster/versioning/row-group.js';
 import { watchBatches } from './batch-watch.js';
-import { isCounted } from './counting.js';
+import { isCounterKey } from './counter-checker.js';
 import { nameOfRow } from './row-name.js';
 
 export type DotName = string;
 
-const NOTHING: ReadonlySet<DotName> = new Set();
+const NO_DOTS: ReadonlySet<DotName> = new Set();
 
 export function dotName({ actor, counter }: Dot): DotName {
   return `${actor}:${counter}`;
@@ -35,7 +35,10 @@ function rowName(address: Address, object: ObjectBytes): string {
   return `${nameOfRow(address)} ${object.toString('latin1')}`;
 }
 
-/** By replica, then by key and dot: the object on which a batch built a write. A batch stores only the last of its objects. */
+/**
+ * The intermediate object on which a batch based each write, per replica and then per key and dot. Needed because a
+ * batch stores only its final object.
+ */
 const BUILT_ON = new WeakMap<object, Map<string, ObjectBytes>>();
 
 const { write: writeInBatch } = Batch.prototype;
@@ -54,22 +57,25 @@ Batch.prototype.write = function (slot, ...rest) {
 /** A write that some node minted a dot for. */
 export interface Minted {
   readonly name: DotName;
-  /** Rises with each write. */
+  /** Global sequence number of the write. */
   readonly order: number;
   readonly sibling: Sibling;
   readonly host: string;
   /** True time, ms since 1970. */
   readonly atMs: number;
-  /** The writes that it superseded at once; those have a past of their own. */
+  /** The writes that this one superseded directly. Each has its own past. */
   readonly past: readonly DotName[];
 }
 
-/** What a client asked for. */
+/** A write requested by a client. */
 export interface Intent {
   readonly id: number;
   readonly key: string;
   readonly kind: 'put' | 'set' | 'delete' | 'expire' | 'increment';
-  /** The siblings that the client was shown; `all`: it left it to the coordinator; `none`: an empty context. */
+  /**
+   * The siblings that the client had read. `all` lets the coordinator supply the context, and `none` is an empty
+   * context.
+   */
   readonly context: readonly DotName[] | 'all' | 'none';
 }
 
@@ -77,49 +83,48 @@ export class Ledger {
   readonly #minted = new Map<string, Map<DotName, Minted>>();
   readonly #intents = new Map<number, Intent>();
   readonly #dotsOf = new Map<number, DotName[]>();
-  /** How many writes there were when a request was answered. */
+  /** The write sequence number at the time each request was answered. */
   readonly #answeredAt = new Map<number, number>();
-  /** By key: the requests for which a tombstone may be written. */
+  /** For each key, the ids of requests that may write a tombstone. */
   readonly #deletes = new Map<string, number[]>();
   readonly #builtOn = new Map<string, ObjectBytes>();
-  /** By `rowName`: the rows that leaders have sent in batches. The function mints one, the first time that it is called. */
+  /**
+   * Rows that leaders have sent in batches, keyed by `rowName`. The first call of the function records the row as
+   * written.
+   */
   readonly #sent = new Map<string, () => void>();
   #order = 0;
-  /** By key: what was reaped, and all that it had superseded. */
+  /** For each key, the reaped writes and everything they superseded. */
   readonly #reaped = new Map<string, Set<DotName>>();
-  /** Keys of which a clock was cut: what was superseded may stand beside it again (Dynamo §4.4). */
+  /** Keys whose version vector was truncated, so superseded values may reappear as siblings (Dynamo §4.4). */
   readonly #truncated = new Set<string>();
-  /** By key: what left a node that could not hand it on in time. */
-  readonly #forgotten = new Map<string, Set<DotName>>();
+  /**
+   * For each key, writes that may be lost, such as those that a node dropped after failing to hand them off in time.
+   */
+  readonly #excused = new Map<string, Set<DotName>>();
   readonly #violation: (text: string) => void;
 
   constructor(violation: (text: string) => void) {
     this.#violation = violation;
   }
 
-  /** A client is about to ask for this. */
+  /** Records a write before the client sends it. */
   intend(intent: Intent): void {
     this.#intents.set(intent.id, intent);
     if (intent.kind !== 'delete' && intent.kind !== 'expire') return;
     this.#deletes.set(intent.key, [...(this.#deletes.get(intent.key) ?? []), intent.id]);
   }
 
-  /** A client was answered. */
+  /** Records that a request was answered. */
   answered(id: number): void {
     this.#answeredAt.set(id, this.#order);
   }
 
   /**
-   * Notes every write that `node` mints from now on, every tombstone that leaves a node which `owns` its key, and what
-   * leaves another one that could not hand it on for `forgetsAfterMs`.
+   * Instruments `node` to record the writes it mints, the tombstones it reaps for keys that it `owns`, and other
+   * records that it drops after failing to hand them off for `graceMs`.
    */
-  watch(
-    host: string,
-    node: ClusterNode,
-    owns: (key: string) => boolean,
-    forgetsAfterMs: number,
-    nowMs: () => number,
-  ): void {
+  watch(host: string, node: ClusterNode, owns: (key: string) => boolean, graceMs: number, nowMs: () => number): void {
     const { clock, replica } = node;
     BUILT_ON.set(replica, this.#builtOn);
     /** The keys of the put in progress that repeat a row of a batch. They need no new dot. */
@@ -148,8 +153,8 @@ export class Ledger {
       const dropped = drop(address, fingerprint, waiter);
       if (dropped && record) {
         if (owns(nameOfRow(address))) this.#reap(nameOfRow(address), record, clock.confirmed.nowMs(), nowMs());
-        else if (nowMs() - this.#writtenMs(nameOfRow(address), record) > forgetsAfterMs)
-          this.#forget(nameOfRow(address), record);
+        else if (nowMs() - this.#writtenMs(nameOfRow(address), record) > graceMs)
+          this.#excuseRecord(nameOfRow(address), record);
       }
       return dropped;
     };
@@ -175,12 +180,12 @@ export class Ledger {
       const write = (): StoreResult | undefined => writeTogether(rows, merges, durability, waiter);
       return merges ? write() : mintAll(rows, write);
     };
-    // The commit of a key's only replica.
+    // The commit path of a key that has only one replica.
     const mergeInMemory = replica.mergeInMemory.bind(replica);
     replica.mergeInMemory = (rows, durability, waiter) => mintAll(rows, () => mergeInMemory(rows, durability, waiter));
     const replace = replica.replace.bind(replica);
     replica.replace = (address, current, actor, counter, written) => {
-      // The new record may take its place in memory.
+      // Copy first, because the new record may overwrite the current one in place.
       const before = current === null ? undefined : Buffer.from(current);
       const record = replace(address, current, actor, counter, written);
       this.#mint(host, nowMs(), nameOfRow(address), before, record);
@@ -188,42 +193,42 @@ export class Ledger {
     };
   }
 
-  /** The dots that were minted for what a client asked. */
+  /** Returns the dots minted for a client request. */
   dotsOf(intentId: number): readonly DotName[] {
     return this.#dotsOf.get(intentId) ?? [];
   }
 
-  /** What was minted for a key at `ms` or later. */
+  /** Returns the dots minted for a key at or after `ms`. */
   mintedSince(key: string, ms: number): DotName[] {
     const minted = [...(this.#minted.get(key)?.values() ?? [])];
     return minted.filter(({ atMs }) => atMs >= ms).map(({ name }) => name);
   }
 
-  /** What was reaped of a key, with all that it had superseded. */
+  /** Returns the reaped writes of a key and everything they superseded. */
   reapedOf(key: string): ReadonlySet<DotName> {
-    return this.#reaped.get(key) ?? NOTHING;
+    return this.#reaped.get(key) ?? NO_DOTS;
   }
 
   /**
-   * As `reapedOf`, and what a node that is none of the key's primaries was left with for longer than deletions are
-   * remembered: nobody can tell whether the key was deleted meanwhile, so that copy goes.
+   * Returns the writes that may be missing: those of `reapedOf`, and those stuck on a non-primary for longer than the
+   * tombstone grace period. The latter are dropped because the key may have been deleted since.
    */
   excusedOf(key: string): ReadonlySet<DotName> {
-    const forgotten = this.#forgotten.get(key);
-    return forgotten === undefined ? this.reapedOf(key) : new Set([...this.reapedOf(key), ...forgotten]);
+    const excused = this.#excused.get(key);
+    return excused === undefined ? this.reapedOf(key) : new Set([...this.reapedOf(key), ...excused]);
   }
 
-  /** These writes of a key need not be found any more. */
+  /** Allows these writes to be missing. */
   excuse(key: string, names: ReadonlySet<DotName>): void {
-    if (names.size > 0) this.#forgotten.set(key, new Set([...(this.#forgotten.get(key) ?? []), ...names]));
+    if (names.size > 0) this.#excused.set(key, new Set([...(this.#excused.get(key) ?? []), ...names]));
   }
 
-  /** Whether a clock of the key was cut, so that what was superseded may come back. */
+  /** Whether the key's version vector was ever truncated, which lets superseded values reappear. */
   wasTruncated(key: string): boolean {
     return this.#truncated.has(key);
   }
 
-  /** All writes that the writes `names` had superseded, at once or through others. */
+  /** Returns all writes that `names` superseded, directly or transitively. */
   pastOf(key: string, names: readonly DotName[]): ReadonlySet<DotName> {
     return this.#closure(
       key,
@@ -231,7 +236,6 @@ export class Ledger {
     );
   }
 
-  /** All writes of a key. */
   mintedOf(key: string): readonly Minted[] {
     return [...(this.#minted.get(key)?.values() ?? [])];
   }
@@ -240,7 +244,7 @@ export class Ledger {
     return this.#minted.get(key)?.has(name) === true;
   }
 
-  /** All writes that an object stands for: its siblings and what those superseded. */
+  /** Returns the causal history of an object: its siblings and everything they superseded. */
   historyOf(key: string, object: VersionedObject | undefined): ReadonlySet<DotName> {
     return this.#closure(
       key,
@@ -260,7 +264,7 @@ export class Ledger {
     return history;
   }
 
-  /** Why a sibling that somebody was shown was never written so; undefined if it was. */
+  /** Explains why an observed sibling matches no recorded write. Returns undefined if it matches one. */
   inventionIn(key: string, sibling: Sibling): string | undefined {
     const minted = this.#minted.get(key)?.get(dotName(sibling.dot));
     if (minted === undefined) return `${dotName(sibling.dot)} was never minted`;
@@ -282,8 +286,10 @@ export class Ledger {
     }
     const fresh = after.siblings.filter(({ dot }) => !minted.has(dotName(dot)));
     if (fresh.length === 0) this.#violation(`${host} wrote ${key} without a dot of its own: a dot was minted twice`);
-    const pasts = fresh.map((sibling) => this.#inTime(key, sibling, this.#pastOf(key, sibling, before, after)));
-    if (this.#isCut(key, before, after, pasts.flat())) this.#truncated.add(key);
+    const pasts = fresh.map((sibling) =>
+      this.#pastBeforeReply(key, sibling, this.#pastOf(key, sibling, before, after)),
+    );
+    if (this.#isTruncated(key, before, after, pasts.flat())) this.#truncated.add(key);
     for (const [i, sibling] of fresh.entries()) {
       const name = dotName(sibling.dot);
       const copy = { ...sibling, value: Buffer.from(sibling.value) };
@@ -293,9 +299,11 @@ export class Ledger {
     }
   }
 
-  /** Of `past`, what was there when the last request that `sibling` can come from was answered. */
-  #inTime(key: string, sibling: Sibling, past: readonly DotName[]): readonly DotName[] {
-    if (isCounted(key)) return past;
+  /**
+   * Restricts `past` to the writes that existed when the last request that could have produced `sibling` was answered.
+   */
+  #pastBeforeReply(key: string, sibling: Sibling, past: readonly DotName[]): readonly DotName[] {
+    if (isCounterKey(key)) return past;
     const id = intentIdIn(sibling.value);
     const ids = sibling.tombstone
       ? (this.#deletes.get(key) ?? [])
@@ -304,29 +312,35 @@ export class Ledger {
     return past.filter((name) => (this.#minted.get(key)?.get(name)?.order ?? 0) < answeredAt);
   }
 
-  /** When the last write of the record was made, by true time. */
+  /** Returns the true time of the record's latest write. */
   #writtenMs(key: string, record: ObjectBytes): number {
     const minted = this.#minted.get(key);
     return Math.max(...decodeObject(record).siblings.map(({ dot }) => minted?.get(dotName(dot))?.atMs ?? 0));
   }
 
-  #forget(key: string, record: ObjectBytes): void {
+  #excuseRecord(key: string, record: ObjectBytes): void {
     const names = this.historyOf(key, decodeObject(record));
-    this.#forgotten.set(key, new Set([...(this.#forgotten.get(key) ?? []), ...names]));
+    this.#excused.set(key, new Set([...(this.#excused.get(key) ?? []), ...names]));
   }
 
-  /** `shownMs`: the time that the node goes by. */
-  #reap(key: string, record: ObjectBytes, shownMs: number, nowMs: number): void {
+  /** `nodeMs` is the time according to the node, and `nowMs` the true time. */
+  #reap(key: string, record: ObjectBytes, nodeMs: number, nowMs: number): void {
     const object = decodeObject(record);
-    // What is live has no business to leave an owner: the check for lost writes finds it.
-    if (object.siblings.some((sibling) => isLive(sibling, shownMs))) return;
-    // While most clocks are wrong values expire too early. Until their time is over they may still be at other nodes.
-    if (object.siblings.some((sibling) => isLive(sibling, nowMs))) this.#forget(key, record);
+    // An owner must never drop a live value. Leave it unexcused, so that the lost-write check reports it.
+    if (object.siblings.some((sibling) => isLive(sibling, nodeMs))) return;
+    // When most clocks are wrong, a value can expire early here while other nodes still hold it. Excuse it, but do not
+    // count it as reaped.
+    if (object.siblings.some((sibling) => isLive(sibling, nowMs))) this.#excuseRecord(key, record);
     else this.#reaped.set(key, new Set([...this.reapedOf(key), ...this.historyOf(key, object)]));
   }
 
-  /** Whether the clock of `after` has lost what it must have seen. */
-  #isCut(key: string, before: ObjectBytes | undefined, after: VersionedObject, past: readonly DotName[]): boolean {
+  /** Whether the version vector of `after` lacks entries that it should cover. */
+  #isTruncated(
+    key: string,
+    before: ObjectBytes | undefined,
+    after: VersionedObject,
+    past: readonly DotName[],
+  ): boolean {
     const actors = before === undefined ? [] : decodeObject(before).clock.keys();
     for (const actor of actors) if (!after.clock.has(actor)) return true;
     return past.some((name) => {
@@ -337,14 +351,14 @@ export class Ledger {
 
   #pastOf(key: string, sibling: Sibling, before: ObjectBytes | undefined, after: VersionedObject): readonly DotName[] {
     const held = before === undefined ? undefined : decodeObject(before);
-    const intent = this.#intentBehind(key, sibling);
+    const intent = this.#intentOf(key, sibling);
     if (intent !== undefined && Array.isArray(intent.context)) return intent.context;
     if (intent?.context === 'none') return [];
     const kept = new Set(after.siblings.map(({ dot }) => dotName(dot)));
     if (intent?.kind === 'put') {
       return (held?.siblings ?? []).map(({ dot }) => dotName(dot)).filter((name) => !kept.has(name));
     }
-    // A clock that was cut says less than what the coordinator had seen.
+    // Also check the previous clock, because a truncated one covers less than the coordinator had seen.
     const covered = [...(this.#minted.get(key)?.values() ?? [])].filter(
       ({ name, sibling: { dot } }) =>
         !kept.has(name) && (hasSeen(after.clock, dot) || (held !== undefined && hasSeen(held.clock, dot))),
@@ -352,11 +366,14 @@ export class Ledger {
     return covered.map(({ name }) => name);
   }
 
-  /** The request that a new sibling answers; undefined for tombstones, what is checked as a sum, and values that got a new expiry. */
-  #intentBehind(key: string, { tombstone, value }: Sibling): Intent | undefined {
-    if (isCounted(key)) return undefined;
+  /**
+   * Returns the request that produced a new sibling. Returns undefined for tombstones, counters, and values that only
+   * got a new expiry.
+   */
+  #intentOf(key: string, { tombstone, value }: Sibling): Intent | undefined {
+    if (isCounterKey(key)) return undefined;
     if (tombstone) {
-      if (!this.#deletes.has(key)) this.#violation(`invention: ${key} was deleted, and nobody had asked for it`);
+      if (!this.#deletes.has(key)) this.#violation(`invention: ${key} was deleted without a client request`);
       return undefined;
     }
     const id = intentIdIn(value);
@@ -371,20 +388,20 @@ export class Ledger {
   }
 }
 
-/** The value that the client of request `id` writes: it names the request. */
+/** Returns the value that request `id` writes. The value contains the id. */
 export function writtenValue(id: number, padding: number): Buffer {
   return Buffer.from(`w${id}.${'x'.repeat(padding)}`);
 }
 
-/** The request that a value names. */
+/** Extracts the request id from a value. */
 function intentIdIn(value: Buffer): number | undefined {
   const match = /^w(\d+)\.x*$/.exec(value.toString('latin1'));
   return match === null ? undefined : Number(match[1]);
 }
 
-/** Of a value that has expired its tombstone may be there instead. */
-function sameSibling(written: Sibling, shown: Sibling): boolean {
-  if (written.expiryMs !== shown.expiryMs) return false;
-  if (written.expiryMs !== 0 && shown.tombstone) return shown.value.length === 0;
-  return written.tombstone === shown.tombstone && written.value.equals(shown.value);
+/** A value with an expiry also matches the tombstone that replaces it. */
+function sameSibling(written: Sibling, observed: Sibling): boolean {
+  if (written.expiryMs !== observed.expiryMs) return false;
+  if (written.expiryMs !== 0 && observed.tombstone) return observed.value.length === 0;
+  return written.tombstone === observed.tombstone && written.value.equals(observed.value);
 }

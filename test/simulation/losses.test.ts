@@ -6,11 +6,11 @@ import { History } from './history.js';
 import { dotName, Ledger } from './ledger.js';
 import { Losses } from './losses.js';
 import type { Machine, Tampering } from './machine.js';
-import { Staged } from './staged.js';
+import { ScriptedCluster } from './scripted-cluster.js';
 
-test('a disk is not lost with a write that its last other holder has handed over, and is about to remove', async (t) => {
+test('the simulator does not destroy a disk if the only other copy of a write was handed off and is about to be dropped', async (t) => {
   const quorum = { n: 1, r: 1, w: 1 };
-  // As if the record were still on its way to the store, so that it can't be removed yet.
+  // Prevents the drop, as if the record were still being written to the store.
   let isBusy = true;
   const tampering: Tampering = {
     node(_machine, { replica }) {
@@ -18,7 +18,7 @@ test('a disk is not lost with a write that its last other holder has handed over
       replica.drop = (...row) => !isBusy && drop(...row);
     },
   };
-  const staged = await Staged.begin({ nodes: 3, keys: 1, sloppy: true, tampering, quorum });
+  const staged = await ScriptedCluster.begin({ nodes: 3, keys: 1, sloppy: true, tampering, quorum });
   const { cluster, row } = staged;
   const [key] = staged.keys;
   if (key === undefined) return t.fail();
@@ -29,14 +29,14 @@ test('a disk is not lost with a write that its last other holder has handed over
 
   await staged.cut(others, [primary]);
   await staged.put(others[0] ?? primary, key);
-  const standIn = others.find(holds);
-  const record = standIn && viewOf(standIn.disk).get(key);
-  if (standIn === undefined || record === undefined) return t.fail();
+  const fallback = others.find(holds);
+  const record = fallback && viewOf(fallback.disk).get(key);
+  if (fallback === undefined || record === undefined) return t.fail();
   const { siblings } = decodeObject(Buffer.from(record.subarray(0, objectLength(record))));
 
   const history = new History(() => 0);
-  const { host, life } = standIn;
-  const request = history.begin({ id: 1, client: 1, session: 1, host, life, key, kind: 'put' });
+  const { host, incarnation } = fallback;
+  const request = history.begin({ id: 1, client: 1, session: 1, host, incarnation, key, kind: 'put' });
   request.dot = siblings.map(({ dot }) => dotName(dot))[0];
   history.end(request, 'acknowledged');
   const mayLose = (machine: Machine): boolean =>
@@ -48,24 +48,24 @@ test('a disk is not lost with a write that its last other holder has handed over
       keys: staged.keys,
       rows: [row],
       rowOf: () => row,
-      isForgetful: false,
+      hasShortGrace: false,
     }).mayLose(machine, 'disk');
 
-  t.true(mayLose(primary), 'the stand-in keeps the write until the primary has it');
-  t.false(mayLose(standIn));
+  t.true(mayLose(primary), 'the fallback keeps the write until the primary has it');
+  t.false(mayLose(fallback));
 
   await staged.heal();
-  await staged.until('the write to be handed over', () => standIn.node?.counters.hints_delivered === 1);
+  await staged.until('the write to be handed off', () => fallback.node?.counters.hints_delivered === 1);
   t.true(holds(primary));
-  t.true(holds(standIn));
-  t.false(mayLose(primary), 'the stand-in keeps the write no longer');
-  t.true(mayLose(standIn));
+  t.true(holds(fallback));
+  t.false(mayLose(primary), 'the fallback is about to drop the write');
+  t.true(mayLose(fallback));
 
-  // That is so: a disk lost now takes the write with it. With W = 1 nothing else is promised.
+  // Confirm that losing the disk now does lose the write, which W = 1 permits.
   primary.crash('power');
   primary.replaceDisk(undefined);
   isBusy = false;
-  await staged.until('the stand-in to remove its copy', () => cluster.recordInMemory(standIn, key) === null);
+  await staged.until('the fallback to drop its copy', () => cluster.recordInMemory(fallback, key) === null);
   primary.start();
   await staged.settle();
   t.is(staged.lost().length, 1);

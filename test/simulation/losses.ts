@@ -1,24 +1,25 @@
 /**
- * What a fault may take from a machine. A run may not ask for what nobody promised: a write that was acknowledged with
- * W copies survives the loss of fewer than W, and none survives the loss of the last one.
+ * Decides whether a fault may destroy data on a machine, so that a run never expects more than Cartwheel guarantees: a
+ * write acknowledged by W replicas survives the loss of fewer than W copies, and no write survives the loss of its last
+ * copy. The kinds of loss are:
  *
- * - `process`: what was not handed to the store is gone (kill -9);
- * - `power`: what was not synced is gone;
- * - `disk`: all is gone, or all since an older copy.
+ * - `process`: data not yet passed to the store is lost (kill -9).
+ * - `power`: data not yet fsynced is lost.
+ * - `disk`: everything is lost, or everything since an older snapshot.
  *
- * What the durability promises may always be tried. The first losses of a run, fewer than W, may be tried too: they would
- * show a write that was acknowledged and stored nowhere. From then on an omniscient look decides: each acknowledged
- * write (and each that may still be) must have a copy elsewhere that is as safe as its keyspace asks.
+ * A loss that the durability level protects against is always allowed. So are the first W - 1 losses of a run, which
+ * expose writes that were acknowledged but not stored. After that, the simulator inspects all machines: every write
+ * that is or may yet be acknowledged must have another copy that is as durable as its keyspace requires.
  *
- * A copy at a node that is no primary of the key lasts only until W primaries have it. What the machine has itself may be
- * such a write: it has acknowledged it, and the other node is about to remove its copy. So that copy does not count.
+ * A non-primary keeps its copy only until W primaries have the write. That copy therefore does not count if the victim
+ * already has the write, because it may be about to be dropped.
  */
 import type { KeyspaceRow } from '../../cluster/placement/keyspaces/keyspaces.js';
 import { decodeObject } from '../../cluster/versioning/codec.js';
 import { objectLength } from '../../cluster/versioning/encoded.js';
 import type { VersionedObject } from '../../cluster/versioning/object.js';
 import type { Cluster } from './cluster.js';
-import { isCounted } from './counting.js';
+import { isCounterKey } from './counter-checker.js';
 import { viewOf } from './disk-view.js';
 import type { History, Request } from './history.js';
 import type { DotName, Ledger } from './ledger.js';
@@ -27,17 +28,17 @@ import type { Scheduler } from './scheduler.js';
 
 export type Loss = 'process' | 'power' | 'disk';
 
-/** Object buffers are flushed every second at least: two nodes that lose theirs so far apart lose different writes. */
+/** Write buffers are flushed at least once a second, so two nodes that crash this far apart lose different writes. */
 const BUFFER_LOSS_SPACING_US = 2_500_000;
-/** A disk that failed is tried again later and later. */
+/** The spacing is longer if disks can fail, because flushes are then retried with backoff. */
 const BUFFER_LOSS_SPACING_AFTER_DISK_US = 6_000_000;
-/** A request that nobody has heard of for so long will not be acknowledged any more. */
-const ANSWER_PATIENCE_US = 10_000_000;
+/** A request that is unanswered for this long is assumed never to be acknowledged. */
+const ACK_TIMEOUT_US = 10_000_000;
 
-/** What of a disk is there after a loss. */
-const LEFT_BY = { process: 'rows', power: 'synced' } as const;
+/** The part of a disk that survives each kind of loss. */
+const SURVIVING_LEVEL = { process: 'rows', power: 'synced' } as const;
 
-export interface LossSurroundings {
+export interface LossDeps {
   readonly scheduler: Pick<Scheduler, 'nowUs'>;
   readonly cluster: Cluster;
   readonly history: History;
@@ -45,44 +46,45 @@ export interface LossSurroundings {
   readonly keys: readonly string[];
   readonly rows: readonly KeyspaceRow[];
   readonly rowOf: (key: string) => KeyspaceRow;
-  /** Whether a node may be away for longer than deletions are remembered. */
-  readonly isForgetful: boolean;
+  /** Whether a node's downtime can exceed the tombstone grace period. */
+  readonly hasShortGrace: boolean;
 }
 
-/** What there is of a key when a machine has lost what it loses. */
+/** The copies of a key that would remain after a loss. */
 interface CopiesLeft {
-  /** At the key's primaries, and at the machine itself. */
-  readonly lasting: readonly StoredRecord[];
-  /** At other nodes, which hand them over and then remove them. */
-  readonly passing: readonly StoredRecord[];
-  /** What the machine had before: all that may have been handed to it. */
-  readonly had: StoredRecord;
+  /** Copies on the key's primaries and on the victim itself. */
+  readonly permanent: readonly StoredRecord[];
+  /** Copies on other nodes, which drop them after handoff. */
+  readonly hinted: readonly StoredRecord[];
+  /** The victim's record before the loss. Any write in it may have arrived by handoff. */
+  readonly beforeLoss: StoredRecord;
 }
 
 type StoredRecord = Buffer | null | undefined;
 
 export class Losses {
-  /** Whether a fault has taken something from a node that it had acknowledged. */
+  /** Whether a fault may have destroyed data that a node had acknowledged. */
   memoryWasLost = false;
   /** Whether disks may fail for a while in this run. */
   disksFail = false;
-  readonly #around: LossSurroundings;
+  readonly #deps: LossDeps;
   readonly #wMin: number;
   #lastBufferLossUs = Number.NEGATIVE_INFINITY;
   #losses = 0;
 
-  constructor(around: LossSurroundings) {
-    this.#around = around;
-    this.#wMin = Math.min(...around.rows.map(({ w }) => w));
+  constructor(deps: LossDeps) {
+    this.#deps = deps;
+    this.#wMin = Math.min(...deps.rows.map(({ w }) => w));
   }
 
-  /** Whether `machine` may suffer this now. If so, it is taken as done. */
+  /** Whether `machine` may suffer this loss now. If so, the loss is recorded as having happened. */
   mayLose(machine: Machine, loss: Loss): boolean {
     if (this.#isHarmless(loss)) return true;
-    if (!this.#isPromised(loss) && !this.#isCopied(machine, loss)) return false;
-    // Buffers that are lost far apart lose different writes; what was never synced is lost together.
+    if (!this.#isTolerated(loss) && !this.#hasOtherCopies(machine, loss)) return false;
+    // Process crashes do not add up, because they are spaced to lose different writes. Other losses can hit the same
+    // write.
     if (loss !== 'process') this.#losses++;
-    this.#lastBufferLossUs = this.#around.scheduler.nowUs;
+    this.#lastBufferLossUs = this.#deps.scheduler.nowUs;
     this.memoryWasLost = true;
     return true;
   }
@@ -92,15 +94,15 @@ export class Losses {
     return this.#isHarmless('process');
   }
 
-  /** Whether no acknowledged write goes by this, of whatever keyspace. */
+  /** Whether the durability of every keyspace protects against this kind of loss. */
   #isHarmless(loss: Loss): boolean {
-    const { rows } = this.#around;
+    const { rows } = this.#deps;
     if (loss === 'process') return rows.every(({ durability }) => durability !== 'buffer');
     return loss === 'power' && rows.every(({ durability }) => durability === 'fsync');
   }
 
-  #isPromised(loss: Loss): boolean {
-    const { rows } = this.#around;
+  #isTolerated(loss: Loss): boolean {
+    const { rows } = this.#deps;
     const durabilities = new Set(rows.map(({ durability }) => durability));
     if (this.#losses > 0 && this.#losses + 1 >= this.#wMin) return false;
     if (loss === 'power' && rows.every(({ durability }) => durability.startsWith('fsync')) && this.#losses === 0)
@@ -111,29 +113,29 @@ export class Losses {
 
   #isBufferLossSpaced(): boolean {
     const spacingUs = this.disksFail ? BUFFER_LOSS_SPACING_AFTER_DISK_US : BUFFER_LOSS_SPACING_US;
-    return this.#around.scheduler.nowUs - this.#lastBufferLossUs > spacingUs;
+    return this.#deps.scheduler.nowUs - this.#lastBufferLossUs > spacingUs;
   }
 
-  /** Whether each write that must survive has a copy that this loss does not take. */
-  #isCopied(machine: Machine, loss: Loss): boolean {
-    const { keys, ledger } = this.#around;
+  /** Whether every write that must survive has a copy that this loss would not destroy. */
+  #hasOtherCopies(machine: Machine, loss: Loss): boolean {
+    const { keys, ledger } = this.#deps;
     const writes = this.#writesToKeep();
     const copies = this.#copiesAfter(machine, loss);
     for (const key of keys) {
       const kept = writes.get(key);
       if (kept === undefined) continue;
       const names = new Set<DotName>(ledger.excusedOf(key));
-      const { lasting, passing, had } = copies(key);
+      const { permanent, hinted, beforeLoss } = copies(key);
       const namesIn = (record: StoredRecord): ReadonlySet<DotName> => ledger.historyOf(key, objectIn(record));
-      const handedOver = namesIn(had);
-      for (const record of lasting) for (const name of namesIn(record)) names.add(name);
-      for (const record of passing) for (const name of namesIn(record)) if (!handedOver.has(name)) names.add(name);
+      const handedOff = namesIn(beforeLoss);
+      for (const record of permanent) for (const name of namesIn(record)) names.add(name);
+      for (const record of hinted) for (const name of namesIn(record)) if (!handedOff.has(name)) names.add(name);
       for (const request of kept) {
         const dots = request.dot === undefined ? ledger.dotsOf(request.id) : [request.dot];
         if (dots.length > 0 && !dots.some((name) => names.has(name))) return false;
       }
-      if (isCounted(key)) {
-        // Nothing names the request that an increment was minted for, as long as it is not answered.
+      if (isCounterKey(key)) {
+        // The dot of an unanswered increment is unknown, so protect every dot minted since the oldest such request.
         const open = kept.filter(({ outcome }) => outcome === 'unknown').map(({ startedUs }) => startedUs);
         const since = open.length === 0 ? Number.POSITIVE_INFINITY : EPOCH_MS + Math.min(...open) / 1000;
         if (!ledger.mintedSince(key, since).every((name) => names.has(name))) return false;
@@ -144,8 +146,8 @@ export class Losses {
 
   #writesToKeep(): Map<string, Request[]> {
     const writes = new Map<string, Request[]>();
-    const sinceUs = this.#around.scheduler.nowUs - ANSWER_PATIENCE_US;
-    for (const request of this.#around.history.requests) {
+    const sinceUs = this.#deps.scheduler.nowUs - ACK_TIMEOUT_US;
+    for (const request of this.#deps.history.requests) {
       const { kind, outcome, key, startedUs } = request;
       if (kind === 'get' || outcome === 'refused' || (outcome === 'unknown' && startedUs < sinceUs)) continue;
       const ofKey = writes.get(key);
@@ -155,30 +157,31 @@ export class Losses {
     return writes;
   }
 
-  /** What all machines hold of a key, as safely as its keyspace asks, when `machine` has lost what it loses. */
+  /** Returns a function that lists the sufficiently durable copies of a key that would remain after the loss. */
   #copiesAfter(machine: Machine, loss: Loss): (key: string) => CopiesLeft {
-    const { cluster, rowOf } = this.#around;
-    // Where much is forgotten, a node that is down, or about to be, may find that its disk is too old to be of any use.
+    const { cluster, rowOf } = this.#deps;
+    // With a short grace period, ignore nodes that are down or stopping. They may have to discard their data on
+    // restart.
     const others = cluster.machines.filter(
-      (each) => each !== machine && (each.node !== undefined || !this.#around.isForgetful),
+      (each) => each !== machine && (each.node !== undefined || !this.#deps.hasShortGrace),
     );
     const views = others.map((each) => ({ each, rows: viewOf(each.disk), synced: viewOf(each.disk, 'synced') }));
     const before = viewOf(machine.disk);
     const own =
       loss === 'disk'
         ? undefined
-        : { rows: viewOf(machine.disk, LEFT_BY[loss]), synced: viewOf(machine.disk, 'synced') };
+        : { rows: viewOf(machine.disk, SURVIVING_LEVEL[loss]), synced: viewOf(machine.disk, 'synced') };
     return (key) => {
       const { durability, n } = rowOf(key);
       const level = durability.startsWith('fsync') ? 'synced' : 'rows';
-      const lasting: StoredRecord[] = [own?.[level].get(key)];
-      const passing: StoredRecord[] = [];
+      const permanent: StoredRecord[] = [own?.[level].get(key)];
+      const hinted: StoredRecord[] = [];
       for (const { each, [level]: view } of views) {
-        const copies = cluster.primariesOf(key, n, each).includes(each) ? lasting : passing;
+        const copies = cluster.primariesOf(key, n, each).includes(each) ? permanent : hinted;
         copies.push(view.get(key));
         if (durability === 'buffer') copies.push(cluster.recordInMemory(each, key));
       }
-      return { lasting, passing, had: before.get(key) };
+      return { permanent, hinted, beforeLoss: before.get(key) };
     };
   }
 }

@@ -1,4 +1,4 @@
-/** A machine of a simulated cluster. Its disk and its clock stay, while its processes come and go. */
+/** A simulated machine. Its disk and clock persist across restarts of its node process. */
 
 import { readU64 } from '../../cluster/bytes/words.js';
 import { nodeIdOf } from '../../cluster/membership/node-id.js';
@@ -9,128 +9,125 @@ import type { World } from '../../cluster/ports/world.js';
 import type { NodeId } from '../../cluster/ring/ring.js';
 import { STORAGE_KIND, storageKey } from '../../cluster/storage/disk/layout.js';
 import { type MemoryDisk, MemoryStore } from '../../cluster/storage/disk/memory-store.js';
-import { Bell } from './bell.js';
 import type { Network } from './network.js';
 import type { Prng } from './prng.js';
 import type { Process, Scheduler } from './scheduler.js';
+import { SharedInterval } from './shared-interval.js';
 import type { Trace } from './trace.js';
 
-/** The wall clock of a machine without skew when a run begins: the year 2027. */
+/** Wall clock time at the start of a run, without skew. It is in the year 2027. */
 export const EPOCH_MS = 1_800_000_000_000;
 
-/** Where each machine's node listens for the others. */
 export const PEER_PORT = 16379;
 
-/** How long until a process that could not open is started again. */
+/** Delay before restarting a process whose node failed to open. */
 const RESTART_US = 1_000_000;
 
-const SIGN_ROW = storageKey(STORAGE_KIND.meta, 0, 0, 'alive').toString('latin1');
+const HEARTBEAT_ROW = storageKey(STORAGE_KIND.meta, 0, 0, 'alive').toString('latin1');
 
-/** Changes the world or the options of a process. The mutation tests use this to break nodes. */
+/** Hooks that modify the world, store or node of a process. Mutation tests use them to inject bugs. */
 export interface Tampering {
-  /** A process of a machine is about to start. */
+  /** Called before each process starts. */
   world?(machine: Machine, world: World): World;
   store?(machine: Machine, store: MemoryStore): MemoryStore;
   node?(machine: Machine, node: ClusterNode): void;
 }
 
 /** One process of a machine. */
-export class Life implements Process {
+export class Incarnation implements Process {
   alive = true;
   frozenUntilUs = 0;
-  /** Undefined until the node has opened, and once it is to stop. */
+  /** Undefined until the node has opened, and again once it begins to stop. */
   node: ClusterNode | undefined;
   hasOpened = false;
   store: MemoryStore | undefined;
 }
 
-export interface MachineSurroundings {
+export interface MachineDeps {
   readonly scheduler: Scheduler;
   readonly network: Network;
   readonly trace: Trace;
   readonly tampering: Tampering;
-  /** How long a read or write of a disk takes, ms. */
+  /** Returns the latency of one disk read or write. */
   readonly diskMs: (random: Prng) => number;
-  /** Called when a node has opened. Its replica can then be watched from the first write on. */
+  /** Called when a node has opened, in time to instrument its replica before the first write. */
   readonly opened: (machine: Machine, node: ClusterNode) => void;
   /** Called when the node has left and its process has ended. */
   readonly left: (machine: Machine) => void;
   /** Called when the node's code fails in a way that no fault explains. */
-  readonly broke: (reason: string) => void;
+  readonly onError: (reason: string) => void;
 }
 
-/** What a machine is to the cluster; `out`: its node has left, was forgotten, or is to be. */
-export type Standing = 'joining' | 'in' | 'leaving' | 'out';
+/** A machine's membership status. `in` is a full member. `out` means that it has left or is permanently dead. */
+export type MemberStatus = 'joining' | 'in' | 'leaving' | 'out';
 
 export class Machine {
   readonly host: string;
-  /** Of its node. */
   readonly id: NodeId;
-  standing: Standing = 'in';
-  /** Since when it has that, simulated µs. */
-  standingSinceUs = Number.NEGATIVE_INFINITY;
-  /** Wall clock ahead of true time, ms. */
+  status: MemberStatus = 'in';
+  /** Simulated time of the last status change. */
+  statusSinceUs = Number.NEGATIVE_INFINITY;
+  /** How far the wall clock is ahead of true time. */
   skewMs = 0;
-  /** How many times slower than usual the disk is. */
+  /** Multiplier for disk latency. */
   diskFactor = 1;
-  life: Life | undefined;
-  readonly #around: MachineSurroundings;
+  incarnation: Incarnation | undefined;
+  readonly #deps: MachineDeps;
   #options: NodeOptions;
   readonly #random: Prng;
   #disk: MemoryDisk | undefined;
-  #isDiskShort = false;
+  #isDiskLow = false;
 
-  constructor(host: string, options: NodeOptions, random: Prng, around: MachineSurroundings) {
+  constructor(host: string, options: NodeOptions, random: Prng, deps: MachineDeps) {
     this.host = host;
     this.id = nodeIdOf(host, PEER_PORT);
     this.#options = options;
     this.#random = random;
-    this.#around = around;
+    this.#deps = deps;
   }
 
   get options(): NodeOptions {
     return this.#options;
   }
 
-  /** Its next process is started with these. */
+  /** Takes effect at the next start. */
   set options(options: NodeOptions) {
     this.#options = options;
   }
 
   /** The node, while it is open. */
   get node(): ClusterNode | undefined {
-    return this.life?.node;
+    return this.incarnation?.node;
   }
 
   /** Whether the disk is nearly full. */
-  set isDiskShort(isShort: boolean) {
-    this.#isDiskShort = isShort;
-    if (this.life?.store !== undefined) this.life.store.diskSpace.isLow = isShort;
+  set isDiskLow(isLow: boolean) {
+    this.#isDiskLow = isLow;
+    if (this.incarnation?.store !== undefined) this.incarnation.store.diskSpace.isLow = isLow;
   }
 
-  /** What the disk holds. */
   get disk(): MemoryDisk | undefined {
-    return this.life?.store?.disk ?? this.#disk;
+    return this.incarnation?.store?.disk ?? this.#disk;
   }
 
-  /** Starts a process, unless one runs or none is to run here any more. */
+  /** Starts a process, unless one is running or the machine has left the cluster. */
   start(): void {
-    if (this.life !== undefined || this.standing === 'out') return;
-    const { scheduler, tampering, trace, diskMs, network } = this.#around;
-    const life = new Life();
-    this.life = life;
+    if (this.incarnation !== undefined || this.status === 'out') return;
+    const { scheduler, tampering, trace, diskMs, network } = this.#deps;
+    const incarnation = new Incarnation();
+    this.incarnation = incarnation;
     network.poweredOn(this.host);
     const random = this.#random.fork();
     const diskRandom = this.#random.fork();
-    const timers = timersOf(scheduler, life);
+    const timers = timersOf(scheduler, incarnation);
     const disk = this.#disk;
     const fresh = new MemoryStore(timers, {
       latencyMs: () => diskMs(diskRandom) * this.diskFactor,
       ...(disk && { disk }),
     });
     const store = tampering.store?.(this, fresh) ?? fresh;
-    store.diskSpace.isLow = this.#isDiskShort;
-    life.store = store;
+    store.diskSpace.isLow = this.#isDiskLow;
+    incarnation.store = store;
     const world: World = {
       clock: {
         nowMs: () => this.nowMs,
@@ -138,169 +135,175 @@ export class Machine {
       },
       timers,
       random: { bytes: (count) => random.bytes(count), below: (bound) => random.below(bound) },
-      transport: network.transportOf(this.host, life),
+      transport: network.transportOf(this.host, incarnation),
       latencies: { recorder: () => ({ record: () => undefined }) },
       log: trace.log(this.host),
     };
     trace.line(this.host, 'starts');
     ClusterNode.open(tampering.world?.(this, world) ?? world, store, this.#options).then(
-      (node) => this.#opened(life, node),
+      (node) => this.#opened(incarnation, node),
       (error: unknown) => {
-        if (life.alive) this.#notOpened(life, error);
+        if (incarnation.alive) this.#openFailed(incarnation, error);
       },
     );
   }
 
-  /** Ends the process at once: `process` as by kill -9, `power` as by a loss of power. */
+  /** Ends the process immediately. `process` simulates kill -9, and `power` a power loss. */
   crash(lost: 'process' | 'power'): void {
-    const { life } = this;
-    if (life === undefined) return;
-    this.#around.trace.line(this.host, lost === 'power' ? 'loses power' : 'is killed');
-    life.alive = false;
-    this.#disk = life.store?.crash(lost);
-    if (lost === 'power') this.#around.network.powerLost(life);
-    else this.#around.network.processDied(life);
-    this.life = undefined;
+    const { incarnation } = this;
+    if (incarnation === undefined) return;
+    this.#deps.trace.line(this.host, lost === 'power' ? 'loses power' : 'is killed');
+    incarnation.alive = false;
+    this.#disk = incarnation.store?.crash(lost);
+    if (lost === 'power') this.#deps.network.powerLost(incarnation);
+    else this.#deps.network.processDied(incarnation);
+    this.incarnation = undefined;
   }
 
   /**
-   * When, by its own clock, the machine's disk was last told that its node is alive; ms, undefined: never. `synced`: as a loss of
-   * power leaves it. Signs are not synced, so that one of a node that writes nothing else may be much older.
+   * Returns the time of the last heartbeat that the node wrote to disk, by its own clock, or undefined if there is
+   * none. `synced` reads what would survive a power loss. Heartbeats are not fsynced, so on an idle node the synced one
+   * may be much older.
    */
-  lastSignMs(level: 'rows' | 'synced' = 'rows'): number | undefined {
-    const row = this.disk?.[level].get(SIGN_ROW);
+  lastHeartbeatMs(level: 'rows' | 'synced' = 'rows'): number | undefined {
+    const row = this.disk?.[level].get(HEARTBEAT_ROW);
     return row === undefined ? undefined : readU64(row, 0);
   }
 
-  /** What its clock shows, ms. */
+  /** The machine's wall clock, including skew. */
   get nowMs(): number {
-    return EPOCH_MS + Math.floor(this.#around.scheduler.nowUs / 1000) + this.skewMs;
+    return EPOCH_MS + Math.floor(this.#deps.scheduler.nowUs / 1000) + this.skewMs;
   }
 
-  /** What a backup of the disk would hold now. */
-  copyOfDisk(): MemoryDisk {
+  snapshotDisk(): MemoryDisk {
     const rows = this.disk?.rows ?? [];
     return { rows: new Map(rows), unsynced: [], synced: new Map(rows) };
   }
 
-  /** Puts another disk into a machine that does not run; undefined: an empty one. */
+  /** Replaces the disk of a stopped machine. Pass undefined for an empty disk. */
   replaceDisk(disk: MemoryDisk | undefined): void {
-    if (this.life !== undefined) throw new Error('the disk of a running machine is not replaced');
-    this.#around.trace.line(this.host, disk === undefined ? 'has its disk emptied' : 'gets an older copy of its disk');
+    if (this.incarnation !== undefined) throw new Error('cannot replace the disk of a running machine');
+    this.#deps.trace.line(this.host, disk === undefined ? 'has its disk emptied' : 'gets an older copy of its disk');
     this.#disk = disk;
   }
 
-  /** Asks the process to stop in good order; `done` is called when it has. */
+  /** Shuts the node down cleanly, then calls `done`. */
   stop(done: () => void): void {
-    const { life } = this;
-    const node = life?.node;
-    if (life === undefined || node === undefined) {
+    const { incarnation } = this;
+    const node = incarnation?.node;
+    if (incarnation === undefined || node === undefined) {
       done();
       return;
     }
-    this.#around.trace.line(this.host, 'is asked to stop');
-    life.node = undefined;
-    this.#around.scheduler.after(0, life, () => this.#close(life, node, done));
+    this.#deps.trace.line(this.host, 'is asked to stop');
+    incarnation.node = undefined;
+    this.#deps.scheduler.after(0, incarnation, () => this.#close(incarnation, node, done));
   }
 
-  /** A process that has not opened yet, as one that waits for a seed, is started again with the options of now. */
-  startAnew(): void {
-    if (this.life?.hasOpened !== false) return;
+  /**
+   * Restarts the process with the current options if its node has not opened yet, for example because it is waiting for
+   * a seed.
+   */
+  restartIfOpening(): void {
+    if (this.incarnation?.hasOpened !== false) return;
     this.crash('process');
     this.start();
   }
 
-  /** Freezes the process for this time (SIGSTOP, or a long pause of the garbage collector), or for longer if it is frozen already. */
+  /** Stalls the process, like SIGSTOP or a long GC pause. Never shortens a stall in progress. */
   freeze(durationUs: number): void {
-    if (this.life === undefined) return;
-    this.#around.trace.line(this.host, `freezes for ${durationUs} µs`);
-    this.life.frozenUntilUs = Math.max(this.life.frozenUntilUs, this.#around.scheduler.nowUs + durationUs);
+    if (this.incarnation === undefined) return;
+    this.#deps.trace.line(this.host, `freezes for ${durationUs} µs`);
+    this.incarnation.frozenUntilUs = Math.max(this.incarnation.frozenUntilUs, this.#deps.scheduler.nowUs + durationUs);
   }
 
-  /** A freeze ends before its time. */
+  /** Ends a freeze early. */
   thaw(): void {
-    if (this.life === undefined) return;
-    this.life.frozenUntilUs = 0;
-    this.#around.scheduler.thaw(this.life);
+    if (this.incarnation === undefined) return;
+    this.incarnation.frozenUntilUs = 0;
+    this.#deps.scheduler.thaw(this.incarnation);
   }
 
-  #close(life: Life, node: ClusterNode, done: () => void): void {
-    const closed = node.close().then(() => life.store?.close());
+  #close(incarnation: Incarnation, node: ClusterNode, done: () => void): void {
+    const closed = node.close().then(() => incarnation.store?.close());
     closed.then(
       () => {
-        if (!life.alive) return;
-        this.#around.trace.line(this.host, 'has stopped');
-        this.#ended(life);
+        if (!incarnation.alive) return;
+        this.#deps.trace.line(this.host, 'has stopped');
+        this.#ended(incarnation);
         done();
       },
       (error: unknown) => {
-        if (life.alive) this.#around.broke(`${this.host} could not stop: ${String(error)}`);
+        if (incarnation.alive) this.#deps.onError(`${this.host} could not stop: ${String(error)}`);
       },
     );
   }
 
-  /** A node that has left may refuse to start; one that joins, where its seed itself lacks what it asks for: it tries again. */
-  #notOpened(life: Life, error: unknown): void {
+  /**
+   * Two failures to open are expected: a node that has left may refuse to start, and a joiner's seed may not have the
+   * data it needs yet, in which case the joiner retries.
+   */
+  #openFailed(incarnation: Incarnation, error: unknown): void {
     const { membership } = this.#options;
     const joins = 'seeds' in membership && membership.seeds.length > 0;
-    if (this.standing !== 'leaving' && !joins) {
-      this.#around.broke(`${this.host} could not open: ${String(error)}`);
+    if (this.status !== 'leaving' && !joins) {
+      this.#deps.onError(`${this.host} could not open: ${String(error)}`);
       return;
     }
-    this.#around.trace.line(this.host, `could not open: ${String(error)}`);
-    this.#ended(life);
-    if (this.standing === 'leaving') this.#around.left(this);
-    else this.#around.scheduler.after(RESTART_US, undefined, () => this.start());
+    this.#deps.trace.line(this.host, `could not open: ${String(error)}`);
+    this.#ended(incarnation);
+    if (this.status === 'leaving') this.#deps.left(this);
+    else this.#deps.scheduler.after(RESTART_US, undefined, () => this.start());
   }
 
-  #ended(life: Life): void {
-    life.alive = false;
-    this.#disk = life.store?.disk;
-    this.#around.network.processDied(life);
-    this.life = undefined;
+  #ended(incarnation: Incarnation): void {
+    incarnation.alive = false;
+    this.#disk = incarnation.store?.disk;
+    this.#deps.network.processDied(incarnation);
+    this.incarnation = undefined;
   }
 
-  #opened(life: Life, node: ClusterNode): void {
+  #opened(incarnation: Incarnation, node: ClusterNode): void {
     node.replica.start();
-    if (!life.alive) return;
-    life.node = node;
-    life.hasOpened = true;
+    if (!incarnation.alive) return;
+    incarnation.node = node;
+    incarnation.hasOpened = true;
     node.rebalancer?.onGone(() => {
-      if (life.node === node) this.stop(() => this.#around.left(this));
+      if (incarnation.node === node) this.stop(() => this.#deps.left(this));
     });
-    this.#around.opened(this, node);
-    this.#around.tampering.node?.(this, node);
-    this.#around.trace.line(this.host, 'is open');
+    this.#deps.opened(this, node);
+    this.#deps.tampering.node?.(this, node);
+    this.#deps.trace.line(this.host, 'is open');
   }
 }
 
-function timersOf(scheduler: Scheduler, life: Life): Timers {
-  /** By period: the one that was begun last. */
-  const bells = new Map<number, Bell>();
-  let turn: (() => void)[] = [];
+function timersOf(scheduler: Scheduler, incarnation: Incarnation): Timers {
+  /** The most recently created interval for each period. */
+  const intervals = new Map<number, SharedInterval>();
+  let tickCallbacks: (() => void)[] = [];
   let spare: (() => void)[] = [];
-  const runTurn = (): void => {
-    const callbacks = turn;
-    turn = spare;
+  const runTick = (): void => {
+    const callbacks = tickCallbacks;
+    tickCallbacks = spare;
     for (const callback of callbacks) callback();
     callbacks.length = 0;
     spare = callbacks;
   };
   return {
     after(delayMs, callback) {
-      return scheduler.after(delayMs * 1000, life, callback);
+      return scheduler.after(delayMs * 1000, incarnation, callback);
     },
     every(periodMs, callback) {
-      // What began together goes on together, as one event: a node has such a timer for each other one.
-      let bell = bells.get(periodMs);
-      if (bell === undefined || bell.sinceUs !== scheduler.nowUs) {
-        bell = new Bell(scheduler, life, periodMs);
-        bells.set(periodMs, bell);
+      // Timers started at the same instant share one event, because a node has such a timer for every peer.
+      let interval = intervals.get(periodMs);
+      if (interval === undefined || interval.sinceUs !== scheduler.nowUs) {
+        interval = new SharedInterval(scheduler, incarnation, periodMs);
+        intervals.set(periodMs, interval);
       }
-      return bell.add(callback);
+      return interval.add(callback);
     },
     endOfTick(callback) {
-      if (turn.push(callback) === 1) scheduler.atEndOfInstant(life, runTurn);
+      if (tickCallbacks.push(callback) === 1) scheduler.atEndOfInstant(incarnation, runTick);
     },
   };
 }

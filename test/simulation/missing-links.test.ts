@@ -1,47 +1,50 @@
-/** Staged: who leads while some nodes can't see each other, and others see both. */
+/**
+ * Scripted scenarios for leadership under a partial network partition, in which two nodes cannot reach each other but
+ * the rest reach both.
+ */
 import test from 'ava';
-import { BUSY_MS } from './busy.js';
 import type { Machine } from './machine.js';
+import { add, type PendingRequest, Scenario } from './scenario.js';
 import { ROW } from './small-cluster.js';
-import { type Asked, add, Story } from './story.js';
+import { TEST_TIMEOUT_MS } from './test-timeout.js';
 
 const SECOND_MS = 1_000;
 const LOGGED = { ...ROW, durability: 'log' } as const;
 const ROUNDS = 5;
-/** From when a node is open until others have a link to it. */
-const UNSEEN_MS = 5;
+/** Time from a node's start until its peers are connected to it. */
+const CONNECT_MS = 5;
 
-/** What happens to a lead that one of the other nodes can't see any more. */
-const MEANWHILE: Readonly<Record<string, (story: Story, lead: Machine) => Promise<void>>> = {
-  'has lost sight of its lead': () => Promise.resolve(),
-  'has not seen its lead since that was started again': async (story, lead) => {
-    lead.crash('process');
-    await story.pass(2 * SECOND_MS);
-    lead.start();
-    await story.pass(2 * SECOND_MS);
+/** What happens to the leader after one peer has lost its link to it. */
+const MEANWHILE: Readonly<Record<string, (scenario: Scenario, leader: Machine) => Promise<void>>> = {
+  'has lost its link to the leader': () => Promise.resolve(),
+  'has had no link to the leader since the leader restarted': async (scenario, leader) => {
+    leader.crash('process');
+    await scenario.advance(2 * SECOND_MS);
+    leader.start();
+    await scenario.advance(2 * SECOND_MS);
   },
-  'has not seen its lead since that was asleep': async (story, lead) => {
-    lead.freeze(3 * SECOND_MS * 1_000);
-    await story.pass(5 * SECOND_MS);
+  'has had no link to the leader since the leader stalled': async (scenario, leader) => {
+    leader.freeze(3 * SECOND_MS * 1_000);
+    await scenario.advance(5 * SECOND_MS);
   },
 };
 
-for (const [how, happens] of Object.entries(MEANWHILE)) {
-  test.serial(`a key is changed by clients of all nodes, also of one that ${how}`, async (t) => {
-    t.timeout(BUSY_MS);
-    const story = await Story.begin([LOGGED]);
-    const [key, lead, ...others] = story.key();
-    story.cut(lead, others[0]);
-    await story.pass(3 * SECOND_MS);
-    await happens(story, lead);
-    const told: string[] = [];
+for (const [how, inject] of Object.entries(MEANWHILE)) {
+  test.serial(`a key can be updated through all its primaries, including one that ${how}`, async (t) => {
+    t.timeout(TEST_TIMEOUT_MS);
+    const scenario = await Scenario.begin([LOGGED]);
+    const [key, leader, ...others] = scenario.key();
+    scenario.cut(leader, others[0]);
+    await scenario.advance(3 * SECOND_MS);
+    await inject(scenario, leader);
+    const replies: string[] = [];
     for (let round = 0; round < ROUNDS; round++) {
-      const asked = [lead, ...others].map((machine) => story.command(machine, 'append', key, 'x'));
-      await story.until('all', () => asked.every(({ answer }) => answer !== undefined));
-      told.push(...asked.map(({ answer = '' }) => answer));
-      await story.pass(SECOND_MS / 4);
+      const pending = [leader, ...others].map((machine) => scenario.command(machine, 'append', key, 'x'));
+      await scenario.until('all', () => pending.every(({ answer }) => answer !== undefined));
+      replies.push(...pending.map(({ answer = '' }) => answer));
+      await scenario.advance(SECOND_MS / 4);
     }
-    const lengths = told.map(Number).sort((one, other) => one - other);
+    const lengths = replies.map(Number).sort((one, other) => one - other);
     t.deepEqual(
       lengths,
       lengths.map((_, at) => at + 1),
@@ -49,70 +52,73 @@ for (const [how, happens] of Object.entries(MEANWHILE)) {
   });
 }
 
-test.serial('a node that has had no link to a lead since its start does not take it for an old version', async (t) => {
-  t.timeout(BUSY_MS);
-  const story = await Story.begin([LOGGED]);
-  const [x, lead, started] = story.key();
-  const y = story.keyLedBy(story.another(lead, started));
-  started.crash('process');
-  story.cut(lead, started);
-  started.start();
-  await story.pass(3 * SECOND_MS);
-  const isolated: boolean[] = [];
-  const asked = story.transact(started, [x, y], async (within) => {
-    isolated.push(within.missing !== undefined);
-    add(within, x, 1);
-    add(within, y, -1);
-  });
-  await story.until('the transaction', () => asked.answer !== undefined);
-  t.deepEqual([asked.answer, isolated], ['done', [true]]);
-  t.is(await story.tells(started, 'rpush', `{${x}}list`, 'a'), ':1');
-});
+test.serial(
+  'a node that has had no link to a leader since startup does not assume that it runs an old version',
+  async (t) => {
+    t.timeout(TEST_TIMEOUT_MS);
+    const scenario = await Scenario.begin([LOGGED]);
+    const [x, leader, started] = scenario.key();
+    const y = scenario.keyLedBy(scenario.another(leader, started));
+    started.crash('process');
+    scenario.cut(leader, started);
+    started.start();
+    await scenario.advance(3 * SECOND_MS);
+    const isolated: boolean[] = [];
+    const pending = scenario.transact(started, [x, y], async (within) => {
+      isolated.push(within.missing !== undefined);
+      add(within, x, 1);
+      add(within, y, -1);
+    });
+    await scenario.until('the transaction', () => pending.answer !== undefined);
+    t.deepEqual([pending.answer, isolated], ['done', [true]]);
+    t.is(await scenario.tryRun(started, 'rpush', `{${x}}list`, 'a'), ':1');
+  },
+);
 
-test.serial('a question for keys that comes after the end of its transaction does not hold them up', async (t) => {
-  t.timeout(BUSY_MS);
-  const story = await Story.begin([LOGGED]);
-  const [key, lead, asking] = story.key();
+test.serial('a lock request that arrives after its transaction has ended does not leave the keys locked', async (t) => {
+  t.timeout(TEST_TIMEOUT_MS);
+  const scenario = await Scenario.begin([LOGGED]);
+  const [key, leader, origin] = scenario.key();
   const lateMs = 1.8 * SECOND_MS;
-  story.delay(asking, lead, lateMs);
-  story.delay(lead, asking, lateMs);
-  const first = story.transact(asking, [key], async (within) => add(within, key, 1));
-  await story.pass(lateMs + SECOND_MS);
-  const second = story.transact(lead, [key], async (within) => add(within, key, 1));
-  await story.pass(SECOND_MS);
+  scenario.delay(origin, leader, lateMs);
+  scenario.delay(leader, origin, lateMs);
+  const first = scenario.transact(origin, [key], async (within) => add(within, key, 1));
+  await scenario.advance(lateMs + SECOND_MS);
+  const second = scenario.transact(leader, [key], async (within) => add(within, key, 1));
+  await scenario.advance(SECOND_MS);
   t.deepEqual([first.answer, second.answer], ['done', 'done']);
 });
 
-test.serial('a node that dies as soon as it is back leaves its keys to others', async (t) => {
-  t.timeout(BUSY_MS);
-  const story = await Story.begin([LOGGED]);
-  const [first, lead, second] = story.key();
-  for (let afterMs = 0; afterMs < UNSEEN_MS; afterMs++) {
-    lead.crash('process');
-    await story.pass(2 * SECOND_MS);
-    lead.start();
-    await story.until('the lead to open', () => lead.node !== undefined);
-    await story.pass(afterMs);
-    lead.crash('process');
-    await story.pass(3 * SECOND_MS);
-    t.is(await story.tells(second, 'append', `{${first}}${afterMs}`, 'x'), '1', `${afterMs} ms`);
+test.serial('other nodes take over the keys of a leader that dies right after restarting', async (t) => {
+  t.timeout(TEST_TIMEOUT_MS);
+  const scenario = await Scenario.begin([LOGGED]);
+  const [first, leader, second] = scenario.key();
+  for (let afterMs = 0; afterMs < CONNECT_MS; afterMs++) {
+    leader.crash('process');
+    await scenario.advance(2 * SECOND_MS);
+    leader.start();
+    await scenario.until('the leader to start', () => leader.node !== undefined);
+    await scenario.advance(afterMs);
+    leader.crash('process');
+    await scenario.advance(3 * SECOND_MS);
+    t.is(await scenario.tryRun(second, 'append', `{${first}}${afterMs}`, 'x'), '1', `${afterMs} ms`);
   }
 });
 
-test.serial('changes at other nodes go on while a lead comes back that was cut off', async (t) => {
-  t.timeout(BUSY_MS);
-  const story = await Story.begin([LOGGED]);
+test.serial('updates through other nodes keep succeeding while an isolated leader returns', async (t) => {
+  t.timeout(TEST_TIMEOUT_MS);
+  const scenario = await Scenario.begin([LOGGED]);
   for (let round = 0; round < ROUNDS; round++) {
-    const [key, lead, second, third] = story.key();
-    story.cutOff(lead);
-    await story.pass(3 * SECOND_MS);
-    story.heal();
-    const asked: Asked<string>[] = [];
+    const [key, leader, second, third] = scenario.key();
+    scenario.cutOff(leader);
+    await scenario.advance(3 * SECOND_MS);
+    scenario.heal();
+    const pending: PendingRequest<string>[] = [];
     for (let at = 0; at < 100; at++) {
-      await story.pass(20);
-      for (const machine of [second, third]) asked.push(story.command(machine, 'append', `{${key}}${at}`, 'x'));
+      await scenario.advance(20);
+      for (const machine of [second, third]) pending.push(scenario.command(machine, 'append', `{${key}}${at}`, 'x'));
     }
-    await story.until('all', () => asked.every(({ answer }) => answer !== undefined));
-    t.deepEqual(new Set(asked.map(({ answer }) => answer)), new Set(['1', '2']));
+    await scenario.until('all', () => pending.every(({ answer }) => answer !== undefined));
+    t.deepEqual(new Set(pending.map(({ answer }) => answer)), new Set(['1', '2']));
   }
 });

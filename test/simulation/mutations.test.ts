@@ -1,6 +1,6 @@
 /**
- * Each check must be able to fail. These runs break the nodes of the simulated world in one way each, and the check that
- * is there for it must find it within a few seeds. The same seeds pass where nothing is broken.
+ * Mutation tests, which show that every check of the simulator can fail. Each injects one bug into the simulated nodes,
+ * and the matching check must detect it within a few seeds. Without a mutation, the same seeds pass.
  */
 import test from 'ava';
 import type { KeyspaceRow } from '../../cluster/placement/keyspaces/keyspaces.js';
@@ -10,19 +10,22 @@ import { STORED } from '../../cluster/storage/replica/replica.js';
 import { decodeObject, encodeObject } from '../../cluster/versioning/codec.js';
 import type { VersionedObject } from '../../cluster/versioning/object.js';
 import { byMode } from '../run-mode.js';
-import { BUSY_MS } from './busy.js';
-import { type Broken, findViolation } from './find-violation.js';
+import { findViolation, type MutationOptions } from './find-violation.js';
 import type { Machine, Tampering } from './machine.js';
 import { Prng } from './prng.js';
 import { type SimulationOptions, simulate } from './simulation.js';
+import { TEST_TIMEOUT_MS } from './test-timeout.js';
 
 const FIRST_SEED = 7_000;
 const DURATION_MS = 5_000;
 
 const DATA_KINDS: readonly number[] = [STORAGE_KIND.data, STORAGE_KIND.journal];
 
-/** Writes that are lost with a buffer show where nobody touches their key before it is written again elsewhere. */
-const QUIET_KEYS_AND_KILLS: Broken = {
+/**
+ * Many keys and few reads, so that a write lost with a buffer is not repaired before its key is written again
+ * elsewhere.
+ */
+const QUIET_KEYS_AND_KILLS: MutationOptions = {
   durability: 'buffer',
   faults: ['kill'],
   workload: { keys: 60, readPercent: 5 },
@@ -30,15 +33,15 @@ const QUIET_KEYS_AND_KILLS: Broken = {
   durationMs: 20_000,
 };
 
-function finds(title: string, broken: Broken, expected: RegExp): void {
+function detects(title: string, broken: MutationOptions, expected: RegExp): void {
   test.serial(title, async (t) => {
-    t.timeout(BUSY_MS);
+    t.timeout(TEST_TIMEOUT_MS);
     t.truthy(await findViolation(t, broken, expected));
   });
 }
 
-/** What other nodes send to a replica is changed on the way in. */
-function merging(change: (object: VersionedObject) => VersionedObject): Tampering {
+/** Applies `change` to every object that a replica receives from other nodes. */
+function corruptMerges(change: (object: VersionedObject) => VersionedObject): Tampering {
   return {
     node(_machine, { replica }) {
       const merge = replica.merge.bind(replica);
@@ -52,8 +55,8 @@ function quorums(change: Partial<KeyspaceRow>): SimulationOptions['keyspaces'] {
   return (rows) => rows.map((row) => ({ ...row, ...change }));
 }
 
-finds(
-  'a store that acknowledges without writing is found to lose writes',
+detects(
+  'detects lost writes when the store acknowledges without writing',
   {
     ...QUIET_KEYS_AND_KILLS,
     durability: 'log',
@@ -76,16 +79,16 @@ finds(
   /^lost write/,
 );
 
-finds(
-  'a merge that keeps only the newest sibling is found to lose writes',
-  { tampering: merging(({ clock, siblings }) => ({ clock, siblings: siblings.slice(0, 1) })) },
+detects(
+  'detects lost writes when a merge keeps only the newest sibling',
+  { tampering: corruptMerges(({ clock, siblings }) => ({ clock, siblings: siblings.slice(0, 1) })) },
   /^lost write/,
 );
 
-finds(
-  'a merge that forgets what was superseded is found out by replicas that stay apart, or by deleted values that come back',
+detects(
+  'detects divergence or resurrection when a merge drops the clock entries of superseded writes',
   {
-    tampering: merging(({ clock, siblings }) => ({
+    tampering: corruptMerges(({ clock, siblings }) => ({
       clock: new Map([...clock].filter(([actor]) => siblings.some(({ dot }) => dot.actor === actor))),
       siblings,
     })),
@@ -93,23 +96,26 @@ finds(
   /^(resurrection|no convergence)/,
 );
 
-finds(
-  'an actor that is used again after its memory was lost is found to lose writes',
+detects(
+  'detects lost writes when an actor id is reused after a crash',
   {
     ...QUIET_KEYS_AND_KILLS,
     firstSeed: 7_014,
     tampering: {
       world: (machine, world) => ({
         ...world,
-        random: { ...world.random, bytes: (count) => (count === 6 ? lifeOf(machine) : world.random.bytes(count)) },
+        random: {
+          ...world.random,
+          bytes: (count) => (count === 6 ? fixedIncarnationId(machine) : world.random.bytes(count)),
+        },
       }),
     },
   },
   /^lost write/,
 );
 
-finds(
-  'an actor that is used again after its disk was emptied is found to lose writes',
+detects(
+  'detects lost writes when an actor id is reused after a disk loss',
   {
     durability: 'fsync',
     faults: ['empty'],
@@ -120,14 +126,17 @@ finds(
     tampering: {
       world: (machine, world) => ({
         ...world,
-        random: { ...world.random, bytes: (count) => (count === 6 ? lifeOf(machine) : world.random.bytes(count)) },
+        random: {
+          ...world.random,
+          bytes: (count) => (count === 6 ? fixedIncarnationId(machine) : world.random.bytes(count)),
+        },
       }),
     },
   },
   /^lost write/,
 );
 
-const HINTS_ALONE: Broken = {
+const HINTS_ONLY: MutationOptions = {
   isElastic: false,
   nodes: 3,
   faults: ['stop'],
@@ -136,19 +145,20 @@ const HINTS_ALONE: Broken = {
   gentle: true,
 };
 
-test.serial('hints alone bring restarted nodes what they have missed', async (t) => {
-  t.timeout(BUSY_MS);
-  // In the first seed a node stops before it has written an increment that the lead has left to it. Nobody acknowledged that, or has a hint.
+test.serial('hinted handoff alone brings restarted nodes up to date', async (t) => {
+  t.timeout(TEST_TIMEOUT_MS);
+  // Skip the first seed. There a node stops before writing an increment that the leader delegated to it, so the write
+  // is unacknowledged and has no hint.
   for (let seed = FIRST_SEED + 1; seed <= FIRST_SEED + byMode(1, 5); seed++) {
-    const { violations } = await simulate({ seed, durationMs: DURATION_MS, ...HINTS_ALONE });
+    const { violations } = await simulate({ seed, durationMs: DURATION_MS, ...HINTS_ONLY });
     t.deepEqual(violations, []);
   }
 });
 
-finds(
-  'hints that are forgotten are found out by replicas that stay apart',
+detects(
+  'detects divergence when hints are dropped',
   {
-    ...HINTS_ALONE,
+    ...HINTS_ONLY,
     firstSeed: 7_027,
     tampering: {
       node(_machine, { hints }) {
@@ -159,26 +169,26 @@ finds(
   /^no convergence/,
 );
 
-finds(
-  'a coordinator that waits for one acknowledgement too few is found to lose writes',
+detects(
+  'detects lost writes when the write quorum is one too small',
   { ...QUIET_KEYS_AND_KILLS, keyspaces: quorums({ w: 1 }), firstSeed: 7_029 },
   /^lost write/,
 );
 
-finds(
-  'a coordinator that waits for one acknowledgement too few is found to serve stale reads',
+detects(
+  'detects stale reads when the write quorum is one too small',
   { firstSeed: 7_012, durability: 'fsync', keyspaces: quorums({ w: 1, r: 2 }) },
   /^stale read/,
 );
 
-finds(
-  'a coordinator that asks one replica too few is found to serve stale reads',
+detects(
+  'detects stale reads when the read quorum is one too small',
   { firstSeed: 7_012, durability: 'fsync', keyspaces: quorums({ w: 2, r: 1 }) },
   /^stale read/,
 );
 
-finds(
-  'a replica that acknowledges without storing is found to diverge',
+detects(
+  'detects divergence when a replica acknowledges without storing',
   {
     tampering: {
       node(machine, { replica }) {
@@ -189,10 +199,10 @@ finds(
   /^no convergence/,
 );
 
-finds(
-  'a replica that changes a value is found out',
+detects(
+  'detects a replica that corrupts values',
   {
-    tampering: merging(({ clock, siblings }) => ({
+    tampering: corruptMerges(({ clock, siblings }) => ({
       clock,
       siblings: siblings.map((sibling) => ({ ...sibling, value: Buffer.from(sibling.value.toString().toUpperCase()) })),
     })),
@@ -200,16 +210,16 @@ finds(
   /^invention/,
 );
 
-finds(
-  'a replica that forgets to answer is found out',
+detects(
+  'detects a replica that never completes some writes',
   {
     tampering: {
       node(_machine, { replica }) {
         let stores = 0;
         const store = replica.store.bind(replica);
         replica.store = (address, record, durability, waiter) => {
-          const heard = ++stores % 10 === 0 ? { stored: () => undefined } : waiter;
-          return store(address, record, durability, heard);
+          const notified = ++stores % 10 === 0 ? { stored: () => undefined } : waiter;
+          return store(address, record, durability, notified);
         };
       },
     },
@@ -218,21 +228,24 @@ finds(
   /^no answer/,
 );
 
-test.serial('the same seeds pass where nothing is broken', async (t) => {
-  t.timeout(BUSY_MS);
+test.serial('the mutation seeds pass without a mutation', async (t) => {
+  t.timeout(TEST_TIMEOUT_MS);
   for (let seed = FIRST_SEED; seed < FIRST_SEED + byMode(1, 10); seed++) {
     const { violations } = await simulate({ seed, durationMs: DURATION_MS, isElastic: false });
     t.deepEqual(violations, []);
   }
 });
 
-/** The life that a machine gets each time: what decision 4 forbids. */
-function lifeOf({ host }: Machine): Buffer {
+/**
+ * Returns the same incarnation id for every start of a machine, which makes it reuse actor ids (forbidden by decision
+ * 4).
+ */
+function fixedIncarnationId({ host }: Machine): Buffer {
   return new Prng(Number(host.slice(1))).bytes(6);
 }
 
-finds(
-  'increments that are done twice are found by their sum',
+detects(
+  'detects a wrong sum when increments are applied twice',
   {
     tampering: {
       node(_machine, node) {

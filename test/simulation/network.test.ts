@@ -1,31 +1,31 @@
 import test from 'ava';
 import type { Link, LinkEvents } from '../../cluster/ports/transport.js';
-import { Network, type NetworkTemper } from './network.js';
+import { Network, type NetworkProfile } from './network.js';
 import { Prng } from './prng.js';
 import { Scheduler } from './scheduler.js';
 import { Trace } from './trace.js';
 
-const ROUGH: NetworkTemper = {
+const ROUGH: NetworkProfile = {
   delayUs: 500,
   jitterUs: 3_000,
   grainUs: 100,
   slowChance: 0.1,
   refuseChance: 0,
-  cutChance: 0.5,
+  fragmentChance: 0.5,
 };
 const ADDRESS = { host: 'b', port: 1 };
 
-class Ear implements LinkEvents {
-  readonly heard: string[] = [];
+class LinkRecorder implements LinkEvents {
+  readonly events: string[] = [];
   bytes = '';
   opened(): void {
-    this.heard.push('opened');
+    this.events.push('opened');
   }
   received(chunk: Buffer): void {
     this.bytes += chunk.toString('latin1');
   }
   closed(reason: string): void {
-    this.heard.push(`closed: ${reason}`);
+    this.events.push(`closed: ${reason}`);
   }
 }
 
@@ -35,7 +35,7 @@ async function connected(seed: number) {
   const network = new Network(scheduler, new Prng(seed), ROUGH, trace);
   const [processA, processB] = [0, 1].map(() => ({ alive: true, frozenUntilUs: 0 }));
   if (processA === undefined || processB === undefined) throw new Error('unreachable');
-  const [a, b] = [new Ear(), new Ear()];
+  const [a, b] = [new LinkRecorder(), new LinkRecorder()];
   const accepted: Link[] = [];
   await network.transportOf('b', processB).listen(ADDRESS, (link) => {
     accepted.push(link);
@@ -48,7 +48,7 @@ async function connected(seed: number) {
   return { scheduler, network, trace, a, b, fromA, fromB, processA, processB };
 }
 
-test('bytes arrive whole and in order, however they are cut and delayed', async (t) => {
+test('the simulated network delivers all bytes in order despite fragmentation and delay', async (t) => {
   for (let seed = 0; seed < 30; seed++) {
     const { scheduler, a, b, fromA, fromB } = await connected(seed);
     const random = new Prng(seed);
@@ -67,8 +67,8 @@ test('bytes arrive whole and in order, however they are cut and delayed', async 
     await scheduler.run(scheduler.nowUs + 10_000_000);
     t.is(b.bytes, sentA);
     t.is(a.bytes, sentB);
-    t.deepEqual(a.heard, ['opened']);
-    t.deepEqual(b.heard, ['opened']);
+    t.deepEqual(a.events, ['opened']);
+    t.deepEqual(b.events, ['opened']);
   }
 });
 
@@ -84,7 +84,7 @@ test('a stall of one direction holds its bytes back and lets the other direction
   t.is(b.bytes, 'late');
 });
 
-test('a paused receiver hears nothing until it resumes', async (t) => {
+test('a paused link receives nothing until it resumes', async (t) => {
   const { scheduler, b, fromA, fromB } = await connected(2);
   fromB.pause();
   fromA.write(Buffer.from('waits'));
@@ -95,46 +95,46 @@ test('a paused receiver hears nothing until it resumes', async (t) => {
   t.is(b.bytes, 'waits');
 });
 
-test('a reset and a close are told to each end once', async (t) => {
+test('each end of a link is notified once of a reset or close', async (t) => {
   const reset = await connected(3);
   reset.network.reset('a', 'b');
   await reset.scheduler.run(reset.scheduler.nowUs + 5_000_000);
-  t.deepEqual(reset.a.heard, ['opened', 'closed: reset']);
-  t.deepEqual(reset.b.heard, ['opened', 'closed: reset']);
+  t.deepEqual(reset.a.events, ['opened', 'closed: reset']);
+  t.deepEqual(reset.b.events, ['opened', 'closed: reset']);
 
   const closed = await connected(4);
   closed.fromA.close('enough');
   closed.fromA.close('again');
   await closed.scheduler.run(closed.scheduler.nowUs + 5_000_000);
-  t.deepEqual(closed.a.heard, ['opened', 'closed: enough']);
-  t.deepEqual(closed.b.heard, ['opened', 'closed: ended by the other side']);
+  t.deepEqual(closed.a.events, ['opened', 'closed: enough']);
+  t.deepEqual(closed.b.events, ['opened', 'closed: ended by the other side']);
 });
 
-test('a killed process is noticed by the other side, one without power only much later', async (t) => {
+test('a killed process resets its links promptly, while a power loss makes them time out', async (t) => {
   const killed = await connected(5);
   killed.processB.alive = false;
   killed.network.processDied(killed.processB);
   await killed.scheduler.run(killed.scheduler.nowUs + 1_000_000);
-  t.deepEqual(killed.a.heard, ['opened', 'closed: reset']);
+  t.deepEqual(killed.a.events, ['opened', 'closed: reset']);
 
   const unplugged = await connected(6);
   unplugged.processB.alive = false;
   unplugged.network.powerLost(unplugged.processB);
   await unplugged.scheduler.run(unplugged.scheduler.nowUs + 10_000_000);
-  t.deepEqual(unplugged.a.heard, ['opened']);
+  t.deepEqual(unplugged.a.events, ['opened']);
   await unplugged.scheduler.run(unplugged.scheduler.nowUs + 15_000_000);
-  t.deepEqual(unplugged.a.heard, ['opened', 'closed: timed out']);
+  t.deepEqual(unplugged.a.events, ['opened', 'closed: timed out']);
 });
 
-test('a dial to nobody is refused', async (t) => {
+test('a dial to an address without a listener is refused', async (t) => {
   const { scheduler, network, processA } = await connected(7);
-  const ear = new Ear();
-  network.transportOf('a', processA).dial({ host: 'c', port: 1 }, ear);
+  const recorder = new LinkRecorder();
+  network.transportOf('a', processA).dial({ host: 'c', port: 1 }, recorder);
   await scheduler.run(scheduler.nowUs + 1_000_000);
-  t.deepEqual(ear.heard, ['closed: refused']);
+  t.deepEqual(recorder.events, ['closed: refused']);
 });
 
-test('what a receiver keeps of a chunk turns into nonsense', async (t) => {
+test('the simulated network overwrites a chunk after delivering it', async (t) => {
   const { scheduler, fromA, b } = await connected(8);
   const kept: Buffer[] = [];
   b.received = (chunk) => {
@@ -146,7 +146,7 @@ test('what a receiver keeps of a chunk turns into nonsense', async (t) => {
   t.true(Buffer.concat(kept).every((byte) => byte === 0xdd));
 });
 
-test('events of one instant run in the order of their planning, and ends of turns after them', async (t) => {
+test('simultaneous events run in scheduling order, followed by end-of-tick callbacks', async (t) => {
   const scheduler = new Scheduler();
   const ran: string[] = [];
   scheduler.after(10, undefined, () => {

@@ -1,35 +1,35 @@
 /**
- * The network of a simulated world. Links are ordered byte streams, so what goes wrong with them is what goes wrong with
- * TCP: bytes come late, in pieces cut anywhere, or not for a while (a stall, of one direction or both); connections are
- * refused, time out or are reset with what was under way lost. Bytes inside a stream are never reordered or skipped.
+ * The simulated network. Links are ordered byte streams that fail like TCP. Bytes can be delayed, fragmented at any
+ * point, or stalled in one or both directions. Connections can be refused, time out, or be reset with the bytes in
+ * flight lost. Bytes within a stream are never reordered or skipped.
  */
 import type { Link, LinkEvents, Listener, PeerAddress, Transport } from '../../cluster/ports/transport.js';
-import { ParcelBuffers } from './parcel-buffers.js';
+import { ChunkPool } from './chunk-pool.js';
 import type { Prng } from './prng.js';
 import type { Process, Scheduler } from './scheduler.js';
 import { Stream } from './stream.js';
 import type { Trace } from './trace.js';
 
-/** How this network behaves in one run. */
-export interface NetworkTemper {
-  /** One-way delay without trouble, µs. */
+/** Latency and failure rates of the network in one run. */
+export interface NetworkProfile {
+  /** Base one-way delay. */
   readonly delayUs: number;
-  /** Up to this much on top, for each chunk, µs. */
+  /** Maximum random extra delay per chunk. */
   readonly jitterUs: number;
-  /** All delays are multiples of this, so that chunks meet in one instant, µs. */
+  /** Delays are rounded up to a multiple of this, so that some chunks arrive simultaneously. */
   readonly grainUs: number;
-  /** How often a chunk takes ten times as long. */
+  /** Probability that a chunk takes ten times as long. */
   readonly slowChance: number;
-  /** How often a dial is refused for no reason. */
+  /** Probability that a dial is spuriously refused. */
   readonly refuseChance: number;
-  /** How often bytes are cut into pieces on arrival. */
-  readonly cutChance: number;
+  /** Probability that a chunk is fragmented on arrival. */
+  readonly fragmentChance: number;
 }
 
-/** What a slow machine adds to each way. */
+/** Extra one-way delay to and from a slow machine. */
 const SLOW_US = 80_000;
 const DIAL_TIMEOUT_US = 5_000_000;
-/** After this long a connection to a machine without power is given up. */
+/** Timeout of a connection to a machine that has lost power. */
 const VANISHED_TIMEOUT_US = 20_000_000;
 
 interface Listening {
@@ -39,19 +39,19 @@ interface Listening {
 
 export class Network {
   readonly scheduler: Scheduler;
-  #temper: NetworkTemper;
+  #profile: NetworkProfile;
   readonly trace: Trace;
   readonly random: Prng;
-  readonly parcels = new ParcelBuffers();
+  readonly buffers = new ChunkPool();
   readonly #listening = new Map<string, Listening>();
   readonly #stalledUntilUs = new Map<string, number>();
   readonly #slowUntilUs = new Map<string, number>();
   readonly #connections = new Set<Connection>();
 
-  constructor(scheduler: Scheduler, random: Prng, temper: NetworkTemper, trace: Trace) {
+  constructor(scheduler: Scheduler, random: Prng, profile: NetworkProfile, trace: Trace) {
     this.scheduler = scheduler;
     this.random = random;
-    this.#temper = temper;
+    this.#profile = profile;
     this.trace = trace;
   }
 
@@ -68,7 +68,9 @@ export class Network {
     this.#stalledUntilUs.set(`${from}>${to}`, this.scheduler.nowUs + durationUs);
   }
 
-  /** As `stall`; what is under way between the two is lost as well, and so is all that their connections carry later. */
+  /**
+   * Like `stall`, but existing connections between the two hosts also lose all bytes, both in flight and sent later.
+   */
   drop(from: string, to: string, durationUs: number): void {
     this.stall(from, to, durationUs);
     for (const connection of this.#connections) {
@@ -76,7 +78,7 @@ export class Network {
     }
   }
 
-  /** All that `host` sends and receives takes longer for `durationUs`. */
+  /** Delays all traffic to and from `host` for `durationUs`. */
   slow(host: string, durationUs: number): void {
     this.#slowUntilUs.set(host, this.scheduler.nowUs + durationUs);
   }
@@ -86,49 +88,52 @@ export class Network {
     return this.#slowUntilUs.size > 0 && (this.#slowUntilUs.get(host) ?? 0) > this.scheduler.nowUs;
   }
 
-  get temper(): NetworkTemper {
-    return this.#temper;
+  get profile(): NetworkProfile {
+    return this.#profile;
   }
 
   /** Ends all stalls, and from now on nothing is slow or refused. */
   heal(): void {
     this.#stalledUntilUs.clear();
     this.#slowUntilUs.clear();
-    this.#temper = { ...this.#temper, jitterUs: 0, slowChance: 0, refuseChance: 0 };
+    this.#profile = { ...this.#profile, jitterUs: 0, slowChance: 0, refuseChance: 0 };
   }
 
-  /** Resets all connections between two hosts; what was under way is lost. */
+  /** Resets all connections between two hosts. Bytes in flight are lost. */
   reset(a: string, b: string): void {
     for (const connection of [...this.#connections]) if (connection.isBetween(a, b)) connection.reset('reset');
   }
 
-  /** What the others notice of a killed process: its system ends all its connections. */
+  /** Closes all connections of a killed process, as its operating system would. */
   processDied(process: Process): void {
     for (const connection of [...this.#connections]) connection.processDied(process);
     this.#stopListening(process);
   }
 
-  /** What the others notice of a machine without power: nothing, until it is back or they lose patience. */
+  /**
+   * Silences the connections of a machine that lost power. Peers notice only when it restarts or the connections time
+   * out.
+   */
   powerLost(process: Process): void {
     for (const connection of [...this.#connections]) connection.vanish(process, VANISHED_TIMEOUT_US);
     this.#stopListening(process);
   }
 
-  /** A machine answers again: connections of its former life are reset. */
+  /** Resets the connections that a machine had before it lost power. */
   poweredOn(host: string): void {
     for (const connection of [...this.#connections]) if (connection.vanishedAt === host) connection.reset('reset');
   }
 
-  /** For how long nothing gets from `from` to `to`, µs. */
+  /** Returns the remaining stall time of traffic from `from` to `to`. */
   stalledForUs(from: string, to: string): number {
     if (this.#stalledUntilUs.size === 0) return 0;
     if (this.#stalledUntilUs.size === 0) return 0;
     return Math.max(0, (this.#stalledUntilUs.get(`${from}>${to}`) ?? 0) - this.scheduler.nowUs);
   }
 
-  /** The time that the next chunk takes, µs. */
+  /** Returns a random delay for the next chunk. */
   drawDelayUs(from: string, to: string): number {
-    const { delayUs, jitterUs, grainUs, slowChance } = this.temper;
+    const { delayUs, jitterUs, grainUs, slowChance } = this.profile;
     const slowUs = this.isSlow(from) || this.isSlow(to) ? SLOW_US : 0;
     const delay = delayUs + slowUs + this.random.below(jitterUs + 1);
     return Math.ceil((this.random.chance(slowChance) ? delay * 10 : delay) / grainUs) * grainUs;
@@ -142,11 +147,11 @@ export class Network {
     const connection = new Connection(this, { host, process }, address.host);
     this.#connections.add(connection);
     const link = connection.linkOf('dialler', `${address.host}:${address.port}`, events);
-    this.#knock(connection, address, this.scheduler.nowUs + DIAL_TIMEOUT_US);
+    this.#tryConnect(connection, address, this.scheduler.nowUs + DIAL_TIMEOUT_US);
     return link;
   }
 
-  #knock(connection: Connection, address: PeerAddress, patienceUs: number): void {
+  #tryConnect(connection: Connection, address: PeerAddress, giveUpUs: number): void {
     const { host } = connection.dialler;
     const waitUs = Math.min(
       this.drawDelayUs(host, address.host) + this.stalledForUs(host, address.host),
@@ -155,17 +160,17 @@ export class Network {
     this.scheduler.after(waitUs, undefined, () => {
       if (connection.ended) return;
       if (this.stalledForUs(host, address.host) > 0) {
-        if (this.scheduler.nowUs >= patienceUs) connection.reset('timed out');
-        else this.#knock(connection, address, patienceUs);
+        if (this.scheduler.nowUs >= giveUpUs) connection.reset('timed out');
+        else this.#tryConnect(connection, address, giveUpUs);
         return;
       }
       const listening = this.#listening.get(`${address.host}:${address.port}`);
-      if (listening === undefined || !listening.process.alive || this.random.chance(this.temper.refuseChance)) {
+      if (listening === undefined || !listening.process.alive || this.random.chance(this.profile.refuseChance)) {
         connection.reset('refused');
         return;
       }
       connection.accept(listening.process, `${host}:0`, (link) => {
-        // The process may have been held up, and have stopped listening since.
+        // The process may have stalled and stopped listening in the meantime.
         return this.#listening.get(`${address.host}:${address.port}`) === listening
           ? listening.accept(link)
           : undefined;
@@ -190,7 +195,7 @@ interface End {
   readonly process: Process;
 }
 
-/** Two streams, one each way, and the two ends that hold them. */
+/** A connection between two processes, with one stream per direction. */
 export class Connection {
   readonly dialler: End;
   #accepter: End | undefined;
@@ -238,7 +243,8 @@ export class Connection {
     this.#accepter = { host: this.#accepterHost, process };
     this.#network.scheduler.after(0, process, () => {
       if (this.ended) return;
-      // The link is handed out before its events are known: what it hears waits for the next event anyway.
+      // `accept` needs the link before it can return the handlers. This is safe because nothing is delivered until a
+      // later event.
       const late: { events?: LinkEvents } = {};
       const link = this.linkOf('accepter', remoteAddress, {
         opened: () => late.events?.opened(),
@@ -255,7 +261,7 @@ export class Connection {
     });
   }
 
-  /** Both ends hear that the connection is gone; what was under way is lost. */
+  /** Closes both ends. Bytes in flight are lost. */
   reset(reason: string): void {
     if (this.ended && this.#toAccepter.closed && this.#toDialler.closed) return;
     this.ended = true;
@@ -268,24 +274,24 @@ export class Connection {
     if (this.#accepter?.process === process) this.#endLost(this.#toAccepter, this.#toDialler);
   }
 
-  vanish(process: Process, patienceUs: number): void {
+  vanish(process: Process, giveUpUs: number): void {
     const end = this.dialler.process === process ? this.dialler : this.#accepter;
     if (end?.process !== process) return;
     this.vanishedAt = end.host;
-    this.lose(patienceUs);
+    this.lose(giveUpUs);
   }
 
-  /** From now on nothing arrives at either end; both give up after `patienceUs`. */
-  lose(patienceUs: number): void {
+  /** Silently drops all further bytes. Both ends time out after `giveUpUs`. */
+  lose(giveUpUs: number): void {
     this.#toAccepter.lose();
     this.#toDialler.lose();
-    this.#network.scheduler.after(patienceUs, undefined, () => this.reset('timed out'));
+    this.#network.scheduler.after(giveUpUs, undefined, () => this.reset('timed out'));
   }
 
-  #endLost(heardBy: Stream, saidBy: Stream): void {
+  #endLost(incoming: Stream, outgoing: Stream): void {
     this.ended = true;
-    heardBy.abandon();
-    saidBy.finish('reset');
+    incoming.abandon();
+    outgoing.finish('reset');
   }
 
   #maybeForget(): void {

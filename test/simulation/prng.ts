@@ -1,4 +1,7 @@
-/** xoshiro128** (Blackman and Vigna 2018), seeded through splitmix32: the only source of chance in a simulated run. */
+/**
+ * xoshiro128** (Blackman and Vigna 2018), seeded with splitmix32. This is the only source of randomness in a
+ * simulation.
+ */
 export class Prng {
   readonly #state: Uint32Array;
 
@@ -16,7 +19,7 @@ export class Prng {
   /** 32 random bits. */
   next(): number {
     const state = this.#state;
-    // Not taken apart as a list: an iterator costs more than all the rest.
+    // No destructuring, because the iterator would cost more than the rest of the function.
     const a = state[0] ?? 0;
     const b = state[1] ?? 0;
     const c = state[2] ?? 0;
@@ -31,17 +34,17 @@ export class Prng {
     return result;
   }
 
-  /** A whole number from 0 to `bound` - 1. */
+  /** Returns an integer from 0 to `bound` - 1. */
   below(bound: number): number {
     return Math.floor((this.next() / 2 ** 32) * bound);
   }
 
-  /** A whole number from `low` to `high`, both included. */
+  /** Returns an integer from `low` to `high`, inclusive. */
   between(low: number, high: number): number {
     return low + this.below(high - low + 1);
   }
 
-  /** True once in `1 / probability` times. */
+  /** Returns true with the given probability. */
   chance(probability: number): boolean {
     return this.next() < probability * 2 ** 32;
   }
@@ -58,7 +61,7 @@ export class Prng {
     return bytes;
   }
 
-  /** A generator of its own: what one part of the world draws does not change what another part gets. */
+  /** Returns an independent generator, so that one component's draws do not affect another's. */
   fork(): Prng {
     return new Prng(this.next());
   }

@@ -1,7 +1,4 @@
-/**
- * The processor of a simulated machine, which does one thing at a time. Without one, a simulated node does any amount of work in
- * no time, and a cluster takes any load.
- */
+/** A simulated single-core CPU. Without it, simulated work takes no time and a cluster can never be overloaded. */
 import type { LinkEvents, Transport } from '../../cluster/ports/transport.js';
 import type { Process, Scheduler } from './scheduler.js';
 
@@ -16,12 +13,12 @@ export class Processor {
     this.#process = process;
   }
 
-  /** For how long it has worked until now. */
+  /** Total busy time so far. */
   get busyUs(): number {
     return this.#busyUs - Math.max(0, this.#freeAtUs - this.#scheduler.nowUs);
   }
 
-  /** Calls `done` when all that came before is done, and `costUs` more have passed. */
+  /** Queues work that takes `costUs`, and calls `done` when it has finished. */
   work(costUs: number, done: () => void): void {
     const { nowUs } = this.#scheduler;
     this.#freeAtUs = Math.max(nowUs, this.#freeAtUs) + costUs;
@@ -29,14 +26,14 @@ export class Processor {
     this.#scheduler.after(this.#freeAtUs - nowUs, this.#process, done);
   }
 
-  /** The same network, but what arrives waits for the processor. `costOf` makes for each link what tells the cost of its bytes. */
-  behind(transport: Transport, costOf: () => (chunk: Buffer) => number): Transport {
+  /** Wraps a transport so that received chunks queue for the CPU. `costOf` creates a cost function for each link. */
+  wrapTransport(transport: Transport, costOf: () => (chunk: Buffer) => number): Transport {
     const waiting = (events: LinkEvents): LinkEvents => {
       const costUs = costOf();
       return {
         opened: () => events.opened(),
         received: (chunk) => {
-          // It is overwritten after this call.
+          // The network overwrites the chunk after this call.
           const copy = Buffer.from(chunk);
           this.work(costUs(copy), () => events.received(copy));
         },

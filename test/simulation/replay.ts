@@ -1,8 +1,8 @@
 import type { SimulationOptions } from './simulation.js';
 
-const MS_A_MINUTE = 60_000;
+const MS_PER_MINUTE = 60_000;
 
-/** The command that repeats a run, with its trace. */
+/** Returns the command line that replays a run with tracing. */
 export function replayCommand({
   seed,
   nodes,
@@ -15,7 +15,7 @@ export function replayCommand({
 }: SimulationOptions): string {
   const parts = [
     `npm run simulate -- --seed ${seed}`,
-    `--minutes ${(durationMs * (isLarge === true ? (pace ?? 1) : 1)) / MS_A_MINUTE}`,
+    `--minutes ${(durationMs * (isLarge === true ? (pace ?? 1) : 1)) / MS_PER_MINUTE}`,
   ];
   if (nodes !== undefined) parts.push(`--nodes ${nodes}`);
   if (durability !== undefined && isLarge !== true) parts.push(`--durability ${durability}`);

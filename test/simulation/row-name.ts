@@ -1,4 +1,4 @@
-/** How a run names rows: `a` is a key, `a/b` the element `b` of the collection at that key. */
+/** Row names in simulations: `a` is a key, and `a/b` is element `b` of the collection at that key. */
 import { Address, elementName, isElement, type KeyCursor, ownerKey } from '../../cluster/ring/address.js';
 
 /** The only database that clients of a simulated cluster use. */

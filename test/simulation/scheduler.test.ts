@@ -1,7 +1,7 @@
 import test from 'ava';
 import { Scheduler } from './scheduler.js';
 
-/** A process that stands still until an instant, and what has run of it. */
+/** Creates a process that is frozen until `untilUs`, and records which of its events have run. */
 function frozenProcess(untilUs: number) {
   const scheduler = new Scheduler();
   const process = { alive: true, frozenUntilUs: untilUs };
@@ -11,7 +11,7 @@ function frozenProcess(untilUs: number) {
   return { scheduler, process, ran, plan };
 }
 
-test('what is due for a frozen process runs when it goes on, in its order', async (t) => {
+test('events of a frozen process run in order when it resumes', async (t) => {
   const { scheduler, ran, plan } = frozenProcess(100);
   plan('second', 20);
   plan('first', 10);
@@ -20,7 +20,7 @@ test('what is due for a frozen process runs when it goes on, in its order', asyn
   t.deepEqual(ran, ['first at 100', 'second at 100', 'later at 150']);
 });
 
-test('a process that is thawed early goes on then, with all that waited, and with nothing twice', async (t) => {
+test('a process thawed early runs each deferred event immediately and exactly once', async (t) => {
   const { scheduler, process, ran, plan } = frozenProcess(100);
   plan('first', 10);
   plan('next', 15);
@@ -38,7 +38,7 @@ test('a process that is thawed early goes on then, with all that waited, and wit
   t.deepEqual(ran, ['first at 50', 'next at 50', 'second at 50']);
 });
 
-test('what a frozen process left for the end of an instant comes last when it is thawed', async (t) => {
+test('end-of-instant events of a frozen process run last when it is thawed', async (t) => {
   const { scheduler, process, ran, plan } = frozenProcess(100);
   scheduler.atEndOfInstant(process, () => ran.push(`end at ${scheduler.nowUs}`));
   plan('first', 10);

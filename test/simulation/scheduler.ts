@@ -1,33 +1,33 @@
 /**
- * The time of a simulated world: a queue of events in the order of their instants. Within an instant events run in the
- * order in which they were planned, and what a process left for the end of its turn runs after all of them.
+ * Simulated time: a queue of events ordered by timestamp. Events of the same instant run in the order in which they
+ * were scheduled, followed by end-of-tick callbacks.
  *
- * Code under test may use promises. Each event runs in a `setImmediate` callback of its own: Node.js runs all microtasks
- * between two of those, so that whatever an event resolved has settled before the next event, in an order that the
- * language fixes. Nothing here depends on when the callbacks run, only on their order, so real time has no say.
+ * The code under test may use promises. Each event runs in its own `setImmediate` callback, and Node.js drains all
+ * microtasks between two callbacks. So the promises that an event resolves settle before the next event, in an order
+ * fixed by the language. Only the order of callbacks matters, so real time cannot affect a run.
  */
 
 import { EventQueue } from './event-queue.js';
 
-/** What events belong to: events of a dead process are dropped, those of a frozen one wait. */
+/** The owner of events. Events of a dead process are dropped, and those of a frozen process are deferred. */
 export interface Process {
   readonly alive: boolean;
-  /** Until this instant (µs) nothing of this process runs. */
+  /** No event of this process runs before this time (µs). */
   readonly frozenUntilUs: number;
 }
 
-export interface PlannedEvent {
-  /** It will not happen. */
+export interface ScheduledEvent {
+  /** Cancels the event. */
   stop(): void;
 }
 
-class QueuedEvent implements PlannedEvent {
-  /** Where in the queue it is due; what else of it is in the queue is void. */
+class QueuedEvent implements ScheduledEvent {
+  /** The event's current queue key. Queue entries for this event under any other key are stale. */
   key = 0;
 
   constructor(
     readonly process: Process | undefined,
-    /** Undefined: it was stopped. */
+    /** Undefined once the event is cancelled. */
     public callback: (() => void) | undefined,
   ) {}
 
@@ -36,20 +36,20 @@ class QueuedEvent implements PlannedEvent {
   }
 }
 
-/** The events that wait for one frozen process, in their order, and until when. */
-interface HeldUp {
+/** The deferred events of one frozen process, in order, and the time at which it resumes. */
+interface Deferred {
   untilUs: number;
   readonly events: QueuedEvent[];
 }
 
-const IMMEDIATES_AT_ONCE = 512;
-/** More events than this in one instant are a loop that time never ends. */
+const IMMEDIATES_BATCH_SIZE = 512;
+/** More events than this in one instant are treated as an infinite loop. */
 const EVENTS_PER_INSTANT_MAX = 200_000;
 
 export class Scheduler {
   readonly #queue = new EventQueue<QueuedEvent>();
-  readonly #heldUp = new Map<Process, HeldUp>();
-  /** Planned for the end of this instant, in their order; those before `#ended` have run. */
+  readonly #deferred = new Map<Process, Deferred>();
+  /** Events scheduled for the end of this instant, in order. Those before index `#ended` have run. */
   #endings: QueuedEvent[] = [];
   #ended = 0;
   #nowUs = 0;
@@ -65,30 +65,29 @@ export class Scheduler {
     return this.#executed;
   }
 
-  /** Plans `callback` for `delayUs` from now. */
-  after(delayUs: number, process: Process | undefined, callback: () => void): PlannedEvent {
+  after(delayUs: number, process: Process | undefined, callback: () => void): ScheduledEvent {
     const event = new QueuedEvent(process, callback);
     this.#push(keyOf(this.#nowUs + Math.max(0, Math.round(delayUs))), event);
     return event;
   }
 
-  /** Plans `callback` for this instant, when all else that is planned for it has run. */
-  atEndOfInstant(process: Process | undefined, callback: () => void): PlannedEvent {
+  /** Schedules `callback` to run after all other events of the current instant. */
+  atEndOfInstant(process: Process | undefined, callback: () => void): ScheduledEvent {
     const event = new QueuedEvent(process, callback);
     this.#endings.push(event);
     return event;
   }
 
-  /** The process is not frozen any more, earlier than it was to be: what has waited for it is due now. */
+  /** Makes the deferred events of a process due now, because it was unfrozen early. */
   thaw(process: Process): void {
-    for (const event of this.#heldUp.get(process)?.events ?? []) {
+    for (const event of this.#deferred.get(process)?.events ?? []) {
       const isEnding = event.key % 2 === 1;
       if (event.key > keyOf(this.#nowUs)) this.#push(isEnding ? endKey(this.#nowUs) : keyOf(this.#nowUs), event);
     }
-    this.#heldUp.delete(process);
+    this.#deferred.delete(process);
   }
 
-  /** Runs events until `isDone` or until `untilUs`. Rejects with what an event threw. */
+  /** Runs events until `isDone` returns true or the time reaches `untilUs`. Rejects if an event throws. */
   run(untilUs: number, isDone: () => boolean = () => false): Promise<void> {
     return new Promise((resolve, reject) => {
       let ended = false;
@@ -103,21 +102,21 @@ export class Scheduler {
           reject(error);
         }
       };
-      const stepsAtOnce = (): void => {
-        for (let i = 0; i < IMMEDIATES_AT_ONCE; i++) setImmediate(step);
+      const runBatch = (): void => {
+        for (let i = 0; i < IMMEDIATES_BATCH_SIZE; i++) setImmediate(step);
         setImmediate(() => {
-          if (!ended) stepsAtOnce();
+          if (!ended) runBatch();
         });
       };
-      stepsAtOnce();
+      runBatch();
     });
   }
 
-  /** Runs the next event till `untilUs`; false: there is none. */
+  /** Runs the next event. Returns false if none is due by `untilUs`. */
   #runNext(untilUs: number): boolean {
     for (;;) {
       const key = this.#queue.firstKey;
-      // What was held up till the end of this instant came before what was planned for it since.
+      // Deferred end-of-instant events in the queue are older than those in `#endings`, so they run first.
       const isEnding = this.#ended < this.#endings.length && key > endKey(this.#nowUs);
       const atUs = isEnding ? this.#nowUs : Math.floor(key / 2);
       if (atUs > untilUs) {
@@ -128,7 +127,7 @@ export class Scheduler {
       const { callback, process } = event;
       if (callback === undefined || process?.alive === false || (!isEnding && event.key !== key)) continue;
       if (process !== undefined && process.frozenUntilUs > atUs) {
-        this.#holdUp(event, process, isEnding || key === endKey(atUs));
+        this.#defer(event, process, isEnding || key === endKey(atUs));
         continue;
       }
       this.#advanceTo(atUs);
@@ -143,12 +142,12 @@ export class Scheduler {
     this.#queue.push(key, event);
   }
 
-  #holdUp(event: QueuedEvent, process: Process, isEnding: boolean): void {
+  #defer(event: QueuedEvent, process: Process, isEnding: boolean): void {
     const thenUs = process.frozenUntilUs;
-    let held = this.#heldUp.get(process);
+    let held = this.#deferred.get(process);
     if (held === undefined || held.untilUs < this.#nowUs) {
       held = { untilUs: thenUs, events: [] };
-      this.#heldUp.set(process, held);
+      this.#deferred.set(process, held);
     }
     held.untilUs = Math.max(held.untilUs, thenUs);
     held.events.push(event);
@@ -157,7 +156,7 @@ export class Scheduler {
 
   #takeEnding(): QueuedEvent {
     const event = this.#endings[this.#ended++];
-    if (event === undefined) throw new RangeError('nothing is left for the end of this instant');
+    if (event === undefined) throw new RangeError('no end-of-instant event is left');
     if (this.#ended === this.#endings.length) {
       this.#endings = [];
       this.#ended = 0;
@@ -170,12 +169,12 @@ export class Scheduler {
       this.#nowUs = atUs;
       this.#inInstant = 0;
     } else if (++this.#inInstant > EVENTS_PER_INSTANT_MAX) {
-      throw new Error(`simulated time stands still at ${atUs} µs`);
+      throw new Error(`simulated time is stuck at ${atUs} µs`);
     }
   }
 }
 
-/** The key of an event of this instant; one of its end comes after all those. */
+/** Returns the queue key of a regular event. It sorts before the `endKey` of the same instant. */
 function keyOf(atUs: number): number {
   return 2 * atUs;
 }

@@ -1,14 +1,16 @@
 import test from 'ava';
 import { byMode } from '../run-mode.js';
-import { BUSY_MS } from './busy.js';
 import { replayCommand } from './replay.js';
 import { type SimulationOptions, simulate } from './simulation.js';
+import { TEST_TIMEOUT_MS } from './test-timeout.js';
 
 const SEEDS = byMode(12, 240);
 const DURATION_MS = 3_000;
 const LONG_RUN_MS = byMode(20_000, 240_000);
 
-/** Fails with what a reader needs: what was violated, how to replay it, and the last lines. */
+/**
+ * Runs a simulation. If it fails, returns a report with the violations, the end of the trace and the replay command.
+ */
 async function violationsOf(options: SimulationOptions): Promise<string | undefined> {
   const { violations, recent, summary } = await simulate(options);
   if (violations.length === 0) return undefined;
@@ -19,20 +21,20 @@ async function violationsOf(options: SimulationOptions): Promise<string | undefi
 const QUARTER = SEEDS / 4;
 for (let part = 0; part < 4; part++) {
   const first = part * QUARTER;
-  test.serial(`clusters of the seeds ${first} to ${first + QUARTER - 1} keep what they promise`, async (t) => {
-    t.timeout(BUSY_MS);
+  test.serial(`clusters with seeds ${first} to ${first + QUARTER - 1} uphold their guarantees`, async (t) => {
+    t.timeout(TEST_TIMEOUT_MS);
     for (let seed = first; seed < first + QUARTER; seed++) {
       t.is(await violationsOf({ seed, durationMs: DURATION_MS }), undefined);
     }
   });
 }
 
-test.serial(`a cluster that runs for ${LONG_RUN_MS / 1000} simulated seconds keeps what it promises`, async (t) => {
-  t.timeout(BUSY_MS);
+test.serial(`a cluster upholds its guarantees for ${LONG_RUN_MS / 1000} simulated seconds`, async (t) => {
+  t.timeout(TEST_TIMEOUT_MS);
   t.is(await violationsOf({ seed: 1, durationMs: LONG_RUN_MS, pace: 1, nodes: 3, durability: 'log' }), undefined);
 });
 
-test.serial('a seed gives the same run again, also beside another one', async (t) => {
+test.serial('a seed reproduces the same run, even alongside another simulation', async (t) => {
   const seeds = byMode([11, 12], [11, 12, 13]);
   const alone = [];
   for (const seed of seeds) alone.push(await simulate({ seed, durationMs: 3_000 }));

@@ -1,4 +1,4 @@
-/** One run: a cluster, its clients and its faults grow from a seed, and what came of them is checked. */
+/** One simulation run: derives a cluster, its clients and its faults from a seed, runs them and checks the outcome. */
 
 import type { Failure } from '../../cluster/failure.js';
 import type { ClusterNode } from '../../cluster/node.js';
@@ -6,25 +6,12 @@ import type { KeyspaceRow } from '../../cluster/placement/keyspaces/keyspaces.js
 import { decodeObject } from '../../cluster/versioning/codec.js';
 import type { VersionedObject } from '../../cluster/versioning/object.js';
 import { Availability } from './availability.js';
-import { CHANGE_KINDS, Changes } from './changes.js';
 import { checkNoInvention, checkNoLostWrite, checkNoResurrection, checkReads } from './checks.js';
 import { Client } from './client.js';
 import { Cluster, type ClusterOptions, type Times } from './cluster.js';
 import { Connectivity } from './connectivity.js';
-import { Counting } from './counting.js';
-import {
-  drawCluster,
-  drawElastic,
-  drawKeyspaces,
-  drawNodeCount,
-  drawPace,
-  drawTimes,
-  FORGETFUL,
-  GENTLE,
-  keysOf,
-  UNEVEN,
-  USUAL,
-} from './draw.js';
+import { Convergence } from './convergence.js';
+import { CounterChecker } from './counter-checker.js';
 import { Evictions } from './evictions.js';
 import { type FaultKind, Faults } from './faults.js';
 import { Flushes } from './flushes.js';
@@ -32,46 +19,61 @@ import { History, type Request } from './history.js';
 import { dotName, Ledger } from './ledger.js';
 import { Losses } from './losses.js';
 import { EPOCH_MS, type Machine, type Tampering } from './machine.js';
-import { Peace } from './peace.js';
+import { CHANGE_KINDS, MembershipChanges } from './membership-changes.js';
 import { Prng } from './prng.js';
+import {
+  DEFAULT_TIMES,
+  drawCluster,
+  drawElastic,
+  drawKeyspaces,
+  drawNodeCount,
+  drawTimeScale,
+  drawTimes,
+  GENTLE,
+  keysOf,
+  SHORT_GRACE,
+  UNEVEN,
+} from './random-config.js';
+import { RecoveryPhase } from './recovery-phase.js';
 import { Scheduler } from './scheduler.js';
-import { Settlement } from './settle.js';
 import { Trace } from './trace.js';
 
 export interface SimulationOptions {
   readonly seed: number;
   /** How many nodes; drawn from the seed if absent. */
   readonly nodes?: number;
-  /** For how long clients work and things go wrong, in simulated ms; `pace` times as long where that is more than 1. */
+  /** How long clients and faults run, in simulated ms, before multiplication by `pace`. */
   readonly durationMs: number;
-  /** How many times longer than usual all takes; drawn from the seed if absent. */
+  /** The factor by which the run is slowed down. Drawn from the seed if absent. */
   readonly pace?: number;
   readonly durability?: KeyspaceRow['durability'];
   /** Drawn from the seed if absent. */
   readonly times?: Times;
-  /** How many keys, and how many of a hundred requests read; drawn from the seed if absent. */
+  /** The number of keys and the percentage of reads. Drawn from the seed if absent. */
   readonly workload?: { readonly keys: number; readonly readPercent: number };
-  /** What may go wrong; drawn from the seed if absent. */
+  /** The kinds of fault to inject. Drawn from the seed if absent. */
   readonly faults?: readonly FaultKind[];
-  /** Whether nodes may come and go; where absent, if one of `faults` says so, else drawn from the seed. */
+  /** Whether nodes may join and leave. If absent, inferred from `faults`, or else drawn from the seed. */
   readonly isElastic?: boolean;
-  /** Whether nothing is slow but by a fault, and no clock is cut; drawn from the seed if absent. */
+  /**
+   * If true, only injected faults cause delays, and vector clocks are never truncated. Drawn from the seed if absent.
+   */
   readonly gentle?: boolean;
-  /** As `gentle`, but that messages take now less and now more time, and clients read back at once what they have written. */
+  /** Like `gentle`, but message delays vary and clients immediately read back their writes. */
   readonly uneven?: boolean;
   /** Whether the ring has as many partitions as servers have by default. */
   readonly isLarge?: boolean;
-  /** 0: replicas are not compared. Drawn from the seed if absent. */
+  /** The anti-entropy period; 0 disables anti-entropy. Drawn from the seed if absent. */
   readonly exchangePeriodMs?: number;
-  /** Whether reads may put right what faults have left behind; drawn from the seed if absent. */
+  /** Whether read repair may help the cluster converge after the faults. Drawn from the seed if absent. */
   readonly readsRepair?: boolean;
   /** Whether keys are evicted; drawn from the seed if absent. */
   readonly evicts?: boolean;
-  /** What the nodes are given instead of the keyspaces that the checks believe in (mutation tests). */
+  /** For mutation tests: gives the nodes different keyspaces from those that the checks assume. */
   readonly keyspaces?: (rows: readonly KeyspaceRow[]) => readonly KeyspaceRow[];
   readonly tampering?: Tampering;
   readonly print?: (line: string) => void;
-  /** Of all runs of a seed (`scripts/verify/simulate/one-seed.ts`) this one alone. */
+  /** Selects just one of the simulations that are run for a seed (`scripts/verify/simulate/one-seed.ts`). */
   readonly only?: 'leads' | 'once' | 'strict';
 }
 
@@ -89,20 +91,20 @@ export interface SimulationResult {
 const EVICTIONS_SALT = 0x5eed;
 const THINK_US_MAX = 60_000;
 const CLOCKS_SEED = 1_000_000_007;
-/** A key rests for all turns but its own, which is longer than it takes to be forgotten. */
-const REST_GROUPS = 5;
-const REST_TURN_US = 2_500_000;
-const WHOLE_US_MAX = 5_000_000;
+/** Only one group of keys is active at a time. The others stay idle long enough for their tombstones to be reaped. */
+const KEY_GROUPS = 5;
+const ACTIVE_PERIOD_US = 2_500_000;
+const CONNECT_US_MAX = 5_000_000;
 const SWEEPS = 4;
-/** The partitions that servers have by default, and as few events as may be of nodes that have nothing to do. */
+/** The servers' default partition count, with a long flush period so that idle nodes cause few events. */
 const LARGE = { partitionCount: 256, flushPeriodMs: 1_000 } as const;
 const VIOLATIONS_KEPT = 20;
 
-/** Runs one seed. Resolves also when it found violations, and when node code threw (that is one). */
+/** Runs one seed. Violations are returned, not thrown. An exception in node code counts as a violation. */
 export async function simulate(options: SimulationOptions): Promise<SimulationResult> {
   const run = new Run(options);
   try {
-    await run.live();
+    await run.execute();
   } catch (error) {
     run.violation(`a node threw: ${error instanceof Error ? (error.stack ?? error.message) : String(error)}`);
   }
@@ -116,7 +118,7 @@ class Run {
   readonly #history = new History(() => this.#scheduler.nowUs);
   readonly #violations: string[] = [];
   readonly #ledger: Ledger;
-  readonly #counting = new Counting();
+  readonly #counting = new CounterChecker();
   readonly #random: Prng;
   readonly #rows: readonly KeyspaceRow[];
   readonly #keys: readonly string[];
@@ -127,11 +129,11 @@ class Run {
   readonly #connectivity: Connectivity;
   readonly #availability: Availability;
   readonly #losses: Losses;
-  readonly #settlement: Settlement;
-  readonly #changes: Changes;
+  readonly #convergence: Convergence;
+  readonly #changes: MembershipChanges;
   readonly #flushes: Flushes;
   readonly #evictions: Evictions;
-  readonly #peace: Peace;
+  readonly #peace: RecoveryPhase;
   readonly #faults: Faults;
   #working = true;
   #lastId = 0;
@@ -141,8 +143,8 @@ class Run {
     this.#trace = new Trace(() => this.#scheduler.nowUs, options.print);
     this.#ledger = new Ledger((text) => this.violation(text));
     this.#random = new Prng(options.seed);
-    const times = options.times ?? (options.isLarge === true ? USUAL : drawTimes(this.#random));
-    this.#pace = options.pace ?? drawPace(this.#random, times);
+    const times = options.times ?? (options.isLarge === true ? DEFAULT_TIMES : drawTimes(this.#random));
+    this.#pace = options.pace ?? drawTimeScale(this.#random, times);
     const nodes = options.nodes ?? drawNodeCount(this.#random);
     const drawnElastic = drawElastic(this.#random);
     const changes = options.faults?.some((kind) => CHANGE_KINDS.some((each) => each === kind));
@@ -151,8 +153,8 @@ class Run {
     this.#keys = keysOf(this.#rows, options.workload?.keys ?? this.#random.pick([2, 4, 6, 40]));
     const given = options.keyspaces?.(this.#rows) ?? this.#rows;
     const drawn = drawCluster(this.#random, nodes, given, times, isElastic);
-    // Whatever else comes of a seed stays as it is.
-    const chanceOfItsOwn = new Prng(options.seed ^ EVICTIONS_SALT);
+    // A separate generator, so that evictions do not change the seed's other random choices.
+    const evictionRandom = new Prng(options.seed ^ EVICTIONS_SALT);
     const gentle = options.gentle === true ? GENTLE : {};
     const uneven = options.uneven === true ? UNEVEN : {};
     this.#clusterOptions = {
@@ -161,7 +163,7 @@ class Run {
       ...uneven,
       ...(options.isLarge === true && LARGE),
       exchangePeriodMs: options.exchangePeriodMs ?? drawn.exchangePeriodMs,
-      evicts: options.evicts ?? (times === USUAL && chanceOfItsOwn.chance(0.25)),
+      evicts: options.evicts ?? (times === DEFAULT_TIMES && evictionRandom.chance(0.25)),
     };
     this.#cluster = new Cluster(
       this.#clusterOptions,
@@ -180,7 +182,7 @@ class Run {
       options: this.#clusterOptions,
       rowOf,
     });
-    const around = {
+    const deps = {
       scheduler: this.#scheduler,
       cluster: this.#cluster,
       history: this.#history,
@@ -195,29 +197,29 @@ class Run {
       readsBack: options.uneven === true,
       nextId: () => ++this.#lastId,
       violation: (text: string) => this.violation(text),
-      faultIn: (request: Request, failure: Failure) => this.#availability.faultIn(request, failure),
+      checkFailure: (request: Request, failure: Failure) => this.#availability.checkFailure(request, failure),
       working: () => this.#working,
     };
     this.#clients = Array.from(
       { length: this.#random.between(2, 6) },
-      (_, i) => new Client(i, this.#random.fork(), around),
+      (_, i) => new Client(i, this.#random.fork(), deps),
     );
     this.#losses = new Losses({
-      ...around,
+      ...deps,
       rows: this.#rows,
       rowOf,
-      isForgetful: times === FORGETFUL,
+      hasShortGrace: times === SHORT_GRACE,
     });
-    this.#settlement = new Settlement({ cluster: this.#cluster, rows: this.#rows, keys: around.keys, rowOf });
-    this.#changes = new Changes(this.#random.fork(), {
+    this.#convergence = new Convergence({ cluster: this.#cluster, rows: this.#rows, keys: deps.keys, rowOf });
+    this.#changes = new MembershipChanges(this.#random.fork(), {
       scheduler: this.#scheduler,
       cluster: this.#cluster,
       trace: this.#trace,
       losses: this.#losses,
     });
-    this.#flushes = new Flushes(this.#random.fork(), { ...around, trace: this.#trace });
-    this.#evictions = new Evictions(chanceOfItsOwn, { ...around, trace: this.#trace });
-    this.#peace = new Peace({ ...around, settlement: this.#settlement, changes: this.#changes });
+    this.#flushes = new Flushes(this.#random.fork(), { ...deps, trace: this.#trace });
+    this.#evictions = new Evictions(evictionRandom, { ...deps, trace: this.#trace });
+    this.#peace = new RecoveryPhase({ ...deps, settlement: this.#convergence, changes: this.#changes });
     this.#faults = new Faults(this.#random.fork(), {
       scheduler: this.#scheduler,
       cluster: this.#cluster,
@@ -229,10 +231,10 @@ class Run {
       isElastic,
       evicts: this.#clusterOptions.evicts === true,
       kinds: options.faults,
-      // Apart, so that it changes nothing else of a run.
+      // A separate generator, so that clock faults do not change the seed's other random choices.
       clocks: new Prng(options.seed + CLOCKS_SEED),
       times,
-      pace: this.#pace,
+      timeScale: this.#pace,
     });
   }
 
@@ -253,12 +255,12 @@ class Run {
     };
   }
 
-  async live(): Promise<void> {
+  async execute(): Promise<void> {
     this.#trace.line('world', this.#describe());
     for (const machine of this.#cluster.machines) machine.start();
     this.#connectivity.start();
-    // Before that, others stand in for nodes that are there.
-    if (this.#faults.isOrderly) await this.#scheduler.run(WHOLE_US_MAX, () => this.#cluster.isWhole());
+    // Wait until all nodes are connected. Otherwise fallbacks would take writes for nodes that are up.
+    if (this.#faults.isOrderly) await this.#scheduler.run(CONNECT_US_MAX, () => this.#cluster.isFullyConnected());
     for (const client of this.#clients) client.start();
     if (this.#clusterOptions.evicts === true) this.#evictions.start();
     this.#faults.start();
@@ -267,30 +269,33 @@ class Run {
     if (this.#violations.length > 0) return;
     this.#working = false;
     this.#faults.end();
-    if (!(await this.#peace.comes())) return;
-    // Reads repair what they see. Half of the runs must do without; there a sweep comes last, and must find all well.
+    if (!(await this.#peace.untilStable())) return;
+    // Half of the runs must converge without read repair. They read all keys only afterwards, as a check.
     const readsRepair = this.#options.readsRepair ?? this.#random.chance(0.5);
     if (readsRepair) for (let sweep = 0; sweep < SWEEPS; sweep++) await this.#peace.sweep();
     await this.#peace.settle();
     if (!readsRepair) await this.#peace.sweep();
-    for (const client of this.#clients) client.checkAnswers();
+    for (const client of this.#clients) client.checkAllAnswered();
     await this.#peace.flush();
-    // Dead keys are forgotten at any time, by one replica after the other.
+    // Converge again: replicas can reap tombstones at any time, and not simultaneously.
     if (this.#violations.length === 0) await this.#peace.settle();
     if (this.#violations.length === 0) this.#check();
   }
 
-  /** Where things are forgotten soon the keys have their times, and long enough a rest between. */
+  /**
+   * Returns the keys that clients may use now. With a short tombstone grace period, groups of keys rotate so that idle
+   * keys can be reaped.
+   */
   #keysNow(): readonly string[] {
     const { times } = this.#clusterOptions;
-    if (times !== FORGETFUL || this.#keys.length < REST_GROUPS) return this.#keys;
-    const turn = Math.floor(this.#scheduler.nowUs / REST_TURN_US) % REST_GROUPS;
-    return this.#keys.filter((_, i) => i % REST_GROUPS === turn);
+    if (times !== SHORT_GRACE || this.#keys.length < KEY_GROUPS) return this.#keys;
+    const group = Math.floor(this.#scheduler.nowUs / ACTIVE_PERIOD_US) % KEY_GROUPS;
+    return this.#keys.filter((_, i) => i % KEY_GROUPS === group);
   }
 
   #check(): void {
     const violation = (text: string): void => this.violation(text);
-    const copies = this.#settlement.copies();
+    const copies = this.#convergence.copies();
     const finalObject = (key: string): VersionedObject | undefined => {
       const [bytes] = copies.get(key)?.values() ?? [];
       return bytes === undefined ? undefined : decodeObject(bytes);
@@ -302,14 +307,14 @@ class Run {
     checkNoInvention(this.#history, this.#ledger, finalObject, violation);
     checkNoResurrection(this.#history, this.#ledger, finalObject, this.#nowMs(), violation);
     this.#counting.check(finalObject, (key) => this.#ledger.excusedOf(key), this.#nowMs(), violation);
-    // While partitions move a put that somebody misses may be missed by a read: only where nobody does is it promised.
+    // During a rebalance, a read is only guaranteed to see a write if no replica missed that write.
     const moved = this.#changes.begun > 0;
-    const nobodyMisses = this.#faults.isOrderly && this.#availability.isPatient;
-    if (this.#losses.memoryWasLost || (moved && !nobodyMisses)) return;
+    const noMissedWrites = this.#faults.isOrderly && this.#availability.hasAmpleTimeout;
+    if (this.#losses.memoryWasLost || (moved && !noMissedWrites)) return;
     const overlaps = (key: string): boolean => {
       const { n, r, w, sloppy } = this.#rowOf(key);
-      // Stand-ins are not among the nodes that a later quorum meets.
-      return r + w > n && (nobodyMisses || !sloppy || this.#cluster.machines.length <= n);
+      // A later read quorum does not include the fallbacks that took a write.
+      return r + w > n && (noMissedWrites || !sloppy || this.#cluster.machines.length <= n);
     };
     checkReads(this.#history, this.#ledger, overlaps, violation);
   }
@@ -325,21 +330,21 @@ class Run {
       this.#cluster.primariesOf(key, this.#rowOf(key).n, machine).includes(machine);
     const { tombstoneGraceMs, skewMsMax } = this.#clusterOptions.times;
     this.#flushes.watch(machine, node);
-    // Each node judges by its own clock, and the writer's may have been another.
+    // Allow for skew: each node measures the grace period by its own clock, which may differ from the writer's.
     this.#ledger.watch(machine.host, node, owns, tombstoneGraceMs - 2 * skewMsMax, () => this.#nowMs());
   }
 
-  /** True time, as a wall clock without skew has it. */
+  /** The wall-clock time without skew. */
   #nowMs(): number {
     return EPOCH_MS + Math.floor(this.#scheduler.nowUs / 1000);
   }
 
   #describe(): string {
     const [row] = this.#rows;
-    const { evicts, nodes, temper, times } = this.#clusterOptions;
-    const forgetful = times === FORGETFUL ? ', forgetful' : '';
+    const { evicts, nodes, networkProfile, times } = this.#clusterOptions;
+    const forgetful = times === SHORT_GRACE ? ', forgetful' : '';
     const evicting = evicts === true ? ', evicts' : '';
     const quorum = `${nodes} nodes, pace ${this.#pace}${forgetful}${evicting}, n ${row?.n} r ${row?.r} w ${row?.w} ${row?.durability}`;
-    return `${quorum}, ${this.#clients?.length ?? 0} clients, ${this.#keys.length} keys, delay ${temper.delayUs} µs; ${this.#history.summary()}; faults: ${this.#faults?.summary ?? ''}`;
+    return `${quorum}, ${this.#clients?.length ?? 0} clients, ${this.#keys.length} keys, delay ${networkProfile.delayUs} µs; ${this.#history.summary()}; faults: ${this.#faults?.summary ?? ''}`;
   }
 }

@@ -2,33 +2,33 @@ import test from 'ava';
 import type { Failure } from '../../cluster/failure.js';
 import type { Written } from '../../cluster/versioning/encoded.js';
 import { longTest } from '../long-test.js';
-import { BUSY_MS } from './busy.js';
 import { Prng } from './prng.js';
 import { DB } from './row-name.js';
 import { SmallCluster } from './small-cluster.js';
+import { TEST_TIMEOUT_MS } from './test-timeout.js';
 
 const STEP_US = 1_000;
 const STEPS = 8_000;
-/** So many steps pass before the first freeze: nodes know by then how long each other takes. */
-const STEPS_BEFORE = 1_000;
+/** Steps before the first freeze, during which nodes learn each other's latency. */
+const WARMUP_STEPS = 1_000;
 const FROZEN_US = 200_000;
 
-/** A simulated cluster, and what its clients do and suffer. */
-interface Scene {
+/** The cluster size, client operations and faults of a run. */
+interface Workload {
   readonly nodes: number;
-  /** Clients ask the first so many nodes; the others freeze, one at a time. */
-  readonly asked: number;
+  /** The number of nodes that receive client requests. The remaining nodes freeze, one at a time. */
+  readonly entryNodes: number;
   readonly act: 'read' | 'write';
-  /** A freeze may begin in one of so many steps, and does not soon after the last one. */
+  /** Each step starts a freeze with probability 1 / `freezeOneIn`, but not within `pauseUs` of the previous freeze. */
   readonly freezeOneIn: number;
   readonly pauseUs: number;
-  /** Messages take up to so much longer than they need, as between busy nodes. */
+  /** The maximum extra message delay, which models busy nodes. */
   readonly jitterUs: number;
 }
 
-const CALM: Scene = { nodes: 3, asked: 2, act: 'read', freezeOneIn: 1_000, pauseUs: 300_000, jitterUs: 0 };
+const CALM: Workload = { nodes: 3, entryNodes: 2, act: 'read', freezeOneIn: 1_000, pauseUs: 300_000, jitterUs: 0 };
 
-interface Found {
+interface Latencies {
   /** Simulated times in µs. */
   readonly p99Us: number;
   readonly longestUs: number;
@@ -36,27 +36,30 @@ interface Found {
   readonly hedgedPuts: number;
 }
 
-/** Operations, one due each ms at one of the nodes that are asked, while one of the others is frozen at random or not. */
-async function actFor(scene: Scene, freezing: boolean): Promise<Found> {
-  const { nodes, asked, act, freezeOneIn, pauseUs, jitterUs } = scene;
+/**
+ * Sends one operation per ms to a random entry node and measures latency. If `freezing`, the other nodes freeze at
+ * random.
+ */
+async function measure(workload: Workload, freezing: boolean): Promise<Latencies> {
+  const { nodes, entryNodes, act, freezeOneIn, pauseUs, jitterUs } = workload;
   const small = new SmallCluster({ nodes, random: new Prng(1), jitterUs });
   const { cluster, scheduler, violations } = small;
   await small.open();
-  const chance = new Prng(2);
+  const rng = new Prng(2);
   const tookUs: number[] = [];
-  let notBeforeUs = scheduler.nowUs + STEPS_BEFORE * STEP_US;
+  let notBeforeUs = scheduler.nowUs + WARMUP_STEPS * STEP_US;
   for (let step = 0; step < STEPS; step++) {
-    if (freezing && scheduler.nowUs >= notBeforeUs && chance.below(freezeOneIn) === 0) {
-      cluster.machines[asked + chance.below(nodes - asked)]?.freeze(FROZEN_US);
+    if (freezing && scheduler.nowUs >= notBeforeUs && rng.below(freezeOneIn) === 0) {
+      cluster.machines[entryNodes + rng.below(nodes - entryNodes)]?.freeze(FROZEN_US);
       notBeforeUs = scheduler.nowUs + FROZEN_US + pauseUs;
     }
-    const key = Buffer.from(`${chance.below(100)}`);
+    const key = Buffer.from(`${rng.below(100)}`);
     const dueUs = scheduler.nowUs;
     const ended = (_state: undefined, failure: Failure | undefined): void => {
       if (failure !== undefined) throw new Error(`an operation failed: ${failure.code}`);
       tookUs.push(scheduler.nowUs - dueUs);
     };
-    const session = cluster.machines[chance.below(asked)]?.node?.openSession();
+    const session = cluster.machines[rng.below(entryNodes)]?.node?.openSession();
     if (act === 'read') session?.get(session.addressOf(DB, key), undefined, ended);
     else session?.put(session.addressOf(DB, key), undefined, written(step), undefined, ended);
     await scheduler.run(scheduler.nowUs + STEP_US);
@@ -79,32 +82,33 @@ function written(step: number): Written {
   return { tombstone: false, expiryMs: 0, value: Buffer.from(`${step}`) };
 }
 
-// One after the other, as each counts its own time.
-test.serial('the p99 of reads does not show a replica that stands still for 200 ms at random', async (t) => {
-  t.timeout(BUSY_MS);
-  const [still, frozen] = [await actFor(CALM, false), await actFor(CALM, true)];
-  t.true(frozen.p99Us <= still.p99Us + 5_000, `${still.p99Us} µs, and with freezes ${frozen.p99Us} µs`);
+// These tests run serially because each has its own timeout.
+test.serial('a replica that randomly stalls for 200 ms does not affect the read p99', async (t) => {
+  t.timeout(TEST_TIMEOUT_MS);
+  const [baseline, frozen] = [await measure(CALM, false), await measure(CALM, true)];
+  t.true(frozen.p99Us <= baseline.p99Us + 5_000, `${baseline.p99Us} µs, and with freezes ${frozen.p99Us} µs`);
   t.true(frozen.longestUs <= FROZEN_US / 4, `one read took ${frozen.longestUs} µs`);
-  t.true(frozen.hedgedReads > still.hedgedReads);
+  t.true(frozen.hedgedReads > baseline.hedgedReads);
 });
 
-longTest('nor does that of reads between busy nodes that all stall occasionally', async (t) => {
-  t.timeout(BUSY_MS);
-  const busy: Scene = { ...CALM, asked: 1, freezeOneIn: 100, jitterUs: 10_000 };
-  const [still, frozen] = [await actFor(busy, false), await actFor(busy, true)];
+longTest('the read p99 stays bounded on busy nodes that stall occasionally', async (t) => {
+  t.timeout(TEST_TIMEOUT_MS);
+  const busy: Workload = { ...CALM, entryNodes: 1, freezeOneIn: 100, jitterUs: 10_000 };
+  const [baseline, frozen] = [await measure(busy, false), await measure(busy, true)];
   const { p99Us, longestUs } = frozen;
-  // One of the two others is frozen in four of ten ms: a read of it takes its p99 and one more read.
-  t.true(p99Us <= 2 * still.p99Us + 5_000, `${still.p99Us} µs, and with freezes ${p99Us} µs`);
+  // One of the two peers is frozen 40 % of the time. A read sent to it waits for its p99 and then for the hedged read.
+  t.true(p99Us <= 2 * baseline.p99Us + 5_000, `${baseline.p99Us} µs, and with freezes ${p99Us} µs`);
   t.true(longestUs <= FROZEN_US / 2, `one read took ${longestUs} µs`);
 });
 
-longTest('nor does that of writes, even if the stalled node is their coordinator', async (t) => {
-  t.timeout(BUSY_MS);
-  const writes: Scene = { ...CALM, nodes: 5, act: 'write', freezeOneIn: 200 };
-  const [still, frozen] = [await actFor(writes, false), await actFor(writes, true)];
-  t.true(frozen.p99Us <= still.p99Us + 5_000, `${still.p99Us} µs, and with freezes ${frozen.p99Us} µs`);
-  // One that it was to coordinate as it fell silent waits for it: a second run could come after what follows.
+longTest('a stalled node does not affect the write p99, even as coordinator', async (t) => {
+  t.timeout(TEST_TIMEOUT_MS);
+  const writes: Workload = { ...CALM, nodes: 5, act: 'write', freezeOneIn: 200 };
+  const [baseline, frozen] = [await measure(writes, false), await measure(writes, true)];
+  t.true(frozen.p99Us <= baseline.p99Us + 5_000, `${baseline.p99Us} µs, and with freezes ${frozen.p99Us} µs`);
+  // A write already forwarded to the stalled node must wait: if retried elsewhere, it could be applied again after
+  // later writes.
   t.true(frozen.longestUs <= FROZEN_US + 50_000, `one write took ${frozen.longestUs} µs`);
   t.true(frozen.hedgedPuts > 0);
-  t.is(still.hedgedPuts, 0);
+  t.is(baseline.hedgedPuts, 0);
 });

@@ -1,46 +1,46 @@
 /**
- * A cluster of a few nodes that hold all keys in one way, in a world without delays of its own. For runs that look at one
- * thing; `simulation.ts` has everything at once.
+ * A small cluster with uniform settings, in which only injected faults cause slowdowns. It is for simulations that test
+ * one property; `simulation.ts` combines everything.
  */
 
 import type { KeyspaceRow } from '../../cluster/placement/keyspaces/keyspaces.js';
 import type { Session } from '../../cluster/routing/session.js';
 import { Cluster, type Times } from './cluster.js';
-import { GENTLE, USUAL } from './draw.js';
 import type { Machine, Tampering } from './machine.js';
 import type { Prng } from './prng.js';
+import { DEFAULT_TIMES, GENTLE } from './random-config.js';
 import { Scheduler } from './scheduler.js';
 import { Trace } from './trace.js';
 
 const STEP_US = 1_000;
-const LOOK_US = 20_000;
-/** Until all know who leads which keys. */
-const LEADS_KNOWN_US = 100_000;
-const LAST_ANSWERS_US = 40_000_000;
+const POLL_US = 20_000;
+/** Time for all nodes to learn which node leads which keys. */
+const LEADERS_KNOWN_US = 100_000;
+const DRAIN_US = 40_000_000;
 
 export const ROW = { prefix: '', n: 3, r: 2, w: 2, reconcile: 'newest', durability: 'buffer', sloppy: true } as const;
-/** What a node that dies had taken is there when it is back, and nobody stands in for it meanwhile. */
+/** A keyspace whose writes survive a process crash and never go to fallbacks. */
 export const STRICT_ROW = { ...ROW, durability: 'log', sloppy: false } as const;
 
 export interface SmallClusterOptions {
   readonly nodes: number;
   readonly random: Prng;
-  /** How long messages take. 500 if absent. */
+  /** The message delay. Defaults to 500. */
   readonly delayUs?: number;
-  /** They take up to so much longer. */
+  /** The maximum random extra delay of a message. */
   readonly jitterUs?: number;
-  /** `ROW` alone if absent. */
+  /** Defaults to `[ROW]`. */
   readonly keyspaces?: readonly KeyspaceRow[];
   /** Whether nodes may join and leave. */
   readonly isElastic?: boolean;
-  /** 8 if absent. */
+  /** Defaults to 8. */
   readonly partitionCount?: number;
   readonly smallElementsMax?: number | undefined;
   readonly protocolVersionMax?: number | undefined;
   readonly tampering?: Tampering;
   /** Called with every line of the trace. */
   readonly print?: ((line: string) => void) | undefined;
-  /** `USUAL` if absent. */
+  /** Defaults to `USUAL`. */
   readonly times?: Times | undefined;
 }
 
@@ -48,23 +48,23 @@ export class SmallCluster {
   readonly scheduler = new Scheduler();
   readonly trace: Trace;
   readonly cluster: Cluster;
-  /** What must not happen and has, each in words. */
+  /** Descriptions of the invariant violations found so far. */
   readonly violations: string[] = [];
-  /** Whether a node that stands still gets an instant of the processor for each request, without seeing the time pass. */
-  hasInstants = false;
+  /** Whether a frozen node briefly runs to accept each request, without noticing that time has passed. */
+  servesWhileFrozen = false;
   #untilUs = Number.POSITIVE_INFINITY;
-  /** How many requests are under way. */
-  #asked = 0;
+  /** The number of client requests in flight. */
+  #inFlight = 0;
 
   constructor(options: SmallClusterOptions) {
     const { nodes, random, jitterUs = 0, keyspaces = [ROW], isElastic = false, tampering = {} } = options;
-    const { partitionCount = 8, delayUs = GENTLE.temper.delayUs } = options;
+    const { partitionCount = 8, delayUs = GENTLE.networkProfile.delayUs } = options;
     this.trace = new Trace(() => this.scheduler.nowUs, options.print);
     const clusterOptions = {
       ...GENTLE,
-      temper: { ...GENTLE.temper, delayUs, jitterUs },
+      networkProfile: { ...GENTLE.networkProfile, delayUs, jitterUs },
       nodes,
-      times: options.times ?? USUAL,
+      times: options.times ?? DEFAULT_TIMES,
       isElastic,
       partitionCount,
       hasCollections: true,
@@ -76,7 +76,7 @@ export class SmallCluster {
       flushPeriodMs: 100,
       retireAfterMs: 2_000,
     };
-    const broke = (reason: string): void => void this.violations.push(reason);
+    const onFailure = (reason: string): void => void this.violations.push(reason);
     this.cluster = new Cluster(
       clusterOptions,
       this.scheduler,
@@ -84,7 +84,7 @@ export class SmallCluster {
       this.trace,
       tampering,
       () => undefined,
-      broke,
+      onFailure,
     );
   }
 
@@ -92,64 +92,65 @@ export class SmallCluster {
     return this.cluster.machines;
   }
 
-  /** Whether clients and troubles begin nothing more. */
+  /** True once no new requests or faults should start. */
   get isOver(): boolean {
     return this.scheduler.nowUs >= this.#untilUs;
   }
 
-  /** Starts all nodes. Resolves when each can talk to all others, and knows who leads. */
+  /** Starts all nodes. Resolves once they are fully connected and know the leaders. */
   async open(): Promise<void> {
     for (const machine of this.machines) machine.start();
-    while (!this.cluster.isWhole()) await this.scheduler.run(this.scheduler.nowUs + STEP_US);
-    await this.scheduler.run(this.scheduler.nowUs + LEADS_KNOWN_US);
+    while (!this.cluster.isFullyConnected()) await this.scheduler.run(this.scheduler.nowUs + STEP_US);
+    await this.scheduler.run(this.scheduler.nowUs + LEADERS_KNOWN_US);
   }
 
-  /** Lets clients work for `durationMs`, and waits for their last answers. Ends early at a violation. */
-  async live(durationMs: number): Promise<void> {
+  /** Runs for `durationMs`, then waits for the requests in flight. Stops early on a violation. */
+  async runFor(durationMs: number): Promise<void> {
     this.#untilUs = this.scheduler.nowUs + durationMs * 1_000;
-    const isDone = (): boolean => this.violations.length > 0 || (this.isOver && this.#asked === 0);
-    await this.scheduler.run(this.#untilUs + LAST_ANSWERS_US, isDone);
+    const isDone = (): boolean => this.violations.length > 0 || (this.isOver && this.#inFlight === 0);
+    await this.scheduler.run(this.#untilUs + DRAIN_US, isDone);
   }
 
-  /** Ends all troubles, waits until all nodes see each other, and then `settleUs` more. */
-  async calm(settleUs: number): Promise<void> {
+  /** Ends all faults, waits until all nodes are connected, then runs for another `settleUs`. */
+  async recover(settleUs: number): Promise<void> {
     const { machines, network } = this.cluster;
     network.heal();
     for (const machine of machines) {
       machine.thaw();
       machine.start();
     }
-    await this.scheduler.run(this.scheduler.nowUs + LAST_ANSWERS_US, () => this.cluster.isWhole());
+    await this.scheduler.run(this.scheduler.nowUs + DRAIN_US, () => this.cluster.isFullyConnected());
     await this.scheduler.run(this.scheduler.nowUs + settleUs);
   }
 
   /**
-   * Asks the node of a machine, with a new session. `ended` is called once: with the answer, or with undefined if the
-   * process has died. False: no node is open there.
+   * Sends a request to the machine's node in a new session. Calls `ended` once, with the response or with undefined if
+   * the process died. Returns false if the node is not running.
    */
-  ask<T>(
-    { life, node }: Machine,
+  request<T>(
+    { incarnation, node }: Machine,
     send: (session: Session, answer: (result: T) => void) => void,
     ended: (result: T | undefined) => void,
   ): boolean {
-    if (life === undefined || node === undefined) return false;
+    if (incarnation === undefined || node === undefined) return false;
     let isOver = false;
-    this.#asked++;
+    this.#inFlight++;
     const end = (result: T | undefined): void => {
       if (isOver) return;
       isOver = true;
-      this.#asked--;
+      this.#inFlight--;
       ended(result);
     };
-    const look = (): void => {
-      if (!life.alive) end(undefined);
-      else if (!isOver) this.scheduler.after(LOOK_US, undefined, look);
+    const poll = (): void => {
+      if (!incarnation.alive) end(undefined);
+      else if (!isOver) this.scheduler.after(POLL_US, undefined, poll);
     };
     const arrive = (): void => send(node.openSession(), end);
-    // A process that stands still reads no requests. One that did would not notice how long it has stood still.
-    if (life.frozenUntilUs > this.scheduler.nowUs && !this.hasInstants) this.scheduler.after(0, life, arrive);
+    // Defer the request until the process thaws. A frozen process that handled it now would not notice its own stall.
+    if (incarnation.frozenUntilUs > this.scheduler.nowUs && !this.servesWhileFrozen)
+      this.scheduler.after(0, incarnation, arrive);
     else arrive();
-    look();
+    poll();
     return true;
   }
 }

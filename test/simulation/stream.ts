@@ -3,14 +3,14 @@ import type { LinkEvents } from '../../cluster/ports/transport.js';
 import type { Network } from './network.js';
 import type { Process } from './scheduler.js';
 
-/** What a system buffers for a sender before the sender has to. */
+/** The size of the simulated kernel send buffer. Only bytes beyond it count as queued. */
 const SYSTEM_BUFFER_BYTES = 128 * 1024;
-/** What a chunk is overwritten with after it was received: whoever kept a slice of it will read nonsense. */
+/** Chunks are filled with this byte after delivery, so that a receiver that retains a slice reads garbage. */
 const OVERWRITTEN = 0xdd;
 
-interface Parcel {
+interface Packet {
   readonly bytes: Buffer;
-  /** The sender's own buffer where the stream kept it: it must not change until it has left. */
+  /** The sender's buffer, if the stream retained it. The sender must not modify it before delivery. */
   readonly kept: Buffer | undefined;
   readonly dueUs: number;
 }
@@ -22,7 +22,7 @@ export class Stream {
   #process: Process | undefined;
   #events: LinkEvents | undefined;
   #onClosed: () => void = () => undefined;
-  #parcels: Parcel[] = [];
+  #parcels: Packet[] = [];
   #queued = 0;
   #lastDueUs = 0;
   #pumping = false;
@@ -30,7 +30,7 @@ export class Stream {
   #opened = false;
   #lost = false;
   #senderDone: string | undefined;
-  /** The receiver has been told, or can't be told any more, that the connection is gone. */
+  /** True once the connection is closed for the receiver, or the receiver is dead. */
   closed = false;
 
   constructor(network: Network, from: string, to: string) {
@@ -45,7 +45,7 @@ export class Stream {
     this.#onClosed = onClosed;
   }
 
-  /** Tells the receiver now that the connection stands. */
+  /** Notifies the receiver immediately that the connection is established. */
   open(): void {
     if (this.closed || this.#opened) return;
     this.#opened = true;
@@ -53,7 +53,7 @@ export class Stream {
     this.#pump();
   }
 
-  /** Tells the receiver so when the word has crossed the network. */
+  /** Like `open`, but after the network delay. */
   openLater(): void {
     const waitUs = this.#network.drawDelayUs(this.#from, this.#to) + this.#network.stalledForUs(this.#from, this.#to);
     this.#lastDueUs = this.#network.scheduler.nowUs + waitUs;
@@ -66,7 +66,7 @@ export class Stream {
     const keeps = this.#network.random.chance(0.3);
     this.#queued += bytes.length;
     this.#parcels.push({
-      bytes: this.#network.parcels.copyOf(bytes),
+      bytes: this.#network.buffers.copyOf(bytes),
       kept: keeps ? bytes : undefined,
       dueUs: this.#due(),
     });
@@ -87,7 +87,7 @@ export class Stream {
     this.#pump();
   }
 
-  /** The sender has closed: the receiver hears it behind what was sent before, of which the tail may be lost. */
+  /** Closes the sender's end. The receiver is notified after the pending data, whose tail may be lost. */
   finish(reason: string): void {
     if (this.#senderDone !== undefined || this.closed) return;
     this.#senderDone = reason;
@@ -96,39 +96,39 @@ export class Stream {
     this.#pump();
   }
 
-  /** The receiver itself closes. False if it was closed already. */
+  /** Closes the receiver's end. Returns false if it was already closed. */
   closeLocally(reason: string): boolean {
     if (this.closed) return false;
     this.#dropAll();
     this.closed = true;
-    this.#network.scheduler.after(0, this.#process, () => this.#tellClosed(reason));
+    this.#network.scheduler.after(0, this.#process, () => this.#notifyClosed(reason));
     return true;
   }
 
-  /** The network cuts the connection; the receiver hears it soon. */
+  /** Resets the connection. The receiver is notified after the network delay. */
   cut(reason: string): void {
     if (this.closed) return;
     this.#dropAll();
     this.closed = true;
     this.#network.scheduler.after(this.#network.drawDelayUs(this.#from, this.#to), this.#process, () =>
-      this.#tellClosed(reason),
+      this.#notifyClosed(reason),
     );
   }
 
-  /** The receiver is dead. */
+  /** Closes the stream without notification, because the receiver has died. */
   abandon(): void {
     this.#dropAll();
     this.closed = true;
     this.#onClosed();
   }
 
-  /** From now on nothing arrives, and nobody is told. */
+  /** Silently drops all pending and future data. */
   lose(): void {
     this.#lost = true;
     this.#dropAll();
   }
 
-  #tellClosed(reason: string): void {
+  #notifyClosed(reason: string): void {
     this.#events?.closed(reason);
     this.#onClosed();
   }
@@ -159,18 +159,18 @@ export class Stream {
 
   #arrive(): void {
     if (this.closed || this.#lost || this.#paused) return;
-    const { scheduler, random, temper } = this.#network;
+    const { scheduler, random, profile } = this.#network;
     const arrived = this.#takeDue(scheduler.nowUs);
     if (arrived.length === 0) {
-      if (this.#parcels.length === 0 && this.#senderDone !== undefined) this.#hearEnd(this.#senderDone);
+      if (this.#parcels.length === 0 && this.#senderDone !== undefined) this.#receiveEnd(this.#senderDone);
       return;
     }
     for (const { bytes, kept } of arrived) {
       if (kept !== undefined && !kept.equals(bytes)) throw new Error('a buffer was changed after a write that kept it');
     }
-    const whole = arrived.length === 1 ? arrived[0]?.bytes : undefined;
-    let bytes = whole ?? Buffer.concat(arrived.map((parcel) => parcel.bytes));
-    if (bytes.length > 1 && random.chance(temper.cutChance)) {
+    const single = arrived.length === 1 ? arrived[0]?.bytes : undefined;
+    let bytes = single ?? Buffer.concat(arrived.map((packet) => packet.bytes));
+    if (bytes.length > 1 && random.chance(profile.fragmentChance)) {
       const at = random.between(1, bytes.length - 1);
       this.#parcels.unshift({ bytes: Buffer.from(bytes.subarray(at)), kept: undefined, dueUs: scheduler.nowUs });
       bytes = bytes.subarray(0, at);
@@ -179,10 +179,10 @@ export class Stream {
     this.#network.trace.bytes(this.#to, bytes);
     this.#events?.received(bytes);
     bytes.fill(OVERWRITTEN);
-    if (bytes === whole) this.#network.parcels.giveBack(whole);
+    if (bytes === single) this.#network.buffers.release(single);
   }
 
-  #takeDue(nowUs: number): Parcel[] {
+  #takeDue(nowUs: number): Packet[] {
     const parcels = this.#parcels;
     let due = 0;
     while (due < parcels.length && (parcels[due]?.dueUs ?? 0) <= nowUs) due++;
@@ -191,9 +191,9 @@ export class Stream {
     return parcels;
   }
 
-  #hearEnd(reason: string): void {
+  #receiveEnd(reason: string): void {
     this.closed = true;
-    this.#tellClosed(reason);
+    this.#notifyClosed(reason);
   }
 
   #dropTail(): void {

@@ -1,6 +1,6 @@
 /**
- * Clients of strict keys, at all nodes. They set and get values, add to strings and lists alone and in transactions, pop from a queue, and take
- * locks that expire. `one-server.ts` judges what they were told.
+ * Clients that use strict keys through all nodes. They set and get values, append to strings and lists inside and
+ * outside transactions, pop from a queue, and take expiring locks. `linearizability.ts` checks their replies.
  */
 
 import type { Keys } from '../../cluster/executor/keys.js';
@@ -11,35 +11,35 @@ import { decodeObject } from '../../cluster/versioning/codec.js';
 import { newestDot } from '../../cluster/versioning/encoded.js';
 import { foldSiblings } from '../../cluster/versioning/folded.js';
 import { runCommand } from './command.js';
-import { grouped, type Outcome } from './lead-record.js';
-import { type ListsUse, type RegisterUse, type Timed, wrongLists, wrongRegisters } from './one-server.js';
+import { groupBy, type Outcome } from './leader-checks.js';
+import { checkLinearizable, checkSerializable, type ListOp, type RegisterOp, type Timed } from './linearizability.js';
 import type { Prng } from './prng.js';
 import { DB } from './row-name.js';
 import type { SmallCluster } from './small-cluster.js';
 
 const CLIENTS = 8;
 const THINK_US_MAX = 30_000;
-/** Who has no answer after so long asks for something else beside it. */
-const PATIENCE_US = 200_000;
+/** After this time without a reply, a client sends its next request concurrently. */
+const TIMEOUT_US = 200_000;
 const LOCK_MS_MAX = 300;
 
 const REGISTERS = ['r0', 'r1', 'r2'];
-/** Those with an l are lists, the others strings. */
+/** Keys starting with `l` are lists; the others are strings. */
 const LISTS = ['t0', 't1', 't2', 't3', 'l0', 'l1'];
 const QUEUE = 'q';
 const LOCKS = ['k0', 'k1'];
 
-/** `told` is of use only where it is done. */
+/** The reply is only meaningful if the outcome is `done`. */
 type Ended<T> = Timed & { readonly told: T | undefined };
 
 export class StrictClients {
-  /** How often each failure was answered, by its reason. */
+  /** Failure counts by reason. */
   readonly failures = new Map<string, number>();
-  readonly #registers: RegisterUse[] = [];
-  readonly #lists: ListsUse[] = [];
+  readonly #registers: RegisterOp[] = [];
+  readonly #lists: ListOp[] = [];
   readonly #pushes: Ended<string>[] = [];
   readonly #pops: Ended<string>[] = [];
-  /** What was seen of each lock: its holder, and the number of that. */
+  /** Observations of the locks: the holder, and the version counter as the reply. */
   readonly #locks: (Ended<number> & { readonly key: string; readonly holder: string })[] = [];
   readonly #ends: Timed[] = [];
   #lastToken = 0;
@@ -55,79 +55,79 @@ export class StrictClients {
     return this.#ends.reduce((longest, { start, end }) => Math.max(longest, end - start), 0);
   }
 
-  /** They work until the run is over. */
-  begin(chance: Prng): void {
-    for (let client = 0; client < CLIENTS; client++) void this.#work(chance.fork());
+  /** Starts the clients, which run until the simulation ends. */
+  begin(rng: Prng): void {
+    for (let client = 0; client < CLIENTS; client++) void this.#work(rng.fork());
   }
 
-  /** What is wrong, in words. All nodes are up, and somebody else runs the scheduler. */
-  async judge(chance: Prng): Promise<string[]> {
+  /** Returns the violations found. All nodes must be up, and the caller must drive the scheduler. */
+  async check(rng: Prng): Promise<string[]> {
     const final = new Map<string, readonly string[]>();
     for (const key of [...LISTS, QUEUE]) {
-      const { told, outcome } = await this.#ask<readonly string[]>(chance, (session, end) =>
+      const { told: reply, outcome } = await this.#request<readonly string[]>(rng, (session, end) =>
         readList(session, key, end),
       );
       if (outcome !== 'done') return [`unread: ${key} at the end: ${[...this.failures.keys()].at(-1)}`];
-      final.set(key, told ?? []);
+      final.set(key, reply ?? []);
     }
-    for (const key of REGISTERS) await this.#register(chance, key, false);
+    for (const key of REGISTERS) await this.#register(rng, key, false);
     return [
-      ...wrongRegisters(this.#registers),
-      ...wrongLists(this.#lists, final),
-      ...this.#wrongQueue(final.get(QUEUE) ?? []),
-      ...this.#wrongLocks(),
+      ...checkLinearizable(this.#registers),
+      ...checkSerializable(this.#lists, final),
+      ...this.#checkQueue(final.get(QUEUE) ?? []),
+      ...this.#checkLocks(),
     ];
   }
 
-  async #work(chance: Prng): Promise<void> {
+  async #work(rng: Prng): Promise<void> {
     const acts = [
-      () => this.#register(chance, chance.pick(REGISTERS), chance.chance(0.4)),
-      () => this.#register(chance, chance.pick(REGISTERS), chance.chance(0.4)),
-      () => this.#alone(chance, chance.pick(LISTS)),
-      () => this.#alone(chance, chance.pick(LISTS)),
-      () => this.#together(chance),
-      () => this.#together(chance),
-      () => this.#queue(chance),
-      () => this.#lock(chance, chance.pick(LOCKS)),
+      () => this.#register(rng, rng.pick(REGISTERS), rng.chance(0.4)),
+      () => this.#register(rng, rng.pick(REGISTERS), rng.chance(0.4)),
+      () => this.#singleCommand(rng, rng.pick(LISTS)),
+      () => this.#singleCommand(rng, rng.pick(LISTS)),
+      () => this.#transaction(rng),
+      () => this.#transaction(rng),
+      () => this.#queue(rng),
+      () => this.#lock(rng, rng.pick(LOCKS)),
     ];
     while (!this.small.isOver) {
-      await Promise.race([chance.pick(acts)(), this.#pass(PATIENCE_US)]);
-      await this.#pass(chance.below(THINK_US_MAX));
+      await Promise.race([rng.pick(acts)(), this.#sleep(TIMEOUT_US)]);
+      await this.#sleep(rng.below(THINK_US_MAX));
     }
   }
 
-  async #register(chance: Prng, key: string, writes: boolean): Promise<void> {
+  async #register(rng: Prng, key: string, writes: boolean): Promise<void> {
     const token = this.#token();
-    const ended = await this.#run(chance, writes ? ['set', key, token] : ['get', key]);
+    const ended = await this.#run(rng, writes ? ['set', key, token] : ['get', key]);
     this.#registers.push({ ...ended, key, writes, value: writes ? token : (ended.told ?? '') });
   }
 
-  async #alone(chance: Prng, key: string): Promise<void> {
-    if (chance.chance(0.6)) {
-      const ended = await this.#ask<readonly string[]>(chance, (session, end) => readList(session, key, end));
+  async #singleCommand(rng: Prng, key: string): Promise<void> {
+    if (rng.chance(0.6)) {
+      const ended = await this.#request<readonly string[]>(rng, (session, end) => readList(session, key, end));
       this.#lists.push({ ...ended, seen: new Map([[key, ended.told ?? []]]), added: new Map() });
     } else {
       const token = this.#token();
       this.#lists.push({
-        ...(await this.#run(chance, adding(key, token))),
+        ...(await this.#run(rng, adding(key, token))),
         seen: new Map(),
         added: new Map([[key, token]]),
       });
     }
   }
 
-  async #together(chance: Prng): Promise<void> {
-    const keys = [...new Set([chance.pick(LISTS), chance.pick(LISTS), chance.pick(LISTS)])];
-    const added = new Map(keys.filter(() => chance.chance(0.5)).map((key) => [key, this.#token()]));
+  async #transaction(rng: Prng): Promise<void> {
+    const keys = [...new Set([rng.pick(LISTS), rng.pick(LISTS), rng.pick(LISTS)])];
+    const added = new Map(keys.filter(() => rng.chance(0.5)).map((key) => [key, this.#token()]));
     const seen = new Map<string, readonly string[]>();
-    // As in a script, the last key may not be named.
-    const named = keys.length > 1 && chance.chance(0.2) ? keys.slice(0, -1) : keys;
-    const ended = await this.#ask(chance, (session, end) => {
+    // Sometimes leave the last key undeclared, as a script may.
+    const named = keys.length > 1 && rng.chance(0.2) ? keys.slice(0, -1) : keys;
+    const ended = await this.#request(rng, (session, end) => {
       const wanted = named.map((key) => ({ address: session.addressOf(DB, Buffer.from(key)), reads: true }));
       const run = async (within: Keys): Promise<void> => {
         for (const key of keys)
-          seen.set(key, await new Promise((told) => readList(within, key, (_failure, all) => told(all))));
-        for (const [key, token] of added) await new Promise((told) => runCommand(within, adding(key, token), told));
+          seen.set(key, await new Promise((reply) => readList(within, key, (_failure, all) => reply(all))));
+        for (const [key, token] of added) await new Promise((reply) => runCommand(within, adding(key, token), reply));
       };
       session.transact(
         wanted,
@@ -139,17 +139,17 @@ export class StrictClients {
     this.#lists.push({ ...ended, seen, added });
   }
 
-  async #queue(chance: Prng): Promise<void> {
+  async #queue(rng: Prng): Promise<void> {
     const token = this.#token();
-    if (chance.chance(0.55)) this.#pushes.push({ ...(await this.#run(chance, ['rpush', QUEUE, token])), told: token });
-    else this.#pops.push(await this.#run(chance, ['lpop', QUEUE]));
+    if (rng.chance(0.55)) this.#pushes.push({ ...(await this.#run(rng, ['rpush', QUEUE, token])), told: token });
+    else this.#pops.push(await this.#run(rng, ['lpop', QUEUE]));
   }
 
-  /** Tries to take it, by the clock of its node, or only looks. */
-  async #lock(chance: Prng, key: string): Promise<void> {
-    const [value, forMs, takes] = [Buffer.from(this.#token()), chance.below(LOCK_MS_MAX), chance.chance(0.3)];
+  /** Reads a lock, sometimes after trying to acquire it with an expiry based on the node's clock. */
+  async #lock(rng: Prng, key: string): Promise<void> {
+    const [value, forMs, takes] = [Buffer.from(this.#token()), rng.below(LOCK_MS_MAX), rng.chance(0.3)];
     let holder = '';
-    const ended = await this.#ask<number>(chance, (session, end, nowMs) => {
+    const ended = await this.#request<number>(rng, (session, end, nowMs) => {
       const address = session.addressOf(DB, Buffer.from(key));
       const expiryMs = Math.round(nowMs + forMs);
       const how = { condition: 'absent', keepExpiry: false, context: undefined, returnsPrevious: false } as const;
@@ -164,28 +164,30 @@ export class StrictClients {
     if (ended.outcome === 'done') this.#locks.push({ ...ended, key, holder });
   }
 
-  #wrongQueue(left: readonly string[]): string[] {
-    const popped = this.#pops.flatMap(({ outcome, told = '' }) => (outcome === 'done' && /^\d/.test(told) ? told : []));
+  #checkQueue(left: readonly string[]): string[] {
+    const popped = this.#pops.flatMap(({ outcome, told: reply = '' }) =>
+      outcome === 'done' && /^\d/.test(reply) ? reply : [],
+    );
     const found = new Set([...popped, ...left]);
-    const missing = this.#pushes.filter(({ outcome, told = '' }) => outcome === 'done' && !found.has(told));
-    const refused = this.#pushes.filter(({ outcome, told = '' }) => outcome === 'nothing' && found.has(told));
+    const missing = this.#pushes.filter(({ outcome, told: reply = '' }) => outcome === 'done' && !found.has(reply));
+    const refused = this.#pushes.filter(({ outcome, told: reply = '' }) => outcome === 'nothing' && found.has(reply));
     return [
       ...(found.size < popped.length + left.length ? ['twice: an element of the queue'] : []),
       ...(missing.length > this.#pops.filter(({ outcome }) => outcome === 'unknown').length
         ? [`lost: ${missing[0]?.told} of the queue`]
         : []),
-      ...refused.map(({ told }) => `refused, but there: ${told} of the queue`),
+      ...refused.map(({ told: reply }) => `refused, but there: ${reply} of the queue`),
     ];
   }
 
-  /** A lock that was seen free, or with a higher number, never comes back. */
-  #wrongLocks(): string[] {
-    return [...grouped(this.#locks, ({ key }) => key)].flatMap(([key, looks]) =>
-      looks.flatMap(({ holder, start, told = 0 }) => {
-        const first = Math.min(...looks.flatMap((each) => (each.holder === holder ? each.end : [])));
-        const isLater = (each: Ended<number>): boolean => each.start > first || (each.told ?? 0) > told;
+  /** Checks that a holder never reappears after its lock was seen free or with a higher version counter. */
+  #checkLocks(): string[] {
+    return [...groupBy(this.#locks, ({ key }) => key)].flatMap(([key, observations]) =>
+      observations.flatMap(({ holder, start, told: reply = 0 }) => {
+        const first = Math.min(...observations.flatMap((each) => (each.holder === holder ? each.end : [])));
+        const isLater = (each: Ended<number>): boolean => each.start > first || (each.told ?? 0) > reply;
         const between =
-          holder !== '' && looks.find((each) => each.holder !== holder && each.end < start && isLater(each));
+          holder !== '' && observations.find((each) => each.holder !== holder && each.end < start && isLater(each));
         return between ? `came back: ${key} of ${holder} at ${start}, after '${between.holder}' at ${between.end}` : [];
       }),
     );
@@ -195,37 +197,37 @@ export class StrictClients {
     return `${++this.#lastToken}`;
   }
 
-  #pass(us: number): Promise<void> {
+  #sleep(us: number): Promise<void> {
     return new Promise((resolve) => void this.small.scheduler.after(us, undefined, resolve));
   }
 
-  #run(chance: Prng, words: readonly string[]): Promise<Ended<string>> {
-    return this.#ask(chance, (session, end) => runCommand(session, words, end), words.join(' '));
+  #run(rng: Prng, words: readonly string[]): Promise<Ended<string>> {
+    return this.#request(rng, (session, end) => runCommand(session, words, end), words.join(' '));
   }
 
-  /** Asks any node that runs. */
-  async #ask<T>(
-    chance: Prng,
-    send: (session: Session, end: (failure: Failure | undefined, told: T) => void, nowMs: number) => void,
+  /** Sends a request to a random running node. */
+  async #request<T>(
+    rng: Prng,
+    send: (session: Session, end: (failure: Failure | undefined, reply: T) => void, nowMs: number) => void,
     what = 'a request',
   ): Promise<Ended<T>> {
     const { machines, scheduler, trace } = this.small;
     const start = scheduler.nowUs;
     const open = machines.filter(
-      ({ node, standing }) => node !== undefined && (this.small.isOver ? standing === 'in' : standing !== 'out'),
+      ({ node, status }) => node !== undefined && (this.small.isOver ? status === 'in' : status !== 'out'),
     );
     if (open.length === 0) return { by: 'nobody', start, end: start, outcome: 'nothing', told: undefined };
-    const machine = chance.pick(open);
-    const answer = await new Promise<{ failure: Failure | undefined; told: T } | undefined>((resolve) =>
-      this.small.ask(
+    const machine = rng.pick(open);
+    const answer = await new Promise<{ failure: Failure | undefined; reply: T } | undefined>((resolve) =>
+      this.small.request(
         machine,
-        (session, end) => send(session, (failure, told) => end({ failure, told }), machine.nowMs),
+        (session, end) => send(session, (failure, reply) => end({ failure, reply }), machine.nowMs),
         resolve,
       ),
     );
-    const { failure, told } = answer ?? {};
+    const { failure, reply } = answer ?? {};
     const reason = failure && `${failure.code} ${'reason' in failure ? failure.reason : ''}`;
-    // A server that stops sends its clients away first.
+    // Ignore failures from a stopping node: a real server disconnects its clients first.
     if (reason !== undefined && machine.node !== undefined)
       this.failures.set(reason, (this.failures.get(reason) ?? 0) + 1);
     const known: Outcome = failure === undefined ? 'done' : mayHaveWritten(failure) ? 'unknown' : 'nothing';
@@ -234,7 +236,7 @@ export class StrictClients {
       start,
       end: scheduler.nowUs,
       outcome: answer === undefined ? 'unknown' : known,
-      told,
+      told: reply,
     };
     trace.line(machine.host, `${what} of ${start}: ${reason ?? ended.outcome}`);
     this.#ends.push(ended);
@@ -251,10 +253,10 @@ function readList(
   key: string,
   done: (failure: Failure | undefined, tokens: readonly string[]) => void,
 ): void {
-  runCommand(keys, key.startsWith('t') ? ['get', key] : ['lrange', key, '0', '-1'], (failure, told) =>
+  runCommand(keys, key.startsWith('t') ? ['get', key] : ['lrange', key, '0', '-1'], (failure, reply) =>
     done(
       failure,
-      told.split(' ').filter((word) => /^\d/.test(word)),
+      reply.split(' ').filter((word) => /^\d/.test(word)),
     ),
   );
 }

@@ -1,93 +1,97 @@
-/** Clients of strict keys (`strict-clients.ts`) under faults that overlap. Nothing is excused, whatever is lost or cut off. */
+/**
+ * Runs strict-key clients (`strict-clients.ts`) under overlapping faults. No anomaly is tolerated, whatever the fault.
+ */
 import type { KeyspaceRow } from '../../cluster/placement/keyspaces/keyspaces.js';
-import { leftToSettle } from './all-settled.js';
-import { Changes } from './changes.js';
-import type { LeadsResult } from './leads.js';
+import type { LeadersResult } from './leaders.js';
 import type { Machine } from './machine.js';
+import { MembershipChanges } from './membership-changes.js';
+import { pendingConvergence } from './pending-convergence.js';
 import { Prng } from './prng.js';
 import { ROW, SmallCluster } from './small-cluster.js';
 import { StrictClients } from './strict-clients.js';
 
-/** Its durability has no effect on strict keys. */
+/** The keyspace's `durability` has no effect on strict keys. */
 export const STRICT_KEYS: KeyspaceRow = { ...ROW, strict: true };
 
 const CALM_US_MAX = 1_200_000;
-const AWAY_US_MAX = 3_000_000;
+const FAULT_US_MAX = 3_000_000;
 const SKEW_MS_MAX = 5_000;
-const LOOK_US = 50_000;
+const POLL_US = 50_000;
 const SETTLE_US_MAX = 90_000_000;
-/** So many faults may be under way. */
-const AT_ONCE = 2;
+const FAULT_CONCURRENCY = 2;
 
-interface Stage {
+interface FaultContext {
   readonly small: SmallCluster;
-  readonly changes: Changes;
-  readonly chance: Prng;
-  /** The one that is hit, and for how long. */
+  readonly changes: MembershipChanges;
+  readonly rng: Prng;
+  /** The machine that the fault hits. `forUs` is the fault's duration. */
   readonly machine: Machine;
   readonly forUs: number;
 }
 
-/** Each resolves when it is over. */
+/** Each function injects a fault and resolves when the fault ends. */
 const FAULTS = {
-  async stall({ small, machine, forUs }: Stage): Promise<void> {
+  async stall({ small, machine, forUs }: FaultContext): Promise<void> {
     machine.freeze(forUs);
-    await pass(small, forUs);
+    await sleep(small, forUs);
   },
-  /** One does not hear another. */
-  async cut({ small, chance, machine, forUs }: Stage): Promise<void> {
-    const other = chance.pick(small.machines);
+  /** Stalls the link between two nodes, in one or both directions. */
+  async cut({ small, rng, machine, forUs }: FaultContext): Promise<void> {
+    const other = rng.pick(small.machines);
     small.cluster.network.stall(machine.host, other.host, forUs);
-    if (chance.chance(0.5)) small.cluster.network.stall(other.host, machine.host, forUs);
-    await pass(small, forUs);
+    if (rng.chance(0.5)) small.cluster.network.stall(other.host, machine.host, forUs);
+    await sleep(small, forUs);
   },
-  /** Two sides. */
-  async split({ small, chance, machine, forUs }: Stage): Promise<void> {
-    const side = new Set([machine, chance.pick(small.machines)]);
-    const how = chance.pick(['stall', 'drop'] as const);
+  /** Partitions the network into two sides. */
+  async split({ small, rng, machine, forUs }: FaultContext): Promise<void> {
+    const side = new Set([machine, rng.pick(small.machines)]);
+    const how = rng.pick(['stall', 'drop'] as const);
     for (const one of side) {
       for (const other of small.machines.filter((each) => !side.has(each))) {
         small.cluster.network[how](one.host, other.host, forUs);
         small.cluster.network[how](other.host, one.host, forUs);
       }
     }
-    await pass(small, forUs);
+    await sleep(small, forUs);
   },
-  async reset({ small, chance, machine }: Stage): Promise<void> {
-    small.cluster.network.reset(machine.host, chance.pick(small.machines).host);
+  async reset({ small, rng, machine }: FaultContext): Promise<void> {
+    small.cluster.network.reset(machine.host, rng.pick(small.machines).host);
   },
-  async kill({ small, chance, machine, forUs }: Stage): Promise<void> {
-    machine.crash(chance.pick(['process', 'power'] as const));
-    await pass(small, forUs);
+  async kill({ small, rng, machine, forUs }: FaultContext): Promise<void> {
+    machine.crash(rng.pick(['process', 'power'] as const));
+    await sleep(small, forUs);
     machine.start();
   },
-  /** All lose power at once, and start one after the other. */
-  async blackout({ small, chance, forUs }: Stage): Promise<void> {
+  /** All machines lose power at once and restart at random times. */
+  async blackout({ small, rng, forUs }: FaultContext): Promise<void> {
     for (const machine of small.machines) machine.crash('power');
-    await Promise.all(small.machines.map((machine) => pass(small, chance.below(forUs)).then(() => machine.start())));
+    await Promise.all(small.machines.map((machine) => sleep(small, rng.below(forUs)).then(() => machine.start())));
   },
-  async clock({ chance, machine }: Stage): Promise<void> {
-    machine.skewMs = chance.between(-SKEW_MS_MAX, SKEW_MS_MAX);
+  async clock({ rng, machine }: FaultContext): Promise<void> {
+    machine.skewMs = rng.between(-SKEW_MS_MAX, SKEW_MS_MAX);
   },
-  async join({ small, changes, forUs }: Stage): Promise<void> {
+  async join({ small, changes, forUs }: FaultContext): Promise<void> {
     changes.join();
-    await pass(small, forUs);
+    await sleep(small, forUs);
   },
-  async leave({ small, changes, machine, forUs }: Stage): Promise<void> {
+  async leave({ small, changes, machine, forUs }: FaultContext): Promise<void> {
     changes.leave(machine);
-    await pass(small, forUs);
+    await sleep(small, forUs);
   },
-  /** It comes back with an empty disk, or with an older copy. Two of these at once may be a majority that has forgotten. */
-  async forget({ small, chance, machine, forUs }: Stage): Promise<void> {
+  /**
+   * Restarts a node with an empty or outdated disk. Two such faults must not overlap, or a majority could lose data.
+   */
+  async forget({ small, rng, machine, forUs }: FaultContext): Promise<void> {
     if (machine.node === undefined) return;
-    const copy = chance.chance(0.5) ? machine.copyOfDisk() : undefined;
-    await pass(small, forUs);
-    if (small.isOver || !small.cluster.isWhole() || leftOfStrict(small).length > 0) return;
+    const copy = rng.chance(0.5) ? machine.snapshotDisk() : undefined;
+    await sleep(small, forUs);
+    if (small.isOver || !small.cluster.isFullyConnected() || strictProblems(small).length > 0) return;
     machine.crash('power');
     machine.replaceDisk(copy);
-    await pass(small, chance.below(forUs));
+    await sleep(small, rng.below(forUs));
     machine.start();
-    while (!small.isOver && (!small.cluster.isWhole() || leftOfStrict(small).length > 0)) await pass(small, LOOK_US);
+    while (!small.isOver && (!small.cluster.isFullyConnected() || strictProblems(small).length > 0))
+      await sleep(small, POLL_US);
   },
 } as const;
 
@@ -96,9 +100,9 @@ const ALL_FAULTS = Object.keys(FAULTS) as readonly StrictFault[];
 
 export interface StrictOptions {
   readonly seed: number;
-  /** For how long clients work, in simulated ms. */
+  /** How long the clients run, in simulated ms. */
   readonly durationMs: number;
-  /** All if absent. */
+  /** Defaults to all faults. */
   readonly faults?: readonly StrictFault[];
   readonly print?: ((line: string) => void) | undefined;
 }
@@ -108,7 +112,7 @@ export async function simulateStrict({
   durationMs,
   faults = ALL_FAULTS,
   print,
-}: StrictOptions): Promise<LeadsResult> {
+}: StrictOptions): Promise<LeadersResult> {
   const random = new Prng(seed);
   const small = new SmallCluster({
     nodes: random.pick([3, 5]),
@@ -122,45 +126,48 @@ export async function simulateStrict({
   const { cluster, scheduler, trace } = small;
   await small.open();
   const clients = new StrictClients(small);
-  const violations = await settled(small);
+  const violations = await awaitConvergence(small);
   clients.begin(random.fork());
-  const changes = new Changes(random.fork(), { cluster, scheduler, trace, losses: { mayLose: () => false } });
-  for (let at = 0; at < AT_ONCE; at++) {
+  const changes = new MembershipChanges(random.fork(), { cluster, scheduler, trace, losses: { mayLose: () => false } });
+  for (let at = 0; at < FAULT_CONCURRENCY; at++) {
     const kinds = faults.filter((kind) => at === 0 || kind !== 'forget');
-    if (kinds.length > 0) void strike({ small, changes, chance: random.fork() }, kinds);
+    if (kinds.length > 0) void injectFaults({ small, changes, rng: random.fork() }, kinds);
   }
-  await small.live(durationMs);
-  violations.push(...(await judged(small, clients)));
+  await small.runFor(durationMs);
+  violations.push(...(await finishAndCheck(small, clients)));
   return { violations, events: scheduler.executed, done: clients.done, recent: trace.recent(), traceHash: trace.hash };
 }
 
-/** Ends all work and all troubles, and says what is wrong. */
-export async function judged(small: SmallCluster, clients: StrictClients): Promise<string[]> {
+/** Stops the clients and faults, and returns the violations. */
+export async function finishAndCheck(small: SmallCluster, clients: StrictClients): Promise<string[]> {
   const { scheduler, violations } = small;
-  await small.live(0);
-  await small.calm(0);
-  const left = await settled(small);
+  await small.runFor(0);
+  await small.recover(0);
+  const left = await awaitConvergence(small);
   let wrong: string[] | undefined;
-  void clients.judge(new Prng(1)).then((found) => {
+  void clients.check(new Prng(1)).then((found) => {
     wrong = found;
   });
   const untilUs = scheduler.nowUs + SETTLE_US_MAX;
-  while (wrong === undefined && scheduler.nowUs < untilUs) await scheduler.run(scheduler.nowUs + LOOK_US);
+  while (wrong === undefined && scheduler.nowUs < untilUs) await scheduler.run(scheduler.nowUs + POLL_US);
   return [...violations, ...(wrong ?? ['unread: a node does not answer']), ...left];
 }
 
-/** Waits until all keys are strict, have the voters that the ring wants, and no vote is open. The answer is what is not so then. */
-export async function settled(small: SmallCluster): Promise<string[]> {
+/**
+ * Waits until all keys are strict, the voters match the ring and no prepared write is unresolved. On timeout, returns
+ * the unmet conditions.
+ */
+export async function awaitConvergence(small: SmallCluster): Promise<string[]> {
   const { cluster, scheduler } = small;
   const untilUs = scheduler.nowUs + SETTLE_US_MAX;
   for (;;) {
-    const left = [...leftOfStrict(small), ...leftOfVotes(small), ...leftToSettle(cluster)];
+    const left = [...strictProblems(small), ...voteProblems(small), ...pendingConvergence(cluster)];
     if (left.length === 0 || scheduler.nowUs >= untilUs) return left;
-    await scheduler.run(scheduler.nowUs + LOOK_US);
+    await scheduler.run(scheduler.nowUs + POLL_US);
   }
 }
 
-function leftOfStrict({ machines }: SmallCluster): string[] {
+function strictProblems({ machines }: SmallCluster): string[] {
   return machines.flatMap(({ host, node }) => {
     if (node === undefined) return [];
     const { keyspaces, withoutMajority, shortOfVoters } = node.strict.stats();
@@ -171,21 +178,24 @@ function leftOfStrict({ machines }: SmallCluster): string[] {
   });
 }
 
-function leftOfVotes({ machines }: SmallCluster): string[] {
+function voteProblems({ machines }: SmallCluster): string[] {
   return machines.flatMap(({ host, node }) =>
     node?.strict.stats().openVotes ? `unsettled: ${host} has open votes` : [],
   );
 }
 
-async function strike(stage: Omit<Stage, 'machine' | 'forUs'>, kinds: readonly StrictFault[]): Promise<void> {
-  const { small, chance } = stage;
-  for (await pass(small, chance.below(CALM_US_MAX)); !small.isOver; await pass(small, chance.below(CALM_US_MAX))) {
-    const [kind, machine, forUs] = [chance.pick(kinds), chance.pick(small.machines), 1 + chance.below(AWAY_US_MAX)];
+async function injectFaults(
+  context: Omit<FaultContext, 'machine' | 'forUs'>,
+  kinds: readonly StrictFault[],
+): Promise<void> {
+  const { small, rng } = context;
+  for (await sleep(small, rng.below(CALM_US_MAX)); !small.isOver; await sleep(small, rng.below(CALM_US_MAX))) {
+    const [kind, machine, forUs] = [rng.pick(kinds), rng.pick(small.machines), 1 + rng.below(FAULT_US_MAX)];
     small.trace.line('all', `${kind} begins at ${machine.host}, for ${forUs} µs`);
-    await FAULTS[kind]({ ...stage, machine, forUs });
+    await FAULTS[kind]({ ...context, machine, forUs });
   }
 }
 
-function pass({ scheduler }: SmallCluster, us: number): Promise<void> {
+function sleep({ scheduler }: SmallCluster, us: number): Promise<void> {
   return new Promise((resolve) => void scheduler.after(us, undefined, resolve));
 }

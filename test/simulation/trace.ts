@@ -1,4 +1,4 @@
-/** What happened in a run: the last lines for people, and a hash of all of it to tell whether two runs were the same. */
+/** The trace of a run: its last lines for debugging, and a hash of all events to check that two runs are identical. */
 import type { Log, LogFields } from '../../cluster/ports/log.js';
 
 const LINES_KEPT = 400;
@@ -16,22 +16,21 @@ export class Trace {
     this.#print = print;
   }
 
-  /** Notes a line. */
-  line(who: string, what: string): void {
-    const line = `${(this.#nowUs() / 1e6).toFixed(6)} ${who.padEnd(8)} ${what}`;
+  line(source: string, text: string): void {
+    const line = `${(this.#nowUs() / 1e6).toFixed(6)} ${source.padEnd(8)} ${text}`;
     this.#hash = mixText(this.#hash, line);
     this.#lines[this.#next++ % LINES_KEPT] = line;
     this.#print?.(line);
   }
 
-  /** Folds bytes into the hash without a line: what travels between nodes. */
-  bytes(who: string, bytes: Buffer): void {
-    let hash = mixText(mix(this.#hash, this.#nowUs()), who);
+  /** Adds network traffic to the hash without logging a line. */
+  bytes(source: string, bytes: Buffer): void {
+    let hash = mixText(mix(this.#hash, this.#nowUs()), source);
     for (let i = 0; i < bytes.length; i++) hash = mix(hash, bytes[i] ?? 0);
     this.#hash = hash;
   }
 
-  /** Equal for two runs that did the same at the same instants. */
+  /** Two runs have the same hash if they had the same events at the same times. */
   get hash(): string {
     return (this.#hash >>> 0).toString(16).padStart(8, '0');
   }
@@ -43,9 +42,9 @@ export class Trace {
   }
 
   /** A node's log, as lines of this trace. */
-  log(who: string): Log {
+  log(source: string): Log {
     const write = (level: string) => (fields: LogFields, message: string) =>
-      this.line(who, `${level} ${message} ${JSON.stringify(fields)}`);
+      this.line(source, `${level} ${message} ${JSON.stringify(fields)}`);
     return { debug: write('debug'), info: write('info'), warn: write('WARN'), error: write('ERROR') };
   }
 }

@@ -5,9 +5,9 @@ import { decodeObject } from '../../cluster/versioning/codec.js';
 import { LARGE } from '../../cluster/versioning/kinds.js';
 import { decodeHeader } from '../../cluster/versioning/large-collection.js';
 import { VERSION_MAX } from '../../cluster/wire/versions.js';
-import { BUSY_MS } from './busy.js';
 import type { Machine } from './machine.js';
-import { type Asked, add, Story } from './story.js';
+import { add, type PendingRequest, Scenario } from './scenario.js';
+import { TEST_TIMEOUT_MS } from './test-timeout.js';
 
 const NODES = 3;
 const ONE_ROW_ELEMENTS_MAX = 4;
@@ -29,41 +29,41 @@ function usePreviousFormat({ disk }: Machine): void {
   }
 }
 
-async function restart(story: Story, machine: Machine, protocolVersionMax: number): Promise<void> {
+async function restart(scenario: Scenario, machine: Machine, protocolVersionMax: number): Promise<void> {
   machine.crash('process');
   machine.options = { ...machine.options, protocolVersionMax };
   machine.start();
-  await story.pass(DETECTION_MS);
+  await scenario.advance(DETECTION_MS);
 }
 
 /** A cluster with one key, whose nodes have the previous protocol version and disk format. */
-async function previousCluster(): Promise<{ story: Story; key: string }> {
+async function previousCluster(): Promise<{ story: Scenario; key: string }> {
   const options = { protocolVersionMax: PREVIOUS_VERSION, smallElementsMax: ONE_ROW_ELEMENTS_MAX };
-  const story = await Story.begin(undefined, NODES, options);
-  for (const machine of story.machines) {
+  const scenario = await Scenario.begin(undefined, NODES, options);
+  for (const machine of scenario.machines) {
     machine.crash('process');
     usePreviousFormat(machine);
     machine.start();
   }
-  await story.pass(DETECTION_MS);
-  const [key, leader] = story.key();
-  const set = story.set(leader, key, 'x');
-  await story.until('SET', () => set.answer !== undefined);
-  return { story, key };
+  await scenario.advance(DETECTION_MS);
+  const [key, leader] = scenario.key();
+  const set = scenario.set(leader, key, 'x');
+  await scenario.until('SET', () => set.answer !== undefined);
+  return { story: scenario, key };
 }
 
 /** Adds fields to a new hash, one at a time, until it has outgrown one row. Returns its key. */
-async function growHash(story: Story, leader: Machine): Promise<string> {
-  const key = story.keyLedBy(leader);
-  for (let field = 0; field <= ONE_ROW_ELEMENTS_MAX; field++) await story.run(leader, 'HSET', key, `f${field}`, 'v');
-  await story.pass(DETECTION_MS);
+async function growHash(scenario: Scenario, leader: Machine): Promise<string> {
+  const key = scenario.keyLedBy(leader);
+  for (let field = 0; field <= ONE_ROW_ELEMENTS_MAX; field++) await scenario.run(leader, 'HSET', key, `f${field}`, 'v');
+  await scenario.advance(DETECTION_MS);
   return key;
 }
 
 /** For each replica, whether the header of the collection has the second clock of format 9. */
-function haveSecondClock(story: Story, key: string): boolean[] {
-  return story.machines.map((machine) => {
-    const record = story.small.cluster.recordInMemory(machine, key);
+function haveSecondClock(scenario: Scenario, key: string): boolean[] {
+  return scenario.machines.map((machine) => {
+    const record = scenario.small.cluster.recordInMemory(machine, key);
     const header = record ? decodeObject(record).siblings.find(({ kind }) => kind === LARGE) : undefined;
     if (header === undefined) throw new Error(`${machine.host} has no header of ${key}`);
     return decodeHeader(header.value).grownFrom.size > 0;
@@ -71,108 +71,109 @@ function haveSecondClock(story: Story, key: string): boolean[] {
 }
 
 test.serial('data directories keep their format until all nodes have met, and the data stays', async (t) => {
-  t.timeout(BUSY_MS);
-  const story = await Story.begin(undefined, NODES);
-  const [key, leader] = story.key();
-  const set = story.set(leader, key, 'x');
-  await story.until('SET', () => set.answer !== undefined);
-  await story.pass(DETECTION_MS);
-  for (const machine of story.machines) machine.crash('process');
-  for (const machine of story.machines) usePreviousFormat(machine);
-  const [first, second, last] = story.machines;
+  t.timeout(TEST_TIMEOUT_MS);
+  const scenario = await Scenario.begin(undefined, NODES);
+  const [key, leader] = scenario.key();
+  const set = scenario.set(leader, key, 'x');
+  await scenario.until('SET', () => set.answer !== undefined);
+  await scenario.advance(DETECTION_MS);
+  for (const machine of scenario.machines) machine.crash('process');
+  for (const machine of scenario.machines) usePreviousFormat(machine);
+  const [first, second, last] = scenario.machines;
   first.start();
   second.start();
-  await story.pass(DETECTION_MS);
-  t.deepEqual(story.machines.map(formatOf), [PREVIOUS_FORMAT, PREVIOUS_FORMAT, PREVIOUS_FORMAT]);
-  t.deepEqual(await story.read(first, key), ['x']);
+  await scenario.advance(DETECTION_MS);
+  t.deepEqual(scenario.machines.map(formatOf), [PREVIOUS_FORMAT, PREVIOUS_FORMAT, PREVIOUS_FORMAT]);
+  t.deepEqual(await scenario.read(first, key), ['x']);
   last.start();
-  await story.pass(DETECTION_MS);
-  t.deepEqual(story.machines.map(formatOf), [DISK_FORMAT, DISK_FORMAT, DISK_FORMAT]);
-  for (const machine of story.machines) t.deepEqual(await story.read(machine, key), ['x']);
+  await scenario.advance(DETECTION_MS);
+  t.deepEqual(scenario.machines.map(formatOf), [DISK_FORMAT, DISK_FORMAT, DISK_FORMAT]);
+  for (const machine of scenario.machines) t.deepEqual(await scenario.read(machine, key), ['x']);
 });
 
 test.serial('while one node speaks the previous version, the format stays and any node can go back', async (t) => {
-  t.timeout(BUSY_MS);
-  const { story, key } = await previousCluster();
-  const [first, second] = story.machines;
-  await restart(story, first, VERSION_MAX);
-  await restart(story, second, VERSION_MAX);
-  t.deepEqual(story.machines.map(formatOf), [PREVIOUS_FORMAT, PREVIOUS_FORMAT, PREVIOUS_FORMAT]);
-  await restart(story, first, PREVIOUS_VERSION);
+  t.timeout(TEST_TIMEOUT_MS);
+  const { story: scenario, key } = await previousCluster();
+  const [first, second] = scenario.machines;
+  await restart(scenario, first, VERSION_MAX);
+  await restart(scenario, second, VERSION_MAX);
+  t.deepEqual(scenario.machines.map(formatOf), [PREVIOUS_FORMAT, PREVIOUS_FORMAT, PREVIOUS_FORMAT]);
+  await restart(scenario, first, PREVIOUS_VERSION);
   second.crash('process');
   second.replaceDisk(undefined);
   second.options = { ...second.options, protocolVersionMax: PREVIOUS_VERSION };
   second.start();
-  await story.pass(DETECTION_MS);
-  for (const machine of story.machines) {
-    t.deepEqual(await story.read(machine, key), ['x']);
-    for (const { id } of story.machines) t.true(machine.node?.isReachable(id));
+  await scenario.advance(DETECTION_MS);
+  for (const machine of scenario.machines) {
+    t.deepEqual(await scenario.read(machine, key), ['x']);
+    for (const { id } of scenario.machines) t.true(machine.node?.isReachable(id));
   }
 });
 
 test.serial('once all nodes are upgraded, the format is the latest and the previous version is refused', async (t) => {
-  t.timeout(BUSY_MS);
-  const { story, key } = await previousCluster();
-  const [first, second, last] = story.machines;
-  for (const machine of story.machines) await restart(story, machine, VERSION_MAX);
-  t.deepEqual(story.machines.map(formatOf), [DISK_FORMAT, DISK_FORMAT, DISK_FORMAT]);
+  t.timeout(TEST_TIMEOUT_MS);
+  const { story: scenario, key } = await previousCluster();
+  const [first, second, last] = scenario.machines;
+  for (const machine of scenario.machines) await restart(scenario, machine, VERSION_MAX);
+  t.deepEqual(scenario.machines.map(formatOf), [DISK_FORMAT, DISK_FORMAT, DISK_FORMAT]);
   last.crash('process');
   const { disk } = last;
   last.replaceDisk(undefined);
   last.options = { ...last.options, protocolVersionMax: PREVIOUS_VERSION };
   last.start();
-  await story.pass(DETECTION_MS);
+  await scenario.advance(DETECTION_MS);
   t.false(first.node?.isReachable(last.id));
   // The end of the upgrade survives a restart.
-  await restart(story, second, VERSION_MAX);
+  await restart(scenario, second, VERSION_MAX);
   t.false(second.node?.isReachable(last.id));
-  t.deepEqual(await story.read(first, key), ['x']);
+  t.deepEqual(await scenario.read(first, key), ['x']);
   // On an upgraded data directory the option has no effect.
   last.crash('process');
   last.replaceDisk(disk);
   last.start();
-  await story.pass(DETECTION_MS);
+  await scenario.advance(DETECTION_MS);
   t.true(first.node?.isReachable(last.id));
 });
 
 test.serial('a collection that grows gets the second clock in its header only after the upgrade', async (t) => {
-  t.timeout(BUSY_MS);
-  const { story } = await previousCluster();
-  const [first, second, last] = story.machines;
-  await restart(story, first, VERSION_MAX);
-  await restart(story, second, VERSION_MAX);
-  const before = await growHash(story, first);
-  t.deepEqual(haveSecondClock(story, before), [false, false, false]);
-  await restart(story, last, VERSION_MAX);
-  const after = await growHash(story, first);
-  t.deepEqual(haveSecondClock(story, after), [true, true, true]);
+  t.timeout(TEST_TIMEOUT_MS);
+  const { story: scenario } = await previousCluster();
+  const [first, second, last] = scenario.machines;
+  await restart(scenario, first, VERSION_MAX);
+  await restart(scenario, second, VERSION_MAX);
+  const before = await growHash(scenario, first);
+  t.deepEqual(haveSecondClock(scenario, before), [false, false, false]);
+  await restart(scenario, last, VERSION_MAX);
+  const after = await growHash(scenario, first);
+  t.deepEqual(haveSecondClock(scenario, after), [true, true, true]);
   for (const key of [before, after]) {
-    for (const machine of story.machines) t.is(await story.run(machine, 'HLEN', key), `:${ONE_ROW_ELEMENTS_MAX + 1}`);
+    for (const machine of scenario.machines)
+      t.is(await scenario.run(machine, 'HLEN', key), `:${ONE_ROW_ELEMENTS_MAX + 1}`);
   }
 });
 
-test.serial('transfers take effect once and whole while the last old node dies and the upgrade ends', async (t) => {
-  t.timeout(BUSY_MS);
-  const { story } = await previousCluster();
-  const [old, ...upgraded] = story.machines;
-  for (const machine of upgraded) await restart(story, machine, VERSION_MAX);
-  const [from, to] = [story.keyLedBy(old), story.keyLedBy(upgraded[0])];
-  const transfers: Asked<string>[] = [];
+test.serial('transfers apply atomically and once while the last old node dies and the upgrade ends', async (t) => {
+  t.timeout(TEST_TIMEOUT_MS);
+  const { story: scenario } = await previousCluster();
+  const [old, ...upgraded] = scenario.machines;
+  for (const machine of upgraded) await restart(scenario, machine, VERSION_MAX);
+  const [from, to] = [scenario.keyLedBy(old), scenario.keyLedBy(upgraded[0])];
+  const transfers: PendingRequest<string>[] = [];
   for (let step = 0; step < 60; step++) {
-    const transfer = story.transact(upgraded[step % 2], [from, to], async (within) => {
+    const transfer = scenario.transact(upgraded[step % 2], [from, to], async (within) => {
       add(within, from, -1);
       add(within, to, 1);
     });
     transfers.push(transfer);
-    await story.pass(2);
+    await scenario.advance(2);
     if (step !== 5) continue;
     old.crash('process');
     old.options = { ...old.options, protocolVersionMax: VERSION_MAX };
     old.start();
   }
-  t.deepEqual(story.machines.map(formatOf), Array(NODES).fill(DISK_FORMAT));
-  await story.pass(DETECTION_MS);
+  t.deepEqual(scenario.machines.map(formatOf), Array(NODES).fill(DISK_FORMAT));
+  await scenario.advance(DETECTION_MS);
   t.deepEqual(new Set(transfers.map(({ answer }) => answer)), new Set(['done']));
-  t.deepEqual(await story.readEverywhere(from), Array(NODES).fill('-60'));
-  t.deepEqual(await story.readEverywhere(to), Array(NODES).fill('60'));
+  t.deepEqual(await scenario.readEverywhere(from), Array(NODES).fill('-60'));
+  t.deepEqual(await scenario.readEverywhere(to), Array(NODES).fill('60'));
 });

@@ -12,7 +12,7 @@ export class ChangingMembership implements Membership {
   #holders: ((partition: Partition, n: number) => readonly NodeId[]) | undefined;
   readonly #callbacks: (() => void)[] = [];
 
-  /** `owners`: who has the token of each partition. Nodes of which none is in `owners` have left the ring. */
+  /** `owners` lists the token owner of each partition. Nodes that are not in it have left the ring. */
   constructor(nodes: readonly Member[], owners: readonly NodeId[]) {
     const [self] = nodes;
     assert(self !== undefined);
@@ -41,7 +41,7 @@ export class ChangingMembership implements Membership {
     this.#callbacks.push(callback);
   }
 
-  /** `members`: who is on the ring; all nodes if absent. `holders`: as the ring has it if absent. */
+  /** `members` are the nodes on the ring (default: all nodes). `holders` defaults to the ring's primaries. */
   change(change: {
     readonly nodes?: readonly Member[];
     readonly members?: readonly Member[];

@@ -13,7 +13,7 @@ import { VERSION_MAX } from '../../cluster/wire/versions.js';
 
 type FailReason = 'unreachable' | 'timeout' | 'refused';
 
-/** A request that a peer was sent. It is answered once, by the test. */
+/** A request sent to a fake peer. The test responds to it once. */
 class Sent {
   #answered = false;
 
@@ -46,15 +46,15 @@ export class SentPut extends Sent {
     readonly durability: number,
     readonly key: string,
     readonly object: Buffer,
-    /** Whom the peer is to stand in for, if anyone. */
-    readonly standsInFor?: NodeId,
-    /** Whether the answer is also to say if the peer holds more. */
+    /** The intended primary, if the peer receives this write as a fallback. */
+    readonly hintedFor?: NodeId,
+    /** Whether the response should also report if the peer holds other versions. */
     readonly compares = false,
   ) {
     super(handler, peer);
   }
 
-  /** `status` 0: done as asked. */
+  /** Status 0 means success. */
   reply(status = 0): void {
     this.answer();
     this.handler.putReplied(this.peer, status);
@@ -73,7 +73,7 @@ export class SentGroup extends Sent {
     peer: Peer,
     readonly rows: RowGroup,
     readonly durability: number,
-    readonly standsInFor: NodeId | undefined,
+    readonly hintedFor: NodeId | undefined,
   ) {
     super(handler, peer);
   }
@@ -119,7 +119,7 @@ export class SentBody extends Sent {
     handler: ReplyHandler,
     peer: Peer,
     readonly body: Buffer,
-    /** What its stamp says: within what time it may be begun. */
+    /** The time within which the request must start, taken from its stamp. */
     readonly withinMs?: number,
   ) {
     super(handler, peer);
@@ -171,24 +171,24 @@ export class FakePeers implements PeerSet {
   }
 }
 
-/** A peer that does what the test says. */
+/** A peer that records requests and lets the test respond to them. */
 export class FakePeer {
   up = true;
-  /** So many of the next requests fail before the call returns, as those of a full request table do. */
+  /** The number of upcoming requests that fail synchronously, as if the request table were full. */
   refusals = 0;
-  /** Requests of others that are in flight, on top of those of this test. */
-  busyWith = 0;
-  /** How long its gets have taken of late, and all but one in a hundred of them. */
+  /** Simulated requests in flight, in addition to those sent by the test. */
+  otherInFlight = 0;
+  /** The peer's recent get latency, and its p99. */
   getUs = 0;
   p99GetUs = 20_000;
-  /** How long its last answer took, of whatever kind. */
+  /** The round-trip time of the latest request of any kind. */
   tripUs = 0;
-  /** Requests of this turn, as coordinators hear. */
-  askedInTurn = 0;
-  /** When it was asked last, as far as coordinators hear. */
-  lastAskedUs = 0;
+  /** The reported number of requests sent in the current tick. */
+  sentInTick = 0;
+  /** The reported time at which the last get was sent. */
+  lastSentUs = 0;
   actorId: ActorId | undefined;
-  /** Undefined: there has been no link yet. */
+  /** Undefined if the peer has never connected. */
   protocolVersion: number | undefined = VERSION_MAX;
   readonly puts: SentPut[] = [];
   readonly groups: SentGroup[] = [];
@@ -198,12 +198,12 @@ export class FakePeer {
   /** Kinds of the requests in the order in which they were sent. */
   readonly order: ('put' | 'together' | 'get' | 'forward' | 'query')[] = [];
   readonly #reachableCallbacks: ((reachable: boolean) => void)[] = [];
-  readonly #trialCallbacks: (() => void)[] = [];
-  #isTried = false;
+  readonly #probationCallbacks: (() => void)[] = [];
+  #hasProbationLink = false;
 
   constructor(readonly id: NodeId) {}
 
-  /** As the coordinator sees it. The class has private parts, which nothing here uses. */
+  /** Casts to `Peer`, whose private members these tests do not need. */
   asPeer(): Peer {
     return this as unknown as Peer;
   }
@@ -221,21 +221,21 @@ export class FakePeer {
   }
 
   isOnProbation(): boolean {
-    return this.#isTried && !this.reachable();
+    return this.#hasProbationLink && !this.reachable();
   }
 
   onProbation(callback: () => void): void {
-    this.#trialCallbacks.push(callback);
+    this.#probationCallbacks.push(callback);
   }
 
-  /** A link stands that does not count yet. */
-  tryLink(): void {
-    this.#isTried = true;
-    for (const callback of this.#trialCallbacks) callback();
+  /** Simulates a link that is connected but still on probation. */
+  startProbation(): void {
+    this.#hasProbationLink = true;
+    for (const callback of this.#probationCallbacks) callback();
   }
 
-  /** The link comes to stand, or is lost. */
-  turn(up: boolean): void {
+  /** Simulates the link connecting or dropping. */
+  setReachable(up: boolean): void {
     this.up = up;
     for (const callback of this.#reachableCallbacks) callback(up);
   }
@@ -245,12 +245,12 @@ export class FakePeer {
   }
 
   queueAhead(): number {
-    return this.outstanding() - this.askedInTurn;
+    return this.outstanding() - this.sentInTick;
   }
 
   outstanding(): number {
     const waiting = [...this.puts, ...this.gets, ...this.forwards].filter((sent) => !sent.isAnswered);
-    return this.busyWith + waiting.length;
+    return this.otherInFlight + waiting.length;
   }
 
   p99Us(): number {
@@ -270,7 +270,7 @@ export class FakePeer {
   }
 
   lastGetSentUs(): number {
-    return this.lastAskedUs;
+    return this.lastSentUs;
   }
 
   put(
@@ -287,7 +287,7 @@ export class FakePeer {
     this.puts.push(new SentPut(handler, this.asPeer(), partition, db, durability, key, copy, undefined, compares));
   }
 
-  /** The object that a test sees is the coordinator's own, as a socket has it that can't send yet. */
+  /** Retains the coordinator's buffer without copying it, like a socket that cannot send yet. */
   putZeroCopy(handler: ReplyHandler, { partition, db, key }: Address, durability: number, object: Buffer): void {
     if (this.#fails(handler)) return;
     this.order.push('put');
@@ -328,12 +328,12 @@ export class FakePeer {
   forward(handler: ReplyHandler, body: Buffer): void {
     if (this.#fails(handler)) return;
     this.order.push('forward');
-    // Without the stamp: it says when, not what.
+    // Strip the stamp, which holds only timing information.
     const request = Buffer.from(body.subarray(STAMP_BYTES));
     this.forwards.push(new SentBody(handler, this.asPeer(), request, decodeStamp(body)?.withinMs));
   }
 
-  /** Each operation is one of `forwards`. */
+  /** Records each operation as a separate entry in `forwards`. */
   forwardTogether(handlers: readonly ReplyHandler[], body: Buffer): void {
     this.order.push('forward');
     const reader = new FieldReader(Buffer.from(body), STAMP_BYTES);
@@ -358,7 +358,7 @@ export class FakePeer {
   }
 
   #fails(handler: ReplyHandler): boolean {
-    if (!this.up && !this.#isTried) {
+    if (!this.up && !this.#hasProbationLink) {
       handler.failed(this.asPeer(), 'unreachable');
       return true;
     }

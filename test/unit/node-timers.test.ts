@@ -15,10 +15,10 @@ test.serial('a commit, its journal write, the completion and the reply share one
 
 test.serial('work that keeps rescheduling itself yields to the event loop, and still ends', async (t) => {
   let runs = 0;
-  const again = () => {
-    if (++runs < 100) atEndOfTick(again, true);
+  const reschedule = () => {
+    if (++runs < 100) atEndOfTick(reschedule, true);
   };
-  again();
+  reschedule();
   await nextTick();
   t.true(runs < 10);
   for (let ticks = 0; ticks < 100; ticks++) await nextTick();

@@ -33,14 +33,14 @@ import { addressAt } from './address-at.js';
 import { ChangingMembership } from './changing-membership.js';
 import { ManualWorld } from './cluster/storage/disk/manual-world.js';
 import { OpenedReplica, PARTITIONS } from './cluster/storage/replica/opened-replica.js';
+import { FakeLeaders } from './fake-leaders.js';
 import { FakePeer, FakePeers, valuesOf } from './fake-peer.js';
-import { FirstLeads } from './first-leads.js';
 
 export const HEDGE_DELAY_MS = 20;
 export const VALUE_BYTES_MAX = 1_000_000;
 export const FORWARD_WITHIN_MS = 50;
-/** So long after it was sent a write is run elsewhere, if its coordinator has failed by then. */
-export const RUN_AGAIN_MS = FORWARD_WITHIN_MS + 25;
+/** The time after which a forwarded write is retried elsewhere if its coordinator has failed. */
+export const RETRY_AFTER_MS = FORWARD_WITHIN_MS + 25;
 const DEFAULT_KEYSPACE: KeyspaceRow = {
   prefix: '',
   n: 3,
@@ -59,23 +59,26 @@ export interface ScriptedOptions {
   readonly clockEntriesMax?: number;
   readonly memoryBytesMax?: number;
   readonly disk?: MemoryDisk;
-  /** Leaves the cache cold: what the disk holds has to be loaded. */
+  /** Leaves the cache cold, so that records must be loaded from disk. */
   readonly cold?: boolean;
   readonly storeLatencyMs?: number;
   readonly forwardWithinMs?: number;
-  /** Without it what a fallback holds is never too old. */
+  /** The maximum age of a fallback's copy. Unlimited by default. */
   readonly strayCopyMaxMs?: number;
-  /** Nodes of different numbers draw different random bytes. */
+  /** The number of random draws to skip, so that different nodes get different random bytes. */
   readonly draw?: number;
   /** By default the node runs no commands on collections. */
   readonly core?: Partial<CoreOptions>;
 }
 
-/** Keeps hints in mind, and answers as the test says. */
-export class KeptHints implements HintKeeper {
-  /** `target db key`, in order; those that this node stands in with are marked by their durability. */
+/** Records hints in memory. The test decides when they become durable. */
+export class FakeHints implements HintKeeper {
+  /**
+   * One `target db key` entry per hint, in order. Hints that this node stores as a fallback also include the
+   * durability.
+   */
   readonly kept: string[] = [];
-  /** Those who wait to hear that their hint is safe. */
+  /** Writers waiting for their hint to become durable. */
   readonly waiters: WriteWaiter[] = [];
 
   note(target: NodeId, { db, key }: Address): void {
@@ -99,8 +102,8 @@ export class KeptHints implements HintKeeper {
 }
 
 /**
- * A coordinator with a real replica over a store in memory, among peers that the test plays. The node's place in the
- * preference list is that of the slot: with three nodes SLOT_OF_OWN, SLOT_OF_PEER; with four also SLOT_OF_OTHERS.
+ * A coordinator with a real replica on an in-memory store, and fake peers driven by the test. The slot determines the
+ * node's position in the preference list: use SLOT_OF_OWN or SLOT_OF_PEER, or with four nodes also SLOT_OF_OTHERS.
  */
 export class ScriptedNode {
   readonly world: ManualWorld;
@@ -109,7 +112,7 @@ export class ScriptedNode {
   readonly membership: ChangingMembership;
   readonly node: QuorumDependencies;
   readonly core: Core;
-  readonly hints: KeptHints;
+  readonly hints: FakeHints;
 
   private constructor(
     world: ManualWorld,
@@ -117,7 +120,7 @@ export class ScriptedNode {
     peers: readonly FakePeer[],
     membership: ChangingMembership,
     core: Core,
-    hints: KeptHints,
+    hints: FakeHints,
   ) {
     this.membership = membership;
     this.hints = hints;
@@ -138,13 +141,13 @@ export class ScriptedNode {
     const opened = cold
       ? await OpenedReplica.open(world, openOptions)
       : await OpenedReplica.openWarm(world, openOptions);
-    const members = Array.from({ length: nodes }, (_, place) => memberOf(place));
+    const members = Array.from({ length: nodes }, (_, position) => memberOf(position));
     const peers = members.slice(1).map(({ id }) => new FakePeer(id));
     const membership = membershipOf(members);
     const { replica, identity } = opened;
-    const hints = new KeptHints();
+    const hints = new FakeHints();
     const quorum: QuorumDependencies = {
-      // No coordinator dials: the transport is the peers' own.
+      // The cast is safe: only peers use the transport, never the coordinator.
       world: world as unknown as World,
       replica,
       identity,
@@ -155,7 +158,7 @@ export class ScriptedNode {
       hints,
       strayCopyMaxMs: options.strayCopyMaxMs ?? Number.POSITIVE_INFINITY,
       hedges: new HedgeQueue(world.timers, world.clock, () => peers.map((peer) => peer.asPeer()), 1000),
-      leaders: new FirstLeads(),
+      leaders: new FakeLeaders(),
       writes: new WritesInFlight(replica, 1000),
       clockEntriesMax,
       objectBytesMax: 1_000_000,
@@ -187,7 +190,7 @@ export class ScriptedNode {
     return peer;
   }
 
-  /** From now on these hold every partition: `own`, or the number of a peer. */
+  /** Sets the holders of every partition. Each is `own` (this node) or a peer index. */
   heldBy(...holders: readonly ('own' | number)[]): void {
     const ids = holders.map((each) => (each === 'own' ? this.membership.self.id : this.peer(each).id));
     this.membership.change({ holders: () => ids });
@@ -197,7 +200,7 @@ export class ScriptedNode {
     return new Client(this, slot);
   }
 
-  /** What the own replica holds, from memory. */
+  /** Returns the local replica's in-memory object for the key. */
   held(key: string, slot: Slot = SLOT_OF_OWN, db = 0): ObjectBytes | null | undefined {
     return this.node.replica.peek(addressAt(partitionOfSlot(slot), db, key));
   }
@@ -206,7 +209,7 @@ export class ScriptedNode {
     return valuesOf(this.held(key, slot));
   }
 
-  /** Puts an object from elsewhere into the own replica. */
+  /** Merges an object from another node into the local replica. */
   hold(key: string, object: ObjectBytes, slot: Slot = SLOT_OF_OWN): void {
     this.node.replica.merge(addressAt(partitionOfSlot(slot), 0, key), object, 0, { stored: () => undefined });
   }
@@ -226,7 +229,7 @@ export interface Outcome {
   readonly previous: string | undefined;
 }
 
-/** A client connection. Outcomes stand in the order in which they came. */
+/** A client connection that records outcomes in completion order. */
 export class Client {
   readonly session: Session;
   readonly outcomes: Outcome[] = [];
@@ -238,20 +241,20 @@ export class Client {
   }
 
   get(key: string, name = `get ${key}`, db = 0): void {
-    this.session.get(this.#at(db, key), name, (ended, failure, object) => this.#take(ended, failure, object));
+    this.session.get(this.#at(db, key), name, (ended, failure, object) => this.#record(ended, failure, object));
   }
 
-  /** `context` null: all that the coordinator has. */
+  /** A null `context` supersedes all versions that the coordinator has. */
   put(key: string, value: string, context: VersionVector | null = null, name = `put ${key} ${value}`): void {
     const written = { tombstone: false, expiryMs: 0, value: Buffer.from(value) };
     this.session.put(this.#at(0, key), context ?? undefined, written, name, (ended, failure, object) =>
-      this.#take(ended, failure, object),
+      this.#record(ended, failure, object),
     );
   }
 
   modify(key: string, change: Update, name = `modify ${key}`, db = 0): void {
     this.session.modify(this.#at(db, key), change, name, (ended, failure, applied, previous, object) =>
-      this.#take(ended, failure, object, applied, previous),
+      this.#record(ended, failure, object, applied, previous),
     );
   }
 
@@ -270,7 +273,7 @@ export class Client {
     return outcome;
   }
 
-  #take(
+  #record(
     name: string,
     failure: Failure | undefined,
     object: ObjectBytes | undefined,
@@ -282,23 +285,23 @@ export class Client {
   }
 }
 
-// The walk of odd partitions goes the other way round the ring: see `membershipOf`.
+// Preference lists of odd partitions walk the ring in the opposite direction. See `membershipOf` for the ring.
 /** The node under test comes first, then peers 0, 1, ... */
 export const SLOT_OF_OWN = 0 as Slot;
 /** Peer 0 comes first, then the node under test. */
 export const SLOT_OF_PEER = (SLOT_COUNT / PARTITIONS) as Slot;
-/** Of four nodes: peers 1, 2, the node under test, then peer 0. */
+/** Preference list with four nodes: peers 1 and 2, the node under test, peer 0. */
 export const SLOT_OF_TWO_OTHERS = ((2 * SLOT_COUNT) / PARTITIONS) as Slot;
-/** Of four nodes: peers 2, 1, 0, then the node under test. */
+/** Preference list with four nodes: peers 2, 1 and 0, then the node under test. */
 export const SLOT_OF_OTHERS = ((3 * SLOT_COUNT) / PARTITIONS) as Slot;
 
 export function partitionOfSlot(slot: Slot): Partition {
   return Math.floor((slot * PARTITIONS) / SLOT_COUNT) as Partition;
 }
 
-export function memberOf(place: number): Member {
-  const id = String(place).repeat(40) as NodeId;
-  return { id, host: `host${place}`, port: 6379, peerPort: 16379, zone: '', weight: 1 };
+export function memberOf(position: number): Member {
+  const id = String(position).repeat(40) as NodeId;
+  return { id, host: `host${position}`, port: 6379, peerPort: 16379, zone: '', weight: 1 };
 }
 
 export function membershipOf(members: readonly Member[]): ChangingMembership {
@@ -313,7 +316,7 @@ export function actorNamed(digit: string): ActorId {
   return digit.repeat(16) as ActorId;
 }
 
-/** Counters of these tests: around the wall clock of the manual world. */
+/** Returns a version counter for the current simulated time plus `offsetMs`. */
 export function counterAt(world: ManualWorld, offsetMs = 0): number {
   return (world.clock.nowMs() + offsetMs) * 1000;
 }
@@ -326,7 +329,10 @@ export interface Entry {
   readonly tombstone?: true;
 }
 
-/** The object with these siblings (newest first); an entry without a value that is no tombstone is in the clock only. */
+/**
+ * Encodes an object with these siblings, newest first. An entry with neither a value nor a tombstone appears only in
+ * the vector clock.
+ */
 export function objectWith(...entries: readonly Entry[]): Buffer {
   return encodeObject({
     clock: new Map(entries.map(({ actor, counter }) => [actor, counter])),

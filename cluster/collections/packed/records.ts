@@ -128,7 +128,7 @@ export class Records {
     slab.live -= size;
     this.#liveBytes -= size;
     if (number === this.#last) return;
-    // A queue empties its slabs one after the other, and never has to move anything.
+    // A FIFO workload empties slabs in order, so it never needs compaction.
     const isWasteful = this.bytes > 1.5 * this.#liveBytes + 2 * SLAB_BYTES && slab.live < slab.used / 2;
     if (slab.live > 0 && !isWasteful) return;
     if (slab.live > 0) this.#evacuate(number, moved);

@@ -116,7 +116,7 @@ export class SortedIndex {
     this.#at = binarySearch(block.count, (at) => holds(block, at));
   }
 
-  /** `rank`: from 0 to `size`. */
+  /** Moves the cursor to `rank`, which ranges from 0 to `size`. */
   seekRank(rank: number): void {
     const blocks = this.#blocks;
     const beforeLast = this.size - blocks[blocks.length - 1].count;

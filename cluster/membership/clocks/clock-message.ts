@@ -72,8 +72,8 @@ function writeTime(writer: FieldWriter, clock: HybridClock): FieldWriter {
 function readTime(reader: FieldReader): ReportedTime {
   const us = reader.u64();
   const count = reader.u8();
-  if (us > COUNTER_MAX || count > LEAPS_MAX) throw new MalformedFields('the time is impossible');
+  if (us > COUNTER_MAX || count > LEAPS_MAX) throw new MalformedFields('time or leap count out of range');
   const leaps = Array.from({ length: count }, () => ({ from: reader.u64(), to: reader.u64() }));
-  if (leaps.some(({ from, to }) => from > to || to > us)) throw new MalformedFields('a leap is impossible');
+  if (leaps.some(({ from, to }) => from > to || to > us)) throw new MalformedFields('invalid clock leap');
   return { us, leaps };
 }

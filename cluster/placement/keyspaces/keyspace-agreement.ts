@@ -65,7 +65,7 @@ export class KeyspaceAgreement {
     const fields = { node: id, peer: `${address.host}:${address.port}`, rows };
     if (rows === '') {
       this.#differences.delete(id);
-      this.#log.info(fields, 'the keyspaces of a peer are the same as here again');
+      this.#log.info(fields, 'the keyspaces of a peer match those of this node again');
     } else {
       this.#differences.set(id, rows);
       this.#log.warn(fields, 'the keyspaces of a peer differ from those of this node: quorums may not overlap');

@@ -21,10 +21,10 @@ export interface ReadKey {
   readonly object: ObjectBytes | null;
 }
 
-/** The replies to the requests of one origin. */
+/** The recorded replies (receipts) to the requests that one origin node forwarded. */
 export interface ReceiptList {
   readonly origin: NodeId;
-  /** The origin needs no receipt with a lower id any more. */
+  /** The origin node no longer needs receipts with ids below this. */
   readonly confirmed: number;
   readonly firstId: number;
   readonly lastId: number;
@@ -50,7 +50,7 @@ export interface BatchMessage extends BatchContent {
   /** The leader's current eligibility epoch. */
   readonly epoch: number;
   readonly durability: Durability;
-  /** Earlier batches of this leader that W replicas have. */
+  /** Ids of this leader's earlier batches that have reached W replicas. */
   readonly committed: readonly number[];
 }
 
@@ -126,6 +126,6 @@ function readKey(reader: FieldReader, partitionCount: number): Address {
 
 function readClock(reader: FieldReader): ObjectBytes | null {
   const start = reader.optionalBytes() ?? null;
-  if (start !== null && start.length !== siblingsOffset(start)) throw new MalformedFields('a clock is malformed');
+  if (start !== null && start.length !== siblingsOffset(start)) throw new MalformedFields('malformed vector clock');
   return start;
 }

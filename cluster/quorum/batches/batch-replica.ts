@@ -22,7 +22,7 @@ const RESPONSES = VERDICTS.map((_, code) => Buffer.of(code));
 /** A batch that this replica has accepted. It keeps the rows until it knows that W replicas have them. */
 interface Tail {
   rows: readonly FinalRow[];
-  /** This node's own epoch when it accepted the batch. */
+  /** This node's eligibility epoch when it accepted the batch. */
   readonly epoch: number;
   isOverdue: boolean;
   isCommitted: Promise<boolean> | undefined;
@@ -126,7 +126,8 @@ export class BatchReplica {
       async (failure) => {
         this.#end(leader, id, tail.isCommitted);
         await leaders.whenReconfirmed();
-        // While this node was ineligible, a leader may have gone on without these rows, and the replies would be wrong.
+        // If this node was ineligible in the meantime, a leader may have continued without these rows, which would
+        // invalidate the recorded replies.
         return failure === undefined && leaders.isInEpoch(tail.epoch);
       },
     );

@@ -22,7 +22,7 @@ const NO_IDS: readonly number[] = [];
 const KEY_OVERHEAD_BYTES = 256;
 const IGNORE_RESPONSE: QueryHandler = { forwardReplied: () => undefined, failed: () => undefined };
 
-/** Where a batch goes. */
+/** The replicas to which a batch is sent. */
 export interface BatchRoute {
   readonly keyspace: KeyspaceRow;
   readonly placement: Placement;
@@ -40,7 +40,10 @@ export class BatchSender {
     readonly isEnabled: () => boolean,
   ) {}
 
-  /** Whether one other primary's acceptance can replace the quorum read of these keys. */
+  /**
+   * Whether the leader may skip the quorum read, and instead have one other primary validate the versions it read at
+   * commit time.
+   */
   canCheck({ r, w }: KeyspaceRow, { isPrimary, n, ownPosition, targets, written }: Placement): boolean {
     if (!isPrimary || written > n || Math.min(r, n) !== 2 || w < 2 || !this.isEnabled()) return false;
     return this.node.leaders.isNodeCaughtUp(targets[ownPosition]) && countReachable(targets, 0, n) >= Math.min(w, n);

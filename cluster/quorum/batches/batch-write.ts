@@ -1,4 +1,7 @@
-/** HOT PATH. The leader's side of one commit. The first replica that accepts the batch decides it, and only then does the local replica get it. */
+/**
+ * HOT PATH. The leader's side of one commit. The commit is decided once any remote replica accepts the batch. Only then
+ * is it applied to the local replica.
+ */
 
 import type { Failure } from '../../failure.js';
 import type { Address } from '../../ring/address.js';
@@ -20,7 +23,10 @@ import { BATCH_RESENDS_MAX } from './limits.js';
 /** Why no replica accepted a batch. `declined` means that none objected to its content. */
 export type BatchRefusal = Exclude<BatchVerdict, 'stored' | 'store failed'>;
 
-/** Either `refused` is called, or the other methods. For a batch without rows that is only `done`. */
+/**
+ * Callbacks for a commit. A rejected batch gets only `refused`. An accepted batch gets the other calls, or just `done`
+ * if it has no rows.
+ */
 export interface BatchListener {
   /** `mayBeApplied` is true if a replica did not respond and may have accepted the batch. */
   refused(refusal: BatchRefusal, mayBeApplied: boolean): void;
@@ -129,7 +135,7 @@ export class BatchWrite implements QueryHandler, WriteWaiter {
     }
     this.#state = 'accepted';
     const isPrimaryDown = peers.length + 1 < n;
-    // Ordinary puts also reach fallbacks, and the replicas of a partition that moves.
+    // Unlike batch messages, ordinary puts also reach fallbacks and the extra replicas of a moving partition.
     const hasMoved = written > n || placementOf(this.#node, this.content.rows[0].address).group !== placement.group;
     const needsPuts = hasMoved || (isPrimaryDown && keyspace.sloppy && targets.length > n);
     if (!needsPuts) this.listener.store(() => this.#merge());
@@ -217,7 +223,7 @@ export function confirmAtReplica(
   });
 }
 
-/** Whether a leader writes this key only after another node has the receipts of the write. With W = 1 it needs no other node. */
+/** Whether the leader must record a write's receipts on another node before it applies the write. False if W = 1. */
 export function hasWitness(node: QuorumDependencies, address: Address): boolean {
   return Math.min(node.keyspaces.ofRow(address).w, placementOf(node, address).n) > 1;
 }

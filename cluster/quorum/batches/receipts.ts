@@ -15,7 +15,7 @@ import type { QuorumDependencies } from '../dependencies.js';
 import type { ReceiptList } from './batch-message.js';
 import { RECEIPT_BYTES_MAX, RECEIPT_MS, RECEIPT_OVERHEAD_BYTES } from './limits.js';
 
-/** The identity of one transmission of a request. The ids of an origin increase. */
+/** Identifies one attempt to forward a request. Ids increase monotonically per origin node. */
 export interface Ticket {
   readonly id: number;
   /** The origin knows the outcome of all its requests with lower ids. */
@@ -27,13 +27,16 @@ export interface TrackedRequest extends Ticket {
   readonly origin: NodeId;
   /** The value of `peersKnownTo(origin)` when the request arrived. */
   readonly peersKnown: number;
-  /** Writes the reply of its latest run, or nothing if that is longer than about `RECEIPT_REPLY_BYTES_MAX`. */
+  /** Writes the reply from the request's latest run, or nothing if it exceeds about `RECEIPT_REPLY_BYTES_MAX`. */
   writeReply(to: FieldWriter): void;
   /** Called when the request's job has ended. Must call `Receipts.end`. */
   end(): void;
 }
 
-/** `none`: this node has not applied the request in the last `knownMs`, and never will. */
+/**
+ * The response to an outcome query. `none` means that this node has not applied the request in the last `knownMs`, and
+ * never will.
+ */
 export const REPORT = oneOf('kind', {
   committed: [1, { reply: BYTES, counter: U64 }],
   none: [2, { knownMs: U32 }],
@@ -42,7 +45,7 @@ export const REPORT = oneOf('kind', {
 export type OutcomeReport = ValueOf<typeof REPORT>;
 export const OUTCOME_QUERY = fieldsOf({ leader: NODE_ID, id: U64 });
 
-/** Whether a batch has committed. A function finds that out, and completes the batch if necessary. */
+/** Whether a batch has committed, or a function that determines this and completes the batch if necessary. */
 type Committed = boolean | (() => Promise<boolean>);
 
 /** The receipts of one leader for one origin, the oldest first. */
@@ -54,13 +57,13 @@ interface ReceiptLog {
   usedUs: number;
 }
 
-/** The requests of one origin. */
+/** Tracks the requests forwarded by one origin node. */
 class OriginState {
   /** Requests running on this node, by id, each with the callback of an outcome query that waits for it. */
   readonly running = new Map<number, (() => void) | undefined>();
   /** Requests that this node must not apply, by id, with the time at which they were fenced. */
   readonly fenced = new Map<number, number>();
-  /** By leader. */
+  /** Receipt logs, keyed by leader id. */
   readonly logs = new Map<NodeId, ReceiptLog>();
 }
 
@@ -113,11 +116,14 @@ export class Receipts {
     log.usedUs = this.node.world.clock.monotonicUs();
   }
 
-  /** Waits for the end of a request that runs here, and fences one that this node does not know. */
+  /**
+   * Reports a request's outcome. Waits for the request if it is still running here. An unknown request is fenced, so
+   * that it cannot be applied later.
+   */
   async report(origin: NodeId, leader: NodeId, id: number): Promise<OutcomeReport> {
     const { hybridClock, world } = this.node;
     const { fenced, logs, running } = this.#of(origin);
-    // This replaces an earlier report, which has timed out.
+    // Overwrites the waiter of any earlier outcome query, which has timed out by now.
     if (running.has(id)) await new Promise<void>((resolve) => running.set(id, resolve));
     const { entries = [], droppedId = 0 } = logs.get(leader) ?? {};
     for (const { list, isCommitted } of entries.filter((each) => each.list.firstId <= id && id <= each.list.lastId)) {

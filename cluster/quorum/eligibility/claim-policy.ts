@@ -1,4 +1,4 @@
-/** Decides which prefixes this node claims, and when it releases them (see `README.md`). */
+/** Decides when this node claims and releases leadership of key prefixes (see `README.md`). */
 import type { Counters } from '../../counters.js';
 import type { Keyspaces } from '../../placement/keyspaces/keyspaces.js';
 import type { Placement } from '../../placement/placement.js';
@@ -14,7 +14,7 @@ export interface ClaimDependencies {
   readonly keyspaces: Keyspaces;
   readonly counters: Pick<Counters, 'prefix_claims' | 'prefix_releases'>;
   readonly placementOf: (address: Address) => Placement;
-  /** Whether every node understands claims. */
+  /** Whether every node supports prefix claims. */
   readonly isUpgraded: () => boolean;
   /** Whether this replica has a collection of at least `CLAIM.heavyRows` rows under the prefix. */
   readonly hasHeavyKeys: (prefix: string) => boolean;
@@ -29,13 +29,13 @@ interface Claimant extends Pick<LeaderView, 'leaderOf'> {
 }
 
 export class ClaimPolicy {
-  /** How many programs of the current window began with the same keys. */
+  /** Number of programs in the current time window, grouped by their first declared keys. */
   readonly #counts = new Map<string, number>();
   /** Both by prefix: the keys of a frequent program, and when this node last used its claim. */
   readonly #candidates = new Map<string, readonly Address[]>();
   #usedMs = new Map<string, number>();
   readonly #traffic = new PrefixTraffic();
-  /** When each prefix was last considered because of its traffic. It stays here while it is claimed for that reason. */
+  /** When each prefix was last considered for a traffic-based claim. The entry is kept as long as that claim lasts. */
   readonly #consideredMs = new Map<string, number>();
   #jobs = 0;
   #trafficEndMs = 0;
@@ -109,7 +109,10 @@ export class ClaimPolicy {
     this.leaders.setClaims([...kept, ...added]);
   }
 
-  /** Returns the prefixes to claim, and marks as idle those that other origins now use more. Each is considered at most once in `idleMs`. */
+  /**
+   * Returns the prefixes to claim, and marks a claim as idle if other nodes now send most of its traffic. Each prefix
+   * is considered at most once per `idleMs`.
+   */
   #reviewTraffic(nowMs: number, claimed: readonly string[]): string[] {
     const considered = this.#consideredMs;
     const { own, shared } = this.#traffic.take();
@@ -125,7 +128,10 @@ export class ClaimPolicy {
     return fresh.filter((prefix) => !this.deps.hasHeavyKeys(prefix));
   }
 
-  /** Whether no claim covers the keys, they have several leaders, and a claim would move one of them here. */
+  /**
+   * Whether a claim is worthwhile: the keys are unclaimed, have different leaders, and this node would take over at
+   * least one of them.
+   */
   #wouldHelp(keys: readonly Address[]): boolean {
     const leaders = new Set<NodeId | undefined>();
     let moves = false;

@@ -1,4 +1,4 @@
-/** HOT PATH. The live prefix claims of all nodes, and which of them covers a key. Pure. */
+/** HOT PATH. Index of all nodes' active claims to lead key prefixes. Finds the claim that covers a key. Pure. */
 import type { Placement } from '../../placement/placement.js';
 import type { Target } from '../../placement/target.js';
 import type { NodeId } from '../../ring/ring.js';
@@ -37,7 +37,10 @@ export class ClaimIndex {
       this.#byPrefix.set(claim.prefix, [...(this.#byPrefix.get(claim.prefix) ?? []), claim]);
   }
 
-  /** Among the matching claims of the key's primaries: the longest prefix, then the lowest number, then the lowest node id. */
+  /**
+   * Returns the winning claim among those held by the key's primaries: longest matching prefix first, then oldest
+   * claim, then lowest node id.
+   */
   covering(key: string, placement: Placement): LiveClaim | undefined {
     for (const length of this.#lengths) {
       if (length > key.length || key[length - 1] !== SEPARATOR) continue;

@@ -49,7 +49,10 @@ export class EligibilityTable {
     return last > revoked && caughtUp === last;
   }
 
-  /** Merges a report on a node as update number `at`, and returns what has changed. Claims count as eligibility. */
+  /**
+   * Merges an update about a node under sequence number `at`, and returns what changed. A change of prefix claims is
+   * reported as `eligibility`.
+   */
   merge({ node, ...update }: EligibilityUpdate, at = 1): 'eligibility' | 'caught up' | undefined {
     const known = this.of(node);
     const { epoch: last, revoked, caughtUp } = { ...UNKNOWN, ...update };

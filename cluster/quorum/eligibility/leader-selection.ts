@@ -89,7 +89,10 @@ export class LeaderSelection implements LeaderView {
   #viewVersion = 1;
   /** The latest view version that each peer has confirmed. */
   readonly #confirmed = new Map<NodeId, number>();
-  /** The other nodes in the order in which this one has learned of them, and how many of these each of them knows for certain. */
+  /**
+   * Peer ids in discovery order. `#peersKnown` maps each peer to the length of the prefix of this list that it is
+   * confirmed to know.
+   */
   readonly #peerIds: NodeId[] = [];
   readonly #peersKnown = new Map<NodeId, number>();
   /** The view version at which this node last finished writing all commits known to it. */
@@ -498,7 +501,8 @@ export class LeaderSelection implements LeaderView {
       if (allConfirmed) this.#writtenAt = viewVersion;
       if (this.isStopped) return;
       if (allConfirmed && hasStalled && viewVersion === this.#viewVersion) this.#hasStalled = false;
-      // Until a release is known, this node and the next leader each send the keys to the other, and neither waits.
+      // Until a released claim is announced, this node and the next leader forward requests to each other and neither
+      // waits for confirmation, so announce it now.
       if (allConfirmed && viewVersion < this.#claimedAt) continue;
       // Announce changes that arrived meanwhile only if a request or a stall is waiting for confirmation.
       if (allConfirmed && (this.#isViewConfirmed() || (this.#waiting.length === 0 && !this.#hasStalled))) return;

@@ -20,9 +20,9 @@ export interface ProgramKey {
 
 /** The interface of leader selection (`leader-selection.ts`) for higher layers. */
 export interface LeaderView {
-  /** How many of this node's peers, counted from the oldest, that node has confirmed to know. */
+  /** Returns how many of this node's peers, in discovery order, node `id` is confirmed to know about. */
   peersKnownTo(id: NodeId): number;
-  /** Whether a peer is not among the `known` oldest. */
+  /** Whether peer `id` was discovered after the first `known` peers. */
   isNewerPeer(id: NodeId, known: number): boolean;
   readonly isStopped: boolean;
   /**
@@ -30,9 +30,12 @@ export interface LeaderView {
    * undefined if no primary is eligible.
    */
   leaderOf(placement: Placement, address?: Address): Target | undefined;
-  /** HOT PATH. A program on these keys is queued here. This node may claim their prefix later. */
+  /**
+   * HOT PATH. Records that a transaction or script on these keys was queued here. This node may later claim leadership
+   * of their prefix.
+   */
   noteProgram(keys: readonly ProgramKey[]): void;
-  /** HOT PATH. Whether that node is known to be ineligible. */
+  /** HOT PATH. Whether node `id` is known to be ineligible for leadership. */
   isIneligible(id: NodeId): boolean;
   /** HOT PATH. Counts a job towards prefix claims. `isReceived` means that another node forwarded it. */
   noteJob(address: Address, isReceived: boolean): void;
@@ -61,10 +64,13 @@ export interface LeaderView {
   /** HOT PATH. Whether this node and all reachable nodes are caught up. A read that includes a primary then needs only R responses. */
   readonly areAllCaughtUp: boolean;
   /**
-   * How many responses a read needs, besides R, to see every write acknowledged with W = `w`. It is 0 if one of `primaries`, which have
-   * responded, is caught up.
+   * Returns the minimum number of responses, independent of R, that a read needs to see every write acknowledged with W
+   * = `w`. Returns 0 if any of the responding `primaries` is caught up.
    */
   readersNeeded(primaries: readonly Target[], w: number): number;
-  /** A replica has rejected a write of this node as leader. It leads no key until all reachable nodes have confirmed who is eligible. */
+  /**
+   * Reports that a replica rejected a write this node made as leader. This node then leads no keys until all reachable
+   * nodes have confirmed which nodes are eligible.
+   */
   writeRejected(): void;
 }

@@ -52,7 +52,10 @@ export const CLAIM = {
   programs: 16,
   windowMs: 4_000,
   sameKeys: 3,
-  /** One job in `sampleEvery` is counted. A prefix needs `samplesMin` within `changeMs`, and `ownTimes` more from own clients than from other nodes. */
+  /**
+   * One job in `sampleEvery` is sampled. To be claimed, a prefix needs `samplesMin` samples within `changeMs`, and
+   * `ownTimes` times more jobs from local clients than from other nodes.
+   */
   sampleEvery: 7,
   samplesMin: 32,
   ownTimes: 10,
@@ -62,7 +65,7 @@ export const CLAIM = {
   countedMax: 1_024,
   keyBytesMax: 256,
   perNodeMax: 64,
-  /** The least time between two changes of a node's claims. After each, all leaders have their view confirmed again. */
+  /** Minimum interval between changes to a node's claims. Each change forces all leaders to reconfirm their view. */
   changeMs: 1_000,
   idleMs: 60_000,
 } as const;

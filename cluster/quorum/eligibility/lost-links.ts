@@ -26,7 +26,7 @@ interface Revoker {
 
 export class LostLinks {
   readonly #lost = new Set<NodeId>();
-  /** The lost nodes about which the others have not answered yet. */
+  /** Disconnected nodes for which the other peers have not yet reported whether they can still reach them. */
   readonly #unsure = new Set<NodeId>();
   /** The relay for each node whose link is lost. */
   readonly #via = new Map<NodeId, Peer>();

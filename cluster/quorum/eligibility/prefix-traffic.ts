@@ -1,4 +1,7 @@
-/** Finds the key prefixes whose jobs nearly all come from this node's clients, and those for which that has ended. Pure. */
+/**
+ * Finds the key prefixes that are used almost only by this node's clients, and those now used mostly through other
+ * nodes. Pure.
+ */
 import { CLAIM } from './limits.js';
 
 /**
@@ -16,7 +19,10 @@ export class PrefixTraffic {
     if (this.#samples.size < CLAIM.countedMax) this.#samples.set(prefix, counts);
   }
 
-  /** Judges the samples since the last call. The keys that this node leads already show how much other origins send. */
+  /**
+   * Classifies the sampled prefixes and resets the samples. Traffic from other nodes is estimated from the keys that
+   * this node already leads.
+   */
   take(): { readonly own: string[]; readonly shared: string[] } {
     const [own, shared]: string[][] = [[], []];
     for (const [prefix, { local, forwarded, received }] of this.#samples) {

@@ -94,7 +94,9 @@ export class AntiEntropy implements BackgroundTask {
       }));
   }
 
-  /** Exchanges all shared partitions, or only this one, with every reachable node in turn. Never rejects. */
+  /**
+   * Runs anti-entropy with each reachable node sequentially, for all shared partitions or just `only`. Never rejects.
+   */
   async exchangeNow(only?: Partition): Promise<ExchangeReport[]> {
     const reports = this.#partners(only).map((peer) => this.#enqueue(peer, only));
     return Promise.all(reports);

@@ -51,7 +51,10 @@ export interface LeafPage {
   readonly upTo: KeyCursor | undefined;
 }
 
-/** The page after `after`. It ends at `upTo`, or earlier if it is full. Rejects with `StoreError`. */
+/**
+ * Reads the page of keys following the cursor `after`, until `upTo` or until the page is full. Rejects with
+ * `StoreError`.
+ */
 export async function readLeafPage(
   replica: Replica,
   forest: MerkleForest,

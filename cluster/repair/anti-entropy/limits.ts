@@ -27,5 +27,5 @@ export const REPAIR_BYTES = 4 * 1024 * 1024;
 
 assert(THROTTLE_WAIT_MS < RECHECK_MS && RECHECK_MS < RECENT_MS);
 
-/** The retry interval of a node's catch-up, while too few peers are reachable or in agreement. */
+/** Retry interval for catch-up while too few peers are reachable or in sync with this node. */
 export const CATCH_UP_RETRY_MS = 200;

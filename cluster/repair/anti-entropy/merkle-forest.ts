@@ -99,12 +99,12 @@ export class MerkleForest implements RecordObserver {
     return this.#trees[this.#index(nIndex, key.partition)]?.prefetch(key.keyHash) ?? 0;
   }
 
-  /** The N of the trees that contain this key. */
+  /** Returns the key's replication factor N, which selects its Merkle tree. */
   nOf(row: KeyCursor): number {
     return this.keyspaces.ofRow(row).n;
   }
 
-  /** The index in `ns` of the N of the trees that contain this key. */
+  /** Returns the index in `ns` of the key's replication factor. */
   #nIndexOf(row: KeyCursor): number {
     return this.ns.indexOf(this.nOf(row));
   }

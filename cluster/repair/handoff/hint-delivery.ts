@@ -88,7 +88,7 @@ export class HintDelivery {
     if (shouldLog && left === 0) this.node.world.log.info({ node }, 'hinted handoff finished');
   }
 
-  /** Tries each hint once. Returns whether the target took all of them. */
+  /** Tries to deliver each hint once. Returns whether the target accepted all of them. */
   async #pass(): Promise<boolean> {
     let failures = 0;
     for (const slice of chunksOf(this.index.of(this.peer.id), SLICE_HINTS)) {

@@ -97,8 +97,8 @@ export class HintIndex {
   }
 
   /**
-   * The hints for a node, oldest first, except those that were loaded from the store. The set may change during the
-   * iteration.
+   * Iterates over the hints for a node, oldest first, although hints loaded from the store may be out of order. The set
+   * may change during the iteration.
    */
   of(target: NodeId): Iterable<Hint> {
     return this.#targets.get(target)?.byKey.values() ?? [];

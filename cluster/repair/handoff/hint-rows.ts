@@ -46,7 +46,7 @@ export class HintRows {
   #retryTimer: Timer | undefined;
   #loggedUs: number | undefined;
   #idle: (() => void)[] = [];
-  /** The target of the row that was read last, so that hints of a node share the string of its id. */
+  /** The target id of the last row read. Reused so that all hints for a node share one string. */
   #target: NodeId | undefined;
 
   constructor(

@@ -81,7 +81,10 @@ export class HintedHandoff implements HintKeeper, BackgroundTask, DeliveryOwner 
     return this.#index.bytes;
   }
 
-  /** Whether the hints of earlier runs are loaded. Before that, nothing is delivered and no copy is removed. */
+  /**
+   * Whether the persisted hints have been loaded. Until then, no hints are delivered and no fallback copies are
+   * removed.
+   */
   get loaded(): boolean {
     return this.#loaded;
   }
@@ -207,7 +210,9 @@ export class HintedHandoff implements HintKeeper, BackgroundTask, DeliveryOwner 
     this.#ending = Promise.all([this.#ending, delivery?.stop(), this.#dropForRemovedNode(peer.id)]);
   }
 
-  /** Drops the hints for a node that has left the cluster. The orphan sweep takes care of the copies. */
+  /**
+   * Drops the hints for a node that has left the cluster. The orphan sweep handles the objects that they referred to.
+   */
   async #dropForRemovedNode(target: NodeId): Promise<void> {
     let dropped = 0;
     for (const hint of this.#index.of(target)) {
@@ -250,9 +255,7 @@ export class HintedHandoff implements HintKeeper, BackgroundTask, DeliveryOwner 
     }
   }
 
-  /**
-   * Drops the hints that are older than the window. The orphan sweep takes care of copies that only they referred to.
-   */
+  /** Drops the hints older than the hint window. The orphan sweep handles objects that are left without a hint. */
   async #expire(): Promise<void> {
     let checked = 0;
     let dropped = 0;

@@ -68,8 +68,8 @@ export class OrphanSweep extends BackgroundLoop {
   }
 
   /**
-   * The next partition with keys that may belong to other nodes (undefined: there is none), and how many empty ones
-   * were skipped.
+   * Returns the next partition with keys that may belong to other nodes, if any, and the number of empty partitions
+   * skipped.
    */
   #nextForeign(): { readonly partition: Partition | undefined; readonly skipped: number } {
     const { keyspaces, replica, routes } = this.node;

@@ -126,7 +126,7 @@ export class PartitionReceiver extends BackgroundLoop {
     }
     this.#due = due;
     if (before === 0 && due.size > 0)
-      world.log.info({ partitions: due.size }, 'this node begins to receive partitions');
+      world.log.info({ partitions: due.size }, 'this node has started receiving partitions');
     if (before > 0 && due.size === 0) world.log.info({}, 'this node has received all its partitions');
     for (const groupId of this.#retries.keys()) if (!due.has(groupId)) this.#retries.delete(groupId);
     await this.#dropStale();

@@ -28,7 +28,7 @@ export class PartitionRetirer extends BackgroundLoop {
   /** Monotonic time at which each group was released, by id. */
   readonly #departedUs = new Map<number, number>();
   #changed = true;
-  /** Since when a leaving node has waited only for its hints. */
+  /** The time at which undelivered hints became the only thing keeping this node from leaving. */
   #onlyHintsUs: number | undefined;
   /**
    * Whether this process is carrying out a leave. False if it started on an empty data directory and found its node
@@ -228,7 +228,7 @@ export class PartitionRetirer extends BackgroundLoop {
       return;
     }
     this.#isGone = true;
-    world.log.info({}, 'this node has left: it has handed over all that it held');
+    world.log.info({}, 'this node has left: it has handed over all its data');
     for (const callback of this.#goneCallbacks.splice(0)) callback();
   }
 

@@ -65,7 +65,7 @@ const OPEN_ONLY: KeyCommand = {
   run: () => Buffer.alloc(0),
 };
 
-/** Lets the sweep work between the jobs of a key. */
+/** The dependencies that the sweep needs to serialise its work with client jobs on the same key. */
 interface SweepLocks extends Pick<LockDependencies, 'strict' | 'table'> {
   readonly executor: Executor;
 }
@@ -159,7 +159,10 @@ export class ElementSweep extends BackgroundLoop {
     }
   }
 
-  /** Whether the local replica has a live header, and nothing that it hides. The check does not count as a use of the key for eviction. */
+  /**
+   * Whether the local replica has a live collection header and no element rows that the header has logically deleted.
+   * The check does not count as an access for eviction.
+   */
   async #isCleanLocally(owner: Address): Promise<boolean> {
     const { replica, world } = this.node;
     const sweptHeader = this.#sweptHeaders.get(owner.name);
@@ -172,7 +175,8 @@ export class ElementSweep extends BackgroundLoop {
           if (newest?.kind !== LARGE || !isLive(newest, nowMs)) return resolve(false);
           const { elements } = replica;
           elements.hide(owner, decodeHeader(newest.value).hidden);
-          // The extent is only known if no row has siblings or is hidden in part. Then the counts prove that a sweep would find nothing.
+          // `extent` is defined only if no row has siblings or is partly deleted. In that case the counts prove that
+          // there is nothing to sweep.
           const isClean = elements.extent(owner, replica.flushedUpTo(owner.db)) !== undefined;
           resolve(!elements.hasHidden(owner) && (isClean || sweptHeader?.equals(newest.value) === true));
         },
@@ -194,7 +198,7 @@ export class ElementSweep extends BackgroundLoop {
       step = await this.#withLock(owner, async () => {
         const beganUs = world.clock.monotonicUs();
         const next = await this.#deletePage(owner, from);
-        // Commands on a new value of the key get at least half of the time.
+        // If the key was recreated and commands are waiting, leave them the lock at least half of the time.
         const tookMs = this.locks.table.isAwaited(owner.name) ? (world.clock.monotonicUs() - beganUs) / 1000 : 0;
         pauseMs = Math.max(SWEEP_PAUSE_MS, tookMs);
         return next;
@@ -337,7 +341,10 @@ export class ElementSweep extends BackgroundLoop {
   }
 }
 
-/** Whether the row proves the state of a large collection. Replicas with no row, or with a one-row collection, may have missed its header. */
+/**
+ * Whether the key's row is reliable evidence of a many-row collection's state. A replica with no row, or with a one-row
+ * collection, may simply have missed the header.
+ */
 function isConclusive(header: ObjectBytes | null): boolean {
   return header !== null && newestKind(header) !== COLLECTION;
 }

@@ -28,7 +28,7 @@ export class ExpirySweep extends BackgroundLoop {
     }
   }
 
-  /** Whether clients have subscribed to expired keys, or may have cached one. */
+  /** Whether any client subscribes to expiry events or uses client-side caching. */
   get #hasListeners(): boolean {
     return this.replica.expiry.onExpired !== undefined || this.replica.isTracked;
   }

@@ -112,7 +112,7 @@ function readFirst(reader: FieldReader): DatabaseState {
 }
 
 function checkStamps(state: DatabaseState): DatabaseState {
-  if (highestStamp(state) > COUNTER_MAX) throw new MalformedFields('the time of a flush is impossible');
+  if (highestStamp(state) > COUNTER_MAX) throw new MalformedFields('flush timestamp out of range');
   return state;
 }
 

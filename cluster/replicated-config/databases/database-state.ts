@@ -7,7 +7,7 @@
 import { DB_COUNT } from '../../ring/address.js';
 import type { NodeId } from '../../ring/ring.js';
 
-/** Which stored database belongs to each number that clients use. */
+/** Maps the database numbers that clients use to the stored databases. Changed by `SWAPDB`. */
 export interface DatabaseOrder {
   /** Hybrid time of the latest swap, or 0 if there was none. */
   readonly stamp: number;
@@ -49,7 +49,7 @@ export function flushed(state: DatabaseState, dbs: readonly number[], counter: n
   return { ...state, watermarks };
 }
 
-/** The state after two databases were swapped, given by the clients' numbers. */
+/** Returns the state after swapping the databases with the client-visible numbers `a` and `b`. */
 export function swapped(state: DatabaseState, a: number, b: number, stamp: number, node: NodeId): DatabaseState {
   const { stored } = state.order;
   const order = stored.map((db, number) =>

@@ -43,7 +43,7 @@ export interface DatabasesDependencies extends ReplicationDependencies {
 /** A database with flushed rows that are still in this node's store. */
 export interface Unswept {
   readonly db: number;
-  /** The watermark. */
+  /** Writes with a counter up to this value were flushed. */
   readonly upTo: number;
 }
 
@@ -87,7 +87,7 @@ export class Databases {
     return this.#state.current.order.stored[number] ?? number;
   }
 
-  /** Changes with every `SWAPDB`. 0: there was none. */
+  /** The timestamp of the latest `SWAPDB`, or 0 if there has been none. */
   get swapStamp(): number {
     return this.#state.current.order.stamp;
   }
@@ -131,7 +131,10 @@ export class Databases {
     return (await this.#commit(flushed(this.#state.current, dbs, upTo))) ?? upTo;
   }
 
-  /** Swaps the databases that clients mean by the numbers `a` and `b`. Resolves as `flush` does. */
+  /**
+   * Swaps the databases with the client-visible numbers `a` and `b`. Resolves once all reachable nodes have the change
+   * on disk.
+   */
   async swap(a: number, b: number): Promise<Failure | undefined> {
     await this.#pullFromAll();
     const { counters, hybridClock, self } = this.#deps;

@@ -222,7 +222,9 @@ export class BlockedClients {
     return answers;
   }
 
-  /** Updates the waiter's keys. If it has many, their sets are queued for the leaders. */
+  /**
+   * Refreshes the waiter's keys. If there are many, they are grouped into one set per leader and queued for sending.
+   */
   #locate(waiter: LocalWaiter): void {
     const { id, type } = waiter;
     const addresses = waiter.addresses();
@@ -233,7 +235,10 @@ export class BlockedClients {
     for (const [leader, keys] of waiter.sets ?? []) this.#changesFor(leader).entered.push({ id, type, keys });
   }
 
-  /** If a leader wakes this waiter meanwhile, the wake-up passes to the next one. */
+  /**
+   * Queues the waiter's removal from its key sets. If a leader wakes it before the removal arrives, the wake-up passes
+   * to the next waiter.
+   */
   #leaveSets(id: number, sets: KeysByLeader): void {
     for (const leader of sets.keys()) this.#changesFor(leader).left.push(id);
     this.#leaveTimer ??= this.node.world.timers.after(LEAVE_DELAY_MS, () => this.#sendSetChanges());

@@ -32,9 +32,9 @@ export interface WaiterAtKey {
   readonly address: Address;
 }
 
-/** A waiter, and all its keys that one node leads. */
+/** A blocked client, with the subset of its keys that one node leads. */
 export interface WaiterAtSet extends Pick<WaiterAtKey, 'id' | 'type'> {
-  /** From `encodeKeys`. */
+  /** The keys, encoded by `encodeKeys`. */
   readonly keys: string;
 }
 
@@ -82,7 +82,7 @@ export function decodeMessage(body: Buffer, partitionCount: number): BlockingMes
   const entries: WaiterAtKey[] = [];
   for (let left = reader.u32(); left > 0; left--) {
     const [id, type, db] = [reader.u64(), TYPES[reader.u8()], reader.u8()];
-    if (type === undefined || db >= DB_COUNT) throw new MalformedFields('a type or a database does not exist');
+    if (type === undefined || db >= DB_COUNT) throw new MalformedFields('invalid collection type or database number');
     const address = Address.of(db, reader.bytes(), partitionCount);
     const group = type === 'stream' ? reader.optionalBytes()?.toString('latin1') : undefined;
     entries.push({ id, type, address, ...(group !== undefined && { group }) });
@@ -96,13 +96,16 @@ function readSets(reader: FieldReader): BlockingMessage {
   for (let count = reader.u32(); count > 0; count--) left.push(reader.u64());
   for (let count = reader.u32(); count > 0; count--) {
     const [id, type] = [reader.u64(), TYPES[reader.u8()]];
-    if (type === undefined) throw new MalformedFields('a type does not exist');
+    if (type === undefined) throw new MalformedFields('invalid collection type');
     entered.push({ id, type, keys: reader.text() });
   }
   return { kind: 'sets', left, entered };
 }
 
-/** A binary string, by which a leader finds a known set without decoding it. */
+/**
+ * Encodes a key set as a binary string. The leader uses the string as a map key, so it need not decode a set that it
+ * has seen before.
+ */
 export function encodeKeys(addresses: readonly Address[]): string {
   const writer = new FieldWriter();
   for (const { db, key } of addresses) writer.u8(db).text(key);
@@ -115,7 +118,7 @@ export function decodeKeys(keys: string, partitionCount: number): Address[] {
   const addresses: Address[] = [];
   while (!reader.isAtEnd()) {
     const db = reader.u8();
-    if (db >= DB_COUNT) throw new MalformedFields('a database does not exist');
+    if (db >= DB_COUNT) throw new MalformedFields('invalid database number');
     addresses.push(Address.of(db, reader.bytes(), partitionCount));
   }
   return addresses;

@@ -1,6 +1,7 @@
 /**
- * Waiters with many keys, at the leader. Those with the same keys share one set, which outlasts them briefly. They enter a key's wait queue only
- * while the key is active, so an idle worker costs no work per key.
+ * The leader's state for clients that block on many keys. Clients with the same keys share one set, which is kept
+ * briefly after the last client leaves. They join a key's wait queue only while the key may have elements, so an idle
+ * worker causes no per-key work.
  */
 import type { Address } from '../../ring/address.js';
 import type { NodeId } from '../../ring/ring.js';

@@ -15,7 +15,7 @@ export class KeySplitter {
 
   constructor(private readonly leaderOf: (address: Address) => NodeId | undefined) {}
 
-  /** The same array is encoded again only if a leader has changed. Keys without a leader are left out. */
+  /** Groups keys by leader, omitting keys without one. The result is cached per array until a leader changes. */
   split(addresses: readonly Address[]): KeysByLeader {
     const known = this.#known.get(addresses);
     if (known?.leaders.every((leader, at) => leader === this.leaderOf(addresses[at]))) return known.sets;
@@ -23,7 +23,7 @@ export class KeySplitter {
     const sets = new Map<NodeId, string>();
     for (const leader of new Set(leaders)) {
       if (leader === undefined) continue;
-      // Sorted, so that workers that shuffle their queues share a set.
+      // Sort the keys, so that clients that list the same keys in a different order share a set.
       sets.set(leader, encodeKeys(addresses.filter((_, at) => leaders[at] === leader).sort(compareCursors)));
     }
     this.#known.set(addresses, { leaders, sets });

@@ -20,6 +20,6 @@ export const ANNOUNCE_GROWTH_MAX = 2_000;
  */
 export const PRELOAD_PAUSE_MS = 1;
 export const PRELOAD_SHARE_MAX = 0.5;
-/** The row size and the time limit for saving collections at shutdown. systemd waits for 90 s. */
+/** Row size and time limit for saving collections at shutdown. The limit is below systemd's 90 s stop timeout. */
 export const SAVED_ROW_BYTES = 512 * 1024;
 export const SAVING_MS_MAX = 60_000;

@@ -71,11 +71,11 @@ export class Preloader implements Preloading {
   /** The end of the queue of background loads and list updates. */
   #queue = Promise.resolve();
   #store: Store | undefined;
-  /** The headers in the stored list, by address name. */
+  /** The collection headers in the persisted preload list, by address name. */
   #listed = new Map<string, Buffer>();
   /** Large collections that this node was leader of at the last `recordLarge`. */
   #ledLarge: Address[] = [];
-  /** Lets a stopping node skip the wait for a count. */
+  /** Cancels the wait for a collection's rows to be counted. Called at shutdown. */
   #abandonCount: (() => void) | undefined;
   #timer: Timer | undefined;
   #refreshing: Promise<void> | undefined;
@@ -146,7 +146,7 @@ export class Preloader implements Preloading {
     return true;
   }
 
-  /** Reads the list that the previous run has left. Must be called before any row is written. */
+  /** Reads the preload list saved before the restart. Must be called before any row is written. */
   async recover(store: Store): Promise<void> {
     const { identity, replica, routes } = this.#node;
     this.#store = store;

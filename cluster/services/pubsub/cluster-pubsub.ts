@@ -122,7 +122,7 @@ export class ClusterPubSub {
     return sum;
   }
 
-  /** The topics that have subscribers at other nodes. Some may be named twice. */
+  /** Yields the topics that have subscribers on other nodes. May yield duplicates. */
   *remoteNames(kind: TopicKind): Generator<string, void> {
     for (const topics of this.#remoteTopics()) yield* topics.names(kind);
   }

@@ -124,7 +124,7 @@ export class KeyspaceWalk {
     const outcomes = await runWave(this.node, this.responder, this.#classes, { db, rows, positions });
     const result = new WaveResult(nextPosition, positions);
     for (const [at, outcome] of outcomes.entries()) {
-      // The earlier keys are valid in any case. If the failure lasts, the next step will report it.
+      // Return the keys found so far. If the failure persists, the next step reports it.
       if ('code' in outcome) return result.partitions > 0 ? result : outcome;
       const confirmed = await this.#confirmKeys(positions[at].partition, db, outcome);
       if ('code' in confirmed) return confirmed;

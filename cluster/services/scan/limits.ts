@@ -11,7 +11,7 @@ export const WINDOWS_BYTES_MAX = 32 * 1024 * 1024;
 export const WINDOWS_SHARE_KEPT = 0.75;
 export const WINDOW_OVERHEAD_BYTES = 512;
 export const WINDOW_KEY_OVERHEAD_BYTES = 80;
-/** A window that was not used for this long is dropped. */
+/** Idle time after which a cached window of scan keys is dropped. */
 export const WINDOW_IDLE_US = 30_000_000;
 export const WINDOW_SWEEP_MS = 5_000;
 /** Maximum windows waiting to be built. A query that needs another one must be retried. */

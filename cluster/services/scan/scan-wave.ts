@@ -19,7 +19,7 @@ import type { ScanResponder } from './scan-responder.js';
 /** Quorum state for one position of the query. */
 interface PartitionRead {
   readonly position: ScanPosition;
-  /** One for each class of keyspaces. */
+  /** One quorum per `QuorumClass`. */
   readonly quorums: readonly ScanQuorum[];
   readonly queried: Set<Target>;
   readonly received: Map<Target, ScanPage>;

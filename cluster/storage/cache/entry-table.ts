@@ -8,7 +8,7 @@ import { ENTRY_BLOCK_SHIFT, PREFETCH_ROWS_MAX } from './limits.js';
 import { type ChunkOwner, RecordMemory } from './record-memory.js';
 
 export const NO_ENTRY = -1;
-/** The part of an id that is the row within its block. */
+/** Extracts from an entry id the row index within its block. */
 const ID_MASK = (1 << ENTRY_BLOCK_SHIFT) - 1;
 const NO_ROWS = new Int32Array(0);
 const BLOCK_WORDS = (ID_MASK + 1) * ROW_WORDS;

@@ -202,7 +202,7 @@ export class Entry implements ObservedKey {
     this.row[this.from + FLAGS] = (this.row[this.from + FLAGS] & ~DURABLE) | (durability << DURABLE_SHIFT);
   }
 
-  /** For the CLOCK rule: whether the key was looked up since the hand last passed. */
+  /** The reference bit of CLOCK eviction: whether the key was accessed since the clock hand last passed. */
   get referenced(): boolean {
     return this.hasFlag(REFERENCED);
   }

@@ -79,7 +79,8 @@ export class KeyFilter {
       return;
     }
     let keysMax = last === undefined ? FIRST_KEYS : last.keysMax * GROWTH;
-    // Smaller layers use the rest of the budget, because with a full filter every new key costs a read of the store.
+    // Shrink the new layer to fit the remaining budget, because once the filter is full, every new key costs a store
+    // read.
     const keysLeft = (this.#bytesMax() - this.#bytes) / BYTES_PER_KEY;
     while (keysMax > keysLeft && keysMax > (last?.keysMax ?? FIRST_KEYS)) keysMax /= 2;
     this.#bytes += keysMax * BYTES_PER_KEY;

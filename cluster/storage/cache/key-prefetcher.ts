@@ -98,7 +98,7 @@ export class NextEntries {
     this.#entries = entries;
   }
 
-  /** Expects the first `count` entries, and no others. */
+  /** Sets the first `count` entries of `ids` as the expected upcoming lookups, replacing any earlier ones. */
   begin(count: number): void {
     this.#next = 0;
     this.#end = count;

@@ -18,7 +18,7 @@ import { PendingElements } from './pending-elements.js';
 import { EXPIRING, livenessOf } from './record.js';
 import { Usage } from './usage.js';
 
-/** Unique in the process, because the caches of simulated nodes share addresses. */
+/** Cache stamps must be unique across the process, because simulated nodes share `Address` objects. */
 let lastStamp = 0;
 
 /**
@@ -63,7 +63,7 @@ export class ObjectCache {
   /** The entry id at which the CLOCK hand resumes. */
   #hand = 0;
 
-  /** @param secret as for `KeyIndex`. */
+  /** @param secret seeds the key hash, so that clients cannot predict collisions. */
   constructor(partitionCount: number, bytesMax: number, secret: string) {
     this.bytesMax = bytesMax;
     this.#uncached = this.#newFilter();

@@ -11,7 +11,7 @@ import type { EntryTable } from './entry-table.js';
 import { BUFFER } from './waiters.js';
 
 const BLOCK_IDS_MAX = 512;
-/** Maximum elements sorted per tick, besides those written in it. */
+/** Maximum elements sorted per tick, in addition to those written during that tick. */
 const SORTED_PER_TICK = 1024;
 const SORTED = -1;
 

@@ -49,7 +49,7 @@ export class Victims {
     return record && { address, record, bytes };
   }
 
-  /** From now on, remembers the spilled keys that the policy may evict. */
+  /** Starts tracking spilled keys (dropped from the cache but still on disk) that the policy may evict. */
   trackSpilled(policy: EvictionPolicy): void {
     const track = (entry: Entry): void => {
       if (!this.#isCandidate(entry.id, isVolatile(policy))) return;
@@ -61,7 +61,10 @@ export class Victims {
     this.#cache.onSpilled = policy === 'noeviction' ? undefined : track;
   }
 
-  /** Compares the next spilled key, round robin, with a sampled one. Returns and forgets it if it should be evicted instead. */
+  /**
+   * Compares the next disk-only candidate, in round-robin order, with the sampled key. Removes and returns the
+   * candidate if it should be evicted instead.
+   */
   takeSpilled(policy: EvictionPolicy, sampled: Address): Spilled | undefined {
     const [spilled] = this.#spilled.values();
     if (spilled === undefined) return undefined;

@@ -15,7 +15,10 @@ export class ChangedRows {
     return this.names.size;
   }
 
-  /** `Set.clear` links the old table to its successor. Once one table is in V8's old generation, all later names would be promoted. */
+  /**
+   * Allocates a new Set, because `Set.clear` links the old hash table to its successor. Once one table reached V8's old
+   * generation, all later names would be promoted too.
+   */
   clear(): void {
     this.names = new Set();
   }

@@ -134,7 +134,7 @@ class CollectionRead implements Span {
 }
 
 export class CollectionCounts {
-  /** By partition, then by the name of the owner's address. */
+  /** Indexed by partition, then by the address name of the collection's key. */
   readonly #collections: (Map<string, Collection> | undefined)[];
   readonly #states: Uint8Array;
   /** Number of flushes of each database since startup. */

@@ -45,7 +45,7 @@ export class KeyCounts {
     this.#isInexact = new Uint8Array(partitionCount * TALLIES);
   }
 
-  /** Starts at zero. The scan of the partition adds what it has `found`. */
+  /** Resets the partition's counts before a scan, which reports each key through `found`. */
   begin(partition: Partition): void {
     this.#counted.clearPartition(partition, this.dbEnd);
     // The scan skips flushed keys, so the new counts will be exact.
@@ -59,7 +59,7 @@ export class KeyCounts {
     this.#counted.add(this.#at(partition, db), liveness, 1);
   }
 
-  /** All existing keys have been found. */
+  /** Marks the partition as fully counted. */
   complete(partition: Partition): void {
     this.#states[partition] = COUNTED;
   }
@@ -70,7 +70,7 @@ export class KeyCounts {
     this.#states[partition] = UNCOUNTED;
   }
 
-  /** HOT PATH. A key in this state has appeared (1) or disappeared (-1). */
+  /** HOT PATH. Increments or decrements the count of keys with the given liveness. */
   add(partition: Partition, db: number, liveness: Liveness, change: 1 | -1): void {
     this.#extendDbEnd(db);
     const state = this.#states[partition];

@@ -14,7 +14,7 @@ export function encodeFileWatermark({ file, upTo }: FileWatermark): Buffer {
   return bytes;
 }
 
-/** Without a row, all files are needed. */
+/** A missing row decodes to a zero watermark, which means that all files are still needed. */
 export function decodeFileWatermark(bytes: Buffer | undefined): FileWatermark {
   if (bytes === undefined) return { file: 0, upTo: 0 };
   return { file: bytes.readUIntLE(0, NUMBER_BYTES), upTo: bytes.readUIntLE(NUMBER_BYTES, NUMBER_BYTES) };

@@ -133,7 +133,7 @@ export class Identity {
     if (partitions !== undefined && partitions.readUInt32LE(0) !== partitionCount) {
       throw new StoreError(
         `the data folder was made for ${partitions.readUInt32LE(0)} partitions, not for ${partitionCount}; ` +
-          `the number is fixed for the cluster's life`,
+          `the partition count of a cluster cannot be changed`,
       );
     }
     const floor = decodeWatermark(mark).counter;

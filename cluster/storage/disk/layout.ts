@@ -147,7 +147,7 @@ export function partitionRange(kind: StorageKind, partition: Partition): { from:
   return { from: storageBound(kind, partition, 0), to: storageBound(kind, partition, DB_END) };
 }
 
-/** The partition of a storage key, of a kind that has the partition first. */
+/** Extracts the partition from a storage key. Valid only for row kinds that are keyed by partition first. */
 export function storedPartition(key: Buffer): Partition {
   return key.readUInt16BE(PARTITION_OFFSET) as Partition;
 }
@@ -162,7 +162,7 @@ export function storedDb(key: Buffer): number {
   return key.readUInt8(DB_OFFSET);
 }
 
-/** The client's key, as a binary string, of a storage key. */
+/** Extracts the client's key from a storage key, as a binary string. */
 export function storedKey(key: Buffer): string {
   return key.toString('latin1', STORAGE_KEY_HEADER_BYTES);
 }

@@ -136,7 +136,7 @@ export class JournalFiles {
     this.#files.wait(sync, done);
   }
 
-  /** Makes all appended rows safe from a loss of power. */
+  /** Syncs all appended rows to disk. */
   sync(done: Done): void {
     this.#files.wait(true, done);
   }

@@ -25,7 +25,7 @@ const OLD_ROWS = 256;
 
 type Done = (error: StoreError | undefined) => void;
 
-/** Makes everything in a store safe from a loss of power, without delaying its writes. */
+/** Syncs a store to disk without blocking its writes. */
 export interface InnerSync {
   /**
    * Syncs the store's files other than its log. Otherwise a power failure could lose their data but keep later writes.

@@ -25,7 +25,7 @@ export class OpenFiles {
     if (this.#files.size > this.#openMax) this.#closeOld(file);
   }
 
-  /** The caller closes the file itself. */
+  /** Stops tracking the file. The caller is responsible for closing it. */
   untrack(file: AppendedFile): void {
     this.#files.delete(file);
   }

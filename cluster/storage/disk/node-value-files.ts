@@ -236,7 +236,7 @@ function missingError({ file }: ValueLocation): StoreError {
 }
 
 function truncatedError({ path }: ValueFile): StoreError {
-  return new StoreError(`Corruption: ${path} ends within a value`);
+  return new StoreError(`Corruption: ${path} ends in the middle of a value`);
 }
 
 /**

@@ -137,7 +137,7 @@ export class ValueStore implements Store {
     };
   }
 
-  /** Makes the value files safe from a loss of power, without delaying writes. */
+  /** Syncs the value files to disk without blocking writes. */
   syncFiles(done: Done): void {
     this.#values.syncInBackground(done);
   }

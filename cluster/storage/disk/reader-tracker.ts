@@ -3,7 +3,7 @@ export class Readers {
   count = 0;
   readonly whenEnded: (() => void)[] = [];
 
-  /** These readers need no file with a higher number. */
+  /** `newestFile` is the highest file number that these readers may access. */
   constructor(readonly newestFile: number) {}
 }
 

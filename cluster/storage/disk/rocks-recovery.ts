@@ -34,7 +34,7 @@ export function recover(db: RocksDatabase, dir: string, log: Log, lost: () => vo
     } catch {
       return false;
     }
-    log.info({ folder: dir }, 'the store takes writes again');
+    log.info({ folder: dir }, 'the store accepts writes again');
     return true;
   };
   const scheduleRetry = (): void => {
@@ -48,7 +48,7 @@ export function recover(db: RocksDatabase, dir: string, log: Log, lost: () => vo
   };
   db.on('error', (error: BackgroundError) => {
     if (!error.writesDisabled || error.severity <= (worst?.severity ?? -1)) return;
-    log.error({ folder: dir, reason: error.message }, 'the store takes no writes');
+    log.error({ folder: dir, reason: error.message }, 'the store is rejecting writes');
     const isRetrying = worst !== undefined;
     worst = error;
     if (!isRetrying) scheduleRetry();

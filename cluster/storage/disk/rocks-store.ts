@@ -27,7 +27,7 @@ const OPTIONS = {
   infoLogLevel: LOG_LEVEL,
   maxLogFileSize: MIB,
 } as const;
-/** For all stores of the process. */
+/** RocksDB options shared by all stores in the process. */
 const PROCESS_OPTIONS = {
   // Kept small, because the object cache serves most reads.
   blockCacheSize: 8 * MIB,

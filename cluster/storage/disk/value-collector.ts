@@ -163,7 +163,7 @@ export class ValueCollector {
       if (this.#isClosed) return end;
     }
     if (file.isDamaged)
-      this.#log.error({ file: file.path }, 'a value file is damaged; it is kept for what can still be read of it');
+      this.#log.error({ file: file.path }, 'a value file is damaged; keeping it because parts may still be readable');
     else if (await this.#moveAll(needed)) await this.#remove(file);
     else this.hasChanged = true;
     return size;

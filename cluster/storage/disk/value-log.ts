@@ -172,7 +172,7 @@ export class ValueLog {
       }
     }
     if (file.isDamaged)
-      this.#log.error({ file: file.path }, 'a value file is damaged; what was written last may be lost');
+      this.#log.error({ file: file.path }, 'a value file is damaged; the most recent writes may be lost');
   }
 
   #addFresh(batch: readonly FoundRow[]): void {

@@ -14,7 +14,7 @@ export class Batch {
   isAtomic = false;
   bytes = 0;
 
-  /** Numbers rise by one from batch to batch, starting with 1. */
+  /** Batches are numbered consecutively from 1. */
   constructor(readonly number: number) {}
 
   get isEmpty(): boolean {

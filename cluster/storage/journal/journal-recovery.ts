@@ -130,7 +130,7 @@ class Window {
     if (fault !== undefined) this.#log.error({ row: row.number, fault }, 'a journal row is damaged');
   }
 
-  /** Writes the records, then deletes `rows`, from which they came. */
+  /** Writes the records to the store, then deletes the journal `rows` that they came from. */
   async checkpoint(store: Store, rows: readonly RecoveredRow[]): Promise<void> {
     let writes: StoreWrite[] = [];
     let bytes = 0;

@@ -17,10 +17,10 @@ import type { Partition } from '../../ring/slots.js';
 import type { Entry } from '../cache/entry.js';
 
 const RECORD_HEADER_BYTES = 11;
-/** The shortest record in a row: an empty record for the empty key. */
+/** Minimum size of a journal record: an empty key with an empty value. */
 export const JOURNALED_BYTES_MIN = RECORD_HEADER_BYTES;
 const FIRST_SIZE = 64 * 1024;
-/** A larger buffer is freed after use. Only batches with a record of many MiB need one. */
+/** Maximum buffer size kept for reuse. Only batches with a record of many MiB need more. */
 const SIZE_KEPT = 8 * 1024 * 1024;
 
 /** Collects the records of one row. The bytes are valid until the next `begin`. */

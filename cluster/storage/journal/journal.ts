@@ -50,7 +50,7 @@ class Generation {
    * later generation.
    */
   readonly entries: number[][];
-  /** The numbers of its rows, in ascending order. */
+  /** Sequence numbers of this generation's journal rows, ascending. */
   readonly rows: number[];
   bytes: number;
 
@@ -71,7 +71,10 @@ class Generation {
 export interface JournalOwner {
   /** Called when an entry no longer has any record in the journal. */
   checkpointed(entry: Entry): void;
-  /** Creates the entries of a partition that exist only as recovered rows so far. The journal adopts each of them. */
+  /**
+   * Creates cache entries for a partition's records that so far exist only in recovered journal rows, and registers
+   * them with the journal.
+   */
   restore(partition: Partition): void;
 }
 
@@ -82,7 +85,7 @@ export interface CheckpointStep {
 }
 
 export class Journal {
-  /** The memory of entries with records in the journal. */
+  /** Memory used by cache entries whose records are in the journal. */
   memoryBytes = 0;
 
   readonly #partitionCount: number;
@@ -96,7 +99,7 @@ export class Journal {
   #rowGeneration: Generation | undefined;
   /** See `EntryTable.prefetch`. */
   #prefetchSink = 0;
-  /** Oldest first; the last is open. */
+  /** Oldest first. New rows go to the last generation. */
   readonly #generations: Generation[];
   /** Generations whose rows are deleted, and whose entries are not released yet. */
   readonly #ended: Generation[] = [];
@@ -378,7 +381,7 @@ export class Journal {
     this.#generations.push(new Generation(this.#open().number + 1, nowUs, this.#partitionCount));
   }
 
-  /** Entries of the oldest generation that need their own row, mostly in the order of storage keys. */
+  /** Takes entries of the oldest generation that still need checkpointing, mostly in storage key order. */
   #take(oldest: Generation, rowsMax: number): number[] {
     const taken: number[] = [];
     while (taken.length < rowsMax) {
@@ -432,8 +435,8 @@ export class Journal {
   }
 
   /**
-   * All entries of the generation have their own rows. So its journal rows are deleted, oldest first, because a later
-   * row may replace an earlier one.
+   * Deletes the journal rows of a fully checkpointed generation. Goes oldest first, because a later row may supersede
+   * an earlier one.
    */
   #trim(oldest: Generation, writes: StoreWrite[]): CheckpointStep {
     const rows = oldest.rows.slice(this.#trimmed, this.#trimmed + TRIM_ROWS);

@@ -120,7 +120,7 @@ export class RecoveredRows {
     if (this.isDrained) this.#free();
   }
 
-  /** The lists of a partition are next to each other. */
+  /** Returns the index of the hash bucket. The buckets of a partition are contiguous. */
   #listOf(partition: number, sum: number): number {
     return partition * this.#listsPerPartition + (sum & (this.#listsPerPartition - 1));
   }

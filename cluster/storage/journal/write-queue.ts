@@ -120,7 +120,7 @@ export class WriteQueue {
     this.dirtyEntries++;
   }
 
-  /** Removes an entry whose record the store has. `waiter` is called when that is done. */
+  /** Deletes an entry and its stored record. Calls `waiter` when done. */
   remove(entry: Entry, waiter: WriteWaiter): void {
     const { bytes } = entry;
     this.#cache.clearRecord(entry);
@@ -134,7 +134,7 @@ export class WriteQueue {
     if (!entry.hasRecord && entry.isEvictable()) this.#cache.removeAbsent(entry);
   }
 
-  /** Writes the entry with a flush, after about the flush period. */
+  /** Schedules the entry for a periodic flush, about one flush period from now. */
   writeLater(entry: Entry): void {
     if (entry.queuedIn === IN_NO_BATCH && !entry.flushLater) this.#flushList.add(entry);
   }
@@ -206,7 +206,7 @@ export class WriteQueue {
     this.#journal.forEachPending(partition, visit);
   }
 
-  /** Writes everything to the store now, and waits until each key has its own row. Returns the first failure. */
+  /** Writes all dirty entries now, and waits until the journal is checkpointed. Returns the first failure. */
   async flush(): Promise<Failure | undefined> {
     const failure = await this.writeDirty();
     if (failure !== undefined || !this.#journal.forceCheckpoint(this.#world.clock.monotonicUs())) return failure;
@@ -218,7 +218,7 @@ export class WriteQueue {
     });
   }
 
-  /** Stops the timers. What was not written yet stays in memory. */
+  /** Stops the timers. Unwritten entries stay in memory. */
   stop(): void {
     this.#stopped = true;
     this.#flushTimer.stop();
@@ -228,7 +228,7 @@ export class WriteQueue {
     this.#releaseTimer?.stop();
   }
 
-  /** Writes everything that is dirty now, if only to the journal. Returns the first failure. */
+  /** Writes all dirty entries now, without waiting for a checkpoint. Returns the first failure. */
   writeDirty(): Promise<Failure | undefined> {
     this.#flushList.makeAllDue();
     for (let entry = this.#flushList.take(); entry !== undefined; entry = this.#flushList.take()) this.#enqueue(entry);
@@ -291,7 +291,7 @@ export class WriteQueue {
     return found ?? this.#lastBatch();
   }
 
-  /** Moves everything from the later one of two waiting batches to the earlier one. */
+  /** Merges the later of two queued batches into the earlier one. */
   #mergeBatches(one: Batch, other: Batch): Batch {
     const [earlier, newer] = this.#queue.indexOf(one) < this.#queue.indexOf(other) ? [one, other] : [other, one];
     for (const id of newer.entries) {
@@ -303,7 +303,7 @@ export class WriteQueue {
     return earlier;
   }
 
-  /** Takes the next batch. Those whose entries have moved to another one are left out. */
+  /** Dequeues the next batch, skipping batches that were emptied by a merge. */
   #nextBatch(): Batch | undefined {
     let batch = this.#queue.shift();
     while (batch?.isEmpty === true) batch = this.#queue.shift();
@@ -375,7 +375,10 @@ export class WriteQueue {
     }
   }
 
-  /** Moves some journaled records to their own rows, in a separate store call, so that journal writes do not wait for it. */
+  /**
+   * Checkpoints some journaled records to their per-key rows. Uses a separate store call, so that journal writes do not
+   * wait for it.
+   */
   #checkpoint(): void {
     if (this.#checkpointTimer !== undefined || this.#retryTimer !== undefined || !this.#journal.isCheckpointing())
       return;

@@ -148,7 +148,10 @@ export class Elements {
     return this.#deps.collections.takeEmptied();
   }
 
-  /** Whether there are hidden elements, as far as is known. */
+  /**
+   * Whether the collection is known to have hidden elements: rows that its header has logically deleted but that are
+   * still stored.
+   */
   hasHidden(owner: Address): boolean {
     const { collections } = this.#deps;
     return collections.count(owner) !== collections.summary(owner)?.count;
@@ -159,12 +162,12 @@ export class Elements {
     return this.#deps.collections.hiddenRows();
   }
 
-  /** About how many bytes the rows of a collection take, without hidden ones. */
+  /** Returns the approximate size of a collection's rows in bytes, excluding logically deleted rows. */
   bytesOf(owner: Address): number {
     return this.#deps.collections.bytesOf(owner);
   }
 
-  /** The summary as it is now, if it is known. */
+  /** Returns the collection's current element count and checksum, or undefined if they are not known yet. */
   knownSummary(owner: Address): Summary | undefined {
     return this.#deps.collections.summary(owner);
   }

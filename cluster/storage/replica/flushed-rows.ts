@@ -1,4 +1,4 @@
-/** Finds flushed data that are still in memory and in the store, and removes them. */
+/** Removes data deleted by FLUSHDB or FLUSHALL that is still in memory or in the store. */
 
 import type { Log } from '../../ports/log.js';
 import type { Store } from '../../ports/store.js';
@@ -15,7 +15,7 @@ import { scanMerged } from './partition-scan.js';
 
 /** The parts of the replica that this needs. */
 interface Removal {
-  /** The entries of a partition whose own rows in the store may be out of date. */
+  /** Returns the partition's cache entries that may be newer than their rows in the store. */
   pendingOf(partition: Partition): readonly Entry[];
   /** Removes a record whose versions were all flushed. */
   removeFlushed(entry: Entry, waiter: WriteWaiter): void;
@@ -87,7 +87,7 @@ export class FlushedRows {
     return { upTo: this.#watermarks.of(db), before, found: { live: 0, expiring: 0, dead: 0 } };
   }
 
-  /** Removes the flushed part of a key. */
+  /** Removes the versions of a key that were written before the database flush. */
   sweep(address: Address, waiter: WriteWaiter): SweepResult {
     const entry = this.#cache.find(address);
     if (entry === undefined || entry.loading) return 'not in memory';

@@ -1,4 +1,4 @@
-/** HOT PATH: every write of a record passes here. */
+/** HOT PATH. All record writes go through this module. */
 
 import { copyBytes } from '../../bytes/short-bytes.js';
 import type { Clock } from '../../ports/clock.js';
@@ -130,7 +130,7 @@ export class RecordWriter {
 
   /** Whether a write may be acknowledged before it is stored. False while the store is backlogged or failing. */
   get canBuffer(): boolean {
-    // An entry may count twice: in the journal, and as dirty again.
+    // An entry is counted twice if it was modified again after being journaled.
     const held = this.#queue.dirtyBytes + this.#journal.memoryBytes;
     return held < this.#cache.bytesMax * PINNED_SHARE_MAX && !this.#queue.isFailing;
   }

@@ -119,11 +119,11 @@ export interface ReplicaStats {
   readonly warm: boolean;
 }
 
-const TOO_MUCH_DIRTY: Failure = { code: 'Overloaded', reason: 'the store does not keep up with the writes' };
+const TOO_MUCH_DIRTY: Failure = { code: 'Overloaded', reason: 'the store cannot keep up with writes' };
 const CAN_NOT_WRITE: Failure = { code: 'StoreFailed', reason: 'the store can not write, and memory is full' };
 export const DISK_FULL: Failure = {
   code: 'StoreFailed',
-  reason: 'ENOSPC: the disk is nearly full, and takes only deletions',
+  reason: 'ENOSPC: the disk is nearly full, and only deletions are accepted',
   wroteNothing: true,
   isDiskFull: true,
 };
@@ -620,7 +620,7 @@ export class Replica {
     return this.#warmUp.whenWarm();
   }
 
-  /** Writes all that is dirty now. Returns the first failure. */
+  /** Writes all dirty entries now. Returns the first failure. */
   async writeDirty(): Promise<Failure | undefined> {
     const [queueFailure, bulkFailure] = await Promise.all([this.#queue.writeDirty(), this.#store.whenWritten()]);
     return queueFailure ?? bulkFailure;

@@ -65,7 +65,7 @@ class Experiment {
     const capacity = await load.capacity(CAPACITY_SECONDS);
     load.stop();
     const rate = Math.max(1, Math.round(capacity * CAPACITY_SHARE));
-    progress(`the cluster takes ${Math.round(capacity)} requests a second; half of that is the load`);
+    progress(`cluster capacity is ${Math.round(capacity)} requests per second; running at half that rate`);
     return rate;
   }
 

@@ -31,7 +31,7 @@ export function outcomeTable(outcomes: readonly Outcome[]): string {
 }
 
 function repairText(repair: Outcome['repair'], seconds: number): string {
-  if (repair === 'none') return 'nothing to heal';
+  if (repair === 'none') return 'nothing to repair';
   return repair === 'done' ? `in ${seconds.toFixed(1)} s` : `not in ${seconds.toFixed(0)} s`;
 }
 

@@ -72,7 +72,7 @@ export class AxisRunner {
   }
 
   async stop(): Promise<void> {
-    const late = (port: number) => () => this.#progress(`node ${port} does not stop, and is killed`);
+    const late = (port: number) => () => this.#progress(`node ${port} did not stop; killing it`);
     await Promise.all(this.#cluster.nodes.map((node) => node.stop(STOP_MS, late(node.port))));
     this.#redis.kill();
     rmSync(this.#dir, { recursive: true, force: true });

@@ -1,6 +1,6 @@
 /** Finds cliffs: steps at which a cluster suddenly falls behind redis-server. */
 
-/** If the ratio falls below this share of the previous step, it is a cliff. */
+/** A step is a cliff if its throughput relative to Redis falls below this fraction of the previous step's. */
 const CLIFF_SHARE = 0.5;
 
 /** The annotation of a step in the report. */

@@ -158,7 +158,15 @@ export function collectionsTable(grown: readonly GrownCollection[]): string {
       elements < MEMORY_ELEMENTS_MIN ? '' : Math.round(bytes).toLocaleString('en-US'),
     ),
   ]);
-  const header = ['collection', 'elements', 'additions a second', 'Redis', 'ratio', 'bytes each in a node', 'Redis'];
+  const header = [
+    'collection',
+    'elements',
+    'inserts per second',
+    'Redis',
+    'ratio',
+    'bytes per element per node',
+    'Redis',
+  ];
   return textTable(header, rows);
 }
 

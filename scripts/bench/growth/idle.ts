@@ -28,10 +28,10 @@ export async function measureIdle(dir: string, wanted: number, progress: Progres
   const { node, redis, stop } = await startTwo(dir, 'idle', connections);
   const costs: IdleCost[] = [];
   for (const [name, server] of [
-    ['a node alone', node],
+    ['single node', node],
     [NAMES.redis, redis],
   ] as const) {
-    if (server.pid === undefined) throw new Error(`${name} does not run`);
+    if (server.pid === undefined) throw new Error(`${name} is not running`);
     costs.push(await idleCost(name, server.port, server.pid, connections));
   }
   await node.stop(READY_MS, () => undefined);

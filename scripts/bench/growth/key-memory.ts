@@ -68,13 +68,7 @@ export function keyMemoryTable(measured: Readonly<Record<KeyMemoryCase, readonly
       ...[usedBytes, residentBytes, countedBytes].map((bytes) => String(Math.round(bytes))),
     ];
   });
-  const header = [
-    `bytes a key takes (key 16, value ${VALUE_BYTES})`,
-    'keys',
-    'heap and buffers',
-    'RSS',
-    'of maxmemory',
-  ];
+  const header = [`bytes per key (key 16, value ${VALUE_BYTES})`, 'keys', 'heap and buffers', 'RSS', 'of maxmemory'];
   return textTable(header, rows);
 }
 

@@ -206,7 +206,7 @@ async function killLeader(nodes: readonly NodeProcess[]): Promise<NodeProcess> {
   if (leader === undefined) throw new Error('no node leads the key');
   await leader.kill();
   for (const node of nodes.filter((other) => other !== leader)) {
-    await waitUntil('the death is noticed', READY_MS, async () => {
+    await waitUntil('the node failure is detected', READY_MS, async () => {
       const reachable = Number(await infoField(node.port, 'dynamo', 'nodes_reachable'));
       return reachable < nodes.length || 'not yet';
     });

@@ -79,25 +79,15 @@ export async function measureRestarts(
 }
 
 export function restartTable(restarts: readonly Restart[]): string {
-  const header = [
-    'start after an end by',
-    'keys',
-    'ended',
-    'PONG',
-    'CPU then',
-    'GET',
-    'healthy',
-    'trees',
-    'all counted',
-  ];
+  const header = ['restart after', 'keys', 'ended', 'PONG', 'CPU then', 'GET', 'healthy', 'trees', 'all counted'];
   const rows = restarts.map((restart) => [
-    `${restart.nodes === 1 ? 'a node alone' : `one of ${restart.nodes}`}, ${restart.ending}`,
+    `${restart.nodes === 1 ? 'single node' : `one of ${restart.nodes}`}, ${restart.ending}`,
     restart.keys.toLocaleString('en-US'),
     ...[restart.stopMs, restart.pongMs, restart.pongCpuMs, restart.getMs, restart.healthyMs, restart.treesMs]
       .concat(restart.warmMs)
       .map((ms) => (ms === undefined ? '?' : Math.round(ms).toLocaleString('en-US'))),
   ]);
-  return `${textTable(header, rows)}\nAll in ms; from the signal on, then from the start of the new process on.`;
+  return `${textTable(header, rows)}\nTimes in ms. Shutdown is measured from the signal, the rest from the start of the new process.`;
 }
 
 async function stopNode(node: NodeProcess, ending: StopSignal): Promise<number> {

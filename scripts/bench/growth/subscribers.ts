@@ -27,7 +27,7 @@ export async function measureSubscribers(dir: string, wanted: number, progress: 
   const { node, redis, stop } = await startTwo(dir, 'subscribers', count, recorderFlags(recorder));
   const costs: SubscribersCost[] = [];
   for (const [name, server] of [
-    ['a node alone', node],
+    ['single node', node],
     ['redis-server', redis],
   ] as const) {
     progress(`${count.toLocaleString('en-US')} subscribers of ${name}`);

@@ -91,7 +91,7 @@ class Comparison {
     await generate({ ...closed, fill: true });
     const { latencies } = await generate({ ...closed, fill: false });
     const capacity = decode(latencies).totalCount / seconds;
-    progress(`it takes ${Math.round(capacity)} requests a second; half of that is the load`);
+    progress(`capacity is ${Math.round(capacity)} requests per second; running at half that rate`);
     return Math.max(1, Math.round(capacity * CAPACITY_SHARE));
   }
 }

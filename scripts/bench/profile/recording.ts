@@ -43,7 +43,7 @@ function sendCommand(socketPath: string, line: string): Promise<void> {
     socket.on('error', reject);
     socket.on('close', () => {
       if (text.trim() === 'ok') resolve();
-      else reject(new Error(`the recorder says of '${line}': ${text.trim() || 'nothing'}`));
+      else reject(new Error(`the recorder's response to '${line}': ${text.trim() || 'nothing'}`));
     });
   });
 }

@@ -35,7 +35,7 @@ export function centreTable(cpu: Recording, allocations: Recording): string {
   ];
   const centres = [...new Set([...us.keys(), ...bytes.keys()])].sort((a, b) => (us.get(b) ?? 0) - (us.get(a) ?? 0));
   return textTable(
-    ['cost centre', 'busy time', 'µs a request', 'allocated', 'bytes a request'],
+    ['cost centre', 'busy time', 'µs per request', 'allocated', 'bytes per request'],
     [...centres.map((centre) => row(centre, us.get(centre) ?? 0, bytes.get(centre) ?? 0)), row('all', allUs, allBytes)],
   );
 }
@@ -54,7 +54,7 @@ export function functionTable({ costs, requests }: Recording, unit: string, coun
     .sort(([, a], [, b]) => b - a)
     .slice(0, count)
     .map(([name, self]) => [name, percent(self, all), (self / requests).toFixed(2)]);
-  return textTable(['function', 'share', `${unit} a request`], rows);
+  return textTable(['function', 'share', `${unit} per request`], rows);
 }
 
 function busyOf(costs: readonly SelfCost[]): SelfCost[] {
@@ -73,7 +73,7 @@ export function threadTable(times: ThreadTimes, requests: number): string {
     .filter(([, us]) => us > 0)
     .sort(([, a], [, b]) => b - a)
     .map(([name, us]) => [name, (us / requests).toFixed(2)]);
-  return textTable(['thread', 'CPU µs a request'], rows);
+  return textTable(['thread', 'CPU µs per request'], rows);
 }
 
 function total(sums: ReadonlyMap<string, number>): number {

@@ -6,7 +6,7 @@ export function median(values: readonly number[]): number {
   const sorted = [...values].sort((a, b) => a - b);
   const upper = sorted[sorted.length >> 1];
   const lower = sorted[(sorted.length - 1) >> 1];
-  assert(upper !== undefined && lower !== undefined, 'the median of nothing');
+  assert(upper !== undefined && lower !== undefined, 'cannot take the median of an empty list');
   return (lower + upper) / 2;
 }
 

@@ -44,5 +44,5 @@ export function readPlan(args: readonly string[] = process.argv.slice(2)): Plan 
 function numberIn(name: string, text: string, low: number, high: number): number {
   const number = Number(text);
   if (text !== '' && Number.isInteger(number) && number >= low && number <= high) return number;
-  throw new RangeError(`--${name} must be a whole number from ${low} to ${high}, and is '${text}'`);
+  throw new RangeError(`--${name} must be a whole number from ${low} to ${high}, got '${text}'`);
 }

@@ -77,5 +77,5 @@ export function partitionTable({ measured: [, , third] }: Study): string {
     (metadata / NODES).toFixed(1),
     efficiency.toFixed(3),
   ]);
-  return textTable(['Q', 'tokens a node', 'efficiency'], rows);
+  return textTable(['Q', 'tokens per node', 'efficiency'], rows);
 }

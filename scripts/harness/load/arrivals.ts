@@ -37,7 +37,7 @@ export function poissonGaps(random: () => number): () => number {
   return () => -Math.log(1 - random());
 }
 
-/** The clock for due times. */
+/** The monotonic clock used to schedule requests, in µs. */
 export function nowUs(): number {
   return performance.now() * 1000;
 }

@@ -4,13 +4,13 @@
  */
 import type { Redis } from 'ioredis';
 import {
-  type Deed,
+  checkLocks,
+  checkOperations,
   END_OF_TOKEN,
-  type Holding,
+  type LockHold,
+  type Operation,
   type Outcome,
-  sharedLocks,
-  wrongDeeds,
-} from '../../../test/simulation/lead-record.js';
+} from '../../../test/simulation/leader-checks.js';
 import type { Prng } from '../../../test/simulation/prng.js';
 import { pause } from '../../harness/processes/wait.js';
 import type { Clients } from './clients.js';
@@ -38,8 +38,8 @@ export class LeaderWorkload {
   readonly #tally: ClientStats;
   readonly #nowMs: () => number;
   readonly #workers: Promise<unknown>;
-  readonly #operations: Deed[] = [];
-  readonly #lockHolds: Holding[] = [];
+  readonly #operations: Operation[] = [];
+  readonly #lockHolds: LockHold[] = [];
   readonly #wrongSums: string[] = [];
   #moves = 0;
   #lastToken = 0;
@@ -60,7 +60,7 @@ export class LeaderWorkload {
 
   /** Returns the number of acknowledged operations of each kind. */
   done(): ReadonlyMap<string, number> {
-    const countOf = (kind: Deed['kind']): number =>
+    const countOf = (kind: Operation['kind']): number =>
       this.#operations.filter((operation) => operation.kind === kind && operation.outcome === 'done').length;
     return new Map([
       ['transfers', this.#moves],
@@ -77,7 +77,7 @@ export class LeaderWorkload {
     for (const key of new Set(this.#operations.map(({ key }) => key))) final.set(key, (await client.get(key)) ?? '');
     await this.#sum(client);
     const idle = [...this.done()].flatMap(([what, count]) => (count > 0 ? [] : `no ${what} were acknowledged`));
-    return [...wrongDeeds(this.#operations, final), ...sharedLocks(this.#lockHolds), ...this.#wrongSums, ...idle];
+    return [...checkOperations(this.#operations, final), ...checkLocks(this.#lockHolds), ...this.#wrongSums, ...idle];
   }
 
   async #worker(prng: Prng): Promise<void> {
@@ -127,7 +127,7 @@ export class LeaderWorkload {
     if (sum !== 0) this.#wrongSums.push(`wrong sum: ${sum} at ${client.options.port}, at ${this.#nowUs} µs`);
   }
 
-  async #add(client: Redis, kind: Deed['kind'], key: string): Promise<void> {
+  async #add(client: Redis, kind: Operation['kind'], key: string): Promise<void> {
     const [token, by, startUs] = [`${++this.#lastToken}${END_OF_TOKEN}`, `${client.options.port}`, this.#nowUs];
     let reply = '';
     const outcome = await this.#outcomeOf(async () => {

@@ -71,7 +71,7 @@ function modeOf(flags: Readonly<Record<keyof typeof MODES, boolean>>, wipesDisks
 function numberIn(name: string, text: string, low: number, high: number): number {
   const number = Number(text);
   if (text !== '' && number >= low && number <= high) return number;
-  throw new RangeError(`--${name} must be a number from ${low} to ${high}, and is '${text}'`);
+  throw new RangeError(`--${name} must be a number from ${low} to ${high}, got '${text}'`);
 }
 
 async function main(): Promise<void> {

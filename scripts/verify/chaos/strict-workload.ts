@@ -4,14 +4,14 @@
  * fault.
  */
 import type { Redis } from 'ioredis';
-import { grouped, type Holding, sharedLocks } from '../../../test/simulation/lead-record.js';
+import { checkLocks, groupBy, type LockHold } from '../../../test/simulation/leader-checks.js';
 import {
-  type ListsUse,
-  type RegisterUse,
+  checkLinearizable,
+  checkSerializable,
+  type ListOp,
+  type RegisterOp,
   type Timed,
-  wrongLists,
-  wrongRegisters,
-} from '../../../test/simulation/one-server.js';
+} from '../../../test/simulation/linearizability.js';
 import type { Prng } from '../../../test/simulation/prng.js';
 import { pause } from '../../harness/processes/wait.js';
 import type { Clients } from './clients.js';
@@ -42,9 +42,9 @@ const RELEASE = "if redis.call('GET', KEYS[1]) == ARGV[1] then redis.call('DEL',
 
 export class StrictWorkload {
   readonly #workers: Promise<unknown>;
-  readonly #lockHolds: (Holding & { readonly fence: number | undefined })[] = [];
-  readonly #registers: RegisterUse[] = [];
-  readonly #lists: ListsUse[] = [];
+  readonly #lockHolds: (LockHold & { readonly fence: number | undefined })[] = [];
+  readonly #registers: RegisterOp[] = [];
+  readonly #lists: ListOp[] = [];
   readonly #failures: string[] = [];
   #moves = 0;
   #sums = 0;
@@ -96,10 +96,10 @@ export class StrictWorkload {
     const idle = [...this.done()].flatMap(([what, count]) => (count > 0 ? [] : `no ${what} were acknowledged`));
     return [
       ...this.#failures,
-      ...sharedLocks(this.#lockHolds),
+      ...checkLocks(this.#lockHolds),
       ...this.#fenceViolations(),
-      ...wrongRegisters(this.#registers),
-      ...wrongLists(this.#lists, final),
+      ...checkLinearizable(this.#registers),
+      ...checkSerializable(this.#lists, final),
       ...idle,
     ];
   }
@@ -175,7 +175,7 @@ export class StrictWorkload {
     const fenced = this.#lockHolds
       .filter(({ fence }) => fence !== undefined)
       .sort((one, other) => one.fromUs - other.fromUs);
-    return [...grouped(fenced, ({ key }) => key).values()].flatMap((holds) =>
+    return [...groupBy(fenced, ({ key }) => key).values()].flatMap((holds) =>
       holds.flatMap(({ key, fromUs, fence = 0 }, at) =>
         fence > (holds[at - 1]?.fence ?? 0) ? [] : `fencing token did not increase: ${key} at ${fromUs} µs`,
       ),

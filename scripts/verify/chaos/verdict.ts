@@ -19,8 +19,8 @@
  * - **No phantom values**: every value was written to its key, by a write that was not rejected with "nothing was
  *   written".
  */
-import { wrongSum } from '../../../test/simulation/balances.js';
-import { ABSENT, wrongOrders } from '../../../test/simulation/order.js';
+import { checkSum } from '../../../test/simulation/balances.js';
+import { ABSENT, checkReadOrder } from '../../../test/simulation/read-order.js';
 import { type Addition, type CartWrite, idIn, itemsIn, type Ledger, type Write } from './ledger.js';
 
 /** The state of a key at the end of the run. */
@@ -78,7 +78,7 @@ function memberViolations(key: string, port: number, ledger: Ledger, members: re
 export function orderViolations(ledger: Ledger): string[] {
   const writes = ledger.plainKeys().flatMap((key) => ledger.writesOf(key));
   const taken = writes.filter(({ outcome }) => outcome !== 'refused' && outcome !== 'without effect');
-  return wrongOrders([
+  return checkReadOrder([
     ...taken.map(({ key, id, kind, port, startMs, endMs }) => {
       const value = kind === 'delete' ? ABSENT : id;
       return { kind: 'write' as const, key, value, startUs: startMs * 1000, endUs: replyTimeUs(endMs), by: `${port}` };
@@ -179,7 +179,7 @@ function accountViolations(accounts: readonly string[], final: ReadonlyMap<strin
   const ports = new Set(accounts.flatMap((key) => [...(final.get(key)?.shown.keys() ?? [])]));
   return [...ports].flatMap((port) => {
     const balances = accounts.map((key) => [key, final.get(key)?.shown.get(port) ?? undefined] as const);
-    const wrong = wrongSum(new Map(balances));
+    const wrong = checkSum(new Map(balances));
     return wrong === undefined ? [] : [`${wrong}, through port ${port}`];
   });
 }

@@ -14,8 +14,8 @@
  * Exits with 1 if a node crashed, replied incorrectly or exceeded a resource limit.
  */
 import { type CampaignOptions, runCampaign } from '../../../test/fuzz/campaign.js';
-import { besideRedis } from '../../../test/fuzz/redis-control.js';
-import { besideText, reportText } from '../../../test/fuzz/report-text.js';
+import { measureRedisControl } from '../../../test/fuzz/redis-control.js';
+import { latencyText, reportText } from '../../../test/fuzz/report-text.js';
 import { readFuzzPlan } from './plan.js';
 
 const MB = 1024 * 1024;
@@ -38,7 +38,7 @@ async function run(options: CampaignOptions): Promise<boolean> {
   });
   if (process.stderr.isTTY) process.stderr.write('\n');
   for (const line of reportText(options, report)) console.log(line);
-  return report.faults.length === 0;
+  return report.failures.length === 0;
 }
 
 try {
@@ -47,7 +47,7 @@ try {
   for (const options of campaigns) {
     hasPassed = (await run(options)) && hasPassed;
     if (!withRedis || options.port !== 'resp') continue;
-    for (const { server, beside } of await besideRedis(options)) console.log(besideText(server, beside));
+    for (const { server, latencies } of await measureRedisControl(options)) console.log(latencyText(server, latencies));
   }
   process.exitCode = hasPassed ? 0 : 1;
 } catch (error) {

@@ -29,7 +29,7 @@ export function readFuzzPlan(): FuzzPlan {
   if (ports.length === 0) throw new RangeError(`--port takes ${PORTS.join(' or ')}, and not '${values.port}'`);
   const seed = values.seed === undefined ? randomInt(SEED_END) : numberIn('seed', values.seed, 0, SEED_END - 1);
   const minutes = Number(values.minutes);
-  if (!(minutes > 0)) throw new RangeError(`--minutes must be a number above 0, and is '${values.minutes}'`);
+  if (!(minutes > 0)) throw new RangeError(`--minutes must be a number above 0, got '${values.minutes}'`);
   const first = numberIn('first', values.first, 0, Number.MAX_SAFE_INTEGER);
   const durationMs = Math.round(minutes * MS_PER_MINUTE);
   const campaigns = ports.map((port) => ({ seed, port, first, only: values.only, durationMs }));
@@ -39,5 +39,5 @@ export function readFuzzPlan(): FuzzPlan {
 function numberIn(name: string, text: string, low: number, high: number): number {
   const number = Number(text);
   if (text !== '' && Number.isInteger(number) && number >= low && number <= high) return number;
-  throw new RangeError(`--${name} must be a whole number from ${low} to ${high}, and is '${text}'`);
+  throw new RangeError(`--${name} must be a whole number from ${low} to ${high}, got '${text}'`);
 }

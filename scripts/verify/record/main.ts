@@ -11,7 +11,7 @@
 import { writeFileSync } from 'node:fs';
 import { parseArgs } from 'node:util';
 import type { Case } from '../../../test/commands/case.js';
-import { answerTo, textOf } from '../../../test/commands/comparison.js';
+import { sendStep, textOf } from '../../../test/commands/comparison.js';
 import { RawConnection } from '../../../test/commands/raw-connection.js';
 import { RECORDED } from '../../../test/commands/recorded/families.js';
 import { MODELS, type ModelName } from '../../../test/commands/recorded/recorded-family.js';
@@ -27,7 +27,7 @@ async function repliesTo(steps: Case, port: number, resp: 2 | 3): Promise<string
     await connection.exchange(pipelineOf(['FLUSHALL', `HELLO ${resp}`]));
     const replies: string[] = [];
     for (const step of steps) {
-      const { bytes, end } = await answerTo(connection, step);
+      const { bytes, end } = await sendStep(connection, step);
       if (end !== 'open') throw new Error(`${textOf(step)}: the connection must stay open`);
       replies.push(bytes);
     }

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { RawConnection } from '../../../test/commands/raw-connection.js';
 import type { ModelName } from '../../../test/commands/recorded/recorded-family.js';
 import { pipelineOf } from '../../../test/commands/request.js';
-import { FILLING, questionsTo, type Saved, savedPath } from '../../../test/commands/saved/saved-values.js';
+import { queriesFor, type Saved, SETUP_COMMANDS, savedPath } from '../../../test/commands/saved/saved-values.js';
 import { sendCommand } from '../../harness/processes/send-command.js';
 
 const BULK = /^\$\d+\r\n(.*)\r\n$/s;
@@ -20,7 +20,7 @@ export async function recordSavedFile(model: ModelName, port: number, version: s
     return Buffer.from(payload, 'latin1').toString('base64');
   };
   try {
-    await replyTo('FLUSHALL', 'FUNCTION FLUSH', ...FILLING, 'SAVE', 'SELECT 0');
+    await replyTo('FLUSHALL', 'FUNCTION FLUSH', ...SETUP_COMMANDS, 'SAVE', 'SELECT 0');
     const [, dir] = (await sendCommand(port, 'CONFIG', 'GET', 'dir')) as string[];
     copyFileSync(join(dir, 'dump.rdb'), savedPath(model, 'rdb'));
     const dumps: Record<string, string> = {};
@@ -28,7 +28,7 @@ export async function recordSavedFile(model: ModelName, port: number, version: s
       dumps[key] = await dumped(`DUMP ${key}`);
     const libraries = await dumped('FUNCTION DUMP');
     const answers: Record<string, string> = {};
-    for (const query of questionsTo(model)) answers[query] = await replyTo(query);
+    for (const query of queriesFor(model)) answers[query] = await replyTo(query);
     const saved: Saved = { version, answers, dumps, libraries };
     writeFileSync(savedPath(model, 'json'), `${JSON.stringify(saved, null, 2)}\n`);
   } finally {

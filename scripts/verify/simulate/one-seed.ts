@@ -1,11 +1,11 @@
 import { simulateCollections } from '../../../test/simulation/collections.js';
-import { simulateLeads } from '../../../test/simulation/leads.js';
-import { simulateOnce } from '../../../test/simulation/once.js';
-import { simulateRising } from '../../../test/simulation/rising.js';
+import { simulateOnce } from '../../../test/simulation/exactly-once.js';
+import { INJECTORS, type InjectorKind } from '../../../test/simulation/fault-injectors.js';
+import { simulateLeaders } from '../../../test/simulation/leaders.js';
+import { simulateMonotonicReads } from '../../../test/simulation/monotonic-reads.js';
 import { type SimulationOptions, type SimulationResult, simulate } from '../../../test/simulation/simulation.js';
 import { simulateStrict } from '../../../test/simulation/strict.js';
-import { SCENES, simulateTransfers } from '../../../test/simulation/transfers.js';
-import { TROUBLES, type TroubleKind } from '../../../test/simulation/troubles.js';
+import { simulateTransactions, VARIANTS } from '../../../test/simulation/transactions.js';
 
 /** Maximum simulated duration of the runs that focus on a single feature. */
 const FOCUSED_MS_MAX = 5_000;
@@ -15,7 +15,7 @@ const SEEDS_PER_TRANSFER_RUN = 8;
 const SEEDS_PER_COLLECTION_RUN = 32;
 const SEEDS_PER_LEADER_RUN = 4;
 
-const FOCUSED_RUNS = { leads: simulateLeads, once: simulateOnce, strict: simulateStrict };
+const FOCUSED_RUNS = { leads: simulateLeaders, once: simulateOnce, strict: simulateStrict };
 
 /**
  * Runs all simulations of a seed: one under every kind of fault and, unless `faults` is set, one that checks for stale
@@ -28,13 +28,13 @@ export async function runSeed(options: SimulationOptions): Promise<SimulationRes
   if (result.violations.length > 0 || options.faults !== undefined) return result;
   const { seed } = options;
   const durationMs = Math.min(options.durationMs, FOCUSED_MS_MAX);
-  const rising = await simulateRising({ seed, durationMs });
-  const scenario = pickForSeed(Object.values(SCENES), seed, SEEDS_PER_TRANSFER_RUN);
-  const transfers = scenario && (await simulateTransfers({ seed, durationMs, ...scenario }));
-  const fault = pickForSeed(Object.keys(TROUBLES) as TroubleKind[], seed, SEEDS_PER_COLLECTION_RUN);
+  const rising = await simulateMonotonicReads({ seed, durationMs });
+  const scenario = pickForSeed(Object.values(VARIANTS), seed, SEEDS_PER_TRANSFER_RUN);
+  const transfers = scenario && (await simulateTransactions({ seed, durationMs, ...scenario }));
+  const fault = pickForSeed(Object.keys(INJECTORS) as InjectorKind[], seed, SEEDS_PER_COLLECTION_RUN);
   const collectionsMs = Math.min(durationMs, COLLECTIONS_MS_MAX);
   const collections = fault && (await simulateCollections({ seed, durationMs: collectionsMs, troubles: [fault] }));
-  const leaders = seed % SEEDS_PER_LEADER_RUN === 1 ? await simulateLeads({ seed, durationMs }) : undefined;
+  const leaders = seed % SEEDS_PER_LEADER_RUN === 1 ? await simulateLeaders({ seed, durationMs }) : undefined;
   const others = [rising, transfers, collections, leaders].filter((each) => each !== undefined);
   return {
     ...result,
@@ -44,7 +44,7 @@ export async function runSeed(options: SimulationOptions): Promise<SimulationRes
 }
 
 async function runOnly(
-  run: typeof simulateLeads,
+  run: typeof simulateLeaders,
   { seed, durationMs, print }: SimulationOptions,
 ): Promise<SimulationResult> {
   const { done, ...result } = await run({ seed, durationMs, print });

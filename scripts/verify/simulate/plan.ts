@@ -84,5 +84,5 @@ function faultsIn(text: string): FaultKind[] {
 function numberIn(name: string, text: string, low: number, high: number): number {
   const number = Number(text);
   if (text !== '' && Number.isInteger(number) && number >= low && number <= high) return number;
-  throw new RangeError(`--${name} must be a whole number from ${low} to ${high}, and is '${text}'`);
+  throw new RangeError(`--${name} must be a whole number from ${low} to ${high}, got '${text}'`);
 }

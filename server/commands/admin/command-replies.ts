@@ -27,7 +27,7 @@ export function infoReply(command: Command): Reply {
   ];
 }
 
-/** A set of simple strings. */
+/** Builds a RESP set of simple strings. */
 export function statuses(words: readonly string[]): Reply {
   return setOf(words.map(simple));
 }
@@ -49,7 +49,7 @@ function beginSearch({ option, countAt, first }: KeySpec): Reply {
 
 function findKeys({ countAt, first, last, step: keystep, limit = 0 }: KeySpec): Reply {
   if (countAt !== undefined) return { type: 'keynum', spec: { keynumidx: 0, firstkey: first - countAt, keystep } };
-  // Relative to the first key, unlike the position in `COMMAND INFO`.
+  // `lastkey` is relative to the first key, unlike the last-key position in `COMMAND INFO`.
   return { type: 'range', spec: { lastkey: last < 0 ? last : last - first, keystep, limit } };
 }
 

@@ -20,7 +20,7 @@ const LOCAL_ADDRESS = /^(?:\/|127\.|\[::1\]|\[::ffff:127\.)/;
 const FAULT_MS_MAX = 3_600_000;
 /** A hundred years. */
 const CLOCK_AHEAD_MS_MAX = 3_155_760_000_000n;
-const BAD_FAULT_MS = `ERR a fault lasts from 0 to ${FAULT_MS_MAX} milliseconds`;
+const BAD_FAULT_MS = `ERR the fault duration must be from 0 to ${FAULT_MS_MAX} milliseconds`;
 const MS_PER_SECOND = 1000;
 const NO_OBJECT = '0'.repeat(40);
 
@@ -117,7 +117,7 @@ function storeFail({ server, args, slot }: Call, faults: FaultInjection) {
   const direction = keyword(args[2]).toLowerCase();
   const ms = faultMs(args[3]);
   if (direction !== 'reads' && direction !== 'writes' && direction !== 'both') {
-    fail('ERR what fails must be reads, writes or both');
+    fail('ERR the operation must be reads, writes or both');
   }
   if (ms === undefined) fail(BAD_FAULT_MS);
   server.log.warn({ direction, ms }, 'DEBUG makes the store fail');
@@ -128,7 +128,7 @@ function storeFail({ server, args, slot }: Call, faults: FaultInjection) {
 function clockAhead({ server, args, slot }: Call, faults: FaultInjection) {
   const ms = args[2] && parseInt64(args[2]);
   if (ms === undefined || ms < -CLOCK_AHEAD_MS_MAX || ms > CLOCK_AHEAD_MS_MAX) {
-    fail(`ERR a clock is up to ${CLOCK_AHEAD_MS_MAX} milliseconds ahead or behind`);
+    fail(`ERR the clock offset must be at most ${CLOCK_AHEAD_MS_MAX} milliseconds ahead or behind`);
   }
   server.log.warn({ ms: Number(ms) }, 'DEBUG sets the clock');
   faults.setClock(Number(ms));

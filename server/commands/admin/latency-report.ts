@@ -17,18 +17,15 @@ const NO_SPIKES =
 const ADVICE: ReadonlyMap<string, string> = new Map([
   [
     'command',
-    'SLOWLOG GET shows the requests that took long; their time counts from arrival to answer, with all waiting.',
+    'SLOWLOG GET shows the slow requests. Durations are measured from arrival to reply and include waiting time.',
   ],
   [
     'fast-command',
     'Reads and writes of one key wait for R and W replicas: INFO peers and INFO latency show which peer is slow.',
   ],
-  ['store-write', 'The disk took long for a batch of writes: look what else writes to it, and how full it is.'],
-  ['store-fsync', 'The disk took long to make a batch durable: the keyspaces with durability fsync wait for that.'],
-  [
-    'event-loop',
-    'The process did not get to its work in time: other processes use the processors, or the machine swaps.',
-  ],
+  ['store-write', 'A write batch was slow: check what else writes to the disk, and how full it is.'],
+  ['store-fsync', 'An fsync was slow, which delays writes to keyspaces with durability fsync.'],
+  ['event-loop', 'The event loop was delayed: other processes are competing for CPU, or the machine is swapping.'],
 ]);
 
 /** Renders the graph of one event in Redis's format. */
@@ -54,7 +51,7 @@ export function latencyDoctor(all: readonly SpikeSeries[], isWatching: boolean):
     const text = ADVICE.get(event);
     return text === undefined ? [] : [`- ${event}: ${text}\n`];
   });
-  return `These events took long:\n\n${findings.join('')}\nWhat may help:\n\n${advice.join('')}`;
+  return `These events were slow:\n\n${findings.join('')}\nWhat may help:\n\n${advice.join('')}`;
 }
 
 function finding({ event, spikes, maxMs }: SpikeSeries): string {

@@ -10,7 +10,7 @@ const ARG_COUNT_BY_VERSION: ReadonlyMap<bigint, number> = new Map([
   [6n, 2],
 ]);
 
-/** Redis 7.0 draws only the pictures of versions 5 and 6. We check their arguments, and draw nothing. */
+/** Redis 7.0 draws art only for `VERSION 5` and `VERSION 6`. This validates their arguments but draws nothing. */
 function lolwut({ args, slot }: Call) {
   if (keyword(args[1]) === 'VERSION' && args[2] !== undefined) {
     const version = parseInt64(args[2]);

@@ -94,7 +94,7 @@ function findings(server: Server): string {
   const found: string[] = [];
   if (replica.stats().dirtyBytes > replica.memoryBytesMax * HIGH_SHARE) {
     found.push(
-      'Writes come faster than the disk takes them: soon they are refused. A faster disk or fewer writes help.',
+      'Writes arrive faster than the disk can store them and will soon be rejected. Use a faster disk or reduce the write rate.',
     );
   }
   if (resident > used * HIGH_RSS_RATIO) {

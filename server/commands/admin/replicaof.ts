@@ -20,8 +20,9 @@ const HAS_KEYS =
 /** The variant of `HAS_KEYS` for `cartwheel follow`. */
 const HAS_KEYS_FOR_CLI =
   'ERR this cluster has keys: --replace deletes them, --merge keeps those that the source does not have';
-const OWN_ADDRESS = 'ERR this address is of this cluster, which can not copy itself. Name the server that has the keys';
-const TAKEN_OVER = 'ERR the cluster does not follow this any more';
+const OWN_ADDRESS =
+  'ERR this address belongs to this cluster, which cannot replicate from itself. Specify the source server';
+const TAKEN_OVER = 'ERR this replication run was stopped or replaced';
 
 /** `REPLICAOF host port [MERGE | REPLACE]` and `REPLICAOF NO ONE`. */
 function replicaof(call: Call): void {

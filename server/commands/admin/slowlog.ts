@@ -30,7 +30,7 @@ function reset({ server, slot }: Call) {
   respond(slot, OK);
 }
 
-/** The logs of `COMMANDLOG`. Only slow requests are kept: the others are empty. */
+/** The log types of `COMMANDLOG`. Only `SLOW` is recorded; the other logs are always empty. */
 const LOGS = ['SLOW', 'LARGE-REQUEST', 'LARGE-REPLY'];
 const NO_SUCH_LOG = 'ERR type should be one of the following: slow, large-request, large-reply';
 

@@ -28,6 +28,6 @@ export function parseSampleOptions([, , given, word, ...more]: readonly Buffer[]
   if (more.length > 0 || (word !== undefined && keyword(word) !== option)) fail(SYNTAX_ERROR);
   const withValues = word !== undefined;
   if (withValues && (count < -LONG_MAX / 2n || count > LONG_MAX / 2n)) fail('ERR value is out of range');
-  if (count < -REPEATS_MAX) fail(`ERR at most ${REPEATS_MAX} elements are drawn if they may repeat`);
+  if (count < -REPEATS_MAX) fail(`ERR at most ${REPEATS_MAX} elements can be requested with a negative count`);
   return { count: Number(count), withValues };
 }

@@ -30,7 +30,7 @@ export interface ScanOptions {
  * issue.
  */
 export function parseCursor(argument: Buffer): number | undefined {
-  // A C string ends at a NUL byte.
+  // Redis parses the cursor as a C string, which ends at the first NUL byte.
   const end = argument.indexOf(0);
   const digits = end < 0 ? argument : argument.subarray(0, end);
   if (digits.length > CURSOR_BYTES_MAX) return undefined;

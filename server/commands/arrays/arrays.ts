@@ -5,7 +5,7 @@ import { arrayCursorCommands } from './arinsert-arring.js';
 import { arrayAggregateCommands } from './arop.js';
 import { arrayElementCommands } from './arset-arget-ardel.js';
 
-/** All commands on arrays. */
+/** All array commands. */
 export const arrayCommands: readonly CommandRow[] = [
   ...arrayElementCommands,
   ...arrayCursorCommands,

@@ -1,4 +1,4 @@
-/** Single bits of strings: GETBIT, SETBIT, BITCOUNT, BITPOS. */
+/** Bit-level string commands: `GETBIT`, `SETBIT`, `BITCOUNT` and `BITPOS`. */
 
 import { setBitUpdate } from '../../../cluster/updates/string-operations.js';
 import { checkKey, checkLength } from '../arguments/key-argument.js';
@@ -52,7 +52,7 @@ const bitPos: Handler = (call) => {
   if (wanted !== 0n && wanted !== 1n) fail('ERR The bit argument must be 1 or 0.');
   const bit = wanted === 1n ? 1 : 0;
   readString(call, (value) => {
-    // A missing key counts as endless zeros. As in Redis, further arguments are not checked.
+    // A missing key is treated as an infinite run of zeros. As in Redis, the remaining arguments are not validated.
     if (value === undefined) return bit === 1 ? -1 : 0;
     const range = args.length === 3 ? fullRange(value) : searchedRange(args, value.length);
     const found = range === undefined ? -1 : findBit(value, bit, range);
@@ -73,7 +73,7 @@ function searchedRange(args: readonly Buffer[], byteLength: number): IndexRange 
   return end === undefined ? fail(NOT_AN_INTEGER) : bitRange(start, end, byteLength, unitBits);
 }
 
-/** The number of bits in a `BYTE` or a `BIT`. */
+/** Parses the `BYTE` or `BIT` option into the unit's size in bits. */
 function unitOf(argument: Buffer | undefined): 1 | 8 | undefined {
   const word = keyword(argument);
   if (word === 'BIT') return 1;

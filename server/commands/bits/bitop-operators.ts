@@ -39,7 +39,7 @@ function firstAndOthers(finish: (first: Buffer, others: Buffer, both: Buffer) =>
   };
 }
 
-/** The bits that are set in exactly one string. */
+/** `BITOP ONE`: keeps the bits that are set in exactly one source string. */
 function exactlyOne(): Accumulator {
   let some: Buffer = EMPTY;
   let several: Buffer = EMPTY;

@@ -34,7 +34,6 @@ export function bitwiseInto(operation: BitwiseOperation, total: Buffer, value: B
   return total;
 }
 
-/** Inverts each bit. */
 export function bitwiseNot(value: Buffer): Buffer {
   const result = alignedCopy(value);
   const words = new Int32Array(result.buffer, 0, Math.floor(result.length / WORD_BYTES));

@@ -1,4 +1,4 @@
-/** The map of the cluster as this node shows it to a client. */
+/** The cluster topology that this node advertises to clients. */
 import type { ClientConnection } from '../../net/connection/connection.js';
 import type { Server } from '../server.js';
 import { type ClusterMap, clusterMap } from './cluster-map.js';

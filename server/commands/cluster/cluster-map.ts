@@ -19,7 +19,7 @@ interface ClusterView {
   readonly partitionCount: number;
   /** The default keyspace. Its W says how many nodes a write needs. */
   readonly keyspace: Pick<KeyspaceRow, 'w' | 'sloppy'>;
-  /** The nodes that serve the keys of the default keyspace. */
+  /** Returns the nodes that serve this partition in the default keyspace. */
   placement(partition: Partition): ShownPlacement;
   /** Whether node `id` is reachable. True for the local node. */
   isReachable(id: NodeId): boolean;
@@ -31,7 +31,7 @@ interface ClusterView {
   portsOf?(member: Member): ClientPorts;
 }
 
-/** The parts of a placement that clients are shown. */
+/** The fields of `Placement` that are exposed to clients. */
 export interface ShownPlacement extends Pick<Placement, 'n' | 'receivers'> {
   readonly targets: readonly { readonly id: NodeId }[];
 }
@@ -44,7 +44,7 @@ export interface ShownNode {
   readonly ports: ClientPorts;
 }
 
-/** A run of slots that the same nodes serve. */
+/** A contiguous range of slots served by the same nodes. */
 interface SlotRange {
   readonly first: Slot;
   readonly last: Slot;
@@ -56,22 +56,22 @@ interface SlotRange {
   readonly receivers: readonly ShownNode[];
 }
 
-/** Slots that the same nodes serve. */
+/** All slot ranges served by the same nodes. */
 interface Shard extends Pick<SlotRange, 'master' | 'replicas' | 'receivers'> {
   readonly ranges: readonly SlotRange[];
 }
 
 export interface ClusterMap {
   readonly self: Member;
-  /** In the order of the membership. */
+  /** In the same order as the member list. */
   readonly nodes: readonly ShownNode[];
   /** In order and without gaps. Each slot has a master, even if its nodes are lost. */
   readonly ranges: readonly SlotRange[];
-  /** Slots for which this node can reach too few nodes to write in the default keyspace. */
+  /** Number of slots for which this node cannot reach a write quorum in the default keyspace. */
   readonly slotsWithoutQuorum: number;
 }
 
-/** A snapshot of the cluster. Each reply about the cluster is made from a single one. */
+/** Takes a snapshot of the topology. Each `CLUSTER` reply is built from a single snapshot. */
 export function clusterMap(view: ClusterView): ClusterMap {
   const shown = new Map<NodeId, ShownNode>();
   for (const member of view.members) {

@@ -39,7 +39,7 @@ function runMyId({ server, slot }: Call): void {
   respond(slot, server.node.membership.self.id);
 }
 
-/** All nodes are masters: none has replicas of its own. */
+/** `CLUSTER REPLICAS` always returns an empty list, because every node is reported as a master. */
 function runReplicas(call: Call): void {
   knownNodeId(call);
   respond(call.slot, []);
@@ -93,7 +93,7 @@ function runCountFailureReports(call: Call): void {
   respond(call.slot, 0);
 }
 
-/** Every node reads and writes every key: these modes change nothing but what `CLIENT LIST` shows. */
+/** Any node can read and write any key, so `READONLY` and `READWRITE` only change a flag in `CLIENT LIST`. */
 function runReadonly({ connection, slot }: Call): void {
   connection.isReadonly = true;
   respond(slot, OK);

@@ -7,8 +7,7 @@ import { OK, respond } from '../reply.js';
 import type { Server } from '../server.js';
 
 /** The error for a membership change on a standalone node. */
-const STANDALONE_ERROR =
-  'ERR this node stands alone: it has neither peers nor seeds, nor a cluster secret to meet others with';
+const STANDALONE_ERROR = 'ERR this node is standalone: it has no peers, seeds or cluster secret configured';
 
 /** The membership, if it can change while the node runs. Undefined if it is a fixed list. */
 export function elasticOf({ node }: Server): ElasticMembership | undefined {

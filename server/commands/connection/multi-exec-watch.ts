@@ -210,7 +210,7 @@ const watch: Handler = (call) => {
   checkKeys(call, 1);
   const { db, selected: number, session, watched } = connection;
   if (!watched.reserve(args.slice(1))) {
-    fail(`ERR a client may watch ${WATCHED_KEYS_MAX} keys of ${WATCHED_BYTES_MAX} bytes at a time`);
+    fail(`ERR a client may watch at most ${WATCHED_KEYS_MAX} keys, totalling at most ${WATCHED_BYTES_MAX} bytes`);
   }
   const gather = new Gather<WatchedKey>(call, args.length - 1, (keys) => {
     for (const key of keys) if (key !== undefined) watched.keys.push(key);
@@ -231,7 +231,7 @@ const unwatch: Handler = ({ connection, slot }) => {
   respond(slot, OK);
 };
 
-/** Whether a watched key has changed. */
+/** Returns 'changed' if any watched key has changed, otherwise 'done'. */
 function* firstChange(server: Server, keys: Keys, watched: readonly WatchedKey[]): Steps<Outcome> {
   for (const { number, address, state, timestamp } of watched) {
     const dbNow = keys.storedDatabase(number);

@@ -46,7 +46,7 @@ export function keysOf(
   return wanted;
 }
 
-/** The other database of `MOVE key db` and `COPY source destination DB db`. */
+/** Returns the destination database of `MOVE key db` or `COPY source destination DB db`. */
 function otherDatabase(
   server: Server,
   connection: ClientConnection,

@@ -32,7 +32,7 @@ export const fill: Handler = (call) => {
   checkKeys(call, FIRST_KEY, STEP);
   checkValues(call, FIRST_KEY + 1, STEP);
   const counter = Number(parseInt64(args[2]));
-  if (!(counter > 0 && counter <= server.node.hybridClock.last)) fail('ERR this is no token of this node');
+  if (!(counter > 0 && counter <= server.node.hybridClock.last)) fail('ERR the token was not issued by this node');
   const { clusterSession, session } = connection;
   // A bulk load emits no keyspace events, so subscribers would miss these keys.
   if (session !== clusterSession) fail(EVENTS_ENABLED);

@@ -18,7 +18,7 @@ export interface KeyLocation {
   readonly slot: Slot;
   readonly partition: Partition;
   readonly keyspace: KeyspaceRow;
-  /** How many nodes are primaries now. */
+  /** The current number of primaries. */
   readonly primaries: number;
 }
 
@@ -103,7 +103,10 @@ function dotText({ actor, counter }: Dot): string {
   return `${actor}:${counter}`;
 }
 
-/** A counter or an expiry may be beyond the range of a Date. */
+/**
+ * Formats a time as ISO 8601, or as a plain number if it is outside the range of `Date`, as a dot's counter or an
+ * expiry can be.
+ */
 function timeText(ms: number): string {
   const time = new Date(ms);
   return Number.isNaN(time.getTime()) ? String(ms) : time.toISOString();
@@ -116,7 +119,7 @@ function missingDots(union: VersionedObject | undefined, object: VersionedObject
     .filter((dot) => object === undefined || !hasSeen(object.clock, dot));
 }
 
-/** Dots of siblings of `object` that other nodes know to be replaced. */
+/** Returns the dots of the siblings in `object` that have been superseded on other replicas. */
 function supersededDots(object: VersionedObject | undefined, union: VersionedObject | undefined): Dot[] {
   const held = new Set((union?.siblings ?? []).map(({ dot }) => dotText(dot)));
   return (object?.siblings ?? []).map(({ dot }) => dot).filter((dot) => !held.has(dotText(dot)));

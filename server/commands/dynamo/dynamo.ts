@@ -65,7 +65,7 @@ function versions(call: Call): void {
   });
 }
 
-/** Replies `[swap stamp, [flush stamp of each database, …]]`. */
+/** Replies with the stamps of the latest `SWAPDB` and of each database's latest flush: `[swap, [flush, …]]`. */
 function databases({ server, slot }: Call): void {
   const known = server.node.databases;
   const count = server.config.databases;
@@ -146,7 +146,7 @@ function sync(call: Call): void {
 const STATE_WORDS: Readonly<Record<Exclude<MemberState, 'member' | 'leaving'>, string>> = {
   joining: 'not a member yet: it is still joining',
   gone: 'gone from the cluster already',
-  forgotten: 'no member: another node has declared it dead',
+  forgotten: 'no longer a member: another node has declared it dead',
 };
 
 const COMMON: Pick<CommandRow, 'categories' | 'group' | 'since'> = {

@@ -5,6 +5,6 @@ import { respond } from '../reply.js';
 export function replyWithReport({ server, slot }: Call, report: Promise<object>): void {
   report.then(
     (fields) => respond(slot, JSON.stringify(fields)),
-    (error: unknown) => refuse(server, slot, `ERR the report could not be made: ${String(error)}`),
+    (error: unknown) => refuse(server, slot, `ERR could not generate the report: ${String(error)}`),
   );
 }

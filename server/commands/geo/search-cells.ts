@@ -11,7 +11,7 @@ export interface Shape {
   readonly halfHeight: number;
 }
 
-/** Half of the length of the equator, about. */
+/** Approximately half the length of the equator, in metres. */
 const HALF_EQUATOR = 20037726.37;
 const STEPS_MAX = 26;
 

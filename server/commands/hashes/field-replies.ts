@@ -6,7 +6,7 @@ export function writeField(out: ReplyBuffer, field: string): void {
   out.bulkBinary(field);
 }
 
-/** The value of a field, or null if there is none. */
+/** Writes the field's value, or null if the field is missing. */
 export function writeValue(out: ReplyBuffer, hash: Keyed, field: string): void {
   const value = hash.get(field);
   if (value === undefined) out.nullBulk();

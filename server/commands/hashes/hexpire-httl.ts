@@ -14,7 +14,7 @@ const DELETED = 2;
 
 /** Expiry value of a field without a TTL. */
 const NEVER = 0;
-/** Later times are refused, as in Redis. */
+/** The maximum expiry time of a hash field, as in Redis. */
 const LATEST_MS = 2n ** 46n - 1n;
 const NOT_POSITIVE = 'ERR Number of fields must be a positive integer';
 const NOT_ABOVE_ZERO = 'ERR Parameter `numFields` should be greater than 0';

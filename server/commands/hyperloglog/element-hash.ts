@@ -23,7 +23,7 @@ export function hashElement(element: Buffer): RegisterUpdate {
   return { register: Number(hash & INDEX_MASK), rank };
 }
 
-/** MurmurHash64A by Austin Appleby, with the seed of Redis. */
+/** MurmurHash64A by Austin Appleby, with the same seed as Redis. */
 function murmurHash(element: Buffer): bigint {
   let hash = SEED ^ product(BigInt(element.length));
   const wholeEnd = element.length - (element.length % WORD_BYTES);

@@ -90,7 +90,7 @@ function quorumFields(server: Server): InfoField[] {
 
 export const memberSections: readonly InfoSection[] = [
   { name: 'membership', isDefault: true, fields: membershipFields },
-  // Not shown by default, because they look at all partitions of all nodes.
+  // Not shown by default, because these sections iterate over all partitions of all nodes.
   { name: 'members', isDefault: false, fields: memberFields },
   { name: 'quorum', isDefault: false, fields: quorumFields },
 ];

@@ -120,7 +120,7 @@ function replicationFields(server: Server): InfoField[] {
   ];
 }
 
-/** The Redis replicas of this node. */
+/** Describes the Redis servers that replicate from this node. */
 function connectedReplicaFields({ clients }: Server): InfoField[] {
   const lines = [...clients].flatMap(({ address, replica }) => {
     const status = replica?.status();

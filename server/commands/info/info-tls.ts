@@ -1,4 +1,4 @@
-/** The section `tls`: what is encrypted, with which certificates, and how many handshakes failed. */
+/** `INFO tls`: which connections are encrypted, the certificates in use, and handshake failure counts. */
 
 import type { CertificateInfo } from '../../net/tls/credentials.js';
 import { daysLeft } from '../../net/tls/expiry-monitor.js';

@@ -1,16 +1,16 @@
-/** How many partitions nodes hold, will receive and will hand over, as far as this node knows. */
+/** Counts the partitions that each node holds, will receive and will hand over, according to this node's view. */
 import type { Member, Membership } from '../../../cluster/membership/membership.js';
 import type { NodeId } from '../../../cluster/ring/ring.js';
 import type { Partition } from '../../../cluster/ring/slots.js';
 
 /** One node's partition counts. A partition is counted if it qualifies in any keyspace. */
 export interface OwnershipCounts {
-  /** Partitions whose token the node has: its share of the ring. */
+  /** Number of ring tokens that the node owns, one per partition. */
   readonly tokens: number;
   readonly held: number;
-  /** Partitions of which it will be a primary, but which it does not hold yet. */
+  /** Number of partitions that the node will be a primary for but does not hold yet. */
   readonly toReceive: number;
-  /** Partitions that it holds, but of which it will no longer be a primary. */
+  /** Number of partitions that the node holds but will no longer be a primary for. */
   readonly toHandOver: number;
 }
 

@@ -44,7 +44,7 @@ export function* copyCollection(
       target.copyLater(flat(part, parts));
       break;
     }
-    // The key is missing if all elements so far have expired.
+    // The target key does not exist yet if all elements copied so far had expired.
     if (target === undefined) create(part);
     else target.copy(part);
     yield;

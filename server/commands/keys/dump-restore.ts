@@ -121,7 +121,7 @@ const restore: Handler = (call) => {
   // Charge the parse to the time slice: it is slower than most commands, and thousands of payloads may be pipelined.
   connection.context.scheduler.recordReply(server.clock.monotonicUs());
   const program: Program = (keys) => restoreKey(server, keys, address, given, replaces);
-  // A string takes one update or one put, so it needs no transaction.
+  // A string is restored with a single write, so it needs no transaction.
   if (given instanceof CommandError || given.value.type === 'string') runDirectly(call, program);
   // Read the key first: if it is missing, a large collection's elements can be written directly to their own rows.
   else if (!replaces || given.value.count > BLIND_WRITE_ELEMENTS_MAX) runAtomically(call, [address], program);
@@ -182,7 +182,7 @@ function* restoreKey(
   replaces: boolean,
 ): Steps<Reply> {
   if (given instanceof CommandError || given.expiryMs === undefined) {
-    // As in Redis, an existing key is reported before wrong arguments.
+    // As in Redis, `BUSYKEY` takes precedence over argument errors.
     if (!replaces && hasVisibleValue(server, address, yield* readRow(keys, address))) fail(BUSY_KEY);
     if (given instanceof CommandError) throw given;
     // The new value has already expired, so only delete the old one, as Redis does.

@@ -15,7 +15,10 @@ import type { Server } from '../server.js';
 import { expiryOfKey, keepsSiblings, readable } from '../visible-sibling.js';
 import { visibleValueOf } from './object.js';
 
-/** Replies null, or `[payload, expiry, [loss, …], [sibling, expiry, …]]`. Expiries are absolute, in ms; 0: never. */
+/**
+ * `DUMP key VERSION n`. Replies null, or `[payload, expiry, [loss, …], [sibling, expiry, …]]`, where each loss names
+ * data that this RDB version cannot represent. Expiries are Unix times in ms, or 0 for none.
+ */
 export function* dumpVersion({ server, slot }: Call, keys: Keys, address: Address, version: number): Steps<Reply> {
   const { object: row, response } = yield* readLarge(keys, address, `dump-${version}`);
   const large = response && decodeVersioned(response);

@@ -20,7 +20,7 @@ const CONDITION_FLAGS: Readonly<Record<string, number | undefined>> = {
   LT: EXPIRE_IF_LESS,
 };
 
-/** The flags of `NX|XX|GT|LT`. */
+/** Parses `NX|XX|GT|LT` into bit flags. */
 function parseConditions(args: readonly Buffer[]): number {
   let flags = 0;
   for (let i = FIRST_CONDITION; i < args.length; i++) {

@@ -29,9 +29,9 @@ const DEFAULT_TIMEOUT_MS = 1000;
 const HAS_KEY_TOO = 'ERR When using MIGRATE KEYS option, the key argument must be set to the empty string';
 const IN_TRANSACTION = 'ERR MIGRATE waits for another server, and so can not be part of a transaction';
 const HAS_SIBLINGS = 'ERR A key has siblings, of which the target instance could take only one. Merge them first';
-const NO_FIELD_EXPIRY = 'ERR A hash has fields that expire, which the target instance does not know';
+const NO_FIELD_EXPIRY = 'ERR A hash has fields that expire, which the target instance does not support';
 const CHANGED =
-  'ERR Keys were changed here while they were sent. They stay, and the target instance has them as they were';
+  'ERR Keys were changed during the transfer. They were kept here, and the target instance has their previous values';
 
 interface Options {
   readonly copies: boolean;
@@ -46,7 +46,7 @@ function passwordWords(word: string): number {
   return word === 'AUTH' ? 1 : word === 'AUTH2' ? 2 : 0;
 }
 
-/** The options, or Redis's error. */
+/** Parses the options. Returns Redis's error text if they are invalid. */
 function readOptions(args: readonly Buffer[]): Options | string {
   const given = { copies: false, replaces: false, login: [] as readonly number[] };
   for (let at = FIRST_OPTION; at < args.length; at++) {

@@ -4,7 +4,7 @@ import { type ForeignValues, numericOption } from '../../config/redis-options.js
 import type { StoredValue } from '../../datatypes/rdb/stored-value.js';
 import { parseInt64 } from '../arguments/words.js';
 
-/** Redis stores longer strings separately from their header. */
+/** The maximum length of a string with Redis's `embstr` encoding. */
 const EMBEDDED_BYTES_MAX = 44;
 
 /** Returns the encoding's name. `options` holds Redis's size thresholds, such as `hash-max-listpack-entries`. */

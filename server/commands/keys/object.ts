@@ -20,7 +20,7 @@ import { HELP_ROW } from '../subcommand-help.js';
 import { isCollection, readable, visibleOffset } from '../visible-sibling.js';
 import { encodingOf } from './object-encoding.js';
 
-/** Redis has one shared object for each of these integers. */
+/** Redis uses shared objects for non-negative integers below this value. */
 const SHARED_INTEGERS = 10_000n;
 const SHARED_REFERENCES = 2_147_483_647;
 const NO_LFU =

@@ -26,7 +26,7 @@ type Outcome = 'done' | 'no source' | 'not free';
 interface Transfer {
   readonly source: Address;
   readonly target: Address;
-  /** Whether the new key may already exist. */
+  /** Whether to overwrite an existing target key. */
   readonly replaces: boolean;
   readonly keepsSource: boolean;
 }
@@ -64,7 +64,7 @@ function* transferString(server: Server, tx: Keys, transfer: Transfer): Steps<Ou
   const nowMs = server.clock.nowMs();
   const values = foldSiblings(siblings, nowMs);
   const live = (keepsSiblings(server, source) ? values : values.slice(0, 1)).filter((value) => isLive(value, nowMs));
-  // A collection that could not be opened has no live element.
+  // A collection only gets here if it has no live elements, so it counts as missing.
   if (live.length === 0 || live[0].kind !== undefined) return 'no source';
   const [oldest, ...others] = live.filter(({ kind }) => kind === undefined).reverse();
   if (replaces) yield* putString(tx, target, contextOfPlainPut(server, target), oldest.value, oldest.expiryMs);

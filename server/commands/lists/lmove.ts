@@ -13,7 +13,6 @@ import { bulkIn, callNow, isEmptyReply } from '../function-call.js';
 import { writeReply } from '../reply.js';
 import { POPS, PUSHES } from './lpush-lpop.js';
 
-/** The ends of a list. */
 export const ENDS = ['LEFT', 'RIGHT'] as const;
 export type End = (typeof ENDS)[number];
 

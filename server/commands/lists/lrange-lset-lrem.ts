@@ -11,7 +11,7 @@ import { onParsed } from '../parsed-row.js';
 import { itemRange } from '../strings/index-range.js';
 import { positionCommand } from './lpos.js';
 
-/** The indexes of `LRANGE key start stop`. */
+/** Parses `start` and `stop` in `LRANGE key start stop`. */
 function parseRange(args: readonly Buffer[]): [start: bigint, stop: bigint] {
   return [integerOf(args[2]), integerOf(args[3])];
 }

@@ -11,7 +11,7 @@ import { binary, respond } from '../reply.js';
 import { isNodeScoped } from '../scan-scope.js';
 import { HELP_ROW, subcommandError } from '../subcommand-help.js';
 
-/** All topics of a kind that have subscribers. */
+/** Returns the channels or patterns of this kind that have subscribers. */
 function namesOf({ server, connection }: Call, kind: TopicKind): ReadonlySet<string> {
   const { node, subscribers } = server;
   const names = new Set(subscribers.names(kind));

@@ -85,7 +85,10 @@ function fieldTtlsOf({ version, isRedis8 }: ReplicaTraits): ReplicaKind['fieldTt
   return isRedis8 ? 'yes' : 'unknown';
 }
 
-/** `redis-cli --rdb` exits with 0 for any complete file, so only the log and `INFO` can say what it lacks. */
+/**
+ * Reports incompletely dumped keys in the log and in `INFO`, because `redis-cli --rdb` exits with 0 whenever it
+ * receives a whole file.
+ */
 function reportInexact(server: Server, client: number, { inexact }: SentFile): void {
   server.lastDumpInexactKeys = inexact.size;
   if (inexact.size === 0) return;

@@ -2,7 +2,7 @@
 
 /** An acknowledgement as a RESP array or inline. */
 const ACK = /\bACK(?:\r\n\$\d+\r\n| )(\d+)\r?\n/gi;
-/** Longer than any incomplete acknowledgement. */
+/** Characters kept between chunks: enough for an acknowledgement that is split across them. */
 const TAIL_CHARS = 64;
 
 export class ReplicaInput {

@@ -40,7 +40,7 @@ export interface ReplicaKind {
 }
 
 export class ReplicaLink implements CopyTarget {
-  /** A replica waits for its master to delete what has expired. */
+  /** A Redis replica does not expire hash fields itself. It waits for its master to delete them. */
   readonly expiresFields = false;
   /** Replicas do not send their RDB version, so assume Redis 7.0. */
   readonly rdbVersion = RDB_VERSION.redis70;
@@ -50,7 +50,7 @@ export class ReplicaLink implements CopyTarget {
   readonly #kind: ReplicaKind;
   readonly #timeoutMs: number;
   #session: CopySession | undefined;
-  /** When the dump file was complete. */
+  /** When the dump file finished sending. */
   #fileSentMs: number | undefined;
   #selected = NO_DATABASE;
   #pingedMs = performance.now();
@@ -86,7 +86,8 @@ export class ReplicaLink implements CopyTarget {
       await server.tracking.addObserver(onWrite);
       const sent = await sendFile();
       this.#fileSentMs = performance.now();
-      // Redis finds the mark only at the end of a read, so nothing may follow it until Redis has acknowledged the file.
+      // Redis detects the EOF marker only at the end of a read, so send nothing more until it has acknowledged the
+      // file.
       if (this.#kind.supportsEof) await this.input.acknowledged;
       ended.signal.throwIfAborted();
       const session = new CopySession(source, this, this.#registry, [...sent.databases]);
@@ -104,7 +105,10 @@ export class ReplicaLink implements CopyTarget {
     }
   }
 
-  /** A ping keeps `master_link_status` up, so it is only sent after a round in which the cluster answered. */
+  /**
+   * Pings the replica. This keeps its `master_link_status` up, so it is only done after a sync round in which the
+   * cluster responded.
+   */
   async confirm(): Promise<void> {
     for (const [key, reason] of this.#registry.refused)
       throw new Error(`${describeKey(key)} could not be read: ${reason}`);
@@ -124,7 +128,8 @@ export class ReplicaLink implements CopyTarget {
   async write(db: number, name: Buffer, sent: SentValue): Promise<string | undefined> {
     const { fieldTtls } = this.#kind;
     const commands = writingCommands(name, sent, fieldTtls !== 'no');
-    // A replica that is too old for the second payload logs an error, and keeps the first.
+    // Restore the key a second time in the newest format. A replica too old for that format logs an error and keeps the
+    // first value.
     const complete = sent.latest === undefined ? [] : [restoreCommand(name, sent.expiryMs, sent.latest)];
     await this.#send(db, [...commands, ...complete]);
     return lossText(sent.losses.filter((loss) => loss !== 'field-ttls' || fieldTtls !== 'yes'));
@@ -164,7 +169,7 @@ export class ReplicaLink implements CopyTarget {
     }
   }
 
-  /** Sends the commands without others in between. */
+  /** Sends the commands contiguously, with no others interleaved. */
   #send(db: number, commands: readonly Words[]): Promise<void> {
     const all = db === this.#selected ? commands : [['SELECT', `${db}`], ...commands];
     this.#selected = db;

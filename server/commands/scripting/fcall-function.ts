@@ -63,7 +63,7 @@ function loadLibrary(server: Server, code: Buffer, known: FunctionIndex, replace
   return typeof library === 'string' ? library : (collision(library, known) ?? library);
 }
 
-/** The error if another library has a function of the same name. */
+/** Returns an error if another library already defines one of this library's function names. */
 function collision({ name, functions }: KnownLibrary, known: FunctionIndex): string | undefined {
   const taken = functions.find((each) => {
     const other = known.functions.get(each.name.toLowerCase());

@@ -1,4 +1,7 @@
-/** HOT PATH. The leader's side of forwarded scripts. The origin publishes their messages and counts their commands. */
+/**
+ * HOT PATH. Runs scripts that other nodes forward to this leader. The origin node publishes their pub/sub messages and
+ * updates the command statistics.
+ */
 
 import { type FieldReader, FieldWriter, readEach, readFields } from '../../../cluster/bytes/byte-fields.js';
 import type { TransactionBody } from '../../../cluster/executor/keys.js';

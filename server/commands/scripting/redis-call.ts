@@ -66,7 +66,7 @@ class ScriptSlot extends ReplySlot {
   }
 }
 
-/** Commands run one at a time, so all scripts of a server share a slot. */
+/** Commands run one at a time, so all scripts on a server share one reply slot. */
 const SLOTS = new WeakMap<Server, ScriptSlot>();
 
 export class ScriptCalls implements ScriptHost {
@@ -121,7 +121,10 @@ export class ScriptCalls implements ScriptHost {
     if (!slot.isComplete) {
       // Abandon the slot, so that the command's late reply is discarded.
       this.#newSlot();
-      this.server.log.error({ command: command.fullName }, 'a command did not answer a script at once');
+      this.server.log.error(
+        { command: command.fullName },
+        'a command called from a script did not reply synchronously',
+      );
       return this.#reject(command, NOT_ALLOWED);
     }
     const reply = sent ?? out.takeAll();

@@ -14,10 +14,10 @@ const FIRST_KEY = 3;
 
 export const functionRegistry = new FunctionRegistry(engine);
 
-/** The functions that this node knows. */
+/** Returns the index of the Lua functions loaded on this node. */
 export function functionsOf({ node, log }: Server): FunctionIndex {
   return functionRegistry.of(node.libraries.state, (reason) =>
-    log.warn({ reason }, 'a library of functions does not load'),
+    log.warn({ reason }, 'failed to load a function library'),
   );
 }
 

@@ -1,6 +1,6 @@
 /**
- * HOT PATH. The origin's side of scripts that run at the leader of their keys: which calls are forwarded, and their encoding.
- * `cluster/wire/PROTOCOL.md` specifies the bytes.
+ * HOT PATH. Forwards scripts to the leader of their keys: decides which calls to forward, and encodes them.
+ * `cluster/wire/PROTOCOL.md` specifies the format.
  */
 
 import { FieldWriter } from '../../../cluster/bytes/byte-fields.js';
@@ -51,7 +51,10 @@ export class ScriptForwarding {
     return !events.isOn && following.id === undefined && !this.#hasRenamedCommands;
   }
 
-  /** False if this node must check or observe the script's commands, or the request is too large. */
+  /**
+   * Whether this call may be forwarded. False if this node must check or observe the script's commands, or the request
+   * is too large.
+   */
   allows({ follows, login, clusterSession, session, tracker }: ClientConnection, invocation: ScriptRequest): boolean {
     const { monitors, node } = this.server;
     if (!this.isOn || monitors.isOn || node.evictor.isOutOfMemory) return false;

@@ -28,7 +28,7 @@ import { ScriptRecord } from './script-record.js';
 
 const TOO_OLD = 'ERR a script may use 10,000 keys, and needs all nodes of the cluster to run this version';
 
-/** The interpreters of this process. */
+/** The process-wide Lua engine. */
 export const engine = new ScriptEngine();
 export const runner = new ScriptRunner(engine);
 const keyPredictor = new KeyPredictor();

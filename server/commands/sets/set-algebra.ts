@@ -44,7 +44,7 @@ export function* union(sets: readonly MemberSet[]): Work<readonly string[]> {
   return inOrder(members);
 }
 
-/** The members of the first set that are in no other. */
+/** Returns the members of the first set that are in none of the others. */
 export function* difference([first, ...others]: readonly MemberSet[]): Work<readonly string[]> {
   const members: string[] = [];
   let count = 0;

@@ -23,7 +23,7 @@ const INTERSECTION: SetOperation = { of: intersection, walks: 'smallest' };
 const UNION: SetOperation = { of: union, walks: 'all' };
 const DIFFERENCE: SetOperation = { of: difference, walks: 'first' };
 
-/** The members that result from combining the sets under these keys. */
+/** Applies the set operation to the source keys and returns the resulting members. */
 function* combined(
   { server }: Call,
   keys: Keys,
@@ -82,7 +82,7 @@ const INTERSECTION_COST =
   'O(N*M) worst case where N is the cardinality of the smallest set and M is the number of sets.';
 const SUM_COST = 'O(N) where N is the total number of elements in all given sets.';
 
-/** `SINTER`, `SUNION`, `SDIFF`, their forms that store the result, and `SINTERCARD`. */
+/** `SINTER`, `SUNION`, `SDIFF`, their `STORE` variants, and `SINTERCARD`. */
 export const combinationCommands: readonly CommandRow[] = [
   {
     name: 'sinter',

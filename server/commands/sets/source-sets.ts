@@ -20,7 +20,7 @@ export type Walks = 'smallest' | 'first' | 'all';
 
 type Members = MemberSet | SortedSet;
 
-/** The collections under these keys. */
+/** Loads the collections stored at the source keys. */
 export function* openSources<T extends Members>(
   server: Server,
   keys: Keys,

@@ -71,7 +71,7 @@ export function* union(sources: readonly Source[], aggregate: Aggregate): Work<r
   return members;
 }
 
-/** At most `countMax` of the members that are in all sources, in no order. */
+/** Returns up to `countMax` members that are in all sources, unordered. */
 export function* intersection(
   sources: readonly Source[],
   aggregate: Aggregate,
@@ -92,7 +92,7 @@ export function* intersection(
   return found;
 }
 
-/** The members of the first source that are in no other, in no order. */
+/** Returns the members of the first source that are in none of the others, unordered. */
 export function* difference([first, ...others]: readonly Source[]): Work<readonly Member[]> {
   const found: Member[] = [];
   let count = 0;

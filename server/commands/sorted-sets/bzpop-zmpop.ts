@@ -28,7 +28,7 @@ const many = multiPop({
 /** Length of the RESP header of a two-element array. */
 const ARRAY_BYTES = '*2\r\n'.length;
 
-/** An array of the key, the member and its score. */
+/** Builds the reply `[key, member, score]`. */
 function withMember(key: Buffer, popped: Buffer): Buffer {
   return withKey(key, popped.subarray(ARRAY_BYTES), 3);
 }

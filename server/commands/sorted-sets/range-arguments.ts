@@ -70,7 +70,7 @@ export function readRanks(first: Buffer, last: Buffer): readonly [first: number,
   return [Number(integerOf(first)), Number(integerOf(last))];
 }
 
-/** Bounds such as `5`, `(5` (without 5 itself) and `-inf`. */
+/** Parses score bounds such as `5`, `(5` (exclusive) and `-inf`. */
 export function parseScoreBounds(min: Buffer, max: Buffer): Bounds {
   const [low, high] = [min, max].map((bound) => parseBound(bound[0] === OPEN ? bound.subarray(1) : bound));
   if (low === undefined || high === undefined) fail('ERR min or max is not a float');
@@ -81,7 +81,7 @@ export function parseScoreBounds(min: Buffer, max: Buffer): Bounds {
   };
 }
 
-/** Bounds such as `[a`, `(a` (without `a` itself), `-` and `+`. */
+/** Parses lexicographic bounds such as `[a`, `(a` (exclusive), `-` and `+`. */
 export function parseLexBounds(min: Buffer, max: Buffer): Bounds {
   const [low, high] = [readName(min), readName(max)];
   if (low === undefined || high === undefined) fail('ERR min or max not valid string range item');

@@ -35,7 +35,7 @@ type Output = 'shown' | 'stored' | 'counted';
 interface Options {
   readonly weights: readonly number[];
   readonly aggregate: Aggregate;
-  /** `AGGREGATE COUNT`: each source counts as its weight, whatever its scores. */
+  /** `AGGREGATE COUNT`: scores are ignored, and each source that contains a member contributes its weight. */
   readonly counts: boolean;
   readonly withScores: boolean;
   readonly countMax: number;
@@ -122,7 +122,7 @@ const SOURCES: KeySpec = { first: 2, last: -1, step: 1, countAt: 1, flags: ['RO'
 const TARGET: KeySpec = { first: 1, last: 1, step: 1, flags: ['OW', 'update'] };
 const STORING: KeySpec = { ...TARGET, parts: [TARGET, { ...SOURCES, first: 3, countAt: 2 }] };
 
-/** `ZUNION`, `ZINTER`, `ZDIFF`, their forms that store the result, and `ZINTERCARD`. */
+/** `ZUNION`, `ZINTER`, `ZDIFF`, their `STORE` variants, and `ZINTERCARD`. */
 export const combiningCommands: readonly CommandRow[] = [
   {
     name: 'zunion',

@@ -12,7 +12,7 @@ export function parseIds(args: readonly Buffer[], first: number): string[] | und
   return ids;
 }
 
-/** One end of a range of ids. */
+/** Parses the start or end of a stream id range. */
 export function boundOf(argument: Buffer, isStart: boolean): string {
   const bound = parseBound(argument, isStart);
   return typeof bound === 'string' ? fail(bound) : bound.id;

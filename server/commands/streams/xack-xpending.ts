@@ -23,7 +23,6 @@ interface PendingRange {
   readonly consumer: string | undefined;
 }
 
-/** The error of commands for a group that does not exist. */
 export function noGroup([, key, group]: readonly Buffer[]): string {
   return `NOGROUP No such key '${key.toString('latin1')}' or consumer group '${group.toString('latin1')}'`;
 }

@@ -166,7 +166,7 @@ interface ClaimResult {
   readonly claimed: readonly Element[];
   /** Pending ids whose entries were deleted from the stream. */
   readonly deleted: readonly string[];
-  /** Where the next search begins. */
+  /** The cursor for the next `XAUTOCLAIM` call. */
   readonly next: string;
 }
 

@@ -15,7 +15,7 @@ const GROUP_GONE = 'NOGROUP the consumer group this client was blocked on no lon
 
 type Run = (stream: Stream, group: Group, call: KeyCall) => void;
 
-/** Finds the group that the arguments name. */
+/** Wraps `run` with a lookup of the consumer group named in the arguments. */
 function onGroup(run: Run): KeyFunction<Stream> {
   return {
     type: STREAM,

@@ -90,7 +90,7 @@ class Columns {
     }
   }
 
-  /** Whether the subsequence gets longer with this column, counted from 1. */
+  /** Whether the LCS length in `row` increases at `column` (1-based). */
   isLonger(rows: Uint32Array, row: number, column: number): boolean {
     const word = rows[row * this.#words + ((column - 1) >>> 5)] ?? 0;
     return ((word >>> ((column - 1) & 31)) & 1) === 0;

@@ -56,7 +56,6 @@ interface GetExOptions {
   readonly persists: boolean;
 }
 
-/** The options of `GETEX`. */
 function parseGetExOptions(args: readonly Buffer[]): GetExOptions {
   let chosen: string | undefined;
   let expiry: ExpiryArgument | undefined;
@@ -68,7 +67,7 @@ function parseGetExOptions(args: readonly Buffer[]): GetExOptions {
     if (option === undefined) continue;
     i++;
     if (i >= args.length) fail(SYNTAX_ERROR);
-    // If an option is given twice, the last one counts, as in Redis.
+    // If an option is repeated, the last one wins, as in Redis.
     expiry = { ...option, argument: args[i] };
   }
   return { expiry, persists: chosen === 'PERSIST' };

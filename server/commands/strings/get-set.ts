@@ -128,7 +128,7 @@ const mset: Handler = (call) => {
 
 const strlen: Handler = (call) => readString(call, (value) => value?.length ?? 0);
 
-/** `SET` reads the key only with the option `GET`, and for a comparison. */
+/** `SET` needs read access to the key only with `GET` or a comparison option such as `IFEQ`. */
 function setKeyFlags(args: readonly Buffer[]): readonly KeyFlag[] {
   const options = args.slice(3).map(keyword);
   if (options.includes('GET')) return ['RW', 'access', 'update'];

@@ -9,7 +9,10 @@ import type { Reply } from '../reply.js';
 import { visibleString } from '../visible-sibling.js';
 import { commonLength, commonRuns } from './common-subsequence.js';
 
-/** Redis's table has a cell of this size for each pair of bytes, which limits the length of the strings. */
+/**
+ * The cell size of Redis's LCS table, which has one cell per pair of input bytes. The table's size limits the input
+ * lengths.
+ */
 const REDIS_CELL_BYTES = 4;
 const FIRST_OPTION = 3;
 const NOTHING = Buffer.alloc(0);

@@ -39,7 +39,7 @@ const msetex: Handler = (call) => {
   setAtomically(call, pairsIn(connection, args.slice(2, end)), { condition, keepTtl, expiryMs });
 };
 
-/** The keys with their values. If a key is given twice, its last value counts, as in Redis. */
+/** Parses the key-value pairs. If a key is repeated, its last value wins, as in Redis. */
 function pairsIn({ db, session }: Call['connection'], words: readonly Buffer[]): readonly Pair[] {
   const pairs = new Map<string, Pair>();
   for (let at = 0; at < words.length; at += 2) {

@@ -16,7 +16,7 @@ import type { Server } from '../server.js';
 import { keepsSiblings } from '../visible-sibling.js';
 import type { SetArguments } from './set-arguments.js';
 
-const BAD_CONTEXT = 'BADCONTEXT the context token is not of this cluster, not for this key, or was changed';
+const BAD_CONTEXT = 'BADCONTEXT the context token is from another cluster, is for another key, or was modified';
 export const EMPTY_CONTEXT: VersionVector = new Map();
 
 /**
@@ -27,7 +27,10 @@ export function contextOfPlainPut(server: Server, address: Address): VersionVect
   return keepsSiblings(server, address) ? EMPTY_CONTEXT : undefined;
 }
 
-/** `SET key value` replaces what the coordinator has seen, or adds a sibling in a keyspace with siblings. */
+/**
+ * A plain `SET key value` supersedes the versions that the coordinator has seen, or adds a sibling if the keyspace has
+ * `reconcile=siblings`.
+ */
 export function putPlain({ server, slot, connection }: Call, address: Address, written: Written): void {
   const context = contextOfPlainPut(server, address);
   connection.session.put(address, context, written, { server, slot }, replyOk);
@@ -76,7 +79,7 @@ export function setWithOptions(
   });
 }
 
-/** The token for a client whose write with `context` resulted in `object`. */
+/** Issues the context token to return after a write that used `context` and produced `object`. */
 function tokenAfter({ node }: Server, address: Address, context: VersionVector, object?: ObjectBytes): string {
   return node.tokens.issue(address, object === undefined ? context : contextAfterPut(context, decodeObject(object)));
 }

@@ -48,7 +48,7 @@ export function parseSetArguments(
       !found.keepTtl &&
       next !== undefined
     ) {
-      // If an option is given twice, the last one counts, as in Redis.
+      // If an option is repeated, the last one wins, as in Redis.
       expiry = { word, argument: next, unit: expiryOption.unit, isAbsolute: expiryOption.isAbsolute };
       i++;
     } else if (word === 'CONTEXT' && found.token === undefined && next !== undefined) {

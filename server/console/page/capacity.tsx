@@ -68,7 +68,7 @@ function usedFraction({ usedBytes, maxBytes }: Usage): number {
 }
 
 function fullText({ fullInS, relief }: Usage) {
-  if (fullInS === null) return <span class="quiet">not in sight</span>;
+  if (fullInS === null) return <span class="quiet">not expected</span>;
   if (relief !== undefined) return `in ${spanText(fullInS)}, then ${relief}`;
   return <span class={fullInS < SOON_S ? 'tag poor' : undefined}>in {spanText(fullInS)}</span>;
 }

@@ -43,7 +43,7 @@ export function QueryResult<Data>(props: { query: QueryState<Data>; children: (d
 export function MissingNodes({ report: { silent }, nodes }: { report: Report; nodes: readonly NodeStatus[] }) {
   if (silent.length === 0) return null;
   const who = silent.length > 3 ? countOf(silent.length, 'node') : silent.map((id) => nameOf(id, nodes)).join(', ');
-  return <p class="quiet warn">No answer from {who}: that part is missing.</p>;
+  return <p class="quiet warn">No answer from {who}: results are incomplete.</p>;
 }
 
 export interface Column<Row> {
@@ -94,7 +94,7 @@ export function Bytes({ of: { bytes, length } }: { of: Excerpt }) {
   );
 }
 
-/** The name of a key or a group. */
+/** Renders the name of a key or group. */
 export function Name({ of }: { of: string }) {
   if (of === '') return <i>empty name</i>;
   return <Bytes of={{ bytes: of.slice(0, NAME_BYTES_MAX), length: of.length }} />;

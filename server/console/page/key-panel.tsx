@@ -44,7 +44,7 @@ export function KeyPanel({ named }: { named: NamedKey }) {
   return (
     <>
       <Card title={<Name of={named.key} />} note={reloadButton}>
-        {isMerged && <p class="done">Your value is written.</p>}
+        {isMerged && <p class="done">Your value was saved.</p>}
         <QueryResult query={view}>
           {(key) => (
             <>
@@ -139,9 +139,9 @@ function Replicas({ view }: { view: KeyDetails }) {
 }
 
 function agreementOf({ areEqual, replicas }: Copies): string {
-  if (!areEqual) return 'they differed; reads repair that';
+  if (!areEqual) return 'replicas differed; read repair fixes this';
   const haveAnswered = replicas.every(({ state }) => state === 'holds' || state === 'nothing');
-  return haveAnswered ? 'all hold the same' : 'those that answer hold the same';
+  return haveAnswered ? 'all replicas agree' : 'all responding replicas agree';
 }
 
 function VersionLine({ version, view: { siblings } }: { version: Version; view: KeyDetails }) {

@@ -25,7 +25,7 @@ export function LoggedIn({ children }: { children: (welcome: LoginInfo, logOut: 
     if (storedLogin() === undefined) void logIn({});
     login.addEventListener('end', () => {
       storeLogin(undefined);
-      void logIn({}, 'Your login has ended.');
+      void logIn({}, 'Your session has ended.');
     });
   }, []);
   if (welcome !== undefined) {

@@ -59,7 +59,7 @@ function entries(bytes: Buffer, headerBytes: number, read: (reader: RdbReader, i
   reader.take(headerBytes);
   const elements: Buffer[] = [];
   while (bytes[reader.at] !== END) elements.push(read(reader, elements.length));
-  if (reader.at !== bytes.length - 1) throw new MalformedData('bytes follow a packed collection');
+  if (reader.at !== bytes.length - 1) throw new MalformedData('trailing bytes after a packed collection');
   return elements;
 }
 

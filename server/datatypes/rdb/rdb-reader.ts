@@ -33,7 +33,7 @@ export class MalformedData extends Error {}
 /** The input ended in the middle of a value. */
 export class EndOfBytes extends MalformedData {
   constructor() {
-    super('the data end too early');
+    super('unexpected end of data');
   }
 }
 
@@ -72,7 +72,7 @@ export class RdbReader {
     return this.#lengthAfter(this.byte());
   }
 
-  /** A length of up to 64 bits. */
+  /** Reads an RDB length of up to 64 bits. */
   long(): bigint {
     if (this.bytes[this.at] !== LENGTH_64) return BigInt(this.length());
     this.at++;

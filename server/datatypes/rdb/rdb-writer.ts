@@ -13,7 +13,7 @@ export function encodeLength(length: number): Buffer {
   return bytes;
 }
 
-/** A length of up to 64 bits. */
+/** Encodes an RDB length of up to 64 bits. */
 export function longLength(length: bigint): Buffer {
   if (length < 2n ** 32n) return encodeLength(Number(length));
   const bytes = Buffer.alloc(9);

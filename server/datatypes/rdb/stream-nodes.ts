@@ -90,26 +90,26 @@ class NodeWriter {
   }
 }
 
-/** The entries of a node that are not deleted. Throws `MalformedData`. */
+/** Yields the non-deleted entries of a stream's listpack node. Throws `MalformedData`. */
 export function* nodeEntries(firstId: string, packed: Buffer): Generator<Unpacked, void> {
-  if (firstId.length !== 16) throw new MalformedData('a node of a stream has no id');
+  if (firstId.length !== 16) throw new MalformedData('a stream node has no id');
   const [firstMs, firstNumber] = partsOf(firstId);
   const elements = listpackElements(packed);
   let at = 0;
   const take = (): Buffer => {
     const element = elements[at++];
-    if (element === undefined) throw new MalformedData('a node of a stream is cut off');
+    if (element === undefined) throw new MalformedData('a stream node is truncated');
     return element;
   };
   const integer = (): bigint => {
     const value = parseInteger(take());
-    if (value === undefined) throw new MalformedData('a node of a stream lacks a number');
+    if (value === undefined) throw new MalformedData('expected an integer in a stream node');
     return value;
   };
   const several = (count: bigint): Buffer[] => {
     const from = at;
     at += Number(count);
-    if (count < 0n || at > elements.length) throw new MalformedData('a node of a stream is cut off');
+    if (count < 0n || at > elements.length) throw new MalformedData('a stream node is truncated');
     return elements.slice(from, at);
   };
   let left = integer();
@@ -126,5 +126,5 @@ export function* nodeEntries(firstId: string, packed: Buffer): Generator<Unpacke
     integer();
     if ((flags & DELETED) === 0n) yield { id, words };
   }
-  if (at !== elements.length) throw new MalformedData('elements follow the entries of a stream');
+  if (at !== elements.length) throw new MalformedData('trailing elements in a stream node');
 }

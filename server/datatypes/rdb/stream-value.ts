@@ -98,7 +98,7 @@ function* readGroup(reader: RdbReader, stream: Stream, version: number): Work<vo
     for (let ids = reader.length(); ids > 0; ids--) {
       const id = reader.take(ID_BYTES).toString('latin1');
       const given = pending.get(id);
-      if (given === undefined) throw new MalformedData('a consumer has an entry that its group does not know');
+      if (given === undefined) throw new MalformedData('a consumer has a pending entry that is missing from its group');
       pending.delete(id);
       assign(id, given);
       if (ids % ITEMS_PER_STEP === 0) yield;

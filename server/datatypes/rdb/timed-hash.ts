@@ -36,7 +36,7 @@ const SHAPES: ReadonlyMap<number, Shape> = new Map([
   [25, { hasLowest: true, isPacked: true }],
 ]);
 const VALKEY_HASH = 22;
-/** The type that is written, and the first RDB version that has it. */
+/** The RDB type written for hashes with field TTLs, and the RDB version that introduced it. */
 export const TIMED_HASH: ValueForm = { type: 24, version: 12 };
 const TIME_BYTES = 8;
 /** The latest field expiry that Redis supports. */

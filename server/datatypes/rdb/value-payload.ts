@@ -33,7 +33,7 @@ export function dumpedElements(type: CollectionType, elements: Iterable<Pick<Ele
 }
 
 function* namedIn(type: CollectionType, words: readonly Buffer[]): Generator<Pick<Element, 'name' | 'value'>, void> {
-  // A list has only values, and a set only names.
+  // List and set elements take one word each: a list element has only a value, and a set member only a name.
   const valueOffset = type === 'list' || type === 'set' ? 0 : 1;
   for (let at = 0; at < words.length; at += 1 + valueOffset) {
     yield { name: type === 'list' ? '' : words[at].toString('latin1'), value: words[at + valueOffset] };

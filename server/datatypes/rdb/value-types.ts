@@ -28,11 +28,11 @@ interface Part {
 
 interface Layout {
   readonly type: RdbValue['type'];
-  /** What each item consists of. */
+  /** The encoded fields of each item, in order. */
   readonly item: readonly Part[];
   /** Whether an item count precedes the items. If false, there is exactly one item. */
   readonly isCounted: boolean;
-  /** For items that hold several elements in one string. */
+  /** Splits an item that packs several elements into one string, such as a listpack. */
   readonly unpack?: (parts: readonly Buffer[]) => Buffer[];
 }
 

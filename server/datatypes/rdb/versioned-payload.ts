@@ -1,4 +1,4 @@
-/** Payloads that carry as much of a collection as a given RDB version can, and report what they omit. */
+/** Builds `DUMP` payloads for a given RDB version, and reports the data that the version cannot represent. */
 
 import type { Work } from '../../../cluster/collections/key-command.js';
 import type { CollectionType, Element } from '../../../cluster/versioning/collection.js';
@@ -13,7 +13,10 @@ import { TIMED_HASH, timedHashHeader, writeTimedField } from './timed-hash.js';
 /** The RDB versions of Redis 7.0, 7.4 and 8.8. */
 export const RDB_VERSION = { redis70: 10, redis74: 12, redis88: 14 } as const;
 
-/** What an RDB version may be unable to carry. Nodes exchange the indexes, so the list is append-only. */
+/**
+ * Kinds of data that an RDB version may be unable to represent. The indexes are sent between nodes, so the list is
+ * append-only.
+ */
 export const LOSSES = ['field-ttls', 'released-entries', 'idempotency', 'array', 'siblings'] as const;
 export type Loss = (typeof LOSSES)[number];
 

@@ -22,7 +22,7 @@ export class ClusterWatch {
   /** Keyed by source node ID. */
   readonly #followers = new Map<string, SourceFollower>();
   #layout: Layout;
-  /** When the last completed request for the layout began. */
+  /** Start time of the last completed poll of the source's slot layout. */
   #polledMs = 0;
   #arrival: Arrival | undefined;
   /** Followers that were already receiving their master's writes before the last poll. */

@@ -20,7 +20,7 @@ const NO_TTL = -1;
 const SETS_TTL = /expire|setex$/;
 const TTL_OPTIONS: readonly string[] = ['ex', 'px', 'exat', 'pxat'];
 const CARRIES_TTL: readonly string[] = ['rename', 'renamenx', 'copy'];
-/** The result of these does not depend on the previous value. */
+/** Commands whose result does not depend on the previous value. */
 const OVERWRITES: readonly string[] = ['del', 'unlink', 'mset', 'setex', 'psetex', 'restore', 'restore-asking'];
 const CONDITIONAL_SET = /^(?:xx|keepttl|if[a-z]+)$/;
 const OPTION_BYTES_MAX = 7;
@@ -53,14 +53,17 @@ export class ExpiryGuard {
   /** Hashes that may have a field with a TTL. */
   readonly #hashes = new NameFilter();
 
-  /** Records a value that is copied as a whole. */
+  /** Records whether a key that is copied in full has a TTL or field TTLs. */
   noteValue(name: Buffer, expiryMs: number, form: ValueForm): void {
     const hasFieldTtls = isTimedHash(form);
     if (hasFieldTtls) this.#hashes.add(name);
     if (hasFieldTtls || expiryMs !== 0) this.#keys.add(name);
   }
 
-  /** A resumed copy has not seen the snapshot. `keyspaceInfo`, the source's `INFO keyspace`, says whether any key or field has a TTL. */
+  /**
+   * Initializes the filters for a resumed copy, which has not seen the snapshot. `keyspaceInfo` is the source's `INFO
+   * keyspace`, and shows whether any key or field has a TTL.
+   */
   noteUnseen(keyspaceInfo: string): void {
     this.#hashes.isFull ||= /(?:subexpiry|keys_with_volatile_items)=[1-9]/.test(keyspaceInfo);
     this.#keys.isFull ||= this.#hashes.isFull || /\bexpires=[1-9]/.test(keyspaceInfo);

@@ -48,7 +48,7 @@ export interface FollowRunDeps {
 
 export class FollowRun {
   readonly target: Target;
-  /** Whether the copy has changed keys, or is about to. */
+  /** Whether this run has modified keys in the cluster, or is about to. */
   hasBegun = false;
   isStopped = false;
   followers: SourceFollower[] = [];
@@ -57,7 +57,9 @@ export class FollowRun {
   /** Followers whose keys are in the cluster, or are about to be. */
   readonly #copied = new Set<SourceFollower>();
   #emptied: Promise<void> = Promise.resolve();
-  /** Whether a merge has just listed the cluster's keys, so that none of them is from the source. */
+  /**
+   * True right after a merge has listed the cluster's existing keys, when nothing has been copied from the source yet.
+   */
   #hasOnlyOwnKeys = false;
   /** When `finish` was called. */
   #finishMs: number | undefined;
@@ -133,7 +135,7 @@ export class FollowRun {
     this.#finishMs ??= performance.now();
   }
 
-  /** Makes `run` write what has been received, and end. */
+  /** Makes `run` apply the data received so far and then return. */
   stop(): void {
     this.isStopped = true;
     for (const follower of this.followers) follower.stop();
@@ -146,13 +148,16 @@ export class FollowRun {
       this.target.own = await OwnKeys.load(directory, token);
       return;
     }
-    // An earlier release began this merge, and kept no list.
+    // The merge was started by an earlier release, which did not record the cluster's pre-existing keys.
     if (state.note?.links.some(({ at }) => at !== undefined)) throw new FatalFollowError(UNKNOWN_OWN_KEYS);
     this.target.own = await OwnKeys.create(directory, listContents(this.target), warn);
     this.#hasOnlyOwnKeys = true;
   }
 
-  /** One full copy or resumption, and the stream after it. Rejects with `CopyNeeded` if a Redis Cluster has to be copied again. */
+  /**
+   * Performs one full or partial resync, then applies the replication stream. Rejects with `CopyNeeded` if a Redis
+   * Cluster needs another full copy.
+   */
   async #copy(note: FollowProgress | undefined): Promise<void> {
     const { source, nodes, directory, warn } = this.#parts;
     const kept = resumableLinks(note, nodes?.layout.masters.map((id) => nodes.addressOf(id)) ?? [source]);
@@ -246,7 +251,7 @@ export class FollowRun {
     await this.#sendReport();
   }
 
-  /** Nodes report `master_link_status:up` only for `following`. */
+  /** Returns the link state to report. Nodes show `master_link_status:up` only in the `following` state. */
   #stateOf({ state, problem }: SourceFollower): LinkProgress['state'] {
     if (state !== 'following') return state;
     if (problem !== undefined || this.target.refused.size > 0) return 'connecting';
@@ -274,7 +279,7 @@ export class FollowRun {
     return Buffer.isBuffer(reply);
   }
 
-  /** Called before the snapshot of a follower is written. */
+  /** Deletes previously copied data before a follower's snapshot is written. */
   #empty(follower: SourceFollower): Promise<void> {
     const isRecopy = this.#copied.has(follower);
     // One master can't be recopied alone, because its keys are mixed with those of the others.
@@ -292,7 +297,7 @@ export class FollowRun {
   }
 
   async #erase(): Promise<void> {
-    // A restart after a crash must not find the offsets of deleted data.
+    // Report first, so that a restart after a crash cannot resume from offsets whose data was deleted.
     while (!(await this.#sendReport())) await setTimeout(POLL_MS);
     // Keys of an interrupted snapshot may still be in flight. Their errors no longer matter.
     await this.target.exclusively(async () => (await this.target.keys()).end()).catch(() => undefined);

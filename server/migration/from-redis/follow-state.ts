@@ -6,7 +6,7 @@ import type { FollowedSource, FollowProgress, KeyspaceRule } from './following.j
 export interface FollowState {
   readonly source?: FollowedSource;
   readonly note?: FollowProgress;
-  /** Longest prefix first. Nodes of earlier releases do not send it. */
+  /** Sorted by prefix length, longest first. Absent if the node runs an earlier release. */
   readonly keyspaces?: readonly KeyspaceRule[];
 }
 

@@ -50,7 +50,7 @@ export interface FollowProgress {
   readonly ownKeys?: string | undefined;
 }
 
-/** What the copying process has to know about a keyspace. */
+/** The keyspace settings that the follower process needs. */
 export interface KeyspaceRule {
   /** A binary string. */
   readonly prefix: string;

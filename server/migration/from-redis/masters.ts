@@ -18,11 +18,11 @@ export interface NodeLine {
 }
 
 export interface Layout {
-  /** All nodes, by their ids. */
+  /** All nodes, keyed by id. */
   readonly nodes: ReadonlyMap<string, NodeLine>;
   /** IDs of the masters that own slots or could receive some at any time. */
   readonly masters: readonly string[];
-  /** For each slot the id of its master. */
+  /** The master's node id for each slot. */
   readonly owners: readonly (string | undefined)[];
   /** Slots that are being migrated. */
   readonly openSlots: ReadonlySet<number>;

@@ -1,9 +1,10 @@
 /**
- * For a merge: the keys and function libraries that the cluster had before, and that the source has not replaced since. Commands of the source
- * must not run on them, and a second full copy must not delete them.
+ * Tracks, for `--merge`, the cluster's own keys and function libraries: those that existed before the merge and that
+ * the source has not overwritten. Replicated commands must not run on them, and a second full copy must not delete
+ * them.
  *
- * The list is kept in memory, and in a file so that a restart can resume. Each line of the file is `+` (added) or `-` (removed), and a key id
- * in base64.
+ * The list is kept in memory, and in a file so that a restart can resume. Each line of the file is `+` (added) or `-`
+ * (removed), followed by a key id in base64.
  */
 import { randomBytes } from 'node:crypto';
 import { appendFileSync, createReadStream, readdirSync, rmSync } from 'node:fs';

@@ -45,7 +45,7 @@ export class RefusedKeys {
     return first && `keys refused: ${countText(this.size)}, such as ${first}`;
   }
 
-  /** Each key with its reason. */
+  /** Yields one line per rejected key, with the reason. */
   *lines(): Generator<string, void> {
     for (const [id, { reason }] of this.#entries) yield refusalText(id, reason);
   }

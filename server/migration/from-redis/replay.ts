@@ -18,7 +18,7 @@ import type { ReadValue, ValueReader } from './value-reader.js';
 const BATCH_COMMANDS_MAX = 1000;
 const BATCH_BYTES_MAX = 1024 * 1024;
 const BATCHES_IN_FLIGHT_MAX = 4;
-/** Stale keys are read when the stream pauses, or when this many have accumulated. */
+/** Stale keys are re-read from the source when the stream is idle, or when this many have accumulated. */
 const STALE_MAX = 10_000;
 const IGNORED: readonly string[] = ['ping', 'replconf', 'select'];
 const CHANGES_DATABASES: readonly string[] = ['flushall', 'flushdb', 'swapdb'];
@@ -82,7 +82,7 @@ export class Replay {
     this.#received = this.#applied = { offset, db };
   }
 
-  /** Everything before this point is written. */
+  /** The stream position up to which all commands have been applied. */
   get applied(): Checkpoint {
     return this.#applied;
   }
@@ -143,7 +143,7 @@ export class Replay {
     this.markStale(this.#stale.takeAhead(this.position, () => true));
   }
 
-  /** Call it when the stream pauses. Sends the open batch and reads the stale keys. */
+  /** Called when the stream is idle. Sends the pending batch and re-reads the stale keys from the source. */
   async rest(): Promise<void> {
     await this.#send();
     if (this.position >= this.#maybeAppliedUntil && this.#stale.size > 0) await this.settle();
@@ -215,7 +215,7 @@ export class Replay {
   #skip(commands: readonly PlannedCommand[], end: number): void {
     for (const { name, keys } of commands) {
       if (this.unknown.has(name)) this.#countUnknown(name);
-      // `owns` also notices a slot that has begun to move.
+      // `owns` also detects that a slot has started migrating.
       this.markStale(keys.filter((key) => key.db >= 0 && this.#parts.shard?.owns(key) === false));
       this.markStale(keys.filter((key) => !this.#stale.includes(key, end)));
     }
@@ -227,7 +227,7 @@ export class Replay {
     try {
       for (const command of commands) {
         if (changesDatabases(command)) await this.#changeDatabases(command, after.offset);
-        // A restart can resume only between steps, so the checkpoint stays before this one.
+        // A restart cannot resume in the middle of a source transaction, so the checkpoint stays at its start.
         else await this.#queueStep([command], after.offset, this.#received);
         await this.drain();
       }
@@ -249,7 +249,8 @@ export class Replay {
     this.count++;
     const databases = isSwap ? wordsOf(command).slice(1).map(Number) : [command.db];
     const ahead = this.#stale.takeAhead(this.position, (db) => command.name === 'flushall' || databases.includes(db));
-    // These values were read after the swap, so it has moved them to the wrong database.
+    // These values were read from the source after its `SWAPDB`, so replaying the swap has moved them to the wrong
+    // database.
     if (isSwap) this.markStale(ahead.flatMap(({ name }) => databases.map((db) => ({ db, name }))));
   }
 

@@ -5,7 +5,7 @@
 import { SLOT_COUNT } from '../../../cluster/ring/slots.js';
 
 export class SlotOwners<Master> {
-  /** Counts how often a slot has begun to move. */
+  /** Incremented whenever a slot starts migrating. */
   changes = 0;
   readonly moving = new Set<number>();
   readonly #owners = new Array<Master | undefined>(SLOT_COUNT).fill(undefined);

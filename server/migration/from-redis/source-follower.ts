@@ -22,7 +22,7 @@ type SavedPosition = NonNullable<LinkProgress['at']>;
 
 export interface FollowerDeps {
   readonly target: Target;
-  /** Deletes what an earlier copy has left. */
+  /** Deletes the data left by an earlier copy. */
   readonly empty: (follower: SourceFollower) => Promise<void>;
   /** State shared by the followers of a source Redis Cluster. Undefined for a single server. */
   readonly keys: ClusterKeys | undefined;
@@ -36,7 +36,7 @@ export class SourceFollower {
   readonly reader: ValueReader;
   readonly lag: Lag;
   state: LinkProgress['state'] = 'connecting';
-  /** Why the copy was not known to be current when it was stopped. */
+  /** Why the copy may have been out of date when it was stopped. */
   finalProblem: string | undefined;
   readonly #parts: FollowerDeps;
   readonly #shard: ShardView | undefined;
@@ -130,7 +130,7 @@ export class SourceFollower {
     }
   }
 
-  /** Makes `run` write what has been received, and end. */
+  /** Makes `run` apply the data received so far and then return. */
   stop(): void {
     if (this.#isStopped) return;
     this.#isStopped = true;

@@ -12,7 +12,7 @@
 
 export type SourceEvent =
   | { readonly kind: 'reply'; readonly text: string }
-  /** The next bytes of the file. */
+  /** The next chunk of the RDB snapshot. */
   | { readonly kind: 'file'; readonly bytes: Buffer }
   | { readonly kind: 'file ended' }
   | SourceCommand;
@@ -166,7 +166,7 @@ export function wordsOf({ bytes }: Pick<SourceCommand, 'bytes'>): Buffer[] {
   return words;
 }
 
-/** The number that ends at the next CR. */
+/** Parses the decimal number between `from` and the next CR. */
 function numberAt(bytes: Buffer, from: number): number {
   let number = 0;
   for (let at = from; bytes[at] !== CR; at++) {

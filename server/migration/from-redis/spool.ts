@@ -10,7 +10,7 @@ const MEMORY_BYTES_MAX = 64 * 1024 * 1024;
 const READ_BYTES = 1024 * 1024;
 
 export class Spool {
-  /** Bytes that have not been taken yet. */
+  /** Number of buffered bytes not yet returned by `take`. */
   waiting = 0;
   readonly #directory: string;
   readonly #warn: (message: string) => void;
@@ -46,7 +46,7 @@ export class Spool {
     this.#wake();
   }
 
-  /** Makes a waiting `take` return no bytes. */
+  /** Wakes a pending `take`, which returns an empty buffer. */
   nudge(): void {
     this.#isNudged = true;
     this.#wake();

@@ -20,9 +20,9 @@ export class StaleKeys {
   readonly #reader: ValueReader;
   readonly #shard: ShardView | undefined;
   readonly #stale = new Map<string, DbKey>();
-  /** For each key that was read, the offset that its value reflects. */
+  /** For each key re-read from the source, the replication offset that its value reflects. */
   readonly #ahead = new Map<string, number>();
-  /** Shrinks after a round of large values. */
+  /** Keys to read per round. Shrinks after a round of large values. */
   #roundKeys = READ_KEYS_MAX;
 
   constructor(target: Target, reader: ValueReader, shard: ShardView | undefined) {
@@ -44,7 +44,7 @@ export class StaleKeys {
     return this.#ahead.size > 0 && (this.#ahead.get(keyId(key)) ?? 0) >= offset;
   }
 
-  /** Copies the names, which may be slices of large buffers. */
+  /** Marks keys as stale. Their names are copied, because they may be slices of large buffers. */
   add(keys: Iterable<DbKey>): void {
     for (const { db, name } of keys) this.#stale.set(keyId({ db, name }), { db, name: Buffer.from(name) });
   }
@@ -52,12 +52,12 @@ export class StaleKeys {
   /** Records the offset of a refetched value that has been written to the cluster. */
   onRefetched({ key, offset }: ReadValue): void {
     const id = keyId(key);
-    // Keeps the map in the order of the offsets.
+    // Delete and reinsert to keep the map sorted by offset.
     this.#ahead.delete(id);
     this.#ahead.set(id, offset);
   }
 
-  /** Forgets the values that the stream has caught up with. */
+  /** Stops tracking re-read keys whose offset the replication stream has reached. */
   advance(position: number): void {
     for (const [id, offset] of this.#ahead) {
       if (offset > position) return;
@@ -65,7 +65,7 @@ export class StaleKeys {
     }
   }
 
-  /** Forgets the values that are ahead of `position` in the chosen databases, and returns their keys. */
+  /** Removes and returns the keys in the chosen databases that were re-read at an offset after `position`. */
   takeAhead(position: number, isChosen: (db: number) => boolean): DbKey[] {
     this.advance(position);
     const keys = [...this.#ahead.keys()].map(keyOfId).filter(({ db }) => isChosen(db));

@@ -1,4 +1,4 @@
-/** Lists and deletes what the cluster holds, and replaces its function libraries. */
+/** Lists and deletes the target cluster's data, and replaces its function libraries. */
 import { createHash } from 'node:crypto';
 import type { NodeReply } from '../../client/node-client.js';
 import type { Target } from './target.js';
@@ -13,7 +13,10 @@ export async function* listContents(target: Target): AsyncGenerator<readonly DbK
   yield* listKeys(target);
 }
 
-/** Deletes what an earlier copy has left: everything, except the cluster's own keys and libraries in a merge. */
+/**
+ * Deletes the data left by an earlier copy. A merge keeps the cluster's pre-existing keys and libraries; otherwise
+ * everything is deleted.
+ */
 export async function eraseCopy(target: Target): Promise<void> {
   const { own } = target;
   if (own === undefined) {

@@ -12,7 +12,7 @@ import { type DbKey, FUNCTIONS } from './touched-keys.js';
 
 const PAUSE_MS = 500;
 
-/** Each use has one connection. */
+/** Replayed commands and full values use separate connections. */
 export type ConnectionUse = 'commands' | 'values';
 
 export class Target {
@@ -42,7 +42,7 @@ export class Target {
     this.refused = refused;
   }
 
-  /** How many values were written as a whole. */
+  /** Number of keys written as full values rather than by replaying commands. */
   get keysWritten(): number {
     return this.#imports.reduce((sum, { counts }) => sum + counts.written, 0);
   }

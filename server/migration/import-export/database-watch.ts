@@ -21,7 +21,7 @@ export class DatabaseWatch {
     return new DatabaseWatch(node, await readStamps(node));
   }
 
-  /** Why nothing can be detected: the user lacks the permission, or the node runs an earlier release. */
+  /** The error that prevents detection, if any: the user lacks permission, or the node runs an earlier release. */
   get refusal(): string | undefined {
     return this.#before instanceof Error ? this.#before.message : undefined;
   }

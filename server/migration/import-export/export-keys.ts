@@ -12,7 +12,7 @@ import { shownName } from './key-report.js';
 import { type KeySnapshot, readSnapshot } from './key-snapshot.js';
 import type { WriteBytes } from './new-file.js';
 
-/** An auxiliary field. Redis skips those that it does not know. */
+/** RDB opcode of an auxiliary field. Redis skips unknown auxiliary fields. */
 const AUX = 250;
 const DATABASE = 254;
 const EXPIRY_MS = 252;
@@ -44,7 +44,7 @@ export type OnLoss = (db: number, name: Buffer, loss: Loss) => void;
 
 export class KeyExport {
   written = 0;
-  /** Arrays that are omitted because the RDB version has none. */
+  /** Number of arrays omitted because the RDB version does not support them. */
   arrays = 0;
   /** Written keys that only Redis 8.8 and later can load. */
   forRedis88 = 0;
@@ -62,8 +62,8 @@ export class KeyExport {
   #batchSize = BATCH_VALUES_MAX;
 
   /**
-   * `version`: the newest RDB version that the reader of the file knows. With `overwriteStart` the file gets the oldest version that its keys
-   * need, which is known only at the end.
+   * `version` is the newest RDB version that the target server can load. If `overwriteStart` is given, the header is
+   * rewritten at the end with the oldest version that supports all exported keys.
    */
   constructor(
     client: CommandClient,
@@ -99,7 +99,7 @@ export class KeyExport {
     await this.#write(this.#crc);
   }
 
-  /** The body of a `FUNCTION DUMP` payload has the same layout in a file. */
+  /** Returns the function libraries in RDB encoding, which is the body of a `FUNCTION DUMP` payload. */
   async #libraries(): Promise<Buffer> {
     const reply = await this.#call('FUNCTION', 'DUMP');
     if (reply instanceof Error && UNKNOWN_COMMAND.test(reply.message)) return Buffer.alloc(0);
@@ -110,10 +110,12 @@ export class KeyExport {
     const total = this.written + Number(accepted(await this.#call('DBSIZE')));
     let isBegun = false;
     let cursor = '0';
-    /** Consecutive steps can return the same key, and Redis rejects a file that has a key twice. */
+    /**
+     * Keys of the previous `SCAN` page. Consecutive pages can repeat a key, and Redis rejects a file with duplicates.
+     */
     let last: ReadonlySet<string> = new Set();
     do {
-      // A file has the keys of all nodes, whatever `scan-scope` is.
+      // Export the keys of all nodes, regardless of `scan-scope`.
       const step = await this.#call('SCAN', cursor, 'COUNT', KEYS_PER_STEP, 'SCOPE', 'cluster');
       const [next, names] = accepted(step) as [Buffer, Buffer[]];
       const keys = new Map(names.map((name) => [name.toString('latin1'), name]));
@@ -134,7 +136,7 @@ export class KeyExport {
 
   /** Encodes a key's RDB entry. Returns nothing if the key was deleted meanwhile or is omitted. */
   async #keyRow(db: number, name: Buffer): Promise<readonly Buffer[]> {
-    // A large collection that is replaced by another type during the read looks missing once.
+    // Retry once: a large collection appears to be missing if another type replaces it during the read.
     const snapshot = (await this.#read(name)) ?? (await this.#read(name));
     if (snapshot === undefined) return [];
     if (snapshot instanceof Error) throw new Error(`${snapshot.message} (key ${shownName(name)} in database ${db})`);
@@ -159,13 +161,14 @@ export class KeyExport {
     const snapshot = await readSnapshot(this.#client, name, this.#version);
     if (this.#overwriteStart === undefined || snapshot === undefined || snapshot instanceof Error) return snapshot;
     if (snapshot.payload[0] !== STREAM_FORMS.redis72.type) return snapshot;
-    // That format adds only the time at which each consumer was last active, which is not worth a file that Redis 7.0 refuses.
+    // The Redis 7.2 stream format only adds each consumer's last active time, which is not worth losing Redis 7.0
+    // compatibility.
     const older = await readSnapshot(this.#client, name, RDB_VERSION.redis70);
     const hasChanged = older !== undefined && !(older instanceof Error) && older.losses.length > 0;
     return hasChanged ? snapshot : older;
   }
 
-  /** Retries, because other nodes may die meanwhile. */
+  /** Sends a command and retries transient errors, because other nodes may fail during the export. */
   #call(...words: readonly (Buffer | string)[]): Promise<NodeReply> {
     return withRetries(() => this.#client.call(...words));
   }
@@ -183,7 +186,10 @@ export class KeyExport {
   }
 }
 
-/** Redis 8.8 reads its own types under an older header, and 7.4 can then load a file that has none of them. */
+/**
+ * Caps the header version at that of Redis 7.4. Redis 8.8 still reads its newer types under that header, and 7.4 can
+ * load a file without them.
+ */
 function headerOf(version: number): Buffer {
   return Buffer.from(`REDIS00${Math.min(version, RDB_VERSION.redis74)}`);
 }

@@ -13,7 +13,10 @@ import { readSnapshot } from './key-snapshot.js';
 import { isLargeCollection, isPartialExpiry, LargeCollectionImport } from './large-collection.js';
 
 const LIBRARY_EXISTS = /^ERR Library '.*' already exists/;
-/** The weight of one batch of strings. It limits the batches in flight, so that the node keeps serving other clients. */
+/**
+ * Bytes charged against the in-flight limit for each batch of strings. This bounds concurrent batches, so that the node
+ * keeps serving other clients.
+ */
 const BATCH_WEIGHT_BYTES = 1024 * 1024;
 const EXAMPLES_MAX = 20;
 
@@ -25,7 +28,7 @@ export interface ImportCounts {
   /** Keys that already existed with a different value, and were left unchanged. */
   differing: number;
   expired: number;
-  /** Values of module types. */
+  /** Number of values skipped because they have a module type. */
   ofModules: number;
   refused: number;
   libraries: number;
@@ -95,7 +98,7 @@ export class KeyImport {
     await this.#inFlight.end();
   }
 
-  /** Drains first, because a retry of a key in flight must go to the key's own database. */
+  /** Switches databases. Waits for in-flight writes first, because their retries must go to the previous database. */
   async #select(db: number): Promise<void> {
     await this.end();
     const reply = await this.#client.call('SELECT', String(db));
@@ -115,7 +118,7 @@ export class KeyImport {
         this.counts.written += keys.length;
         return;
       }
-      // The database may have been flushed since. After a transient error the token is still valid.
+      // A flush may have invalidated the bulk-load token. After a transient error the token is still valid.
       if (reply instanceof Error && !isTransient(reply)) this.#bulk.reset();
       await Promise.all(keys.map((key) => this.#importKey(key, !(reply instanceof Error) || isInDoubt(reply))));
     });
@@ -152,7 +155,7 @@ export class KeyImport {
     return this.#client.call('RESTORE', key.name, `${key.expiryMs}`, payloadOf(key), ...options);
   }
 
-  /** Accounts for a key that exists in the cluster. It counts as `ifEqual` unless it differs from the file's. */
+  /** Compares an existing key with the one in the file, and increments the `ifEqual` counter if they match. */
   async #compare(key: FileKey, ifEqual: keyof ImportCounts): Promise<void> {
     const stored = await readSnapshot(this.#client, key.name, RDB_VERSION.redis88);
     if (stored instanceof Error) {
@@ -163,7 +166,7 @@ export class KeyImport {
     if (difference === undefined) this.counts[ifEqual]++;
     else if (ifEqual === 'expired')
       this.#reportProblem('differing', key, 'it has expired in the file, but the cluster has it');
-    // An interrupted import has left the beginning of this collection.
+    // An interrupted import left this collection partly written.
     else if (difference.isPart && isLargeCollection(key) && isPartialExpiry(stored.expiryMs)) {
       await this.#importKey(key, false, true);
     } else this.#reportProblem('differing', key, `the cluster has it with ${difference.what}`);
@@ -191,7 +194,7 @@ export class KeyImport {
         this.#reportProblem('librariesDiffering', library, `it exists, and could not be compared: ${listed.message}`);
       } else if ([listed].flat(2).some((field) => Buffer.isBuffer(field) && field.equals(code))) {
         this.counts.librariesKept++;
-      } else this.#reportProblem('librariesDiffering', library, 'the cluster has it with other code');
+      } else this.#reportProblem('librariesDiffering', library, 'the cluster has it with different code');
     }
   }
 

@@ -1,4 +1,4 @@
-/** Compares a key of a file with what a cluster stores under the same name. Pure. */
+/** Compares a key from an RDB file with the same key in the cluster. Performs no I/O. */
 
 import { runToCompletion } from '../../../cluster/collections/key-command.js';
 import type { Element } from '../../../cluster/versioning/collection.js';
@@ -18,7 +18,7 @@ export interface KeyDifference {
   readonly isPart: boolean;
 }
 
-/** The key's value as `RESTORE` takes it. */
+/** Returns the key's value as a `RESTORE` payload. */
 export function payloadOf({ type, value, version }: FileKey): Buffer {
   return appendFooter([Buffer.of(type), value], version);
 }

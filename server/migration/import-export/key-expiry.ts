@@ -12,7 +12,7 @@ export function expiresAtMs(key: FileKey): number {
   return Math.min(orNever(key.expiryMs), isTimedHash(key) ? lastFieldMs(key) : Number.POSITIVE_INFINITY);
 }
 
-/** Whether nothing is left of the key at `nowMs`, not even a sibling. */
+/** Whether the key's value and all its siblings have expired at `nowMs`. */
 export function hasExpired(key: FileKey, nowMs: number): boolean {
   return expiresAtMs(key) <= nowMs && (key.siblings ?? []).every(({ expiryMs }) => orNever(expiryMs) <= nowMs);
 }

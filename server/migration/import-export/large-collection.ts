@@ -18,7 +18,7 @@ type Step = Pick<RdbValue, 'words' | 'expiriesMs'>;
 const LARGE_BYTES = 128 * 1024;
 const STEP_WORDS = 2000;
 const STEP_BYTES = 256 * 1024;
-/** The provisional TTL, and the remainder at which it is renewed. */
+/** The TTL of a partly written collection, and the remaining TTL at which it is renewed. */
 const PROVISIONAL_TTL_MS = 600_000;
 const RENEW_BELOW_MS = PROVISIONAL_TTL_MS / 2;
 /** Every provisional expiry ends in this millisecond value, so that a later import can recognise it. */
@@ -77,7 +77,7 @@ export class LargeCollectionImport {
     }
     // Nothing was written because all fields have expired.
     if (this.#written === 0) return replaces ? this.#call('DEL', name) : null;
-    // A step after a deletion creates the key again, without the provisional TTL.
+    // If the key was deleted midway, the next write recreated it without the provisional TTL.
     if (!(await this.#hasProvisionalTtl())) return new Error(CHANGED);
     if (this.#type === 'list' && (await this.#call('LLEN', name)) !== this.#written) {
       return this.#abort(new Error(CHANGED));

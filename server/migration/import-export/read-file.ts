@@ -6,7 +6,10 @@ import { ProgressLine } from './progress-line.js';
 /** With larger chunks, parsed keys would survive young-generation GC and have to be copied. */
 const CHUNK_BYTES = 64 * 1024;
 
-/** Passes the entries of an RDB file to `take` in order, and shows the progress with `status`. Rejects with `UnreadableFile` at damage. */
+/**
+ * Passes the entries of an RDB file to `take` in order, and shows the progress with `status`. Rejects with
+ * `UnreadableFile` if the file is corrupt.
+ */
 export async function readEntries(
   file: string,
   parser: FileParser,

@@ -45,7 +45,7 @@ export function nameOf({ host, port }: NodeAddress): string {
   return `${host}:${port}`;
 }
 
-/** The named node, followed by the others. */
+/** Returns the nodes with the user-specified one first. */
 export function namedFirst(named: NodeAddress, nodes: readonly NodeAddress[]): readonly NodeAddress[] {
   return [named, ...nodes.filter((node) => nameOf(node) !== nameOf(named))];
 }

@@ -3,10 +3,10 @@ import { NodeClient } from '../../client/node-client.js';
 import { accepted } from './errors.js';
 import type { Timeouts } from './limits.js';
 
-/** Pings per silence timeout. They also keep servers from closing idle connections. */
+/** Number of pings sent per `silenceMs`. Pings also keep servers from closing idle connections. */
 const PINGS_PER_TIMEOUT = 6;
 
-/** The connections to one end of the copy: one for each database of each server, opened on demand. */
+/** The connections to the source or the target: one per server and database, opened on demand. */
 export class Connections {
   /** Rejects when any connection is lost. */
   readonly lost: Promise<never>;

@@ -22,7 +22,7 @@ export class CopyRun {
   readonly state = new CopyState();
   /** Why the last connection failed. Empty if none has. */
   lastError = '';
-  /** What could not be checked at the end. */
+  /** Warnings about final checks that could not be completed. */
   warnings: readonly string[] = [];
   /** Undefined while not connected. */
   session: CopySession | undefined;
@@ -65,7 +65,7 @@ export class CopyRun {
     return this.#source?.outage;
   }
 
-  /** Makes `run` copy all that was written until now, and end. */
+  /** Makes `run` copy all writes made so far and then return. */
   stop(): void {
     this.isStopped = true;
     this.#onStop();
@@ -125,7 +125,8 @@ export class CopyRun {
   }
 
   async #attempt(attempt: number): Promise<void> {
-    // Each attempt starts with another node: the last one may accept connections and still be cut off.
+    // Start each attempt at a different node, because the previous one may accept connections while partitioned from
+    // its cluster.
     const source = await firstToOpen(rotated(this.#sourceNodes, attempt), (node) => Source.open(node, this.#timeouts));
     this.#source = source;
     const target = await firstToOpen(rotated(this.#targetNodes, attempt), (node) =>
@@ -145,7 +146,7 @@ export class CopyRun {
       nodes.map(({ address }) => address),
     );
     const id = await target.cartwheelId();
-    if (nodes.some((node) => node.id === id)) throw new FatalCopyError('both addresses are of the same cluster');
+    if (nodes.some((node) => node.id === id)) throw new FatalCopyError('both addresses belong to the same cluster');
     const isFirst = !this.#hasBegun;
     if (isFirst) await this.#prepare(target);
     await target.confirm();

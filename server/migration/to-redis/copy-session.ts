@@ -63,7 +63,7 @@ export class CopySession {
   readonly #closer = new AbortController();
   /** Databases that have had keys. A notification names no database, so the key is copied in each of these. */
   readonly #databases: Set<number>;
-  /** Databases that need a full pass. */
+  /** Databases that need a full scan. */
   readonly #stale = new Set<number>();
   /** Whether the target may have keys that the cluster has deleted without a notification. */
   #needsPruning = false;
@@ -73,7 +73,7 @@ export class CopySession {
   #retriedMs = performance.now();
   #wantsAudit = false;
 
-  /** `copied`: databases that the target already has, apart from the changes that will be notified. */
+  /** `copied` lists the databases already copied to the target, which only need incremental updates. */
   constructor(source: CopySource, target: CopyTarget, state: CopyState, copied: readonly number[] = []) {
     this.#source = source;
     this.#target = target;
@@ -123,7 +123,10 @@ export class CopySession {
     }
   }
 
-  /** While `run` runs: retries refused keys, scans databases that seemed empty, and resolves when all earlier writes are copied. */
+  /**
+   * Retries rejected keys, scans databases that seemed empty, and resolves once all earlier writes are copied. Requires
+   * `run` to be active.
+   */
   async finish(): Promise<void> {
     const calledMs = performance.now();
     this.#wantsAudit = true;
@@ -226,7 +229,8 @@ export class CopySession {
 
   /** Queues the target's keys that no longer exist in the cluster, and all keys with a recorded difference. */
   async #prune(): Promise<void> {
-    // A key that was read before a flush must reach the target before the scan, or it would stay there.
+    // Drain first: a key read before a flush must reach the target before this scan, or it would never be deleted
+    // there.
     await this.#drain();
     for await (const { db, names } of this.#target.keys()) {
       const client = await this.#source.database(db);

@@ -1,12 +1,12 @@
-/** The state of a copy that outlives its connections. Keys are named as by `keyOf`. */
+/** Replication state that survives reconnects. Keys are identified by the strings that `keyOf` returns. */
 export class CopyState {
-  /** Keys that were written or deleted. */
+  /** Number of keys written or deleted at the target. */
   copied = 0;
   /** Keys that the current full pass has found so far. */
   scanned = 0;
   /** Approximate number of keys in the cluster. */
   total = 0;
-  /** Full passes over the keys that were started. */
+  /** Number of full key scans started. */
   passes = 0;
   /** Whether a full pass has completed since notifications were last lost. */
   isComplete = false;
@@ -14,9 +14,9 @@ export class CopyState {
   progressMs = performance.now();
   /** Keys that could not be read or written, with the error. They are retried. */
   readonly refused = new Map<string, string>();
-  /** Keys that the target has only in part, with what is missing. */
+  /** Incompletely copied keys, each with a description of the missing data. */
   readonly inexact = new Map<string, string>();
-  /** Keys with siblings, of which the target has the newest. */
+  /** Keys with siblings. The target gets only the newest sibling. */
   readonly withSiblings = new Set<string>();
   /** With `--merge`: keys that only the target had, and that are kept. */
   readonly keptKeys = new Set<string>();

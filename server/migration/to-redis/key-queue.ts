@@ -40,7 +40,7 @@ export class KeyQueue {
     return undefined;
   }
 
-  /** The key is no longer in flight. If it was added meanwhile, it is copied again. */
+  /** Marks the key as no longer in flight. If it was queued again meanwhile, it is copied again. */
   complete(name: string): void {
     this.#inFlight.delete(name);
     if (this.#queued.has(name)) this.#wake.pop()?.();
@@ -51,7 +51,7 @@ export class KeyQueue {
     this.#queued.clear();
   }
 
-  /** Makes `take` return undefined, also for callers that wait. */
+  /** Makes all pending and future `take` calls return undefined. */
   close(): void {
     this.#isClosed = true;
     for (const wake of this.#wake.splice(0)) wake();

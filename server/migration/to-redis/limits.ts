@@ -27,12 +27,12 @@ export const FINAL_PASSES_MAX = 8;
 export const KEYS_IN_FLIGHT_MAX = 64;
 /** A scan pauses while this many keys are queued. */
 export const SCANNED_KEYS_MAX = 10_000;
-/** A longer backlog of changed keys is replaced by a full pass. */
+/** Maximum backlog of changed keys. A larger backlog is dropped in favour of a full scan. */
 export const BACKLOG_KEYS_MAX = 1_000_000;
 
 /** A replica that sends nothing for this long after the dump file is disconnected, as by Redis's `repl-timeout`. */
 export const REPLICA_TIMEOUT_MS = 60_000;
-/** Keys that a log line names as examples. */
+/** Maximum example keys in a log line. */
 export const LOGGED_KEYS_MAX = 10;
 
 assert(ROUND_PAUSE_MS < CONFIRMED_MS_MAX && SCANNED_KEYS_MAX < BACKLOG_KEYS_MAX);

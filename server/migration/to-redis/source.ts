@@ -1,4 +1,4 @@
-/** The cluster that is copied, as a client sees it: its keys, and which of them change. */
+/** Client for the source cluster: reads its keys and receives change notifications. */
 
 import type { NodeAddress } from '../../client/connection-options.js';
 import type { NodeClient, NodeReply } from '../../client/node-client.js';
@@ -27,7 +27,7 @@ export class Source implements CopySource {
   readonly address: NodeAddress;
   readonly #connections: Connections;
   readonly #silenceMs: number;
-  /** Has tracking turned on, and selects each database in turn. */
+  /** The control connection. It has `CLIENT TRACKING` enabled, and switches between databases. */
   readonly #control: NodeClient;
   /** Receives the notifications. */
   readonly #subscriber: NodeClient;
@@ -141,7 +141,7 @@ export class Source implements CopySource {
 
   #receive(message: NodeReply): void {
     const [kind, , names] = Array.isArray(message) ? message : [];
-    // Anything else answers the PING. An error, such as NOPERM, proves the same as a pong.
+    // Anything but a message is the reply to `PING`. An error such as `NOPERM` serves as well as `PONG`.
     if (String(kind) !== 'message') this.#onPong();
     else this.changed((names as readonly Buffer[] | null)?.map((name) => name.toString('latin1')));
   }

@@ -15,13 +15,13 @@ import { assertMaster, TargetWatch } from './target-watch.js';
 
 const REDIRECTION = /^(MOVED|ASK) \d+ (.*):(\d+)$/;
 const REDIRECTIONS_MAX = 16;
-/** Errors that every key would get. A `NOPERM` that names no command is about one key. */
+/** Errors that would affect every key. A `NOPERM` that does not mention a command affects only one key. */
 const FATAL = /^(?:OOM |MISCONF |NOAUTH |NOPERM .*command)/;
-/** The server is no longer a master that serves its keys. */
+/** Errors that mean the server is no longer a working master. */
 const DEMOTED = /^(?:READONLY|MASTERDOWN|CLUSTERDOWN) /;
 const NO_SUCH_DATABASE = /DB index is out of range|SELECT is not allowed/;
 const BULK_BYTES_DEFAULT = 512 * 1024 * 1024;
-/** The start of the names of all connections of this process. */
+/** Client name prefix shared by all connections of this process. */
 const CLIENT_PREFIX = `cartwheel-follow-${randomUUID()}-`;
 
 export class Target {
@@ -66,7 +66,7 @@ export class Target {
     return this.#nodes;
   }
 
-  /** The newest format that all masters restore. */
+  /** The newest RDB version that all masters accept in `RESTORE`. */
   get rdbVersion(): number {
     return this.#rdbVersion;
   }
@@ -152,7 +152,10 @@ export class Target {
     this.#rdbVersion = Math.min(...known.map(({ rdbVersion }) => rdbVersion));
   }
 
-  /** A write that was delayed on a lost connection could otherwise overwrite a newer one. Hosted servers may refuse these commands. */
+  /**
+   * Kills this process's earlier connections, so that a delayed write on one cannot overwrite a newer value. Hosted
+   * servers may reject these commands.
+   */
   async #killEarlierConnections(master: NodeClient): Promise<void> {
     const clients = String(await master.call('CLIENT', 'LIST'));
     for (const [, id = '', name = ''] of clients.matchAll(/^id=(\d+) .*? name=(\S+)/gm)) {
@@ -172,7 +175,7 @@ export class Target {
     this.#valueBytesMax = Math.min(...limits, ...others);
   }
 
-  /** Follows the redirections of a cluster whose slots move. */
+  /** Sends a command to the key's master, following `MOVED` and `ASK` redirects. */
   async #call(db: number, name: Buffer, words: Words): Promise<void> {
     let master = this.#slots?.bySlot[slotOf(name)] ?? this.#address;
     let isAsking = false;
@@ -205,7 +208,7 @@ export class Target {
 async function featuresOf(master: NodeClient): Promise<{ hasFieldTtls: boolean; rdbVersion: number }> {
   const commands = accepted(await master.call('COMMAND', 'INFO', 'hpexpireat', 'xnack')) as readonly NodeReply[];
   const [hasFieldTtls = false, isRedis88] = commands.map(Array.isArray);
-  // Valkey has its own formats after that of Redis 7.2.
+  // Valkey's RDB formats diverge from Redis's after Redis 7.2.
   const isValkey = /^valkey_version:/m.test(String(accepted(await master.call('INFO', 'server'))));
   if (isValkey || !hasFieldTtls) return { hasFieldTtls, rdbVersion: RDB_VERSION.redis70 };
   return { hasFieldTtls, rdbVersion: isRedis88 ? RDB_VERSION.redis88 : RDB_VERSION.redis74 };

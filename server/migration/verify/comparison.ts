@@ -85,7 +85,7 @@ export class Comparison {
     this.#report.step = `database ${database}, looking for extra keys`;
     await this.#checkEach(this.#cluster, database, async (key) => {
       this.#report.clusterKeys++;
-      // The first scan has compared the keys that the source has.
+      // Keys that exist at the source were already compared in the first scan.
       const exists = await new KeyReader(this.#source, database, key).request('EXISTS');
       return exists === 1 ? undefined : this.#check(database, key);
     });

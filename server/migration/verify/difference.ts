@@ -7,7 +7,7 @@ const ESCAPES: Readonly<Record<string, string>> = { '"': '\\"', '\\': '\\\\', '\
 
 export interface Difference {
   readonly reason: string;
-  /** What two checks must both find to confirm the difference. Default: `reason`. */
+  /** A fingerprint that must match in two consecutive checks to confirm the difference. Defaults to `reason`. */
   readonly evidence?: string;
   /** Set if the key or library exists on this side only. */
   readonly onlyIn?: 'source' | 'cluster';

@@ -38,7 +38,7 @@ export function isSameExpiry(source: Expiry, cluster: Expiry, toleranceMs: numbe
 }
 
 export function expiryMismatch(what: string, source: Expiry, cluster: Expiry): Difference {
-  // A computed time varies from check to check although the key is unchanged.
+  // An expiry derived from a relative TTL varies between checks even if the key is unchanged.
   const evidence = [what, ...[source, cluster].map(({ atMs, errorMs }) => (errorMs > 0 ? 'some' : atMs))].join();
   return { ...mismatch(what, expiryText(source.atMs), expiryText(cluster.atMs)), evidence };
 }

@@ -8,7 +8,7 @@ export class Semaphore {
     this.#capacity = capacity;
   }
 
-  /** A weight above the capacity is admitted alone. */
+  /** A request that exceeds the capacity is admitted once there are no other holders. */
   acquire(weight = 1): Promise<void> {
     return new Promise((admit) => {
       this.#waiting.push({ weight, admit });

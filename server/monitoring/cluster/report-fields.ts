@@ -14,7 +14,10 @@ export type Series = readonly (number | null)[];
 /** `DYNAMO HISTORY [SINCE ms] [COMMAND name] [NODE id]` */
 export interface HistoryReport extends Report {
   readonly stepMs: number;
-  /** When each step ended, oldest first, without gaps. With `SINCE`, only those that ended later. */
+  /**
+   * End time of each sampling interval, oldest first and without gaps. With `SINCE`, only intervals that ended after
+   * that time.
+   */
   readonly timesMs: readonly number[];
   /**
    * Covers the full hour, even with `SINCE`, most called first. Names are as in `INFO commandstats`: `get`,

@@ -7,7 +7,7 @@ export type ValueParser = (text: string) => number | undefined;
 
 type Pairs = ReadonlyMap<string, string>;
 
-/** A field with one value. */
+/** A metric read from a single-valued `INFO` field. */
 export interface FieldRow extends Metric {
   readonly field: string;
   readonly read?: ValueParser;

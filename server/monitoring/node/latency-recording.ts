@@ -62,7 +62,7 @@ export class Recording implements LatencyRecorder {
   }
 
   record(us: number): void {
-    // Clamped below too: the library rejects negative numbers.
+    // Also clamp at 0, because the histogram library rejects negative values.
     const clampedUs = us >= 1 ? (us < LATENCY_US_MAX ? Math.trunc(us) : LATENCY_US_MAX) : 0;
     this.#currentCount++;
     this.#currentSumUs += clampedUs;

@@ -10,7 +10,7 @@ const MS_PER_S = 1000;
 const US_DIGITS = 6;
 
 interface Caller {
-  /** The database number that the client selected. After `SWAPDB` the stored one differs. */
+  /** The database number that the client selected. After `SWAPDB` it differs from the number used in storage. */
   readonly selected: number;
   readonly address: string;
 }

@@ -20,9 +20,12 @@ export interface SlowEntry {
  * overloaded node logs every request.
  */
 export class SlowLog {
-  /** Oldest first. Entries before `#first` are removed. */
+  /** Oldest first. Entries before index `#first` count as deleted. */
   #entries: SlowEntry[] = [];
-  /** The newest requests, whose arguments are not copied yet. Under load, most are displaced within their tick. */
+  /**
+   * The newest entries, whose arguments have not been copied yet. Under load, most are evicted from the log within the
+   * same tick.
+   */
   #pending: (() => SlowEntry)[] = [];
   #first = 0;
   #nextId = 0;

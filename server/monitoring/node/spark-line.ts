@@ -3,7 +3,7 @@
 /** One column. */
 export interface Sample {
   readonly value: number;
-  /** Written from top to bottom. */
+  /** Printed vertically. */
   readonly label: string;
 }
 

@@ -1,7 +1,7 @@
 import type { ClusterNode } from '../../../cluster/node.js';
 import type { Config } from '../../config/config.js';
 
-/** As in Redis, nothing is evicted if there is no limit. */
+/** Returns the effective policy. As in Redis, nothing is evicted if `maxmemory` is 0. */
 export function evictionPolicy({ maxmemory, maxmemoryPolicy }: Config): Config['maxmemoryPolicy'] {
   return maxmemory === 0 ? 'noeviction' : maxmemoryPolicy;
 }

@@ -15,7 +15,7 @@ interface ListedClient extends ClientState {
   /** Reply bytes in the output buffer, and all reply bytes not yet accepted by the kernel. */
   readonly out: { readonly length: number };
   readonly queuedBytes: number;
-  /** Commands that are not answered yet. */
+  /** Number of commands awaiting a reply. */
   readonly outstanding: number;
   readonly isClosed: boolean;
   /** Totals since the client connected. */

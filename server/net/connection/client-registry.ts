@@ -8,7 +8,7 @@ import { TrafficTotals } from './traffic-totals.js';
 
 const US_PER_S = 1_000_000;
 
-/** All clients of this node. Limits their number and their idle time. */
+/** Tracks this node's clients, and enforces `maxclients` and the idle timeout. */
 export class ClientRegistry implements Iterable<ClientConnection> {
   readonly totals = new TrafficTotals();
   private readonly byIds = new Map<number, ClientConnection>();

@@ -92,7 +92,7 @@ export class ClientConnection extends ClientState {
     });
   }
 
-  /** Commands that are not answered yet. */
+  /** Number of commands awaiting a reply. */
   get outstanding(): number {
     return this.replies.count;
   }

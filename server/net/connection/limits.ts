@@ -80,7 +80,7 @@ export function refusedMax(clientsMax: number): number {
   return Math.min(256, Math.max(16, Math.floor(clientsMax / 8)));
 }
 
-/** Limits for what one client may send between `MULTI` and `EXEC`. */
+/** Maximum requests and bytes that a client may queue between `MULTI` and `EXEC`. */
 export const TRANSACTION_REQUESTS_MAX = 100_000;
 export const TRANSACTION_BYTES_MAX = 64 * 1024 * 1024;
 /** Overhead charged per queued argument, in addition to its length. */

@@ -21,7 +21,7 @@ export interface LocalSocket {
 
 type ConnectionHandler = (socket: net.Socket) => void;
 
-/** The errors that a `-` before an address ignores. */
+/** Errors that are ignored for an optional bind address (one prefixed with `-`). */
 const MISSING_ADDRESS = new Set(['EADDRNOTAVAIL', 'EAFNOSUPPORT', 'EPROTONOSUPPORT', 'ENOTFOUND']);
 
 /** A group of listening sockets that are closed together. */

@@ -176,12 +176,12 @@ export class ReplyQueue {
   #freeCount = 0;
   #count = 0;
   #isAbandoned = false;
-  /** Bytes of complete replies that wait for earlier ones. */
+  /** Bytes of completed replies that are queued behind unfinished ones. */
   #waitingBytes = 0;
   #replyBytesExpected = REPLY_BYTES_ESTIMATE;
   /** Where the last complete reply in `out` ends. Negative if a part of the next one has already been sent. */
   #replyEnd = 0;
-  /** Only for clients that have subscribed to something. */
+  /** Pending push messages. Allocated only for clients that have subscribed. */
   #pushed: PushedMessages | undefined;
 
   constructor(client: ReplyClient, socket: Duplex, context: QueueContext) {
@@ -191,7 +191,7 @@ export class ReplyQueue {
     this.out = this.newBuffer();
   }
 
-  /** Slots that are not complete, or wait for earlier ones. */
+  /** Number of replies that are unfinished or queued behind unfinished ones. */
   get count(): number {
     return this.#count;
   }

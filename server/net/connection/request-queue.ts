@@ -1,4 +1,4 @@
-/** HOT PATH: each request passes here. */
+/** HOT PATH: every request passes through this queue. */
 import type { Duplex } from 'node:stream';
 import { ownCopy } from '../../protocol/resp/request-bytes.js';
 import { RequestReader } from '../../protocol/resp/request-reader.js';
@@ -16,7 +16,7 @@ interface RequestingClient extends ClientState {
   /** Total bytes and requests received from the client. */
   bytesIn: number;
   commandCount: number;
-  /** Requests that were not answered yet. */
+  /** Number of requests awaiting a reply. */
   readonly outstanding: number;
   lastInteractionUs: number;
   readonly replies: ReplyQueue;
@@ -61,7 +61,7 @@ export class RequestQueue implements Schedulable {
   /** Whether dispatch is paused until fewer replies are in flight. */
   #awaitsReplies = false;
   #inputEnded = false;
-  /** Bytes that arrived in consecutive full reads. */
+  /** Bytes received in consecutive full-size socket reads. Used to limit how much is read per tick. */
   #burstBytes = 0;
 
   constructor(connection: RequestingClient, socket: Duplex, context: QueueContext) {

@@ -5,7 +5,7 @@ import { OWN_WRITES_MAX, RACING_KEYS_MAX } from './limits.js';
 /** The part of a connection that tracking uses. */
 export interface CachingClient {
   readonly resp: RespVersion;
-  /** Commands that are not answered yet. */
+  /** Number of commands awaiting a reply. */
   readonly outstanding: number;
   readonly replies: { push(bytes: Buffer): void };
 }

@@ -4,14 +4,14 @@ export class TrafficTotals {
   connectionsRefused = 0;
   bytesIn = 0;
   bytesOut = 0;
-  /** Reads from sockets, and writes to them. */
+  /** Numbers of socket reads and writes. */
   reads = 0;
   writes = 0;
   queryBufferCloses = 0;
   outputBufferCloses = 0;
   /** Reply bytes not yet accepted by the kernel, as of each client's last flush. */
   queuedBytes = 0;
-  /** Commands that are not answered yet. */
+  /** Number of commands awaiting a reply. */
   outstanding = 0;
 
   /** Resets the totals (`CONFIG RESETSTAT`). */

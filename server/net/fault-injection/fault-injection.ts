@@ -56,7 +56,7 @@ export class FaultInjection implements OutageRegistry {
     if (direction !== 'in') outages.out.setDuration(ms);
   }
 
-  /** For `ms`, reads or writes of the store fail. 0 ends the fault. */
+  /** Makes store reads, writes or both fail for `ms` milliseconds. 0 clears the fault. */
   failStore(direction: StoreDirection, ms: number): void {
     if (direction !== 'writes') this.#reads.setDuration(ms);
     if (direction !== 'reads') this.#writes.setDuration(ms);

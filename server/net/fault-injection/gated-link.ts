@@ -11,7 +11,7 @@ import type { Timers } from '../../../cluster/ports/timers.js';
 import type { Link, LinkEvents } from '../../../cluster/ports/transport.js';
 import type { Outage } from './outage.js';
 
-/** The two directions that can fail between this node and another one. */
+/** Injected outages of the inbound and outbound traffic with one peer. */
 export interface PeerOutages {
   readonly in: Outage;
   readonly out: Outage;
@@ -46,7 +46,7 @@ export class GatedLink implements Link, LinkEvents {
     this.#outages = outages;
   }
 
-  /** Dials once both directions work. */
+  /** Connects once neither direction has an injected outage. */
   dialWhenPossible(dial: () => Link): void {
     const outage = [this.#outages.in, this.#outages.out].find(({ isOn }) => isOn);
     if (this.#isClosed) return;

@@ -8,7 +8,7 @@ export interface AcceptorLimits {
   readonly timeLimitMs: number;
 }
 
-/** Beyond this number the oldest handshake is dropped, so that idle connections can't keep others out. */
+/** Above `pendingMax` the oldest handshake is dropped, so that idle connections cannot lock out other clients. */
 export const CLIENT_ACCEPTOR_LIMITS: AcceptorLimits = { pendingMax: 1024, timeLimitMs: 10_000 };
 /** The peer protocol's handshake follows the TLS handshake, and has its own limits. */
 export const PEER_ACCEPTOR_LIMITS: AcceptorLimits = {

@@ -20,7 +20,7 @@ import { describeDialError } from './handshake-error.js';
 import { LINK_UPGRADE_PERIOD_MS } from './limits.js';
 import type { TransportSecurity } from './transport-security.js';
 
-const UPGRADING_TO_TLS = 'the link moves over to TLS';
+const UPGRADING_TO_TLS = 'upgrading the link to TLS';
 
 export class PeerTransport implements Transport {
   readonly #security: TransportSecurity;

@@ -35,7 +35,7 @@ interface Handshake {
   readonly address: string;
   readonly timer: Timer;
   hasStarted: boolean;
-  /** Whether Node has reported how the handshake ended. */
+  /** Whether Node.js has reported the handshake's outcome. */
   hasOutcome: boolean;
 }
 
@@ -54,8 +54,8 @@ export class TlsAcceptor {
   readonly #handshakes = new Map<string, Handshake>();
   readonly #lingering = new Set<Socket>();
   /**
-   * Connections that closed during their handshake. Node reports the reason right after, in the same order, but not which
-   * connection it was.
+   * Connections that closed during their handshake. Node.js reports each error right afterwards without identifying the
+   * connection, so errors are matched by order.
    */
   readonly #closed: { readonly address: string; readonly isReported: boolean }[] = [];
   #server: Server | undefined;

@@ -1,4 +1,4 @@
-/** Reads the files of certificates and keys. Errors name the option and the file. */
+/** Reads certificate and key files. Errors name the option and the file. */
 import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { CA_FILES_MAX, FILE_BYTES_MAX } from './limits.js';
@@ -28,7 +28,7 @@ const REASONS: Readonly<Record<string, string>> = {
 export function readNamed(named: NamedPath): Buffer {
   return withTlsError(named, () => {
     const { size } = statSync(named.path);
-    if (size > FILE_BYTES_MAX) throw new Error(`${size} bytes are more than ${FILE_BYTES_MAX}`);
+    if (size > FILE_BYTES_MAX) throw new Error(`its size of ${size} bytes exceeds the limit of ${FILE_BYTES_MAX}`);
     return readFileSync(named.path);
   });
 }

@@ -33,7 +33,7 @@ const DISABLE_FLAGS: Readonly<Record<SecureVersion, number>> = {
   'TLSv1.2': constants.SSL_OP_NO_TLSv1_2,
   'TLSv1.3': constants.SSL_OP_NO_TLSv1_3,
 };
-/** Sessions can be resumed only on the same port. */
+/** Separate session id contexts, so that a TLS session can only be resumed on the port that created it. */
 const CLIENT_SESSIONS = 'cartwheel clients';
 const PEER_SESSIONS = 'cartwheel peers';
 

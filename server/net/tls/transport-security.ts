@@ -26,11 +26,11 @@ interface SecurityWorld {
 const UPDATE_REFUSED = 'Unable to update TLS configuration. Check server logs.';
 
 export class TransportSecurity {
-  /** Handshakes with clients. */
+  /** Accepts TLS connections from clients. */
   readonly clients: TlsAcceptor;
   /** Handshakes with the web console's browsers, using the client settings. */
   readonly console: TlsAcceptor;
-  /** Handshakes with nodes that dial this one. */
+  /** Accepts TLS connections from peers. */
   readonly peers: TlsAcceptor;
   reloads = 0;
   failedReloads = 0;

@@ -45,7 +45,7 @@ export class KeyspaceEvents {
   isOn = false;
   readonly #parts: EventParts;
   readonly #enabled: EnabledEvents;
-  /** The steps of each client whose events are not published yet, with the names of their commands. */
+  /** For each client, the groups of key accesses whose events are not yet published, each with its command name. */
   readonly #steps = new WeakMap<Keys, (Step & { readonly name: string })[]>();
   /** The union of the `notify-keyspace-events` letters of all nodes. */
   #classes = '';

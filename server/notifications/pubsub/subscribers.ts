@@ -28,7 +28,7 @@ export class Subscribers implements LocalSubscribers {
     this.#onChange = onChange;
   }
 
-  /** How many topics of a kind have subscribers. */
+  /** Number of channels or patterns of this kind that have subscribers. */
   count(kind: TopicKind): number {
     return this.#byName[kind].size;
   }

@@ -118,7 +118,7 @@ export class TrackedClients implements WriteListener {
     // A transaction's reads are registered up front, because it may fetch its keys as soon as it starts.
     const isOutermost = client.executing === 0;
     if (isOutermost) {
-      // A separate batch for this command attributes its writes to this client.
+      // Run the command in its own batch, so that its writes can be attributed to this client.
       this.#parts.commitNow();
       tracker.beginCommand(command.fullName);
       const { transaction } = client;

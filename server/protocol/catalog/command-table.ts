@@ -13,7 +13,7 @@ interface CommandLatencies extends LatencyRecorder {
 const UPPER_A = 65;
 const UPPER_Z = 90;
 const TO_LOWER = 32;
-/** The longest name of a command. */
+/** Maximum length of a command name. */
 export const NAME_BYTES_MAX = 64;
 
 /** A command or subcommand of a running server, with its call statistics. */
@@ -26,13 +26,13 @@ export class Command<Run = unknown> {
   readonly argumentsMax: number;
   /** Copied from `row`, because rows have many object shapes, which makes property access slow in V8. */
   readonly #arity: number;
-  /** How often the handler ran. */
+  /** Number of calls to the handler. */
   calls = 0;
   /** Total time until the replies were complete, in µs. */
   totalUs = 0;
-  /** How often the handler answered with an error. */
+  /** Number of calls that returned an error. */
   failedCalls = 0;
-  /** How often the handler was not called because of a wrong number of arguments. */
+  /** Number of calls rejected before the handler ran, as for a wrong argument count. */
   rejectedCalls = 0;
   /** The latency histogram. Undefined before the first call. */
   recording: CommandLatencies | undefined = undefined;
@@ -69,7 +69,7 @@ export class NameIndex<T extends { readonly row: { readonly name: string } }> {
   /** `renames` maps an item's name to the name it is looked up by. An empty name hides the item. */
   constructor(all: readonly T[], renames: ReadonlyMap<string, string> = new Map()) {
     this.all = all;
-    // At most a quarter full, so that the first probe nearly always finds the name.
+    // Keep the hash table at most a quarter full, so that the first probe nearly always hits.
     const size = 2 ** Math.ceil(Math.log2(Math.max(2, all.length * 4)));
     const slots: (T | undefined)[] = new Array<T | undefined>(size).fill(undefined);
     const names: (Buffer | undefined)[] = new Array<Buffer | undefined>(size).fill(undefined);
@@ -104,7 +104,10 @@ function lower(byte: number): number {
   return byte >= UPPER_A && byte <= UPPER_Z ? byte + TO_LOWER : byte;
 }
 
-/** Three letters and the length distinguish nearly all names. `sameName` compares the rest. */
+/**
+ * Hashes only three letters and the length, which distinguish nearly all command names. `sameName` does the full
+ * comparison.
+ */
 function hash(name: Buffer): number {
   const { length } = name;
   if (length === 0) return 0;
@@ -146,7 +149,7 @@ export class CommandTable<Run = unknown> {
     return command?.subcommands === undefined || args.length < 2 ? command : command.subcommands.find(args[1]);
   }
 
-  /** A command by its full name such as `get` or `client|list`, in upper or lower case. */
+  /** Looks up a command by its case-insensitive full name, such as `get` or `client|list`. */
   findFull(fullName: string): Command<Run> | undefined {
     const [name = '', subcommand, ...rest] = fullName.split('|');
     const command = this.#index.find(Buffer.from(name));

@@ -54,7 +54,7 @@ export interface KeySpec {
   readonly find?: (args: readonly Buffer[]) => readonly number[];
   /** The keyword before such a key, and the index at which the search for it starts, if Redis reports them. */
   readonly option?: { readonly word: string; readonly from: number };
-  /** If the command treats its keys in different ways: one entry for each kind, instead of `flags`. */
+  /** Replaces `flags` if the command accesses its keys in different ways: one key spec per kind of access. */
   readonly parts?: readonly KeySpec[];
 }
 
@@ -79,7 +79,7 @@ export interface DescribedCommand<Run = unknown> {
   /** The number of arguments, including the command and container names. -N means at least N. */
   readonly arity: number;
   readonly flags: readonly CommandFlag[];
-  /** Absent: the command takes no keys. */
+  /** Absent if the command takes no keys. */
   readonly keys?: KeySpec;
   /** Allows more than 1,023 arguments. Implied for commands whose keys extend to the last argument. */
   readonly takesMany?: true;

@@ -45,7 +45,7 @@ export class CommandCatalogue {
     return this.#count;
   }
 
-  /** The command of a full name such as `config|get`, in any letter case. */
+  /** Looks up a command by its case-insensitive full name, such as `config|get`. */
   find(fullName: string): KnownCommand | undefined {
     return this.#byName.get(fullName.toLowerCase());
   }

@@ -24,7 +24,7 @@ const ESCAPES = new Map([
  */
 export function splitInline(line: Buffer, start: number, end: number): Buffer[] | undefined {
   const args: Buffer[] = [];
-  // The arguments together are never longer than their text.
+  // The unescaped arguments never need more bytes than the input line.
   const bytes = Buffer.allocUnsafe(end - start);
   let filled = 0;
   let at = start;

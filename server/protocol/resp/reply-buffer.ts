@@ -24,7 +24,7 @@ const ATTRIBUTE = 124; // |
 const VERBATIM = 61; // =
 const BIG_NUMBER = 40; // (
 
-/** A type byte, up to 16 digits with their sign, and the end of line. */
+/** A type byte, a sign, up to 16 digits, and CRLF. */
 const HEADER_BYTES_MAX = 20;
 const ASCII_MAX = 127;
 const INT32_MAX = 0x7fffffff;
@@ -84,7 +84,7 @@ export class ReplyBuffer extends ReplyMemory {
     this.endLine();
   }
 
-  /** A bulk string from a binary string. */
+  /** Writes a binary (latin1) string as a bulk string. */
   bulkBinary(text: string): void {
     this.header(BULK, text.length);
     const at = this.claim(text.length);
@@ -92,7 +92,7 @@ export class ReplyBuffer extends ReplyMemory {
     this.endLine();
   }
 
-  /** A bulk string from text, in UTF-8. */
+  /** Writes text as a UTF-8 bulk string. */
   bulkText(text: string): void {
     const count = Buffer.byteLength(text);
     this.header(BULK, count);
@@ -109,7 +109,7 @@ export class ReplyBuffer extends ReplyMemory {
     this.writeNull(ARRAY);
   }
 
-  /** `count` replies must follow. */
+  /** Writes an array header. `count` elements must follow. */
   array(count: number): void {
     this.header(ARRAY, count);
   }
@@ -120,12 +120,12 @@ export class ReplyBuffer extends ReplyMemory {
     else this.header(ARRAY, pairs * 2);
   }
 
-  /** A set: `count` replies must follow. */
+  /** Writes a set header. `count` elements must follow. */
   set(count: number): void {
     this.header(this.resp === 3 ? SET : ARRAY, count);
   }
 
-  /** A push message of RESP3: `count` replies must follow. */
+  /** Writes a push header (an array header in RESP2). `count` elements must follow. */
   push(count: number): void {
     this.header(this.resp === 3 ? PUSH : ARRAY, count);
   }

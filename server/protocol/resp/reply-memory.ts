@@ -183,7 +183,7 @@ export abstract class ReplyMemory {
     }
     this.bytes = pool.take();
     if (this.bytes.length >= count && this.bytes.length <= bytesMax) return;
-    // The pool's buffer goes back if it is too short for the first write, or longer than the limit.
+    // Return the buffer to the pool if it is too small for the first write or exceeds the limit.
     pool.release(this.bytes);
     this.bytes = pool.takeFor(count, bytesMax);
   }

@@ -14,7 +14,7 @@ const STAR = 42;
 const MINUS = 45;
 const DIGIT_0 = 48;
 
-/** Results of `next`: the chunk has ended before the request, or the request breaks the protocol. */
+/** Special results of `next`: the chunk ended mid-request, or the request violates the protocol. */
 export const INCOMPLETE = -1;
 export const MALFORMED = -2;
 
@@ -45,7 +45,7 @@ const NUMBER_DIGITS = 3;
 const NUMBER_BAD = 4;
 const INT64_MAX = 2 ** 63;
 
-/** Kinds of requests whose end `next` has found. */
+/** The kinds of request that `next` recognizes. */
 export const MULTIBULK = 0;
 export const INLINE_REQUEST = 1;
 /** An empty request, which gets no answer: `*0` or a negative count. */
@@ -66,7 +66,7 @@ export class RequestFramer {
   keyAt = -1;
   keyBytes = 0;
 
-  /** Where the header of the last argument begins in the chunk. -1: in an earlier chunk. */
+  /** Offset of the last argument's header in the chunk, or -1 if it began in an earlier chunk. */
   headerAt = -1;
 
   private state = START;

@@ -32,7 +32,7 @@ export interface KeyPrefetcher {
 export interface RequestSink {
   /** `args` is never empty, and may be retained indefinitely. */
   request(args: Buffer[]): void;
-  /** Returns a copy that never changes. Arguments will be slices of it. */
+  /** Returns a copy of `bytes` that is never overwritten. Request arguments will be slices of it. */
   keep(bytes: Buffer): Buffer;
   /** `text` is Redis's error without `ERR `, as a latin1 string. */
   protocolError(text: string): void;
@@ -83,7 +83,7 @@ export class RequestReader {
     });
   }
 
-  /** Bytes in memory: those of an incomplete request, and those that wait during a hold. */
+  /** Buffered bytes: the incomplete request, plus input queued while parsing is paused. */
   get bufferedBytes(): number {
     let bytes = this.parsedBytes + this.pending.length - this.unreadFrom;
     for (const chunk of this.unread) bytes += chunk.length;
@@ -266,7 +266,7 @@ export class RequestRun extends Uint8Array<ArrayBuffer> {
   readonly #memory: ArrayBuffer;
   readonly #from: number;
 
-  /** Holds `chunk[start .. end)`. */
+  /** Creates a view of `chunk[start .. end)` without copying. */
   constructor(chunk: Buffer, start: number, end: number) {
     const memory = chunk.buffer as ArrayBuffer;
     const from = chunk.byteOffset + start;

@@ -13,7 +13,7 @@ function withUsers(...steps: Case): Case {
   return ['ACL LOG RESET', ...steps, ...CLEAN_UP];
 }
 
-/** Sets one rule for a new user and asks for what came of it. */
+/** Creates a user with the given rules and reads the user back. */
 function rule(...rules: readonly string[]): Case {
   return withUsers(`ACL SETUSER u ${rules.join(' ')}`, 'ACL GETUSER u', 'ACL LIST');
 }
@@ -110,7 +110,7 @@ const passwords: readonly Case[] = [
     'CONFIG SET requirepass ""',
     'ACL LIST',
   ),
-  // Clients that were already connected go on, unless they log in again.
+  // Existing connections keep working until they have to authenticate again.
   withUsers(
     'ACL SETUSER default off',
     'PING',
@@ -134,7 +134,7 @@ const passwords: readonly Case[] = [
   ),
 ];
 
-/** Requests of a client that has not logged in. Each ends its connection, so another one has to clean up. */
+/** Requests from unauthenticated clients. A protocol error closes the connection, so the last case cleans up. */
 const strangers: readonly Case[] = [
   ['CONFIG SET requirepass foo', 'RESET', { rawLast: '*11\r\n' }],
   ['AUTH foo', 'CONFIG SET requirepass foo', 'RESET', { rawLast: '*2\r\n$16385\r\n' }],

@@ -46,7 +46,7 @@ const AMOUNTS = [
   '9223372036854775807',
   '-9223372036854775808',
 ];
-/** Eight times this number is 0 in 64 bits. */
+/** Multiplied by a field width of 8, this offset wraps to 0 in 64 bits. */
 const WRAPPING = '#2305843009213693952';
 
 const syntax: readonly Case[] = [
@@ -242,7 +242,7 @@ const keyAccess: readonly Case[] = [
   ],
 ];
 
-/** Commands on integers within strings, and those on the bits of several strings. */
+/** Cases for `BITFIELD`, `BITOP` and `MSETNX`, and for the key flags of string commands. */
 export const bitFieldFamilies: readonly CaseFamily[] = [
   { name: 'the arguments of BITFIELD', cases: syntax },
   { name: 'BITFIELD GET', cases: reads },

@@ -1,6 +1,6 @@
 import type { Case, CaseFamily } from '../case.js';
 
-/** How long to wait for what does not come. */
+/** Timeout in seconds for commands that are expected to time out. */
 const SHORT = '0.01';
 const TIMEOUTS = [
   'x',

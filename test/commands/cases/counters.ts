@@ -1,6 +1,6 @@
 import { type Case, type CaseFamily, NUMBERS } from '../case.js';
 
-/** What a key may hold before it is added to. */
+/** Initial values of the key before it is incremented. */
 const VALUES = [
   '0',
   '-1',
@@ -39,7 +39,9 @@ const integers: readonly Case[] = [
   ...NUMBERS.map((by): Case => [`INCRBY k ${by}`, `DECRBY k ${by}`, 'GET k', 'SET k -2', `INCRBY k ${by}`, 'GET k']),
 ];
 
-/** Our numbers are exact where those of a long double are not. So these are numbers for which both are exact. */
+/**
+ * Our arithmetic is more precise than Redis's long double, so these values are chosen to give the same result in both.
+ */
 const FLOATS = [
   '0.1',
   '-0.1',

@@ -17,7 +17,7 @@ const flushes: readonly Case[] = FLUSHES.flatMap((flush): Case[] => {
 const refusedFlushes: readonly Case[] = REFUSED_FLUSHES.map((flush): Case => ['SET k v', flush, 'GET k']);
 
 const INDEXES = ['0', '1', '15', '16', '-1', 'a', '""', '01', '1.0', '2147483647', '2147483648', '99999999999', '" 1"'];
-/** Swapped twice, so each number means the same database as before. */
+/** Each swap is done twice, which restores the original numbering. */
 const swapped: readonly Case[] = INDEXES.flatMap((index): Case[] => [
   ['SET k v', `SWAPDB 0 ${index}`, 'GET k', `SWAPDB 0 ${index}`, 'GET k'],
   [`SWAPDB ${index} 0`, `SWAPDB ${index} 0`, `SWAPDB ${index} x`, `SWAPDB x ${index}`],
@@ -51,7 +51,7 @@ const meanings: Case = [
   'GET k',
 ];
 
-/** All commands in one write. Each takes effect after those before it. */
+/** Pipelined commands must take effect in order. */
 const pipelined: readonly Case[] = [
   { raw: 'SET k v\r\nFLUSHALL\r\nGET k\r\nSET k w\r\nGET k\r\nFLUSHDB\r\nGET k\r\nDBSIZE\r\n' },
   {

@@ -11,7 +11,7 @@ const numbers: readonly Case[] = SETTERS.flatMap((setter) =>
   numbersFor(setter).map((number): Case => ['SET k v', `${setter} k ${number}`, ...READERS, 'EXISTS k']),
 );
 
-/** An earlier and a later time than the key has, in the unit of the command. */
+/** One time before and one after the key's current expiry, in each command's unit. */
 const LOW_AND_HIGH: Readonly<Record<string, readonly string[]>> = {
   EXPIRE: ['100', '90000'],
   PEXPIRE: ['100000', '90000000'],
@@ -70,7 +70,7 @@ const past: readonly Case[] = [
     'PEXPIREAT k 4102445000000 GT',
     'PEXPIRETIME k',
   ],
-  // Whether DBSIZE still counts an expired key that nobody has read is a matter of chance, in Redis too.
+  // Read the key first: whether DBSIZE counts an expired key that was never accessed depends on timing, in Redis too.
   ['FLUSHALL', 'SET k v', 'SET k w PXAT 1', 'GET k', 'DBSIZE'],
   ['FLUSHALL', 'SET k v', 'PEXPIREAT k 1', 'DBSIZE'],
   ['SET k v', 'SET k w PXAT 1', 'GET k', 'EXISTS k', 'DEL k', 'SET k w EXAT 1 GET', 'GET k', 'SET k z NX', 'GET k'],
@@ -126,5 +126,5 @@ export const expiryFamilies: readonly CaseFamily[] = [
   { name: 'TTL, PERSIST and their kin', cases: readers },
 ];
 
-/** These choose their protocol themselves. */
+/** Cases that wait for a key to expire. They select their own RESP version. */
 export const overtimeFamilies: readonly CaseFamily[] = NULL_BULK.map(([resp, reply]) => overtime(resp, reply));

@@ -1,6 +1,6 @@
 import type { Case, CaseFamily } from '../case.js';
 
-/** A library as one word. */
+/** Quotes a library's source as a single argument. */
 function library(name: string, code: string): string {
   return `"#!lua name=${name}\\n${code.replace(/[\\"]/g, '\\$&').replace(/\n/g, '\\n')}"`;
 }
@@ -11,7 +11,7 @@ function loading(body: string): string {
   return `FUNCTION LOAD REPLACE ${library('a', `${locals}\nregister("f", function(keys, args) ${body} end)`)}`;
 }
 
-/** No case finds libraries of an earlier one. */
+/** Prepends `FUNCTION FLUSH`, so that the case sees no libraries from earlier cases. */
 function afterFlush(...steps: Case): Case {
   return ['FUNCTION FLUSH', ...steps];
 }

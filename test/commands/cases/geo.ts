@@ -154,7 +154,7 @@ const searches: readonly Case[] = [
       SICILY,
       `GEOSEARCH k FROMLONLAT 15 37 BYRADIUS 200 km ${options}`,
       `GEOSEARCHSTORE k2 k FROMLONLAT 15 37 BYRADIUS 200 km ${options}`,
-      // The last digits of distances are up to the C library.
+      // No WITHSCORES: the last digits of a distance depend on the C library.
       'ZRANGE k2 0 -1',
       'ZCOUNT k2 56.4412 56.4414',
       `GEORADIUS k 15 37 200 km ${options}`,

@@ -5,13 +5,13 @@ const WITHOUT_ARGUMENTS = [
   ...['HSET', 'HMSET', 'HSETNX', 'HGET', 'HMGET', 'HDEL', 'HEXISTS', 'HGETALL', 'HKEYS', 'HVALS', 'HLEN', 'HSTRLEN'],
   ...['HINCRBY', 'HINCRBYFLOAT', 'HRANDFIELD', 'HSCAN'],
 ];
-/** Each command once, with what it needs. */
+/** A minimal valid call of each hash command. */
 const EACH = [
   ...['HSET k a 1', 'HMSET k a 1', 'HSETNX k a 1', 'HGET k a', 'HMGET k a b', 'HDEL k a', 'HEXISTS k a', 'HGETALL k'],
   ...['HKEYS k', 'HVALS k', 'HLEN k', 'HSTRLEN k a', 'HINCRBY k a 1', 'HINCRBYFLOAT k a 1', 'HSCAN k 0'],
   ...['HRANDFIELD k', 'HRANDFIELD k 1', 'HRANDFIELD k 1 WITHVALUES'],
 ];
-/** Errors that come before that of a wrong type, and some that come after it. */
+/** Invalid calls. Some of their errors take precedence over WRONGTYPE, others do not. */
 const WRONG = [
   ...['HSET k a', 'HSET k a 1 b', 'HMSET k a 1 b', 'HINCRBY k a x', 'HINCRBYFLOAT k a x', 'HINCRBYFLOAT k a inf'],
   ...['HRANDFIELD k x', 'HRANDFIELD k 1 x', 'HRANDFIELD k 1 WITHVALUES x', 'HSCAN k x', 'HSCAN k 0 x', 'HSCAN k 0 x y'],
@@ -89,7 +89,7 @@ const draws: readonly Case[] = [
   ['HSET k b 2 a 1', 'HRANDFIELD k 2', 'HRANDFIELD k 9 WITHVALUES', 'HRANDFIELD k 0', 'HRANDFIELD k 0 WITHVALUES'],
   [
     'HSET k a 1',
-    // Both servers would write as many fields as they are asked for.
+    // Skip huge negative counts: both servers would try to return that many fields.
     ...NUMBERS.filter((number) => !/^-\d{10}/.test(number)).flatMap((number) => [
       `HRANDFIELD k ${number}`,
       `HRANDFIELD k ${number} WITHVALUES`,

@@ -3,7 +3,7 @@ import type { Case, CaseFamily } from '../case.js';
 const BINARY = '"\\x00\\xff\\r\\n"';
 const elements = (from: number, to: number): string =>
   Array.from({ length: to - from }, (_, index) => `element-${from + index}`).join(' ');
-/** A string that begins as a HyperLogLog does. */
+/** Sets `k` to a string that starts with the HyperLogLog magic bytes. */
 const started = (rest: string): string => `SET k "HYLL${rest}"`;
 
 const sketches: readonly Case[] = [
@@ -32,7 +32,7 @@ const sketches: readonly Case[] = [
     'PFCOUNT k2 k3',
   ],
   [`PFADD k ${BINARY} "" 1234567 12345678 123456789`, 'GET k', 'PFCOUNT k'],
-  // Each is longer than a word of the hash, and has another rest.
+  // Element lengths 8 to 16 cover every remainder of the hash function's 8-byte block.
   ...Array.from({ length: 9 }, (_, length): Case => [`PFADD k ${'abcdefghijklmnopq'.slice(0, 8 + length)}`, 'GET k']),
   ...[10, 100, 500, 1_000].map((count): Case => [`PFADD k ${elements(0, count)}`, 'GET k', 'PFCOUNT k']),
   Array.from({ length: 40 }, (_, index) => [`PFADD k ${elements(index * 50, index * 50 + 50)}`, 'STRLEN k']).flat(),
@@ -78,7 +78,7 @@ const others: readonly Case[] = [
   ],
 ];
 
-/** Dense ones with the same byte everywhere: their registers are as high as no element makes them. */
+/** Dense HyperLogLogs filled with one byte value, including register values that no real element produces. */
 const crafted: readonly Case[] = ['\\xff', '\\xf3', '\\xcf', '\\x55', '\\x24', '\\x00'].map(
   (byte): Case => [
     started(`\\x00${'\\x00'.repeat(10)}\\x80${byte.repeat(12_288)}`),

@@ -2,7 +2,7 @@ import { crc64 } from '../../../server/datatypes/rdb/crc64.js';
 import { dumped } from '../../../server/datatypes/rdb/value-payload.js';
 import { type Case, type CaseFamily, NUMBERS, numbersFor } from '../case.js';
 
-/** Commands about all keys use a database of their own, because the other cases leave keys in theirs. */
+/** Keyspace-wide commands use a separate database, because other cases leave keys behind. */
 const OWN_DB = 'SELECT 9';
 const KEYS = ['a', 'b', 'ab', 'abc', 'a-c', 'A', '"a]"', '"a*"', '"a\\\\"', '"\\x00\\xff"', '""', '{t}a', '{t}b', '^'];
 const SET_ALL = `MSET ${KEYS.map((key) => `${key} v`).join(' ')}`;
@@ -171,7 +171,7 @@ const moves: readonly Case[] = [
 
 /** Values around the limits at which Redis changes their encoding. */
 const VALUES = [...NUMBERS, 'v', ...[20, 21, 43, 44, 45, 100].map((length) => 'x'.repeat(length)), '9999', '10000'];
-// Redis counts idle time in whole seconds, so this is asked first, before the next second can begin.
+// IDLETIME goes first, before the next second can begin, because Redis counts idle time in whole seconds.
 const SUBCOMMANDS = ['IDLETIME', 'ENCODING', 'REFCOUNT', 'FREQ', 'encoding'];
 
 const objects: readonly Case[] = [
@@ -189,18 +189,18 @@ const objects: readonly Case[] = [
   ['TOUCH', 'TOUCH k', 'SET k v', 'TOUCH k', 'TOUCH k k k2', 'touch k2 k', ...NAMES.map((name) => `TOUCH ${name}`)],
 ];
 
-/** Bytes as a word of a line. */
+/** Quotes bytes as a single hex-escaped argument. */
 const word = (bytes: Buffer): string =>
   `"${Array.from(bytes, (byte) => `\\x${byte.toString(16).padStart(2, '0')}`).join('')}"`;
 const dumpString = (value: Buffer): Buffer => dumped({ type: 'string', words: [value] });
 export const payloadOf = (value: string): string => word(dumpString(Buffer.from(value, 'latin1')));
-/** A payload with other bytes before its footer, which is right again. */
+/** Builds a DUMP payload with an arbitrary body and a valid footer. */
 function forged(...body: readonly number[]): string {
   const bytes = Buffer.from([...body, 10, 0]);
   return word(Buffer.concat([bytes, crc64(bytes)]));
 }
 const PAYLOAD = payloadOf('hello');
-/** Redis can't find the footer here, so none of these is valid even with a right checksum. */
+/** Invalid payloads: a missing or wrong footer, or a malformed body with a valid checksum. */
 const WRONG_PAYLOADS = [
   '""',
   'abc',
@@ -282,7 +282,7 @@ const waits: readonly Case[] = [
   ['SET k 1', 'MULTI', 'WAIT 0 0', 'SET k 2', 'WAIT 0 0', 'WAIT 1 100', 'EXEC', 'GET k', 'SET k 3'],
 ];
 
-/** None of them finds a key, so nobody is asked to take it. */
+/** None of the keys exist, so MIGRATE never connects to the target. */
 const migrations: readonly Case[] = [
   ['MIGRATE', 'MIGRATE a 1 k 0', 'COMMAND INFO MIGRATE', 'COMMAND GETKEYS MIGRATE a 1 k 0 1'],
   ['', 'COPY', 'REPLACE copy', 'AUTH p', 'AUTH2 u p COPY', 'AUTH', 'AUTH2 u', 'FOO', 'KEYS a'].map(

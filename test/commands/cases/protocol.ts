@@ -97,7 +97,7 @@ const multibulk: readonly Case[] = [
   raw('*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$3\r\n\x00\r\n\r\nGET k\r\n*1\r\n$4\r\nPING\r\nPING inline\r\n'),
 ];
 
-/** Numbers whose digits take ever longer to read, and text of which errors are made. */
+/** Very long numbers, which can be slow to parse, and long text that is echoed in an error. */
 const longArguments: readonly Case[] = [
   raw(`SCAN ${'9'.repeat(50_000)}\r\n`),
   raw(`INCRBYFLOAT missing ${'1'.repeat(5_119)}.5x\r\n`),
@@ -105,7 +105,7 @@ const longArguments: readonly Case[] = [
   raw(`*4\r\n$6\r\nCONFIG\r\n$3\r\nSET\r\n$40001\r\n${'\r\n'.repeat(20_000)}x\r\n$1\r\n1\r\n`),
 ];
 
-/** Commands in one write. Each sees all that stand before it, and none that stand behind it. */
+/** Pipelines. Each command must see the effects of all earlier commands and of no later ones. */
 const together: readonly Case[] = [
   ['RPUSH k 1 2', 'SET w1 5', 'SET w2 1', 'SORT k BY w* STORE d', 'SET w1 0', 'LRANGE d 0 -1'],
   ['RPUSH k 1', 'INCR w1', 'APPEND w1 7', 'SORT k GET w* STORE d', 'LRANGE d 0 -1'],
@@ -118,7 +118,7 @@ const together: readonly Case[] = [
   ['LMPOP 2 k k LEFT', 'RPUSH k a', 'LRANGE k 0 -1'],
   ['ZMPOP 2 k k MIN', 'ZADD k 1 a', 'ZCARD k'],
   ['MULTI', 'SET k 1', 'EXEC', 'RESET', 'GET k'],
-  // What is emptied begins anew.
+  // An emptied collection is deleted, so the next write creates a new key.
   ['SADD k a b c', 'EXPIRE k 100', 'SREM k a b c', 'SADD k d', 'TTL k'],
   ['SADD k a b c', 'SREM k a b c', 'LPUSH k d', 'TYPE k'],
   ['RPUSH k d e', 'RPUSH k a b c', 'MULTI', 'LSET k -1 z', 'EXEC', 'LRANGE k 0 -1'],

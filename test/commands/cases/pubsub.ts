@@ -1,6 +1,6 @@
 import type { Case, CaseFamily } from '../case.js';
 
-/** Each case ends its subscriptions in an order of its own: Redis's is that of its hash table. */
+/** The cases unsubscribe in an explicit order, because Redis would otherwise use hash table order. */
 const subscriptions: readonly Case[] = [
   ['SUBSCRIBE a', 'SUBSCRIBE a a b', 'UNSUBSCRIBE a', 'UNSUBSCRIBE a', 'UNSUBSCRIBE', 'UNSUBSCRIBE', 'UNSUBSCRIBE a b'],
   ['PSUBSCRIBE p* q?', 'SUBSCRIBE a', 'PUNSUBSCRIBE p*', 'PUNSUBSCRIBE', 'PUNSUBSCRIBE', 'UNSUBSCRIBE a'],

@@ -1,6 +1,6 @@
 import type { Case, CaseFamily } from '../case.js';
 
-/** A script as one word. */
+/** Quotes a script as a single argument. */
 function lua(script: string): string {
   return `"${script.replace(/[\\"]/g, '\\$&').replace(/\n/g, '\\n')}"`;
 }
@@ -214,7 +214,7 @@ const ON_KEYS = [
   [`EVAL_RO ${lua('return redis.call("set","k","v")')} 0`, `EVAL_RO ${lua('return redis.call("get","k")')} 0`],
   ...['PUBLISH', 'SPUBLISH'].map((name) => [`EVAL_RO ${lua(`return redis.call("${name}","c","m")`)} 0`]),
   [`EVAL ${lua('return redis.call("command","info","incr")[1][2]')} 0`],
-  // Whatever the client speaks.
+  // The replies that a script sees do not depend on the client's RESP version.
   [
     'XADD s 1-1 a b',
     'XGROUP CREATE s g 0',

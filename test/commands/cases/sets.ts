@@ -1,7 +1,7 @@
 import { type Case, type CaseFamily, NUMBERS } from '../case.js';
 
 const BINARY = '"\\x00\\xff\\r\\n"';
-/** Integers that a set keeps in order, and texts that only look like some. */
+/** Integers up to the 64-bit limits, which Redis keeps sorted in an intset. */
 const INTEGERS = ['10', '9', '-1', '0', '-20', '9223372036854775807', '-9223372036854775808', '9223372036854775806'];
 const COMBINED = ['SINTER', 'SUNION', 'SDIFF'];
 const MANY = Array.from({ length: 600 }, (_, index) => (index * 7) % 600);
@@ -37,7 +37,7 @@ const draws: readonly Case[] = [
   ['SADD k 3 1 2', 'SRANDMEMBER k 3', 'SRANDMEMBER k 9', 'SRANDMEMBER k 0', 'SPOP k 0', 'SPOP k 3', 'EXISTS k'],
   [
     'SADD k 1',
-    // Both servers would write as many members as they are asked for.
+    // Skip huge negative counts: both servers would try to return that many members.
     ...NUMBERS.filter((number) => !/^-\d{10}/.test(number)).map((number) => `SRANDMEMBER k ${number}`),
     'SRANDMEMBER k -9223372036854775808',
     'SRANDMEMBER k -9223372036854775809',
@@ -167,7 +167,6 @@ const inOneStep: readonly Case[] = [
   ],
 ];
 
-/** Commands of sets. */
 export const setFamilies: readonly CaseFamily[] = [
   { name: 'members of sets', cases: members },
   { name: 'SPOP and SRANDMEMBER', cases: draws },

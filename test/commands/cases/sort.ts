@@ -3,7 +3,7 @@ import { type Case, type CaseFamily, NUMBERS } from '../case.js';
 const ORDERS = ['', 'ASC', 'DESC', 'ALPHA', 'ALPHA DESC', 'desc ASC', 'BY nosort', 'BY nosort DESC'];
 const LIMITS = ['', 'LIMIT 0 2', 'LIMIT 1 2', 'LIMIT 1 -1', 'LIMIT -3 2', 'LIMIT 5 5', 'LIMIT 0 0', 'LIMIT 4 1'];
 
-/** What a list, a set or a sorted set of numbers is made with. */
+/** Commands that create a list, a set and a sorted set of numbers. */
 const COLLECTIONS = ['RPUSH {t}a 10 9 -1 2 3', 'SADD {t}a 10 9 -1 2 3', 'ZADD {t}a 1 10 2 9 3 -1 3 2 4 3'];
 
 const orders: readonly Case[] = [
@@ -34,7 +34,7 @@ const orders: readonly Case[] = [
   ],
 ];
 
-/** The elements 2 and 3 lead to the keys k2 and k3, and the empty one to k. */
+/** With the pattern `k*`, the elements 2, 3 and "" map to the keys k2, k3 and k. */
 const weights = ['RPUSH {t}a 3 2 "" 1', 'SET k2 10', 'SET k3 9', 'HSET k f 3 g x'];
 const PATTERNS = ['k*', 'k*->f', 'k*->', '*', '#', 'k', 'k*->f->g', '->*', 'x*k'];
 
@@ -96,7 +96,6 @@ const inOneStep: readonly Case[] = [
   [...weights, `EVAL "return redis.call('SORT', KEYS[1], 'BY', 'k*', 'GET', 'k*->f')" 1 {t}a`],
 ];
 
-/** `SORT` and `SORT_RO`. */
 export const sortFamilies: readonly CaseFamily[] = [
   { name: 'SORT', cases: orders },
   { name: 'SORT with patterns', cases: patterns },

@@ -53,7 +53,7 @@ const adding: readonly Case[] = [
   [FIVE, 'EXPIRE k 100', 'ZADD k 1 x', 'TTL k', 'ZPOPMIN k 10', 'ZADD k 1 x', 'TTL k'],
 ];
 
-/** More members than a request of most commands may have words. */
+/** More members than the argument limit of most commands. */
 const MANY = Array.from({ length: 1_500 }, (_, index) => `${(index * 7) % 1_500} m${index}`).join(' ');
 
 const many: readonly Case[] = [

@@ -13,7 +13,7 @@ const ABOUT = [
 ];
 const read = (consumer: string, count = 1, id = '>'): string =>
   `XREADGROUP GROUP g ${consumer} COUNT ${count} STREAMS k ${id}`;
-/** Two consumers have two entries each, and one is left. */
+/** Setup: two consumers have two pending entries each, and one entry is undelivered. */
 const SHARED = [...GROUP, read('c1', 2), read('c2', 2)];
 
 const groups: readonly Case[] = [

@@ -56,7 +56,7 @@ const common: readonly Case[] = [
   ...LCS_PAIRS.map(([a, b]): Case => [`MSET k ${a} k2 ${b}`, ...LCS_OPTIONS.map((options) => `LCS k k2 ${options}`)]),
 ];
 
-/** Commands that read a part of a string, or what two have in common. */
+/** Commands that read a substring, or the longest common subsequence of two strings. */
 export const pieceFamilies: readonly CaseFamily[] = [
   { name: 'GETRANGE and SUBSTR', cases: ranges },
   { name: 'LCS', cases: common },

@@ -118,7 +118,7 @@ const setBit: readonly Case[] = [
   ['SET k abc', ...NUMBERS.map((number) => `SETBIT k 5 ${number}`), 'GET k'],
 ];
 
-/** Commands that write strings, some of what was there before. */
+/** Commands that write strings, including read-modify-write commands. */
 export const writeFamilies: readonly CaseFamily[] = [
   { name: 'SETNX, SETEX, GETSET and GETDEL', cases: setters },
   { name: 'the expiry times of SETEX', cases: setExpiries },

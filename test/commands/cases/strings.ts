@@ -37,7 +37,7 @@ const getAndSet: readonly Case[] = [
   ],
 ];
 
-/** What can stand behind `SET k new`, one of it, two of it, and a few longer ones. */
+/** Options for `SET k new`, tested singly and in all pairs. */
 const SET_OPTIONS = [
   'NX',
   'XX',

@@ -3,8 +3,8 @@ import type { Case, CaseFamily, Step } from '../case.js';
 const END = /^(?:EXEC|DISCARD|RESET)\b/;
 
 /**
- * A whole transaction in one step. Each step is followed by an unknown command that marks its end, and inside MULTI
- * that would make EXEC fail.
+ * Merges each transaction into one raw step. The harness sends an unknown command after each step as an end marker,
+ * which inside MULTI would abort EXEC.
  */
 function inOneGo(lines: readonly Step[]): Case {
   const steps: Step[] = [];
@@ -43,7 +43,7 @@ const transactions: readonly Case[] = [
   ['WATCH k', 'SET k v', 'EXEC', 'MULTI', 'PING', 'EXEC'],
 ];
 
-/** What is shown of a client while its transaction runs, and afterwards. */
+/** Client info during and after a transaction. */
 const described: readonly Case[] = [
   ['MULTI', 'CLIENT INFO', 'SET k v', 'CLIENT INFO', 'EXEC', 'CLIENT INFO'],
   ['MULTI', 'SELECT 1', 'CLIENT LIST', 'FLUSHALL', 'CLIENT INFO', 'SELECT 0', 'EXEC', 'CLIENT INFO'],
@@ -58,7 +58,7 @@ const monitored: readonly Case[] = [
   ['WATCH k', 'SET k v', 'MONITOR', 'MULTI', 'PING', 'EXEC', 'PING'],
 ];
 
-/** The user loses rights before EXEC. */
+/** The user loses a permission in the middle of a transaction. */
 const restricted: readonly Case[] = ['-get', 'resetkeys'].map((rule) => [
   'ACL LOG RESET',
   'ACL SETUSER u on nopass +@all ~*',
@@ -75,7 +75,7 @@ const restricted: readonly Case[] = ['-get', 'resetkeys'].map((rule) => [
   'ACL LOG RESET',
 ]);
 
-/** Shows what a transaction would have changed, and so whether it has run. */
+/** Runs a transaction and reads its key, to show whether it was executed. */
 const RUN = ['MULTI', 'SET k3 ran', 'EXEC', 'SELECT 0', 'GET k3'];
 const SWAPS = ['SWAPDB 0 1', 'SWAPDB 1 2', 'SWAPDB 0 0'];
 const FLUSHES = ['FLUSHDB', 'FLUSHALL'];
@@ -88,13 +88,13 @@ const BEFORE: readonly Case[] = [
   ['FLUSHALL', 'SET k v', 'SET k v PXAT 1'],
 ];
 
-/** Whether `WATCH` notices what happens to a whole database. */
+/** Checks whether flushing or swapping a database triggers `WATCH`. */
 const watchedDatabases: readonly Case[] = BEFORE.flatMap((before) =>
   [...SWAPS, ...FLUSHES].map((change) => [...before, 'WATCH k k2', change, ...RUN, 'FLUSHALL']),
 );
 
 const watchedTime: readonly Case[] = [
-  // On a busy machine the WATCH may come late.
+  // The TTL is long enough for WATCH to arrive before the expiry on a busy machine.
   ['SET k v PX 1000', 'WATCH k', { until: 'EXISTS k', reply: ':0\r\n' }, ...RUN],
   ['SET k v PX 50', { until: 'EXISTS k', reply: ':0\r\n' }, 'WATCH k', ...RUN],
   ['SET k v', 'WATCH k', 'EXPIRE k 100', ...RUN],

@@ -1,9 +1,9 @@
 import type { Case, CaseFamily } from '../case.js';
 
-/** A collection of each type with one element, under `k`. */
+/** Commands that create a one-element collection at `k`. */
 const COLLECTIONS = ['HSET k f v', 'SADD k 1', 'RPUSH k a'];
 
-/** All commands of strings and bits that find a collection under `k`. */
+/** String and bitmap commands, to be run while `k` holds a collection. */
 const ON_STRINGS = [
   'GET k',
   'GETRANGE k 0 -1',
@@ -61,10 +61,10 @@ const ON_KEYS = [
   'MSET k v k2 v',
 ];
 
-/** How a collection looks afterwards, whatever it is. */
+/** Commands that inspect `k` afterwards, whatever its type. */
 const LOOK = ['TYPE k', 'TTL k', 'HGET k f', 'SMEMBERS k', 'LPOP k', 'TYPE k'];
 
-/** With an older value of a string, which must not come back. */
+/** Builds one case for each combination of collection type and command. */
 const ofEach = (commands: readonly string[]): Case[] =>
   COLLECTIONS.flatMap((create) => commands.map((command): Case => [create, command, ...LOOK, 'TYPE k3']));
 
@@ -110,7 +110,6 @@ const kept: Case[] = COLLECTIONS.flatMap((create) => [
   [create, 'WATCH k', create.replace(/\S+$/, 'another'), 'MULTI', 'TYPE k', 'EXEC'],
 ]);
 
-/** A value of so many bytes. */
 const long = (bytes: number): string => 'x'.repeat(bytes);
 const numbers = (count: number): string => Array.from({ length: count }, (_, index) => index).join(' ');
 const pairs = (count: number): string => Array.from({ length: count }, (_, index) => `f${index} v`).join(' ');
@@ -128,7 +127,7 @@ const encodings: Case[] = [
   `RPUSH k ${long(100)}`,
 ].map((create): Case => [create, 'OBJECT ENCODING k']);
 
-/** Only of packed collections does Redis tell the bytes exactly. */
+/** Only compact encodings, for which Redis reports exact sizes. */
 const sizes: Case[] = [
   'HSET k f v',
   `HSET k f ${long(64)} g 12 h 128 i -5000 j 40000 k 9000000 l 3000000000`,

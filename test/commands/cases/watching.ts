@@ -3,9 +3,7 @@ import type { Case, CaseFamily } from '../case.js';
 const LONG = 'x'.repeat(200);
 const MANY = Array.from({ length: 40 }, (_, at) => `k${at}`).join(' ');
 
-/**
- * On a busy machine any command may take longer than the usual 10 ms, and would then be in the log of only one server.
- */
+/** On a busy machine any command may exceed the default 10 ms, and would then appear in only one server's slow log. */
 const NOTHING_IS_SLOW = 'CONFIG SET slowlog-log-slower-than 600000000';
 const USUALLY_SLOW = 'CONFIG SET slowlog-log-slower-than 10000';
 

@@ -7,7 +7,7 @@ const ALL = [`ARSCAN k 0 ${LAST}`, 'ARNEXT k', 'ARLEN k', 'ARCOUNT k', 'EXISTS k
 const FILLED = 'ARMSET k 0 a 1 b 3 "" 255 d 256 "\\x00\\xff" 70000 f';
 const INDEXES = [...NUMBERS, LAST, BEYOND, '18446744073709551616', `-${LAST}`, '-'];
 
-/** Each command with right arguments. */
+/** A valid call of each array command. */
 const RIGHT = [
   ...['ARGET k 1', 'ARMGET k 1 2', 'ARGETRANGE k 0 2', 'ARSCAN k 0 9', 'ARLEN k', 'ARCOUNT k', 'ARNEXT k', 'ARINFO k'],
   ...['ARLASTITEMS k 2', 'AROP k 0 9 USED', 'ARGREP k - + MATCH a', 'ARDEL k 1', 'ARDELRANGE k 0 1', 'ARSEEK k 2'],

@@ -18,7 +18,7 @@ const listing: Case = [...NOBODY, ...NOBODY_OF_VALKEY, ...FAULTS, ...FAULTS_OF_V
   (filter) => `CLIENT LIST ${filter}`,
 );
 
-/** Which clients are meant, and what they say of themselves. */
+/** Cases for `CLIENT` filters and metadata, `HOTKEYS` and `COMMANDLOG`. */
 export const clientFamilies: readonly RecordedFamily[] = [
   {
     name: 'clients that are killed',

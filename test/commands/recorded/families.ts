@@ -8,7 +8,7 @@ import { serverFamilies } from './servers.js';
 import { streamFamilies } from './streams.js';
 import { stringFamilies } from './strings.js';
 
-/** The families of each file in this folder, by its name. */
+/** The case families in this directory, by file name. */
 export const RECORDED: Readonly<Record<string, readonly RecordedFamily[]>> = {
   arrays: arrayFamilies,
   clients: clientFamilies,

@@ -24,7 +24,7 @@ const fields: readonly Case[] = [
   ['SET k v', 'HEXPIRE k 100 FIELDS 1 a', 'HTTL k FIELDS 1 a', 'HPERSIST k FIELDS 1 a'],
 ];
 
-/** Fields of hashes that expire: in Redis since 7.4, in Valkey since 9.0. */
+/** Hash field expiry: in Redis since 7.4, in Valkey since 9.0. */
 export const fieldExpiryFamilies: readonly RecordedFamily[] = [
   { name: 'fields that expire', like: ['redis', 'valkey'], cases: fields },
 ];

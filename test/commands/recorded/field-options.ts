@@ -3,7 +3,7 @@ import type { RecordedFamily } from './recorded-family.js';
 
 const LOOK = ['HEXPIRETIME k FIELDS 3 a b c', 'HMGET k a b c', 'HLEN k'];
 const HELD = ['HSET k a 1 b 2', 'HEXPIREAT k 4102444000 FIELDS 1 a'];
-/** None ends while a test runs. */
+/** Each time is in the past or the far future, so nothing expires in the middle of a test. */
 const EXPIRIES = ['', 'EXAT 4102444800', 'PXAT 4102444800000', 'exat 1', 'PXAT 1'];
 const NAMES = ['HGETEX', 'HSETEX', 'HGETDEL'];
 

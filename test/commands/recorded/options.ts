@@ -48,7 +48,7 @@ const counts: readonly Case[] = ['', 'WEIGHTS 2 3 0.5', 'WEIGHTS -1 0 1'].flatMa
 ]);
 
 const PLACES = 'GEOADD k 13 38 p1 15 37 p2 13.5 37.5 p3 12.5 37.1 p4 12.9 38.7 p5 -70 -50 p6 179 10 p7';
-/** A triangle, a star whose sides cross, one that reaches far, and one around none of the places. */
+/** A triangle, a self-intersecting star, a very large polygon, and one that contains no member. */
 const POLYGONS = [
   '3 12 37 14 37 13 39',
   '5 12 37 15.5 36.5 12 39 14 36 14 39',
@@ -79,7 +79,7 @@ const polygons: readonly Case[] = [
   ],
 ];
 
-/** Options that commands of Redis 7.0 have got since. */
+/** Options added to existing commands after Redis 7.0. */
 export const optionFamilies: readonly RecordedFamily[] = [
   { name: 'BITOP with later operations', like: ['redis'], cases: bits },
   { name: 'ranks with scores', like: ['redis', 'valkey'], cases: ranks },

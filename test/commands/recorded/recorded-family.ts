@@ -1,11 +1,11 @@
 import type { CaseFamily } from '../case.js';
 
-/** Servers whose replies are recorded, in the order in which a table would show them. */
+/** The reference servers whose replies are recorded, in display order. */
 export const MODELS = ['redis', 'valkey'] as const;
 export type ModelName = (typeof MODELS)[number];
 
 /** Cases of commands that Debian's `redis-server` does not have. */
 export interface RecordedFamily extends CaseFamily {
-  /** Whose replies ours must equal; both where the two have the command. */
+  /** The servers whose replies ours must match. */
   readonly like: readonly ModelName[];
 }

@@ -1,23 +1,23 @@
 /**
- * The replies of one server to the cases of one file, as they stand beside it: a line for each step, with the reply in
- * RESP2, and that in RESP3 if it is another.
+ * A recording is a JSON file with one server's replies to one file of cases. Each line is a step: the command, its
+ * RESP2 reply, and its RESP3 reply if different.
  */
 import { readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import type { Case } from '../case.js';
 import { textOf } from '../comparison.js';
-import type { Answer, Asked } from '../raw-connection.js';
+import type { CaseConnection, RawReply } from '../raw-connection.js';
 import type { ModelName } from './recorded-family.js';
 
 type RecordedStep = readonly [text: string, resp2: string, resp3?: string];
 
 export interface Recording {
   readonly version: string;
-  /** By the name of the family: its cases, and their steps. */
+  /** The recorded steps of each case, by family name. */
   readonly families: Readonly<Record<string, readonly (readonly RecordedStep[])[]>>;
 }
 
-/** Tests run from `dist`; the replies are data and stay in the sources. */
+/** Tests run from `dist`, but the recordings stay in the source tree. */
 export function pathOf(file: string, model: ModelName): string {
   return fileURLToPath(new URL(`../../../../test/commands/recorded/${file}.${model}.json`, import.meta.url));
 }
@@ -38,8 +38,8 @@ export function textOfRecording({ version, families }: Recording): string {
   return `{"version": ${JSON.stringify(version)}, "families": {\n${shown.join(',\n')}\n}}\n`;
 }
 
-/** What the server answered to these steps. Throws if they have changed since. */
-export function recordedAnswers(steps: Case, recorded: readonly RecordedStep[] | undefined, resp: 2 | 3): Answer[] {
+/** Returns the recorded replies to `steps`. Throws if the steps have changed since they were recorded. */
+export function recordedAnswers(steps: Case, recorded: readonly RecordedStep[] | undefined, resp: 2 | 3): RawReply[] {
   const texts = steps.map(textOf);
   if (texts.join('\n') !== recorded?.map(([text]) => text).join('\n')) {
     throw new Error(`the replies to ${JSON.stringify(texts)} are not recorded: npm run record`);
@@ -47,19 +47,22 @@ export function recordedAnswers(steps: Case, recorded: readonly RecordedStep[] |
   return recorded.map(([, resp2, resp3 = resp2]) => ({ bytes: resp === 2 ? resp2 : resp3, end: 'open' }));
 }
 
-/** Gives answers that are known, in their order. The first input only prepares a case. */
-export class KnownAnswers implements Asked {
-  readonly #answers: Answer[];
+/**
+ * A fake connection that replays recorded replies in order. The first exchange is the case's setup and gets an empty
+ * reply.
+ */
+export class KnownAnswers implements CaseConnection {
+  readonly #answers: RawReply[];
 
-  constructor(answers: readonly Answer[]) {
+  constructor(answers: readonly RawReply[]) {
     this.#answers = [{ bytes: '', end: 'open' }, ...answers];
   }
 
-  exchange(): Promise<Answer> {
+  exchange(): Promise<RawReply> {
     return Promise.resolve(this.#answers.shift() ?? { bytes: '', end: 'late' });
   }
 
-  exchangeLast(): Promise<Answer> {
+  exchangeLast(): Promise<RawReply> {
     return this.exchange();
   }
 

@@ -1,6 +1,6 @@
 import type { RecordedFamily } from './recorded-family.js';
 
-/** Commands about a server, its files and its neighbours. */
+/** Cases for server-level commands (`WAITAOF`). */
 export const serverFamilies: readonly RecordedFamily[] = [
   {
     name: 'waiting for disks',

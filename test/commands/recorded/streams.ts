@@ -4,7 +4,10 @@ import type { RecordedFamily } from './recorded-family.js';
 const ENTRIES = [1, 2, 3, 4, 5].map((ms) => `XADD k ${ms}-0 f ${ms}`);
 const read = (group: string, consumer: string, rest: string): string =>
   `XREADGROUP GROUP ${group} ${consumer} ${rest} STREAMS k >`;
-/** Two groups: the first has 1 to 4, of which it has acknowledged 2. The second has acknowledged 1 and 2, and has not had the others. */
+/**
+ * Setup: group g has read entries 1 to 4 and acknowledged entry 2. Group h has read and acknowledged entries 1 and 2
+ * only.
+ */
 const GROUPS = [
   ...[...ENTRIES, 'XGROUP CREATE k g 0', 'XGROUP CREATE k h 0'],
   ...[read('g', 'a', 'COUNT 3'), read('g', 'b', 'COUNT 1'), read('h', 'a', 'COUNT 2'), 'XACK k g 2', 'XACK k h 1 2'],
@@ -192,7 +195,7 @@ const insertions: readonly Case[] = [
   [...ONCE, 'XSETID k 99999999999999-1 ENTRIESADDED 9', ...COUNTS, 'XADD k IDMP p c * f 1', ...COUNTS],
 ];
 
-/** What `COMMAND INFO` says, without the history and the sentences that are our own. */
+/** Command metadata. History and descriptions are not compared. */
 const descriptions: readonly Case[] = [
   ['XACKDEL', 'XADD', 'XCFGSET', 'XDELEX', 'XIDMPRECORD', 'XNACK', 'XREADGROUP', 'XTRIM'].flatMap((name) => [
     `COMMAND INFO ${name}`,

@@ -75,7 +75,7 @@ const wronglyTogether: readonly Case[] = [
   ['MSETEX 2 k a b', 'MSETEX 2 k a k2 b c', 'EXISTS k'],
 ];
 
-/** What comes to `k`, of which there are several numbers. */
+/** Options for `INCREX k`, each tested against several initial values. */
 const ADDING = [
   ...['', 'BYINT 5', 'BYINT -5', 'BYINT 0', 'BYINT x', 'BYINT 1.5', 'BYINT 9223372036854775807', 'BYINT'],
   ...['BYFLOAT 1.5', 'BYFLOAT -0.25', 'BYFLOAT x', 'BYFLOAT inf', 'BYINT 1 BYINT 2', 'BYINT 1 BYFLOAT 2', 'foo'],
@@ -97,7 +97,7 @@ const increased: readonly Case[] = [
   ["EVAL \"return redis.call('increx', KEYS[1], 'BYINT', 3)\" 1 k", 'GET k', 'COMMAND INFO increx'],
 ];
 
-/** What came to strings after Redis 7.0. */
+/** String commands and options added after Redis 7.0. */
 export const stringFamilies: readonly RecordedFamily[] = [
   { name: 'strings written if they are as expected', like: ['redis', 'valkey'], cases: compared },
   { name: 'strings compared as in Redis', like: ['redis'], cases: ofRedis },

@@ -1,6 +1,6 @@
 /**
- * What Redis 8.8 and Valkey 9.1 have saved and dumped, and what they answer of it. `npm run record` writes MODEL.rdb and
- * MODEL.json beside this file.
+ * Fixtures from Redis 8.8 and Valkey 9.1: an RDB file, DUMP payloads, and replies to queries on that data. `npm run
+ * record` writes MODEL.rdb and MODEL.json next to this file.
  */
 import { readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
@@ -9,8 +9,11 @@ import type { ModelName } from '../recorded/recorded-family.js';
 const LIBRARY =
   "#!lua name=lib\\nredis.register_function{function_name='add', callback=function(_, n) return n[1] + n[2] end}";
 
-/** Each type of value, in its small form and in its large one. What a server lacks it refuses, and the file has nothing of it. */
-export const FILLING: readonly string[] = [
+/**
+ * Creates every value type in its small and large encoding. A server rejects the commands it lacks, so its file omits
+ * those values.
+ */
+export const SETUP_COMMANDS: readonly string[] = [
   ...['CONFIG SET hash-max-listpack-entries 2', 'CONFIG SET set-max-listpack-entries 3'],
   ...['CONFIG SET zset-max-listpack-entries 2', 'CONFIG SET maxmemory-policy allkeys-lru'],
   ...['SET text hello', 'SET number -70000', `SET long ${'abc'.repeat(30)}`, 'SET expires x PXAT 4102444800000'],
@@ -42,8 +45,8 @@ export const FILLING: readonly string[] = [
   ...['SELECT 3', 'SET elsewhere 3'],
 ];
 
-/** Asked of the server that saved the file, and then here. */
-const QUESTIONS: readonly string[] = [
+/** Sent to the reference server when recording, and to our server after the import. */
+const QUERIES: readonly string[] = [
   ...['MGET text number long expires', 'PEXPIRETIME expires', 'LRANGE list 0 -1', 'SORT integers', 'SORT set ALPHA'],
   ...['SORT set:large ALPHA', 'ZRANGE zset 0 -1 WITHSCORES', 'ZRANGE zset:large 0 -1 WITHSCORES'],
   ...['hash', 'hash:large', 'timed', 'timed:large'].flatMap((key) => [
@@ -56,20 +59,20 @@ const QUESTIONS: readonly string[] = [
 ];
 
 /** Only Redis has arrays. */
-export function questionsTo(model: ModelName): readonly string[] {
+export function queriesFor(model: ModelName): readonly string[] {
   const ofArrays = ['array', 'ring'].flatMap((key) => [`ARSCAN ${key} 0 18446744073709551614`, `ARNEXT ${key}`]);
-  return model === 'redis' ? [...QUESTIONS, ...ofArrays] : QUESTIONS;
+  return model === 'redis' ? [...QUERIES, ...ofArrays] : QUERIES;
 }
 
 export interface Saved {
   readonly version: string;
   readonly answers: Readonly<Record<string, string>>;
-  /** What `DUMP` answered for each key of the first database, and `FUNCTION DUMP`, in base64. */
+  /** The `DUMP` payload of each key in database 0, in base64. `libraries` holds the `FUNCTION DUMP` payload. */
   readonly dumps: Readonly<Record<string, string>>;
   readonly libraries: string;
 }
 
-/** Tests run from `dist`; data stay in the sources. */
+/** Tests run from `dist`, but the fixtures stay in the source tree. */
 export function savedPath(model: ModelName, kind: 'rdb' | 'json'): string {
   return fileURLToPath(new URL(`../../../../test/commands/saved/${model}.${kind}`, import.meta.url));
 }

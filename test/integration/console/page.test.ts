@@ -1,4 +1,4 @@
-/** The console in Chromium, as people use it. */
+/** End-to-end tests of the web console in Chromium. */
 import { createServer } from 'node:http';
 import test from 'ava';
 import type { Redis } from 'ioredis';
@@ -8,7 +8,7 @@ import { freePorts } from '../../../scripts/harness/processes/ports.js';
 import { waitUntil } from '../../../scripts/harness/processes/wait.js';
 import type { StatusReport } from '../../../server/monitoring/cluster/status-report.js';
 import { READY_MS } from '../processes.js';
-import { shown, shownCluster, tabOf, writeSiblings } from './shown-cluster.js';
+import { openTab, startConsoleCluster, waitForCard, writeSiblings } from './console-fixtures.js';
 
 const HTML = '<img src=x onerror=alert(1)><script>alert(2)</script>';
 let browser: Browser;
@@ -18,7 +18,7 @@ test.before(async () => {
 });
 test.after.always(() => browser.close());
 
-function verdict(page: Page, text: string): Promise<void> {
+function waitForVerdict(page: Page, text: string): Promise<void> {
   return page.locator('.verdict', { hasText: text }).waitFor();
 }
 
@@ -41,59 +41,63 @@ function isWiderThanScreen(page: Page): Promise<unknown> {
   return page.evaluate('document.documentElement.scrollWidth > innerWidth');
 }
 
-test.serial('a node is killed and comes back, a fourth joins, and the page tells of each', async (t) => {
-  const { cluster, consolePorts, address, client } = await shownCluster(t, 3);
-  const page = await tabOf(t, browser);
+test.serial('the console shows a node going down, its restart, and a fourth node joining', async (t) => {
+  const { cluster, consolePorts, address, client } = await startConsoleCluster(t, 3);
+  const page = await openTab(t, browser);
   await page.goto(address);
-  await verdict(page, 'All is well');
-  await shown(page, 'Reachability', 'Each node reaches all others');
+  await waitForVerdict(page, 'All is well');
+  await waitForCard(page, 'Reachability', 'Each node reaches all others');
   const dead = `127.0.0.1:${cluster.node(2).port}`;
 
   await cluster.node(2).kill();
-  await verdict(page, `${dead} is down. Restart the node`);
+  await waitForVerdict(page, `${dead} is down. Restart the node`);
   await client.mset('a', 1, 'b', 2, 'c', 3);
-  await shown(page, 'In progress', new RegExp(`${dead} has missed \\d+ writes`));
-  await shown(page, 'Reachability', `No responding node can reach ${dead}`);
-  await shown(page, 'Ring', '256 lack a copy');
+  await waitForCard(page, 'In progress', new RegExp(`${dead} has missed \\d+ writes`));
+  await waitForCard(page, 'Reachability', `No responding node can reach ${dead}`);
+  await waitForCard(page, 'Ring', '256 lack a copy');
   t.is(await page.locator('.ring .owner.down').count(), 1);
 
   await cluster.revive(2);
-  await verdict(page, 'All is well');
-  await shown(page, 'In progress', 'No transfers, no hints');
+  await waitForVerdict(page, 'All is well');
+  await waitForCard(page, 'In progress', 'No transfers, no hints');
 
   const fourth = await cluster.join();
-  await shown(page, 'Ring', '4 nodes');
-  await shown(page, 'Nodes', new RegExp(`:${fourth.port}up25.0 %192`));
+  await waitForCard(page, 'Ring', '4 nodes');
+  await waitForCard(page, 'Nodes', new RegExp(`:${fourth.port}up25.0 %192`));
 
   await client.config('SET', 'slowlog-max-len', '64');
   await open(page, 'Load');
-  await shown(page, 'What happened', `${dead}went down`);
-  await shown(page, 'What happened', `:${fourth.port}joined`);
-  await shown(page, 'What happened', 'was changed slowlog-max-len');
-  await shown(page, 'Commands', 'MSET1');
-  await shown(page, 'Memory', /MB of .* [MGT]B/);
+  await waitForCard(page, 'What happened', `${dead}went down`);
+  await waitForCard(page, 'What happened', `:${fourth.port}joined`);
+  await waitForCard(page, 'What happened', 'was changed slowlog-max-len');
+  await waitForCard(page, 'Commands', 'MSET1');
+  await waitForCard(page, 'Memory', /MB of .* [MGT]B/);
   await page.getByRole('link', { name: 'MSET' }).click();
-  await shown(page, 'Latency', 'p99.9');
+  await waitForCard(page, 'Latency', 'p99.9');
   const chosen = page.getByLabel('command');
-  await waitUntil('MSET is chosen', READY_MS, async () => (await chosen.inputValue()) === 'mset' || 'another one is');
+  await waitUntil(
+    'MSET is chosen',
+    READY_MS,
+    async () => (await chosen.inputValue()) === 'mset' || 'another command is selected',
+  );
 
   await cluster.node(0).kill();
-  await verdict(page, 'This node does not answer');
+  await waitForVerdict(page, 'This node does not answer');
   await page.getByRole('link', { name: `127.0.0.1:${consolePorts[1]}` }).click();
-  await verdict(page, `127.0.0.1:${cluster.node(0).port} is down`);
+  await waitForVerdict(page, `127.0.0.1:${cluster.node(0).port} is down`);
 });
 
-test.serial('two siblings are merged by hand, and a value written meanwhile stays', async (t) => {
-  const { address, client } = await shownCluster(t, 3);
+test.serial('merging two siblings in the console preserves a concurrently written value', async (t) => {
+  const { address, client } = await startConsoleCluster(t, 3);
   await writeSiblings(client, 'cart:42', ['milk,bread', 'milk,eggs']);
   await client.set('other', 'x');
-  const page = await tabOf(t, browser);
+  const page = await openTab(t, browser);
   await page.goto(address);
   await open(page, 'Keys');
   await page.getByLabel('prefix').fill('cart:');
   await page.keyboard.press('Enter');
   await page.locator('.key-list', { hasText: /^cart:42string$/ }).click();
-  await shown(page, 'cart:42', '2 siblings');
+  await waitForCard(page, 'cart:42', '2 siblings');
   t.deepEqual((await page.locator('.siblings pre').allTextContents()).sort(), ['milk,bread', 'milk,eggs']);
   t.is(await page.getByRole('row', { name: /replica/ }).count(), 3);
 
@@ -101,7 +105,7 @@ test.serial('two siblings are merged by hand, and a value written meanwhile stay
   const [seenByOther] = (await client.call('GET', 'cart:42', 'CONTEXT')) as [string];
   await client.call('SET', 'cart:42', 'tea', 'CONTEXT', seenByOther);
   await page.getByRole('button', { name: 'Replace these 2' }).click();
-  await shown(page, 'cart:42', 'Your value is written');
+  await waitForCard(page, 'cart:42', 'Your value was saved');
   t.deepEqual(await siblingsOf(client, 'cart:42'), ['milk,bread,eggs', 'tea']);
 
   await page.getByLabel('Merged value').fill('Tee für alle');
@@ -114,12 +118,19 @@ test.serial('two siblings are merged by hand, and a value written meanwhile stay
   await page.goto(`${address}#view=keys&key=raw`);
   await page.locator('.siblings > div', { hasText: '\\x00' }).getByRole('button').click();
   await page.getByRole('button', { name: 'Replace these 2' }).click();
-  await shown(page, 'raw', 'Your value is written');
+  await waitForCard(page, 'raw', 'Your value was saved');
   t.deepEqual(await siblingsOf(client, 'raw'), ['\0\xff\r\n\\']);
 });
 
-test.serial('HTML that clients wrote is text in every view, on a phone too', async (t) => {
-  const { address, client } = await shownCluster(t, 1, '--slowlog-log-slower-than', '0', '--slowlog-max-len', '1000');
+test.serial('every view renders HTML in client data as text, and fits a phone screen', async (t) => {
+  const { address, client } = await startConsoleCluster(
+    t,
+    1,
+    '--slowlog-log-slower-than',
+    '0',
+    '--slowlog-max-len',
+    '1000',
+  );
   await client.set(`string${HTML}`, HTML);
   await client.hset(`hash${HTML}`, HTML, HTML);
   await client.rpush(`list${HTML}`, HTML);
@@ -131,43 +142,43 @@ test.serial('HTML that clients wrote is text in every view, on a phone too', asy
   const worker = client.duplicate();
   worker.blpop(`empty${HTML}`, 0).catch(() => undefined);
   t.teardown(() => worker.disconnect());
-  const page = await tabOf(t, browser, 360);
-  const isHarmless = async (): Promise<void> => {
+  const page = await openTab(t, browser, 360);
+  const assertRenderedSafely = async (): Promise<void> => {
     t.is(await page.locator('main :is(img, script)').count(), 0);
     t.false(await isWiderThanScreen(page));
   };
   await page.goto(`${address}#view=load`);
-  await shown(page, 'Slow requests', HTML);
+  await waitForCard(page, 'Slow requests', HTML);
   t.notRegex(String(await client.slowlog('GET', 1000)), /DYNAMO/);
-  await isHarmless();
+  await assertRenderedSafely();
   await open(page, 'Queues');
-  await shown(page, 'Queues', `list${HTML}list10`);
-  await shown(page, 'Queues', `empty${HTML}list01`);
-  await shown(page, 'Consumer groups', `stream${HTML}${HTML}1011-1`);
-  await isHarmless();
+  await waitForCard(page, 'Queues', `list${HTML}list10`);
+  await waitForCard(page, 'Queues', `empty${HTML}list01`);
+  await waitForCard(page, 'Consumer groups', `stream${HTML}${HTML}1011-1`);
+  await assertRenderedSafely();
   await open(page, 'Hot & big');
-  await shown(page, 'Big keys', `hash${HTML}`);
+  await waitForCard(page, 'Big keys', `hash${HTML}`);
   await waitUntil('the key is hot', READY_MS, async () => {
     await Promise.all(Array.from({ length: 200 }, () => client.get(`string${HTML}`)));
     return (await page.locator('.card').first().textContent())?.includes(`string${HTML}`) || 'it is not shown';
   });
-  await isHarmless();
+  await assertRenderedSafely();
   for (const type of ['string', 'hash', 'list', 'set', 'zset', 'stream']) {
     await open(page, 'Keys');
     await page.getByRole('link', { name: `${type}${HTML} ${type}`, exact: true }).click();
     await page.locator(':is(pre, td)', { hasText: HTML }).first().waitFor();
-    await shown(page, 'Replicas', 'all hold the same');
-    await isHarmless();
+    await waitForCard(page, 'Replicas', 'all replicas agree');
+    await assertRenderedSafely();
   }
 });
 
-test.serial('keys and elements come a page at a time', async (t) => {
-  const { address, client } = await shownCluster(t, 1);
+test.serial('keys and elements are paginated', async (t) => {
+  const { address, client } = await startConsoleCluster(t, 1);
   await client.select(3);
   const keys = Array.from({ length: 130 }, (_, at) => `a*:${at}`);
   await client.mset([...keys, 'ab:not-this'].flatMap((key) => [key, 'v']));
   await client.rpush('jobs', ...keys);
-  const page = await tabOf(t, browser);
+  const page = await openTab(t, browser);
   await page.goto(`${address}#view=keys&db=3&prefix=a*`);
   const seen: string[] = [];
   for (let number = 1; ; number++) {
@@ -178,21 +189,21 @@ test.serial('keys and elements come a page at a time', async (t) => {
   }
   t.deepEqual(seen.sort(), keys.toSorted());
   await page.goto(`${address}#view=keys&db=3&type=list&key=jobs`);
-  await shown(page, 'jobs', '49a*:49');
+  await waitForCard(page, 'jobs', '49a*:49');
   await page.locator('.stack').getByRole('button', { name: 'Next' }).click();
-  await shown(page, 'jobs', 'element50a*:50');
+  await waitForCard(page, 'jobs', 'element50a*:50');
   await page.locator('.stack').getByRole('button', { name: 'Previous' }).click();
-  await shown(page, 'jobs', 'element0a*:0');
+  await waitForCard(page, 'jobs', 'element0a*:0');
 });
 
-test.serial('users see and do what they may, and one without rights sees nothing', async (t) => {
-  const { cluster, address, client } = await shownCluster(t, 1);
+test.serial('the console enforces ACLs, and a user without permissions sees no data', async (t) => {
+  const { cluster, address, client } = await startConsoleCluster(t, 1);
   await client.set('secret:plan', 'dominate');
   await writeSiblings(client, 'cart:1', ['one', 'two']);
   await client.call('ACL', 'SETUSER', 'nobody', 'on', '>pw');
   await client.call('ACL', 'SETUSER', 'reader', 'on', '>pw', '~cart:*', '+@read');
   await client.config('SET', 'requirepass', 'sesame');
-  const page = await tabOf(t, browser);
+  const page = await openTab(t, browser);
   const bodies: Promise<string>[] = [];
   page.on('response', (response) => bodies.push(response.text().catch(() => '')));
   await page.goto(address);
@@ -200,7 +211,7 @@ test.serial('users see and do what they may, and one without rights sees nothing
   await page.getByText('Wrong user or password').waitFor();
 
   await logIn(page, 'nobody', 'pw');
-  await verdict(page, 'may not see');
+  await waitForVerdict(page, 'may not see');
   for (const view of ['cluster', 'load', 'top', 'queues', 'keys', 'keys&key=cart:1']) {
     await page.goto(`${address}#view=${view}`);
     await page.locator('main', { hasText: 'NOPERM', hasNotText: 'Loading' }).waitFor();
@@ -209,19 +220,19 @@ test.serial('users see and do what they may, and one without rights sees nothing
   await page.getByRole('button', { name: 'Log out' }).click();
 
   await logIn(page, 'reader', 'pw');
-  await shown(page, 'cart:1', "They can't be merged here");
+  await waitForCard(page, 'cart:1', "They can't be merged here");
   await page.locator('.key-list', { hasText: /^cart:1string$/ }).waitFor();
   await page.goto(`${address}#view=keys&key=secret:plan`);
-  await shown(page, 'secret:plan', 'NOPERM');
+  await waitForCard(page, 'secret:plan', 'NOPERM');
   t.notRegex((await Promise.all(bodies)).join(), /dominate/);
 
   await client.call('ACL', 'DELUSER', 'reader');
   await page.getByRole('button', { name: 'Read again' }).click();
-  await page.getByText('Your login has ended').waitFor();
+  await page.getByText('Your session has ended').waitFor();
 });
 
-test.serial('a page of another site makes the node do nothing, also under a name that leads here', async (t) => {
-  const { consolePorts, address, client } = await shownCluster(t, 1);
+test.serial('the console rejects cross-site requests and unlisted host names that resolve to the node', async (t) => {
+  const { consolePorts, address, client } = await startConsoleCluster(t, 1);
   const [port] = await freePorts(1);
   const site = createServer((_request, response) => response.end('another site')).listen(port, '127.0.0.1');
   const page = await browser.newPage();
@@ -234,7 +245,7 @@ test.serial('a page of another site makes the node do nothing, also under a name
     page.evaluate(`fetch('${address}api/login', { method: 'POST', mode: '${mode}', body: '{}',
       headers: { 'content-type': 'application/json' } }).then(({ type }) => type, () => 'failed')`);
   t.is(await post('cors'), 'failed');
-  // The browser sends this one, and only hides the answer.
+  // The browser sends a no-cors request and only hides the response.
   await post('no-cors');
   await page.goto(`http://other.test:${consolePorts[0]}/`);
   await page.getByText('add this name to console-hosts').waitFor({ timeout: READY_MS });
@@ -245,8 +256,8 @@ test.serial('a page of another site makes the node do nothing, also under a name
   t.regex(String(await client.client('LIST')), /name=console/);
 });
 
-test.serial('a hundred nodes in three zones fit on a phone, and those that are down come first', async (t) => {
-  const { address, client } = await shownCluster(t, 1);
+test.serial('a hundred nodes in three zones fit a phone screen, with down nodes listed first', async (t) => {
+  const { address, client } = await startConsoleCluster(t, 1);
   const one = JSON.parse(String(await client.call('DYNAMO', 'STATUS'))) as StatusReport;
   const down = ['n50', 'n60', 'n70', 'n80', 'n90'];
   const nodes = Array.from({ length: 100 }, (_, at) => ({
@@ -260,11 +271,11 @@ test.serial('a hundred nodes in three zones fit on a phone, and those that are d
     ring: { owners: Array.from({ length: 4096 }, (_, partition) => (partition * 37) % 100), moving: [], short: [] },
     views: Object.fromEntries(nodes.filter(({ reachable }) => reachable).map(({ id }) => [id, view])),
   };
-  const page = await tabOf(t, browser, 360);
+  const page = await openTab(t, browser, 360);
   await page.route('**/api/status', (route) => route.fulfill({ json: status }));
   await page.goto(address);
-  await shown(page, 'Ring', '95 of 100 up');
-  await verdict(page, '2 more');
+  await waitForCard(page, 'Ring', '95 of 100 up');
+  await waitForVerdict(page, '2 more');
   t.is(await page.locator('.ring .owner').count(), 100);
   t.deepEqual(await page.locator('.zones text').allTextContents(), ['zone-0', 'zone-1', 'zone-2']);
   t.regex((await page.locator('.table tbody tr').first().textContent()) ?? '', /^10\.0\.0\.50:\d+down/);

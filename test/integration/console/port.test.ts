@@ -1,4 +1,4 @@
-/** The console's port, asked without a browser. */
+/** Tests the console's HTTP port without a browser. */
 import { once } from 'node:events';
 import { request } from 'node:http';
 import { get as getSecurely } from 'node:https';
@@ -10,15 +10,15 @@ import { removeDir } from '../../../scripts/harness/processes/remove-dir.js';
 import { waitUntil } from '../../../scripts/harness/processes/wait.js';
 import type { ElementPage, KeyDetails, LoginInfo } from '../../../server/console/api-types.js';
 import { SESSIONS_MAX, SOCKETS_MAX } from '../../../server/console/limits.js';
-import { shown, TestAuthority, tlsArgs } from '../certificates.js';
-import { launchLine } from '../launched.js';
-import { READY_MS, STOP_MS, temporaryFolder } from '../processes.js';
-import { shownCluster, writeSiblings } from './shown-cluster.js';
+import { clientTlsOptions, TestAuthority, tlsArgs } from '../certificates.js';
+import { launchLine } from '../launch.js';
+import { READY_MS, STOP_MS, temporaryDir } from '../processes.js';
+import { startConsoleCluster, writeSiblings } from './console-fixtures.js';
 
 type Headers = Readonly<Record<string, string>>;
 
-/** With a body it is a POST of JSON. */
-function asked(url: string, body?: unknown, headers: Headers = {}): Promise<{ status: number; text: string }> {
+/** Sends a GET, or a JSON POST if `body` is given. */
+function httpRequest(url: string, body?: unknown, headers: Headers = {}): Promise<{ status: number; text: string }> {
   const post = body === undefined ? {} : { method: 'POST' };
   return new Promise((resolve, reject) => {
     const options = { ...post, agent: false, headers: { 'content-type': 'application/json', ...headers } };
@@ -30,22 +30,22 @@ function asked(url: string, body?: unknown, headers: Headers = {}): Promise<{ st
   });
 }
 
-async function loggedIn(address: string, credentials = {}) {
-  const { token } = JSON.parse((await asked(`${address}api/login`, credentials)).text) as LoginInfo;
+async function logIn(address: string, credentials = {}) {
+  const { token } = JSON.parse((await httpRequest(`${address}api/login`, credentials)).text) as LoginInfo;
   return (name: string, body: unknown = {}, headers: Headers = {}) =>
-    asked(`${address}api/${name}`, body, { authorization: `Bearer ${token}`, ...headers });
+    httpRequest(`${address}api/${name}`, body, { authorization: `Bearer ${token}`, ...headers });
 }
 
 function basic(user: string, password: string): Headers {
   return { authorization: `Basic ${Buffer.from(`${user}:${password}`).toString('base64')}` };
 }
 
-test.serial('without a password only this machine is served, and no other site', async (t) => {
-  const { address, client } = await shownCluster(t, 1);
-  const api = await loggedIn(address);
+test.serial('without a password, the console serves only local, same-origin requests', async (t) => {
+  const { address, client } = await startConsoleCluster(t, 1);
+  const api = await logIn(address);
   const statusWith = async (headers: Headers) => [
-    (await asked(`${address}api/login`, {}, headers)).status,
-    (await asked(`${address}metrics`, undefined, headers)).status,
+    (await httpRequest(`${address}api/login`, {}, headers)).status,
+    (await httpRequest(`${address}metrics`, undefined, headers)).status,
   ];
   t.deepEqual(await statusWith({ host: 'localhost:1' }), [200, 200]);
   t.deepEqual(await statusWith({ host: '[::1]:1', origin: 'http://[::1]:1' }), [200, 200]);
@@ -63,34 +63,37 @@ test.serial('without a password only this machine is served, and no other site',
   t.deepEqual(await statusWith({ 'x-forwarded-for': '192.0.2.1' }), [200, 200]);
 });
 
-test.serial('with a password the page and the metrics ask for it, and failures count as those of AUTH', async (t) => {
-  const { address, client } = await shownCluster(t, 1);
-  await writeSiblings(client, 'cart', ['a', 'b']);
-  await client.call('ACL', 'SETUSER', 'watcher', 'on', '>p:ä', '+info');
-  await client.call('ACL', 'SETUSER', 'reader', 'on', '>pw', '~*', '+@read');
-  await client.config('SET', 'requirepass', 'sesame');
-  t.is((await asked(`${address}metrics`)).status, 401);
-  t.is((await asked(`${address}metrics`, undefined, basic('watcher', 'wrong'))).status, 401);
-  t.regex((await asked(`${address}metrics`, undefined, basic('watcher', 'p:ä'))).text, /^redis_up 1$/m);
-  t.is((await asked(`${address}api/login`, {})).status, 401);
-  t.is((await asked(`${address}api/status`, {})).status, 401);
-  t.regex(await client.info('stats'), /^acl_access_denied_auth:1\r$/m);
-  t.regex(String(await client.call('ACL', 'LOG')), /watcher.* addr=127\.0\.0\.1:\d+ /);
+test.serial(
+  'with a password, the API and metrics require a login, and failed logins count as AUTH failures',
+  async (t) => {
+    const { address, client } = await startConsoleCluster(t, 1);
+    await writeSiblings(client, 'cart', ['a', 'b']);
+    await client.call('ACL', 'SETUSER', 'watcher', 'on', '>p:ä', '+info');
+    await client.call('ACL', 'SETUSER', 'reader', 'on', '>pw', '~*', '+@read');
+    await client.config('SET', 'requirepass', 'sesame');
+    t.is((await httpRequest(`${address}metrics`)).status, 401);
+    t.is((await httpRequest(`${address}metrics`, undefined, basic('watcher', 'wrong'))).status, 401);
+    t.regex((await httpRequest(`${address}metrics`, undefined, basic('watcher', 'p:ä'))).text, /^redis_up 1$/m);
+    t.is((await httpRequest(`${address}api/login`, {})).status, 401);
+    t.is((await httpRequest(`${address}api/status`, {})).status, 401);
+    t.regex(await client.info('stats'), /^acl_access_denied_auth:1\r$/m);
+    t.regex(String(await client.call('ACL', 'LOG')), /watcher.* addr=127\.0\.0\.1:\d+ /);
 
-  const api = await loggedIn(address, { user: 'reader', password: 'pw' });
-  const [token] = (await client.call('GET', 'cart', 'CONTEXT')) as [string];
-  t.is((await api('merge', { db: 0, key: 'cart', token, value: 'mine' })).status, 403);
-  // It may not SELECT, and is not shown database 0 in its place.
-  t.is((await api('key', { db: 1, key: 'cart' })).status, 403);
-  t.is((await api('key', { db: 0, key: 'cart' })).status, 200);
-  await api('logout');
-  t.is((await api('key', { db: 0, key: 'cart' })).status, 401);
-});
+    const api = await logIn(address, { user: 'reader', password: 'pw' });
+    const [token] = (await client.call('GET', 'cart', 'CONTEXT')) as [string];
+    t.is((await api('merge', { db: 0, key: 'cart', token, value: 'mine' })).status, 403);
+    // The user may not SELECT, so the request must fail instead of falling back to database 0.
+    t.is((await api('key', { db: 1, key: 'cart' })).status, 403);
+    t.is((await api('key', { db: 0, key: 'cart' })).status, 200);
+    await api('logout');
+    t.is((await api('key', { db: 0, key: 'cart' })).status, 401);
+  },
+);
 
-test.serial('bad requests get a reason, and the login goes on', async (t) => {
-  const { address, client } = await shownCluster(t, 1);
+test.serial('bad requests get an error message and leave the session valid', async (t) => {
+  const { address, client } = await startConsoleCluster(t, 1);
   await client.set('k', 'v');
-  const api = await loggedIn(address);
+  const api = await logIn(address);
   const cases: [name: string, body: unknown, status: number, reason: RegExp][] = [
     ['key', '{', 400, /not valid JSON/],
     ['key', 'null', 400, /'db' must be a whole number/],
@@ -110,14 +113,14 @@ test.serial('bad requests get a reason, and the login goes on', async (t) => {
     t.is(answer.status, status, `${name}: ${answer.text}`);
     t.regex(answer.text, reason);
   }
-  t.is((await asked(`${address}api/status`)).status, 405);
-  t.is((await asked(`${address}%2e%2e/package.json`)).status, 404);
+  t.is((await httpRequest(`${address}api/status`)).status, 405);
+  t.is((await httpRequest(`${address}%2e%2e/package.json`)).status, 404);
   t.like(JSON.parse((await api('key', { db: 0, key: 'k' })).text), { siblings: [{ bytes: 'v' }] });
 });
 
-test.serial('long values are cut, every element is on one page, and a merge keeps the expiry', async (t) => {
-  const { address, client } = await shownCluster(t, 1, '--value-max-len', '4mb');
-  const api = await loggedIn(address);
+test.serial('large values are truncated, each element is on exactly one page, and a merge keeps the TTL', async (t) => {
+  const { address, client } = await startConsoleCluster(t, 1, '--value-max-len', '4mb');
+  const api = await logIn(address);
   const viewOf = async (key: string) => JSON.parse((await api('key', { db: 0, key })).text) as KeyDetails;
   await client.set('long', 'x'.repeat(3_000_000));
   t.like(await viewOf('long'), { length: 3_000_000, token: null, siblings: [{ bytes: 'x'.repeat(2048) }] });
@@ -150,50 +153,50 @@ test.serial('long values are cut, every element is on one page, and a merge keep
   t.true((await client.ttl('session')) > 0);
 });
 
-test.serial('many logins and silent connections keep nobody out, and do not hold up a stop', async (t) => {
-  const { cluster, consolePorts, address, client } = await shownCluster(t, 1);
-  const first = await loggedIn(address);
-  for (let count = 0; count < SESSIONS_MAX; count++) await loggedIn(address);
+test.serial('excess sessions and idle connections block neither new logins nor shutdown', async (t) => {
+  const { cluster, consolePorts, address, client } = await startConsoleCluster(t, 1);
+  const first = await logIn(address);
+  for (let count = 0; count < SESSIONS_MAX; count++) await logIn(address);
   t.is((await first('status')).status, 401);
-  await waitUntil('the first has no connections', READY_MS, async () => {
+  await waitUntil('the connections of the oldest session are closed', READY_MS, async () => {
     const list = String(await client.client('LIST'));
     return list.match(/name=console/g)?.length === 2 * SESSIONS_MAX || list;
   });
   const silent = Array.from({ length: SOCKETS_MAX + 10 }, () => connect(consolePorts[0], '127.0.0.1').resume());
   for (const socket of silent) socket.on('error', () => undefined);
   await Promise.any(silent.map((socket) => once(socket, 'close')));
-  t.is((await (await loggedIn(address))('status')).status, 200);
+  t.is((await (await logIn(address))('status')).status, 200);
   client.disconnect();
   t.is((await cluster.node(0).stop(STOP_MS, () => undefined))?.code, 0);
 });
 
 test.serial(
-  'the console takes connections as the ports for clients do: with certificates, and without TLS only if they do',
+  'the console requires client certificates over TLS, and accepts plain HTTP only if the plaintext client port is open',
   async (t) => {
     const authority = await TestAuthority.make();
-    const folder = temporaryFolder();
+    const folder = temporaryDir();
     t.teardown(() => {
       authority.close();
       removeDir(folder);
     });
     const [own, browsers] = [await authority.issue('node'), await authority.issue('browser')];
-    for (const takesPlain of [true, false]) {
+    for (const acceptsPlain of [true, false]) {
       const [port, tlsPort, consolePort] = await freePorts(3);
-      const ports = ['--port', takesPlain ? port : 0, '--peer-port', 0, '--console-port', consolePort];
+      const ports = ['--port', acceptsPlain ? port : 0, '--peer-port', 0, '--console-port', consolePort];
       const args = [...ports, '--dir', `${folder}/${port}`, ...tlsArgs(tlsPort, authority, own)];
       const { printed } = launchLine(t, [process.execPath, ...nodeFlags(), NODE_PROGRAM, ...args].join(' '));
-      await waitUntil('it is ready', READY_MS, () => printed().includes('ready to accept') || printed());
+      await waitUntil('the node is ready', READY_MS, () => printed().includes('ready to accept') || printed());
       const secure = (files?: typeof own) =>
         new Promise((resolve) => {
-          const options = { ...shown(authority, files), agent: false };
+          const options = { ...clientTlsOptions(authority, files), agent: false };
           getSecurely(`https://127.0.0.1:${consolePort}/metrics`, options, (response) =>
             resolve(response.resume().statusCode),
           ).on('error', () => resolve('refused'));
         });
       t.is(await secure(browsers), 200);
       t.is(await secure(), 'refused');
-      const plain = await asked(`http://127.0.0.1:${consolePort}/metrics`).catch(() => undefined);
-      t.is(plain?.status, takesPlain ? 200 : undefined);
+      const plain = await httpRequest(`http://127.0.0.1:${consolePort}/metrics`).catch(() => undefined);
+      t.is(plain?.status, acceptsPlain ? 200 : undefined);
     }
   },
 );

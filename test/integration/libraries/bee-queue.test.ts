@@ -1,4 +1,4 @@
-/** Queues of Bee-Queue, whose clients are at different nodes. */
+/** Tests Bee-Queue with its clients connected to different nodes. */
 import { spawn } from 'node:child_process';
 import { EventEmitter, once } from 'node:events';
 import { fileURLToPath } from 'node:url';
@@ -8,11 +8,11 @@ import Queue from 'bee-queue';
 import { waitUntil } from '../../../scripts/harness/processes/wait.js';
 import { READY_MS } from '../processes.js';
 import { cluster } from '../shared-cluster.js';
-import { ROUNDS, throughAKill, untilCertain } from './through-a-kill.js';
+import { ROUNDS, retryInDoubt, runWithNodeKill } from './run-with-node-kill.js';
 
 const VICTIM = 2;
 const DELAY_MS = 300;
-/** How often workers look for jobs whose worker is gone. Theirs must say in half the time that they are not. */
+/** Interval between checks for stalled jobs. Workers send a heartbeat at half this interval. */
 const STALL_MS = 2000;
 
 async function open(t: ExecutionContext, name: string, index: number): Promise<Queue<string>> {
@@ -23,7 +23,7 @@ async function open(t: ExecutionContext, name: string, index: number): Promise<Q
   return queue.ready();
 }
 
-test.serial('Bee-Queue: jobs come in their order, and delayed ones after their time', async (t) => {
+test.serial('Bee-Queue: jobs run in FIFO order, and delayed jobs only after their delay', async (t) => {
   const queue = await open(t, 'order', 0);
   const dueMs = Date.now() + DELAY_MS;
   await queue.createJob('late').delayUntil(dueMs).save();
@@ -37,13 +37,13 @@ test.serial('Bee-Queue: jobs come in their order, and delayed ones after their t
     done.push(data);
     if (data === 'late') lateMs = Date.now();
   });
-  await waitUntil('all are done', READY_MS, () => done.length === 4 || done.join());
+  await waitUntil('all jobs are done', READY_MS, () => done.length === 4 || done.join());
   t.deepEqual(
     done.filter((name) => name !== 'late'),
     ['first', 'second', 'third'],
   );
   t.true(lateMs >= dueMs);
-  await waitUntil('all are counted', READY_MS, async () => {
+  await waitUntil('all jobs are counted', READY_MS, async () => {
     const { succeeded } = await queue.checkHealth();
     return succeeded === 4 || `${succeeded}`;
   });
@@ -55,11 +55,11 @@ test.serial('Bee-Queue: clients of other nodes receive a job’s events, and a f
     await open(t, 'events', 1),
     await open(t, 'events', 2),
   ];
-  const heard: string[] = [];
-  listener.on('job progress', (id, progress) => heard.push(`${id} has done ${progress}`));
-  listener.on('job retrying', (id, error) => heard.push(`${id} again: ${error.message}`));
-  listener.on('job failed', (id, error) => heard.push(`${id} failed: ${error.message}`));
-  listener.on('job succeeded', (id, result) => heard.push(`${id} gave ${result}`));
+  const received: string[] = [];
+  listener.on('job progress', (id, progress) => received.push(`${id} has done ${progress}`));
+  listener.on('job retrying', (id, error) => received.push(`${id} again: ${error.message}`));
+  listener.on('job failed', (id, error) => received.push(`${id} failed: ${error.message}`));
+  listener.on('job succeeded', (id, result) => received.push(`${id} gave ${result}`));
 
   const tries = new Map<string, number>();
   worker.process(async (job) => {
@@ -70,10 +70,10 @@ test.serial('Bee-Queue: clients of other nodes receive a job’s events, and a f
     return job.data;
   });
   await queue.createJob('x').setId('hard').retries(2).backoff('fixed', 10).save();
-  await waitUntil('it succeeds', READY_MS, () => heard.length === 6 || heard.join());
+  await waitUntil('the job succeeds', READY_MS, () => received.length === 6 || received.join());
   await queue.createJob('y').setId('hopeless').save();
-  await waitUntil('it fails', READY_MS, () => heard.length === 8 || heard.join());
-  t.deepEqual(heard, [
+  await waitUntil('the job fails', READY_MS, () => received.length === 8 || received.join());
+  t.deepEqual(received, [
     'hard has done 1',
     'hard again: not yet',
     'hard has done 2',
@@ -89,7 +89,7 @@ test.serial('Bee-Queue: clients of other nodes receive a job’s events, and a f
   t.is<unknown, null>(await queue.getJob('hopeless'), null);
 });
 
-test.serial('Bee-Queue: a job goes on with another worker when its own is killed', async (t) => {
+test.serial('Bee-Queue: another worker takes over the job of a killed worker', async (t) => {
   const queue = await open(t, 'orphans', 0);
   await queue.createJob('orphan').save();
   const script = fileURLToPath(new URL('./bee-queue-worker.js', import.meta.url));
@@ -106,27 +106,27 @@ test.serial('Bee-Queue: a job goes on with another worker when its own is killed
   const done: string[] = [];
   second.process(async ({ data }) => done.push(data));
   await second.checkStalledJobs(STALL_MS);
-  await waitUntil('it is done', READY_MS, () => done.length > 0 || 'not yet');
+  await waitUntil('the job is done', READY_MS, () => done.length > 0 || 'not yet');
   t.is(done[0], 'orphan');
 });
 
-test.serial('Bee-Queue: each job is done while a node is killed that no worker uses', async (t) => {
+test.serial('Bee-Queue: every job completes when a node without workers is killed', async (t) => {
   const done = new EventEmitter();
   for (const index of [0, 1]) {
     const worker = await open(t, 'through a kill', index);
     worker.process(10, async ({ data }) => done.emit(data));
-    // What a worker can't report as done is done again.
+    // A job is rerun if its worker cannot report completion.
     await worker.checkStalledJobs(STALL_MS);
   }
   const queue = await open(t, 'through a kill', 0);
-  await throughAKill(cluster, VICTIM, async (index) => {
+  await runWithNodeKill(cluster, VICTIM, async (index) => {
     const name = `job ${index}`;
     const isDone = once(done, name);
-    await untilCertain(() => queue.createJob(name).setId(name).save());
+    await retryInDoubt(() => queue.createJob(name).setId(name).save());
     await isDone;
   });
   const expected = { waiting: 0, active: 0, succeeded: ROUNDS, failed: 0, delayed: 0 };
-  await waitUntil('all have succeeded, and none is done again', READY_MS, async () => {
+  await waitUntil('all jobs have succeeded and none is being rerun', READY_MS, async () => {
     const { newestJob: _, ...counts } = await queue.checkHealth();
     return isDeepStrictEqual(counts, expected) || JSON.stringify(counts);
   });

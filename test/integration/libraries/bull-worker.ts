@@ -1,4 +1,4 @@
-/** A worker that begins jobs of the queue `argv[3]` by the node on port `argv[2]`, and never ends one. */
+/** A worker process that starts jobs but never finishes them. Arguments: the node's port and the queue name. */
 import Queue from 'bull';
 
 const [, , port, name] = process.argv;

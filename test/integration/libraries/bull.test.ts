@@ -1,4 +1,4 @@
-/** Queues of Bull, whose clients are at different nodes. */
+/** Tests Bull with its clients connected to different nodes. */
 import { spawn } from 'node:child_process';
 import { EventEmitter, once } from 'node:events';
 import { fileURLToPath } from 'node:url';
@@ -7,15 +7,15 @@ import Queue, { type Job, type QueueOptions } from 'bull';
 import { waitUntil } from '../../../scripts/harness/processes/wait.js';
 import { READY_MS } from '../processes.js';
 import { cluster } from '../shared-cluster.js';
-import { ROUNDS, throughAKill, untilCertain } from './through-a-kill.js';
+import { ROUNDS, retryInDoubt, runWithNodeKill } from './run-with-node-kill.js';
 
 const VICTIM = 2;
 const DELAY_MS = 300;
 const REPEAT_MS = 100;
-/** Longer than any test: no job is taken from a worker that is only slow. */
+/** A lock duration longer than any test, so that a slow worker never loses its job. */
 const LONG_MS = 600_000;
-const AGAIN_MS = 10_000;
-/** How often workers look for jobs whose worker is gone. */
+const SHORT_LOCK_MS = 10_000;
+/** Interval between checks for stalled jobs. */
 const CHECK_MS = 200;
 
 function open(t: ExecutionContext, name: string, index: number, options: QueueOptions = {}): Queue.Queue {
@@ -25,7 +25,7 @@ function open(t: ExecutionContext, name: string, index: number, options: QueueOp
   return queue;
 }
 
-test.serial('Bull: jobs come by priority, then in their order, and delayed ones after their time', async (t) => {
+test.serial('Bull: jobs run by priority, then in FIFO order, and delayed jobs only after their delay', async (t) => {
   const queue = open(t, 'order', 0);
   const late = await queue.add('late', {}, { delay: DELAY_MS });
   for (const priority of [3, 1, 2, 1]) await queue.add(`${priority}`, {}, { priority });
@@ -39,7 +39,7 @@ test.serial('Bull: jobs come by priority, then in their order, and delayed ones 
   });
   t.is(await late.finished(), 'did late');
   const others = ['front', '1', '1', '2', '3'];
-  await waitUntil('all are done', READY_MS, () => done.length === 1 + others.length || done.join());
+  await waitUntil('all jobs are done', READY_MS, () => done.length === 1 + others.length || done.join());
   t.deepEqual(
     done.filter((name) => name !== 'late'),
     others,
@@ -50,10 +50,10 @@ test.serial('Bull: jobs come by priority, then in their order, and delayed ones 
 
 test.serial('Bull: clients of other nodes receive a job’s events, and a failed job is retried', async (t) => {
   const [queue, listener] = [open(t, 'events', 0), open(t, 'events', 1)];
-  const heard: string[] = [];
-  listener.on('global:progress', (_, progress) => heard.push(`progress ${progress}`));
-  listener.on('global:failed', (_, reason) => heard.push(`failed: ${reason}`));
-  listener.on('global:completed', (_, result) => heard.push(`completed: ${result}`));
+  const received: string[] = [];
+  listener.on('global:progress', (_, progress) => received.push(`progress ${progress}`));
+  listener.on('global:failed', (_, reason) => received.push(`failed: ${reason}`));
+  listener.on('global:completed', (_, result) => received.push(`completed: ${result}`));
   await listener.isReady();
 
   void open(t, 'events', 2).process(async (job: Job) => {
@@ -67,8 +67,8 @@ test.serial('Bull: clients of other nodes receive a job’s events, and a failed
   t.deepEqual((await queue.getJobLogs(job.id)).logs, ['try 0', 'try 1', 'try 2']);
   const hopeless = await queue.add({}, { attempts: 1 });
   await t.throwsAsync(hopeless.finished(), { message: 'not yet' });
-  await waitUntil('all is heard', READY_MS, () => heard.length === 6 || heard.join());
-  t.deepEqual(heard, [
+  await waitUntil('all events are received', READY_MS, () => received.length === 6 || received.join());
+  t.deepEqual(received, [
     'progress 0',
     'progress 1',
     'progress 2',
@@ -83,7 +83,7 @@ test.serial('Bull: clients of other nodes receive a job’s events, and a failed
   t.deepEqual(await queue.clean(0, 'completed'), [job.id]);
 });
 
-test.serial('Bull: jobs repeat, keep to a limit, and stop while their queue is paused', async (t) => {
+test.serial('Bull: a repeatable job respects its limit and does not run while the queue is paused', async (t) => {
   const queue = open(t, 'repeated', 0, { limiter: { max: 2, duration: REPEAT_MS } });
   await queue.pause();
   await queue.add('tick', {}, { repeat: { every: REPEAT_MS, limit: 3 } });
@@ -98,7 +98,7 @@ test.serial('Bull: jobs repeat, keep to a limit, and stop while their queue is p
   t.is(await queue.count(), 0);
 });
 
-test.serial('Bull: a job goes on with another worker when its own is killed', async (t) => {
+test.serial('Bull: another worker takes over the job of a killed worker', async (t) => {
   const queue = open(t, 'orphans', 0);
   const job = await queue.add({ of: 'an orphan' });
   const script = fileURLToPath(new URL('./bull-worker.js', import.meta.url));
@@ -115,9 +115,9 @@ test.serial('Bull: a job goes on with another worker when its own is killed', as
   t.deepEqual(await job.finished(), { of: 'an orphan' });
 });
 
-test.serial('Bull: each job is done while a node is killed that no worker uses', async (t) => {
-  // What a worker can't report as done is done again.
-  const settings = { lockDuration: AGAIN_MS, stalledInterval: CHECK_MS, maxStalledCount: 10 };
+test.serial('Bull: every job completes when a node without workers is killed', async (t) => {
+  // A job is rerun if its worker cannot report completion.
+  const settings = { lockDuration: SHORT_LOCK_MS, stalledInterval: CHECK_MS, maxStalledCount: 10 };
   const done = new EventEmitter();
   for (const index of [0, 1]) {
     void open(t, 'through a kill', index, { settings }).process('*', 10, (job: Job) => {
@@ -127,13 +127,17 @@ test.serial('Bull: each job is done while a node is killed that no worker uses',
   }
   const queue = open(t, 'through a kill', 0);
   await queue.isReady();
-  await throughAKill(cluster, VICTIM, async (index) => {
+  await runWithNodeKill(cluster, VICTIM, async (index) => {
     const name = `job ${index}`;
     const isDone = once(done, name);
-    await untilCertain(() => queue.add(name, {}, { jobId: name }));
+    await retryInDoubt(() => queue.add(name, {}, { jobId: name }));
     await isDone;
   });
   const counts = { waiting: 0, active: 0, delayed: 0, completed: ROUNDS, failed: 0 };
-  await waitUntil('all are completed', READY_MS, async () => (await queue.getCompletedCount()) === ROUNDS || 'not yet');
+  await waitUntil(
+    'all jobs are completed',
+    READY_MS,
+    async () => (await queue.getCompletedCount()) === ROUNDS || 'not yet',
+  );
   t.like(await queue.getJobCounts(), counts);
 });

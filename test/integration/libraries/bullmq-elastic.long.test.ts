@@ -1,36 +1,36 @@
-/** Jobs of BullMQ with a worker at every node, while nodes are killed, join and leave. */
+/** Runs BullMQ jobs with a worker on every node while nodes join, leave and are killed. */
 import test, { type ExecutionContext } from 'ava';
 import { type Job, Queue, Worker } from 'bullmq';
 import type { NodeProcess } from '../../../scripts/harness/processes/node-process.js';
 import { infoField } from '../../../scripts/harness/processes/send-command.js';
 import { pause, waitUntil } from '../../../scripts/harness/processes/wait.js';
 import { READY_MS, TestCluster } from '../processes.js';
-import { untilCertain } from './through-a-kill.js';
+import { retryInDoubt } from './run-with-node-kill.js';
 
-/** The keys of the first have several leads, those of the second one. */
+/** Keys under the first prefix have different leaders. The hash tag gives all keys under the second the same leader. */
 const PREFIXES = ['bull', '{bull}'];
-/** So many jobs begin before and after each event. */
+/** Number of jobs that must start before and after each cluster event. */
 const JOBS = 40;
-/** Jobs are added while fewer have not begun. */
-const AHEAD_MAX = 40;
+/** Maximum number of jobs that are added but not yet started. */
+const BACKLOG_MAX = 40;
 const POLL_MS = 20;
 const JOB_MS = 20;
-/** After this time a job goes to another worker if its own has lost a link. */
-const AGAIN_MS = 10_000;
-/** Longer than any test, for workers that are to lose no link. */
+/** Lock duration after which another worker takes over the job of a disconnected worker. */
+const SHORT_LOCK_MS = 10_000;
+/** A lock duration longer than any test, for workers that should never be disconnected. */
 const NEVER_MS = 900_000;
 
-/** On a busy machine transfers would give way to the clients for minutes. */
-const FAST_TRANSFERS = ['--transfer-settle-ms', '6000', '--background-rate-min', '10000'];
+/** On a busy machine, rebalancing would otherwise be throttled for minutes in favour of clients. */
+const FAST_REBALANCE = ['--transfer-settle-ms', '6000', '--background-rate-min', '10000'];
 const PARTITIONS = 256;
-const cluster = await TestCluster.start({ args: [...FAST_TRANSFERS, '--partitions', `${PARTITIONS}`] });
+const cluster = await TestCluster.start({ args: [...FAST_REBALANCE, '--partitions', `${PARTITIONS}`] });
 test.after.always(() => cluster.close());
 
-test.serial('while a node joins each job runs once, and no client is told an error', async (t) => {
+test.serial('while a node joins, each job runs exactly once and no client gets an error', async (t) => {
   const jobs = new Jobs(t, 'join', () => NEVER_MS);
-  await jobs.more();
-  jobs.workAt(await cluster.join());
-  await waitUntil('all four have their share', NEVER_MS, async () => {
+  await jobs.waitForMore();
+  jobs.startWorkers(await cluster.join());
+  await waitUntil('all four nodes hold their share of the partitions', NEVER_MS, async () => {
     const held = await Promise.all(cluster.ports.map((port) => infoField(port, 'membership', 'partitions_held')));
     return held.every((count) => count === `${(3 * PARTITIONS) / 4}`) || held.join();
   });
@@ -41,34 +41,35 @@ test.serial('while a node joins each job runs once, and no client is told an err
 
 test.serial('while a node leaves no job is lost, and only those of its own worker may run twice', async (t) => {
   const leaver = cluster.node(1);
-  const jobs = new Jobs(t, 'leave', (node) => (node === leaver ? AGAIN_MS : NEVER_MS));
-  await jobs.more();
+  const jobs = new Jobs(t, 'leave', (node) => (node === leaver ? SHORT_LOCK_MS : NEVER_MS));
+  await jobs.waitForMore();
   await cluster.leave(leaver);
   await jobs.end();
-  const isOfOthers = ({ port }: Happening): boolean => port !== leaver.port;
-  t.deepEqual(jobs.errors.filter(isOfOthers), []);
-  t.deepEqual(jobs.repeated().filter(isOfOthers), []);
+  const isFromOtherNode = ({ port }: ClientEvent): boolean => port !== leaver.port;
+  t.deepEqual(jobs.errors.filter(isFromOtherNode), []);
+  t.deepEqual(jobs.repeated().filter(isFromOtherNode), []);
 });
 
 test.serial(
-  'while a node is killed no job is lost, and one runs twice only where its worker lost a link',
+  'when a node is killed, no job is lost, and a job runs twice only if its worker was disconnected',
   async (t) => {
-    const jobs = new Jobs(t, 'kill', () => AGAIN_MS);
-    await jobs.more();
+    const jobs = new Jobs(t, 'kill', () => SHORT_LOCK_MS);
+    await jobs.waitForMore();
     await cluster.node(2).kill();
-    await jobs.more();
+    await jobs.waitForMore();
     await cluster.revive(2);
     await jobs.end();
     const repeated = jobs.repeated();
     t.log(`${repeated.length} jobs ran twice`);
-    const hasLostLink = (run: Happening): boolean =>
+    const hasLostLink = (run: ClientEvent): boolean =>
       jobs.errors.some(({ port, atMs }) => port === run.port && atMs > run.atMs);
     t.deepEqual(
       repeated.filter((run) => !hasLostLink(run)),
       [],
     );
-    // If the killed node is down for longer than a lock lasts, its worker finds that another one has taken its job.
-    const isExpected = ({ what, port }: Happening): boolean =>
+    // If the node is down for longer than the lock duration, its worker finds that another worker has taken over its
+    // job.
+    const isExpected = ({ what, port }: ClientEvent): boolean =>
       /ECONN|EPIPE|may still persist|Missing lock/.test(what) ||
       (port === cluster.node(2).port && /Lock mismatch/.test(what));
     t.deepEqual(
@@ -78,22 +79,22 @@ test.serial(
   },
 );
 
-/** A job that began, or an error, at the client of the node on `port`. */
-interface Happening {
+/** A job start or an error, seen by a client of the node on `port`. */
+interface ClientEvent {
   readonly what: string;
   readonly port: number;
   readonly atMs: number;
 }
 
-/** A queue for each prefix, which is filled through the first node, and workers at all nodes. */
+/** The workload: one queue per prefix, filled through the first node, with workers on all nodes. */
 class Jobs {
-  readonly errors: Happening[] = [];
+  readonly errors: ClientEvent[] = [];
   readonly #t: ExecutionContext;
   readonly #name: string;
   readonly #lockMsAt: (node: NodeProcess) => number;
   readonly #queues: readonly Queue[];
   readonly #added: string[] = [];
-  readonly #runs = new Map<string, Happening[]>();
+  readonly #runs = new Map<string, ClientEvent[]>();
   readonly #adding: Promise<unknown>;
   #isOver = false;
 
@@ -109,10 +110,10 @@ class Jobs {
       await this.#adding;
       await Promise.all(this.#queues.map((queue) => queue.close()));
     });
-    for (const node of cluster.nodes) this.workAt(node);
+    for (const node of cluster.nodes) this.startWorkers(node);
   }
 
-  workAt(node: NodeProcess): void {
+  startWorkers(node: NodeProcess): void {
     const { port } = node;
     const run = ({ name }: Job): Promise<void> => {
       this.#runs.set(name, [...(this.#runs.get(name) ?? []), { what: name, port, atMs: performance.now() }]);
@@ -128,13 +129,13 @@ class Jobs {
     };
     for (const prefix of PREFIXES) {
       const worker = new Worker(this.#name, run, { prefix, ...settings });
-      worker.on('error', (error) => this.#note(port, error));
+      worker.on('error', (error) => this.#recordError(port, error));
       this.#t.teardown(() => worker.close(true));
     }
   }
 
-  /** Waits until some more jobs have begun. */
-  async more(): Promise<void> {
+  /** Waits until `JOBS` more jobs have started. */
+  async waitForMore(): Promise<void> {
     const wanted = this.#runs.size + JOBS;
     await waitUntil(
       'more jobs begin',
@@ -143,12 +144,12 @@ class Jobs {
     );
   }
 
-  /** Adds some more, and checks that all have run and are completed. */
+  /** Runs some more jobs, stops adding, and asserts that every job ran and completed. */
   async end(): Promise<void> {
-    await this.more();
+    await this.waitForMore();
     this.#isOver = true;
     await this.#adding;
-    await waitUntil('all are completed', READY_MS, async () => {
+    await waitUntil('all jobs are completed', READY_MS, async () => {
       const counts = await Promise.all(this.#queues.map((queue) => queue.getJobCounts()));
       const sum = (numbers: number[]): number => numbers.reduce((all, count) => all + count, 0);
       const [done, all] = [sum(counts.map(({ completed = 0 }) => completed)), sum(counts.flatMap(Object.values))];
@@ -157,30 +158,30 @@ class Jobs {
     this.#t.deepEqual([...this.#runs.keys()].sort(), [...this.#added].sort());
   }
 
-  /** The runs after which their job began anew. */
-  repeated(): Happening[] {
+  /** Returns the runs that were followed by another run of the same job. */
+  repeated(): ClientEvent[] {
     return [...this.#runs.values()].flatMap((runs) => runs.slice(0, -1));
   }
 
   async #add(queue: Queue): Promise<void> {
     const { port } = cluster.node(0);
     while (!this.#isOver) {
-      if (this.#added.length - this.#runs.size >= AHEAD_MAX) {
+      if (this.#added.length - this.#runs.size >= BACKLOG_MAX) {
         await pause(POLL_MS);
         continue;
       }
       const name = `job-${this.#added.length}`;
       this.#added.push(name);
-      await untilCertain(() =>
+      await retryInDoubt(() =>
         queue.add(name, {}, { jobId: name }).catch((error: unknown) => {
-          this.#note(port, error);
+          this.#recordError(port, error);
           throw error;
         }),
       );
     }
   }
 
-  #note(port: number, error: unknown): void {
+  #recordError(port: number, error: unknown): void {
     const code = error instanceof Error && 'code' in error ? ` ${error.code}` : '';
     this.errors.push({ what: `${error}${code}`, port, atMs: performance.now() });
   }

@@ -1,4 +1,4 @@
-/** Queues of BullMQ, whose clients are at different nodes. */
+/** Tests BullMQ with its clients connected to different nodes. */
 import { spawn } from 'node:child_process';
 import { EventEmitter, once } from 'node:events';
 import { fileURLToPath } from 'node:url';
@@ -8,15 +8,15 @@ import { Redis } from 'ioredis';
 import { waitUntil } from '../../../scripts/harness/processes/wait.js';
 import { READY_MS } from '../processes.js';
 import { cluster } from '../shared-cluster.js';
-import { ROUNDS, throughAKill, untilCertain } from './through-a-kill.js';
+import { ROUNDS, retryInDoubt, runWithNodeKill } from './run-with-node-kill.js';
 
 const VICTIM = 2;
 const DELAY_MS = 300;
 const REPEAT_MS = 100;
-/** Longer than any test: no job is taken from a worker that is only slow. */
+/** A lock duration longer than any test, so that a slow worker never loses its job. */
 const LONG_MS = 600_000;
-const AGAIN_MS = 10_000;
-/** How often workers look for jobs whose worker is gone. */
+const SHORT_LOCK_MS = 10_000;
+/** Interval between checks for stalled jobs. */
 const CHECK_MS = 200;
 
 function connectionTo(index: number) {
@@ -44,7 +44,7 @@ function work(t: ExecutionContext, name: string, index: number, run: Processor, 
   return worker;
 }
 
-test.serial('BullMQ: jobs come by priority, then in their order, and delayed ones after their time', async (t) => {
+test.serial('BullMQ: jobs run by priority, then in FIFO order, and delayed jobs only after their delay', async (t) => {
   const queue = openQueue(t, 'order', 0);
   const events = await openEvents(t, 'order', 1);
   const late = await queue.add('late', {}, { delay: DELAY_MS });
@@ -60,7 +60,7 @@ test.serial('BullMQ: jobs come by priority, then in their order, and delayed one
   });
   t.is(await late.waitUntilFinished(events), 'did late');
   const others = ['front', 'first', 'second', '1', '1', '2', '3'];
-  await waitUntil('all are done', READY_MS, () => done.length === 1 + others.length || done.join());
+  await waitUntil('all jobs are done', READY_MS, () => done.length === 1 + others.length || done.join());
   t.deepEqual(
     done.filter((name) => name !== 'late'),
     others,
@@ -72,10 +72,10 @@ test.serial('BullMQ: jobs come by priority, then in their order, and delayed one
 test.serial('BullMQ: clients of other nodes receive a job’s events, and a failed job is retried', async (t) => {
   const queue = openQueue(t, 'events', 0);
   const events = await openEvents(t, 'events', 1);
-  const heard: string[] = [];
-  events.on('progress', ({ data }) => heard.push(`progress ${String(data)}`));
-  events.on('failed', ({ failedReason }) => heard.push(`failed: ${failedReason}`));
-  events.on('completed', ({ returnvalue }) => heard.push(`completed: ${JSON.stringify(returnvalue)}`));
+  const received: string[] = [];
+  events.on('progress', ({ data }) => received.push(`progress ${String(data)}`));
+  events.on('failed', ({ failedReason }) => received.push(`failed: ${failedReason}`));
+  events.on('completed', ({ returnvalue }) => received.push(`completed: ${JSON.stringify(returnvalue)}`));
 
   work(t, 'events', 2, async (job) => {
     await job.updateProgress(job.attemptsMade);
@@ -88,8 +88,8 @@ test.serial('BullMQ: clients of other nodes receive a job’s events, and a fail
   t.deepEqual((await queue.getJobLogs(job.id ?? '')).logs, ['try 0', 'try 1', 'try 2']);
   const hopeless = await queue.add('hopeless', {});
   await t.throwsAsync(hopeless.waitUntilFinished(events), { message: 'not yet' });
-  await waitUntil('all is heard', READY_MS, () => heard.length === 6 || heard.join());
-  t.deepEqual(heard, [
+  await waitUntil('all events are received', READY_MS, () => received.length === 6 || received.join());
+  t.deepEqual(received, [
     'progress 0',
     'progress 1',
     'progress 2',
@@ -104,7 +104,7 @@ test.serial('BullMQ: clients of other nodes receive a job’s events, and a fail
   t.deepEqual(await queue.clean(0, 10, 'completed'), [job.id]);
 });
 
-test.serial('BullMQ: jobs repeat, keep to a limit, and stop while their queue is paused', async (t) => {
+test.serial('BullMQ: a repeatable job respects its limit and does not run while the queue is paused', async (t) => {
   const queue = openQueue(t, 'repeated', 0);
   await queue.pause();
   await queue.upsertJobScheduler('clock', { every: REPEAT_MS, limit: 3 }, { name: 'tick' });
@@ -120,36 +120,39 @@ test.serial('BullMQ: jobs repeat, keep to a limit, and stop while their queue is
   t.is(await queue.count(), 0);
 });
 
-test.serial('BullMQ: a job waits for those that it is made of, which are in another queue', async (t) => {
+test.serial('BullMQ: a parent job waits for its children in another queue', async (t) => {
   const events = await openEvents(t, 'wholes', 0);
   const flows = new FlowProducer(connectionTo(1));
   t.teardown(() => flows.close());
   const parts = [1, 2, 3].map((part) => ({ name: 'part', queueName: 'parts', data: { part } }));
   const { job } = await flows.add({ name: 'whole', queueName: 'wholes', children: parts });
   work(t, 'parts', 2, ({ data }) => Promise.resolve(data.part * 10));
-  work(t, 'wholes', 0, async (whole) => Object.values(await whole.getChildrenValues()).sort());
+  work(t, 'wholes', 0, async (parent) => Object.values(await parent.getChildrenValues()).sort());
   t.deepEqual(await job.waitUntilFinished(events), [10, 20, 30]);
 });
 
-test.serial('BullMQ: the node of a busy queue claims its prefix, and a worker elsewhere gets each job', async (t) => {
-  const queue = openQueue(t, 'busy', 0);
-  const client = new Redis({ port: cluster.node(0).port });
-  t.teardown(() => client.disconnect());
-  const claims = async () => Number(/prefix_claims:(\d+)/.exec(await client.info('everything'))?.[1]);
-  const before = await claims();
-  const added: unknown[] = [];
-  await waitUntil('a claim', READY_MS, async () => {
-    const jobs = await queue.addBulk(Array.from({ length: 8 }, () => ({ name: 'job', data: {} })));
-    added.push(...jobs.map(({ id }) => id));
-    return (await claims()) > before || `${added.length} jobs`;
-  });
-  const done: unknown[] = [];
-  work(t, 'busy', 1, ({ id }) => Promise.resolve(done.push(id)));
-  await waitUntil('all are done', READY_MS, () => done.length >= added.length || `${done.length}`);
-  t.deepEqual(done, added);
-});
+test.serial(
+  'BullMQ: the node serving a busy queue claims its key prefix, and a worker on another node still gets every job',
+  async (t) => {
+    const queue = openQueue(t, 'busy', 0);
+    const client = new Redis({ port: cluster.node(0).port });
+    t.teardown(() => client.disconnect());
+    const claims = async () => Number(/prefix_claims:(\d+)/.exec(await client.info('everything'))?.[1]);
+    const before = await claims();
+    const added: unknown[] = [];
+    await waitUntil('the prefix is claimed', READY_MS, async () => {
+      const jobs = await queue.addBulk(Array.from({ length: 8 }, () => ({ name: 'job', data: {} })));
+      added.push(...jobs.map(({ id }) => id));
+      return (await claims()) > before || `${added.length} jobs`;
+    });
+    const done: unknown[] = [];
+    work(t, 'busy', 1, ({ id }) => Promise.resolve(done.push(id)));
+    await waitUntil('all jobs are done', READY_MS, () => done.length >= added.length || `${done.length}`);
+    t.deepEqual(done, added);
+  },
+);
 
-test.serial('BullMQ: a job goes on with another worker when its own is killed', async (t) => {
+test.serial('BullMQ: another worker takes over the job of a killed worker', async (t) => {
   const queue = openQueue(t, 'orphans', 0);
   const events = await openEvents(t, 'orphans', 0);
   const job = await queue.add('orphan', { of: 'an orphan' });
@@ -167,20 +170,24 @@ test.serial('BullMQ: a job goes on with another worker when its own is killed', 
   t.deepEqual(await job.waitUntilFinished(events), { of: 'an orphan' });
 });
 
-test.serial('BullMQ: each job is done while a node is killed that no worker uses', async (t) => {
-  // What a worker can't report as done is done again.
-  const settings = { lockDuration: AGAIN_MS, maxStalledCount: 10, concurrency: 10 };
+test.serial('BullMQ: every job completes when a node without workers is killed', async (t) => {
+  // A job is rerun if its worker cannot report completion.
+  const settings = { lockDuration: SHORT_LOCK_MS, maxStalledCount: 10, concurrency: 10 };
   const done = new EventEmitter();
   for (const index of [0, 1]) {
     work(t, 'through a kill', index, ({ name }) => Promise.resolve(done.emit(name)), settings);
   }
   const queue = openQueue(t, 'through a kill', 0);
-  await throughAKill(cluster, VICTIM, async (index) => {
+  await runWithNodeKill(cluster, VICTIM, async (index) => {
     const name = `job ${index}`;
     const isDone = once(done, name);
-    await untilCertain(() => queue.add(name, {}, { jobId: `job-${index}` }));
+    await retryInDoubt(() => queue.add(name, {}, { jobId: `job-${index}` }));
     await isDone;
   });
-  await waitUntil('all are completed', READY_MS, async () => (await queue.getCompletedCount()) === ROUNDS || 'not yet');
+  await waitUntil(
+    'all jobs are completed',
+    READY_MS,
+    async () => (await queue.getCompletedCount()) === ROUNDS || 'not yet',
+  );
   t.like(await queue.getJobCounts(), { waiting: 0, active: 0, delayed: 0, completed: ROUNDS, failed: 0 });
 });

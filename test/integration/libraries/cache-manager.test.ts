@@ -1,4 +1,4 @@
-/** cache-manager over Keyv and @keyv/redis: an app's cache, shared through any node. */
+/** Tests cache-manager over Keyv and @keyv/redis, with one cache shared through different nodes. */
 import KeyvRedis from '@keyv/redis';
 import test, { type ExecutionContext } from 'ava';
 import { type Cache, createCache } from 'cache-manager';
@@ -6,7 +6,7 @@ import { Keyv } from 'keyv';
 import { waitUntil } from '../../../scripts/harness/processes/wait.js';
 import { READY_MS } from '../processes.js';
 import { cluster } from '../shared-cluster.js';
-import { throughAKill } from './through-a-kill.js';
+import { runWithNodeKill } from './run-with-node-kill.js';
 
 const VICTIM = 2;
 const TTL_MS = 600_000;
@@ -19,7 +19,7 @@ function open(t: ExecutionContext, index: number, namespace: string): Cache {
   return createCache({ stores: [keyv], ttl: TTL_MS });
 }
 
-test.serial('cache-manager: what one node has cached another one gives', async (t) => {
+test.serial('cache-manager: a value cached through one node is readable through another', async (t) => {
   const [first, second] = [open(t, 0, 'shared'), open(t, 1, 'shared')];
   await first.set('user', { name: 'ada' });
   t.deepEqual(await second.get('user'), { name: 'ada' });
@@ -30,29 +30,26 @@ test.serial('cache-manager: what one node has cached another one gives', async (
   t.is(await first.get('user'), undefined);
 });
 
-test.serial(
-  'cache-manager: what is wrapped is computed once, and again when it has expired or was cleared',
-  async (t) => {
-    const [first, second] = [open(t, 0, 'wrapped'), open(t, 1, 'wrapped')];
-    let computed = 0;
-    const compute = (): number => ++computed;
-    t.is(await first.wrap('sum', compute), 1);
-    t.is(await second.wrap('sum', compute), 1);
-    await second.set('sum', 0, 50);
-    await waitUntil(
-      'the value has expired',
-      READY_MS,
-      async () => (await first.get('sum')) === undefined || 'it is there',
-    );
-    t.is(await first.wrap('sum', compute), 2);
-    t.true(await second.clear());
-    t.is(await first.wrap('sum', compute), 3);
-  },
-);
+test.serial('cache-manager: wrap computes a value once, and again after expiry or clear', async (t) => {
+  const [first, second] = [open(t, 0, 'wrapped'), open(t, 1, 'wrapped')];
+  let computed = 0;
+  const compute = (): number => ++computed;
+  t.is(await first.wrap('sum', compute), 1);
+  t.is(await second.wrap('sum', compute), 1);
+  await second.set('sum', 0, 50);
+  await waitUntil(
+    'the value has expired',
+    READY_MS,
+    async () => (await first.get('sum')) === undefined || 'it still exists',
+  );
+  t.is(await first.wrap('sum', compute), 2);
+  t.true(await second.clear());
+  t.is(await first.wrap('sum', compute), 3);
+});
 
-test.serial('cache-manager: the cache goes on while a node is killed and comes back', async (t) => {
+test.serial('cache-manager: the cache keeps working while a node is killed and restarted', async (t) => {
   const cache = open(t, 0, 'kept');
-  await throughAKill(cluster, VICTIM, async (index) => {
+  await runWithNodeKill(cluster, VICTIM, async (index) => {
     t.is(await cache.wrap(`key:${index}`, () => index), index);
     t.is(await cache.wrap(`key:${index}`, () => -1), index);
     t.is(await cache.get(`key:${index}`), index);

@@ -1,4 +1,4 @@
-/** express-session keeps its sessions by connect-redis: apps at different nodes see the same ones. */
+/** Tests express-session with the connect-redis store. Apps connected to different nodes must see the same sessions. */
 import test, { type ExecutionContext } from 'ava';
 import { RedisStore } from 'connect-redis';
 import session from 'express-session';
@@ -6,8 +6,8 @@ import { waitUntil } from '../../../scripts/harness/processes/wait.js';
 import { READY_MS } from '../processes.js';
 import { cluster } from '../shared-cluster.js';
 import { connectClient, connectCluster } from './node-redis-clients.js';
+import { runWithNodeKill } from './run-with-node-kill.js';
 import { type SessionApp, startSessionApp, Visitor } from './session-app.js';
-import { throughAKill } from './through-a-kill.js';
 
 const VICTIM = 2;
 const SESSIONS = 250;
@@ -41,7 +41,7 @@ test.serial('connect-redis: a login is known to the apps at all nodes until the 
   t.is(await stores[2]?.length(), 0);
 });
 
-test.serial('connect-redis: a session that is used lives on: a touch sets its time to live again', async (t) => {
+test.serial('connect-redis: using a session resets its TTL', async (t) => {
   const store = await openStore(t, 0, 'touched:');
   const client = await connectClient(cluster.node(1).port, (error) => t.fail(error.message));
   t.teardown(() => client.destroy());
@@ -53,14 +53,14 @@ test.serial('connect-redis: a session that is used lives on: a touch sets its ti
   t.deepEqual(await visitor.get(`${app.url}/`), ['ada', 0]);
   t.true((await client.ttl(`touched:${id}`)) > 100);
   t.is(await client.pExpire(`touched:${id}`, 1), 1);
-  await waitUntil('the session has expired', READY_MS, async () => (await store.length()) === 0 || 'it is there');
+  await waitUntil('the session has expired', READY_MS, async () => (await store.length()) === 0 || 'it still exists');
   t.deepEqual(await visitor.get(`${app.url}/`), [null, null]);
 });
 
 test.serial('connect-redis: all sessions can be listed, read, counted and removed, through any node', async (t) => {
   const stores = await Promise.all(cluster.nodes.map((_, index) => openStore(t, index, 'all:')));
   const [first, second, third] = stores;
-  if (first === undefined || second === undefined || third === undefined) throw new Error('there are three');
+  if (first === undefined || second === undefined || third === undefined) throw new Error('expected three stores');
   const other = await openStore(t, 0, 'other:');
   const ids = Array.from({ length: SESSIONS }, (_, index) => `id${String(index).padStart(3, '0')}`);
   const cookie = new session.Cookie();
@@ -83,7 +83,7 @@ test.serial('connect-redis: all sessions can be listed, read, counted and remove
   t.is(await other.length(), 1);
 });
 
-test.serial('connect-redis: a cluster client keeps sessions too', async (t) => {
+test.serial('connect-redis: sessions work with a cluster client', async (t) => {
   const client = await connectCluster(cluster.ports, (error) => t.fail(error.message));
   t.teardown(() => client.destroy());
   const store = new RedisStore({ client, prefix: '{cluster}:' });
@@ -98,9 +98,9 @@ test.serial('connect-redis: a cluster client keeps sessions too', async (t) => {
   t.deepEqual(await store.ids(), []);
 });
 
-test.serial('connect-redis: sessions are kept while a node is killed and comes back', async (t) => {
+test.serial('connect-redis: sessions survive a node being killed and restarted', async (t) => {
   const app = await openApp(t, await openStore(t, 0, 'kept:'));
-  await throughAKill(cluster, VICTIM, async (index) => {
+  await runWithNodeKill(cluster, VICTIM, async (index) => {
     const visitor = new Visitor();
     t.deepEqual(await visitor.get(`${app.url}/login?${index}`), [`${index}`, 0]);
     t.deepEqual(await visitor.get(`${app.url}/visit`), [`${index}`, 1]);

@@ -1,10 +1,13 @@
-/** The methods that ioredis has for hashes, sets, sorted sets and lists. What a method sends in one turn goes out as one pipeline. */
+/**
+ * Tests the ioredis methods for hashes, sets, sorted sets and lists. Commands issued in the same tick are sent as one
+ * pipeline.
+ */
 import test, { type ExecutionContext } from 'ava';
 import { Redis } from 'ioredis';
 import { waitUntil } from '../../../scripts/harness/processes/wait.js';
 import { READY_MS } from '../processes.js';
 import { cluster } from '../shared-cluster.js';
-import { repliesAre } from './in-order.js';
+import { assertReplies } from './assert-replies.js';
 
 const MANY = 2000;
 const BYTES = Buffer.from([0, 255, 13, 10]);
@@ -18,7 +21,7 @@ function open(t: ExecutionContext, index: number): Redis {
 
 test.serial('ioredis: hashes', async (t) => {
   const redis = open(t, 0);
-  await repliesAre(t, [
+  await assertReplies(t, [
     [redis.hset('ada', { name: 'Ada', born: 1815 }), 2],
     [redis.hset('ada', 'born', 1816, 'city', 'London'), 1],
     [redis.hset('ada', new Map([['score', '1']])), 1],
@@ -47,7 +50,7 @@ test.serial('ioredis: hashes', async (t) => {
 
 test.serial('ioredis: sets', async (t) => {
   const redis = open(t, 1);
-  await repliesAre(t, [
+  await assertReplies(t, [
     [redis.sadd('odd', 1, 3, 5, 5), 3],
     [redis.sadd('prime', ['2', '3', '5']), 3],
     [redis.scard('odd'), 3],
@@ -78,7 +81,7 @@ test.serial('ioredis: sets', async (t) => {
 
 test.serial('ioredis: sorted sets', async (t) => {
   const redis = open(t, 2);
-  await repliesAre(t, [
+  await assertReplies(t, [
     [redis.zadd('board', 10, 'ann', 20, 'bob', 30.5, 'cat'), 3],
     [redis.zadd('board', 'NX', 1, 'ann'), 0],
     [redis.zadd('board', 'XX', 'CH', 15, 'ann', 1, 'dan'), 1],
@@ -125,7 +128,7 @@ test.serial('ioredis: sorted sets', async (t) => {
 
 test.serial('ioredis: lists', async (t) => {
   const redis = open(t, 0);
-  await repliesAre(t, [
+  await assertReplies(t, [
     [redis.rpush('list', 'b', 'c', 'd'), 3],
     [redis.lpush('list', 'a', 'z'), 5],
     [redis.rpushx('none', 'a'), 0],
@@ -152,7 +155,7 @@ test.serial('ioredis: lists', async (t) => {
   ]);
 });
 
-test.serial('ioredis: streams of fields and members give each of many, through any node', async (t) => {
+test.serial('ioredis: scan streams return every element of a large collection, through any node', async (t) => {
   const names = Array.from({ length: MANY }, (_, index) => `name ${index}`);
   const writer = open(t, 0);
   await writer.hset('many fields', Object.fromEntries(names.map((name) => [name, 'v'])));
@@ -167,8 +170,8 @@ test.serial('ioredis: streams of fields and members give each of many, through a
     ] as const) {
       const found = new Set<string>();
       for await (const page of stream) {
-        (page as string[]).forEach((name, place) => {
-          if (!isPair || place % 2 === 0) found.add(name);
+        (page as string[]).forEach((name, position) => {
+          if (!isPair || position % 2 === 0) found.add(name);
         });
       }
       t.deepEqual([...found].sort(), [...names].sort());
@@ -176,7 +179,7 @@ test.serial('ioredis: streams of fields and members give each of many, through a
   }
 });
 
-test.serial('ioredis: clients that wait at all nodes are served in the order in which they came', async (t) => {
+test.serial('ioredis: clients blocked on different nodes are served in arrival order', async (t) => {
   const watchers = [open(t, 0), open(t, 1), open(t, 2)];
   const countWaiting = async (): Promise<number> => {
     const infos = await Promise.all(watchers.map((watcher) => watcher.info('clients')));
@@ -185,7 +188,7 @@ test.serial('ioredis: clients that wait at all nodes are served in the order in 
   const waiting: Promise<unknown>[] = [];
   for (const index of [2, 0, 1, 2, 1, 0]) {
     waiting.push(open(t, index).blpop('jobs', 'later jobs', 0));
-    await waitUntil('one more waits', READY_MS, async () => {
+    await waitUntil('one more client is blocked', READY_MS, async () => {
       const count = await countWaiting();
       return count === waiting.length || `only ${count}`;
     });

@@ -1,8 +1,8 @@
-/** ioredis with what apps switch on: automatic pipelines, a prefix for keys, pipelines by hand and streams of keys. */
+/** Tests common ioredis features: auto-pipelining, key prefixes, explicit pipelines and scan streams. */
 import test, { type ExecutionContext } from 'ava';
 import { Cluster, Redis, type RedisOptions } from 'ioredis';
 import { cluster } from '../shared-cluster.js';
-import { throughAKill } from './through-a-kill.js';
+import { runWithNodeKill } from './run-with-node-kill.js';
 
 const VICTIM = 2;
 const MANY = 500;
@@ -55,7 +55,7 @@ for (const { name, connect } of AUTOMATIC) {
     },
   );
 
-  test.serial(`ioredis: automatic pipelines to ${name} go on while a node is killed and comes back`, async (t) => {
+  test.serial(`ioredis: auto-pipelining to ${name} keeps working while a node is killed and restarted`, async (t) => {
     const client = connect(t);
     const round = async (index: number): Promise<void> => {
       const key = `auto:${index}`;
@@ -67,9 +67,9 @@ for (const { name, connect } of AUTOMATIC) {
       t.is(value, `${index}`);
       t.is(long, 1000);
     };
-    await throughAKill(cluster, VICTIM, (index) =>
+    await runWithNodeKill(cluster, VICTIM, (index) =>
       round(index).catch((error: Error) => {
-        // ioredis sends a pipeline again, but not one of which it has had some replies already: that is for the app.
+        // ioredis resends a pipeline only if it has received none of its replies. Otherwise the app must retry.
         if (error.name !== 'AbortError') throw error;
         return round(index);
       }),
@@ -108,25 +108,28 @@ test.serial('ioredis: a pipeline without a transaction gives each command its ow
   );
 });
 
-test.serial('ioredis: a client of the cluster sends a transaction with any keys to one of its nodes', async (t) => {
-  const client = openCluster(t, {});
-  const keys = Array.from({ length: MANY }, (_, index) => `any:${index}`);
-  await client.mset(Object.fromEntries(keys.map((key) => [key, '1'])));
-  const refused = keys.reduce((multi, key) => multi.incr(key), client.multi());
-  await t.throwsAsync(refused.exec(), { message: /same slots allocation group/ });
-  const [node] = client.nodes('master');
-  const replies = await keys.reduce((multi, key) => multi.incr(key), node?.multi() ?? client.multi()).exec();
-  t.deepEqual(
-    replies,
-    keys.map(() => [null, 2]),
-  );
-  t.deepEqual(await client.multi().set('{tag}:a', 1).incr('{tag}:b').exec(), [
-    [null, 'OK'],
-    [null, 1],
-  ]);
-});
+test.serial(
+  'ioredis: a cluster client can run a cross-slot transaction by sending it directly to a node',
+  async (t) => {
+    const client = openCluster(t, {});
+    const keys = Array.from({ length: MANY }, (_, index) => `any:${index}`);
+    await client.mset(Object.fromEntries(keys.map((key) => [key, '1'])));
+    const refused = keys.reduce((multi, key) => multi.incr(key), client.multi());
+    await t.throwsAsync(refused.exec(), { message: /same slots allocation group/ });
+    const [node] = client.nodes('master');
+    const replies = await keys.reduce((multi, key) => multi.incr(key), node?.multi() ?? client.multi()).exec();
+    t.deepEqual(
+      replies,
+      keys.map(() => [null, 2]),
+    );
+    t.deepEqual(await client.multi().set('{tag}:a', 1).incr('{tag}:b').exec(), [
+      [null, 'OK'],
+      [null, 1],
+    ]);
+  },
+);
 
-test.serial('ioredis: a stream of keys gives each key, through any node', async (t) => {
+test.serial('ioredis: scanStream returns every key, through any node', async (t) => {
   const keys = Array.from({ length: MANY }, (_, index) => `stream:${index}`);
   const writer = open(t, 0, {});
   await writer.mset(Object.fromEntries(keys.map((key) => [key, 'v'])));

@@ -1,8 +1,11 @@
-/** ioredis's cluster client that reads from the replicas: nodes that do not coordinate a key answer for it all the same. */
+/**
+ * Tests replica reads with the ioredis cluster client. A node serves a key even if it is not listed as the master of
+ * its slot.
+ */
 import test, { type ExecutionContext } from 'ava';
 import { Cluster } from 'ioredis';
 import { cluster } from '../shared-cluster.js';
-import { throughAKill } from './through-a-kill.js';
+import { runWithNodeKill } from './run-with-node-kill.js';
 
 const VICTIM = 2;
 const MANY = 100;
@@ -18,7 +21,7 @@ function open(t: ExecutionContext, scaleReads: 'master' | 'slave' | 'all'): Clus
 }
 
 for (const scaleReads of ['slave', 'all'] as const) {
-  test.serial(`ioredis: reads by scaleReads '${scaleReads}' see what was written before them`, async (t) => {
+  test.serial(`ioredis: reads with scaleReads '${scaleReads}' see earlier writes`, async (t) => {
     const client = open(t, scaleReads);
     for (let index = 0; index < MANY; index++) {
       const key = `${scaleReads}:${index}`;
@@ -32,18 +35,21 @@ for (const scaleReads of ['slave', 'all'] as const) {
     }
   });
 
-  test.serial(`ioredis: reads by scaleReads '${scaleReads}' go on while a node is killed and comes back`, async (t) => {
-    const client = open(t, scaleReads);
-    await throughAKill(cluster, VICTIM, async (index) => {
-      const key = `kept:${scaleReads}:${index}`;
-      await client.set(key, index, 'PX', 1_000_000);
-      t.is(await client.get(key), `${index}`);
-      t.true((await client.pttl(key)) > 0);
-    });
-  });
+  test.serial(
+    `ioredis: reads with scaleReads '${scaleReads}' keep working while a node is killed and restarted`,
+    async (t) => {
+      const client = open(t, scaleReads);
+      await runWithNodeKill(cluster, VICTIM, async (index) => {
+        const key = `kept:${scaleReads}:${index}`;
+        await client.set(key, index, 'PX', 1_000_000);
+        t.is(await client.get(key), `${index}`);
+        t.true((await client.pttl(key)) > 0);
+      });
+    },
+  );
 }
 
-test.serial('ioredis: each node is asked to coordinate some keys, and the others are its replicas', async (t) => {
+test.serial('ioredis: a cluster client sees every node as the master of some slots', async (t) => {
   const client = open(t, 'master');
   await client.ping();
   t.is(client.nodes('master').length, cluster.nodes.length);

@@ -1,4 +1,4 @@
-/** Commands that an app defines by a script for ioredis, which sends them in automatic pipelines with others. */
+/** Tests custom ioredis commands defined by Lua scripts, auto-pipelined together with ordinary commands. */
 import test, { type ExecutionContext } from 'ava';
 import { Cluster, Redis, type Result } from 'ioredis';
 import { cluster } from '../shared-cluster.js';
@@ -43,8 +43,8 @@ function openCluster(t: ExecutionContext): Cluster {
   return client;
 }
 
-test.serial('ioredis: each command of a pipeline gets its own reply, defined or not, in its order', async (t) => {
-  // Only the first node has been sent the script; the others ask it.
+test.serial('ioredis: pipelined custom and built-in commands each get their own reply, in order', async (t) => {
+  // Only the first node is sent the script. The other nodes fetch it from there.
   for (const index of cluster.nodes.keys()) {
     const client = open(t, index);
     t.deepEqual(
@@ -64,7 +64,7 @@ test.serial('ioredis: each command of a pipeline gets its own reply, defined or 
   }
 });
 
-test.serial('ioredis: a client of the cluster sends a defined command to the node of its keys', async (t) => {
+test.serial('ioredis: a cluster client routes a custom command by its keys', async (t) => {
   const client = openCluster(t);
   const tags = Array.from({ length: ACCOUNTS }, (_, index) => `{${index}}`);
   t.deepEqual(
@@ -79,7 +79,7 @@ test.serial('ioredis: a client of the cluster sends a defined command to the nod
   );
 });
 
-test.serial('ioredis: many clients that pay each other at once through all nodes keep the sum', async (t) => {
+test.serial('ioredis: concurrent scripted payments through all nodes preserve the total balance', async (t) => {
   const clients = [open(t, 0), open(t, 1), open(t, 2)];
   const names = Array.from({ length: ACCOUNTS }, (_, index) => `${index}`);
   const nameOf = (index: number): string => `${index % ACCOUNTS}`;

@@ -1,11 +1,11 @@
-/** Keyv over @keyv/redis: values of any shape, with a time to live and in namespaces. */
+/** Tests Keyv over @keyv/redis: structured values, TTLs and namespaces. */
 import KeyvRedis from '@keyv/redis';
 import test, { type ExecutionContext } from 'ava';
 import { Keyv } from 'keyv';
 import { waitUntil } from '../../../scripts/harness/processes/wait.js';
 import { READY_MS } from '../processes.js';
 import { cluster } from '../shared-cluster.js';
-import { throughAKill } from './through-a-kill.js';
+import { runWithNodeKill } from './run-with-node-kill.js';
 
 const VICTIM = 2;
 const MANY = 200;
@@ -17,23 +17,23 @@ function open(t: ExecutionContext, store: KeyvRedis<unknown>, namespace: string)
   return keyv;
 }
 
-function ofNode(index: number): KeyvRedis<unknown> {
+function nodeStore(index: number): KeyvRedis<unknown> {
   return new KeyvRedis(`redis://127.0.0.1:${cluster.node(index).port}`);
 }
 
-function ofCluster(): KeyvRedis<unknown> {
+function clusterStore(): KeyvRedis<unknown> {
   return new KeyvRedis({ rootNodes: cluster.ports.map((port) => ({ url: `redis://127.0.0.1:${port}` })) });
 }
 
 const KINDS = [
-  { name: 'through one node', store: () => ofNode(0) },
-  { name: 'as a cluster client', store: ofCluster },
+  { name: 'through one node', store: () => nodeStore(0) },
+  { name: 'as a cluster client', store: clusterStore },
 ];
 
 for (const { name, store } of KINDS) {
   test.serial(`@keyv/redis: values are set, read, iterated and cleared ${name}`, async (t) => {
     const keyv = open(t, store(), name);
-    const other = open(t, ofNode(1), `${name} too`);
+    const other = open(t, nodeStore(1), `${name} too`);
     const value = { list: [1, 'two', null], text: 'µ' };
     t.true(await keyv.set('value', value));
     t.deepEqual(await keyv.get('value'), value);
@@ -61,13 +61,13 @@ for (const { name, store } of KINDS) {
     await keyv.set('short', 'v', 500_000);
     t.is(await keyv.get('short'), 'v');
     await keyv.set('short', 'v', 50);
-    await waitUntil('the value has expired', READY_MS, async () => !(await keyv.has('short')) || 'it is there');
+    await waitUntil('the value has expired', READY_MS, async () => !(await keyv.has('short')) || 'it still exists');
     t.is(await keyv.get('short'), undefined);
   });
 }
 
-test.serial('@keyv/redis: what @keyv/redis sends as one transaction is done', async (t) => {
-  const keyv = new Keyv({ store: ofNode(0), namespace: 'batch', useKeyPrefix: false });
+test.serial('@keyv/redis: batch operations that use a transaction succeed', async (t) => {
+  const keyv = new Keyv({ store: nodeStore(0), namespace: 'batch', useKeyPrefix: false });
   t.teardown(() => keyv.disconnect());
   const errors: Error[] = [];
   keyv.on('error', (error: Error) => errors.push(error));
@@ -80,9 +80,9 @@ test.serial('@keyv/redis: what @keyv/redis sends as one transaction is done', as
   t.deepEqual(errors, []);
 });
 
-test.serial('@keyv/redis: values are kept while a node is killed and comes back', async (t) => {
-  const keyv = open(t, ofNode(0), 'kept');
-  await throughAKill(cluster, VICTIM, async (index) => {
+test.serial('@keyv/redis: values survive a node being killed and restarted', async (t) => {
+  const keyv = open(t, nodeStore(0), 'kept');
+  await runWithNodeKill(cluster, VICTIM, async (index) => {
     await keyv.set(`key:${index}`, { index }, 600_000);
     t.deepEqual(await keyv.get(`key:${index}`), { index });
     t.true(await keyv.delete(`key:${index}`));

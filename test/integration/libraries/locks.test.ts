@@ -1,4 +1,6 @@
-/** Locks of Redlock and redis-semaphore: nobody takes one twice, and only its owner releases or extends it. */
+/**
+ * Tests Redlock and redis-semaphore locks: a lock has at most one owner, and only the owner can release or extend it.
+ */
 import test, { type ExecutionContext } from 'ava';
 import { Redis } from 'ioredis';
 import { Mutex } from 'redis-semaphore';
@@ -10,7 +12,7 @@ const LONG_MS = 600_000;
 const SHORT_MS = 50;
 const RETRY_MS = 20;
 const LOCKERS = 6;
-const TURNS = 5;
+const ROUNDS = 5;
 
 function open(t: ExecutionContext, index: number): Redis {
   const client = new Redis(cluster.node(index % cluster.nodes.length).port, '127.0.0.1');
@@ -29,11 +31,15 @@ function openMutex(client: Redis, name: string, lockTimeout = LONG_MS): Mutex {
 
 type UnderLock = (run: () => Promise<void>) => Promise<void>;
 
-/** Adds by a plain `GET` and `SET`, of which some would be lost if two were at it at once. */
-async function addInTurns(t: ExecutionContext, key: string, lockerOf: (index: number) => UnderLock): Promise<void> {
+/** Increments a counter with plain `GET` and `SET`, which would lose updates if two clients held the lock at once. */
+async function incrementUnderLock(
+  t: ExecutionContext,
+  key: string,
+  lockerOf: (index: number) => UnderLock,
+): Promise<void> {
   let inside = 0;
   const add = async (client: Redis, underLock: UnderLock): Promise<void> => {
-    for (let turn = 0; turn < TURNS; turn++) {
+    for (let round = 0; round < ROUNDS; round++) {
       await underLock(async () => {
         t.is(++inside, 1);
         await client.set(key, Number(await client.get(key)) + 1);
@@ -42,19 +48,19 @@ async function addInTurns(t: ExecutionContext, key: string, lockerOf: (index: nu
     }
   };
   await Promise.all(Array.from({ length: LOCKERS }, (_, index) => add(open(t, index), lockerOf(index))));
-  t.is(await open(t, 0).get(key), `${LOCKERS * TURNS}`);
+  t.is(await open(t, 0).get(key), `${LOCKERS * ROUNDS}`);
 }
 
-test.serial('nobody is under a lock of Redlock with another, through any node', async (t) => {
-  await addInTurns(t, 'redlock:sum', (index) => {
+test.serial('Redlock provides mutual exclusion across nodes', async (t) => {
+  await incrementUnderLock(t, 'redlock:sum', (index) => {
     const redlock = openRedlock(t, index);
-    // Each names the keys in another order.
+    // Half of the clients list the keys in reverse order.
     const keys = index % 2 === 0 ? ['redlock:a', 'redlock:b'] : ['redlock:b', 'redlock:a'];
     return (run) => redlock.using(keys, LONG_MS, run);
   });
 });
 
-test.serial('only the owner releases or extends a lock of Redlock', async (t) => {
+test.serial('only the owner can release or extend a Redlock lock', async (t) => {
   const [first, second] = [openRedlock(t, 0), openRedlock(t, 1)];
   const once = { retryCount: 0 };
   const owned = await first.acquire(['owned:a', 'owned:b'], LONG_MS);
@@ -72,7 +78,7 @@ test.serial('only the owner releases or extends a lock of Redlock', async (t) =>
   await (await second.acquire(['owned:b', 'owned:c'], LONG_MS, once)).release();
 });
 
-test.serial('a lock of Redlock ends with its time, and its next owner keeps it', async (t) => {
+test.serial('a Redlock lock expires, and a late release does not affect its next owner', async (t) => {
   const late = await new Redlock([open(t, 0)], { retryCount: 0 }).acquire(['ends'], SHORT_MS);
   const next = await openRedlock(t, 1).acquire(['ends'], LONG_MS);
   await t.throwsAsync(late.release(), { name: 'ExecutionError' });
@@ -80,8 +86,8 @@ test.serial('a lock of Redlock ends with its time, and its next owner keeps it',
   await next.release();
 });
 
-test.serial('nobody has a mutex of redis-semaphore with another, through any node', async (t) => {
-  await addInTurns(t, 'sum', (index) => {
+test.serial('a redis-semaphore mutex provides mutual exclusion across nodes', async (t) => {
+  await incrementUnderLock(t, 'sum', (index) => {
     const mutex = openMutex(open(t, index), 'sum');
     return async (run) => {
       await mutex.acquire();
@@ -91,7 +97,7 @@ test.serial('nobody has a mutex of redis-semaphore with another, through any nod
   });
 });
 
-test.serial('only the owner releases or extends a mutex of redis-semaphore', async (t) => {
+test.serial('only the owner can release or extend a redis-semaphore mutex', async (t) => {
   const [first, second] = [open(t, 0), open(t, 1)];
   const late = openMutex(first, 'owned', SHORT_MS);
   await late.acquire();

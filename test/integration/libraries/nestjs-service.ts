@@ -1,4 +1,4 @@
-/** A service of NestJS that keeps a stock of goods. The compiler has no decorators of that kind, so they are called. */
+/** A NestJS inventory service. Legacy decorators are not enabled in the compiler, so they are called as functions. */
 import { Controller, type INestMicroservice, Module } from '@nestjs/common';
 import { NestFactory } from '@nestjs/core';
 import { EventPattern, MessagePattern, type RedisOptions, RpcException, Transport } from '@nestjs/microservices';

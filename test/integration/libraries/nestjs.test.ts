@@ -1,4 +1,4 @@
-/** Services of NestJS that talk over its Redis transport, each at a node of its own. */
+/** Tests NestJS microservices over the Redis transport, each connected to a different node. */
 import { ClientProxyFactory, type ClientRedis, Transport } from '@nestjs/microservices';
 import test, { type ExecutionContext } from 'ava';
 import { firstValueFrom, timeout, toArray } from 'rxjs';
@@ -11,22 +11,25 @@ import { Stock, startStock } from './nestjs-service.js';
 const VICTIM = 0;
 /** NestJS does not await its `PUBLISH`. If ioredis gave up on one that is in flight at the kill, the rejection would be unhandled. */
 const RETRIES = { retryAttempts: 100_000, retryDelay: 50, maxRetriesPerRequest: null };
-/** After this long a question is asked again. */
-const AGAIN_MS = 1000;
+/** Timeout after which a request is retried. */
+const RETRY_MS = 1000;
 
 function optionsFor(index: number) {
   return { host: '127.0.0.1', port: cluster.node(index).port, ...RETRIES };
 }
 
-/** A service says that it listens before it does. It subscribes to this channel last. */
-async function listen(services: number): Promise<void> {
-  await waitUntil('that many listen', READY_MS, async () => {
+/**
+ * Waits until the given number of services have subscribed. A service reports that it is listening too early, so this
+ * polls the channel that it subscribes to last.
+ */
+async function untilSubscribed(services: number): Promise<void> {
+  await waitUntil('all services have subscribed', READY_MS, async () => {
     const reply = await sendCommand(cluster.node(1).port, 'PUBSUB', 'NUMSUB', 'sold');
     return (Array.isArray(reply) && reply[1] === services) || String(reply);
   });
 }
 
-/** Gives what the service has sold. */
+/** Starts a service and returns its live list of sold goods. */
 async function serve(t: ExecutionContext, index: number): Promise<readonly string[]> {
   const service = await startStock(optionsFor(index));
   t.teardown(() => service.close());
@@ -42,7 +45,7 @@ function connect(t: ExecutionContext, index: number): ClientRedis {
 
 test.serial('NestJS: a service answers a client of another node, with one value, several, or an error', async (t) => {
   await serve(t, 0);
-  await listen(1);
+  await untilSubscribed(1);
   const client = connect(t, 1);
   t.is(await firstValueFrom(client.send('count', ['tea', 'milk'])), 2);
   const goods = Array.from({ length: 100 }, (_, k) => `good ${k}`);
@@ -60,23 +63,27 @@ test.serial('NestJS: a service answers a client of another node, with one value,
 
 test.serial('NestJS: an event reaches the services at all nodes', async (t) => {
   const sold = [await serve(t, 0), await serve(t, 2)];
-  await listen(2);
+  await untilSubscribed(2);
   const client = connect(t, 1);
   for (const name of ['tea', 'milk']) await firstValueFrom(client.emit('sold', name), { defaultValue: undefined });
-  await waitUntil('all have heard', READY_MS, () => sold.every(({ length }) => length === 2) || sold.join());
+  await waitUntil(
+    'all services have received the events',
+    READY_MS,
+    () => sold.every(({ length }) => length === 2) || sold.join(),
+  );
   t.deepEqual(sold, [
     ['tea', 'milk'],
     ['tea', 'milk'],
   ]);
 });
 
-test.serial('NestJS: a service answers again after its node was killed and is back', async (t) => {
+test.serial('NestJS: a service responds again after its node is killed and restarted', async (t) => {
   await serve(t, VICTIM);
   const client = connect(t, 1);
-  /** Nobody keeps a question that comes while the service has no node. */
+  /** Requests published while the service is disconnected are lost, so retry. */
   const answers = () =>
-    waitUntil('it answers', READY_MS, async () => {
-      const answer = client.send('count', ['tea']).pipe(timeout(AGAIN_MS));
+    waitUntil('the service responds', READY_MS, async () => {
+      const answer = client.send('count', ['tea']).pipe(timeout(RETRY_MS));
       return (await firstValueFrom(answer)) === 1 || 'otherwise';
     });
   await answers();

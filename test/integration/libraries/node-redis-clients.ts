@@ -1,17 +1,17 @@
-/** node-redis as an app makes it: a client of one node, or of the cluster. */
+/** Creates standalone and cluster node-redis clients the way an app would. */
 import { createClient, createCluster } from 'redis';
 
-/** A client of the node on that port, connected. Errors of its connection go to `onError`. */
+/** Connects to the node on `port`. Connection errors go to `onError`. */
 export async function connectClient(port: number, onError: (error: Error) => void) {
   const client = createClient({ socket: { host: '127.0.0.1', port } });
   client.on('error', onError);
   return client.connect();
 }
 
-/** Without this it asks again who coordinates which keys 5 s after it lost a node: as long as its commands wait. */
+/** By default node-redis refreshes the slot map 5 s after losing a node, by which time its commands time out. */
 const REFRESH_MS = 100;
 
-/** A client that finds the nodes of the cluster by those ports, connected. */
+/** Connects a cluster client, using `ports` as seed nodes. */
 export async function connectCluster(ports: readonly number[], onError: (error: Error) => void) {
   const client = createCluster({
     rootNodes: ports.map((port) => ({ socket: { host: '127.0.0.1', port } })),
@@ -24,8 +24,8 @@ export async function connectCluster(ports: readonly number[], onError: (error: 
 const BROKEN = /ECONNRESET|EPIPE|Socket closed|[Dd]isconnect|client is closed/;
 const TRIES_MAX = 5;
 
-/** Runs a command that may run twice, again where its connection broke: a cluster client leaves that to the app. */
-export async function again<T>(command: () => Promise<T>): Promise<T> {
+/** Retries an idempotent command if its connection breaks. The cluster client leaves this to the app. */
+export async function retryOnDisconnect<T>(command: () => Promise<T>): Promise<T> {
   for (let tries = 1; ; tries++) {
     try {
       return await command();

@@ -1,9 +1,12 @@
-/** The methods that node-redis has for hashes, sets, sorted sets and lists. It reads other replies with RESP3 than with RESP2. */
+/**
+ * Tests the node-redis methods for hashes, sets, sorted sets and lists, with both RESP2 and RESP3 because the reply
+ * formats differ.
+ */
 import test, { type ExecutionContext } from 'ava';
 import { createClient } from 'redis';
 import { cluster } from '../shared-cluster.js';
-import { repliesAre } from './in-order.js';
-import { ROUNDS, throughAKill, untilCertain } from './through-a-kill.js';
+import { assertReplies } from './assert-replies.js';
+import { ROUNDS, retryInDoubt, runWithNodeKill } from './run-with-node-kill.js';
 
 const VICTIM = 2;
 
@@ -16,13 +19,13 @@ async function open(t: ExecutionContext, index: number, RESP: 2 | 3 = 2) {
 }
 
 for (const protocol of [2, 3] as const) {
-  /** Keys of their own for each protocol. */
-  const own = (key: string): string => `${key} ${protocol}`;
+  /** Each protocol uses separate keys. */
+  const scoped = (key: string): string => `${key} ${protocol}`;
 
   test.serial(`node-redis: hashes, with RESP${protocol}`, async (t) => {
     const redis = await open(t, 0, protocol);
-    const ada = own('ada');
-    await repliesAre(t, [
+    const ada = scoped('ada');
+    await assertReplies(t, [
       [redis.hSet(ada, { name: 'Ada', born: 1815 }), 2],
       [redis.hSet(ada, 'born', 1816), 0],
       [redis.hSetNX(ada, 'city', 'London'), 1],
@@ -48,8 +51,8 @@ for (const protocol of [2, 3] as const) {
 
   test.serial(`node-redis: sets, with RESP${protocol}`, async (t) => {
     const redis = await open(t, 1, protocol);
-    const [odd, prime, both] = [own('odd'), own('prime'), own('both')];
-    await repliesAre(t, [
+    const [odd, prime, both] = [scoped('odd'), scoped('prime'), scoped('both')];
+    await assertReplies(t, [
       [redis.sAdd(odd, ['1', '3', '5']), 3],
       [redis.sAdd(prime, ['2', '3', '5']), 3],
       [redis.sCard(odd), 3],
@@ -76,13 +79,13 @@ for (const protocol of [2, 3] as const) {
 
   test.serial(`node-redis: sorted sets, with RESP${protocol}`, async (t) => {
     const redis = await open(t, 2, protocol);
-    const [board, others, united, cities] = [own('board'), own('others'), own('united'), own('cities')];
+    const [board, others, united, cities] = [scoped('board'), scoped('others'), scoped('united'), scoped('cities')];
     const [ann, bob] = [
       { value: 'ann', score: 10 },
       { value: 'bob', score: 20.5 },
     ];
     const dan = { value: 'dan', score: Infinity };
-    await repliesAre(t, [
+    await assertReplies(t, [
       [redis.zAdd(board, [ann, bob, dan]), 3],
       [redis.zAdd(board, { value: 'ann', score: 5 }, { comparison: 'GT', CH: true }), 0],
       [redis.zAddIncr(board, { value: 'eve', score: 5 }, { condition: 'XX' }), null],
@@ -118,8 +121,8 @@ for (const protocol of [2, 3] as const) {
 
   test.serial(`node-redis: lists, with RESP${protocol}`, async (t) => {
     const redis = await open(t, 0, protocol);
-    const [list, other] = [own('list'), own('other')];
-    await repliesAre(t, [
+    const [list, other] = [scoped('list'), scoped('other')];
+    await assertReplies(t, [
       [redis.rPush(list, ['b', 'c', 'd']), 3],
       [redis.lPush(list, 'a'), 4],
       [redis.lPushX(other, 'a'), 0],
@@ -145,21 +148,21 @@ for (const protocol of [2, 3] as const) {
 }
 
 test.serial(
-  'node-redis: a shop goes on with carts, orders and best sellers while another node is killed',
+  'node-redis: a shop workload on hashes, sets, sorted sets and lists keeps working while another node is killed',
   async (t) => {
     const redis = await open(t, 0);
     const other = await open(t, 1);
-    await throughAKill(cluster, VICTIM, async (index) => {
+    await runWithNodeKill(cluster, VICTIM, async (index) => {
       const [buyer, cart, buyers, orders] = [`${index}`, `cart:${index}`, `buyers:${index % 7}`, `orders:${index}`];
-      await untilCertain(() => redis.hSet(cart, { milk: 1, bread: 2 }));
+      await retryInDoubt(() => redis.hSet(cart, { milk: 1, bread: 2 }));
       t.deepEqual({ ...(await other.hGetAll(cart)) }, { milk: '1', bread: '2' });
       await Promise.all([
-        untilCertain(() => redis.sAdd(buyers, buyer)),
-        untilCertain(() => redis.zAdd('best', { value: buyer, score: index })),
+        retryInDoubt(() => redis.sAdd(buyers, buyer)),
+        retryInDoubt(() => redis.zAdd('best', { value: buyer, score: index })),
       ]);
       t.is(await other.sIsMember(buyers, buyer), 1);
       t.is(await other.zScore('best', buyer), index);
-      await untilCertain(() => redis.multi().del([cart, orders]).rPush(orders, ['milk', 'bread']).exec());
+      await retryInDoubt(() => redis.multi().del([cart, orders]).rPush(orders, ['milk', 'bread']).exec());
       t.deepEqual(await other.lRange(orders, 0, -1), ['milk', 'bread']);
       t.is(await other.exists(cart), 0);
     });

@@ -1,12 +1,12 @@
-/** node-redis, plain and as a cluster client. */
+/** Tests node-redis as a standalone client and as a cluster client. */
 import { randomBytes } from 'node:crypto';
 import test from 'ava';
 import { RESP_TYPES, WatchError } from 'redis';
 import { waitUntil } from '../../../scripts/harness/processes/wait.js';
 import { READY_MS } from '../processes.js';
 import { cluster } from '../shared-cluster.js';
-import { again, connectClient, connectCluster } from './node-redis-clients.js';
-import { throughAKill } from './through-a-kill.js';
+import { connectClient, connectCluster, retryOnDisconnect } from './node-redis-clients.js';
+import { runWithNodeKill } from './run-with-node-kill.js';
 
 const VICTIM = 2;
 const ITERATED = 500;
@@ -38,14 +38,14 @@ test.serial('node-redis: a plain client sets, gets, counts, expires and renames'
   t.is(await client.del(['plain:a', 'plain:b', 'plain:n']), 2);
 });
 
-test.serial('node-redis: bytes come back as they were', async (t) => {
+test.serial('node-redis: binary values round-trip', async (t) => {
   const client = (await openClient(t, 1)).withTypeMapping({ [RESP_TYPES.BLOB_STRING]: Buffer });
   const value = randomBytes(10_000);
   await client.set('plain:bytes', value);
   t.deepEqual(await client.get('plain:bytes'), value);
 });
 
-test.serial('node-redis: a scan through any node gives each of the keys', async (t) => {
+test.serial('node-redis: a scan through any node returns every key', async (t) => {
   const writer = await openClient(t, 0);
   const keys = Array.from({ length: ITERATED }, (_, index) => `iterated:${index}`);
   await Promise.all(keys.map((key) => writer.set(key, 'v')));
@@ -60,7 +60,7 @@ test.serial('node-redis: a scan through any node gives each of the keys', async 
   t.is(await writer.unlink(keys), ITERATED);
 });
 
-test.serial('node-redis: another database has other keys', async (t) => {
+test.serial('node-redis: databases are isolated from each other', async (t) => {
   const client = await openClient(t, 0);
   await client.set('database', 'zero');
   await client.select(1);
@@ -70,7 +70,7 @@ test.serial('node-redis: another database has other keys', async (t) => {
   t.is(await client.get('database'), 'zero');
 });
 
-test.serial('node-redis: many commands at once are pipelined and answered in their order', async (t) => {
+test.serial('node-redis: concurrent commands are pipelined and answered in order', async (t) => {
   const client = await openClient(t, 0);
   const replies = await Promise.all(
     Array.from({ length: 1000 }, (_, index) => [client.set('plain:many', `${index}`), client.get('plain:many')]).flat(),
@@ -97,36 +97,33 @@ test.serial(
   },
 );
 
-test.serial(
-  'node-redis: of many that watch, read and write the same key through all nodes, none overwrites another',
-  async (t) => {
-    const clients = await Promise.all([0, 1, 2, 0, 1, 2].map((index) => openClient(t, index)));
-    await Promise.all(
-      clients.map(async (client) => {
-        for (let added = 0; added < ADDED_EACH; ) {
-          await client.watch('watched:sum');
-          const sum = Number(await client.get('watched:sum'));
-          try {
-            await client
-              .multi()
-              .set('watched:sum', `${sum + 1}`)
-              .incr('watched:count')
-              .exec();
-            added++;
-          } catch (error) {
-            if (!(error instanceof WatchError)) throw error;
-          }
+test.serial('node-redis: concurrent WATCH transactions on one key through all nodes lose no update', async (t) => {
+  const clients = await Promise.all([0, 1, 2, 0, 1, 2].map((index) => openClient(t, index)));
+  await Promise.all(
+    clients.map(async (client) => {
+      for (let added = 0; added < ADDED_EACH; ) {
+        await client.watch('watched:sum');
+        const sum = Number(await client.get('watched:sum'));
+        try {
+          await client
+            .multi()
+            .set('watched:sum', `${sum + 1}`)
+            .incr('watched:count')
+            .exec();
+          added++;
+        } catch (error) {
+          if (!(error instanceof WatchError)) throw error;
         }
-      }),
-    );
-    const sum = `${clients.length * ADDED_EACH}`;
-    t.deepEqual(await clients[0]?.mGet(['watched:sum', 'watched:count']), [sum, sum]);
-  },
-);
+      }
+    }),
+  );
+  const sum = `${clients.length * ADDED_EACH}`;
+  t.deepEqual(await clients[0]?.mGet(['watched:sum', 'watched:count']), [sum, sum]);
+});
 
-test.serial('node-redis: a plain client goes on while another node is killed and comes back', async (t) => {
+test.serial('node-redis: a plain client keeps working while another node is killed and restarted', async (t) => {
   const client = await openClient(t, 0);
-  await throughAKill(cluster, VICTIM, async (index) => {
+  await runWithNodeKill(cluster, VICTIM, async (index) => {
     await client.set(`kept:${index}`, `${index}`, { expiration: { type: 'PX', value: 1_000_000 } });
     t.is(await client.get(`kept:${index}`), `${index}`);
     t.is(await client.getEx(`kept:${index}`, { type: 'EX', value: 500 }), `${index}`);
@@ -138,7 +135,7 @@ test.serial('node-redis: increments add up while a node is killed, except those 
   const client = await openClient(t, 0);
   let unknown = 0;
   let added = 0;
-  await throughAKill(cluster, VICTIM, async () => {
+  await runWithNodeKill(cluster, VICTIM, async () => {
     try {
       await client.incr('kept:count');
       added++;
@@ -148,24 +145,27 @@ test.serial('node-redis: increments add up while a node is killed, except those 
     }
   });
   const count = Number(await client.get('kept:count'));
-  t.true(count >= added && count <= added + unknown, `${count} of ${added} and perhaps ${unknown}`);
+  t.true(
+    count >= added && count <= added + unknown,
+    `the count is ${count}, with ${added} increments acknowledged and ${unknown} in doubt`,
+  );
 });
 
-test.serial('node-redis: a cluster client goes on while a node is killed and comes back', async (t) => {
-  // It tells of the connection that broke.
+test.serial('node-redis: a cluster client keeps working while a node is killed and restarted', async (t) => {
+  // Ignore the error events for the broken connection.
   const client = await connectCluster(cluster.ports, () => undefined);
   t.teardown(() => client.destroy());
   t.is(client.slots.filter((slot) => slot !== undefined).length, 16384);
-  await waitUntil('all nodes coordinate again', READY_MS, async () => {
+  await waitUntil('every node is the master of some slots again', READY_MS, async () => {
     const masters = new Set((await client.clusterSlots()).map(({ master }) => master.id));
     return masters.size === cluster.nodes.length || `only ${masters.size}`;
   });
-  await throughAKill(cluster, VICTIM, async (index) => {
+  await runWithNodeKill(cluster, VICTIM, async (index) => {
     const [key, other] = [`cluster:{${index}}`, `cluster:{${index}}:other`];
-    await again(() => client.set(key, `${index}`));
-    t.is(await again(() => client.get(key)), `${index}`);
-    t.deepEqual(await again(() => client.mGet([key, other])), [`${index}`, null]);
-    await again(() => client.setRange(key, 0, 'first'));
-    t.true((await again(() => client.get(key)))?.startsWith('first'));
+    await retryOnDisconnect(() => client.set(key, `${index}`));
+    t.is(await retryOnDisconnect(() => client.get(key)), `${index}`);
+    t.deepEqual(await retryOnDisconnect(() => client.mGet([key, other])), [`${index}`, null]);
+    await retryOnDisconnect(() => client.setRange(key, 0, 'first'));
+    t.true((await retryOnDisconnect(() => client.get(key)))?.startsWith('first'));
   });
 });

@@ -1,4 +1,4 @@
-/** express-rate-limit, whose apps count requests together by rate-limit-redis. */
+/** Tests express-rate-limit with several apps that share their counters through rate-limit-redis. */
 import { once } from 'node:events';
 import type { AddressInfo } from 'node:net';
 import test, { type ExecutionContext } from 'ava';
@@ -10,7 +10,7 @@ import { waitUntil } from '../../../scripts/harness/processes/wait.js';
 import { READY_MS } from '../processes.js';
 import { cluster } from '../shared-cluster.js';
 import { connectClient } from './node-redis-clients.js';
-import { throughAKill } from './through-a-kill.js';
+import { runWithNodeKill } from './run-with-node-kill.js';
 
 const VICTIM = 2;
 const LIMIT = 3;
@@ -30,14 +30,14 @@ async function byNodeRedis(t: ExecutionContext, index: number): Promise<SendComm
   return (...args) => client.sendCommand(args) as ReturnType<SendCommandFn>;
 }
 
-interface Answer {
+interface HttpResult {
   readonly status: number;
   readonly left: number;
 }
 
-type Visit = (user: string) => Promise<Answer>;
+type Visit = (user: string) => Promise<HttpResult>;
 
-/** An app that takes `LIMIT` requests from each user in that time. */
+/** Starts an app that allows each user `LIMIT` requests per `windowMs`. */
 async function serve(
   t: ExecutionContext,
   prefix: string,
@@ -63,37 +63,37 @@ async function serve(
 }
 
 test.serial(
-  'rate-limit-redis: apps at all nodes count the requests of a user together, by ioredis and node-redis',
+  'rate-limit-redis: apps on all nodes share the request count of a user, with ioredis and node-redis',
   async (t) => {
     const visits = [
       await serve(t, 'together:', byIoredis(t, 0)),
       await serve(t, 'together:', await byNodeRedis(t, 1)),
       await serve(t, 'together:', byIoredis(t, 2)),
     ];
-    const answers: Answer[] = [];
-    for (const visit of [...visits, ...visits]) answers.push(await visit('ada'));
+    const responses: HttpResult[] = [];
+    for (const visit of [...visits, ...visits]) responses.push(await visit('ada'));
     const refused = { status: 429, left: 0 };
     const taken = [2, 1, 0].map((left) => ({ status: 200, left }));
-    t.deepEqual(answers, [...taken, refused, refused, refused]);
+    t.deepEqual(responses, [...taken, refused, refused, refused]);
     t.deepEqual(await visits[1]?.('bob'), { status: 200, left: 2 });
   },
 );
 
 test.serial(
-  'rate-limit-redis: of many requests at once through all nodes as many are taken as the limit says',
+  'rate-limit-redis: concurrent requests through all nodes are accepted exactly up to the limit',
   async (t) => {
     const visits = await Promise.all([0, 1, 2].map((index) => serve(t, 'crowd:', byIoredis(t, index))));
-    const answers = await Promise.all(Array.from({ length: 10 }, () => visits.map((visit) => visit('ada'))).flat());
-    t.is(answers.filter(({ status }) => status === 200).length, LIMIT);
+    const responses = await Promise.all(Array.from({ length: 10 }, () => visits.map((visit) => visit('ada'))).flat());
+    t.is(responses.filter(({ status }) => status === 200).length, LIMIT);
   },
 );
 
-test.serial('rate-limit-redis: a user is let in again when the time is over', async (t) => {
+test.serial('rate-limit-redis: a user is admitted again after the window ends', async (t) => {
   const visit = await serve(t, 'window:', byIoredis(t, 0), SHORT_MS);
   await waitUntil('the user is refused', READY_MS, async () => {
-    // All at once: requests that are a poll apart may each fall into a new window.
-    const answers = await Promise.all(Array.from({ length: LIMIT + 1 }, () => visit('ada')));
-    return answers.some(({ status }) => status === 429) || 'not yet';
+    // Send the requests concurrently. With one per poll, each might fall into a new window.
+    const responses = await Promise.all(Array.from({ length: LIMIT + 1 }, () => visit('ada')));
+    return responses.some(({ status }) => status === 429) || 'not yet';
   });
   await waitUntil('the user is let in', READY_MS, async () => (await visit('ada')).status === 200 || 'not yet');
   t.pass();
@@ -101,7 +101,7 @@ test.serial('rate-limit-redis: a user is let in again when the time is over', as
 
 test.serial('rate-limit-redis: requests are limited while a node is killed and comes back', async (t) => {
   const visit = await serve(t, 'kept:', byIoredis(t, 0));
-  await throughAKill(cluster, VICTIM, async (index) => {
+  await runWithNodeKill(cluster, VICTIM, async (index) => {
     const statuses: number[] = [];
     for (let count = 0; count <= LIMIT; count++) statuses.push((await visit(`${index}`)).status);
     t.deepEqual(statuses, [200, 200, 200, 429]);

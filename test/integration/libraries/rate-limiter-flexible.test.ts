@@ -1,16 +1,16 @@
-/** rate-limiter-flexible: its default class, which counts by a script, and the one that does it by transactions. */
+/** Tests rate-limiter-flexible with its default script-based limiter and its transaction-based limiter. */
 import test, { type ExecutionContext } from 'ava';
 import { Redis } from 'ioredis';
 import { RateLimiterRedis, RateLimiterRedisNonAtomic, RateLimiterRes } from 'rate-limiter-flexible';
 import { cluster } from '../shared-cluster.js';
 import { connectClient } from './node-redis-clients.js';
-import { throughAKill } from './through-a-kill.js';
+import { runWithNodeKill } from './run-with-node-kill.js';
 
 const VICTIM = 2;
 const POINTS = 5;
 const DURATION_S = 600;
-/** How many try at once through each node. */
-const CROWD = 20;
+/** Concurrent attempts per node. */
+const CONCURRENCY = 20;
 
 function openIoredis(t: ExecutionContext, index: number): Redis {
   const client = new Redis(cluster.node(index).port, '127.0.0.1');
@@ -35,7 +35,7 @@ function forNodeRedis(storeClient: unknown, keyPrefix: string): RateLimiterRedis
   return new RateLimiterRedis({ ...LIMITS, storeClient, keyPrefix, useRedisPackage: true });
 }
 
-async function limits(t: ExecutionContext, first: RateLimiterRedis, second: RateLimiterRedis) {
+async function assertLimits(t: ExecutionContext, first: RateLimiterRedis, second: RateLimiterRedis) {
   for (let left = POINTS - 1; left >= 0; left--) t.is((await first.consume('ada')).remainingPoints, left);
   await t.throwsAsync(second.consume('ada'), { any: true });
   const refused: unknown = await second.consume('ada').catch((reason: unknown) => reason);
@@ -59,41 +59,40 @@ for (const Limiter of [RateLimiterRedis, RateLimiterRedisNonAtomic]) {
     `rate-limiter-flexible: points are limited through two nodes, by ${Limiter.name} with ioredis`,
     async (t) => {
       const { name } = Limiter;
-      await limits(t, forIoredis(openIoredis(t, 0), name, Limiter), forIoredis(openIoredis(t, 1), name, Limiter));
+      await assertLimits(t, forIoredis(openIoredis(t, 0), name, Limiter), forIoredis(openIoredis(t, 1), name, Limiter));
     },
   );
 }
 
-test.serial(
-  'rate-limiter-flexible: many that consume at once through all nodes get the points that there are',
-  async (t) => {
-    const limiters = cluster.nodes.map((_, index) => forIoredis(openIoredis(t, index), 'crowd'));
-    const tries = await Promise.allSettled(
-      Array.from({ length: CROWD }, () => limiters.map((limiter) => limiter.consume('ada'))).flat(),
-    );
-    const left = tries.flatMap((one) => (one.status === 'fulfilled' ? [one.value.remainingPoints] : []));
-    t.deepEqual(left.sort(), [...Array(POINTS).keys()]);
-    for (const one of tries)
-      if (one.status === 'rejected') t.true(one.reason instanceof RateLimiterRes, `${one.reason}`);
-    t.is((await limiters[0]?.get('ada'))?.consumedPoints, tries.length);
-  },
-);
+test.serial('rate-limiter-flexible: concurrent consumers on all nodes get exactly the available points', async (t) => {
+  const limiters = cluster.nodes.map((_, index) => forIoredis(openIoredis(t, index), 'crowd'));
+  const tries = await Promise.allSettled(
+    Array.from({ length: CONCURRENCY }, () => limiters.map((limiter) => limiter.consume('ada'))).flat(),
+  );
+  const left = tries.flatMap((one) => (one.status === 'fulfilled' ? [one.value.remainingPoints] : []));
+  t.deepEqual(left.sort(), [...Array(POINTS).keys()]);
+  for (const one of tries) if (one.status === 'rejected') t.true(one.reason instanceof RateLimiterRes, `${one.reason}`);
+  t.is((await limiters[0]?.get('ada'))?.consumedPoints, tries.length);
+});
 
 test.serial('rate-limiter-flexible: points are limited through two nodes, by node-redis', async (t) => {
   const first = forNodeRedis(await openNodeRedis(t, 0), 'node-redis');
   const second = forNodeRedis(await openNodeRedis(t, 1), 'node-redis');
-  await limits(t, first, second);
+  await assertLimits(t, first, second);
 });
 
-test.serial('rate-limiter-flexible: points are limited through two nodes, by ioredis in a cluster of it', async (t) => {
-  const client = new Redis.Cluster([{ host: '127.0.0.1', port: cluster.node(0).port }]);
-  t.teardown(() => client.disconnect());
-  await limits(t, forIoredis(client, 'cluster'), forIoredis(openIoredis(t, 1), 'cluster'));
-});
+test.serial(
+  'rate-limiter-flexible: points are limited through two nodes, with an ioredis cluster client',
+  async (t) => {
+    const client = new Redis.Cluster([{ host: '127.0.0.1', port: cluster.node(0).port }]);
+    t.teardown(() => client.disconnect());
+    await assertLimits(t, forIoredis(client, 'cluster'), forIoredis(openIoredis(t, 1), 'cluster'));
+  },
+);
 
 test.serial('rate-limiter-flexible: points are limited while a node is killed and comes back', async (t) => {
   const own = forIoredis(openIoredis(t, 0), 'kept', RateLimiterRedisNonAtomic);
-  await throughAKill(cluster, VICTIM, async (index) => {
+  await runWithNodeKill(cluster, VICTIM, async (index) => {
     t.is((await own.consume(`user:${index}`, POINTS)).remainingPoints, 0);
     await t.throwsAsync(own.consume(`user:${index}`), { any: true });
   });

@@ -1,10 +1,10 @@
-/** Entities of redis-om that are kept as hashes. Its searches and its documents need modules. */
+/** Tests redis-om entities stored as hashes. Search and JSON documents need Redis modules and are not tested. */
 import test, { type ExecutionContext } from 'ava';
 import { Client, type Entity, EntityId, type Repository, Schema } from 'redis-om';
 import { waitUntil } from '../../../scripts/harness/processes/wait.js';
 import { READY_MS } from '../processes.js';
 import { cluster } from '../shared-cluster.js';
-import { throughAKill } from './through-a-kill.js';
+import { runWithNodeKill } from './run-with-node-kill.js';
 
 const VICTIM = 2;
 const SAVES = 200;
@@ -66,14 +66,14 @@ test.serial('redis-om: entities expire', async (t) => {
   for (const id of ['soon', 'at', 'never']) await first.save(id, FULL);
   await first.expire('soon', 1);
   await second.expireAt('at', new Date(Date.now() + 1000));
-  await waitUntil('they have expired', READY_MS, async () => {
+  await waitUntil('the entities have expired', READY_MS, async () => {
     const titles = (await second.fetch(['soon', 'at'])).map(({ title }) => title);
     return titles.every((title) => title === undefined) || String(titles);
   });
   t.like(await second.fetch('never'), FULL);
 });
 
-test.serial('redis-om: who reads an entity while it is saved sees it as it was before or after', async (t) => {
+test.serial('redis-om: a concurrent reader never sees a partly saved entity', async (t) => {
   const [writer, reader] = [await open(t, 0), await open(t, 1)];
   const save = (count: number) => writer.save('busy', { title: `${count}`, seconds: count });
   await save(0);
@@ -92,9 +92,9 @@ test.serial('redis-om: who reads an entity while it is saved sees it as it was b
   await reading;
 });
 
-test.serial('redis-om: entities are kept while a node is killed and comes back', async (t) => {
+test.serial('redis-om: entities survive a node being killed and restarted', async (t) => {
   const [first, second] = [await open(t, 0), await open(t, 1)];
-  await throughAKill(cluster, VICTIM, async (index) => {
+  await runWithNodeKill(cluster, VICTIM, async (index) => {
     const saved = await first.save({ ...FULL, seconds: index });
     t.is((await second.fetch(String(saved[EntityId]))).seconds, index);
   });

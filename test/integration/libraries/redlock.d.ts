@@ -1,9 +1,12 @@
-/** What the tests use of Redlock. It has types of its own, but its `exports` hide them from the compiler. */
+/**
+ * Types for the part of Redlock that the tests use. The package ships types, but its `exports` hide them from the
+ * compiler.
+ */
 declare module 'redlock' {
   import type { Cluster, Redis } from 'ioredis';
 
   interface Settings {
-    /** -1 for without end. */
+    /** -1 retries forever. */
     readonly retryCount: number;
     readonly retryDelay: number;
     readonly retryJitter: number;

@@ -19,8 +19,9 @@ export interface SessionApp {
 }
 
 /**
- * `/login?NAME` begins a session, `/visit` counts in it, `/logout` ends it; `/` only looks. Each answers with the user and the
- * visits so far, or with 500 and the error. A visit that changes nothing touches the session.
+ * Starts the app. `/login?NAME` creates a session, `/visit` increments its visit count, `/logout` destroys it, and `/`
+ * only reads it. Each route responds with the user and the visit count, or with 500 and the error. A request that
+ * changes nothing still refreshes the session's TTL.
  */
 export async function startSessionApp(store: RedisStore): Promise<SessionApp> {
   const sessions = session({
@@ -31,11 +32,11 @@ export async function startSessionApp(store: RedisStore): Promise<SessionApp> {
     cookie: { maxAge: COOKIE_MS },
   });
   const server = createServer((incoming, outgoing) => {
-    // The two packages' types ask for the request and response of Express, which the code itself does not need.
+    // The packages' types require Express's request and response, although their code does not.
     const request = incoming as Parameters<typeof sessions>[0];
     const response = outgoing as Parameters<typeof sessions>[1];
     sessions(request, response, (error: unknown) => {
-      if (error === undefined) answer(request, response);
+      if (error === undefined) respond(request, response);
       else response.writeHead(500).end(String(error));
     });
   });
@@ -52,7 +53,7 @@ export async function startSessionApp(store: RedisStore): Promise<SessionApp> {
 
 type Request = IncomingMessage & { session: session.Session & Partial<session.SessionData> };
 
-function answer(request: Request, response: ServerResponse): void {
+function respond(request: Request, response: ServerResponse): void {
   const [path, name] = (request.url ?? '').split('?');
   const { session: own } = request;
   if (path === '/login') {
@@ -71,11 +72,11 @@ function answer(request: Request, response: ServerResponse): void {
   });
 }
 
-/** Somebody with a browser: keeps the cookie. */
+/** An HTTP client that keeps its cookie, like a browser. */
 export class Visitor {
   #cookie = '';
 
-  /** What the app at `url` answers; rejects with the text of an answer that is not 200. */
+  /** Returns the parsed JSON response. Rejects with the response body unless the status is 200. */
   async get(url: string): Promise<unknown> {
     const response = await fetch(url, { headers: this.#cookie === '' ? {} : { cookie: this.#cookie } });
     const text = await response.text();

@@ -12,12 +12,12 @@ const VICTIM = 0;
 function connect(t: ExecutionContext, index: number): Redis {
   const client = new Redis({ port: cluster.node(index).port });
   client.on('error', () => undefined);
-  // The adapter ends its subscriptions when its server closes, and waits for no answer.
+  // Quit gracefully: when its server closes, the adapter unsubscribes without awaiting the reply.
   t.teardown(() => client.quit());
   return client;
 }
 
-/** A server of an app, with connections of its own to one node. */
+/** Starts a Socket.IO server with its own connections to one node. */
 function serve(t: ExecutionContext, index: number, isSharded: boolean) {
   const [publisher, subscriber] = [connect(t, index), connect(t, index)];
   const adapter = isSharded ? createShardedAdapter(publisher, subscriber) : createAdapter(publisher, subscriber);
@@ -26,42 +26,45 @@ function serve(t: ExecutionContext, index: number, isSharded: boolean) {
 
 for (const isSharded of [false, true]) {
   const channels = isSharded ? 'shard channels' : 'channels';
-  test.serial(`Socket.IO: clients of all servers hear what one of them emits, over ${channels}`, async (t) => {
-    const servers = await Promise.all([0, 1, 2].map((index) => serve(t, index, isSharded)));
-    const clients = await Promise.all(servers.map(({ port }) => joinRoom(t, port, 'room')));
-    const outside = await joinRoom(t, servers[1]?.port ?? 0, 'another room');
-    await waitUntil('each server sees all clients', READY_MS, async () => {
-      const counts = await Promise.all(servers.map(async (server) => (await server.fetchSockets()).length));
-      return counts.every((count) => count === clients.length + 1) || counts.join(' ');
-    });
-    for (const [index, server] of servers.entries()) server.to('room').emit('news', index);
-    await waitUntil(
-      'all are heard',
-      READY_MS,
-      async () => clients.every(({ heard }) => heard.length === 3) || 'not yet',
-    );
-    for (const { heard } of clients) t.deepEqual([...heard].sort(), [0, 1, 2]);
-    t.deepEqual(outside.heard, []);
-  });
+  test.serial(
+    `Socket.IO: an event emitted by one server reaches the clients of all servers, over ${channels}`,
+    async (t) => {
+      const servers = await Promise.all([0, 1, 2].map((index) => serve(t, index, isSharded)));
+      const clients = await Promise.all(servers.map(({ port }) => joinRoom(t, port, 'room')));
+      const outside = await joinRoom(t, servers[1]?.port ?? 0, 'another room');
+      await waitUntil('each server sees all clients', READY_MS, async () => {
+        const counts = await Promise.all(servers.map(async (server) => (await server.fetchSockets()).length));
+        return counts.every((count) => count === clients.length + 1) || counts.join(' ');
+      });
+      for (const [index, server] of servers.entries()) server.to('room').emit('news', index);
+      await waitUntil(
+        'all events are received',
+        READY_MS,
+        async () => clients.every(({ heard }) => heard.length === 3) || 'not yet',
+      );
+      for (const { heard } of clients) t.deepEqual([...heard].sort(), [0, 1, 2]);
+      t.deepEqual(outside.heard, []);
+    },
+  );
 }
 
 test.serial('Socket.IO: clients receive each other’s events again after a node was killed and is back', async (t) => {
   const [first, second] = await Promise.all([serve(t, VICTIM, false), serve(t, 1, false)]);
   const { heard } = await joinRoom(t, first.port, 'room');
-  /** Emits until one is heard: what is emitted while nobody listens is lost, as with Redis. */
-  const isHeard = async (): Promise<void> => {
+  /** Emits until the client receives an event. As in Redis, messages published without a subscriber are lost. */
+  const untilDelivering = async (): Promise<void> => {
     const before = heard.length;
-    await waitUntil('it is heard', READY_MS, async () => {
+    await waitUntil('an event is received', READY_MS, async () => {
       second.to('room').emit('news', 'x');
       return heard.length > before || 'nothing yet';
     });
   };
-  await isHeard();
+  await untilDelivering();
   await cluster.node(VICTIM).kill();
-  await waitUntil('nobody waits for the server of the dead node', READY_MS, async () => {
-    return (await second.fetchSockets()).length === 0 || 'it is there';
+  await waitUntil('fetchSockets no longer waits for the server on the killed node', READY_MS, async () => {
+    return (await second.fetchSockets()).length === 0 || 'its socket is still listed';
   });
   await cluster.revive(VICTIM);
-  await isHeard();
+  await untilDelivering();
   t.pass();
 });

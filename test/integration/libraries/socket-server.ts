@@ -1,4 +1,4 @@
-/** A Socket.IO server of an app and its clients, who hear the news of the rooms that they join. */
+/** A Socket.IO server, and clients that record the `event` events of the rooms they join. */
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import type { ExecutionContext } from 'ava';
@@ -6,10 +6,10 @@ import { Server, type ServerOptions } from 'socket.io';
 import { io, type Socket } from 'socket.io-client';
 import { READY_MS } from '../processes.js';
 
-/** Short, for a client that has lost its server. */
+/** Short, so that a client reconnects quickly after losing its server. */
 const RECONNECT_MS = 50;
 
-/** On a free port. Each socket can join rooms. */
+/** Starts a server on a free port. Clients join a room by emitting `join`. */
 export async function startSocketServer(
   t: ExecutionContext,
   options: Partial<ServerOptions>,
@@ -32,13 +32,13 @@ export interface Listener {
   readonly heard: unknown[];
 }
 
-/** A client that has joined the room, and what it hears there. */
+/** Connects a client, joins the room and records the events that the client receives. */
 export async function joinRoom(t: ExecutionContext, port: number, room: string): Promise<Listener> {
   const socket = io(`http://127.0.0.1:${port}`, { transports: ['websocket'], reconnectionDelay: RECONNECT_MS });
   t.teardown(() => socket.close());
-  const heard: unknown[] = [];
-  socket.on('news', (news) => heard.push(news));
+  const received: unknown[] = [];
+  socket.on('news', (event) => received.push(event));
   await new Promise<void>((resolve) => socket.on('connect', resolve));
   await socket.timeout(READY_MS).emitWithAck('join', room);
-  return { socket, heard };
+  return { socket, heard: received };
 }

@@ -11,7 +11,7 @@ export class FaultyProxy {
   onRequest: (chunk: Buffer) => void = () => undefined;
   readonly #server: Server = createServer({ allowHalfOpen: true }, (client) => this.#accept(client));
   readonly #sockets = new Set<Socket>();
-  /** What was held back since `stall`, in order. Undefined while the proxy forwards. */
+  /** Forwarding actions deferred since `stall`, in order. Undefined unless the proxy is stalled. */
   #held: (() => void)[] | undefined;
 
   private constructor(targetPort: number) {

@@ -6,7 +6,7 @@ import { NODE_PROGRAM, nodeFlags } from '../../../scripts/harness/processes/node
 import { freePorts } from '../../../scripts/harness/processes/ports.js';
 import { sendCommand } from '../../../scripts/harness/processes/send-command.js';
 import { waitUntil } from '../../../scripts/harness/processes/wait.js';
-import { cartwheel, startBench } from '../../unit/server/migration/import-export/file-bench.js';
+import { cartwheel, startFixture } from '../../unit/server/migration/import-export/fixture.js';
 import { type CertificateFiles, TestAuthority, tlsArgs } from '../certificates.js';
 import { READY_MS, runProgram, TestCluster } from '../processes.js';
 
@@ -39,8 +39,8 @@ test.after.always(async (t) => {
   t.context.authority?.close();
 });
 
-function newFolder({ cluster }: Context, name: string): string {
-  const folder = join(cluster.folder, name);
+function newDir({ cluster }: Context, name: string): string {
+  const folder = join(cluster.dir, name);
   mkdirSync(folder);
   return folder;
 }
@@ -54,7 +54,7 @@ function callsIn(trace: string): string[] {
 test.serial(
   'a backup syncs its content, renames it, and syncs the directory, without a temporary directory',
   async (t) => {
-    const folder = newFolder(t.context, 'synced');
+    const folder = newDir(t.context, 'synced');
     const [file, trace] = [join(folder, 'backup.rdb'), join(folder, 'trace')];
     const backup = [...PROGRAM, 'backup', file, '-p', t.context.port];
     t.like(await runProgram('strace', [...STRACE, '-E', 'TMPDIR=/nowhere', '-o', trace, ...backup]), { code: 0 });
@@ -62,8 +62,8 @@ test.serial(
   },
 );
 
-test.serial('a node syncs the name of each directory that it creates', async (t) => {
-  const folder = newFolder(t.context, 'disk');
+test.serial('a node fsyncs the parent of each directory that it creates', async (t) => {
+  const folder = newDir(t.context, 'disk');
   const trace = join(folder, 'trace');
   // The port is in use, so the node ends by itself after it has opened its store.
   await runProgram('strace', [...STRACE, '-o', trace, ...PROGRAM, '--port', t.context.port, '--dir', `${folder}/a/b`]);
@@ -74,8 +74,8 @@ test.serial('a node syncs the name of each directory that it creates', async (t)
   }
 });
 
-test.serial('a backup that can not write all of its file fails and leaves none', async (t) => {
-  const folder = newFolder(t.context, 'full');
+test.serial('a backup that cannot write its entire file fails and leaves no file behind', async (t) => {
+  const folder = newDir(t.context, 'full');
   await sendCommand(t.context.port, 'SET', 'long', 'x'.repeat(20_000));
   const backup = [...PROGRAM, 'backup', join(folder, 'backup.rdb'), '-p', t.context.port];
   const { code, errorOutput } = await runProgram('sh', ['-c', 'ulimit -f 4; exec "$@"', 'sh', ...backup]);
@@ -85,7 +85,7 @@ test.serial('a backup that can not write all of its file fails and leaves none',
 
 test.serial('backup and restore work over TLS with a client certificate and any password', async (t) => {
   const { port, tlsPort, authority, certificate } = t.context;
-  const file = join(newFolder(t.context, 'tls'), 'backup.rdb');
+  const file = join(newDir(t.context, 'tls'), 'backup.rdb');
   await sendCommand(port, 'ACL', 'SETUSER', 'operator', 'on', `>${PASSWORD}`, '~*', '+@all');
   await sendCommand(port, 'SET', 'secure', 'value');
   const tls = ['-p', tlsPort, '--tls', '--cacert', authority.ca, '--cert', certificate.cert, '--key', certificate.key];
@@ -97,46 +97,49 @@ test.serial('backup and restore work over TLS with a client certificate and any 
   t.is(await sendCommand(port, 'GET', 'secure'), 'value');
 });
 
-test.serial('a strict keyspace takes strings and collections, and a key with siblings is named', async (t) => {
-  const { port } = t.context;
-  const source = await startBench(t, { reconcile: 'siblings' });
-  for (const [key, value] of [
-    ['bank:one', 'a'],
-    ['bank:two', 'a'],
-    ['bank:two', 'b'],
-  ])
-    await source.ask('SET', key, value);
-  await source.ask('HSET', 'bank:hash', 'f', 'v');
-  await cartwheel('backup', source.file, '-p', source.port);
-  await waitUntil(
-    'strict keys are served',
-    READY_MS,
-    async () => (await sendCommand(port, 'DEL', 'bank:one')) === 0 || 'not yet',
-  );
-  await sendCommand(port, 'FLUSHALL');
-  const { code, text } = await cartwheel('import', source.file, '-p', port);
-  t.is(code, 1);
-  t.regex(text, /"bank:two": ERR the key has siblings.*\nkeys written: 2\nkeys refused: 1\n/);
-  t.deepEqual(
-    [await sendCommand(port, 'GET', 'bank:one'), await sendCommand(port, 'HGET', 'bank:hash', 'f')],
-    ['a', 'v'],
-  );
-});
+test.serial(
+  'import into a strict keyspace accepts strings and collections, and reports a key with siblings',
+  async (t) => {
+    const { port } = t.context;
+    const source = await startFixture(t, { reconcile: 'siblings' });
+    for (const [key, value] of [
+      ['bank:one', 'a'],
+      ['bank:two', 'a'],
+      ['bank:two', 'b'],
+    ])
+      await source.ask('SET', key, value);
+    await source.ask('HSET', 'bank:hash', 'f', 'v');
+    await cartwheel('backup', source.file, '-p', source.port);
+    await waitUntil(
+      'strict keys are served',
+      READY_MS,
+      async () => (await sendCommand(port, 'DEL', 'bank:one')) === 0 || 'not yet',
+    );
+    await sendCommand(port, 'FLUSHALL');
+    const { code, text } = await cartwheel('import', source.file, '-p', port);
+    t.is(code, 1);
+    t.regex(text, /"bank:two": ERR the key has siblings.*\nkeys written: 2\nkeys refused: 1\n/);
+    t.deepEqual(
+      [await sendCommand(port, 'GET', 'bank:one'), await sendCommand(port, 'HGET', 'bank:hash', 'f')],
+      ['a', 'v'],
+    );
+  },
+);
 
-test.serial('keys that are evicted or refused at maxmemory during a restore are named', async (t) => {
+test.serial('a restore reports keys that are evicted or rejected at maxmemory', async (t) => {
   const cache = await TestCluster.start({ nodeCount: 1, args: ['--maxmemory', '2mb'] });
   t.teardown(() => cache.close());
   const [port] = cache.ports;
-  const source = await startBench(t);
+  const source = await startFixture(t);
   await Promise.all(Array.from({ length: 600 }, (_, at) => source.ask('SET', `key:${at}`, 'x'.repeat(20_000))));
   await cartwheel('backup', source.file, '-p', source.port);
-  for (const [policy, says] of [
+  for (const [policy, expected] of [
     ['volatile-lru', /db 0 "key:\d+": OOM /],
     ['allkeys-lru', /db 0 "key:\d+": it is missing after the import/],
   ] as const) {
     await sendCommand(port, 'CONFIG', 'SET', 'maxmemory-policy', policy);
     const { code, text } = await cartwheel('import', source.file, '-p', port);
     t.is(code, 1, text);
-    t.regex(text, says);
+    t.regex(text, expected);
   }
 });

@@ -1,4 +1,7 @@
-/** Random data goes through files while the commands are stalled, cut, killed and run again. `cartwheel verify` judges the result. */
+/**
+ * Backs up, restores, imports and exports random data while the CLI is stalled, disconnected, killed and rerun.
+ * `cartwheel verify` checks the result.
+ */
 import { spawn } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { once } from 'node:events';
@@ -99,7 +102,10 @@ async function dumpFileOf({ port }: RedisProcess): Promise<string> {
   return join(dir, 'dump.rdb');
 }
 
-/** Lower bounds of the requests of a first and of a later run. A later import may send only the first step of a long collection. */
+/**
+ * Lower bounds on the request bytes sent by the first run and by a rerun. A rerun of an import may send only the first
+ * step of a large collection.
+ */
 const EXPORT_BYTES = [6000, 6000];
 const IMPORT_BYTES = [380_000, 100_000];
 
@@ -107,7 +113,7 @@ for (const seed of SEEDS) {
   test.serial(`an interrupted backup and restore reproduce the cluster (seed ${seed})`, async (t) => {
     const [[source], [target]] = [t.context.source.ports, t.context.target.ports];
     const random = new Prng(seed);
-    const file = join(t.context.source.folder, `backup-${seed}.rdb`);
+    const file = join(t.context.source.dir, `backup-${seed}.rdb`);
     await fill(source, seed, true);
     for (let at = 0; at < 30; at++) {
       const ttl = random.chance(0.5) ? ['PX', `${random.chance(0.5) ? 3_600_000 : 1 + random.below(3000)}`] : [];
@@ -132,7 +138,7 @@ for (const seed of SEEDS) {
       await verify(t, redis.port, port);
 
       await new RandomWriter(port, { seed: seed + 1, keysPerType: 12 }).write(STEPS / 2);
-      const file = join(target.folder, `export-${seed}.rdb`);
+      const file = join(target.dir, `export-${seed}.rdb`);
       await runWithFaults(t, random, port, EXPORT_BYTES, ['export', file]);
       copyFileSync(file, dump);
       await sendCommand(redis.port, 'FUNCTION', 'FLUSH');

@@ -6,7 +6,7 @@ import { SEED } from '../../run-mode.js';
 import { FaultyProxy } from './faulty-proxy.js';
 import { RandomWriter } from './random-writer.js';
 
-test(`the writer makes every type through a proxy that stalls, and fails when it is cut (seed ${SEED})`, async (t) => {
+test(`RandomWriter creates every type through a stalled proxy, and fails when disconnected (seed ${SEED})`, async (t) => {
   const redis = await RedisProcess.start();
   const proxy = await FaultyProxy.start(redis.port);
   const client = new Redis(redis.port);

@@ -1,4 +1,7 @@
-/** What the tests of `cartwheel follow` and `REPLICAOF` share: a source, a running `follow`, and `cartwheel verify` as the judge. */
+/**
+ * Fixtures for the tests of `cartwheel follow` and `REPLICAOF`: a source Redis, a `follow` process, and a check with
+ * `cartwheel verify`.
+ */
 import { type ChildProcess, spawn } from 'node:child_process';
 import type { ExecutionContext } from 'ava';
 import { Redis } from 'ioredis';
@@ -17,7 +20,7 @@ export interface Source {
   readonly url: string;
 }
 
-/** A Redis that stops with the test. */
+/** Starts a source Redis that is stopped at teardown. */
 export async function startSource(
   t: ExecutionContext,
   options: readonly string[] = [],
@@ -35,14 +38,14 @@ export async function startProxy(t: ExecutionContext, port: number): Promise<Fau
   return proxy;
 }
 
-/** A client that disconnects with the test, and survives a restart of its server. */
+/** Returns a client that survives a server restart and is disconnected at teardown. */
 export function connect(t: ExecutionContext, port: number): Redis {
   const client = new Redis(port, '127.0.0.1', { maxRetriesPerRequest: null }).on('error', () => undefined);
   t.teardown(() => client.disconnect());
   return client;
 }
 
-/** A client of a shared node, which is reset to empty and writable. */
+/** Connects to a shared node and resets it to empty and writable. */
 export async function connectEmptied(t: ExecutionContext, port: number): Promise<Redis> {
   const client = connect(t, port);
   await client.call('REPLICAOF', 'NO', 'ONE');
@@ -58,7 +61,7 @@ export function untilInfo(client: Redis, wanted: RegExp): Promise<void> {
   });
 }
 
-/** Waits until the cluster has recorded the source's present offset, from which a restart would resume. */
+/** Waits until the cluster has recorded the source's current offset, from which a restart would resume. */
 export async function untilCaughtUp(ours: Redis, theirs: Redis): Promise<void> {
   const offsetOf = async (client: Redis, field: string): Promise<number> =>
     Number(new RegExp(`${field}:(\\d+)`).exec(await client.info('replication'))?.[1]);
@@ -75,7 +78,7 @@ export async function assertVerified(t: ExecutionContext, url: string, port: num
   t.is(result.code, 0, result.output + result.errorOutput);
 }
 
-/** A `cartwheel follow` process that is killed with the test. */
+/** A `cartwheel follow` process that is killed at teardown. */
 export class FollowRun {
   /** Standard output and standard error. */
   output = '';

@@ -1,4 +1,4 @@
-/** Random writes to a real Redis while its copy is stalled, cut, killed and restarted. */
+/** Writes randomly to a real Redis while `cartwheel follow` is stalled, disconnected, killed and restarted. */
 import type { ExecutionContext } from 'ava';
 import fc from 'fast-check';
 import { pause, waitUntil } from '../../../scripts/harness/processes/wait.js';
@@ -22,11 +22,11 @@ const STEPS = 150;
 export interface Scenario extends WriterOptions {
   /** How often each fault occurs. */
   readonly rounds: number;
-  /** The Redis to run. */
+  /** Path of the redis-server binary. */
   readonly program?: string;
 }
 
-/** No fault here is one that `follow` may give up on, so it must exit 0 and `verify` must find no difference. */
+/** Runs the scenario. All its faults are recoverable, so `follow` must exit 0 and `verify` must find no difference. */
 export async function copyUnderFaults(t: ExecutionContext, port: number, scenario: Scenario): Promise<void> {
   const { seed, rounds, program } = scenario;
   const ours = await connectEmptied(t, port);
@@ -73,7 +73,7 @@ export async function copyUnderFaults(t: ExecutionContext, port: number, scenari
       proxy.cut();
       proxy.resume();
     } else {
-      // The cut hits a request, so its outcome is unknown.
+      // Disconnect while a request is in flight, so that its outcome is unknown.
       const cutting = new Promise<void>((resolve) => {
         proxy.onRequest = () => {
           proxy.onRequest = () => undefined;
@@ -84,7 +84,7 @@ export async function copyUnderFaults(t: ExecutionContext, port: number, scenari
     }
     await writer.write(STEPS);
     await untilApplied();
-    // A later full copy, flush or overwrite could hide a difference.
+    // Verify after each fault, because a later full sync, flush or overwrite could hide a difference.
     await assertVerified(t, source.url, port);
   }
   t.is(await run.end(), 0, run.output);

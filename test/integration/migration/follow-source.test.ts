@@ -27,25 +27,28 @@ test.after.always(async () => {
   authority.close();
 });
 
-test.serial('a replica is copied into the right database, and is not current once its own link is down', async (t) => {
-  const ours = await connectEmptied(t, port);
-  const master = await startSource(t);
-  const replica = await startSource(t, ['--replicaof', '127.0.0.1', `${master.port}`]);
-  await untilInfo(replica.client, /master_link_status:up/);
-  await Promise.all([master.client.select(5), ours.select(5)]);
-  await master.client.set('before', 'copied');
-  await master.client.wait(1, 0);
-  const run = new FollowRun(t, replica.url, port);
-  await run.until(/nothing behind/);
-  await master.client.set('after', 'streamed');
-  await untilCaughtUp(ours, master.client);
-  t.deepEqual(await ours.mget('before', 'after'), ['copied', 'streamed']);
+test.serial(
+  'a replica source is copied into the right database, and is reported out of sync when it loses its master',
+  async (t) => {
+    const ours = await connectEmptied(t, port);
+    const master = await startSource(t);
+    const replica = await startSource(t, ['--replicaof', '127.0.0.1', `${master.port}`]);
+    await untilInfo(replica.client, /master_link_status:up/);
+    await Promise.all([master.client.select(5), ours.select(5)]);
+    await master.client.set('before', 'copied');
+    await master.client.wait(1, 0);
+    const run = new FollowRun(t, replica.url, port);
+    await run.until(/nothing behind/);
+    await master.client.set('after', 'streamed');
+    await untilCaughtUp(ours, master.client);
+    t.deepEqual(await ours.mget('before', 'after'), ['copied', 'streamed']);
 
-  await master.process.stop();
-  await run.until(/not in sync: .* is a replica whose link to its master is down/);
-  await untilInfo(ours, /master_link_status:down.*master_link_problem:.*is a replica/s);
-  t.is(await run.end('SIGTERM'), 1);
-});
+    await master.process.stop();
+    await run.until(/not in sync: .* is a replica whose link to its master is down/);
+    await untilInfo(ours, /master_link_status:down.*master_link_problem:.*is a replica/s);
+    t.is(await run.end('SIGTERM'), 1);
+  },
+);
 
 test.serial('keys are read again from a source at maxmemory, and its evictions are copied', async (t) => {
   const ours = await connectEmptied(t, port);
@@ -118,7 +121,7 @@ test.serial('a failover is followed without a full copy, and writes that it lose
   t.is(await ours.get('count'), '2');
   t.regex(await second.client.info('stats'), /^sync_full:0\r$/m);
 
-  // The copy applies a write after its last note, and the next master never receives that write.
+  // `follow` applies a write after its last saved offset, and the next master never receives that write.
   await first.client.replicaof('127.0.0.1', second.port);
   await untilInfo(first.client, /master_link_status:up/);
   await first.client.replicaof('NO', 'ONE');
@@ -132,24 +135,34 @@ test.serial('a failover is followed without a full copy, and writes that it lose
   t.deepEqual(await ours.mget('count', 'lost'), ['2', null]);
 });
 
-test.serial('both commands reach a source with its own CA, a client certificate and an awkward password', async (t) => {
-  const ours = await connectEmptied(t, port);
-  const [tlsPort] = await freePorts(1);
-  const files = ['--tls-cert-file', identity.cert, '--tls-key-file', identity.key, '--tls-ca-cert-file', authority.ca];
-  const { client: theirs } = await startSource(t, ['--tls-port', `${tlsPort}`, ...files]);
-  await theirs.set('key', 'first');
-  await theirs.config('SET', 'requirepass', PASSWORD);
-  const url = `rediss://:${encodeURIComponent(PASSWORD)}@127.0.0.1:${tlsPort}`;
-  const options = ['--source-cacert', authority.ca, '--source-cert', identity.cert, '--source-key', identity.key];
-  const run = new FollowRun(t, url, port, options);
-  await run.until(/nothing behind/);
-  t.is(await run.end(), 0, run.output);
-  t.is(await ours.get('key'), 'first');
+test.serial(
+  'follow and REPLICAOF connect to a source with a private CA, a client certificate and special characters in the password',
+  async (t) => {
+    const ours = await connectEmptied(t, port);
+    const [tlsPort] = await freePorts(1);
+    const files = [
+      '--tls-cert-file',
+      identity.cert,
+      '--tls-key-file',
+      identity.key,
+      '--tls-ca-cert-file',
+      authority.ca,
+    ];
+    const { client: theirs } = await startSource(t, ['--tls-port', `${tlsPort}`, ...files]);
+    await theirs.set('key', 'first');
+    await theirs.config('SET', 'requirepass', PASSWORD);
+    const url = `rediss://:${encodeURIComponent(PASSWORD)}@127.0.0.1:${tlsPort}`;
+    const options = ['--source-cacert', authority.ca, '--source-cert', identity.cert, '--source-key', identity.key];
+    const run = new FollowRun(t, url, port, options);
+    await run.until(/nothing behind/);
+    t.is(await run.end(), 0, run.output);
+    t.is(await ours.get('key'), 'first');
 
-  await theirs.set('key', 'second');
-  await ours.call('REPLICAOF', '127.0.0.1', tlsPort, 'REPLACE');
-  await untilInfo(ours, /master_link_status:down.*master_link_problem:.*NOAUTH/s);
-  await ours.config('SET', 'masterauth', PASSWORD);
-  await untilInfo(ours, /master_link_status:up/);
-  t.is(await ours.get('key'), 'second');
-});
+    await theirs.set('key', 'second');
+    await ours.call('REPLICAOF', '127.0.0.1', tlsPort, 'REPLACE');
+    await untilInfo(ours, /master_link_status:down.*master_link_problem:.*NOAUTH/s);
+    await ours.config('SET', 'masterauth', PASSWORD);
+    await untilInfo(ours, /master_link_status:up/);
+    t.is(await ours.get('key'), 'second');
+  },
+);

@@ -5,7 +5,7 @@ import test from 'ava';
 import type { Redis } from 'ioredis';
 import { removeDir } from '../../../scripts/harness/processes/remove-dir.js';
 import { waitUntil } from '../../../scripts/harness/processes/wait.js';
-import { READY_MS, TestCluster, temporaryFolder } from '../processes.js';
+import { READY_MS, TestCluster, temporaryDir } from '../processes.js';
 import {
   assertVerified,
   connect,
@@ -32,7 +32,7 @@ test.before(async () => {
 test.after.always(() => cluster.close());
 
 test.serial(
-  'commands that arrive after their keys have expired here give the same result as at the source',
+  'commands that arrive after their keys expired on the target give the same result as on the source',
   async (t) => {
     const ours = await connectEmptied(t, port);
     const source = await startSource(t);
@@ -64,28 +64,38 @@ test.serial(
   },
 );
 
-test.serial('sibling keyspaces get one value per key, and strict keys are replayed beside others', async (t) => {
-  const ours = await connectEmptied(t, port);
-  const { client: theirs, url } = await startSource(t);
-  await ours.set('cart:old', 'ours');
-  await theirs.mset('cart:old', 'theirs', 'cart:1', 'a', 'lock:n', 1);
-  const run = new FollowRun(t, url, port, ['--merge']);
-  await run.until(/nothing behind/);
-  await theirs.pipeline().set('cart:1', 'b').set('cart:1', 'c').incr('lock:n').incr('n').rpush('lock:list', 'a').exec();
-  await theirs.multi().incr('lock:n').incr('n').exec();
-  await theirs.pipeline().set('from', 'renamed').set('cart:2', 'first').rename('from', 'cart:2').exec();
-  t.is(await run.end(), 0, run.output);
-  const siblingsOf = async (key: string) => ((await ours.call('GET', key, 'CONTEXT')) as unknown[])[1];
-  t.deepEqual(await Promise.all(['cart:old', 'cart:1', 'cart:2'].map(siblingsOf)), [['theirs'], ['c'], ['renamed']]);
-  await assertVerified(t, url, port);
-});
+test.serial(
+  'follow writes one value per key in sibling keyspaces, and replays writes that mix strict and ordinary keys',
+  async (t) => {
+    const ours = await connectEmptied(t, port);
+    const { client: theirs, url } = await startSource(t);
+    await ours.set('cart:old', 'ours');
+    await theirs.mset('cart:old', 'theirs', 'cart:1', 'a', 'lock:n', 1);
+    const run = new FollowRun(t, url, port, ['--merge']);
+    await run.until(/nothing behind/);
+    await theirs
+      .pipeline()
+      .set('cart:1', 'b')
+      .set('cart:1', 'c')
+      .incr('lock:n')
+      .incr('n')
+      .rpush('lock:list', 'a')
+      .exec();
+    await theirs.multi().incr('lock:n').incr('n').exec();
+    await theirs.pipeline().set('from', 'renamed').set('cart:2', 'first').rename('from', 'cart:2').exec();
+    t.is(await run.end(), 0, run.output);
+    const siblingsOf = async (key: string) => ((await ours.call('GET', key, 'CONTEXT')) as unknown[])[1];
+    t.deepEqual(await Promise.all(['cart:old', 'cart:1', 'cart:2'].map(siblingsOf)), [['theirs'], ['c'], ['renamed']]);
+    await assertVerified(t, url, port);
+  },
+);
 
 test.serial(
   "a merge keeps the cluster's own keys and libraries through a flush, a restart and a second copy",
   async (t) => {
     const ours = await connectEmptied(t, port);
     const { client: theirs, url } = await startSource(t);
-    const env = { TMPDIR: temporaryFolder() };
+    const env = { TMPDIR: temporaryDir() };
     t.teardown(() => removeDir(env.TMPDIR));
     await ours.mset('own', 'stays', 'orders', 100, 'later', 100);
     await Promise.all([loadLibrary(ours, 'own'), loadLibrary(theirs, 'flushed'), theirs.set('flushed', 1)]);
@@ -112,7 +122,7 @@ test.serial(
   },
 );
 
-test.serial('refused keys are named after a restart, and no longer once the source has replaced them', async (t) => {
+test.serial('refused keys are still reported after a restart, until the source overwrites them', async (t) => {
   const ours = await connectEmptied(t, port);
   const { client: theirs, url } = await startSource(t);
   await theirs.mset('snapshot', TOO_LONG, 'shrinks', TOO_LONG);

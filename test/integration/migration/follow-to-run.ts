@@ -25,7 +25,7 @@ export function connect(t: ExecutionContext, port: number, db = 0): Redis {
   return client.on('error', () => undefined);
 }
 
-/** Waits until `read` gives `expected`. */
+/** Waits until `read` returns `expected`. */
 export function eventually(what: string, read: () => Promise<unknown> | unknown, expected: unknown): Promise<void> {
   return waitUntil(what, DEADLINE_MS, async () => {
     const found = JSON.stringify(await read());
@@ -45,7 +45,7 @@ export function verify(redisPort: number, nodePort: number, ...options: readonly
   ]);
 }
 
-/** The program. It is killed after the test. */
+/** A `cartwheel follow --to` child process that is killed at teardown. */
 export class FollowTo {
   errorOutput = '';
   output = '';
@@ -53,7 +53,7 @@ export class FollowTo {
   readonly #child: ChildProcess;
   #hasEnded = false;
 
-  /** `to`: a URL, or a port of this machine. */
+  /** `to` is the target's URL, or its port on localhost. */
   constructor(t: ExecutionContext, port: number, to: number | string, ...options: readonly string[]) {
     const url = typeof to === 'string' ? to : `redis://127.0.0.1:${to}`;
     this.#child = spawn(process.execPath, [...PROGRAM, 'follow', '--to', url, '--port', `${port}`, ...options]);
@@ -73,10 +73,10 @@ export class FollowTo {
   }
 
   /** Waits for a status line. Rejects if the program ends first. */
-  async says(line: RegExp): Promise<void> {
-    const hasSaid = (): boolean => line.test(this.errorOutput);
-    await waitUntil(`it says ${line}`, DEADLINE_MS, () => this.#hasEnded || hasSaid() || this.errorOutput);
-    if (!hasSaid()) throw new Error(`it has ended:\n${this.errorOutput}`);
+  async waitForStatus(line: RegExp): Promise<void> {
+    const hasPrinted = (): boolean => line.test(this.errorOutput);
+    await waitUntil(`follow prints ${line}`, DEADLINE_MS, () => this.#hasEnded || hasPrinted() || this.errorOutput);
+    if (!hasPrinted()) throw new Error(`follow exited early:\n${this.errorOutput}`);
   }
 
   /** Presses Ctrl-C. Resolves to the exit code. */
@@ -91,7 +91,7 @@ export class FollowTo {
   }
 }
 
-/** The copy in this process, which costs no process start. It is stopped after the test. */
+/** Runs `follow --to` in the test process, which avoids the cost of spawning one. Aborted at teardown. */
 export class InProcessCopy {
   readonly copying: CopyRun;
   /** Resolves to the keys that differ. Rejects if the copy fails. */
@@ -99,8 +99,8 @@ export class InProcessCopy {
   #failure: unknown;
 
   constructor(t: ExecutionContext, from: number, to: number, mode?: Mode, timeouts: Partial<Timeouts> = {}) {
-    const patient = { ...TIMEOUTS, connectMs: DEADLINE_MS, stalledMs: DEADLINE_MS };
-    this.copying = new CopyRun(addressOf(from), addressOf(to), mode, { ...patient, ...timeouts });
+    const longTimeouts = { ...TIMEOUTS, connectMs: DEADLINE_MS, stalledMs: DEADLINE_MS };
+    this.copying = new CopyRun(addressOf(from), addressOf(to), mode, { ...longTimeouts, ...timeouts });
     this.ended = this.copying.run().then(() => [...this.copying.state.differences()].sort());
     this.ended.catch((error: unknown) => {
       this.#failure = error;
@@ -113,9 +113,9 @@ export class InProcessCopy {
   }
 
   /** Waits for a state. Rejects if the copy fails first. */
-  async says(state: RegExp): Promise<void> {
+  async waitForStatus(state: RegExp): Promise<void> {
     const isOver = (): boolean => this.#failure !== undefined;
-    await waitUntil(`it says ${state}`, DEADLINE_MS, () => isOver() || state.test(this.state) || this.state);
+    await waitUntil(`the status matches ${state}`, DEADLINE_MS, () => isOver() || state.test(this.state) || this.state);
     if (isOver()) throw this.#failure;
   }
 

@@ -1,4 +1,7 @@
-/** `cartwheel follow --to` from one node: what the data and the target can do to the copy. */
+/**
+ * Tests `cartwheel follow --to` from a single node, with data that Redis cannot hold and targets that fail or reject
+ * writes.
+ */
 import { randomBytes } from 'node:crypto';
 import test, { type ExecutionContext } from 'ava';
 import type { Redis } from 'ioredis';
@@ -57,7 +60,7 @@ test.serial('a target that has keys or functions is only written to with --merge
 
   await ours.function('LOAD', library('deleted'));
   const merging = new InProcessCopy(t, port, redis.port, 'merge');
-  await merging.says(IN_SYNC);
+  await merging.waitForStatus(IN_SYNC);
   t.deepEqual(await libraryNames(theirs), ['deleted', 'theirs']);
   await ours.del('both', 'only there');
   await ours.function('DELETE', 'deleted');
@@ -78,7 +81,7 @@ test.serial('--replace refuses a target that is the cluster itself', async (t) =
   t.is(await ours.get('kept'), '1');
 });
 
-test.serial('keys that the target refuses or keeps in part are listed, and the exit code is 1', async (t) => {
+test.serial('keys that the target rejects or stores incompletely are listed, and the exit code is 1', async (t) => {
   const acl = ['--user', 'default', 'on', 'nopass', '~[^s]*', '+@all'];
   const { redis, ours, theirs } = await setUp(t, '--databases', '2', '--proto-max-bulk-len', '1mb', ...acl);
   await ours.mset('fine', 1, 'secret', 1, 'big', randomBytes(2 ** 20 + 1));
@@ -88,7 +91,7 @@ test.serial('keys that the target refuses or keeps in part are listed, and the e
   await ours.call('XADD', 'events', 'IDMP', 'producer', 'message', '*', 'field', 'value');
   for (const item of ['milk', 'eggs']) await ours.set('cart:1', item);
   const follow = new FollowTo(t, port, redis.port);
-  await follow.says(/^following: .*keys that differ: 7/m);
+  await follow.waitForStatus(/^following: .*keys that differ: 7/m);
   await ours.set('fine', 2);
   t.is(await follow.stop(), 1);
   t.notRegex(follow.errorOutput + follow.output, /nothing behind|has all/);
@@ -115,7 +118,7 @@ test.serial(
     await ours.set('refused', 1);
     await ours.hset('hash', 'stays', 1, 'expires', 1);
     const copy = new InProcessCopy(t, port, redis.port);
-    await copy.says(/^following.*keys that differ: 1/);
+    await copy.waitForStatus(/^following.*keys that differ: 1/);
     await theirs.acl('SETUSER', 'default', 'allkeys');
     await ours.call('HPEXPIRE', 'hash', 300, 'FIELDS', 1, 'expires');
     await eventually('the field has expired', () => theirs.hkeys('hash'), ['stays']);
@@ -130,9 +133,9 @@ test.serial('a target that is a replica is refused, also a writable one and one 
   t.teardown(() => master.stop());
   await ours.set('key', 1);
   const copy = new InProcessCopy(t, port, redis.port);
-  await copy.says(IN_SYNC);
+  await copy.waitForStatus(IN_SYNC);
   await theirs.replicaof('127.0.0.1', master.port);
-  await copy.says(/^no connection.*is a replica/);
+  await copy.waitForStatus(/^no connection.*is a replica/);
   await t.throwsAsync(new InProcessCopy(t, port, redis.port, 'replace').stop(), { message: /is a replica/ });
   await ours.set('key', 2);
   await theirs.replicaof('NO', 'ONE');
@@ -155,13 +158,13 @@ test.serial('a target that another client flushes is filled again', async (t) =>
   const { redis, ours, theirs } = await setUp(t);
   await ours.set('key', 1);
   const copy = new InProcessCopy(t, port, redis.port);
-  await copy.says(IN_SYNC);
+  await copy.waitForStatus(IN_SYNC);
   await theirs.flushall();
   t.deepEqual(await copy.stop(), []);
   t.is(await theirs.get('key'), '1');
 });
 
-test.serial('keys that the source evicts, swaps or flushes go from the target too', async (t) => {
+test.serial('evictions, SWAPDB and FLUSHDB on the source are applied to the target', async (t) => {
   const { redis, ours, theirs } = await setUp(t);
   const copy = new InProcessCopy(t, port, redis.port);
   await Promise.all(Array.from({ length: 200 }, (_, at) => ours.set(`key:${at}`, Buffer.alloc(60_000, at))));
@@ -182,20 +185,20 @@ test.serial('keys that the source evicts, swaps or flushes go from the target to
 });
 
 test.serial(
-  'a stalled source is not reported as in sync, and keys that were renewed meanwhile come back',
+  'a stalled source is not reported as in sync, and keys whose TTL was extended meanwhile are restored',
   async (t) => {
     const { redis, ours, theirs } = await setUp(t);
     const proxy = await proxyTo(t, port);
     await ours.set('renewed', 1);
     await ours.set('expires', 1);
     const copy = new InProcessCopy(t, proxy.port, redis.port);
-    await copy.says(IN_SYNC);
+    await copy.waitForStatus(IN_SYNC);
     proxy.stall();
-    // As if the copy were behind by more than the TTL.
+    // Expire the key on the target, as if replication lagged by more than its TTL.
     await theirs.pexpire('renewed', 1);
     await ours.pexpire('renewed', HOUR_MS);
     await ours.pexpire('expires', 1);
-    await copy.says(/^waiting: no confirmation from the cluster/);
+    await copy.waitForStatus(/^waiting: no confirmation from the cluster/);
     const ended = copy.stop();
     proxy.resume();
     t.deepEqual(await ended, []);
@@ -210,7 +213,7 @@ for (const end of ['source', 'target'] as const) {
     const proxy = await proxyTo(t, end === 'source' ? port : redis.port);
     const [from, to] = end === 'source' ? [proxy.port, redis.port] : [port, proxy.port];
     const copy = new InProcessCopy(t, from, to, undefined, { stalledMs: 200 });
-    await copy.says(IN_SYNC);
+    await copy.waitForStatus(IN_SYNC);
     proxy.stall();
     await t.throwsAsync(copy.stop(), { message: /^no progress for .* does not answer/ });
   });
@@ -219,10 +222,10 @@ for (const end of ['source', 'target'] as const) {
 test.serial('a target that dies is reported, and a second Ctrl-C aborts with the reason', async (t) => {
   const { redis } = await setUp(t);
   const follow = new FollowTo(t, port, redis.port);
-  await follow.says(IN_SYNC);
+  await follow.waitForStatus(IN_SYNC);
   await redis.stop();
   void follow.stop();
-  await follow.says(/^finishing.*no connection/m);
+  await follow.waitForStatus(/^finishing.*no connection/m);
   t.not(await follow.stop(), 0);
   t.regex(follow.errorOutput, /the copy is incomplete/);
   t.is(follow.output, '');
@@ -233,7 +236,7 @@ test.serial('a write that was delayed on a lost connection does not overwrite a 
   const delayed = await proxyTo(t, redis.port);
   const front = await proxyTo(t, delayed.port);
   const copy = new InProcessCopy(t, port, front.port);
-  await copy.says(IN_SYNC);
+  await copy.waitForStatus(IN_SYNC);
   await new Promise<void>((resolve) => {
     delayed.onRequest = (chunk) => {
       if (chunk.includes('old value')) resolve(delayed.stall());
@@ -246,7 +249,11 @@ test.serial('a write that was delayed on a lost connection does not overwrite a 
   await eventually('the new value is copied', () => theirs.get('key'), 'new value');
   delayed.resume();
   t.deepEqual(await copy.stop(), []);
-  await eventually('its connections are closed', async () => /cartwheel/.test(`${await theirs.client('LIST')}`), false);
+  await eventually(
+    'the connections of follow are closed',
+    async () => /cartwheel/.test(`${await theirs.client('LIST')}`),
+    false,
+  );
   t.is(await theirs.get('key'), 'new value');
 });
 
@@ -271,13 +278,13 @@ test.serial('the target may need its own CA, a client certificate, and a passwor
     '--target-key',
     key,
   );
-  await follow.says(IN_SYNC);
+  await follow.waitForStatus(IN_SYNC);
   t.is(await follow.stop(), 0, follow.errorOutput);
   t.regex(follow.output, /^the target has all that was written/);
   t.is(await theirs.get('key'), '1');
 });
 
-test.serial('the copy goes on when the named master of a Redis Cluster dies and its replica takes over', async (t) => {
+test.serial('follow --to continues when the target Redis Cluster master dies and its replica takes over', async (t) => {
   const ours = connect(t, port);
   await ours.flushall();
   const busPorts = await freePorts(2);
@@ -294,20 +301,20 @@ test.serial('the copy goes on when the named master of a Redis Cluster dies and 
     ),
   );
   t.teardown(() => Promise.all([first.stop(), second.stop()]));
-  const [master, heir] = [connect(t, first.port), connect(t, second.port)];
+  const [master, replica] = [connect(t, first.port), connect(t, second.port)];
   await master.call('CLUSTER', 'ADDSLOTSRANGE', 0, 16_383);
-  await heir.call('CLUSTER', 'MEET', '127.0.0.1', first.port, busPorts[0]);
+  await replica.call('CLUSTER', 'MEET', '127.0.0.1', first.port, busPorts[0]);
   const id = await master.cluster('MYID');
-  await eventually('it is a replica', () => heir.cluster('REPLICATE', id).catch(String), 'OK');
-  await eventually('the master knows it', async () => /slave/.test(`${await master.cluster('NODES')}`), true);
+  await eventually('the second Redis is a replica', () => replica.cluster('REPLICATE', id).catch(String), 'OK');
+  await eventually('the master lists its replica', async () => /slave/.test(`${await master.cluster('NODES')}`), true);
   await ours.mset('before', 1, 'lost', 1);
   const copy = new InProcessCopy(t, port, first.port);
-  await copy.says(IN_SYNC);
-  await eventually('the replica has the keys', () => heir.dbsize(), 2);
+  await copy.waitForStatus(IN_SYNC);
+  await eventually('the replica has the keys', () => replica.dbsize(), 2);
   await first.stop();
   await ours.set('after', 1);
   await ours.del('lost');
-  await heir.call('CLUSTER', 'FAILOVER', 'TAKEOVER');
+  await replica.call('CLUSTER', 'FAILOVER', 'TAKEOVER');
   t.deepEqual(await copy.stop(), []);
-  t.deepEqual((await heir.keys('*')).sort(), ['after', 'before']);
+  t.deepEqual((await replica.keys('*')).sort(), ['after', 'before']);
 });

@@ -1,4 +1,4 @@
-/** Random writes to Cartwheel while its copy to a real Redis is stalled, cut and restarted. */
+/** Writes randomly to Cartwheel while replication to a real Redis is stalled, disconnected and restarted. */
 import type { ExecutionContext } from 'ava';
 import { RedisProcess } from '../../commands/redis-process.js';
 import { Prng } from '../../simulation/prng.js';
@@ -12,14 +12,17 @@ export interface Scenario {
   readonly port: number;
   /** How often each fault happens. */
   readonly rounds: number;
-  /** The program of a Redis 8.8, which also gets field TTLs, idempotent XADD and arrays. Undefined: Redis 7.0. */
+  /**
+   * Path of a Redis 8.8 binary. If set, the workload includes field TTLs, idempotent XADD and arrays. Otherwise Redis
+   * 7.0 is used.
+   */
   readonly redis8?: string;
 }
 
 /** Steps of the writer after each fault. */
 const STEPS = 60;
 const SHORT_TTL_MS = [20, 300] as const;
-/** Two empty servers would be equal too. */
+/** Guards against a vacuous pass, since two empty servers would also be equal. */
 const MANY_KEYS = /keys=\d\d/;
 
 type Fault = () => Promise<unknown>;
@@ -29,14 +32,14 @@ export async function followToScenario(t: ExecutionContext, scenario: Scenario):
   const { redis, writer } = await setUp(t, scenario);
   const [source, target] = await Promise.all([proxyTo(t, scenario.port), proxyTo(t, redis.port)]);
   let copy = new InProcessCopy(t, source.port, target.port);
-  await copy.says(/^following/);
+  await copy.waitForStatus(/^following/);
   const rerun = async (): Promise<void> => {
     copy.copying.abort();
     await writer.write(STEPS);
     copy = new InProcessCopy(t, source.port, target.port, 'replace');
   };
   const faults = [...proxyFaults(source, writer), ...proxyFaults(target, writer), () => redis.restart(), rerun];
-  await inflict(t, scenario, writer, faults, () => copy.says(/^following/));
+  await injectFaults(t, scenario, writer, faults, () => copy.waitForStatus(/^following/));
   t.deepEqual(await copy.stop(), []);
   const { code, output, errorOutput } = await verify(redis.port, scenario.port);
   t.is(code, 0, output + errorOutput);
@@ -49,7 +52,7 @@ export async function replicaScenario(t: ExecutionContext, scenario: Scenario): 
   const [ours, replica] = [connect(t, scenario.port, 9), connect(t, redis.port, 9)];
   const isOnline = async (): Promise<boolean> => /state=online,offset=[1-9]/.test(await ours.info('replication'));
   const isLinked = async (): Promise<boolean> => /master_link_status:up/.test(await replica.info('replication'));
-  await inflict(t, scenario, writer, [...proxyFaults(proxy, writer), () => redis.restart()], () =>
+  await injectFaults(t, scenario, writer, [...proxyFaults(proxy, writer), () => redis.restart()], () =>
     eventually('the replica is linked', isLinked, true),
   );
   await ours.set('last', scenario.seed);
@@ -97,7 +100,7 @@ function proxyFaults(proxy: FaultyProxy, writer: RandomWriter): readonly Fault[]
 }
 
 /** Runs the faults in a random order. Some hit a copy that is still recovering from the last one. */
-async function inflict(
+async function injectFaults(
   t: ExecutionContext,
   { seed, port, rounds }: Scenario,
   writer: RandomWriter,

@@ -1,4 +1,4 @@
-/** A real Redis that replicates a node, and `redis-cli --rdb`. */
+/** Tests a real Redis as a replica of a node, and `redis-cli --rdb`. */
 import { copyFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import test from 'ava';
@@ -24,7 +24,7 @@ test.after.always(() => Promise.all([cluster.close(), redis.stop()]));
 const logHas = (pattern: RegExp): Promise<void> =>
   eventually(`the log has ${pattern}`, () => pattern.test(cluster.node(0).logTail(50)), true);
 
-test.serial('redis-cli --rdb gets a file that Redis loads, and the node reports what it lacks', async (t) => {
+test.serial('redis-cli --rdb gets a file that Redis loads, and the node reports the data left out of it', async (t) => {
   const [ours, theirs] = [connect(t, port), connect(t, redis.port)];
   await ours.set('plain', 'x');
   await ours.call('ARSET', 'array', 0, 'x');
@@ -32,7 +32,7 @@ test.serial('redis-cli --rdb gets a file that Redis loads, and the node reports 
   await ours.call('XADD', 'events', 'IDMP', 'producer', 'message', '*', 'field', 'value');
   await ours.call('XCFGSET', 'events', 'IDMP-DURATION', 86_400);
   for (const item of ['milk', 'eggs']) await ours.set('cart:1', item);
-  const file = join(cluster.folder, 'dump.rdb');
+  const file = join(cluster.dir, 'dump.rdb');
   const { code, errorOutput } = await runProgram('redis-cli', ['-p', port, '--rdb', file]);
   t.is(code, 0, errorOutput);
   const [, dir = ''] = (await theirs.config('GET', 'dir')) as string[];
@@ -45,7 +45,7 @@ test.serial('redis-cli --rdb gets a file that Redis loads, and the node reports 
   t.regex(await ours.info('replication'), /^last_dump_inexact_keys:4\r$/m);
 });
 
-test.serial('what a Redis 7.0 replica can not hold is reported, and expiry reaches it', async (t) => {
+test.serial('data that a Redis 7.0 replica cannot store is reported, and expirations are replicated', async (t) => {
   const [ours, theirs] = [connect(t, port), connect(t, redis.port)];
   await theirs.replicaof('127.0.0.1', port);
   const line = new RegExp(`^slave0:ip=127.0.0.1,port=${redis.port},state=online,.*inexact_keys=4\\r$`, 'm');

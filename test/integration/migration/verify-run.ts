@@ -1,4 +1,4 @@
-/** Runs `cartwheel verify` in the process of the test, and sets up what it compares. */
+/** Runs `cartwheel verify` in the test process, with helpers to set up the data to compare. */
 
 import { verify } from '../../../server/cli/verify.js';
 import { readVerifyOptions } from '../../../server/cli/verify-options.js';

@@ -11,7 +11,7 @@ import { FaultyProxy } from './faulty-proxy.js';
 import { runVerify, send } from './verify-run.js';
 
 const PASSWORD = 'p@ss:w/o#r%d';
-/** As in server/docs/verify.md. */
+/** The ACL permissions documented in server/docs/verify.md. */
 const RIGHTS = '~* +@read +info +ping +select +function|list +cluster|nodes +cluster|slots +cluster|myid';
 
 let redis: RedisProcess;
@@ -47,7 +47,7 @@ function holdDuring(proxy: FaultyProxy, work: Promise<unknown>): void {
   void work.then(() => proxy.resume());
 }
 
-function untilSays(port: number, command: string, pattern: RegExp): Promise<void> {
+function untilReplyMatches(port: number, command: string, pattern: RegExp): Promise<void> {
   return waitUntil(`${command} says ${pattern}`, READY_MS, async () => {
     const reply = String(await send(port, command));
     return pattern.test(reply) || reply;
@@ -114,10 +114,10 @@ test.serial('no reply is used after a refused SELECT', async (t) => {
 test.serial('a replica is compared only while it has a link to its master', async (t) => {
   const link = await FaultyProxy.start(redis.port);
   const replica = await startRedis(t, '--replicaof', '127.0.0.1', `${link.port}`);
-  await untilSays(replica.port, 'INFO replication', /master_link_status:up/);
+  await untilReplyMatches(replica.port, 'INFO replication', /master_link_status:up/);
   t.true((await runVerify(replica.port, node.port)).isSame);
   await link.close();
-  await untilSays(replica.port, 'INFO replication', /master_link_status:down/);
+  await untilReplyMatches(replica.port, 'INFO replication', /master_link_status:down/);
   await t.throwsAsync(runVerify(replica.port, node.port), { message: /replica without a link/ });
 });
 
@@ -135,7 +135,7 @@ test.serial('all masters of a Redis Cluster are compared, unless slots are being
   );
   await send(second, 'CLUSTER ADDSLOTSRANGE 8001 16383');
   await send(first, 'CLUSTER ADDSLOTSRANGE 0 8000', `CLUSTER MEET 127.0.0.1 ${second} ${buses[1]}`);
-  for (const port of [first, second]) await untilSays(port, 'CLUSTER INFO', /cluster_state:ok/);
+  for (const port of [first, second]) await untilReplyMatches(port, 'CLUSTER INFO', /cluster_state:ok/);
   // The slot of b is 3300. Those of a and key are above 8000.
   await send(first, 'MSET {b}same v {b}missing v');
   await send(second, 'SET key 0', 'SET {a}changed v');
@@ -157,35 +157,41 @@ test.serial('all masters of a Redis Cluster are compared, unless slots are being
   await t.throwsAsync(runVerify(second, node.port), { message: /slots .* are being moved/ });
 });
 
-test.serial('the command works with an own CA, a client certificate and any password', async (t) => {
-  const authority = await TestAuthority.make();
-  t.teardown(() => authority.close());
-  const [server, client] = [await authority.issue('server'), await authority.issue('client')];
-  const [tlsPort] = await freePorts(1);
-  const files = ['--tls-cert-file', server.cert, '--tls-key-file', server.key, '--tls-ca-cert-file', authority.ca];
-  const secure = await startRedis(t, '--tls-port', `${tlsPort}`, ...files);
-  await send(secure.port, 'SET key 0', ['CONFIG', 'SET', 'requirepass', PASSWORD]);
-  const url = (password: string): string => `rediss://:${password}@127.0.0.1:${tlsPort}`;
-  const ca = ['--source-cacert', authority.ca];
-  const certificate = ['--source-cert', client.cert, '--source-key', client.key];
-  const command = (password: string, ...flags: string[]) =>
-    runProgram(process.execPath, [NODE_PROGRAM, 'verify', url(password), '-p', node.port, ...flags]);
+test.serial(
+  'verify works with a private CA, a client certificate and special characters in the password',
+  async (t) => {
+    const authority = await TestAuthority.make();
+    t.teardown(() => authority.close());
+    const [server, client] = [await authority.issue('server'), await authority.issue('client')];
+    const [tlsPort] = await freePorts(1);
+    const files = ['--tls-cert-file', server.cert, '--tls-key-file', server.key, '--tls-ca-cert-file', authority.ca];
+    const secure = await startRedis(t, '--tls-port', `${tlsPort}`, ...files);
+    await send(secure.port, 'SET key 0', ['CONFIG', 'SET', 'requirepass', PASSWORD]);
+    const url = (password: string): string => `rediss://:${password}@127.0.0.1:${tlsPort}`;
+    const ca = ['--source-cacert', authority.ca];
+    const certificate = ['--source-cert', client.cert, '--source-key', client.key];
+    const command = (password: string, ...flags: string[]) =>
+      runProgram(process.execPath, [NODE_PROGRAM, 'verify', url(password), '-p', node.port, ...flags]);
 
-  const same = await command(PASSWORD, ...ca, ...certificate);
-  t.like(same, { code: 0, output: 'keys compared: 1\nresult: no differences\n' });
-  t.regex(same.errorOutput, /source keys/);
-  await send(node.port, 'SET key 1');
-  const different = await command(encodeURIComponent(PASSWORD), ...ca, ...certificate, '--recheck-delay-ms=0');
-  t.is(different.code, 1);
-  t.regex(different.output, /^different: db 0 "key": value.*\nkeys compared: 1\nresult: 1 different, 0 unverified\n$/);
-  const refused = await command(`${PASSWORD}x`, ...ca, ...certificate);
-  t.like(refused, { code: 2, output: '' });
-  t.regex(refused.errorOutput, /^cartwheel verify: [^\n]*WRONGPASS[^\n]*\n$/);
-  t.false(refused.errorOutput.includes('w/o#r'));
+    const same = await command(PASSWORD, ...ca, ...certificate);
+    t.like(same, { code: 0, output: 'keys compared: 1\nresult: no differences\n' });
+    t.regex(same.errorOutput, /source keys/);
+    await send(node.port, 'SET key 1');
+    const different = await command(encodeURIComponent(PASSWORD), ...ca, ...certificate, '--recheck-delay-ms=0');
+    t.is(different.code, 1);
+    t.regex(
+      different.output,
+      /^different: db 0 "key": value.*\nkeys compared: 1\nresult: 1 different, 0 unverified\n$/,
+    );
+    const refused = await command(`${PASSWORD}x`, ...ca, ...certificate);
+    t.like(refused, { code: 2, output: '' });
+    t.regex(refused.errorOutput, /^cartwheel verify: [^\n]*WRONGPASS[^\n]*\n$/);
+    t.false(refused.errorOutput.includes('w/o#r'));
 
-  const run = (...flags: string[]) => runVerify(url(PASSWORD), node.port, ...flags);
-  await t.throwsAsync(run(...certificate), { message: /self.signed certificate|unable to verify/ });
-  await t.throwsAsync(run(...ca), { message: /certificate required|closed the connection|ECONNRESET|EPIPE/ });
-  await t.throwsAsync(run(...ca, ...certificate, '--source-sni=other.test'), { message: /does not match/ });
-  t.is((await run(...certificate, '--source-insecure')).findings.length, 1);
-});
+    const run = (...flags: string[]) => runVerify(url(PASSWORD), node.port, ...flags);
+    await t.throwsAsync(run(...certificate), { message: /self.signed certificate|unable to verify/ });
+    await t.throwsAsync(run(...ca), { message: /certificate required|closed the connection|ECONNRESET|EPIPE/ });
+    await t.throwsAsync(run(...ca, ...certificate, '--source-sni=other.test'), { message: /does not match/ });
+    t.is((await run(...certificate, '--source-insecure')).findings.length, 1);
+  },
+);

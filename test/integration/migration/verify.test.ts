@@ -1,4 +1,4 @@
-/** `cartwheel verify` finds each kind of difference, and none where there is none. */
+/** Tests that `cartwheel verify` finds every kind of difference and reports no false ones. */
 import test from 'ava';
 import { RedisProcess } from '../../commands/redis-process.js';
 import { byMode, SEED } from '../../run-mode.js';
@@ -148,7 +148,7 @@ test.serial('a large key is read in pages, so a difference near its start ends t
     if (first !== undefined) ranges.push(Number(last) - Number(first) + 1);
   };
   t.regex((await runVerify(proxy.port, port)).findings.join(), /"large": element 20: 50,000 bytes/);
-  // After the first page it knows the size of the elements. The recheck reads the same pages.
+  // `verify` adapts the page size to the element size seen on the first page. The recheck reads the same pages.
   t.deepEqual(ranges, [16, 5, 16, 5]);
 });
 

@@ -103,7 +103,8 @@ export class WriteGenerator {
     const add = (...options: Word[]): Command => ['XADD', key, ...options, '*', this.#member(), this.#value()];
     const create: Command = ['XGROUP', 'CREATE', key, group, 0, 'MKSTREAM'];
     const read: Command = ['XREADGROUP', 'GROUP', group, consumer, 'COUNT', 2, 'STREAMS', key, '>'];
-    // An explicit id is refused once the stream has one from the clock, but only a known id can be deleted or acknowledged.
+    // XDEL and XACK need a known id, so some entries get explicit ids, even though these are rejected once the stream
+    // has an auto-generated one.
     const addKnown = (): Command => ['XADD', key, `${++this.#lastStreamId}-1`, this.#member(), this.#value()];
     const known = (): string => `${Math.max(1, this.#lastStreamId - this.#below(3))}-1`;
     const choices: (() => Command[])[] = [

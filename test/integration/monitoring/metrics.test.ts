@@ -1,4 +1,6 @@
-/** The metrics of real nodes, beside those that Debian's redis_exporter makes of them. */
+/**
+ * Tests the metrics of real nodes and compares them with those that Debian's redis_exporter reports for the same node.
+ */
 import { spawn } from 'node:child_process';
 import { X509Certificate } from 'node:crypto';
 import { readFileSync } from 'node:fs';
@@ -43,24 +45,30 @@ function until(series: string, holds: (value: number) => boolean): Promise<void>
   });
 }
 
-/** Starts redis_exporter for the first node, and gives what scrapes it. */
+/** Starts redis_exporter for the first node and returns a function that scrapes it. */
 async function startExporter(t: ExecutionContext): Promise<() => Promise<Scraped>> {
   const address = `127.0.0.1:${await freePorts(1)}`;
   const args = ['-redis.addr', `127.0.0.1:${port}`, '-web.listen-address', address, '-include-system-metrics'];
   const child = spawn('prometheus-redis-exporter', [...args, '-redis-only-metrics'], { stdio: 'ignore' });
   t.teardown(() => child.kill('SIGKILL'));
-  const ofExporter = async () => readSamples(await (await fetch(`http://${address}/metrics`)).text());
-  await waitUntil('redis_exporter', READY_MS, async () => (await ofExporter()).values.get('redis_up') === 1 || 'down');
-  return ofExporter;
+  const scrapeExporter = async () => readSamples(await (await fetch(`http://${address}/metrics`)).text());
+  await waitUntil(
+    'redis_exporter',
+    READY_MS,
+    async () => (await scrapeExporter()).values.get('redis_up') === 1 || 'down',
+  );
+  return scrapeExporter;
 }
 
-/** What redis_exporter says of itself, of databases without keys, and of an option without effect. */
+/**
+ * Series that Cartwheel omits: the exporter's own, those of empty databases, and one for an option that has no effect.
+ */
 const NOT_OURS = /^redis_(?:exporter_|target_scrape_|last_key_groups_|config_io_threads)|db="db(?!0")/;
-/** What no scrape changes. */
+/** Series whose values are not affected by scraping, and so can be compared. */
 const STEADY =
   /cmd="(?:set|get|eval|lpush)"|^redis_(?:cluster_|db_keys|instance_|keyspace_|errors_|memory_max|slowlog|last_slow|latency_spike|config_|aof_)/;
 
-test.serial('each metric of redis_exporter is there, with its type, its labels and its value', async (t) => {
+test.serial('every redis_exporter metric is exported with the same type, labels and value', async (t) => {
   await sendCommand(port, 'CONFIG', 'SET', 'slowlog-log-slower-than', '0', 'latency-monitor-threshold', '1');
   for (let key = 0; key < 30; key++) await sendCommand(port, 'SET', `key:${key}`, 'value', 'EX', '3600');
   await sendCommand(port, 'GET', 'key:1');
@@ -81,7 +89,7 @@ test.serial('each metric of redis_exporter is there, with its type, its labels a
   t.true(Math.abs(Number(ours.values.get(start)) - Number(theirs.values.get(start))) < READY_MS / 1000);
 });
 
-test.serial('all commands have the same buckets, and these add up to their calls', async (t) => {
+test.serial('all commands have the same latency buckets, which add up to the call count', async (t) => {
   const { values } = await scrape();
   const bucketsOf = (cmd: string) =>
     [...values].filter(([series]) => series.startsWith(`redis_commands_latencies_usec_bucket{cmd="${cmd}"`));
@@ -95,7 +103,7 @@ test.serial('all commands have the same buckets, and these add up to their calls
   t.is(values.get('redis_commands_latencies_usec_count{cmd="set"}'), 30);
 });
 
-test.serial('each metric of our own finds its field', async (t) => {
+test.serial('every Cartwheel metric maps to an existing INFO field', async (t) => {
   await until('cartwheel_disk_free_bytes', (bytes) => bytes > 0);
   const { values } = await scrape();
   const names = [...values.keys()].map(nameOf);
@@ -104,11 +112,11 @@ test.serial('each metric of our own finds its field', async (t) => {
     const count = (all: readonly string[]) => all.filter((other) => other === name).length;
     t.true(count(names) >= count(rows.map((row) => row.name)), name);
   }
-  const { output } = await runProgram('df', ['-B1', '--output=size', cluster.folder]);
+  const { output } = await runProgram('df', ['-B1', '--output=size', cluster.dir]);
   t.is(values.get('cartwheel_disk_size_bytes'), Number(output.split('\n')[1]));
 });
 
-test.serial('what users wrote stays the text of a label', async (t) => {
+test.serial('user-supplied text is escaped in label values', async (t) => {
   for (const error of ['A"}\\n{#é:1\r\nredis_up:0 and more', `${'L'.repeat(31)} is too long for a code`]) {
     await t.throwsAsync(sendCommand(port, 'EVAL', 'return {err = ARGV[1]}', '0', error));
   }
@@ -121,10 +129,10 @@ test.serial('what users wrote stays the text of a label', async (t) => {
   t.false(errors.some((series) => series.includes('LLL')));
 });
 
-test.serial('promtool objects only to names that redis_exporter has chosen', async (t) => {
+test.serial('promtool warns only about metric names inherited from redis_exporter', async (t) => {
   const { code, output, errorOutput } = await runProgram('promtool', ['check', 'metrics'], await scrapeText());
   const remarks = `${output}${errorOutput}`.split('\n').filter((line) => line !== '');
-  // 3: it could read everything.
+  // Exit code 3 means lint warnings but no parse errors.
   t.is(code, 3, errorOutput);
   t.deepEqual(
     remarks.filter((line) => !/^redis_\w+ .*(?:"_total" suffix|abbreviated units)/.test(line)),
@@ -132,7 +140,7 @@ test.serial('promtool objects only to names that redis_exporter has chosen', asy
   );
 });
 
-test.serial('a user who may only run INFO gets all metrics of our own; who may not gets the error', async (t) => {
+test.serial('the INFO permission is enough for all Cartwheel metrics, and a user without it gets NOPERM', async (t) => {
   await sendCommand(port, 'ACL', 'SETUSER', 'watcher', 'on', '>secret', '+info');
   await sendCommand(port, 'ACL', 'SETUSER', 'stranger', 'on', '>secret');
   const all = [...(await scrape()).types.keys()];
@@ -153,7 +161,7 @@ test.serial('a read of siblings is counted', async (t) => {
   t.is((await scrape()).values.get('cartwheel_reads_total{versions="2"}'), 1);
 });
 
-test.serial('a dead node shows as unreachable, with hints that wait for it and go when it is back', async (t) => {
+test.serial('metrics show a dead node as unreachable, and its hints as pending until it restarts', async (t) => {
   const dead = cluster.node(2);
   const id = await infoField(dead.port, 'dynamo', 'node_id');
   const reachable = `cartwheel_peer_reachable{peer="127.0.0.1:${dead.port}",peer_id="${id}"}`;
@@ -169,7 +177,7 @@ test.serial('a dead node shows as unreachable, with hints that wait for it and g
   await until('cartwheel_hints_delivered_total', (hints) => hints > 0);
 });
 
-test.serial('a node with a certificate tells when it ends', async (t) => {
+test.serial('a node exports the expiry time of its certificate', async (t) => {
   const authority = await TestAuthority.make();
   t.teardown(() => authority.close());
   const files = await authority.issue('node', { days: 10 });
@@ -179,12 +187,13 @@ test.serial('a node with a certificate tells when it ends', async (t) => {
 });
 
 test.serial('a cluster that follows a Redis has the metrics of a replica', async (t) => {
-  const redis = RedisServer.launch(Number(await freePorts(1)), cluster.folder, ['--repl-diskless-sync-delay', '0']);
+  const redis = RedisServer.launch(Number(await freePorts(1)), cluster.dir, ['--repl-diskless-sync-delay', '0']);
   t.teardown(() => redis.kill());
   await redis.ready(READY_MS);
   await sendCommand(port, 'REPLICAOF', '127.0.0.1', `${redis.port}`, 'MERGE');
   await until(`redis_master_link_up{master_host="127.0.0.1",master_port="${redis.port}"}`, (value) => value === 1);
-  const ofLink = ({ values }: Scraped) => [...values.keys()].filter((series) => series.includes('master_host')).sort();
-  t.deepEqual(ofLink(await scrape()), ofLink(await (await startExporter(t))()));
+  const linkSeries = ({ values }: Scraped) =>
+    [...values.keys()].filter((series) => series.includes('master_host')).sort();
+  t.deepEqual(linkSeries(await scrape()), linkSeries(await (await startExporter(t))()));
   await sendCommand(port, 'REPLICAOF', 'NO', 'ONE');
 });

@@ -1,4 +1,6 @@
-/** A real Prometheus scrapes three real nodes while a client writes, with the rules and the dashboard as they are shipped. */
+/**
+ * Tests the shipped alert rules and dashboard with a real Prometheus that scrapes three nodes while a client writes.
+ */
 import { readFileSync } from 'node:fs';
 import test from 'ava';
 import { freePorts } from '../../../scripts/harness/processes/ports.js';
@@ -16,7 +18,7 @@ const read = (name: string) => readFileSync(monitoringFile(name), 'utf8');
 const consolePorts = await freePorts(3);
 const cluster = await TestCluster.start({ argsOf: (index) => ['--console-port', `${consolePorts[index]}`] });
 const { port } = cluster.node(0);
-// The user as the manual makes it.
+// Create the ACL user exactly as the manual describes.
 const rights = /ACL SETUSER prometheus on '>secret' (.*)/.exec(read('../../../server/docs/monitoring.md'))?.[1] ?? '';
 await sendCommand(port, 'ACL', 'SETUSER', 'prometheus', 'on', '>secret', ...rights.replaceAll("'", '').split(' '));
 const prometheus = await Prometheus.launch(consolePorts, 'secret');
@@ -52,7 +54,8 @@ test.serial('the rules and the dashboard name only metrics that exist', async (t
   const texts = ['alerts.yml', 'grafana-dashboard.json', '../../../server/docs/monitoring.md'].map(read);
   const named = new Set(texts.join().match(/\b(?:cartwheel|redis)_\w+(?![\w*])/g));
   t.true(named.size > 40);
-  // These nodes have no certificates, and the manual names a program, a histogram, and what is left out.
+  // Expected exceptions: these nodes have no certificates, and the manual also mentions redis_exporter, a histogram's
+  // base name and an omitted metric.
   const absent =
     /^redis_(?:exporter|commands_latencies_usec|config_io_threads)$|_certificate_expiry_timestamp_seconds$/;
   t.deepEqual(
@@ -61,7 +64,7 @@ test.serial('the rules and the dashboard name only metrics that exist', async (t
   );
 });
 
-test.serial('each query of the dashboard is valid, and has something to show', async (t) => {
+test.serial('every dashboard query is valid and returns data', async (t) => {
   const { panels, annotations } = JSON.parse(read('grafana-dashboard.json')) as Dashboard;
   const filled = (expr: string) =>
     expr.replaceAll('$job', 'cartwheel').replaceAll('$instance', '.*').replaceAll('$__rate_interval', '1m');
@@ -72,10 +75,14 @@ test.serial('each query of the dashboard is valid, and has something to show', a
       if (title !== 'Certificates') await until(query);
     }
   }
-  t.deepEqual(await prometheus.query('redis_acl_access_denied_cmd_total > 0'), [], 'the user has all that it needs');
+  t.deepEqual(
+    await prometheus.query('redis_acl_access_denied_cmd_total > 0'),
+    [],
+    'the documented permissions are sufficient',
+  );
 });
 
-longTest('a rolling restart sets off no alert', async (t) => {
+longTest('a rolling restart of real nodes fires no alert', async (t) => {
   for (const [index, consolePort] of consolePorts.entries()) {
     const up = `up{instance="127.0.0.1:${consolePort}"}`;
     await cluster.node(index).stop(READY_MS, () => undefined);
@@ -83,7 +90,7 @@ longTest('a rolling restart sets off no alert', async (t) => {
     await until('cartwheel_hints_pending > 0');
     await cluster.revive(index);
     await until(`${up} == 1`);
-    await waitUntil('the node has what it missed', READY_MS, async () => {
+    await waitUntil('the node has caught up', READY_MS, async () => {
       const all = await Promise.all(cluster.ports.map((each) => infoFields(each, 'healing')));
       return all.every((info) => info.get('hints_pending') === '0' && info.get('catching_up') === '0') || 'not yet';
     });
@@ -92,7 +99,7 @@ longTest('a rolling restart sets off no alert', async (t) => {
   t.deepEqual(await prometheus.query(FIRED), []);
 });
 
-test.serial('two dead nodes wake somebody, and the alerts end when they are back', async (t) => {
+test.serial('two dead nodes fire critical alerts, which resolve when the nodes restart', async (t) => {
   await Promise.all([cluster.node(1).kill(), cluster.node(2).kill()]);
   await until('ALERTS{alertname="CartwheelTwoNodesDown", alertstate="firing"}');
   await until('ALERTS{alertname="CartwheelQuorumFailures", alertstate="firing"}');

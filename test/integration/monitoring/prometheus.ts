@@ -1,4 +1,4 @@
-/** Debian's Prometheus with the files of `scripts/deploy/monitoring/`, for a test. */
+/** Runs Debian's Prometheus for a test, with the configuration in `scripts/deploy/monitoring/`. */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { readFileSync, writeFileSync } from 'node:fs';
@@ -6,9 +6,9 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { freePorts } from '../../../scripts/harness/processes/ports.js';
 import { removeDir } from '../../../scripts/harness/processes/remove-dir.js';
-import { temporaryFolder } from '../processes.js';
+import { temporaryDir } from '../processes.js';
 
-/** The rules wait a sixth of their times. */
+/** All durations in the alert rules are divided by this factor. */
 const SPEED = 6;
 const UNIT_MS: Readonly<Record<string, number>> = { s: 1000, m: 60_000, h: 3_600_000, d: 86_400_000 };
 
@@ -31,12 +31,15 @@ export class Prometheus {
   private constructor(
     private readonly child: ChildProcess,
     private readonly address: string,
-    private readonly folder: string,
+    private readonly dir: string,
   ) {}
 
-  /** The sample configuration with these ports, a scrape each second, and the login that it has in a comment. */
+  /**
+   * Starts Prometheus with the sample configuration, changed to scrape `ports` every second and to use its
+   * commented-out basic auth.
+   */
   static async launch(ports: readonly number[], password: string): Promise<Prometheus> {
-    const folder = temporaryFolder();
+    const dir = temporaryDir();
     const config = readFileSync(monitoringFile('prometheus.yml'), 'utf8')
       .replaceAll('15s', '1s')
       .replace(/targets: .*/, `targets: ${JSON.stringify(ports.map((port) => `127.0.0.1:${port}`))}`)
@@ -46,30 +49,30 @@ export class Prometheus {
       /(?<=for: |\[)(\d+)([smhd])\b/g,
       (_, count: string, unit: string) => `${Math.round((Number(count) * (UNIT_MS[unit] ?? 0)) / SPEED)}ms`,
     );
-    writeFileSync(join(folder, 'prometheus.yml'), config);
-    writeFileSync(join(folder, 'alerts.yml'), rules);
+    writeFileSync(join(dir, 'prometheus.yml'), config);
+    writeFileSync(join(dir, 'alerts.yml'), rules);
     const address = `127.0.0.1:${await freePorts(1)}`;
     const args = ['--config.file=prometheus.yml', '--storage.tsdb.path=data', `--web.listen-address=${address}`];
-    const child = spawn('prometheus', args, { cwd: folder, stdio: 'ignore' });
+    const child = spawn('prometheus', args, { cwd: dir, stdio: 'ignore' });
     await once(child, 'spawn');
-    return new Prometheus(child, address, folder);
+    return new Prometheus(child, address, dir);
   }
 
   /** Rejects if the query is not valid. */
   async query(query: string): Promise<readonly Sample[]> {
-    return (await this.#ask<{ result: Sample[] }>(`query?${new URLSearchParams({ query })}`)).result;
+    return (await this.#request<{ result: Sample[] }>(`query?${new URLSearchParams({ query })}`)).result;
   }
 
   async alerts(): Promise<readonly Alert[]> {
-    return (await this.#ask<{ alerts: Alert[] }>('alerts')).alerts;
+    return (await this.#request<{ alerts: Alert[] }>('alerts')).alerts;
   }
 
   async close(): Promise<void> {
     if (this.child.kill('SIGKILL')) await once(this.child, 'exit');
-    removeDir(this.folder);
+    removeDir(this.dir);
   }
 
-  async #ask<T>(path: string): Promise<T> {
+  async #request<T>(path: string): Promise<T> {
     const response = await fetch(`http://${this.address}/api/v1/${path}`);
     if (!response.ok) throw new Error(`${decodeURIComponent(path)}: ${await response.text()}`);
     return ((await response.json()) as { data: T }).data;

@@ -1,13 +1,13 @@
-/** Reads the text format of Prometheus. */
+/** Parses the Prometheus text exposition format. */
 import assert from 'node:assert';
 
 export interface Scraped {
-  /** By name and labels as they are written, such as `redis_db_keys{db="db0"}`, with the labels in the order of their names. */
+  /** Keyed by series, such as `redis_db_keys{db="db0"}`, with the labels sorted by name. */
   readonly values: ReadonlyMap<string, number>;
   readonly types: ReadonlyMap<string, string>;
 }
 
-/** Throws if a line is no sample, or if a sample is there twice. */
+/** Throws on a malformed line or a duplicate series. */
 export function readSamples(text: string): Scraped {
   const values = new Map<string, number>();
   const types = new Map<string, string>();
@@ -16,10 +16,10 @@ export function readSamples(text: string): Scraped {
     if (typed !== undefined && type !== undefined) types.set(typed, type);
     if (line === '' || line.startsWith('#')) continue;
     const [, name, labels = '', value] = /^(\w+)(?:\{(.*)\})? (\S+)$/s.exec(line) ?? [];
-    assert(name !== undefined, `no sample: ${line}`);
+    assert(name !== undefined, `malformed sample: ${line}`);
     const pairs = [...labels.matchAll(/\w+="(?:[^"\\]|\\.)*"/g)].map(([pair]) => pair).sort();
     const series = pairs.length === 0 ? name : `${name}{${pairs.join(',')}}`;
-    assert(!values.has(series), `twice: ${series}`);
+    assert(!values.has(series), `duplicate series: ${series}`);
     values.set(series, Number(value));
   }
   return { values, types };

@@ -1,6 +1,7 @@
 /**
- * What Redis Insight, redis-commander 0.9 and the Redis data source of Grafana send, as their sources have it, and what they need of the
- * replies. The tools themselves do not run here. The first two use ioredis, as this test does.
+ * Replays the commands of Redis Insight, redis-commander 0.9 and Grafana's Redis data source, taken from their source
+ * code, and checks the parts of the replies that they rely on. The tools themselves are not run. The first two use
+ * ioredis, like this test.
  */
 import test, { type ExecutionContext } from 'ava';
 import { Cluster, Redis } from 'ioredis';
@@ -14,7 +15,7 @@ const STRINGS = Array.from({ length: 300 }, (_, at) => `key:${at}`);
 const COLLECTIONS = ['hash', 'list', 'set', 'stream', 'zset'];
 const KEYS = [...STRINGS, ...COLLECTIONS].sort();
 
-// Each node counts keys by itself, so all have to have them.
+// Each node counts keys locally, so use W=3 to get every key onto every node.
 const cluster = await TestCluster.start({ args: ['--slowlog-log-slower-than', '0', '--w', '3'] });
 const { port } = cluster.node(0);
 const plain = new Redis(port, HOST);
@@ -40,16 +41,16 @@ async function clusterClient(t: ExecutionContext, connectionName: string): Promi
   return client;
 }
 
-/** Redis Insight names a connection for what it is used for. */
+/** Redis Insight names each connection after its purpose. */
 const insight = (use: string) => `redisinsight-${use}-658a47c1-0--1-1-1-`;
 
-/** All that a scan gives. Redis Insight keeps a cursor as a number. */
-async function scanned(step: (cursor: string) => Promise<unknown>): Promise<string[]> {
+/** Runs a scan to completion. Like Redis Insight, it stores the cursor as a JavaScript number. */
+async function scanAll(step: (cursor: string) => Promise<unknown>): Promise<string[]> {
   const found: string[] = [];
   let cursor = 0;
   do {
     const [next, some] = (await step(String(cursor))) as [string, string[]];
-    if (String(Number(next)) !== next) throw new Error(`no number holds the cursor ${next}`);
+    if (String(Number(next)) !== next) throw new Error(`the cursor ${next} does not fit in a number`);
     cursor = Number(next);
     found.push(...some);
   } while (cursor !== 0);
@@ -59,7 +60,7 @@ async function scanned(step: (cursor: string) => Promise<unknown>): Promise<stri
 async function keysOfMasters(client: Cluster, ...options: string[]): Promise<string[]> {
   const ofEach = client
     .nodes('master')
-    .map((node) => scanned((cursor) => node.call('SCAN', cursor, 'MATCH', '*', 'COUNT', '50', ...options)));
+    .map((node) => scanAll((cursor) => node.call('SCAN', cursor, 'MATCH', '*', 'COUNT', '50', ...options)));
   return (await Promise.all(ofEach)).flat().sort();
 }
 
@@ -78,7 +79,7 @@ test.serial('Redis Insight finds a cluster without sentinels or modules', async 
   t.deepEqual(await plain.config('GET', 'io-threads'), ['io-threads', '1']);
 });
 
-test.serial('Redis Insight counts and lists each key once, and its command line sees all at any node', async (t) => {
+test.serial('Redis Insight counts and lists each key once, and its CLI sees all keys through any node', async (t) => {
   for (const use of ['browser', 'common']) {
     const client = await clusterClient(t, insight(use));
     t.is(sumOf(await Promise.all(client.nodes('master').map((node) => node.dbsize()))), KEYS.length);
@@ -88,11 +89,11 @@ test.serial('Redis Insight counts and lists each key once, and its command line 
   t.is(await (await clusterClient(t, insight('cli'))).dbsize(), KEYS.length);
 });
 
-test.serial('Redis Insight that is held to one node sees all keys with scan-scope cluster', async (t) => {
+test.serial('Redis Insight in standalone mode sees all keys with scan-scope cluster', async (t) => {
   const client = new Redis(port, HOST, { connectionName: insight('browser') });
   t.teardown(() => client.disconnect());
   await plain.config('SET', 'scan-scope', 'cluster');
-  t.deepEqual((await scanned((cursor) => client.scan(cursor, 'COUNT', 50))).sort(), KEYS);
+  t.deepEqual((await scanAll((cursor) => client.scan(cursor, 'COUNT', 50))).sort(), KEYS);
   await plain.config('SET', 'scan-scope', 'auto');
 });
 
@@ -104,16 +105,16 @@ test.serial('Redis Insight gets type, size and time to live of a key, and pages 
     t.deepEqual([ttl, typeof bytes === 'number' && bytes > 0, type], [-1, true, key === 'key:1' ? 'string' : key]);
   }
   for (const [command, key] of Object.entries({ HSCAN: 'hash', SSCAN: 'set', ZSCAN: 'zset' })) {
-    const found = await scanned((cursor) => client.call(command, key, cursor, 'MATCH', '*', 'COUNT', 500));
+    const found = await scanAll((cursor) => client.call(command, key, cursor, 'MATCH', '*', 'COUNT', 500));
     t.deepEqual(found.filter((text) => text !== '1').sort(), ELEMENTS);
   }
-  // It asks this of a server that says it is 7.3 or later.
+  // Redis Insight sends HTTL to servers that report version 7.3 or later.
   t.deepEqual(await client.call('HTTL', 'hash', 'FIELDS', 1, 'element:1'), [-1]);
 });
 
-test.serial('Redis Insight shows each node with all its slots, its figures and its slow log', async (t) => {
+test.serial('Redis Insight shows each node with its slots, statistics and slow log', async (t) => {
   const client = await clusterClient(t, insight('common'));
-  // It keeps one shard for each master.
+  // Redis Insight keeps only one shard per master.
   const slotsOfPort = new Map<unknown, number>();
   for (const shard of ((await client.call('CLUSTER', 'SHARDS')) as unknown[]).map(mapOf)) {
     const master = (shard.get('nodes') as unknown[]).map(mapOf).find((node) => node.get('role') === 'master');
@@ -123,12 +124,12 @@ test.serial('Redis Insight shows each node with all its slots, its figures and i
   }
   t.deepEqual([...slotsOfPort.keys()].sort(), cluster.ports.sort());
   t.is(sumOf([...slotsOfPort.values()]), 16_384);
-  const figures = `used_memory used_cpu_sys used_cpu_user uptime_in_seconds connected_clients master_repl_offset
+  const statFields = `used_memory used_cpu_sys used_cpu_user uptime_in_seconds connected_clients master_repl_offset
     instantaneous_ops_per_sec instantaneous_input_kbps instantaneous_output_kbps keyspace_hits keyspace_misses
     total_connections_received total_commands_processed number_of_cached_scripts`.split(/\s+/);
   for (const node of client.nodes()) {
     const info = readInfo(await node.info());
-    for (const field of figures) t.regex(info.get(field) ?? '', /^[\d.]+$/, field);
+    for (const field of statFields) t.regex(info.get(field) ?? '', /^[\d.]+$/, field);
     const [entry] = (await node.slowlog('GET', 50)) as unknown[][];
     t.deepEqual(
       entry?.map((part) => typeof part),
@@ -139,25 +140,28 @@ test.serial('Redis Insight shows each node with all its slots, its figures and i
   t.deepEqual([options.get('slowlog-log-slower-than'), options.get('slowlog-max-len')], ['0', '128']);
 });
 
-test.serial('redis-commander shows each key once in its tree, and exports and deletes all of a prefix', async (t) => {
-  t.regex(await plain.info('cluster'), /cluster_enabled:1/);
-  const client = await clusterClient(t, 'redis-commander');
-  t.deepEqual(await keysOfMasters(client), KEYS);
-  // These ask any one node.
-  t.deepEqual((await client.keys('key:*')).sort(), STRINGS.toSorted());
-});
+test.serial(
+  'redis-commander shows each key once in its tree, and finds all keys of a prefix to export or delete',
+  async (t) => {
+    t.regex(await plain.info('cluster'), /cluster_enabled:1/);
+    const client = await clusterClient(t, 'redis-commander');
+    t.deepEqual(await keysOfMasters(client), KEYS);
+    // Export and delete send KEYS to one arbitrary node.
+    t.deepEqual((await client.keys('key:*')).sort(), STRINGS.toSorted());
+  },
+);
 
-test.serial('redis-commander learns which commands only read', async (t) => {
+test.serial('redis-commander can tell which commands are read-only', async (t) => {
   const commands = (await plain.call('COMMAND')) as [name: string, arity: number, flags: string[]][];
   const reading = commands.filter(([, , flags]) => flags.includes('readonly')).map(([name]) => name);
   t.deepEqual([reading.includes('hgetall'), reading.includes('set')], [true, false]);
 });
 
-test.serial("Grafana's data source can make a table of the clients, whatever they do", async (t) => {
+test.serial("Grafana's data source gets the same CLIENT LIST columns for every kind of client", async (t) => {
   const subscriber = new Redis(port, HOST, { connectionName: 'listener' });
   t.teardown(() => subscriber.disconnect());
   await subscriber.subscribe('news');
-  // The first line decides the columns, and which are integers. A line that differs ends the query.
+  // Grafana infers the columns and their types from the first line, and aborts the query on a line that differs.
   const shapes = String(await plain.client('LIST'))
     .trimEnd()
     .split('\n')
@@ -166,7 +170,7 @@ test.serial("Grafana's data source can make a table of the clients, whatever the
   t.is(new Set(shapes).size, 1, shapes.join('\n'));
 });
 
-test.serial("Grafana's data source finds figures at the places where it reads them", async (t) => {
+test.serial("Grafana's data source finds statistics at the expected positions in replies", async (t) => {
   const lines = async (...words: [string, string]) =>
     String(await plain.call(...words))
       .trimEnd()
@@ -182,7 +186,7 @@ test.serial("Grafana's data source finds figures at the places where it reads th
 test.serial("Grafana's data source gets type and size of all keys through one node", async (t) => {
   const client = new Redis(port, HOST);
   t.teardown(() => client.disconnect());
-  const keys = await scanned((cursor) => client.scan(cursor, 'MATCH', '*', 'COUNT', 100));
+  const keys = await scanAll((cursor) => client.scan(cursor, 'MATCH', '*', 'COUNT', 100));
   t.deepEqual(keys.sort(), KEYS);
   const types = await client.pipeline(keys.map((key) => ['type', key])).exec();
   const sizes = await client.pipeline(keys.map((key) => ['memory', 'USAGE', key, 'SAMPLES', '5'])).exec();

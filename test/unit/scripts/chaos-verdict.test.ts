@@ -4,12 +4,12 @@ import { violationsOf } from '../../../scripts/verify/chaos/verdict.js';
 
 const PORT = 7001;
 
-/** A ledger whose writes last 10 ms, one after the other. */
-class Story {
+/** Builds a ledger of sequential writes that take 10 ms each. */
+class Scenario {
   readonly ledger = new Ledger();
   #nowMs = 0;
 
-  /** A SET; gives the value that it writes. */
+  /** Records a SET and returns its value. */
   set(key: string, outcome: Outcome = 'acknowledged', kind: WriteKind = 'set'): string {
     return this.#end(this.ledger.begin(key, kind, PORT, this.#nowMs), outcome);
   }
@@ -18,7 +18,7 @@ class Story {
     this.set(key, outcome, 'delete');
   }
 
-  /** A write to a cart whose client was shown `items`; gives its name, which is that of the item that it adds. */
+  /** Records a cart write by a client that had read `items`. Returns the write id, which also names the added item. */
   cart(
     key: string,
     items: readonly string[],
@@ -30,12 +30,15 @@ class Story {
     return write.id;
   }
 
-  /** Moves an amount that no other transfer has: 1, then 2, and so on. */
+  /** Records a transfer with a unique amount: 1, then 2, and so on. */
   move(from: string, to: string, outcome: Outcome = 'acknowledged'): void {
     this.#end(this.ledger.beginTransfer(from, to, PORT, this.#nowMs), outcome);
   }
 
-  /** `final`: the siblings of each key, newest first; `shown`: what a plain GET shows, where that is not the first of them. */
+  /**
+   * @param final the siblings of each key, newest first
+   * @param shown the result of a plain GET, if it is not the first sibling
+   */
   violations(
     final: Readonly<Record<string, readonly string[]>>,
     shown: Readonly<Record<string, string | null>> = {},
@@ -56,98 +59,98 @@ class Story {
   }
 }
 
-test('the last acknowledged write may be there, or one after it whose outcome is unknown', (t) => {
-  const story = new Story();
-  story.set('k');
-  const last = story.set('k');
-  const unknown = story.set('k', 'unknown');
-  t.is(story.violations({ k: [last] }), '');
-  t.is(story.violations({ k: [unknown] }), '');
-  t.is(story.violations({ k: [unknown, last] }), '');
+test('the final value may be the last acknowledged write or a later one with an unknown outcome', (t) => {
+  const scenario = new Scenario();
+  scenario.set('k');
+  const last = scenario.set('k');
+  const unknown = scenario.set('k', 'unknown');
+  t.is(scenario.violations({ k: [last] }), '');
+  t.is(scenario.violations({ k: [unknown] }), '');
+  t.is(scenario.violations({ k: [unknown, last] }), '');
 });
 
-test('an acknowledged write that is gone, with only earlier ones there, is lost', (t) => {
-  const story = new Story();
-  const first = story.set('k');
-  story.set('k');
-  t.regex(story.violations({ k: [first] }), /^lost write: k/);
-  t.regex(story.violations({ k: [] }), /^lost write: k/);
+test('an acknowledged write is lost if only earlier writes remain', (t) => {
+  const scenario = new Scenario();
+  const first = scenario.set('k');
+  scenario.set('k');
+  t.regex(scenario.violations({ k: [first] }), /^lost write: k/);
+  t.regex(scenario.violations({ k: [] }), /^lost write: k/);
 });
 
-test('an earlier value that is shown before a later one is a violation, though nothing is lost', (t) => {
-  const story = new Story();
-  const first = story.set('k');
-  const second = story.set('k');
-  t.regex(story.violations({ k: [first, second] }), /^an older value is shown: k/);
-  t.is(story.violations({ k: [second, first] }), '');
+test('an older sibling that wins over a newer one is a violation', (t) => {
+  const scenario = new Scenario();
+  const first = scenario.set('k');
+  const second = scenario.set('k');
+  t.regex(scenario.violations({ k: [first, second] }), /^an older value is shown: k/);
+  t.is(scenario.violations({ k: [second, first] }), '');
 });
 
-test('a key may be gone after a delete, and not because of one that came before', (t) => {
-  const story = new Story();
-  story.set('k');
-  story.delete('k');
-  t.is(story.violations({ k: [] }), '');
-  story.set('k');
-  t.regex(story.violations({ k: [] }), /^lost write: k/);
+test('a key may be absent only if a delete followed its last write', (t) => {
+  const scenario = new Scenario();
+  scenario.set('k');
+  scenario.delete('k');
+  t.is(scenario.violations({ k: [] }), '');
+  scenario.set('k');
+  t.regex(scenario.violations({ k: [] }), /^lost write: k/);
 });
 
-test('what was deleted comes back when an older value is shown again, unless the delete had found nothing', (t) => {
-  const story = new Story();
-  const first = story.set('k');
-  story.delete('k');
-  t.regex(story.violations({ k: [first] }), /^a deleted value came back: k/);
-  t.is(story.violations({ k: [first] }, { k: null }), '');
-  const second = story.set('k', 'unknown');
-  t.is(story.violations({ k: [second] }), '');
+test('a value visible after a delete is a violation, unless the delete had no effect', (t) => {
+  const scenario = new Scenario();
+  const first = scenario.set('k');
+  scenario.delete('k');
+  t.regex(scenario.violations({ k: [first] }), /^a deleted value came back: k/);
+  t.is(scenario.violations({ k: [first] }, { k: null }), '');
+  const second = scenario.set('k', 'unknown');
+  t.is(scenario.violations({ k: [second] }), '');
 
-  const other = new Story();
+  const other = new Scenario();
   const value = other.set('k');
   other.delete('k', 'without effect');
   t.is(other.violations({ k: [value] }), '');
 });
 
-test('a value that has expired is not shown, nor one that was there before it', (t) => {
-  const story = new Story();
-  const first = story.set('k');
-  const fleeting = story.set('k', 'acknowledged', 'fleeting');
-  t.is(story.violations({ k: [] }), '');
-  t.regex(story.violations({ k: [fleeting] }), /^an expired value is shown: k/);
-  t.regex(story.violations({ k: [first] }), /^a deleted value came back: k/);
+test('neither an expired value nor its predecessor may be visible', (t) => {
+  const scenario = new Scenario();
+  const first = scenario.set('k');
+  const expiring = scenario.set('k', 'acknowledged', 'fleeting');
+  t.is(scenario.violations({ k: [] }), '');
+  t.regex(scenario.violations({ k: [expiring] }), /^an expired value is shown: k/);
+  t.regex(scenario.violations({ k: [first] }), /^a deleted value came back: k/);
 });
 
-test('a write that is there but not shown is a violation', (t) => {
-  const story = new Story();
-  const value = story.set('k');
-  t.regex(story.violations({ k: [value] }, { k: null }), /^nothing is shown: k/);
+test('a stored write that GET does not return is a violation', (t) => {
+  const scenario = new Scenario();
+  const value = scenario.set('k');
+  t.regex(scenario.violations({ k: [value] }, { k: null }), /^nothing is shown: k/);
 });
 
-test('a value that nobody wrote to the key, or that was refused, is a violation', (t) => {
-  const story = new Story();
-  const other = story.set('other');
-  const refused = story.set('k', 'refused');
-  t.regex(story.violations({ k: [other], other: [other] }), /^value from nowhere: k/);
-  t.regex(story.violations({ k: [refused], other: [other] }), /^refused write is there: k/);
+test('a value that was never written to the key, or was refused, is a violation', (t) => {
+  const scenario = new Scenario();
+  const other = scenario.set('other');
+  const refused = scenario.set('k', 'refused');
+  t.regex(scenario.violations({ k: [other], other: [other] }), /^value from nowhere: k/);
+  t.regex(scenario.violations({ k: [refused], other: [other] }), /^refused write is there: k/);
 });
 
-test('an item is lost unless it is in a sibling or a write that had seen it took it out', (t) => {
-  const story = new Story();
-  const milk = story.cart('cart:1', []);
-  const bread = story.cart('cart:1', [milk]);
-  t.is(story.violations({ 'cart:1': [`${milk}.${milk}`, `${bread}.${milk},${bread}`] }), '');
-  t.regex(story.violations({ 'cart:1': [`${milk}.${milk}`] }), /^lost item: cart:1/);
-  const emptied = story.cart('cart:1', [milk, bread], [bread], 'unknown');
-  t.is(story.violations({ 'cart:1': [`${emptied}.${milk}`] }), '');
+test('a cart item is lost unless a sibling has it or a write removed it', (t) => {
+  const scenario = new Scenario();
+  const milk = scenario.cart('cart:1', []);
+  const bread = scenario.cart('cart:1', [milk]);
+  t.is(scenario.violations({ 'cart:1': [`${milk}.${milk}`, `${bread}.${milk},${bread}`] }), '');
+  t.regex(scenario.violations({ 'cart:1': [`${milk}.${milk}`] }), /^lost item: cart:1/);
+  const emptied = scenario.cart('cart:1', [milk, bread], [bread], 'unknown');
+  t.is(scenario.violations({ 'cart:1': [`${emptied}.${milk}`] }), '');
 });
 
-test('an item of a write whose outcome is unknown may be gone, but not once an acknowledged write has carried it on', (t) => {
-  const story = new Story();
-  const milk = story.cart('cart:1', [], [], 'unknown');
-  t.is(story.violations({ 'cart:1': [] }), '');
-  const bread = story.cart('cart:1', [milk]);
-  t.regex(story.violations({ 'cart:1': [`${bread}.${bread}`] }), /^lost item: cart:1/);
+test('a cart item with an unknown outcome may be missing until an acknowledged write includes it', (t) => {
+  const scenario = new Scenario();
+  const milk = scenario.cart('cart:1', [], [], 'unknown');
+  t.is(scenario.violations({ 'cart:1': [] }), '');
+  const bread = scenario.cart('cart:1', [milk]);
+  t.regex(scenario.violations({ 'cart:1': [`${bread}.${bread}`] }), /^lost item: cart:1/);
 });
 
-test('a number stands at what was acknowledged, with some of what is unknown, through every node', (t) => {
+test('all nodes must agree on a counter that sums all acknowledged and some unknown increments', (t) => {
   const ledger = new Ledger();
   const add = (amount: number, outcome: Write['outcome']): void => {
     ledger.beginAddition('count:1', amount, 7001, 0).outcome = outcome;
@@ -167,12 +170,12 @@ test('a number stands at what was acknowledged, with some of what is unknown, th
   t.is(violations('8', '12').length, 1);
 });
 
-test('what is taken from one account is given to another, or neither', (t) => {
-  const story = new Story();
-  story.move('a', 'b');
-  story.move('b', 'a', 'unknown');
-  t.is(story.violations({ a: ['-1'], b: ['1'] }), '');
-  t.is(story.violations({ a: ['1'], b: ['-1'] }), '');
-  t.regex(story.violations({ a: ['1'], b: ['1'] }), /^wrong sum: 2 in all: a 1, b 1, through port/);
-  t.regex(story.violations({ a: ['-1'], b: [] }), /^wrong sum: -1 in all: a -1, b nothing/);
+test('a transfer must change both accounts or neither', (t) => {
+  const scenario = new Scenario();
+  scenario.move('a', 'b');
+  scenario.move('b', 'a', 'unknown');
+  t.is(scenario.violations({ a: ['-1'], b: ['1'] }), '');
+  t.is(scenario.violations({ a: ['1'], b: ['-1'] }), '');
+  t.regex(scenario.violations({ a: ['1'], b: ['1'] }), /^wrong sum: 2 in all: a 1, b 1, through port/);
+  t.regex(scenario.violations({ a: ['-1'], b: [] }), /^wrong sum: -1 in all: a -1, b nothing/);
 });

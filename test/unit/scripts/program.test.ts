@@ -3,17 +3,17 @@ import { dirname, join } from 'node:path';
 import test from 'ava';
 import { NODE_PROGRAM } from '../../../scripts/harness/processes/node-start.js';
 
-const folder = dirname(NODE_PROGRAM);
-const program = readdirSync(folder)
+const dir = dirname(NODE_PROGRAM);
+const program = readdirSync(dir)
   .filter((name) => name.endsWith('.js'))
-  .map((name) => readFileSync(join(folder, name), 'utf8'))
+  .map((name) => readFileSync(join(dir, name), 'utf8'))
   .join('');
 
-test('a start of a node reads no comments of ours', (t) => {
+test('the server bundle contains no source comments', (t) => {
   t.notRegex(program, /HOT PATH/);
 });
 
-test('a start of a node loads nothing for histogram logs, which it never writes', (t) => {
+test('the server bundle excludes the unused histogram log writer', (t) => {
   t.regex(program, /getValueAtPercentile/);
   t.notRegex(program, /HistogramLogWriter/);
 });

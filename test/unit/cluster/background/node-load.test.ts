@@ -2,27 +2,27 @@ import test from 'ava';
 import fc from 'fast-check';
 import { decodeLoad, encodeLoad, IDLE_LOAD, worstLoad } from '../../../../cluster/background/node-load.js';
 
-const strains = fc.record({
+const loads = fc.record({
   isBusy: fc.boolean(),
   pressure: fc.integer({ min: 0, max: 2 ** 32 - 1 }).map((thousandths) => thousandths / 1000),
   isMinuteOnTarget: fc.boolean(),
 });
 
-test('what is told is what is heard', (t) => {
-  fc.assert(fc.property(strains, (strain) => t.deepEqual(decodeLoad(encodeLoad(strain)), strain)));
+test('a load report round-trips through its encoding', (t) => {
+  fc.assert(fc.property(loads, (load) => t.deepEqual(decodeLoad(encodeLoad(load)), load)));
   t.is(decodeLoad(encodeLoad({ ...IDLE_LOAD, pressure: Number.POSITIVE_INFINITY }))?.pressure, (2 ** 32 - 1) / 1000);
 });
 
-test('an answer that was cut, or none, tells nothing; bytes behind it are left to later versions', (t) => {
+test('a truncated load report is rejected, and trailing bytes are ignored', (t) => {
   const bytes = encodeLoad(IDLE_LOAD);
   for (let length = 0; length < bytes.length; length++) t.is(decodeLoad(bytes.subarray(0, length)), undefined);
   t.deepEqual(decodeLoad(Buffer.concat([bytes, Buffer.of(7)])), IDLE_LOAD);
 });
 
-test('the worst of several is as bad as each of them', (t) => {
+test('the worst load is at least as high as each input', (t) => {
   t.deepEqual(worstLoad([]), IDLE_LOAD);
   fc.assert(
-    fc.property(fc.array(strains), (all) => {
+    fc.property(fc.array(loads), (all) => {
       const { isBusy, pressure, isMinuteOnTarget } = worstLoad(all);
       for (const each of all) {
         t.true(pressure >= each.pressure);

@@ -4,19 +4,19 @@ import type { BackgroundWork } from '../../../../cluster/background/throttle.js'
 
 const resolve = (): void => undefined;
 
-/** Keys by work that `takes` slices give. */
-function served(queue: SliceQueue, takes: number, again: boolean): Map<BackgroundWork, number> {
+/** Dequeues `takes` slices and returns the number of keys served per kind of work. */
+function served(queue: SliceQueue, takes: number, requeue: boolean): Map<BackgroundWork, number> {
   const keys = new Map<BackgroundWork, number>();
   for (let i = 0; i < takes; i++) {
     const slice = queue.take();
     if (slice === undefined) break;
     keys.set(slice.work, (keys.get(slice.work) ?? 0) + slice.units);
-    if (again) queue.add(slice);
+    if (requeue) queue.add(slice);
   }
   return keys;
 }
 
-test('slices of one work run in the order in which they were asked for', (t) => {
+test('slices of one kind of work run in FIFO order', (t) => {
   const queue = new SliceQueue();
   for (const units of [3, 1, 2]) queue.add({ work: 'hints', units, resolve });
   t.deepEqual([queue.take()?.units, queue.take()?.units, queue.take()?.units], [3, 1, 2]);
@@ -24,7 +24,7 @@ test('slices of one work run in the order in which they were asked for', (t) => 
   t.is(queue.take(), undefined);
 });
 
-test('works share by keys, not by slices', (t) => {
+test('kinds of work get equal numbers of keys, not of slices', (t) => {
   const queue = new SliceQueue();
   queue.add({ work: 'hints', units: 100, resolve });
   queue.add({ work: 'exchange', units: 10, resolve });
@@ -35,14 +35,14 @@ test('works share by keys, not by slices', (t) => {
   }
 });
 
-test('a work with many slices waiting gets no more than one that waits with one', (t) => {
+test('queueing many slices does not increase the share of a kind of work', (t) => {
   const queue = new SliceQueue();
   for (let i = 0; i < 1000; i++) queue.add({ work: 'transfer', units: 10, resolve });
   queue.add({ work: 'hints', units: 10, resolve });
   t.true(served(queue, 2, false).has('hints'));
 });
 
-test('a work that was away begins level with the others', (t) => {
+test('a kind of work earns no credit while idle', (t) => {
   const queue = new SliceQueue();
   queue.add({ work: 'exchange', units: 10, resolve });
   served(queue, 1000, true);

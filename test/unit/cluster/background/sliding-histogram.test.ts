@@ -11,13 +11,13 @@ test('a quantile is at most an eighth above the true one', (t) => {
       histogram.rotate();
       const sorted = [...all].sort((a, b) => a - b);
       const exact = sorted[all.length - 1 - Math.floor(all.length * (1 - share))] ?? 0;
-      const told = histogram.quantileUs(share, 1) ?? 0;
-      t.true(told >= exact && told <= exact * 1.125, `${told} for ${exact}`);
+      const estimate = histogram.quantileUs(share, 1) ?? 0;
+      t.true(estimate >= exact && estimate <= exact * 1.125, `${estimate} for ${exact}`);
     }),
   );
 });
 
-test('the open slice does not count yet, and what is older than the window no more', (t) => {
+test('the histogram excludes the open slice and slices older than the window', (t) => {
   const histogram = new SlidingHistogram(2);
   histogram.record(1000);
   t.is(histogram.quantileUs(0.5, 1), undefined);
@@ -44,7 +44,7 @@ test('slices of one histogram can be gathered in another', (t) => {
   t.is(coarse.count, 30);
 });
 
-test('too few durations tell nothing', (t) => {
+test('a quantile is undefined with too few samples', (t) => {
   const histogram = new SlidingHistogram(1);
   for (let i = 0; i < 99; i++) histogram.record(100);
   histogram.rotate();
@@ -52,7 +52,7 @@ test('too few durations tell nothing', (t) => {
   t.not(histogram.quantileUs(0.99, 99), undefined);
 });
 
-test('a cleared histogram begins anew', (t) => {
+test('a cleared histogram is empty', (t) => {
   const histogram = new SlidingHistogram(3);
   for (let i = 0; i < 5; i++) {
     histogram.record(10 ** i);
@@ -65,7 +65,7 @@ test('a cleared histogram begins anew', (t) => {
   t.is(histogram.count, 0);
 });
 
-test('odd durations do no harm', (t) => {
+test('the histogram tolerates invalid and extreme durations', (t) => {
   const histogram = new SlidingHistogram(1);
   for (const us of [0, -5, 0.5, Number.NaN, 2 ** 40, Number.POSITIVE_INFINITY]) histogram.record(us);
   histogram.rotate();

@@ -5,19 +5,19 @@ import { BufferPool, POOLED_BYTES_MIN, type PooledBlock } from '../../../../clus
 const MIB = 1024 * 1024;
 const length = fc.oneof(fc.integer({ min: 1, max: 64 * 1024 }), fc.integer({ min: 1, max: 12 * MIB }));
 
-test('memory is as long as asked and hardly longer, and nobody else has it until it is given back', (t) => {
+test('a block is at most slightly larger than requested and is not reused until released', (t) => {
   fc.assert(
     fc.property(fc.array(fc.tuple(length, fc.boolean()), { maxLength: 30 }), (steps) => {
-      const memory = new BufferPool();
+      const pool = new BufferPool();
       const taken = new Set<PooledBlock>();
-      for (const [bytes, givesBack] of steps) {
-        const block = memory.acquire(bytes);
+      for (const [bytes, releases] of steps) {
+        const block = pool.acquire(bytes);
         t.true(block.length >= bytes && block.length <= Math.max(POOLED_BYTES_MIN, bytes * 1.25));
         t.false(taken.has(block));
         taken.add(block);
         const [first] = taken;
-        if (!givesBack || first === undefined) continue;
-        memory.release(first);
+        if (!releases || first === undefined) continue;
+        pool.release(first);
         taken.delete(first);
       }
     }),
@@ -25,19 +25,19 @@ test('memory is as long as asked and hardly longer, and nobody else has it until
   );
 });
 
-test('what was given back is taken again for what is about as long', (t) => {
-  const memory = new BufferPool();
-  const block = memory.acquire(100_000);
-  t.not(memory.acquire(100_000), block);
-  memory.release(block);
-  t.not(memory.acquire(200_000), block);
-  t.is(memory.acquire(99_000), block);
+test('a released block is reused for a request of similar size', (t) => {
+  const pool = new BufferPool();
+  const block = pool.acquire(100_000);
+  t.not(pool.acquire(100_000), block);
+  pool.release(block);
+  t.not(pool.acquire(200_000), block);
+  t.is(pool.acquire(99_000), block);
 });
 
-test('only so much is kept', (t) => {
-  const memory = new BufferPool();
-  const blocks = Array.from({ length: 100 }, () => memory.acquire(MIB));
-  for (const block of blocks) memory.release(block);
-  const kept = Array.from({ length: 100 }, () => memory.acquire(MIB)).filter((block) => blocks.includes(block));
+test('the pool retains a bounded amount of memory', (t) => {
+  const pool = new BufferPool();
+  const blocks = Array.from({ length: 100 }, () => pool.acquire(MIB));
+  for (const block of blocks) pool.release(block);
+  const kept = Array.from({ length: 100 }, () => pool.acquire(MIB)).filter((block) => blocks.includes(block));
   t.is(kept.length, 32);
 });

@@ -46,7 +46,7 @@ function read(bytes: Buffer, fields: readonly Field[]): unknown[] {
   return values;
 }
 
-test('what is written is read, through any growth of the buffer', (t) => {
+test('fields round-trip while the buffer grows', (t) => {
   fc.assert(
     fc.property(fc.array(anyField, { maxLength: 12 }), (fields) => {
       t.deepEqual(
@@ -57,7 +57,7 @@ test('what is written is read, through any growth of the buffer', (t) => {
   );
 });
 
-test('fields that are cut off anywhere are malformed, and so are fields with something behind them', (t) => {
+test('truncated fields and trailing bytes are malformed', (t) => {
   fc.assert(
     fc.property(fc.array(anyField, { minLength: 1, maxLength: 5 }), fc.nat(), (fields, at) => {
       const bytes = write(fields);
@@ -67,7 +67,7 @@ test('fields that are cut off anywhere are malformed, and so are fields with som
   );
 });
 
-test('a length that is longer than what there is costs nothing', (t) => {
+test('a length prefix beyond the end of the input is rejected', (t) => {
   const bytes = new FieldWriter().u32(0xffff_ffff).finish();
   t.throws(() => new FieldReader(bytes).bytes(), { instanceOf: MalformedFields });
   t.throws(() => new FieldReader(bytes).text(), { instanceOf: MalformedFields });

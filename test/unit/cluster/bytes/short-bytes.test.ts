@@ -17,11 +17,11 @@ test('short and long texts are read, written and copied as Buffer does it, whate
     }),
     { numRuns: 300 },
   );
-  // These have one hash.
+  // These two strings have the same hash.
   t.deepEqual([binaryText(Buffer.from('Aa')), binaryText(Buffer.from('BB'))], ['Aa', 'BB']);
 });
 
-test('a shared copy has the bytes that were asked for, and keeps them when others take its place', (t) => {
+test('a shared copy has the requested bytes and keeps them after eviction from the cache', (t) => {
   const [first, again, clash] = ['Aa', 'Aa', 'BB'].map((text) => sharedCopyOf(Buffer.from(`-${text}-`), 1, 3));
   t.is(again, first);
   t.deepEqual([first, clash].map(String), ['Aa', 'BB']);

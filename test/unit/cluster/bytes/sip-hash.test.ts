@@ -42,13 +42,13 @@ function reference(key: Buffer, text: Buffer): bigint {
   return v0 ^ v1 ^ v2 ^ v3;
 }
 
-test('the hash of the example in the paper is that of the paper', (t) => {
+test('the hash matches the test vector in the SipHash paper', (t) => {
   const text = Buffer.from(Array.from({ length: 15 }, (_, i) => i));
   t.is(reference(KEY, text), 0xa129ca6149be45e5n);
   t.is(sipHash39(KEY, text.toString('latin1')), 0x6149be45e5);
 });
 
-test('the low 39 bits of SipHash-2-4 come out of any key and text', (t) => {
+test('sipHash39 returns the low 39 bits of SipHash-2-4 for any key and text', (t) => {
   const key = fc.uint8Array({ minLength: 16, maxLength: 16 });
   fc.assert(
     fc.property(key, fc.uint8Array({ maxLength: 600 }), (keyBytes, textBytes) => {

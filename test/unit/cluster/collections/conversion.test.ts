@@ -1,4 +1,7 @@
-/** Growth is not a write: a collection that has grown on one side of a network partition merges as if it had not. */
+/**
+ * Converting a collection from one row to many is not a write: if it happens on one side of a network partition, the
+ * merge result is unchanged.
+ */
 import assert from 'node:assert/strict';
 import test from 'ava';
 import fc from 'fast-check';
@@ -18,7 +21,7 @@ import { decodeHeader, encodeHeader, type LargeHeader } from '../../../../cluste
 import { byMode } from '../../../run-mode.js';
 import { addressAt } from '../../address-at.js';
 import { ScriptedNode } from '../../scripted-node.js';
-import { heldOf, meet, Side } from './side.js';
+import { heldOf, meet, Side } from './partition-side.js';
 
 const ADDRESS = addressAt(0, 0, 'k');
 const name = fc.constantFrom('a', 'b', 'c', 'd', 'e');
@@ -86,7 +89,7 @@ async function growAndJoin(side: Side, sibling: Collection): Promise<{ grown: El
 
 for (const [type, [first, command]] of Object.entries(TYPES)) {
   test(`a grown ${type} joined with a concurrent one-row one has the elements of their merge`, async (t) => {
-    // Commands at either side, and meetings. After the last meeting the sides are concurrent.
+    // A step runs a command on one side or merges both sides. Commands after the last merge are concurrent.
     const step = fc.oneof(
       { weight: 6, arbitrary: fc.tuple(fc.nat(1), command) },
       { weight: 1, arbitrary: fc.constant('meet' as const) },

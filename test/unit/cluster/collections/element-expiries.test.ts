@@ -10,7 +10,7 @@ function element(name: string, expiryMs: number): Element {
   return { name, value: Buffer.alloc(0), dot: { actor: ACTOR, counter: 1 }, expiryMs };
 }
 
-test('every element is found when it expires, whatever has become of it before', (t) => {
+test('every element is found when it expires, however often its expiry changed', (t) => {
   const random = new Prng(7);
   const expiries = new ElementExpiries();
   const held = new Map<string, number>();
@@ -30,7 +30,7 @@ test('every element is found when it expires, whatever has become of it before',
   }
 });
 
-test('an element that is given more time again and again is looked at once', (t) => {
+test('an element whose expiry is extended repeatedly comes due only once', (t) => {
   const expiries = new ElementExpiries();
   for (let at = 0; at < 1_000; at++) expiries.add([element('a', 1_000 + at)]);
   t.deepEqual([...expiries.popDue(5_000)], ['a']);

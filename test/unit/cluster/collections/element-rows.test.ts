@@ -7,7 +7,7 @@ import { addToSums } from '../../../../cluster/versioning/sums.js';
 
 const ACTOR = '0a'.repeat(8) as ActorId;
 
-test('a number to which something was added has a row, however long it is', (t) => {
+test('an incremented number of any length round-trips through its row', (t) => {
   const dot = { actor: ACTOR, counter: 7 };
   const sums = addToSums('hash', undefined, '1', dot);
   for (const digits of [1, 255, 256, 400]) {

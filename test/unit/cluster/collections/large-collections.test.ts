@@ -12,7 +12,7 @@ import { COLLECTION, LARGE } from '../../../../cluster/versioning/kinds.js';
 import { encodeHeader } from '../../../../cluster/versioning/large-collection.js';
 import { addressAt } from '../../address-at.js';
 import { ScriptedNode } from '../../scripted-node.js';
-import { COMMANDS, heldOf, requestOf } from './side.js';
+import { COMMANDS, heldOf, requestOf } from './partition-side.js';
 
 const ACTOR = '0a'.repeat(8) as ActorId;
 const ROWS = 2.5 * LOAD_BATCH_SIZE;
@@ -27,14 +27,14 @@ const KINDS: readonly { type: CollectionType; value: Buffer; length: string; per
 
 for (const { type, value, length, perRow } of KINDS) {
   test(`a ${type} with many elements is loaded in steps, in different ticks`, async (t) => {
-    const turns: number[] = [];
-    let turn = 0;
+    const ticks: number[] = [];
+    let tick = 0;
     const plain = dataTypeOf(COMMANDS, type);
     let taken = 0;
     const applyChanges: DataType['applyChanges'] = (into, changes) => {
-      turns.push(turn);
+      ticks.push(tick);
       taken += changes.size;
-      world.timers.endOfTick(() => turn++);
+      world.timers.endOfTick(() => tick++);
       t.true(changes.size < APPLIED_PER_STEP + perRow);
       plain.applyChanges?.(into, changes);
     };
@@ -83,8 +83,8 @@ for (const { type, value, length, perRow } of KINDS) {
 
     t.is(run(await load({ kind: 'all' }), length, 'key'), `:${ROWS}\r\n`);
     t.is(taken, ROWS);
-    t.true(turns.length > 2);
-    t.is(new Set(turns).size, turns.length);
+    t.true(ticks.length > 2);
+    t.is(new Set(ticks).size, ticks.length);
     if (type === 'list') return;
 
     // If a command names its elements, only these are loaded.

@@ -1,4 +1,4 @@
-/** Commands that look at very many elements, or change them, let others have their turn between. */
+/** Commands that read or change very many elements yield to other commands between steps. */
 
 import assert from 'node:assert/strict';
 import test from 'ava';
@@ -10,7 +10,7 @@ import type { CollectionType, Element } from '../../../../cluster/versioning/col
 import { LARGE } from '../../../../cluster/versioning/kinds.js';
 import { encodeHeader } from '../../../../cluster/versioning/large-collection.js';
 import { ITEMS_PER_STEP } from '../../../../server/datatypes/work.js';
-import { COMMANDS, heldOf, requestOf } from './side.js';
+import { COMMANDS, heldOf, requestOf } from './partition-side.js';
 
 const SIZE = 4 * ITEMS_PER_STEP;
 const dot = { actor: '0a'.repeat(8) as ActorId, counter: 1 };
@@ -34,8 +34,8 @@ function run(live: LiveValue, words: readonly string[], inPause?: () => void): {
   }
 }
 
-/** The elements of a stream with a group that has had all entries. */
-const OF_STREAM = ((): readonly Element[] => {
+/** The elements of a stream with a consumer group positioned at its end. */
+const STREAM_ELEMENTS = ((): readonly Element[] => {
   const stream = emptyValue('stream');
   for (let at = 1; at <= SIZE; at++) run(stream, ['xadd', 'key', `${at}-0`, 'f', 'v']);
   run(stream, ['xgroup', 'key', 'create', 'g', '$']);
@@ -57,7 +57,9 @@ function opened(type: CollectionType): LiveValue {
     dot,
   };
   const live = emptyValue(type, { ...heldOf(null), newest });
-  live.applyChanges(new Map((type === 'stream' ? OF_STREAM : elements).map((element) => [element.name, element])));
+  live.applyChanges(
+    new Map((type === 'stream' ? STREAM_ELEMENTS : elements).map((element) => [element.name, element])),
+  );
   return live;
 }
 
@@ -85,7 +87,7 @@ const CASES: readonly (readonly [CollectionType, name: string, words: readonly s
   ['list', 'linsert', ['before', 'none', 'new'], SIZE],
   ['list', 'lrem', ['0', 'none'], SIZE],
   ['list', 'lpos', ['none'], SIZE],
-  // A stream also has what its node and its group have noted.
+  // A stream has two extra elements: the metadata of its node and of its consumer group.
   ['stream', 'xrange', ['-', '+'], SIZE + 2],
   ['stream', 'xtrim', ['maxlen', '1'], 3],
   ['stream', 'xadd', ['maxlen', '1', '*', 'f', 'v'], 3],
@@ -97,19 +99,19 @@ const CASES: readonly (readonly [CollectionType, name: string, words: readonly s
 for (const [type, name, words, left] of CASES) {
   test(`a long ${name}${name === 'xgroup' ? ` ${words[0]}` : ''} pauses, and other commands in between do not change its answer`, (t) => {
     const request = [name, 'key', ...words];
-    const [inSteps, atOnce] = [opened(type), opened(type)];
+    const [inSteps, uninterrupted] = [opened(type), opened(type)];
     const { answer, pauses } = run(inSteps, request, () => run(emptyValue('list'), ['lrange', 'other', '0', '-1']));
     t.true(pauses >= SIZE / ITEMS_PER_STEP - 1, `${pauses}`);
-    const whole = run(atOnce, request).answer;
-    // Random replies only have the same length.
-    if (name === 'spop' || name === 'hrandfield') t.is(answer.length, whole.length);
-    else t.true(answer.equals(whole));
+    const expected = run(uninterrupted, request).answer;
+    // For random replies, only the length can be compared.
+    if (name === 'spop' || name === 'hrandfield') t.is(answer.length, expected.length);
+    else t.true(answer.equals(expected));
     t.is([...inSteps.each()].length, left);
-    t.is(inSteps.log.drain().size, atOnce.log.drain().size);
+    t.is(inSteps.log.drain().size, uninterrupted.log.drain().size);
   });
 }
 
-test('what looks at few elements has nothing to prepare, also as the first command', (t) => {
+test('a command that reads few elements never pauses, even as the first on a collection', (t) => {
   const cases: readonly (readonly [CollectionType, ...string[]])[] = [
     ['hash', 'hscan', '0'],
     ['hash', 'hrandfield', '3'],

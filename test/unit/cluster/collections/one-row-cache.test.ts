@@ -6,11 +6,11 @@ import { CACHED_ROW_BYTES_MIN, CACHED_ROW_OVERHEAD_BYTES } from '../../../../clu
 import { OneRow, OneRowCache } from '../../../../cluster/collections/one-row.js';
 import type { ActorId } from '../../../../cluster/versioning/actor.js';
 import { addressAt } from '../../address-at.js';
-import { COMMANDS, heldOf, Side } from './side.js';
+import { COMMANDS, heldOf, Side } from './partition-side.js';
 
 const KEYS = 6;
 
-/** A key whose hash is long enough to be cached. */
+/** A key that holds a hash large enough to be cached. */
 class Key {
   readonly side = new Side('1'.repeat(16) as ActorId);
   readonly address;

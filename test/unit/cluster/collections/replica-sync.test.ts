@@ -9,7 +9,7 @@ const ACTOR = '0a'.repeat(8) as ActorId;
 const DIFFERS = Buffer.of(0);
 const SAME = Buffer.of(1);
 
-test('a replica whose copy of an element does not come does not count as read', async (t) => {
+test('a replica that fails to return an element does not count towards the read quorum', async (t) => {
   const scripted = await ScriptedNode.open({ nodes: 3, keyspace: { n: 3, r: 2, w: 2 } });
   const { world, node, peers } = scripted;
   const owner = addressAt(0, 0, 'key');
@@ -21,7 +21,7 @@ test('a replica whose copy of an element does not come does not count as read', 
   const sibling = { dot, tombstone: false, expiryMs: 0, value: Buffer.from('v') };
   const object = encodeObject({ clock: new Map([[ACTOR, dot.counter]]), siblings: [sibling] });
 
-  const inVain = new ReplicaSync(node).syncRows(owner, [row]);
+  const failed = new ReplicaSync(node).syncRows(owner, [row]);
   for (const peer of [first, second]) {
     await step();
     peer.queries.at(-1)?.reply(DIFFERS);
@@ -29,7 +29,7 @@ test('a replica whose copy of an element does not come does not count as read', 
     peer.gets.at(-1)?.fail('unreachable');
   }
   await step();
-  t.false(await inVain);
+  t.false(await failed);
 
   const read = new ReplicaSync(node).syncRows(owner, [row]);
   await step();
@@ -39,7 +39,7 @@ test('a replica whose copy of an element does not come does not count as read', 
   await step();
   t.true(await read);
   t.not(node.replica.peek(row), null);
-  t.is(first.puts.length, 0, 'it has that already');
+  t.is(first.puts.length, 0, 'the replica already has this version');
 
   const same = new ReplicaSync(node).syncRows(owner, [row]);
   await step();

@@ -8,7 +8,7 @@ import { byMode } from '../../../run-mode.js';
 const DOT = { actor: 'ff00000000000001' as ActorId, counter: 1 };
 const BYTES = fc.string({ unit: fc.constantFrom('\0', 'a', 'b', 'u', '\xff'), maxLength: 9 });
 
-test('elements come in the order of their names, however these begin, and others have turns meanwhile', async (t) => {
+test('elements are sorted by name for any common prefix, and the sort yields between steps', async (t) => {
   const holds = fc.asyncProperty(BYTES, fc.array(BYTES), fc.array(BYTES), async (start, ends, others) => {
     const first = Array.from({ length: SORTED_PER_STEP }, (_, at) => `${start}${(at * 7_919) % SORTED_PER_STEP}`);
     const names = [...new Set([...first, ...ends.map((end) => start + end), ...others])];

@@ -27,7 +27,7 @@ const SET: Update = {
 const ADDRESS = addressAt(0, 0, 'k');
 const OLD = objectWith({ actor: actorNamed('a'), counter: 5, value: 'old' });
 
-/** A leader whose peer 0 runs batches. */
+/** Opens a leader that grants locks to batches running on peer 0. */
 async function open() {
   const scripted = await ScriptedNode.open();
   const { core, membership, node: quorum, peers } = scripted;
@@ -43,7 +43,7 @@ async function open() {
   return { scripted, table, reader, grants, client, answerReads, owner: scripted.peer(0).id };
 }
 
-test('an update behind a batch that was written without this node reads the key again', async (t) => {
+test('an update queued behind a remotely written batch reads the key again', async (t) => {
   const { scripted, grants, answerReads, owner } = await open();
   scripted.hold('k', OLD);
   const readCount = () => scripted.peers.flatMap(({ gets, queries }) => [...gets, ...queries]).length;
@@ -68,14 +68,14 @@ test('a batch keeps its locks as long as it renews them', async (t) => {
     t.true(await grants.renew(owner, 1));
     await scripted.advance(RENEW_MS);
   }
-  const asked = () => scripted.peers.flatMap(({ queries }) => queries).length;
-  t.is(asked(), 0);
+  const queryCount = () => scripted.peers.flatMap(({ queries }) => queries).length;
+  t.is(queryCount(), 0);
   await scripted.advance(2 * GRANT_MS_MAX);
-  t.true(asked() > 0);
+  t.true(queryCount() > 0);
   grants.stop();
 });
 
-test('a node is notified that batches have ended until it responds', async (t) => {
+test('a lock release is resent until the peer responds', async (t) => {
   const { scripted, client } = await open();
   const peer = scripted.peer(0);
   for (const id of [1, 2]) client.releaseLater(peer.asPeer(), id);
@@ -90,7 +90,7 @@ test('a node is notified that batches have ended until it responds', async (t) =
   t.is(peer.queries.length, 2);
 });
 
-test('a commit that another leader has overtaken is not written again and again', async (t) => {
+test('a commit by a superseded leader is not retried', async (t) => {
   const { scripted, table, grants, owner } = await open();
   scripted.hold('k', OLD);
   await grants.lock('take', owner, 1, [{ address: ADDRESS, reads: false }]);

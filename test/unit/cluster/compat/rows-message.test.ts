@@ -26,7 +26,7 @@ const OBJECT = `${object.length.toString(16)}000000 ${object.toString('hex')}`;
 
 const bytesOf = (hex: string): Buffer => Buffer.from(hex.replaceAll(' ', ''), 'hex');
 
-const QUESTIONS: readonly (readonly [RowsQuery, string])[] = [
+const QUERIES: readonly (readonly [RowsQuery, string])[] = [
   [
     { kind: 'range', owner, summary, range: { from: 'a', to: 'b', isReverse: true, visibleOnly: false, limit: 9 } },
     `01 ${OWNER} ${SUMMARY} 05 0100000061 0100000062 09000000`,
@@ -39,10 +39,10 @@ const QUESTIONS: readonly (readonly [RowsQuery, string])[] = [
   ],
 ];
 
-for (const [question, hex] of QUESTIONS) {
-  test(`the question ${question.kind} has its bytes, and no part of them is one`, (t) => {
+for (const [query, hex] of QUERIES) {
+  test(`the ${query.kind} rows query has a stable encoding and is rejected if truncated`, (t) => {
     const bytes = bytesOf(hex);
-    t.deepEqual(encode(QUERY, question), bytes);
+    t.deepEqual(encode(QUERY, query), bytes);
     t.deepEqual(encode(QUERY, decode(QUERY, bytes)), bytes);
     for (let length = 0; length < bytes.length; length++) {
       t.throws(() => decode(QUERY, bytes.subarray(0, length)), { instanceOf: MalformedFields });
@@ -50,7 +50,7 @@ for (const [question, hex] of QUESTIONS) {
   });
 }
 
-test('the answers have their bytes', (t) => {
+test('rows responses have a stable encoding', (t) => {
   const range = { hasMore: true, rows: [{ name: 'a', object }] };
   t.deepEqual(encode(RANGE_ROWS, range), bytesOf(`00 01 01000000 0100000061 ${OBJECT}`));
   t.deepEqual(decode(RANGE_ROWS, encode(RANGE_ROWS, range)), range);
@@ -60,9 +60,9 @@ test('the answers have their bytes', (t) => {
   t.deepEqual(decode(ROWS_CLOCK, encode(ROWS_CLOCK, clock)), clock);
 });
 
-test('a key is given with what its lead knows of its rows', (t) => {
+test('a lock grant carries the leader’s row metadata', (t) => {
   const atLeader = { clock, extent: { rows: 3, elements: 7, reach: 2 ** 70 } };
   const key = { address: owner, object, actor: Buffer.alloc(8, 1), absentEpoch: undefined, summary, atLeader };
-  const taken = { counter: 6, keys: [key] };
-  t.deepEqual(decodeGranted(encodeGranted(taken), [{ address: owner, reads: true }]), taken);
+  const granted = { counter: 6, keys: [key] };
+  t.deepEqual(decodeGranted(encodeGranted(granted), [{ address: owner, reads: true }]), granted);
 });

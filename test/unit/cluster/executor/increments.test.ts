@@ -13,20 +13,20 @@ import { actorNamed, type Client, counterAt, ScriptedNode } from '../../scripted
 
 const INT64_MAX = 2n ** 63n - 1n;
 
-/** Asks for an increment, and ends the turn of the event loop. */
+/** Submits an increment and runs to the end of the tick. */
 function adds(scripted: ScriptedNode, client: Client, units: bigint): Promise<void> {
   client.modify('k', { kind: 'increment', by: { units, scale: 0 }, isFloat: false });
   return scripted.advance(0);
 }
 
-/** Plays a replica that answers what it is asked, from what it holds. */
+/** A fake replica that serves gets and puts of one object. */
 class Replica {
   constructor(
     readonly peer: FakePeer,
     public held: ObjectBytes,
   ) {}
 
-  /** Whether there was anything to answer. */
+  /** Answers all pending requests. Returns false if there were none. */
   answer(): boolean {
     const puts = this.peer.puts.filter(({ isAnswered }) => !isAnswered);
     const gets = this.peer.gets.filter(({ isAnswered }) => !isAnswered);
@@ -41,7 +41,7 @@ class Replica {
 
 const [first, other] = [actorNamed('a'), actorNamed('b')];
 
-/** A counter that began at nothing at `epoch` and stands at `value`, written by `first`. */
+/** Encodes a counter that `first` created at `epoch` and incremented to `value`. */
 function counterObject(epoch: number, value: bigint): Buffer {
   const dot = { actor: first, counter: epoch + 1 };
   const counter = increment(startingAt({ actor: first, counter: epoch }), first, { units: value, scale: 0 });
@@ -49,7 +49,7 @@ function counterObject(epoch: number, value: bigint): Buffer {
   return encodeObject({ clock: new Map([[first, dot.counter]]), siblings: [sibling] });
 }
 
-/** As another coordinator leaves the object that has seen it, or has not. */
+/** Encodes another coordinator's write. It supersedes `on` if `hasSeen`, and is concurrent otherwise. */
 function written(on: ObjectBytes, hasSeen: boolean, sibling: Omit<Sibling, 'dot'>, counter: number): Buffer {
   const clock = hasSeen ? new Map(decodeObject(on).clock) : new Map();
   clock.set(other, counter);
@@ -62,10 +62,10 @@ async function open(value = 5n) {
   const base = counterObject(epoch, value);
   scripted.hold('k', base);
   const replicas = scripted.peers.map((peer) => new Replica(peer, base));
-  const settle = async (): Promise<void> => {
+  const respondToAll = async (): Promise<void> => {
     while (replicas.map((replica) => replica.answer()).includes(true)) await scripted.advance(0);
   };
-  return { scripted, epoch, base, replicas, settle, client: scripted.openClient() };
+  return { scripted, epoch, base, replicas, settle: respondToAll, client: scripted.openClient() };
 }
 
 function plain(value: string): Omit<Sibling, 'dot'> {
@@ -78,9 +78,9 @@ function shownIn(object: ObjectBytes | null | undefined, nowMs: number): string 
 }
 
 test('an increment of a counter takes one read and one write', async (t) => {
-  const { scripted, client, settle } = await open();
+  const { scripted, client, settle: respondToAll } = await open();
   await adds(scripted, client, 2n);
-  await settle();
+  await respondToAll();
   t.like(client.last(), { applied: true, previous: '7', failure: undefined });
   t.deepEqual(
     scripted.peers.map(({ gets, puts }) => [gets.length, puts.length]),
@@ -91,11 +91,11 @@ test('an increment of a counter takes one read and one write', async (t) => {
   );
 });
 
-test('a string that only other replicas know refuses the increment, and stays', async (t) => {
-  const { scripted, base, epoch, client, replicas, settle } = await open();
+test('an increment fails on a string that only other replicas hold, and leaves it intact', async (t) => {
+  const { scripted, base, epoch, client, replicas, settle: respondToAll } = await open();
   for (const replica of replicas) replica.held = written(base, true, plain('text'), epoch + 100);
   await adds(scripted, client, 2n);
-  await settle();
+  await respondToAll();
   t.is(client.last().failure?.code, 'NotApplicable');
   const nowMs = scripted.world.clock.nowMs();
   for (const held of [scripted.held('k'), ...replicas.map((replica) => replica.held)]) {
@@ -103,24 +103,24 @@ test('a string that only other replicas know refuses the increment, and stays', 
   }
 });
 
-test('a sum that is too large only with what others have added is refused, and not added', async (t) => {
-  const { scripted, base, epoch, client, replicas, settle } = await open(5n);
+test('an increment that overflows only with remote increments is rejected', async (t) => {
+  const { scripted, base, epoch, client, replicas, settle: respondToAll } = await open(5n);
   const counter = increment(startingAt({ actor: first, counter: epoch }), other, { units: INT64_MAX - 6n, scale: 0 });
   const added = { tombstone: false, kind: COUNTER, expiryMs: 0, value: encodeCounter(counter) };
   for (const replica of replicas) replica.held = joinBytes(base, written(base, false, added, epoch + 100));
   await adds(scripted, client, 2n);
-  await settle();
+  await respondToAll();
   t.regex(String((client.last().failure as { reason?: string }).reason), /overflow/);
   t.is(shownIn(scripted.held('k'), scripted.world.clock.nowMs()), String(INT64_MAX - 1n));
   await adds(scripted, client, 1n);
-  await settle();
+  await respondToAll();
   t.is(client.last().previous, String(INT64_MAX));
 });
 
-/** What other nodes have written that this one does not know. */
-const elsewhere = fc.record({
+/** A write by another node that the local node has missed. */
+const remoteWrite = fc.record({
   hasSeen: fc.boolean(),
-  /** Before or after the epoch of the counter. */
+  /** Relative to the counter's epoch. */
   atMs: fc.constantFrom(-500, 500),
   kind: fc.constantFrom('text', 'number', 'added', 'deleted', 'expired'),
   holders: fc.constantFrom<readonly number[]>([0], [0, 1]),
@@ -129,10 +129,10 @@ const elsewhere = fc.record({
 
 test('an increment has the same result whether this node or only the replica that it reads holds a write', async (t) => {
   await fc.assert(
-    fc.asyncProperty(elsewhere, async ({ hasSeen, atMs, kind, holders, by }) => {
-      const ends = [];
+    fc.asyncProperty(remoteWrite, async ({ hasSeen, atMs, kind, holders, by }) => {
+      const results = [];
       for (const isHeldHere of [false, true]) {
-        const { scripted, base, epoch, client, replicas, settle } = await open();
+        const { scripted, base, epoch, client, replicas, settle: respondToAll } = await open();
         const nowMs = scripted.world.clock.nowMs();
         const counter = increment(startingAt({ actor: first, counter: epoch }), other, { units: 20n, scale: 0 });
         const sibling = {
@@ -142,19 +142,19 @@ test('an increment has the same result whether this node or only the replica tha
           deleted: { tombstone: true, expiryMs: 0, value: Buffer.alloc(0) },
           expired: { ...plain('100'), expiryMs: nowMs - 100 },
         }[kind];
-        // A counter that has seen the other's total would have it too.
+        // 'added' is always concurrent: had it seen the base counter, it would include that total.
         const hasSeenBase = hasSeen && kind !== 'added' && atMs > 0;
         const theirs = written(base, hasSeenBase, sibling, epoch + atMs * 1000);
-        for (const [place, replica] of replicas.entries()) {
-          if (holders.includes(place)) replica.held = joinBytes(base, theirs);
+        for (const [position, replica] of replicas.entries()) {
+          if (holders.includes(position)) replica.held = joinBytes(base, theirs);
         }
         if (isHeldHere) scripted.hold('k', theirs);
         await adds(scripted, client, by);
-        await settle();
+        await respondToAll();
         const { applied, previous, failure } = client.last();
-        ends.push({ applied, previous, failure, shown: shownIn(scripted.held('k'), nowMs) });
+        results.push({ applied, previous, failure, shown: shownIn(scripted.held('k'), nowMs) });
       }
-      t.deepEqual(ends[0], ends[1]);
+      t.deepEqual(results[0], results[1]);
     }),
     { numRuns: byMode(37, 150) },
   );

@@ -1,12 +1,12 @@
 import test from 'ava';
 import { KeyOrder } from '../../../../cluster/executor/key-order.js';
 
-/** Operations on keys, as a session does them: some hold the key until they end. */
+/** Starts operations on keys as a session does. Some hold their key until released. */
 class Operations {
   readonly order = new KeyOrder();
   readonly begun: string[] = [];
 
-  /** `holds` false: the operation only has to come in its turn. */
+  /** If `holds` is false, the operation waits for earlier ones but does not block later ones. */
   start(key: string, name: string, holds: boolean, then: () => void = () => undefined): void {
     if (this.order.waits(key, () => this.start(key, name, holds, then))) return;
     if (holds) this.order.hold(key);
@@ -15,7 +15,7 @@ class Operations {
   }
 }
 
-test('an operation that holds a key keeps back what comes after it, on that key only', (t) => {
+test('an operation that holds a key blocks later operations on that key only', (t) => {
   const operations = new Operations();
   t.true(operations.order.isEmpty);
   operations.start('k', 'hold', true);
@@ -28,7 +28,7 @@ test('an operation that holds a key keeps back what comes after it, on that key 
   t.true(operations.order.isEmpty);
 });
 
-test('those that wait go in order, up to the next that holds', (t) => {
+test('waiters run in order, up to the next holder', (t) => {
   const operations = new Operations();
   operations.start('k', 'first', true);
   for (const name of ['a', 'b', 'HOLD', 'c', 'd']) operations.start('k', name, name === 'HOLD');
@@ -40,7 +40,7 @@ test('those that wait go in order, up to the next that holds', (t) => {
   t.true(operations.order.isEmpty);
 });
 
-test('what is started from within one that was let go comes after those that wait', (t) => {
+test('an operation started by a resumed one runs after the existing waiters', (t) => {
   for (const holds of [false, true]) {
     const operations = new Operations();
     operations.start('k', 'first', true);
@@ -53,7 +53,7 @@ test('what is started from within one that was let go comes after those that wai
   }
 });
 
-test('one that is let go, holds and ends at once lets the next go without recursion', (t) => {
+test('waiters that hold and release synchronously cause no recursion', (t) => {
   const operations = new Operations();
   operations.start('k', 'first', true);
   for (let i = 0; i < 50_000; i++) operations.start('k', `${i}`, true, () => operations.order.release('k'));

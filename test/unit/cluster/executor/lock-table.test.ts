@@ -21,7 +21,7 @@ test('a key has one lock holder at a time, in the order of arrival; other keys a
   t.is(begun.at(-1), 'k4');
 });
 
-test('50,000 waiters that unlock within the call take no stack', (t) => {
+test('50,000 waiters that unlock synchronously do not overflow the stack', (t) => {
   const table = new LockTable(new ManualWorld());
   let begun = 0;
   table.lock('k', () => undefined);
@@ -36,7 +36,7 @@ test('50,000 waiters that unlock within the call take no stack', (t) => {
   t.is(begun, 50_000);
 });
 
-test('50,000 waiters that unlock later get the lock one after the other, without going over the queue each time', (t) => {
+test('50,000 waiters that unlock later get the lock in order, without rescanning the queue', (t) => {
   const table = new LockTable(new ManualWorld());
   const begun: number[] = [];
   for (let i = 0; i < 50_000; i++) table.lock('k', () => begun.push(i));

@@ -5,7 +5,7 @@ import { ScriptedNode } from '../../scripted-node.js';
 
 const WANTED = [{ address: addressAt(0, 0, 'k'), reads: true }];
 
-test('after a paused job, the jobs of a busy client run in order and then at once again', async (t) => {
+test('after a paused job, queued jobs run in order and new ones run synchronously again', async (t) => {
   const scripted = await ScriptedNode.open({ nodes: 1 });
   const session = scripted.core.openSession();
   const ran: string[] = [];
@@ -21,12 +21,12 @@ test('after a paused job, the jobs of a busy client run in order and then at onc
       done();
     });
   };
-  let ranAtOnce = false;
+  let ranSynchronously = false;
   send('paused', true);
-  // The third job is still in flight when the client answers the second with a fourth.
+  // The client sends a fourth job when the second completes, while the third is still in flight.
   send('second', false, () => {
     send('fourth', false);
-    ranAtOnce = ran.includes('fourth');
+    ranSynchronously = ran.includes('fourth');
   });
   send('third', false);
   await scripted.advance(1);
@@ -34,5 +34,5 @@ test('after a paused job, the jobs of a busy client run in order and then at onc
   ends.get('paused')?.();
   await scripted.advance(10);
   t.deepEqual(ran, ['paused', 'second', 'third', 'fourth']);
-  t.true(ranAtOnce);
+  t.true(ranSynchronously);
 });

@@ -19,7 +19,7 @@ function setIf(condition: 'always' | 'absent' | 'present', value: string): Updat
 
 const DELETE: Update = { kind: 'delete', context: undefined };
 
-test('a change is decided on what a quorum holds, and written on top of it', async (t) => {
+test('an update is evaluated on a quorum read and supersedes it', async (t) => {
   const scripted = await ScriptedNode.open();
   const client = scripted.openClient();
   client.modify('k', setIf('absent', 'mine'));
@@ -54,7 +54,7 @@ test('of two NX sets of one key one takes effect', async (t) => {
   );
   scripted.peer(0).gets[0]?.replySame();
   await scripted.advance(0);
-  for (const peer of scripted.peers) for (const asked of peer.gets) if (!asked.isAnswered) asked.replySame();
+  for (const peer of scripted.peers) for (const request of peer.gets) if (!request.isAnswered) request.replySame();
   await scripted.advance(0);
   for (const peer of scripted.peers) peer.puts[0]?.reply();
   await scripted.advance(0);
@@ -63,7 +63,7 @@ test('of two NX sets of one key one takes effect', async (t) => {
   t.deepEqual(scripted.heldValues('k'), ['first']);
 });
 
-test('a change that can not read fails, and makes way for the next', async (t) => {
+test('an update whose read fails unblocks the next one', async (t) => {
   const scripted = await ScriptedNode.open();
   const client = scripted.openClient();
   client.modify('k', DELETE, 'one');
@@ -75,7 +75,7 @@ test('a change that can not read fails, and makes way for the next', async (t) =
   t.is(scripted.peer(0).gets.length, 2);
 });
 
-test('a change that can not be written is not applied', async (t) => {
+test('an update whose write fails is not reported as applied', async (t) => {
   const scripted = await ScriptedNode.open();
   const client = scripted.openClient();
   scripted.hold('k', objectWith({ actor: actorNamed('a'), counter: 5, value: 'x' }));
@@ -88,7 +88,7 @@ test('a change that can not be written is not applied', async (t) => {
   t.like(client.last(), { applied: false, failure: { code: 'WriteQuorumNotMet', attempted: true } });
 });
 
-test('one replica that knows of another lead ends a change, which may still persist', async (t) => {
+test('an update fails, but may still persist, if one replica rejects its leader', async (t) => {
   const scripted = await ScriptedNode.open();
   const client = scripted.openClient();
   client.modify('k', setIf('absent', 'mine'));
@@ -100,12 +100,12 @@ test('one replica that knows of another lead ends a change, which may still pers
   put?.reply(PUT_LEADER_INELIGIBLE);
   await scripted.advance(0);
   t.like(client.last(), { applied: false, failure: { code: 'WriteQuorumNotMet', attempted: true } });
-  // A plain put needs no lead.
+  // A plain put needs no leader.
   client.put('other', 'value');
   t.is(scripted.peer(1).puts.at(-1)?.durability, 0);
 });
 
-test('a change that writes nothing takes no put', async (t) => {
+test('a no-op update sends no put', async (t) => {
   const scripted = await ScriptedNode.open();
   const client = scripted.openClient();
   client.modify('k', DELETE);
@@ -119,7 +119,7 @@ test('a change that writes nothing takes no put', async (t) => {
   );
 });
 
-test('changes of one key in two databases do not wait for each other', async (t) => {
+test('updates of the same key in two databases do not block each other', async (t) => {
   const scripted = await ScriptedNode.open();
   const client = scripted.openClient();
   for (const db of [0, 1])
@@ -127,7 +127,7 @@ test('changes of one key in two databases do not wait for each other', async (t)
   t.is(scripted.peer(0).gets.length + scripted.peer(1).gets.length, 2);
 });
 
-test('a sibling that arrived while the quorum was asked is part of what is changed', async (t) => {
+test('an update sees a sibling that arrived during its quorum read', async (t) => {
   const scripted = await ScriptedNode.open();
   const client = scripted.openClient();
   client.modify('k', setIf('absent', 'mine'));
@@ -138,7 +138,7 @@ test('a sibling that arrived while the quorum was asked is part of what is chang
   t.like(client.last(), { applied: false, previous: 'arrived' });
 });
 
-test('a record that went out of memory while the quorum was asked is read again before the change is decided', async (t) => {
+test('an update reloads a record that was evicted during its quorum read', async (t) => {
   const before = await ScriptedNode.open({ keyspace: { ...ALONE, durability: 'log' }, nodes: 1 });
   const disk = await before.opened.stop(before.node.hybridClock.last);
 
@@ -146,7 +146,7 @@ test('a record that went out of memory while the quorum was asked is read again 
   const client = scripted.openClient();
   client.modify('k', setIf('absent', 'mine'));
   await scripted.advance(5);
-  // While a peer is asked, another coordinator's write arrives, and is evicted from memory.
+  // During the quorum read, another coordinator's write arrives and is evicted from memory.
   scripted.hold('k', objectWith({ actor: actorNamed('a'), counter: 5, value: 'arrived' }));
   await scripted.opened.world.timers.until(scripted.node.replica.flush());
   for (let i = 0; i < 40; i++) {
@@ -155,7 +155,7 @@ test('a record that went out of memory while the quorum was asked is read again 
     await scripted.opened.world.timers.until(scripted.node.replica.flush());
   }
   const { loads } = scripted.node.replica.stats();
-  for (const peer of scripted.peers) for (const asked of peer.gets) if (!asked.isAnswered) asked.replySame();
+  for (const peer of scripted.peers) for (const request of peer.gets) if (!request.isAnswered) request.replySame();
   await scripted.advance(20);
   t.is(scripted.node.replica.stats().loads, loads + 1, 'the record was no longer in memory');
   t.like(client.last(), { applied: false, previous: 'arrived' });
@@ -165,7 +165,7 @@ test('a record that went out of memory while the quorum was asked is read again 
   );
 });
 
-test('a change that must read again and can not goes to the next lead, and makes way', async (t) => {
+test('an update that cannot reload its key unlocks it and is forwarded to the next leader', async (t) => {
   const scripted = await ScriptedNode.open({ cold: true });
   scripted.opened.store.failReads = 'bad block';
   const client = scripted.openClient();
@@ -185,7 +185,7 @@ test('a change that must read again and can not goes to the next lead, and makes
   t.like(client.last(), { applied: true, failure: undefined });
 });
 
-test('20,000 changes of one key by one client take effect in order', async (t) => {
+test('20,000 updates of one key by one client apply in order', async (t) => {
   const scripted = await ScriptedNode.open({ nodes: 1, keyspace: ALONE });
   const client = scripted.openClient();
   for (let i = 0; i < 20_000; i++) client.modify('k', setIf('always', `v${i}`), `${i}`);
@@ -197,28 +197,28 @@ test('20,000 changes of one key by one client take effect in order', async (t) =
   t.deepEqual(valuesOf(scripted.node.replica.peek(addressAt(partitionOfSlot(SLOT_OF_OWN), 0, 'k'))), ['v19999']);
 });
 
-/** Submits a change that an earlier leader may have applied, and adds to `replies` whether it counts as applied. */
-function runAgain(scripted: ScriptedNode, change: Update, ranSince: number | undefined, replies: boolean[]): void {
+/** Submits an update that an earlier leader may have applied. Appends its `applied` result to `replies`. */
+function retry(scripted: ScriptedNode, change: Update, ranSince: number | undefined, replies: boolean[]): void {
   const address = addressAt(partitionOfSlot(SLOT_OF_OWN), 0, 'k');
   const job = new UpdateJob(address, change, undefined, (_state, _failure, applied) => replies.push(applied));
   job.ranSince = ranSince;
   scripted.core.routing.executor.submit(job, address);
 }
 
-test('a change whose first run has left its value at another node is applied, and W replicas get it', async (t) => {
+test('a retried update that finds its own value counts as applied once W replicas have it', async (t) => {
   const scripted = await ScriptedNode.open();
   const replies: boolean[] = [];
-  const run = (ranSince: number | undefined): void => runAgain(scripted, setIf('absent', 'mine'), ranSince, replies);
+  const run = (ranSince: number | undefined): void => retry(scripted, setIf('absent', 'mine'), ranSince, replies);
   const counter = counterAt(scripted.world);
   scripted.hold('k', objectWith({ actor: actorNamed('a'), counter, value: 'mine' }));
   run(undefined);
   await scripted.advance(0);
-  for (const peer of scripted.peers) for (const asked of peer.gets) if (!asked.isAnswered) asked.replySame();
+  for (const peer of scripted.peers) for (const request of peer.gets) if (!request.isAnswered) request.replySame();
   await scripted.advance(0);
   t.deepEqual(replies, [false]);
   run(counter - 1);
   await scripted.advance(0);
-  for (const peer of scripted.peers) for (const asked of peer.gets) if (!asked.isAnswered) asked.replySame();
+  for (const peer of scripted.peers) for (const request of peer.gets) if (!request.isAnswered) request.replySame();
   await scripted.advance(0);
   t.deepEqual(replies, [false]);
   scripted.peer(0).puts[0]?.reply();
@@ -226,19 +226,19 @@ test('a change whose first run has left its value at another node is applied, an
   t.deepEqual(replies, [false, true]);
 });
 
-test('a change that ran before does not count as its own what was there when it was asked for', async (t) => {
+test('a retried update does not mistake an earlier write for its own', async (t) => {
   const scripted = await ScriptedNode.open();
   const replies: boolean[] = [];
   const counter = counterAt(scripted.world);
   scripted.hold('k', objectWith({ actor: actorNamed('a'), counter, tombstone: true }));
-  runAgain(scripted, DELETE, counter, replies);
+  retry(scripted, DELETE, counter, replies);
   await scripted.advance(0);
-  for (const peer of scripted.peers) for (const asked of peer.gets) if (!asked.isAnswered) asked.replySame();
+  for (const peer of scripted.peers) for (const request of peer.gets) if (!request.isAnswered) request.replySame();
   await scripted.advance(0);
   t.deepEqual(replies, [false]);
 });
 
-test('the value before a change is told as it was, though the next change of the key takes its place at once', async (t) => {
+test('an update returns the correct previous value even if the next update overwrites it immediately', async (t) => {
   const alone = { ...ALONE, durability: 'log' } as const;
   const before = await ScriptedNode.open({ keyspace: alone, nodes: 1 });
   before.openClient().put('k', 'first');
@@ -258,7 +258,7 @@ test('the value before a change is told as it was, though the next change of the
 
 const incr: Update = { kind: 'increment', by: { units: 2n, scale: 0 }, isFloat: false };
 
-test('a lead that has missed nothing takes an increment where too few others can be read, and no other change', async (t) => {
+test('without a read quorum, a caught-up leader accepts increments but no other update', async (t) => {
   const scripted = await ScriptedNode.open();
   const client = scripted.openClient();
   client.modify('k', incr);
@@ -275,7 +275,7 @@ test('a lead that has missed nothing takes an increment where too few others can
   t.is(client.last().failure?.code, 'ReadQuorumNotMet');
 });
 
-test('changes that wait while others are read have their turn together, after one read, which begins once they came', async (t) => {
+test('queued updates run as one batch, after a read that starts after their arrival', async (t) => {
   const scripted = await ScriptedNode.open();
   const append = appendUpdate(Buffer.from('+'), 100);
   const clients = [0, 1, 2, 3].map(() => scripted.openClient());
@@ -302,7 +302,7 @@ test('changes that wait while others are read have their turn together, after on
   );
 });
 
-test('increments of one key that wait are one write, and each is told its own sum', async (t) => {
+test('queued increments share one write, and each returns its own result', async (t) => {
   const scripted = await ScriptedNode.open();
   const clients = [0, 1, 2, 3].map(() => scripted.openClient());
   for (const client of clients) client.modify('k', incr);

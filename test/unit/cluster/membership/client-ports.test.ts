@@ -11,16 +11,16 @@ function member(id: string, port: number): Member {
 const self = member('a', 7001);
 const other = member('b', 7002);
 
-/** A peer that answers every question so. */
+/** A peer that answers every query with `reply`. */
 function peerAnswering(id: NodeId, reply: Buffer): Peer {
   const peer = { id, query: (handler: ReplyHandler) => handler.forwardReplied(peer as unknown as Peer, reply) };
   return peer as unknown as Peer;
 }
 
-/** What `answerer` says when it is asked. */
-function answerOf(answerer: PortRegistry): Buffer {
+/** Returns the registry's response to a ports query. */
+function responseOf(registry: PortRegistry): Buffer {
   let reply = Buffer.alloc(0);
-  answerer.respond(self.id, Buffer.alloc(0), (bytes) => {
+  registry.respond(self.id, Buffer.alloc(0), (bytes) => {
     reply = Buffer.from(bytes);
   });
   return reply;
@@ -29,13 +29,13 @@ function answerOf(answerer: PortRegistry): Buffer {
 test('a node learns on which ports another serves clients', async (t) => {
   const own: ClientPorts = { plain: 7001, tls: 7101 };
   const theirs: ClientPorts = { plain: 0, tls: 7999 };
-  const book = new PortRegistry(self, own);
-  t.deepEqual(book.portsOf(self), own);
-  await book.fetchPorts(peerAnswering(other.id, answerOf(new PortRegistry(other, theirs))));
-  t.deepEqual(book.portsOf(other), theirs);
+  const registry = new PortRegistry(self, own);
+  t.deepEqual(registry.portsOf(self), own);
+  await registry.fetchPorts(peerAnswering(other.id, responseOf(new PortRegistry(other, theirs))));
+  t.deepEqual(registry.portsOf(other), theirs);
 });
 
-test('a node that has not told yet is taken to be set up as this one is', (t) => {
+test('the unknown ports of a peer are inferred from the local configuration', (t) => {
   t.deepEqual(new PortRegistry(self, { plain: 7001, tls: 7101 }).portsOf(other), { plain: 7002, tls: 7102 });
   t.deepEqual(new PortRegistry(self, { plain: 0, tls: 7001 }).portsOf(other), { plain: 0, tls: 7002 });
   t.deepEqual(new PortRegistry(self, undefined).portsOf(other), { plain: 7002, tls: 0 });

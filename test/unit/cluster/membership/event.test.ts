@@ -3,25 +3,25 @@ import * as fc from 'fast-check';
 import { makeEvent, readEvent } from '../../../../cluster/membership/event.js';
 import type { NodeId } from '../../../../cluster/ring/ring.js';
 import { byMode } from '../../../run-mode.js';
-import { histories } from './histories.js';
+import { anyLog } from './membership-fixtures.js';
 
 const A = 'aa'.repeat(20) as NodeId;
 const B = 'bb'.repeat(20) as NodeId;
 const C = 'cc'.repeat(20) as NodeId;
 const DOT = { counter: 1_700_000_000_000_001, incarnation: '010203040506' };
 const MEMBER = { id: B, host: 'node-1', port: 7001, peerPort: 17_001, zone: 'east', weight: 2 };
-const HEAD = `010203040506${'01401e18240a0600'}${'aa'.repeat(20)}${'bb'.repeat(20)}`;
+const HEADER = `010203040506${'01401e18240a0600'}${'aa'.repeat(20)}${'bb'.repeat(20)}`;
 const ADDRESS = `591b69420200${'06'}${Buffer.from('node-1').toString('hex')}${'04'}${Buffer.from('east').toString('hex')}`;
 
-test('the bytes of events never change', (t) => {
+test('the membership event encoding is stable', (t) => {
   const golden: [string, Parameters<typeof makeEvent>[2]][] = [
-    [`0101${HEAD}${ADDRESS}`, { kind: 'found', node: B, member: MEMBER }],
-    [`0102${HEAD}${ADDRESS}`, { kind: 'join', node: B, member: MEMBER }],
-    [`0103${HEAD}`, { kind: 'leave', node: B }],
-    [`0104${HEAD}`, { kind: 'forget', node: B }],
-    [`0105${HEAD}`, { kind: 'gone', node: B }],
-    [`0106${HEAD}${ADDRESS}${'cc'.repeat(20)}`, { kind: 'replace', node: B, member: MEMBER, replaced: C }],
-    [`0107${HEAD}${ADDRESS}`, { kind: 'update', node: B, member: MEMBER }],
+    [`0101${HEADER}${ADDRESS}`, { kind: 'found', node: B, member: MEMBER }],
+    [`0102${HEADER}${ADDRESS}`, { kind: 'join', node: B, member: MEMBER }],
+    [`0103${HEADER}`, { kind: 'leave', node: B }],
+    [`0104${HEADER}`, { kind: 'forget', node: B }],
+    [`0105${HEADER}`, { kind: 'gone', node: B }],
+    [`0106${HEADER}${ADDRESS}${'cc'.repeat(20)}`, { kind: 'replace', node: B, member: MEMBER, replaced: C }],
+    [`0107${HEADER}${ADDRESS}`, { kind: 'update', node: B, member: MEMBER }],
   ];
   for (const [hex, content] of golden) {
     const event = makeEvent(DOT, A, content);
@@ -30,9 +30,9 @@ test('the bytes of events never change', (t) => {
   }
 });
 
-test('what was written is read again, and what is cut anywhere is refused', (t) => {
+test('membership events round-trip, and are rejected if truncated or extended', (t) => {
   fc.assert(
-    fc.property(histories, (events) => {
+    fc.property(anyLog, (events) => {
       for (const event of events) {
         t.deepEqual(readEvent(event.bytes), event);
         for (let length = 0; length < event.bytes.length; length++) {
@@ -45,7 +45,7 @@ test('what was written is read again, and what is cut anywhere is refused', (t) 
   );
 });
 
-test('an event of a later version is kept as it is, and means nothing here', (t) => {
+test('an event from a later version is kept verbatim but not interpreted', (t) => {
   const { bytes } = makeEvent(DOT, A, { kind: 'leave', node: B });
   for (const at of [0, 1]) {
     const later = Buffer.from(bytes);
@@ -54,7 +54,7 @@ test('an event of a later version is kept as it is, and means nothing here', (t)
   }
 });
 
-test('any bytes are an event or a reason', (t) => {
+test('random bytes decode to an event or an error', (t) => {
   fc.assert(
     fc.property(fc.uint8Array({ maxLength: 120 }), (bytes) => {
       const read = readEvent(Buffer.from(bytes));

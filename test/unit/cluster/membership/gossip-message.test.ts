@@ -35,7 +35,7 @@ const messages: fc.Arbitrary<GossipMessage> = fc.oneof(
   fc.record({ step: fc.constant('refused' as const), text: fc.string() }),
 );
 
-test('a gossip message is read as it was written, and refused where it is cut or goes on', (t) => {
+test('gossip messages round-trip, and are rejected if truncated or extended', (t) => {
   fc.assert(
     fc.property(messages, (message) => {
       const bytes = encodeGossip(message);
@@ -49,7 +49,7 @@ test('a gossip message is read as it was written, and refused where it is cut or
   );
 });
 
-test('any bytes are a gossip message or a reason', (t) => {
+test('random bytes decode to a gossip message or an error', (t) => {
   fc.assert(
     fc.property(fc.uint8Array({ maxLength: 100 }), fc.nat(7), (bytes, step) => {
       const read = decodeGossip(Buffer.from([1, step, ...bytes]));
@@ -58,7 +58,7 @@ test('any bytes are a gossip message or a reason', (t) => {
   );
 });
 
-test('the bytes of gossip never change', (t) => {
+test('the gossip encoding is stable', (t) => {
   const founders = Buffer.alloc(20, 0xf0);
   const id = 'ab'.repeat(20) as NodeId;
   const dot = { incarnation: '010203040506', counter: 7 };

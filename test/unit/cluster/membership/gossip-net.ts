@@ -1,4 +1,4 @@
-/** Many memberships in one process, without nodes and sockets: they talk through this net. Time is manual. */
+/** A fake network that connects many gossip memberships in one process, with manual timers and no sockets. */
 import assert from 'node:assert/strict';
 import type { BackgroundTask } from '../../../../cluster/background/task.js';
 import type { GossipMembership } from '../../../../cluster/membership/gossip-membership.js';
@@ -13,14 +13,14 @@ import { STORAGE_KIND, storageKey } from '../../../../cluster/storage/disk/layou
 import { type MemoryDisk, MemoryStore } from '../../../../cluster/storage/disk/memory-store.js';
 import { writeRows } from '../../../../cluster/storage/disk/store-calls.js';
 import type { ActorId } from '../../../../cluster/versioning/actor.js';
-import { KeptLog, ManualTimers } from '../storage/disk/manual-world.js';
-import { PARTITIONS } from './histories.js';
+import { ManualTimers, RecordingLog } from '../storage/disk/manual-world.js';
+import { PARTITIONS } from './membership-fixtures.js';
 
 const CLASSES = [3];
 
-/** One node: its folder lasts, its processes come and go. */
+/** A node whose disk persists across restarts. */
 export class GossipNode {
-  readonly log = new KeptLog();
+  readonly log = new RecordingLog();
   membership: GossipMembership | undefined;
   #gossip: BackgroundTask | undefined;
   disk: MemoryDisk | undefined;
@@ -35,7 +35,7 @@ export class GossipNode {
     this.#generator = Number.parseInt(member.id.slice(0, 8), 16);
   }
 
-  /** That of its folder, once it has one. */
+  /** The ID from the data directory, once the node has started. */
   get id(): NodeId {
     return this.#id ?? this.member.id;
   }
@@ -45,15 +45,15 @@ export class GossipNode {
     return this.membership;
   }
 
-  /** Starts a process; resolves once it is open and gossips. Rejects as `openMembership` does. */
+  /** Opens the membership and starts gossip. Rejects if `openMembership` does. */
   async start(plan: Partial<MembershipPlan>): Promise<void> {
     const store = new MemoryStore(this.net.timers, this.disk ? { disk: this.disk } : {});
     this.#store = store;
-    const whole = { self: this.member, founders: [this.member], seeds: [], replace: undefined, ...plan };
+    const fullPlan = { self: this.member, founders: [this.member], seeds: [], replace: undefined, ...plan };
     const opening = openMembership(
       this.#world(),
       store,
-      { ...whole, partitionCount: PARTITIONS },
+      { ...fullPlan, partitionCount: PARTITIONS },
       { classes: CLASSES, contact: this.#contact },
     );
     const membership = await this.net.timers.until(opening);
@@ -63,11 +63,11 @@ export class GossipNode {
     this.#gossip.start();
   }
 
-  /** As kill -9: what was not written is lost. */
+  /** Simulates kill -9. Pending writes are lost. */
   crash(): void {
     this.disk = this.#store?.crash('process');
     this.membership = undefined;
-    // It ends its rounds at once; what it was writing never answers.
+    // Not awaited, because writes to a crashed store never complete.
     void this.#gossip?.stop();
     this.#gossip = undefined;
   }
@@ -76,41 +76,41 @@ export class GossipNode {
     await this.#gossip?.stop();
   }
 
-  /** The process ends, and the next one is started at another address. */
+  /** Crashes the node and changes its address for the next start. */
   move(member: Member): void {
     this.crash();
     this.member = member;
   }
 
-  /** The folder is empty from now on; the process does not run. */
+  /** Crashes the node and wipes its data directory. */
   loseDisk(): void {
     this.crash();
     this.disk = undefined;
   }
 
-  /** While set, the disk takes no writes, for this reason. */
+  /** While set, disk writes fail with this reason. */
   set failWrites(reason: string | undefined) {
     assert(this.#store !== undefined);
     this.#store.failWrites = reason;
   }
 
-  /** A client has written a key. */
+  /** Stores a data row, as a client write would. */
   writeKey(): Promise<void> {
     assert(this.#store !== undefined);
     const key = storageKey(STORAGE_KIND.data, 0, 0, 'key');
     return this.net.timers.until(writeRows(this.#store, [{ key, value: Buffer.from('value') }], false));
   }
 
-  /** The messages of its log that are about a change or a refusal. */
+  /** Returns the names of the logged audit events. */
   audits(): string[] {
     return this.log.lines.filter(({ fields }) => fields.audit === true).map(({ fields }) => String(fields.what));
   }
 
   readonly #links: GossipLinks = {
     isReachable: (id) => this.#reaches(id),
-    isElsewhere: (id) => ![undefined, id].includes(this.#whoIsWhere(id)),
+    isElsewhere: (id) => ![undefined, id].includes(this.#nodeAtAddressOf(id)),
     isSelf: ({ actor }) => actor === this.#actor,
-    send: async (id, body) => (this.#reaches(id) ? this.net.ask(this.id, id, body) : 'unreachable'),
+    send: async (id, body) => (this.#reaches(id) ? this.net.query(this.id, id, body) : 'unreachable'),
   };
 
   get #actor(): ActorId {
@@ -118,11 +118,11 @@ export class GossipNode {
   }
 
   #reaches(id: NodeId): boolean {
-    return this.#whoIsWhere(id) === id;
+    return this.#nodeAtAddressOf(id) === id;
   }
 
-  /** The node that answers where this one knows that node to be. */
-  #whoIsWhere(id: NodeId): NodeId | undefined {
+  /** Returns the ID of the node reachable at the last known address of `id`. */
+  #nodeAtAddressOf(id: NodeId): NodeId | undefined {
     const known = this.membership?.nodes().find((node) => node.id === id);
     const there = known && this.net.at({ host: known.host, port: known.peerPort })?.id;
     return there !== undefined && this.net.connects(this.id, there) ? there : undefined;
@@ -135,7 +135,7 @@ export class GossipNode {
     return {
       id: node.id,
       actor: node.#actor,
-      send: (body) => this.net.ask(this.id, node.id, body),
+      send: (body) => this.net.query(this.id, node.id, body),
       close: () => undefined,
     };
   };
@@ -164,12 +164,12 @@ export class GossipNode {
 export class GossipNet {
   readonly timers = new ManualTimers();
   readonly nodes: GossipNode[] = [];
-  /** Which side of a cut each node is on; those that are not named are all on one. */
+  /** Each node's side of a network partition. The default is side 0. */
   readonly sides = new Map<NodeId, number>();
   bytes = 0;
-  /** Other names of hosts. */
+  /** Maps alternative host names to the real ones. */
   readonly aliases = new Map<string, string>();
-  /** How often an address was dialled beside the links. */
+  /** Number of one-off connections, as opposed to peer links. */
   contacts = 0;
 
   add(member: Member): GossipNode {
@@ -190,7 +190,7 @@ export class GossipNet {
     return (isUp(a) || isUp(b)) && isUp(b) && (this.sides.get(a) ?? 0) === (this.sides.get(b) ?? 0);
   }
 
-  ask(from: NodeId, to: NodeId, body: Buffer): Promise<Buffer | 'unreachable'> {
+  query(from: NodeId, to: NodeId, body: Buffer): Promise<Buffer | 'unreachable'> {
     const there = this.nodes.find(({ id, membership }) => id === to && membership !== undefined)?.membership;
     if (there === undefined || !this.connects(from, to)) return Promise.resolve('unreachable');
     this.bytes += body.length;
@@ -203,11 +203,11 @@ export class GossipNet {
     });
   }
 
-  /** Lets time pass until all open nodes know the same, and gives how long that took, ms. */
+  /** Advances time until all running nodes agree. Returns the elapsed milliseconds. */
   async agree(limitMs = 60_000): Promise<number> {
     const startMs = this.timers.elapsedMs;
     while (!this.agrees()) {
-      assert(this.timers.elapsedMs - startMs < limitMs, 'the nodes do not come to agree');
+      assert(this.timers.elapsedMs - startMs < limitMs, 'the nodes did not converge');
       await this.timers.advance(250);
     }
     return this.timers.elapsedMs - startMs;

@@ -3,11 +3,11 @@ import { Partners } from '../../../../cluster/membership/gossip.js';
 import { Prng } from '../../../simulation/prng.js';
 import type { GossipNode } from './gossip-net.js';
 import { GossipNet } from './gossip-net.js';
-import { memberAt } from './histories.js';
+import { memberAt } from './membership-fixtures.js';
 
 const ROUND_MS = 1000;
 
-test('a hundred nodes agree within fifteen rounds of a change, and then say little', async (t) => {
+test('100 nodes converge within 15 rounds of a change, and then send little traffic', async (t) => {
   const net = new GossipNet();
   const members = Array.from({ length: 100 }, (_, k) => memberAt(k + 1, { zone: `zone ${k % 3}` }));
   for (const member of members) await net.add(member).start({ founders: members });
@@ -25,7 +25,7 @@ test('a hundred nodes agree within fifteen rounds of a change, and then say litt
   await net.timers.advance(3000);
   net.bytes = 0;
   await net.timers.advance(10_000);
-  t.log(`bytes a second and node while nothing happens: ${net.bytes / 100 / 10}`);
+  t.log(`idle traffic in bytes per second per node: ${net.bytes / 100 / 10}`);
   t.true(net.bytes / 100 / 10 < 200);
   await net.stop();
 });
@@ -34,7 +34,7 @@ function knowsOfLeave(open: GossipNode['open'], first: GossipNode | undefined): 
   return open.members().every(({ id }) => id !== first?.id);
 }
 
-test('most partners are of the own zone, and some are not', (t) => {
+test('most gossip partners, but not all, are in the local zone', (t) => {
   const nodes = Array.from({ length: 10 }, (_, k) => memberAt(k + 1, { zone: k < 5 ? 'east' : 'west' }));
   const [self] = nodes;
   if (self === undefined) return t.fail();

@@ -1,11 +1,11 @@
 import test from 'ava';
 import type { Partition } from '../../../../cluster/ring/slots.js';
 import { GossipNet, type GossipNode } from './gossip-net.js';
-import { memberAt, PARTITIONS } from './histories.js';
+import { memberAt, PARTITIONS } from './membership-fixtures.js';
 
 const SEED = { host: '10.0.0.1', port: 17_000 };
 
-/** Nodes 1 to `count`, which found a cluster. */
+/** Starts a cluster with nodes 1 to `count` as founders. */
 async function foundedCluster(count: number, zones: readonly string[] = ['']): Promise<GossipNet> {
   const net = new GossipNet();
   const members = Array.from({ length: count }, (_, k) => memberAt(k + 1, { zone: zones[k % zones.length] ?? '' }));
@@ -25,7 +25,7 @@ async function joined(net: GossipNet, k: number): Promise<GossipNode> {
 const rings = (net: GossipNet) =>
   new Set(net.nodes.flatMap(({ membership }) => (membership ? [membership.ring().owners.join()] : [])));
 
-test('founders agree from the beginning, and say next to nothing while nothing happens', async (t) => {
+test('founders agree from the start and send little traffic when idle', async (t) => {
   const net = await foundedCluster(5);
   await net.agree();
   await net.timers.advance(5000);
@@ -58,7 +58,7 @@ test('a node joins with a seed, holds nothing, and all have the same ring', asyn
   await net.stop();
 });
 
-test('a node waits for its seed, and says so and why at once and each half minute', async (t) => {
+test('a node waiting for its seed logs the reason immediately and every 30 seconds', async (t) => {
   const net = new GossipNet();
   const first = net.add(memberAt(1));
   const second = net.add(memberAt(2));
@@ -79,7 +79,7 @@ test('a node waits for its seed, and says so and why at once and each half minut
   await net.stop();
 });
 
-test('a seed that is named in another way than it names itself is dialled once more, and then known', async (t) => {
+test('a seed configured under an alias is recognised after one extra connection', async (t) => {
   const net = await foundedCluster(2);
   net.aliases.set('seed.example', SEED.host);
   net.contacts = 0;
@@ -92,7 +92,7 @@ test('a seed that is named in another way than it names itself is dialled once m
   await net.stop();
 });
 
-test('what a node holds is known to all, and outlasts its process', async (t) => {
+test('ownership spreads to all nodes and survives a restart', async (t) => {
   const net = await foundedCluster(3);
   const fourth = await joined(net, 4);
   await net.timers.until(fourth.open.declare([{ partition: 7 as Partition, n: 3, holds: true }]));
@@ -111,7 +111,7 @@ test('what a node holds is known to all, and outlasts its process', async (t) =>
   await net.stop();
 });
 
-test('a founder holds on to what it was presumed to hold when it declares more', async (t) => {
+test('a founder keeps its presumed partitions when it declares more', async (t) => {
   const net = await foundedCluster(4);
   const [first] = net.nodes;
   if (first === undefined) return t.fail();
@@ -124,17 +124,17 @@ test('a founder holds on to what it was presumed to hold when it declares more',
   await net.stop();
 });
 
-test('a node that leaves is not gone before a member that stays has heard of it', async (t) => {
+test('a leaving node is not gone until a remaining member knows it', async (t) => {
   const net = await foundedCluster(4);
   const [first, , third, fourth] = net.nodes;
   if (first === undefined || third === undefined || fourth === undefined) return t.fail();
   net.sides.set(fourth.id, 1);
   t.is(await net.timers.until(fourth.open.leave()), undefined);
-  t.false(await net.timers.until(fourth.open.gone()), 'it reaches nobody');
+  t.false(await net.timers.until(fourth.open.gone()), 'no peer is reachable');
   t.is(fourth.open.state(), 'leaving');
   t.is(await net.timers.until(third.open.leave()), undefined);
   net.sides.set(third.id, 1);
-  t.false(await net.timers.until(fourth.open.gone()), 'the only one that has heard leaves, too');
+  t.false(await net.timers.until(fourth.open.gone()), 'the only reachable peer is also leaving');
   t.false(await net.timers.until(third.open.gone()));
   net.sides.clear();
   for (const leaver of [third, fourth]) {
@@ -146,7 +146,7 @@ test('a node that leaves is not gone before a member that stays has heard of it'
   await net.stop();
 });
 
-test('a node that could not note that it is gone starts once more, and hears so from the others', async (t) => {
+test('a node that failed to store its departure learns of it from peers after a restart', async (t) => {
   const net = await foundedCluster(3);
   const [first, , third] = net.nodes;
   if (first === undefined || third === undefined) return t.fail();
@@ -167,7 +167,7 @@ test('a node that could not note that it is gone starts once more, and hears so 
   await net.stop();
 });
 
-test('a node leaves, is off the ring at once and a node still, until it is gone', async (t) => {
+test('a leaving node is off the ring immediately, but stays listed until it is gone', async (t) => {
   const net = await foundedCluster(4);
   const [first, , , fourth] = net.nodes;
   if (first === undefined || fourth === undefined) return t.fail();
@@ -206,7 +206,7 @@ test('the last member can not leave', async (t) => {
   await net.stop();
 });
 
-test('a dead node is forgotten, an unknown one, this one and one that is up are not', async (t) => {
+test('forget accepts a dead node, but not an unknown, live or local one', async (t) => {
   const net = await foundedCluster(3);
   const [first, second, third] = net.nodes;
   if (first === undefined || second === undefined || third === undefined) return t.fail();
@@ -218,7 +218,7 @@ test('a dead node is forgotten, an unknown one, this one and one that is up are 
   await net.agree();
   t.is(second.open.members().length, 2);
   t.true(first.audits().includes('forget') && second.audits().includes('forget'));
-  // Its folder knows nothing of that, until others tell it.
+  // The forgotten node only finds out through gossip.
   const founders = net.nodes.map(({ member }) => member);
   await third.start({ founders });
   t.is(third.open.state(), 'member');
@@ -231,55 +231,55 @@ test('a dead node is forgotten, an unknown one, this one and one that is up are 
   await net.stop();
 });
 
-test('a node takes the place of a dead one, and exactly its tokens', async (t) => {
+test('a replacement node takes over exactly the tokens of the dead node', async (t) => {
   const net = await foundedCluster(4);
   const [first, , third] = net.nodes;
   if (first === undefined || third === undefined) return t.fail();
   const before = first.open.ring().owners;
-  const heir = net.add(memberAt(9));
-  await heir.start({ seeds: [SEED], replace: third.id });
+  const replacement = net.add(memberAt(9));
+  await replacement.start({ seeds: [SEED], replace: third.id });
   await net.timers.advance(3000);
-  t.is(heir.open.state(), 'joining');
-  t.true(heir.log.lines.some(({ fields }) => String(fields.reason).startsWith('the node to replace is up')));
+  t.is(replacement.open.state(), 'joining');
+  t.true(replacement.log.lines.some(({ fields }) => String(fields.reason).startsWith('the node to replace is up')));
   third.crash();
   await net.timers.advance(3000);
   await net.agree();
-  t.is(heir.open.state(), 'member');
+  t.is(replacement.open.state(), 'member');
   t.deepEqual(
     first.open.ring().owners,
-    before.map((id) => (id === third.id ? heir.id : id)),
+    before.map((id) => (id === third.id ? replacement.id : id)),
   );
   await net.stop();
 });
 
-test('of two nodes that replace the same dead one the first gets its tokens, and the other joins beside it', async (t) => {
+test('if two nodes replace the same dead node, one gets its tokens and the other joins normally', async (t) => {
   const net = await foundedCluster(4);
   const [first, , third] = net.nodes;
   if (first === undefined || third === undefined) return t.fail();
   const before = first.open.ring().owners;
   third.crash();
   await net.timers.advance(3000);
-  const heirs = [net.add(memberAt(8)), net.add(memberAt(9))];
-  // Neither hears of the other before it has said what it is.
-  for (const [side, heir] of heirs.entries()) {
-    net.sides.set(heir.id, side);
+  const replacements = [net.add(memberAt(8)), net.add(memberAt(9))];
+  // Partition the network so that the replacements are concurrent.
+  for (const [side, replacement] of replacements.entries()) {
+    net.sides.set(replacement.id, side);
     net.sides.set(memberAt(2 + 2 * side).id, side);
   }
-  for (const [side, heir] of heirs.entries()) {
-    await heir.start({ seeds: [{ host: `10.0.0.${2 + 2 * side}`, port: 17_000 }], replace: third.id });
+  for (const [side, replacement] of replacements.entries()) {
+    await replacement.start({ seeds: [{ host: `10.0.0.${2 + 2 * side}`, port: 17_000 }], replace: third.id });
   }
   await net.timers.advance(5000);
   net.sides.clear();
   await net.timers.advance(5000);
   await net.agree();
   t.deepEqual(
-    heirs.map(({ open }) => open.state()),
+    replacements.map(({ open }) => open.state()),
     ['member', 'member'],
   );
   const members = first.open.members().map(({ id }) => id);
   t.is(members.length, 5);
   t.false(members.includes(third.id));
-  const kept = heirs.filter(({ id }) =>
+  const kept = replacements.filter(({ id }) =>
     first.open.ring().owners.some((owner, at) => owner === id && before[at] === third.id),
   );
   t.true(kept.length > 0);
@@ -291,26 +291,28 @@ test('of two nodes that replace the same dead one the first gets its tokens, and
   await net.stop();
 });
 
-test('a node that is to replace one that nobody knows waits for its seed to hear of it, and does not start', async (t) => {
+test('a replacement for an unknown node does not start until its seed knows that node', async (t) => {
   const net = await foundedCluster(2);
-  const heir = net.add(memberAt(4));
+  const replacement = net.add(memberAt(4));
   const replace = memberAt(5).id;
-  const refused = t.throwsAsync(heir.start({ seeds: [SEED], replace }), { message: /knows no node .*CLUSTER NODES/ });
+  const refused = t.throwsAsync(replacement.start({ seeds: [SEED], replace }), {
+    message: /knows no node .*CLUSTER NODES/,
+  });
   await net.timers.advance(61_000);
   await refused;
-  const starting = heir.start({ seeds: [SEED], replace });
+  const starting = replacement.start({ seeds: [SEED], replace });
   await net.timers.advance(5_000);
-  t.is(heir.membership, undefined);
+  t.is(replacement.membership, undefined);
   const dead = await joined(net, 5);
   dead.crash();
   await net.timers.until(starting);
   await net.timers.advance(3_000);
   await net.agree();
-  t.false(heir.open.members().some(({ id }) => id === replace));
+  t.false(replacement.open.members().some(({ id }) => id === replace));
   await net.stop();
 });
 
-test('nodes join on both sides of a cut, and all agree once it is over', async (t) => {
+test('nodes join on both sides of a network partition, and all converge after it heals', async (t) => {
   const net = await foundedCluster(4);
   const other = { host: '10.0.0.4', port: 17_000 };
   for (const k of [3, 4, 6]) net.sides.set(memberAt(k).id, 1);
@@ -329,12 +331,12 @@ test('nodes join on both sides of a cut, and all agree once it is over', async (
   await net.stop();
 });
 
-test('two clusters do not unite: both sides refuse, once in their logs', async (t) => {
+test('two clusters refuse to merge, and each logs it once', async (t) => {
   const net = await foundedCluster(2);
-  const strangers = [memberAt(11), memberAt(12)];
-  const [third, fourth] = strangers.map((member) => net.add(member));
-  await third?.start({ founders: strangers });
-  await fourth?.start({ founders: strangers });
+  const otherFounders = [memberAt(11), memberAt(12)];
+  const [third, fourth] = otherFounders.map((member) => net.add(member));
+  await third?.start({ founders: otherFounders });
+  await fourth?.start({ founders: otherFounders });
   const [first] = net.nodes;
   const address = { host: '10.0.0.11', port: 7000, peerPort: 17_000 };
   for (let k = 0; k < 3; k++) {
@@ -347,7 +349,7 @@ test('two clusters do not unite: both sides refuse, once in their logs', async (
   await net.stop();
 });
 
-test('a new and empty node that is met takes over the history, and joins', async (t) => {
+test('a new, empty node that is met adopts the membership log and joins', async (t) => {
   const net = await foundedCluster(3);
   const lone = net.add(memberAt(7));
   await lone.start({});
@@ -364,16 +366,16 @@ test('a new and empty node that is met takes over the history, and joins', async
   await net.stop();
 });
 
-test('of two new and empty nodes one joins the other, whoever asks', async (t) => {
-  for (const [asker, asked] of [
+test('two new, empty nodes form a cluster, whichever initiates the meeting', async (t) => {
+  for (const [initiator, target] of [
     [1, 2],
     [2, 1],
   ] as const) {
     const net = new GossipNet();
     await net.add(memberAt(1)).start({});
     await net.add(memberAt(2)).start({});
-    const address = { host: `10.0.0.${asked}`, port: 7000, peerPort: 17_000 };
-    t.is(await net.timers.until(net.nodes[asker - 1]?.open.meet(address) ?? Promise.resolve('')), undefined);
+    const address = { host: `10.0.0.${target}`, port: 7000, peerPort: 17_000 };
+    t.is(await net.timers.until(net.nodes[initiator - 1]?.open.meet(address) ?? Promise.resolve('')), undefined);
     await net.timers.advance(3000);
     await net.agree();
     t.deepEqual(
@@ -384,7 +386,7 @@ test('of two new and empty nodes one joins the other, whoever asks', async (t) =
   }
 });
 
-test('a lone node that holds a key joins nobody', async (t) => {
+test('a single node that holds keys cannot join a cluster', async (t) => {
   const net = await foundedCluster(3);
   const lone = net.add(memberAt(7));
   await lone.start({});
@@ -422,7 +424,7 @@ test('a founder whose disk was lost holds nothing until it has fetched it again'
   await net.stop();
 });
 
-test('a node that had joined and lost its disk is a member still, and holds nothing', async (t) => {
+test('a joined node that lost its disk remains a member but owns nothing', async (t) => {
   const net = await foundedCluster(3);
   const fourth = await joined(net, 4);
   await net.timers.until(fourth.open.declare([{ partition: 0 as Partition, n: 3, holds: true }]));
@@ -435,7 +437,7 @@ test('a node that had joined and lost its disk is a member still, and holds noth
   await net.stop();
 });
 
-test('an older copy of a disk claims nothing that was given up since', async (t) => {
+test('a node restored from an old backup does not reclaim released partitions', async (t) => {
   const net = await foundedCluster(3);
   const fourth = await joined(net, 4);
   await net.timers.until(fourth.open.declare([{ partition: 0 as Partition, n: 3, holds: true }]));
@@ -453,7 +455,7 @@ test('an older copy of a disk claims nothing that was given up since', async (t)
   await net.stop();
 });
 
-test('another zone or weight in the configuration is told to all', async (t) => {
+test('a changed zone or weight spreads to all nodes', async (t) => {
   const net = await foundedCluster(3);
   const fourth = await joined(net, 4);
   fourth.crash();

@@ -1,7 +1,7 @@
-/** `CLUSTER MEET` among nodes that are all new: whoever is told whom to meet, and in which order, they end as one cluster. */
+/** `CLUSTER MEET` among new nodes must produce one cluster, for any pairing and order. */
 import test from 'ava';
 import { GossipNet, type GossipNode } from './gossip-net.js';
-import { memberAt } from './histories.js';
+import { memberAt } from './membership-fixtures.js';
 
 const ORDERS = [
   [1, 2, 3],
@@ -19,7 +19,7 @@ interface Three {
   readonly third: GossipNode;
 }
 
-/** Three nodes that stand alone and are empty; `order` says whose id is which of the three. */
+/** Starts three empty single-node clusters. `order` permutes their IDs. */
 async function threeAlone(order: (typeof ORDERS)[number]): Promise<Three> {
   const net = new GossipNet();
   const first = net.add(memberAt(order[0]));
@@ -29,9 +29,9 @@ async function threeAlone(order: (typeof ORDERS)[number]): Promise<Three> {
   return { net, first, second, third };
 }
 
-const meets = (asker: GossipNode, asked: GossipNode) => asker.open.meet(asked.member);
+const meets = (initiator: GossipNode, target: GossipNode) => initiator.open.meet(target.member);
 
-async function areOne(net: GossipNet): Promise<readonly number[]> {
+async function finalMemberCounts(net: GossipNet): Promise<readonly number[]> {
   await net.timers.advance(5000);
   await net.agree();
   const sizes = net.nodes.map(({ open }) => open.members().length);
@@ -39,25 +39,25 @@ async function areOne(net: GossipNet): Promise<readonly number[]> {
   return sizes;
 }
 
-test('a node that meets two new ones in one breath is in one cluster with both', async (t) => {
+test('a node that meets two new nodes back to back forms one cluster with both', async (t) => {
   for (const order of ORDERS) {
     const { net, first, second, third } = await threeAlone(order);
     t.is(await net.timers.until(meets(first, second)), undefined);
     t.is(await net.timers.until(meets(first, third)), undefined);
-    t.deepEqual(await areOne(net), [3, 3, 3], String(order));
+    t.deepEqual(await finalMemberCounts(net), [3, 3, 3], String(order));
   }
 });
 
-test('new nodes that are told to meet one after the other, in a chain, are one cluster', async (t) => {
+test('new nodes that meet in a chain form one cluster', async (t) => {
   for (const order of ORDERS) {
     const { net, first, second, third } = await threeAlone(order);
     t.is(await net.timers.until(meets(first, second)), undefined);
     t.is(await net.timers.until(meets(second, third)), undefined);
-    t.deepEqual(await areOne(net), [3, 3, 3], String(order));
+    t.deepEqual(await finalMemberCounts(net), [3, 3, 3], String(order));
   }
 });
 
-test('new nodes that meet each other all at once are one cluster, once those that were refused have met again', async (t) => {
+test('new nodes that meet concurrently form one cluster after retrying refusals', async (t) => {
   for (const order of ORDERS) {
     const { net, first, second, third } = await threeAlone(order);
     const pairs = [
@@ -65,39 +65,39 @@ test('new nodes that meet each other all at once are one cluster, once those tha
       [second, third],
       [third, first],
     ] as const;
-    const faults = await net.timers.until(Promise.all(pairs.map(([asker, asked]) => meets(asker, asked))));
+    const errors = await net.timers.until(Promise.all(pairs.map(([initiator, target]) => meets(initiator, target))));
     await net.timers.advance(20_000);
-    for (const [k, [asker, asked]] of pairs.entries()) {
-      if (faults[k] !== undefined) t.is(await net.timers.until(meets(asker, asked)), undefined);
+    for (const [k, [initiator, target]] of pairs.entries()) {
+      if (errors[k] !== undefined) t.is(await net.timers.until(meets(initiator, target)), undefined);
       await net.timers.advance(3000);
     }
-    t.deepEqual(await areOne(net), [3, 3, 3], String(order));
+    t.deepEqual(await finalMemberCounts(net), [3, 3, 3], String(order));
   }
 });
 
-test('a node that another joins by its seeds does not go over to a third that it meets meanwhile', async (t) => {
+test('a node being joined as a seed does not switch to the cluster of a third node', async (t) => {
   for (const order of ORDERS) {
     const { net, first, second, third } = await threeAlone(order);
     second.loseDisk();
     const { host, peerPort } = first.member;
     await second.start({ seeds: [{ host, port: peerPort }] });
     t.is(await net.timers.until(meets(first, third)), undefined);
-    t.deepEqual(await areOne(net), [3, 3, 3], String(order));
+    t.deepEqual(await finalMemberCounts(net), [3, 3, 3], String(order));
   }
 });
 
-test('a node that another was to join, and did not, may join others again after a while', async (t) => {
+test('a node whose joiner died can join another cluster after a timeout', async (t) => {
   const { net, first, second } = await threeAlone([1, 2, 3]);
-  // Of the two the one with the larger id takes over the history of the other, and dies before it can say so.
-  const [lender, borrower] = first.id < second.id ? [first, second] : [second, first];
-  t.is(await net.timers.until(meets(lender, borrower)), undefined);
-  borrower.loseDisk();
+  // The node with the larger ID adopts the other's membership log, and dies before announcing its join.
+  const [founder, joiner] = first.id < second.id ? [first, second] : [second, first];
+  t.is(await net.timers.until(meets(founder, joiner)), undefined);
+  joiner.loseDisk();
   await net.timers.advance(20_000);
   const fourth = net.add(memberAt(4));
   await fourth.start({});
   await net.timers.until(fourth.writeKey());
-  t.is(await net.timers.until(meets(fourth, lender)), undefined);
+  t.is(await net.timers.until(meets(fourth, founder)), undefined);
   await net.timers.advance(3000);
-  t.is(lender.open.members().length, 2);
+  t.is(founder.open.members().length, 2);
   await net.stop();
 });

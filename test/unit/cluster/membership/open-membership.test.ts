@@ -3,7 +3,7 @@ import { checkStandalone } from '../../../../cluster/membership/open-membership.
 import { STORAGE_KIND, storageKey } from '../../../../cluster/storage/disk/layout.js';
 import { MemoryStore } from '../../../../cluster/storage/disk/memory-store.js';
 import { GossipNet } from './gossip-net.js';
-import { memberAt, PARTITIONS } from './histories.js';
+import { memberAt, PARTITIONS } from './membership-fixtures.js';
 
 const FORMAT_ROW = storageKey(STORAGE_KIND.membership, 0, 0, 'format').toString('latin1');
 const TWO = [memberAt(1), memberAt(2)];
@@ -20,7 +20,7 @@ test('a membership that a later version has written is refused with a clear mess
   });
 });
 
-test('a damaged row is as one that is not there, and is heard again from others', async (t) => {
+test('a corrupt membership row is ignored and recovered through gossip', async (t) => {
   const net = new GossipNet();
   for (const member of THREE) await net.add(member).start({ founders: THREE });
   await net.agree();
@@ -32,14 +32,14 @@ test('a damaged row is as one that is not there, and is heard again from others'
   const event = [...(first.disk?.rows.keys() ?? [])].filter((key) => key.slice(4).startsWith('e')).at(-1);
   first.disk?.rows.set(event ?? '', Buffer.alloc(0));
   await first.start({ founders: THREE });
-  t.true(first.log.lines.some(({ message }) => message === 'a row of the membership is damaged'));
+  t.true(first.log.lines.some(({ message }) => message === 'a membership row is damaged'));
   await net.timers.advance(3000);
   await net.agree();
   t.is(first.open.members().length, 2);
   await net.stop();
 });
 
-test('other founders in the configuration win until something has happened, and then the history does', async (t) => {
+test('configured founders apply only until the membership log has events', async (t) => {
   const net = new GossipNet();
   for (const member of TWO) await net.add(member).start({ founders: TWO });
   const [first, second] = net.nodes;
@@ -63,7 +63,7 @@ test('other founders in the configuration win until something has happened, and 
   await net.stop();
 });
 
-test('a founder that is started again without its peers goes on as one of its cluster', async (t) => {
+test('a founder restarted without its peer list stays in its cluster', async (t) => {
   const net = new GossipNet();
   for (const member of THREE) await net.add(member).start({ founders: THREE });
   const [first] = net.nodes;
@@ -75,22 +75,24 @@ test('a founder that is started again without its peers goes on as one of its cl
   await net.stop();
 });
 
-test('the folder of a node that was in a cluster is refused by one that stands alone', async (t) => {
+test('a standalone node refuses the data directory of a cluster member', async (t) => {
   const net = new GossipNet();
   const [first, second] = TWO.map((member) => net.add(member));
   if (first === undefined || second === undefined) return t.fail();
-  const standsAlone = async () => {
+  const startStandalone = async () => {
     first.crash();
     const store = new MemoryStore(net.timers, first.disk ? { disk: first.disk } : {});
     await net.timers.until(checkStandalone(first.log, store, PARTITIONS));
   };
   await first.start({});
-  await t.notThrowsAsync(standsAlone(), 'nobody else was ever part of it');
+  await t.notThrowsAsync(startStandalone(), 'the cluster never had another member');
   await first.start({});
   await second.start({ seeds: [{ host: first.member.host, port: first.member.peerPort }] });
   await net.agree();
   await net.timers.advance(3000);
   t.is(first.open.members().length, 2);
-  await t.throwsAsync(standsAlone(), { message: /a cluster that 2 nodes have been part of.*'cluster-secret-file'/ });
+  await t.throwsAsync(startStandalone(), {
+    message: /a cluster that 2 nodes have been part of.*'cluster-secret-file'/,
+  });
   await net.stop();
 });

@@ -31,7 +31,7 @@ test('a seed is written host:peerport, or like a peer', (t) => {
   t.is(parseSeed('a:1@65536'), "'a:1@65536': the peer port must be from 1 to 65535");
 });
 
-test('a peer that is written otherwise is refused with the reason', (t) => {
+test('a malformed peer address is rejected with the reason', (t) => {
   for (const text of [
     '',
     'a',
@@ -65,7 +65,7 @@ test('the id of a node is 40 hex digits and depends on its address only', (t) =>
   t.not(nodeIdOf('127.0.0.1', 17001), nodeIdOf('127.0.0.1', 17002));
 });
 
-test('every node makes the same members and the same ring of its list', (t) => {
+test('every node derives the same members and ring from its peer list', (t) => {
   const lists = fc.shuffledSubarray([...THREE], { minLength: 3 });
   fc.assert(
     fc.property(lists, lists, fc.boolean(), ([self, ...others], [other, ...rest], withSelf) => {
@@ -88,7 +88,7 @@ test('a node without peers is a cluster', (t) => {
   t.is(alone.ring(), alone.ring());
 });
 
-test('the list may name zones, and then names every node with its zone', (t) => {
+test('a peer list with zones must include every node with its zone', (t) => {
   const listed = THREE.map((node, k) => ({ ...node, zone: `zone ${k}` }));
   const [first, ...others] = listed;
   const [plain] = THREE;
@@ -98,16 +98,16 @@ test('the list may name zones, and then names every node with its zone', (t) => 
   t.is(peerListError(first, listed), undefined);
   t.is(peerListError(first, others), 'a list with zones must name this node too: 127.0.0.1:17001');
   t.is(peerListError(plain, others), 'a list with zones must name this node too: 127.0.0.1:17001');
-  t.is(peerListError(first, THREE), "this node is in the zone 'zone 0', and in '' by the list");
+  t.is(peerListError(first, THREE), "this node is in the zone 'zone 0', but the peer list says ''");
   t.is(
     peerListError(first, [first, { ...first, zone: 'b' }]),
-    "127.0.0.1:17001 is named with the zones 'zone 0' and 'b'",
+    "127.0.0.1:17001 is listed with conflicting zones 'zone 0' and 'b'",
   );
 });
 
 test('one address with two ports for clients is refused', (t) => {
   const self = { host: 'a', port: 7001, peerPort: 17001 };
   t.is(peerListError(self, [self, ...THREE]), undefined);
-  t.is(peerListError(self, [{ ...self, port: 7002 }]), 'a:17001 is named with the ports 7001 and 7002');
-  t.throws(() => new StaticMembership(self, [{ ...self, port: 7002 }], 256), { message: /named with the ports/ });
+  t.is(peerListError(self, [{ ...self, port: 7002 }]), 'a:17001 is listed with conflicting ports 7001 and 7002');
+  t.throws(() => new StaticMembership(self, [{ ...self, port: 7002 }], 256), { message: /listed with conflicting ports/ });
 });

@@ -9,35 +9,38 @@ function idsOf(letters: string): NodeId[] {
   return letters.split('') as NodeId[];
 }
 
-/** The nodes in `list`, of which the first `members` are on the ring, when `holders` hold the partition. */
-function placed(list: string, holders: string, n = 3, members = list.length): string {
-  const places = assignRoles(idsOf(list), members, n, (id) => holders.includes(id));
-  const groups = [places.primaries, places.receivers, places.retiring, places.fallbacks];
-  return `${groups.map((ids) => ids.join('')).join(' ')}${places.isMoving ? ' moves' : ''}`;
+/**
+ * Formats the roles as "primaries receivers retiring fallbacks". Only the first `members` nodes of `list` are on the
+ * ring.
+ */
+function describeRoles(list: string, holders: string, n = 3, members = list.length): string {
+  const roles = assignRoles(idsOf(list), members, n, (id) => holders.includes(id));
+  const groups = [roles.primaries, roles.receivers, roles.retiring, roles.fallbacks];
+  return `${groups.map((ids) => ids.join('')).join(' ')}${roles.isMoving ? ' moves' : ''}`;
 }
 
 test('a partition moves in four steps, and always has N primaries that hold it', (t) => {
-  t.is(placed('BCDE', 'BCD'), 'BCD   E', 'before');
-  t.is(placed('ABCDE', 'BCD'), 'BCD A  E moves', 'a node has joined');
-  t.is(placed('ABCDE', 'ABCD'), 'ABC  D E moves', 'it holds all keys');
-  t.is(placed('ABCDE', 'ABC'), 'ABC   DE', 'the displaced one has handed over');
+  t.is(describeRoles('BCDE', 'BCD'), 'BCD   E', 'before');
+  t.is(describeRoles('ABCDE', 'BCD'), 'BCD A  E moves', 'a node has joined');
+  t.is(describeRoles('ABCDE', 'ABCD'), 'ABC  D E moves', 'it holds all keys');
+  t.is(describeRoles('ABCDE', 'ABC'), 'ABC   DE', 'the displaced one has handed over');
 });
 
-test('a node that leaves serves until those that come after it hold everything', (t) => {
-  t.is(placed('BCDA', 'ABC', 3, 3), 'BCA D   moves');
-  t.is(placed('BCDA', 'ABCD', 3, 3), 'BCD  A  moves');
-  t.is(placed('BCD', 'BCD', 3, 3), 'BCD   ');
+test('a leaving node serves until its successors hold the partition', (t) => {
+  t.is(describeRoles('BCDA', 'ABC', 3, 3), 'BCA D   moves');
+  t.is(describeRoles('BCDA', 'ABCD', 3, 3), 'BCD  A  moves');
+  t.is(describeRoles('BCD', 'BCD', 3, 3), 'BCD   ');
 });
 
 test('a cluster of fewer nodes than N has as many primaries as hold a partition', (t) => {
-  t.is(placed('A', 'A'), 'A   ');
-  t.is(placed('AB', 'A'), 'A B   moves');
-  t.is(placed('AB', 'AB'), 'AB   ');
-  t.is(placed('ABC', 'AC'), 'AC B   moves', 'B has lost its disk');
+  t.is(describeRoles('A', 'A'), 'A   ');
+  t.is(describeRoles('AB', 'A'), 'A B   moves');
+  t.is(describeRoles('AB', 'AB'), 'AB   ');
+  t.is(describeRoles('ABC', 'AC'), 'AC B   moves', 'B has lost its disk');
 });
 
-test('where nobody holds a partition any more, those that are to hold it begin anew', (t) => {
-  t.is(placed('ABCD', ''), 'ABC   D moves');
+test('a partition without holders gets the primaries of the ring', (t) => {
+  t.is(describeRoles('ABCD', ''), 'ABC   D moves');
 });
 
 const situations = fc
@@ -51,13 +54,13 @@ const situations = fc
     const list = idsOf(LETTERS.slice(0, size));
     const holders = list.filter(() => held.next().value === true);
     const members = Math.max(1, size - leaving);
-    return { list, members, n, holders, places: assignRoles(list, members, n, (id) => holders.includes(id)) };
+    return { list, members, n, holders, roles: assignRoles(list, members, n, (id) => holders.includes(id)) };
   });
 
-test('each node has one place; the primaries hold the partition if any node does', (t) => {
+test('each node has one role, and the primaries hold the partition if any node does', (t) => {
   fc.assert(
-    fc.property(situations, ({ list, members, n, holders, places }) => {
-      const { primaries, receivers, retiring, fallbacks } = places;
+    fc.property(situations, ({ list, members, n, holders, roles }) => {
+      const { primaries, receivers, retiring, fallbacks } = roles;
       t.deepEqual([...primaries, ...receivers, ...retiring, ...fallbacks].toSorted(), list.toSorted());
       t.true(primaries.length > 0 && primaries.length <= Math.min(n, members));
       t.true(holders.length === 0 || primaries.every((id) => holders.includes(id)));
@@ -66,43 +69,43 @@ test('each node has one place; the primaries hold the partition if any node does
   );
 });
 
-test('whoever is to hold a partition is a primary or a receiver, and whoever holds it is written', (t) => {
+test('every assigned owner is a primary or receiver, and every holder receives writes', (t) => {
   fc.assert(
-    fc.property(situations, ({ list, members, n, holders, places }) => {
+    fc.property(situations, ({ list, members, n, holders, roles }) => {
       const wanted = list.slice(0, Math.min(n, members));
-      for (const id of wanted) t.true(places.primaries.includes(id) || places.receivers.includes(id));
-      for (const id of places.receivers) t.false(holders.includes(id));
-      for (const id of places.fallbacks) t.false(holders.includes(id) || wanted.includes(id));
+      for (const id of wanted) t.true(roles.primaries.includes(id) || roles.receivers.includes(id));
+      for (const id of roles.receivers) t.false(holders.includes(id));
+      for (const id of roles.fallbacks) t.false(holders.includes(id) || wanted.includes(id));
       const same = wanted.length === holders.length && wanted.every((id) => holders.includes(id));
-      t.is(places.isMoving, !same);
+      t.is(roles.isMoving, !same);
     }),
   );
 });
 
-test('while nothing moves the places are those of the ring', (t) => {
+test('without rebalancing, roles follow the ring', (t) => {
   fc.assert(
     fc.property(fc.integer({ min: 1, max: 10 }), fc.integer({ min: 1, max: 5 }), (size, n) => {
       const list = idsOf(LETTERS.slice(0, size));
-      const places = assignRoles(list, size, n, (id) => list.indexOf(id) < n);
-      t.deepEqual(places.primaries, list.slice(0, n));
-      t.deepEqual(places.fallbacks, list.slice(n));
-      t.false(places.isMoving);
+      const roles = assignRoles(list, size, n, (id) => list.indexOf(id) < n);
+      t.deepEqual(roles.primaries, list.slice(0, n));
+      t.deepEqual(roles.fallbacks, list.slice(n));
+      t.false(roles.isMoving);
     }),
   );
 });
 
-test('as views change one after the other, all of them write to the same nodes until one retires', (t) => {
+test('all membership views write to the same nodes until a holder retires', (t) => {
   fc.assert(
     fc.property(
       fc.shuffledSubarray(idsOf(LETTERS), { minLength: 4 }),
       fc.shuffledSubarray(idsOf(LETTERS), { minLength: 3, maxLength: 3 }),
       fc.infiniteStream(fc.boolean()),
-      (list, before, heard) => {
+      (list, before, declared) => {
         const wanted = list.slice(0, 3);
         const all = [...new Set([...before.filter((id) => list.includes(id)), ...wanted])].toSorted();
         fc.pre(before.every((id) => list.includes(id)));
-        // Any of those that are to hold it may have said that they do; what was held before still is.
-        const holders = all.filter((id) => before.includes(id) || heard.next().value === true);
+        // Any subset of the new owners has declared ownership. All previous holders still hold the partition.
+        const holders = all.filter((id) => before.includes(id) || declared.next().value === true);
         const { primaries, receivers, retiring } = assignRoles(list, list.length, 3, (id) => holders.includes(id));
         t.deepEqual([...primaries, ...receivers, ...retiring].toSorted(), all);
         t.is(primaries.length, 3);
@@ -111,10 +114,10 @@ test('as views change one after the other, all of them write to the same nodes u
   );
 });
 
-test('roles follow from the place', (t) => {
+test('the position in a placement determines the role', (t) => {
   const placement = { n: 2, receivers: 1, retiring: 1, written: 4 } as Placement;
   t.deepEqual(
-    [0, 1, 2, 3, 4].map((place) => roleAt(placement, place)),
+    [0, 1, 2, 3, 4].map((position) => roleAt(placement, position)),
     ['primary', 'primary', 'receiver', 'retiring', 'fallback'],
   );
 });

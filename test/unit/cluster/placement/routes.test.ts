@@ -32,7 +32,7 @@ function idsOf(routes: Routes, partition: Partition, n: number): NodeId[] {
   return routes.placement(partition, n).targets.map(({ id }) => id);
 }
 
-test('while nothing moves targets are the preference list with the connections in it', (t) => {
+test('without rebalancing, the targets are the preference list with its peer links', (t) => {
   const membership = membershipOf();
   const { routes, peers } = routesOf(membership);
   t.is(routes.partitionCount, 3);
@@ -57,7 +57,7 @@ test('while nothing moves targets are the preference list with the connections i
   t.throws(() => routes.placement(Number.NaN as Partition, 3), { instanceOf: RangeError });
 });
 
-test('the first reachable target is found among the first, past those that were tried', (t) => {
+test('firstReachable searches the first n targets and skips those already tried', (t) => {
   const { routes, peers } = routesOf(membershipOf([B, C, A]));
   const list = routes.placement(FIRST, 3).targets;
   t.deepEqual(idsOf(routes, FIRST, 3), [B, C, A]);
@@ -71,7 +71,7 @@ test('the first reachable target is found among the first, past those that were 
   t.deepEqual(list.map(isReachable), [false, false, true]);
 });
 
-test('a placement is the same object until the membership changes; one in hand stays as it is', (t) => {
+test('a placement is immutable and cached until the membership changes', (t) => {
   const membership = membershipOf();
   const { routes } = routesOf(membership);
   const before = routes.placement(FIRST, 3);
@@ -81,10 +81,10 @@ test('a placement is the same object until the membership changes; one in hand s
   t.is(before.targets[0]?.id, A);
   t.deepEqual(idsOf(routes, FIRST, 3), [C, B, A]);
   t.is(routes.placement(FIRST, 3).ownPosition, 2);
-  t.is(routes.placement(FIRST, 3).targets[2], before.targets[0], 'a target is the same while its connection is');
+  t.is(routes.placement(FIRST, 3).targets[2], before.targets[0], 'a target is reused while its link is unchanged');
 });
 
-test('what the nodes hold decides who is a primary, and for each N by itself', (t) => {
+test('ownership determines the primaries, separately for each N', (t) => {
   const membership = membershipOf();
   const { routes } = routesOf(membership);
   membership.change({ holders: (_partition, n) => (n === 1 ? [B] : [B, C]) });
@@ -96,7 +96,7 @@ test('what the nodes hold decides who is a primary, and for each N by itself', (
   t.like(routes.placement(SECOND, 1), { n: 1, receivers: 0, retiring: 2, written: 3, isOwn: true });
 });
 
-test('a node that leaves is behind the ring, and a primary while it is needed', (t) => {
+test('a leaving node ranks after the ring members, and stays a primary while needed', (t) => {
   const membership = membershipOf();
   const { routes } = routesOf(membership);
   const [a, b] = MEMBERS;
@@ -126,7 +126,7 @@ test('a node without a connection is passed over, and a new connection makes a n
   t.not(after[2], before[2]);
 });
 
-test("a node's own partitions are those whose placement says so, whoever comes, goes, holds what or has no link", (t) => {
+test('the owned partitions agree with the placements for any membership, ownership and links', (t) => {
   const some = fc.subarray([A, B, C]);
   const worlds = fc.record({
     linked: some,

@@ -21,12 +21,12 @@ const A = actorNamed('a');
 const B = actorNamed('b');
 const OLD = objectWith({ actor: A, counter: 5, value: 'old' });
 const NEW = objectWith({ actor: A, counter: 9, value: 'new' });
-const BESIDE = objectWith({ actor: B, counter: 7, value: 'beside' });
+const CONCURRENT = objectWith({ actor: B, counter: 7, value: 'beside' });
 
-test('a get asks R - 1 others, those with the fewest requests in flight, and answers what is the same', async (t) => {
+test('a get queries the R - 1 least busy peers and returns the matching version', async (t) => {
   const scripted = await ScriptedNode.open();
   scripted.hold('k', OLD);
-  scripted.peer(0).busyWith = 3;
+  scripted.peer(0).otherInFlight = 3;
   const client = scripted.openClient();
   client.get('k');
   t.deepEqual(
@@ -41,7 +41,7 @@ test('a get asks R - 1 others, those with the fewest requests in flight, and ans
   t.is(scripted.node.counters.read_repairs, 0);
 });
 
-test('a key that nobody holds is answered as nothing', async (t) => {
+test('a get of a key on no replica returns no object', async (t) => {
   const scripted = await ScriptedNode.open();
   const client = scripted.openClient();
   client.get('k');
@@ -51,9 +51,9 @@ test('a key that nobody holds is answered as nothing', async (t) => {
   t.is(scripted.node.counters.reads_no_version, 1);
 });
 
-test('a copy that was started over is no answer: R others are asked, and what it holds is joined all the same', async (t) => {
+test('an unvalidated local replica does not count towards R, but its version is merged', async (t) => {
   const scripted = await ScriptedNode.open();
-  scripted.hold('k', BESIDE);
+  scripted.hold('k', CONCURRENT);
   scripted.node.replica.setServes(partitionOfSlot(SLOT_OF_OWN), false);
   const client = scripted.openClient();
   client.get('k');
@@ -67,7 +67,7 @@ test('a copy that was started over is no answer: R others are asked, and what it
   t.is(client.last().failure?.code, 'ReadQuorumNotMet');
 });
 
-test('with R = 1 nobody is asked', async (t) => {
+test('with R = 1 no peer is queried', async (t) => {
   const scripted = await ScriptedNode.open({ keyspace: { r: 1 } });
   scripted.hold('k', OLD);
   const client = scripted.openClient();
@@ -79,9 +79,9 @@ test('with R = 1 nobody is asked', async (t) => {
   );
 });
 
-const HELD = [undefined, OLD, NEW, BESIDE] as const;
+const HELD = [undefined, OLD, NEW, CONCURRENT] as const;
 
-test('whatever two replicas hold: the join is answered, and exactly the stale are sent it', async (t) => {
+test('a get returns the join of all replicas and repairs exactly the stale ones', async (t) => {
   for (const own of HELD) {
     for (const first of HELD) {
       for (const second of HELD) {
@@ -91,10 +91,10 @@ test('whatever two replicas hold: the join is answered, and exactly the stale ar
         client.get('k');
         const best = [own, first, second].reduce(joined, undefined);
         [first, second].forEach((theirs, i) => {
-          const asked = scripted.peer(i).gets[0];
+          const request = scripted.peer(i).gets[0];
           const fingerprint = theirs === undefined ? 0 : versionFingerprint(theirs);
-          if (asked?.fingerprint === fingerprint) asked.replySame();
-          else asked?.reply(theirs);
+          if (request?.fingerprint === fingerprint) request.replySame();
+          else request?.reply(theirs);
         });
         const label = [own, first, second].map((each) => valuesOf(each)[0] ?? 'nothing').join(', ');
         t.deepEqual(client.last().values, valuesOf(best), label);
@@ -136,7 +136,7 @@ test('the answer does not wait for the repair, and a repair that fails changes n
   t.is(client.outcomes.length, 1);
 });
 
-test('what was answered is held by the coordinator before the client hears of it', async (t) => {
+test('the coordinator stores the result of a get before replying', async (t) => {
   const scripted = await ScriptedNode.open({ keyspace: { n: 4 }, nodes: 4 });
   scripted.hold('k', OLD);
   const client = scripted.openClient();
@@ -148,13 +148,13 @@ test('what was answered is held by the coordinator before the client hears of it
   );
   scripted.peer(0).gets[0]?.reply(NEW);
   t.deepEqual(client.last().values, ['new']);
-  // Others have yet to answer; a plain SET that comes now must supersede what the client has read.
+  // Some replicas have yet to respond, but a plain SET must already supersede the value that the client read.
   client.put('k', 'written after');
   t.deepEqual(scripted.heldValues('k'), ['written after']);
   t.true((decodeObject(scripted.held('k') ?? OLD).clock.get(A) ?? 0) >= 9);
 });
 
-test('answers after the reply still count for the repair', async (t) => {
+test('responses after the reply still trigger read repair', async (t) => {
   const scripted = await ScriptedNode.open();
   scripted.hold('k', OLD);
   const client = scripted.openClient();
@@ -177,7 +177,7 @@ test('answers after the reply still count for the repair', async (t) => {
   t.is(client.outcomes.length, 1);
 });
 
-test('a replica that is late is not waited for alone: one more is asked, and one more when that is late too', async (t) => {
+test('a get hedges to one more replica after each hedge delay', async (t) => {
   const scripted = await ScriptedNode.open({ nodes: 4, keyspace: { n: 4 } });
   const client = scripted.openClient();
   client.get('k');
@@ -213,7 +213,7 @@ test('a replica that is late is not waited for alone: one more is asked, and one
   t.is(client.outcomes.length, 1);
 });
 
-test('a get that has been answered asks nobody else', async (t) => {
+test('a completed get does not hedge', async (t) => {
   const scripted = await ScriptedNode.open();
   const client = scripted.openClient();
   client.get('k');
@@ -226,7 +226,7 @@ test('a get that has been answered asks nobody else', async (t) => {
   t.is(scripted.node.counters.hedged_reads, 0);
 });
 
-test('peers that refuse the further requests within the call do not end a get that still waits', async (t) => {
+test('synchronously rejected hedges do not fail a pending get', async (t) => {
   const scripted = await ScriptedNode.open({ nodes: 4, keyspace: { n: 4 } });
   const client = scripted.openClient();
   client.get('k');
@@ -238,7 +238,7 @@ test('peers that refuse the further requests within the call do not end a get th
   t.is(client.outcomes.length, 1);
 });
 
-test('a peer that fails is replaced', async (t) => {
+test('a get tries another peer if one fails', async (t) => {
   const scripted = await ScriptedNode.open();
   const client = scripted.openClient();
   client.get('k');
@@ -248,7 +248,7 @@ test('a peer that fails is replaced', async (t) => {
   t.is(client.last().failure, undefined);
 });
 
-test('a peer that refuses within the call is replaced', async (t) => {
+test('a get tries another peer if one rejects it synchronously', async (t) => {
   const scripted = await ScriptedNode.open();
   scripted.peer(0).refusals = 1;
   const client = scripted.openClient();
@@ -281,7 +281,7 @@ test('too few replicas: the get fails once, and says how many answered', async (
   }
 });
 
-test('an own store that can not read is one missing answer', async (t) => {
+test('a local read failure counts as one missing response', async (t) => {
   const scripted = await ScriptedNode.open({ cold: true });
   scripted.opened.store.failReads = 'bad block';
   const client = scripted.openClient();
@@ -304,7 +304,7 @@ test('an own store that can not read is one missing answer', async (t) => {
   t.is(client.outcomes.length, 1);
 });
 
-test('an own store that can not read is named where the others are too few', async (t) => {
+test('a local read failure is reported if too few peers respond', async (t) => {
   for (const nodes of [1, 3]) {
     const scripted = await ScriptedNode.open({ cold: true, nodes });
     scripted.opened.store.failReads = 'bad block';
@@ -317,7 +317,7 @@ test('an own store that can not read is named where the others are too few', asy
   }
 });
 
-test('an object of an impossible time is not answered, not kept, and the replica is replaced', async (t) => {
+test('a get discards an object with an impossible timestamp and tries another replica', async (t) => {
   const scripted = await ScriptedNode.open();
   scripted.hold('k', OLD);
   const client = scripted.openClient();
@@ -330,7 +330,7 @@ test('an object of an impossible time is not answered, not kept, and the replica
   t.is(scripted.node.counters.clock_drift_refusals, 1);
 });
 
-test('an object from years ahead is answered, and what is written next is newer', async (t) => {
+test('an object from years in the future is returned, and the next write supersedes it', async (t) => {
   const scripted = await ScriptedNode.open();
   scripted.hold('k', OLD);
   const client = scripted.openClient();
@@ -342,7 +342,7 @@ test('an object from years ahead is answered, and what is written next is newer'
   t.deepEqual(scripted.heldValues('k'), ['next']);
 });
 
-test('the time that loading the key took does not count as the lateness of others', async (t) => {
+test('the local load time does not count towards the hedge delay', async (t) => {
   const latencyMs = 4 * HEDGE_DELAY_MS;
   const scripted = await ScriptedNode.open({ cold: true, storeLatencyMs: latencyMs });
   const client = scripted.openClient();
@@ -387,35 +387,35 @@ test('a get of a key outside the preference list is forwarded', async (t) => {
 });
 
 test('however the replicas answer, a get is answered once, and with R answers it does not fail', async (t) => {
-  const anyFate = fc.constantFrom('old', 'new', 'beside', 'nothing', 'timeout', 'refused', 'refuses', 'down');
+  const anyBehaviour = fc.constantFrom('old', 'new', 'beside', 'nothing', 'timeout', 'refused', 'refuses', 'down');
   await fc.assert(
     fc.asyncProperty(
-      fc.array(anyFate, { minLength: 3, maxLength: 3 }),
-      fc.constantFrom(undefined, OLD, BESIDE),
+      fc.array(anyBehaviour, { minLength: 3, maxLength: 3 }),
+      fc.constantFrom(undefined, OLD, CONCURRENT),
       fc.integer({ min: 1, max: 4 }),
       fc.boolean(),
-      async (fates, own, r, hedges) => {
+      async (behaviours, own, r, hedges) => {
         const scripted = await ScriptedNode.open({ nodes: 4, keyspace: { n: 4, r } });
         if (own !== undefined) scripted.hold('k', own);
-        fates.forEach((fate, i) => {
-          scripted.peer(i).up = fate !== 'down';
-          scripted.peer(i).refusals = fate === 'refuses' ? 9 : 0;
+        behaviours.forEach((behaviour, i) => {
+          scripted.peer(i).up = behaviour !== 'down';
+          scripted.peer(i).refusals = behaviour === 'refuses' ? 9 : 0;
         });
         const client = scripted.openClient();
         client.get('k');
         if (hedges) await scripted.advance(HEDGE_DELAY_MS + 10);
-        const answers = { old: OLD, new: NEW, beside: BESIDE, nothing: undefined };
+        const answers = { old: OLD, new: NEW, beside: CONCURRENT, nothing: undefined };
         for (let round = 0; round < 4; round++) {
-          fates.forEach((fate, i) => {
-            const [asked] = scripted.peer(i).gets;
-            if (asked === undefined || asked.isAnswered) return;
-            if (fate === 'timeout' || fate === 'refused') asked.fail(fate);
-            else if (fate in answers) asked.reply(answers[fate as keyof typeof answers]);
+          behaviours.forEach((behaviour, i) => {
+            const [request] = scripted.peer(i).gets;
+            if (request === undefined || request.isAnswered) return;
+            if (behaviour === 'timeout' || behaviour === 'refused') request.fail(behaviour);
+            else if (behaviour in answers) request.reply(answers[behaviour as keyof typeof answers]);
           });
         }
         await scripted.advance(500);
         t.is(client.outcomes.length, 1);
-        const able = 1 + fates.filter((fate) => fate in answers).length;
+        const able = 1 + behaviours.filter((behaviour) => behaviour in answers).length;
         t.is(client.last().failure?.code, able >= r ? undefined : 'ReadQuorumNotMet');
       },
     ),

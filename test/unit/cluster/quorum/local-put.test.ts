@@ -12,11 +12,11 @@ const step = fc.record({
   value: fc.string({ maxLength: 3 }),
 });
 
-test('a put that needs no operation leaves the same objects as one that does', async (t) => {
+test('the fast path of a local put stores the same objects as the quorum path', async (t) => {
   await fc.assert(
     fc.asyncProperty(fc.array(step, { maxLength: 30 }), async (steps) => {
       const left = [];
-      // What has to be in the log takes an operation.
+      // Log durability forces the quorum path.
       for (const durability of ['buffer', 'log'] as const) {
         const scripted = await ScriptedNode.open({ nodes: 1, keyspace: { ...ALONE, durability }, clockEntriesMax: 3 });
         const client = scripted.openClient();
@@ -37,7 +37,7 @@ test('a put that needs no operation leaves the same objects as one that does', a
   );
 });
 
-test('a node alone acknowledges a put at once only as long as its store keeps up', async (t) => {
+test('a single node acknowledges puts synchronously only while its store keeps up', async (t) => {
   const scripted = await ScriptedNode.open({
     nodes: 1,
     keyspace: ALONE,
@@ -47,8 +47,8 @@ test('a node alone acknowledges a put at once only as long as its store keeps up
   const client = scripted.openClient();
   const keys = Array.from({ length: 130 }, (_, i) => `k${i}`);
   for (const key of keys) client.put(key, 'v'.repeat(500));
-  const { length: atOnce } = client.outcomes;
-  t.true(atOnce > 0 && atOnce < keys.length, `${atOnce} at once`);
+  const { length: immediate } = client.outcomes;
+  t.true(immediate > 0 && immediate < keys.length, `${immediate} at once`);
   await scripted.advance(1000);
   t.is(client.outcomes.length, keys.length);
   t.deepEqual(

@@ -18,7 +18,7 @@ import { PARTITIONS } from '../storage/replica/opened-replica.js';
 const OLD = objectWith({ actor: actorNamed('a'), counter: 5, value: 'old' });
 const NEW = objectWith({ actor: actorNamed('a'), counter: 9, value: 'new' });
 
-/** Reads the keys for a client. The result has a line for each that was answered: its key, then its values or a failure. */
+/** Reads the keys as a client. The returned list gains a line per completed key, with its values or failure code. */
 function get(scripted: ScriptedNode, keys: readonly string[], slots = keys.map(() => SLOT_OF_OWN)): string[] {
   const ended: string[] = [];
   const addresses = keys.map((key, at) => addressAt(partitionOfSlot(slots[at] ?? SLOT_OF_OWN), 0, key));
@@ -30,7 +30,7 @@ function get(scripted: ScriptedNode, keys: readonly string[], slots = keys.map((
   return ended;
 }
 
-test('one other replica is asked once for all keys, whatever their partitions', async (t) => {
+test('a multi-get sends one query to one replica for all keys, across partitions', async (t) => {
   const scripted = await ScriptedNode.open();
   scripted.hold('a', OLD);
   scripted.hold('b', NEW, SLOT_OF_PEER);
@@ -45,7 +45,7 @@ test('one other replica is asked once for all keys, whatever their partitions', 
   t.is(scripted.node.counters.coordinated_gets, 3);
 });
 
-test('a key of which the other replica holds something else is read by itself', async (t) => {
+test('a key whose version differs on the other replica is read individually', async (t) => {
   const scripted = await ScriptedNode.open();
   scripted.hold('a', OLD);
   scripted.hold('b', OLD);
@@ -64,21 +64,21 @@ test('if the other replica fails, is late or sends an empty response, each key i
     scripted.hold('a', OLD);
     scripted.hold('b', OLD);
     const ended = get(scripted, ['a', 'b']);
-    const [question] = scripted.peer(0).queries;
-    t.truthy(question);
-    if (fails === 'fails') question?.fail('unreachable');
-    if (fails === 'empty') question?.reply(Buffer.alloc(0));
+    const [request] = scripted.peer(0).queries;
+    t.truthy(request);
+    if (fails === 'fails') request?.fail('unreachable');
+    if (fails === 'empty') request?.reply(Buffer.alloc(0));
     if (fails === 'late') await scripted.advance(HEDGE_DELAY_MS + 10);
     const gets = scripted.peers.flatMap((peer) => peer.gets);
     t.deepEqual(gets.map(({ key }) => key).sort(), ['a', 'b'], fails);
     for (const each of gets) each.replySame();
     t.deepEqual(ended.sort(), ['a old', 'b old'], fails);
-    if (fails === 'late') question?.reply(Buffer.of(1, 1));
+    if (fails === 'late') request?.reply(Buffer.of(1, 1));
     t.is(ended.length, 2);
   }
 });
 
-test('a write waits for such gets of its key', async (t) => {
+test('a write waits for a multi-get of its key', async (t) => {
   const scripted = await ScriptedNode.open();
   scripted.hold('a', OLD);
   const client = scripted.openClient();
@@ -89,26 +89,26 @@ test('a write waits for such gets of its key', async (t) => {
   t.deepEqual(scripted.heldValues('a'), ['written']);
 });
 
-test('keys of which this node is no primary are forwarded', async (t) => {
+test('a multi-get forwards keys for which this node is not a primary', async (t) => {
   const scripted = await ScriptedNode.open({ nodes: 4 });
   get(scripted, ['here', 'there'], [SLOT_OF_OWN, SLOT_OF_OTHERS]);
   t.is(scripted.peers.flatMap(({ queries }) => queries).length, 1);
   t.is(scripted.peers.flatMap(({ forwards }) => forwards).length, 1);
 });
 
-test('a replica says of which keys it holds the same version', async (t) => {
+test('a replica reports which keys it holds at the same version', async (t) => {
   const { node, hold } = await open();
   hold('a');
   const ask = (...rows: readonly [string, number][]): number[] => {
-    const question = encodeSameVersions(
+    const request = encodeSameVersions(
       rows.map(([key, fingerprint]) => ({ address: addressAt(partitionOfSlot(SLOT_OF_OWN), 0, key), fingerprint })),
     );
-    let said: number[] = [];
+    let flags: number[] = [];
     const answer = serveSameVersions(node.replica, PARTITIONS);
-    answer(node.routes.placement(partitionOfSlot(SLOT_OF_OWN), 3).targets[0].id, question.subarray(1), (reply) => {
-      said = [...reply];
+    answer(node.routes.placement(partitionOfSlot(SLOT_OF_OWN), 3).targets[0].id, request.subarray(1), (reply) => {
+      flags = [...reply];
     });
-    return said;
+    return flags;
   };
   const held = versionFingerprint(OLD);
   t.deepEqual(ask(['a', held], ['a', 0], ['b', 0], ['b', held]), [1, 0, 1, 0]);
@@ -116,13 +116,13 @@ test('a replica says of which keys it holds the same version', async (t) => {
   t.deepEqual(ask(['a', held], ['b', 0]), [0, 0]);
 });
 
-test('a question that is cut off gets an empty answer', async (t) => {
+test('a truncated version query gets an empty response', async (t) => {
   const { node } = await open();
   const address = addressAt(partitionOfSlot(SLOT_OF_OWN), 0, 'key');
-  const question = encodeSameVersions([{ address, fingerprint: 1 }]).subarray(1);
+  const request = encodeSameVersions([{ address, fingerprint: 1 }]).subarray(1);
   const { id } = node.routes.placement(address.partition, 3).targets[0];
-  for (let length = 1; length < question.length; length++) {
-    serveSameVersions(node.replica, PARTITIONS)(id, question.subarray(0, length), (reply) => t.is(reply.length, 0));
+  for (let length = 1; length < request.length; length++) {
+    serveSameVersions(node.replica, PARTITIONS)(id, request.subarray(0, length), (reply) => t.is(reply.length, 0));
   }
 });
 

@@ -10,7 +10,7 @@ import { actorNamed, counterAt, objectWith, ScriptedNode, SLOT_OF_OTHERS } from 
 import { PARTITIONS } from '../storage/replica/opened-replica.js';
 
 const SIBLINGS = { reconcile: 'siblings' } as const;
-const NOTHING_SEEN = new Map();
+const EMPTY_CONTEXT = new Map();
 
 test('a put is answered when W replicas have it, and not before', async (t) => {
   const scripted = await ScriptedNode.open({ keyspace: { w: 3 } });
@@ -28,7 +28,7 @@ test('a put is answered when W replicas have it, and not before', async (t) => {
   t.deepEqual(client.last().values, ['v']);
 });
 
-test('the own replica counts only once its batch is as safe as asked', async (t) => {
+test('the local replica counts towards W only once its batch has the requested durability', async (t) => {
   const scripted = await ScriptedNode.open({ keyspace: { durability: 'log' }, storeLatencyMs: 10 });
   const client = scripted.openClient();
   client.put('k', 'v');
@@ -39,7 +39,7 @@ test('the own replica counts only once its batch is as safe as asked', async (t)
   t.deepEqual(client.ended(), ['put k v']);
 });
 
-test('W acknowledgements of others are enough while the own store is slow', async (t) => {
+test('W remote acknowledgements suffice while the local store is slow', async (t) => {
   const scripted = await ScriptedNode.open({ keyspace: { durability: 'log' }, storeLatencyMs: 10 });
   const client = scripted.openClient();
   client.put('k', 'v');
@@ -49,7 +49,7 @@ test('W acknowledgements of others are enough while the own store is slow', asyn
   t.deepEqual(client.ended(), ['put k v']);
 });
 
-test('a node without others replaces a damaged row by what is written, and tells nobody that the key is absent', async (t) => {
+test('on a single node, a corrupt row fails reads and is replaced by a plain put', async (t) => {
   const key = dataKey(addressAt(0, 0, 'k')).toString('latin1');
   const rows = new Map([[key, Buffer.from('damaged')]]);
   const scripted = await ScriptedNode.open({ nodes: 1, disk: { rows, unsynced: [], synced: new Map(rows) } });
@@ -57,16 +57,16 @@ test('a node without others replaces a damaged row by what is written, and tells
   client.get('k');
   await scripted.advance(10);
   t.is(client.last().failure?.code, 'StoreFailed');
-  client.put('k', 'v', NOTHING_SEEN);
+  client.put('k', 'v', EMPTY_CONTEXT);
   await scripted.advance(10);
-  t.is(client.last().failure?.code, 'StoreFailed', 'it might have to stand beside another value');
+  t.is(client.last().failure?.code, 'StoreFailed', 'the corrupt row may hold a sibling');
   client.put('k', 'v');
   client.get('k');
   await scripted.advance(10);
   t.deepEqual(client.last().values, ['v']);
 });
 
-test('a put is answered once, whatever comes after', async (t) => {
+test('a put completes once, despite later responses', async (t) => {
   const scripted = await ScriptedNode.open();
   const client = scripted.openClient();
   client.put('k', 'v');
@@ -76,7 +76,7 @@ test('a put is answered once, whatever comes after', async (t) => {
   t.is(client.outcomes.length, 1);
 });
 
-test('with W = 1 the own replica is enough, and the others are sent the object all the same', async (t) => {
+test('with W = 1 the local replica suffices, but peers still receive the object', async (t) => {
   const scripted = await ScriptedNode.open({ keyspace: { w: 1 } });
   const client = scripted.openClient();
   client.put('k', 'v');
@@ -116,7 +116,7 @@ test('a put fails as soon as W can no longer be reached, and says that it may pe
   t.is(client.outcomes.length, 1);
 });
 
-test('peers that refuse within the call leave one answer and the right counts', async (t) => {
+test('synchronous rejections complete a put once, with correct counts', async (t) => {
   for (const refusing of [1, 2]) {
     const scripted = await ScriptedNode.open();
     for (const peer of scripted.peers.slice(0, refusing)) peer.refusals = 1;
@@ -130,33 +130,33 @@ test('peers that refuse within the call leave one answer and the right counts', 
   }
 });
 
-const LONG = 'long '.repeat(20_000);
+const LARGE_VALUE = 'long '.repeat(20_000);
 
-test('the memory of a long put is used again once all have answered, and not before', async (t) => {
+test('the buffer of a large put is reused only after all replicas respond', async (t) => {
   const scripted = await ScriptedNode.open();
   const client = scripted.openClient();
-  client.put('first', LONG);
+  client.put('first', LARGE_VALUE);
   const [quick, late] = scripted.peers.map((peer) => peer.puts[0]);
   quick?.reply();
-  t.deepEqual(client.ended(), [`put first ${LONG}`]);
-  client.put('second', LONG.toUpperCase());
-  t.deepEqual(late?.values(), [LONG]);
+  t.deepEqual(client.ended(), [`put first ${LARGE_VALUE}`]);
+  client.put('second', LARGE_VALUE.toUpperCase());
+  t.deepEqual(late?.values(), [LARGE_VALUE]);
   late?.reply();
-  client.put('third', 'x'.repeat(LONG.length));
-  t.deepEqual(late?.values(), ['x'.repeat(LONG.length)]);
-  for (const key of ['first', 'second', 'third']) t.is(scripted.heldValues(key)[0]?.length, LONG.length);
-  t.deepEqual(scripted.heldValues('first'), [LONG]);
+  client.put('third', 'x'.repeat(LARGE_VALUE.length));
+  t.deepEqual(late?.values(), ['x'.repeat(LARGE_VALUE.length)]);
+  for (const key of ['first', 'second', 'third']) t.is(scripted.heldValues(key)[0]?.length, LARGE_VALUE.length);
+  t.deepEqual(scripted.heldValues('first'), [LARGE_VALUE]);
 });
 
-test('the memory of a long put that a peer may still be sent is never used again', async (t) => {
+test('the buffer of a large put is not reused if it may still be sent to a peer', async (t) => {
   const scripted = await ScriptedNode.open();
   const client = scripted.openClient();
-  client.put('first', LONG);
+  client.put('first', LARGE_VALUE);
   const [answered, failed] = scripted.peers.map((peer) => peer.puts[0]);
   answered?.reply();
   failed?.fail('timeout');
-  client.put('second', LONG.toUpperCase());
-  t.deepEqual(failed?.values(), [LONG]);
+  client.put('second', LARGE_VALUE.toUpperCase());
+  t.deepEqual(failed?.values(), [LARGE_VALUE]);
 });
 
 const DURABILITIES: readonly (readonly [KeyspaceRow['durability'], Durability])[] = [
@@ -167,7 +167,7 @@ const DURABILITIES: readonly (readonly [KeyspaceRow['durability'], Durability])[
 ];
 
 for (const [durability, remote] of DURABILITIES) {
-  test(`${durability} asks of the others what it says`, async (t) => {
+  test(`durability ${durability} requests the matching durability from each replica`, async (t) => {
     const scripted = await ScriptedNode.open({ keyspace: { durability } });
     scripted.openClient().put('k', 'v');
     for (const peer of scripted.peers) t.is(peer.puts[0]?.durability, remote);
@@ -202,7 +202,7 @@ test('fsync-one has another replica sync the object when the store of the coordi
     await scripted.advance(20);
     t.deepEqual(client.ended(), [], 'W have the object, and none has synced it');
     const [first, second] = scripted.peers.map((peer) => peer.puts[1]);
-    t.deepEqual([first?.durability, first?.standsInFor, second], [FSYNC, undefined, undefined]);
+    t.deepEqual([first?.durability, first?.hintedFor, second], [FSYNC, undefined, undefined]);
     first?.fail('timeout');
     if (syncs) scripted.peer(1).puts[1]?.reply();
     else scripted.peer(1).puts[1]?.reply(1);
@@ -223,7 +223,7 @@ test('a store that fails at the coordinator is one missing acknowledgement', asy
   t.is(client.last().failure, undefined);
 });
 
-test('a put that fails because the own store did says why the store did', async (t) => {
+test('a put that fails in the local store reports the store’s error', async (t) => {
   const scripted = await ScriptedNode.open({ keyspace: { durability: 'log', n: 1, r: 1, w: 1, sloppy: false } });
   scripted.opened.store.failWrites = 'disk full';
   const client = scripted.openClient();
@@ -232,12 +232,12 @@ test('a put that fails because the own store did says why the store did', async 
   t.deepEqual(client.last().failure, { code: 'StoreFailed', reason: 'disk full' });
 });
 
-test('an own replica that can take no more: nothing is sent, so no dot is minted that this node does not hold', async (t) => {
+test('an overloaded coordinator sends nothing, so it issues no dot that it does not store', async (t) => {
   const scripted = await ScriptedNode.open({ keyspace: SIBLINGS, memoryBytesMax: 10_000 });
   const client = scripted.openClient();
   scripted.opened.store.failWrites = 'disk full';
   client.put('first', 'x'.repeat(12_000));
-  client.put('k', 'refused', NOTHING_SEEN);
+  client.put('k', 'refused', EMPTY_CONTEXT);
   await scripted.advance(1);
   t.is(client.last().name, 'put k refused');
   t.is(client.last().failure?.code, 'Overloaded');
@@ -249,7 +249,7 @@ test('an own replica that can take no more: nothing is sent, so no dot is minted
   t.is(client.outcomes.filter(({ name }) => name === 'put k refused').length, 1);
 });
 
-test('a put replaces all that the coordinator has, under one actor while it holds the key', async (t) => {
+test('a plain put supersedes all local versions and keeps using the same actor', async (t) => {
   const scripted = await ScriptedNode.open();
   const client = scripted.openClient();
   scripted.hold('k', objectWith({ actor: actorNamed('a'), counter: 7, value: 'foreign' }));
@@ -269,9 +269,9 @@ test('a put replaces all that the coordinator has, under one actor while it hold
 test('a put with a context leaves siblings that the context has not seen', async (t) => {
   const scripted = await ScriptedNode.open({ keyspace: SIBLINGS });
   const client = scripted.openClient();
-  client.put('k', 'one', NOTHING_SEEN);
+  client.put('k', 'one', EMPTY_CONTEXT);
   const seenOne = decodeObject(scripted.held('k') ?? Buffer.alloc(0)).clock;
-  client.put('k', 'two', NOTHING_SEEN);
+  client.put('k', 'two', EMPTY_CONTEXT);
   t.deepEqual(scripted.heldValues('k'), ['two', 'one']);
   client.put('k', 'three', seenOne);
   t.deepEqual(scripted.heldValues('k'), ['three', 'two']);
@@ -283,13 +283,13 @@ test('a put with a context leaves siblings that the context has not seen', async
 
 test('a key that must be loaded is read before it is written, and puts keep their order', async (t) => {
   const before = await ScriptedNode.open({ keyspace: { n: 1, r: 1, w: 1 } });
-  before.openClient().put('k', 'old', NOTHING_SEEN);
+  before.openClient().put('k', 'old', EMPTY_CONTEXT);
   const disk = await before.opened.stop(before.node.hybridClock.last);
 
   const scripted = await ScriptedNode.open({ disk, cold: true, keyspace: SIBLINGS });
   const client = scripted.openClient();
-  client.put('k', 'one', NOTHING_SEEN);
-  client.put('k', 'two', NOTHING_SEEN);
+  client.put('k', 'one', EMPTY_CONTEXT);
+  client.put('k', 'two', EMPTY_CONTEXT);
   t.deepEqual(scripted.peer(0).puts, []);
   await scripted.advance(100);
   t.deepEqual(
@@ -301,7 +301,7 @@ test('a key that must be loaded is read before it is written, and puts keep thei
   );
 });
 
-test('a key that can not be read is not written, but put by another node, in order', async (t) => {
+test('puts of a locally unreadable key are forwarded in order', async (t) => {
   const scripted = await ScriptedNode.open({ cold: true });
   scripted.opened.store.failReads = 'bad block';
   const client = scripted.openClient();
@@ -334,7 +334,7 @@ test('a key that can not be read is not written, but put by another node, in ord
 
 test('after a restart the next dots are minted under a new actor', async (t) => {
   const before = await ScriptedNode.open({ keyspace: { durability: 'log' } });
-  before.openClient().put('k', 'one', NOTHING_SEEN);
+  before.openClient().put('k', 'one', EMPTY_CONTEXT);
   await before.advance(50);
   const disk = before.opened.store.crash('process');
 
@@ -346,7 +346,7 @@ test('after a restart the next dots are minted under a new actor', async (t) => 
   t.is(siblings[0]?.dot.actor, scripted.opened.identity.actor);
 });
 
-test('what is minted is ahead of what the key holds and of what the client has seen', async (t) => {
+test('a new dot exceeds the counters of the stored object and the client’s context', async (t) => {
   const scripted = await ScriptedNode.open();
   const client = scripted.openClient();
   const ahead = counterAt(scripted.world, 5_000);
@@ -361,7 +361,7 @@ test('what is minted is ahead of what the key holds and of what the client has s
   t.true((other?.dot.counter ?? 0) > seen);
 });
 
-test('a context from years ahead is written over like any other', async (t) => {
+test('a put with a context from years in the future supersedes normally', async (t) => {
   const scripted = await ScriptedNode.open();
   const client = scripted.openClient();
   const seen = { actor: actorNamed('b'), counter: counterAt(scripted.world, 10 * 365 * 86_400_000) };
@@ -370,11 +370,11 @@ test('a context from years ahead is written over like any other', async (t) => {
   t.deepEqual(scripted.heldValues('k'), ['v']);
 });
 
-test('siblings that are too large together are refused while each of them would do', async (t) => {
+test('a put is rejected if the combined siblings would be too large', async (t) => {
   const scripted = await ScriptedNode.open({ keyspace: { ...SIBLINGS, n: 1, w: 1 }, memoryBytesMax: 50_000_000 });
   const client = scripted.openClient();
   const value = 'x'.repeat(400_000);
-  for (let i = 0; i < 3; i++) client.put('k', value, NOTHING_SEEN);
+  for (let i = 0; i < 3; i++) client.put('k', value, EMPTY_CONTEXT);
   t.deepEqual(
     client.outcomes.map(({ failure }) => failure?.code),
     [undefined, undefined, 'Refused'],
@@ -383,12 +383,12 @@ test('siblings that are too large together are refused while each of them would 
   t.is(client.last().failure, undefined, 'a write that merges them passes');
 });
 
-test('a key takes no more siblings than it may have; a write that supersedes some passes', async (t) => {
+test('a put beyond the sibling limit is rejected unless it supersedes siblings', async (t) => {
   const scripted = await ScriptedNode.open({ keyspace: { ...SIBLINGS, n: 1, w: 1 }, memoryBytesMax: 50_000_000 });
   const client = scripted.openClient();
   let written = 0;
   while (written < 5_000 && client.outcomes.at(-1)?.failure === undefined) {
-    client.put('k', `v${written}`, NOTHING_SEEN);
+    client.put('k', `v${written}`, EMPTY_CONTEXT);
     written++;
   }
   t.is(client.last().failure?.code, 'Refused');

@@ -16,14 +16,14 @@ import {
   SLOT_OF_TWO_OTHERS,
 } from '../../scripted-node.js';
 
-const NOTHING_SEEN: VersionVector = new Map();
+const EMPTY_CONTEXT: VersionVector = new Map();
 
 function row(key: string, value: string, slot = SLOT_OF_OWN): ClientPut {
   const written = { tombstone: false, expiryMs: 0, value: Buffer.from(value) };
   return { address: addressAt(partitionOfSlot(slot), 0, key), context: undefined, written };
 }
 
-/** Writes the rows for a client. The result has the code of a failure, or 'done', once it has ended. */
+/** Writes the rows as a client. On completion, the returned list holds the failure code or 'done'. */
 function put(scripted: ScriptedNode, ...rows: readonly ClientPut[]): string[] {
   const ended: string[] = [];
   const { session } = scripted.openClient();
@@ -31,7 +31,7 @@ function put(scripted: ScriptedNode, ...rows: readonly ClientPut[]): string[] {
   return ended;
 }
 
-test('rows are one request for each replica, whatever their partitions, and end when W have answered', async (t) => {
+test('a multi-row write sends one request per replica and completes after W acknowledgements', async (t) => {
   const scripted = await ScriptedNode.open({ keyspace: { w: 3 } });
   const ended = put(scripted, row('a', '1'), row('b', '2', SLOT_OF_PEER), row('c', '3', SLOT_OF_TWO_OTHERS));
   t.deepEqual(scripted.heldValues('a'), ['1']);
@@ -46,7 +46,7 @@ test('rows are one request for each replica, whatever their partitions, and end 
   t.deepEqual(ended, ['done']);
 });
 
-test('rows with other replicas are another request', async (t) => {
+test('rows with different replica sets are sent separately', async (t) => {
   const scripted = await ScriptedNode.open({ nodes: 4 });
   put(scripted, row('a', '1'), row('b', '2', SLOT_OF_TWO_OTHERS), row('c', '3'), row('d', '4', SLOT_OF_TWO_OTHERS));
   const texts = scripted.peers.map((peer) => peer.groups.map((group) => group.texts()));
@@ -60,7 +60,7 @@ test('rows with other replicas are another request', async (t) => {
   ]);
 });
 
-test('the own rows count once their batch is as safe as asked', async (t) => {
+test('local rows count towards W once their batch has the requested durability', async (t) => {
   const scripted = await ScriptedNode.open({ keyspace: { durability: 'log' }, storeLatencyMs: 10 });
   const ended = put(scripted, row('a', '1'), row('b', '2'));
   t.is(scripted.peer(0).groups[0]?.durability, 1);
@@ -71,12 +71,12 @@ test('the own rows count once their batch is as safe as asked', async (t) => {
   t.deepEqual(ended, ['done']);
 });
 
-test('for a primary that is down a fallback takes all rows, and without one each of them gets a hint', async (t) => {
+test('rows for a primary that is down go to a fallback, or are hinted if there is none', async (t) => {
   const scripted = await ScriptedNode.open({ nodes: 4, keyspace: { w: 3 } });
   scripted.peer(0).up = false;
   const ended = put(scripted, row('a', '1'), row('b', '2'));
-  t.is(scripted.peer(1).groups[0]?.standsInFor, undefined);
-  t.is(scripted.peer(2).groups[0]?.standsInFor, scripted.peer(0).id);
+  t.is(scripted.peer(1).groups[0]?.hintedFor, undefined);
+  t.is(scripted.peer(2).groups[0]?.hintedFor, scripted.peer(0).id);
   t.deepEqual(scripted.peer(2).groups[0]?.texts(), ['a=1', 'b=2']);
   for (const peer of scripted.peers) peer.groups[0]?.reply();
   t.deepEqual(ended, ['done']);
@@ -123,7 +123,7 @@ test('if one row must be refused, none is written', async (t) => {
   t.deepEqual([scripted.held('a'), scripted.held('b')], [null, null]);
 });
 
-test('rows may replace what a writer has seen, and get siblings; the coordinator tells what it holds then', async (t) => {
+test('replicate honours contexts, creates siblings and returns the stored objects', async (t) => {
   const scripted = await ScriptedNode.open({ nodes: 1 });
   put(scripted, row('b', 'old'));
   const { address, written } = row('a', '1');
@@ -131,7 +131,7 @@ test('rows may replace what a writer has seen, and get siblings; the coordinator
   const kept: (readonly ObjectBytes[])[] = [];
   const rows = [
     { address, context: undefined, written: [written, { ...written, value: Buffer.from('2') }] },
-    { address: row('b', '').address, context: NOTHING_SEEN, written: [written] },
+    { address: row('b', '').address, context: EMPTY_CONTEXT, written: [written] },
   ];
   replicate(scripted.node, rows, {}, (failure, objects) => {
     t.is(failure, undefined);
@@ -152,7 +152,7 @@ test('a key that is given twice has its last value', async (t) => {
   t.deepEqual([scripted.heldValues('a'), scripted.heldValues('b')], [['3'], ['2']]);
 });
 
-test('where too few nodes can be reached for rows of other nodes, nothing was written', async (t) => {
+test('remote rows with too few reachable nodes fail without a write attempt', async (t) => {
   const scripted = await ScriptedNode.open({ nodes: 4 });
   for (const peer of scripted.peers) peer.up = false;
   const ended: (Failure | undefined)[] = [];
@@ -163,7 +163,7 @@ test('where too few nodes can be reached for rows of other nodes, nothing was wr
   t.like(ended[0], { code: 'WriteQuorumNotMet', attempted: false });
 });
 
-test('keys that are not in memory are loaded first; what the client asks next sees all rows', async (t) => {
+test('a multi-row write loads its keys first, and later reads see all rows', async (t) => {
   const before = await ScriptedNode.open({ nodes: 1 });
   put(before, row('a', 'old'), row('b', 'old'));
   const disk = await before.opened.stop(before.node.hybridClock.last);
@@ -183,7 +183,7 @@ test('keys that are not in memory are loaded first; what the client asks next se
   t.deepEqual(scripted.peer(0).order, ['together']);
 });
 
-test('rows wait for what the client asked of their keys before', async (t) => {
+test('a multi-row write waits for the client’s earlier requests on its keys', async (t) => {
   const scripted = await ScriptedNode.open();
   const client = scripted.openClient();
   client.get('a');
@@ -195,7 +195,7 @@ test('rows wait for what the client asked of their keys before', async (t) => {
   t.deepEqual(client.last().values, []);
 });
 
-test('if the own store fails before anything is sent, other nodes write the rows', async (t) => {
+test('rows are forwarded if the local store fails before any is sent', async (t) => {
   const scripted = await ScriptedNode.open({ keyspace: { durability: 'log' } });
   scripted.opened.store.diskSpace.isLow = true;
   const ended = put(scripted, row('a', '1'), row('b', '2'));
@@ -205,7 +205,7 @@ test('if the own store fails before anything is sent, other nodes write the rows
   t.deepEqual(ended, []);
 });
 
-test('rows of other nodes are written by these, and what follows waits for them', async (t) => {
+test('remote rows are forwarded, and later requests wait for them', async (t) => {
   const scripted = await ScriptedNode.open({ nodes: 4 });
   const client = scripted.openClient(SLOT_OF_OTHERS);
   const ended: (Failure | undefined)[] = [];

@@ -14,17 +14,18 @@ const A = actorNamed('a');
 const OLD = objectWith({ actor: A, counter: 5, value: 'old' });
 const NEW = objectWith({ actor: A, counter: 9, value: 'new' });
 
-// Of five nodes the list of SLOT_OF_OWN is: the node under test, peers 0 and 1; then peers 2 and 3.
+// Returns the kinds of requests sent to each peer. With five nodes, the primaries of SLOT_OF_OWN are the node under
+// test and peers 0 and 1. Peers 2 and 3 are fallbacks.
 
 function orders(scripted: ScriptedNode): string[][] {
   return scripted.peers.map(({ order }) => order);
 }
 
-/** For whom each peer was sent an object: `own` is itself. */
+/** Returns the intended owner of each put sent to each peer. 'own' means the peer itself. */
 function sentFor(scripted: ScriptedNode): string[][] {
   const nameOf = new Map(scripted.peers.map(({ id }, i) => [id, `peer ${i}`]));
   return scripted.peers.map(({ puts }) =>
-    puts.map(({ standsInFor }) => (standsInFor === undefined ? 'own' : (nameOf.get(standsInFor) ?? 'the coordinator'))),
+    puts.map(({ hintedFor }) => (hintedFor === undefined ? 'own' : (nameOf.get(hintedFor) ?? 'the coordinator'))),
   );
 }
 
@@ -40,7 +41,7 @@ test('with all primaries reachable no other node is asked, and no hint is kept',
   t.deepEqual(orders(scripted).slice(2), [[], []]);
 });
 
-test('a put is taken while any W nodes can be reached', async (t) => {
+test('a put succeeds while any W nodes are reachable', async (t) => {
   for (const up of [0, 1, 2, 3]) {
     const scripted = await ScriptedNode.open({ nodes: 5 });
     for (const [index, peer] of scripted.peers.entries()) peer.up = index === up;
@@ -53,7 +54,7 @@ test('a put is taken while any W nodes can be reached', async (t) => {
   }
 });
 
-test('with W = 1 a put is taken by a node alone, which keeps a hint for each primary that misses it', async (t) => {
+test('with W = 1 an isolated node accepts a put and keeps a hint for each other primary', async (t) => {
   const scripted = await ScriptedNode.open({ nodes: 5, keyspace: { w: 1 } });
   for (const peer of scripted.peers) peer.up = false;
   const client = scripted.openClient();
@@ -62,7 +63,7 @@ test('with W = 1 a put is taken by a node alone, which keeps a hint for each pri
   t.deepEqual(scripted.hints.kept, [`${scripted.peer(0).id} 0 k`, `${scripted.peer(1).id} 0 k`]);
 });
 
-test('with fewer reachable nodes than W or R the answer is given at once, with how many there are', async (t) => {
+test('with fewer than W or R reachable nodes, a request fails immediately and reports the count', async (t) => {
   const scripted = await ScriptedNode.open({ nodes: 5, keyspace: { w: 3, r: 3 } });
   for (const index of [0, 1, 2]) scripted.peer(index).up = false;
   const client = scripted.openClient();
@@ -74,7 +75,7 @@ test('with fewer reachable nodes than W or R the answer is given at once, with h
   t.deepEqual(scripted.hints.kept, []);
 });
 
-test('in a keyspace that is not sloppy nobody stands in, and the coordinator keeps the hint', async (t) => {
+test('without sloppy quorums no fallback is used, and the coordinator keeps the hint', async (t) => {
   const scripted = await ScriptedNode.open({ nodes: 5, keyspace: { sloppy: false } });
   scripted.peer(0).up = false;
   const client = scripted.openClient();
@@ -90,7 +91,7 @@ test('in a keyspace that is not sloppy nobody stands in, and the coordinator kee
   t.deepEqual(client.last().failure, { code: 'ReadQuorumNotMet', answered: 1, needed: 2 });
 });
 
-test('each fallback stands in for one primary, and one that fails is followed by the next', async (t) => {
+test('each fallback replaces one primary, and the next takes over if it fails', async (t) => {
   const scripted = await ScriptedNode.open({ nodes: 5, keyspace: { w: 3 } });
   scripted.peer(0).up = false;
   const client = scripted.openClient();
@@ -105,7 +106,7 @@ test('each fallback stands in for one primary, and one that fails is followed by
   t.deepEqual(scripted.hints.kept, [], 'the fallbacks keep them');
 });
 
-test('a primary that fails while W is not reached is stood in for; one that fails later is not', async (t) => {
+test('a fallback replaces a failed primary only before W is reached', async (t) => {
   const scripted = await ScriptedNode.open({ nodes: 5 });
   const client = scripted.openClient();
   client.put('early', 'v');
@@ -125,7 +126,7 @@ test('a primary that fails while W is not reached is stood in for; one that fail
   t.deepEqual(scripted.hints.kept, [`${scripted.peer(1).id} 0 late`]);
 });
 
-test('a replica that has too much to do is stood in for only where W would not be reached without', async (t) => {
+test('a fallback replaces an overloaded replica only if needed to reach W', async (t) => {
   const OVERLOADED = 3;
   const scripted = await ScriptedNode.open({ nodes: 5 });
   const client = scripted.openClient();
@@ -138,7 +139,7 @@ test('a replica that has too much to do is stood in for only where W would not b
   t.is(client.last().failure, undefined);
 });
 
-test('a replica whose store fails is stood in for', async (t) => {
+test('a fallback replaces a replica whose store fails', async (t) => {
   const STORE_FAILED = 1;
   const scripted = await ScriptedNode.open({ nodes: 5 });
   const client = scripted.openClient();
@@ -149,7 +150,7 @@ test('a replica whose store fails is stood in for', async (t) => {
   t.is(client.last().failure, undefined);
 });
 
-test('a coordinator whose own store fails is stood in for', async (t) => {
+test('a fallback replaces a coordinator whose store fails', async (t) => {
   const scripted = await ScriptedNode.open({ nodes: 5, keyspace: { n: 1, r: 1, w: 1, durability: 'log' } });
   scripted.opened.store.failWrites = 'disk full';
   const client = scripted.openClient();
@@ -160,7 +161,7 @@ test('a coordinator whose own store fails is stood in for', async (t) => {
   t.is(client.last().failure, undefined);
 });
 
-test('a node that stands in itself counts once its own hint is as safe as the object', async (t) => {
+test('a coordinator acting as fallback counts once its hint is as durable as the object', async (t) => {
   const scripted = await ScriptedNode.open({ nodes: 4, keyspace: { w: 1, durability: 'log' } });
   for (const peer of scripted.peers) peer.up = false;
   const client = scripted.openClient(SLOT_OF_OTHERS);
@@ -173,7 +174,7 @@ test('a node that stands in itself counts once its own hint is as safe as the ob
   t.is(client.last().failure, undefined);
 });
 
-test('a get asks primaries first, and fallbacks in the place of those that can not be reached', async (t) => {
+test('a get queries primaries first, and fallbacks for unreachable ones', async (t) => {
   const scripted = await ScriptedNode.open({ nodes: 5 });
   scripted.hold('k', OLD);
   const client = scripted.openClient();
@@ -187,7 +188,7 @@ test('a get asks primaries first, and fallbacks in the place of those that can n
   t.deepEqual(scripted.heldValues('k'), ['new']);
 });
 
-test('a get that is late asks N nodes in all', async (t) => {
+test('a hedged get queries at most N nodes', async (t) => {
   const scripted = await ScriptedNode.open({ nodes: 5 });
   const client = scripted.openClient();
   client.get('healthy');
@@ -199,7 +200,7 @@ test('a get that is late asks N nodes in all', async (t) => {
   t.deepEqual(orders(scripted), [['get'], ['get', 'get'], ['get'], []]);
 });
 
-test('what a fallback holds is answered and given to the primaries; a fallback that holds less is left alone', async (t) => {
+test('read repair copies from fallbacks to primaries, but does not repair fallbacks', async (t) => {
   const scripted = await ScriptedNode.open({ nodes: 5, keyspace: { r: 3 } });
   scripted.hold('k', OLD);
   scripted.peer(0).up = false;
@@ -217,7 +218,7 @@ test('what a fallback holds is answered and given to the primaries; a fallback t
   t.deepEqual(sentFor(scripted), [[], ['own'], [], []]);
 });
 
-test('what a fallback holds is left out where the primaries may have deleted it and forgotten that', async (t) => {
+test('a version on a fallback is ignored if the primaries may have reaped its tombstone', async (t) => {
   const scripted = await ScriptedNode.open({ nodes: 5, keyspace: { r: 3 }, strayCopyMaxMs: 1000 });
   scripted.peer(0).up = false;
   const client = scripted.openClient();
@@ -229,7 +230,7 @@ test('what a fallback holds is left out where the primaries may have deleted it 
   t.deepEqual(scripted.heldValues('k'), []);
 });
 
-test('what a fallback reads it keeps with a hint, so that it leaves again', async (t) => {
+test('a fallback stores a value that it reads with a hint, so that it is dropped later', async (t) => {
   const scripted = await ScriptedNode.open({ nodes: 5 });
   for (const index of [0, 1, 2]) scripted.peer(index).up = false;
   const client = scripted.openClient(SLOT_OF_OTHERS);

@@ -39,7 +39,7 @@ function encodeSuccessor(
   return { record, truncated: node.counters.clock_truncations > 0 };
 }
 
-/** What the model makes of the same put: the first value takes the context, the others stand beside it. */
+/** Applies the put to the reference model. The first value uses the context, and the rest become its siblings. */
 function modelPut(
   current: VersionedObject | null,
   context: ReadonlyMap<ActorId, number> | undefined,
@@ -57,12 +57,12 @@ function comparable(object: VersionedObject): unknown {
   return { ...object, clock: inOrder(object.clock) };
 }
 
-// Counters of reachable objects are small, so no context can have seen what is minted here.
+// Contexts with counters below FIRST_COUNTER, so that none covers a dot issued by the test.
 const anySmallContext = anyContext.map(
   (clock) => clock && new Map([...clock].filter(([, counter]) => counter < FIRST_COUNTER)),
 );
 
-test('a put comes to what the model says, on either path', (t) => {
+test('a put matches the reference model on both code paths', (t) => {
   fc.assert(
     fc.property(
       anyCurrent,
@@ -75,22 +75,22 @@ test('a put comes to what the model says, on either path', (t) => {
         const encoded = current && encodeObject(current);
         const minting = mintingFor(actor, clockEntriesMax, members);
         const { record, truncated } = encodeSuccessor(encoded, context, written, minting);
-        const uncut = modelPut(current, context, written, actor);
-        const expected = truncateClock(uncut, clockEntriesMax, minting.isMember);
+        const untruncated = modelPut(current, context, written, actor);
+        const expected = truncateClock(untruncated, clockEntriesMax, minting.isMember);
         if (record === undefined) {
           t.true(expected.clock.size > PUT_CLOCK_ENTRIES_MAX && expected.clock.size > (current?.clock.size ?? 0));
           return;
         }
         t.is(objectError(record), undefined);
         t.deepEqual(comparable(decodeObject(record)), comparable(expected));
-        t.is(truncated, expected.clock.size < uncut.clock.size);
+        t.is(truncated, expected.clock.size < untruncated.clock.size);
       },
     ),
     { numRuns: byMode(125, 500) },
   );
 });
 
-test('a put leaves no more clock entries than allowed, but for those that name a sibling', (t) => {
+test('a put truncates the clock to the limit, except for entries of siblings', (t) => {
   fc.assert(
     fc.property(anyCurrent, anySmallContext, anyValues, anyActor, fc.integer({ min: 1, max: 4 }), (...drawn) => {
       const [current, context, written, actor, clockEntriesMax] = drawn;
@@ -109,7 +109,7 @@ function recordOf({ record }: { record: Buffer | undefined }): Buffer {
   return record;
 }
 
-test('siblings of more actors than a clock may be left with are refused, and one write that merges them passes', (t) => {
+test('siblings from too many actors are rejected, and a merging write succeeds', (t) => {
   const actors = Array.from({ length: PUT_CLOCK_ENTRIES_MAX }, (_, i) => `${i}`.padStart(16, '0') as ActorId);
   let current: Buffer | null = null;
   for (const actor of actors) {
@@ -128,7 +128,7 @@ function objectOfClock(...entries: readonly (readonly [ActorId, number])[]): Buf
   return encodeObject({ clock: new Map(entries), siblings: [] });
 }
 
-test('the entries that go are the oldest, first those of actors that have left', (t) => {
+test('clock truncation drops former members first, then the oldest entries', (t) => {
   const [a, b, c, d] = ACTORS as [ActorId, ActorId, ActorId, ActorId];
   const current = objectOfClock([a, 1], [b, 2], [c, 3], [d, 4]);
   const remaining = (clockEntriesMax: number): ActorId[] => {
@@ -142,7 +142,7 @@ test('the entries that go are the oldest, first those of actors that have left',
   t.deepEqual(remaining(1), [NEW_ACTOR]);
 });
 
-test('a clock that merges have made too long is cut though the actor is in it', (t) => {
+test('an oversized clock is truncated even if it already contains the actor', (t) => {
   const [a, b, c, d] = ACTORS as [ActorId, ActorId, ActorId, ActorId];
   const current = objectOfClock([a, 1], [b, 2], [c, 3], [d, 4]);
   const { record, truncated } = encodeSuccessor(current, undefined, [ONE], mintingFor(a, 2, new Set(ACTORS)));
@@ -150,7 +150,7 @@ test('a clock that merges have made too long is cut though the actor is in it', 
   t.deepEqual([...decodeObject(recordOf({ record })).clock.keys()].sort(), [a, d].sort());
 });
 
-test('a value replaces everything plainly where no clock has to be cut', (t) => {
+test('a put is a plain replacement if the clock needs no truncation', (t) => {
   const [a, b] = ACTORS as [ActorId, ActorId];
   const two = objectOfClock([a, 1], [b, 2]);
   t.true(isPlainReplacement(null, actorBytes(a), 1));

@@ -19,7 +19,7 @@ function caughtUp(memoryBytesMax = LARGE_MEMORY): { isBacklogged: boolean; memor
   return { isBacklogged: false, memoryBytesMax };
 }
 
-test('there is room for one write of any length, and for no other beside it', (t) => {
+test('a single write of any size is admitted, and may fill the in-flight limit', (t) => {
   const writes = new WritesInFlight(caughtUp(), TIMEOUT_MS);
   t.false(writes.isFull);
   writes.begin(64 * MIB);
@@ -29,31 +29,31 @@ test('there is room for one write of any length, and for no other beside it', (t
   t.is(writes.bytes, 0);
 });
 
-test('the room is a share of a small memory', (t) => {
+test('with little memory, the in-flight limit is a fraction of it', (t) => {
   const writes = new WritesInFlight(caughtUp(8 * MIB), TIMEOUT_MS);
   t.is(writes.limitBytes, 8 * MIB * WRITE_SHARE_MAX);
 });
 
-test('who waits is told once that there is room', (t) => {
+test('a waiter is notified once when write capacity returns', (t) => {
   const writes = new WritesInFlight(caughtUp(), TIMEOUT_MS);
-  let told = 0;
-  writes.onCapacity(() => told++);
+  let notified = 0;
+  writes.onCapacity(() => notified++);
   for (let count = 0; count < 10; count++) writes.begin(MIB);
   writes.awaitCapacity();
   writes.end(MIB);
-  t.is(told, 0, 'it is full still');
+  t.is(notified, 0, 'still full');
   for (let count = 0; count < 9; count++) writes.end(MIB);
-  t.is(told, 1);
+  t.is(notified, 1);
 });
 
-test('there is no room while the own replica is behind with its store', (t) => {
+test('no write is admitted while the local store is backlogged', (t) => {
   const replica = caughtUp();
   const writes = new WritesInFlight(replica, TIMEOUT_MS);
   replica.isBacklogged = true;
   t.true(writes.isFull);
 });
 
-test('short writes wait too while those before them take long, and not for longer', (t) => {
+test('small writes are limited too, but only while latency is high', (t) => {
   const writes = new WritesInFlight(caughtUp(), TIMEOUT_MS);
   let nowUs = 10_000_000;
   for (let count = 0; count < 1_000; count++) {
@@ -70,7 +70,7 @@ test('short writes wait too while those before them take long, and not for longe
     writes.end(0);
   }
   writes.end(0);
-  t.false(writes.isFull, 'a few can go on, however long each takes');
+  t.false(writes.isFull, 'a minimum is admitted at any latency');
   for (let count = 0; count < 2_000; count++) {
     writes.begin(0);
     writes.recordLatency(FAST_US, nowUs);
@@ -78,7 +78,7 @@ test('short writes wait too while those before them take long, and not for longe
   t.false(writes.isFull);
 });
 
-test('while writes take long the room shrinks, down to a bound, once for those that were under way together; then it grows again', (t) => {
+test('slow writes shrink the in-flight limit once per round, down to a minimum, and fast ones restore it', (t) => {
   const writes = new WritesInFlight(caughtUp(), TIMEOUT_MS);
   writes.begin(WRITE_BYTES_IN_FLIGHT_MAX);
   let nowUs = 10_000_000;
@@ -86,7 +86,7 @@ test('while writes take long the room shrinks, down to a bound, once for those t
   const shrunk = writes.limitBytes;
   t.true(shrunk < WRITE_BYTES_IN_FLIGHT_MAX);
   writes.recordLatency(SLOW_US, nowUs + 1);
-  t.is(writes.limitBytes, shrunk, 'it began before the room shrank');
+  t.is(writes.limitBytes, shrunk, 'the write began before the limit shrank');
   for (let count = 0; count < 100; count++) {
     nowUs += 2 * SLOW_US;
     writes.recordLatency(SLOW_US, nowUs);
@@ -96,14 +96,14 @@ test('while writes take long the room shrinks, down to a bound, once for those t
   t.is(writes.limitBytes, WRITE_BYTES_IN_FLIGHT_MAX);
 });
 
-test('how long writes take tells nothing of the room where most of it is free', (t) => {
+test('slow writes do not shrink a mostly unused in-flight limit', (t) => {
   const writes = new WritesInFlight(caughtUp(), TIMEOUT_MS);
   writes.begin(MIB);
   writes.recordLatency(SLOW_US, 10_000_000);
   t.is(writes.limitBytes, WRITE_BYTES_IN_FLIGHT_MAX);
 });
 
-test('a put is under way until the last of its replicas has answered, or is given up', async (t) => {
+test('a put is in flight until its last replica responds or times out', async (t) => {
   const scripted = await ScriptedNode.open();
   const { writes } = scripted.node;
   const client = scripted.openClient();
@@ -111,12 +111,12 @@ test('a put is under way until the last of its replicas has answered, or is give
   t.is(writes.bytes, 'value'.length + WRITE_OVERHEAD_BYTES);
   scripted.peer(0).puts[0]?.reply();
   t.deepEqual(client.ended(), ['put k value']);
-  t.true(writes.bytes > 0, 'the second peer has it to come');
+  t.true(writes.bytes > 0, 'the second peer has not responded');
   scripted.peer(1).puts[0]?.fail('timeout');
   t.is(writes.bytes, 0);
 });
 
-test('a put is not under way any more where it was refused, or failed', async (t) => {
+test('a rejected or failed put is no longer in flight', async (t) => {
   const scripted = await ScriptedNode.open({ memoryBytesMax: 10_000 });
   const client = scripted.openClient();
   scripted.hold('big', objectWith({ actor: actorNamed('a'), counter: 5, value: 'x'.repeat(12_000) }));
@@ -124,14 +124,14 @@ test('a put is not under way any more where it was refused, or failed', async (t
   await scripted.advance(1);
   t.is(client.last().failure?.code, 'Overloaded');
   t.is(scripted.node.writes.bytes, 0);
-  for (const peer of scripted.peers) peer.turn(false);
+  for (const peer of scripted.peers) peer.setReachable(false);
   client.put('alone', 'v');
   await scripted.advance(1);
   t.is(client.last().failure?.code, 'WriteQuorumNotMet');
   t.is(scripted.node.writes.bytes, 0);
 });
 
-test('a put that another node coordinates is under way until that one has answered', async (t) => {
+test('a forwarded put is in flight until it completes', async (t) => {
   const scripted = await ScriptedNode.open({ nodes: 4 });
   const client = scripted.openClient(SLOT_OF_OTHERS);
   client.put('k', 'value');

@@ -12,7 +12,7 @@ import type { NodeId } from '../../../../cluster/ring/ring.js';
 
 const NODES = ['0a', 'b0', 'ff'].map((byte) => byte.repeat(20) as NodeId);
 
-/** In one cluster a node gives each time out once, so the text follows from who changed it when. */
+/** A node never reuses a timestamp, so the node and the timestamp determine the text. */
 const anyVersion: fc.Arbitrary<EntryVersion> = fc
   .record({ stamp: fc.integer({ min: 1, max: 9 }), node: fc.constantFrom(...NODES) })
   .map(({ stamp, node }) => ({ stamp, node, text: stamp % 3 === 0 ? undefined : Buffer.from(`${stamp} ${node}`) }));
@@ -29,24 +29,24 @@ const anyState: fc.Arbitrary<ConfigState> = fc
     ),
   );
 
-function inOrder({ flushedUpTo, versions }: ConfigState): unknown {
+function normalize({ flushedUpTo, versions }: ConfigState): unknown {
   return [flushedUpTo, [...versions].sort(([a], [b]) => (a < b ? -1 : 1))];
 }
 
-test('what nodes know of libraries comes to the same, whoever hears what from whom, and how often', (t) => {
+test('joining config states is commutative, associative and idempotent', (t) => {
   fc.assert(
     fc.property(anyState, anyState, anyState, (a, b, c) => {
-      t.deepEqual(inOrder(joinConfig(a, b)), inOrder(joinConfig(b, a)));
+      t.deepEqual(normalize(joinConfig(a, b)), normalize(joinConfig(b, a)));
       const [left, right] = [joinConfig(joinConfig(a, b), c), joinConfig(a, joinConfig(b, c))];
-      t.deepEqual(inOrder(left), inOrder(right));
-      t.is(joinConfig(left, b), left, 'what is not new changes nothing');
+      t.deepEqual(normalize(left), normalize(right));
+      t.is(joinConfig(left, b), left, 'a known state changes nothing');
     }),
     { numRuns: 500 },
   );
   t.pass();
 });
 
-test('only the latest deletions are remembered, and an older one is no news', (t) => {
+test('only the latest config deletions are kept, and older ones are ignored', (t) => {
   const [node] = NODES as [NodeId];
   const deletion = (stamp: number): [string, EntryVersion] => [`text${stamp}`, { stamp, node, text: undefined }];
   const all = Array.from({ length: DELETIONS_MAX + 5 }, (_, at) => deletion(at + 1));
@@ -56,7 +56,7 @@ test('only the latest deletions are remembered, and an older one is no news', (t
   t.is(joinConfig(state, { flushedUpTo: 0, versions: new Map([deletion(5)]) }), state);
 });
 
-test('the bytes of a state give the state', (t) => {
+test('a config state survives encoding and decoding', (t) => {
   fc.assert(
     fc.property(anyState, (state) => {
       t.deepEqual(decodePart(encodePart(state)), state);
@@ -75,7 +75,7 @@ test('the bytes of a state give the state', (t) => {
   t.pass();
 });
 
-test('bytes that are cut off, or name an impossible time, are none', (t) => {
+test('truncated config messages and invalid timestamps are rejected', (t) => {
   const [node] = NODES as [NodeId];
   const part = { flushedUpTo: 1, versions: new Map([['a', { stamp: 2, node, text: Buffer.from('text') }]]) };
   const bytes = encodePart(part);

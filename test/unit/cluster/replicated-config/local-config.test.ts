@@ -5,12 +5,12 @@ import type { NodeId } from '../../../../cluster/ring/ring.js';
 
 const NODE = '0a'.repeat(20) as NodeId;
 
-function textsOf(given: Readonly<Record<string, string>>): ConfigEntries {
+function entriesOf(given: Readonly<Record<string, string>>): ConfigEntries {
   return new Map(Object.entries(given).map(([name, text]) => [name, Buffer.from(text)]));
 }
 
-/** What the nodes have told each other: by its name when a text was changed, and to what. */
-function shared(
+/** Builds a replicated state from the timestamp and new text of each entry. */
+function replicatedState(
   changes: Readonly<Record<string, readonly [stamp: number, text?: string]>>,
   flushedUpTo = 0,
 ): ConfigState {
@@ -20,64 +20,71 @@ function shared(
   return { flushedUpTo, versions: new Map(versions) };
 }
 
-/** What holds, after starts with these configurations at these times. */
-function holding(
+/** Returns the effective entries after the node has started with each given configuration at its timestamp. */
+function effectiveAfter(
   starts: readonly (readonly [stamp: number, given: Record<string, string>])[],
-  told: ConfigState,
+  replicated: ConfigState,
 ): object {
-  const configured = starts.reduce((state, [stamp, given]) => reread(state, textsOf(given), stamp, NODE), EMPTY_CONFIG);
-  return Object.fromEntries([...effectiveEntries(configured, told)].map(([name, text]) => [name, text.toString()]));
+  const configured = starts.reduce(
+    (state, [stamp, given]) => reread(state, entriesOf(given), stamp, NODE),
+    EMPTY_CONFIG,
+  );
+  return Object.fromEntries(
+    [...effectiveEntries(configured, replicated)].map(([name, text]) => [name, text.toString()]),
+  );
 }
 
-test('a configuration holds until somebody changes a text, and what was changed holds after a restart', (t) => {
+test('runtime changes override the local configuration, even after a restart', (t) => {
   const given = { alice: 'a', bob: 'b' };
-  t.deepEqual(holding([[5, given]], EMPTY_CONFIG), given);
-  const told = shared({ alice: [7], carol: [8, 'c'] });
-  t.deepEqual(holding([[5, given]], told), { bob: 'b', carol: 'c' });
+  t.deepEqual(effectiveAfter([[5, given]], EMPTY_CONFIG), given);
+  const replicated = replicatedState({ alice: [7], carol: [8, 'c'] });
+  t.deepEqual(effectiveAfter([[5, given]], replicated), { bob: 'b', carol: 'c' });
   t.deepEqual(
-    holding(
+    effectiveAfter(
       [
         [5, given],
         [9, given],
       ],
-      told,
+      replicated,
     ),
     { bob: 'b', carol: 'c' },
   );
 });
 
-test('what an edited configuration says anew is later than what was changed before', (t) => {
-  const told = shared({ alice: [7, 'changed'], bob: [7, 'changed'], carol: [7, 'c'] });
+test('an edit of the local configuration overrides earlier runtime changes', (t) => {
+  const replicated = replicatedState({ alice: [7, 'changed'], bob: [7, 'changed'], carol: [7, 'c'] });
   const before = { alice: 'a', bob: 'b', carol: 'c' };
   t.deepEqual(
-    holding(
+    effectiveAfter(
       [
         [5, before],
         [9, { alice: 'edited', bob: 'b' }],
       ],
-      told,
+      replicated,
     ),
     { alice: 'edited', bob: 'changed' },
   );
   t.deepEqual(
-    holding(
+    effectiveAfter(
       [
         [5, before],
         [6, { alice: 'edited' }],
       ],
-      told,
+      replicated,
     ),
     { alice: 'changed', bob: 'changed', carol: 'c' },
   );
 });
 
-test('a node that has just been made brings nobody back who was deleted before', (t) => {
-  t.deepEqual(holding([[9, { alice: 'a', bob: 'b' }]], shared({ alice: [7] })), { bob: 'b' });
-  t.deepEqual(holding([[9, { alice: 'a', bob: 'b' }]], shared({ bob: [8, 'loaded'] }, 7)), { bob: 'loaded' });
+test('the configuration of a new node does not resurrect deleted users', (t) => {
+  t.deepEqual(effectiveAfter([[9, { alice: 'a', bob: 'b' }]], replicatedState({ alice: [7] })), { bob: 'b' });
+  t.deepEqual(effectiveAfter([[9, { alice: 'a', bob: 'b' }]], replicatedState({ bob: [8, 'loaded'] }, 7)), {
+    bob: 'loaded',
+  });
 });
 
-test('a start that finds the configuration as it was has nothing to store', (t) => {
-  const first = reread(EMPTY_CONFIG, textsOf({ alice: 'a' }), 5, NODE);
-  t.is(reread(first, textsOf({ alice: 'a' }), 9, NODE), first);
-  t.not(reread(first, textsOf({}), 9, NODE), first);
+test('a start with an unchanged configuration stores nothing', (t) => {
+  const first = reread(EMPTY_CONFIG, entriesOf({ alice: 'a' }), 5, NODE);
+  t.is(reread(first, entriesOf({ alice: 'a' }), 9, NODE), first);
+  t.not(reread(first, entriesOf({}), 9, NODE), first);
 });

@@ -9,10 +9,10 @@ import type { Peer, ReplyHandler } from '../../../../cluster/wire/peer.js';
 import { QUERY_KIND } from '../../../../cluster/wire/queries.js';
 import { ManualWorld } from '../storage/disk/manual-world.js';
 
-const HEARD_MS = 100;
+const PROPAGATION_MS = 100;
 const RETRIED_MS = 2_000;
 
-/** The libraries of one node, and its links. */
+/** One node's function libraries and peer links. */
 class Node {
   readonly links = new Map<NodeId, { isUp: boolean; readonly peer: Peer }>();
   readonly libraries: ReplicatedConfig;
@@ -44,14 +44,14 @@ class Node {
 
   linkTo(other: Node): void {
     const link = { isUp: true };
-    const query = (handler: ReplyHandler, question: Buffer): void => {
-      if (question.readUInt8(0) !== QUERY_KIND.libraries) throw new Error('another question');
+    const query = (handler: ReplyHandler, request: Buffer): void => {
+      if (request.readUInt8(0) !== QUERY_KIND.libraries) throw new Error('unexpected query kind');
       const answer = (reply: Buffer): void => {
         this.world.timers.after(1, () => handler.forwardReplied(peer, reply));
       };
       this.world.timers.after(1, () => {
         if (!link.isUp) handler.failed(peer, 'unreachable');
-        else other.libraries.answer(this.id, question.subarray(1), answer);
+        else other.libraries.answer(this.id, request.subarray(1), answer);
       });
     };
     const address = { host: 'there', port: 17_001 };
@@ -59,7 +59,7 @@ class Node {
     this.links.set(other.id, Object.assign(link, { peer }));
   }
 
-  /** Names and codes of the libraries that it knows. */
+  /** Source code of the node's libraries, by name. */
   get known(): Record<string, string> {
     const { versions } = this.libraries.state;
     return Object.fromEntries([...versions].flatMap(([name, { text }]) => (text ? [[name, text.toString()]] : [])));
@@ -77,7 +77,7 @@ async function nodes(world: ManualWorld): Promise<[Node, Node, Node]> {
   return [...all];
 }
 
-/** Takes the links of a node down, or up again as a new link is: both sides then ask. */
+/** Takes a node's links down or up. When a link comes up, both ends sync. */
 async function connect(node: Node, others: readonly Node[], isUp: boolean): Promise<void> {
   for (const other of others) {
     for (const [from, to] of [
@@ -90,10 +90,10 @@ async function connect(node: Node, others: readonly Node[], isUp: boolean): Prom
       if (isUp) void from.libraries.syncFrom(link.peer);
     }
   }
-  await node.world.timers.advance(HEARD_MS);
+  await node.world.timers.advance(PROPAGATION_MS);
 }
 
-test('a library is on the disk of every node that can be reached before it is answered', async (t) => {
+test('a library is stored on every reachable node before the change is acknowledged', async (t) => {
   const world = new ManualWorld();
   const all = await nodes(world);
   t.is(await all[0].change({ a: 'one' }), undefined);
@@ -105,18 +105,18 @@ test('a library is on the disk of every node that can be reached before it is an
   }
 });
 
-test('a node that was away learns what was loaded and deleted, and brings nothing deleted back', async (t) => {
+test('a reconnected node catches up on libraries and resurrects no deleted one', async (t) => {
   const world = new ManualWorld();
-  const [a, b, away] = await nodes(world);
+  const [a, b, offline] = await nodes(world);
   await a.change({ old: 'old', kept: 'kept', changed: 'before' });
-  await connect(away, [a, b], false);
+  await connect(offline, [a, b], false);
   await b.change({ old: undefined, changed: 'after', fresh: 'fresh' });
-  t.deepEqual(away.known, { old: 'old', kept: 'kept', changed: 'before' });
-  await connect(away, [a, b], true);
-  for (const node of [a, b, away]) t.deepEqual(node.known, { kept: 'kept', changed: 'after', fresh: 'fresh' });
+  t.deepEqual(offline.known, { old: 'old', kept: 'kept', changed: 'before' });
+  await connect(offline, [a, b], true);
+  for (const node of [a, b, offline]) t.deepEqual(node.known, { kept: 'kept', changed: 'after', fresh: 'fresh' });
 });
 
-test('both sides of a parted cluster bring their changes, and the later one of the same library counts', async (t) => {
+test('library changes merge after a network partition, and the last write wins', async (t) => {
   const world = new ManualWorld();
   const [a, b, alone] = await nodes(world);
   await connect(alone, [a, b], false);
@@ -127,33 +127,33 @@ test('both sides of a parted cluster bring their changes, and the later one of t
   for (const node of [a, b, alone]) t.deepEqual(node.known, { same: 'second', mine: 'a', own: 'alone' });
 });
 
-test('a flush deletes also what a node that was away still has, and libraries that come with it stay', async (t) => {
+test('a library flush reaches a reconnected node and keeps the libraries restored with it', async (t) => {
   const world = new ManualWorld();
-  const [a, b, away] = await nodes(world);
+  const [a, b, offline] = await nodes(world);
   await a.change({ old: 'old' });
-  await connect(away, [a, b], false);
+  await connect(offline, [a, b], false);
   await a.change({ restored: 'restored' }, true);
-  await connect(away, [a, b], true);
-  for (const node of [a, b, away]) t.deepEqual(node.known, { restored: 'restored' });
+  await connect(offline, [a, b], true);
+  for (const node of [a, b, offline]) t.deepEqual(node.known, { restored: 'restored' });
 });
 
-test('news gets to a node that its source does not reach', async (t) => {
+test('a library update is relayed to a node that its origin cannot reach', async (t) => {
   const world = new ManualWorld();
   const [a, b, c] = await nodes(world);
   await connect(a, [c], false);
   await a.change({ far: 'away' });
-  await world.timers.advance(HEARD_MS);
+  await world.timers.advance(PROPAGATION_MS);
   t.deepEqual(c.known, { far: 'away' });
   t.deepEqual(b.known, { far: 'away' });
 });
 
-test('more than one answer has room for comes in several', async (t) => {
+test('libraries too large for one response are synced in several', async (t) => {
   const world = new ManualWorld();
   const [a, b, alone] = await nodes(world);
   await connect(alone, [a, b], false);
-  const most = 'x'.repeat(CONFIG_BYTES_MAX * 0.7);
-  await a.change({ one: most });
-  await alone.change({ other: most });
+  const large = 'x'.repeat(CONFIG_BYTES_MAX * 0.7);
+  await a.change({ one: large });
+  await alone.change({ other: large });
   await connect(alone, [a, b], true);
   const fresh = await Node.start(world, 'd0');
   fresh.linkTo(a);
@@ -161,7 +161,7 @@ test('more than one answer has room for comes in several', async (t) => {
   t.deepEqual(Object.keys(fresh.known).sort(), ['one', 'other']);
 });
 
-test('libraries that are too large together are refused, and one can still be deleted', async (t) => {
+test('libraries over the total size limit are rejected, and deletion still works', async (t) => {
   const node = await Node.start(new ManualWorld(), 'a0');
   await node.change({ a: 'x'.repeat(CONFIG_BYTES_MAX - 10) });
   t.like(await node.change({ b: 'x'.repeat(10) }), { code: 'Refused' });
@@ -169,15 +169,15 @@ test('libraries that are too large together are refused, and one can still be de
   t.is(await node.change({ a: undefined }), undefined);
 });
 
-test('a store that fails is said, and what is known gets there when it writes again', async (t) => {
+test('a failed write of the libraries is reported and retried', async (t) => {
   const world = new ManualWorld();
   const [a, b] = await nodes(world);
   b.store.failWrites = 'the disk is full';
   t.like(await a.change({ a: 'one' }), { code: 'OutcomeUnknown' });
   b.store.failWrites = undefined;
   await world.timers.advance(RETRIED_MS);
-  const again = await Node.start(world, 'b0', b.store.disk);
-  t.deepEqual(again.known, { a: 'one' });
+  const restarted = await Node.start(world, 'b0', b.store.disk);
+  t.deepEqual(restarted.known, { a: 'one' });
   a.store.failWrites = 'the disk is full';
   t.like(await a.change({ b: 'two' }), { code: 'StoreFailed', reason: 'the disk is full' });
   await a.libraries.stop();

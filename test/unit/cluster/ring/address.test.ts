@@ -18,7 +18,7 @@ function ownerAt(db: number, key: string): Address {
   return Address.of(db, Buffer.from(key, 'latin1'), PARTITIONS);
 }
 
-test('an element tells its owner and its name, and lies in the partition of its owner', (t) => {
+test('an element address encodes its owner and name, and is in the partition of its owner', (t) => {
   fc.assert(
     fc.property(databases, binary, binary, (db, key, name) => {
       const owner = ownerAt(db, key);
@@ -35,7 +35,7 @@ test('an element tells its owner and its name, and lies in the partition of its 
   t.is(ownerKey(ownerAt(0, long).element('e')), long);
 });
 
-test('the elements of an owner follow each other by name, with those of nobody else between', (t) => {
+test('the elements of one owner are contiguous and sorted by name', (t) => {
   fc.assert(
     fc.property(databases, binary, binary, binary, binary, binary, (db, key, first, second, otherKey, other) => {
       const owner = ownerAt(db, key);
@@ -43,15 +43,15 @@ test('the elements of an owner follow each other by name, with those of nobody e
       const [from, to] = names.map((name) => owner.element(name));
       if (from === undefined || to === undefined) return;
       t.is(Math.sign(compareCursors(from, to)), names[0] === names[1] ? 0 : -1);
-      const stranger = ownerAt(db, otherKey).element(other);
-      const isBetween = compareCursors(from, stranger) < 0 && compareCursors(stranger, to) < 0;
+      const foreign = ownerAt(db, otherKey).element(other);
+      const isBetween = compareCursors(from, foreign) < 0 && compareCursors(foreign, to) < 0;
       if (otherKey !== key) t.false(isBetween);
     }),
   );
 });
 
-test('a usual key has the address of any other, whatever was asked for before', (t) => {
-  // The first two have one hash.
+test('an interned address equals a new one, regardless of earlier lookups', (t) => {
+  // The first two keys have the same hash.
   const keys = ['Aa', 'BB', '', '{Aa}b', 'k'.repeat(200)].map((key) => Buffer.from(key));
   for (const key of [...keys, ...keys]) {
     for (const [db, count] of [
@@ -59,13 +59,13 @@ test('a usual key has the address of any other, whatever was asked for before', 
       [0, 256],
       [1, 256],
     ]) {
-      const [usual, plain] = [Address.intern(db, key, count), Address.of(db, key, count)];
-      t.deepEqual([usual, usual.name], [plain, plain.name]);
+      const [interned, plain] = [Address.intern(db, key, count), Address.of(db, key, count)];
+      t.deepEqual([interned, interned.name], [plain, plain.name]);
     }
   }
 });
 
-test('the name of an address gives back its database and key, so no two addresses share one', (t) => {
+test('an address name round-trips its database and key, so names are unique', (t) => {
   const keys = fc.string({ unit: fc.constantFrom('\0', '\x01', 'a'), maxLength: 4 });
   fc.assert(
     fc.property(fc.constantFrom(0, 1, 97, 128), keys, (db, key) => {

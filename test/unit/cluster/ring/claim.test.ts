@@ -4,8 +4,8 @@ import { claim } from '../../../../cluster/ring/claim.js';
 import type { RingNode } from '../../../../cluster/ring/ring.js';
 import { byMode } from '../../../run-mode.js';
 import {
-  leastMoves,
   membershipsOf,
+  minMoves,
   movesBetween,
   nodeCounts,
   nodeNamed,
@@ -18,7 +18,7 @@ const PARTITIONS = 256;
 const N = 3;
 const RUNS = { numRuns: byMode(10, 40) };
 
-test('a node alone holds every token', (t) => {
+test('a single node owns every token', (t) => {
   const [node] = nodesOnOneHost(1);
   t.truthy(node);
   t.deepEqual(new Set(claim(PARTITIONS, nodesOnOneHost(1))), new Set([node?.id]));
@@ -31,35 +31,35 @@ test('three nodes on one host hold 85 or 86 tokens each, and all are primaries e
   t.deepEqual(membershipsOf(owners, nodes, N), [256, 256, 256]);
 });
 
-test('when one of three nodes is lost, the others share its first places', (t) => {
+test('when one of three nodes is lost, the other two split its first-primary partitions evenly', (t) => {
   const nodes = nodesOnOneHost(3);
   const owners = claim(PARTITIONS, nodes);
   for (const lost of nodes) {
-    const heirs = primariesOf(owners, nodes, 2).flatMap(([first, second]) =>
+    const successors = primariesOf(owners, nodes, 2).flatMap(([first, second]) =>
       first?.id === lost.id && second !== undefined ? [second.id] : [],
     );
-    for (const heir of nodes) {
-      const share = heirs.filter((id) => id === heir.id).length / heirs.length;
-      t.true(heir.id === lost.id ? share === 0 : share > 0.45 && share < 0.55);
+    for (const successor of nodes) {
+      const share = successors.filter((id) => id === successor.id).length / successors.length;
+      t.true(successor.id === lost.id ? share === 0 : share > 0.45 && share < 0.55);
     }
   }
 });
 
-test('the number of partitions may be less than that of the nodes', (t) => {
+test('there may be fewer partitions than nodes', (t) => {
   const nodes = nodesOnOneHost(7);
   const owners = claim(4, nodes);
   t.is(new Set(owners).size, 4);
   for (const primaries of primariesOf(owners, nodes, nodes.length)) t.is(new Set(primaries).size, nodes.length);
 });
 
-test('tokens of equal nodes differ by at most one, and any three in a row are of three nodes', (t) => {
+test('token counts of equal nodes differ by at most one, and three consecutive tokens have distinct owners', (t) => {
   fc.assert(
     fc.property(nodeCounts, (count) => {
       const nodes = nodesOnOneHost(count);
       const owners = claim(PARTITIONS, nodes);
       const tokens = tokensOf(owners, nodes);
       t.true(Math.max(...tokens) - Math.min(...tokens) <= 1);
-      // With three nodes the ring can't close: 256 is not a multiple of three.
+      // With three nodes the pattern breaks where the ring wraps around: 256 is not a multiple of three.
       if (count <= N) return;
       for (const partition of owners.keys()) {
         t.is(new Set([0, 1, 2].map((step) => owners[(partition + step) % PARTITIONS])).size, N);
@@ -101,8 +101,8 @@ test('tokens per unit of weight differ by at most one', (t) => {
 
 const zonedNodes = fc
   .array(fc.tuple(fc.integer({ min: 0, max: 4 }), fc.integer({ min: 0, max: 5 })), { minLength: 1, maxLength: 60 })
-  .map((places) =>
-    places.map(([zone, host], k) => nodeNamed(`node ${k}`, { zone: `zone ${zone}`, host: `host ${zone}.${host}` })),
+  .map((locations) =>
+    locations.map(([zone, host], k) => nodeNamed(`node ${k}`, { zone: `zone ${zone}`, host: `host ${zone}.${host}` })),
   );
 
 test('the primaries are on distinct nodes and hosts and in as many zones as there are', (t) => {
@@ -120,7 +120,7 @@ test('the primaries are on distinct nodes and hosts and in as many zones as ther
   );
 });
 
-test('zones of equal size are primaries equally often, and so are the nodes in them', (t) => {
+test('primary roles are spread evenly over zones of equal size and over their nodes', (t) => {
   for (const [zones, size] of [
     [3, 1],
     [3, 2],
@@ -164,7 +164,7 @@ test('nothing moves when nothing changes', (t) => {
   );
 });
 
-/** Joins and leaves: a number below 0 takes out a node, any other lets one more join. */
+/** A sequence of membership changes: a negative number removes a node, any other adds one. */
 const changes = fc.array(fc.integer({ min: -4, max: 6 }), { minLength: 1, maxLength: 12 });
 
 function changed(nodes: readonly RingNode[], change: number, nextName: string): RingNode[] {
@@ -181,12 +181,12 @@ test('a join or a leave moves at most 1.1 times the tokens that must move, and k
         const before = owners;
         nodes = changed(nodes, step, `joiner ${at}`);
         owners = claim(PARTITIONS, nodes, before);
-        t.true(movesBetween(before, owners) <= 1.1 * leastMoves(before, nodes));
+        t.true(movesBetween(before, owners) <= 1.1 * minMoves(before, nodes));
         const tokens = tokensOf(owners, nodes);
         t.true(Math.max(...tokens) - Math.min(...tokens) <= 1);
         const mean = (PARTITIONS * Math.min(N, nodes.length)) / nodes.length;
         for (const memberships of membershipsOf(owners, nodes, N)) {
-          // After a change that moves little, a node of few tokens may be behind one more than its share.
+          // Because a change moves few tokens, a node with few tokens may replicate one token more than its share.
           const bound = 0.1 * mean + N + 1;
           t.true(Math.abs(memberships - mean) <= bound, `${nodes.length} nodes: ${memberships}, mean ${mean}`);
         }
@@ -204,13 +204,13 @@ test('several nodes may join and leave at once', (t) => {
       const owners = claim(PARTITIONS, nodes, before);
       const tokens = tokensOf(owners, nodes);
       t.true(Math.max(...tokens) - Math.min(...tokens) <= 1);
-      t.true(movesBetween(before, owners) <= 1.1 * leastMoves(before, nodes));
+      t.true(movesBetween(before, owners) <= 1.1 * minMoves(before, nodes));
     }),
     RUNS,
   );
 });
 
-test('a ring is claimed for at least one node, each named once, in a power of two of partitions', (t) => {
+test('claim requires at least one node, no duplicates and a power-of-two partition count', (t) => {
   const nodes = nodesOnOneHost(2);
   t.throws(() => claim(PARTITIONS, []));
   t.throws(() => claim(100, nodes), { message: 'must be a power of two' });

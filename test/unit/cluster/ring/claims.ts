@@ -39,7 +39,7 @@ export function primariesOf(owners: readonly NodeId[], nodes: readonly RingNode[
   );
 }
 
-/** In how many partitions' first `n` each node is. */
+/** For each node, counts the partitions that have it among their `n` primaries. */
 export function membershipsOf(owners: readonly NodeId[], nodes: readonly RingNode[], n: number): number[] {
   return tokensOf(
     primariesOf(owners, nodes, n).flatMap((primaries) => primaries.map((node) => node.id)),
@@ -51,8 +51,8 @@ export function movesBetween(before: readonly NodeId[], after: readonly NodeId[]
   return after.filter((owner, partition) => owner !== before[partition]).length;
 }
 
-/** The fewest tokens that must move until nodes of equal weight hold `before.length / nodes.length`, rounded either way. */
-export function leastMoves(before: readonly NodeId[], nodes: readonly RingNode[]): number {
+/** Minimum token moves to give each node of equal weight `before.length / nodes.length` tokens, rounded up or down. */
+export function minMoves(before: readonly NodeId[], nodes: readonly RingNode[]): number {
   const share = Math.floor(before.length / nodes.length);
   const held = tokensOf(before, nodes);
   const kept = held.reduce((sum, tokens) => sum + Math.min(tokens, share), 0);
@@ -61,27 +61,26 @@ export function leastMoves(before: readonly NodeId[], nodes: readonly RingNode[]
 }
 
 /**
- * The fewest tokens that must move until the tokens are divided as Webster's method divides them: one after another to the
- * node with the least (tokens + ½) / weight. Where several nodes are equal for the last ones, those that hold more keep
- * them.
+ * Minimum token moves to reach the apportionment of Webster's method, which gives each token to the node with the
+ * lowest (tokens + ½) / weight. Ties for the last tokens favour the nodes that already own more.
  */
-export function leastMovesByWeight(before: readonly NodeId[], nodes: readonly RingNode[]): number {
+export function minMovesByWeight(before: readonly NodeId[], nodes: readonly RingNode[]): number {
   const quotients = nodes.flatMap((node, k) =>
     Array.from({ length: before.length }, (_, tokens) => ({ k, quotient: (tokens + 0.5) / node.weight })),
   );
   quotients.sort((a, b) => a.quotient - b.quotient);
   const last = quotients[before.length - 1]?.quotient ?? 0;
-  const sure = nodes.map(() => 0);
+  const guaranteed = nodes.map(() => 0);
   let open = before.length;
   for (const { k, quotient } of quotients) {
     if (quotient >= last) break;
-    sure[k] = (sure[k] ?? 0) + 1;
+    guaranteed[k] = (guaranteed[k] ?? 0) + 1;
     open--;
   }
   const held = tokensOf(before, nodes);
   const equal = nodes.filter(
-    (node, k) => ((sure[k] ?? 0) + 0.5) / node.weight === last && (held[k] ?? 0) > (sure[k] ?? 0),
+    (node, k) => ((guaranteed[k] ?? 0) + 0.5) / node.weight === last && (held[k] ?? 0) > (guaranteed[k] ?? 0),
   );
-  const kept = held.reduce((sum, tokens, k) => sum + Math.min(tokens, sure[k] ?? 0), 0);
+  const kept = held.reduce((sum, tokens, k) => sum + Math.min(tokens, guaranteed[k] ?? 0), 0);
   return before.length - kept - Math.min(open, equal.length);
 }

@@ -1,37 +1,37 @@
-/** What the claim keeps while nodes of any shape join, leave and are replaced. */
+/** Invariants of token assignment while nodes of any host, zone and weight join, leave and are replaced. */
 import test from 'ava';
 import * as fc from 'fast-check';
 import type { RingNode } from '../../../../cluster/ring/ring.js';
 import { byMode } from '../../../run-mode.js';
-import { leastMovesByWeight, movesBetween, primariesOf, tokensOf } from './claims.js';
+import { minMovesByWeight, movesBetween, primariesOf, tokensOf } from './claims.js';
 import { play, sequences } from './sequences.js';
 
 const PARTITIONS = 256;
 const RUNS = { numRuns: byMode(10, 40) };
 const N_MAX = 5;
 
-function kindsOf(nodes: readonly RingNode[], kind: 'id' | 'host' | 'zone'): number {
+function countDistinct(nodes: readonly RingNode[], kind: 'id' | 'host' | 'zone'): number {
   return new Set(nodes.map((node) => node[kind])).size;
 }
 
-test('tokens per unit of weight differ by at most one, and no token can be given on to make them more equal', (t) => {
+test('tokens per unit of weight differ by at most one, and no token move improves the balance', (t) => {
   fc.assert(
     fc.property(sequences, ({ founders, changes }) => {
       for (const { nodes, owners } of play(PARTITIONS, founders, changes)) {
         const tokens = tokensOf(owners, nodes);
-        let leastNext = Number.POSITIVE_INFINITY;
-        let mostLast = Number.NEGATIVE_INFINITY;
-        let [least, most] = [Number.POSITIVE_INFINITY, 0];
+        let nextMin = Number.POSITIVE_INFINITY;
+        let lastMax = Number.NEGATIVE_INFINITY;
+        let [min, max] = [Number.POSITIVE_INFINITY, 0];
         for (const [k, { weight }] of nodes.entries()) {
           const held = tokens[k] ?? 0;
-          least = Math.min(least, held / weight);
-          most = Math.max(most, held / weight);
-          // Webster's quotients: of the last token that the node has, and of the next that it would get.
-          if (held > 0) mostLast = Math.max(mostLast, (held - 0.5) / weight);
-          leastNext = Math.min(leastNext, (held + 0.5) / weight);
+          min = Math.min(min, held / weight);
+          max = Math.max(max, held / weight);
+          // Webster's quotients for the node's last token and for the next one it would get.
+          if (held > 0) lastMax = Math.max(lastMax, (held - 0.5) / weight);
+          nextMin = Math.min(nextMin, (held + 0.5) / weight);
         }
-        if (most - least > 1 + 1e-9) return false;
-        if (mostLast > leastNext) return false;
+        if (max - min > 1 + 1e-9) return false;
+        if (lastMax > nextMin) return false;
       }
       return true;
     }),
@@ -40,7 +40,7 @@ test('tokens per unit of weight differ by at most one, and no token can be given
   t.pass();
 });
 
-test('the first N nodes, N from 1 to 5, are on as many hosts and in as many zones as can be', (t) => {
+test('the first N nodes span as many hosts and zones as possible, for N from 1 to 5', (t) => {
   fc.assert(
     fc.property(sequences, ({ founders, changes }) => {
       let last: { nodes: readonly RingNode[]; owners: Parameters<typeof primariesOf>[0] } | undefined;
@@ -50,9 +50,9 @@ test('the first N nodes, N from 1 to 5, are on as many hosts and in as many zone
       for (const list of primariesOf(owners, nodes, N_MAX)) {
         for (let n = 1; n <= N_MAX; n++) {
           const primaries = list.slice(0, n);
-          t.is(kindsOf(primaries, 'id'), Math.min(n, nodes.length));
-          t.is(kindsOf(primaries, 'host'), Math.min(n, kindsOf(nodes, 'host')));
-          t.is(kindsOf(primaries, 'zone'), Math.min(n, kindsOf(nodes, 'zone')));
+          t.is(countDistinct(primaries, 'id'), Math.min(n, nodes.length));
+          t.is(countDistinct(primaries, 'host'), Math.min(n, countDistinct(nodes, 'host')));
+          t.is(countDistinct(primaries, 'zone'), Math.min(n, countDistinct(nodes, 'zone')));
         }
       }
     }),
@@ -60,21 +60,21 @@ test('the first N nodes, N from 1 to 5, are on as many hosts and in as many zone
   );
 });
 
-test('a change moves at most 1.1 times the tokens that must move until nobody has more than its due', (t) => {
+test('a membership change moves at most 1.1 times the minimum number of tokens for weighted balance', (t) => {
   fc.assert(
     fc.property(sequences, ({ founders, changes }) => {
       for (const { nodes, owners, before } of play(PARTITIONS, founders, changes)) {
         if (before === undefined) continue;
-        const least = leastMovesByWeight(before, nodes);
+        const min = minMovesByWeight(before, nodes);
         const moves = movesBetween(before, owners);
-        t.true(moves >= least && moves <= 1.1 * least, `${moves} moves, at least ${least}`);
+        t.true(moves >= min && moves <= 1.1 * min, `${moves} moves, at least ${min}`);
       }
     }),
     RUNS,
   );
 });
 
-test('all nodes come to the same ring, in whatever order they know the nodes', (t) => {
+test('all nodes compute the same ring, regardless of member order', (t) => {
   fc.assert(
     fc.property(sequences, ({ founders, changes }) => {
       const reversed = [...play(PARTITIONS, founders, changes, (nodes) => [...nodes].reverse())];
@@ -86,7 +86,7 @@ test('all nodes come to the same ring, in whatever order they know the nodes', (
   );
 });
 
-test('an heir of the same weight, host and zone has the tokens of the node that it replaces, after whatever came before', (t) => {
+test('a replacement with the same weight, host and zone inherits the tokens after any history', (t) => {
   fc.assert(
     fc.property(sequences, ({ founders, changes }) => {
       const alike = changes.map((change) =>
@@ -96,14 +96,14 @@ test('an heir of the same weight, host and zone has the tokens of the node that 
       const last = steps.at(-1);
       const old = last?.nodes[0];
       if (last === undefined || old === undefined) return;
-      const heirOf = [
+      const replaceFirst = [
         { kind: 'replace' as const, which: 0, shape: { host: old.host, zone: old.zone, weight: old.weight } },
       ];
-      const replaced = [...play(PARTITIONS, founders, [...alike, ...heirOf])].at(-1);
-      const { owners = [], heir } = replaced ?? {};
+      const replaced = [...play(PARTITIONS, founders, [...alike, ...replaceFirst])].at(-1);
+      const { owners = [], replacement } = replaced ?? {};
       t.deepEqual(
         owners,
-        last.owners.map((owner) => (owner === old.id ? heir?.id : owner)),
+        last.owners.map((owner) => (owner === old.id ? replacement?.id : owner)),
       );
     }),
     { numRuns: byMode(5, 20) },

@@ -8,7 +8,7 @@ import { movesBetween, type NodeShape, nodeCounts, nodeNamed, nodesOnOneHost, to
 
 const PARTITIONS = 256;
 
-/** Six nodes in three zones, two on each host. */
+/** Six nodes, two in each of three zones, each on its own host. */
 function sixInThreeZones(): [RingNode, ...RingNode[]] {
   const inZone = (zone: string): [RingNode, RingNode] => [
     nodeNamed(`${zone} 1`, { zone, host: `host ${zone} 1` }),
@@ -17,39 +17,45 @@ function sixInThreeZones(): [RingNode, ...RingNode[]] {
   return [...inZone('a'), ...inZone('b'), ...inZone('c')];
 }
 
-function replaceFirst(heirShape: NodeShape) {
+function replaceFirst(shape: NodeShape) {
   const [old, ...rest] = sixInThreeZones();
-  const heir = nodeNamed('heir', heirShape);
+  const replacement = nodeNamed('heir', shape);
   const before = claim(PARTITIONS, [old, ...rest]);
-  const nodes = [...rest, heir];
-  return { before, old, heir, nodes, after: replaceNode(PARTITIONS, nodes, before, old, heir) };
+  const nodes = [...rest, replacement];
+  return { before, old, replacement, nodes, after: replaceNode(PARTITIONS, nodes, before, old, replacement) };
 }
 
-test('the heir has the tokens of the node that it replaces, and nothing else moves', (t) => {
+test('a replacement inherits the tokens of the old node, and nothing else moves', (t) => {
   fc.assert(
     fc.property(nodeCounts, fc.nat(), (count, which) => {
       const nodes = nodesOnOneHost(count);
       const old = nodes[which % count];
       if (old === undefined) return;
-      const heir = nodeNamed('heir');
+      const replacement = nodeNamed('heir');
       const before = claim(PARTITIONS, nodes);
-      const after = replaceNode(PARTITIONS, [heir, ...nodes.filter((node) => node !== old)], before, old, heir);
+      const after = replaceNode(
+        PARTITIONS,
+        [replacement, ...nodes.filter((node) => node !== old)],
+        before,
+        old,
+        replacement,
+      );
       t.deepEqual(
         after,
-        before.map((owner) => (owner === old.id ? heir.id : owner)),
+        before.map((owner) => (owner === old.id ? replacement.id : owner)),
       );
     }),
     { numRuns: byMode(10, 40) },
   );
 });
 
-test('a node of another host in the same zone takes the tokens as they are', (t) => {
-  const { before, old, heir, after } = replaceFirst({ zone: 'a', host: 'new host' });
+test('a replacement on another host in the same zone inherits the tokens unchanged', (t) => {
+  const { before, old, replacement, after } = replaceFirst({ zone: 'a', host: 'new host' });
   t.is(movesBetween(before, after), tokensOf(before, [old])[0]);
-  t.deepEqual(tokensOf(after, [heir]), tokensOf(before, [old]));
+  t.deepEqual(tokensOf(after, [replacement]), tokensOf(before, [old]));
 });
 
-test('a node of another zone or weight is claimed for as one that joins', (t) => {
+test('a replacement with another zone or weight is treated as a join', (t) => {
   for (const shape of [
     { zone: 'b', host: 'new host' },
     { zone: 'a', host: 'new host', weight: 2 },
@@ -59,12 +65,12 @@ test('a node of another zone or weight is claimed for as one that joins', (t) =>
   }
 });
 
-test('a node that has tokens, or replaces one without, is claimed for', (t) => {
-  const [old, heir, ...rest] = sixInThreeZones();
-  if (heir === undefined) return t.fail();
-  const before = claim(PARTITIONS, [old, heir, ...rest]);
-  const nodes = [heir, ...rest];
-  t.deepEqual(replaceNode(PARTITIONS, nodes, before, old, heir), claim(PARTITIONS, nodes, before));
+test('replaceNode falls back to claim if the new node has tokens or the old node has none', (t) => {
+  const [old, replacement, ...rest] = sixInThreeZones();
+  if (replacement === undefined) return t.fail();
+  const before = claim(PARTITIONS, [old, replacement, ...rest]);
+  const nodes = [replacement, ...rest];
+  t.deepEqual(replaceNode(PARTITIONS, nodes, before, old, replacement), claim(PARTITIONS, nodes, before));
   const later = claim(PARTITIONS, nodes, before);
   const newcomer = nodeNamed('newcomer', { zone: 'a', host: 'new host' });
   t.deepEqual(
@@ -73,10 +79,12 @@ test('a node that has tokens, or replaces one without, is claimed for', (t) => {
   );
 });
 
-test('a replacement names a node that is there and one that is not', (t) => {
+test('replaceNode requires the new node in the member list and the old node out of it', (t) => {
   const [old, ...rest] = sixInThreeZones();
   const before = claim(PARTITIONS, [old, ...rest]);
   t.throws(() => replaceNode(PARTITIONS, rest, before, old, nodeNamed('heir')), { message: /no replacement/ });
-  const heir = nodeNamed('heir');
-  t.throws(() => replaceNode(PARTITIONS, [old, ...rest, heir], before, old, heir), { message: /no replacement/ });
+  const replacement = nodeNamed('heir');
+  t.throws(() => replaceNode(PARTITIONS, [old, ...rest, replacement], before, old, replacement), {
+    message: /no replacement/,
+  });
 });

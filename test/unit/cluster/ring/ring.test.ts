@@ -25,7 +25,7 @@ test('a preference list has every node once and begins with the holder of the to
   );
 });
 
-test('even partitions walk the ring clockwise, odd ones against the clock', (t) => {
+test('even partitions walk the ring clockwise, odd ones counterclockwise', (t) => {
   const [a, b, c, d] = ['a', 'b', 'c', 'd'].map((name) => nodeNamed(name));
   if (!a || !b || !c || !d) return t.fail();
   const ring = new Ring([a.id, b.id, c.id, d.id], [a, b, c, d]);
@@ -34,7 +34,7 @@ test('even partitions walk the ring clockwise, odd ones against the clock', (t) 
   t.deepEqual(ring.preferenceList(at(2)), [c.id, d.id, a.id, b.id]);
 });
 
-test('a node of another zone comes before one of another host, and that before a further one of the same host', (t) => {
+test('a preference list prefers another zone, then another host, then the same host', (t) => {
   const first = nodeNamed('first', { zone: 'east', host: 'h1' });
   const sameHost = nodeNamed('same host', { zone: 'east', host: 'h1' });
   const otherHost = nodeNamed('other host', { zone: 'east', host: 'h2' });
@@ -54,7 +54,7 @@ test('nodes without a token take turns as the first fallback', (t) => {
   t.is(new Set(firstFallbacks).size, 2);
 });
 
-test('the beginning of a list is the same whether the whole is known or not', (t) => {
+test('firstOf returns a prefix of the preference list, whether or not the full list is cached', (t) => {
   const shapes = fc.record({ hosts: fc.integer({ min: 1, max: 80 }), zones: fc.integer({ min: 1, max: 6 }) });
   fc.assert(
     fc.property(nodeCounts, shapes, fc.nat(), fc.integer({ min: 1, max: 6 }), (count, { hosts, zones }, seed, n) => {
@@ -65,23 +65,23 @@ test('the beginning of a list is the same whether the whole is known or not', (t
       const owners = Array.from({ length: 256 }, (_, k) => nodes[drawn(k, Math.max(1, count - (seed % 5)))]?.id ?? '');
       const [one, other] = [new Ring(owners as NodeId[], nodes), new Ring(owners as NodeId[], nodes)];
       for (let partition = 0 as Partition; partition < 256; partition++) {
-        const whole = one.preferenceList(partition).slice(0, n);
-        t.deepEqual(other.firstOf(partition, n), whole);
+        const expected = one.preferenceList(partition).slice(0, n);
+        t.deepEqual(other.firstOf(partition, n), expected);
         t.is(other.firstOf(partition, n), other.firstOf(partition, n));
-        t.deepEqual(one.firstOf(partition, n), whole);
+        t.deepEqual(one.firstOf(partition, n), expected);
       }
     }),
     { numRuns: byMode(15, 60) },
   );
 });
 
-test('the same list is answered at each call', (t) => {
+test('preference lists are cached', (t) => {
   const nodes = nodesOnOneHost(3);
   const ring = new Ring(claim(256, nodes), nodes);
   t.is(ring.preferenceList(at(7)), ring.preferenceList(at(7)));
 });
 
-test('tokens of nodes that are not there are refused', (t) => {
+test('a ring rejects unknown token owners and duplicate nodes', (t) => {
   const [a, b] = nodesOnOneHost(2);
   if (!a || !b) return t.fail();
   t.throws(() => new Ring([a.id, b.id], [a]), { message: /not a node/ });

@@ -4,13 +4,13 @@ import { replaceNode } from '../../../../cluster/ring/replace-node.js';
 import type { NodeId, RingNode } from '../../../../cluster/ring/ring.js';
 import { type NodeShape, nodeNamed } from './claims.js';
 
-/** What happens to a cluster. `which` names a node: the one with this number, modulo how many there are. */
+/** A membership change. `which` is a node index, modulo the node count. */
 export type Change =
   | { readonly kind: 'join'; readonly shape: NodeShape }
   | { readonly kind: 'leave'; readonly which: number }
   | { readonly kind: 'replace'; readonly which: number; readonly shape: NodeShape };
 
-/** How the machines stand: each host in one zone, or a single machine that plays several zones. */
+/** Topologies: each host is in one zone (`shapes`), or a single machine simulates several zones (`oneMachine`). */
 const shapes: fc.Arbitrary<NodeShape> = fc
   .record({
     zone: fc.integer({ min: 0, max: 3 }),
@@ -19,13 +19,13 @@ const shapes: fc.Arbitrary<NodeShape> = fc
   })
   .map(({ zone, host, weight }) => ({ zone: `zone ${zone}`, host: `host ${zone}.${host}`, weight }));
 const oneMachine: fc.Arbitrary<NodeShape> = fc.integer({ min: 0, max: 3 }).map((zone) => ({ zone: `zone ${zone}` }));
-const alike: fc.Arbitrary<NodeShape> = fc.constant({});
+const identical: fc.Arbitrary<NodeShape> = fc.constant({});
 
 const which = fc.nat(1_000);
-const kindsOfCluster = fc.constantFrom(shapes, oneMachine, alike);
+const kindsOfCluster = fc.constantFrom(shapes, oneMachine, identical);
 const sizes = fc.oneof(fc.integer({ min: 1, max: 8 }), fc.integer({ min: 1, max: 190 }));
 
-/** Founders, and what happens afterwards: never more than 200 nodes, nor none. */
+/** The initial nodes and a list of later changes. The cluster always has 1 to 200 nodes. */
 export const sequences = fc.tuple(kindsOfCluster, sizes).chain(([shape, size]) =>
   fc.record({
     founders: fc
@@ -42,21 +42,20 @@ export const sequences = fc.tuple(kindsOfCluster, sizes).chain(([shape, size]) =
   }),
 );
 
-/** A cluster after one more change. */
+/** The state of the cluster after a change. */
 export interface Step {
   readonly nodes: readonly RingNode[];
   readonly owners: readonly NodeId[];
-  /** Undefined: the cluster was founded. */
+  /** Token owners before the change. Undefined for the initial state. */
   readonly before: readonly NodeId[] | undefined;
-  /** Who left for a replacement, and who came for it. */
+  /** For a `replace` change: the old node and its replacement. */
   readonly old?: RingNode;
-  readonly heir?: RingNode;
+  readonly replacement?: RingNode;
 }
 
 /**
- * Each state of the cluster, the founding first.
- *
- * @param inOrder the order in which the nodes are told to the claim
+ * Yields each state of the cluster, starting with the initial one.
+ * @param inOrder reorders the nodes before they are passed to `claim`
  */
 export function* play(
   partitionCount: number,
@@ -84,9 +83,9 @@ export function* play(
       yield { nodes, owners, before };
       continue;
     }
-    const heir = nodeNamed(`heir ${at}`, change.shape);
-    nodes = [...others, heir];
-    owners = replaceNode(partitionCount, inOrder(nodes), before, old, heir);
-    yield { nodes, owners, before, old, heir };
+    const replacement = nodeNamed(`heir ${at}`, change.shape);
+    nodes = [...others, replacement];
+    owners = replaceNode(partitionCount, inOrder(nodes), before, old, replacement);
+    yield { nodes, owners, before, old, replacement };
   }
 }

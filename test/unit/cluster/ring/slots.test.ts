@@ -10,7 +10,7 @@ import {
   slotsOf,
 } from '../../../../cluster/ring/slots.js';
 
-/** As `redis-cli CLUSTER KEYSLOT` of Redis 7.0 answers. */
+/** Output of `redis-cli CLUSTER KEYSLOT` on Redis 7.0. */
 const SLOTS_OF_REDIS: readonly (readonly [string, number])[] = [
   ['', 0],
   ['a', 15495],
@@ -37,11 +37,12 @@ test('a key has the slot that Redis Cluster gives it', (t) => {
   for (const [key, slot] of SLOTS_OF_REDIS) t.is(slotOf(Buffer.from(key, 'latin1')), slot as Slot, JSON.stringify(key));
 });
 
-test('a key has the slot that clients who know the cluster compute', (t) => {
+test('a key has the slot that cluster-aware clients compute', (t) => {
   fc.assert(
     fc.property(fc.array(fc.constantFrom(...Buffer.from('{}a\xff', 'latin1'))), (bytes) => {
       const key = Buffer.from(bytes);
-      // An empty first tag is none, whatever follows it; this library looks for the next closing brace.
+      // Redis treats a key whose first hash tag is empty as untagged, but this library looks for the next closing
+      // brace.
       fc.pre(!/^[^{]*{}/.test(key.toString('latin1')));
       t.is(slotOf(key) as number, slotOfClients(key));
     }),
@@ -58,7 +59,7 @@ test('keys with the same hash tag share a slot', (t) => {
   );
 });
 
-test('each slot belongs to the one partition whose range has it', (t) => {
+test('each slot maps to the partition whose range contains it', (t) => {
   for (let bits = 0; bits <= 14; bits++) {
     const partitionCount = 2 ** bits;
     for (let slot = 0; slot < SLOT_COUNT; slot += 37) {
@@ -71,7 +72,7 @@ test('each slot belongs to the one partition whose range has it', (t) => {
   }
 });
 
-test('a number of partitions that is no power of two up to 16384 is refused with a reason', (t) => {
+test('a partition count must be a power of two up to 16384', (t) => {
   t.is(partitionCountError(1), undefined);
   t.is(partitionCountError(256), undefined);
   t.is(partitionCountError(SLOT_COUNT), undefined);

@@ -7,13 +7,13 @@ import { nodeNamed } from './claims.js';
 
 const N_MAX = 5;
 
-/** Up to eight nodes, on hosts that stand in any number of zones. */
+/** Up to eight nodes. A host may appear in several zones. */
 const crossedNodes = fc
   .array(fc.record({ zone: fc.constantFrom('a', 'b', 'c', 'd'), host: fc.constantFrom('1', '2', '3', '4') }), {
     minLength: 1,
     maxLength: 8,
   })
-  .map((places) => places.map((place, k) => nodeNamed(`node ${k}`, place)));
+  .map((locations) => locations.map((location, k) => nodeNamed(`node ${k}`, location)));
 
 function orderOf(nodes: readonly RingNode[]): RingNode[] {
   return new ZoneSpread(nodes).order([...nodes.keys()]).flatMap((number) => nodes[number] ?? []);
@@ -23,7 +23,7 @@ function countOf(nodes: readonly RingNode[], kind: 'host' | 'zone'): number {
   return new Set(nodes.map((node) => node[kind])).size;
 }
 
-/** All ways to choose `count` of the nodes, the first among them. */
+/** All subsets of `count` nodes that include the first node. */
 function choices([first, ...rest]: readonly RingNode[], count: number): RingNode[][] {
   const choose = (from: readonly RingNode[], left: number): RingNode[][] => {
     const [head, ...tail] = from;
@@ -34,7 +34,7 @@ function choices([first, ...rest]: readonly RingNode[], count: number): RingNode
   return first === undefined ? [] : choose(rest, count - 1).map((chosen) => [first, ...chosen]);
 }
 
-test('no choice of N nodes is in more zones, nor in as many zones and on more hosts, however hosts and zones cross', (t) => {
+test('the first N nodes maximize distinct zones, then distinct hosts, even if hosts span zones', (t) => {
   fc.assert(
     fc.property(crossedNodes, (nodes) => {
       const order = orderOf(nodes);
@@ -53,12 +53,12 @@ test('no choice of N nodes is in more zones, nor in as many zones and on more ho
   );
 });
 
-test('nodes that share nothing stay in the order of the walk', (t) => {
+test('nodes with distinct zones and hosts keep their ring order', (t) => {
   const nodes = Array.from({ length: 6 }, (_, k) => nodeNamed(`node ${k}`, { zone: `zone ${k}`, host: `host ${k}` }));
   t.deepEqual(orderOf(nodes), nodes);
 });
 
-test('a node of a zone that is there already waits until all zones are', (t) => {
+test('no zone is used twice until every zone is used', (t) => {
   const [a1, a2, b1] = [
     nodeNamed('a1', { zone: 'a', host: '1' }),
     nodeNamed('a2', { zone: 'a', host: '2' }),

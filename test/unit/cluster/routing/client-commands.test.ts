@@ -7,16 +7,16 @@ import { decodeRequest, encodeReply } from '../../../../cluster/routing/forward-
 import { LEADER_CHECK_MS } from '../../../../cluster/routing/limits.js';
 import { POLL_MS } from '../../../../cluster/services/tracking/limits.js';
 import { addressAt } from '../../address-at.js';
-import { partitionOfSlot, RUN_AGAIN_MS, ScriptedNode, SLOT_OF_OTHERS } from '../../scripted-node.js';
+import { partitionOfSlot, RETRY_AFTER_MS, ScriptedNode, SLOT_OF_OTHERS } from '../../scripted-node.js';
 import { PARTITIONS } from '../storage/replica/opened-replica.js';
 
 const READ: LargeRead = { isContinuation: false, isShared: false };
 const UNKNOWN: Failure = { code: 'OutcomeUnknown', reason: 'it went away' };
 
-function replyWith(...answers: readonly string[]): Buffer {
+function replyWith(...replies: readonly string[]): Buffer {
   const previous = encodeReplies(
     1,
-    answers.map((answer) => Buffer.from(answer)),
+    replies.map((reply) => Buffer.from(reply)),
   );
   return encodeReply({ failure: undefined, applied: false, previous, object: undefined });
 }
@@ -25,70 +25,73 @@ function failing(failure: Failure): Buffer {
   return encodeReply({ failure, applied: false, previous: undefined, object: undefined });
 }
 
-/** A client whose first command is under way to peer 2, while `waiting` wait behind it. */
+/**
+ * Queues the `waiting` commands behind a client's first command, then completes that one so that they go to peer 2
+ * together.
+ */
 async function open(waiting: readonly string[]) {
   const scripted = await ScriptedNode.open({ nodes: 4 });
   const { session } = scripted.openClient();
   const address = addressAt(partitionOfSlot(SLOT_OF_OTHERS), 0, 'k');
-  const heard: string[] = [];
+  const received: string[] = [];
   for (const word of ['first', ...waiting]) {
     const read = word.startsWith('read') ? READ : undefined;
     session.command(
       address,
       Buffer.from(word),
-      (failure, answer) => void heard.push(`${word}: ${failure?.code ?? answer}`),
+      (failure, reply) => void received.push(`${word}: ${failure?.code ?? reply}`),
       read,
     );
   }
-  /** What a peer was sent last. */
+  /** The last request sent to a peer. */
   const lastOf = (peer: number) => {
     const sent = scripted.peer(peer).forwards.at(-1);
     const request = decodeRequest(sent?.body ?? Buffer.alloc(0), PARTITIONS);
     const words = request.kind === 'modify' ? commandsOf(request.change)?.map(String) : undefined;
-    return { sent, words, again: request.kind === 'modify' && request.isRetry };
+    return { sent, words, isRetry: request.kind === 'modify' && request.isRetry };
   };
   await scripted.advance(0);
   lastOf(2).sent?.reply(replyWith('done'));
   await scripted.advance(0);
-  heard.length = 0;
-  return { scripted, heard, lastOf };
+  received.length = 0;
+  return { scripted, heard: received, lastOf };
 }
 
-test('commands that only read run at the next lead at once when theirs goes away', async (t) => {
-  const { scripted, heard, lastOf } = await open(['read a', 'read b']);
+test('read-only commands are retried immediately on the next leader when the leader goes down', async (t) => {
+  const { scripted, heard: received, lastOf } = await open(['read a', 'read b']);
   scripted.peer(2).up = false;
   lastOf(2).sent?.fail('unreachable');
   await scripted.advance(0);
-  t.like(lastOf(1), { words: ['read a', 'read b'], again: false });
+  t.like(lastOf(1), { words: ['read a', 'read b'], isRetry: false });
   lastOf(1).sent?.reply(replyWith('1', '2'));
-  t.deepEqual(heard, ['read a: 1', 'read b: 2']);
+  t.deepEqual(received, ['read a: 1', 'read b: 2']);
 });
 
-test('a command that only reads does not share the fate of writes that it was sent with', async (t) => {
+test('a read-only command is retried when the writes batched with it fail', async (t) => {
   for (const failure of [UNKNOWN, { code: 'WriteQuorumNotMet', answered: 1, needed: 2, attempted: true } as const]) {
-    const { scripted, heard, lastOf } = await open(['write a', 'read b', 'write c']);
+    const { scripted, heard: received, lastOf } = await open(['write a', 'read b', 'write c']);
     t.deepEqual(lastOf(2).words, ['write a', 'read b', 'write c']);
     lastOf(2).sent?.reply(failing(failure));
-    t.deepEqual(heard, [`write a: ${failure.code}`, `write c: ${failure.code}`]);
+    t.deepEqual(received, [`write a: ${failure.code}`, `write c: ${failure.code}`]);
     await scripted.advance(POLL_MS);
-    t.like(lastOf(2), { words: ['read b'], again: false });
+    t.like(lastOf(2), { words: ['read b'], isRetry: false });
     lastOf(2).sent?.reply(replyWith('2'));
-    t.is(heard.at(-1), 'read b: 2');
+    t.is(received.at(-1), 'read b: 2');
   }
 });
 
-test('a command that only reads says that too few replicas answer if all nodes go away with it', async (t) => {
-  const { scripted, heard, lastOf } = await open(['read a']);
+test('a read-only command fails with ReadQuorumNotMet if every node it is sent to goes down', async (t) => {
+  const { scripted, heard: received, lastOf } = await open(['read a']);
   for (const peer of [2, 1, 0]) {
     scripted.peer(peer).up = false;
     lastOf(peer).sent?.fail('timeout');
-    await scripted.advance(RUN_AGAIN_MS);
+    await scripted.advance(RETRY_AFTER_MS);
   }
-  t.deepEqual(heard, ['read a: ReadQuorumNotMet']);
+  t.deepEqual(received, ['read a: ReadQuorumNotMet']);
 });
 
 test('a command is sent again if its slow reply says that only the leader lacks a quorum', async (t) => {
-  const { scripted, heard, lastOf } = await open(['write a']);
+  const { scripted, heard: received, lastOf } = await open(['write a']);
   const leader = scripted.peer(2);
   new DeferredReplies(scripted.node.world.timers, leader.id).defer((reply) =>
     lastOf(2).sent?.reply(encodeReply(reply)),
@@ -96,9 +99,9 @@ test('a command is sent again if its slow reply says that only the leader lacks 
   await scripted.advance(0);
   leader.queries.at(-1)?.reply(failing({ code: 'ReadQuorumNotMet', answered: 1, needed: 2 }));
   await scripted.advance(0);
-  t.deepEqual(heard, []);
+  t.deepEqual(received, []);
   await scripted.advance(LEADER_CHECK_MS);
   t.is(leader.forwards.length, 3);
   lastOf(2).sent?.reply(replyWith('1'));
-  t.deepEqual(heard, ['write a: 1']);
+  t.deepEqual(received, ['write a: 1']);
 });

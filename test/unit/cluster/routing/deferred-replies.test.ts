@@ -11,30 +11,30 @@ const timers = {
   endOfTick: () => undefined,
 };
 
-test('a reply that comes later is kept until it is fetched', (t) => {
-  const own = new DeferredReplies(timers, 'ab'.repeat(20) as NodeId);
-  const told: ForwardedReply[] = [];
-  const reply = own.defer((first) => told.push(first));
-  const [first] = told;
+test('a deferred reply is kept until it is fetched', (t) => {
+  const deferred = new DeferredReplies(timers, 'ab'.repeat(20) as NodeId);
+  const sent: ForwardedReply[] = [];
+  const reply = deferred.defer((first) => sent.push(first));
+  const [first] = sent;
   t.true(first?.previous !== undefined && isPendingHandle(first.previous));
   const id = 1;
-  t.deepEqual([...own.chunk(id, 0)], [0]);
-  t.deepEqual([...own.chunk(id, 0)], [0]);
+  t.deepEqual([...deferred.chunk(id, 0)], [0]);
+  t.deepEqual([...deferred.chunk(id, 0)], [0]);
   const answers = { failure: undefined, applied: false, previous: Buffer.from('answers'), object: undefined };
   reply(answers);
-  t.deepEqual(decodeReply(own.chunk(id, 0)), answers);
-  t.is(own.chunk(id, 0).length, 0);
-  t.is(told.length, 1);
+  t.deepEqual(decodeReply(deferred.chunk(id, 0)), answers);
+  t.is(deferred.chunk(id, 0).length, 0);
+  t.is(sent.length, 1);
 });
 
 test('a slow reply is fetched through the relay if the leader has no direct link', async (t) => {
   const leader = { id: 'ab'.repeat(20), reachable: () => false } as unknown as Peer;
   const kept = new DeferredReplies(timers, leader.id);
-  const marks: (Buffer | undefined)[] = [];
+  const handles: (Buffer | undefined)[] = [];
   const reply = { failure: undefined, applied: false, previous: Buffer.from('answers'), object: undefined };
-  kept.defer(({ previous }) => marks.push(previous))(reply);
+  kept.defer(({ previous }) => handles.push(previous))(reply);
   const relay = { query: (handler: QueryHandler) => handler.forwardReplied(leader, Buffer.of(0, ...kept.chunk(1, 0))) };
   const node = { leaders: { via: () => relay }, world: { timers } } as unknown as QuorumDependencies;
-  const fetched = marks[0] && (await fetchReplies(marks[0], leader, node));
+  const fetched = handles[0] && (await fetchReplies(handles[0], leader, node));
   t.deepEqual(fetched && decodeReply(fetched), reply);
 });

@@ -52,7 +52,7 @@ const anyOperation: fc.Arbitrary<OperationUpdate> = fc.oneof(
   anyComparison.map(deleteIfUpdate),
   fc.array(anyStep, { maxLength: 4 }).map(bitfieldUpdate),
 );
-const anyChange: fc.Arbitrary<Update> = fc.oneof(
+const anyUpdate: fc.Arbitrary<Update> = fc.oneof(
   fc.record({
     kind: fc.constant('set' as const),
     condition: fc.oneof(fc.constantFrom('always' as const, 'absent' as const, 'present' as const), anyComparison),
@@ -66,9 +66,8 @@ const anyChange: fc.Arbitrary<Update> = fc.oneof(
   fc.record({ kind: fc.constant('expire' as const), condition: fc.nat(15), expiryMs: anyExpiryMs }),
   anyOperation,
 );
-// What the client is told matters to a change that runs again only.
-const anyAsked = fc.oneof(fc.constant(0), fc.maxSafeNat());
-const anyModification = fc.tuple(anyChange, anyAsked, fc.boolean()).map(([change, acceptedAt, isRetry]) => {
+const anyAcceptedAt = fc.oneof(fc.constant(0), fc.maxSafeNat());
+const anyModification = fc.tuple(anyUpdate, anyAcceptedAt, fc.boolean()).map(([change, acceptedAt, isRetry]) => {
   if (change.kind !== 'set') return { kind: 'modify' as const, change, acceptedAt, isRetry };
   const returnsPrevious = isRetry && change.returnsPrevious;
   const expiryMs = change.keepExpiry ? 0 : change.expiryMs;
@@ -83,7 +82,12 @@ const anyRequest: fc.Arbitrary<ForwardedRequest> = fc
     anyAddress,
     fc.oneof(
       fc.constant({ kind: 'get' as const }),
-      fc.record({ kind: fc.constant('put' as const), context: anyContext, written: anyWritten, acceptedAt: anyAsked }),
+      fc.record({
+        kind: fc.constant('put' as const),
+        context: anyContext,
+        written: anyWritten,
+        acceptedAt: anyAcceptedAt,
+      }),
       anyModification,
     ),
   )
@@ -123,7 +127,7 @@ const anyReply: fc.Arbitrary<ForwardedReply> = fc.oneof(
   }),
 );
 
-/** Bytes with some of them changed, cut off or added. */
+/** Returns a copy of `bytes` with some bytes overwritten, `cut` bytes truncated and `tail` appended. */
 function mutated(bytes: Buffer, edits: readonly (readonly [number, number])[], cut: number, tail: Buffer): Buffer {
   const copy = Buffer.from(bytes);
   for (const [at, byte] of edits) if (copy.length > 0) copy[at % copy.length] = byte;
@@ -134,7 +138,7 @@ const anyEdits = fc.array(fc.tuple(fc.nat(), fc.nat(0xff)), { maxLength: 4 });
 const anyCut = fc.oneof(fc.constant(0), fc.nat(30));
 const anyTail = fc.oneof(fc.constant(Buffer.of()), anyValue);
 
-test('a request comes out as it went in', (t) => {
+test('a forwarded request round-trips', (t) => {
   fc.assert(
     fc.property(
       anyRequest,
@@ -143,18 +147,18 @@ test('a request comes out as it went in', (t) => {
   );
 });
 
-test('a reply comes out as it went in', (t) => {
+test('a forwarded reply round-trips', (t) => {
   fc.assert(
     fc.property(anyReply, fc.boolean(), (reply, isWritten) => {
-      const whole = reply.applied && isWritten ? { ...reply, isWritten } : reply;
-      t.deepEqual(decodeReply(encodeReply(whole)), whole);
+      const sent = reply.applied && isWritten ? { ...reply, isWritten } : reply;
+      t.deepEqual(decodeReply(encodeReply(sent)), sent);
     }),
   );
 });
 
 const withNote = (object: VersionedObject): Buffer => Buffer.concat([encodeObject(object), Buffer.alloc(8, 7)]);
 
-test('what stands behind an object, as the note of a record does, is not sent', (t) => {
+test('bytes after an object, such as a record trailer, are not sent', (t) => {
   fc.assert(
     fc.property(anyWellFormed, (object) => {
       const reply = { failure: undefined, applied: true, previous: undefined, object: withNote(object) };
@@ -163,7 +167,7 @@ test('what stands behind an object, as the note of a record does, is not sent', 
   );
 });
 
-test('what is decoded does not share bytes with what was received', (t) => {
+test('a decoded request does not alias the receive buffer', (t) => {
   const request: ForwardedRequest = {
     kind: 'put',
     address: addressAt(0, 0, 'k'),
@@ -177,7 +181,7 @@ test('what is decoded does not share bytes with what was received', (t) => {
   t.deepEqual(decoded, request);
 });
 
-test('a request that is cut off anywhere is malformed', (t) => {
+test('a truncated request is malformed', (t) => {
   fc.assert(
     fc.property(anyRequest, fc.nat(), (request, at) => {
       const bytes = encodeRequest(request, PARTITIONS);
@@ -186,7 +190,7 @@ test('a request that is cut off anywhere is malformed', (t) => {
   );
 });
 
-test('a reply that is cut off anywhere is malformed', (t) => {
+test('a truncated reply is malformed', (t) => {
   fc.assert(
     fc.property(anyReply, fc.nat(), (reply, at) => {
       const bytes = encodeReply(reply);
@@ -195,7 +199,7 @@ test('a reply that is cut off anywhere is malformed', (t) => {
   );
 });
 
-test('a damaged request is malformed, or another request that can be coordinated', (t) => {
+test('a corrupt request is malformed or decodes to a valid request', (t) => {
   fc.assert(
     fc.property(anyRequest, anyEdits, anyCut, anyTail, (request, edits, cut, tail) => {
       const bytes = mutated(encodeRequest(request, PARTITIONS), edits, cut, tail);
@@ -211,7 +215,7 @@ test('a damaged request is malformed, or another request that can be coordinated
   );
 });
 
-test('a damaged reply is malformed, or another reply whose object can be read', (t) => {
+test('a corrupt reply is malformed or decodes to a valid reply', (t) => {
   fc.assert(
     fc.property(anyReply, anyEdits, anyCut, anyTail, (reply, edits, cut, tail) => {
       const bytes = mutated(encodeReply(reply), edits, cut, tail);
@@ -227,7 +231,7 @@ test('a damaged reply is malformed, or another reply whose object can be read', 
   );
 });
 
-test('random bytes are malformed, or happen to mean something', (t) => {
+test('decoding random bytes throws only MalformedFields', (t) => {
   fc.assert(
     fc.property(fc.uint8Array({ maxLength: 60 }), (bytes) => {
       for (const decode of [decodeRequest, decodeReply]) {
@@ -252,7 +256,7 @@ test('slots that do not exist are malformed', (t) => {
   }
 });
 
-test('times and counters that no object can hold are malformed', (t) => {
+test('out-of-range times and counters are malformed', (t) => {
   const tooLarge = Number.MAX_SAFE_INTEGER + 1;
   const put = () => new FieldWriter().u8(KIND_PUT).u8(0).u16(0).text('k');
   t.throws(() => decodeRequest(put().u8(0).u8(0).u64(tooLarge).text('v').finish(), PARTITIONS), {
@@ -269,7 +273,7 @@ test('a tombstone with a value is malformed', (t) => {
   t.throws(() => decodeRequest(bytes, PARTITIONS), { instanceOf: MalformedFields });
 });
 
-test('a context with actors out of order or twice is malformed', (t) => {
+test('a context with unsorted or duplicate actors is malformed', (t) => {
   const entry = (actor: string): Buffer =>
     Buffer.concat([Buffer.from(actor, 'hex'), Buffer.from([1, 0, 0, 0, 0, 0, 0, 0])]);
   const [first, second] = [...ACTORS].sort();

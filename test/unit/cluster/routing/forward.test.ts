@@ -11,7 +11,7 @@ import {
   HEDGE_DELAY_MS,
   objectWith,
   partitionOfSlot,
-  RUN_AGAIN_MS,
+  RETRY_AFTER_MS,
   ScriptedNode,
   SLOT_OF_OTHERS,
   SLOT_OF_PEER,
@@ -27,7 +27,7 @@ function orders(scripted: ScriptedNode): string[][] {
   return scripted.peers.map(({ order }) => order);
 }
 
-test('the answer of the coordinator is the answer, failures too', async (t) => {
+test('the reply of the coordinator is passed to the client, including failures', async (t) => {
   const scripted = await ScriptedNode.open({ nodes: 4 });
   const client = scripted.openClient(SLOT_OF_OTHERS);
   client.get('k');
@@ -40,11 +40,11 @@ test('the answer of the coordinator is the answer, failures too', async (t) => {
   t.is(scripted.node.counters.forwarded, 2);
 });
 
-test('an operation whose coordinator goes away is run again at the next primary, and the client sees no error', async (t) => {
+test('an operation is retried transparently on the next primary when its coordinator goes down', async (t) => {
   for (const reason of ['unreachable', 'timeout'] as const) {
     const scripted = await ScriptedNode.open({ nodes: 4 });
     const client = scripted.openClient(SLOT_OF_OTHERS);
-    // Nobody is late meanwhile.
+    // Raise the expected latency so that no read is hedged.
     for (const peer of scripted.peers) peer.p99GetUs = 10 * HEDGE_DELAY_MS * 1000;
     client.get('a');
     client.put('b', 'v');
@@ -52,19 +52,23 @@ test('an operation whose coordinator goes away is run again at the next primary,
     await scripted.advance(0);
     scripted.peer(2).up = false;
     for (const sent of scripted.peer(2).forwards) sent.fail(reason);
-    t.is(scripted.peer(1).forwards.length, 1, 'a write waits till the first coordinator would not begin it any more');
-    await scripted.advance(RUN_AGAIN_MS);
+    t.is(
+      scripted.peer(1).forwards.length,
+      1,
+      'a write is retried only once the first coordinator can no longer start it',
+    );
+    await scripted.advance(RETRY_AFTER_MS);
     t.deepEqual(orders(scripted), [[], ['forward', 'forward', 'forward'], ['forward', 'forward', 'forward']]);
-    const again = scripted.peer(1).forwards.map(({ body }) => decodeRequest(body, PARTITIONS));
+    const retries = scripted.peer(1).forwards.map(({ body }) => decodeRequest(body, PARTITIONS));
     t.deepEqual(
-      again.map(({ kind, address }) => [kind, address.key]),
+      retries.map(({ kind, address }) => [kind, address.key]),
       [
         ['get', 'a'],
         ['put', 'b'],
         ['modify', 'c'],
       ],
     );
-    t.like(again[2], { isRetry: true }, 'a change is told that it may have taken effect');
+    t.like(retries[2], { isRetry: true }, 'the update is flagged as a retry because it may have been applied');
     t.like(decodeRequest(scripted.peer(2).forwards[2]?.body ?? Buffer.alloc(0), PARTITIONS), { isRetry: false });
     for (const sent of scripted.peer(1).forwards) sent.reply(encodeReply({ ...NOTHING, applied: true }));
     t.deepEqual(
@@ -75,14 +79,14 @@ test('an operation whose coordinator goes away is run again at the next primary,
   }
 });
 
-test('an operation that several coordinators have failed is given up, and says what is known of it', async (t) => {
+test('after several coordinators time out, a get fails with ReadQuorumNotMet and a put with OutcomeUnknown', async (t) => {
   const scripted = await ScriptedNode.open({ nodes: 4 });
   const client = scripted.openClient(SLOT_OF_OTHERS);
   client.get('a');
   client.put('b', 'v');
   for (const index of [2, 1, 0]) {
     for (const sent of scripted.peer(index).forwards) sent.fail('timeout');
-    await scripted.advance(RUN_AGAIN_MS);
+    await scripted.advance(RETRY_AFTER_MS);
   }
   t.deepEqual(
     client.outcomes.map(({ failure }) => failure?.code),
@@ -90,7 +94,7 @@ test('an operation that several coordinators have failed is given up, and says w
   );
 });
 
-test('what a coordinator refuses for want of others is tried elsewhere; it says so if that is in vain', async (t) => {
+test('a write rejected for lack of a quorum is tried on the other coordinators before it fails', async (t) => {
   const scripted = await ScriptedNode.open({ nodes: 4, keyspace: { sloppy: false } });
   const client = scripted.openClient(SLOT_OF_OTHERS);
   const failure = { code: 'WriteQuorumNotMet', answered: 1, needed: 2, attempted: false } as const;
@@ -109,7 +113,7 @@ test('what a coordinator refuses for want of others is tried elsewhere; it says 
   t.deepEqual(client.last().failure, failure);
 });
 
-test('what may have been written is not denied by a later answer', async (t) => {
+test('a possibly applied write keeps its first error when the retry is rejected', async (t) => {
   const scripted = await ScriptedNode.open({ nodes: 4 });
   const client = scripted.openClient(SLOT_OF_OTHERS);
   const failed = { code: 'StoreFailed', reason: 'the disk is broken' } as const;
@@ -122,11 +126,11 @@ test('what may have been written is not denied by a later answer', async (t) => 
   t.deepEqual(client.last().failure, failed);
 });
 
-test('each run of a change says when it was asked for: after all that the client was told before', async (t) => {
+test('every attempt of an update carries the same acceptedAt, later than all replies the client has seen', async (t) => {
   const scripted = await ScriptedNode.open({ nodes: 4 });
   const client = scripted.openClient(SLOT_OF_OTHERS);
-  const sentTo = (peer: number, place: number): ForwardedRequest =>
-    decodeRequest(scripted.peer(peer).forwards[place]?.body ?? Buffer.alloc(0), PARTITIONS);
+  const sentTo = (peer: number, index: number): ForwardedRequest =>
+    decodeRequest(scripted.peer(peer).forwards[index]?.body ?? Buffer.alloc(0), PARTITIONS);
   const done = counterAt(scripted.world, 900);
   client.modify('k', DELETE);
   await scripted.advance(0);
@@ -138,33 +142,33 @@ test('each run of a change says when it was asked for: after all that the client
   t.true(first.kind === 'modify' && first.acceptedAt > done);
   scripted.peer(2).up = false;
   scripted.peer(2).forwards[1]?.fail('timeout');
-  await scripted.advance(RUN_AGAIN_MS);
+  await scripted.advance(RETRY_AFTER_MS);
   t.deepEqual(sentTo(1, 0), { ...first, isRetry: true });
 });
 
-test('where a run may have taken effect, a later refusal does not deny it', async (t) => {
+test('the outcome of a timed-out write stays unknown when other coordinators reject the retry', async (t) => {
   const scripted = await ScriptedNode.open({ nodes: 4, keyspace: { sloppy: false } });
   const client = scripted.openClient(SLOT_OF_OTHERS);
   const failure = { code: 'WriteQuorumNotMet', answered: 1, needed: 2, attempted: false } as const;
   client.put('k', 'v');
   scripted.peer(2).forwards[0]?.fail('timeout');
-  await scripted.advance(RUN_AGAIN_MS);
+  await scripted.advance(RETRY_AFTER_MS);
   for (const index of [1, 0]) scripted.peer(index).forwards[0]?.reply(encodeReply({ ...NOTHING, failure }));
   t.is(client.last().failure?.code, 'OutcomeUnknown');
 });
 
-test('where a run may have taken effect, a refusal by this node itself does not deny it either', async (t) => {
+test('the outcome of an interrupted write stays unknown when the local node rejects the retry', async (t) => {
   const scripted = await ScriptedNode.open({ nodes: 4 });
   const client = scripted.openClient(SLOT_OF_OTHERS);
   for (const index of [0, 1]) scripted.peer(index).up = false;
   client.put('k', 'v');
   scripted.peer(2).up = false;
   scripted.peer(2).forwards[0]?.fail('unreachable');
-  await scripted.advance(RUN_AGAIN_MS);
+  await scripted.advance(RETRY_AFTER_MS);
   t.is(client.last().failure?.code, 'OutcomeUnknown');
 });
 
-test('a put goes to another node where the store of its coordinator fails; a change stays with its lead, and names the store', async (t) => {
+test('after StoreFailed a put moves to another node, while an update retries on its leader and reports the error', async (t) => {
   const scripted = await ScriptedNode.open({ nodes: 4, keyspace: { sloppy: false } });
   const client = scripted.openClient(SLOT_OF_OTHERS);
   const failure = { code: 'StoreFailed', reason: 'bad block' } as const;
@@ -197,7 +201,7 @@ test('without a reachable primary the first reachable fallback coordinates, here
   t.deepEqual(orders(scripted), [[], [], []]);
 });
 
-test('of several fallbacks the first that can be reached is asked, and the next where that one knows better', async (t) => {
+test('a request goes to the first reachable fallback, and to the next if that one refuses', async (t) => {
   const scripted = await ScriptedNode.open({ nodes: 4, keyspace: { n: 1, w: 1, r: 1 } });
   scripted.peer(1).up = false;
   const client = scripted.openClient(SLOT_OF_TWO_OTHERS);
@@ -208,7 +212,7 @@ test('of several fallbacks the first that can be reached is asked, and the next 
   t.deepEqual(scripted.heldValues('k', SLOT_OF_TWO_OTHERS), ['v']);
 });
 
-test('what this node has taken in the place of primaries goes to a primary that is back ahead of what it is asked', async (t) => {
+test('a fallback sends its hinted object to a recovered primary before forwarding a request for the key', async (t) => {
   const scripted = await ScriptedNode.open({ nodes: 4, keyspace: { w: 1, r: 1 } });
   for (const peer of scripted.peers) peer.up = false;
   const client = scripted.openClient(SLOT_OF_OTHERS);
@@ -220,14 +224,14 @@ test('what this node has taken in the place of primaries goes to a primary that 
   t.deepEqual(scripted.peer(1).puts[0]?.values(), ['v']);
 });
 
-test('a copy so old that its deletion may be forgotten is not sent ahead', async (t) => {
+test('a stray replica is not sent ahead if it is old enough for its tombstone to have been reaped', async (t) => {
   const scripted = await ScriptedNode.open({ nodes: 4, strayCopyMaxMs: 1000 });
   scripted.hold('k', objectWith({ actor: actorNamed('a'), counter: 5, value: 'deleted long ago' }), SLOT_OF_OTHERS);
   scripted.openClient(SLOT_OF_OTHERS).get('k');
   t.deepEqual(orders(scripted), [[], [], ['forward']]);
 });
 
-test('a write that was refused, later or within the call, is handed to the next primary', async (t) => {
+test('a write refused synchronously or asynchronously moves to the next primary', async (t) => {
   const scripted = await ScriptedNode.open({ nodes: 4 });
   scripted.peer(1).refusals = 1;
   const client = scripted.openClient(SLOT_OF_OTHERS);
@@ -237,7 +241,7 @@ test('a write that was refused, later or within the call, is handed to the next 
   t.deepEqual(client.ended(), []);
 });
 
-test('without a reachable primary nothing is sent and nothing was written where none may stand in', async (t) => {
+test('without sloppy quorum or a reachable primary, nothing is sent or written', async (t) => {
   const scripted = await ScriptedNode.open({ nodes: 4, keyspace: { sloppy: false } });
   for (const peer of scripted.peers) peer.up = false;
   const client = scripted.openClient(SLOT_OF_OTHERS);
@@ -246,14 +250,14 @@ test('without a reachable primary nothing is sent and nothing was written where 
   client.put('k', 'v');
   t.deepEqual(client.last().failure, { code: 'WriteQuorumNotMet', answered: 0, needed: 2, attempted: false });
   client.modify('k', DELETE);
-  t.is(client.outcomes.length, 2, 'a change waits a little for somebody to lead it');
+  t.is(client.outcomes.length, 2, 'an update waits briefly for a leader');
   await scripted.advance(NO_QUORUM_WAIT_MS);
   t.deepEqual(client.last().failure, { code: 'WriteQuorumNotMet', answered: 0, needed: 2, attempted: false });
   t.is(client.outcomes.length, 3);
   t.deepEqual(orders(scripted), [[], [], []]);
 });
 
-test('an answer that is none leaves the outcome unknown, and is logged', async (t) => {
+test('a malformed reply leaves the outcome unknown and is logged', async (t) => {
   const scripted = await ScriptedNode.open({ nodes: 4 });
   const client = scripted.openClient(SLOT_OF_OTHERS);
   client.put('k', 'v');
@@ -264,7 +268,7 @@ test('an answer that is none leaves the outcome unknown, and is logged', async (
   t.is(scripted.peer(2).forwards.length, 2);
 });
 
-test('a change that the first primary declines is asked of it again, and coordinated here once this node leads', async (t) => {
+test('an update refused by the first primary is retried there, then runs locally once this node is leader', async (t) => {
   const scripted = await ScriptedNode.open();
   const client = scripted.openClient(SLOT_OF_PEER);
   client.modify('k', DELETE);
@@ -277,15 +281,15 @@ test('a change that the first primary declines is asked of it again, and coordin
   scripted.peer(0).up = false;
   await scripted.advance(LEADER_CHECK_MS);
   t.deepEqual(client.ended(), []);
-  for (const peer of scripted.peers) for (const asked of peer.gets) if (!asked.isAnswered) asked.replySame();
+  for (const peer of scripted.peers) for (const request of peer.gets) if (!request.isAnswered) request.replySame();
   await scripted.advance(0);
   t.like(client.outcomes[0], { name: 'modify k', failure: undefined, applied: false });
-  for (const peer of scripted.peers) for (const asked of peer.gets) if (!asked.isAnswered) asked.replySame();
+  for (const peer of scripted.peers) for (const request of peer.gets) if (!request.isAnswered) request.replySame();
   await scripted.advance(0);
   t.deepEqual(client.ended(), ['modify k', 'held back']);
 });
 
-test('a change whose first primary goes away while the key is loaded is coordinated here', async (t) => {
+test('an update runs locally if its first primary goes down while the key is loading', async (t) => {
   const scripted = await ScriptedNode.open({ cold: true });
   const client = scripted.openClient(SLOT_OF_PEER);
   client.modify('k', DELETE);
@@ -297,7 +301,7 @@ test('a change whose first primary goes away while the key is loaded is coordina
   t.is(client.outcomes.length, 1);
 });
 
-test('a get whose coordinator is late is run by another primary too, and whichever answers first answers it', async (t) => {
+test('a get with a slow coordinator is hedged to another primary, and the first reply wins', async (t) => {
   const scripted = await ScriptedNode.open({ nodes: 4 });
   const client = scripted.openClient(SLOT_OF_OTHERS);
   client.get('k');
@@ -314,7 +318,7 @@ test('a get whose coordinator is late is run by another primary too, and whichev
   t.deepEqual(orders(scripted), [[], ['forward'], ['forward']]);
 });
 
-test('a coordinator that is asked because another declined has all of its own time', async (t) => {
+test('the hedge delay restarts when a refused get moves to another coordinator', async (t) => {
   const scripted = await ScriptedNode.open({ nodes: 4 });
   scripted.openClient(SLOT_OF_OTHERS).get('k');
   await scripted.advance(HEDGE_DELAY_MS);
@@ -326,7 +330,7 @@ test('a coordinator that is asked because another declined has all of its own ti
   t.is(scripted.node.counters.hedged_reads, 1);
 });
 
-test('a late coordinator that fails leaves the get to the other, and both failing to the next', async (t) => {
+test('a hedged get moves to a third coordinator only after both have failed', async (t) => {
   const scripted = await ScriptedNode.open({ nodes: 4 });
   const client = scripted.openClient(SLOT_OF_OTHERS);
   client.get('k');
@@ -340,7 +344,7 @@ test('a late coordinator that fails leaves the get to the other, and both failin
   t.deepEqual(client.last().values, ['x']);
 });
 
-test('neither writes, nor gets that may miss a write at another node, are run by two at once', async (t) => {
+test('writes are never hedged, nor are gets without overlapping quorums', async (t) => {
   for (const keyspace of [{}, { r: 1, w: 1 }]) {
     const scripted = await ScriptedNode.open({ nodes: 4, keyspace });
     const client = scripted.openClient(SLOT_OF_OTHERS);
@@ -353,7 +357,7 @@ test('neither writes, nor gets that may miss a write at another node, are run by
   }
 });
 
-test('a get goes to a faster primary while the first of the list is slow; a change does not', async (t) => {
+test('a get avoids a slow first primary, but an update does not', async (t) => {
   const scripted = await ScriptedNode.open({ nodes: 4 });
   const client = scripted.openClient(SLOT_OF_OTHERS);
   scripted.peer(2).getUs = 100_000;

@@ -1,4 +1,4 @@
-/** The bytes of forwarded requests. They never change. */
+/** Golden bytes of forwarded requests. This wire format must never change. */
 import test from 'ava';
 import { decodeRequest, encodeRequest, type ForwardedRequest } from '../../../../cluster/routing/forward-message.js';
 import { bitfieldUpdate } from '../../../../cluster/updates/bitfield.js';
@@ -26,7 +26,7 @@ const step = { kind: 'incrby', signed: true, bits: 8, offset: 4, value: -2n, ove
 const KEY = '030000020000006bff';
 const CONTEXT = '011100000001a1b2c3d4e5f6000701401e18240a0600';
 const MILK = '040000006d696c6b';
-const ASKED = '02401e18240a0600';
+const ACCEPTED_AT = '02401e18240a0600';
 
 const address = addressAt(0, 3, 'k\xff');
 const by = (change: Update, isRetry = false): ForwardedRequest => ({
@@ -41,7 +41,7 @@ const REQUESTS: Readonly<Record<string, readonly [ForwardedRequest, string]>> = 
   get: [{ address, kind: 'get' }, `01${KEY}`],
   put: [
     { address, kind: 'put', context, written: { tombstone: false, expiryMs: 7, value }, acceptedAt },
-    `42${KEY}${CONTEXT}000700000000000000${MILK}${ASKED}`,
+    `42${KEY}${CONTEXT}000700000000000000${MILK}${ACCEPTED_AT}`,
   ],
   'put of a tombstone': [
     {
@@ -51,7 +51,7 @@ const REQUESTS: Readonly<Record<string, readonly [ForwardedRequest, string]>> = 
       written: { tombstone: true, expiryMs: 0, value: Buffer.alloc(0) },
       acceptedAt,
     },
-    `42${KEY}0001000000000000000000000000${ASKED}`,
+    `42${KEY}0001000000000000000000000000${ACCEPTED_AT}`,
   ],
   set: [
     by({
@@ -63,9 +63,9 @@ const REQUESTS: Readonly<Record<string, readonly [ForwardedRequest, string]>> = 
       context,
       returnsPrevious: false,
     }),
-    `43${KEY}01010700000000000000${MILK}${CONTEXT}${ASKED}`,
+    `43${KEY}01010700000000000000${MILK}${CONTEXT}${ACCEPTED_AT}`,
   ],
-  'set that runs again': [
+  'retried set': [
     by(
       {
         kind: 'set',
@@ -78,36 +78,36 @@ const REQUESTS: Readonly<Record<string, readonly [ForwardedRequest, string]>> = 
       },
       true,
     ),
-    `c3${KEY}02000000000000000000${MILK}0001${ASKED}`,
+    `c3${KEY}02000000000000000000${MILK}0001${ACCEPTED_AT}`,
   ],
-  delete: [by({ kind: 'delete', context }), `44${KEY}${CONTEXT}${ASKED}`],
-  'expire that runs again': [
+  delete: [by({ kind: 'delete', context }), `44${KEY}${CONTEXT}${ACCEPTED_AT}`],
+  'retried expire': [
     by({ kind: 'expire', condition: 5, expiryMs: 7 }, true),
-    `c5${KEY}050700000000000000${ASKED}`,
+    `c5${KEY}050700000000000000${ACCEPTED_AT}`,
   ],
   increment: [
     by({ kind: 'increment', by: { units: -12n, scale: 0 }, isFloat: false }),
-    `47${KEY}00030000002d3132${ASKED}`,
+    `47${KEY}00030000002d3132${ACCEPTED_AT}`,
   ],
   'increment by a fraction': [
     by({ kind: 'increment', by: { units: 5n * 10n ** 16n, scale: 17 }, isFloat: true }),
-    `47${KEY}0103000000302e35${ASKED}`,
+    `47${KEY}0103000000302e35${ACCEPTED_AT}`,
   ],
-  append: [by(appendUpdate(value, 99)), `46${KEY}01${MILK}63000000${ASKED}`],
-  setrange: [by(setRangeUpdate(9, value)), `46${KEY}0209000000${MILK}${ASKED}`],
-  'setbit that runs again': [by(setBitUpdate(9, 1), true), `c6${KEY}03090000000000000001${ASKED}`],
-  getdel: [by(GETDEL_UPDATE), `46${KEY}04${ASKED}`],
-  bitfield: [by(bitfieldUpdate([step])), `46${KEY}0501000000020108010400000000000000feffffffffffffff${ASKED}`],
+  append: [by(appendUpdate(value, 99)), `46${KEY}01${MILK}63000000${ACCEPTED_AT}`],
+  setrange: [by(setRangeUpdate(9, value)), `46${KEY}0209000000${MILK}${ACCEPTED_AT}`],
+  'retried setbit': [by(setBitUpdate(9, 1), true), `c6${KEY}03090000000000000001${ACCEPTED_AT}`],
+  getdel: [by(GETDEL_UPDATE), `46${KEY}04${ACCEPTED_AT}`],
+  bitfield: [by(bitfieldUpdate([step])), `46${KEY}0501000000020108010400000000000000feffffffffffffff${ACCEPTED_AT}`],
 };
 
 for (const [name, [request, bytes]] of Object.entries(REQUESTS)) {
-  test(`the forwarded request has these bytes: ${name}`, (t) => {
+  test(`a forwarded request matches its golden bytes: ${name}`, (t) => {
     t.is(encodeRequest(request, PARTITIONS).toString('hex'), bytes);
     t.deepEqual(decodeRequest(Buffer.from(bytes, 'hex'), PARTITIONS), request);
   });
 }
 
-test('a counter and what is left of an expired value have these bytes', (t) => {
+test('a counter and the tombstone of an expired value match their golden bytes', (t) => {
   const totals = new Map([[actor, { added: 3n, subtracted: 1n }]]);
   const counter = encodeCounter({ epoch: { actor, counter: 5 }, scale: 0, base: 40n, totals, expirySetAt: 6 });
   const clock = '01010100a1b2c3d4e5f6000701401e18240a0600a1b2c3d4e5f6000701401e18240a0600';

@@ -20,15 +20,15 @@ import { KEY_BYTES_MAX, LOG_LINES_MAX } from '../../../../cluster/wire/limits.js
 import type { Inbound } from '../../../../cluster/wire/peer-service.js';
 import { QUERY_KIND, Queries } from '../../../../cluster/wire/queries.js';
 import { addressAt } from '../../address-at.js';
+import type { FakeLeaders } from '../../fake-leaders.js';
 import { valuesOf } from '../../fake-peer.js';
-import type { FirstLeads } from '../../first-leads.js';
 import {
   actorNamed,
   counterAt,
   FORWARD_WITHIN_MS,
   objectWith,
   partitionOfSlot,
-  RUN_AGAIN_MS,
+  RETRY_AFTER_MS,
   ScriptedNode,
   type ScriptedOptions,
   SLOT_OF_OTHERS,
@@ -41,7 +41,7 @@ const PARTITION = partitionOfSlot(SLOT_OF_OWN);
 const OLD = objectWith({ actor: actorNamed('a'), counter: 5, value: 'old' });
 const NEW = objectWith({ actor: actorNamed('a'), counter: 9, value: 'new' });
 
-/** The link that requests came in by: keeps the replies. */
+/** A fake inbound link that records the replies. */
 class Replies implements Inbound {
   readonly puts: [number, number][] = [];
   readonly gets: [number, boolean, string[]][] = [];
@@ -68,7 +68,7 @@ class Replies implements Inbound {
   }
 }
 
-/** As another node sends an operation `agoUs` before now. */
+/** Encodes a forwarded request as a peer would send it at time `sentUs`. */
 function stamped(request: ForwardedRequest, sentUs = 0): Buffer {
   return Buffer.concat([
     encodeStamp({ process: 7, sentUs, withinMs: FORWARD_WITHIN_MS }),
@@ -83,7 +83,7 @@ async function open(options: ScriptedOptions = {}) {
   return { scripted, requests: scripted.core.serve(queries), replies: new Replies() };
 }
 
-/** Hands on bytes that are overwritten after the call, as a receive buffer is. */
+/** Passes `use` a copy of `bytes` that is overwritten after the call, like a receive buffer. */
 function transient<T>(bytes: Buffer, use: (slice: Buffer) => T): T {
   const slice = Buffer.from(bytes);
   const result = use(slice);
@@ -91,7 +91,7 @@ function transient<T>(bytes: Buffer, use: (slice: Buffer) => T): T {
   return result;
 }
 
-test('a put is merged and acknowledged when it is as safe as asked', async (t) => {
+test('a put is merged, and acknowledged once it reaches the requested durability', async (t) => {
   const { scripted, requests, replies } = await open();
   transient(OLD, (object) => requests.put(replies, 1, addressAt(PARTITION, 0, 'k'), BUFFER, object));
   t.deepEqual(replies.puts, [[1, 0]]);
@@ -106,15 +106,15 @@ test('a put is merged and acknowledged when it is as safe as asked', async (t) =
   t.deepEqual(scripted.heldValues('k'), ['new']);
 });
 
-test('what a node writes as a lead is refused while it is out', async (t) => {
+test('writes from an ineligible leader are rejected', async (t) => {
   const { scripted, requests, replies } = await open();
   t.false(requests.rejectsLeader(replies, 1));
-  (scripted.node.leaders as FirstLeads).out.add(replies.peerId);
+  (scripted.node.leaders as FakeLeaders).ineligible.add(replies.peerId);
   t.true(requests.rejectsLeader(replies, 2));
   t.deepEqual(replies.puts, [[2, PUT_LEADER_INELIGIBLE]]);
 });
 
-test('a put that compares is told whether this node holds more than the object includes', async (t) => {
+test('a comparing put reports whether the replica has versions that the object lacks', async (t) => {
   const { scripted, requests, replies } = await open();
   const newer = objectWith({ actor: actorNamed('d'), counter: 5, value: 'beside' });
   const compare = (id: number, durability: typeof BUFFER | typeof LOG, object: Buffer): void =>
@@ -132,7 +132,7 @@ test('a put that compares is told whether this node holds more than the object i
   ]);
 });
 
-test('a put in the place of another node is acknowledged when both the object and the hint are as safe as asked', async (t) => {
+test('a hinted put is acknowledged once both object and hint reach the requested durability', async (t) => {
   const { scripted, requests, replies } = await open();
   const target = scripted.peer(1).id;
   transient(OLD, (object) => requests.putHinted(replies, 1, target, addressAt(PARTITION, 0, 'k'), BUFFER, object));
@@ -151,7 +151,7 @@ test('a put in the place of another node is acknowledged when both the object an
   t.deepEqual(scripted.heldValues('k'), ['new']);
 });
 
-test('objects that came together are merged in one step, and answered as one', async (t) => {
+test('a batch of objects is merged atomically and acknowledged once', async (t) => {
   const { scripted, requests, replies } = await open();
   const addresses = ['a', 'b'].map((key) => addressAt(PARTITION, 0, key));
   const target = '1'.repeat(40) as NodeId;
@@ -164,7 +164,7 @@ test('objects that came together are merged in one step, and answered as one', a
     requests.putTogether(replies, 2, target, { addresses, objects: [slice, slice], isAtomic: true }, LOG),
   );
   await scripted.advance(5);
-  t.is(replies.puts.length, 1, 'the hints are not safe yet');
+  t.is(replies.puts.length, 1, 'the hints are not durable yet');
   t.deepEqual(
     scripted.hints.kept,
     ['a', 'b'].map((key) => `${target} 0 ${key} ${LOG}`),
@@ -173,7 +173,7 @@ test('objects that came together are merged in one step, and answered as one', a
   t.deepEqual(replies.puts.slice(1), [[2, PUT_STORED]]);
 });
 
-test('of objects that came together none is taken if one is of an impossible time', async (t) => {
+test('a batch is rejected entirely if one object has an out-of-range counter', async (t) => {
   const { scripted, requests, replies } = await open();
   const future = objectWith({ actor: actorNamed('a'), counter: COUNTER_MAX + 1, value: 'future' });
   const addresses = ['a', 'b'].map((key) => addressAt(PARTITION, 0, key));
@@ -183,7 +183,7 @@ test('of objects that came together none is taken if one is of an impossible tim
   t.deepEqual([scripted.held('a'), scripted.held('b')], [null, null]);
 });
 
-test('objects for keys that must be loaded wait for all of them', async (t) => {
+test('a batch waits until all its keys are loaded', async (t) => {
   const before = await ScriptedNode.open({ nodes: 1 });
   before.openClient().put('b', 'stored');
   const disk = await before.opened.stop(before.node.hybridClock.last);
@@ -199,7 +199,7 @@ test('objects for keys that must be loaded wait for all of them', async (t) => {
   t.deepEqual(scripted.heldValues('b').toSorted(), ['new', 'stored']);
 });
 
-test('a put into a key that must be loaded waits for it', async (t) => {
+test('a put to an uncached key waits for the load', async (t) => {
   const before = await ScriptedNode.open();
   before.hold('k', NEW);
   const disk = await before.opened.stop();
@@ -212,7 +212,7 @@ test('a put into a key that must be loaded waits for it', async (t) => {
   t.deepEqual(replies.gets, [[2, false, ['new']]]);
 });
 
-test('a store that fails, and one that does not keep up, are told apart', async (t) => {
+test('a failed store and an overloaded store return different statuses', async (t) => {
   const failing = await open();
   failing.scripted.opened.store.failWrites = 'disk full';
   transient(OLD, (object) => failing.requests.put(failing.replies, 1, addressAt(PARTITION, 0, 'k'), LOG, object));
@@ -229,7 +229,7 @@ test('a store that fails, and one that does not keep up, are told apart', async 
   t.true(overloaded !== undefined && overloaded !== 0 && overloaded !== failed);
 });
 
-test('an object of an impossible time is refused and poisons no clock; the log says so now and then', async (t) => {
+test('an out-of-range counter is rejected, leaves the clock alone and is logged with rate limiting', async (t) => {
   const { scripted, requests, replies } = await open();
   const counter = COUNTER_MAX + 1;
   const future = objectWith({ actor: actorNamed('a'), counter, value: 'x' });
@@ -245,7 +245,7 @@ test('an object of an impossible time is refused and poisons no clock; the log s
   t.is(scripted.world.log.errors().length, 1);
 });
 
-test('what a replica takes puts its clock ahead', async (t) => {
+test('an accepted put advances the hybrid clock of the replica', async (t) => {
   const { scripted, requests, replies } = await open();
   const counter = counterAt(scripted.world, 365 * 86_400_000);
   const ahead = objectWith({ actor: actorNamed('a'), counter, value: 'x' });
@@ -253,7 +253,7 @@ test('what a replica takes puts its clock ahead', async (t) => {
   t.true(scripted.node.hybridClock.next() > counter);
 });
 
-test('a get answers same, different or nothing', async (t) => {
+test('a replica get replies same, different or absent', async (t) => {
   const { scripted, requests, replies } = await open();
   scripted.hold('k', NEW);
   requests.get(replies, 1, addressAt(PARTITION, 0, 'k'), versionFingerprint(NEW));
@@ -270,7 +270,7 @@ test('a get answers same, different or nothing', async (t) => {
   ]);
 });
 
-test('a get of a copy that was started over is declined', async (t) => {
+test('a get is declined while the replica does not serve the partition', async (t) => {
   const { scripted, requests, replies } = await open();
   scripted.hold('k', OLD);
   scripted.node.replica.setServes(PARTITION, false);
@@ -281,7 +281,7 @@ test('a get of a copy that was started over is declined', async (t) => {
   t.deepEqual(replies.gets, [[2, false, ['old']]]);
 });
 
-test('a get that can not read is declined', async (t) => {
+test('a get is declined if the store read fails', async (t) => {
   const { scripted, requests, replies } = await open({ cold: true });
   scripted.opened.store.failReads = 'bad block';
   requests.get(replies, 1, addressAt(PARTITION, 0, 'k'), 0);
@@ -304,7 +304,7 @@ function replyOf(replies: Replies, index: number) {
   return { id, ...decodeReply(body) };
 }
 
-test('what is forwarded is coordinated here, and answered when that ends', async (t) => {
+test('a forwarded request is coordinated locally and answered on completion', async (t) => {
   const { scripted, requests, replies } = await open();
   transient(stamped(PUT), (body) => requests.forward(replies, 1, body));
   t.deepEqual(replies.forwards, []);
@@ -322,7 +322,7 @@ test('what is forwarded is coordinated here, and answered when that ends', async
   transient(stamped({ ...KEYED, kind: 'modify', change, acceptedAt: 0, isRetry: false }), (body) =>
     requests.forward(replies, 3, body),
   );
-  for (const peer of scripted.peers) for (const asked of peer.gets) if (!asked.isAnswered) asked.replySame();
+  for (const peer of scripted.peers) for (const request of peer.gets) if (!request.isAnswered) request.replySame();
   await scripted.advance(0);
   scripted.peer(0).puts[1]?.reply();
   await scripted.advance(0);
@@ -330,10 +330,13 @@ test('what is forwarded is coordinated here, and answered when that ends', async
   t.is(scripted.node.counters.forwarded_here, 3);
 });
 
-test('a write that is forwarded is given a counter above the one at which it was asked for, unless that is impossible', async (t) => {
+test('a forwarded write gets a counter above its acceptedAt, unless that is out of range', async (t) => {
   const change = { kind: 'set', condition: 'always', keepExpiry: false, expiryMs: 0, value: Buffer.from('v') } as const;
-  const told = { returnsPrevious: false, context: undefined } as const;
-  for (const request of [PUT, { ...KEYED, kind: 'modify', isRetry: false, change: { ...change, ...told } } as const]) {
+  const options = { returnsPrevious: false, context: undefined } as const;
+  for (const request of [
+    PUT,
+    { ...KEYED, kind: 'modify', isRetry: false, change: { ...change, ...options } } as const,
+  ]) {
     for (const isPossible of [true, false]) {
       const { scripted, requests, replies } = await open();
       const acceptedAt = isPossible ? counterAt(scripted.world, 365 * 86_400_000) : COUNTER_MAX + 1;
@@ -347,7 +350,7 @@ test('a write that is forwarded is given a counter above the one at which it was
   }
 });
 
-test('a write that arrives when it may have been given up is not run, a read is', async (t) => {
+test('a forwarded write that arrives after its deadline is declined, but a read still runs', async (t) => {
   const { scripted, requests, replies } = await open();
   const change = { kind: 'delete', context: undefined } as const;
   const operations = (sentUs: number): Buffer[] =>
@@ -360,13 +363,13 @@ test('a write that arrives when it may have been given up is not run, a read is'
     requests.forward(replies, at, body);
   t.deepEqual(replies.declined, []);
   const sentUs = scripted.world.clock.monotonicUs();
-  await scripted.advance(RUN_AGAIN_MS);
+  await scripted.advance(RETRY_AFTER_MS);
   for (const [at, body] of operations(sentUs).entries()) requests.forward(replies, at, body);
   t.deepEqual(replies.declined, [0, 1]);
   t.is(scripted.node.counters.late_forwards, 2);
 });
 
-test('a write that has to read its key first, and comes to that too late, is not run', async (t) => {
+test('a forwarded write does not run if its deadline passes while the key is loading', async (t) => {
   const { scripted, requests, replies } = await open({ cold: true, storeLatencyMs: FORWARD_WITHIN_MS + 10 });
   requests.forward(replies, 1, stamped(PUT, scripted.world.clock.monotonicUs()));
   await scripted.advance(FORWARD_WITHIN_MS * 4);
@@ -376,7 +379,7 @@ test('a write that has to read its key first, and comes to that too late, is not
   );
 });
 
-test('what is malformed is declined and logged, and the node goes on', async (t) => {
+test('a malformed forwarded request is declined and logged', async (t) => {
   const { scripted, requests, replies } = await open();
   for (const body of [Buffer.alloc(0), Buffer.from([99]), stamped(PUT).subarray(0, 9), stamped(PUT).subarray(0, 20)]) {
     transient(body, (slice) => requests.forward(replies, 1, slice));
@@ -385,11 +388,11 @@ test('what is malformed is declined and logged, and the node goes on', async (t)
   t.deepEqual(replies.forwards, []);
   const warnings = scripted.world.log.lines.filter(({ level }) => level === 'warn');
   const reasons = warnings.map(({ fields }) => fields.reason);
-  t.deepEqual(reasons, ['the request has no stamp', 'a field is cut off']);
+  t.deepEqual(reasons, ['the request has no stamp', 'a field is truncated']);
   t.is(scripted.node.counters.forwarded_here, 0);
 });
 
-test('a fallback that can reach no primary itself coordinates what is forwarded to it, if the keyspace is sloppy', async (t) => {
+test('with sloppy quorum, a fallback that reaches no primary coordinates forwarded requests', async (t) => {
   for (const sloppy of [true, false]) {
     const { scripted, requests, replies } = await open({ nodes: 4, keyspace: { w: 1, sloppy } });
     for (const peer of scripted.peers) peer.up = false;
@@ -400,7 +403,7 @@ test('a fallback that can reach no primary itself coordinates what is forwarded 
   }
 });
 
-test('a node that is no primary of the key declines, and does not forward it once more', async (t) => {
+test('a non-primary declines a forwarded request instead of forwarding it again', async (t) => {
   const { scripted, requests, replies } = await open({ nodes: 4 });
   requests.forward(replies, 1, stamped({ ...PUT, address: addressAt(partitionOfSlot(SLOT_OF_OTHERS), 0, 'k') }));
   t.deepEqual(replies.declined, [1]);
@@ -411,7 +414,7 @@ test('a node that is no primary of the key declines, and does not forward it onc
   );
 });
 
-test('a query is answered from the own replica', async (t) => {
+test('a query is answered from the local replica', async (t) => {
   const { scripted, requests, replies } = await open();
   scripted.hold('k', OLD);
   transient(Buffer.from([1, 0, 0b1111]), (body) => requests.query(replies, 7, body));
@@ -422,7 +425,7 @@ test('a query is answered from the own replica', async (t) => {
 
 const STEP = { kind: 'set', signed: false, bits: 8, value: 0n, overflow: 'wrap' } as const;
 
-test('what would be too long for the frames to the replicas is not coordinated, and no peer fills the log with it', async (t) => {
+test('requests too large to replicate are declined without flooding the log', async (t) => {
   const { scripted, requests, replies } = await open();
   const isRetry = false;
   const tooLong: ForwardedRequest[] = [
@@ -472,7 +475,7 @@ test('the requests of a frame are answered separately, and none waits for the lo
   const replies = new Replies(scripted.peer(0).id);
   const { name } = addressAt(PARTITION, 0, 'busy');
   const { table } = scripted.core.routing;
-  const answerAll = async (): Promise<void> => {
+  const replyToAll = async (): Promise<void> => {
     for (let round = 0; round < 4; round++) {
       for (const peer of scripted.peers) {
         peer.replySameToReads();
@@ -483,15 +486,15 @@ test('the requests of a frame are answered separately, and none waits for the lo
   };
   t.true(table.tryLock(name));
   transient(increments('a', 'busy', 'b', 'a'), (body) => requests.forwardTogether(replies, 1, 4, body));
-  await answerAll();
+  await replyToAll();
   t.deepEqual(sumsIn(replies).sort(), ['1: 2', '3: 2', '4: 4']);
   t.is(scripted.held('busy'), null);
   table.unlock(name);
-  await answerAll();
+  await replyToAll();
   t.deepEqual(sumsIn(replies).slice(3), ['2: 2']);
 });
 
-test('nothing of a frame that is cut off is done, and each of its operations is declined', async (t) => {
+test('every request in a truncated frame is declined without running', async (t) => {
   const frame = increments('a', 'b');
   const { scripted, requests } = await open();
   for (let length = 0; length < frame.length; length++) {

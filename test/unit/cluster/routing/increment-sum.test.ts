@@ -11,28 +11,28 @@ function by(units: bigint, isFloat = false): Update & { kind: 'increment' } {
 
 const IGNORE_RESULT = (): void => undefined;
 
-test('only integers of one sign are summed, so many at a time, and no large ones', (t) => {
-  const takes = (first: Update & { kind: 'increment' }, next: Update & { kind: 'increment' }): boolean =>
+test('only small integer increments of the same sign are summed, up to a count limit', (t) => {
+  const canSum = (first: Update & { kind: 'increment' }, next: Update & { kind: 'increment' }): boolean =>
     new IncrementSum(NO_ADDRESS, first, IGNORE_RESULT).tryAdd(next, IGNORE_RESULT);
-  t.true(takes(by(1n), by(1n)));
-  t.true(takes(by(-1n), by(-2n)));
-  t.false(takes(by(1n), by(-1n)));
-  t.false(takes(by(-1n), by(0n)));
-  t.false(takes(by(1n, true), by(1n)));
-  t.false(takes(by(1n), by(1n, true)));
-  t.false(takes(by(1n), by(2n ** 53n - 1n)));
-  t.false(takes(by(2n ** 62n), by(1n)));
+  t.true(canSum(by(1n), by(1n)));
+  t.true(canSum(by(-1n), by(-2n)));
+  t.false(canSum(by(1n), by(-1n)));
+  t.false(canSum(by(-1n), by(0n)));
+  t.false(canSum(by(1n, true), by(1n)));
+  t.false(canSum(by(1n), by(1n, true)));
+  t.false(canSum(by(1n), by(2n ** 53n - 1n)));
+  t.false(canSum(by(2n ** 62n), by(1n)));
   const sum = new IncrementSum(NO_ADDRESS, by(1n), IGNORE_RESULT);
   for (let count = 1; count < INCREMENTS_SUMMED_MAX; count++) t.true(sum.tryAdd(by(1n), IGNORE_RESULT));
   t.false(sum.tryAdd(by(1n), IGNORE_RESULT));
   t.is(sum.change.by.units, BigInt(INCREMENTS_SUMMED_MAX));
 });
 
-test('a sum that may or may not have been added says so to each', (t) => {
-  const heard: unknown[] = [];
-  const hear = (failure: Failure | undefined): void => void heard.push(failure?.code);
-  const sum = new IncrementSum(NO_ADDRESS, by(1n), hear);
-  t.true(sum.tryAdd(by(1n), hear));
+test('an unknown outcome is reported to every summed increment', (t) => {
+  const received: unknown[] = [];
+  const onResult = (failure: Failure | undefined): void => void received.push(failure?.code);
+  const sum = new IncrementSum(NO_ADDRESS, by(1n), onResult);
+  t.true(sum.tryAdd(by(1n), onResult));
   t.deepEqual(sum.ended({ code: 'OutcomeUnknown', reason: 'it went away' }, undefined, undefined), []);
-  t.deepEqual(heard, ['OutcomeUnknown', 'OutcomeUnknown']);
+  t.deepEqual(received, ['OutcomeUnknown', 'OutcomeUnknown']);
 });

@@ -10,21 +10,24 @@ import { startingAt } from '../../../../cluster/versioning/counter-fold.js';
 import { siblingsOffset, siblingValue } from '../../../../cluster/versioning/encoded.js';
 import { COUNTER } from '../../../../cluster/versioning/kinds.js';
 import type { FakePeer } from '../../fake-peer.js';
-import { actorNamed, counterAt, RUN_AGAIN_MS, ScriptedNode, SLOT_OF_PEER } from '../../scripted-node.js';
+import { actorNamed, counterAt, RETRY_AFTER_MS, ScriptedNode, SLOT_OF_PEER } from '../../scripted-node.js';
 import { PARTITIONS } from '../storage/replica/opened-replica.js';
 
-const ELSEWHERE = actorNamed('a');
+const REMOTE_ACTOR = actorNamed('a');
 const ONE: Update = { kind: 'increment', by: { units: 1n, scale: 0 }, isFloat: false };
 
-/** A counter that began at `epoch` and stands at `value` since the dot `since`. */
+/** Encodes a counter created at `epoch`, with value `value` and dot counter `since`. */
 function counterObject(epoch: number, value: bigint, since = epoch + 1): Buffer {
-  const dot = { actor: ELSEWHERE, counter: since };
-  const counter = increment(startingAt({ actor: ELSEWHERE, counter: epoch }), ELSEWHERE, { units: value, scale: 0 });
+  const dot = { actor: REMOTE_ACTOR, counter: since };
+  const counter = increment(startingAt({ actor: REMOTE_ACTOR, counter: epoch }), REMOTE_ACTOR, {
+    units: value,
+    scale: 0,
+  });
   const sibling = { dot, tombstone: false, kind: COUNTER, expiryMs: 0, value: encodeCounter(counter) };
-  return encodeObject({ clock: new Map([[ELSEWHERE, dot.counter]]), siblings: [sibling] });
+  return encodeObject({ clock: new Map([[REMOTE_ACTOR, dot.counter]]), siblings: [sibling] });
 }
 
-function shown(object: ObjectBytes | null | undefined): string | undefined {
+function visibleValue(object: ObjectBytes | null | undefined): string | undefined {
   return object ? siblingValue(object, siblingsOffset(object)).toString() : undefined;
 }
 
@@ -37,11 +40,11 @@ async function open(slot: Slot) {
   return { scripted, epoch, client };
 }
 
-function answers(client: Awaited<ReturnType<typeof open>>['client']): string[] {
+function repliesOf(client: Awaited<ReturnType<typeof open>>['client']): string[] {
   return client.outcomes.map(({ name, failure, previous }) => `${name} ${failure?.code ?? previous}`);
 }
 
-function askedOf({ forwards }: FakePeer): string[] {
+function requestsTo({ forwards }: FakePeer): string[] {
   return forwards.map(({ body }) => {
     const request = decodeRequest(body, PARTITIONS);
     if (request.kind !== 'modify') return request.kind;
@@ -50,28 +53,28 @@ function askedOf({ forwards }: FakePeer): string[] {
 }
 
 function replyWith(object: ObjectBytes): Buffer {
-  return encodeReply({ failure: undefined, applied: true, previous: Buffer.from(shown(object) ?? ''), object });
+  return encodeReply({ failure: undefined, applied: true, previous: Buffer.from(visibleValue(object) ?? ''), object });
 }
 
-test('changes of all clients with another leader are one frame, and each is answered by itself', async (t) => {
+test('updates from all clients to one leader share a frame and are answered separately', async (t) => {
   const { scripted, epoch, client } = await open(SLOT_OF_PEER);
   client.modify('a', ONE);
   scripted.openClient(SLOT_OF_PEER).modify('b', appendUpdate(Buffer.from('x'), 100));
   client.modify('c', ONE);
   await scripted.advance(0);
-  const [lead, other] = scripted.peers;
-  t.deepEqual([lead.order, other.order], [['forward'], []]);
-  t.deepEqual(askedOf(lead), ['increment a', 'operate b', 'increment c']);
-  lead.forwards[0].reply(replyWith(counterObject(epoch, 6n, epoch + 9)));
-  lead.forwards[2].reply(replyWith(counterObject(epoch, 8n, epoch + 9)));
-  // They do not wait for the reply that is missing.
+  const [leader, other] = scripted.peers;
+  t.deepEqual([leader.order, other.order], [['forward'], []]);
+  t.deepEqual(requestsTo(leader), ['increment a', 'operate b', 'increment c']);
+  leader.forwards[0].reply(replyWith(counterObject(epoch, 6n, epoch + 9)));
+  leader.forwards[2].reply(replyWith(counterObject(epoch, 8n, epoch + 9)));
+  // Updates a and c complete without the reply for b.
   await scripted.advance(0);
-  t.deepEqual(answers(client), ['modify a 6', 'modify c 8']);
-  t.deepEqual([lead.order, other.order], [['forward'], []]);
-  t.is(shown(scripted.held('c', SLOT_OF_PEER)), '8');
+  t.deepEqual(repliesOf(client), ['modify a 6', 'modify c 8']);
+  t.deepEqual([leader.order, other.order], [['forward'], []]);
+  t.is(visibleValue(scripted.held('c', SLOT_OF_PEER)), '8');
 });
 
-test('of two results of one key the later one is written, in whatever order they come', async (t) => {
+test('the newer of two results for a key is stored, even if they arrive out of order', async (t) => {
   const { scripted, epoch, client } = await open(SLOT_OF_PEER);
   client.modify('a', ONE);
   scripted.openClient(SLOT_OF_PEER).modify('a', ONE);
@@ -79,45 +82,45 @@ test('of two results of one key the later one is written, in whatever order they
   const [first, second] = scripted.peer(0).forwards;
   second.reply(replyWith(counterObject(epoch, 6n, epoch + 10)));
   first.reply(replyWith(counterObject(epoch, 5n, epoch + 9)));
-  t.deepEqual(answers(client), ['modify a 5']);
-  t.is(shown(scripted.held('a', SLOT_OF_PEER)), '6');
+  t.deepEqual(repliesOf(client), ['modify a 5']);
+  t.is(visibleValue(scripted.held('a', SLOT_OF_PEER)), '6');
 });
 
-test('if the lead goes away, the next one is told that they may have run, once the first can not begin any more', async (t) => {
+test('if the leader goes down, updates move to the next leader as retries after the start deadline', async (t) => {
   const { scripted, client } = await open(SLOT_OF_PEER);
   client.modify('a', ONE);
   client.modify('b', ONE);
   await scripted.advance(0);
-  const [lead, other] = scripted.peers;
-  lead.up = false;
-  for (const sent of lead.forwards) sent.fail('unreachable');
+  const [leader, other] = scripted.peers;
+  leader.up = false;
+  for (const sent of leader.forwards) sent.fail('unreachable');
   await scripted.advance(1);
   t.deepEqual(other.order, []);
-  await scripted.advance(RUN_AGAIN_MS);
+  await scripted.advance(RETRY_AFTER_MS);
   for (const get of other.gets) get.reply(undefined);
   await scripted.advance(0);
-  t.deepEqual(answers(client), ['modify a OutcomeUnknown', 'modify b OutcomeUnknown']);
-  t.is(shown(scripted.held('a', SLOT_OF_PEER)), '4');
+  t.deepEqual(repliesOf(client), ['modify a OutcomeUnknown', 'modify b OutcomeUnknown']);
+  t.is(visibleValue(scripted.held('a', SLOT_OF_PEER)), '4');
   t.is(scripted.node.writes.bytes, 0);
 });
 
-test('only what the lead has declined of a frame is asked for once more', async (t) => {
+test('only the declined requests of a frame are resent', async (t) => {
   const { scripted, client } = await open(SLOT_OF_PEER);
   client.modify('a', ONE);
   client.modify('b', ONE);
   await scripted.advance(0);
   scripted.peer(0).forwards[1].fail('refused');
-  await scripted.advance(RUN_AGAIN_MS);
-  t.deepEqual(askedOf(scripted.peer(0)), ['increment a', 'increment b', 'increment b']);
+  await scripted.advance(RETRY_AFTER_MS);
+  t.deepEqual(requestsTo(scripted.peer(0)), ['increment a', 'increment b', 'increment b']);
 });
 
-test('what a frame has no room for is in the next, and a long change travels alone', async (t) => {
+test('a full frame overflows into the next, and a large update is sent alone', async (t) => {
   const { scripted, client } = await open(SLOT_OF_PEER);
-  const lead = scripted.peer(0);
+  const leader = scripted.peer(0);
   client.modify('long', appendUpdate(Buffer.alloc(FRAME_BYTES_FULL), 2 * FRAME_BYTES_FULL));
-  t.is(lead.order.length, 1);
+  t.is(leader.order.length, 1);
   for (let at = 0; at <= FRAME_REQUESTS_MAX; at++) client.modify(`key ${at}`, ONE);
   await scripted.advance(0);
-  t.is(lead.order.length, 3);
-  t.is(lead.forwards.length, FRAME_REQUESTS_MAX + 2);
+  t.is(leader.order.length, 3);
+  t.is(leader.forwards.length, FRAME_REQUESTS_MAX + 2);
 });

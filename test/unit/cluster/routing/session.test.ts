@@ -18,7 +18,7 @@ import {
 } from '../../scripted-node.js';
 import { PARTITIONS } from '../storage/replica/opened-replica.js';
 
-const NOTHING_SEEN = new Map();
+const EMPTY_CONTEXT = new Map();
 const SET: Update = {
   kind: 'set',
   condition: 'present',
@@ -38,16 +38,15 @@ function wanted(...keys: readonly string[]): WantedKey[] {
   return keys.map((key) => ({ address: addressAt(0, 0, key), reads: true }));
 }
 
-/** Lets all promises come to rest. */
-/** A disk on which a node alone wrote these keys. */
+/** Returns a disk on which a single node has written `keys`. */
 async function diskWith(...keys: readonly string[]) {
   const before = await ScriptedNode.open({ nodes: 1 });
   const client = before.openClient();
-  for (const key of keys) client.put(key, 'stored', NOTHING_SEEN);
+  for (const key of keys) client.put(key, 'stored', EMPTY_CONTEXT);
   return before.opened.stop(before.node.hybridClock.last);
 }
 
-test('a get after a put in the same turn sees it, though the key is still being loaded', async (t) => {
+test('a get sees a put from the same tick while the key is still loading', async (t) => {
   const disk = await diskWith('k');
   const scripted = await ScriptedNode.open({ disk, cold: true, keyspace: { r: 1, w: 1 } });
   const client = scripted.openClient();
@@ -65,7 +64,7 @@ test('a get after a put in the same turn sees it, though the key is still being 
   );
 });
 
-test('what comes after a change of the same key waits for it, and sees it; other keys do not wait', async (t) => {
+test('operations wait for an earlier update of the same key and see it; other keys do not wait', async (t) => {
   const scripted = await ScriptedNode.open();
   scripted.hold('k', FOREIGN);
   const client = scripted.openClient();
@@ -74,7 +73,7 @@ test('what comes after a change of the same key waits for it, and sees it; other
   client.put('k', 'put', null, 'put');
   client.get('other', 'other');
   const [first, second] = scripted.peers;
-  t.deepEqual([first?.gets.length, second?.gets.length], [1, 1], 'the change and the other key are read');
+  t.deepEqual([first?.gets.length, second?.gets.length], [1, 1], 'one read for the update and one for the other key');
   second?.gets[0]?.replySame();
   await scripted.advance(0);
   t.deepEqual(client.ended(), ['other']);
@@ -85,14 +84,14 @@ test('what comes after a change of the same key waits for it, and sees it; other
   await scripted.advance(0);
   t.deepEqual(client.ended(), ['other', 'change']);
   t.deepEqual(scripted.heldValues('k'), ['changed']);
-  for (const peer of scripted.peers) for (const asked of peer.gets) if (!asked.isAnswered) asked.replySame();
+  for (const peer of scripted.peers) for (const sent of peer.gets) if (!sent.isAnswered) sent.replySame();
   await scripted.advance(0);
   t.deepEqual(client.ended(), ['other', 'change', 'get']);
   t.deepEqual(client.last().values, ['changed']);
   t.deepEqual(scripted.heldValues('k'), ['put']);
 });
 
-test('a write waits for the gets of its key that are under way, and what follows waits for the write', async (t) => {
+test('a write waits for in-flight gets of its key, and later operations wait for the write', async (t) => {
   const scripted = await ScriptedNode.open();
   scripted.hold('k', FOREIGN);
   const [client, other] = [scripted.openClient(), scripted.openClient()];
@@ -114,7 +113,7 @@ test('a write waits for the gets of its key that are under way, and what follows
   t.deepEqual(client.last().values, ['v']);
 });
 
-test('a write waits for all gets of its key and for no other, in whatever order they end', async (t) => {
+test('a write waits for all gets of its key and no others, in any completion order', async (t) => {
   const orders = [
     [0, 1, 2, 3],
     [3, 2, 1, 0],
@@ -127,13 +126,13 @@ test('a write waits for all gets of its key and for no other, in whatever order 
     const client = scripted.openClient();
     for (const [at, key] of ['k', 'j', 'k', 'i'].entries()) client.get(key, `${at}`);
     const gets = scripted.peers.flatMap((each) => each.gets);
-    const askedFor = (at: number) => gets.filter(({ key }) => key === ['k', 'j', 'k', 'i'][at])[at === 2 ? 1 : 0];
+    const getAt = (at: number) => gets.filter(({ key }) => key === ['k', 'j', 'k', 'i'][at])[at === 2 ? 1 : 0];
     client.put('k', 'v', null, 'put');
     const puts = () => scripted.peers.flatMap((each) => each.puts).length;
     let left = 2;
     for (const at of order) {
       t.is(puts(), left === 0 ? 2 : 0);
-      askedFor(at)?.replySame();
+      getAt(at)?.replySame();
       if (at === 0 || at === 2) left--;
     }
     t.is(puts(), 2);
@@ -141,7 +140,7 @@ test('a write waits for all gets of its key and for no other, in whatever order 
   }
 });
 
-test('a client is told of a change before what waited for it goes on', async (t) => {
+test('an update is answered before the operations queued behind it run', async (t) => {
   const scripted = await ScriptedNode.open({ nodes: 1 });
   scripted.hold('k', FOREIGN);
   const client = scripted.openClient();
@@ -165,7 +164,7 @@ test('other clients do not wait for what one client has forwarded', async (t) =>
   t.is(scripted.peer(2).forwards.length, 2);
 });
 
-test('what is forwarded holds back the same key of the same client, in order, and nothing else', async (t) => {
+test('a forwarded operation blocks only later operations of the same client and key', async (t) => {
   const scripted = await ScriptedNode.open({ nodes: 4 });
   const client = scripted.openClient(SLOT_OF_OTHERS);
   client.put('k', 'one', null, 'put one');
@@ -198,7 +197,7 @@ function by(units: number): Update {
   return { kind: 'increment', by: { units: BigInt(units), scale: 0 }, isFloat: false };
 }
 
-test('increments of a key that wait behind another go as one, and each is answered its own value', async (t) => {
+test('queued increments of a key are sent as one sum, and each gets its own result', async (t) => {
   const scripted = await ScriptedNode.open({ nodes: 4 });
   const client = scripted.openClient(SLOT_OF_OTHERS);
   client.modify('k', by(1), 'first');
@@ -208,7 +207,7 @@ test('increments of a key that wait behind another go as one, and each is answer
   client.modify('k', by(4), 'fourth');
   client.modify('k', by(-5), 'fifth');
   const { forwards } = scripted.peer(2);
-  const asked = (): unknown[] =>
+  const sent = (): unknown[] =>
     forwards.map(({ body }) => {
       const request = decodeRequest(body, PARTITIONS);
       return request.kind === 'modify' && request.change.kind === 'increment' ? request.change.by.units : request.kind;
@@ -220,10 +219,10 @@ test('increments of a key that wait behind another go as one, and each is answer
     [4n, '20'],
     [-5n, '15'],
   ];
-  for (const [place, [expected, reply]] of answers.entries()) {
+  for (const [index, [expected, reply]] of answers.entries()) {
     await scripted.advance(0);
-    t.deepEqual(asked().slice(place), [expected]);
-    forwards[place]?.reply(replyWith({ previous: Buffer.from(reply) }));
+    t.deepEqual(sent().slice(index), [expected]);
+    forwards[index]?.reply(replyWith({ previous: Buffer.from(reply) }));
   }
   t.deepEqual(
     client.outcomes.map(({ name, previous }) => [name, previous]),
@@ -238,7 +237,7 @@ test('increments of a key that wait behind another go as one, and each is answer
   );
 });
 
-test('increments of keys that wait for each other without need are not taken together', async (t) => {
+test('increments of different keys with similar address names are not summed', async (t) => {
   const scripted = await ScriptedNode.open({ nodes: 4 });
   const client = scripted.openClient(SLOT_OF_OTHERS);
   client.modify('k', by(1), 'first', 1);
@@ -258,15 +257,15 @@ test('increments of keys that wait for each other without need are not taken tog
   t.is(client.outcomes.length, 4);
 });
 
-test('increments that the key does not allow together are done one by one, before what came after them', async (t) => {
+test('increments whose sum overflows run one by one, ahead of later operations', async (t) => {
   const scripted = await ScriptedNode.open({ nodes: 1 });
   const client = scripted.openClient();
-  const most = 2n ** 63n - 1n;
-  client.put('k', String(most - 5n));
+  const max = 2n ** 63n - 1n;
+  client.put('k', String(max - 5n));
   scripted.openClient().modify('k', by(1), 'another client');
-  // While its turn is taken all that is asked of the key waits.
+  // A transaction locks the key, so the increments queue up.
   let end = (): void => undefined;
-  const turn = new Promise((resolve) => {
+  const transaction = new Promise((resolve) => {
     const run = (_within: Keys, ended: () => void): void => {
       end = ended;
     };
@@ -276,23 +275,23 @@ test('increments that the key does not allow together are done one by one, befor
   client.get('k', 'get');
   await scripted.advance(0);
   end();
-  await turn;
+  await transaction;
   await scripted.advance(0);
   t.deepEqual(
     client.outcomes.slice(1).map(({ name, previous, failure }) => [name, previous ?? failure?.code]),
     [
-      ['by 2', String(most - 2n)],
-      ['by 1', String(most - 1n)],
+      ['by 2', String(max - 2n)],
+      ['by 1', String(max - 1n)],
       ['by 3', 'NotApplicable'],
-      ['by 1', String(most)],
+      ['by 1', String(max)],
       ['get', undefined],
     ],
   );
-  // Beside its text a counter keeps who has added what.
-  t.true(client.last().values?.[0]?.includes(String(most)));
+  // The stored counter holds per-actor totals as well as the decimal text.
+  t.true(client.last().values?.[0]?.includes(String(max)));
 });
 
-test('one key in two databases is two keys', async (t) => {
+test('the same key name in two databases is queued independently', async (t) => {
   const scripted = await ScriptedNode.open({ nodes: 4 });
   const client = scripted.openClient(SLOT_OF_OTHERS);
   client.get('k', 'in 0', 0);
@@ -300,7 +299,7 @@ test('one key in two databases is two keys', async (t) => {
   t.is(scripted.peer(2).forwards.length, 2);
 });
 
-test('a change runs at the first reachable primary, or here when that is this node', async (t) => {
+test('an update runs on the first reachable primary, which may be the local node', async (t) => {
   const scripted = await ScriptedNode.open();
   const client = scripted.openClient(SLOT_OF_PEER);
   client.modify('k', SET);
@@ -318,9 +317,9 @@ test('a change runs at the first reachable primary, or here when that is this no
   );
 });
 
-test('a change that is forwarded goes out after the puts of its client that wait for the key', async (t) => {
+test('a forwarded update is sent after earlier puts of its client that wait for the key to load', async (t) => {
   const before = await ScriptedNode.open({ nodes: 1 });
-  before.openClient(SLOT_OF_PEER).put('k', 'stored', NOTHING_SEEN);
+  before.openClient(SLOT_OF_PEER).put('k', 'stored', EMPTY_CONTEXT);
   const disk = await before.opened.stop(before.node.hybridClock.last);
   const scripted = await ScriptedNode.open({ disk, cold: true });
   const client = scripted.openClient(SLOT_OF_PEER);
@@ -337,9 +336,9 @@ test('a change that is forwarded goes out after the puts of its client that wait
   t.is(scripted.peer(0).gets.length + scripted.peer(1).gets.length, 1);
 });
 
-test('a transaction asks another node for a key after the puts of its client that wait for the key', async (t) => {
+test('a transaction requests a remote lock after earlier puts of its client that wait for the key to load', async (t) => {
   const before = await ScriptedNode.open({ nodes: 1 });
-  before.openClient(SLOT_OF_PEER).put('k', 'stored', NOTHING_SEEN);
+  before.openClient(SLOT_OF_PEER).put('k', 'stored', EMPTY_CONTEXT);
   const disk = await before.opened.stop(before.node.hybridClock.last);
   const scripted = await ScriptedNode.open({ disk, cold: true });
   const client = scripted.openClient(SLOT_OF_PEER);
@@ -354,7 +353,7 @@ test('a transaction asks another node for a key after the puts of its client tha
   t.deepEqual(scripted.peer(0).order, ['put', 'query']);
 });
 
-test('a transaction on a key that another node leads does not wait for the own store', async (t) => {
+test('a transaction on a key with a remote leader does not wait for the local store', async (t) => {
   const scripted = await ScriptedNode.open({ disk: await diskWith('k'), cold: true });
   const address = addressAt(partitionOfSlot(SLOT_OF_PEER), 0, 'k');
   scripted.openClient(SLOT_OF_PEER).session.transact(
@@ -367,7 +366,7 @@ test('a transaction on a key that another node leads does not wait for the own s
   t.is(scripted.opened.replica.stats().loads, 0);
 });
 
-test('what a change left behind elsewhere is superseded by the next plain put of its client here', async (t) => {
+test("a local put supersedes the result of the same client's earlier forwarded update", async (t) => {
   const scripted = await ScriptedNode.open();
   const client = scripted.openClient(SLOT_OF_PEER);
   client.modify('k', SET);
@@ -385,7 +384,7 @@ test('what a change left behind elsewhere is superseded by the next plain put of
   t.true((siblings[0]?.dot.counter ?? 0) > changed.counter);
 });
 
-test('an object of an impossible time that a change brought back is not kept', async (t) => {
+test('an update result with an out-of-range counter is not stored', async (t) => {
   const scripted = await ScriptedNode.open();
   const client = scripted.openClient(SLOT_OF_PEER);
   client.modify('k', SET);
@@ -399,7 +398,7 @@ test('an object of an impossible time that a change brought back is not kept', a
   t.is(scripted.node.counters.clock_drift_refusals, 1);
 });
 
-test('50,000 operations that wait for one key go on without going over the queue each time', async (t) => {
+test('50,000 operations queued on one key drain without rescanning the queue', async (t) => {
   const scripted = await ScriptedNode.open({ nodes: 4 });
   const client = scripted.openClient(SLOT_OF_OTHERS);
   const { forwards } = scripted.peer(2);
@@ -415,7 +414,7 @@ test('50,000 operations that wait for one key go on without going over the queue
   t.is(ended, count);
 });
 
-test('an operation that is asked for while a waiting one is let go queues up behind', async (t) => {
+test('an operation issued from a completion callback goes to the back of the queue', async (t) => {
   const scripted = await ScriptedNode.open({ nodes: 4 });
   const client = scripted.openClient(SLOT_OF_OTHERS);
   const keys = (): string[] => scripted.peer(2).forwards.map(({ body }) => decodeRequest(body, PARTITIONS).kind);
@@ -430,11 +429,11 @@ test('an operation that is asked for while a waiting one is let go queues up beh
   t.deepEqual(keys(), ['get', 'put', 'modify']);
 });
 
-test('a session that is gone leaves nothing waiting', async (t) => {
+test('an abandoned session does not block other clients', async (t) => {
   const scripted = await ScriptedNode.open();
   scripted.openClient(SLOT_OF_OWN).modify('k', SET);
   await scripted.advance(0);
-  // Nobody listens any more; another client's change must come to its turn all the same.
+  // The first client is gone. Another client's update must still run.
   scripted.peer(0).gets[0]?.fail('timeout');
   scripted.peer(1).gets[0]?.fail('timeout');
   await scripted.advance(0);
@@ -446,20 +445,20 @@ test('a session that is gone leaves nothing waiting', async (t) => {
   t.like(other.last(), { failure: undefined, applied: false });
 });
 
-/** Turns of one client, which end when they are told to. */
-async function turns() {
+/** Opens a client whose transactions stay open until the test calls `end`. */
+async function openTransactions() {
   const scripted = await ScriptedNode.open({ nodes: 1 });
   const client = scripted.openClient();
-  const begun: string[] = [];
+  const started: string[] = [];
   const ends = new Map<string, () => void>();
   return {
     scripted,
     client,
-    begun,
+    begun: started,
     turn: (name: string, ...keys: readonly string[]): Promise<unknown> =>
       new Promise((resolve) => {
         const run = (_within: Keys, end: () => void): void => {
-          begun.push(name);
+          started.push(name);
           ends.set(name, end);
         };
         client.session.transact(wanted(...keys), run, resolve);
@@ -471,39 +470,39 @@ async function turns() {
   };
 }
 
-test('a turn on several keys waits for what was asked before it, and what is asked later waits for its end', async (t) => {
-  const { scripted, client, begun, turn, end } = await turns();
-  const both = [turn('first', 'a', 'b', 'a'), turn('second', 'b', 'c')];
+test('a multi-key transaction waits for earlier operations and blocks later ones', async (t) => {
+  const { scripted, client, begun: started, turn: transaction, end } = await openTransactions();
+  const both = [transaction('first', 'a', 'b', 'a'), transaction('second', 'b', 'c')];
   client.get('b', 'get b');
   client.get('d', 'get d');
   await scripted.advance(0);
-  t.deepEqual([begun, client.ended()], [['first'], ['get d']]);
+  t.deepEqual([started, client.ended()], [['first'], ['get d']]);
   await end('first');
-  t.deepEqual([begun, client.ended()], [['first', 'second'], ['get d']], 'they share one transaction');
+  t.deepEqual([started, client.ended()], [['first', 'second'], ['get d']], 'they share one transaction');
   await end('second');
   await Promise.all(both);
   t.deepEqual(client.ended(), ['get d', 'get b']);
 });
 
-test('a turn whose keys are in two transactions waits for the end of both', async (t) => {
-  const { scripted, begun, turn, end } = await turns();
-  const first = turn('first', 'a');
+test('a transaction that overlaps two others waits for both', async (t) => {
+  const { scripted, begun: started, turn: transaction, end } = await openTransactions();
+  const first = transaction('first', 'a');
   await scripted.advance(0);
-  const second = turn('second', 'b');
+  const second = transaction('second', 'b');
   await scripted.advance(0);
-  t.deepEqual(begun, ['first', 'second'], 'neither waits for the other');
-  const third = turn('third', 'a', 'b');
-  const fourth = turn('fourth', 'b');
+  t.deepEqual(started, ['first', 'second'], 'neither waits for the other');
+  const third = transaction('third', 'a', 'b');
+  const fourth = transaction('fourth', 'b');
   for (const [name, ended] of [
     ['first', first],
     ['second', second],
   ] as const) {
-    t.deepEqual(begun, ['first', 'second']);
+    t.deepEqual(started, ['first', 'second']);
     await end(name);
     await ended;
   }
   await scripted.advance(0);
-  t.deepEqual(begun, ['first', 'second', 'third']);
+  t.deepEqual(started, ['first', 'second', 'third']);
   await end('third');
   await third;
   await scripted.advance(0);
@@ -511,34 +510,34 @@ test('a turn whose keys are in two transactions waits for the end of both', asyn
   await fourth;
 });
 
-test('a turn waits for the gets of its keys that are under way', async (t) => {
+test('a transaction waits for in-flight gets of its keys', async (t) => {
   const scripted = await ScriptedNode.open();
   scripted.hold('k', FOREIGN);
   const client = scripted.openClient();
   client.get('k', 'get');
-  let isBegun = false;
+  let hasStarted = false;
   const begin = (): void => {
-    isBegun = true;
+    hasStarted = true;
   };
   client.session.transact(wanted('k'), begin, () => undefined);
   await scripted.advance(0);
-  t.false(isBegun);
-  for (const peer of scripted.peers) for (const asked of peer.gets) asked.replySame();
+  t.false(hasStarted);
+  for (const peer of scripted.peers) for (const sent of peer.gets) sent.replySame();
   t.deepEqual(client.ended(), ['get']);
   await scripted.advance(0);
   for (const peer of scripted.peers) peer.replySameToReads();
   await scripted.advance(0);
-  t.true(isBegun);
+  t.true(hasStarted);
 });
 
-test('a turn on two keys that its client holds as one does not wait for itself', async (t) => {
+test('a transaction on two keys with similar address names does not deadlock', async (t) => {
   const scripted = await ScriptedNode.open();
   const client = scripted.openClient();
   client.get('k', 'get', 1);
   const keys = [addressAt(0, 1, 'k'), addressAt(0, 0, '\u0001k')];
-  let isBegun = false;
+  let hasStarted = false;
   const begin = (): void => {
-    isBegun = true;
+    hasStarted = true;
   };
   client.session.transact(
     keys.map((address) => ({ address, reads: false })),
@@ -546,8 +545,8 @@ test('a turn on two keys that its client holds as one does not wait for itself',
     () => undefined,
   );
   await scripted.advance(0);
-  t.false(isBegun);
-  for (const peer of scripted.peers) for (const asked of peer.gets) asked.replySame();
+  t.false(hasStarted);
+  for (const peer of scripted.peers) for (const sent of peer.gets) sent.replySame();
   await scripted.advance(0);
-  t.true(isBegun);
+  t.true(hasStarted);
 });

@@ -19,17 +19,17 @@ const DELETE: Update = { kind: 'delete', context: undefined };
 const NOTHING = { failure: undefined, applied: false, previous: undefined, object: undefined };
 const WITHIN_MS = 500;
 const TRIP_MS = 3;
-const CLOCKS_APART_MS = 20;
+const CLOCK_SKEW_MS = 20;
 const FIRST = 2;
 const SECOND = 1;
 
-interface Story {
+interface Scenario {
   readonly scripted: ScriptedNode;
   readonly client: Client;
 }
 
 /** A node that coordinates none of the client's keys. */
-async function open(options: ScriptedOptions = {}): Promise<Story> {
+async function open(options: ScriptedOptions = {}): Promise<Scenario> {
   const scripted = await ScriptedNode.open({ nodes: 4, forwardWithinMs: WITHIN_MS, ...options });
   for (const peer of scripted.peers) peer.tripUs = TRIP_MS * 1000;
   return { scripted, client: scripted.openClient(SLOT_OF_OTHERS) };
@@ -39,29 +39,29 @@ function forwarded(scripted: ScriptedNode): number[] {
   return [FIRST, SECOND, 0].map((index) => scripted.peer(index).forwards.length);
 }
 
-function askedOf(sent: SentBody | undefined): number {
+function acceptedAtOf(sent: SentBody | undefined): number {
   const request = decodeRequest(sent?.body ?? Buffer.alloc(0), PARTITIONS);
   return request.kind === 'put' ? request.acceptedAt : -1;
 }
 
-test('a write has one coordinator at a time, however long that one is silent', async (t) => {
+test('a write has one coordinator at a time, even if that coordinator stays silent', async (t) => {
   const { scripted, client } = await open();
   client.put('k', 'v');
   client.modify('other', DELETE);
   await scripted.advance(3 * WITHIN_MS);
   t.deepEqual(forwarded(scripted), [2, 0, 0]);
   const [put, change] = scripted.peer(FIRST).forwards;
-  t.is(put?.withinMs, HEDGE_DELAY_MS, 'a put has little time to begin, as others could take it too');
+  t.is(put?.withinMs, HEDGE_DELAY_MS, 'a put has a short start deadline, because other primaries can coordinate it');
   t.is(change?.withinMs, WITHIN_MS);
   put?.reply(encodeReply(NOTHING));
   t.is(client.last().failure, undefined);
 });
 
-test('the next is asked once the first can not begin the write any more', async (t) => {
+test('a write moves to the next coordinator only after its start deadline', async (t) => {
   const { scripted, client } = await open();
   client.put('k', 'v');
   scripted.peer(FIRST).forwards[0]?.fail('unreachable');
-  await scripted.advance(HEDGE_DELAY_MS + TRIP_MS + CLOCKS_APART_MS - 1);
+  await scripted.advance(HEDGE_DELAY_MS + TRIP_MS + CLOCK_SKEW_MS - 1);
   t.deepEqual(forwarded(scripted), [1, 0, 0]);
   await scripted.advance(3);
   t.deepEqual(forwarded(scripted), [1, 1, 0]);
@@ -69,7 +69,7 @@ test('the next is asked once the first can not begin the write any more', async 
   t.is(client.last().failure, undefined);
 });
 
-test('nodes that all stood still, and declined what came late, are asked again', async (t) => {
+test('a put is retried after all coordinators stalled and declined it as late', async (t) => {
   const { scripted, client } = await open({ keyspace: { sloppy: false } });
   client.put('k', 'v');
   for (const index of [FIRST, SECOND, 0]) scripted.peer(index).forwards[0]?.fail('refused');
@@ -78,7 +78,7 @@ test('nodes that all stood still, and declined what came late, are asked again',
   t.is(client.last().failure, undefined);
 });
 
-test('a write that every node keeps declining is given up', async (t) => {
+test('a write fails if every node keeps declining it', async (t) => {
   const { scripted, client } = await open({ keyspace: { sloppy: false } });
   client.put('k', 'v');
   for (let round = 0; round < ROUNDS_MAX; round++) {
@@ -87,7 +87,7 @@ test('a write that every node keeps declining is given up', async (t) => {
   t.deepEqual(client.last().failure, { code: 'WriteQuorumNotMet', answered: 0, needed: 2, attempted: false });
 });
 
-test('a change that comes back late goes to its lead again, and to no other while that one is there', async (t) => {
+test('an update declined as late is retried on the same leader while that leader is up', async (t) => {
   const { scripted, client } = await open();
   const failure = { code: 'WriteQuorumNotMet', answered: 0, needed: 2, attempted: false } as const;
   client.modify('k', DELETE);
@@ -106,7 +106,7 @@ test('a change that comes back late goes to its lead again, and to no other whil
   t.deepEqual(forwarded(scripted), [3, 1, 0]);
 });
 
-test('a change that is late each time is given up, and nothing was written', async (t) => {
+test('an update that is always declined as late fails with nothing written', async (t) => {
   const { scripted, client } = await open();
   client.modify('k', DELETE);
   const rounds = Math.ceil(LEADER_WAIT_MS_MAX / WITHIN_MS) + 1;
@@ -119,7 +119,7 @@ test('a change that is late each time is given up, and nothing was written', asy
   t.deepEqual(client.last().failure, { code: 'WriteQuorumNotMet', answered: 0, needed: 2, attempted: false });
 });
 
-test('a put goes to a faster primary while the first of the list is slow', async (t) => {
+test('a put avoids a slow first primary', async (t) => {
   const { scripted, client } = await open();
   scripted.peer(FIRST).getUs = 100_000;
   client.put('a', 'v');
@@ -130,14 +130,14 @@ test('a put goes to a faster primary while the first of the list is slow', async
   t.deepEqual(forwarded(scripted), [1, 1, 0]);
 });
 
-test('but not where a get may miss it there', async (t) => {
+test('a put stays with a slow first primary if quorums do not overlap', async (t) => {
   const weak = await open({ keyspace: { r: 1, w: 1 } });
   weak.scripted.peer(FIRST).getUs = 100_000;
   weak.client.put('a', 'v');
   t.deepEqual(forwarded(weak.scripted), [1, 0, 0]);
 });
 
-test('a put at another primary is told to come after all that the client was told before', async (t) => {
+test('a put sent to another primary is ordered after all replies the client has seen', async (t) => {
   const { scripted, client } = await open();
   client.put('k', 'first');
   const counter = counterAt(scripted.world, 900);
@@ -145,5 +145,5 @@ test('a put at another primary is told to come after all that the client was tol
   scripted.peer(FIRST).forwards[0]?.reply(encodeReply({ ...NOTHING, object }));
   scripted.peer(FIRST).getUs = 100_000;
   client.put('k', 'second');
-  t.true(askedOf(scripted.peer(SECOND).forwards[0]) > counter);
+  t.true(acceptedAtOf(scripted.peer(SECOND).forwards[0]) > counter);
 });

@@ -12,29 +12,29 @@ function textOf({ role, held }: ReplicaState): string {
   return `${role} ${held.siblings.map(({ value }) => value.toString()).join()}`;
 }
 
-test('each node of the list tells what it holds, and who can not be asked is named', async (t) => {
+test('inspectReplicas reports the state of every node in the preference list, including unreachable ones', async (t) => {
   const scripted = await ScriptedNode.open({ nodes: 4 });
   scripted.hold('key', foreignObject(A, 5, 'mine'));
   const [first, second, third] = scripted.peers;
   if (first !== undefined) first.up = false;
-  const asked = inspectReplicas(scripted.node, addressAt(partitionOfSlot(SLOT_OF_OWN), 0, 'key'));
+  const pending = inspectReplicas(scripted.node, addressAt(partitionOfSlot(SLOT_OF_OWN), 0, 'key'));
   second?.gets[0]?.reply(foreignObject(B, 6, 'theirs'));
   third?.gets[0]?.reply(undefined);
-  const copies = await asked;
-  t.deepEqual(copies.map(textOf).toSorted(), [
+  const replicas = await pending;
+  t.deepEqual(replicas.map(textOf).toSorted(), [
     'fallback nothing',
     'primary mine',
     'primary theirs',
     'primary unreachable',
   ]);
   t.deepEqual(
-    unionOf(copies)?.siblings.map(({ value }) => value.toString()),
+    unionOf(replicas)?.siblings.map(({ value }) => value.toString()),
     ['theirs', 'mine'],
   );
-  t.is(second?.puts.length, 0, 'nothing is repaired by it');
+  t.is(second?.puts.length, 0, 'inspection triggers no read repair');
 });
 
-test('a key that is not in memory is read from the store, and one that nobody holds has no union', async (t) => {
+test('inspectReplicas loads an uncached key, and a missing key has no union', async (t) => {
   const before = await ScriptedNode.open({ nodes: 1 });
   before.hold('key', foreignObject(A, 5, 'stored'));
   const disk = await before.opened.stop();
@@ -47,7 +47,7 @@ test('a key that is not in memory is read from the store, and one that nobody ho
   t.is(unionOf(await absent), undefined);
 });
 
-test('a copy that the node does not vouch for is not shown', async (t) => {
+test('inspectReplicas reports a replica that does not serve the partition as refused', async (t) => {
   const scripted = await ScriptedNode.open({ nodes: 1 });
   scripted.hold('key', foreignObject(A, 5, 'old'));
   scripted.node.replica.setServes(partitionOfSlot(SLOT_OF_OWN), false);

@@ -13,15 +13,15 @@ import { encodeHeader } from '../../../../cluster/versioning/large-collection.js
 import { addressAt } from '../../address-at.js';
 import { partitionOfSlot, ScriptedNode, SLOT_OF_OWN } from '../../scripted-node.js';
 
-const NEVER_OVER = () => false;
-const HURRIED = { replicas: 3, timeoutMs: 100, isCancelled: NEVER_OVER };
+const NEVER_CANCELLED = () => false;
+const SHORT_WAIT = { replicas: 3, timeoutMs: 100, isCancelled: NEVER_CANCELLED };
 
 /** A key of the first partition, which the node under test coordinates. */
 const KEY = Array.from({ length: 100 }, (_, number) => `k${number}`).find(
   (name) => partitionOfSlot(slotOf(Buffer.from(name))) === partitionOfSlot(SLOT_OF_OWN),
 );
 
-/** A node whose session has written the key, as both others have acknowledged. */
+/** Opens a node whose session has written the key, acknowledged by both peers. */
 async function written() {
   const scripted = await ScriptedNode.open({ keyspace: { r: 1 } });
   const client = scripted.openClient(slotOf(Buffer.from(KEY ?? '')));
@@ -30,7 +30,7 @@ async function written() {
   const wait = (
     replicas: number,
     timeoutMs: number,
-    isCancelled = NEVER_OVER,
+    isCancelled = NEVER_CANCELLED,
     makeDurable?: WaitOptions['makeDurable'],
   ) => {
     const ended: { count?: unknown } = {};
@@ -44,7 +44,7 @@ async function written() {
   return { scripted, wait };
 }
 
-test('as soon as enough others hold what was written, their number is answered', async (t) => {
+test('waitForReplicas returns the count as soon as enough replicas have the write', async (t) => {
   const { scripted, wait } = await written();
   const ended = wait(3, 0);
   await scripted.advance(1);
@@ -54,7 +54,7 @@ test('as soon as enough others hold what was written, their number is answered',
   await scripted.advance(1);
   t.is(ended.count, undefined);
   await scripted.advance(1_000);
-  t.is(scripted.peer(0).gets.length, 1, 'who holds it is not asked again');
+  t.is(scripted.peer(0).gets.length, 1, 'a replica that has the write is not polled again');
   scripted
     .peer(1)
     .gets.at(-1)
@@ -63,7 +63,7 @@ test('as soon as enough others hold what was written, their number is answered',
   t.is(ended.count, 3);
 });
 
-test('when the time is over, those that hold it by then are counted', async (t) => {
+test('on timeout, waitForReplicas counts the replicas that have the write', async (t) => {
   const { scripted, wait } = await written();
   const ended = wait(3, 100);
   await scripted.advance(1);
@@ -76,19 +76,19 @@ test('when the time is over, those that hold it by then are counted', async (t) 
   t.is(ended.count, 2);
 });
 
-test('others hold a large collection once they have the same elements as its lead', async (t) => {
+test('a replica of a large collection counts once it has the same elements as the leader', async (t) => {
   const scripted = await ScriptedNode.open({ keyspace: { r: 1 } });
   const { node, peers } = scripted;
   const slot = slotOf(Buffer.from(KEY ?? ''));
   const { session } = scripted.openClient(slot);
   const address = addressAt(partitionOfSlot(slot), 0, KEY ?? '');
-  const head = {
+  const header = {
     tombstone: false,
     expiryMs: 0,
     kind: LARGE,
     value: encodeHeader({ type: 'hash', hidden: new Map(), grownFrom: new Map() }),
   };
-  session.put(address, undefined, head, undefined, () => undefined);
+  session.put(address, undefined, header, undefined, () => undefined);
   const dot = { actor: '0a'.repeat(8) as ActorId, counter: node.hybridClock.next() };
   const field = { dot, tombstone: false, expiryMs: 0, value: Buffer.from('v') };
   const row = encodeObject({ clock: new Map([[dot.actor, dot.counter]]), siblings: [field] });
@@ -96,7 +96,7 @@ test('others hold a large collection once they have the same elements as its lea
   const own = await node.replica.elements.summary(address);
   t.is(own.count, 1);
   const ended: { count?: unknown } = {};
-  void waitForReplicas(node, session, { replicas: 3, timeoutMs: 0, isCancelled: NEVER_OVER }).then((count) => {
+  void waitForReplicas(node, session, { replicas: 3, timeoutMs: 0, isCancelled: NEVER_CANCELLED }).then((count) => {
     ended.count = count;
   });
   await scripted.advance(1);
@@ -115,29 +115,29 @@ test('others hold a large collection once they have the same elements as its lea
   t.is(ended.count, 3);
 });
 
-test('where copies must be safe, only those count that were made so after they were found', async (t) => {
+test('when durability is required, a replica counts only if it syncs after it has the write', async (t) => {
   const { scripted, wait } = await written();
-  const asked: (string | undefined)[] = [];
+  const syncRequests: (string | undefined)[] = [];
   let isSyncing = false;
-  const ended = wait(3, 0, NEVER_OVER, ({ peer }) => {
-    asked.push(peer?.id);
+  const ended = wait(3, 0, NEVER_CANCELLED, ({ peer }) => {
+    syncRequests.push(peer?.id);
     return Promise.resolve(peer?.id !== scripted.peer(1).id || isSyncing);
   });
   await scripted.advance(1);
-  t.deepEqual(asked, [], 'before anybody is known to hold the version');
+  t.deepEqual(syncRequests, [], 'no sync before a replica is known to have the version');
   for (const { gets } of scripted.peers) gets[0]?.replySame();
   await scripted.advance(1);
-  t.deepEqual(asked, [undefined, scripted.peer(0).id, scripted.peer(1).id]);
+  t.deepEqual(syncRequests, [undefined, scripted.peer(0).id, scripted.peer(1).id]);
   t.is(ended.count, undefined);
   isSyncing = true;
   await scripted.advance(1_000);
   scripted.peer(1).gets.at(-1)?.replySame();
   await scripted.advance(1);
   t.is(ended.count, 3);
-  t.is(asked.length, 4, 'what is safe is not made so again');
+  t.is(syncRequests.length, 4, 'a durable replica is not synced again');
 });
 
-test('a client that is gone is waited for no longer', async (t) => {
+test('waitForReplicas stops when the client disconnects', async (t) => {
   const { scripted, wait } = await written();
   const ended = wait(3, 0, () => true);
   await scripted.advance(1);
@@ -146,15 +146,15 @@ test('a client that is gone is waited for no longer', async (t) => {
   t.is(ended.count, 1);
 });
 
-test('where nothing was written, the replicas that can be reached are counted', async (t) => {
+test('without prior writes, waitForReplicas counts the reachable replicas', async (t) => {
   const scripted = await ScriptedNode.open();
   const { session } = scripted.openClient();
-  t.is(await waitForReplicas(scripted.node, session, HURRIED), 3);
+  t.is(await waitForReplicas(scripted.node, session, SHORT_WAIT), 3);
   scripted.peer(1).up = false;
-  t.is(await scripted.world.timers.until(waitForReplicas(scripted.node, session, HURRIED)), 2);
+  t.is(await scripted.world.timers.until(waitForReplicas(scripted.node, session, SHORT_WAIT)), 2);
 });
 
-test('the last keys that were written are remembered, each once, and no others', (t) => {
+test('LastWrites keeps only the most recently written keys, without duplicates', (t) => {
   const last = new LastWrites();
   for (let number = 0; number < 2 * LAST_WRITES_MAX; number++) {
     last.note(addressAt(0, 0, `k${number}`));

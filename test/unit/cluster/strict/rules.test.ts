@@ -11,7 +11,7 @@ import { ROW } from '../../../simulation/small-cluster.js';
 
 const LOCKS = new Map([['lock:', 3]]);
 
-test('the longest prefix says whether a key is strict', (t) => {
+test('the longest matching prefix decides whether a key is strict', (t) => {
   const prefixes = prefixesOf([
     ROW,
     { ...ROW, prefix: 'lock:', strict: true },
@@ -31,7 +31,7 @@ test('a node changes only the prefixes that its own configuration has changed', 
   t.deepEqual(withChanges(NO_PREFIXES, LOCKS, LOCKS), NO_PREFIXES);
 });
 
-test('voters are found anew only if no key with their N has stayed strict', (t) => {
+test('voters are bootstrapped again only if no prefix with their N stayed strict', (t) => {
   const first = changedRules(NO_RULES, true, LOCKS, 10);
   t.is(changedRules(first, true, new Map([['money:', 3]]), 20).bootstrapped.get(3), 10);
   t.is(changedRules(changedRules(first, true, NO_PREFIXES, 20), true, LOCKS, 30).bootstrapped.get(3), 30);

@@ -17,8 +17,8 @@ const fields: fc.Arbitrary<BitField> = fc
 const int64 = fc.bigInt({ min: -(2n ** 63n), max: 2n ** 63n - 1n });
 const values = fc.uint8Array({ maxLength: 16 }).map((bytes) => Buffer.from(bytes));
 
-function step(kind: BitfieldStep['kind'], over: Partial<BitfieldStep> = {}): BitfieldStep {
-  return { kind, signed: false, bits: 8, offset: 0, value: 0n, overflow: 'wrap', ...over };
+function step(kind: BitfieldStep['kind'], overrides: Partial<BitfieldStep> = {}): BitfieldStep {
+  return { kind, signed: false, bits: 8, offset: 0, value: 0n, overflow: 'wrap', ...overrides };
 }
 
 function run(value: Buffer | undefined, ...steps: readonly BitfieldStep[]) {
@@ -30,7 +30,7 @@ function digitsOf(value: Buffer): string {
   return [...value].map((byte) => byte.toString(2).padStart(8, '0')).join('');
 }
 
-test('a field is read as the digits that stand there, zeros behind the end', (t) => {
+test('a bit field reads the bits at its offset, and zeros past the end', (t) => {
   fc.assert(
     fc.property(values, fields, (value, field) => {
       const digits = digitsOf(value)
@@ -42,7 +42,7 @@ test('a field is read as the digits that stand there, zeros behind the end', (t)
   );
 });
 
-test('what is set is read back, and nothing around it changes', (t) => {
+test('a bit field reads back what was set, and neighbouring bits are unchanged', (t) => {
   fc.assert(
     fc.property(values, fields, int64, (value, field, given) => {
       const set = step('set', { ...field, value: given });
@@ -58,7 +58,7 @@ test('what is set is read back, and nothing around it changes', (t) => {
   );
 });
 
-test('a sum that the field can not hold wraps, stays at the bound or is not made', (t) => {
+test('an overflowing bit field increment wraps, saturates or fails', (t) => {
   fc.assert(
     fc.property(values, fields, int64, (value, field, increment) => {
       const before = readField(value, field);
@@ -76,14 +76,14 @@ test('a sum that the field can not hold wraps, stays at the bound or is not made
   );
 });
 
-test('a step that fails still makes the value long enough, as in Redis; steps that read do not', (t) => {
+test('a failed BITFIELD write still extends the value, as in Redis, but a read does not', (t) => {
   const fail = step('incrby', { value: 300n, overflow: 'fail' });
   t.deepEqual(run(undefined, fail), { written: [0], results: [undefined] });
   t.deepEqual(run(undefined, step('get', { offset: 100 })), { written: undefined, results: [0n] });
   t.deepEqual(run(Buffer.of(9), step('set', { value: 9n })), { written: undefined, results: [9n] });
 });
 
-test('steps see what those before them have done', (t) => {
+test('BITFIELD steps see the effects of earlier steps', (t) => {
   const { written, results } = run(
     Buffer.of(1),
     step('set', { offset: 8, value: 200n }),
@@ -94,7 +94,7 @@ test('steps see what those before them have done', (t) => {
   t.deepEqual(written, [1, 255]);
 });
 
-test('what is set far below a signed field passes for too high, as in Redis', (t) => {
+test('setting a signed field far below its minimum saturates to the maximum, as in Redis', (t) => {
   const lowest = step('set', { signed: true, value: -(2n ** 63n), overflow: 'sat' });
   t.deepEqual(run(undefined, lowest).written, [0x7f]);
   t.deepEqual(run(undefined, { ...lowest, value: -1000n }).written, [0x80]);

@@ -18,18 +18,18 @@ const NOW_MS = 1_000_000;
 const LATER_MS = 2_000_000;
 const ACTORS = ['a', 'b', 'c', 'd'].map((digit) => digit.repeat(16) as ActorId);
 
-/** Replicas of one key that increment, write and merge; each is an actor of its own. */
+/** Replicas of one key that increment, write and merge, each with its own actor. */
 class Replicas {
   readonly objects: (VersionedObject | undefined)[] = ACTORS.map(() => undefined);
   nowMs = NOW_MS;
   #counter = 1_000_000_000;
 
-  /** Applies a change at a replica, as its coordinator does. Answers what the client is told. */
-  change(replica: number, change: Update, over: Partial<UpdateEnv> = {}): string {
+  /** Applies an update at one replica, as a coordinator would. Returns the client's reply. */
+  change(replica: number, change: Update, overrides: Partial<UpdateEnv> = {}): string {
     const object = this.objects[replica];
     const actor = ACTORS[replica] ?? ('' as never);
-    const applying = { nowMs: this.nowMs, newestDecides: true, actor, absentEpoch: NEVER_WRITTEN, ...over };
-    const outcome = applyUpdate(object === undefined ? null : encodeObject(object), change, applying);
+    const env = { nowMs: this.nowMs, newestDecides: true, actor, absentEpoch: NEVER_WRITTEN, ...overrides };
+    const outcome = applyUpdate(object === undefined ? null : encodeObject(object), change, env);
     if (outcome.refusal !== undefined) return outcome.refusal;
     for (const written of outcome.written ?? []) {
       const dot = { actor, counter: ++this.#counter };
@@ -42,8 +42,8 @@ class Replicas {
     return outcome.previous?.toString() ?? '';
   }
 
-  incr(replica: number, by = 1, over: Partial<UpdateEnv> = {}): string {
-    return this.change(replica, { kind: 'increment', by: { units: BigInt(by), scale: 0 }, isFloat: false }, over);
+  incr(replica: number, by = 1, overrides: Partial<UpdateEnv> = {}): string {
+    return this.change(replica, { kind: 'increment', by: { units: BigInt(by), scale: 0 }, isFloat: false }, overrides);
   }
 
   set(replica: number, value: string, expiryMs = 0): void {
@@ -59,7 +59,7 @@ class Replicas {
     this.change(replica, { kind: 'expire', condition: 0, expiryMs });
   }
 
-  /** The replica hears of a flush. Answers the epoch of what is absent from then on. */
+  /** Applies a flush at one replica. Returns the counter epoch that absent keys have from then on. */
   flush(replica: number, upTo: number): Partial<UpdateEnv> {
     const object = this.objects[replica];
     const left = object && survivorsOf(encodeObject(object), upTo);
@@ -67,8 +67,8 @@ class Replicas {
     return { absentEpoch: epochOfFlush(upTo) };
   }
 
-  /** Above all that was written so far. */
-  mark(): number {
+  /** Returns a flush watermark above all writes so far. */
+  watermark(): number {
     this.#counter += 10;
     return this.#counter - 5;
   }
@@ -84,8 +84,8 @@ class Replicas {
     for (const into of ACTORS.keys()) this.merge(into, 0);
   }
 
-  /** What a read shows, with its expiry. */
-  shown(replica: number): string | undefined {
+  /** Returns the visible value, followed by `@expiry` if it has one. */
+  read(replica: number): string | undefined {
     const object = this.objects[replica];
     if (object === undefined) return undefined;
     if (objectError(encodeObject(object)) !== undefined) throw new Error(objectError(encodeObject(object)));
@@ -103,7 +103,7 @@ const anyStep = fc.record({
   by: fc.integer({ min: -5, max: 9 }),
 });
 
-test('what is added at several replicas at once adds up, in whatever order they merge', (t) => {
+test('concurrent increments on several replicas add up in any merge order', (t) => {
   fc.assert(
     fc.property(fc.array(anyStep, { maxLength: 40 }), fc.option(fc.integer(), { nil: undefined }), (steps, start) => {
       const replicas = new Replicas();
@@ -122,30 +122,30 @@ test('what is added at several replicas at once adds up, in whatever order they 
         }
       }
       replicas.mergeAll();
-      t.is(replicas.shown(0), added || start !== undefined ? `${sum}` : undefined);
+      t.is(replicas.read(0), added || start !== undefined ? `${sum}` : undefined);
     }),
   );
 });
 
-test('a write begins a new epoch: what was added before it, or without knowing of it, does not count', (t) => {
+test('SET and DEL start a new counter epoch, discarding earlier and concurrent increments', (t) => {
   const replicas = new Replicas();
   t.is(replicas.incr(0, 5), '5');
   replicas.merge(1, 0);
   replicas.set(1, '100');
   replicas.incr(0, 1);
   replicas.mergeAll();
-  t.is(replicas.shown(0), '100');
+  t.is(replicas.read(0), '100');
   t.is(replicas.incr(2, 1), '101');
   replicas.del(3);
   replicas.mergeAll();
-  t.is(replicas.shown(0), undefined);
+  t.is(replicas.read(0), undefined);
   replicas.incr(0, 2);
   replicas.incr(1, 3);
   replicas.mergeAll();
-  t.is(replicas.shown(0), '5');
+  t.is(replicas.read(0), '5');
 });
 
-test('a change of the expiry does not begin an epoch, and the last one holds', (t) => {
+test('changing the expiry keeps the counter epoch, and the last expiry wins', (t) => {
   const replicas = new Replicas();
   replicas.set(0, '10');
   replicas.mergeAll();
@@ -153,25 +153,25 @@ test('a change of the expiry does not begin an epoch, and the last one holds', (
   replicas.incr(1, 1);
   replicas.incr(2, 2);
   replicas.mergeAll();
-  t.is(replicas.shown(0), `13@${NOW_MS + 500}`);
+  t.is(replicas.read(0), `13@${NOW_MS + 500}`);
   replicas.nowMs += 1;
   replicas.expire(1, NOW_MS + 900);
   replicas.incr(0, 1);
   replicas.mergeAll();
-  t.is(replicas.shown(0), `14@${NOW_MS + 900}`);
+  t.is(replicas.read(0), `14@${NOW_MS + 900}`);
 });
 
-test('what is counted on a value that had expired when it was written belongs to the time after it', (t) => {
+test('an increment of a value written already expired survives an earlier flush', (t) => {
   const replicas = new Replicas();
-  const upTo = replicas.mark();
+  const upTo = replicas.watermark();
   const flushed = replicas.flush(0, upTo);
   replicas.set(0, 'v', 1);
   t.is(replicas.incr(0, 5, flushed), '5');
   replicas.flush(0, upTo);
-  t.is(replicas.shown(0), '5');
+  t.is(replicas.read(0), '5');
 });
 
-test('a value that has expired is counted from by all replicas alike', (t) => {
+test('increments after a value expires start from zero on all replicas and add up', (t) => {
   const replicas = new Replicas();
   replicas.set(0, '10', NOW_MS + 5);
   replicas.mergeAll();
@@ -180,10 +180,10 @@ test('a value that has expired is counted from by all replicas alike', (t) => {
   t.is(replicas.incr(0, 1), '1');
   t.is(replicas.incr(2, 2), '2');
   replicas.mergeAll();
-  t.is(replicas.shown(0), '3');
+  t.is(replicas.read(0), '3');
 });
 
-test('what is added where nobody knows the key is added to what it turns out to be', (t) => {
+test('increments made without knowing the value are added to it on merge', (t) => {
   const blind = { absentEpoch: undefined };
   for (const [before, after] of [
     ['100', '107'],
@@ -193,24 +193,24 @@ test('what is added where nobody knows the key is added to what it turns out to 
     replicas.set(0, before);
     replicas.incr(3, 3, blind);
     replicas.incr(3, 4, blind);
-    t.is(replicas.shown(3), '7');
+    t.is(replicas.read(3), '7');
     replicas.mergeAll();
-    t.is(replicas.shown(0), after);
+    t.is(replicas.read(0), after);
   }
   const replicas = new Replicas();
   replicas.incr(0, 1);
   replicas.incr(2, 5, blind);
   replicas.incr(3, 7, blind);
   replicas.mergeAll();
-  t.is(replicas.shown(0), '13');
+  t.is(replicas.read(0), '13');
   t.is(replicas.incr(1, 1), '14');
 });
 
-test('a flush takes what is added to a flushed value without knowing of it, and what comes after it adds up', (t) => {
+test('a flush discards concurrent increments of the flushed value, and later increments add up', (t) => {
   const replicas = new Replicas();
   replicas.incr(0, 100);
   replicas.mergeAll();
-  const upTo = replicas.mark();
+  const upTo = replicas.watermark();
   const aware = replicas.flush(0, upTo);
   t.is(replicas.incr(0, 1, aware), '1');
   replicas.flush(1, upTo);
@@ -218,15 +218,15 @@ test('a flush takes what is added to a flushed value without knowing of it, and 
   t.is(replicas.incr(2, 7), '107');
   for (const replica of ACTORS.keys()) replicas.flush(replica, upTo);
   replicas.mergeAll();
-  t.is(replicas.shown(0), '3');
+  t.is(replicas.read(0), '3');
 });
 
-test('a number that is added to stays a string to all other commands', (t) => {
+test('a counter behaves as a string for other commands', (t) => {
   const replicas = new Replicas();
   replicas.incr(0, 12);
   const append: Update = appendUpdate(Buffer.from('3'), 9);
   t.is(replicas.change(0, append), '3');
-  t.is(replicas.shown(0), '123');
+  t.is(replicas.read(0), '123');
   t.is(replicas.incr(0, 1), '124');
   const get: Update = {
     kind: 'set',
@@ -240,7 +240,7 @@ test('a number that is added to stays a string to all other commands', (t) => {
   t.is(replicas.change(0, get), '124');
 });
 
-test('what Redis refuses to add is refused in its words', (t) => {
+test('invalid increments are rejected with the error texts of Redis', (t) => {
   const replicas = new Replicas();
   for (const value of ['', 'x', '1.5', ' 1', '9223372036854775808']) {
     replicas.set(0, value);
@@ -262,7 +262,7 @@ test('what Redis refuses to add is refused in its words', (t) => {
   t.is(replicas.incr(0), '5');
 });
 
-test('a counter of too many actors begins a new epoch with the same value', (t) => {
+test('a counter with too many actors starts a new epoch with the same value', (t) => {
   const totals = new Map<ActorId, { added: bigint; subtracted: bigint }>();
   for (let i = 0; i < TOTALS_MAX; i++)
     totals.set(i.toString(16).padStart(16, '0') as ActorId, { added: 1n, subtracted: 0n });
@@ -274,31 +274,31 @@ test('a counter of too many actors begins a new epoch with the same value', (t) 
     siblings: [{ dot, tombstone: false, kind: COUNTER, expiryMs: 0, value }],
   };
   t.is(replicas.incr(0), `${TOTALS_MAX + 1}`);
-  t.is(replicas.shown(0), `${TOTALS_MAX + 1}`);
+  t.is(replicas.read(0), `${TOTALS_MAX + 1}`);
   t.not(replicas.objects[0]?.siblings[0]?.kind, COUNTER);
 });
 
-test('a number that is longer than a counter can be keeps its digits when its expiry is changed', (t) => {
+test('a number too long for a counter keeps its digits when its expiry changes', (t) => {
   for (const value of ['7'.repeat(201), '7'.repeat(300), `-1${'0'.repeat(230)}`, '3'.repeat(1000)]) {
     const replicas = new Replicas();
     replicas.set(0, value);
     replicas.expire(0, NOW_MS + 5);
-    t.is(replicas.shown(0), `${value}@${NOW_MS + 5}`);
+    t.is(replicas.read(0), `${value}@${NOW_MS + 5}`);
     replicas.incr(1, 1, { newestDecides: false });
     replicas.mergeAll();
     replicas.expire(0, NOW_MS + 9);
-    t.true(replicas.shown(0)?.endsWith(`@${NOW_MS + 9}`));
+    t.true(replicas.read(0)?.endsWith(`@${NOW_MS + 9}`));
   }
 });
 
-test('INCREX adds up too, and the expiry that was given last counts', (t) => {
+test('concurrent INCREX increments add up, and the last expiry wins', (t) => {
   const number = (units: bigint) => ({ units, scale: 0 }) as const;
-  const within = (by: bigint, most: bigint, expiryMs: number): Update =>
+  const within = (by: bigint, max: bigint, expiryMs: number): Update =>
     boundedIncrement({
       by: number(by),
       isFloat: false,
       min: number(0n),
-      max: number(most),
+      max: number(max),
       saturates: true,
       expiry: 'given',
       expiryMs,
@@ -311,7 +311,7 @@ test('INCREX adds up too, and the expiry that was given last counts', (t) => {
   t.is(replicas.change(1, within(50n, 30n, LATER_MS + 1)), '30 20');
   t.is(replicas.incr(2), '11');
   replicas.mergeAll();
-  for (const replica of ACTORS.keys()) t.is(replicas.shown(replica), `36@${LATER_MS + 1}`);
+  for (const replica of ACTORS.keys()) t.is(replicas.read(replica), `36@${LATER_MS + 1}`);
 });
 
 test('the fast path writes the same first increment of a missing key as the general one', (t) => {

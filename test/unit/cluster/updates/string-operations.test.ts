@@ -17,13 +17,13 @@ const values = fc.option(
 );
 const added = fc.uint8Array({ minLength: 1, maxLength: 10 }).map((bytes) => Buffer.from(bytes));
 
-const applying = { nowMs: 0, newestDecides: true, actor: 'a'.repeat(16) as ActorId, absentEpoch: undefined };
+const env = { nowMs: 0, newestDecides: true, actor: 'a'.repeat(16) as ActorId, absentEpoch: undefined };
 
-/** What the key holds after the operation, and what the operation answers, as latin1. */
+/** Applies the operation and returns the resulting value and the reply, decoded as latin1. */
 function outcomeOf(value: Buffer | undefined, operation: OperationUpdate) {
   const before = value && Buffer.from(value);
   const live = value === undefined ? [] : [{ dot: NEVER_WRITTEN, tombstone: false, expiryMs: 0, value }];
-  const outcome = OPERATE.apply({ siblings: live, values: live, live }, operation, applying);
+  const outcome = OPERATE.apply({ siblings: live, values: live, live }, operation, env);
   if (value !== undefined && before?.equals(value) !== true) throw new Error('the old value was changed');
   const { previous, refusal, written } = outcome;
   const [only] = written ?? [{ tombstone: value === undefined, value }];
@@ -31,7 +31,7 @@ function outcomeOf(value: Buffer | undefined, operation: OperationUpdate) {
   return { refusal, held, answer: previous?.toString('latin1'), written };
 }
 
-test('APPEND joins and answers the length, also of nothing at all', (t) => {
+test('APPEND concatenates and returns the length, also for empty values', (t) => {
   fc.assert(
     fc.property(values, fc.oneof(added, fc.constant(Buffer.alloc(0))), (value, end) => {
       const { held, answer } = outcomeOf(value, appendUpdate(end, 30));
@@ -41,26 +41,29 @@ test('APPEND joins and answers the length, also of nothing at all', (t) => {
   );
 });
 
-test('APPEND is refused where too much would come of it, and allowed up to there', (t) => {
+test('APPEND is allowed up to the size limit and rejected beyond it', (t) => {
   const value = Buffer.from('abc');
   const append = (bytesMax: number) => outcomeOf(value, appendUpdate(Buffer.from('de'), bytesMax));
   t.is(append(5).answer, '5');
   t.is(append(4).refusal, 'value would be 5 bytes long; at most 4 are allowed');
 });
 
-test('SETRANGE writes over what is there, with zeros before it where it begins behind the end', (t) => {
+test('SETRANGE overwrites, and pads with zeros if it starts past the end', (t) => {
   fc.assert(
-    fc.property(values, fc.nat({ max: 30 }), added, (value, offset, over) => {
-      const { held, answer } = outcomeOf(value, setRangeUpdate(offset, over));
+    fc.property(values, fc.nat({ max: 30 }), added, (value, offset, patch) => {
+      const { held, answer } = outcomeOf(value, setRangeUpdate(offset, patch));
       const before = value ?? Buffer.alloc(0);
       const gap = Buffer.alloc(Math.max(0, offset - before.length));
-      t.deepEqual(held, Buffer.concat([before.subarray(0, offset), gap, over, before.subarray(offset + over.length)]));
+      t.deepEqual(
+        held,
+        Buffer.concat([before.subarray(0, offset), gap, patch, before.subarray(offset + patch.length)]),
+      );
       t.is(answer, `${held?.length}`);
     }),
   );
 });
 
-test('SETBIT sets one bit, answers what it was, and makes the value long enough for it', (t) => {
+test('SETBIT sets one bit, returns the old bit and extends the value as needed', (t) => {
   fc.assert(
     fc.property(values, fc.nat({ max: 250 }), fc.constantFrom(0, 1), (value, offset, bit) => {
       const { held = Buffer.alloc(0), answer } = outcomeOf(value, setBitUpdate(offset, bit === 1 ? 1 : 0));
@@ -75,7 +78,7 @@ test('SETBIT sets one bit, answers what it was, and makes the value long enough 
   );
 });
 
-test('a change that changes nothing writes nothing', (t) => {
+test('a no-op string update writes nothing', (t) => {
   const value = Buffer.from([0x80]);
   t.is(outcomeOf(value, setBitUpdate(0, 1)).written, undefined);
   t.is(outcomeOf(value, appendUpdate(Buffer.alloc(0), 9)).written, undefined);

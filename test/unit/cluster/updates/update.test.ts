@@ -15,24 +15,27 @@ import { NEVER_WRITTEN } from '../../../../cluster/versioning/counter.js';
 import { isLive, newerDotFirst, type Sibling, type VersionVector } from '../../../../cluster/versioning/object.js';
 
 const NOW_MS = 1_000_000;
-const applying = (newestDecides: boolean): UpdateEnv => ({
+const envOf = (newestDecides: boolean): UpdateEnv => ({
   nowMs: NOW_MS,
   newestDecides,
   actor: 'f'.repeat(16) as ActorId,
   absentEpoch: NEVER_WRITTEN,
 });
 const ACTORS = ['a', 'b', 'c'].map((digit) => digit.repeat(16) as ActorId);
-const NOTHING_SEEN: VersionVector = new Map();
+const EMPTY_CONTEXT: VersionVector = new Map();
 
-interface Held {
+interface SiblingSpec {
   readonly value?: string;
   readonly expiryMs?: number;
   /** Higher is newer. */
   readonly counter?: number;
 }
 
-/** A sibling each, by one actor each; no value: a tombstone. */
-function objectOf(...held: readonly Held[]): ObjectBytes {
+/**
+ * Builds an object with one sibling per argument, each from a different actor. A sibling without a value is a
+ * tombstone.
+ */
+function objectOf(...held: readonly SiblingSpec[]): ObjectBytes {
   const siblings = held
     .map(({ value, expiryMs = 0, counter }, i): Sibling => {
       const dot = { actor: ACTORS[i] ?? ('d'.repeat(16) as ActorId), counter: counter ?? 10 - i };
@@ -42,9 +45,9 @@ function objectOf(...held: readonly Held[]): ObjectBytes {
   return encodeObject({ clock: new Map(siblings.map(({ dot }) => [dot.actor, dot.counter])), siblings });
 }
 
-function set(over: Partial<Update & { kind: 'set' }> = {}): Update {
+function set(overrides: Partial<Update & { kind: 'set' }> = {}): Update {
   const always = { condition: 'always', keepExpiry: false, expiryMs: 0, returnsPrevious: false } as const;
-  return { kind: 'set', ...always, value: Buffer.from('new'), context: undefined, ...over };
+  return { kind: 'set', ...always, value: Buffer.from('new'), context: undefined, ...overrides };
 }
 
 function expire(condition: number, expiryMs: number): Update {
@@ -52,7 +55,7 @@ function expire(condition: number, expiryMs: number): Update {
 }
 
 function outcomeOf(object: ObjectBytes | null, change: Update) {
-  const { applied, previous, written, context } = applyUpdate(object, change, applying(false));
+  const { applied, previous, written, context } = applyUpdate(object, change, envOf(false));
   return {
     applied,
     previous: previous?.toString(),
@@ -63,9 +66,9 @@ function outcomeOf(object: ObjectBytes | null, change: Update) {
   };
 }
 
-const KEPT = { written: undefined, context: undefined } as const;
+const UNCHANGED = { written: undefined, context: undefined } as const;
 
-test('a set without condition writes its value and tells the newest before it', (t) => {
+test('an unconditional set writes its value and returns the newest previous one', (t) => {
   t.deepEqual(outcomeOf(null, set()), { applied: true, previous: undefined, written: ['new'], context: undefined });
   const object = objectOf({ value: 'newest' }, { value: 'older' });
   t.deepEqual(outcomeOf(object, set({ expiryMs: 7 })), {
@@ -76,28 +79,28 @@ test('a set without condition writes its value and tells the newest before it', 
   });
 });
 
-test('a set hands its context on', (t) => {
-  t.is(outcomeOf(objectOf({ value: 'x' }), set({ context: NOTHING_SEEN })).context, NOTHING_SEEN);
+test('a set passes its context through', (t) => {
+  t.is(outcomeOf(objectOf({ value: 'x' }), set({ context: EMPTY_CONTEXT })).context, EMPTY_CONTEXT);
 });
 
-test('NX sets only where no live value is: tombstones and expired values do not count', (t) => {
+test('NX sets only if no live value exists, ignoring tombstones and expired values', (t) => {
   const change = set({ condition: 'absent' });
   for (const absent of [null, objectOf({}), objectOf({ value: 'x', expiryMs: NOW_MS })]) {
     t.like(outcomeOf(absent, change), { applied: true, previous: undefined, written: ['new'] });
   }
   t.deepEqual(outcomeOf(objectOf({ value: 'x', expiryMs: NOW_MS + 1 }), change), {
-    ...KEPT,
+    ...UNCHANGED,
     applied: false,
     previous: 'x',
   });
-  // The newest sibling is a tombstone, but another one lives.
+  // The newest sibling is a tombstone, but an older one is live.
   t.like(outcomeOf(objectOf({}, { value: 'alive' }), change), { applied: false, previous: 'alive' });
 });
 
-test('XX sets only where a live value is', (t) => {
+test('XX sets only if a live value exists', (t) => {
   const change = set({ condition: 'present' });
   for (const absent of [null, objectOf({}), objectOf({ value: 'x', expiryMs: NOW_MS })]) {
-    t.deepEqual(outcomeOf(absent, change), { ...KEPT, applied: false, previous: undefined });
+    t.deepEqual(outcomeOf(absent, change), { ...UNCHANGED, applied: false, previous: undefined });
   }
   t.like(outcomeOf(objectOf({}, { value: 'alive' }), change), {
     applied: true,
@@ -106,7 +109,7 @@ test('XX sets only where a live value is', (t) => {
   });
 });
 
-test('KEEPTTL keeps the expiry of the newest live value, and none where there is no such value', (t) => {
+test('KEEPTTL keeps the expiry of the newest live value, if any', (t) => {
   const change = set({ keepExpiry: true, expiryMs: 5 });
   const soon = NOW_MS + 5000;
   t.deepEqual(outcomeOf(objectOf({ value: 'x', expiryMs: soon }, { value: 'y' }), change).written, [`new@${soon}`]);
@@ -115,7 +118,7 @@ test('KEEPTTL keeps the expiry of the newest live value, and none where there is
   t.deepEqual(outcomeOf(null, change).written, ['new']);
 });
 
-test('a delete writes a tombstone where something lives', (t) => {
+test('a delete writes a tombstone only if a live value exists', (t) => {
   const change: Update = { kind: 'delete', context: undefined };
   t.deepEqual(outcomeOf(objectOf({ value: 'x' }, { value: 'y' }), change), {
     applied: true,
@@ -124,11 +127,11 @@ test('a delete writes a tombstone where something lives', (t) => {
     context: undefined,
   });
   for (const absent of [null, objectOf({}), objectOf({ value: 'x', expiryMs: NOW_MS })]) {
-    t.deepEqual(outcomeOf(absent, change), { ...KEPT, applied: false, previous: undefined });
+    t.deepEqual(outcomeOf(absent, change), { ...UNCHANGED, applied: false, previous: undefined });
   }
 });
 
-test('a delete with a context takes effect only where it has seen a live sibling', (t) => {
+test('a delete with a context applies only if the context covers a live sibling', (t) => {
   const object = objectOf({ value: 'x', counter: 9 }, { value: 'y', counter: 8 });
   const [a, b, c] = ACTORS as [ActorId, ActorId, ActorId];
   const seenOne: VersionVector = new Map([[b, 8]]);
@@ -138,24 +141,24 @@ test('a delete with a context takes effect only where it has seen a live sibling
     written: ['†'],
     context: seenOne,
   });
-  for (const context of [NOTHING_SEEN, new Map([[a, 8]]), new Map([[c, 99]])]) {
-    t.deepEqual(outcomeOf(object, { kind: 'delete', context }), { ...KEPT, applied: false, previous: 'x' });
+  for (const context of [EMPTY_CONTEXT, new Map([[a, 8]]), new Map([[c, 99]])]) {
+    t.deepEqual(outcomeOf(object, { kind: 'delete', context }), { ...UNCHANGED, applied: false, previous: 'x' });
   }
   const dead = objectOf({ counter: 9 }, { value: 'y', counter: 8, expiryMs: NOW_MS });
   t.is(outcomeOf(dead, { kind: 'delete', context: new Map([...seenOne, [a, 9]]) }).applied, false);
 });
 
-// As the EXPIRE page of Redis 7.0 puts it; GT and LT take a key without expiry for one that never ends.
+// These cases follow the EXPIRE documentation of Redis 7.0. GT and LT treat no expiry as an infinite TTL.
 const LATER = NOW_MS + 2000;
 const CURRENT = NOW_MS + 1000;
 const SOONER = NOW_MS + 500;
 const EXPIRE_ROWS: readonly (readonly [string, number, number, number, boolean])[] = [
   ['always, on a key without expiry', 0, 0, CURRENT, true],
-  ['always, on a key with one', 0, CURRENT, LATER, true],
+  ['always, on a key with an expiry', 0, CURRENT, LATER, true],
   ['NX without expiry', EXPIRE_IF_NONE, 0, CURRENT, true],
-  ['NX with one', EXPIRE_IF_NONE, CURRENT, LATER, false],
+  ['NX with an expiry', EXPIRE_IF_NONE, CURRENT, LATER, false],
   ['XX without expiry', EXPIRE_IF_SOME, 0, CURRENT, false],
-  ['XX with one', EXPIRE_IF_SOME, CURRENT, SOONER, true],
+  ['XX with an expiry', EXPIRE_IF_SOME, CURRENT, SOONER, true],
   ['GT without expiry', EXPIRE_IF_GREATER, 0, LATER, false],
   ['GT later', EXPIRE_IF_GREATER, CURRENT, LATER, true],
   ['GT equal', EXPIRE_IF_GREATER, CURRENT, CURRENT, false],
@@ -190,12 +193,12 @@ test('an expiry in the past deletes, but only where its condition holds', (t) =>
   }
 });
 
-test('PERSIST takes away an expiry, and does nothing where there is none', (t) => {
+test('PERSIST removes an expiry, and is a no-op without one', (t) => {
   t.deepEqual(outcomeOf(objectOf({ value: 'x', expiryMs: CURRENT }), expire(0, 0)).written, ['x']);
-  t.deepEqual(outcomeOf(objectOf({ value: 'x' }), expire(0, 0)), { ...KEPT, applied: false, previous: 'x' });
+  t.deepEqual(outcomeOf(objectOf({ value: 'x' }), expire(0, 0)), { ...UNCHANGED, applied: false, previous: 'x' });
 });
 
-test('there is no expiry to change where nothing lives', (t) => {
+test('EXPIRE and PERSIST do not apply without a live value', (t) => {
   for (const absent of [null, objectOf({}), objectOf({ value: 'x', expiryMs: NOW_MS })]) {
     for (const expiryMs of [0, LATER, 1]) t.is(outcomeOf(absent, expire(0, expiryMs)).applied, false);
   }
@@ -206,21 +209,21 @@ test('all live siblings get a new expiry, the newest written last so that it sta
   t.deepEqual(outcomeOf(object, expire(0, LATER)).written, [`oldest@${LATER}`, `newest@${LATER}`]);
 });
 
-const anyHeld: fc.Arbitrary<Held> = fc.record(
+const anySibling: fc.Arbitrary<SiblingSpec> = fc.record(
   { value: fc.string({ maxLength: 3 }), expiryMs: fc.constantFrom(0, NOW_MS - 1, NOW_MS, NOW_MS + 1, LATER) },
   { requiredKeys: [] },
 );
-const anyChange: fc.Arbitrary<Update> = fc.oneof(
+const anyUpdate: fc.Arbitrary<Update> = fc.oneof(
   fc.record({
     kind: fc.constant('set' as const),
     condition: fc.constantFrom('always' as const, 'absent' as const, 'present' as const),
     keepExpiry: fc.boolean(),
     expiryMs: fc.constantFrom(0, LATER),
     value: fc.constant(Buffer.from('new')),
-    context: fc.constantFrom(undefined, NOTHING_SEEN),
+    context: fc.constantFrom(undefined, EMPTY_CONTEXT),
     returnsPrevious: fc.boolean(),
   }),
-  fc.record({ kind: fc.constant('delete' as const), context: fc.constantFrom(undefined, NOTHING_SEEN) }),
+  fc.record({ kind: fc.constant('delete' as const), context: fc.constantFrom(undefined, EMPTY_CONTEXT) }),
   fc.record({
     kind: fc.constant('expire' as const),
     condition: fc.nat(15),
@@ -228,12 +231,12 @@ const anyChange: fc.Arbitrary<Update> = fc.oneof(
   }),
 );
 
-test('whatever the change: it applies exactly where it writes, and tells the newest live value', (t) => {
+test('any update reports applied exactly when it writes, and returns the newest live value', (t) => {
   fc.assert(
-    fc.property(fc.option(fc.array(anyHeld, { minLength: 1, maxLength: 4 })), anyChange, (held, change) => {
+    fc.property(fc.option(fc.array(anySibling, { minLength: 1, maxLength: 4 })), anyUpdate, (held, change) => {
       const object = held === null ? null : objectOf(...held);
       const before = object === null ? undefined : Buffer.from(object);
-      const { applied, previous, written } = applyUpdate(object, change, applying(false));
+      const { applied, previous, written } = applyUpdate(object, change, envOf(false));
       t.is(applied, written !== undefined);
       t.not(written?.length, 0);
       const live = (held ?? []).filter(({ value, expiryMs = 0 }) =>
@@ -253,10 +256,10 @@ test('whatever the change: it applies exactly where it writes, and tells the new
   );
 });
 
-test('where the newest decides, one that is dead hides what it was written beside, but for who has seen that', (t) => {
+test('under last-write-wins a dead newest sibling hides older ones, except from a delete whose context covers them', (t) => {
   for (const dead of [{}, { value: 'x', expiryMs: NOW_MS }]) {
     const object = objectOf(dead, { value: 'hidden' });
-    const outcome = (change: Update) => applyUpdate(object, change, applying(true));
+    const outcome = (change: Update) => applyUpdate(object, change, envOf(true));
     t.true(outcome(set({ condition: 'absent' })).applied);
     t.false(outcome(set({ condition: 'present' })).applied);
     t.is(outcome(set({ returnsPrevious: true })).previous, undefined);
@@ -264,14 +267,14 @@ test('where the newest decides, one that is dead hides what it was written besid
     t.true(outcome({ kind: 'delete', context: new Map(ACTORS.map((actor) => [actor, 99])) }).applied);
     t.false(outcome(expire(0, NOW_MS + 9)).applied);
   }
-  const both = applyUpdate(objectOf({ value: 'newest' }, { value: 'older' }), expire(0, NOW_MS + 9), applying(true));
+  const both = applyUpdate(objectOf({ value: 'newest' }, { value: 'older' }), expire(0, NOW_MS + 9), envOf(true));
   t.deepEqual(
     both.written?.map(({ value }) => Buffer.from(value).toString()),
     ['newest'],
   );
 });
 
-test('a change that computes answers what came of it, keeps the expiry and is refused with a reason', (t) => {
+test('an APPEND update returns the new length, keeps the expiry and gives a reason when rejected', (t) => {
   const append = (bytesMax: number): Update => appendUpdate(Buffer.from('yz'), bytesMax);
   t.like(outcomeOf(null, append(2)), { applied: true, previous: '2', written: ['yz'] });
   const held = objectOf({ value: 'x', expiryMs: NOW_MS + 1 }, { value: 'older' });
@@ -281,14 +284,14 @@ test('a change that computes answers what came of it, keeps the expiry and is re
     written: [`xyz@${NOW_MS + 1}`],
     context: undefined,
   });
-  t.like(applyUpdate(held, append(2), applying(false)), {
+  t.like(applyUpdate(held, append(2), envOf(false)), {
     applied: false,
     written: undefined,
     refusal: 'value would be 3 bytes long; at most 2 are allowed',
   });
 });
 
-test('what a computing change deletes is gone with all its siblings', (t) => {
+test('GETDEL deletes all siblings', (t) => {
   const held = objectOf({ value: 'newest', expiryMs: NOW_MS + 1 }, { value: 'older' });
   t.deepEqual(outcomeOf(held, GETDEL_UPDATE), {
     applied: true,
@@ -297,6 +300,6 @@ test('what a computing change deletes is gone with all its siblings', (t) => {
     context: undefined,
   });
   for (const absent of [null, objectOf({}), objectOf({ value: 'x', expiryMs: NOW_MS })]) {
-    t.deepEqual(outcomeOf(absent, GETDEL_UPDATE), { applied: false, previous: undefined, ...KEPT });
+    t.deepEqual(outcomeOf(absent, GETDEL_UPDATE), { applied: false, previous: undefined, ...UNCHANGED });
   }
 });

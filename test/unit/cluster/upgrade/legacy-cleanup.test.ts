@@ -5,7 +5,7 @@ import { writeRows } from '../../../../cluster/storage/disk/store-calls.js';
 import { removeSavedTrees } from '../../../../cluster/upgrade/legacy-cleanup.js';
 import { ManualWorld } from '../storage/disk/manual-world.js';
 
-test('trees that an earlier version has saved are removed, and nothing else', async (t) => {
+test('legacy cleanup removes saved Merkle trees and nothing else', async (t) => {
   const world = new ManualWorld();
   const store = new MemoryStore(world.timers);
   const value = Buffer.of(1);

@@ -7,7 +7,7 @@ import { VERSION_MAX, VERSION_MIN } from '../../../../cluster/wire/versions.js';
 import { ManualWorld } from '../storage/disk/manual-world.js';
 import { write } from '../storage/disk/store-contract.js';
 
-const NOBODY = { get: () => undefined, values: () => [], onAdded: () => undefined, onRemoved: () => undefined };
+const NO_PEERS = { get: () => undefined, values: () => [], onAdded: () => undefined, onRemoved: () => undefined };
 
 function row(name: string, value: number) {
   return { key: storageKey(STORAGE_KIND.meta, 0, 0, name), value: Buffer.from([value, 0]) };
@@ -22,7 +22,7 @@ for (const [rows, reason] of [
   [[row('format', DISK_FORMAT + 1)], /has format \d+, .* start the newer version/],
   [[row('format', 8), row('spoken', VERSION_MAX + 1)], /speaks version \d+ .* start the newer one/],
 ] as const) {
-  test(`a folder that another version must open is refused: ${reason.source}`, async (t) => {
+  test(`a data directory that needs another release is rejected: ${reason.source}`, async (t) => {
     const world = new ManualWorld();
     const store = new MemoryStore(world.timers);
     await world.timers.until(write(store, rows));
@@ -31,7 +31,7 @@ for (const [rows, reason] of [
   });
 }
 
-test('a new folder has the latest format before anything else', async (t) => {
+test('a new data directory starts with the latest format', async (t) => {
   const world = new ManualWorld();
   const store = new MemoryStore(world.timers);
   await world.timers.until(Upgrade.open(store, world.log, VERSION_MAX - 1));
@@ -51,7 +51,7 @@ for (const [name, rows] of [
     const upgrade = await open();
     t.is(upgrade.versionMin, VERSION_MIN);
     t.false(upgrade.isFinalized);
-    upgrade.watch(NOBODY);
+    upgrade.watch(NO_PEERS);
     await world.timers.advance(1_000);
     t.is(formatIn(store), DISK_FORMAT);
     t.true((await open()).isFinalized);
@@ -68,7 +68,7 @@ for (const [versionMax, warning] of [
     await world.timers.until(write(store, [row('format', 8)]));
     const upgrade = await world.timers.until(Upgrade.open(store, world.log, versionMax));
     t.regex(world.log.lines[0].message, warning);
-    upgrade.watch(NOBODY);
+    upgrade.watch(NO_PEERS);
     await world.timers.advance(1_000);
     t.is(formatIn(store), 8);
     t.is(upgrade.versionMin, VERSION_MIN);

@@ -28,7 +28,7 @@ test('an object survives being encoded and decoded', (t) => {
   t.pass();
 });
 
-test('the bytes do not depend on the order in which a clock was gathered', (t) => {
+test('the encoding does not depend on the insertion order of clock entries', (t) => {
   holdsFor(
     fc.property(anyObjects(2), ([a, b]) => {
       if (a === undefined || b === undefined) return;
@@ -40,7 +40,7 @@ test('the bytes do not depend on the order in which a clock was gathered', (t) =
   t.pass();
 });
 
-test('bytes that are found well-formed are canonical: decoding and encoding gives them back', (t) => {
+test('well-formed bytes are canonical: they re-encode unchanged', (t) => {
   const flipped = fc.tuple(anyWellFormed, fc.nat(), fc.integer({ min: 1, max: 255 })).map(([object, at, mask]) => {
     const bytes = encodeObject(object);
     const index = at % bytes.length;
@@ -56,14 +56,14 @@ test('bytes that are found well-formed are canonical: decoding and encoding give
   t.pass();
 });
 
-test('an object cut off anywhere, or with a byte behind it, is refused with a reason', (t) => {
+test('a truncated object, or one with trailing bytes, is rejected with a reason', (t) => {
   holdsFor(
     fc.property(anyWellFormed, (object) => {
       const bytes = encodeObject(object);
       for (let length = 0; length < bytes.length; length++) {
         t.is(typeof objectError(bytes.subarray(0, length)), 'string', `cut at ${length}`);
       }
-      t.is(objectError(Buffer.concat([bytes, Buffer.alloc(1)])), 'bytes follow the object');
+      t.is(objectError(Buffer.concat([bytes, Buffer.alloc(1)])), 'trailing bytes after the object');
     }),
   );
   t.pass();
@@ -82,8 +82,8 @@ test('random bytes never throw', (t) => {
   );
   fc.assert(
     fc.property(random, (bytes) => {
-      const fault = objectError(Buffer.from(bytes));
-      if (fault === undefined) t.deepEqual(encodeObject(decodeObject(Buffer.from(bytes))), Buffer.from(bytes));
+      const error = objectError(Buffer.from(bytes));
+      if (error === undefined) t.deepEqual(encodeObject(decodeObject(Buffer.from(bytes))), Buffer.from(bytes));
     }),
     { numRuns: 4_000 },
   );
@@ -107,7 +107,7 @@ test('siblings or clock entries out of order are refused', (t) => {
   t.is(objectError(bytes), 'clock is out of order');
 });
 
-test('a sibling that its own clock has not seen is refused: merges would not agree on it', (t) => {
+test('a sibling not covered by the object clock is rejected, because merges would diverge', (t) => {
   const [first] = ACTORS;
   if (first === undefined) return t.fail();
   const siblings = [siblingOf({ actor: first, counter: 7 })];
@@ -116,7 +116,7 @@ test('a sibling that its own clock has not seen is refused: merges would not agr
   t.is(objectError(encodeObject({ clock: new Map([[first, 7]]), siblings })), undefined);
 });
 
-test('a counter, an expiry or a flag that this format does not know is refused', (t) => {
+test('an out-of-range counter or expiry, or an invalid flag, is rejected', (t) => {
   const [actor] = ACTORS;
   if (actor === undefined) return t.fail();
   const bytes = encodeObject({ clock: new Map([[actor, 7]]), siblings: [siblingOf({ actor, counter: 7 })] });
@@ -149,7 +149,7 @@ test('64-bit numbers survive up to the greatest safe integer', (t) => {
   );
 });
 
-test('a version vector survives being encoded and decoded; cut or grown it is refused', (t) => {
+test('a version vector round-trips, and is rejected if truncated or extended', (t) => {
   holdsFor(
     fc.property(anyClock, (clock) => {
       const bytes = encodeClock(clock);
@@ -160,7 +160,7 @@ test('a version vector survives being encoded and decoded; cut or grown it is re
   );
 });
 
-test('random bytes never make a version vector that throws', (t) => {
+test('decoding random bytes as a version vector never throws', (t) => {
   fc.assert(
     fc.property(fc.uint8Array({ maxLength: 60 }), (bytes) => {
       const clock = decodeClock(Buffer.from(bytes));

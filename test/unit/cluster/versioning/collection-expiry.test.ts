@@ -13,7 +13,7 @@ function element(name: string, counter: number, expiryMs = 0, actor = ONE): Elem
   return { name, value: VALUE, dot: { actor, counter }, expiryMs };
 }
 
-/** A hash as `actor` has written it last, with all that its elements and `counter` tell. */
+/** Builds a hash sibling written by `actor` at `counter`. */
 function hash(elements: readonly Element[], actor: typeof ONE, counter: number, keyExpiryMs = 0): Sibling {
   const clock = new Map([[ONE, 2]]).set(actor, counter);
   const timed = encodeWithExpiry({ type: 'hash', clock, elements }, keyExpiryMs);
@@ -27,7 +27,7 @@ function namesAt(siblings: readonly Sibling[], nowMs: number): string[] {
   return elements.filter(({ expiryMs }) => expiryMs === 0 || expiryMs > nowMs).map(({ name }) => name);
 }
 
-test('the value of a hash expires with its last field, unless the key does before', (t) => {
+test('a hash expires with its last field, unless the key expires first', (t) => {
   const fields = [element('a', 1, 100), element('b', 2, 200)];
   const cases = [
     { fields, keyMs: 0, overMs: 200 },
@@ -43,8 +43,8 @@ test('the value of a hash expires with its last field, unless the key does befor
   }
 });
 
-test('what a hash has deleted stays so when all its fields have expired, while another node has older ones', (t) => {
-  // One node deletes b and lets a expire; the other one adds c at the same time, and still has both.
+test('a fully expired hash still hides the fields it deleted from a concurrent sibling', (t) => {
+  // One node deletes b and sets an expiry on a. The other concurrently adds c and still has both a and b.
   const expiring = hash([element('a', 3, 100)], ONE, 4);
   const concurrent = hash([element('a', 1), element('b', 2), element('c', 5, 0, OTHER)], OTHER, 5);
   for (const siblings of [
@@ -56,7 +56,7 @@ test('what a hash has deleted stays so when all its fields have expired, while a
   }
 });
 
-test('two hashes whose fields have all expired are none', (t) => {
+test('two hash siblings whose fields have all expired merge to an absent key', (t) => {
   const siblings = [hash([element('b', 5, 90, OTHER)], OTHER, 5), hash([element('a', 3, 100)], ONE, 4)];
   t.deepEqual(namesAt(siblings, 95), ['a']);
   t.deepEqual(namesAt(siblings, 100), []);

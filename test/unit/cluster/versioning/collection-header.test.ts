@@ -29,7 +29,7 @@ const CASES: readonly (readonly [name: string, header: LargeHeader, hex: string]
 ];
 
 for (const [name, header, hex] of CASES) {
-  test(`a header with ${name} has its known bytes`, (t) => {
+  test(`a header with ${name} matches its golden bytes`, (t) => {
     t.deepEqual(encodeHeader(header), bytesOf(hex));
     t.deepEqual(decodeHeader(bytesOf(hex)), header);
     t.is(headerError(bytesOf(hex)), undefined);
@@ -47,10 +47,10 @@ test('the second clock is left out if the first covers it', (t) => {
 });
 
 test('a header that ends inside a clock, or has bytes after the second, is rejected', (t) => {
-  const whole = bytesOf(`00 03 ${HIDDEN_HEX} ${GROWN_FROM_HEX}`);
+  const bytes = bytesOf(`00 03 ${HIDDEN_HEX} ${GROWN_FROM_HEX}`);
   const firstEnd = bytesOf(`00 03 ${HIDDEN_HEX}`).length;
-  for (let length = 0; length < whole.length; length++) {
-    t.is(headerError(whole.subarray(0, length)) === undefined, length === firstEnd, `${length} bytes`);
+  for (let length = 0; length < bytes.length; length++) {
+    t.is(headerError(bytes.subarray(0, length)) === undefined, length === firstEnd, `${length} bytes`);
   }
-  t.not(headerError(Buffer.concat([whole, Buffer.of(0)])), undefined);
+  t.not(headerError(Buffer.concat([bytes, Buffer.of(0)])), undefined);
 });

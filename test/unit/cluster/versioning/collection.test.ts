@@ -19,7 +19,7 @@ import { ACTORS, anyClock, inOrder } from './objects.js';
 const [A = '' as ActorId, B = '' as ActorId, C = '' as ActorId] = ACTORS;
 const NONE: Collection = { type: 'hash', clock: new Map(), elements: [] };
 
-/** A collection that replicas change one after the other, each on what it has. */
+/** One replica of a collection. It writes locally and merges with others on demand. */
 class Replica {
   collection: Collection = NONE;
   #counter = 0;
@@ -52,7 +52,7 @@ class Replica {
     for (const counter of collection.clock.values()) this.#counter = Math.max(this.#counter, counter);
   }
 
-  get shown(): Record<string, string> {
+  get values(): Record<string, string> {
     const { elements } = this.collection;
     return Object.fromEntries(
       elements
@@ -105,7 +105,7 @@ test('a collection survives being encoded and decoded', (t) => {
   );
 });
 
-test('a collection that is cut off, or followed by a few bytes, is refused', (t) => {
+test('a truncated collection, or one with trailing bytes, is rejected', (t) => {
   fc.assert(
     fc.property(anyCollection, fc.nat(), (collection, at) => {
       const bytes = encodeCollection(collection);
@@ -115,12 +115,12 @@ test('a collection that is cut off, or followed by a few bytes, is refused', (t)
   );
 });
 
-test('what a deletion has seen survives being encoded', (t) => {
+test('the clock of a collection deletion round-trips', (t) => {
   fc.assert(fc.property(anyClock, (clock) => t.deepEqual(inOrder(decodeSeen(encodeSeen(clock))), inOrder(clock))));
   t.is(decodeSeen(Buffer.alloc(0)).size, 0);
 });
 
-test('additions of both sides are there, removals go, and of two writes of one element the newer one stays', (t) => {
+test('a collection merge applies the adds and removes of both sides, and the newer write of an element wins', (t) => {
   const [a, b] = [new Replica(A), new Replica(B)];
   a.set('common', '1');
   a.set('gone', '1');
@@ -131,21 +131,21 @@ test('additions of both sides are there, removals go, and of two writes of one e
   b.set('common', '4');
   a.merge(b);
   b.merge(a);
-  t.deepEqual(a.shown, { common: '4', mine: '2', yours: '3' });
-  t.deepEqual(b.shown, a.shown);
+  t.deepEqual(a.values, { common: '4', mine: '2', yours: '3' });
+  t.deepEqual(b.values, a.values);
 });
 
-test('an element that was written again stays, though the other side has removed what it knew', (t) => {
+test('a rewritten element survives a concurrent removal', (t) => {
   const [a, b] = [new Replica(A), new Replica(B)];
   a.set('field', 'old');
   b.merge(a);
   a.delete('field');
   b.set('field', 'new');
   a.merge(b);
-  t.deepEqual(a.shown, { field: 'new' });
+  t.deepEqual(a.values, { field: 'new' });
 });
 
-test('a deletion hides what it has seen, and nothing else', (t) => {
+test('a deletion hides only the elements that its clock covers', (t) => {
   const [a, b] = [new Replica(A), new Replica(B)];
   a.set('old', '1');
   b.merge(a);
@@ -157,7 +157,7 @@ test('a deletion hides what it has seen, and nothing else', (t) => {
   );
 });
 
-test('what several nodes add to one number at once adds up', (t) => {
+test('concurrent increments of one field add up', (t) => {
   const [a, b, c] = [new Replica(A), new Replica(B), new Replica(C)];
   a.set('n', '10');
   b.merge(a);
@@ -170,13 +170,13 @@ test('what several nodes add to one number at once adds up', (t) => {
   a.merge(c);
   c.merge(b);
   c.merge(a);
-  t.deepEqual(a.shown, { n: '107' });
-  t.deepEqual(c.shown, a.shown);
+  t.deepEqual(a.values, { n: '107' });
+  t.deepEqual(c.values, a.values);
   a.merge(b);
-  t.deepEqual(a.shown, { n: '107' }, 'merged twice it is the same');
+  t.deepEqual(a.values, { n: '107' }, 'merging is idempotent');
 });
 
-test('a number that was set anew forgets what was added to the old one', (t) => {
+test('setting a field discards concurrent increments of its old value', (t) => {
   const [a, b] = [new Replica(A), new Replica(B)];
   a.set('n', '10');
   b.merge(a);
@@ -184,10 +184,10 @@ test('a number that was set anew forgets what was added to the old one', (t) => 
   a.set('other', '1');
   a.set('n', '50');
   a.merge(b);
-  t.deepEqual(a.shown, { n: '50', other: '1' });
+  t.deepEqual(a.values, { n: '50', other: '1' });
 });
 
-test('replicas that have merged in any order show the same', (t) => {
+test('collection replicas converge in any merge order', (t) => {
   const step = fc.record({
     who: fc.nat(2),
     what: fc.constantFrom('set', 'add', 'delete', 'merge'),
@@ -206,14 +206,14 @@ test('replicas that have merged in any order show the same', (t) => {
       }
       for (const one of replicas) for (const other of replicas) one.merge(other);
       for (const one of replicas) for (const other of replicas) one.merge(other);
-      t.deepEqual(replicas[1]?.shown, replicas[0]?.shown);
-      t.deepEqual(replicas[2]?.shown, replicas[0]?.shown);
+      t.deepEqual(replicas[1]?.values, replicas[0]?.values);
+      t.deepEqual(replicas[2]?.values, replicas[0]?.values);
     }),
     { numRuns: 500 },
   );
 });
 
-test('a collection that hundreds of lives of nodes have written forgets those of which nothing is left', (t) => {
+test('a collection clock with hundreds of actors is pruned, starting with actors that have no elements', (t) => {
   const actorOf = (number: number): ActorId => number.toString(16).padStart(16, '0') as ActorId;
   const clock = new Map(Array.from({ length: 400 }, (_, at) => [actorOf(at), at + 1]));
   const elementOf = (number: number): Element => {
@@ -234,6 +234,6 @@ test('a collection that hundreds of lives of nodes have written forgets those of
     many.elements.map(({ name }) => name),
     all.map(({ name }) => name),
   );
-  t.deepEqual(many.elements[0]?.dot, elementOf(399).dot, 'the oldest count as written now');
+  t.deepEqual(many.elements[0]?.dot, elementOf(399).dot, 'the oldest elements take the newest dot');
   t.is(decodeSeen(encodeSeen(clock)).size, 255);
 });

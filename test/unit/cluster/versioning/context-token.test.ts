@@ -8,7 +8,7 @@ const tokens = new ContextTokens('a secret');
 const anyKey = fc.uint8Array({ maxLength: 20 }).map((bytes) => Buffer.from(bytes).toString('latin1'));
 const anyDb = fc.integer({ min: 0, max: 15 });
 
-test('a token opens to the version vector that it was issued for, on any node with the secret', (t) => {
+test('a context token decodes to its version vector on any node with the secret', (t) => {
   fc.assert(
     fc.property(anyDb, anyKey, anyClock, (db, key, clock) => {
       const token = Buffer.from(tokens.issue(addressAt(0, db, key), clock));
@@ -18,7 +18,7 @@ test('a token opens to the version vector that it was issued for, on any node wi
   );
 });
 
-test('a token opens for no other key, database or secret', (t) => {
+test('a context token is invalid for any other key, database or secret', (t) => {
   fc.assert(
     fc.property(anyDb, anyKey, anyKey, anyClock, (db, key, otherKey, clock) => {
       const token = Buffer.from(tokens.issue(addressAt(0, db, key), clock));
@@ -30,7 +30,7 @@ test('a token opens for no other key, database or secret', (t) => {
   t.pass();
 });
 
-test('a token that was cut, grown or changed in one character does not open', (t) => {
+test('a truncated, extended or modified context token is invalid', (t) => {
   fc.assert(
     fc.property(anyKey, anyClock, fc.nat(), fc.integer({ min: 1, max: 255 }), (key, clock, at, mask) => {
       const token = Buffer.from(tokens.issue(addressAt(0, 0, key), clock));
@@ -45,7 +45,7 @@ test('a token that was cut, grown or changed in one character does not open', (t
   );
 });
 
-test('random bytes never open and never throw', (t) => {
+test('random bytes are rejected as a context token without throwing', (t) => {
   fc.assert(
     fc.property(fc.uint8Array({ maxLength: 80 }), (bytes) =>
       t.is(tokens.open(addressAt(0, 0, 'key'), Buffer.from(bytes)), undefined),

@@ -32,7 +32,7 @@ const anyCounter: fc.Arbitrary<Counter> = fc.record({
   totals: anyTotals,
   expirySetAt: fc.nat(),
 });
-/** Of one epoch, so of one base. */
+/** Counters with the same epoch, and therefore the same base value. */
 const anyOfEpoch = anyCounter.map((counter) => ({
   ...counter,
   epoch: EPOCH,
@@ -40,7 +40,7 @@ const anyOfEpoch = anyCounter.map((counter) => ({
 }));
 const textOf = (counter: Counter): string => decimalText(counterValue(counter));
 
-test('a counter survives being encoded, and its bytes begin with what clients read', (t) => {
+test('a counter round-trips, and its encoding starts with its decimal text', (t) => {
   fc.assert(
     fc.property(anyCounter, (counter) => {
       const bytes = encodeCounter(counter);
@@ -51,7 +51,7 @@ test('a counter survives being encoded, and its bytes begin with what clients re
   );
 });
 
-test('adding to the bytes of a counter gives what adding to the counter gives, wherever it is done', (t) => {
+test('incrementing an encoded counter matches incrementing the decoded one', (t) => {
   const small = fc.bigInt({ min: 0n, max: 2n ** 49n });
   const anySmall = fc
     .uniqueArray(fc.record({ actor: fc.constantFrom(...ACTORS), added: small, taken: small }), {
@@ -76,10 +76,10 @@ test('adding to the bytes of a counter gives what adding to the counter gives, w
     }),
     { numRuns: 1000 },
   );
-  t.true(done > 100, `${done} were done`);
+  t.true(done > 100, `the fast path ran ${done} times`);
 });
 
-test('a counter that is cut off or damaged anywhere is refused, or is another counter in its one form', (t) => {
+test('a truncated or corrupt counter is rejected, or is another canonical counter', (t) => {
   fc.assert(
     fc.property(anyCounter, fc.nat(), fc.integer({ min: 1, max: 255 }), (counter, where, change) => {
       const bytes = encodeCounter(counter);
@@ -94,13 +94,13 @@ test('a counter that is cut off or damaged anywhere is refused, or is another co
   );
 });
 
-test('random bytes are no counter and never throw', (t) => {
+test('validating random bytes as a counter never throws', (t) => {
   fc.assert(
     fc.property(fc.uint8Array({ maxLength: 80 }), (bytes) => t.notThrows(() => counterError(Buffer.from(bytes)))),
   );
 });
 
-test('a merge of counters does not depend on order or grouping, and merging again changes nothing', (t) => {
+test('counter merge is commutative, associative and idempotent', (t) => {
   fc.assert(
     fc.property(anyOfEpoch, anyOfEpoch, anyOfEpoch, (a, b, c) => {
       const bytes = (counter: Counter): Buffer => encodeCounter(counter);
@@ -111,7 +111,7 @@ test('a merge of counters does not depend on order or grouping, and merging agai
   );
 });
 
-test('what one actor adds is added to what the counter stands at', (t) => {
+test('an increment changes the counter value by exactly its amount', (t) => {
   fc.assert(
     fc.property(anyOfEpoch, anyDecimal, fc.constantFrom(...ACTORS), (counter, by, actor) => {
       const before = parseDecimal(Buffer.from(textOf(counter)));

@@ -33,7 +33,7 @@ function exact(bytes: Buffer): Buffer {
   return bytes.subarray(0, objectLength(bytes));
 }
 
-test('merging bytes gives the bytes of the merged model, whatever follows either side', (t) => {
+test('joinBytes matches the decoded merge and ignores trailing bytes', (t) => {
   fc.assert(
     fc.property(anyObjects(2), anyTail, anyTail, ([a, b], tailA, tailB) => {
       if (a === undefined || b === undefined) return;
@@ -46,7 +46,7 @@ test('merging bytes gives the bytes of the merged model, whatever follows either
   t.pass();
 });
 
-test('merging bytes answers the very buffer that already holds the result, the local one first', (t) => {
+test('joinBytes returns an input buffer that already equals the result, preferring the local one', (t) => {
   holdsFor(
     fc.property(anyObjects(2), anyTail, ([a, b], tail) => {
       if (a === undefined || b === undefined) return;
@@ -62,7 +62,7 @@ test('merging bytes answers the very buffer that already holds the result, the l
   t.pass();
 });
 
-test('replacing in bytes gives the bytes of a put that has seen everything', (t) => {
+test('encodeReplacing matches a put that supersedes all siblings', (t) => {
   const current = fc.option(anyObject, { nil: undefined });
   holdsFor(
     fc.property(current, anyTail, fc.constantFrom(...ACTORS), anyWritten, (object, tail, actor, written) => {
@@ -78,7 +78,7 @@ test('replacing in bytes gives the bytes of a put that has seen everything', (t)
   t.pass();
 });
 
-test('what is read from the bytes is what the decoded object says', (t) => {
+test('the accessors on encoded bytes agree with the decoded object', (t) => {
   holdsFor(
     fc.property(anyObject, anyTail, (object, tail) => {
       const bytes = withTail(object, tail);
@@ -107,7 +107,7 @@ test('the newest live sibling is the first that is neither deleted nor expired',
   t.pass();
 });
 
-test('objects are the same exactly when their canonical bytes are, whatever follows them', (t) => {
+test('sameObject compares canonical bytes and ignores trailing bytes', (t) => {
   holdsFor(
     fc.property(anyObjects(2), anyTail, anyTail, ([a, b], tailA, tailB) => {
       if (a === undefined || b === undefined) return;
@@ -136,7 +136,7 @@ test('a fingerprint is the same for the same version and differs between the ver
   t.pass();
 });
 
-/** As clients read it: a counter begins with its text. */
+/** Returns the value that clients see. For a counter this is its leading decimal text. */
 function readValue(sibling: Sibling | undefined): Buffer | undefined {
   return sibling?.kind === COUNTER ? sibling.value.subarray(1, 1 + sibling.value.readUInt8(0)) : sibling?.value;
 }

@@ -20,7 +20,7 @@ function objectOf(...siblings: readonly Omit<Sibling, 'tombstone'>[]): Buffer {
   });
 }
 
-test('values that have expired go, and what tells of them stays: dots, clock, expiry and fingerprint', (t) => {
+test('withoutExpired drops expired values but keeps dots, clock, expiry and fingerprint', (t) => {
   fc.assert(
     fc.property(reachableObject, fc.constantFrom(Buffer.alloc(0), Buffer.from('tail')), (object, tail) => {
       const before = Buffer.concat([encodeObject(object), tail]);
@@ -40,7 +40,7 @@ test('values that have expired go, and what tells of them stays: dots, clock, ex
   );
 });
 
-test('it does not matter whether what has expired goes before a merge or after it', (t) => {
+test('dropping expired values commutes with merging', (t) => {
   fc.assert(
     fc.property(anyObjects(2), ([a, b]) => {
       if (a === undefined || b === undefined) return;
@@ -52,7 +52,7 @@ test('it does not matter whether what has expired goes before a merge or after i
   );
 });
 
-test('a replica whose clock is ahead takes no value from one to which it is still live', (t) => {
+test('a replica with a fast clock cannot remove a value that is still live on another', (t) => {
   const value = objectOf({ dot: { actor: ACTOR, counter: 1 }, expiryMs: NOW_MS, value: Buffer.from('v') });
   const early = withoutExpired(value, NOW_MS);
   t.not(early, value);
@@ -60,7 +60,7 @@ test('a replica whose clock is ahead takes no value from one to which it is stil
   t.is(joinBytes(early, value), value);
 });
 
-test('a counter that has expired stays as long as another may be added to it', (t) => {
+test('an expired counter is kept while a live counter sibling may merge with it', (t) => {
   const counted = encodeCounter({
     epoch: { actor: ACTOR, counter: 1 },
     scale: 0,
@@ -75,7 +75,7 @@ test('a counter that has expired stays as long as another may be added to it', (
   t.deepEqual(decodeObject(withoutExpired(objectOf(expired), NOW_MS)).siblings[0]?.value, Buffer.alloc(0));
 });
 
-test('the first expiry is that of the values that are still there', (t) => {
+test('firstExpiryMs ignores values that were already dropped', (t) => {
   const [a, b] = [
     { dot: { actor: ACTOR, counter: 9 }, expiryMs: 700, value: Buffer.from('a') },
     { dot: { actor: OTHER, counter: 8 }, expiryMs: 300, value: Buffer.from('b') },

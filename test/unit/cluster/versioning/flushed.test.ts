@@ -6,9 +6,9 @@ import { isFlushed, survivorsOf } from '../../../../cluster/versioning/flushed.j
 import type { VersionedObject } from '../../../../cluster/versioning/object.js';
 import { anyCounter, anyWellFormed, reachableStates } from './objects.js';
 
-const NOTE = Buffer.from('12345678');
+const TRAILER = Buffer.from('12345678');
 
-/** What is meant: the siblings above the watermark, and nothing where there is none. */
+/** Reference model: keeps the siblings above the watermark, or returns undefined if there are none. */
 function model({ clock, siblings }: VersionedObject, upTo: number): VersionedObject | undefined {
   const left = siblings.filter(({ dot }) => dot.counter > upTo);
   return left.length === 0 ? undefined : { clock, siblings: left };
@@ -24,19 +24,19 @@ function joined(a: Buffer | undefined, b: Buffer | undefined): Buffer | undefine
   return join.subarray(0, objectLength(join));
 }
 
-/** Watermarks between the counters of an object, and on them. */
+/** Watermarks that fall between an object's counters or exactly on one. */
 const anyUpTo = fc.oneof(anyCounter, fc.integer({ min: 1, max: 80 }));
 
-test('a flush leaves the siblings above it, with the clock and what follows the object', (t) => {
+test('a flush keeps the siblings above its watermark, the clock and the trailer', (t) => {
   fc.assert(
     fc.property(anyWellFormed, anyUpTo, (object, upTo) => {
       if (object.siblings.length === 0) return;
-      const bytes = Buffer.concat([encodeObject(object), NOTE]);
+      const bytes = Buffer.concat([encodeObject(object), TRAILER]);
       const expected = bytesOf(model(object, upTo));
       const left = survivorsOf(bytes, upTo);
       t.is(isFlushed(bytes, upTo), expected === undefined);
-      t.deepEqual(left, expected && Buffer.concat([expected, NOTE]));
-      if (expected?.length === bytes.length - NOTE.length) t.is(left, bytes, 'nothing is copied where all is left');
+      t.deepEqual(left, expected && Buffer.concat([expected, TRAILER]));
+      if (expected?.length === bytes.length - TRAILER.length) t.is(left, bytes, 'no copy if all siblings survive');
       if (expected !== undefined) t.is(objectError(expected), undefined);
     }),
     { numRuns: 1_000 },
@@ -44,7 +44,7 @@ test('a flush leaves the siblings above it, with the clock and what follows the 
   t.pass();
 });
 
-test('it does not matter whether what is flushed is merged first or goes first, here, there, or in between', (t) => {
+test('flushing commutes with merging', (t) => {
   fc.assert(
     fc.property(reachableStates, fc.nat(), fc.nat(), fc.nat(), (states, one, other, at) => {
       const objects = states.flatMap(({ object }) => (object === undefined ? [] : [object]));
@@ -59,14 +59,14 @@ test('it does not matter whether what is flushed is merged first or goes first, 
       t.deepEqual(decoded(both)?.siblings, decoded(mergedFirst)?.siblings);
       const here = flush(joined(flush(encodeObject(a)), encodeObject(b)));
       t.deepEqual(decoded(here)?.siblings, decoded(mergedFirst)?.siblings);
-      t.deepEqual(flush(both), both, 'a second time changes nothing');
+      t.deepEqual(flush(both), both, 'flushing is idempotent');
     }),
     { numRuns: 1_500 },
   );
   t.pass();
 });
 
-test('the newest sibling of whatever a cluster comes to has the highest counter of its clock', (t) => {
+test('the newest sibling of every reachable object has the highest counter in its clock', (t) => {
   fc.assert(
     fc.property(reachableStates, (states) => {
       for (const { object } of states) {

@@ -6,7 +6,7 @@ const HOUR_MS = 3_600_000;
 const YEAR_MS = 365 * 24 * HOUR_MS;
 const START_MS = 1_700_000_000_000;
 
-/** A machine's clocks: `pass` lets time go by, `ms` is what the wall clock shows and may be set. */
+/** Fake system clocks. `advance` moves both; assigning `ms` steps only the wall clock. */
 function machine(aheadMs = 0) {
   return {
     us: 0,
@@ -17,7 +17,7 @@ function machine(aheadMs = 0) {
     monotonicUs(): number {
       return this.us;
     },
-    pass(ms: number): void {
+    advance(ms: number): void {
       this.us += ms * 1000;
       this.ms += ms;
     },
@@ -31,15 +31,15 @@ const step = fc.oneof(
   fc.record({ kind: fc.constant('observe' as const), amount: fc.integer({ min: -5_000, max: YEAR_MS }) }),
 );
 
-test('counters rise strictly, whatever the wall clock does, and stay ahead of all that was observed', (t) => {
+test('counters strictly increase and exceed all observed ones, regardless of the wall clock', (t) => {
   fc.assert(
     fc.property(fc.array(step, { maxLength: 60 }), fc.integer({ min: 0, max: 2_000_000_000 }), (steps, floor) => {
-      const own = machine();
-      const clock = new HybridClock(own, { floor });
+      const host = machine();
+      const clock = new HybridClock(host, { floor });
       let highest = floor;
       for (const { kind, amount } of steps) {
-        if (kind === 'pass') own.pass(amount);
-        else if (kind === 'set') own.ms += amount;
+        if (kind === 'pass') host.advance(amount);
+        else if (kind === 'set') host.ms += amount;
         else if (kind === 'observe') {
           const counter = Math.max(0, clock.last + amount);
           clock.observe(counter);
@@ -56,17 +56,17 @@ test('counters rise strictly, whatever the wall clock does, and stay ahead of al
   t.pass();
 });
 
-test('a counter is the time in µs, from the wall clock on as it was at the start', (t) => {
-  const own = machine();
-  const clock = new HybridClock(own, { floor: 0 });
+test('a counter is the wall time at startup plus the elapsed monotonic time, in µs', (t) => {
+  const host = machine();
+  const clock = new HybridClock(host, { floor: 0 });
   t.is(clock.next(), START_MS * COUNTERS_PER_MS);
   t.is(clock.next(), START_MS * COUNTERS_PER_MS + 2);
-  own.ms -= 10 * YEAR_MS;
-  own.pass(1);
+  host.ms -= 10 * YEAR_MS;
+  host.advance(1);
   t.is(clock.next(), (START_MS + 1) * COUNTERS_PER_MS);
 });
 
-test('of two nodes whose clocks are years apart the one that writes later has the higher counter once they have met', (t) => {
+test('after two nodes synchronize, the later write has the higher counter despite years of clock skew', (t) => {
   for (const aheadMs of [YEAR_MS, -YEAR_MS, 40]) {
     const [a, b] = [machine(aheadMs), machine()];
     const [ahead, behind] = [new HybridClock(a, { floor: 0 }), new HybridClock(b, { floor: 0 })];
@@ -77,30 +77,30 @@ test('of two nodes whose clocks are years apart the one that writes later has th
       const counter = [ahead, behind][i % 2]?.next() ?? 0;
       t.true(counter > last);
       last = counter;
-      for (const own of [a, b]) own.pass(1);
+      for (const host of [a, b]) host.advance(1);
     }
   }
 });
 
-test('what was written is as old as it is, though the node has followed others over years', (t) => {
-  const own = machine();
-  const clock = new HybridClock(own, { floor: 0 });
+test('ageMs stays correct after the clock leaps years ahead to follow a peer', (t) => {
+  const host = machine();
+  const clock = new HybridClock(host, { floor: 0 });
   const old = clock.next();
-  own.pass(HOUR_MS);
+  host.advance(HOUR_MS);
   const young = clock.next();
-  own.pass(1_000);
+  host.advance(1_000);
   clock.observe(clock.nowUs() + 3 * YEAR_MS * COUNTERS_PER_MS);
   t.is(Math.round(clock.ageMs(young)), 1_000);
-  own.pass(5_000);
+  host.advance(5_000);
   t.is(Math.round(clock.ageMs(young)), 6_000);
   t.is(Math.round(clock.ageMs(old)), HOUR_MS + 6_000);
   const foreign = clock.last - YEAR_MS * COUNTERS_PER_MS;
-  t.is(Math.round(clock.ageMs(foreign)), 5_000, 'what the others wrote before counts from when they met');
+  t.is(Math.round(clock.ageMs(foreign)), 5_000, 'a counter inside the leap is aged from the time of the leap');
 });
 
-test('a node that meets one whose clock is behind knows that no time has passed between the two', (t) => {
-  const own = machine(3 * YEAR_MS);
-  const clock = new HybridClock(own, { floor: 0 });
+test('the skew to a peer with a slower clock does not count as elapsed time', (t) => {
+  const host = machine(3 * YEAR_MS);
+  const clock = new HybridClock(host, { floor: 0 });
   const other = new HybridClock(machine(), { floor: 0 });
   const theirs = other.next();
   t.true(clock.ageMs(theirs) > 2 * YEAR_MS);
@@ -108,7 +108,7 @@ test('a node that meets one whose clock is behind knows that no time has passed 
   t.is(Math.round(clock.ageMs(theirs)), 0);
 });
 
-test('leaps are the same whoever tells them, how often and in which order, and few', (t) => {
+test('merging clock leaps is order-independent, idempotent and bounded', (t) => {
   const leap = fc.tuple(fc.nat(1_000), fc.nat(100)).map(([from, length]) => ({ from, to: from + length }));
   fc.assert(
     fc.property(fc.array(leap, { maxLength: 12 }), (leaps) => {
@@ -121,7 +121,7 @@ test('leaps are the same whoever tells them, how often and in which order, and f
   );
 });
 
-test('an impossible counter is not followed, and a clock that shows one is not begun with', (t) => {
+test('an out-of-range time is ignored, whether from a peer or from the wall clock', (t) => {
   const clock = new HybridClock(machine(), { floor: 0 });
   clock.observe(COUNTER_MAX + 1);
   clock.follow(COUNTER_MAX + 1, []);
@@ -130,11 +130,11 @@ test('an impossible counter is not followed, and a clock that shows one is not b
   t.true(absurd.next() < COUNTER_MAX);
 });
 
-test('a step that is shorter than a second, as that of a flush, does not carry the clock away', (t) => {
-  const own = machine();
-  const clock = new HybridClock(own, { floor: 0 });
+test('sub-second jumps, such as those of a flush, do not accumulate', (t) => {
+  const host = machine();
+  const clock = new HybridClock(host, { floor: 0 });
   for (let i = 0; i < 100; i++) clock.observe(clock.nowUs() + 500_000);
-  own.pass(600);
+  host.advance(600);
   t.is(clock.next(), (START_MS + 600) * COUNTERS_PER_MS);
   t.deepEqual(clock.leaps, []);
 });

@@ -33,7 +33,7 @@ function plain({ clock, siblings }: VersionedObject) {
   return { clock: inOrder(clock), siblings };
 }
 
-test('a merge does not depend on the order of its two sides', (t) => {
+test('object merge is commutative', (t) => {
   holdsFor(
     fc.property(anyObjects(2), ([a, b]) => {
       if (a === undefined || b === undefined) return;
@@ -43,7 +43,7 @@ test('a merge does not depend on the order of its two sides', (t) => {
   t.pass();
 });
 
-test('a merge does not depend on how three objects are grouped', (t) => {
+test('object merge is associative', (t) => {
   holdsFor(
     fc.property(anyObjects(3), ([a, b, c]) => {
       if (a === undefined || b === undefined || c === undefined) return;
@@ -53,7 +53,7 @@ test('a merge does not depend on how three objects are grouped', (t) => {
   t.pass();
 });
 
-test('a merge with itself, or again with what was merged, changes nothing', (t) => {
+test('object merge is idempotent', (t) => {
   holdsFor(
     fc.property(anyObjects(2), ([a, b]) => {
       if (a === undefined || b === undefined) return;
@@ -65,7 +65,7 @@ test('a merge with itself, or again with what was merged, changes nothing', (t) 
   t.pass();
 });
 
-test('a merge keeps the siblings newest first, each once, and within the clock', (t) => {
+test('merged siblings are unique, sorted newest first and covered by the clock', (t) => {
   holdsFor(
     fc.property(anyObjects(2), ([a, b]) => {
       if (a === undefined || b === undefined) return;
@@ -80,7 +80,7 @@ test('a merge keeps the siblings newest first, each once, and within the clock',
   t.pass();
 });
 
-test('the version vector of every reachable object says exactly what its spelt-out history says', (t) => {
+test('the version vector of every reachable object matches its explicit causal history', (t) => {
   holdsFor(
     fc.property(reachableStates, (states) => {
       const all = states.reduce(mergeHistories);
@@ -95,7 +95,7 @@ test('the version vector of every reachable object says exactly what its spelt-o
   t.pass();
 });
 
-test('a put drops what its context has seen, keeps the rest and adds itself', (t) => {
+test('a put replaces the siblings that its context covers and keeps the rest', (t) => {
   holdsFor(
     fc.property(
       fc.option(anyWellFormed, { nil: undefined }),
@@ -126,7 +126,7 @@ test('a put without a context replaces all that the replica holds', (t) => {
   t.pass();
 });
 
-test("a next put by what a client has seen after its put drops no value of others' that it has not read", (t) => {
+test('the context returned by a put never covers values that the client has not read', (t) => {
   holdsFor(
     fc.property(
       fc.option(anyWellFormed, { nil: undefined }),
@@ -146,7 +146,7 @@ test("a next put by what a client has seen after its put drops no value of other
   t.pass();
 });
 
-test('what a client has seen after its put includes that put where nothing of its actor stands beside it', (t) => {
+test('the context returned by a put covers that put, unless another sibling has the same actor', (t) => {
   const [actor, other] = ACTORS;
   if (actor === undefined || other === undefined) throw new Error('two actors are needed');
   const context = new Map([[other, 5]]);
@@ -200,8 +200,9 @@ test('truncation keeps siblings and their entries, drops former members first an
         if (clock.has(dropped)) continue;
         for (const [kept, keptCounter] of clock) {
           if (named.has(kept)) continue;
-          t.true(isMember(kept) || !isMember(dropped), 'a member went before a former member');
-          if (isMember(kept) === isMember(dropped)) t.true(keptCounter >= droppedCounter, 'a newer entry went first');
+          t.true(isMember(kept) || !isMember(dropped), 'a member was dropped before a former member');
+          if (isMember(kept) === isMember(dropped))
+            t.true(keptCounter >= droppedCounter, 'a newer entry was dropped first');
         }
       }
     }),

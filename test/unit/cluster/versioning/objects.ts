@@ -1,10 +1,9 @@
 /**
- * Objects for property tests, of two sorts:
+ * Generators of versioned objects for property tests. There are two kinds:
  *
- * - *reachable*: a few replicas of one key mint dots, put with contexts and merge in random order. Each state comes with
- *   its explicit history (the set of writes that it has seen, and those that it holds), which is what the version vector
- *   only abbreviates; a test can compare the two.
- * - *well-formed*: any object whose clock covers its siblings, whether or not a cluster could have got there.
+ * - *reachable*: produced by replicas of one key that put and merge in random order. Each state carries its explicit
+ *   causal history, which tests can compare with its version vector.
+ * - *well-formed*: any object whose clock covers its siblings, even if no cluster could produce it.
  */
 
 import fc from 'fast-check';
@@ -24,16 +23,16 @@ import {
   type VersionVector,
 } from '../../../../cluster/versioning/object.js';
 
-const LIVES = ['000000000000', '00000000007f', '000000000080', '7fffffffffff', 'ffffffffffff'];
+const INCARNATIONS = ['000000000000', '00000000007f', '000000000080', '7fffffffffff', 'ffffffffffff'];
 
-/** Ids on both sides of the borders where a signed or a textual comparison would order differently from the bytes. */
+/** Actor ids around the boundaries where signed or textual comparison would differ from byte order. */
 export const ACTORS: readonly ActorId[] = [
-  ...LIVES.map((life) => makeActor(Buffer.from(life, 'hex'), 0)),
+  ...INCARNATIONS.map((incarnation) => makeActor(Buffer.from(incarnation, 'hex'), 0)),
   makeActor(Buffer.from('000000000080', 'hex'), 1),
   makeActor(Buffer.from('ffffffffffff', 'hex'), 0xffff),
 ];
 
-/** Counters from 1 to the greatest that a hybrid logical clock reaches, with the 2^32 border well hit. */
+/** Counters near 1, 2^32, a realistic timestamp and the largest safe integer. */
 export const anyCounter = fc.oneof(
   fc.integer({ min: 1, max: 6 }),
   fc.integer({ min: 2 ** 32 - 2, max: 2 ** 32 + 2 }),
@@ -59,7 +58,7 @@ export const anyClock: fc.Arbitrary<VersionVector> = fc
   .uniqueArray(fc.tuple(fc.constantFrom(...ACTORS), anyCounter), { selector: ([actor]) => actor })
   .map((entries) => new Map(entries));
 
-/** What a dot stands for: two objects that hold the same dot hold the same value. */
+/** Derives a sibling from its dot, so that equal dots always have equal values. */
 export function siblingOf(dot: Dot): Sibling {
   const tombstone = dot.counter % 5 === 0;
   if (dot.counter % 7 === 1 && !tombstone) {
@@ -87,7 +86,7 @@ function siblingsUnder(actor: ActorId, highest: number): fc.Arbitrary<Sibling[]>
     .map((counters) => counters.map((counter) => siblingOf({ actor, counter })));
 }
 
-/** A state of one replica with its history spelt out. */
+/** The state of one replica, with its explicit causal history. */
 export interface History {
   readonly object: VersionedObject | undefined;
   /** Names of all writes that this state knows of, directly or through a context. */
@@ -126,14 +125,14 @@ export const reachableObject: fc.Arbitrary<VersionedObject> = reachableStates.ch
   fc.constantFrom(...objectsOf(states)),
 );
 
-/** `count` objects of one run: they share a past, as the replicas of a key do. */
+/** `count` objects from one run. They share a history, like the replicas of a key. */
 function relatedObjects(count: number): fc.Arbitrary<VersionedObject[]> {
   return reachableStates.chain((states) =>
     fc.array(fc.constantFrom(...objectsOf(states)), { minLength: count, maxLength: count }),
   );
 }
 
-/** Either sort, `count` of them, each as a replica has it that lets go of what has expired by a clock of its own. */
+/** `count` reachable or well-formed objects. Each has dropped its expired values at its own local time. */
 export function anyObjects(count: number): fc.Arbitrary<VersionedObject[]> {
   const objects = fc.oneof(relatedObjects(count), fc.array(anyWellFormed, { minLength: count, maxLength: count }));
   const clocksMs = fc.array(fc.constantFrom(0, 3, 600, 1_000), { minLength: count, maxLength: count });
@@ -194,7 +193,7 @@ function highest(clock: VersionVector | undefined): number {
   return Math.max(0, ...(clock?.values() ?? []));
 }
 
-/** Whether each sibling's dot is in the clock: what every object must keep to. */
+/** Checks the invariant that the clock covers every sibling's dot. */
 export function clockCoversSiblings({ clock, siblings }: VersionedObject): boolean {
   return siblings.every((sibling) => hasSeen(clock, sibling.dot));
 }

@@ -3,33 +3,33 @@ import type { ActorId } from '../../../../cluster/versioning/actor.js';
 import { joinClocks, type VersionVector } from '../../../../cluster/versioning/object.js';
 import { awaitsHeader, isHidden, stagingActor } from '../../../../cluster/versioning/staged-rows.js';
 
-const LEADS = ['a'.repeat(16), 'b'.repeat(16)] as ActorId[];
+const LEADERS = ['a'.repeat(16), 'b'.repeat(16)] as ActorId[];
 
-test('a row is shown by the head that hides what is just before it, until another hides the row', (t) => {
-  for (const lead of LEADS) {
-    const actor = stagingActor(lead, new Map());
-    const shownBy = (seen: number): boolean => !isHidden(new Map([[actor, seen]]), { actor, counter: 10 });
-    t.deepEqual([0, 8, 9, 10, 11].map(shownBy), [false, false, true, false, false]);
+test('a staged row is visible only while the header clock is exactly one below its counter', (t) => {
+  for (const leader of LEADERS) {
+    const actor = stagingActor(leader, new Map());
+    const isVisibleAt = (seen: number): boolean => !isHidden(new Map([[actor, seen]]), { actor, counter: 10 });
+    t.deepEqual([0, 8, 9, 10, 11].map(isVisibleAt), [false, false, true, false, false]);
     t.false(awaitsHeader(new Map([[actor, 10]]), { actor, counter: 10 }));
-    t.false(isHidden(new Map(), { actor: lead, counter: 10 }), 'other rows need no head');
+    t.false(isHidden(new Map(), { actor: leader, counter: 10 }), 'ordinary rows need no header');
   }
 });
 
-test('what one lead writes ahead never has the actor of what is shown', (t) => {
+test('a leader never stages rows under the actor of the visible rows', (t) => {
   let hidden: VersionVector = new Map();
-  let shown: string | undefined;
+  let visible: string | undefined;
   for (let counter = 10; counter < 100; counter += 10) {
-    const actor = stagingActor(LEADS[0] as ActorId, hidden);
-    t.not(actor, shown as ActorId);
-    t.is(stagingActor(LEADS[0] as ActorId, hidden), actor, 'also where the first try has come to nothing');
-    const before = shown === undefined ? [] : [[shown as ActorId, counter - 10] as const];
+    const actor = stagingActor(LEADERS[0] as ActorId, hidden);
+    t.not(actor, visible as ActorId);
+    t.is(stagingActor(LEADERS[0] as ActorId, hidden), actor, 'a retry after a failed attempt uses the same actor');
+    const before = visible === undefined ? [] : [[visible as ActorId, counter - 10] as const];
     hidden = joinClocks(hidden, new Map([...before, [actor, counter - 1]]));
-    shown = actor;
+    visible = actor;
   }
 });
 
-test('two heads that were written on both sides of a cut show the rows of both', (t) => {
-  const [one, other] = LEADS.map((lead, at) => ({ actor: stagingActor(lead, new Map()), counter: 10 + at }));
+test('merging headers from both sides of a network partition keeps the rows of both visible', (t) => {
+  const [one, other] = LEADERS.map((leader, at) => ({ actor: stagingActor(leader, new Map()), counter: 10 + at }));
   if (one === undefined || other === undefined) return t.fail();
   const hidden = joinClocks(new Map([[one.actor, one.counter - 1]]), new Map([[other.actor, other.counter - 1]]));
   t.false(isHidden(hidden, one));

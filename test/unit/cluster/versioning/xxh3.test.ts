@@ -2,7 +2,10 @@ import { execFileSync } from 'node:child_process';
 import test from 'ava';
 import { xxh3 } from '../../../../cluster/versioning/xxh3.js';
 
-/** Those of xxHash itself (`tests/sanity_test_vectors.h`), without a seed: the hash of so many bytes of its test buffer. */
+/**
+ * Unseeded vectors from xxHash (`tests/sanity_test_vectors.h`): the hash of the first `length` bytes of its test
+ * buffer.
+ */
 const VECTORS: readonly (readonly [length: number, hash: string])[] = [
   [0, '2d06800538d394c2'],
   [1, 'c44bdff4074eecdb'],
@@ -31,7 +34,7 @@ function testBuffer(length: number): Buffer {
   );
 }
 
-test('hashes are those of xxHash, for each way in which lengths are treated', (t) => {
+test('xxh3 matches the reference vectors for every length class', (t) => {
   const bytes = testBuffer(2367);
   for (const [length, hash] of VECTORS) t.is(xxh3(bytes.subarray(0, length)), hash, `${length}`);
 });

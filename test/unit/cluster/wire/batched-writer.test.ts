@@ -3,8 +3,8 @@ import type { Link } from '../../../../cluster/ports/transport.js';
 import { BatchedWriter } from '../../../../cluster/wire/batched-writer.js';
 import { HELD_BYTES_MAX, HELD_FRAMES_MAX, HELD_TICKS_MAX, OUT_BYTES_FLUSH } from '../../../../cluster/wire/limits.js';
 
-/** A writer whose turns end when the test says so; the lengths of what it wrote. */
-class Turns {
+/** Wraps a writer whose ticks the test ends manually, and records the length of each write. */
+class ManualTicks {
   readonly writes: number[] = [];
   readonly writer: BatchedWriter;
   private ends: (() => void)[] = [];
@@ -32,7 +32,6 @@ class Turns {
     this.writer = new BatchedWriter(timers, link, () => undefined);
   }
 
-  /** Appends so many frames of so many bytes. */
   append(frames: number, frameBytes = 10): void {
     for (let i = 0; i < frames; i++) {
       this.writer.out.claim(frameBytes);
@@ -47,63 +46,63 @@ class Turns {
   }
 }
 
-test('one frame alone leaves with its turn', (t) => {
-  const turns = new Turns();
-  turns.append(1);
-  t.true(turns.writer.pending);
-  turns.end();
-  t.deepEqual(turns.writes, [10]);
-  t.false(turns.writer.pending);
+test('a single frame is sent at the end of its tick', (t) => {
+  const ticks = new ManualTicks();
+  ticks.append(1);
+  t.true(ticks.writer.pending);
+  ticks.end();
+  t.deepEqual(ticks.writes, [10]);
+  t.false(ticks.writer.pending);
 });
 
-test('a few frames wait for the next turn, and leave with it where it brings no more than one', (t) => {
+test('a few frames are held for one tick, and sent if it adds at most one more', (t) => {
   for (const more of [0, 1]) {
-    const turns = new Turns();
-    turns.append(3);
-    turns.end();
-    t.deepEqual(turns.writes, []);
-    t.true(turns.writer.pending);
-    turns.append(more);
-    turns.end();
-    t.deepEqual(turns.writes, [30 + 10 * more]);
-    t.false(turns.writer.pending);
+    const ticks = new ManualTicks();
+    ticks.append(3);
+    ticks.end();
+    t.deepEqual(ticks.writes, []);
+    t.true(ticks.writer.pending);
+    ticks.append(more);
+    ticks.end();
+    t.deepEqual(ticks.writes, [30 + 10 * more]);
+    t.false(ticks.writer.pending);
   }
 });
 
-test('frames of turns that go on bringing some leave after so many turns, or when they are so many', (t) => {
-  const turns = new Turns();
-  for (let turn = 0; turn <= HELD_TICKS_MAX; turn++) {
-    t.deepEqual(turns.writes, []);
-    turns.append(2);
-    turns.end();
+test('under steady traffic, held frames are sent at the tick limit or the frame limit', (t) => {
+  const ticks = new ManualTicks();
+  for (let tick = 0; tick <= HELD_TICKS_MAX; tick++) {
+    t.deepEqual(ticks.writes, []);
+    ticks.append(2);
+    ticks.end();
   }
-  t.deepEqual(turns.writes, [20 * (HELD_TICKS_MAX + 1)]);
-  turns.append(2);
-  turns.end();
-  turns.append(HELD_FRAMES_MAX - 2);
-  turns.end();
-  t.deepEqual(turns.writes.slice(1), [10 * HELD_FRAMES_MAX]);
+  t.deepEqual(ticks.writes, [20 * (HELD_TICKS_MAX + 1)]);
+  ticks.append(2);
+  ticks.end();
+  ticks.append(HELD_FRAMES_MAX - 2);
+  ticks.end();
+  t.deepEqual(ticks.writes.slice(1), [10 * HELD_FRAMES_MAX]);
 });
 
-test('many frames and long ones leave with their turn', (t) => {
-  const turns = new Turns();
-  turns.append(HELD_FRAMES_MAX);
-  turns.end();
-  turns.append(2, HELD_BYTES_MAX / 2);
-  turns.end();
-  t.deepEqual(turns.writes, [10 * HELD_FRAMES_MAX, HELD_BYTES_MAX]);
+test('many frames or large frames are sent at the end of their tick', (t) => {
+  const ticks = new ManualTicks();
+  ticks.append(HELD_FRAMES_MAX);
+  ticks.end();
+  ticks.append(2, HELD_BYTES_MAX / 2);
+  ticks.end();
+  t.deepEqual(ticks.writes, [10 * HELD_FRAMES_MAX, HELD_BYTES_MAX]);
 });
 
-test('what is written at once, or in the middle of a turn, does not count for those that follow', (t) => {
-  const turns = new Turns();
-  turns.append(3, OUT_BYTES_FLUSH);
-  t.deepEqual(turns.writes, [OUT_BYTES_FLUSH, OUT_BYTES_FLUSH, OUT_BYTES_FLUSH]);
-  turns.append(1);
-  turns.end();
-  t.deepEqual(turns.writes.slice(3), [10]);
-  turns.append(2);
-  turns.writer.flush();
-  turns.end();
-  t.deepEqual(turns.writes.slice(4), [20]);
-  t.false(turns.writer.pending);
+test('frames flushed in mid-tick do not affect the batching of later frames', (t) => {
+  const ticks = new ManualTicks();
+  ticks.append(3, OUT_BYTES_FLUSH);
+  t.deepEqual(ticks.writes, [OUT_BYTES_FLUSH, OUT_BYTES_FLUSH, OUT_BYTES_FLUSH]);
+  ticks.append(1);
+  ticks.end();
+  t.deepEqual(ticks.writes.slice(3), [10]);
+  ticks.append(2);
+  ticks.writer.flush();
+  ticks.end();
+  t.deepEqual(ticks.writes.slice(4), [20]);
+  t.false(ticks.writer.pending);
 });

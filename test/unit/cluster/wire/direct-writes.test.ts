@@ -14,7 +14,7 @@ async function connected(t: ExecutionContext): Promise<{ here: net.Socket; there
   const address = server.address() as net.AddressInfo;
   const there = net.connect(address.port, '127.0.0.1');
   const [here] = (await once(server, 'connection')) as [net.Socket];
-  // The stream's first write shows how it is done.
+  // `DirectWriter` learns Node's internal write call from the first ordinary stream write.
   there.write(Buffer.from('x'));
   server.close();
   t.teardown(() => {
@@ -24,39 +24,39 @@ async function connected(t: ExecutionContext): Promise<{ here: net.Socket; there
   return { here, there };
 }
 
-/** Writes one lot after the other, each once the one before was taken. */
-async function writeAll(writer: DirectWriter, socket: net.Socket, lots: readonly Buffer[]): Promise<number> {
-  let late = 0;
-  for (const lot of lots) {
+/** Writes the chunks one at a time, and returns how many did not complete synchronously. */
+async function writeAll(writer: DirectWriter, socket: net.Socket, chunks: readonly Buffer[]): Promise<number> {
+  let deferred = 0;
+  for (const chunk of chunks) {
     let sent = (): void => undefined;
     const isSent = new Promise<void>((resolve) => {
       sent = resolve;
     });
-    const isTaken = writer.write(lot, sent);
-    if (isTaken === undefined) socket.write(lot);
+    const isTaken = writer.write(chunk, sent);
+    if (isTaken === undefined) socket.write(chunk);
     else if (!isTaken) {
-      late++;
+      deferred++;
       await isSent;
     }
   }
-  return late;
+  return deferred;
 }
 
-test('what is written comes in its order, also where the kernel takes a part of it only', async (t) => {
+test('direct writes arrive in order, even after partial writes', async (t) => {
   const { here, there } = await connected(t);
   const writer = new DirectWriter(here);
-  const lots = [3, LONG_BYTES, 5, LONG_BYTES, 7].map((bytes, index) => Buffer.alloc(bytes, index + 1));
+  const chunks = [3, LONG_BYTES, 5, LONG_BYTES, 7].map((bytes, index) => Buffer.alloc(bytes, index + 1));
   const received: Buffer[] = [];
   there.on('data', (chunk: Buffer) => received.push(chunk));
-  const late = await writeAll(writer, here, lots);
+  const deferred = await writeAll(writer, here, chunks);
   here.end();
   await once(there, 'end');
-  t.true(Buffer.concat(received).equals(Buffer.concat(lots)));
-  t.true(late >= 1, 'long ones were not taken at once');
+  t.true(Buffer.concat(received).equals(Buffer.concat(chunks)));
+  t.true(deferred >= 1, 'large chunks did not complete synchronously');
   t.is(writer.queuedBytes, 0);
 });
 
-test('what is not taken is counted, and goes out though the socket is ended meanwhile', async (t) => {
+test('queued bytes are counted, and are sent even if the socket is ended', async (t) => {
   const { here, there } = await connected(t);
   const writer = new DirectWriter(here);
   await writeAll(writer, here, [Buffer.from('the first shows how')]);
@@ -79,7 +79,7 @@ test('a socket that fails is destroyed, with the error of the write', async (t) 
   const writer = new DirectWriter(here);
   await writeAll(writer, here, [Buffer.from('the first shows how')]);
   const failed = once(here, 'error') as Promise<[NodeJS.ErrnoException]>;
-  const sent = (): void => t.fail('it was not sent');
+  const sent = (): void => t.fail('unexpected write callback');
   t.false(writer.write(Buffer.alloc(LONG_BYTES), sent));
   there.resetAndDestroy();
   const [error] = await failed;
@@ -87,14 +87,14 @@ test('a socket that fails is destroyed, with the error of the write', async (t) 
   t.true(here.destroyed);
 });
 
-test('a reader that makes room while a write is under way does no harm', async (t) => {
-  const LOT = Buffer.alloc(256 * 1024, 1);
-  const LOTS = 4000;
+test('no bytes are lost when the reader drains the socket during a write', async (t) => {
+  const CHUNK = Buffer.alloc(256 * 1024, 1);
+  const CHUNKS = 4000;
   const server = net.createServer({ noDelay: true });
   server.listen(0, '127.0.0.1');
   await once(server, 'listening');
   const { port } = server.address() as net.AddressInfo;
-  // With a thread of its own it reads at any moment.
+  // A worker thread can read while this thread is inside a write call.
   const reader = new Worker(
     `const { parentPort, workerData } = require('node:worker_threads');
     let bytes = 0;
@@ -105,9 +105,9 @@ test('a reader that makes room while a write is under way does no harm', async (
   );
   const read = once(reader, 'message') as Promise<[number]>;
   const [here] = (await once(server, 'connection')) as [net.Socket];
-  await writeAll(new DirectWriter(here), here, new Array<Buffer>(LOTS).fill(LOT));
+  await writeAll(new DirectWriter(here), here, new Array<Buffer>(CHUNKS).fill(CHUNK));
   here.end();
-  t.deepEqual(await read, [LOTS * LOT.length]);
+  t.deepEqual(await read, [CHUNKS * CHUNK.length]);
   server.close();
   await reader.terminate();
 });

@@ -1,23 +1,23 @@
-/** What a node notices of another, and how soon. Times are those of the simulated clock. */
+/** Tests how quickly a node detects that a peer is down or has recovered. All times are simulated. */
 import test from 'ava';
 import { SILENT_MAX_MS } from '../../../../cluster/wire/limits.js';
 import { addressAt } from '../../address-at.js';
 import { OBJECT } from './golden.js';
-import { ADDRESS, Heard, Pair } from './pair.js';
+import { ADDRESS, Pair, ReplyLog } from './pair.js';
 
-/** In which time a silent peer must be found away: a ping comes after half a second, an answer is due within one. */
-const AWAY_MS = 2_000;
-const BACK_MS = 2_000;
+/** Deadline for marking a silent peer down: a ping is sent after 500 ms, and its reply is due within 1 s. */
+const DETECTION_MS = 2_000;
+const RECOVERY_MS = 2_000;
 const STEADY_MS = 20_000;
 
-/** A pair whose link has stood for a while. */
+/** Returns a pair whose link has been up long enough to be stable. */
 async function steady(): Promise<Pair> {
   const pair = await new Pair().connect();
   pair.world.advance(STEADY_MS);
   return pair;
 }
 
-/** What the operator reads of the peer: one line a change. */
+/** The log messages above debug level: one per reachability change. */
 function linesOf({ world }: Pair): string[] {
   return world.log.filter(({ level }) => level !== 'debug').map(({ message }) => message);
 }
@@ -25,7 +25,7 @@ function linesOf({ world }: Pair): string[] {
 const UP = 'the peer is reachable';
 const DOWN = 'the peer is not reachable';
 
-test('a peer that is refused a connection is away at once', async (t) => {
+test('a peer that drops and refuses connections is marked down immediately', async (t) => {
   const pair = await steady();
   const { peer, service, world } = pair;
   const closed = service.close();
@@ -37,85 +37,85 @@ test('a peer that is refused a connection is away at once', async (t) => {
   t.deepEqual(linesOf(pair), [UP, DOWN]);
 });
 
-test('a request that nobody answers fails at its time-out, and the silent peer is away', async (t) => {
+test('an unanswered request times out, and the silent peer is marked down', async (t) => {
   const pair = await steady();
   const { peer, world } = pair;
-  const heard = new Heard();
+  const replies = new ReplyLog();
   world.network.freeze();
-  peer.get(heard, addressAt(0, 0, 'key'), 0);
+  peer.get(replies, addressAt(0, 0, 'key'), 0);
   world.advance(SILENT_MAX_MS + 100);
-  t.is(heard.lines.length, 1);
+  t.is(replies.lines.length, 1);
   t.false(peer.reachable());
 });
 
-test('a peer that leaves requests without an answer is away, however short their time-out', async (t) => {
+test('a silent peer is marked down after the peer timeout, even with a shorter request timeout', async (t) => {
   const pair = await new Pair({}, {}, { requestTimeoutMs: 100 }).connect();
   const { peer, world } = pair;
-  const heard = new Heard();
+  const replies = new ReplyLog();
   world.network.freeze();
-  peer.get(heard, addressAt(0, 0, 'key'), 0);
+  peer.get(replies, addressAt(0, 0, 'key'), 0);
   world.advance(800);
-  t.deepEqual(heard.lines, ['timeout']);
-  t.true(peer.reachable(), 'so far it may be slow');
+  t.deepEqual(replies.lines, ['timeout']);
+  t.true(peer.reachable(), 'the peer may only be slow');
   world.advance(300);
   t.false(peer.reachable());
 });
 
-test('a stopped process is away within two seconds, and back as soon as it goes on, whenever that is', async (t) => {
+test('a paused peer is marked down within two seconds, and up again once it resumes', async (t) => {
   for (let stoppedMs = 3_000; stoppedMs < 9_000; stoppedMs += 170) {
     const pair = await steady();
     const { peer, world } = pair;
     world.network.freeze();
-    world.advance(AWAY_MS);
+    world.advance(DETECTION_MS);
     t.false(peer.reachable());
-    world.advance(stoppedMs - AWAY_MS);
+    world.advance(stoppedMs - DETECTION_MS);
     world.network.thaw();
-    world.advance(BACK_MS);
+    world.advance(RECOVERY_MS);
     t.true(peer.reachable(), `after ${stoppedMs} ms`);
     t.deepEqual(linesOf(pair), [UP, DOWN, UP]);
   }
 });
 
-test('a network that loses one direction is noticed, and so is its end', async (t) => {
+test('one-way packet loss is detected, and so is its end', async (t) => {
   for (const mute of ['dialling', 'listening'] as const) {
     for (let lostMs = 3_000; lostMs < 9_000; lostMs += 170) {
       const pair = await steady();
       const { peer, world } = pair;
       world.network.mute = mute;
-      world.advance(AWAY_MS);
+      world.advance(DETECTION_MS);
       t.false(peer.reachable());
-      world.advance(lostMs - AWAY_MS);
+      world.advance(lostMs - DETECTION_MS);
       world.network.mute = undefined;
-      world.advance(BACK_MS);
+      world.advance(RECOVERY_MS);
       t.true(peer.reachable(), `${mute} for ${lostMs} ms`);
       t.deepEqual(linesOf(pair), [UP, DOWN, UP]);
     }
   }
 });
 
-test('a peer that is busy for 800 ms again and again is slow, not away', async (t) => {
+test('a peer that repeatedly stalls for 800 ms is not marked down', async (t) => {
   const pair = await steady();
   const { peer, reachable, requests, world } = pair;
-  const heard = new Heard();
-  requests.answer = ({ from, id }) => from.replyPut(id, 0);
+  const replies = new ReplyLog();
+  requests.respond = ({ from, id }) => from.replyPut(id, 0);
   for (let round = 0; round < 40; round++) {
     world.network.freeze();
-    // Under load, and idle with nothing but pings.
-    if (round % 2 === 0) peer.put(heard, addressAt(0, 0, 'key'), 0, OBJECT, OBJECT.length);
+    // Alternate between a busy link and an idle one with only pings.
+    if (round % 2 === 0) peer.put(replies, addressAt(0, 0, 'key'), 0, OBJECT, OBJECT.length);
     world.advance(800);
     world.network.thaw();
     world.advance(100);
   }
   t.deepEqual(reachable, [true]);
-  t.deepEqual(heard.lines, new Array(20).fill('put 0'));
+  t.deepEqual(replies.lines, new Array(20).fill('put 0'));
 });
 
-test('a peer is not away because this node stood still before it could send its request', async (t) => {
+test('a local stall before a request is sent does not mark the peer down', async (t) => {
   const { peer, reachable, requests, world } = await steady();
-  const heard = new Heard();
-  requests.answer = ({ from, id }) => from.replyPut(id, 0);
-  peer.put(heard, addressAt(0, 0, 'key'), 0, OBJECT, OBJECT.length);
-  world.standStill(800);
+  const replies = new ReplyLog();
+  requests.respond = ({ from, id }) => from.replyPut(id, 0);
+  peer.put(replies, addressAt(0, 0, 'key'), 0, OBJECT, OBJECT.length);
+  world.stall(800);
   world.network.freeze();
   world.advance(400);
   world.network.thaw();
@@ -123,19 +123,19 @@ test('a peer is not away because this node stood still before it could send its 
   t.deepEqual(reachable, [true]);
 });
 
-test('a peer that has nothing to say is not away before it has left a ping without an answer', async (t) => {
+test('a quiet peer is not marked down until it misses a ping', async (t) => {
   const { peer, reachable, requests, world } = await steady();
-  const heard = new Heard();
-  requests.answer = ({ from, id }) => from.replyPut(id, 0);
-  peer.put(heard, addressAt(0, 0, 'key'), 0, OBJECT, OBJECT.length);
+  const replies = new ReplyLog();
+  requests.respond = ({ from, id }) => from.replyPut(id, 0);
+  peer.put(replies, addressAt(0, 0, 'key'), 0, OBJECT, OBJECT.length);
   world.settle();
-  t.deepEqual(heard.lines, ['put 0']);
-  // This one waits for others, as what wants a key that a transaction has.
-  requests.answer = () => undefined;
-  peer.put(heard, addressAt(0, 0, 'key'), 0, OBJECT, OBJECT.length);
+  t.deepEqual(replies.lines, ['put 0']);
+  // This request blocks on the peer, as if a transaction had locked its key.
+  requests.respond = () => undefined;
+  peer.put(replies, addressAt(0, 0, 'key'), 0, OBJECT, OBJECT.length);
   world.advance(300);
-  // First this node stands still, and then the other one: neither for long.
-  world.standStill(450);
+  // First the local node stalls briefly, then the peer.
+  world.stall(450);
   world.network.freeze();
   world.advance(450);
   world.network.thaw();
@@ -143,19 +143,19 @@ test('a peer that has nothing to say is not away before it has left a ping witho
   t.deepEqual(reachable, [true]);
 });
 
-test('a node that stands still again and again finds a silent peer away all the same', async (t) => {
+test('a node that stalls repeatedly still detects a silent peer', async (t) => {
   const { peer, world } = await steady();
-  const heard = new Heard();
+  const replies = new ReplyLog();
   world.network.freeze();
   for (let round = 0; round < 5; round++) {
-    peer.put(heard, addressAt(0, 0, 'key'), 0, OBJECT, OBJECT.length);
-    world.standStill(400);
+    peer.put(replies, addressAt(0, 0, 'key'), 0, OBJECT, OBJECT.length);
+    world.stall(400);
     world.advance(150);
   }
   t.false(peer.reachable());
 });
 
-test('a link that comes and goes changes the view once, and is counted on when it lasts', async (t) => {
+test('a flapping peer is marked down once, and up again when its link is stable', async (t) => {
   const pair = await new Pair().connect();
   const { peer, reachable, world } = pair;
   for (let cut = 0; cut < 50; cut++) {
@@ -164,14 +164,14 @@ test('a link that comes and goes changes the view once, and is counted on when i
   }
   t.deepEqual(reachable, [true, false]);
   t.deepEqual(linesOf(pair), [UP, DOWN]);
-  world.advance(BACK_MS);
+  world.advance(RECOVERY_MS);
   t.deepEqual(reachable, [true, false, true]);
   t.is(peer.view().changes, 3);
 });
 
-test('a peer that dials is dialled at once', async (t) => {
-  const there = await steady();
-  const { peer, service, world } = there;
+test('dialSoon reconnects without waiting for the back-off', async (t) => {
+  const pair = await steady();
+  const { peer, service, world } = pair;
   const closed = service.close();
   world.network.cutAll();
   world.settle();
@@ -184,12 +184,12 @@ test('a peer that dials is dialled at once', async (t) => {
   t.true(peer.reachable());
 });
 
-test('the lines of the log say who, since when and why', async (t) => {
+test('reachability log lines include the peer, duration and reason', async (t) => {
   const { peer, world } = await steady();
   world.network.freeze();
   world.advance(5_000);
   world.network.thaw();
-  world.advance(BACK_MS);
+  world.advance(RECOVERY_MS);
   const [, down, up] = world.log.filter(({ level }) => level !== 'debug');
   t.like(down, { level: 'warn', fields: { peer: '127.0.0.1:17001', node: peer.id, reason: 'silent for 1000 ms' } });
   t.true(Number(down?.fields.silentMs) >= 1_000);

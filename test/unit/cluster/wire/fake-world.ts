@@ -1,17 +1,17 @@
 /**
- * A small deterministic world for tests: manual time, links in memory, and a log that is kept. Everything happens
- * within `settle` and `advance`, in the order of its causes.
+ * A deterministic test environment with manual time, in-memory links and a recorded log. Events run only inside
+ * `settle` and `advance`, in causal order.
  */
 import type { LogFields } from '../../../../cluster/ports/log.js';
 import type { Timer, Timers } from '../../../../cluster/ports/timers.js';
 import type { Link, LinkEvents, Listener, PeerAddress, Transport } from '../../../../cluster/ports/transport.js';
 import type { World } from '../../../../cluster/ports/world.js';
 
-const TURNS_MAX = 100_000;
-/** What an accepted link takes for its other end. */
+const TICKS_MAX = 100_000;
+/** The remote address that every accepted link reports. */
 const LISTENING_END = 'fake:1';
 
-interface Due {
+interface PendingTimer {
   readonly atUs: number;
   readonly periodUs: number;
   readonly callback: () => void;
@@ -21,12 +21,12 @@ export class FakeWorld {
   readonly log: { level: string; fields: LogFields; message: string }[] = [];
   readonly network = new FakeNetwork((task) => this.tasks.push(task));
   private nowUs = 1_000_000;
-  private due: Due[] = [];
+  private due: PendingTimer[] = [];
   private tasks: (() => void)[] = [];
   private ends: (() => void)[] = [];
   private seed = 1;
 
-  /** The ports of one node. All nodes share time and network. */
+  /** Returns the `World` of one node. All nodes share the clock and the network. */
   node(): World {
     const keep = (level: string) => (fields: LogFields, message: string) => {
       this.log.push({ level, fields, message });
@@ -41,9 +41,9 @@ export class FakeWorld {
     };
   }
 
-  /** Runs turns until nothing is left to do now. */
+  /** Runs ticks until no task is pending, without advancing time. */
   settle(): void {
-    for (let turn = 0; turn < TURNS_MAX; turn++) {
+    for (let tick = 0; tick < TICKS_MAX; tick++) {
       if (this.tasks.length === 0 && this.ends.length === 0) return;
       const { tasks, ends } = this;
       this.tasks = [];
@@ -51,21 +51,24 @@ export class FakeWorld {
       this.ends = [];
       for (const end of ends) end();
     }
-    throw new Error('the world does not come to rest');
+    throw new Error('the event loop never becomes idle');
   }
 
-  /** The process stands still for `ms`, in the middle of a turn. Gives the time after it, µs. */
-  standStill(ms: number): number {
+  /** Simulates a stall of `ms` in the middle of a tick. Returns the new time in µs. */
+  stall(ms: number): number {
     this.nowUs += ms * 1000;
     return this.nowUs;
   }
 
-  /** Lets `ms` pass, timer by timer. */
+  /** Advances time by `ms` and runs the due timers in order. */
   advance(ms: number): void {
     const untilUs = this.nowUs + ms * 1000;
     this.settle();
     for (;;) {
-      const next = this.due.reduce<Due | undefined>((a, b) => (a === undefined || b.atUs < a.atUs ? b : a), undefined);
+      const next = this.due.reduce<PendingTimer | undefined>(
+        (a, b) => (a === undefined || b.atUs < a.atUs ? b : a),
+        undefined,
+      );
       if (next === undefined || next.atUs > untilUs) break;
       this.nowUs = Math.max(this.nowUs, next.atUs);
       this.due.splice(this.due.indexOf(next), 1);
@@ -76,7 +79,7 @@ export class FakeWorld {
     this.nowUs = untilUs;
   }
 
-  /** Lets `ms` pass in which nothing runs, as when the process is stopped. */
+  /** Advances time by `ms` without running anything, as if the process were paused. */
   freeze(ms: number): void {
     this.nowUs += ms * 1000;
   }
@@ -117,47 +120,45 @@ export class FakeWorld {
   }
 }
 
-/** Links in memory. Chunks are overwritten after they were handed over, and written buffers may be kept. */
+/** An in-memory transport. It overwrites buffers after use, to expose code that retains them. */
 class FakeNetwork implements Transport {
-  /** Bytes that a chunk has at most. */
+  /** Maximum size of a delivered chunk. */
   chunkBytes = Number.POSITIVE_INFINITY;
   /** While set, no bytes arrive, and neither end notices. */
   silent = false;
-  /** While set, nobody reads, so everything that is written stays queued at the sender. */
+  /** Simulates a receiver that does not read: all writes stay queued at the sender. */
   stuck = false;
-  /**
-   * While set, the listening side is a stopped process: its system accepts connections and bytes, but nothing answers.
-   */
+  /** Simulates a paused listener: its kernel accepts connections and bytes, but the process does not respond. */
   private frozen = false;
-  /** While set, everything that this side sends is lost, and so are its attempts to connect. */
+  /** If set, all bytes from the named side are lost, and new connections hang. */
   mute: 'dialling' | 'listening' | undefined;
-  /** All links that were ever made, both ends. */
+  /** Both ends of every link ever created. */
   readonly ends: FakeLink[] = [];
-  private readonly kept: (() => void)[] = [];
+  private readonly deferred: (() => void)[] = [];
   private readonly listeners = new Map<string, (link: Link) => LinkEvents>();
   private nextPort = 40_000;
 
   constructor(readonly later: (task: () => void) => void) {}
 
   dial(address: PeerAddress, events: LinkEvents): Link {
-    const here = new FakeLink(this, `${address.host}:${address.port}`, events);
+    const local = new FakeLink(this, `${address.host}:${address.port}`, events);
     this.later(() => {
       if (this.mute !== undefined) return;
-      const accept = this.listeners.get(here.remoteAddress);
+      const accept = this.listeners.get(local.remoteAddress);
       if (accept === undefined) {
-        here.end('ECONNREFUSED: nobody listens');
+        local.end('ECONNREFUSED: nobody listens');
         return;
       }
-      const there = new FakeLink(this, LISTENING_END, undefined);
-      here.other = there;
-      there.other = here;
+      const remote = new FakeLink(this, LISTENING_END, undefined);
+      local.other = remote;
+      remote.other = local;
       this.atListener(() => {
-        there.events = accept(there);
-        there.events.opened();
+        remote.events = accept(remote);
+        remote.events.opened();
       });
-      here.events?.opened();
+      local.events?.opened();
     });
-    return here;
+    return local;
   }
 
   async listen(address: PeerAddress, accept: (link: Link) => LinkEvents): Promise<Listener> {
@@ -168,29 +169,29 @@ class FakeNetwork implements Transport {
     return { port, close: () => this.listeners.delete(name) };
   }
 
-  /** Stops the process that listens. */
+  /** Pauses the listening process. */
   freeze(): void {
     this.frozen = true;
   }
 
-  /** Lets it go on, with all that has come meanwhile. */
+  /** Resumes the listening process and delivers its queued events. */
   thaw(): void {
     this.frozen = false;
-    for (const task of this.kept.splice(0)) this.later(task);
+    for (const task of this.deferred.splice(0)) this.later(task);
   }
 
-  /** Runs `task` in the process that listens. */
+  /** Runs `task` as the listening process, or queues it while that process is paused. */
   atListener(task: () => void): void {
-    if (this.frozen) this.kept.push(task);
+    if (this.frozen) this.deferred.push(task);
     else task();
   }
 
-  /** Whether what `from` sends gets lost. */
+  /** Whether bytes sent by `from` are dropped. */
   loses(from: FakeLink): boolean {
     return this.silent || this.mute === (from.remoteAddress === LISTENING_END ? 'listening' : 'dialling');
   }
 
-  /** Cuts all links, as a crash of one end does. */
+  /** Resets all links, as if one end had crashed. */
   cutAll(): void {
     for (const end of this.ends) end.end('ECONNRESET: cut');
   }
@@ -198,7 +199,7 @@ class FakeNetwork implements Transport {
 
 class FakeLink implements Link {
   other: FakeLink | undefined;
-  /** All that was written, for tests that look at the bytes. */
+  /** All bytes written to this end. */
   sent = Buffer.alloc(0);
   writes = 0;
   paused = false;
@@ -223,7 +224,7 @@ class FakeLink implements Link {
       return false;
     }
     if (!this.network.loses(this)) this.other?.arrive(Buffer.from(bytes));
-    // What the transport is done with may be overwritten at once; show it if anybody still counts on it.
+    // The buffer may be reused once the write returns. Overwrite it to expose code that still reads it.
     bytes.fill(0xee);
     return true;
   }
@@ -232,7 +233,7 @@ class FakeLink implements Link {
     return this.queued;
   }
 
-  /** What was stuck is sent. */
+  /** Empties the send queue that built up while the network was `stuck`. */
   drain(): void {
     this.queued = 0;
   }
@@ -250,7 +251,7 @@ class FakeLink implements Link {
     this.end(reason);
   }
 
-  /** Ends the link at both ends, after what was sent before. */
+  /** Closes both ends, after earlier writes have been delivered. */
   end(reason: string): void {
     if (this.ended) return;
     this.ended = true;

@@ -7,7 +7,7 @@ const A = 'a' as NodeId;
 const B = 'b' as NodeId;
 const WITHIN_MS = 500;
 
-/** A receiver, and how its clock reads `aheadUs` more than the senders'. */
+/** A receiving node with a manual clock. `arrives` returns whether the request is late. */
 class Receiver {
   nowUs = 0;
   readonly lateness = new DeadlineTracker({ monotonicUs: () => this.nowUs, nowMs: () => 0 });
@@ -18,7 +18,7 @@ class Receiver {
   }
 }
 
-test('a stamp gives back what was put in; a cut one nothing', (t) => {
+test('a stamp round-trips, and a truncated one is rejected', (t) => {
   fc.assert(
     fc.property(fc.nat(0xffffffff), fc.maxSafeNat(), fc.nat(1e6), (process, sentUs, withinMs) => {
       const bytes = encodeStamp({ process, sentUs, withinMs });
@@ -28,17 +28,17 @@ test('a stamp gives back what was put in; a cut one nothing', (t) => {
   );
 });
 
-test('what comes later than others by more than it may is late, however far the clocks are apart', (t) => {
-  for (const apartUs of [-7e9, 0, 3e12]) {
+test('a request is late if its delay exceeds the minimum by more than its deadline, regardless of clock skew', (t) => {
+  for (const skewUs of [-7e9, 0, 3e12]) {
     const receiver = new Receiver();
-    t.false(receiver.arrives(A, 0, apartUs + 1_000));
-    t.false(receiver.arrives(A, 10_000, apartUs + 500_000));
-    t.true(receiver.arrives(A, 20_000, apartUs + 530_000));
-    t.false(receiver.arrives(A, 600_000, apartUs + 600_500));
+    t.false(receiver.arrives(A, 0, skewUs + 1_000));
+    t.false(receiver.arrives(A, 10_000, skewUs + 500_000));
+    t.true(receiver.arrives(A, 20_000, skewUs + 530_000));
+    t.false(receiver.arrives(A, 600_000, skewUs + 600_500));
   }
 });
 
-test('what comes late after a long silence is late, however far the clocks may have drifted apart meanwhile', (t) => {
+test('the first delayed request after a long silence is late, even if clock drift could explain the delay', (t) => {
   const receiver = new Receiver();
   t.false(receiver.arrives(A, 0, 1_000));
   const sentUs = 120e6;
@@ -47,19 +47,19 @@ test('what comes late after a long silence is late, however far the clocks may h
   t.is(
     receiver.lateness.remainingUs(A, { process: 1, sentUs, withinMs: 20 }),
     20_000,
-    'it was the clocks, as far as is known',
+    'the delay is now attributed to clock drift',
   );
 });
 
-test('each node and each of its processes has its own least delay', (t) => {
+test('the minimum delay is tracked per node and process', (t) => {
   const receiver = new Receiver();
   t.false(receiver.arrives(A, 0, 1_000));
   t.false(receiver.arrives(B, 0, 9e9));
-  t.false(receiver.arrives(A, 0, 9e9, 2), 'a clock that began anew');
+  t.false(receiver.arrives(A, 0, 9e9, 2), 'a restarted process has a new clock');
   t.true(receiver.arrives(A, 0, 18e9, 2));
 });
 
-test('clocks that drift apart by less than one in a thousand make nothing late', (t) => {
+test('clock drift below 0.1 % never makes a request late', (t) => {
   const receiver = new Receiver();
   for (let seconds = 0; seconds < 100_000; seconds += 100) {
     t.false(receiver.arrives(A, seconds * 1e6, seconds * 1e6 * 1.0005 + 300));

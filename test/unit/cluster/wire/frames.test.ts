@@ -6,13 +6,13 @@ import { appendFrame } from '../../../../cluster/wire/messages.js';
 import { OutBuffer } from '../../../../cluster/wire/out-buffer.js';
 import { GOLDEN } from './golden.js';
 
-interface Heard {
+interface Decoded {
   readonly frames: string[];
-  readonly fault: string | undefined;
+  readonly error: string | undefined;
 }
 
-/** What a decoder hears from `chunks`, each of which is overwritten after it was fed. */
-function decode(chunks: readonly Buffer[], frameBytesMax = 1 << 20): Heard {
+/** Feeds `chunks` to a decoder and returns the frames. Each chunk is overwritten after it is fed. */
+function decode(chunks: readonly Buffer[], frameBytesMax = 1 << 20): Decoded {
   const frames: string[] = [];
   const decoder = new FrameDecoder(
     {
@@ -25,28 +25,28 @@ function decode(chunks: readonly Buffer[], frameBytesMax = 1 << 20): Heard {
   );
   for (const chunk of chunks) {
     const copy = Buffer.from(chunk);
-    const fault = decoder.feed(copy);
+    const error = decoder.feed(copy);
     copy.fill(0xee);
-    if (fault !== undefined) return { frames, fault };
+    if (error !== undefined) return { frames, error };
   }
-  return { frames, fault: undefined };
+  return { frames, error: undefined };
 }
 
-function cutAt(bytes: Buffer, points: readonly number[]): Buffer[] {
+function splitAt(bytes: Buffer, points: readonly number[]): Buffer[] {
   const edges = [0, ...[...points].sort((a, b) => a - b), bytes.length];
   return edges.slice(1).map((edge, i) => bytes.subarray(edges[i], edge));
 }
 
 const all = Buffer.concat(Object.values(GOLDEN));
 
-test('every message is decoded alike whole, byte by byte and cut at every point', (t) => {
-  const whole = decode([all]);
-  t.is(whole.frames.length, Object.keys(GOLDEN).length);
-  t.deepEqual(decode(Array.from(all, (byte) => Buffer.from([byte]))), whole);
-  for (let at = 0; at <= all.length; at++) t.deepEqual(decode(cutAt(all, [at])), whole);
+test('every message decodes the same in one piece, byte by byte and split at any point', (t) => {
+  const unsplit = decode([all]);
+  t.is(unsplit.frames.length, Object.keys(GOLDEN).length);
+  t.deepEqual(decode(Array.from(all, (byte) => Buffer.from([byte]))), unsplit);
+  for (let at = 0; at <= all.length; at++) t.deepEqual(decode(splitAt(all, [at])), unsplit);
 });
 
-test('frames of any size are decoded alike however the stream is cut', (t) => {
+test('frames of any size decode the same however the stream is split', (t) => {
   const frame = fc.record({
     kind: fc.nat(255),
     id: fc.nat(0xffffffff),
@@ -60,12 +60,12 @@ test('frames of any size are decoded alike however the stream is cut', (t) => {
       const bytes = out.bytes.subarray(0, out.length);
       const points = fractions.map((fraction) => Math.floor(fraction * bytes.length));
       const expected = frames.map(({ kind, id, body }) => `${kind} ${id} ${Buffer.from(body).toString('hex')}`);
-      t.deepEqual(decode(cutAt(bytes, points)), { frames: expected, fault: undefined });
+      t.deepEqual(decode(splitAt(bytes, points)), { frames: expected, error: undefined });
     }),
   );
 });
 
-test('random bytes are decoded alike whole and byte by byte', (t) => {
+test('random bytes decode the same in one piece and byte by byte', (t) => {
   const noise = fc.array(fc.oneof({ weight: 3, arbitrary: fc.constantFrom(0, 5, 6, 9) }, fc.nat(255)), {
     maxLength: 200,
   });
@@ -83,31 +83,31 @@ test('random bytes are decoded alike whole and byte by byte', (t) => {
   );
 });
 
-test('a length below the header or above the cap is a fault as soon as it is known', (t) => {
+test('a frame length below the header size or above the limit is rejected as soon as it is read', (t) => {
   for (const cut of [0, 1, 2, 3]) {
-    t.regex(decode(cutAt(Buffer.from([4, 0, 0, 0]), [cut])).fault ?? '', /shorter/);
-    t.regex(decode(cutAt(Buffer.from([61, 0, 0, 0]), [cut]), 64).fault ?? '', /65 bytes is longer than 64/);
-    t.is(decode(cutAt(Buffer.from([60, 0, 0, 0]), [cut]), 64).fault, undefined);
+    t.regex(decode(splitAt(Buffer.from([4, 0, 0, 0]), [cut])).error ?? '', /shorter/);
+    t.regex(decode(splitAt(Buffer.from([61, 0, 0, 0]), [cut]), 64).error ?? '', /65 bytes is longer than 64/);
+    t.is(decode(splitAt(Buffer.from([60, 0, 0, 0]), [cut]), 64).error, undefined);
   }
 });
 
-test('nothing is handled after a frame that was not acceptable', (t) => {
+test('decoding stops after a rejected frame', (t) => {
   let frames = 0;
   const decoder = new FrameDecoder({ frame: () => (++frames === 2 ? 'enough' : undefined) }, 1024);
   t.is(decoder.feed(Buffer.concat([GOLDEN.ping, GOLDEN.ping, GOLDEN.ping])), 'enough');
   t.is(frames, 2);
 });
 
-test('frames that came together are told of before the first of them is handled, some at a time', (t) => {
-  const heard: string[] = [];
+test('frames that arrive together are prefetched in bounded batches before they are handled', (t) => {
+  const events: string[] = [];
   const decoder = new FrameDecoder(
     {
       frame: (_kind, id) => {
-        heard.push(`frame ${id}`);
+        events.push(`frame ${id}`);
         return undefined;
       },
-      expect: (_kind, bytes, start, end) => heard.push(`soon ${bytes.toString('latin1', start, end)}`),
-      fetch: () => heard.push('now'),
+      expect: (_kind, bytes, start, end) => events.push(`soon ${bytes.toString('latin1', start, end)}`),
+      fetch: () => events.push('now'),
     },
     1 << 20,
   );
@@ -115,12 +115,12 @@ test('frames that came together are told of before the first of them is handled,
   for (let id = 1; id <= FRAMES_AHEAD_MAX + 2; id++) appendFrame(out, 18, id, Buffer.from(`body ${id}`));
   const stream = Buffer.from(out.bytes.subarray(0, out.length));
   t.is(decoder.feed(stream.subarray(0, stream.length - 1)), undefined);
-  const told = (from: number, to: number): string[] => {
+  const eventsFor = (from: number, to: number): string[] => {
     const ids = Array.from({ length: to - from + 1 }, (_, i) => from + i);
     return [...ids.map((id) => `soon body ${id}`), 'now', ...ids.map((id) => `frame ${id}`)];
   };
-  // The last frame is cut: what comes by itself is handled at once.
-  t.deepEqual(heard, [...told(1, FRAMES_AHEAD_MAX), ...told(FRAMES_AHEAD_MAX + 1, FRAMES_AHEAD_MAX + 1)]);
+  // The last frame is incomplete. It later arrives alone and is handled without prefetching.
+  t.deepEqual(events, [...eventsFor(1, FRAMES_AHEAD_MAX), ...eventsFor(FRAMES_AHEAD_MAX + 1, FRAMES_AHEAD_MAX + 1)]);
   t.is(decoder.feed(stream.subarray(stream.length - 1)), undefined);
-  t.is(heard.at(-1), `frame ${FRAMES_AHEAD_MAX + 2}`);
+  t.is(events.at(-1), `frame ${FRAMES_AHEAD_MAX + 2}`);
 });

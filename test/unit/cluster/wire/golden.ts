@@ -14,7 +14,7 @@ export const OBJECT = encodeObject({
   siblings: [{ dot: { actor, counter }, tombstone: false, expiryMs: 0, value: Buffer.from('milk') }],
 });
 
-/** Pieces of up to 32 bytes, for the eye. */
+/** Split into lines of up to 32 bytes for readability. */
 export const GOLDEN = {
   put: bytes(
     '490000001001000000ff000f0107000000636172743ae9ff0101010001020304',

@@ -26,7 +26,7 @@ function sent(step: HandshakeStep): Buffer {
   return step.body;
 }
 
-test('a handshake goes as the golden bytes', (t) => {
+test('a handshake matches the golden bytes', (t) => {
   const [d, l] = [dialler(), listener()];
   t.deepEqual(d.hello(), body(GOLDEN.hello));
   t.deepEqual(l.receive(HELLO, d.hello()), { step: 'send', kind: CHALLENGE, body: body(GOLDEN.challenge) });
@@ -51,7 +51,7 @@ test('the highest version that both speak is chosen', (t) => {
   t.like(d.receive(READY, sent(ready)), { identity: { version: 3 } });
 });
 
-test('nodes that do not fit refuse each other with the reason, whichever of them looks', (t) => {
+test('either side rejects an incompatible node with the reason', (t) => {
   const rows: [Partial<Party>, string][] = [
     [{ clusterName: 'other' }, 'cluster'],
     [{ partitionCount: 128 }, 'partitions'],
@@ -64,8 +64,8 @@ test('nodes that do not fit refuse each other with the reason, whichever of them
     t.like(dialler().receive(CHALLENGE, challenge), { step: 'refuse', reason, notifyPeer: true });
   }
   t.like(listener().receive(HELLO, dialler({ nodeId: LISTENER.nodeId }).hello()), { reason: 'self' });
-  const stranger = new DiallingHandshake(DIALLER, DIALLER_NONCE, 'cc'.repeat(20) as NodeId);
-  t.like(stranger.receive(CHALLENGE, body(GOLDEN.challenge)), { step: 'refuse', reason: 'node' });
+  const wrongTarget = new DiallingHandshake(DIALLER, DIALLER_NONCE, 'cc'.repeat(20) as NodeId);
+  t.like(wrongTarget.receive(CHALLENGE, body(GOLDEN.challenge)), { step: 'refuse', reason: 'node' });
 });
 
 test('a wrong secret is refused by both sides', (t) => {
@@ -75,13 +75,13 @@ test('a wrong secret is refused by both sides', (t) => {
   t.like(d.receive(READY, body(GOLDEN.ready)), { step: 'refuse', reason: 'secret', notifyPeer: true });
 });
 
-test('a proof that is played back to its maker is refused', (t) => {
+test('a proof reflected back to its sender is rejected', (t) => {
   const d = dialler();
   d.receive(CHALLENGE, body(GOLDEN.challenge));
   t.like(d.receive(READY, body(GOLDEN.proof)), { step: 'refuse', reason: 'secret' });
 });
 
-test('a change of any byte of the greetings or proofs on the way is noticed', (t) => {
+test('tampering with any byte of the handshake is detected', (t) => {
   const flips = { hello: GOLDEN.hello, challenge: GOLDEN.challenge, proof: GOLDEN.proof, ready: GOLDEN.ready };
   for (const [name, frame] of Object.entries(flips)) {
     for (let at = 0; at < body(frame).length; at++) {
@@ -100,7 +100,7 @@ test('a change of any byte of the greetings or proofs on the way is noticed', (t
   }
 });
 
-test('a greeting may be longer, as that of a later version is, but not shorter', (t) => {
+test('HELLO may have extra bytes from a later version, but may not be truncated', (t) => {
   const [d, l] = [dialler(), listener()];
   t.is(l.receive(HELLO, Buffer.concat([d.hello(), Buffer.from('later')])).step, 'send');
   for (let end = 0; end < d.hello().length; end++) {
@@ -108,7 +108,7 @@ test('a greeting may be longer, as that of a later version is, but not shorter',
   }
 });
 
-test('what a greeting says beside that is heard once the other side has proved who it is', (t) => {
+test('the handshake extension is delivered once the peer is authenticated', (t) => {
   const [d, l] = [
     dialler({ extension: Buffer.from('from the dialler') }),
     listener({ extension: Buffer.from('from the listener') }),
@@ -118,7 +118,7 @@ test('what a greeting says beside that is heard once the other side has proved w
   t.like(d.receive(READY, sent(ready)), { step: 'ready', extension: Buffer.from('from the listener') });
 });
 
-test('what does not speak the protocol is not answered', (t) => {
+test('a client that does not speak the peer protocol gets no reply', (t) => {
   t.like(listener().receive(HELLO, Buffer.from('GET / HTTP/1.1\r\n'.repeat(9))), { step: 'refuse', notifyPeer: false });
   t.like(listener().receive(PROOF, body(GOLDEN.proof)), { step: 'refuse', notifyPeer: false });
   t.like(dialler().receive(READY, body(GOLDEN.ready)), { step: 'refuse', reason: 'malformed', notifyPeer: true });

@@ -43,7 +43,7 @@ const TARGET = 'aa'.repeat(20) as NodeId;
 const BODY = FRAME_HEADER_BYTES;
 const ROWS = { addresses: [addressAt(255, 15, KEY), addressAt(0, 0, 'k')], objects: [OBJECT, OBJECT], isAtomic: true };
 
-test('messages are written as the golden bytes', (t) => {
+test('messages encode to the golden bytes', (t) => {
   const rows: [Buffer, (out: OutBuffer) => void][] = [
     [GOLDEN.put, (out) => appendPut(out, 1, addressAt(255, 15, KEY), 1, OBJECT, OBJECT.length)],
     [GOLDEN.putCompared, (out) => appendPut(out, 1, addressAt(255, 15, KEY), 1, OBJECT, OBJECT.length, PUT_COMPARED)],
@@ -66,7 +66,7 @@ test('messages are written as the golden bytes', (t) => {
   for (const [golden, append] of rows) t.deepEqual(appended(append), golden);
 });
 
-test('the golden bytes are read as what they mean', (t) => {
+test('the golden bytes decode to the expected fields', (t) => {
   const put = new PutFields();
   t.is(put.read(GOLDEN.put, BODY, GOLDEN.put.length, 256), undefined);
   t.like(put, { address: addressAt(255, 15, KEY), durability: 1, object: OBJECT });
@@ -90,7 +90,7 @@ test('the golden bytes are read as what they mean', (t) => {
   t.is(readClosing(GOLDEN.closing, BODY, GOLDEN.closing.length), 'stopping: the node stops');
 });
 
-test('a put or get that is cut off at any point is refused with a reason', (t) => {
+test('a truncated put or get is rejected with a reason', (t) => {
   const put = new PutFields();
   const hinted = new PutHintedFields();
   const get = new GetFields();
@@ -101,8 +101,8 @@ test('a put or get that is cut off at any point is refused with a reason', (t) =
   const together = new RowGroupFields();
   const firstRowEnds = BODY + 21 + 11 + KEY.length + OBJECT.length;
   for (let end = BODY; end < GOLDEN.putTogether.length; end++) {
-    const fault = together.read(GOLDEN.putTogether, BODY, end, 256);
-    t.is(typeof fault, end === firstRowEnds ? 'undefined' : 'string', `cut at ${end}`);
+    const error = together.read(GOLDEN.putTogether, BODY, end, 256);
+    t.is(typeof error, end === firstRowEnds ? 'undefined' : 'string', `cut at ${end}`);
     expectRowKeys({ expect: () => undefined, fetch: () => undefined }, GOLDEN.putTogether, BODY, end);
   }
   for (let end = BODY; end < GOLDEN.put.length; end++) t.is(typeof put.read(GOLDEN.put, BODY, end, 256), 'string');
@@ -122,7 +122,11 @@ test('fields out of bounds are refused with a reason', (t) => {
   t.is(put(127, 15, 2, 'k'.repeat(65_536), OBJECT), undefined);
   t.is(put(0, 0, 0, '', OBJECT), undefined);
   t.regex(put(128, 0, 0, 'k', OBJECT) ?? '', /partition 128/);
-  t.is(put(0, 255, 0, 'k'.repeat(131_075), OBJECT), undefined, 'an element has the key of its owner before its name');
+  t.is(
+    put(0, 255, 0, 'k'.repeat(131_075), OBJECT),
+    undefined,
+    'an element key holds both the collection key and the element name',
+  );
   t.regex(put(0, 128, 0, 'k'.repeat(131_076), OBJECT) ?? '', /key of 131076/);
   t.regex(put(0, 0, 3, 'k', OBJECT) ?? '', /durability 3/);
   t.regex(put(0, 0, 0, 'k'.repeat(65_537), OBJECT) ?? '', /key of 65537/);
@@ -140,7 +144,7 @@ test('fields out of bounds are refused with a reason', (t) => {
   t.regex(new GetReplyFields().read(Buffer.from([1, 0]), 0, 2) ?? '', /follow/);
 });
 
-test('any rows that are written together are read as they were, and their keys are announced', (t) => {
+test('a row group round-trips, and its keys are announced for prefetching', (t) => {
   const binary = fc.uint8Array({ maxLength: 40 }).map((bytes) => Buffer.from(bytes).toString('latin1'));
   const address = fc
     .tuple(fc.nat(255), fc.nat(127), binary)
@@ -181,7 +185,7 @@ test('rows with fields out of bounds are refused with a reason', (t) => {
   t.regex(read(0, 0, 0, 'k', Buffer.concat([OBJECT, OBJECT])), /follow/);
 });
 
-test('what is written is what is read, for any key and object, with and without a tail', (t) => {
+test('PUT and GET_REPLY round-trip for any key, and omit the record trailer', (t) => {
   const binary = fc.uint8Array({ maxLength: 80 }).map((bytes) => Buffer.from(bytes).toString('latin1'));
   fc.assert(
     fc.property(
@@ -207,7 +211,7 @@ test('what is written is what is read, for any key and object, with and without 
   );
 });
 
-test('a reason from a stranger is made fit for the log', (t) => {
+test('a closing reason from an untrusted peer is sanitized for the log', (t) => {
   const bytes = appended((out) => appendClosing(out, 'busy', `\u001b[2J\n${'x'.repeat(1000)}`));
   const text = readClosing(bytes, BODY, bytes.length);
   t.regex(text, /^busy: \?\[2J\?x+$/);

@@ -10,7 +10,7 @@ import { freePorts } from '../../../../scripts/harness/processes/ports.js';
 import { addressAt } from '../../address-at.js';
 import { until } from '../../server/net/connection/loopback.js';
 import { OBJECT } from './golden.js';
-import { Heard, Requests } from './pair.js';
+import { ReplyLog, Requests } from './pair.js';
 import { DIALLER, LISTENER, optionsOf } from './parties.js';
 
 const HOST = '127.0.0.1';
@@ -27,48 +27,48 @@ function realWorld(): World {
   };
 }
 
-/** Asks `count` times and gives the answers; what was not taken, or left unanswered by a link that was lost, is asked again. */
-async function answersTo(count: number, peer: Peer, ask: (heard: Heard) => void): Promise<string[]> {
+/** Sends `count` requests and returns the replies. Retries requests that were refused or lost with their link. */
+async function collectReplies(count: number, peer: Peer, send: (replies: ReplyLog) => void): Promise<string[]> {
   const answers: string[] = [];
   while (answers.length < count) {
     await until(() => peer.reachable());
-    const heard = new Heard();
+    const replies = new ReplyLog();
     const missing = count - answers.length;
-    for (let i = 0; i < missing; i++) ask(heard);
-    await until(() => heard.lines.length === missing);
-    // Where this process stands still for a second its links do not last, and what is late is not taken.
-    answers.push(...heard.lines.filter((line) => line !== 'unreachable' && line !== 'refused'));
+    for (let i = 0; i < missing; i++) send(replies);
+    await until(() => replies.lines.length === missing);
+    // If this process stalls for a second, its links drop and late requests are refused.
+    answers.push(...replies.lines.filter((line) => line !== 'unreachable' && line !== 'refused'));
   }
   return answers;
 }
 
-/** Dials and collects what the link tells. */
+/** Connects to `port` and records the link's events. */
 function dialled(port: number) {
-  const told: string[] = [];
+  const events: string[] = [];
   let bytes = 0;
   const link = nodeTransport.dial(
     { host: HOST, port },
     {
-      opened: () => void told.push('opened'),
+      opened: () => void events.push('opened'),
       received: (chunk) => {
         bytes += chunk.length;
       },
-      closed: (reason) => void told.push(`closed: ${reason}`),
+      closed: (reason) => void events.push(`closed: ${reason}`),
     },
   );
-  return { link, told, bytes: () => bytes };
+  return { link, events, bytes: () => bytes };
 }
 
-test('requests and replies of all sizes pass over real sockets, and a lost peer is found again', async (t) => {
+test('requests and replies of all sizes pass over real sockets, and a lost peer reconnects', async (t) => {
   const requests = new Requests();
-  requests.answer = ({ from, id, text }) => {
+  requests.respond = ({ from, id, text }) => {
     if (text.startsWith('put')) from.replyPut(id, 0);
     else from.replyForward(id, Buffer.from(text.slice('forward '.length)));
   };
-  // The machine may be busy: nothing here is about time-outs.
+  // Generous, because the machine may be busy and this test is not about timeouts.
   const requestTimeoutMs = 60_000;
   let service = new PeerService(realWorld(), { ...optionsOf(LISTENER), requestTimeoutMs }, requests);
-  // It is listened on twice, and nobody else takes it meanwhile.
+  // The test listens twice on this port, so it needs one that no other test takes in between.
   const [port = 0] = await freePorts(1);
   await service.listen({ host: HOST, port });
   const peer = new Peer(realWorld(), { ...optionsOf(DIALLER), requestTimeoutMs }, LISTENER.nodeId, {
@@ -81,12 +81,12 @@ test('requests and replies of all sizes pass over real sockets, and a lost peer 
   });
   peer.start();
   let puts = 0;
-  const put = (heard: Heard) => {
-    peer.put(heard, addressAt(puts % 256, 0, `key ${puts++}`), 1, OBJECT, OBJECT.length);
+  const put = (replies: ReplyLog) => {
+    peer.put(replies, addressAt(puts % 256, 0, `key ${puts++}`), 1, OBJECT, OBJECT.length);
   };
-  t.true((await answersTo(2000, peer, put)).every((line) => line === 'put 0'));
+  t.true((await collectReplies(2000, peer, put)).every((line) => line === 'put 0'));
   const large = 'x'.repeat(3 * 2 ** 20);
-  const forwarded = await answersTo(4, peer, (heard) => peer.forward(heard, Buffer.from(large)));
+  const forwarded = await collectReplies(4, peer, (replies) => peer.forward(replies, Buffer.from(large)));
   t.true(forwarded.every((line) => line === `answer ${large}`));
   t.true(peer.p99Us() > 0);
 
@@ -94,42 +94,42 @@ test('requests and replies of all sizes pass over real sockets, and a lost peer 
   await until(() => !peer.reachable());
   service = new PeerService(realWorld(), { ...optionsOf(LISTENER), requestTimeoutMs }, requests);
   await service.listen({ host: HOST, port });
-  t.deepEqual(await answersTo(1, peer, put), ['put 0']);
+  t.deepEqual(await collectReplies(1, peer, put), ['put 0']);
 });
 
-test('a link ends once, with a reason, whichever way it ends', async (t) => {
+test('a link reports its close exactly once, with a reason', async (t) => {
   const accepted: { close: (reason: string) => void }[] = [];
-  const acceptedTold: string[] = [];
+  const acceptedEvents: string[] = [];
   const listener = await nodeTransport.listen({ host: HOST, port: 0 }, (link) => {
     accepted.push(link);
     return {
-      opened: () => void acceptedTold.push('opened'),
+      opened: () => void acceptedEvents.push('opened'),
       received: () => undefined,
-      closed: (reason) => void acceptedTold.push(`closed: ${reason}`),
+      closed: (reason) => void acceptedEvents.push(`closed: ${reason}`),
     };
   });
   const first = dialled(listener.port);
-  await until(() => accepted.length === 1 && first.told.length === 1);
+  await until(() => accepted.length === 1 && first.events.length === 1);
   first.link.close('we had enough');
-  t.deepEqual(first.told, ['opened'], 'not inside the call');
+  t.deepEqual(first.events, ['opened'], 'the close event is asynchronous');
   t.true(first.link.write(Buffer.from('too late')));
-  await until(() => first.told.length === 2 && acceptedTold.length === 2);
-  t.deepEqual(first.told, ['opened', 'closed: we had enough']);
-  t.is(acceptedTold[0], 'opened');
+  await until(() => first.events.length === 2 && acceptedEvents.length === 2);
+  t.deepEqual(first.events, ['opened', 'closed: we had enough']);
+  t.is(acceptedEvents[0], 'opened');
 
   const second = dialled(listener.port);
   await until(() => accepted.length === 2);
   accepted[1]?.close('they had enough');
-  await until(() => second.told.length === 2);
-  t.regex(second.told[1] ?? '', /closed: (the other end closed|ECONNRESET)/);
+  await until(() => second.events.length === 2);
+  t.regex(second.events[1] ?? '', /closed: (the other end closed|ECONNRESET)/);
 
   listener.close();
   const third = dialled(listener.port);
-  await until(() => third.told.length === 1);
-  t.regex(third.told[0] ?? '', /closed: ECONNREFUSED/);
+  await until(() => third.events.length === 1);
+  t.regex(third.events[0] ?? '', /closed: ECONNREFUSED/);
 });
 
-test('a pause holds bytes back, and a write tells whether the kernel took all', async (t) => {
+test('pausing a link applies backpressure, and write reports whether the kernel took all bytes', async (t) => {
   const chunk = Buffer.alloc(1 << 20, 1);
   const far: { link?: { write(bytes: Buffer): boolean; queuedBytes(): number } } = {};
   const listener = await nodeTransport.listen({ host: HOST, port: 0 }, (link) => {
@@ -141,7 +141,7 @@ test('a pause holds bytes back, and a write tells whether the kernel took all', 
     near.link.close('done');
     listener.close();
   });
-  await until(() => far.link !== undefined && near.told.length === 1);
+  await until(() => far.link !== undefined && near.events.length === 1);
   t.true(far.link?.write(Buffer.from('small')));
   t.is(far.link?.queuedBytes(), 0);
   await until(() => near.bytes() === 5);
@@ -159,38 +159,38 @@ test('a pause holds bytes back, and a write tells whether the kernel took all', 
   t.pass();
 });
 
-test('an address that is taken is refused with the reason', async (t) => {
+test('listening on an address in use fails with EADDRINUSE', async (t) => {
   const accept = () => ({ opened: () => undefined, received: () => undefined, closed: () => undefined });
   const listener = await nodeTransport.listen({ host: HOST, port: 0 }, accept);
   await t.throwsAsync(nodeTransport.listen({ host: HOST, port: listener.port }, accept), { code: 'EADDRINUSE' });
   listener.close();
 });
 
-test('callbacks of a turn run once, and those that they register run in the next', async (t) => {
+test('end-of-tick callbacks run once, and nested ones run in the next tick', async (t) => {
   const timers = new NodeTimers();
   const order: string[] = [];
   timers.endOfTick(() => {
     order.push('a');
-    timers.endOfTick(() => order.push('next turn'));
+    timers.endOfTick(() => order.push('next tick'));
   });
   timers.endOfTick(() => order.push('b'));
   t.deepEqual(order, []);
   await until(() => order.length >= 2);
   t.deepEqual(order.slice(0, 2), ['a', 'b']);
   await until(() => order.length === 3);
-  t.is(order[2], 'next turn');
+  t.is(order[2], 'next tick');
 });
 
-test('what comes last in a turn runs behind all that the others bring', async (t) => {
+test('end-of-tick callbacks marked as last run after all others in the same tick', async (t) => {
   const timers = new NodeTimers();
   const order: string[] = [];
   timers.endOfTick(() => order.push('sent'), true);
   timers.endOfTick(() => {
     order.push('worked');
     timers.endOfTick(() => order.push('also sent'), true);
-    timers.endOfTick(() => order.push('next turn'));
-    setImmediate(() => order.push('turn over'));
+    timers.endOfTick(() => order.push('next tick'));
+    setImmediate(() => order.push('tick over'));
   });
   await until(() => order.length === 5);
-  t.deepEqual(order, ['worked', 'sent', 'also sent', 'next turn', 'turn over']);
+  t.deepEqual(order, ['worked', 'sent', 'also sent', 'next tick', 'tick over']);
 });

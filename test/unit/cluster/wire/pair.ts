@@ -1,4 +1,4 @@
-/** A dialling peer and a listening service over the fake world, and handlers that write down what they hear. */
+/** A dialling peer and a listening service on a `FakeWorld`, with handlers that record requests and replies. */
 import type { Address } from '../../../../cluster/ring/address.js';
 import type { NodeId } from '../../../../cluster/ring/ring.js';
 import type { RowGroup } from '../../../../cluster/versioning/row-group.js';
@@ -11,8 +11,8 @@ import { DIALLER, LISTENER, optionsOf } from './parties.js';
 
 export const ADDRESS = { host: '127.0.0.1', port: 17_001 };
 
-/** Writes down outcomes as lines of text. */
-export class Heard implements ReplyHandler {
+/** Records each reply or failure as a line of text. */
+export class ReplyLog implements ReplyHandler {
   readonly lines: string[] = [];
   putReplied(_peer: Peer, status: number): void {
     this.lines.push(`put ${status}`);
@@ -28,22 +28,22 @@ export class Heard implements ReplyHandler {
   }
 }
 
-export interface KeptRequest {
+export interface RecordedRequest {
   readonly from: Inbound;
   readonly id: number;
   readonly text: string;
 }
 
-/** Keeps requests; `answer` may answer them at once. */
+/** Records incoming requests. Set `respond` to reply to them immediately. */
 export class Requests implements PeerRequests {
   readonly ahead = {
     expect: (): void => undefined,
     fetch: (): void => undefined,
     text: (_db: number, bytes: Buffer, start: number, end: number) => bytes.toString('latin1', start, end),
   };
-  readonly asked: KeptRequest[] = [];
-  answer: (asked: KeptRequest) => void = () => undefined;
-  /** What a put is answered of a node that takes itself for the lead of its key. Undefined: it is taken. */
+  readonly received: RecordedRequest[] = [];
+  respond: (request: RecordedRequest) => void = () => undefined;
+  /** If set, puts sent as a key's leader are rejected with this status. */
   refusal: number | undefined;
 
   rejectsLeader(from: Inbound, requestId: number): boolean {
@@ -53,7 +53,7 @@ export class Requests implements PeerRequests {
 
   put(from: Inbound, id: number, { partition, db, key }: Address, d: number, object: Buffer, compares: boolean): void {
     const verb = compares ? 'compare and put' : 'put';
-    this.keep(from, id, `${verb} ${partition} ${db} ${d} ${key} ${object.toString('hex')}`);
+    this.record(from, id, `${verb} ${partition} ${db} ${d} ${key} ${object.toString('hex')}`);
   }
   putHinted(
     from: Inbound,
@@ -63,30 +63,30 @@ export class Requests implements PeerRequests {
     d: number,
     object: Buffer,
   ): void {
-    this.keep(from, id, `put for ${target} ${partition} ${db} ${d} ${key} ${object.toString('hex')}`);
+    this.record(from, id, `put for ${target} ${partition} ${db} ${d} ${key} ${object.toString('hex')}`);
   }
   putTogether(from: Inbound, id: number, target: NodeId | undefined, rows: RowGroup, d: number): void {
     const texts = rows.addresses.map(
       ({ partition, db, key }, at) => `${partition} ${db} ${key} ${rows.objects[at].toString('hex')}`,
     );
-    this.keep(from, id, `put together for ${target} ${d}: ${texts.join(', ')}`);
+    this.record(from, id, `put together for ${target} ${d}: ${texts.join(', ')}`);
   }
   get(from: Inbound, id: number, { partition, db, key }: Address, fingerprint: number): void {
-    this.keep(from, id, `get ${partition} ${db} ${key} ${fingerprint}`);
+    this.record(from, id, `get ${partition} ${db} ${key} ${fingerprint}`);
   }
   forward(from: Inbound, id: number, body: Buffer): void {
-    this.keep(from, id, `forward ${body}`);
+    this.record(from, id, `forward ${body}`);
   }
   forwardTogether(from: Inbound, firstId: number, count: number, body: Buffer): void {
-    for (let at = 0; at < count; at++) this.keep(from, firstId + at, `forward ${at} of ${body}`);
+    for (let at = 0; at < count; at++) this.record(from, firstId + at, `forward ${at} of ${body}`);
   }
   query(from: Inbound, id: number, body: Buffer): void {
-    this.keep(from, id, `query ${body}`);
+    this.record(from, id, `query ${body}`);
   }
-  private keep(from: Inbound, id: number, text: string): void {
-    const asked = { from, id, text };
-    this.asked.push(asked);
-    this.answer(asked);
+  private record(from: Inbound, id: number, text: string): void {
+    const request = { from, id, text };
+    this.received.push(request);
+    this.respond(request);
   }
 }
 

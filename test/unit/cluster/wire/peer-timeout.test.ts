@@ -1,4 +1,4 @@
-/** Nodes that let each other be silent for longer than a second. Times are those of the simulated clock. */
+/** Tests peer timeouts longer than the default of one second. All times are simulated. */
 import test from 'ava';
 import { clockHandshake } from '../../../../cluster/membership/clocks/clock-message.js';
 import { HybridClock } from '../../../../cluster/versioning/hybrid-clock.js';
@@ -11,39 +11,39 @@ import {
 import { Peer } from '../../../../cluster/wire/peer.js';
 import { partyOf, receiveExtension } from '../../../../cluster/wire/wire-options.js';
 import { addressAt } from '../../address-at.js';
-import { ADDRESS, Heard, Pair } from './pair.js';
+import { ADDRESS, Pair, ReplyLog } from './pair.js';
 import { DIALLER, LISTENER, optionsOf } from './parties.js';
 
 const LONG_MS = 5_000;
-const PATIENT = { requestTimeoutMs: 10_000, peerTimeoutMs: LONG_MS };
+const LONG_TIMEOUTS = { requestTimeoutMs: 10_000, peerTimeoutMs: LONG_MS };
 const KEY = addressAt(0, 0, 'key');
 
 async function steady(): Promise<Pair> {
-  const pair = await new Pair({}, {}, PATIENT).connect();
+  const pair = await new Pair({}, {}, LONG_TIMEOUTS).connect();
   pair.world.advance(STABLE_MS);
   return pair;
 }
 
-test('a peer that is silent for less than the time stays, and its answer counts', async (t) => {
+test('a peer that is silent for less than the peer timeout stays reachable', async (t) => {
   const { peer, world, requests, reachable } = await steady();
-  const heard = new Heard();
+  const replies = new ReplyLog();
   world.network.freeze();
-  peer.get(heard, KEY, 0);
+  peer.get(replies, KEY, 0);
   world.advance(LONG_MS - 200);
   world.network.thaw();
   world.advance(STABLE_MS);
   t.deepEqual(reachable, [true]);
-  t.is(requests.asked.length, 1);
-  t.false(heard.lines.includes('unreachable'));
+  t.is(requests.received.length, 1);
+  t.false(replies.lines.includes('unreachable'));
 });
 
-test('one that is silent for longer is away, and is back as soon as ever', async (t) => {
+test('a peer is marked down after a long peer timeout, and recovers as fast as by default', async (t) => {
   const { peer, world } = await steady();
-  const heard = new Heard();
+  const replies = new ReplyLog();
   world.network.freeze();
-  peer.get(heard, KEY, 0);
+  peer.get(replies, KEY, 0);
   world.advance(LONG_MS + 200);
-  t.deepEqual(heard.lines, ['unreachable']);
+  t.deepEqual(replies.lines, ['unreachable']);
   t.is(peer.view().reason, `silent for ${LONG_MS} ms`);
   world.advance(STABLE_MS);
   world.network.thaw();
@@ -51,40 +51,40 @@ test('one that is silent for longer is away, and is back as soon as ever', async
   t.true(peer.reachable());
 });
 
-test('one whose process dies is away at once', async (t) => {
+test('a crashed peer is marked down immediately despite a long peer timeout', async (t) => {
   const { peer, world } = await steady();
   world.network.cutAll();
   world.settle();
   t.false(peer.reachable());
 });
 
-test('a link that is silent from its start is not steady, however long peers may be silent', async (t) => {
-  const { peer, world } = await new Pair({}, {}, { ...PATIENT, peerTimeoutMs: PEER_TIMEOUT_MS_MAX }).connect();
+test('a link that is silent from the start is dropped before it counts as stable, with any peer timeout', async (t) => {
+  const { peer, world } = await new Pair({}, {}, { ...LONG_TIMEOUTS, peerTimeoutMs: PEER_TIMEOUT_MS_MAX }).connect();
   world.network.freeze();
   world.advance(STABLE_MS - 1);
   t.false(peer.reachable());
 });
 
-test('a node that stood still serves the peers that still wait for it, and no others', async (t) => {
-  for (const [waitsMs, stillMs, isServed] of [
+test('a stalled node serves only peers whose timeout has not elapsed', async (t) => {
+  for (const [waitsMs, stallMs, isServed] of [
     [LONG_MS, 3_000, true],
     [LONG_MS, 6_000, false],
     [SILENT_MAX_MS, 3_000, false],
   ] as const) {
-    const { world, service, requests } = new Pair({}, {}, PATIENT);
+    const { world, service, requests } = new Pair({}, {}, LONG_TIMEOUTS);
     await service.listen(ADDRESS);
-    const options = { ...optionsOf(DIALLER), ...PATIENT, peerTimeoutMs: waitsMs };
+    const options = { ...optionsOf(DIALLER), ...LONG_TIMEOUTS, peerTimeoutMs: waitsMs };
     const peer = new Peer(world.node(), options, LISTENER.nodeId, ADDRESS);
     peer.start();
     world.advance(STABLE_MS);
-    peer.get(new Heard(), KEY, 0);
-    world.freeze(stillMs);
+    peer.get(new ReplyLog(), KEY, 0);
+    world.freeze(stallMs);
     world.settle();
-    t.is(requests.asked.length, isServed ? 1 : 0, `${stillMs} of ${waitsMs} ms`);
+    t.is(requests.received.length, isServed ? 1 : 0, `${stallMs} of ${waitsMs} ms`);
   }
 });
 
-test('a greeting tells the time-out behind the time, and a second where it tells none', (t) => {
+test('the handshake carries the peer timeout after the clock, defaulting to one second', (t) => {
   const { world } = new Pair();
   const extension = clockHandshake(new HybridClock(world.node().clock, { floor: 0 }), () => undefined);
   const own = { ...optionsOf(LISTENER), extension };
@@ -92,7 +92,7 @@ test('a greeting tells the time-out behind the time, and a second where it tells
     t.is(receiveExtension(own, partyOf({ ...own, peerTimeoutMs }).extension ?? Buffer.alloc(0)), peerTimeoutMs);
   }
   t.deepEqual(partyOf(own).extension, extension.encode());
-  for (const told of [Buffer.alloc(0), Buffer.concat([extension.encode(), Buffer.alloc(2)])]) {
-    t.is(receiveExtension(own, told), SILENT_MAX_MS);
+  for (const bytes of [Buffer.alloc(0), Buffer.concat([extension.encode(), Buffer.alloc(2)])]) {
+    t.is(receiveExtension(own, bytes), SILENT_MAX_MS);
   }
 });

@@ -4,48 +4,48 @@ import type { Party } from '../../../../cluster/wire/handshake.js';
 import { AS_LEADER, OUTSTANDING_MAX, TICK_BATCH_MAX } from '../../../../cluster/wire/limits.js';
 import { addressAt } from '../../address-at.js';
 import { OBJECT } from './golden.js';
-import { ADDRESS, Heard, Pair } from './pair.js';
+import { ADDRESS, Pair, ReplyLog } from './pair.js';
 import { DIALLER, LISTENER } from './parties.js';
 
 const TARGET = 'cc'.repeat(20) as NodeId;
 
-test('a node that writes as the lead of a key may be refused, in any kind of put', async (t) => {
+test('every kind of put sent as leader can be rejected', async (t) => {
   const { peer, requests, world } = await new Pair().connect();
-  const heard = new Heard();
+  const replies = new ReplyLog();
   const address = addressAt(7, 3, 'k');
   requests.refusal = 5;
-  peer.put(heard, address, 1 | AS_LEADER, OBJECT, OBJECT.length);
-  peer.putHinted(heard, TARGET, address, 1 | AS_LEADER, OBJECT, OBJECT.length);
-  peer.putTogether(heard, undefined, { addresses: [address], objects: [OBJECT], isAtomic: false }, AS_LEADER);
+  peer.put(replies, address, 1 | AS_LEADER, OBJECT, OBJECT.length);
+  peer.putHinted(replies, TARGET, address, 1 | AS_LEADER, OBJECT, OBJECT.length);
+  peer.putTogether(replies, undefined, { addresses: [address], objects: [OBJECT], isAtomic: false }, AS_LEADER);
   world.settle();
-  t.deepEqual(requests.asked, []);
+  t.deepEqual(requests.received, []);
   t.is(peer.outstanding(), 0);
-  // A plain put needs no lead.
-  peer.put(heard, address, 1, OBJECT, OBJECT.length);
+  // A plain put is not subject to the leader check.
+  peer.put(replies, address, 1, OBJECT, OBJECT.length);
   world.settle();
   requests.refusal = undefined;
-  peer.put(heard, address, 1 | AS_LEADER, OBJECT, OBJECT.length);
+  peer.put(replies, address, 1 | AS_LEADER, OBJECT, OBJECT.length);
   world.settle();
   t.deepEqual(
-    requests.asked.map(({ text }) => text),
+    requests.received.map(({ text }) => text),
     Array.from({ length: 2 }, () => `put 7 3 1 k ${OBJECT.toString('hex')}`),
   );
 });
 
 test('each kind of request reaches the other node and its reply comes back', async (t) => {
   const { peer, requests, world } = await new Pair().connect();
-  const heard = new Heard();
+  const replies = new ReplyLog();
   t.true(peer.reachable());
-  peer.put(heard, addressAt(7, 3, 'k\u00ff'), 1, OBJECT, OBJECT.length);
-  peer.putHinted(heard, TARGET, addressAt(9, 2, 'k'), 2, OBJECT, OBJECT.length);
-  peer.get(heard, addressAt(8, 0, 'key'), 123);
-  peer.forward(heard, Buffer.from('op'));
-  peer.query(heard, Buffer.from('\x01count'));
+  peer.put(replies, addressAt(7, 3, 'k\u00ff'), 1, OBJECT, OBJECT.length);
+  peer.putHinted(replies, TARGET, addressAt(9, 2, 'k'), 2, OBJECT, OBJECT.length);
+  peer.get(replies, addressAt(8, 0, 'key'), 123);
+  peer.forward(replies, Buffer.from('op'));
+  peer.query(replies, Buffer.from('\x01count'));
   // A copy, as this transport overwrites what it has sent.
-  peer.putZeroCopy(heard, addressAt(7, 3, 'k\u00ff'), 1, Buffer.from(OBJECT));
+  peer.putZeroCopy(replies, addressAt(7, 3, 'k\u00ff'), 1, Buffer.from(OBJECT));
   t.is(peer.outstanding(), 6);
   world.settle();
-  const texts = requests.asked.map(({ text }) => text);
+  const texts = requests.received.map(({ text }) => text);
   const object = OBJECT.toString('hex');
   t.deepEqual(texts, [
     `put 7 3 1 k\u00ff ${object}`,
@@ -55,7 +55,7 @@ test('each kind of request reaches the other node and its reply comes back', asy
     'query \x01count',
     `put 7 3 1 k\u00ff ${object}`,
   ]);
-  const [put, hinted, get, forward, query, uncopied] = requests.asked;
+  const [put, hinted, get, forward, query, uncopied] = requests.received;
   // Replies may come in any order.
   query?.from.replyForward(query.id, Buffer.from('42'));
   get?.from.replyGet(get.id, false, OBJECT, OBJECT.length);
@@ -64,65 +64,65 @@ test('each kind of request reaches the other node and its reply comes back', asy
   hinted?.from.replyPut(hinted.id, 1);
   uncopied?.from.replyPut(uncopied.id, 0);
   world.settle();
-  t.deepEqual(heard.lines, ['answer 42', `get ${object}`, 'answer done', 'put 0', 'put 1', 'put 0']);
+  t.deepEqual(replies.lines, ['answer 42', `get ${object}`, 'answer done', 'put 0', 'put 1', 'put 0']);
   t.is(peer.outstanding(), 0);
 });
 
-test('operations in one frame are requests of their own, and those behind them go on', async (t) => {
+test('operations in one frame get separate request ids and replies', async (t) => {
   const { peer, requests, world } = await new Pair().connect();
-  const heard = [new Heard(), new Heard(), new Heard()];
-  peer.forwardTogether(heard.slice(0, 2), Buffer.from('ops'));
-  peer.forward(heard[2], Buffer.from('op'));
+  const replies = [new ReplyLog(), new ReplyLog(), new ReplyLog()];
+  peer.forwardTogether(replies.slice(0, 2), Buffer.from('ops'));
+  peer.forward(replies[2], Buffer.from('op'));
   world.settle();
   t.deepEqual(
-    requests.asked.map(({ text }) => text),
+    requests.received.map(({ text }) => text),
     ['forward 0 of ops', 'forward 1 of ops', 'forward op'],
   );
-  const [first, second, third] = requests.asked;
+  const [first, second, third] = requests.received;
   third.from.replyForward(third.id, Buffer.from('3'));
   second.from.replyForward(second.id, Buffer.from('2'));
   first.from.decline(first.id);
   world.settle();
   t.deepEqual(
-    heard.map(({ lines }) => lines),
+    replies.map(({ lines }) => lines),
     [['refused'], ['answer 2'], ['answer 3']],
   );
   t.is(peer.outstanding(), 0);
 });
 
-test('how long the queue of a peer is does not count the requests of this turn, up to a batch', async (t) => {
+test('queueAhead excludes up to one batch of requests from the current tick', async (t) => {
   const { peer, world } = await new Pair().connect();
-  const heard = new Heard();
-  for (let i = 0; i < 3; i++) peer.get(heard, addressAt(8, 0, 'key'), 0);
+  const replies = new ReplyLog();
+  for (let i = 0; i < 3; i++) peer.get(replies, addressAt(8, 0, 'key'), 0);
   t.is(peer.queueAhead(), 0);
   world.settle();
   t.is(peer.queueAhead(), 3);
-  for (let i = 0; i < TICK_BATCH_MAX + 5; i++) peer.get(heard, addressAt(8, 0, 'key'), 0);
+  for (let i = 0; i < TICK_BATCH_MAX + 5; i++) peer.get(replies, addressAt(8, 0, 'key'), 0);
   t.is(peer.queueAhead(), 8);
 });
 
 test('a get is answered with the same version, nothing or a refusal', async (t) => {
   const { peer, requests, world } = await new Pair().connect();
-  const heard = new Heard();
-  for (let i = 0; i < 3; i++) peer.get(heard, addressAt(0, 0, 'key'), i);
+  const replies = new ReplyLog();
+  for (let i = 0; i < 3; i++) peer.get(replies, addressAt(0, 0, 'key'), i);
   world.settle();
-  const [same, nothing, declined] = requests.asked;
+  const [same, nothing, declined] = requests.received;
   same?.from.replyGet(same.id, true, undefined, 0);
   nothing?.from.replyGet(nothing.id, false, undefined, 0);
   declined?.from.decline(declined.id);
   world.settle();
-  t.deepEqual(heard.lines, ['get same', 'get nothing', 'refused']);
+  t.deepEqual(replies.lines, ['get same', 'get nothing', 'refused']);
 });
 
-test('the requests of a turn leave in one write and so do their replies', async (t) => {
+test('the requests of one tick are sent in one write, and so are their replies', async (t) => {
   const { peer, requests, world } = await new Pair().connect();
-  const heard = new Heard();
-  requests.answer = ({ from, id }) => from.replyPut(id, 0);
+  const replies = new ReplyLog();
+  requests.respond = ({ from, id }) => from.replyPut(id, 0);
   const [dialled, accepted] = world.network.ends;
   const before = [dialled?.writes ?? 0, accepted?.writes ?? 0];
-  for (let i = 0; i < 500; i++) peer.put(heard, addressAt(0, 0, `key ${i}`), 0, OBJECT, OBJECT.length);
+  for (let i = 0; i < 500; i++) peer.put(replies, addressAt(0, 0, `key ${i}`), 0, OBJECT, OBJECT.length);
   world.settle();
-  t.is(heard.lines.length, 500);
+  t.is(replies.lines.length, 500);
   t.deepEqual([dialled?.writes, accepted?.writes], [(before[0] ?? 0) + 1, (before[1] ?? 0) + 1]);
 });
 
@@ -130,63 +130,63 @@ test('everything works over links that cut the stream into single bytes', async 
   const pair = new Pair();
   pair.world.network.chunkBytes = 1;
   const { peer, requests, world } = await pair.connect();
-  const heard = new Heard();
-  requests.answer = ({ from, id }) => from.replyGet(id, false, OBJECT, OBJECT.length);
-  for (let i = 0; i < 5; i++) peer.get(heard, addressAt(0, 0, 'key'), 0);
+  const replies = new ReplyLog();
+  requests.respond = ({ from, id }) => from.replyGet(id, false, OBJECT, OBJECT.length);
+  for (let i = 0; i < 5; i++) peer.get(replies, addressAt(0, 0, 'key'), 0);
   world.settle();
-  t.deepEqual(heard.lines, new Array(5).fill(`get ${OBJECT.toString('hex')}`));
+  t.deepEqual(replies.lines, new Array(5).fill(`get ${OBJECT.toString('hex')}`));
 });
 
 test('a request to a peer that is not reachable fails at once', (t) => {
   const { peer } = new Pair();
-  const heard = new Heard();
-  peer.put(heard, addressAt(0, 0, 'key'), 0, OBJECT, OBJECT.length);
-  peer.query(heard, Buffer.alloc(0));
-  t.deepEqual(heard.lines, ['unreachable', 'unreachable']);
+  const replies = new ReplyLog();
+  peer.put(replies, addressAt(0, 0, 'key'), 0, OBJECT, OBJECT.length);
+  peer.query(replies, Buffer.alloc(0));
+  t.deepEqual(replies.lines, ['unreachable', 'unreachable']);
 });
 
-test('a request that is not answered times out just before its time is up, and its late reply is ignored', async (t) => {
+test('an unanswered request times out just before its deadline, and its late reply is ignored', async (t) => {
   const { peer, requests, world } = await new Pair().connect();
-  const heard = new Heard();
-  peer.put(heard, addressAt(0, 0, 'slow'), 0, OBJECT, OBJECT.length);
+  const replies = new ReplyLog();
+  peer.put(replies, addressAt(0, 0, 'slow'), 0, OBJECT, OBJECT.length);
   world.advance(300);
-  peer.put(heard, addressAt(0, 0, 'quick'), 0, OBJECT, OBJECT.length);
+  peer.put(replies, addressAt(0, 0, 'quick'), 0, OBJECT, OBJECT.length);
   world.advance(540);
-  t.deepEqual(heard.lines, []);
+  t.deepEqual(replies.lines, []);
   world.advance(150);
-  t.deepEqual(heard.lines, ['timeout'], 'only the older one has timed out');
-  const [slow, quick] = requests.asked;
+  t.deepEqual(replies.lines, ['timeout'], 'only the older one has timed out');
+  const [slow, quick] = requests.received;
   slow?.from.replyPut(slow.id, 0);
   quick?.from.replyPut(quick.id, 5);
   world.settle();
-  t.deepEqual(heard.lines, ['timeout', 'put 5']);
+  t.deepEqual(replies.lines, ['timeout', 'put 5']);
   t.true(peer.reachable());
   t.true(peer.p99Us() >= 850_000, 'a time-out counts as a slow round trip');
 });
 
 test('when the link is cut all requests fail, and the peer is reached again within two seconds of its return', async (t) => {
   const { peer, reachable, requests, service, world } = await new Pair().connect();
-  const heard = new Heard();
-  for (let i = 0; i < 3; i++) peer.get(heard, addressAt(0, 0, 'key'), 0);
+  const replies = new ReplyLog();
+  for (let i = 0; i < 3; i++) peer.get(replies, addressAt(0, 0, 'key'), 0);
   world.settle();
   const closed = service.close();
   world.network.cutAll();
   world.settle();
   await closed;
-  t.deepEqual(heard.lines, ['unreachable', 'unreachable', 'unreachable']);
+  t.deepEqual(replies.lines, ['unreachable', 'unreachable', 'unreachable']);
   t.false(peer.reachable());
   world.advance(60_000);
   t.deepEqual(reachable, [true, false]);
   await service.listen(ADDRESS);
   world.advance(1_900);
   t.deepEqual(reachable, [true, false, true]);
-  requests.answer = ({ from, id }) => from.replyPut(id, 0);
-  peer.put(heard, addressAt(0, 0, 'key'), 0, OBJECT, OBJECT.length);
+  requests.respond = ({ from, id }) => from.replyPut(id, 0);
+  peer.put(replies, addressAt(0, 0, 'key'), 0, OBJECT, OBJECT.length);
   world.settle();
-  t.is(heard.lines.at(-1), 'put 0');
+  t.is(replies.lines.at(-1), 'put 0');
 });
 
-test('a peer that stays away is logged once, not at each attempt', (t) => {
+test('a peer that stays down is logged once, not on every attempt', (t) => {
   const { peer, world } = new Pair();
   peer.start();
   world.advance(30_000);
@@ -208,79 +208,79 @@ test('an idle link is kept alive by pings', async (t) => {
 test('a peer that goes silent is noticed within two seconds, idle or busy', async (t) => {
   for (const busy of [false, true]) {
     const { peer, requests, world } = await new Pair().connect();
-    const heard = new Heard();
-    requests.answer = ({ from, id }) => from.replyPut(id, 0);
+    const replies = new ReplyLog();
+    requests.respond = ({ from, id }) => from.replyPut(id, 0);
     world.advance(5_000);
     world.network.silent = true;
     for (let i = 0; i < 20; i++) {
-      if (busy && peer.reachable()) peer.put(heard, addressAt(0, 0, 'key'), 0, OBJECT, OBJECT.length);
+      if (busy && peer.reachable()) peer.put(replies, addressAt(0, 0, 'key'), 0, OBJECT, OBJECT.length);
       world.advance(100);
     }
     t.false(peer.reachable());
     t.regex(world.logText(), /the peer is not reachable: silent for 1000 ms/);
-    t.true(heard.lines.every((line) => line === 'timeout' || line === 'unreachable'));
+    t.true(replies.lines.every((line) => line === 'timeout' || line === 'unreachable'));
   }
 });
 
-test('a node that was itself held up does not take its peers for silent', async (t) => {
+test('a node that stalled does not treat its peers as silent', async (t) => {
   const { peer, requests, world } = await new Pair().connect();
-  const heard = new Heard();
-  peer.put(heard, addressAt(0, 0, 'key'), 0, OBJECT, OBJECT.length);
+  const replies = new ReplyLog();
+  peer.put(replies, addressAt(0, 0, 'key'), 0, OBJECT, OBJECT.length);
   world.settle();
-  const [asked] = requests.asked;
-  asked?.from.replyPut(asked.id, 0);
+  const [request] = requests.received;
+  request?.from.replyPut(request.id, 0);
   world.freeze(30_000);
   world.advance(5_000);
-  t.deepEqual(heard.lines, ['put 0']);
+  t.deepEqual(replies.lines, ['put 0']);
   t.true(peer.reachable());
 });
 
-test('a peer that does not read is dropped at a bound', async (t) => {
+test('a peer that does not read is disconnected at the send queue limit', async (t) => {
   const { peer, reachable, world } = await new Pair().connect();
-  const heard = new Heard();
+  const replies = new ReplyLog();
   world.network.stuck = true;
   const body = Buffer.alloc(8 * 2 ** 20);
-  for (let i = 0; i < 20; i++) peer.forward(heard, body);
+  for (let i = 0; i < 20; i++) peer.forward(replies, body);
   world.settle();
   t.deepEqual(reachable, [true, false]);
-  t.is(heard.lines.length, 20);
-  t.regex(world.logText(), /the peer does not read: \d+ bytes/);
+  t.is(replies.lines.length, 20);
+  t.regex(world.logText(), /the peer is not reading: \d+ bytes/);
 });
 
-test('a request that fits into no frame is refused, and the link stays', async (t) => {
+test('an oversized request is refused without closing the link', async (t) => {
   const { peer, requests, world } = await new Pair().connect();
-  const heard = new Heard();
-  peer.forward(heard, Buffer.alloc(20 * 2 ** 20));
-  peer.get(heard, addressAt(0, 0, 'k'.repeat(65_537)), 0);
-  t.deepEqual(heard.lines, ['refused', 'refused']);
-  requests.answer = ({ from, id }) => from.replyForward(id, Buffer.alloc(20 * 2 ** 20));
-  peer.query(heard, Buffer.alloc(0));
+  const replies = new ReplyLog();
+  peer.forward(replies, Buffer.alloc(20 * 2 ** 20));
+  peer.get(replies, addressAt(0, 0, 'k'.repeat(65_537)), 0);
+  t.deepEqual(replies.lines, ['refused', 'refused']);
+  requests.respond = ({ from, id }) => from.replyForward(id, Buffer.alloc(20 * 2 ** 20));
+  peer.query(replies, Buffer.alloc(0));
   world.settle();
-  t.deepEqual(heard.lines, ['refused', 'refused', 'refused'], 'so is one whose answer fits into none');
+  t.deepEqual(replies.lines, ['refused', 'refused', 'refused'], 'a request with an oversized reply is refused too');
   t.true(peer.reachable());
 });
 
 test('requests beyond the cap on outstanding ones are refused', async (t) => {
   const { peer } = await new Pair().connect();
-  const heard = new Heard();
-  for (let i = 0; i < OUTSTANDING_MAX; i++) peer.query(heard, Buffer.alloc(0));
-  t.deepEqual(heard.lines, []);
-  peer.query(heard, Buffer.alloc(0));
-  t.deepEqual(heard.lines, ['refused']);
+  const replies = new ReplyLog();
+  for (let i = 0; i < OUTSTANDING_MAX; i++) peer.query(replies, Buffer.alloc(0));
+  t.deepEqual(replies.lines, []);
+  peer.query(replies, Buffer.alloc(0));
+  t.deepEqual(replies.lines, ['refused']);
 });
 
-test('stopping fails what waits, and tells the other side', async (t) => {
+test('stopping a peer fails pending requests and notifies the other side', async (t) => {
   const { peer, service, world } = await new Pair().connect();
-  const heard = new Heard();
-  peer.query(heard, Buffer.alloc(0));
+  const replies = new ReplyLog();
+  peer.query(replies, Buffer.alloc(0));
   peer.stop();
-  t.deepEqual(heard.lines, ['unreachable']);
+  t.deepEqual(replies.lines, ['unreachable']);
   world.settle();
-  t.regex(world.logText(), /link from a peer is closed: closed by the peer \(stopping: the node stops\)/);
+  t.regex(world.logText(), /link from a peer is closed: closed by the peer \(stopping: the node is stopping\)/);
   await service.close();
 });
 
-test('nodes that do not fit never reach each other, and both logs say why', async (t) => {
+test('incompatible nodes never connect, and both log the reason', async (t) => {
   const rows: [Partial<Party>, RegExp][] = [
     [{ secret: 'wrong' }, /different cluster secrets/],
     [{ clusterName: 'other' }, /different cluster names/],
@@ -294,29 +294,29 @@ test('nodes that do not fit never reach each other, and both logs say why', asyn
     t.is(reasons.length, 2);
     for (const text of reasons) t.regex(text, reason);
     const audited = world.log.filter(({ fields }) => fields.audit === true).map(({ fields }) => fields);
-    t.is(audited.length, 2, 'one line of the audit at each end');
+    t.is(audited.length, 2, 'one audit line at each end');
     t.like(audited, [
       { who: DIALLER.nodeId, from: 'fake:1', what: 'link refused' },
       { who: LISTENER.nodeId, from: '127.0.0.1:17001', what: 'link refused' },
     ]);
     world.advance(60_000);
     const later = world.log.filter(({ fields }) => fields.audit === true);
-    t.true(later.length <= 2 + 2, 'who dials again and again is told of once in half a minute');
+    t.true(later.length <= 2 + 2, 'repeated attempts are logged once per 30 seconds');
     t.true(Number(later.at(-1)?.fields.suppressedBefore) > 10);
   }
 });
 
-test('what is asked again when it has timed out is given time, also where the node itself stood still in the middle of a turn', async (t) => {
+test('a request retried from its timeout callback gets a fresh timeout, even after a mid-tick stall', async (t) => {
   const { peer, world } = await new Pair().connect();
-  const heard = new Heard();
-  const asksAgain = Object.assign(new Heard(), {
+  const replies = new ReplyLog();
+  const retrying = Object.assign(new ReplyLog(), {
     failed(): void {
-      heard.lines.push('timeout');
-      // Without an end this would never end where it is wrong.
-      if (heard.lines.length < 5) peer.query(asksAgain, Buffer.from('\x01count'));
+      replies.lines.push('timeout');
+      // Limit the retries, so that a regression fails instead of looping forever.
+      if (replies.lines.length < 5) peer.query(retrying, Buffer.from('\x01count'));
     },
   });
-  peer.query(asksAgain, Buffer.from('\x01count'));
-  peer.check(world.standStill(60_000));
-  t.deepEqual(heard.lines, ['timeout']);
+  peer.query(retrying, Buffer.from('\x01count'));
+  peer.check(world.stall(60_000));
+  t.deepEqual(replies.lines, ['timeout']);
 });

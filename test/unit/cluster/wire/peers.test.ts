@@ -13,8 +13,8 @@ const SELF = memberOf('self');
 const A = memberOf('a');
 const B = memberOf('b');
 
-/** Links that are only names; what happens to them is a line each. */
-class Bench {
+/** `Peers` with stub links. Each link event is recorded as a line. */
+class Fixture {
   readonly lines: string[] = [];
   readonly membership: ChangingMembership;
   readonly peers: Peers;
@@ -43,43 +43,43 @@ class Bench {
   }
 }
 
-test('there is a link to each node but this one, and it is dialled from the start on', (t) => {
-  const bench = new Bench(A, B);
-  t.deepEqual(bench.lines, ['added a:1', 'added b:1']);
-  bench.peers.start();
-  t.deepEqual(bench.lines.slice(2), ['dial a:1', 'dial b:1']);
-  t.deepEqual(bench.ids(), ['a', 'b']);
-  t.is(bench.peers.get(SELF.id), undefined);
+test('every other node gets a link, which is dialled on start', (t) => {
+  const fixture = new Fixture(A, B);
+  t.deepEqual(fixture.lines, ['added a:1', 'added b:1']);
+  fixture.peers.start();
+  t.deepEqual(fixture.lines.slice(2), ['dial a:1', 'dial b:1']);
+  t.deepEqual(fixture.ids(), ['a', 'b']);
+  t.is(fixture.peers.get(SELF.id), undefined);
 });
 
-test('links come and go with the nodes', (t) => {
-  const bench = new Bench();
-  t.deepEqual(bench.change(A), ['added a:1'], 'nothing is dialled yet');
-  bench.peers.start();
-  t.deepEqual(bench.change(A, B), ['added b:1', 'dial b:1']);
-  const [a] = bench.peers.values();
-  t.deepEqual(bench.change(B, A), []);
-  t.is(bench.peers.get(A.id), a);
-  t.deepEqual(bench.change(B), ['stop a:1', 'removed a:1']);
-  t.deepEqual(bench.ids(), ['b']);
-  t.deepEqual(bench.change(), ['stop b:1', 'removed b:1']);
+test('links are added and removed with the membership', (t) => {
+  const fixture = new Fixture();
+  t.deepEqual(fixture.change(A), ['added a:1'], 'nothing is dialled yet');
+  fixture.peers.start();
+  t.deepEqual(fixture.change(A, B), ['added b:1', 'dial b:1']);
+  const [a] = fixture.peers.values();
+  t.deepEqual(fixture.change(B, A), []);
+  t.is(fixture.peers.get(A.id), a);
+  t.deepEqual(fixture.change(B), ['stop a:1', 'removed a:1']);
+  t.deepEqual(fixture.ids(), ['b']);
+  t.deepEqual(fixture.change(), ['stop b:1', 'removed b:1']);
 });
 
-test('a node that has moved gets a new link, which is there when the old one goes', (t) => {
-  const bench = new Bench(A);
-  bench.peers.start();
+test('a node with a new address gets its new link before the old one is reported removed', (t) => {
+  const fixture = new Fixture(A);
+  fixture.peers.start();
   let current: Peer | undefined;
-  bench.peers.onRemoved(({ id }) => {
-    current = bench.peers.get(id);
+  fixture.peers.onRemoved(({ id }) => {
+    current = fixture.peers.get(id);
   });
-  t.deepEqual(bench.change(memberOf('a', 2)), ['stop a:1', 'removed a:1', 'added a:2', 'dial a:2']);
+  t.deepEqual(fixture.change(memberOf('a', 2)), ['stop a:1', 'removed a:1', 'added a:2', 'dial a:2']);
   t.is(current?.address.port, 2);
 });
 
-test('after the end nothing is dialled', (t) => {
-  const bench = new Bench(A);
-  bench.peers.start();
-  bench.peers.stop();
-  t.is(bench.lines.at(-1), 'stop a:1');
-  t.deepEqual(bench.change(A, B), ['added b:1']);
+test('no link is dialled after stop', (t) => {
+  const fixture = new Fixture(A);
+  fixture.peers.start();
+  fixture.peers.stop();
+  t.is(fixture.lines.at(-1), 'stop a:1');
+  t.deepEqual(fixture.change(A, B), ['added b:1']);
 });

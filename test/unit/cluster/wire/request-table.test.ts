@@ -4,7 +4,7 @@ import { OUTSTANDING_MAX } from '../../../../cluster/wire/limits.js';
 import { GET_REPLY, PUT_REPLY } from '../../../../cluster/wire/messages.js';
 import { RequestTable } from '../../../../cluster/wire/request-table.js';
 
-test('replies in any order find their requests, also where the ids wrap', (t) => {
+test('replies in any order are matched to their requests, even when ids wrap around', (t) => {
   const firstIds = fc.constantFrom(1, 0xffffff00, 0xffffffff);
   fc.assert(
     fc.property(firstIds, fc.infiniteStream(fc.nat()), fc.nat(3000), (firstId, picks, count) => {
@@ -28,7 +28,7 @@ test('replies in any order find their requests, also where the ids wrap', (t) =>
   );
 });
 
-test('replies that nobody waits for are told apart', (t) => {
+test('mismatched, duplicate, late and unsolicited replies are distinguished', (t) => {
   const table = new RequestTable<string>(1);
   for (let i = 0; i < 4; i++) table.issue(`r${i}`, PUT_REPLY, i);
   t.is(table.take(1, GET_REPLY), undefined);

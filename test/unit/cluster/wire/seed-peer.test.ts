@@ -10,7 +10,7 @@ import { DIALLER, LISTENER, optionsOf } from './parties.js';
 
 const COUNT_KEYS = 1;
 
-/** A node that listens, and what another makes of it that only knows the address. */
+/** A listening seed node, with helpers that dial it by address alone. */
 class Seed {
   readonly world = new FakeWorld();
   readonly requests = new Requests();
@@ -20,27 +20,27 @@ class Seed {
     this.service = new PeerService(this.world.node(), optionsOf({ ...LISTENER, ...party }), this.requests);
   }
 
-  async dialled(asker: Partial<Party> = {}): Promise<SeedPeer | string> {
+  async dialled(dialler: Partial<Party> = {}): Promise<SeedPeer | string> {
     await this.service.listen(ADDRESS);
     const world = this.world.node();
     const quietLog = new RateLimitedLog(world.clock, world.log);
-    const dialled = SeedPeer.dial(world, optionsOf({ ...DIALLER, ...asker }), ADDRESS, quietLog);
+    const dialled = SeedPeer.dial(world, optionsOf({ ...DIALLER, ...dialler }), ADDRESS, quietLog);
     this.world.advance(HANDSHAKE_TIME_LIMIT_MS + TICK_MAX_MS);
     return dialled;
   }
 
-  async connected(asker: Partial<Party> = {}): Promise<SeedPeer> {
-    const seed = await this.dialled(asker);
+  async connected(dialler: Partial<Party> = {}): Promise<SeedPeer> {
+    const seed = await this.dialled(dialler);
     if (typeof seed === 'string') throw new Error(seed);
     return seed;
   }
 }
 
-test('a seed tells who it is and answers questions', async (t) => {
+test('a seed reports its identity and answers queries', async (t) => {
   const seed = new Seed();
   const peer = await seed.connected();
   t.like(peer.identity, { nodeId: LISTENER.nodeId, actor: LISTENER.actor, version: 5 });
-  seed.requests.answer = ({ from, id, text }) => {
+  seed.requests.respond = ({ from, id, text }) => {
     t.is(from.peerId, DIALLER.nodeId);
     from.replyForward(id, Buffer.from(`to ${text}`));
   };
@@ -51,11 +51,11 @@ test('a seed tells who it is and answers questions', async (t) => {
   t.is(await peer.query(COUNT_KEYS, Buffer.alloc(0)), 'unreachable');
 });
 
-test('where no link comes to stand the reason is told', async (t) => {
-  const nobody = new FakeWorld();
-  const node = nobody.node();
+test('a failed connection to a seed returns the reason', async (t) => {
+  const emptyWorld = new FakeWorld();
+  const node = emptyWorld.node();
   const refused = SeedPeer.dial(node, optionsOf(DIALLER), ADDRESS, new RateLimitedLog(node.clock, node.log));
-  nobody.settle();
+  emptyWorld.settle();
   t.is(await refused, 'ECONNREFUSED: nobody listens');
   t.regex(String(await new Seed().dialled({ clusterName: 'other' })), /different cluster names/);
   t.regex(String(await new Seed().dialled({ secret: 'another secret' })), /different cluster secrets/);
@@ -65,7 +65,7 @@ test('where no link comes to stand the reason is told', async (t) => {
   t.is(await silent.dialled(), `no handshake within ${HANDSHAKE_TIME_LIMIT_MS} ms`);
 });
 
-test('a port for clients that is taken for a seed is told to be one', async (t) => {
+test('dialling a client port as a seed gives an error that says so', async (t) => {
   const world = new FakeWorld();
   for (const [reply, reason] of [
     ["-ERR unknown command 'CTWHEEL'", /speaks the Redis protocol: this looks like a port for clients/],
@@ -87,10 +87,10 @@ test('a port for clients that is taken for a seed is told to be one', async (t) 
   }
 });
 
-test('a question that is not answered, declined or cut off has no answer, and leaves nothing running', async (t) => {
+test('a seed query reports a timeout, a refusal or a lost link', async (t) => {
   const seed = new Seed();
   const peer = await seed.connected();
-  seed.requests.answer = ({ from, id, text }) => {
+  seed.requests.respond = ({ from, id, text }) => {
     if (text.endsWith('declined')) from.decline(id);
   };
   const late = peer.query(COUNT_KEYS, Buffer.from('late'));

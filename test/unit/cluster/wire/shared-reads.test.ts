@@ -7,12 +7,12 @@ import { until } from '../../server/net/connection/loopback.js';
 interface Side {
   readonly client: net.Socket;
   readonly served: net.Socket;
-  /** What has come, and the memory that it was read into. */
+  /** The received chunks, and the buffers that they were read into. */
   readonly texts: string[];
-  readonly memories: ArrayBufferLike[];
+  readonly buffers: ArrayBufferLike[];
 }
 
-/** Both ends of a connection that reads into shared memory, and stands still until `resume`. */
+/** Opens a connection whose server side reads into the shared buffer and is paused until `resume`. */
 async function connected(server: net.Server, t: ExecutionContext): Promise<Side> {
   const accepted = once(server, 'connection') as Promise<[net.Socket]>;
   const address = server.address();
@@ -20,19 +20,19 @@ async function connected(server: net.Server, t: ExecutionContext): Promise<Side>
   const client = net.connect({ port: address.port, host: '127.0.0.1', allowHalfOpen: true });
   await once(client, 'connect');
   const texts: string[] = [];
-  const memories: ArrayBufferLike[] = [];
+  const buffers: ArrayBufferLike[] = [];
   const [socket] = await accepted;
   const served = socketOf.get(socket);
   if (served === undefined) throw new Error('the connection was not taken');
   received.set(served, (bytes) => {
     texts.push(bytes.toString());
-    memories.push(bytes.buffer);
+    buffers.push(bytes.buffer);
   });
   t.teardown(() => {
     client.destroy();
     served.destroy();
   });
-  return { client, served, texts, memories };
+  return { client, served, texts, buffers };
 }
 
 const socketOf = new WeakMap<net.Socket, net.Socket>();
@@ -51,7 +51,7 @@ async function listening(t: ExecutionContext): Promise<net.Server> {
   return server;
 }
 
-test('all sockets read into the same memory, and know who they are connected to', async (t) => {
+test('all sockets read into one shared buffer and keep their addresses', async (t) => {
   const server = await listening(t);
   const sides = [await connected(server, t), await connected(server, t)];
   for (const [at, { client, served }] of sides.entries()) {
@@ -65,10 +65,10 @@ test('all sockets read into the same memory, and know who they are connected to'
     sides.map(({ texts }) => texts.join('')),
     ['from 0', 'from 1'],
   );
-  t.is(new Set(sides.flatMap(({ memories }) => memories)).size, 1);
+  t.is(new Set(sides.flatMap(({ buffers }) => buffers)).size, 1);
 });
 
-test('all sockets that are ready are read before the first is given its bytes', async (t) => {
+test('all ready sockets are read before any data is delivered', async (t) => {
   const server = await listening(t);
   const sides = [await connected(server, t), await connected(server, t), await connected(server, t)];
   const bytesRead: number[] = [];
@@ -76,13 +76,13 @@ test('all sockets that are ready are read before the first is given its bytes', 
     received.set(served, () => bytesRead.push(sides.reduce((sum, side) => sum + side.served.bytesRead, 0)));
     served.resume();
   }
-  // Node gives short writes to the kernel within the call: all are there when the sockets are looked at next.
+  // Node performs small writes synchronously, so all three sockets are readable at the next poll.
   for (const { client } of sides) client.write('short');
   await until(() => bytesRead.length === 3);
   t.deepEqual(bytesRead, [15, 15, 15]);
 });
 
-test('short and long reads, and the end behind them, are heard of in the order in which they came', async (t) => {
+test('small reads, large reads and the end of the stream are delivered in order', async (t) => {
   const server = await listening(t);
   const sides: Side[] = [];
   for (let i = 0; i < 8; i++) sides.push(await connected(server, t));
@@ -100,7 +100,7 @@ test('short and long reads, and the end behind them, are heard of in the order i
   for (const [at, texts] of sent.entries()) t.true(atEnd.get(at) === `${texts.join('')}last`);
 });
 
-test('nothing is read while it stands still, and all of it afterwards, then the end', async (t) => {
+test('a paused socket delivers nothing, then all data and the end once resumed', async (t) => {
   const { client, served, texts } = await connected(await listening(t), t);
   client.write('early');
   served.resume();
@@ -110,23 +110,23 @@ test('nothing is read while it stands still, and all of it afterwards, then the 
   served.on('end', () => {
     ended = true;
   });
-  const whole = 'x'.repeat(300_000);
-  client.end(whole);
-  // What it writes itself does get through meanwhile, both ways of the event loop and back.
+  const payload = 'x'.repeat(300_000);
+  client.end(payload);
+  // Writes still work while reads are paused. Waiting for one also lets the event loop poll.
   served.write('still here');
   await once(client, 'data');
   t.deepEqual(texts, ['early']);
   t.false(ended);
   served.resume();
   await until(() => ended);
-  t.is(texts.join(''), `early${whole}`);
+  t.is(texts.join(''), `early${payload}`);
   const answer = once(client, 'end');
   served.end();
   client.resume();
   await answer;
 });
 
-test('its server counts it no more: closing does not wait for it', async (t) => {
+test('closing the server does not wait for shared-read sockets', async (t) => {
   const server = await listening(t);
   const { client, served, texts } = await connected(server, t);
   await new Promise((resolve) => server.close(resolve));
@@ -136,7 +136,7 @@ test('its server counts it no more: closing does not wait for it', async (t) => 
   t.false(served.destroyed);
 });
 
-test('a socket that was lost at once gives one that closes', async (t) => {
+test('wrapping an already disconnected socket returns a socket that can close', async (t) => {
   const lost = new net.Socket();
   const served = readingShared(lost, true, () => t.fail());
   const closed = once(served, 'close');

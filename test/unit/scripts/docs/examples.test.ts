@@ -1,4 +1,4 @@
-/** The examples of files in the documentation for users: each is taken as it stands there. */
+/** Checks that the example files in the manual load exactly as printed. */
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'ava';
@@ -6,12 +6,12 @@ import { readAclFile } from '../../../../server/acl/acl-file.js';
 import { User } from '../../../../server/acl/user.js';
 import { loadConfig } from '../../../../server/config/load-config.js';
 import { catalogue } from '../../server/acl/fixtures.js';
-import { givenFiles } from '../../server/config/given-files.js';
+import { fakeFiles } from '../../server/config/fake-files.js';
 
 const DOCS = 'server/docs';
 const SECRET = { '/etc/cartwheel/secret': 'a secret of this test' };
 
-/** The blocks without a language, with the page where each stands. */
+/** The code blocks that have no language tag, each with its page. */
 const examples = readdirSync(DOCS)
   .filter((name) => name.endsWith('.md'))
   .flatMap((page) =>
@@ -20,17 +20,17 @@ const examples = readdirSync(DOCS)
     ),
   );
 
-test('each file of options in the manual is taken', (t) => {
+test('every example config file in the manual loads', (t) => {
   const files = examples.filter(({ text }) => !text.startsWith('user '));
   t.true(files.length >= 4);
   for (const { page, text } of files) {
-    const read = givenFiles({ 'a.conf': text });
+    const read = fakeFiles({ 'a.conf': text });
     const withSecret = { ...read, read: (path: string) => SECRET[path as keyof typeof SECRET] ?? read.read(path) };
     t.notThrows(() => loadConfig({ argv: ['a.conf'], environment: {}, files: withSecret }), `${page}\n${text}`);
   }
 });
 
-test('each ACL file in the manual is taken', (t) => {
+test('every example ACL file in the manual loads', (t) => {
   const files = examples.filter(({ text }) => text.startsWith('user '));
   t.true(files.length >= 1);
   for (const { text } of files) {

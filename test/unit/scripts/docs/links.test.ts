@@ -4,9 +4,9 @@ import test from 'ava';
 
 const pages = ['README.md', ...['cluster', 'scripts', 'server', 'test'].flatMap(pagesIn)];
 
-function pagesIn(folder: string): string[] {
-  const files = readdirSync(folder, { recursive: true, encoding: 'utf8' });
-  return files.filter((file) => file.endsWith('.md')).map((file) => join(folder, file));
+function pagesIn(dir: string): string[] {
+  const files = readdirSync(dir, { recursive: true, encoding: 'utf8' });
+  return files.filter((file) => file.endsWith('.md')).map((file) => join(dir, file));
 }
 
 /** The anchors that GitHub gives the headings of a page. */
@@ -24,7 +24,7 @@ function anchorsOf(page: string): string[] {
   );
 }
 
-test('each link in the documentation leads to a file and a heading that are there', (t) => {
+test('every link in the documentation points to an existing file and heading', (t) => {
   for (const page of pages) {
     for (const [, target = ''] of readFileSync(page, 'utf8').matchAll(/\]\(([^)\s]+)\)/g)) {
       if (/^[a-z]+:/.test(target)) continue;

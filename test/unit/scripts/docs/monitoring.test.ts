@@ -5,7 +5,7 @@ import { waitUntil } from '../../../../scripts/harness/processes/wait.js';
 import { READY_MS } from '../../../integration/processes.js';
 import { LiveServer } from '../../server/commands/live-server.js';
 
-test('INFO has the fields that the page on monitoring names', async (t) => {
+test('INFO has every field listed on the monitoring page', async (t) => {
   const server = await LiveServer.start({ dir: '.' });
   t.teardown(() => server.stop());
   const page = readFileSync('server/docs/monitoring.md', 'utf8');

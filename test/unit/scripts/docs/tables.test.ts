@@ -3,7 +3,7 @@ import test from 'ava';
 import { PAGES, replaceSection, withTables } from '../../../../scripts/docs/tables.js';
 
 for (const page of Object.keys(PAGES)) {
-  test(`the tables in ${page} are those of the code (npm run docs writes them)`, (t) => {
+  test(`the tables in ${page} match the code (regenerate with npm run docs)`, (t) => {
     const text = readFileSync(page, 'utf8');
     t.is(withTables(page, text), text);
   });

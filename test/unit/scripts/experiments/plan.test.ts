@@ -11,7 +11,7 @@ function plan(...words: string[]): Plan {
   return read;
 }
 
-test('experiments run in their own order, and all means all', (t) => {
+test('experiments run in a fixed order, and "all" selects every experiment', (t) => {
   t.deepEqual(plan('table2', 'figure5').names, ['figure5', 'table2']);
   t.deepEqual(plan('all').names, EXPERIMENTS);
   t.like(plan('frozen', '--seconds', '0.5', '--rate', '100', '--out', 'x'), {
@@ -21,7 +21,7 @@ test('experiments run in their own order, and all means all', (t) => {
   });
 });
 
-test('what makes no plan is told', (t) => {
+test('invalid experiment options are reported', (t) => {
   t.regex(String(readPlan([])), /^expected the name of an experiment/);
   t.regex(String(readPlan(['figure4'])), /'figure4'/);
   t.regex(String(readPlan(['all', '--seconds', '0'])), /^--seconds: expected 0.5 to/);
@@ -30,7 +30,7 @@ test('what makes no plan is told', (t) => {
   t.is(readPlan(['all', HELP]), HELP);
 });
 
-test('the shares of reads that saw versions leave out those that saw none', (t) => {
+test('the distribution of versions per read excludes reads that found none', (t) => {
   t.deepEqual(shares([100, 6, 3, 1, 0]), [60, 30, 10, 0]);
   t.deepEqual(shares([5, 0, 0, 0, 0]), [0, 0, 0, 0]);
 });
@@ -39,10 +39,10 @@ test('versions of a cart are merged by the union of their items', (t) => {
   t.deepEqual([...mergedItems(['milk,eggs', 'milk,bread', ''])], ['milk', 'eggs', 'bread']);
 });
 
-test('the same seed draws the same numbers, all of them below the end', (t) => {
+test('SeededRandom is deterministic and stays below the bound', (t) => {
   const draw = () => {
-    const dice = new SeededRandom(7);
-    return Array.from({ length: 1_000 }, () => dice.below(10));
+    const random = new SeededRandom(7);
+    return Array.from({ length: 1_000 }, () => random.below(10));
   };
   t.deepEqual(draw(), draw());
   t.deepEqual([...new Set(draw())].sort(), [0, 1, 2, 3, 4, 5, 6, 7, 8, 9]);

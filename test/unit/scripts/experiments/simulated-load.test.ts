@@ -17,10 +17,10 @@ const LOAD: SimulatedLoad = {
   areSameLeaders: false,
 };
 const CROWDED: SimulatedLoad = { ...LOAD, areSameLeaders: true };
-/** Both tests look at it. */
+/** The baseline that all tests compare against. */
 const crowded = await simulateLoad(CROWDED);
 
-test('a simulated cluster takes more transactions if each has one lead, and not all the same', async (t) => {
+test('simulated throughput is highest when each transaction has one leader and load is spread over leaders', async (t) => {
   const focused = await simulateLoad(LOAD);
   const scattered = await simulateLoad({ ...LOAD, leaders: 4 });
   t.is(focused.failed + scattered.failed + crowded.failed, 0);
@@ -28,13 +28,13 @@ test('a simulated cluster takes more transactions if each has one lead, and not 
   t.true(focused.rate > 1.2 * crowded.rate, `${focused.rate} and ${crowded.rate} a second`);
 });
 
-test('its nodes do one thing at a time: where all takes twice as long, it takes half as many', async (t) => {
+test('simulated nodes are single-threaded: doubling all costs halves throughput', async (t) => {
   const slow = await simulateLoad({ ...CROWDED, times: scaled(LOAD.times, 2) });
   t.true(crowded.busiest > 0.9 && crowded.busiest < 1.001, `${crowded.busiest}`);
   t.true(Math.abs(crowded.rate / slow.rate - 2) < 0.3, `${crowded.rate} and ${slow.rate} a second`);
 });
 
-test('what a very slow machine has measured makes the cluster slow, and no transaction fails', async (t) => {
+test('timings from a very slow machine lower throughput without failing transactions', async (t) => {
   const slow = await simulateLoad({ ...CROWDED, clients: 100, times: scaled(LOAD.times, 300) });
   t.is(slow.failed, 0);
   t.true(Math.abs(crowded.rate / slow.rate / 300 - 1) < 0.3, `${crowded.rate} and ${slow.rate} a second`);

@@ -38,7 +38,7 @@ class FakeClient implements AccessClient {
   }
 }
 
-/** Access control in a world whose time stands still until it is told. */
+/** An `AccessControl` with a manually advanced clock. */
 class World {
   readonly clients: FakeClient[] = [];
   readonly logged: LogFields[] = [];
@@ -72,7 +72,7 @@ class World {
     return client;
   }
 
-  /** The verdicts as they come, `later` first where it waits. */
+  /** Returns a live list of login results. A delayed login yields `later` first, then its final result. */
   logIn(client: FakeClient, name: string, password: string): (LoginResult | 'later')[] {
     const verdicts: (LoginResult | 'later')[] = [];
     const late = (verdict: LoginResult): void => {
@@ -82,7 +82,7 @@ class World {
     return verdicts;
   }
 
-  pass(ms: number): void {
+  advance(ms: number): void {
     this.#nowMs += ms;
     const due = this.#timers.filter(({ atMs }) => atMs <= this.#nowMs);
     this.#timers = this.#timers.filter(({ atMs }) => atMs > this.#nowMs);
@@ -90,7 +90,7 @@ class World {
   }
 }
 
-test('who has to log in is a stranger until a login succeeds, and again when it starts over', (t) => {
+test('a client needs authentication until it logs in, and again after a reset', (t) => {
   const world = new World({ requirepass: 'sesame' });
   const client = world.connect();
   const flags = (): boolean[] => [client.login.needsAuth, client.login.isUnrestricted, client.login.isAuthenticated];
@@ -103,7 +103,7 @@ test('who has to log in is a stranger until a login succeeds, and again when it 
   t.deepEqual(flags(), [true, false, false]);
 });
 
-test('connections that are there follow what becomes of their user', (t) => {
+test('changes to a user apply to existing connections', (t) => {
   const world = new World({ user: 'alice on nopass +@all ~* &*' });
   const [alice, other] = [world.connect(), world.connect()];
   world.logIn(alice, 'alice', '');
@@ -111,13 +111,13 @@ test('connections that are there follow what becomes of their user', (t) => {
   t.is(world.access.setUser('alice', ['-get'], other), undefined);
   t.false(alice.login.isUnrestricted);
   t.true(other.login.isUnrestricted);
-  // Whoever is in stays in when a password is set; who comes then is not.
+  // Setting a password affects only new connections.
   world.settings.change([['requirepass', 'sesame']]);
   t.true(other.login.isUnrestricted);
   t.true(world.connect().login.needsAuth);
 });
 
-test('the connections of a user who is removed are closed; who did it is answered first', (t) => {
+test("deleting a user closes its connections, the caller's only after the reply", (t) => {
   const world = new World({ user: 'alice on nopass +@all ~* &*' });
   const [one, two, other] = [world.connect(), world.connect(), world.connect()];
   for (const client of [one, two]) world.logIn(client, 'alice', '');
@@ -125,50 +125,50 @@ test('the connections of a user who is removed are closed; who did it is answere
   t.deepEqual([one.closing, two.closing, other.closing], ['after its replies', 'its user was removed', undefined]);
 });
 
-test('a login of an address that keeps failing waits, even if it is right, and others do not', (t) => {
+test('repeated failures delay even correct logins, but only from that address', (t) => {
   const world = new World({ requirepass: 'sesame' });
   const client = world.connect();
   for (let i = 0; i < FAILURES_FREE; i++) t.deepEqual(world.logIn(client, 'default', 'simsim'), ['wrong']);
   const verdicts = world.logIn(client, 'default', 'sesame');
   t.deepEqual([verdicts, client.login.needsAuth], [['later'], true]);
   t.deepEqual(world.logIn(world.connect('10.0.0.2'), 'default', 'sesame'), ['welcome']);
-  world.pass(50);
+  world.advance(50);
   t.deepEqual([verdicts, client.login.needsAuth], [['later', 'welcome'], false]);
 });
 
-test('so many logins of an address wait at a time; others are refused as late, whatever their password', (t) => {
+test('delayed logins beyond the per-address limit are rejected after the same delay, whatever the password', (t) => {
   const world = new World({ requirepass: 'sesame' });
   for (let i = 0; i < FAILURES_FREE; i++) world.logIn(world.connect(), 'default', 'simsim');
   const waiting = Array.from({ length: WAITING_MAX }, () => world.logIn(world.connect(), 'default', 'sesame'));
   const refused = world.logIn(world.connect(), 'default', 'sesame');
   t.deepEqual(refused, ['later']);
-  world.pass(50);
+  world.advance(50);
   t.deepEqual(refused, ['later', 'too many']);
   t.true(waiting.every((verdicts) => verdicts.at(-1) === 'welcome'));
   t.is(world.logIn(world.connect(), 'default', 'sesame').length, 1);
-  world.pass(50);
+  world.advance(50);
   t.is(world.access.denied.auth, FAILURES_FREE + 1);
 });
 
-test('a login whose client has gone is not looked at', (t) => {
+test('a delayed login is dropped if the client disconnects', (t) => {
   const world = new World({ requirepass: 'sesame' });
   const client = world.connect();
   for (let i = 0; i < FAILURES_FREE; i++) world.logIn(client, 'default', 'simsim');
   world.logIn(client, 'default', 'sesame');
   client.close('it has gone');
-  world.pass(50);
+  world.advance(50);
   t.true(client.login.needsAuth);
 });
 
-test('an ACL file that leaves the user default open is warned of, at the start and when it is loaded', (t) => {
-  const folder = mkdtempSync(join(tmpdir(), 'cartwheel-access-'));
-  t.teardown(() => rmSync(folder, { recursive: true, force: true }));
+test('an ACL file that leaves the default user open logs a warning at startup and on reload', (t) => {
+  const dir = mkdtempSync(join(tmpdir(), 'cartwheel-access-'));
+  t.teardown(() => rmSync(dir, { recursive: true, force: true }));
   const warnings = (content: string, given: GivenValues = {}): number => {
-    writeFileSync(join(folder, 'users.acl'), content);
-    const world = new World({ dir: folder, aclfile: 'users.acl', ...given });
+    writeFileSync(join(dir, 'users.acl'), content);
+    const world = new World({ dir, aclfile: 'users.acl', ...given });
     const atStart = world.logged.length;
     t.is(world.access.reload(world.connect()), undefined);
-    t.is(world.logged.length, 2 * atStart + 1, 'the same, and that it was loaded');
+    t.is(world.logged.length, 2 * atStart + 1, 'the same warnings again, plus the reload message');
     return atStart;
   };
   t.is(warnings(''), 1);
@@ -178,7 +178,7 @@ test('an ACL file that leaves the user default open is warned of, at the start a
   t.is(warnings('user default on >sesame ~* &* +@all'), 0);
 });
 
-test('a failed login is logged with its address, and with a name only if a user has it', (t) => {
+test('a failed login is logged with its address, and with the user name only if that user exists', (t) => {
   const world = new World({ requirepass: 'sesame' });
   world.logIn(world.connect('10.0.0.1'), 'default', 'simsim');
   world.logIn(world.connect('10.0.0.2'), 'sesame', 'sesame');
@@ -190,7 +190,7 @@ test('a failed login is logged with its address, and with a name only if a user 
   t.false(JSON.stringify(world.logged).includes('sesame'));
 });
 
-test('protected mode turns away who is elsewhere, as long as the default user needs no password', (t) => {
+test('protected mode rejects non-loopback clients while the default user has no password', (t) => {
   const world = new World();
   const isServed = (address: string): boolean => world.access.protectedModeError(address) === undefined;
   const local = ['127.0.0.1', '127.1.2.3', '::1', '::ffff:127.0.0.1'];

@@ -10,7 +10,7 @@ function logOf(lengthMax: number) {
   return { log, time };
 }
 
-test('the same denial is counted within a minute, at the front, with its last client', (t) => {
+test('a denial repeated within a minute is merged, moves to the front and records the latest client', (t) => {
   const { log, time } = logOf(10);
   log.add(denied);
   log.add({ ...denied, object: 'other' });
@@ -30,7 +30,7 @@ test('the same denial is counted within a minute, at the front, with its last cl
   );
 });
 
-test('the newest entries are kept, and of each text only the beginning', (t) => {
+test('the ACL log keeps the newest entries and truncates long strings', (t) => {
   const { log } = logOf(3);
   for (let i = 0; i < 100; i++) log.add({ ...denied, object: `k${i}` });
   t.deepEqual(

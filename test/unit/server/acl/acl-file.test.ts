@@ -7,13 +7,13 @@ function read(content: string) {
   return readAclFile({ path: 'f', content, allChannels: false, create: (name) => new User(name, catalogue, false) });
 }
 
-test('a file that was printed is read as the same users', (t) => {
+test('users round-trip through an ACL file', (t) => {
   const user = userOf('on', '>p', '+@read', '-get', '~a', '%R~b', '&c', '(+set ~d)');
   const users = read(printAclFile([user]));
   t.is(typeof users === 'string' ? users : users.get('u')?.describe(), user.describe());
 });
 
-test('a byte-order mark and the line ends of any system do no harm, and UTF-16 is named', (t) => {
+test('an ACL file may have a BOM and any line endings, but UTF-16 is reported as an error', (t) => {
   for (const content of ['\xef\xbb\xbfuser u on\nuser v off', 'user u on\r\nuser v off\r\n', 'user u on\ruser v off']) {
     const users = read(content);
     t.deepEqual(typeof users === 'string' ? users : [...users.keys()], ['u', 'v']);
@@ -22,7 +22,7 @@ test('a byte-order mark and the line ends of any system do no harm, and UTF-16 i
   t.regex(String(read(inUtf16)), /^f: it is in UTF-16: save it as UTF-8\. WARNING: .* no change/);
 });
 
-test('all bad lines are told, by number', (t) => {
+test('all invalid lines of an ACL file are reported with their line numbers', (t) => {
   t.is(
     read('user u on\nuser u off\nusers v\nuser w (+get) (~b\nuser x nope\n'),
     "WARNING: Duplicate user 'u' found on line 2. " +

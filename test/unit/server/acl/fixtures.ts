@@ -7,14 +7,14 @@ import { CommandCatalogue } from '../../../../server/protocol/catalog/known-comm
 export const commands = new CommandTable(commandRows);
 export const catalogue = new CommandCatalogue(commands);
 
-/** A user made by rules that must be good. */
+/** Creates a user from ACL rules. Throws if a rule is invalid. */
 export function userOf(...words: readonly string[]): User {
   const user = new User('u', catalogue, false);
   const merged = mergeSelectors(words);
   if ('unmatchedAt' in merged) throw new Error(`unmatched bracket at ${merged.unmatchedAt}`);
   for (const rule of merged.rules) {
-    const fault = applyUserRule(user, rule, false);
-    if (fault !== undefined) throw new Error(`${rule}: ${fault}`);
+    const error = applyUserRule(user, rule, false);
+    if (error !== undefined) throw new Error(`${rule}: ${error}`);
   }
   return user;
 }

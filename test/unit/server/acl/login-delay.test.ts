@@ -14,7 +14,7 @@ function failTimes(delay: LoginDelay, address: string, times: number): void {
   for (let i = 0; i < times; i++) delay.recordFailure(address);
 }
 
-test('the first failures cost nothing, then each doubles the delay up to its bound', (t) => {
+test('the first failed logins cause no delay, then each doubles it up to the maximum', (t) => {
   const { delay } = delays();
   const seen: number[] = [];
   for (let i = 0; i < FAILURES_FREE + 8; i++) {
@@ -25,13 +25,13 @@ test('the first failures cost nothing, then each doubles the delay up to its bou
   t.is(seen.at(-1), MAX_MS);
 });
 
-test('another address does not wait', (t) => {
+test('failed logins do not delay other addresses', (t) => {
   const { delay } = delays();
   failTimes(delay, 'a', 100);
   t.is(delay.delayMsOf('b'), 0);
 });
 
-test('failures are forgotten one by one, and soon all of them', (t) => {
+test('failed logins decay one at a time, and completely within a minute', (t) => {
   const { delay, time } = delays();
   failTimes(delay, 'a', FAILURES_FREE + 2);
   t.is(delay.delayMsOf('a'), DELAY_FIRST_MS * 4);
@@ -42,7 +42,7 @@ test('failures are forgotten one by one, and soon all of them', (t) => {
   t.is(delay.delayMsOf('a'), 0);
 });
 
-test('so many addresses are remembered, and the one that failed longest ago is forgotten first', (t) => {
+test('at the address limit, the address that failed least recently is evicted', (t) => {
   const { delay } = delays();
   failTimes(delay, 'first', 20);
   failTimes(delay, 'second', 20);

@@ -3,7 +3,7 @@ import { denialOf } from '../../../../server/acl/permission.js';
 import type { User } from '../../../../server/acl/user.js';
 import { commands, userOf } from './fixtures.js';
 
-/** What stands against a request: '' for nothing, `command`, or the argument that is a forbidden key. */
+/** Returns why the request is denied: `command`, or the forbidden key. Returns '' if it is allowed. */
 function denied(user: User, line: string): string {
   const args = line.split(' ').map((word) => Buffer.from(word));
   const [name = '', subcommand] = line.split(' ');
@@ -15,7 +15,7 @@ function denied(user: User, line: string): string {
   return denial.kind === 'key' ? String(args[denial.position]) : 'command';
 }
 
-test('a command needs its own right or that of a category, and a subcommand that of its container or its own', (t) => {
+test('a command is allowed by name or category, and a subcommand also by its parent command', (t) => {
   const user = userOf('+get', '+@bitmap', '+config|get', '+client', '-client|kill', '~*');
   t.deepEqual(
     ['get a', 'set a b', 'bitcount a', 'config get x', 'config set x y', 'client id', 'client kill x', 'ping'].map(
@@ -25,15 +25,15 @@ test('a command needs its own right or that of a category, and a subcommand that
   );
 });
 
-test('AUTH, HELLO, QUIT and RESET are open to everybody', (t) => {
-  const nobody = userOf();
+test('AUTH, HELLO, QUIT and RESET need no permission', (t) => {
+  const unprivileged = userOf();
   t.deepEqual(
-    ['auth x', 'hello', 'quit', 'reset'].map((line) => denied(nobody, line)),
+    ['auth x', 'hello', 'quit', 'reset'].map((line) => denied(unprivileged, line)),
     ['', '', '', ''],
   );
 });
 
-test('a command that is allowed with a first argument is allowed with no other', (t) => {
+test('a first-argument rule allows the command only with that argument', (t) => {
   const user = userOf('+select|0');
   t.deepEqual(
     ['select 0', 'select 1'].map((line) => denied(user, line)),
@@ -41,7 +41,7 @@ test('a command that is allowed with a first argument is allowed with no other',
   );
 });
 
-test('each key needs a pattern that allows what is done with it', (t) => {
+test('each key must match a pattern that grants the required read or write access', (t) => {
   const user = userOf('+@all', '~a*', '%R~r*', '%W~w*');
   t.deepEqual(
     [
@@ -60,7 +60,7 @@ test('each key needs a pattern that allows what is done with it', (t) => {
   );
 });
 
-test('who may not read a key is told where it belongs, but not the hashes of its values', (t) => {
+test('write-only access to a key allows DYNAMO OWNERS but not DYNAMO VERSIONS', (t) => {
   const user = userOf('+@all', '%W~w*');
   t.deepEqual(
     ['dynamo owners w', 'dynamo versions w', 'dynamo owners a'].map((line) => denied(user, line)),
@@ -68,7 +68,7 @@ test('who may not read a key is told where it belongs, but not the hashes of its
   );
 });
 
-test('one selector must allow all of a request; the denial that came furthest is told', (t) => {
+test("a single selector must allow the whole request, or the closest match's denial is reported", (t) => {
   const user = userOf('+get', '~a', '(+mget +mset ~c ~d)', '(+mget ~c ~e)');
   t.deepEqual(
     ['get a', 'get c', 'mget c d', 'mget c e', 'mget d e', 'mget c c x', 'set a 1'].map((line) => denied(user, line)),

@@ -1,9 +1,9 @@
-/** Random lists of good rules, for round trips and for comparisons with Redis. */
+/** Generates random lists of valid ACL rules, for round-trip tests and comparisons with Redis. */
 import fc from 'fast-check';
 import { CATEGORIES } from '../../../../server/protocol/catalog/categories.js';
 import { REDIS_NAMES } from '../../../../server/protocol/catalog/redis-commands.js';
 
-/** All commands of Redis, subcommands too. */
+/** The Redis commands that have subcommands. */
 const CONTAINERS: ReadonlySet<string> = new Set(
   REDIS_NAMES.filter((name) => name.includes('|')).map((name) => name.slice(0, name.indexOf('|'))),
 );
@@ -12,7 +12,7 @@ const PLAIN = REDIS_NAMES.filter((name) => !name.includes('|') && !CONTAINERS.ha
 const sign = fc.constantFrom('+', '-');
 const command = fc.tuple(sign, fc.constantFrom(...REDIS_NAMES)).map((parts) => parts.join(''));
 const container = fc.tuple(sign, fc.constantFrom(...CONTAINERS)).map((parts) => parts.join(''));
-/** Those of Redis 7.0. */
+/** The categories that exist in Redis 7.0. */
 const SHARED_CATEGORIES = CATEGORIES.filter((name) => name !== 'array');
 const category = fc.tuple(sign, fc.constantFrom('all', ...SHARED_CATEGORIES)).map((parts) => parts.join('@'));
 const firstArgument = fc
@@ -22,7 +22,7 @@ const pattern = fc.constantFrom('a', 'a*', 'b?', '[c-e]x', '', 'key:{1}', 'z');
 const key = fc.tuple(fc.constantFrom('~', '%R~', '%W~', '%RW~', '%r~'), pattern).map((parts) => parts.join(''));
 const channel = pattern.map((text) => `&${text}`);
 
-/** What may stand in the brackets of a selector. Patterns come before what makes them pointless. */
+/** Rules that are valid inside a selector. Specific patterns precede the wildcards and resets that supersede them. */
 const selectorRules = fc
   .tuple(
     fc.array(
@@ -38,7 +38,7 @@ const password = fc.constantFrom('>one', '>two', '>three', 'nopass', 'resetpass'
 const flag = fc.constantFrom('on', 'off', 'sanitize-payload', 'skip-sanitize-payload');
 const selector = selectorRules.map((rules) => `(${rules.join(' ')})`);
 
-/** Rules of a user, in the order of `ACL SETUSER`. */
+/** A user's rules, as arguments for `ACL SETUSER`. */
 export const ruleLists: fc.Arbitrary<string[]> = fc
   .tuple(
     fc.array(fc.oneof(flag, password), { maxLength: 4 }),

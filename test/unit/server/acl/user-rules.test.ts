@@ -6,7 +6,7 @@ import { applyUserRule, mergeSelectors, withoutPassword } from '../../../../serv
 import { catalogue, userOf } from './fixtures.js';
 import { ruleLists } from './rule-lists.js';
 
-test('a user who is described is made again by the description', (t) => {
+test("a user's description round-trips through the rule parser", (t) => {
   fc.assert(
     fc.property(ruleLists, (rules) => {
       const described = userOf(...rules).describe();
@@ -16,17 +16,17 @@ test('a user who is described is made again by the description', (t) => {
   );
 });
 
-test('a description allows and denies what the user it describes does', (t) => {
+test('a user rebuilt from its description has the same permissions', (t) => {
   fc.assert(
     fc.property(ruleLists, (rules) => {
       const user = userOf(...rules);
-      const again = userOf(...user.describe().split(' '));
+      const rebuilt = userOf(...user.describe().split(' '));
       for (const command of catalogue.all) {
-        if (again.root.commands.allows(command) !== user.root.commands.allows(command))
+        if (rebuilt.root.commands.allows(command) !== user.root.commands.allows(command))
           t.fail(`${command.fullName}: ${rules.join(' ')}`);
       }
       t.deepEqual(
-        [again.selectors.length, again.root.keyPatterns.length],
+        [rebuilt.selectors.length, rebuilt.root.keyPatterns.length],
         [user.selectors.length, user.root.keyPatterns.length],
       );
     }),
@@ -34,7 +34,7 @@ test('a description allows and denies what the user it describes does', (t) => {
   );
 });
 
-test('no rule throws, and one that is refused says why', (t) => {
+test('arbitrary rules never throw, and invalid ones return a known error', (t) => {
   fc.assert(
     fc.property(fc.array(fc.string({ unit: 'binary-ascii', maxLength: 12 })), (words) => {
       const user = new User('u', catalogue, false);
@@ -44,8 +44,8 @@ test('no rule throws, and one that is refused says why', (t) => {
         return;
       }
       for (const rule of merged.rules) {
-        const fault = applyUserRule(user, rule, false);
-        t.true(fault === undefined || fault in RULE_ERRORS);
+        const error = applyUserRule(user, rule, false);
+        t.true(error === undefined || error in RULE_ERRORS);
       }
       t.regex(user.describe(), /^(?:on|off) /);
     }),
@@ -53,7 +53,7 @@ test('no rule throws, and one that is refused says why', (t) => {
   );
 });
 
-test('brackets gather the words of a selector; one that is not closed is told', (t) => {
+test('mergeSelectors joins parenthesised arguments and reports an unclosed parenthesis', (t) => {
   t.deepEqual(mergeSelectors(['on', '(+get', '~a)', '(~b)', '+set']), { rules: ['on', '(+get ~a)', '(~b)', '+set'] });
   t.deepEqual(mergeSelectors(['on', '(+get', '~a']), { unmatchedAt: 1 });
 });
@@ -68,13 +68,13 @@ test('a copy of a user can be changed without changing the user', (t) => {
   t.not(copy.describe(), before);
 });
 
-test('a user may do everything only as long as nothing was taken away', (t) => {
+test('a user is unrestricted only with full access and no permission ever revoked', (t) => {
   t.true(userOf('+@all', '~*', '&*').isUnrestricted);
   t.false(userOf('+@all', '~*', '&*', '-get', '+get').isUnrestricted);
   t.false(userOf('+@all', '~*').isUnrestricted);
   t.false(userOf('+@all', '&*', '~a').isUnrestricted);
 });
 
-test('what is logged of a rule about a password is not the password', (t) => {
+test('password rules are redacted for logging', (t) => {
   t.deepEqual(['>secret', '<secret', '#ab', '!ab', '+get'].map(withoutPassword), ['>', '<', '#', '!', '+get']);
 });

@@ -7,20 +7,20 @@ import { UserStore } from '../../../../server/acl/user-store.js';
 import { completeConfig, type GivenValues } from '../../../../server/config/config.js';
 import { loadConfig } from '../../../../server/config/load-config.js';
 import { Settings } from '../../../../server/config/settings.js';
-import { givenFiles } from '../config/given-files.js';
+import { fakeFiles } from '../config/fake-files.js';
 import { commands } from './fixtures.js';
 
 function storeOf(given: GivenValues): UserStore {
   return new UserStore(new Settings(completeConfig(given)), commands);
 }
 
-/** The store of a configuration file. */
+/** Creates a user store from the text of a config file. */
 function storeOfFile(content: string, argv: readonly string[] = []): UserStore {
-  const config = loadConfig({ argv: ['f', ...argv], environment: {}, files: givenFiles({ f: content }) });
+  const config = loadConfig({ argv: ['f', ...argv], environment: {}, files: fakeFiles({ f: content }) });
   return new UserStore(new Settings(config), commands);
 }
 
-function faultOf(action: () => unknown): string {
+function errorOf(action: () => unknown): string {
   try {
     action();
   } catch (error) {
@@ -29,7 +29,7 @@ function faultOf(action: () => unknown): string {
   return 'none';
 }
 
-test('without any word about users there is one, who may do everything without a password', (t) => {
+test('by default there is one unrestricted user without a password', (t) => {
   t.deepEqual(
     storeOf({})
       .all()
@@ -38,7 +38,7 @@ test('without any word about users there is one, who may do everything without a
   );
 });
 
-test('users stand in the file as in redis.conf, with spaces, quotes and semicolons in what they say', (t) => {
+test('user directives are parsed as in redis.conf, including spaces, quotes and semicolons', (t) => {
   const store = storeOfFile('user alice on >a;b ~cart:* (+get ~x)\nuser default off\nuser bob on ">with space" +get\n');
   t.deepEqual(
     store.all().map(({ name }) => name),
@@ -50,29 +50,29 @@ test('users stand in the file as in redis.conf, with spaces, quotes and semicolo
   t.not(store.find('bob')?.passwords[0], store.find('alice')?.passwords[0]);
 });
 
-test('what is wrong with a user of the configuration is told without a password', (t) => {
+test('errors in user directives do not reveal passwords', (t) => {
   t.is(
-    faultOf(() => storeOf({ user: 'alice on +nope' })),
+    errorOf(() => storeOf({ user: 'alice on +nope' })),
     "Error in user declaration 'alice': '+nope': Unknown command or category name in ACL",
   );
   t.is(
-    faultOf(() => storeOf({ user: 'alice <secret' })),
+    errorOf(() => storeOf({ user: 'alice <secret' })),
     "Error in user declaration 'alice': '<': The password you are trying to remove from the user does not exist",
   );
   t.regex(
-    faultOf(() => storeOf({ user: 'a on\na off' })),
+    errorOf(() => storeOf({ user: 'a on\na off' })),
     /Duplicate user found/,
   );
   t.regex(
-    faultOf(() => storeOf({ user: 'a on', aclfile: 'f' })),
+    errorOf(() => storeOf({ user: 'a on', aclfile: 'f' })),
     /both/,
   );
-  const twoWords = faultOf(() => storeOfFile('requirepass open sesame'));
+  const twoWords = errorOf(() => storeOfFile('requirepass open sesame'));
   t.regex(twoWords, /takes one value/);
   t.notRegex(twoWords, /sesame/);
 });
 
-test('a password of the configuration is that of the default user, and so is one that is set later', (t) => {
+test("requirepass sets the default user's password, at startup and at runtime", (t) => {
   const settings = new Settings(completeConfig({ requirepass: 'one' }));
   const store = new UserStore(settings, commands);
   const [first] = store.default.passwords;
@@ -86,12 +86,12 @@ test('a password of the configuration is that of the default user, and so is one
   t.true(store.default.isOpen);
 });
 
-test('the ACL file is read at the start, written whole, and readable by its owner alone', (t) => {
-  const folder = mkdtempSync(join(tmpdir(), 'cartwheel-users-'));
-  t.teardown(() => rmSync(folder, { recursive: true, force: true }));
-  const aclfile = join(folder, 'users.acl');
+test('the ACL file is loaded at startup and saved in full with mode 0600', (t) => {
+  const dir = mkdtempSync(join(tmpdir(), 'cartwheel-users-'));
+  t.teardown(() => rmSync(dir, { recursive: true, force: true }));
+  const aclfile = join(dir, 'users.acl');
   t.regex(
-    faultOf(() => storeOf({ aclfile })),
+    errorOf(() => storeOf({ aclfile })),
     /^Error loading ACLs, opening file '.*': No such file or directory$/,
   );
   writeFileSync(aclfile, 'user u on >p +get\n');
@@ -112,8 +112,8 @@ test('the ACL file is read at the start, written whole, and readable by its owne
   );
 });
 
-/** Reads the ACL file that it is given, adds a user, saves, and says by which error it could not. */
-const SAVES = `
+/** Loads the given ACL file, adds a user and saves. Prints the error code if saving fails. */
+const SAVE_SCRIPT = `
 const { UserStore } = await import('${new URL('../../../../server/acl/user-store.js', import.meta.url)}');
 const { completeConfig } = await import('${new URL('../../../../server/config/config.js', import.meta.url)}');
 const { Settings } = await import('${new URL('../../../../server/config/settings.js', import.meta.url)}');
@@ -122,22 +122,28 @@ const users = new UserStore(new Settings(completeConfig({ aclfile: process.argv[
 users.set('one-more', ['on']);
 try { users.save(); } catch (error) { console.log(error.code); }`;
 
-test('the ACL file stays as it was where the disk takes only a part of the new one', (t) => {
-  const folder = mkdtempSync(join(tmpdir(), 'cartwheel-users-'));
-  t.teardown(() => rmSync(folder, { recursive: true, force: true }));
-  const aclfile = join(folder, 'users.acl');
-  // A file that ends before its last user is a good one, and leaves everything open if that was the user default.
+test('a partial write leaves the old ACL file intact', (t) => {
+  const dir = mkdtempSync(join(tmpdir(), 'cartwheel-users-'));
+  t.teardown(() => rmSync(dir, { recursive: true, force: true }));
+  const aclfile = join(dir, 'users.acl');
+  // A truncated file would still parse, and losing its last line would leave the default user unprotected.
   const others = Array.from({ length: 100 }, (_, id) => `user app${id} on nopass +@all\n`);
   const content = [...others, 'user default off\n'].join('');
   writeFileSync(aclfile, content);
-  // The write that would make a file longer than 4 blocks is cut there, and the next one fails.
-  const shell = ['-c', 'ulimit -f 4; exec "$0" --input-type=module -e "$1" "$2"', process.execPath, SAVES, aclfile];
+  // With `ulimit -f 4`, the write that crosses 4 blocks is short and the next write fails.
+  const shell = [
+    '-c',
+    'ulimit -f 4; exec "$0" --input-type=module -e "$1" "$2"',
+    process.execPath,
+    SAVE_SCRIPT,
+    aclfile,
+  ];
   t.is(spawnSync('sh', shell, { encoding: 'utf8' }).stdout, 'EFBIG\n');
   t.is(readFileSync(aclfile, 'latin1'), content);
-  t.deepEqual(readdirSync(folder), ['users.acl']);
+  t.deepEqual(readdirSync(dir), ['users.acl']);
 });
 
-test('what requirepass says of the user default is not written once more as its rules', (t) => {
+test('a default user configured only by requirepass gets no user directive', (t) => {
   const store = storeOf({ requirepass: 'old' });
   t.deepEqual(store.declarations(), []);
   t.is(store.set('default', ['-flushall']), undefined);

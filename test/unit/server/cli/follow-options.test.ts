@@ -1,7 +1,7 @@
 import test from 'ava';
 import { readFollowOptions } from '../../../../server/cli/follow-options.js';
 
-test('the source is named by an address, and a node of ours by options', (t) => {
+test('follow takes the source as a URL and the Cartwheel node as options', (t) => {
   const options = readFollowOptions(['rediss://ann:p%40ss@[::1]', '-p', '7001', '--merge'], {});
   t.deepEqual(options, {
     source: {
@@ -15,10 +15,10 @@ test('the source is named by an address, and a node of ours by options', (t) => 
   });
 });
 
-test('what is wrong is explained', (t) => {
+test('follow reports invalid options', (t) => {
   t.is(readFollowOptions(['--help'], {}), '');
   t.regex(String(readFollowOptions([], {})), /expected the address of a server/);
   t.regex(String(readFollowOptions(['127.0.0.1:6379'], {})), /such as redis:/);
-  t.regex(String(readFollowOptions(['redis://a', '--merge', '--replace'], {})), /only one of/);
+  t.regex(String(readFollowOptions(['redis://a', '--merge', '--replace'], {})), /mutually exclusive/);
   t.regex(String(readFollowOptions(['redis://a', '--repalce'], {})), /did you mean '--replace'/);
 });

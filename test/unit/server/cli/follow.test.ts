@@ -15,67 +15,67 @@ import { LiveServer } from '../commands/live-server.js';
 
 const WRONG_PASSWORD = '-WRONGPASS invalid username-password pair or user is disabled.\r\n';
 
-const NO_RIGHT = "-NOPERM User default has no permissions to run the 'psync' command\r\n";
+const NO_PERMISSION = "-NOPERM User default has no permissions to run the 'psync' command\r\n";
 
 test.serial('a source that refuses the login, or closes the link, changes nothing in the cluster', async (t) => {
   const node = await LiveServer.start();
   t.teardown(() => node.stop());
   const client = await node.connect();
-  const said = complaints(t);
+  const stderr = captureStderr(t);
   for (const reply of [WRONG_PASSWORD, undefined]) {
-    const source = await sourceWhich(t, reply);
+    const source = await startFakeSource(t, reply);
     t.is(await runFollow([`redis://:wrong@127.0.0.1:${source}`, '-p', `${node.port}`, '--replace']), 1);
     t.is(await client.ask('SET key after'), '+OK\r\n');
   }
-  t.regex(said[0], /WRONGPASS .* Give the password in the address: redis:/);
-  t.regex(said[1], /has closed the connection\n$/);
+  t.regex(stderr[0], /WRONGPASS .* Give the password in the address: redis:/);
+  t.regex(stderr[1], /has closed the connection\n$/);
 });
 
-test.serial('a source that takes no replicas leaves the cluster as it was', async (t) => {
+test.serial('a source that rejects PSYNC leaves the cluster unchanged', async (t) => {
   const node = await LiveServer.start();
   t.teardown(() => node.stop());
   const client = await node.connect();
   await client.ask('SET key value');
-  const said = complaints(t);
-  const heard: string[] = [];
-  const source = await sourceWhich(t, '+OK\r\n', heard);
+  const stderr = captureStderr(t);
+  const received: string[] = [];
+  const source = await startFakeSource(t, '+OK\r\n', received);
   t.is(await runFollow([`redis://127.0.0.1:${source}`, '-p', `${node.port}`, '--replace']), 1);
-  t.regex(said.join(''), /NOPERM/);
+  t.regex(stderr.join(''), /NOPERM/);
   t.is(await client.ask('APPEND key s'), ':6\r\n');
-  // Valkey 9 sends hashes whose fields expire only to who says so.
-  t.regex(heard.join(''), /REPLCONF\r\n\$7\r\nversion\r\n\$5\r\n9\..*PSYNC/s);
+  // Valkey 9 sends hashes with field TTLs only to replicas that announce version 9.
+  t.regex(received.join(''), /REPLCONF\r\n\$7\r\nversion\r\n\$5\r\n9\..*PSYNC/s);
 });
 
-test.serial('a cluster that has keys names the options of the program', async (t) => {
+test.serial('follow suggests --replace if the cluster is not empty', async (t) => {
   const node = await LiveServer.start();
   t.teardown(() => node.stop());
   await (await node.connect()).ask('SET key value');
-  const said = complaints(t);
-  const source = await sourceWhich(t, '+OK\r\n');
+  const stderr = captureStderr(t);
+  const source = await startFakeSource(t, '+OK\r\n');
   t.is(await runFollow([`redis://127.0.0.1:${source}`, '-p', `${node.port}`]), 1);
-  t.regex(said[0], /this cluster has keys: --replace deletes them/);
+  t.regex(stderr[0], /this cluster has keys: --replace deletes them/);
 });
 
-test.serial('each command says when --port names a server that is not Cartwheel', async (t) => {
+test.serial('each CLI command reports when --port is not a Cartwheel node', async (t) => {
   const redis = await RedisProcess.start([]);
   t.teardown(() => redis.stop());
-  const said = complaints(t);
+  const stderr = captureStderr(t);
   const [url, port] = [`redis://127.0.0.1:${redis.port}`, `${redis.port}`];
   t.is(await runFollow([url, '-p', port]), 1);
   t.is(await runBackup([join(tmpdir(), `never-written-${port}.rdb`), '-p', port]), 1);
   t.deepEqual(
-    said.map((text) => text.includes(`${port} is not a Cartwheel node`)),
+    stderr.map((text) => text.includes(`${port} is not a Cartwheel node`)),
     [true, true],
   );
   const address = { host: '127.0.0.1', port: redis.port, credentials: undefined, tls: undefined };
   await t.throwsAsync(Source.open(address, TIMEOUTS), { message: /is not a Cartwheel node/ });
 });
 
-test.serial('TLS to a port without TLS gives a hint, also while the port is silent', async (t) => {
-  const said = complaints(t);
-  t.is(await runFollow([`rediss://127.0.0.1:${await sourceWhich(t, undefined)}`]), 1);
-  t.regex(said[0], /is that a TLS port/);
-  const silent = { host: '127.0.0.1', port: await sourceWhich(t, ''), credentials: undefined, tls: {} };
+test.serial('using TLS on a plaintext port prints a hint, even if the port never responds', async (t) => {
+  const stderr = captureStderr(t);
+  t.is(await runFollow([`rediss://127.0.0.1:${await startFakeSource(t, undefined)}`]), 1);
+  t.regex(stderr[0], /is that a TLS port/);
+  const silent = { host: '127.0.0.1', port: await startFakeSource(t, ''), credentials: undefined, tls: {} };
   const problem = await new Promise<string>((resolve, reject) => SourceNodes.of(silent, resolve).catch(reject));
   t.regex(problem, /does not answer .*is that a TLS port/);
 });
@@ -88,34 +88,42 @@ test('tls-replication does not turn on TLS for REPLICAOF, and replicaof-tls does
   t.not(sourceTlsFiles({ ...config, replicaofTls: true }), undefined);
 });
 
-test('only who names a node by options is told of options', (t) => {
+test('errors suggest CLI options only for a server that was specified by options', (t) => {
   const unreachable = new Error("127.0.0.1:1 can't be reached: no");
   t.is(messageOf(unreachable), `${unreachable.message} (use -p for another port)`);
   t.is(messageOf(new RemoteServerError(unreachable)), unreachable.message);
   t.regex(messageOf(new Error('NOAUTH')), /REDISCLI_AUTH/);
 });
 
-/** What programs say on standard error from now on. */
-function complaints(t: ExecutionContext): string[] {
-  const said: string[] = [];
+/** Captures stderr for the rest of the test. */
+function captureStderr(t: ExecutionContext): string[] {
+  const stderr: string[] = [];
   const { write } = process.stderr;
-  process.stderr.write = (text) => said.push(String(text)) > 0;
+  process.stderr.write = (text) => stderr.push(String(text)) > 0;
   t.teardown(() => {
     process.stderr.write = write;
   });
-  return said;
+  return stderr;
 }
 
-/** The port of a server that answers all but `PSYNC` with `reply`. Undefined: it closes each link. */
-async function sourceWhich(t: ExecutionContext, reply: string | undefined, heard: string[] = []): Promise<number> {
+/**
+ * Starts a server that rejects `PSYNC` and sends `reply` to all other commands, and returns its port. If `reply` is
+ * undefined, the server closes every connection.
+ */
+async function startFakeSource(
+  t: ExecutionContext,
+  reply: string | undefined,
+  received: string[] = [],
+): Promise<number> {
   const sockets: Socket[] = [];
   const server = createServer((socket) => {
     sockets.push(socket);
     if (reply === undefined) socket.end();
     else {
       socket.setEncoding('latin1').on('data', (text: string) => {
-        heard.push(text);
-        for (const [command] of text.matchAll(/^\*[^*]+/gm)) socket.write(command.includes('PSYNC') ? NO_RIGHT : reply);
+        received.push(text);
+        for (const [command] of text.matchAll(/^\*[^*]+/gm))
+          socket.write(command.includes('PSYNC') ? NO_PERMISSION : reply);
       });
     }
     socket.on('error', () => undefined);
@@ -128,11 +136,11 @@ async function sourceWhich(t: ExecutionContext, reply: string | undefined, heard
   return (server.address() as AddressInfo).port;
 }
 
-test.serial('a new connection of the copy closes the one that it replaces, and no other', async (t) => {
+test.serial('a new follow connection closes only the connection that it replaces', async (t) => {
   const node = await LiveServer.start();
   t.teardown(() => node.stop());
   const [lost, other, replacing] = await Promise.all([node.connect(), node.connect(), node.connect()]);
-  await lost.ask(`DYNAMO FOLLOW BEGIN 127.0.0.1 ${await sourceWhich(t, undefined)}`);
+  await lost.ask(`DYNAMO FOLLOW BEGIN 127.0.0.1 ${await startFakeSource(t, undefined)}`);
   const { id } = node.server.following;
   await lost.ask(`DYNAMO FOLLOW AS ${id} commands`);
   await other.ask(`DYNAMO FOLLOW AS ${id} values`);

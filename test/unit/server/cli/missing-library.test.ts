@@ -4,12 +4,12 @@ import { join } from 'node:path';
 import test from 'ava';
 import { npmPrefixArgs } from '../../../../server/cli/missing-library.js';
 
-test('a missing library is installed beside the program, in its project or among the global packages', (t) => {
-  const folder = mkdtempSync(join(tmpdir(), 'cartwheel-place-'));
-  t.teardown(() => rmSync(folder, { recursive: true, force: true }));
-  const project = join(folder, 'project');
+test("the npm prefix for a missing library matches Cartwheel's local or global installation", (t) => {
+  const dir = mkdtempSync(join(tmpdir(), 'cartwheel-place-'));
+  t.teardown(() => rmSync(dir, { recursive: true, force: true }));
+  const project = join(dir, 'project');
   mkdirSync(project);
   writeFileSync(join(project, 'package.json'), '{}');
   t.is(npmPrefixArgs(join(project, 'node_modules', 'cartwheel')), `--prefix ${project}`);
-  t.is(npmPrefixArgs(join(folder, 'lib', 'node_modules', 'cartwheel')), `--global --prefix ${folder}`);
+  t.is(npmPrefixArgs(join(dir, 'lib', 'node_modules', 'cartwheel')), `--global --prefix ${dir}`);
 });

@@ -1,18 +1,18 @@
 import test from 'ava';
 import { Painter } from '../../../../server/cli/painter.js';
 
-function paperOf(isTTY: boolean, columns = 20, rows = 4) {
+function fakeOutput(isTTY: boolean, columns = 20, rows = 4) {
   const written: string[] = [];
   const write = (text: string): boolean => {
     written.push(text);
     return true;
   };
-  return { written, paper: { isTTY, columns, rows, write } };
+  return { written, output: { isTTY, columns, rows, write } };
 }
 
-test('a terminal is painted over from its first line on, never cleared, and given back as it was', (t) => {
-  const { written, paper } = paperOf(true);
-  const painter = new Painter(paper);
+test('the painter redraws a terminal from the top without clearing it, and restores it at the end', (t) => {
+  const { written, output } = fakeOutput(true);
+  const painter = new Painter(output);
   painter.paint(['one', 'two']);
   painter.paint(['1']);
   painter.end();
@@ -23,26 +23,26 @@ test('a terminal is painted over from its first line on, never cleared, and give
   ]);
 });
 
-test('what does not fit on the terminal is cut, so that nothing wraps or scrolls', (t) => {
-  const { written, paper } = paperOf(true, 5, 3);
-  new Painter(paper).paint(['123456', '12345', 'c', 'd']);
+test('output is truncated to the terminal size, so that nothing wraps or scrolls', (t) => {
+  const { written, output } = fakeOutput(true, 5, 3);
+  new Painter(output).paint(['123456', '12345', 'c', 'd']);
   t.deepEqual(
     written.map((text) => text.split('\x1b[H')[1]),
     ['1234…\x1b[K\r\n12345\x1b[K\r\n… 2 …\x1b[K\x1b[J'],
   );
 });
 
-test('without a terminal the texts follow one another, in full and without escapes', (t) => {
-  const { written, paper } = paperOf(false, 2, 1);
-  const painter = new Painter(paper);
+test('without a TTY, frames are appended in full and without escape codes', (t) => {
+  const { written, output } = fakeOutput(false, 2, 1);
+  const painter = new Painter(output);
   painter.paint(['one', 'two']);
   painter.paint(['three']);
   painter.end();
   t.deepEqual(written, ['one\ntwo\n', '\nthree\n']);
 });
 
-test('nothing is written at the end where nothing was painted', (t) => {
-  const { written, paper } = paperOf(true);
-  new Painter(paper).end();
+test('the painter writes nothing at the end if it never painted', (t) => {
+  const { written, output } = fakeOutput(true);
+  new Painter(output).end();
   t.deepEqual(written, []);
 });

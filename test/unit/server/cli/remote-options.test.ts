@@ -26,7 +26,7 @@ test(`any percent-encoded password is decoded (seed ${SEED})`, (t) => {
   fc.assert(property, { seed: SEED });
 });
 
-test('a password with @ : / # % can be typed as it is', (t) => {
+test('a password with @ : / # % needs no encoding', (t) => {
   for (const password of ['p@ss:w/o#r%d', 'a@b/c', 'a@b#c', '/', '#', '100%', '%zz', '%ff', '123/4', 'a?b', ':@:']) {
     t.deepEqual(read(`redis://:${password}@db.test:7000`), addressWith(password));
   }
@@ -41,7 +41,7 @@ test(`no part of a raw password becomes the host (seed ${SEED})`, (t) => {
   fc.assert(property, { seed: SEED, numRuns: 1000 });
 });
 
-test('an address that can be read in two ways is refused', (t) => {
+test('an ambiguous address is rejected', (t) => {
   for (const url of ['ann:123/x@db', 'db?password=a@b', ':pw@db/0?name=a@b', ':pw@db:6379#a@b', '[::1]:1/@b']) {
     t.regex(String(read(`redis://${url}`)), /ambiguous/, url);
   }

@@ -2,17 +2,17 @@ import test from 'ava';
 import { screenLines } from '../../../../server/cli/status-screen.js';
 import { statusOf } from '../../../../server/monitoring/status/cluster-status.js';
 import type { NodeResponse } from '../../../../server/monitoring/status/node-response.js';
-import { answerFrom, idOf, memberLine, told, transferRow } from '../monitoring/status/answers.js';
+import { idOf, memberLine, parsedUsers, responseFrom, transferRow } from '../monitoring/status/fixtures.js';
 
 function screen(view: NodeResponse, ...others: readonly (readonly [number, NodeResponse])[]): string {
-  const answers = new Map([[idOf(1), view], ...others.map(([k, answer]) => [idOf(k), answer] as const)]);
-  return `\n${screenLines(statusOf('10.0.0.1:7001', view, answers, new Date(0))).join('\n')}\n`;
+  const responses = new Map([[idOf(1), view], ...others.map(([k, response]) => [idOf(k), response] as const)]);
+  return `\n${screenLines(statusOf('10.0.0.1:7001', view, responses, new Date(0))).join('\n')}\n`;
 }
 
-test('a quiet cluster is a line a node', (t) => {
+test('the status screen of an idle cluster has one line per node', (t) => {
   const lines = [memberLine(1), memberLine(2)];
   t.is(
-    screen(answerFrom(1, lines), [2, answerFrom(2)]),
+    screen(responseFrom(1, lines), [2, responseFrom(2)]),
     `
 all is well
 cluster as 10.0.0.1:7001 sees it: 2 nodes, 256 partitions, 2,010 keys, nothing moves, history of 4, all agree
@@ -24,29 +24,29 @@ cluster as 10.0.0.1:7001 sees it: 2 nodes, 256 partitions, 2,010 keys, nothing m
   );
 });
 
-test('a node that may still lack what it missed says so', (t) => {
-  const view = answerFrom(1, [memberLine(1), memberLine(2), 'catching_up:0']);
-  t.false(screen(view, [2, answerFrom(2, ['catching_up:0'])]).includes('catching up'));
-  const rows = screen(view, [2, answerFrom(2, ['catching_up:1'])]).split('\n');
+test('the status screen marks a node that is catching up', (t) => {
+  const view = responseFrom(1, [memberLine(1), memberLine(2), 'catching_up:0']);
+  t.false(screen(view, [2, responseFrom(2, ['catching_up:0'])]).includes('catching up'));
+  const rows = screen(view, [2, responseFrom(2, ['catching_up:1'])]).split('\n');
   t.deepEqual(
     rows.filter((row) => row.includes('up, catching up')).map((row) => row.trim().split(' ')[0]),
     ['10.0.0.1:7002'],
   );
 });
 
-test('a clock that is not right has a column', (t) => {
-  const view = answerFrom(1, [memberLine(1), memberLine(2), 'clock:right']);
-  t.false(screen(view, [2, answerFrom(2, ['clock:right'])]).includes('clock'));
-  const rows = screen(view, [2, answerFrom(2, ['clock:wrong'])]).split('\n');
+test("the clock column appears only if a node's clock is wrong", (t) => {
+  const view = responseFrom(1, [memberLine(1), memberLine(2), 'clock:right']);
+  t.false(screen(view, [2, responseFrom(2, ['clock:right'])]).includes('clock'));
+  const rows = screen(view, [2, responseFrom(2, ['clock:wrong'])]).split('\n');
   t.true(rows.some((row) => row.endsWith('clock')));
   t.true(rows.some((row) => row.includes(':7002') && row.endsWith('wrong')));
 });
 
-test('a node that was away for long says how many partitions wait, and for whom', (t) => {
-  const view = answerFrom(1, [memberLine(1), memberLine(2), memberLine(3), 'partitions_unsettled:0']);
+test("after long downtime, the status screen shows a node's unvalidated partitions and the nodes it waits for", (t) => {
+  const view = responseFrom(1, [memberLine(1), memberLine(2), memberLine(3), 'partitions_unsettled:0']);
   t.false(screen(view).includes('not served yet'));
-  const waits = answerFrom(2, ['partitions_unsettled:256', `partitions_unsettled_await:${idOf(1)},${idOf(3)}`]);
-  const copies = answerFrom(3, ['partitions_unsettled:1', 'partitions_unsettled_await:']);
+  const waits = responseFrom(2, ['partitions_unsettled:256', `partitions_unsettled_await:${idOf(1)},${idOf(3)}`]);
+  const copies = responseFrom(3, ['partitions_unsettled:1', 'partitions_unsettled_await:']);
   t.true(
     screen(view, [2, waits], [3, copies]).endsWith(`
 not served yet
@@ -56,22 +56,22 @@ not served yet
   );
 });
 
-test('hints for a node that is back are on their way, those for one that is down wait', (t) => {
+test('pending hints show as hinted handoff only if their target is reachable', (t) => {
   const headlineOf = (reachable: boolean): string | undefined => {
-    const view = answerFrom(1, [memberLine(1), memberLine(2, { reachable }), 'hints_pending:7']);
+    const view = responseFrom(1, [memberLine(1), memberLine(2, { reachable }), 'hints_pending:7']);
     return screenLines(statusOf('10.0.0.1:7001', view, new Map([[idOf(1), view]]), new Date(0)))[1];
   };
   t.regex(headlineOf(true) ?? '', /hinted handoff in progress/);
   t.regex(headlineOf(false) ?? '', /1,005 keys on the 1 that answer, nothing moves/);
 });
 
-test('users who differ are named, with where they do', (t) => {
-  const view = answerFrom(1, [memberLine(1), memberLine(2), memberLine(3)]);
+test('the status screen lists ACL users that differ between nodes', (t) => {
+  const view = responseFrom(1, [memberLine(1), memberLine(2), memberLine(3)]);
   const users = (...rules: string[]) => rules.map((rule) => `user ${rule}`);
   const lines = screen(
-    { ...view, ...told(users('alice on #1', 'bob on', 'default on')) },
-    [2, { ...answerFrom(2), ...told(users('bob off', 'default on')) }],
-    [3, { ...answerFrom(3), ...told(users('bob off', 'default on')) }],
+    { ...view, ...parsedUsers(users('alice on #1', 'bob on', 'default on')) },
+    [2, { ...responseFrom(2), ...parsedUsers(users('bob off', 'default on')) }],
+    [3, { ...responseFrom(3), ...parsedUsers(users('bob off', 'default on')) }],
   ).split('\n');
   t.is(lines[1], 'NOT WELL: user alice is not the same on all nodes; user bob is not the same on all nodes');
   t.deepEqual(lines.slice(lines.indexOf('users that differ') + 1, -1), [
@@ -82,8 +82,8 @@ test('users who differ are named, with where they do', (t) => {
   ]);
 });
 
-test('the asked node is marked by whatever name it was asked', (t) => {
-  const view = answerFrom(1, [memberLine(1), memberLine(2)]);
+test('the queried node is marked, whichever address was used to reach it', (t) => {
+  const view = responseFrom(1, [memberLine(1), memberLine(2)]);
   const status = statusOf('localhost:7101', view, new Map([[idOf(1), view]]), new Date(0));
   t.deepEqual(
     screenLines(status)
@@ -93,15 +93,19 @@ test('the asked node is marked by whatever name it was asked', (t) => {
   );
 });
 
-test('while nodes come and go their transfers have bars', (t) => {
+test('transfers have progress bars while nodes join and leave', (t) => {
   const lines = [
     memberLine(1, { zone: 'a' }),
     memberLine(2, { zone: 'b', weight: 2, held: 60, toReceive: 36 }),
     memberLine(3, { state: 'leaving', tokens: 0, held: 40, toHandOver: 40 }),
     memberLine(4, { reachable: false }),
   ];
-  const view = answerFrom(1, [...lines, 'cluster_state:ok']);
-  const receiver = answerFrom(2, [], [transferRow('incoming', 3, 12, 48, 30), transferRow('incoming', 1, 4, 4, null)]);
+  const view = responseFrom(1, [...lines, 'cluster_state:ok']);
+  const receiver = responseFrom(
+    2,
+    [],
+    [transferRow('incoming', 3, 12, 48, 30), transferRow('incoming', 1, 4, 4, null)],
+  );
   t.is(
     screen(view, [2, receiver]),
     `
@@ -121,8 +125,8 @@ transfers
   );
 });
 
-test('a node that is down and waited for is named, with what to do about it', (t) => {
-  const view = answerFrom(1, [
+test('the status screen names a down node that blocks a transfer, and suggests a fix', (t) => {
+  const view = responseFrom(1, [
     memberLine(1, { state: 'leaving', tokens: 0, held: 40, toHandOver: 40 }),
     memberLine(2, { reachable: false }),
   ]);
@@ -136,12 +140,12 @@ waiting for nodes that are down
   );
 });
 
-test('keyspaces that differ and a cluster that can not write are told', (t) => {
-  const view = answerFrom(1, [memberLine(1), memberLine(2), 'keyspace_cart:n=3,r=2', 'cartwheel_version:0.2.0']);
-  const text = screen(view, [2, answerFrom(2)]);
+test('the status screen reports differing keyspaces and a cluster that cannot write', (t) => {
+  const view = responseFrom(1, [memberLine(1), memberLine(2), 'keyspace_cart:n=3,r=2', 'cartwheel_version:0.2.0']);
+  const text = screen(view, [2, responseFrom(2)]);
   t.regex(text, /keyspaces that differ\n {2}cart: n=3,r=2 on 10.0.0.1:7001\n {2}cart: not there on 10.0.0.1:7002\n/);
   t.regex(text, /version\n.* 0\.2\.0\n.* 0\.1\.0\n/);
-  const failed = answerFrom(1, [memberLine(1)]);
+  const failed = responseFrom(1, [memberLine(1)]);
   const lost = { ...failed, info: new Map([...failed.info, ['cluster_state', 'fail']]) };
   t.regex(screen(lost), /state FAIL: too few nodes to write/);
 });

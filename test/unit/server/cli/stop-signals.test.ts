@@ -3,25 +3,25 @@ import { STALLED_S, StopSignals } from '../../../../server/cli/stop-signals.js';
 
 function start() {
   const copying = { progress: 0, waitsFor: 'the cluster', finish: () => undefined, stop: () => undefined };
-  const said: string[] = [];
+  const messages: string[] = [];
   const codes: number[] = [];
   const signals = new StopSignals(
     copying,
-    (text) => said.push(text),
+    (text) => messages.push(text),
     (code) => codes.push(code),
   );
-  const pass = (seconds: number): void => {
+  const advance = (seconds: number): void => {
     for (let second = 0; second < seconds; second++) signals.tick();
   };
-  return { copying, said, codes, signals, pass };
+  return { copying, messages, codes, signals, advance };
 }
 
-test('the first signal says what follow waits for, and a second of either kind exits', (t) => {
+test('the first signal prints what follow is waiting for, and a second signal exits', (t) => {
   for (const first of ['SIGINT', 'SIGTERM'] as const) {
     for (const second of ['SIGINT', 'SIGTERM'] as const) {
-      const { said, codes, signals } = start();
+      const { messages, codes, signals } = start();
       signals.onSignal(first);
-      t.regex(said[0], /waiting for the cluster/);
+      t.regex(messages[0], /waiting for the cluster/);
       t.deepEqual(codes, []);
       signals.onSignal(second);
       t.deepEqual(codes, [130]);
@@ -30,14 +30,14 @@ test('the first signal says what follow waits for, and a second of either kind e
 });
 
 test('after a signal, follow exits with 1 once it has made no progress for a while', (t) => {
-  const { copying, said, codes, signals, pass } = start();
-  pass(2 * STALLED_S);
+  const { copying, messages, codes, signals, advance } = start();
+  advance(2 * STALLED_S);
   signals.onSignal('SIGTERM');
-  pass(STALLED_S - 1);
+  advance(STALLED_S - 1);
   copying.progress++;
-  pass(STALLED_S);
+  advance(STALLED_S);
   t.deepEqual(codes, []);
-  pass(1);
+  advance(1);
   t.deepEqual(codes, [1]);
-  t.regex(said[1], /no progress for 45 s while waiting for the cluster/);
+  t.regex(messages[1], /no progress for 45 s while waiting for the cluster/);
 });

@@ -33,7 +33,7 @@ test('a value of a module never counts as equal', async (t) => {
   await t.throwsAsync(compare('ReJSON-RL'), { instanceOf: UnreadableKey, message: /cannot be compared/ });
 });
 
-test('the semaphore admits in order, and a weight above its capacity alone', async (t) => {
+test('the semaphore is FIFO, and admits a weight above its capacity only when idle', async (t) => {
   const semaphore = new Semaphore(10);
   const admitted: number[] = [];
   for (const weight of [4, 6, 50, 1]) void semaphore.acquire(weight).then(() => admitted.push(weight));
@@ -59,7 +59,7 @@ test('an incomplete comparison never reports "no differences", and leaves no pro
   ]);
 });
 
-test('wrong options are explained', (t) => {
+test('verify reports invalid options', (t) => {
   const read = (...flags: string[]) => readVerifyOptions(['redis://db', ...flags], {});
   t.is(read('--help'), '');
   t.is(readVerifyOptions([], {}), 'expected the address of a server');

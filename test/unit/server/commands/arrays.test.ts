@@ -1,4 +1,7 @@
-/** Arrays beside the replies that are recorded: long ones, their limits, their events and rights, and the ways in and out. */
+/**
+ * Array behaviour that the recorded replies do not cover: large arrays, limits, keyspace events, ACLs, import and
+ * export.
+ */
 import test, { type ExecutionContext } from 'ava';
 import { NodeTimers } from '../../../../cluster/ports/node-timers.js';
 import { MemoryStore } from '../../../../cluster/storage/disk/memory-store.js';
@@ -11,13 +14,13 @@ import { KeyExport } from '../../../../server/migration/import-export/export-key
 import { KeyImport } from '../../../../server/migration/import-export/import-keys.js';
 import { bulk, LiveServer } from './live-server.js';
 
-const LONG = 100_000;
-const AT_ONCE = 5_000;
-/** So far apart that the last is near the highest index. */
-const APART = 184_467_440_737_095n;
-const FAR = '18446744073709551614';
+const LARGE_COUNT = 100_000;
+const BATCH_SIZE = 5_000;
+/** Distance between elements, chosen so that the last element is near the maximum index. */
+const INDEX_STRIDE = 184_467_440_737_095n;
+const INDEX_MAX = '18446744073709551614';
 
-async function started(t: ExecutionContext, ...given: Parameters<typeof LiveServer.start>): Promise<LiveServer> {
+async function startServer(t: ExecutionContext, ...given: Parameters<typeof LiveServer.start>): Promise<LiveServer> {
   const live = await LiveServer.start(...given);
   t.teardown(() => live.stop());
   return live;
@@ -29,15 +32,15 @@ async function clientOf(t: ExecutionContext, { port }: LiveServer): Promise<Node
   return client;
 }
 
-/** The numbers below `count`, in no order, each at its multiple of `APART`. */
+/** Stores each number n below `count` at index n * `INDEX_STRIDE`, in shuffled order. */
 async function fill(client: NodeClient, key: string, count: number): Promise<void> {
-  for (let first = 0; first < count; first += AT_ONCE) {
-    const numbers = Array.from({ length: AT_ONCE }, (_, at) => ((first + at) * 7_919) % count);
-    await client.call('ARMSET', key, ...numbers.flatMap((number) => [`${BigInt(number) * APART}`, `${number}`]));
+  for (let first = 0; first < count; first += BATCH_SIZE) {
+    const numbers = Array.from({ length: BATCH_SIZE }, (_, at) => ((first + at) * 7_919) % count);
+    await client.call('ARMSET', key, ...numbers.flatMap((number) => [`${BigInt(number) * INDEX_STRIDE}`, `${number}`]));
   }
 }
 
-async function exported(client: NodeClient, version: number): Promise<readonly [KeyExport, Buffer, string[]]> {
+async function exportKeys(client: NodeClient, version: number): Promise<readonly [KeyExport, Buffer, string[]]> {
   const losses: string[] = [];
   const pieces: Buffer[] = [];
   const keys = new KeyExport(
@@ -51,7 +54,7 @@ async function exported(client: NodeClient, version: number): Promise<readonly [
 }
 
 test.serial(
-  `an array of ${LONG} scattered elements is in order, and a write to it stores next to nothing`,
+  `a sparse array of ${LARGE_COUNT} elements stays ordered, and an update writes only a few bytes`,
   async (t) => {
     const store = new MemoryStore(new NodeTimers());
     const write = store.write.bind(store);
@@ -60,29 +63,32 @@ test.serial(
       for (const { value } of rows) storedBytes += value?.length ?? 0;
       write(rows, ...rest);
     };
-    const client = await clientOf(t, await started(t, {}, undefined, store));
-    await fill(client, 'long', LONG);
-    t.is(await client.call('ARCOUNT', 'long'), LONG);
-    t.is(String(await client.call('ARLEN', 'long')), `${BigInt(LONG - 1) * APART + 1n}`);
-    t.is(String(await client.call('AROP', 'long', '0', FAR, 'SUM')), `${(LONG * (LONG - 1)) / 2}`);
-    t.is(String(await client.call('ARSCAN', 'long', `${2n * APART}`, '1')), `${2n * APART},2,${APART},1`);
-    t.deepEqual(await client.call('ARGREP', 'long', '-', '+', 'RE', '^0*3$'), [Number(3n * APART)]);
+    const client = await clientOf(t, await startServer(t, {}, undefined, store));
+    await fill(client, 'long', LARGE_COUNT);
+    t.is(await client.call('ARCOUNT', 'long'), LARGE_COUNT);
+    t.is(String(await client.call('ARLEN', 'long')), `${BigInt(LARGE_COUNT - 1) * INDEX_STRIDE + 1n}`);
+    t.is(String(await client.call('AROP', 'long', '0', INDEX_MAX, 'SUM')), `${(LARGE_COUNT * (LARGE_COUNT - 1)) / 2}`);
+    t.is(
+      String(await client.call('ARSCAN', 'long', `${2n * INDEX_STRIDE}`, '1')),
+      `${2n * INDEX_STRIDE},2,${INDEX_STRIDE},1`,
+    );
+    t.deepEqual(await client.call('ARGREP', 'long', '-', '+', 'RE', '^0*3$'), [Number(3n * INDEX_STRIDE)]);
     const costs: number[] = [];
     for (let at = 1; at <= 9; at++) {
       storedBytes = 0;
       t.is(await client.call('ARSET', 'long', `${at}`, 'new'), 1);
       costs.push(storedBytes);
     }
-    // The node stores other things now and then.
+    // Use the minimum, because the node occasionally writes unrelated rows.
     t.true(Math.min(...costs) > 0 && Math.min(...costs) < 300, `${costs}`);
-    t.is(await client.call('ARDELRANGE', 'long', '1', FAR), LONG - 1 + costs.length);
+    t.is(await client.call('ARDELRANGE', 'long', '1', INDEX_MAX), LARGE_COUNT - 1 + costs.length);
     t.is(await client.call('ARLEN', 'long'), 1);
   },
 );
 
-test.serial('an array with more elements than fit in memory answers what names its indexes', async (t) => {
+test.serial('an array too large to load still serves commands with explicit indexes', async (t) => {
   const client = await (
-    await started(t, {}, undefined, undefined, { smallElementsMax: 8, loadedElementsMax: 200 })
+    await startServer(t, {}, undefined, undefined, { smallElementsMax: 8, loadedElementsMax: 200 })
   ).connect();
   await client.ask('ARINSERT k a b');
   for (let at = 2; at < 300; at++) await client.ask(`ARSET k ${at} v${at}`);
@@ -94,28 +100,31 @@ test.serial('an array with more elements than fit in memory answers what names i
   t.is(await client.ask('ARNEXT k'), ':2\r\n');
 });
 
-test.serial('a long array comes back from a file for Redis 8, and a file for 7.0 names it as left out', async (t) => {
-  const client = await clientOf(t, await started(t));
-  await fill(client, 'long', 2 * AT_ONCE);
-  await client.call('ARSEEK', 'long', '77');
-  await client.call('SET', 'text', 'x');
-  const payload = await client.call('DUMP', 'long');
-  const [older, , losses] = await exported(client, RDB_VERSION.redis70);
-  t.deepEqual([older.written, older.arrays, losses], [1, 1, ['long array']]);
-  const [, file] = await exported(client, RDB_VERSION.redis88);
-  await client.call('FLUSHALL');
-  const [keys, parser] = [new KeyImport(client, false), new FileParser()];
-  for (const entry of [...parser.push(file), ...parser.flush()]) await keys.take(entry);
-  await keys.end();
-  t.is(keys.counts.written, 2);
-  t.is(await client.call('COPY', 'long', 'copy'), 1);
-  t.is(String(await client.call('RESTORE', 'restored', '0', payload as Buffer)), 'OK');
-  for (const key of ['long', 'copy', 'restored']) t.deepEqual(await client.call('DUMP', key), payload, key);
-  t.is(await client.call('ARNEXT', 'long'), 77);
-  t.is(await client.call('TTL', 'long'), -1);
-});
+test.serial(
+  'a large array round-trips through a Redis 8 RDB file, and a 7.0 export reports it as omitted',
+  async (t) => {
+    const client = await clientOf(t, await startServer(t));
+    await fill(client, 'long', 2 * BATCH_SIZE);
+    await client.call('ARSEEK', 'long', '77');
+    await client.call('SET', 'text', 'x');
+    const payload = await client.call('DUMP', 'long');
+    const [older, , losses] = await exportKeys(client, RDB_VERSION.redis70);
+    t.deepEqual([older.written, older.arrays, losses], [1, 1, ['long array']]);
+    const [, file] = await exportKeys(client, RDB_VERSION.redis88);
+    await client.call('FLUSHALL');
+    const [keys, parser] = [new KeyImport(client, false), new FileParser()];
+    for (const entry of [...parser.push(file), ...parser.flush()]) await keys.take(entry);
+    await keys.end();
+    t.is(keys.counts.written, 2);
+    t.is(await client.call('COPY', 'long', 'copy'), 1);
+    t.is(String(await client.call('RESTORE', 'restored', '0', payload as Buffer)), 'OK');
+    for (const key of ['long', 'copy', 'restored']) t.deepEqual(await client.call('DUMP', key), payload, key);
+    t.is(await client.call('ARNEXT', 'long'), 77);
+    t.is(await client.call('TTL', 'long'), -1);
+  },
+);
 
-test('a payload whose array is empty, has an index twice or one that is too high is refused', (t) => {
+test('an array payload is rejected if it is empty or has a duplicate or out-of-range index', (t) => {
   const element = [0, 1, 97];
   const highest = [0x81, ...Array(8).fill(255)];
   const of = (...bytes: number[]) => restored(appendFooter([Buffer.of(28, ...bytes)], 14), 100);
@@ -127,8 +136,8 @@ test('a payload whose array is empty, has an index twice or one that is too high
   t.is(of(1, 0, 5, 4, 1, 97), 'data');
 });
 
-test.serial('ARGREP ends where a matcher that goes back would not, and refuses what would take too long', async (t) => {
-  const client = await clientOf(t, await started(t));
+test.serial('ARGREP avoids catastrophic backtracking and rejects patterns that are too expensive', async (t) => {
+  const client = await clientOf(t, await startServer(t));
   const grep = (expression: string) => client.call('ARGREP', 'k', '-', '+', 'RE', expression);
   await client.call('ARSET', 'k', '0', 'a'.repeat(100_000));
   t.deepEqual(await grep('(a+)+b'), []);
@@ -138,17 +147,17 @@ test.serial('ARGREP ends where a matcher that goes back would not, and refuses w
   t.regex(String(await grep('a{~1}')), /approximate regular expressions are not supported$/);
 });
 
-test.serial('arrays have their events, their category, their type in SCAN, and a size', async (t) => {
-  const live = await started(t, { loginDelayMaxMs: 0 });
+test.serial('arrays support keyspace events, an ACL category, SCAN TYPE and MEMORY USAGE', async (t) => {
+  const live = await startServer(t, { loginDelayMaxMs: 0 });
   const [client, subscriber] = [await live.connect(), await live.connect()];
   await client.ask('CONFIG SET notify-keyspace-events Kag');
   await subscriber.ask('HELLO 3');
   await subscriber.ask('SUBSCRIBE __keyspace@0__:k');
   const lines = ['ARSEEK k 1', 'ARSET k 0 a', 'ARMSET k 1 b', 'ARDEL k 9', 'ARDEL k 0', 'ARSEEK k 2', 'ARINSERT k c'];
   for (const line of [...lines, 'ARRING k 9 d', 'ARDELRANGE k 0 9']) await client.ask(line);
-  let heard = '';
-  while (!heard.includes(bulk('del'))) heard += await subscriber.ask('PING');
-  const events = Array.from(heard.matchAll(/:k\r\n\$\d+\r\n(\w+)/g), ([, event]) => event);
+  let received = '';
+  while (!received.includes(bulk('del'))) received += await subscriber.ask('PING');
+  const events = Array.from(received.matchAll(/:k\r\n\$\d+\r\n(\w+)/g), ([, event]) => event);
   t.is(events.join(' '), 'arset armset ardel arseek arinsert arring ardelrange del');
 
   await client.ask('ACL SETUSER some on nopass ~* +@array');

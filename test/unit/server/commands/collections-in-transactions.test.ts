@@ -1,6 +1,6 @@
 /**
- * Collections that transactions and scripts change: operations run on one key within a transaction, through some node, and on another key as
- * plain commands. In the end both hold the same.
+ * Differential test of collections in transactions and scripts. The same operations run on one key inside transactions,
+ * through random nodes, and on another key as plain commands. Both keys must end up equal.
  */
 
 import test from 'ava';
@@ -13,10 +13,10 @@ import { byMode, SEED } from '../../../run-mode.js';
 import { Prng } from '../../../simulation/prng.js';
 import { LiveServer, type RawClient } from './live-server.js';
 
-/** How many elements there are at first: each has a row of its own, or all are in one. */
+/** Initial element counts. A large collection is stored as one row per element, a small one as a single row. */
 const SIZES = { large: 600, small: 20 } as const;
 const ROUNDS = byMode(30, 150);
-const TOGETHER_MAX = 4;
+const BATCH_MAX = 4;
 
 interface Kind {
   readonly fill: (key: string, words: readonly number[]) => string;
@@ -24,7 +24,7 @@ interface Kind {
   readonly show: (key: string) => string;
 }
 
-/** Only small collections are gone at times, or give way to something else. */
+/** Operations that may delete the key or change its type. Used only on small collections. */
 const ANY_KIND: Kind['operations'] = [
   (key) => `DEL ${key}`,
   (key, word) => `SET ${key} ${word}`,
@@ -88,7 +88,7 @@ const cases = Object.entries(KINDS).flatMap(([name, kind]) =>
   Object.entries(SIZES).map(([size, elements]) => ({ name, kind, size, elements })),
 );
 for (const { name, kind, size, elements } of cases) {
-  test.serial(`a ${size} ${name} that transactions change is as if plain commands had changed it`, async (t) => {
+  test.serial(`transactions modify a ${size} ${name} exactly as plain commands do`, async (t) => {
     const { fill, show } = kind;
     const operations = size === 'large' ? kind.operations : [...kind.operations, ...kind.operations, ...ANY_KIND];
     const words = Array.from({ length: elements }, (_, at) => at);
@@ -102,31 +102,31 @@ for (const { name, kind, size, elements } of cases) {
         for (const key of [plain, within]) await client().ask(`XADD ${key} ${at}-1 f v`);
     }
     for (let count = 0; count < ROUNDS; count++) {
-      const asked = Array.from({ length: count % 2 === 0 ? random.between(1, TOGETHER_MAX) : 1 }, (_, at) => {
+      const batch = Array.from({ length: count % 2 === 0 ? random.between(1, BATCH_MAX) : 1 }, (_, at) => {
         const operate = random.pick(operations);
         const word = random.below(elements);
-        return (key: string): string => operate(key, word, count * TOGETHER_MAX + at);
+        return (key: string): string => operate(key, word, count * BATCH_MAX + at);
       });
-      let alone = '';
-      for (const operate of asked) alone += await client().ask(operate(plain));
-      const inside = asked.map((operate) => operate(within));
+      let expected = '';
+      for (const operate of batch) expected += await client().ask(operate(plain));
+      const inside = batch.map((operate) => operate(within));
       const one = client();
       if (count % 2 === 0) {
         const reply = await one.ask(['MULTI', ...inside, 'EXEC'].join('\r\n'));
-        const queued = '+QUEUED\r\n'.repeat(asked.length);
-        t.is(reply.replaceAll(within, plain), `+OK\r\n${queued}*${asked.length}\r\n${alone}`, inside.join(', '));
+        const queued = '+QUEUED\r\n'.repeat(batch.length);
+        t.is(reply.replaceAll(within, plain), `+OK\r\n${queued}*${batch.length}\r\n${expected}`, inside.join(', '));
         continue;
       }
-      // It has changed the collection when it turns out to need another key, and runs again.
+      // The script modifies the collection and then accesses an undeclared key, which forces a rerun.
       const script = `'local done = redis.pcall(unpack(ARGV)) redis.call("incr", "{" .. KEYS[1] .. "}${count}") return done'`;
       const reply = await one.ask(`EVAL ${script} 1 ${within} ${inside[0]}`);
-      // Lua has one kind of nothing.
-      t.is(reply.replaceAll(within, plain), alone.replace('*-1', '$-1'), inside[0]);
+      // Lua does not distinguish a null array from a null bulk string.
+      t.is(reply.replaceAll(within, plain), expected.replace('*-1', '$-1'), inside[0]);
     }
     const lacking = `EVAL 'if redis.call("get", "other") then return end return redis.call("type", KEYS[1])' 1 ${within}`;
     const types = await Promise.all(clients.map((each) => each.ask(lacking)));
     t.is(new Set(types).size, 1);
-    const shown = async (key: string): Promise<string> => {
+    const contentsOf = async (key: string): Promise<string> => {
       if (name !== 'hash') return client().ask(show(key));
       const fields = (await client().ask(`HGETALL ${key}`)).split('\r\n');
       return fields
@@ -136,25 +136,28 @@ for (const { name, kind, size, elements } of cases) {
         .sort()
         .join(' ');
     };
-    t.is(await shown(within), await shown(plain));
+    t.is(await contentsOf(within), await contentsOf(plain));
   });
 }
 
-test.serial('a collection that only scripts write gets a row for each element, too, once it is large', async (t) => {
-  const [first] = cluster;
-  const client = await first?.connect();
-  const push = `EVAL 'for i = 1, 600 do redis.call("SADD", KEYS[1], i) end' 1 grown`;
-  t.is(await client?.ask(push), '$-1\r\n');
-  const address = first?.server.node.openSession().addressOf(0, Buffer.from('grown'));
-  const kind = (): number | undefined => {
-    const object = address && first?.server.node.replica.peek(address);
-    return object ? newestKind(object) : undefined;
-  };
-  await waitUntil('its rows', 60_000, async () => kind() === LARGE || `kind ${kind()}`);
-  t.is(await client?.ask('SCARD grown'), ':600\r\n');
-});
+test.serial(
+  'a collection written only by scripts also converts to one row per element when it grows large',
+  async (t) => {
+    const [first] = cluster;
+    const client = await first?.connect();
+    const push = `EVAL 'for i = 1, 600 do redis.call("SADD", KEYS[1], i) end' 1 grown`;
+    t.is(await client?.ask(push), '$-1\r\n');
+    const address = first?.server.node.openSession().addressOf(0, Buffer.from('grown'));
+    const kind = (): number | undefined => {
+      const object = address && first?.server.node.replica.peek(address);
+      return object ? newestKind(object) : undefined;
+    };
+    await waitUntil('the conversion to one row per element', 60_000, async () => kind() === LARGE || `kind ${kind()}`);
+    t.is(await client?.ask('SCARD grown'), ':600\r\n');
+  },
+);
 
-test.serial('a long list stays as a script has left it, and is read again if that was not written', async (t) => {
+test.serial('a large list stays cached after a script, and is reloaded if the commit fails', async (t) => {
   const client = await cluster[0].connect();
   const push = (word: string): Promise<string> =>
     client.ask(`EVAL 'return redis.call("RPUSH", KEYS[1], ARGV[1])' 1 kept ${word}`);

@@ -30,7 +30,7 @@ test('an unknown command is quoted with the beginning of its arguments', async (
   );
 });
 
-test('names are taken in any letter case', async (t) => {
+test('command names are case-insensitive', async (t) => {
   const client = await t.context.connect();
   t.is(await client.ask('pInG'), '+PONG\r\n');
   t.is(await client.ask('cLiEnT iD'), ':1\r\n');
@@ -88,7 +88,7 @@ test('latencies of commands are recorded until that is switched off', async (t) 
   );
 });
 
-test('percentiles are named as in Redis, however they were written', async (t) => {
+test('latency percentiles are normalised as in Redis', async (t) => {
   const client = await t.context.connect();
   await client.ask('CONFIG SET latency-tracking-info-percentiles "50.0 99.90 100.00 99.12345678"');
   t.is(
@@ -102,7 +102,7 @@ test('percentiles are named as in Redis, however they were written', async (t) =
   );
 });
 
-test('LATENCY HISTOGRAM has the shape of Redis', async (t) => {
+test('LATENCY HISTOGRAM replies in the Redis format', async (t) => {
   const client = await t.context.connect();
   for (let i = 0; i < 3; i++) await client.ask('SET a 1');
   const histogram = String.raw`\*4\r\n\$5\r\ncalls\r\n:3\r\n\$14\r\nhistogram_usec\r\n\*\d+\r\n(:\d+\r\n:\d+\r\n)*:\d+\r\n:3\r\n`;
@@ -116,7 +116,7 @@ test('LATENCY HISTOGRAM has the shape of Redis', async (t) => {
   t.is(await client.ask('LATENCY RESET'), ':0\r\n');
 });
 
-test('CONFIG RESETSTAT sets everything back that counts or measures', async (t) => {
+test('CONFIG RESETSTAT resets all counters and latency statistics', async (t) => {
   const client = await t.context.connect();
   await client.ask('SET a 1');
   await client.ask('GET a');

@@ -1,10 +1,10 @@
-/** What becomes of a large collection once a command has removed all that was in it. */
+/** Tests a command that removes all elements of a large collection. */
 import test from 'ava';
 import { bulk, bulks, LiveServer } from './live-server.js';
 
 const MEMBERS = 5_000;
 
-test('a command that empties a large collection writes only its head, and nothing comes back', async (t) => {
+test('emptying a large collection writes only its header, and old elements do not reappear', async (t) => {
   const live = await LiveServer.start();
   t.teardown(() => live.stop());
   const client = await live.connect();

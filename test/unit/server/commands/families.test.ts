@@ -7,7 +7,7 @@ test('each command is in a family', (t) => {
   for (const { name } of commandRows) t.true(table.includes(`\`${name.toUpperCase()}\``), name);
 });
 
-test('a family shows what there is of it, and what is not there yet, subcommands too', (t) => {
+test('the family table lists implemented and missing commands, including subcommands', (t) => {
   const rows = commandRows.filter(({ name }) => name === 'get' || name === 'script');
   const withoutDebug = rows.map((row) => ({
     ...row,

@@ -1,4 +1,4 @@
-/** Scripts through a node that does not lead their keys. */
+/** Tests scripts sent to a node that is not the leader of their keys. */
 import test, { type ExecutionContext } from 'ava';
 import { toRead } from '../../../../cluster/executor/locked-key.js';
 import { waitUntil } from '../../../../scripts/harness/processes/wait.js';
@@ -13,39 +13,42 @@ function leaderOf({ server }: LiveServer, key: string) {
   return session.soleLeader([toRead(session.addressOf(0, Buffer.from(key)))]);
 }
 
-/** `leader` leads `k`, and `origin` leads `other`. */
+/** Starts a cluster in which `leader` is the leader of key `k`, and `origin` is the leader of key `other`. */
 async function open(t: ExecutionContext) {
   t.timeout(DEADLINE_MS);
   const cluster = await LiveServer.startCluster(3, { luaTimeLimit: DEADLINE_MS });
   t.teardown(() => Promise.all(cluster.map((server) => server.stop())));
   const keys = Array.from({ length: 50 }, (_, at) => `key${at}`);
   const seesAll = (node: LiveServer) => new Set(keys.flatMap((key) => leaderOf(node, key)?.id ?? [])).size === 3;
-  await waitUntil('all nodes lead', DEADLINE_MS, () => cluster.every(seesAll) || 'some do not');
+  await waitUntil('every node is the leader of some key', DEADLINE_MS, () => cluster.every(seesAll) || 'some are not');
   const at = cluster.findIndex((node) => leaderOf(node, 'k')?.peer === undefined);
   const [leader, origin] = [cluster[at], cluster[(at + 1) % 3]];
   const other = keys.find((key) => leaderOf(origin, key)?.peer === undefined);
   const sent = (): number => origin.server.node.counters.transactions_sent;
   const client = await origin.connect();
-  // The start of the interpreter would make the first script a long one.
+  // Warm up the interpreter, or its startup time would make the first script count as long-running.
   await client.ask(`EVAL 'return redis.call("ping")' 0`);
   await client.ask('DEL k\r\nINCR {k}ready');
   return { leader, origin, other, sent, client };
 }
 
-test.serial("a forwarded script has its client's order, database and protocol, and its errors", async (t) => {
-  const { client, leader, sent } = await open(t);
-  await client.ask('HELLO 3\r\nSELECT 2');
-  t.is(await client.ask(`SET k 5\r\n${COUNT}\r\n${COUNT}\r\nGET k`), `+OK\r\n:6\r\n:7\r\n${bulk('7')}`);
-  t.is(await client.ask(`EVAL 'return {map={a=ARGV[1]}}' 1 k b`), `%1\r\n${bulk('a')}${bulk('b')}`);
-  t.regex(await client.ask(`EVAL_RO 'return ${INCR}' 1 k`), /^-ERR Write commands are not allowed/);
-  t.regex(await client.ask(`EVAL '${INCR} redis.call("lpop", KEYS[1])' 1 k`), /^-WRONGTYPE /);
-  t.regex(await client.ask(`EVALSHA ${'0'.repeat(40)} 1 k`), /^-NOSCRIPT /);
-  t.regex(await client.ask(`EVAL 'return (' 1 k`), /^-ERR Error compiling/);
-  t.is(sent(), 5);
-  t.is(await (await leader.connect()).ask('GET k\r\nSELECT 2\r\nGET k'), `$-1\r\n+OK\r\n${bulk('8')}`);
-  t.regex(await client.ask('INFO commandstats'), /cmdstat_lpop:calls=1,.*failed_calls=1/);
-  t.is(leader.server.commands.findFull('lpop')?.calls, 0);
-});
+test.serial(
+  "a forwarded script keeps its client's command order, database and protocol, and returns its errors",
+  async (t) => {
+    const { client, leader, sent } = await open(t);
+    await client.ask('HELLO 3\r\nSELECT 2');
+    t.is(await client.ask(`SET k 5\r\n${COUNT}\r\n${COUNT}\r\nGET k`), `+OK\r\n:6\r\n:7\r\n${bulk('7')}`);
+    t.is(await client.ask(`EVAL 'return {map={a=ARGV[1]}}' 1 k b`), `%1\r\n${bulk('a')}${bulk('b')}`);
+    t.regex(await client.ask(`EVAL_RO 'return ${INCR}' 1 k`), /^-ERR Write commands are not allowed/);
+    t.regex(await client.ask(`EVAL '${INCR} redis.call("lpop", KEYS[1])' 1 k`), /^-WRONGTYPE /);
+    t.regex(await client.ask(`EVALSHA ${'0'.repeat(40)} 1 k`), /^-NOSCRIPT /);
+    t.regex(await client.ask(`EVAL 'return (' 1 k`), /^-ERR Error compiling/);
+    t.is(sent(), 5);
+    t.is(await (await leader.connect()).ask('GET k\r\nSELECT 2\r\nGET k'), `$-1\r\n+OK\r\n${bulk('8')}`);
+    t.regex(await client.ask('INFO commandstats'), /cmdstat_lpop:calls=1,.*failed_calls=1/);
+    t.is(leader.server.commands.findFull('lpop')?.calls, 0);
+  },
+);
 
 test.serial('a forwarded function publishes once, before what its client publishes next', async (t) => {
   const { client, origin, sent } = await open(t);
@@ -82,7 +85,7 @@ test.serial('after the leader has lost a script, the origin backs off and then s
   t.is(sent(), 2);
 });
 
-test.serial('a long script returns to its origin, where it can be killed', async (t) => {
+test.serial('a long-running script moves back to its origin node, where it can be killed', async (t) => {
   const { client, origin, sent } = await open(t);
   const reply = client.ask(`EVAL '${INCR} while true do end' 1 k`);
   const killer = await origin.connect();
@@ -92,7 +95,7 @@ test.serial('a long script returns to its origin, where it can be killed', async
   t.is(await client.ask(COUNT), ':1\r\n');
 });
 
-test.serial('scripts stay at an origin that must check or observe their commands', async (t) => {
+test.serial('scripts are not forwarded if the origin node must check or observe their commands', async (t) => {
   const { client, origin, sent } = await open(t);
   await client.ask('ACL SETUSER u on >p ~* &* +@all -incr');
   t.regex(await (await origin.connect()).ask(`AUTH u p\r\n${COUNT}`), /can't run this command/);

@@ -11,7 +11,6 @@ async function serverOf(t: ExecutionContext, given: Readonly<Record<string, unkn
   return live;
 }
 
-/** Loads a library with this code. */
 function load(client: RawClient | undefined, name: string, code: string): Promise<string> | undefined {
   return client?.ask(`FUNCTION LOAD REPLACE "#!lua name=${name}\\n${code.replace(/[\\"]/g, '\\$&')}"`);
 }
@@ -21,48 +20,53 @@ function loadFunction(client: RawClient, name: string, body: string): Promise<st
   return load(client, name, `redis.register_function("${name}", function(keys, args) ${body} end)`);
 }
 
-test.serial('a function that takes long keeps nobody waiting, and its result counts', async (t) => {
+test.serial('a slow function does not block other clients, and takes effect once', async (t) => {
   const live = await serverOf(t);
   const [client, other] = [await live.connect(), await live.connect()];
   const body = 'redis.call("incr", keys[1]) local s = 0 for i = 1, 1e6 do s = s + i end return {s, args[1]}';
   await loadFunction(client, 'sum', body);
-  let isOver = false;
+  let isDone = false;
   const sum = client.ask('FCALL sum 1 runs x').finally(() => {
-    isOver = true;
+    isDone = true;
   });
-  let answers = 0;
-  while (!isOver) {
+  let replies = 0;
+  while (!isDone) {
     await other.ask('PING');
-    answers++;
+    replies++;
   }
   t.is(await sum, `*2\r\n:500000500000\r\n${bulk('x')}`);
-  t.true(answers > 1);
+  t.true(replies > 1);
   t.is(await client.ask('GET runs'), bulk('1'));
 });
 
-test.serial('FUNCTION STATS tells of a long function, and FUNCTION KILL ends it; it has written nothing', async (t) => {
-  const live = await serverOf(t);
-  const [client, other] = [await live.connect(), await live.connect()];
-  await loadFunction(client, 'forever', 'redis.call("set", keys[1], "v") while true do end');
-  const killed = client.ask('FCALL forever 1 k');
-  let stats = await other.ask('FUNCTION STATS');
-  while (stats.includes('running_script\r\n$-1')) stats = await other.ask('FUNCTION STATS');
-  const command = ['FCALL', 'forever', '1', 'k'].map(bulk).join('');
-  t.true(stats.includes(`${bulk('name')}${bulk('forever')}${bulk('command')}*4\r\n${command}${bulk('duration_ms')}:`));
-  t.regex(await other.ask('SCRIPT KILL'), /^-BUSY .* FUNCTION KILL/);
-  t.is(await other.ask('FUNCTION KILL'), '+OK\r\n');
-  t.regex(await killed, /^-ERR Error running script: Script killed by user with FUNCTION KILL/);
-  t.is(await client.ask('GET k'), '$-1\r\n');
-});
+test.serial(
+  'FUNCTION STATS shows a running function, and FUNCTION KILL aborts it and discards its writes',
+  async (t) => {
+    const live = await serverOf(t);
+    const [client, other] = [await live.connect(), await live.connect()];
+    await loadFunction(client, 'forever', 'redis.call("set", keys[1], "v") while true do end');
+    const killed = client.ask('FCALL forever 1 k');
+    let stats = await other.ask('FUNCTION STATS');
+    while (stats.includes('running_script\r\n$-1')) stats = await other.ask('FUNCTION STATS');
+    const command = ['FCALL', 'forever', '1', 'k'].map(bulk).join('');
+    t.true(
+      stats.includes(`${bulk('name')}${bulk('forever')}${bulk('command')}*4\r\n${command}${bulk('duration_ms')}:`),
+    );
+    t.regex(await other.ask('SCRIPT KILL'), /^-BUSY .* FUNCTION KILL/);
+    t.is(await other.ask('FUNCTION KILL'), '+OK\r\n');
+    t.regex(await killed, /^-ERR Error running script: Script killed by user with FUNCTION KILL/);
+    t.is(await client.ask('GET k'), '$-1\r\n');
+  },
+);
 
-test.serial('a function without an end is ended after lua-time-limit', async (t) => {
+test.serial('a function in an infinite loop is aborted after lua-time-limit', async (t) => {
   const client = await (await serverOf(t)).connect();
   await client.ask('CONFIG SET lua-time-limit 300');
   await loadFunction(client, 'forever', 'while true do pcall(function() while true do end end) end');
   t.regex((await client.ask('FCALL forever 0')) ?? '', /^-ERR the script was ended after lua-time-limit/);
 });
 
-test.serial('a library whose code has no end, or takes all memory, is refused, and the next one loads', async (t) => {
+test.serial('a library that hangs or exhausts memory is rejected, and the next one loads', async (t) => {
   const client = await (await serverOf(t)).connect();
   t.regex(
     (await load(client, 'a', 'while true do end')) ?? '',
@@ -85,7 +89,7 @@ test.serial('libraries that are too large are refused', async (t) => {
   t.is(await client.ask('FUNCTION LIST'), '*0\r\n');
 });
 
-test.serial('a function begins anew with keys that it did not name, and has all in one step', async (t) => {
+test.serial('a function that accesses undeclared keys is rerun with all of them locked', async (t) => {
   const client = await (await serverOf(t)).connect();
   await loadFunction(client, 'move', 'local v = redis.call("getdel", "from") redis.call("set", "to", v) return v');
   await client.ask('SET from here');
@@ -93,7 +97,7 @@ test.serial('a function begins anew with keys that it did not name, and has all 
   t.is(await client.ask('MGET from to'), `*2\r\n$-1\r\n${bulk('here')}`);
 });
 
-test.serial('rights are those of the commands, and of what the function calls', async (t) => {
+test.serial('ACLs apply to function commands and to the commands that a function calls', async (t) => {
   const live = await serverOf(t);
   const client = await live.connect();
   await loadFunction(client, 'get', 'return redis.call("get", keys[1])');
@@ -108,7 +112,7 @@ test.serial('rights are those of the commands, and of what the function calls', 
   t.regex(await client.ask('FCALL get 1 a'), /^-NOPERM/);
 });
 
-test.serial('where memory is full only functions run that write nothing, or that allow it', async (t) => {
+test.serial('at maxmemory, only no-writes and allow-oom functions run', async (t) => {
   const live = await serverOf(t, { maxmemory: MEMORY_BYTES, maxmemoryPolicy: 'volatile-lfu' });
   const client = await live.connect();
   const functions = [

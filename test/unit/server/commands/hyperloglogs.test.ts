@@ -1,7 +1,7 @@
 import test from 'ava';
 import { LiveServer } from './live-server.js';
 
-test('HyperLogLogs count what clients have added that did not know of each other', async (t) => {
+test('HyperLogLog siblings from concurrent writes are merged', async (t) => {
   const live = await LiveServer.start();
   t.teardown(() => live.stop());
   const client = await live.connect();

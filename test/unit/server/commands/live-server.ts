@@ -1,4 +1,4 @@
-/** A whole server on 127.0.0.1 over a store in memory, and clients that see its replies byte by byte. */
+/** A complete server on 127.0.0.1 with an in-memory store, and a client that returns raw reply bytes. */
 import net from 'node:net';
 import type { Membership } from '../../../../cluster/membership/membership.js';
 import { StaticMembership } from '../../../../cluster/membership/static-membership.js';
@@ -34,12 +34,12 @@ import { clientLimitsOf } from '../../../../server/process/client-limits.js';
 import { settingsOfNode } from '../../../../server/process/node-options.js';
 import { CommandTable } from '../../../../server/protocol/catalog/command-table.js';
 
-/** Against what hangs, no limit on speed. */
+/** Guards against hangs. This is not a performance requirement. */
 const DEADLINE_MS = 120_000;
 const GRACE_MS = 100;
-const LOOK_MS = 10;
-/** Where many processes share a core a request may take long: that is no error. */
-const PATIENT_MS = 10_000;
+const POLL_MS = 10;
+/** Generous, because requests can be slow when many processes share a core. */
+const REQUEST_TIMEOUT_MS = 10_000;
 const PARTITIONS = 64;
 const CRLF = '\r\n';
 
@@ -49,8 +49,7 @@ const log: Log = { debug: quiet, info: quiet, warn: quiet, error: quiet };
 type Sizes = Pick<NodeOptions, 'loadedElementsMax' | 'smallElementsMax'>;
 
 export class LiveServer {
-  /** How often a client has asked the server to stop. */
-  stopsAsked = 0;
+  shutdownRequests = 0;
   readonly #closers: (() => Promise<void> | void)[] = [];
   readonly #clients: RawClient[] = [];
 
@@ -59,7 +58,7 @@ export class LiveServer {
     readonly server: Server,
   ) {}
 
-  /** Servers that are one cluster, each on ports of its own. */
+  /** Starts a cluster of `count` servers on free ports, and waits until they can all reach each other. */
   static async startCluster(
     count: number,
     given: Readonly<Record<string, unknown>> = {},
@@ -74,19 +73,22 @@ export class LiveServer {
     const starting = members.map((self) => {
       const membership = new StaticMembership(self, members, PARTITIONS);
       const { port, peerPort } = self;
-      const patience = { requestTimeoutMs: PATIENT_MS, peerTimeoutMs: PEER_TIMEOUT_MS_MAX };
-      const own = { port, peerPort, partitions: PARTITIONS, ...patience, ...given };
+      const timeouts = { requestTimeoutMs: REQUEST_TIMEOUT_MS, peerTimeoutMs: PEER_TIMEOUT_MS_MAX };
+      const own = { port, peerPort, partitions: PARTITIONS, ...timeouts, ...given };
       return LiveServer.start(own, membership, undefined, sizes);
     });
     const cluster = await Promise.all(starting);
     for (const { server } of cluster) {
       const { node } = server;
-      while (!node.membership.nodes().every(({ id }) => node.isReachable(id))) await pause(LOOK_MS);
+      while (!node.membership.nodes().every(({ id }) => node.isReachable(id))) await pause(POLL_MS);
     }
     return cluster;
   }
 
-  /** `members` takes the place of that of a node which stands alone, `stored` that of an empty store. `sizes`: as for a node. */
+  /**
+   * Starts one server. `members` defaults to a single-node cluster and `stored` to an empty store. `sizes` overrides
+   * the node's collection size limits.
+   */
   static async start(
     given: Readonly<Record<string, unknown>> = {},
     members?: Membership,
@@ -135,7 +137,7 @@ export class LiveServer {
       log,
       faults,
       shutDown: () => {
-        live.stopsAsked++;
+        live.shutdownRequests++;
       },
     });
     registerStatusHandler(server);
@@ -165,7 +167,7 @@ export class LiveServer {
   }
 }
 
-/** Sends inline commands; an `ECHO` behind each marks where its reply ends, so that no reply needs to be understood. */
+/** Sends inline commands. Each is followed by an `ECHO` that marks the end of its reply, so replies need no parsing. */
 export class RawClient {
   #received = '';
   /** The end of `#received`. Searching all of a long reply after each chunk would take quadratic time. */
@@ -198,7 +200,7 @@ export class RawClient {
     });
   }
 
-  /** All bytes that the server answers to one inline command, one char each. Rejects if it closes the connection. */
+  /** Sends an inline command and returns the raw reply as latin1. Rejects if the server closes the connection. */
   async ask(line: string): Promise<string> {
     const mark = `mark-${this.#marks++}`;
     this.socket.write(`${line}${CRLF}ECHO ${mark}${CRLF}`, 'latin1');
@@ -215,7 +217,7 @@ export class RawClient {
     return reply;
   }
 
-  /** Sends a command after which the server closes the connection; gives all that it still sent. */
+  /** Sends a command that makes the server close the connection, and returns everything received until then. */
   async askLast(line: string): Promise<string> {
     this.socket.write(line + CRLF, 'latin1');
     return this.ended();
@@ -231,19 +233,19 @@ export class RawClient {
     this.socket.destroy();
   }
 
-  async #until(isSo: () => boolean): Promise<void> {
-    let isLate = false;
+  async #until(condition: () => boolean): Promise<void> {
+    let isTimedOut = false;
     const deadline = setTimeout(() => {
-      isLate = true;
+      isTimedOut = true;
       this.#wake();
     }, DEADLINE_MS);
-    while (!isSo() && !isLate) {
+    while (!condition() && !isTimedOut) {
       await new Promise<void>((resolve) => {
         this.#wake = resolve;
       });
     }
     clearTimeout(deadline);
-    if (!isSo()) throw new Error(`no complete answer in ${DEADLINE_MS} ms, but: ${this.#received}`);
+    if (!condition()) throw new Error(`no complete answer in ${DEADLINE_MS} ms, but: ${this.#received}`);
   }
 }
 

@@ -1,4 +1,4 @@
-/** What `MONITOR` and `INFO` tell of the commands that scripts call. All is as in Redis. */
+/** `MONITOR` and `INFO` report the commands that scripts call in the same way as Redis. */
 import testOf, { type TestFn } from 'ava';
 import { LiveServer } from './live-server.js';
 
@@ -9,7 +9,7 @@ test.beforeEach(async (t) => {
 });
 test.afterEach.always((t) => t.context.stop());
 
-test('MONITOR shows what a script calls behind the script, once, though it may begin anew for keys that it did not name', async (t) => {
+test("MONITOR shows a script's commands once, after the script, even if undeclared keys cause a rerun", async (t) => {
   const [monitor, client] = await Promise.all([t.context.connect(), t.context.connect()]);
   await monitor.ask('MONITOR');
   await client.ask(`EVAL "redis.call('SET', 'a', ARGV[1]) redis.call('select', 3) return redis.call('get', 'b')" 0 x`);
@@ -31,7 +31,7 @@ test('MONITOR shows the selected database number after SWAPDB', async (t) => {
   t.regex(lines, /\[0 lua\] "get"/);
 });
 
-test('INFO counts what a script calls once, and its errors once', async (t) => {
+test("INFO counts a script's commands and errors exactly once", async (t) => {
   const client = await t.context.connect();
   for (const script of [
     "redis.call('SET', 'a', 1) return redis.call('LPUSH', 'a', 1)",

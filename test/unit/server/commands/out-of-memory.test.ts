@@ -2,11 +2,11 @@ import test from 'ava';
 import { bulk, LiveServer } from './live-server.js';
 
 const VALUE = 'v'.repeat(50_000);
-/** Twice what the node may hold. */
+/** Enough writes to fill maxmemory twice. */
 const WRITES = 320;
 const OOM = "-OOM command not allowed when used memory > 'maxmemory'.\r\n";
 
-test('where memory is full and no key may go, what takes more is refused, and all else works', async (t) => {
+test('at maxmemory with no evictable keys, only commands that need more memory are rejected', async (t) => {
   const live = await LiveServer.start({ maxmemory: 8 * 1024 * 1024, maxmemoryPolicy: 'volatile-lfu' });
   t.teardown(() => live.stop());
   const client = await live.connect();
@@ -22,13 +22,13 @@ test('where memory is full and no key may go, what takes more is refused, and al
   t.is(reply, '+OK\r\n');
 });
 
-test.serial('where memory is full, a transaction or a script does all or nothing', async (t) => {
+test.serial('at maxmemory, transactions and scripts remain all-or-nothing', async (t) => {
   const live = await LiveServer.start();
   t.teardown(() => live.stop());
   const client = await live.connect();
   let isFull = false;
   Object.defineProperty(live.server.node.evictor, 'isOutOfMemory', { get: () => isFull });
-  const isFullFor = async (line: string): Promise<string> => {
+  const runWhileFull = async (line: string): Promise<string> => {
     isFull = true;
     const reply = await client.ask(line);
     isFull = false;
@@ -37,12 +37,15 @@ test.serial('where memory is full, a transaction or a script does all or nothing
   await client.ask('RPUSH from a b c');
   const move = 'MULTI\r\nRPOP from\r\nLPUSH to x\r\nEXEC';
   t.is(
-    await isFullFor(move),
+    await runWhileFull(move),
     `+OK\r\n${'+QUEUED\r\n'.repeat(2)}-EXECABORT Transaction discarded because of: ${OOM.slice(1)}`,
   );
-  t.is(await isFullFor('MULTI\r\nLLEN from\r\nLLEN to\r\nEXEC'), `+OK\r\n${'+QUEUED\r\n'.repeat(2)}*2\r\n:3\r\n:0\r\n`);
+  t.is(
+    await runWhileFull('MULTI\r\nLLEN from\r\nLLEN to\r\nEXEC'),
+    `+OK\r\n${'+QUEUED\r\n'.repeat(2)}*2\r\n:3\r\n:0\r\n`,
+  );
   const script = "return redis.call('lpush', 'to', redis.call('rpop', 'from'))";
-  t.is(await isFullFor(`EVAL "${script}" 2 from to`), ':1\r\n');
+  t.is(await runWhileFull(`EVAL "${script}" 2 from to`), ':1\r\n');
   t.is(await client.ask('LPOP to'), bulk('c'));
-  t.regex(await isFullFor(`EVAL "redis.call('lpush', 'to', 'x')" 1 to`), /^-OOM /);
+  t.regex(await runWhileFull(`EVAL "redis.call('lpush', 'to', 'x')" 1 to`), /^-OOM /);
 });

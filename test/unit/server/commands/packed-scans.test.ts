@@ -1,10 +1,13 @@
-/** `COUNT` of `HSCAN`, `SSCAN` and `ZSCAN`: only what Redis would keep packed is given at once. */
+/**
+ * `HSCAN`, `SSCAN` and `ZSCAN` honour `COUNT`, except for collections that Redis would store in a compact encoding,
+ * which are returned in one reply.
+ */
 import test from 'ava';
 import { LiveServer } from './live-server.js';
 
 const COUNT = 7;
 
-/** `each` gives the words of the element with that number. */
+/** `each` returns the arguments that add the element with the given number. */
 const COLLECTIONS: readonly (readonly [
   what: string,
   add: string,
@@ -25,11 +28,11 @@ const COLLECTIONS: readonly (readonly [
   ['long scored members', 'ZADD', 20, (number) => `1 ${String(number).padStart(65, 'm')}`, false],
 ];
 
-test('a scan gives COUNT elements at a time, all in the end, and at once what Redis would keep packed', async (t) => {
+test('collection scans return COUNT elements per page, or all elements if Redis would use a compact encoding', async (t) => {
   const live = await LiveServer.start();
   t.teardown(() => live.stop());
   const client = await live.connect();
-  for (const [what, add, size, each, isWhole] of COLLECTIONS) {
+  for (const [what, add, size, each, isSinglePage] of COLLECTIONS) {
     await client.ask(`DEL k`);
     await client.ask(`${add} k ${Array.from({ length: size }, (_, number) => each(number)).join(' ')}`);
     const parts = add === 'SADD' ? 1 : 2;
@@ -38,7 +41,7 @@ test('a scan gives COUNT elements at a time, all in the end, and at once what Re
     do {
       const reply = (await client.ask(`${add.charAt(0)}SCAN k ${cursor} COUNT ${COUNT}`)).split('\r\n');
       const elements = reply.slice(5).filter((_, at) => at % (2 * parts) === 0 && at < reply.length - 6);
-      t.is(elements.length, isWhole ? size : Math.min(COUNT, size - found.size), what);
+      t.is(elements.length, isSinglePage ? size : Math.min(COUNT, size - found.size), what);
       for (const element of elements) found.add(element);
       cursor = reply[2] ?? '0';
     } while (cursor !== '0');

@@ -1,11 +1,11 @@
-/** Many requests on one connection: they are answered, and take effect, in their order. */
+/** Pipelined requests on one connection take effect and are answered in order. */
 import { setImmediate } from 'node:timers/promises';
 import test from 'ava';
 import { byMode } from '../../../run-mode.js';
 import { Prng } from '../../../simulation/prng.js';
 import { bulk, LiveServer } from './live-server.js';
 
-test('a pipeline that takes several reads is answered in its order, though each second command runs alone', async (t) => {
+test('a pipeline spanning several socket reads stays ordered when every second command must run alone', async (t) => {
   const live = await LiveServer.start();
   t.teardown(() => live.stop());
   const client = await live.connect();
@@ -15,7 +15,7 @@ test('a pipeline that takes several reads is answered in its order, though each 
   t.is(await client.ask(sent), words.map((word) => `:2\r\n${bulk(word)}`).join(''));
 });
 
-test('what came in pieces while a client was paused is answered in its order', async (t) => {
+test('requests that arrive in chunks during a client pause are answered in order', async (t) => {
   const live = await LiveServer.start();
   t.teardown(() => live.stop());
   const client = await live.connect();
@@ -33,36 +33,36 @@ test('what came in pieces while a client was paused is answered in its order', a
   t.is(await replies, `${bulk('zero')}:0\r\n${bulk('one')}${bulk('two')}:0\r\n${bulk('three')}`);
 });
 
-/** Pushes to keys that it does not name. */
-const UNNAMED = `EVAL 'for i = 2, #ARGV do redis.call("rpush", ARGV[i], ARGV[1]) end'`;
+/** A script that pushes to undeclared keys. */
+const UNDECLARED_PUSH = `EVAL 'for i = 2, #ARGV do redis.call("rpush", ARGV[i], ARGV[1]) end'`;
 
-test('what a client does to a key in a pipeline takes effect in its order, within transactions and without', async (t) => {
+test('pipelined writes to a key take effect in order, inside and outside transactions', async (t) => {
   const cluster = await LiveServer.startCluster(3);
   t.teardown(() => Promise.all(cluster.map((server) => server.stop())));
   const random = new Prng(11);
   const keys = ['a', 'b', 'c', 'd', 'e'];
   const push = (key: string, value: number): string => `RPUSH ${key} ${value}`;
-  // The first ones take so long that they run alone, the second ones turn out to need another key.
+  // The first script is slow enough to be run on its own. The second accesses an undeclared key.
   const scripts = ['for i = 1, 4e6 do end', 'redis.call("incr", "other" .. ARGV[1] % 7)', '', '', '', ''].map(
     (before) => `EVAL '${before} for i = 1, #KEYS do redis.call("rpush", KEYS[i], ARGV[1]) end'`,
   );
   const written = new Map(keys.map((key): [string, number[]] => [key, []]));
-  const asked: string[] = [];
+  const requests: string[] = [];
   for (let value = 0; value < byMode(150, 400); value++) {
     const chosen = [...new Set([random.pick(keys), random.pick(keys)])];
     for (const key of chosen) written.get(key)?.push(value);
     const kind = random.below(10);
     const script = scripts[kind === 0 && value % 40 > 0 ? 2 : kind];
-    if (script !== undefined) asked.push(`${script} ${chosen.length} ${chosen.join(' ')} ${value}`);
-    else if (kind === 7) asked.push(`${UNNAMED} 0 ${value} ${chosen.join(' ')}`);
-    else if (kind === 8) asked.push('MULTI', `${UNNAMED} 0 ${value} ${chosen.join(' ')}`, 'EXEC');
-    else if (kind === 6) asked.push('MULTI', ...chosen.map((key) => push(key, value)), 'EXEC');
-    else asked.push(...chosen.map((key) => push(key, value)));
+    if (script !== undefined) requests.push(`${script} ${chosen.length} ${chosen.join(' ')} ${value}`);
+    else if (kind === 7) requests.push(`${UNDECLARED_PUSH} 0 ${value} ${chosen.join(' ')}`);
+    else if (kind === 8) requests.push('MULTI', `${UNDECLARED_PUSH} 0 ${value} ${chosen.join(' ')}`, 'EXEC');
+    else if (kind === 6) requests.push('MULTI', ...chosen.map((key) => push(key, value)), 'EXEC');
+    else requests.push(...chosen.map((key) => push(key, value)));
   }
   const clients = await Promise.all(cluster.map((server) => server.connect()));
   for (const [at, client] of clients.entries()) {
     await client.ask('DEL a b c d e');
-    await client.ask(asked.join('\r\n'));
+    await client.ask(requests.join('\r\n'));
     for (const [key, values] of written) {
       const reply = await client.ask(`LRANGE ${key} 0 -1`);
       t.deepEqual(reply.match(/^\d+/gm)?.map(Number), values, `${key} through node ${at}`);
@@ -70,7 +70,7 @@ test('what a client does to a key in a pipeline takes effect in its order, withi
   }
 });
 
-test('transactions that a client has under way on one connection do not wait for each other', async (t) => {
+test('pipelined transactions on different keys do not wait for each other', async (t) => {
   const cluster = await LiveServer.startCluster(3);
   t.teardown(() => Promise.all(cluster.map((server) => server.stop())));
   const [holder, client, other] = await Promise.all(cluster.map((server) => server.connect()));
@@ -83,7 +83,7 @@ test('transactions that a client has under way on one connection do not wait for
   t.is(await replies, `+OK\r\n+QUEUED\r\n*1\r\n:1\r\n+OK\r\n+QUEUED\r\n+QUEUED\r\n*2\r\n:1\r\n${bulk('1')}`);
 });
 
-test('what follows a transaction has its own database and transaction, while that is under way', async (t) => {
+test('commands after an in-flight transaction have their own database and MULTI state', async (t) => {
   const cluster = await LiveServer.startCluster(3);
   t.teardown(() => Promise.all(cluster.map((server) => server.stop())));
   const client = await cluster[0]?.connect();
@@ -108,13 +108,13 @@ test('what follows a transaction has its own database and transaction, while tha
   t.is(replies, `${first}${second}${ok}${queued.repeat(2)}*2\r\n${ok}${bulk('0')}${bulk('0')}`);
 });
 
-test('all replies to a transaction that came at once leave with one write', async (t) => {
+test('all replies to a pipelined transaction are sent in one socket write', async (t) => {
   const cluster = await LiveServer.startCluster(3);
   t.teardown(() => Promise.all(cluster.map((server) => server.stop())));
   const [server] = cluster;
   const client = await server?.connect();
   const writes: number[] = [];
-  // On a busy machine some of the requests may have their turn later than others.
+  // Take the best of several tries, because a busy machine may spread the requests over several ticks.
   for (let at = 0; at < 30; at++) {
     const before = server?.server.clients.totals.writes ?? 0;
     await client?.ask('MULTI\r\nSET a 1\r\nSET b 1\r\nSET c 1\r\nEXEC');
@@ -123,7 +123,7 @@ test('all replies to a transaction that came at once leave with one write', asyn
   t.is(Math.min(...writes), 1, writes.join(' '));
 });
 
-test('a script that goes through many keys which it does not name runs a few times, and not once for each', async (t) => {
+test('a script with many undeclared keys is rerun a few times, not once per key', async (t) => {
   const cluster = await LiveServer.startCluster(3);
   t.teardown(() => Promise.all(cluster.map((server) => server.stop())));
   const client = await cluster[0]?.connect();
@@ -137,10 +137,10 @@ test('a script that goes through many keys which it does not name runs a few tim
     return closed`;
   t.is(await client?.ask(`EVAL '${close.replaceAll('\n', ' ')}' 1 jobs`), ':1500\r\n');
   const runs = /transactions_run_again:(\d+)/.exec((await client?.ask('INFO dynamo')) ?? '')?.[1];
-  t.true(Number(runs) < 20, `it ran ${runs} times more`);
+  t.true(Number(runs) < 20, `the script was rerun ${runs} times`);
 });
 
-test('scripts on keys that they do not name run once, where the leads hold what their node holds', async (t) => {
+test('a script with undeclared keys runs once if the local replicas match the leaders', async (t) => {
   const cluster = await LiveServer.startCluster(3);
   t.teardown(() => Promise.all(cluster.map((server) => server.stop())));
   const client = await cluster[0]?.connect();

@@ -1,4 +1,4 @@
-/** What clients put in place of a collection, while other commands still work on it. */
+/** Tests overwriting a collection while other commands are still working on it. */
 import test from 'ava';
 import { byMode } from '../../../run-mode.js';
 import { LiveServer, type RawClient } from './live-server.js';
@@ -15,11 +15,11 @@ function members(count: number): string {
 
 async function clients(): Promise<[RawClient, RawClient, RawClient]> {
   const [a, b, c] = cluster;
-  if (a === undefined || b === undefined || c === undefined) throw new Error('there are three');
+  if (a === undefined || b === undefined || c === undefined) throw new Error('expected three nodes');
   return Promise.all([a.connect(), b.connect(), c.connect()]);
 }
 
-test.serial('a string that replaces a collection which has just become large stays', async (t) => {
+test.serial('a SET over a collection that has just become large is not lost', async (t) => {
   const [one, other, third] = await clients();
   for (let round = 0; round < byMode(15, 240); round++) {
     await one.ask(`SADD grown${round} ${members(513)}`);
@@ -28,15 +28,15 @@ test.serial('a string that replaces a collection which has just become large sta
   }
 });
 
-test.serial('a string that replaces a collection while a long command adds to it stays', async (t) => {
+test.serial('a SET over a collection is not lost to a concurrent large SADD', async (t) => {
   const [one, other, third] = await clients();
   for (let round = 0; round < ROUNDS; round++) {
     await one.ask(`SADD long${round} ${members(600)}`);
     const adding = one.ask(`SADD long${round} ${members(MEMBERS)}`);
     await other.ask(`SET long${round} v`);
-    const answer = await adding;
-    // Otherwise the command came behind the string, and was refused.
-    t.regex(answer, /^(?::5400|-WRONGTYPE.*)\r\n$/);
+    const reply = await adding;
+    // The SADD fails with WRONGTYPE if it ran after the SET.
+    t.regex(reply, /^(?::5400|-WRONGTYPE.*)\r\n$/);
     t.is(await third.ask(`GET long${round}`), '$1\r\nv\r\n');
   }
 });

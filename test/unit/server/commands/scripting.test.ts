@@ -14,7 +14,7 @@ async function serverOf(t: ExecutionContext): Promise<LiveServer> {
   return live;
 }
 
-/** A request with the script as one word. */
+/** Builds an inline `EVAL` with the script quoted as one argument. */
 function evalOf(script: string, ...words: readonly string[]): string {
   return `EVAL "${script.replace(/[\\"]/g, '\\$&')}" ${words.length === 0 ? '0' : words.join(' ')}`;
 }
@@ -23,66 +23,66 @@ function run(client: RawClient, script: string, ...words: readonly string[]): Pr
   return client.ask(evalOf(script, ...words));
 }
 
-test.serial('a script is told the version that clients are told', async (t) => {
+test.serial('scripts see the same Redis version as clients', async (t) => {
   const client = await (await serverOf(t)).connect();
   const both = 'return redis.REDIS_VERSION .. " " .. string.format("%x", redis.REDIS_VERSION_NUM)';
   t.is(await run(client, both.replaceAll('"', "'")), bulk('8.8.0 80800'));
 });
 
-test.serial('a script that takes long keeps nobody waiting, and its result counts', async (t) => {
+test.serial('a slow script does not block other clients, and takes effect once', async (t) => {
   const live = await serverOf(t);
   const [client, other] = [await live.connect(), await live.connect()];
   const script =
     'redis.call("incr", "runs") local s = 0 for i = 1, 1e6 do s = s + i end redis.call("set", "sum", s) return redis.call("get", "sum")';
-  let isOver = false;
+  let isDone = false;
   const sum = run(client, script).finally(() => {
-    isOver = true;
+    isDone = true;
   });
-  let answers = 0;
-  while (!isOver) {
+  let pongs = 0;
+  while (!isDone) {
     await other.ask('PING');
-    answers++;
+    pongs++;
   }
   t.is(await sum, bulk('500000500000'));
-  t.true(answers > 1);
+  t.true(pongs > 1);
   t.is(await client.ask('GET runs'), bulk('1'));
 });
 
-/** Counts how often scripts begin. */
-function beginningsIn(t: ExecutionContext): { count: number } {
+/** Counts script executions, including reruns. */
+function countScriptRuns(t: ExecutionContext): { count: number } {
   const { begin } = ScriptRecord.prototype;
-  const beginnings = { count: 0 };
+  const starts = { count: 0 };
   t.teardown(() => {
     ScriptRecord.prototype.begin = begin;
   });
   ScriptRecord.prototype.begin = function (this: ScriptRecord): void {
-    beginnings.count++;
+    starts.count++;
     begin.call(this);
   };
-  return beginnings;
+  return starts;
 }
 
-test.serial('a script of many calls runs once, while others are answered', async (t) => {
+test.serial('a script with many calls runs once and does not block other clients', async (t) => {
   const live = await serverOf(t);
   const [client, other] = [await live.connect(), await live.connect()];
   await client.ask('CONFIG SET lua-time-limit 0');
-  const beginnings = beginningsIn(t);
+  const starts = countScriptRuns(t);
   const loop = 'for i = 1, 20000 do redis.call("hincrby", KEYS[1], "n", 1) end';
   for (const [key, body] of Object.entries({ plain: loop, caught: `pcall(function() ${loop} end)` })) {
-    beginnings.count = 0;
-    let isOver = false;
+    starts.count = 0;
+    let isDone = false;
     const sum = run(client, `${body} return redis.call("hget", KEYS[1], "n")`, '1', key).finally(() => {
-      isOver = true;
+      isDone = true;
     });
     const seen: string[] = [];
-    while (!isOver) seen.push(await other.ask('PING'));
+    while (!isDone) seen.push(await other.ask('PING'));
     t.is(await sum, bulk('20000'));
-    t.is(beginnings.count, 1);
+    t.is(starts.count, 1);
     t.true(seen.length > 1);
   }
 });
 
-test.serial('more long scripts at once than can pause all come to their end', async (t) => {
+test.serial('all slow scripts finish, even if there are more than can be suspended at once', async (t) => {
   const live = await serverOf(t);
   const clients = await Promise.all(Array.from({ length: 6 }, () => live.connect()));
   await clients[0]?.ask('CONFIG SET lua-time-limit 0');
@@ -106,7 +106,7 @@ test.serial('a script that is killed between its calls has written nothing', asy
   t.is(await client.ask('EXISTS h'), ':0\r\n');
 });
 
-test.serial('a script that takes long begins anew in the database of its client', async (t) => {
+test.serial("a restarted slow script begins in its client's database", async (t) => {
   const live = await serverOf(t);
   const client = await live.connect();
   const script =
@@ -115,14 +115,14 @@ test.serial('a script that takes long begins anew in the database of its client'
   t.is(await client.ask('GET k'), bulk('v'));
 });
 
-test.serial('a script that takes long answers in the protocol of its client, as a short one does', async (t) => {
+test.serial("a slow script replies in its client's protocol, like a fast one", async (t) => {
   const live = await serverOf(t);
   const client = await live.connect();
   await client.ask('HSET h a 1');
   const values = `true, false, 1.5, {double = 1.5}, {big_number = "12"}, {set = {a = true}},
     {verbatim_string = {format = "txt", string = "x"}}, redis.call("get", "none"), redis.call("hgetall", KEYS[1])`;
   const short = `redis.setresp(3) return {${values.replace(/\n */, ' ')}}`;
-  // The first one pauses, and the second one needs a thread.
+  // The first script is suspended and resumed. The second moves to a worker thread.
   const longs = [`for i = 1, 1e7 do end ${short}`, `string.rep("a", 3e6) ${short}`];
   for (const [hello, long] of longs.flatMap((each) => [['HELLO 2', each] as const, ['HELLO 3', each] as const])) {
     await client.ask(hello);
@@ -136,7 +136,7 @@ test.serial('a script that takes long answers in the protocol of its client, as 
   t.is(await client.ask('FCALL f 0'), `%1\r\n${bulk('a')}:1\r\n`);
 });
 
-test.serial('coroutines of a script call what the script can, and end with it', async (t) => {
+test.serial('coroutines can use the redis API and are aborted with their script', async (t) => {
   const live = await serverOf(t);
   const client = await live.connect();
   await client.ask('SET k v');
@@ -153,7 +153,7 @@ test.serial('coroutines of a script call what the script can, and end with it', 
   t.regex(await inCoroutine('while true do pcall(function() while true do end end) end'), /^-ERR the script was ended/);
 });
 
-test.serial('a script moves by the time that it had the processor, later if it has many calls', async (t) => {
+test.serial('a script moves to a worker thread based on CPU time, and later if it makes many calls', async (t) => {
   const live = await serverOf(t);
   const client = await live.connect();
   const { clock } = live.server;
@@ -162,27 +162,27 @@ test.serial('a script moves by the time that it had the processor, later if it h
     nowUs += 30_000;
     return nowUs;
   };
-  const leaping = { nowMs: () => clock.nowMs(), monotonicUs };
-  Object.defineProperty(live.server, 'clock', { value: leaping });
+  const fastClock = { nowMs: () => clock.nowMs(), monotonicUs };
+  Object.defineProperty(live.server, 'clock', { value: fastClock });
   const { cpuUsage } = process;
   t.teardown(() => {
     process.cpuUsage = cpuUsage;
   });
-  const beginnings = beginningsIn(t);
+  const starts = countScriptRuns(t);
   const runs = async (script: string): Promise<number> => {
-    beginnings.count = 0;
+    starts.count = 0;
     await run(client, script, '1', 'k');
-    return beginnings.count;
+    return starts.count;
   };
   process.cpuUsage = () => ({ user: 0, system: 0 });
   t.is(await runs('redis.call("get", KEYS[1]) for i = 1, 1e4 do end'), 1);
   process.cpuUsage = () => ({ user: 21_000, system: 0 });
   t.is(await runs('for i = 1, 1000 do redis.call("incr", KEYS[1]) end'), 1);
-  // It begins anew in another thread.
+  // The script restarts in a worker thread.
   t.is(await runs('redis.call("strlen", KEYS[1]) for i = 1, 1e4 do end'), 2);
 });
 
-test.serial('a script without an end is ended, whatever it catches, and has written nothing', async (t) => {
+test.serial('an endless script is aborted even inside pcall, and its writes are discarded', async (t) => {
   const live = await serverOf(t);
   const client = await live.connect();
   await client.ask('CONFIG SET lua-time-limit 300');
@@ -198,7 +198,7 @@ test.serial('a script without an end is ended, whatever it catches, and has writ
   ]) {
     t.regex(await run(client, `return (string.rep("a", ${search}`), /^-ERR the script was ended/);
   }
-  // Each step takes long, though it is one instruction.
+  // Each of these steps is slow but counts as a single Lua instruction.
   await run(client, 'redis.call("set", "long", string.rep("a", 1e6))');
   for (const step of ['s:upper()', 's:format()', 'local t = s .. s', 'redis.call("get", "long")']) {
     const endless = `local s = string.rep("a", 1e6) while true do ${step} end`;
@@ -214,14 +214,14 @@ test.serial('SCRIPT KILL ends a long script', async (t) => {
   t.regex(await killed, /^-ERR Error running script: Script killed by user/);
 });
 
-test.serial('a script has a bound on its memory, and the next one runs', async (t) => {
+test.serial('a script that exceeds its memory limit fails, and the next one runs', async (t) => {
   const live = await serverOf(t);
   const client = await live.connect();
   t.regex(await run(client, 'local s = "x" while true do s = s .. s end'), /^-ERR .*memory/);
   t.is(await run(client, 'return 1'), ':1\r\n');
 });
 
-test.serial('a node runs scripts that another one knows', async (t) => {
+test.serial('EVALSHA runs a script that was loaded on another node', async (t) => {
   const cluster = await LiveServer.startCluster(2);
   t.teardown(() => Promise.all(cluster.map((live) => live.stop())));
   const [first, second] = [await cluster[0]?.connect(), await cluster[1]?.connect()];
@@ -231,17 +231,17 @@ test.serial('a node runs scripts that another one knows', async (t) => {
   t.is(await first?.ask(`EVALSHA ${sha} 1 k`), '-NOSCRIPT No matching script. Please use EVAL.\r\n');
 });
 
-test('whatever a script may ask for is answered at once, also with many keys', async (t) => {
+test('every command allowed in scripts replies synchronously, even with many keys', async (t) => {
   const live = await serverOf(t);
   const client = await live.connect();
   const commands = new CommandTable(commandRows);
   const prng = new Prng(5);
   const many = Array.from({ length: 2_000 }, (_, at) => Buffer.from(`key${at}`));
-  const asked = Array.from({ length: 3_000 }, () => oddCommand(prng)).map((words) =>
+  const requests = Array.from({ length: 3_000 }, () => oddCommand(prng)).map((words) =>
     prng.chance(0.1) ? [...words, ...many] : words,
   );
-  for (const command of ['MGET', 'DEL', 'EXISTS', 'MSET', 'SUNION']) asked.push([Buffer.from(command), ...many]);
-  for (const words of asked) {
+  for (const command of ['MGET', 'DEL', 'EXISTS', 'MSET', 'SUNION']) requests.push([Buffer.from(command), ...many]);
+  for (const words of requests) {
     const [name = many[0], subcommand = many[0]] = words;
     const command = name && commands.find(name);
     const row = (subcommand && command?.subcommands?.find(subcommand)?.row) ?? command?.row;
@@ -252,7 +252,7 @@ test('whatever a script may ask for is answered at once, also with many keys', a
   }
 });
 
-test.serial('scripts of the same length are told apart', async (t) => {
+test.serial('different scripts of the same length are not confused', async (t) => {
   const client = await (await serverOf(t)).connect();
   for (const number of [1, 2, 2, 1]) t.is(await run(client, `return ${number}`, '0'), `:${number}\r\n`);
 });

@@ -1,4 +1,4 @@
-/** Scripts on a many-row collection of which their node is no replica. */
+/** Tests scripts that access a large collection from a node that is not one of its replicas. */
 import test, { type ExecutionContext } from 'ava';
 import { bulk, LiveServer } from './live-server.js';
 
@@ -7,7 +7,10 @@ const COUNT = `EVAL 'return redis.call("incr", KEYS[1])' ${KEYS}`;
 
 const ELEMENTS = 1_100;
 
-/** Three nodes, of which one holds `k` and a large list. Each has run two scripts on them. `client` is at another node. */
+/**
+ * Starts three nodes with N = 1, so that only `leader` stores `k` and a large list, and runs two warm-up scripts on
+ * each node. `client` is connected to another node, `own`.
+ */
 async function open(t: ExecutionContext) {
   const cluster = await LiveServer.startCluster(3, { luaTimeLimit: 60_000, n: 1, r: 1, w: 1 });
   t.teardown(() => Promise.all(cluster.map((server) => server.stop())));
@@ -28,7 +31,7 @@ async function open(t: ExecutionContext) {
   };
 }
 
-test('scripts of all nodes on the same keys run one after the other', async (t) => {
+test('scripts from different nodes on the same keys are serialised', async (t) => {
   const { clients } = await open(t);
   const replies = await Promise.all(clients.map((client) => client.ask(`${COUNT}\r\n`.repeat(20))));
   const seen = replies.flatMap((reply) => reply.match(/\d+/g) ?? []).map(Number);
@@ -38,7 +41,7 @@ test('scripts of all nodes on the same keys run one after the other', async (t) 
   );
 });
 
-test("a script has its client's database, protocol and order, and its errors", async (t) => {
+test("a script on remote keys keeps its client's database, protocol and order, and returns its errors", async (t) => {
   const { client, atLeader } = await open(t);
   await client.ask('HELLO 3');
   await client.ask(`SELECT 2\r\nRPUSH {k}long ${'x '.repeat(1_100)}\r\nEVAL 'return 1' ${KEYS}`);
@@ -52,9 +55,9 @@ test("a script has its client's database, protocol and order, and its errors", a
   t.is(await atLeader.ask('GET k\r\nSELECT 2\r\nGET k'), `$-1\r\n+OK\r\n${bulk('7')}`);
 });
 
-test('what a script publishes comes once, before what its client publishes next', async (t) => {
-  const { client, own } = await open(t);
-  const listener = await own.connect();
+test("a script's message is published once, before its client's next message", async (t) => {
+  const { client, own: origin } = await open(t);
+  const listener = await origin.connect();
   await listener.ask('HELLO 3\r\nSUBSCRIBE news');
   await client.ask(`EVAL 'redis.call("publish", "news", "first")' ${KEYS}\r\nPUBLISH news second`);
   t.deepEqual((await listener.ask('PING')).match(/first|second/g), ['first', 'second']);
@@ -67,7 +70,7 @@ test('a script runs while the leader of its keys pauses its clients', async (t) 
   leader.server.pause.end();
 });
 
-test('a script runs again at most once for all keys that it does not name and its node does not hold', async (t) => {
+test('a script is rerun at most once for all its undeclared remote keys', async (t) => {
   const { client, cluster } = await open(t);
   const keys = Array.from({ length: 30 }, (_, at) => `part:${at}`);
   await client.ask(`MSET ${keys.map((key) => `${key} 1`).join(' ')}`);
@@ -75,6 +78,6 @@ test('a script runs again at most once for all keys that it does not name and it
   const runs = (): number => cluster.reduce((all, { server }) => all + server.node.counters.transactions_run_again, 0);
   const before = runs();
   t.is(await client.ask(`EVAL '${sum}' 1 k`), ':30\r\n');
-  // On a busy machine its node may have stood in for the others, and hold them all.
+  // There may be no rerun: on a busy machine, the node may hold all the keys as a fallback.
   t.true(runs() - before <= 1, `${runs() - before} times`);
 });

@@ -8,7 +8,7 @@ import {
   splitWords,
 } from '../../../../server/config/config-lines.js';
 
-test('a file in the form of redis.conf is read line by line, without comments and blanks', (t) => {
+test('redis.conf syntax is parsed line by line, skipping comments and blank lines', (t) => {
   const given = readConfigLines('# a comment\n\nPort 7001\r\n  dir "./my data"  \nkeyspace cart: n=3 r=2\n', 'c.conf');
   t.deepEqual(given, [
     { name: 'port', words: ['7001'], source: 'c.conf line 3' },
@@ -24,14 +24,14 @@ test('quotes work as in Redis', (t) => {
   t.deepEqual(splitWords(String.raw`'it\'s \n'`, 'here'), [String.raw`it's \n`]);
 });
 
-test('quotes that do not match up are an error that names the place', (t) => {
+test('unbalanced quotes are reported with file and line', (t) => {
   for (const line of ['"abc', "'abc", '"abc"def', '"abc\\"']) {
     const error = t.throws(() => splitWords(line, 'c.conf line 7'), { instanceOf: ConfigError }, line);
     t.is(error?.message, 'unbalanced quotes (c.conf line 7)');
   }
 });
 
-test('a command line has an optional file first, then options with their words', (t) => {
+test('a command line is an optional config file followed by options and their values', (t) => {
   t.is(fileIn(['my.conf', '--port', '7001']), 'my.conf');
   t.is(fileIn(['--port', '7001']), undefined);
   t.is(fileIn([]), undefined);
@@ -43,7 +43,7 @@ test('a command line has an optional file first, then options with their words',
   t.deepEqual(readArguments([]), []);
 });
 
-test('only variables with our prefix are options', (t) => {
+test('only CARTWHEEL_ environment variables are read as options', (t) => {
   t.deepEqual(readEnvironment({ PATH: '/bin', CARTWHEEL_REQUEST_TIMEOUT_MS: '500', CARTWHEEL_X: undefined }), [
     { name: 'request-timeout-ms', words: ['500'], source: 'CARTWHEEL_REQUEST_TIMEOUT_MS' },
   ]);

@@ -4,26 +4,26 @@ import type { Config } from '../../../../server/config/config.js';
 import { ConfigError } from '../../../../server/config/config-lines.js';
 import { loadConfig, subcommandOf } from '../../../../server/config/load-config.js';
 import { ignoredOptionsMessage } from '../../../../server/config/redis-options.js';
-import { givenFiles } from './given-files.js';
+import { fakeFiles } from './fake-files.js';
 
 const SECRET = 'sixteen letters!';
 const MB = 1024 ** 2;
 
-interface Given {
+interface Inputs {
   readonly argv?: readonly string[];
   readonly environment?: Record<string, string>;
   readonly files?: Record<string, string | Buffer>;
 }
 
-function load({ argv = [], environment = {}, files = {} }: Given): Config {
-  return loadConfig({ argv, environment, files: givenFiles(files) });
+function load({ argv = [], environment = {}, files = {} }: Inputs): Config {
+  return loadConfig({ argv, environment, files: fakeFiles(files) });
 }
 
-function messageOf(t: ExecutionContext, given: Given): string {
+function messageOf(t: ExecutionContext, given: Inputs): string {
   return t.throws(() => load(given), { instanceOf: ConfigError })?.message ?? '';
 }
 
-test('without anything given, all options have their defaults and the result is frozen', (t) => {
+test('with no input, all options have their defaults and the config is frozen', (t) => {
   const config = load({});
   t.is(config.port, 6379);
   t.is(config.peerPort, 16379);
@@ -40,7 +40,7 @@ test('without anything given, all options have their defaults and the result is 
   t.true(Object.isFrozen(config.keyspaces));
 });
 
-test('the command line wins over the environment, and that over the file', (t) => {
+test('the command line overrides the environment, which overrides the file', (t) => {
   const files = { 'c.conf': 'port 1\ndir /file\nzone file' };
   const environment = { CARTWHEEL_PORT: '2', CARTWHEEL_DIR: '/environment' };
   const config = load({ argv: ['c.conf', '--port', '3'], environment, files });
@@ -49,7 +49,7 @@ test('the command line wins over the environment, and that over the file', (t) =
   t.is(config.zone, 'file');
 });
 
-test('an unknown option names itself and the nearest known one', (t) => {
+test('the error for an unknown option suggests the closest known one', (t) => {
   t.is(messageOf(t, { argv: ['--prot', '1'] }), "unknown option 'prot' (--prot); did you mean 'port'?");
   t.is(
     messageOf(t, { environment: { CARTWHEEL_REQUEST_TIMEOUT: '1' } }),
@@ -61,7 +61,7 @@ test('an unknown option names itself and the nearest known one', (t) => {
   );
 });
 
-test('a bad value names the option, the value and its bounds', (t) => {
+test('the error for a bad value includes the option, the value and its bounds', (t) => {
   t.is(
     messageOf(t, { argv: ['--port', '70000'] }),
     "bad value '70000' for option 'port' (--port): expected 0 to 65535",
@@ -73,7 +73,7 @@ test('a bad value names the option, the value and its bounds', (t) => {
   t.regex(messageOf(t, { argv: ['--dir', '/data', '-p', '6390'] }), /option 'dir' .* unexpected argument '-p'/);
 });
 
-test('options that only Redis has do not keep a node from starting, and those that ask in vain are known', (t) => {
+test('Redis-only options are accepted, and those without effect are reported', (t) => {
   const file = 'daemonize yes\nsave 900 1\nsave 300 10\nhz 10\nactivedefrag no\nappendfsync everysec\nport 7';
   const config = load({ argv: ['c.conf', '--appendonly', 'yes', '--save', ''], files: { 'c.conf': file } });
   t.is(config.port, 7);
@@ -93,7 +93,7 @@ test('options that only Redis has do not keep a node from starting, and those th
   t.is(load({ argv: ['c.conf'], files: { 'c.conf': 'save 900 1\nsave 300 10' } }).foreign.save, '900 1 300 10');
 });
 
-test('a line that asks for a primary starts a node, and the log says what to do', (t) => {
+test('a replicaof directive is ignored with a hint to use REPLICAOF', (t) => {
   for (const line of ['replicaof 10.0.0.1 6379', 'slaveof 10.0.0.1 6379']) {
     const { foreign } = load({ argv: ['c.conf'], files: { 'c.conf': line } });
     t.regex(ignoredOptionsMessage(foreign) ?? '', /replicaof \(.*REPLICAOF/);
@@ -105,7 +105,7 @@ test('a line that asks for a primary starts a node, and the log says what to do'
   t.is(ignoredOptionsMessage(load({ argv: ['c.conf'], files: { 'c.conf': harmless } }).foreign), undefined);
 });
 
-test('options of Redis stand for ours, where ours are not given', (t) => {
+test('Redis options map to their Cartwheel equivalents unless those are set', (t) => {
   const loaded = (content: string) => load({ argv: ['c.conf'], files: { 'c.conf': content } });
   t.is(loaded('cluster-announce-hostname a.example\ncluster-announce-ip 10.1.1.5').announceHost, '10.1.1.5');
   t.is(loaded('announce-host b\ncluster-announce-ip 10.1.1.5').announceHost, 'b');
@@ -120,7 +120,7 @@ test('options of Redis stand for ours, where ours are not given', (t) => {
   t.is(ignoredOptionsMessage(loaded('appendonly no\nappendfsync always\ncluster-port 7').foreign), undefined);
 });
 
-test('an option has all the names that it had in any version', (t) => {
+test('option names from all Redis and Valkey versions are accepted', (t) => {
   const loaded = (content: string) => load({ argv: ['c.conf'], files: { 'c.conf': content } });
   t.is(loaded('busy-reply-threshold 700').luaTimeLimit, 700);
   t.is(loaded('commandlog-slow-execution-max-len 7').slowlogMaxLen, 7);
@@ -130,18 +130,18 @@ test('an option has all the names that it had in any version', (t) => {
   });
 });
 
-test('a value that an option of Redis can not have is refused, but each version has its own bounds', (t) => {
-  const said = (line: string) => messageOf(t, { argv: ['c.conf'], files: { 'c.conf': line } });
-  t.is(said('appendonly yess'), "bad value 'yess' for option 'appendonly' (c.conf line 1): expected yes or no");
-  t.regex(said('save 900'), /Invalid save parameters/);
+test('Redis-only options are checked for type, but not for version-specific bounds', (t) => {
+  const errorOf = (line: string) => messageOf(t, { argv: ['c.conf'], files: { 'c.conf': line } });
+  t.is(errorOf('appendonly yess'), "bad value 'yess' for option 'appendonly' (c.conf line 1): expected yes or no");
+  t.regex(errorOf('save 900'), /Invalid save parameters/);
   t.regex(
-    said('local-collate C'),
+    errorOf('local-collate C'),
     /^unknown option 'local-collate' \(c\.conf line 1\); did you mean 'locale-collate'\?$/,
   );
   t.is(load({ argv: ['--maxmemory-samples', '100'] }).foreign['maxmemory-samples'], '100');
 });
 
-test('options of modules are taken', (t) => {
+test('module options are accepted and reported as ignored', (t) => {
   const file = 'loadmodule ./modules/rejson.so\nloadmodule ./b.so x\nsearch-timeout 500\nbf.error-rate 0.1';
   const { foreign } = load({ argv: ['c.conf'], files: { 'c.conf': file } });
   t.is(foreign.loadmodule, './modules/rejson.so ./b.so x');
@@ -151,7 +151,7 @@ test('options of modules are taken', (t) => {
   );
 });
 
-test('the policies of Redis say what goes when memory is full', (t) => {
+test("maxmemory-policy accepts Redis's eviction policies", (t) => {
   const policyOf = (value: string) =>
     load({ argv: ['c.conf'], files: { 'c.conf': `maxmemory-policy ${value}` } }).maxmemoryPolicy;
   t.is(load({}).maxmemoryPolicy, 'noeviction');
@@ -160,7 +160,7 @@ test('the policies of Redis say what goes when memory is full', (t) => {
   t.throws(() => policyOf('allkeys-fifo'), { message: /maxmemory-policy/ });
 });
 
-test('a file may include others, whose lines stand in the place of that one', (t) => {
+test("an include directive is replaced by the included file's lines", (t) => {
   const files = { 'c.conf': 'port 1\ninclude a.conf\ntimeout 3', 'a.conf': 'port 2\ntimeout 2\nnosuch 1' };
   t.is(messageOf(t, { argv: ['c.conf'], files }), "unknown option 'nosuch' (a.conf line 3)");
   const config = load({ argv: ['c.conf'], files: { ...files, 'a.conf': 'port 2\ntimeout 2' } });
@@ -172,7 +172,7 @@ test('a file may include others, whose lines stand in the place of that one', (t
   t.regex(messageOf(t, { argv: ['c.conf'], files: { 'c.conf': 'include c.conf' } }), /include each other too deeply/);
 });
 
-test('files that match a pattern are included in the order of their names, and there may be none', (t) => {
+test('a glob include loads files in name order and may match nothing', (t) => {
   const files = {
     'c.conf': 'include conf.d/*.conf\ninclude none/*.conf\ninclude conf.d/[!a].txt',
     'conf.d/b.conf': 'timeout 2',
@@ -185,7 +185,7 @@ test('files that match a pattern are included in the order of their names, and t
   t.deepEqual([timeout, maxclients, slowlogMaxLen], [2, 1, 3]);
 });
 
-test('relative files are looked for in dir, and where the program was started if they are only there', (t) => {
+test('relative paths resolve against dir, falling back to the working directory', (t) => {
   const argv = ['c.conf'];
   const content =
     'include a.conf\ndir d\ninclude a.conf\ninclude b.conf\naclfile u.acl\ntls-cert-file n.pem\nlogfile l';
@@ -206,7 +206,7 @@ test('relative files are looked for in dir, and where the program was started if
   t.is(load({ argv, files: pattern }).port, 1);
 });
 
-test('a password is the bytes that stand in the file, in whatever encoding; elsewhere it is UTF-8', (t) => {
+test('a password keeps its raw bytes from the config file, and all other input is UTF-8', (t) => {
   const argv = ['c.conf'];
   const ofFile = (encoding: 'latin1' | 'utf8') =>
     load({ argv, files: { 'c.conf': Buffer.from('requirepass Grüße42', encoding) } }).requirepass;
@@ -216,11 +216,11 @@ test('a password is the bytes that stand in the file, in whatever encoding; else
   t.is(load({ argv: ['--requirepass', 'Grüße42'] }).requirepass, inUtf8);
   t.is(load({ environment: { CARTWHEEL_REQUIREPASS: 'Grüße42' } }).requirepass, inUtf8);
   t.is(load({ argv, files: { 'c.conf': 'dir "/Grüße à"' } }).dir, '/Grüße à');
-  const folder = { 'c.conf': Buffer.from('dir /Grüße', 'latin1') };
-  t.regex(messageOf(t, { argv, files: folder }), /for option 'dir' .*; argument must be in UTF-8$/);
+  const dir = { 'c.conf': Buffer.from('dir /Grüße', 'latin1') };
+  t.regex(messageOf(t, { argv, files: dir }), /for option 'dir' .*; argument must be in UTF-8$/);
 });
 
-test('a byte-order mark and the line ends of any system do no harm, and UTF-16 is named', (t) => {
+test('a config file may have a BOM and any line endings, but UTF-16 is reported as an error', (t) => {
   const argv = ['c.conf'];
   for (const end of ['\n', '\r\n', '\r']) {
     const files = { 'c.conf': ['\ufeff# mine', 'port 7', '', 'timeout 8', 'nosuch'].join(end) };
@@ -236,7 +236,7 @@ test('a byte-order mark and the line ends of any system do no harm, and UTF-16 i
   t.regex(messageOf(t, { argv, files: inUtf16('port 7') }), /NUL bytes, as UTF-16 does: save it as UTF-8/);
 });
 
-test('the limits of replies may be written as in redis.conf, for normal clients and for subscribers', (t) => {
+test('client-output-buffer-limit accepts redis.conf syntax for normal and pubsub clients', (t) => {
   const limitOf = (...lines: string[]) =>
     load({
       argv: ['c.conf'],
@@ -247,13 +247,13 @@ test('the limits of replies may be written as in redis.conf, for normal clients 
   t.deepEqual(limitOf('normal 0 0 0', ...others), { normal: 256 * MB, pubsub });
   t.deepEqual(limitOf(...others, 'normal 64mb 32mb 60'), { normal: 64 * MB, pubsub });
   t.deepEqual(limitOf('normal 64mb 0 0 slave 0 0 0 pubsub 16mb 4mb 30'), { normal: 64 * MB, pubsub });
-  const usual = { hardBytes: 32 * MB, softBytes: 8 * MB, softS: 60 };
-  t.deepEqual(limitOf('64mb'), { normal: 64 * MB, pubsub: usual });
+  const defaults = { hardBytes: 32 * MB, softBytes: 8 * MB, softS: 60 };
+  t.deepEqual(limitOf('64mb'), { normal: 64 * MB, pubsub: defaults });
   const malformed = { 'c.conf': 'client-output-buffer-limit normal 64mb' };
   t.regex(messageOf(t, { argv: ['c.conf'], files: malformed }), /expected 1mb to 2gb, or as in redis\.conf/);
 });
 
-test('keyspaces inherit what they do not name, and the last line for a prefix counts', (t) => {
+test('keyspaces inherit unspecified settings, and the last line for a prefix wins', (t) => {
   const file = 'durability buffer\nkeyspace cart: reconcile=siblings\nkeyspace a: n=1\nkeyspace cart: n=5 w=4';
   const { keyspaces } = load({ argv: ['c.conf', '--keyspace', 'b:', 'r=1', 'sloppy=no'], files: { 'c.conf': file } });
   t.deepEqual(keyspaces, [
@@ -264,7 +264,7 @@ test('keyspaces inherit what they do not name, and the last line for a prefix co
   ]);
 });
 
-test('several keyspaces in one variable stand between semicolons', (t) => {
+test('CARTWHEEL_KEYSPACE separates keyspaces with semicolons', (t) => {
   const { keyspaces } = load({ environment: { CARTWHEEL_KEYSPACE: 'a: n=1; b: n=2' } });
   t.deepEqual(
     keyspaces.map(({ prefix, n }) => [prefix, n]),
@@ -276,12 +276,12 @@ test('several keyspaces in one variable stand between semicolons', (t) => {
   );
 });
 
-test('a prefix is kept as the bytes of its UTF-8 form, and may be quoted', (t) => {
+test('a keyspace prefix is stored as UTF-8 bytes and may be quoted', (t) => {
   const files = { 'c.conf': 'keyspace "é x:" n=1' };
   t.is(load({ argv: ['c.conf'], files }).keyspaces[1]?.prefix, '\xc3\xa9 x:');
 });
 
-test('quorums larger than n, and keyspace lines that say nothing useful, are refused', (t) => {
+test('quorums larger than n and invalid keyspace settings are rejected', (t) => {
   t.is(messageOf(t, { argv: ['--r', '4'] }), 'r = 4 of the default keyspace must not be more than n = 3');
   t.regex(
     messageOf(t, { argv: ['--keyspace', 'a:', 'w=4'] }),
@@ -292,7 +292,7 @@ test('quorums larger than n, and keyspace lines that say nothing useful, are ref
   t.regex(messageOf(t, { argv: ['--keyspace', 'n=3'] }), /the key prefix is missing/);
 });
 
-test('a malformed keyspace row names itself and its form, wherever it stands', (t) => {
+test('a malformed keyspace is reported with the expected syntax, from any config source', (t) => {
   const cases: readonly (readonly [row: string, message: RegExp])[] = [
     [
       'foo',
@@ -318,7 +318,7 @@ test('a malformed keyspace row names itself and its form, wherever it stands', (
   t.regex(messageOf(t, { argv: ['c.conf'], files: { 'c.conf': 'keyspace' } }), missing);
 });
 
-test('a word that is neither known nor a file is named, with the one that may have been meant', (t) => {
+test('a first argument that is neither a subcommand nor a file is reported with a suggestion', (t) => {
   for (const [word, meant] of [
     ['staus', /^'staus' is neither a subcommand nor a readable file: did you mean 'cartwheel status'\?/],
     ['STATUS', /^'STATUS' is neither a subcommand .*: see cartwheel --help/],
@@ -328,11 +328,11 @@ test('a word that is neither known nor a file is named, with the one that may ha
     ['c.conf', /^can't read configuration file 'c\.conf'/],
   ] as const) {
     t.regex(messageOf(t, { argv: [word] }), meant);
-    t.regex(messageOf(t, { argv: [word, '-p', '7001'] }), meant, 'whatever follows it');
+    t.regex(messageOf(t, { argv: [word, '-p', '7001'] }), meant, 'regardless of later arguments');
   }
 });
 
-test('peers need a secret of sixteen characters, which no message shows', (t) => {
+test('peers requires a secret of at least 16 characters, which errors never reveal', (t) => {
   const peers = ['--peers', '127.0.0.1:7001@17001', '127.0.0.1:7002'];
   t.regex(messageOf(t, { argv: peers }), /cluster-secret.* at least 16 characters .* it has 0/);
   const short = messageOf(t, { argv: [...peers, '--cluster-secret', 'hush'] });
@@ -354,7 +354,7 @@ test('the secret can come from a file', (t) => {
   );
 });
 
-test('the peer port follows from the port, and must be given where that is too high', (t) => {
+test('peer-port defaults to port + 10000, and is required if that is out of range', (t) => {
   t.is(load({ argv: ['--port', '7001'] }).peerPort, 17001);
   t.is(load({ argv: ['--port', '0'] }).peerPort, 0);
   t.is(load({ argv: ['--port', '60000'] }).peerPort, 0);
@@ -363,7 +363,7 @@ test('the peer port follows from the port, and must be given where that is too h
   t.is(load({ argv: ['--port', '60000', '--peer-port', '5', ...peers] }).peerPort, 5);
 });
 
-test('a node that listens on all addresses must say under which one its peers reach it', (t) => {
+test('a cluster node with a wildcard bind requires announce-host', (t) => {
   const peers = ['--peers', 'a:1', '--cluster-secret', SECRET];
   t.regex(messageOf(t, { argv: ['--bind', '*', ...peers] }), /option 'announce-host' must be given/);
   const config = load({ argv: ['--bind', '*', '::*', '--announce-host', 'node-1', ...peers] });
@@ -372,11 +372,11 @@ test('a node that listens on all addresses must say under which one its peers re
   t.deepEqual(config.bind, ['*', '::*']);
 });
 
-test('a file that can not be read is named', (t) => {
+test('an unreadable config file is reported by name', (t) => {
   t.is(messageOf(t, { argv: ['gone.conf'] }), "can't read configuration file 'gone.conf': no such file");
 });
 
-test('help and version are asked for by the first word', (t) => {
+test('the first argument selects help, version or a subcommand', (t) => {
   t.is(subcommandOf(['--help']), 'help');
   t.is(subcommandOf(['-v']), 'version');
   t.is(subcommandOf(['backup', 'night.rdb']), 'backup');
@@ -385,7 +385,7 @@ test('help and version are asked for by the first word', (t) => {
   t.is(subcommandOf([]), undefined);
 });
 
-test('deletions must be remembered for longer than hints are kept', (t) => {
+test('tombstone-grace-ms must exceed hint-window-ms', (t) => {
   t.is(load({}).tombstoneGraceMs, 86_400_000);
   t.regex(
     messageOf(t, { argv: ['--tombstone-grace-ms', '10000', '--hint-window-ms', '10000'] }),
@@ -394,7 +394,7 @@ test('deletions must be remembered for longer than hints are kept', (t) => {
   t.is(load({ argv: ['--tombstone-grace-ms', '10001', '--hint-window-ms', '10000'] }).tombstoneGraceMs, 10_001);
 });
 
-test('peers may be silent for one to eight seconds, and requests must wait as long', (t) => {
+test('peer-timeout-ms is 1 to 8 seconds, and raising it requires an equally long request timeout', (t) => {
   const argvOf = (peerMs: number, requestMs: number) => ({
     argv: ['--peer-timeout-ms', `${peerMs}`, '--request-timeout-ms', `${requestMs}`],
   });
@@ -405,7 +405,7 @@ test('peers may be silent for one to eight seconds, and requests must wait as lo
   t.regex(messageOf(t, argvOf(5000, 1000)), /needs a 'request-timeout-ms' at least as long: 1000 is less than 5000/);
 });
 
-test('a node that joins needs seeds and a secret, and is no founder', (t) => {
+test('seeds requires a secret and excludes peers', (t) => {
   const seeds = ['--seeds', '10.0.0.1:17001,10.0.0.2:7002@17002'];
   t.regex(messageOf(t, { argv: seeds }), /cluster-secret.* at least 16 characters .* it has 0/);
   const secret = ['--cluster-secret', SECRET];
@@ -418,7 +418,7 @@ test('a node that joins needs seeds and a secret, and is no founder', (t) => {
   t.regex(messageOf(t, { argv: [...seeds, ...secret, '--bind', '*'] }), /announce-host/);
 });
 
-test('a node takes the place of another only as it joins, by its whole id', (t) => {
+test('replace requires seeds and a full node ID', (t) => {
   const id = 'a71db5df7f4418d0ff56281c625076ef70822c64';
   const seeds = ['--seeds', 'a:17001', '--cluster-secret', SECRET];
   t.is(load({ argv: [...seeds, '--replace', id] }).replace, id);
@@ -426,13 +426,13 @@ test('a node takes the place of another only as it joins, by its whole id', (t) 
   t.regex(messageOf(t, { argv: [...seeds, '--replace', id.slice(1)] }), /the 40 hex digits of a node id/);
 });
 
-test('who has a secret can be met by others, and must be reachable under a name', (t) => {
+test('a node with a cluster secret needs an address and a peer port that peers can reach', (t) => {
   t.regex(messageOf(t, { argv: ['--cluster-secret', SECRET, '--bind', '*'] }), /announce-host/);
   t.is(load({ argv: ['--bind', '*'] }).announceHost, '127.0.0.1');
   t.regex(messageOf(t, { argv: ['--cluster-secret', SECRET, '--port', '60000'] }), /'peer-port' must be given/);
 });
 
-test('a weight is a whole number, 1 where none is given', (t) => {
+test('weight is a positive integer that defaults to 1', (t) => {
   t.is(load({}).weight, 1);
   t.is(load({ argv: ['--weight', '3'] }).weight, 3);
   t.regex(messageOf(t, { argv: ['--weight', '0'] }), /'weight' .*: expected 1 to 1000/);

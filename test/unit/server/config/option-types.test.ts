@@ -21,7 +21,7 @@ function parsedReason<T>(parsed: Parsed<T>): string | undefined {
   return parsed.ok ? undefined : parsed.reason;
 }
 
-test('a whole number within its bounds is read, anything else is refused in the words of Redis', (t) => {
+test("integer options reject malformed and out-of-range values with Redis's errors", (t) => {
   const port = integer(0, 65535);
   t.is(parsedValue(port.parse('6379')), 6379);
   t.is(parsedReason(port.parse('65536')), 'argument must be between 0 and 65535 inclusive');
@@ -61,13 +61,13 @@ test('durations are milliseconds unless they name a unit', (t) => {
   t.regex(parsedReason(any.parse('2d')) ?? '', /milliseconds/);
 });
 
-test('a power of two is no other number', (t) => {
+test('power-of-two options reject other numbers', (t) => {
   t.is(parsedValue(powerOfTwo(1, 1024).parse('256')), 256);
   t.is(parsedReason(powerOfTwo(1, 1024).parse('250')), 'argument must be a power of two');
   t.is(parsedReason(powerOfTwo(1, 1024).parse('2048')), 'argument must be between 1 and 1024 inclusive');
 });
 
-test('words are taken in any letter case and unknown ones are told the known', (t) => {
+test('enum options are case-insensitive, and errors list the valid values', (t) => {
   const levels = oneOf('debug', 'notice');
   t.is(parsedValue(levels.parse('NOTICE')), 'notice');
   t.is(parsedReason(levels.parse('loud')), 'argument(s) must be one of the following: debug, notice');
@@ -77,14 +77,14 @@ test('words are taken in any letter case and unknown ones are told the known', (
   t.is(yesNo.print(true), 'yes');
 });
 
-test('texts have a form and a length', (t) => {
+test('text options enforce a pattern and a maximum length', (t) => {
   const word = text(4, { form: /^[a-z]*$/, description: 'small letters' });
   t.is(parsedValue(word.parse('abc')), 'abc');
   t.is(parsedReason(word.parse('ABC')), 'argument must be small letters');
   t.is(parsedReason(word.parse('abcde')), 'argument must have at most 4 characters');
 });
 
-test('items of a list stand between blanks or commas, and a bad one is named', (t) => {
+test('list options split on spaces or commas and report the invalid item', (t) => {
   const even = listOf('even numbers', 3, (item) => (Number(item) % 2 === 0 ? undefined : 'is odd'));
   t.deepEqual(parsedValue(even.parse('2, 4 6')), ['2', '4', '6']);
   t.deepEqual(parsedValue(even.parse('')), []);

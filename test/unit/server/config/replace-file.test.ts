@@ -4,14 +4,14 @@ import { join } from 'node:path';
 import test from 'ava';
 import { replaceFile } from '../../../../server/config/replace-file.js';
 
-test('a file is replaced, keeps its mode, and nothing stays beside it', (t) => {
-  const folder = mkdtempSync(join(tmpdir(), 'cartwheel-replace-'));
-  t.teardown(() => rmSync(folder, { recursive: true }));
-  const path = join(folder, 'node.conf');
+test('replaceFile preserves the file mode and leaves no temporary file', (t) => {
+  const dir = mkdtempSync(join(tmpdir(), 'cartwheel-replace-'));
+  t.teardown(() => rmSync(dir, { recursive: true }));
+  const path = join(dir, 'node.conf');
   writeFileSync(path, 'old', { mode: 0o640 });
   replaceFile(path, 'new é');
   t.is(readFileSync(path, 'utf8'), 'new é');
   t.is(statSync(path).mode & 0o777, 0o640);
-  t.deepEqual(readdirSync(folder), ['node.conf']);
-  t.throws(() => replaceFile(join(folder, 'nosuch'), ''), { code: 'ENOENT' });
+  t.deepEqual(readdirSync(dir), ['node.conf']);
+  t.throws(() => replaceFile(join(dir, 'nosuch'), ''), { code: 'ENOENT' });
 });

@@ -10,19 +10,19 @@ function settingsOf(given: Readonly<Record<string, unknown>> = {}): Settings {
   return new Settings(completeConfig(given));
 }
 
-test('a mutable option changes at once and its listeners hear of it', (t) => {
+test('a mutable option changes immediately and notifies listeners', (t) => {
   const settings = settingsOf();
   const before = settings.config;
-  const heard: number[] = [];
-  settings.onChange((config) => heard.push(config.maxclients));
+  const notified: number[] = [];
+  settings.onChange((config) => notified.push(config.maxclients));
   t.is(settings.change([['MAXCLIENTS', '5']]), undefined);
   t.is(settings.config.maxclients, 5);
   t.is(before.maxclients, 10_000);
   t.true(Object.isFrozen(settings.config));
-  t.deepEqual(heard, [5]);
+  t.deepEqual(notified, [5]);
 });
 
-test('of several changes all take effect or none', (t) => {
+test('a change of several options is atomic', (t) => {
   const settings = settingsOf();
   const refusal = settings.change([
     ['timeout', '10'],
@@ -40,7 +40,7 @@ test('of several changes all take effect or none', (t) => {
   t.is(settings.config.timeout, 0);
 });
 
-test('options that only a start can set, and unknown ones, are refused', (t) => {
+test('changes to immutable or unknown options are rejected', (t) => {
   const settings = settingsOf();
   t.deepEqual(settings.change([['partitions', '512']]), {
     name: 'partitions',
@@ -49,15 +49,15 @@ test('options that only a start can set, and unknown ones, are refused', (t) => 
   t.deepEqual(settings.change([['nonsense', '1']]), { name: 'nonsense' });
 });
 
-test('of options that only Redis has the value that holds here is told, and may be set', (t) => {
+test('Redis options report their effective value and can be set', (t) => {
   const settings = settingsOf();
-  const told = (asked: string) => settings.shown((name) => name === asked);
-  t.deepEqual(told('notify-keyspace-events'), [['notify-keyspace-events', '']]);
-  t.deepEqual(told('appendonly'), [['appendonly', 'no']]);
-  t.deepEqual(told('dbfilename'), [['dbfilename', 'dump.rdb']]);
-  t.deepEqual(told('loadmodule'), []);
+  const reported = (requested: string) => settings.shown((name) => name === requested);
+  t.deepEqual(reported('notify-keyspace-events'), [['notify-keyspace-events', '']]);
+  t.deepEqual(reported('appendonly'), [['appendonly', 'no']]);
+  t.deepEqual(reported('dbfilename'), [['dbfilename', 'dump.rdb']]);
+  t.deepEqual(reported('loadmodule'), []);
   t.is(settings.change([['Notify-Keyspace-Events', 'Ex']]), undefined);
-  t.deepEqual(told('notify-keyspace-events'), [['notify-keyspace-events', 'xE']]);
+  t.deepEqual(reported('notify-keyspace-events'), [['notify-keyspace-events', 'xE']]);
   t.deepEqual(
     settings.change([
       ['timeout', '1'],
@@ -76,13 +76,13 @@ test('of options that only Redis has the value that holds here is told, and may 
   t.deepEqual(settings.change(twice), { name: 'save', reason: 'duplicate parameter' });
 });
 
-test('classes of events are shown as Redis shows them', (t) => {
+test('notify-keyspace-events is normalised as in Redis', (t) => {
   const settings = settingsOf();
   const shown = (letters: string): string | undefined => {
     t.is(settings.change([['notify-keyspace-events', letters]]), undefined);
     return settings.shown((name) => name === 'notify-keyspace-events')[0]?.[1];
   };
-  for (const [given, told] of [
+  for (const [given, reported] of [
     ['KEA', 'AKE'],
     ['KEAm', 'AKEm'],
     ['KEg$lshzxetda', 'AKE'],
@@ -93,15 +93,15 @@ test('classes of events are shown as Redis shows them', (t) => {
     ['A', 'A'],
     ['', ''],
   ] as const) {
-    t.is(shown(given), told);
+    t.is(shown(given), reported);
   }
-  // Redis 7.0 forgets the n here, also when it writes its file.
+  // Redis 7.0 drops the `n` flag here, and also in CONFIG REWRITE.
   t.is(shown('KEAn'), 'AnKE');
 });
 
-test('options of Redis without effect are taken as from a file, and told as they were set', (t) => {
+test('Redis options without effect can be set and read back', (t) => {
   const settings = settingsOf();
-  const told = (asked: string) => settings.shown((name) => name === asked);
+  const reported = (requested: string) => settings.shown((name) => name === requested);
   const changes: readonly (readonly [string, string])[] = [
     ['appendonly', 'yes'],
     ['HZ', '50'],
@@ -109,13 +109,13 @@ test('options of Redis without effect are taken as from a file, and told as they
     ['masterauth', 'sesame'],
   ];
   t.is(settings.change(changes), undefined);
-  t.deepEqual(told('appendonly'), [['appendonly', 'yes']]);
-  t.deepEqual(told('hz'), [['hz', '50']]);
-  t.deepEqual(told('masterauth'), [['masterauth', '********']]);
+  t.deepEqual(reported('appendonly'), [['appendonly', 'yes']]);
+  t.deepEqual(reported('hz'), [['hz', '50']]);
+  t.deepEqual(reported('masterauth'), [['masterauth', '********']]);
   t.deepEqual(settings.change([['io-threads', '4']]), { name: 'io-threads', reason: "can't set immutable config" });
 });
 
-test('the limits of one kind of clients change without those of the others', (t) => {
+test("changing one client class's output limits leaves the others unchanged", (t) => {
   const settings = settingsOf();
   t.is(settings.change([['client-output-buffer-limit', 'normal 4mb 0 0']]), undefined);
   t.is(settings.change([['client-output-buffer-limit', 'slave 1gb 0 0']]), undefined);
@@ -125,13 +125,13 @@ test('the limits of one kind of clients change without those of the others', (t)
   );
 });
 
-test('a secret is never shown, only that there is one', (t) => {
+test('a configured secret is masked', (t) => {
   const shown = (settings: Settings) => settings.shown((name) => name === 'cluster-secret');
   t.deepEqual(shown(settingsOf({ clusterSecret: 'a secret of mine' })), [['cluster-secret', '********']]);
   t.deepEqual(shown(settingsOf()), [['cluster-secret', '']]);
 });
 
-test('what is shown of an option can be read again as the same value', (t) => {
+test('every displayed option value can be parsed again', (t) => {
   for (const [name, value] of settingsOf().shown(() => true)) {
     const type = optionRow(canonicalName(name))?.type ?? redisOption(canonicalName(name))?.type;
     t.true(type?.parse(value).ok, `${name} ${value}`);
@@ -150,7 +150,7 @@ test('every option has a default that its own type accepts', (t) => {
   t.is(propertyOf('client-query-buffer-limit'), 'clientQueryBufferLimit');
 });
 
-test('the table of options has a line for each, and the help one for each that can be set', (t) => {
+test('the option table and the help text list the options', (t) => {
   const table = optionTable();
   const help = helpText();
   for (const { name } of OPTION_ROWS) t.true(table.includes(`| \`${name}\` |`), name);
@@ -158,11 +158,11 @@ test('the table of options has a line for each, and the help one for each that c
   t.true(help.includes('--request-timeout-ms'));
 });
 
-test('who guards the options can refuse a change, which then changes nothing', (t) => {
+test('a guard can veto a change, which leaves all options unchanged', (t) => {
   const settings = settingsOf({});
-  const asked: string[] = [];
+  const requested: string[] = [];
   settings.addGuard((next, names) => {
-    asked.push(`${names.join()} ${next.maxclients}`);
+    requested.push(`${names.join()} ${next.maxclients}`);
     return next.maxclients === 7 ? 'not seven' : undefined;
   });
   t.is(settings.change([['MaxClients', '8']]), undefined);
@@ -173,7 +173,7 @@ test('who guards the options can refuse a change, which then changes nothing', (
     ]),
     { name: 'timeout', reason: 'not seven' },
   );
-  t.deepEqual(asked, ['maxclients 8', 'timeout,maxclients 7']);
+  t.deepEqual(requested, ['maxclients 8', 'timeout,maxclients 7']);
   t.is(settings.config.maxclients, 8);
   t.is(settings.config.timeout, 0);
 });

@@ -6,7 +6,7 @@ test('neighbouring partitions make one arc, clockwise from the top', (t) => {
   t.is(partitionsPath([0, 1, 3], 4, 10), `M0,-10${arc}10,0${arc}0,10M-10,0${arc}-7.07,-7.07${arc}0,-10`);
 });
 
-test('nodes of a zone stand together, each with its share; one that leaves is still seen', (t) => {
+test('nodes are grouped by zone and sized by share, and a leaving node stays visible', (t) => {
   const spans = shareSpans([
     { id: 'a', zone: 'east', share: 0.5 },
     { id: 'b', zone: 'west', share: 0.25 },

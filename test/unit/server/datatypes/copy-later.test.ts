@@ -6,41 +6,44 @@ import type { Keys, OpenKey } from '../../../../cluster/executor/keys.js';
 import type { Element } from '../../../../cluster/versioning/collection.js';
 import { newElement } from '../../../../server/datatypes/new-element.js';
 import { addressAt } from '../../address-at.js';
-import { COMMANDS, requestOf } from '../../cluster/collections/side.js';
+import { COMMANDS, requestOf } from '../../cluster/collections/partition-side.js';
 import { ScriptedNode } from '../../scripted-node.js';
 
 const ADDRESS = addressAt(0, 0, 'k');
 
-interface Begun {
+interface Fixture {
   readonly keys: Keys;
   readonly key: OpenKey;
-  readonly taken: readonly string[];
+  readonly consumed: readonly string[];
   readonly source: Iterable<Element>;
   run(line: string): string | undefined;
 }
 
-/** Runs a program on a list with one element. Its source has three more, and notes which were taken. */
-async function withList(program: (begun: Begun) => void): Promise<void> {
+/**
+ * Runs `program` in a transaction on a one-element list. `source` yields three more elements and records them in
+ * `consumed`.
+ */
+async function withList(program: (fixture: Fixture) => void): Promise<void> {
   const scripted = await ScriptedNode.open({ nodes: 1, keyspace: { n: 1, r: 1, w: 1 }, core: { commands: COMMANDS } });
-  const taken: string[] = [];
+  const consumed: string[] = [];
   function* source(): Generator<Element, void> {
     for (const value of 'bcd') {
-      taken.push(value);
+      consumed.push(value);
       yield newElement('', Buffer.from(value));
     }
   }
   const job = (keys: Keys, end: () => void): void => {
     const run = (line: string): string | undefined => {
       let reply: string | undefined;
-      keys.command(ADDRESS, requestOf(line.split(' ')), (_failure, answer) => {
-        reply = answer?.toString();
+      keys.command(ADDRESS, requestOf(line.split(' ')), (_failure, response) => {
+        reply = response?.toString();
       });
       return reply;
     };
     run('rpush k a');
     const key = keys.openKey?.(ADDRESS);
     assert(key !== undefined);
-    program({ keys, key, taken, source: source(), run });
+    program({ keys, key, consumed, source: source(), run });
     end();
   };
   const session = scripted.core.openSession();
@@ -49,9 +52,9 @@ async function withList(program: (begun: Begun) => void): Promise<void> {
 }
 
 test('deferred elements come in the order of their names, and are not decoded into the collection', (t) =>
-  withList(({ key, taken, source }) => {
+  withList(({ key, consumed, source }) => {
     key.copyLater(source);
-    t.deepEqual(taken, []);
+    t.deepEqual(consumed, []);
     assert(key.live instanceof OneRow);
     const later = [...(key.live.deferred ?? [])];
     const names = [...key.live.each(), ...later].map(({ name }) => name);

@@ -17,8 +17,8 @@ function numbered(count: number): string[] {
   return Array.from({ length: count }, (_, index) => `a long field ${index}`);
 }
 
-/** `isPacked`: it has had many. */
-function keeping(held: readonly string[], isPacked = false): ElementMap {
+/** Builds a map of these names. `isPacked` forces the packed form by first adding and deleting many elements. */
+function mapOf(held: readonly string[], isPacked = false): ElementMap {
   const gone = numbered(isPacked ? UNPACKED_MAX + 1 : 0);
   const byName = new ElementMap(gone.map(elementOf));
   for (const name of gone) byName.delete(name);
@@ -26,31 +26,31 @@ function keeping(held: readonly string[], isPacked = false): ElementMap {
   return byName;
 }
 
-test('a scan gives once each name that is there all the time, whatever comes and goes, and at other nodes', (t) => {
-  const run = fc.property(names, names, fc.integer({ min: 1, max: 30 }), (staying, others, count) => {
-    const passing = others.filter((name) => !staying.includes(name));
-    // Another node has them packed, or in another order, and has other ones besides.
-    const nodes = [keeping(staying, true), keeping(staying.toReversed())];
+test('a scan returns each stable name once, despite concurrent changes and switching nodes', (t) => {
+  const run = fc.property(names, names, fc.integer({ min: 1, max: 30 }), (stable, others, count) => {
+    const transient = others.filter((name) => !stable.includes(name));
+    // The two nodes differ in representation, insertion order and transient names.
+    const nodes = [mapOf(stable, true), mapOf(stable.toReversed())];
     const found: string[] = [];
     let cursor = 0;
     let step = 0;
     do {
       const order = nodes[step % 2];
-      for (const name of passing.slice(step)) order.put(elementOf(name));
-      for (const name of passing.slice(step * 2)) if (step % 3 === 0) order.delete(name);
+      for (const name of transient.slice(step)) order.put(elementOf(name));
+      for (const name of transient.slice(step * 2)) if (step % 3 === 0) order.delete(name);
       const page = order.scanAfter(cursor, count);
       found.push(...page.names);
       cursor = page.next;
       step++;
     } while (cursor !== 0);
-    t.deepEqual(found.filter((name) => staying.includes(name)).sort(), [...staying].sort());
+    t.deepEqual(found.filter((name) => stable.includes(name)).sort(), [...stable].sort());
   });
   t.notThrows(() => fc.assert(run));
 });
 
 for (const isPacked of [false, true]) {
-  test(`a page has as many names as were asked for, until there are no more${isPacked ? ', packed' : ''}`, (t) => {
-    const order = keeping(numbered(25), isPacked);
+  test(`every scan page but the last has the requested size${isPacked ? ', packed' : ''}`, (t) => {
+    const order = mapOf(numbered(25), isPacked);
     const first = order.scanAfter(0, 10);
     const second = order.scanAfter(first.next, 10);
     const third = order.scanAfter(second.next, 10);
@@ -63,8 +63,8 @@ for (const [size, counts] of [
   [4, [1, 2, 3, 4, 5, -1, -9]],
   [2_000, [1, 50, 1_999, 2_000, -1, -5_000]],
 ] as const) {
-  test(`each of ${size} names is drawn sooner or later, and comes once unless it may repeat`, (t) => {
-    const byName = keeping(numbered(size));
+  test(`random sampling reaches all ${size} names, and repeats names only for a negative count`, (t) => {
+    const byName = mapOf(numbered(size));
     const collection = { byName, names: () => byName.names() };
     for (const count of counts) {
       const seen = new Set<string>();

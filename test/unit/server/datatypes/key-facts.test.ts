@@ -14,9 +14,9 @@ import {
   WAS_MISSING,
 } from '../../../../server/datatypes/key-facts.js';
 import { encodeRequest } from '../../../../server/datatypes/key-function.js';
-import { COMMANDS, heldOf, Side } from '../../cluster/collections/side.js';
+import { COMMANDS, heldOf, Side } from '../../cluster/collections/partition-side.js';
 
-/** Runs requests on one value, of the type of the first. */
+/** Returns a runner for requests on a single value. The first request determines the value's type. */
 function openKey(): { run(request: Buffer): Buffer } {
   const side = new Side('1'.repeat(16) as ActorId);
   let live: OneRow | undefined;
@@ -38,7 +38,7 @@ function requestOf(line: string): Buffer {
   );
 }
 
-test('who asks hears what a command has found and done, behind its reply', (t) => {
+test("on request, flags that describe a command's effect on the key are appended to its reply", (t) => {
   const cases: readonly (readonly (readonly [line: string, reply: string, facts: number])[])[] = [
     [
       ['rpush k a b', ':2\r\n', HAS_FACTS | WAS_MISSING | CHANGED],
@@ -66,7 +66,7 @@ test('who asks hears what a command has found and done, behind its reply', (t) =
   }
 });
 
-test('who does not ask gets the reply alone, and so does who asks a node that does not know of this', (t) => {
+test('a reply has no effect flags if they were not requested or the node does not support them', (t) => {
   const reply = openKey().run(requestOf('rpush k a'));
   t.is(reply.toString(), ':1\r\n');
   t.deepEqual(splitFacts(reply), { reply, facts: 0 });

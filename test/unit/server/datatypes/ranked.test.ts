@@ -9,7 +9,7 @@ import {
 import { Ranked } from '../../../../server/datatypes/ranked.js';
 import { byMode } from '../../../run-mode.js';
 
-test('items are found by their rank, whatever comes and goes', (t) => {
+test('lookups by rank stay correct after inserts and removals', (t) => {
   const step = fc.record({ rank: fc.nat(5_000), inserts: fc.boolean(), item: fc.nat() });
   fc.assert(
     fc.property(fc.array(fc.nat(), { maxLength: 3_000 }), fc.array(step, { maxLength: 200 }), (first, steps) => {
@@ -35,7 +35,7 @@ test('items are found by their rank, whatever comes and goes', (t) => {
   );
 });
 
-test('many items are as quickly found as few', (t) => {
+test('lookups by rank scale to 100,000 items', (t) => {
   const ranked = new Ranked<number>();
   for (let i = 0; i < 50_000; i++) ranked.insert(ranked.size, i);
   for (let i = 1; i <= 50_000; i++) ranked.insert(0, -i);
@@ -46,29 +46,31 @@ test('many items are as quickly found as few', (t) => {
   t.is(ranked.at(75_000), 25_000);
 });
 
-test('places of a list are in its order, wherever something is inserted', (t) => {
+test('list positions sort in list order after inserts anywhere', (t) => {
   fc.assert(
     fc.property(fc.array(fc.tuple(fc.nat(), fc.nat(3)), { minLength: 1, maxLength: 300 }), (steps) => {
-      const places = [firstPosition(1)];
+      const positions = [firstPosition(1)];
       for (const [writer, [rank, how]] of steps.entries()) {
-        const [first = '', last = ''] = [places[0], places.at(-1)];
-        if (how === 0) places.unshift(...placesWithin(outerPosition(first, true, writer), 1 + (rank % 3), writer));
-        else if (how === 1) places.push(...placesWithin(outerPosition(last, false, writer), 1 + (rank % 3), writer));
-        else if (places.length > 1) {
-          const at = 1 + (rank % (places.length - 1));
-          places.splice(at, 0, positionBetween(places[at - 1] as string, places[at] as string, writer));
+        const [first = '', last = ''] = [positions[0], positions.at(-1)];
+        if (how === 0)
+          positions.unshift(...positionsWithin(outerPosition(first, true, writer), 1 + (rank % 3), writer));
+        else if (how === 1)
+          positions.push(...positionsWithin(outerPosition(last, false, writer), 1 + (rank % 3), writer));
+        else if (positions.length > 1) {
+          const at = 1 + (rank % (positions.length - 1));
+          positions.splice(at, 0, positionBetween(positions[at - 1] as string, positions[at] as string, writer));
         }
       }
-      t.deepEqual([...places].sort(), places);
-      t.is(new Set(places).size, places.length);
+      t.deepEqual([...positions].sort(), positions);
+      t.is(new Set(positions).size, positions.length);
     }),
   );
 });
 
-test('places stay short where thousands are inserted before or behind one element', (t) => {
-  const [before, behind] = [firstPosition(0), outerPosition(firstPosition(0), false, 0)];
+test('list positions stay short after thousands of inserts next to one element', (t) => {
+  const [before, after] = [firstPosition(0), outerPosition(firstPosition(0), false, 0)];
   let longest = 0;
-  let next = behind;
+  let next = after;
   for (let writer = 1; writer < 5_000; writer++) {
     next = positionBetween(before, next, writer);
     longest = Math.max(longest, next.length);
@@ -81,6 +83,8 @@ test('places stay short where thousands are inserted before or behind one elemen
   t.true(longest <= 40, `${longest} bytes`);
 });
 
-function placesWithin(place: string, count: number, writer: number): string[] {
-  return count === 1 ? [place] : Array.from({ length: count }, (_, index) => positionWithin(place, index, writer));
+function positionsWithin(position: string, count: number, writer: number): string[] {
+  return count === 1
+    ? [position]
+    : Array.from({ length: count }, (_, index) => positionWithin(position, index, writer));
 }

@@ -8,7 +8,7 @@ import { byMode } from '../../../run-mode.js';
 import { heapBytes } from '../../heap-bytes.js';
 
 const DOT = { actor: '0011223344556677', counter: 1 } as Dot;
-/** So that the order has many blocks. */
+/** Enough members for the rank index to span several blocks. */
 const MEMBERS = 5_000;
 
 const change = fc.record({
@@ -62,7 +62,7 @@ test('ranks, scores and members agree after any changes', (t) => {
   t.notThrows(() => fc.assert(run, { numRuns: byMode(5, 20) }));
 });
 
-test('a set whose order is known is written in that order', (t) => {
+test('a sorted set that has built its rank index is serialised in rank order', (t) => {
   const members = filled();
   const names = [...members.names()];
   t.deepEqual(
@@ -72,7 +72,7 @@ test('a set whose order is known is written in that order', (t) => {
   t.deepEqual([...new SortedSet(members.elements(), new RollbackLog({ nextDot: () => DOT })).names()], names);
 });
 
-test('a member takes little more memory than its name and its place in a map', (t) => {
+test('a member takes little more memory than its name and a map entry', (t) => {
   const count = 100_000;
   const before = heapBytes();
   const members = new SortedSet([], new RollbackLog({ nextDot: () => DOT }));

@@ -1,4 +1,4 @@
-/** Streams whose elements have rows of their own, which arrive at a node one by one. */
+/** Tests streams that are stored as one row per element, whose rows reach a node individually. */
 import test from 'ava';
 import fc from 'fast-check';
 import { RollbackLog } from '../../../../cluster/collections/rollback-log.js';
@@ -12,8 +12,8 @@ import { byMode } from '../../../run-mode.js';
 
 let counter = 1_000;
 
-/** A stream as a node has it that has received these elements. */
-function opened(elements: readonly Element[], actor: string): Stream {
+/** Builds the stream as seen by a node that has received these elements. */
+function loadStream(elements: readonly Element[], actor: string): Stream {
   return new Stream(
     elements,
     new RollbackLog({ nextDot: () => ({ actor: actor.repeat(16) as ActorId, counter: counter++ }) }),
@@ -28,7 +28,7 @@ function add(stream: Stream, from: number, to: number): void {
   for (let ms = from; ms <= to; ms++) stream.add(id(ms), [Buffer.from('f'), Buffer.from(`${ms}`)]);
 }
 
-/** Gives the group all that is new to it, or the first ones. */
+/** Delivers up to `count` unread entries to the group and returns their IDs. */
 function read(stream: Stream, count = Number.POSITIVE_INFINITY, name = 'g'): string[] {
   const group = stream.group(name) as Group;
   const entries = [...stream.unreadBy(group)].slice(0, count);
@@ -40,25 +40,25 @@ function read(stream: Stream, count = Number.POSITIVE_INFINITY, name = 'g'): str
   return entries.map(entryId);
 }
 
-/** The element that says what the group has had. */
-function notes(stream: Stream): Element[] {
+/** Returns the elements that record which entries each group has read. */
+function groupRecords(stream: Stream): Element[] {
   return stream.elements().filter(({ name }) => name.startsWith('g'));
 }
 
 test('an entry that arrives after a later one of the same node is not missed', (t) => {
-  const there = opened([], '1');
+  const there = loadStream([], '1');
   add(there, 1, 5);
   const [late, ...others] = there.elements().filter(({ name }) => name.startsWith('e'));
-  const here = opened(others, '2');
+  const here = loadStream(others, '2');
   here.createGroup('g', id(0), undefined);
   t.deepEqual(read(here), [2, 3, 4, 5].map(id));
-  const complete = opened([...here.elements(), late as Element], '2');
+  const complete = loadStream([...here.elements(), late as Element], '2');
   t.deepEqual(read(complete), [id(1)]);
-  t.deepEqual(read(opened(complete.elements(), '3')), []);
+  t.deepEqual(read(loadStream(complete.elements(), '3')), []);
 });
 
-test('what a group has had stays short, also if it lags behind a stream that is trimmed', (t) => {
-  const stream = opened([], '1');
+test("a group's read state stays small, even if the group lags behind a trimmed stream", (t) => {
+  const stream = loadStream([], '1');
   stream.createGroup('g', id(0), undefined);
   for (let round = 0; round < 200; round++) {
     add(stream, round * 10 + 1, round * 10 + 10);
@@ -66,26 +66,26 @@ test('what a group has had stays short, also if it lags behind a stream that is 
     read(stream, 2);
     stream.delete([id(round * 10 + 9)]);
   }
-  const [note, ...more] = notes(stream);
+  const [record, ...more] = groupRecords(stream);
   t.deepEqual(more, []);
-  t.true((note as Element).value.length < 100);
+  t.true((record as Element).value.length < 100);
 });
 
-test('what several nodes note of a group is joined, and becomes one note with the next write', (t) => {
-  const stream = opened([], '1');
+test("a group's read states from several nodes are merged, and compacted by the next write", (t) => {
+  const stream = loadStream([], '1');
   add(stream, 1, 4);
   stream.createGroup('g', id(0), undefined);
-  const [here, there] = [opened(stream.elements(), '2'), opened(stream.elements(), '3')];
+  const [here, there] = [loadStream(stream.elements(), '2'), loadStream(stream.elements(), '3')];
   read(here, 1);
   read(there, 3);
   const others = stream.elements().filter(({ name }) => !name.startsWith('g'));
-  const both = opened([...others, ...notes(here), ...notes(there)], '1');
+  const both = loadStream([...others, ...groupRecords(here), ...groupRecords(there)], '1');
   t.deepEqual(read(both), [id(4)]);
-  t.is(notes(both).length, 1);
+  t.is(groupRecords(both).length, 1);
 });
 
-/** All that commands can see. */
-function shown(stream: Stream): unknown {
+/** Returns all state that is visible to commands. */
+function visibleState(stream: Stream): unknown {
   const groups = stream.groups().map((group) => ({
     name: group.name,
     lastId: group.lastId,
@@ -98,7 +98,7 @@ function shown(stream: Stream): unknown {
   return { size, length, firstId, lastId, deletedId, added, groups };
 }
 
-test('a stream that gets its elements some at a time, or as others write them, is the one that is opened with all', (t) => {
+test('a stream built incrementally equals one loaded from all its elements at once', (t) => {
   const step = fc.record({
     what: fc.constantFrom('add', 'read', 'claim', 'ack', 'delete', 'trim', 'create', 'destroy', 'leave', 'meet'),
     group: fc.constantFrom('g', 'h'),
@@ -106,10 +106,10 @@ test('a stream that gets its elements some at a time, or as others write them, i
     at: fc.nat(5),
   });
   fc.assert(
-    fc.property(fc.array(step, { maxLength: 50 }), fc.integer({ min: 1, max: 7 }), (steps, most) => {
+    fc.property(fc.array(step, { maxLength: 50 }), fc.integer({ min: 1, max: 7 }), (steps, batchSize) => {
       const writing = new RollbackLog({ nextDot: () => ({ actor: '1'.repeat(16) as ActorId, counter: counter++ }) });
       const stream = new Stream([], writing);
-      const follower = opened([], '2');
+      const follower = loadStream([], '2');
       let ms = 1;
       for (const { what, group: name, consumer, at } of steps) {
         const group = stream.group(name);
@@ -129,22 +129,22 @@ test('a stream that gets its elements some at a time, or as others write them, i
         } else if (what === 'meet') {
           follower.applyChanges(writing.drain());
           writing.beginCommand();
-          t.deepEqual(shown(follower), shown(opened(stream.elements(), '2')));
+          t.deepEqual(visibleState(follower), visibleState(loadStream(stream.elements(), '2')));
         }
       }
       const elements = stream.elements();
-      const filled = opened([], '2');
-      for (let from = 0; from < elements.length; from += most) {
-        filled.applyChanges(new Map(elements.slice(from, from + most).map((element) => [element.name, element])));
+      const filled = loadStream([], '2');
+      for (let from = 0; from < elements.length; from += batchSize) {
+        filled.applyChanges(new Map(elements.slice(from, from + batchSize).map((element) => [element.name, element])));
       }
-      t.deepEqual(shown(filled), shown(opened(elements, '2')));
+      t.deepEqual(visibleState(filled), visibleState(loadStream(elements, '2')));
     }),
     { numRuns: byMode(75, 300) },
   );
 });
 
-test('an entry costs the same in a long stream as in a short one', (t) => {
-  const [short, long] = [opened([], '1'), opened([], '1')];
+test('the cost of adding and trimming an entry does not depend on stream length', (t) => {
+  const [short, long] = [loadStream([], '1'), loadStream([], '1')];
   add(short, 1, 500);
   add(long, 1, 50_000);
   const costMs = (stream: Stream): number => {
@@ -156,12 +156,12 @@ test('an entry costs the same in a long stream as in a short one', (t) => {
     return performance.now() - start;
   };
   costMs(short);
-  const [shortMs, longMs] = [costMs(opened(short.elements(), '1')), costMs(long)];
-  // Walking through it would take a hundred times as long.
+  const [shortMs, longMs] = [costMs(loadStream(short.elements(), '1')), costMs(long)];
+  // A linear scan would take 100 times as long.
   t.true(longMs < 20 * shortMs, `${shortMs} ms, ${longMs} ms`);
 });
 
-test('a node that follows what others add, read and delete finds the same entries new as one that opens the stream', (t) => {
+test('an incrementally updated replica finds the same unread entries as a freshly loaded one', (t) => {
   const step = fc.record({
     adds: fc.nat(3),
     isLate: fc.boolean(),
@@ -170,27 +170,27 @@ test('a node that follows what others add, read and delete finds the same entrie
     goesBack: fc.nat(9),
   });
   const run = fc.property(fc.array(step, { minLength: 5, maxLength: 25 }), (steps) => {
-    const lead = opened([], 'a');
-    lead.createGroup('g', id(0), undefined);
-    const follower = opened(lead.elements(), 'b');
+    const leader = loadStream([], 'a');
+    leader.createGroup('g', id(0), undefined);
+    const follower = loadStream(leader.elements(), 'b');
     const newTo = (stream: Stream): string => [...stream.unreadBy(stream.group('g') as Group)].map(entryId).join();
     for (const [round, { adds, isLate, reads, deletes, goesBack }] of steps.entries()) {
       newTo(follower);
-      add(lead, 100 + 10 * round, 100 + 10 * round + adds);
-      const other = opened([], 'c');
+      add(leader, 100 + 10 * round, 100 + 10 * round + adds);
+      const other = loadStream([], 'c');
       if (isLate) add(other, 1 + round, 1 + round);
-      lead.applyChanges(new Map([...other.from(0)].map((entry) => [entry.name, entry])));
-      read(lead, reads);
-      lead.delete([...lead.from(deletes)].slice(0, 1).map(entryId));
-      if (goesBack === 0) lead.group('g')?.moveTo(id(105), undefined, lead.upTo(id(105)));
+      leader.applyChanges(new Map([...other.from(0)].map((entry) => [entry.name, entry])));
+      read(leader, reads);
+      leader.delete([...leader.from(deletes)].slice(0, 1).map(entryId));
+      if (goesBack === 0) leader.group('g')?.moveTo(id(105), undefined, leader.upTo(id(105)));
       const changes = new Map<string, Element | undefined>(follower.elements().map(({ name }) => [name, undefined]));
       const before = new Set(follower.elements());
-      for (const element of lead.elements()) {
+      for (const element of leader.elements()) {
         if (before.has(element)) changes.delete(element.name);
         else changes.set(element.name, element);
       }
       follower.applyChanges(changes);
-      t.is(newTo(follower), newTo(opened(lead.elements(), 'd')));
+      t.is(newTo(follower), newTo(loadStream(leader.elements(), 'd')));
     }
   });
   t.notThrows(() => fc.assert(run));

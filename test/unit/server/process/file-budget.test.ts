@@ -6,7 +6,7 @@ import { fileBudget } from '../../../../server/process/file-budget.js';
 const ALONE = completeConfig({});
 const IN_CLUSTER = completeConfig({ clusterSecret: 'x'.repeat(16) });
 
-test('clients get the files that the process, the store and the other nodes leave', (t) => {
+test('clients get the file descriptors left after the process, the store and the peers', (t) => {
   t.like(fileBudget(ALONE, 256), { storeFiles: 64, clientsMax: 126 });
   t.like(fileBudget(IN_CLUSTER, 256), { storeFiles: 64, clientsMax: 96 });
   t.like(fileBudget(IN_CLUSTER, 20_000), { storeFiles: 768, clientsMax: 18_672 });
@@ -14,6 +14,6 @@ test('clients get the files that the process, the store and the other nodes leav
   t.true(fileBudget(ALONE).clientsMax > 0);
 });
 
-test('with too few files for anybody there is no start', (t) => {
+test('startup fails if the open file limit leaves none for clients', (t) => {
   t.throws(() => fileBudget(ALONE, 64), { instanceOf: ConfigError, message: /only 64 files open/ });
 });

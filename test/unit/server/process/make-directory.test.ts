@@ -4,15 +4,15 @@ import { join } from 'node:path';
 import test from 'ava';
 import { assertWritable } from '../../../../server/process/make-directory.js';
 
-test('a data folder that belongs to another user is named, with both users and what to do', (t) => {
-  const folder = mkdtempSync(join(tmpdir(), 'cartwheel-owner-'));
-  t.teardown(() => rmSync(folder, { recursive: true }));
-  const lock = join(folder, 'LOCK');
-  const paths = [folder, lock];
-  t.notThrows(() => assertWritable(paths, (path) => path === folder), 'a new folder has no files yet');
+test('a data directory owned by another user is reported with both users and a fix', (t) => {
+  const dir = mkdtempSync(join(tmpdir(), 'cartwheel-owner-'));
+  t.teardown(() => rmSync(dir, { recursive: true }));
+  const lock = join(dir, 'LOCK');
+  const paths = [dir, lock];
+  t.notThrows(() => assertWritable(paths, (path) => path === dir), 'a new directory has no files yet');
   writeFileSync(lock, '');
   t.notThrows(() => assertWritable(paths));
-  const error = t.throws(() => assertWritable(paths, (path) => path === folder));
+  const error = t.throws(() => assertWritable(paths, (path) => path === dir));
   t.true(error?.message.startsWith(`${lock} belongs to user ${process.getuid?.()}, `), error?.message);
   t.regex(error?.message ?? '', /runs as user \d+.*chown -R/);
 });

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import test, { type ExecutionContext } from 'ava';
 import { openProcessLog } from '../../../../server/process/process-log.js';
 
-function logIn(t: ExecutionContext) {
+function openTempLog(t: ExecutionContext) {
   const dir = mkdtempSync(join(tmpdir(), 'cartwheel-log-'));
   t.teardown(() => rmSync(dir, { recursive: true, force: true }));
   return { dir, log: openProcessLog({ dir, logfile: 'log/node.log', loglevel: 'notice', clientPort: 1 }) };
@@ -17,16 +17,16 @@ function linesOf(path: string): Record<string, unknown>[] {
     .map((line) => JSON.parse(line) as Record<string, unknown>);
 }
 
-test('a log that can not be written any more ends nothing', (t) => {
-  // Every write to it fails for want of space.
+test('log write failures do not throw', (t) => {
+  // Every write to /dev/full fails with ENOSPC.
   const log = openProcessLog({ dir: '', logfile: '/dev/full', loglevel: 'notice', clientPort: 1 });
   t.notThrows(() => {
     for (let i = 0; i < 2_000; i++) log.info({ i }, 'a line '.repeat(100));
   });
 });
 
-test('the log goes on in a new file once the old one was renamed, without a signal', (t) => {
-  const { dir, log } = logIn(t);
+test('the log file is reopened after rotation, without a signal', (t) => {
+  const { dir, log } = openTempLog(t);
   const path = join(dir, 'log/node.log');
   for (const name of ['1', '2']) {
     log.info({}, `before ${name}`);
@@ -43,8 +43,8 @@ test('the log goes on in a new file once the old one was renamed, without a sign
   );
 });
 
-test('where no new file can be made the old one goes on', (t) => {
-  const { dir, log } = logIn(t);
+test('logging continues in the old file if the new one cannot be created', (t) => {
+  const { dir, log } = openTempLog(t);
   const path = join(dir, 'log/node.log');
   renameSync(path, join(dir, 'old.log'));
   mkdirSync(path);
@@ -56,8 +56,8 @@ test('where no new file can be made the old one goes on', (t) => {
   t.is(linesOf(path).length, 1);
 });
 
-test('less grave messages are left out, by a level that may change at any time', (t) => {
-  const { dir, log } = logIn(t);
+test('the log level filters messages and can change at runtime', (t) => {
+  const { dir, log } = openTempLog(t);
   log.debug({}, 'one');
   log.setLogLevel('debug');
   log.debug({}, 'two');
@@ -69,8 +69,8 @@ test('less grave messages are left out, by a level that may change at any time',
   );
 });
 
-test('people can read the time of a line', (t) => {
-  const { dir, log } = logIn(t);
+test('log timestamps are in ISO 8601 format', (t) => {
+  const { dir, log } = openTempLog(t);
   log.info({}, 'now');
   t.regex(String(linesOf(join(dir, 'log/node.log'))[0]?.time), /^20\d\d-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{3}Z$/);
 });

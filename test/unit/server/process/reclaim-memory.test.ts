@@ -4,15 +4,15 @@ import { startMemoryReclaimer } from '../../../../server/process/reclaim-memory.
 
 const MIB = 1024 * 1024;
 
-/** The looks at which garbage is collected, where so many MiB are held at each. */
+/** Given the memory in use at each poll, in MiB, returns the indexes of the polls that trigger garbage collection. */
 function collectedAt(held: readonly number[]): number[] {
   const timer = { stop: () => undefined };
   const collected: number[] = [];
-  let look = (): void => undefined;
+  let poll = (): void => undefined;
   let at = 0;
   const timers: Pick<Timers, 'every'> = {
     every: (_ms, run) => {
-      look = run;
+      poll = run;
       return timer;
     },
   };
@@ -21,15 +21,15 @@ function collectedAt(held: readonly number[]): number[] {
     () => held[at] * MIB,
     () => void collected.push(at),
   );
-  for (; at < held.length; at++) look();
+  for (; at < held.length; at++) poll();
   return collected;
 }
 
-test('garbage is collected once, when much has gone and no more goes', (t) => {
+test('garbage is collected once, after memory use has dropped sharply and levelled off', (t) => {
   t.deepEqual(collectedAt([10, 200, 150, 80, 10, 10, 10, 10]), [5]);
 });
 
-test('no garbage is collected where little goes', (t) => {
+test('a small drop in memory use triggers no garbage collection', (t) => {
   t.deepEqual(collectedAt([200, 150, 150, 200, 120, 120]), []);
   t.deepEqual(collectedAt([6, 1, 1, 1]), []);
 });

@@ -6,8 +6,8 @@ import { ScriptEngine } from '../../../../server/scripting/script-engine.js';
 import { noRun } from '../../../../server/scripting/script-host.js';
 
 /**
- * Runs each expression with the libraries of `redis-server`, then with ours in that same server. Gives the results as text: types, all digits
- * of numbers, bytes, and tables in the order in which Lua goes through them.
+ * Evaluates each expression inside `redis-server`, first with its own libraries and then with ours. Returns the results
+ * as text that preserves types, full number precision, raw bytes and table iteration order.
  */
 const SCRIPT = `
 local function loadBit(...) ${LUA_LIBRARIES.bit} end
@@ -54,13 +54,16 @@ end
 return results
 `;
 
-/** What `redis-server` at `port` makes of each Lua expression, with its libraries and with ours. */
+/**
+ * Evaluates each Lua expression on the `redis-server` at `port`, and returns the results with its libraries and with
+ * ours.
+ */
 export async function compareLibraries(
   port: number,
   expressions: readonly string[],
 ): Promise<{ theirs: string[]; ours: string[] }> {
   const results = await sendCommand(port, 'EVAL', SCRIPT, '0', ...expressions);
-  if (!Array.isArray(results)) throw new Error('the script gives a list');
+  if (!Array.isArray(results)) throw new Error('expected the script to return an array');
   // The host decodes MessagePack, so those expressions need our own interpreter.
   const engine = new ScriptEngine();
   for (const [index, expression] of expressions.entries()) {

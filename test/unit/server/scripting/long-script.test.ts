@@ -9,7 +9,7 @@ const HOST: ScriptHost = {
   mustStop: () => undefined,
 };
 
-test('scripts wait where there are as many threads as there may be, and can be ended meanwhile', async (t) => {
+test('scripts queue at the worker thread limit, and can be killed while queued', async (t) => {
   const scripts = new LongScripts(1);
   const run = (text: string, msMax: number): Promise<string> =>
     new Promise((resolve) => {
@@ -29,7 +29,7 @@ test('scripts wait where there are as many threads as there may be, and can be e
   t.is(scripts.running.length, 0);
 });
 
-test('a script waits for the answer to its call, also if it is woken too early', async (t) => {
+test("a script keeps waiting for a command's reply after a spurious wake-up", async (t) => {
   const { notify } = Atomics;
   t.teardown(() => {
     Atomics.notify = notify;
@@ -43,7 +43,7 @@ test('a script waits for the answer to its call, also if it is woken too early',
   const pause = new Int32Array(new SharedArrayBuffer(4));
   const call = (): Buffer => {
     if (signal !== undefined) notify(signal, 0);
-    // The thread has time to go on without its answer.
+    // Give the worker time to continue, wrongly, without its reply.
     Atomics.wait(pause, 0, 0, 20);
     return Buffer.from(':1\r\n');
   };

@@ -1,4 +1,6 @@
-/** Lua expressions whose results and errors our libraries share with those of `redis-server`. One a line. */
+/**
+ * Lua expressions, one per line, for which our libraries must produce the same results and errors as `redis-server`.
+ */
 const lines = (text: string): string[] => text.trim().split('\n');
 
 export const CJSON_CASES = lines(String.raw`
@@ -281,7 +283,7 @@ bit.lshift(nil, nil)
 bit.lshift()
 `);
 
-/** Each begins with a seed, where it needs random numbers. */
+/** Cases that use random numbers set a seed first. */
 export const MATH_CASES = lines(`
 math.randomseed(42), math.random(1,1000000), math.random(), math.random(7), math.random(-5,5), math.random('9'), math.random(2^31-1), math.random(3.9)
 math.randomseed(0), math.random()

@@ -4,20 +4,20 @@ import { RedisProcess } from '../../../commands/redis-process.js';
 import { compareLibraries } from './library-comparison.js';
 import { BIT_CASES, CJSON_CASES, CMSGPACK_CASES, MATH_CASES, STRUCT_CASES } from './lua-cases.js';
 
-// On a busy machine a script may take longer than the five seconds after which the server refuses others.
+// Disable BUSY replies, because a script may exceed the default five-second threshold on a busy machine.
 const redis = await RedisProcess.start(['--busy-reply-threshold', '0']);
 test.after.always(() => redis.stop());
 
 const CASES = { cjson: CJSON_CASES, cmsgpack: CMSGPACK_CASES, struct: STRUCT_CASES, bit: BIT_CASES, math: MATH_CASES };
 
 for (const [name, cases] of Object.entries(CASES)) {
-  test(`${name} gives the results and errors of redis-server`, async (t) => {
+  test(`${name} matches redis-server's results and errors`, async (t) => {
     const { theirs, ours } = await compareLibraries(redis.port, cases);
     t.deepEqual(ours, theirs);
   });
 }
 
-/** Lua source for bytes. */
+/** Encodes bytes as a Lua string literal. */
 const quoted = (bytes: Iterable<number>): string =>
   `'${[...bytes].map((byte) => `\\${`${byte}`.padStart(3, '0')}`).join('')}'`;
 
@@ -26,7 +26,7 @@ const number = fc.oneof(
   fc
     .tuple(fc.maxSafeInteger(), fc.integer({ min: -60, max: 20 }))
     .map(([digits, shift]) => `(${digits} * 2 ^ ${shift})`),
-  // Around the limits of each size, and where floats and doubles lose digits or end.
+  // Values near the limits of each integer width, and near the precision and range limits of floats and doubles.
   fc
     .tuple(fc.constantFrom(1, -1), fc.integer({ min: 0, max: 64 }), fc.integer({ min: -2, max: 2 }))
     .map(([sign, bits, more]) => `(${sign} * 2 ^ ${bits} + ${more})`),
@@ -53,7 +53,7 @@ const { value } = fc.letrec<{ value: string; table: string }>((tie) => ({
   ),
 }));
 
-/** JSON as it may arrive: with spaces, escapes and, now and then, a mistake. */
+/** JSON with whitespace, escapes and occasional syntax errors. */
 const json = fc
   .tuple(
     fc.json({ stringUnit: 'grapheme' }),
@@ -68,7 +68,7 @@ const json = fc
   })
   .map((source) => quoted(Buffer.from(source)));
 
-/** Options of `struct` that take one value, with numbers for them. */
+/** Random `struct` format strings, with one number for each format option. */
 const layout = fc
   .array(
     fc.tuple(
@@ -96,7 +96,7 @@ const expression = fc.oneof(
     .map(([name, one, other]) => `bit.${name}(${one}, ${other})`),
 );
 
-test('random values, texts and bytes give what they give in redis-server', async (t) => {
+test('the Lua libraries match redis-server on random input', async (t) => {
   await fc.assert(
     fc.asyncProperty(fc.array(expression, { minLength: 10, maxLength: 30 }), async (expressions) => {
       const { theirs, ours } = await compareLibraries(redis.port, expressions);

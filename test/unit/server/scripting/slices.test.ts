@@ -5,13 +5,13 @@ import { sha1 } from '../../../../server/scripting/host-functions.js';
 import { ScriptEngine } from '../../../../server/scripting/script-engine.js';
 import type { Script, ScriptHost } from '../../../../server/scripting/script-host.js';
 
-/** Has scripts pause wherever they can, or never. */
-function hostThat(pauses: boolean): ScriptHost {
+/** Returns a host that pauses scripts at every opportunity if `pauses` is true, and otherwise never. */
+function fakeHost(pauses: boolean): ScriptHost {
   return {
     call: ([name]) => Buffer.from(name?.toString() === 'bad' ? '-ERR bad\r\n' : ':1\r\n'),
     mayRun: () => undefined,
     log: () => undefined,
-    mustStop: (look) => (pauses && look === 'can pause' ? 'pause' : undefined),
+    mustStop: (checkpoint) => (pauses && checkpoint === 'can pause' ? 'pause' : undefined),
   };
 }
 
@@ -20,10 +20,13 @@ function scriptOf(source: string): Script {
   return { sha: sha1(text), text };
 }
 
-/** `between` is called in each pause. */
+/**
+ * Runs a script to completion. If `between` is given, the script pauses whenever it can, and `between` is called in
+ * each pause.
+ */
 function run(engine: ScriptEngine, script: Script, key: string, between?: () => void): string {
   const out = new ReplyBuffer(new BufferPool());
-  const end = engine.run(script, [Buffer.from(key)], [], hostThat(between !== undefined), out);
+  const end = engine.run(script, [Buffer.from(key)], [], fakeHost(between !== undefined), out);
   if (typeof end === 'object') {
     do between?.();
     while (end.resume() === 'paused');
@@ -70,7 +73,7 @@ const NOT_PAUSING: Readonly<Record<string, string>> = {
 };
 
 for (const [where, source] of Object.entries(NOT_PAUSING)) {
-  test(`a script goes on in ${where}, where it can't pause`, (t) => {
+  test(`a script runs without pausing inside ${where}`, (t) => {
     let pauses = 0;
     const reply = run(new ScriptEngine(), scriptOf(`local sum ${source} return sum`), 'k', () => pauses++);
     t.is(reply, ':3000\r\n');
@@ -78,7 +81,7 @@ for (const [where, source] of Object.entries(NOT_PAUSING)) {
   });
 }
 
-test('a library does not find its variables as they were before it ran in another interpreter', (t) => {
+test('a library never sees stale variables after running in another interpreter', (t) => {
   const engine = new ScriptEngine();
   const library = scriptOf('local n = 0 redis.register_function("count", function() n = n + 1 return n end)');
   const count = (): string => run(engine, { ...library, functionName: 'count' }, 'k');

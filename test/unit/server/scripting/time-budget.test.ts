@@ -1,17 +1,17 @@
 import test from 'ava';
 import { FIRST_SLICE_US, TimeBudget } from '../../../../server/scripting/time-budget.js';
 
-test('a script pauses when it has worked for a slice, and not when it has waited for the processor', (t) => {
+test('a script pauses after a slice of CPU time, not of wall-clock time', (t) => {
   let [nowUs, usedUs] = [0, 0];
   const { cpuUsage } = process;
   t.teardown(() => {
     process.cpuUsage = cpuUsage;
   });
   process.cpuUsage = (before) => ({ user: usedUs - (before?.user ?? 0), system: 0 });
-  const after = (pace: TimeBudget, passedUs: number, workedUs: number): string | undefined => {
+  const after = (budget: TimeBudget, passedUs: number, workedUs: number): string | undefined => {
     nowUs += passedUs;
     usedUs += workedUs;
-    return pace.next('can pause');
+    return budget.next('can pause');
   };
   const begin = (): TimeBudget => new TimeBudget({ monotonicUs: () => nowUs }, FIRST_SLICE_US, () => true);
   const half = FIRST_SLICE_US / 2;

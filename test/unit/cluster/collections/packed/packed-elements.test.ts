@@ -12,7 +12,7 @@ const keyOfValue = (value: Buffer): number => value[0] ?? -1;
 const nameOf = (number: number): string =>
   `${String(number).padStart(7, '0')}${'\xff\0'.repeat(number % 97 === 0 ? 80 : 0)}`;
 
-/** Of all lengths and kinds, by `salt`. */
+/** Builds an element whose length, expiry and sums vary with `salt`. */
 function elementOf(number: number, salt: number): Element {
   const dot = { actor: (salt % 200).toString(16).padStart(16, '0') as ActorId, counter: 2 ** 50 + salt };
   const length = salt % 499 === 0 ? 40_000 : salt % 150;
@@ -35,8 +35,8 @@ function restored(saved: PackedElements, empty: PackedElements): PackedElements 
   return empty;
 }
 
-/** Many numbers are put or deleted: upwards, downwards, or scattered. */
-const stretch = fc.record({
+/** A batch of puts or deletes in ascending, descending or scattered order. */
+const anyBatch = fc.record({
   from: fc.nat(4000),
   count: fc.nat(2500),
   step: fc.constantFrom(1, -1, 2, 7919),
@@ -48,11 +48,11 @@ for (const [order, keyOfName] of [
   ['names', () => 0],
   ['keys that repeat', (name: string) => Number.parseInt(name, 10) % 13],
 ] as const) {
-  test(`elements in the order of ${order} and of their values are found by name and rank, whatever comes, goes or is saved`, (t) => {
-    const run = fc.property(fc.array(stretch, { minLength: 2, maxLength: 10 }), (stretches) => {
+  test(`packed elements ordered by ${order} and by value are found by name and rank after puts, deletes and restores`, (t) => {
+    const run = fc.property(fc.array(anyBatch, { minLength: 2, maxLength: 10 }), (batches) => {
       let packed = new PackedElements(keyOfName, keyOfValue);
       const model = new Map<string, Element>();
-      for (const { from, count, step, puts, salt } of stretches) {
+      for (const { from, count, step, puts, salt } of batches) {
         for (let at = 0; at < count; at++) {
           const element = elementOf((from + 5000 + at * step) % 5000, salt + at);
           if (puts) {
@@ -68,7 +68,7 @@ for (const [order, keyOfName] of [
           [...model.values()].sort((a, b) => keyOf(a) - keyOf(b) || (a.name < b.name ? -1 : 1));
         const [byName, byValue] = [sorted(({ name }) => keyOfName(name)), sorted(({ value }) => keyOfValue(value))];
         t.is([...packed.from(0)].map(textOf).join(), byName.map(textOf).join());
-        const backwards = packed.byValue.from(model.size - 1, true, (place) => packed.records.name(place));
+        const backwards = packed.byValue.from(model.size - 1, true, (pointer) => packed.records.name(pointer));
         t.is([...backwards].reverse().join(), byValue.map(({ name }) => name).join());
         const isAtRank = ({ name }: Element, rank: number): boolean => {
           packed.order.seekRank(rank);
@@ -83,7 +83,7 @@ for (const [order, keyOfName] of [
   });
 }
 
-test('a member of a long sorted set takes less than in Redis, also after it was written again and again', (t) => {
+test('a member of a large sorted set uses less memory than in Redis, even after many rewrites', (t) => {
   const packed = new PackedElements(
     (name) => Math.imul(Number(name.slice(7)), 2_654_435_761),
     (value) => value.readDoubleLE(0),
@@ -99,13 +99,13 @@ test('a member of a long sorted set takes less than in Redis, also after it was 
   const first = packed.get('member:0')?.value;
   for (let round = 1; round < 4 * members; round++) write(Math.floor(Math.abs(Math.sin(round)) * 1e9) % members, round);
   t.true(packed.bytes / members < 113, `${packed.bytes / members}`);
-  // What was handed out has stayed as it was.
+  // A value returned earlier has not been overwritten.
   t.is(first?.readDoubleLE(0), 0);
   for (let number = 100; number < members; number++) packed.delete(`member:${number}`);
   t.true(packed.bytes < 300_000, `${packed.bytes}`);
 });
 
-test('a queue takes the memory of what is in it, however much has passed', (t) => {
+test('the memory of a packed queue depends only on its current contents', (t) => {
   const packed = new PackedElements();
   for (let number = 0; number < 100_000; number++) {
     packed.put(elementOf(number, 50));
@@ -115,7 +115,7 @@ test('a queue takes the memory of what is in it, however much has passed', (t) =
   t.true(packed.bytes < 100_000, `${packed.bytes}`);
 });
 
-test('a packed map has what a map has', (t) => {
+test('PackedMap behaves like a Map', (t) => {
   const step = fc.tuple(fc.nat(20).map(String), fc.option(fc.string({ unit: 'binary-ascii' })));
   const run = fc.property(fc.array(step, { minLength: 50, maxLength: 200 }), (steps) => {
     const map = new PackedMap<string>({ unpackedMax: 3, pack: (text) => Buffer.from(text), unpack: String });

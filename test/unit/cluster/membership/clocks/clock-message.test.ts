@@ -10,7 +10,7 @@ import { COUNTER_MAX, HybridClock } from '../../../../../cluster/versioning/hybr
 
 const MACHINE = { nowMs: () => 1_700_000_000_000, monotonicUs: () => 0 };
 
-test('clocks are read as they were told, and what follows is passed over', (t) => {
+test('clock messages round-trip, and trailing bytes are ignored', (t) => {
   const clock = new HybridClock(MACHINE, { floor: 0 });
   clock.observe(clock.next() + 5_000_000);
   const time = { us: clock.nowUs(), leaps: clock.leaps };
@@ -19,23 +19,23 @@ test('clocks are read as they were told, and what follows is passed over', (t) =
   t.deepEqual(decodeClocks(Buffer.concat([encodeClocks(7, clock), Buffer.of(1, 2)])), { wallUs: 7_000, ...time });
 });
 
-test('a clock before 1970 or after all time is told as the nearest one that can be', (t) => {
+test('an out-of-range wall clock is clamped when encoded', (t) => {
   const clock = new HybridClock(MACHINE, { floor: 0 });
   t.is(decodeClocks(encodeClocks(-5, clock))?.wallUs, 0);
   t.is(decodeClocks(encodeClocks(Number.MAX_SAFE_INTEGER, clock))?.wallUs, Number.MAX_SAFE_INTEGER);
 });
 
-test('nothing, a part, and impossible times are no clocks', (t) => {
-  const whole = encodeTime(new HybridClock(MACHINE, { floor: 0 }));
+test('empty, truncated and impossible clock messages are rejected', (t) => {
+  const encoded = encodeTime(new HybridClock(MACHINE, { floor: 0 }));
   t.is(decodeTime(Buffer.alloc(0)), undefined);
-  t.is(decodeTime(whole.subarray(0, -1)), undefined);
-  const impossible = Buffer.from(whole);
+  t.is(decodeTime(encoded.subarray(0, -1)), undefined);
+  const impossible = Buffer.from(encoded);
   writeU64(impossible, 0, COUNTER_MAX + 1);
   t.is(decodeTime(impossible), undefined);
   const leap = Buffer.alloc(16);
   writeU64(leap, 0, 9);
   writeU64(leap, 8, 5);
-  const backwards = Buffer.concat([whole, leap]);
+  const backwards = Buffer.concat([encoded, leap]);
   backwards[8] = 1;
   t.is(decodeTime(backwards), undefined);
 });

@@ -6,145 +6,148 @@ const START_MS = 1_700_000_000_000;
 const MINUTE_MS = 60_000;
 const YEAR_MS = 365 * 24 * 60 * MINUTE_MS;
 
-/** A node whose machine's clock is off by `offMs`, and what others tell it. */
+/** A node whose system clock is off by `skewMs`. */
 class Node {
   #us = 0;
   readonly clock: WallClock;
 
-  constructor(public offMs = 0) {
-    this.clock = new WallClock({ nowMs: () => this.trueMs + this.offMs, monotonicUs: () => this.#us });
+  constructor(public skewMs = 0) {
+    this.clock = new WallClock({ nowMs: () => this.trueMs + this.skewMs, monotonicUs: () => this.#us });
   }
 
   get trueMs(): number {
     return START_MS + Math.floor(this.#us / 1000);
   }
 
-  /** How far what the node goes by is from the true time. */
+  /** The node's corrected time minus the true time. */
   get errorMs(): number {
     return this.clock.nowMs() - this.trueMs;
   }
 
-  pass(ms: number): void {
+  advance(ms: number): void {
     this.#us += ms * 1000;
   }
 
-  /** Node `name`, whose clock is off by `offMs`, answers a question on the way of which it took `thereMs` and `backMs`. */
-  hear(name: string, offMs: number, thereMs = 1, backMs = 1): void {
-    const askedUs = this.#us;
-    this.pass(thereMs);
-    const wallUs = (this.trueMs + offMs) * 1000;
-    this.pass(backMs);
-    this.clock.addSample(name as NodeId, wallUs, askedUs);
+  /**
+   * Adds a sample from peer `name`, whose clock is off by `skewMs`. The request takes `thereMs` and the response
+   * `backMs`.
+   */
+  sample(name: string, skewMs: number, thereMs = 1, backMs = 1): void {
+    const sentUs = this.#us;
+    this.advance(thereMs);
+    const wallUs = (this.trueMs + skewMs) * 1000;
+    this.advance(backMs);
+    this.clock.addSample(name as NodeId, wallUs, sentUs);
   }
 }
 
-test('a node alone goes by its own clock, also when that is set', (t) => {
+test('a single node follows its system clock, even when it is stepped', (t) => {
   const node = new Node(700);
   t.is(node.errorMs, 700);
-  node.offMs = -10 * MINUTE_MS;
-  t.is(node.errorMs, 700, 'until it has looked');
+  node.skewMs = -10 * MINUTE_MS;
+  t.is(node.errorMs, 700, 'until the next check');
   node.clock.check();
   t.is(node.errorMs, -10 * MINUTE_MS);
   t.is(node.clock.verdict, 'right');
 });
 
-for (const offMs of [10 * MINUTE_MS, -10 * MINUTE_MS, 10 * YEAR_MS, -10 * YEAR_MS]) {
-  test(`a clock that is ${offMs / MINUTE_MS} minutes off is not gone by where two others agree`, (t) => {
-    const node = new Node(offMs);
-    node.hear('b', 30);
+for (const skewMs of [10 * MINUTE_MS, -10 * MINUTE_MS, 10 * YEAR_MS, -10 * YEAR_MS]) {
+  test(`a clock that is ${skewMs / MINUTE_MS} minutes off is outvoted by two peers that agree`, (t) => {
+    const node = new Node(skewMs);
+    node.sample('b', 30);
     t.is(node.clock.verdict, 'undecided');
-    t.is(node.errorMs, offMs, 'one against one');
-    node.hear('c', -20);
+    t.is(node.errorMs, skewMs, 'one against one');
+    node.sample('c', -20);
     t.true(Math.abs(node.errorMs) < 50);
     t.is(node.clock.verdict, 'wrong');
-    t.is(Math.round(node.clock.machineAheadMs / 1000), offMs / 1000);
+    t.is(Math.round(node.clock.machineAheadMs / 1000), skewMs / 1000);
 
-    node.offMs = 10;
+    node.skewMs = 10;
     node.clock.check();
     t.is(node.errorMs, 10);
     t.is(node.clock.verdict, 'right');
   });
 }
 
-test('a clock that is set while the node runs shows only where it is then right', (t) => {
+test('a clock step is ignored if the peers disagree with it', (t) => {
   const node = new Node();
-  node.hear('b', 0);
-  node.hear('c', 0);
-  node.offMs = YEAR_MS;
+  node.sample('b', 0);
+  node.sample('c', 0);
+  node.skewMs = YEAR_MS;
   node.clock.check();
   t.true(Math.abs(node.errorMs) < 5);
   t.is(node.clock.verdict, 'wrong');
 });
 
-test('clocks that are set one after the other take the node with them once they are most', (t) => {
+test('a node follows stepped clocks once they are the majority', (t) => {
   const node = new Node();
-  for (const name of ['b', 'c']) node.hear(name, 0);
-  node.hear('b', -10 * MINUTE_MS);
+  for (const name of ['b', 'c']) node.sample(name, 0);
+  node.sample('b', -10 * MINUTE_MS);
   t.true(Math.abs(node.errorMs) < 5);
-  node.offMs = -10 * MINUTE_MS;
+  node.skewMs = -10 * MINUTE_MS;
   node.clock.check();
   t.true(Math.abs(node.errorMs + 10 * MINUTE_MS) < 5);
-  node.hear('c', -10 * MINUTE_MS);
+  node.sample('c', -10 * MINUTE_MS);
   t.is(node.clock.verdict, 'right');
 });
 
-test('a wrong clock is not gone by while the others are away, nor after that', (t) => {
+test('a wrong clock stays overruled while the peers are down', (t) => {
   const node = new Node(YEAR_MS);
-  node.hear('b', 0);
-  node.hear('c', 0);
-  node.pass(10 * MINUTE_MS);
+  node.sample('b', 0);
+  node.sample('c', 0);
+  node.advance(10 * MINUTE_MS);
   node.clock.check();
   t.true(Math.abs(node.errorMs) < 5);
-  node.offMs = 0;
+  node.skewMs = 0;
   node.clock.check();
   t.is(node.clock.verdict, 'right');
   t.is(node.errorMs, 0);
 });
 
-test('what others told long ago does not outvote a clock that is right', (t) => {
+test('stale clock samples do not outvote a correct clock', (t) => {
   const node = new Node();
-  node.hear('b', 0);
-  node.hear('c', 0);
-  node.pass(10 * MINUTE_MS);
-  // As after the machine was suspended, which the monotonic clock does not count.
-  node.offMs = 60 * MINUTE_MS;
+  node.sample('b', 0);
+  node.sample('c', 0);
+  node.advance(10 * MINUTE_MS);
+  // Simulates a suspend, during which the monotonic clock stops.
+  node.skewMs = 60 * MINUTE_MS;
   node.clock.check();
   t.is(node.errorMs, 60 * MINUTE_MS);
 });
 
-test('an answer that took long, on one way, does not make a clock wrong', (t) => {
+test('asymmetric latency does not mark a clock as wrong', (t) => {
   const node = new Node();
   for (const name of ['b', 'c']) {
-    node.hear(name, 0);
-    node.hear(name, 0, 1, 3_000);
+    node.sample(name, 0);
+    node.sample(name, 0, 1, 3_000);
   }
   t.is(node.clock.verdict, 'right');
   t.true(Math.abs(node.clock.aheadMs('b' as NodeId) ?? Number.NaN) < 5);
 });
 
-test('nothing is let go of as expired before another node agrees to the time, nor after the clock of a node alone was set', (t) => {
+test('the time used to free expired keys needs a peer’s confirmation, also after a clock step', (t) => {
   const alone = new Node();
   t.is(alone.clock.confirmed.nowMs(), START_MS);
   const node = new Node(YEAR_MS);
   node.clock.expectPeers();
   t.is(node.clock.confirmed.nowMs(), 0);
-  node.hear('b', 0);
+  node.sample('b', 0);
   t.is(node.clock.confirmed.nowMs(), 0, 'one against one');
-  node.hear('c', 0);
+  node.sample('c', 0);
   t.is(node.clock.confirmed.nowMs(), node.clock.nowMs());
-  node.offMs = 0;
+  node.skewMs = 0;
   node.clock.check();
-  node.pass(10 * MINUTE_MS);
+  node.advance(10 * MINUTE_MS);
   node.clock.check();
-  t.true(node.clock.confirmed.nowMs() > 0, 'the others agreed before they went away');
-  node.offMs = YEAR_MS;
+  t.true(node.clock.confirmed.nowMs() > 0, 'the peers agreed before they went down');
+  node.skewMs = YEAR_MS;
   node.clock.check();
   t.is(node.clock.confirmed.nowMs(), 0);
 });
 
-test('a node that has left the cluster has no say', (t) => {
+test('the clock of a removed peer no longer counts', (t) => {
   const node = new Node();
-  node.hear('b', YEAR_MS);
+  node.sample('b', YEAR_MS);
   t.is(node.clock.verdict, 'undecided');
   node.clock.removePeer('b' as NodeId);
   node.clock.check();

@@ -18,11 +18,11 @@ const DEFAULT: KeyspaceRow = {
 const CART: KeyspaceRow = { ...DEFAULT, prefix: 'cart:', reconcile: 'siblings' };
 const ID = 'bb'.repeat(20) as NodeId;
 
-/** A node that compares its rows with those of a peer, which can be given others. */
+/** A node that compares its keyspace configuration with that of a reconfigurable peer. */
 class Comparison {
   readonly world = new FakeWorld();
   readonly agreement: KeyspaceAgreement;
-  /** What the peer does with the questions to come, before it answers as a node with these rows. */
+  /** Failures for the next queries, in order. Later queries succeed. */
   faults: ('timeout' | 'refused' | 'unreachable')[] = [];
   there: KeyspaceAgreement;
   readonly peer: Peer;
@@ -30,11 +30,11 @@ class Comparison {
   constructor(here: readonly KeyspaceRow[], there: readonly KeyspaceRow[]) {
     this.agreement = new KeyspaceAgreement(this.world.node().log, here);
     this.there = new KeyspaceAgreement(this.world.node().log, there);
-    const query = (handler: ReplyHandler, question: Buffer): void => {
+    const query = (handler: ReplyHandler, request: Buffer): void => {
       const fault = this.faults.shift();
       if (fault !== undefined) handler.failed(this.peer, fault);
-      else if (question.readUInt8(0) !== QUERY_KIND.keyspaces) throw new Error('another question');
-      else this.there.respond(ID, question.subarray(1), (reply) => handler.forwardReplied(this.peer, reply));
+      else if (request.readUInt8(0) !== QUERY_KIND.keyspaces) throw new Error('unexpected query kind');
+      else this.there.respond(ID, request.subarray(1), (reply) => handler.forwardReplied(this.peer, reply));
     };
     this.peer = { id: ID, address: { host: 'there', port: 17_001 }, query } as unknown as Peer;
   }
@@ -49,7 +49,7 @@ class Comparison {
   }
 }
 
-test('nodes with the same rows agree, in whatever order they are written', async (t) => {
+test('nodes with the same keyspaces agree, in any order', async (t) => {
   const comparison = new Comparison([DEFAULT, CART], [CART, DEFAULT]);
   t.is(await comparison.difference(), undefined);
   t.deepEqual(comparison.world.log, []);
@@ -65,13 +65,13 @@ test('each field that differs is named', async (t) => {
     [{ durability: 'fsync' }, 'durability=log here and durability=fsync there'],
     [{ n: 5, r: 3 }, 'n=3 r=2 here and n=5 r=3 there'],
   ];
-  for (const [changed, says] of rows) {
+  for (const [changed, expected] of rows) {
     const comparison = new Comparison([DEFAULT, CART], [{ ...DEFAULT, ...changed }, CART]);
-    t.is(await comparison.difference(), `"" has ${says}`);
+    t.is(await comparison.difference(), `"" has ${expected}`);
   }
 });
 
-test('a row that only one of them has is named, fit for a log', async (t) => {
+test('a keyspace on only one node is reported with its prefix escaped', async (t) => {
   const odd = { ...DEFAULT, prefix: 'a "b\n\xff' };
   t.is(await new Comparison([DEFAULT, CART], [DEFAULT]).difference(), '"cart:" is here only');
   t.is(await new Comparison([DEFAULT], [DEFAULT, odd]).difference(), '"a \\"b\\n?" is there only');
@@ -95,7 +95,7 @@ test('a difference is logged once, and again when it changes or goes away', asyn
   );
 });
 
-test('a peer that is slow is asked again; one that is older or gone tells nothing', async (t) => {
+test('a keyspace comparison is retried after a timeout, but not if refused or unreachable', async (t) => {
   const comparison = new Comparison([DEFAULT], [{ ...DEFAULT, n: 1 }]);
   comparison.faults = ['refused'];
   t.is(await comparison.difference(), undefined);

@@ -27,17 +27,17 @@ test('an element has the keyspace of its owner', (t) => {
   t.is(keyspaces.ofRow(addressAt(0, 3, 'k').element('cart:7')).prefix, '');
 });
 
-test('the rows decide alike in any order', (t) => {
+test('keyspace lookup is independent of configuration order', (t) => {
   const anyPrefix = fc.string({ unit: fc.constantFrom('a', 'b', ':'), minLength: 1, maxLength: 3 });
   fc.assert(
     fc.property(
       fc.uniqueArray(anyPrefix, { maxLength: 6 }),
       anyPrefix,
       fc.infiniteStream(fc.nat()),
-      (all, key, chance) => {
+      (all, key, random) => {
         const rows = [row(''), ...all.map((prefix) => row(prefix))];
         const shuffled = rows
-          .map((each) => ({ each, at: chance.next().value ?? 0 }))
+          .map((each) => ({ each, at: random.next().value ?? 0 }))
           .sort((a, b) => a.at - b.at)
           .map(({ each }) => each);
         const longest = all.filter((prefix) => key.startsWith(prefix)).sort((a, b) => b.length - a.length)[0] ?? '';
@@ -47,11 +47,11 @@ test('the rows decide alike in any order', (t) => {
   );
 });
 
-test('each N is told once, the least first', (t) => {
+test('the distinct values of N are listed in ascending order', (t) => {
   t.deepEqual(new Keyspaces([row('', { n: 5 }), row('a', { n: 1 }), row('b', { n: 5 })]).ns, [1, 5]);
 });
 
-test('without a default keyspace there are none', (t) => {
+test('a default keyspace is required', (t) => {
   t.throws(() => new Keyspaces([row('cart:')]));
   t.throws(() => new Keyspaces([]));
 });

@@ -14,18 +14,18 @@ import type { NodeId } from '../../../../../cluster/ring/ring.js';
 const NODE = 'ab'.repeat(20) as NodeId;
 const MEMBERS = Buffer.alloc(16, 7);
 
-function noteOf(standing: { epoch: number; revoked: number; caughtUp: number }, isLast = true): Buffer {
-  const standings = new EligibilityTable();
-  standings.merge({ node: NODE, ...standing });
-  return encodeNote(standings, MEMBERS, isLast);
+function noteOf(entry: { epoch: number; revoked: number; caughtUp: number }, isLast = true): Buffer {
+  const table = new EligibilityTable();
+  table.merge({ node: NODE, ...entry });
+  return encodeNote(table, MEMBERS, isLast);
 }
 
-test('what is told is read', (t) => {
+test('eligibility messages survive encoding and decoding', (t) => {
   const number = fc.maxSafeNat().map((value) => Math.max(1, value));
   fc.assert(
-    fc.property(fc.record({ epoch: number, revoked: number, caughtUp: number }), fc.boolean(), (standing, isLast) => {
-      const eligibility = [{ node: NODE, ...standing }];
-      t.deepEqual(readEligibilityMessage(noteOf(standing, isLast)), {
+    fc.property(fc.record({ epoch: number, revoked: number, caughtUp: number }), fc.boolean(), (entry, isLast) => {
+      const eligibility = [{ node: NODE, ...entry }];
+      t.deepEqual(readEligibilityMessage(noteOf(entry, isLast)), {
         kind: 'note',
         isLast,
         members: MEMBERS,
@@ -37,7 +37,7 @@ test('what is told is read', (t) => {
   t.deepEqual(readEligibilityMessage(HINT_COUNT_QUERY), { kind: 'owed' });
 });
 
-test('the bytes stay as they are', (t) => {
+test('the eligibility message encoding is stable', (t) => {
   const node = 'ab'.repeat(20);
   const members = '07'.repeat(16);
   t.is(
@@ -49,17 +49,17 @@ test('the bytes stay as they are', (t) => {
   t.is(encodeHintCount(258).toString('hex'), '02010000');
 });
 
-test('whoever does not know how much it owes says that it may be much', (t) => {
+test('an unknown or huge hint count is encoded as the maximum', (t) => {
   t.deepEqual(encodeHintCount(undefined), Buffer.alloc(4, 0xff));
   t.deepEqual(encodeHintCount(2 ** 40), Buffer.alloc(4, 0xff));
 });
 
-test('bytes that are cut off, too many or of an unknown kind are refused', (t) => {
-  for (const whole of [noteOf({ epoch: 3, revoked: 2, caughtUp: 1 }), encodeReach(NODE), HINT_COUNT_QUERY]) {
-    for (let length = 0; length < whole.length; length++) {
-      t.throws(() => readEligibilityMessage(whole.subarray(0, length)), { instanceOf: MalformedFields });
+test('truncated, overlong and unknown eligibility messages are rejected', (t) => {
+  for (const encoded of [noteOf({ epoch: 3, revoked: 2, caughtUp: 1 }), encodeReach(NODE), HINT_COUNT_QUERY]) {
+    for (let length = 0; length < encoded.length; length++) {
+      t.throws(() => readEligibilityMessage(encoded.subarray(0, length)), { instanceOf: MalformedFields });
     }
-    t.throws(() => readEligibilityMessage(Buffer.concat([whole, Buffer.of(0)])), { instanceOf: MalformedFields });
+    t.throws(() => readEligibilityMessage(Buffer.concat([encoded, Buffer.of(0)])), { instanceOf: MalformedFields });
   }
   t.throws(() => readEligibilityMessage(Buffer.of(9)), { instanceOf: MalformedFields });
 });

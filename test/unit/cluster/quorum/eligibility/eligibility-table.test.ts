@@ -5,27 +5,27 @@ import type { NodeId } from '../../../../../cluster/ring/ring.js';
 
 const NODES = ['a', 'b', 'c'].map((digit) => digit.repeat(40) as NodeId);
 const NUMBER = fc.nat({ max: 5 });
-const SAYING: fc.Arbitrary<Eligibility> = fc.record({
+const UPDATE: fc.Arbitrary<Eligibility> = fc.record({
   node: fc.constantFrom(...NODES),
   epoch: NUMBER,
   revoked: NUMBER,
   caughtUp: NUMBER,
 });
-const SAYINGS = fc.array(SAYING, { maxLength: 12 });
+const UPDATES = fc.array(UPDATE, { maxLength: 12 });
 
 function after(...parts: readonly (readonly Eligibility[])[]): EligibilityTable {
-  const standings = new EligibilityTable();
-  for (const part of parts) for (const saying of part) standings.merge(saying);
-  return standings;
+  const table = new EligibilityTable();
+  for (const part of parts) for (const update of part) table.merge(update);
+  return table;
 }
 
-function known(standings: EligibilityTable): Eligibility[] {
-  return NODES.map((node) => standings.of(node));
+function known(table: EligibilityTable): Eligibility[] {
+  return NODES.map((node) => table.of(node));
 }
 
-test('in whatever order, and however often, it is said who is in: all know the same in the end', (t) => {
+test('merging eligibility is commutative, associative and idempotent', (t) => {
   fc.assert(
-    fc.property(SAYINGS, SAYINGS, SAYINGS, (a, b, c) => {
+    fc.property(UPDATES, UPDATES, UPDATES, (a, b, c) => {
       const all = known(after(a, b, c));
       t.deepEqual(known(after(c, b, a)), all);
       t.deepEqual(known(after(a, known(after(b, c)))), all);
@@ -34,50 +34,50 @@ test('in whatever order, and however often, it is said who is in: all know the s
   );
 });
 
-test('what comes late or twice changes nothing, and is no news', (t) => {
+test('a late or duplicate eligibility update changes nothing', (t) => {
   fc.assert(
-    fc.property(SAYINGS, (sayings) => {
-      const standings = after(sayings);
-      const before = known(standings);
-      for (const saying of sayings) t.is(standings.merge(saying), undefined);
-      t.deepEqual(known(standings), before);
+    fc.property(UPDATES, (updates) => {
+      const table = after(updates);
+      const before = known(table);
+      for (const update of updates) t.is(table.merge(update), undefined);
+      t.deepEqual(known(table), before);
     }),
   );
 });
 
-test('an "out" ends the "in" that it names, and no later one', (t) => {
+test('a revocation ends the epoch that it names, and no later one', (t) => {
   const [node = '' as NodeId] = NODES;
-  const standings = new EligibilityTable();
-  t.false(standings.isEligible(node));
-  t.is(standings.merge({ node, epoch: 5 }), 'eligibility');
-  t.is(standings.merge({ node, revoked: 4 }), 'eligibility');
-  t.true(standings.isEligible(node));
-  standings.merge({ node, revoked: 5 });
-  t.false(standings.isEligible(node));
-  standings.merge({ node, epoch: 6 });
-  t.true(standings.isEligible(node));
-  t.is(standings.merge({ node, revoked: 5 }), undefined);
-  t.true(standings.isEligible(node));
+  const table = new EligibilityTable();
+  t.false(table.isEligible(node));
+  t.is(table.merge({ node, epoch: 5 }), 'eligibility');
+  t.is(table.merge({ node, revoked: 4 }), 'eligibility');
+  t.true(table.isEligible(node));
+  table.merge({ node, revoked: 5 });
+  t.false(table.isEligible(node));
+  table.merge({ node, epoch: 6 });
+  t.true(table.isEligible(node));
+  t.is(table.merge({ node, revoked: 5 }), undefined);
+  t.true(table.isEligible(node));
 });
 
-test('a node has missed nothing if it said so of its last "in", until that is ended', (t) => {
+test('the caught-up state applies to the current epoch until it is revoked', (t) => {
   const [node = '' as NodeId] = NODES;
-  const standings = new EligibilityTable();
-  standings.merge({ node, epoch: 5 });
-  t.false(standings.isCaughtUp(node));
-  t.is(standings.merge({ node, caughtUp: 5 }), 'caught up');
-  t.true(standings.isCaughtUp(node));
-  standings.merge({ node, revoked: 5 });
-  t.false(standings.isCaughtUp(node));
-  standings.merge({ node, epoch: 6 });
-  t.false(standings.isCaughtUp(node), 'it may have missed something meanwhile');
+  const table = new EligibilityTable();
+  table.merge({ node, epoch: 5 });
+  t.false(table.isCaughtUp(node));
+  t.is(table.merge({ node, caughtUp: 5 }), 'caught up');
+  t.true(table.isCaughtUp(node));
+  table.merge({ node, revoked: 5 });
+  t.false(table.isCaughtUp(node));
+  table.merge({ node, epoch: 6 });
+  t.false(table.isCaughtUp(node), 'it may have missed writes between the epochs');
 });
 
-test('another node reads what was written', (t) => {
+test('changedSince(0) reproduces the whole eligibility table', (t) => {
   fc.assert(
-    fc.property(SAYINGS, (sayings) => {
-      const standings = after(sayings);
-      t.deepEqual(known(after(standings.changedSince(0))), known(standings));
+    fc.property(UPDATES, (updates) => {
+      const table = after(updates);
+      t.deepEqual(known(after(table.changedSince(0))), known(table));
     }),
   );
 });

@@ -3,56 +3,56 @@ import { encodeHintCount } from '../../../../../cluster/quorum/eligibility/eligi
 import { ELIGIBLE_DELAY_MS } from '../../../../../cluster/quorum/eligibility/limits.js';
 import { CatchUp } from '../../../../../cluster/repair/anti-entropy/catch-up.js';
 import { CATCH_UP_RETRY_MS } from '../../../../../cluster/repair/anti-entropy/limits.js';
-import { LeadingNode, W } from '../../quorum/eligibility/leading-node.js';
+import { EligibilityNode, W } from '../../quorum/eligibility/eligibility-node.js';
 
 const NODES = 5;
-/** With this node they are all but W - 1. */
-const ENOUGH = NODES - W;
+/** Together with the local node, these are all nodes but W - 1. */
+const PEERS_NEEDED = NODES - W;
 
-/** A node that catches up. `differs`: places of those whose rows are not the same yet. */
-function open(): { readonly node: LeadingNode; readonly differs: Set<number>; readonly compared: number[] } {
-  const node = new LeadingNode(NODES);
+/** Starts catch-up on a node. `differs` holds the indexes of peers whose rows still differ. */
+function open(): { readonly node: EligibilityNode; readonly differs: Set<number>; readonly compared: number[] } {
+  const node = new EligibilityNode(NODES);
   const differs = new Set<number>();
   const compared: number[] = [];
   new CatchUp({
     timers: node.world.timers,
-    leaders: node.leads,
+    leaders: node.leaders,
     others: node.others,
     memberCount: () => NODES,
     writersMin: W,
     compare: async ({ id }) => {
-      const place = node.peers.findIndex((peer) => peer.id === id);
-      compared.push(place);
-      return !differs.has(place);
+      const position = node.peers.findIndex((peer) => peer.id === id);
+      compared.push(position);
+      return !differs.has(position);
     },
   }).start();
   return { node, differs, compared };
 }
 
-test('a node has missed nothing any more once it has caught up with all others but W - 1, and not before', async (t) => {
+test('a node is caught up only after comparing with all but W - 1 peers', async (t) => {
   const { node, compared } = open();
-  const met = node.peers.slice(0, ENOUGH);
-  for (const [at, peer] of met.entries()) {
-    t.false(node.leads.isCaughtUp, `after ${at}`);
-    peer.turn(true);
+  const connected = node.peers.slice(0, PEERS_NEEDED);
+  for (const [at, peer] of connected.entries()) {
+    t.false(node.leaders.isCaughtUp, `after ${at}`);
+    peer.setReachable(true);
     await node.world.timers.advance(CATCH_UP_RETRY_MS);
-    await node.note(...met);
+    await node.acknowledge(...connected);
   }
-  t.true(node.leads.isCaughtUp);
+  t.true(node.leaders.isCaughtUp);
   t.deepEqual(compared, [0, 1, 2], 'each once');
 });
 
-test('who has still to bring something to a node, or holds other rows, does not count', async (t) => {
+test('a peer with pending hints or differing rows does not count towards catch-up', async (t) => {
   const { node, differs, compared } = open();
-  const [owing, differing, ...others] = node.peers.slice(0, ENOUGH);
-  if (owing === undefined || differing === undefined) throw new Error('there are five nodes');
+  const [withHints, differing, ...others] = node.peers.slice(0, PEERS_NEEDED);
+  if (withHints === undefined || differing === undefined) throw new Error('there are five nodes');
   differs.add(1);
-  for (const peer of [owing, differing, ...others]) peer.turn(true);
+  for (const peer of [withHints, differing, ...others]) peer.setReachable(true);
   const pass = async (owed: number): Promise<void> => {
     for (let ms = 0; ms < 3 * CATCH_UP_RETRY_MS; ms += 10) {
-      for (const { sent, message } of node.questions(owing))
+      for (const { sent, message } of node.pendingQueries(withHints))
         if (message.kind === 'owed') sent.reply(encodeHintCount(owed));
-      await node.note(differing, ...others);
+      await node.acknowledge(differing, ...others);
       await node.world.timers.advance(10);
     }
   };
@@ -60,40 +60,40 @@ test('who has still to bring something to a node, or holds other rows, does not 
   t.false(compared.includes(0), 'its hints come first');
   await pass(0);
   t.true(compared.includes(0));
-  t.false(node.leads.isCaughtUp);
+  t.false(node.leaders.isCaughtUp);
   differs.clear();
   await pass(0);
-  t.true(node.leads.isCaughtUp);
+  t.true(node.leaders.isCaughtUp);
 });
 
-test('a node that was out again begins anew', async (t) => {
+test('catch-up restarts when a node becomes ineligible again', async (t) => {
   const { node, compared } = open();
-  const met = node.peers.slice(0, ENOUGH);
-  for (const peer of met) peer.turn(true);
+  const connected = node.peers.slice(0, PEERS_NEEDED);
+  for (const peer of connected) peer.setReachable(true);
   await node.world.timers.advance(CATCH_UP_RETRY_MS);
-  await node.note(...met);
-  t.true(node.leads.isCaughtUp);
-  const [first] = met;
-  if (first !== undefined) node.tell(first, { node: node.self, revoked: node.leads.epoch });
-  t.false(node.leads.isCaughtUp);
+  await node.acknowledge(...connected);
+  t.true(node.leaders.isCaughtUp);
+  const [first] = connected;
+  if (first !== undefined) node.receive(first, { node: node.self, revoked: node.leaders.epoch });
+  t.false(node.leaders.isCaughtUp);
   await node.world.timers.advance(ELIGIBLE_DELAY_MS);
-  t.false(node.leads.isCaughtUp);
-  await node.note(...met);
-  t.true(node.leads.isCaughtUp);
+  t.false(node.leaders.isCaughtUp);
+  await node.acknowledge(...connected);
+  t.true(node.leaders.isCaughtUp);
   t.deepEqual(compared, [0, 1, 2, 0, 1, 2]);
 });
 
-test('a node that has caught up while it is out compares nothing again before it comes in', async (t) => {
+test('a node that caught up while ineligible does not compare again to become eligible', async (t) => {
   const { node, compared } = open();
-  const met = node.peers.slice(0, ENOUGH);
-  const [first] = met;
+  const connected = node.peers.slice(0, PEERS_NEEDED);
+  const [first] = connected;
   if (first === undefined) throw new Error('there are five nodes');
-  for (const peer of met) peer.turn(true);
-  node.tell(first, { node: node.self, revoked: node.leads.epoch });
+  for (const peer of connected) peer.setReachable(true);
+  node.receive(first, { node: node.self, revoked: node.leaders.epoch });
   await node.world.timers.advance(CATCH_UP_RETRY_MS);
-  await node.note(...met);
+  await node.acknowledge(...connected);
   t.deepEqual(compared, [0, 1, 2]);
   await node.world.timers.advance(ELIGIBLE_DELAY_MS);
-  await node.note(...met);
-  t.true(node.leads.isCaughtUp);
+  await node.acknowledge(...connected);
+  t.true(node.leaders.isCaughtUp);
 });

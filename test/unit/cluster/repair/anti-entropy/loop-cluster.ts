@@ -1,4 +1,4 @@
-/** Replicas with trees that exchange in one process, without links: what would go over the wire is counted. */
+/** In-process replicas that run anti-entropy over loopback peers, which count the bytes that would be sent. */
 
 import assert from 'node:assert/strict';
 import type { Throttle } from '../../../../../cluster/background/throttle.js';
@@ -25,12 +25,12 @@ import type { Peer, ReplyHandler } from '../../../../../cluster/wire/peer.js';
 import { Queries } from '../../../../../cluster/wire/queries.js';
 import { addressAt } from '../../../address-at.js';
 
-/** What went between two nodes, both ways. */
+/** Traffic between nodes, in both directions. */
 export class Traffic {
-  /** Objects: what had to be moved. */
+  /** Payload: the bytes of the transferred objects. */
   objectBytes = 0;
   objects = 0;
-  /** Everything else: headers, keys, questions and their answers. */
+  /** Overhead: headers, keys, queries and responses. */
   otherBytes = 0;
   messages = 0;
 
@@ -43,8 +43,8 @@ export class Traffic {
   }
 }
 
-/** Lets all through, and counts. */
-class OpenGovernor implements Throttle {
+/** Admits all work and counts its units. */
+class OpenThrottle implements Throttle {
   units = 0;
   stopped = false;
 
@@ -58,7 +58,7 @@ export interface LoopOptions {
   readonly keyspaces: Keyspaces;
   readonly partitionCount: number;
   readonly memoryBytesMax: number;
-  /** 0: exchanges only when asked. */
+  /** 0 runs exchanges only on demand. */
   readonly exchangePeriodMs?: number;
 }
 
@@ -67,7 +67,7 @@ type LoopWorld = Omit<World, 'transport'>;
 export class LoopNode {
   readonly counters = new Counters();
   readonly queries = new Queries();
-  readonly governor = new OpenGovernor();
+  readonly throttle = new OpenThrottle();
   readonly peers = new Map<NodeId, Peer>();
   readonly id: NodeId;
   antiEntropy: AntiEntropy | undefined;
@@ -84,17 +84,17 @@ export class LoopNode {
     this.id = membership.self.id;
   }
 
-  /** Opens node `place` of `hosts` on its store. */
+  /** Opens the node for one entry of `hosts` on the given store. */
   static async open(
     world: LoopWorld,
     store: Store,
     hosts: readonly string[],
-    place: number,
+    position: number,
     options: LoopOptions,
   ): Promise<LoopNode> {
     const { partitionCount, keyspaces, memoryBytesMax } = options;
     const listed = hosts.map((host) => ({ host, port: 1, peerPort: 2 }));
-    const self = listed[place];
+    const self = listed[position];
     assert(self !== undefined);
     const membership = new StaticMembership(self, listed, partitionCount);
     const identity = await Identity.open(store, world, partitionCount);
@@ -107,16 +107,16 @@ export class LoopNode {
     return new LoopNode(world, store, membership, options, forest, replica, hybridClock);
   }
 
-  /** Begins to exchange with these. */
-  meet(others: readonly LoopNode[], traffic: Traffic): void {
+  /** Connects to the other nodes and starts anti-entropy. */
+  connect(others: readonly LoopNode[], traffic: Traffic): void {
     for (const other of others) {
       if (other !== this) this.peers.set(other.id, new LoopPeer(this, other, traffic) as unknown as Peer);
     }
-    const { world, replica, forest, peers, hybridClock, counters, governor: throttle, membership } = this;
+    const { world, replica, forest, peers, hybridClock, counters, throttle, membership } = this;
     const routes = new Routes(membership, peers);
-    // Nothing here dials: the transport is the peers' own.
-    const whole = { transport: undefined, ...world } as unknown as World;
-    const node = { world: whole, replica, forest, peers, routes, hybridClock, counters, throttle };
+    // No transport is needed, because the fake peers deliver messages directly.
+    const fullWorld = { transport: undefined, ...world } as unknown as World;
+    const node = { world: fullWorld, replica, forest, peers, routes, hybridClock, counters, throttle };
     this.antiEntropy = new AntiEntropy(node, this.options.exchangePeriodMs ?? 0);
     this.antiEntropy.registerQueries(this.queries);
     this.antiEntropy.start();
@@ -126,7 +126,7 @@ export class LoopNode {
     return partitionOf(slotOf(Buffer.from(key, 'latin1')), this.options.partitionCount);
   }
 
-  /** Puts an object from elsewhere into the replica. */
+  /** Merges another node's object into the replica. */
   hold(key: string, object: Buffer, db = 0): Promise<void> {
     return new Promise((resolve, reject) => {
       const waiter = {
@@ -136,7 +136,7 @@ export class LoopNode {
     });
   }
 
-  /** All that the replica holds: the object of each database and key, in hex. */
+  /** Returns every stored object in hex, by database and key. */
   async held(): Promise<Map<string, string>> {
     const held = new Map<string, string>();
     for (let partition = 0; partition < this.options.partitionCount; partition++) {
@@ -149,15 +149,15 @@ export class LoopNode {
     return held;
   }
 
-  /** A stop in good order. */
+  /** Shuts down gracefully. */
   async close(): Promise<void> {
-    this.governor.stopped = true;
+    this.throttle.stopped = true;
     await this.antiEntropy?.stop();
     await this.replica.close();
   }
 }
 
-/** The way from one node to another. */
+/** A one-way loopback link between two nodes. */
 export class LoopPeer {
   readonly id: NodeId;
   up = true;

@@ -8,7 +8,7 @@ import { versionFingerprint } from '../../../../../cluster/versioning/encoded.js
 import { addressAt } from '../../../address-at.js';
 import { ManualWorld } from '../../storage/disk/manual-world.js';
 import { foreignObject, OpenedReplica, PARTITIONS, partitionOfKey } from '../../storage/replica/opened-replica.js';
-import { keyspaces, rebuiltTrees, treesOf } from './rebuilt.js';
+import { keyspaces, rebuiltTrees, treesOf } from './tree-snapshots.js';
 
 const KEYS = Array.from({ length: 16 }, (_, i) => (i % 3 === 0 ? `two:${i}` : `key ${i}`));
 
@@ -42,7 +42,7 @@ const operations: fc.Arbitrary<Operation> = fc.oneof(
   { weight: 2, arbitrary: fc.record({ kind: fc.constantFrom('stop' as const, 'kill' as const, 'cutPower' as const) }) },
 );
 
-/** A replica that writes, drops, evicts, fails, stops and dies, and the forest that watches it. */
+/** Applies writes, drops, store faults and restarts to a replica observed by a Merkle forest. */
 class Run {
   readonly world = new ManualWorld();
   forest = new MerkleForest(PARTITIONS, keyspaces);
@@ -97,7 +97,7 @@ class Run {
     }
   }
 
-  /** Once built, the trees are those of what the replica holds. */
+  /** Checks that the maintained trees equal trees rebuilt from the replica's records. */
   async check(): Promise<void> {
     const { replica, store } = this.#replica;
     store.failReads = undefined;
@@ -108,7 +108,7 @@ class Run {
       if (!this.forest.isBuilt(partition as Partition)) throw new Error(`partition ${partition} is not built`);
     }
     const rebuilt = await this.world.timers.until(rebuiltTrees(replica, PARTITIONS));
-    if (!isDeepStrictEqual(treesOf(this.forest), rebuilt)) throw new Error('the trees are not those of the records');
+    if (!isDeepStrictEqual(treesOf(this.forest), rebuilt)) throw new Error('the trees do not match the records');
   }
 
   async #open(disk?: OpenedReplica['store']['disk']): Promise<void> {
@@ -143,7 +143,7 @@ for (const [name, memoryBytesMax] of [
   });
 }
 
-test('a key counts in the trees of the N of its keyspace', (t) => {
+test('a key belongs to the tree for its keyspace’s N', (t) => {
   const forest = new MerkleForest(PARTITIONS, keyspaces);
   const partition = partitionOfKey('two:1');
   forest.begin(partition);

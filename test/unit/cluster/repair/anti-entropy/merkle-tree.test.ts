@@ -8,7 +8,7 @@ import {
   leafOf,
   MerkleTree,
 } from '../../../../../cluster/repair/anti-entropy/merkle-tree.js';
-import { textOf } from './rebuilt.js';
+import { textOf } from './tree-snapshots.js';
 
 const versions = fc.uniqueArray(fc.tuple(fc.string({ unit: 'binary-ascii' }), fc.integer()), { maxLength: 50 });
 
@@ -24,7 +24,7 @@ function rootOf(tree: MerkleTree): Buffer {
   return root;
 }
 
-test('a tree does not depend on the order in which versions came', (t) => {
+test('a Merkle tree is independent of insertion order', (t) => {
   fc.assert(
     fc.property(versions, (list) => {
       t.deepEqual(textOf(treeOf([...list].reverse())), textOf(treeOf(list)));
@@ -32,7 +32,7 @@ test('a tree does not depend on the order in which versions came', (t) => {
   );
 });
 
-test('what goes out leaves no trace', (t) => {
+test('removing versions restores the previous tree', (t) => {
   fc.assert(
     fc.property(versions, versions, (stay, come) => {
       const tree = treeOf([...stay, ...come]);
@@ -42,7 +42,7 @@ test('what goes out leaves no trace', (t) => {
   );
 });
 
-test('a version that replaces another is as if it had come alone', (t) => {
+test('replacing a version equals adding only the new one', (t) => {
   const tree = treeOf([['a', 1]]);
   tree.replace(keyHash({ db: 0, key: 'a' }), 1, 2);
   t.deepEqual(textOf(tree), textOf(treeOf([['a', 2]])));
@@ -65,7 +65,7 @@ test('inner nodes are the XOR of their leaves, and the root that of the inner no
   t.deepEqual(rootOf(tree), xorOfInners);
 });
 
-test('one key changes one leaf, the one of its hash', (t) => {
+test('a key changes only the leaf that its hash selects', (t) => {
   const tree = treeOf([['a', 1]]);
   const changed = Array.from({ length: LEAF_COUNT }, (_, leaf) => leaf).filter((leaf) => {
     const hash = Buffer.alloc(HASH_BYTES);
@@ -84,7 +84,7 @@ test('keys are spread evenly over the leaves', (t) => {
   t.true(Math.max(...counts) < 64 && Math.min(...counts) > 8);
 });
 
-test('a key has another hash in another database, and no hash is 0', (t) => {
+test('a key hash depends on the database and is never 0', (t) => {
   t.not(keyHash({ db: 0, key: 'key' }), keyHash({ db: 1, key: 'key' }));
   fc.assert(
     fc.property(
@@ -95,7 +95,7 @@ test('a key has another hash in another database, and no hash is 0', (t) => {
   );
 });
 
-test('the hashes are those that other nodes and earlier runs made', (t) => {
+test('Merkle hashes are stable across nodes and versions', (t) => {
   const tree = treeOf([
     ['a', 1],
     ['b', -2],
@@ -104,6 +104,6 @@ test('the hashes are those that other nodes and earlier runs made', (t) => {
   t.is(rootOf(tree).toString('hex'), ROOT);
 });
 
-// Of TREE_VERSION 1: when they change, it must rise.
+// Values for TREE_VERSION 1. If they change, TREE_VERSION must be incremented.
 const KEY_HASH = -1341198828;
 const ROOT = '81271a8a5dd85ff8';

@@ -22,35 +22,35 @@ import { Acknowledgement } from '../../storage/replica/opened-replica.js';
 
 export interface BenchOptions extends ScriptedOptions {
   readonly hints?: Partial<HintOptions>;
-  /** The store can't be read from the start of the hints on. */
+  /** Makes store reads fail with this message, starting before the hints are loaded. */
   readonly failReads?: string;
-  /** So much time passes before the hints are read. */
+  /** Time to skip before the hints are loaded. */
   readonly wallMs?: number;
 }
 
 export const GRACE_MS = 86_400_000;
 
-/** Admits all that it is asked for, and keeps it in mind. */
-class CountingGovernor implements Throttle {
+/** Admits all work and records each request. */
+class RecordingThrottle implements Throttle {
   readonly admitted: [BackgroundWork, number][] = [];
   stopped = false;
-  whenAsked = (): void => undefined;
+  onAdmit = (): void => undefined;
 
   admit(work: BackgroundWork, units: number): Promise<boolean> {
     this.admitted.push([work, units]);
-    this.whenAsked();
+    this.onAdmit();
     return Promise.resolve(!this.stopped);
   }
 }
 
 /**
- * The hints of a node among four, with peers that the test plays. Keys are in SLOT_OF_OTHERS: peers 2, 1 and 0 are the
- * primaries, and the node under test is the fallback.
+ * Hinted handoff on one node with three fake peers. For keys in SLOT_OF_OTHERS, peers 2, 1 and 0 are the primaries and
+ * the node under test is the fallback.
  */
 export class HandoffBench {
   readonly scripted: ScriptedNode;
   readonly peers: FakePeers;
-  readonly governor = new CountingGovernor();
+  readonly throttle = new RecordingThrottle();
   readonly hints: HintedHandoff;
   readonly sweep: OrphanSweep;
   #written = 0;
@@ -68,13 +68,13 @@ export class HandoffBench {
       routes: node.routes,
       keyspaces: node.keyspaces,
       counters: node.counters,
-      throttle: this.governor,
+      throttle: this.throttle,
     };
     this.hints = new HintedHandoff(handoff, { bytesMax: 1_000_000, windowMs: 3_600_000, ...options });
     this.sweep = new OrphanSweep(handoff, this.hints, GRACE_MS);
   }
 
-  /** All peers are down; the hints of the disk are read. */
+  /** Opens the node with all peers down and loads its stored hints. */
   static async open(options: BenchOptions = {}): Promise<HandoffBench> {
     const scripted = await ScriptedNode.open({ nodes: 4, ...options });
     for (const peer of scripted.peers) peer.up = false;
@@ -94,8 +94,8 @@ export class HandoffBench {
     return this.scripted.peer(index);
   }
 
-  /** The node takes an object in the place of a peer; gives whether that is acknowledged. */
-  standIn(peer: FakePeer, key: string, value: string, durability: Durability = LOG, slot: Slot = SLOT_OF_OTHERS) {
+  /** Stores a value and a hint as the fallback for `peer`. Returns the write's acknowledgement. */
+  putAsFallback(peer: FakePeer, key: string, value: string, durability: Durability = LOG, slot: Slot = SLOT_OF_OTHERS) {
     const partition = partitionOfSlot(slot);
     this.scripted.hold(key, this.objectOf(value), slot);
     const acknowledgement = new Acknowledgement();
@@ -104,15 +104,15 @@ export class HandoffBench {
     return acknowledgement;
   }
 
-  /** Values are versions of one actor, in the order of the calls. */
+  /** Returns an object that supersedes those of all earlier calls. */
   objectOf(value: string): Buffer {
     this.#written++;
     const counter = counterAt(this.scripted.world) + this.#written;
     return objectWith({ actor: actorNamed('a'), counter, value });
   }
 
-  /** The same for an object that this node has as one of its primaries. */
-  note(peer: FakePeer, key: string, value: string): void {
+  /** Stores a value as one of its primaries, with a hint that `peer` missed it. */
+  putAsPrimary(peer: FakePeer, key: string, value: string): void {
     this.scripted.hold(key, this.objectOf(value), SLOT_OF_OWN);
     this.hints.note(peer.id, addressAt(partitionOfSlot(SLOT_OF_OWN), 0, key));
   }
@@ -125,26 +125,26 @@ export class HandoffBench {
     return this.scripted.held(key, SLOT_OF_OTHERS);
   }
 
-  /** Stops in good order and gives the disk. */
+  /** Shuts down gracefully and returns the disk. */
   async stop(): Promise<MemoryDisk> {
     const { opened, world } = this.scripted;
-    this.governor.stopped = true;
+    this.throttle.stopped = true;
     await world.timers.until(Promise.all([this.hints.stop(), this.sweep.stop()]));
     return opened.stop();
   }
 
-  /** The process dies; gives the disk. */
+  /** Crashes the node and returns the disk. */
   kill(lost: 'process' | 'power'): MemoryDisk {
     return this.scripted.opened.store.crash(lost);
   }
 }
 
-/** What a peer was sent, as `key value` lines. */
+/** Returns the puts sent to a peer, as `key value` lines. */
 export function sentTo(peer: FakePeer): string[] {
   return peer.puts.map((put) => `${put.key} ${put.values().join(',')}`);
 }
 
-/** Answers all that waits at the peer; gives how much that was. */
+/** Replies to the peer's pending puts and returns their number. */
 export function acknowledge(peer: FakePeer, status = 0): number {
   const waiting = peer.puts.filter((put: SentPut) => !put.isAnswered);
   for (const put of waiting) put.reply(status);

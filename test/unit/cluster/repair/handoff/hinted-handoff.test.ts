@@ -8,38 +8,38 @@ import { partitionOfSlot, SLOT_OF_OTHERS } from '../../../scripted-node.js';
 import { acknowledge, HandoffBench, sentTo } from './handoff-bench.js';
 
 const PARTITION = partitionOfSlot(SLOT_OF_OTHERS);
-const STRANGER = 'f'.repeat(40) as NodeId;
-const NOBODY = { stored: () => undefined };
+const NON_MEMBER = 'f'.repeat(40) as NodeId;
+const NOOP_WAITER = { stored: () => undefined };
 
 test('a hint is in the log before it is acknowledged, and outlives the process', async (t) => {
   const before = await HandoffBench.open({ storeLatencyMs: 10 });
-  const acknowledgement = before.standIn(before.peer(0), 'cart', 'milk', LOG);
+  const acknowledgement = before.putAsFallback(before.peer(0), 'cart', 'milk', LOG);
   t.is(acknowledgement.answer, 'waiting');
   await before.advance(150);
   t.is(acknowledgement.answer, 'stored');
   const after = await HandoffBench.open({ disk: before.kill('process') });
   t.is(after.hints.count, 1);
-  after.peer(0).turn(true);
+  after.peer(0).setReachable(true);
   await after.advance(10);
   t.deepEqual(sentTo(after.peer(0)), ['cart milk']);
   acknowledge(after.peer(0));
   await after.advance(1_000);
-  const again = await HandoffBench.open({ disk: after.kill('process') });
-  t.is(again.hints.count, 0);
+  const restarted = await HandoffBench.open({ disk: after.kill('process') });
+  t.is(restarted.hints.count, 0);
 });
 
-test('a hint that is asked to be synced outlives the loss of power', async (t) => {
+test('a hint with fsync durability survives a power loss', async (t) => {
   const before = await HandoffBench.open();
   const [logged, synced] = [before.peer(0), before.peer(1)];
-  const first = before.standIn(synced, 'cart', 'milk', LOG);
+  const first = before.putAsFallback(synced, 'cart', 'milk', LOG);
   await before.advance(5);
   t.is(first.answer, 'stored');
-  const second = before.standIn(synced, 'cart', 'bread', FSYNC);
+  const second = before.putAsFallback(synced, 'cart', 'bread', FSYNC);
   t.is(second.answer, 'waiting', 'a row in the log is not enough');
   await before.advance(5);
   t.is(second.answer, 'stored');
-  t.is(before.standIn(synced, 'cart', 'eggs', FSYNC).answer, 'stored');
-  before.standIn(logged, 'other', 'x', LOG);
+  t.is(before.putAsFallback(synced, 'cart', 'eggs', FSYNC).answer, 'stored');
+  before.putAsFallback(logged, 'other', 'x', LOG);
   await before.advance(5);
   const after = await HandoffBench.open({ disk: before.kill('power') });
   t.deepEqual(
@@ -48,39 +48,39 @@ test('a hint that is asked to be synced outlives the loss of power', async (t) =
   );
 });
 
-test('a key that has a hint needs no further row, and keeps the time of the first', async (t) => {
+test('a second hint for a key writes no row and keeps the first timestamp', async (t) => {
   const bench = await HandoffBench.open();
   const target = bench.peer(0);
   const sinceMs = bench.scripted.world.clock.nowMs();
-  bench.standIn(target, 'cart', 'milk');
+  bench.putAsFallback(target, 'cart', 'milk');
   await bench.advance(1_000);
   bench.scripted.opened.store.failWrites = 'disk full';
-  t.is(bench.standIn(target, 'cart', 'bread').answer, 'stored');
+  t.is(bench.putAsFallback(target, 'cart', 'bread').answer, 'stored');
   t.like(bench.hints.byTarget()[0], { count: 1, oldestMs: sinceMs });
   t.is(bench.counters.hints_kept, 1);
 });
 
-test('hints over the bound are dropped and counted; the write is taken all the same', async (t) => {
-  // About 240 bytes each.
+test('hints over the size limit are dropped and counted, but the write succeeds', async (t) => {
+  // Each hint takes about 240 bytes.
   const bench = await HandoffBench.open({ hints: { bytesMax: 1_000 } });
-  const answers = ['k1', 'k2', 'k3', 'k4', 'k5', 'k6'].map((key) => bench.standIn(bench.peer(0), key, 'x'));
+  const answers = ['k1', 'k2', 'k3', 'k4', 'k5', 'k6'].map((key) => bench.putAsFallback(bench.peer(0), key, 'x'));
   await bench.advance(5);
   t.true(answers.every(({ answer }) => answer === 'stored'));
   t.is(bench.hints.count, 4);
   t.true(bench.hints.bytes <= 1_000);
   t.like(bench.counters, { hints_kept: 4, hints_dropped_full: 2 });
   t.deepEqual(valuesOf(bench.held('k6')), ['x']);
-  // A start with a lower bound drops what is too much.
+  // Restarting with a lower limit drops the excess hints.
   const after = await HandoffBench.open({ disk: bench.kill('process'), hints: { bytesMax: 500 } });
   t.is(after.hints.count, 2);
   t.is(after.counters.hints_dropped_full, 2);
 });
 
-test('hints that are older than the window are dropped and counted; the copy stays', async (t) => {
+test('hints older than the window are dropped and counted, but their objects stay', async (t) => {
   const bench = await HandoffBench.open({ hints: { windowMs: 10_000 } });
-  bench.standIn(bench.peer(0), 'old', 'x');
+  bench.putAsFallback(bench.peer(0), 'old', 'x');
   await bench.advance(8_000);
-  bench.standIn(bench.peer(0), 'young', 'x');
+  bench.putAsFallback(bench.peer(0), 'young', 'x');
   t.is(bench.hints.count, 2);
   await bench.advance(4_000);
   t.is(bench.hints.count, 1);
@@ -90,40 +90,40 @@ test('hints that are older than the window are dropped and counted; the copy sta
   t.is(after.hints.count, 1);
 });
 
-test('hints that are dropped one after the other are said once a minute, with their number', async (t) => {
+test('dropped hints are logged once a minute, with their count', async (t) => {
   const bench = await HandoffBench.open({ hints: { windowMs: 1_000 } });
   for (let k = 0; k < 60; k++) {
-    bench.standIn(bench.peer(0), `key ${k}`, 'x');
+    bench.putAsFallback(bench.peer(0), `key ${k}`, 'x');
     await bench.advance(1_000);
   }
   await bench.advance(60_000);
-  const said = bench.scripted.world.log.lines.filter(
+  const logged = bench.scripted.world.log.lines.filter(
     ({ message }) => message === 'hints were dropped: older than the window',
   );
-  t.is(said.length, 2);
+  t.is(logged.length, 2);
   t.is(
-    said.reduce((sum, { fields }) => sum + Number(fields.dropped), 0),
+    logged.reduce((sum, { fields }) => sum + Number(fields.dropped), 0),
     60,
   );
   t.is(bench.counters.hints_dropped_old, 60);
 });
 
-test('hints of a node that was itself away for longer than the window are not delivered', async (t) => {
+test('a node that was down for longer than the hint window does not deliver its hints', async (t) => {
   const before = await HandoffBench.open();
-  before.standIn(before.peer(0), 'cart', 'milk');
+  before.putAsFallback(before.peer(0), 'cart', 'milk');
   await before.advance(150);
   const bench = await HandoffBench.open({ disk: before.kill('process'), wallMs: 4_000_000 });
-  bench.peer(0).turn(true);
+  bench.peer(0).setReachable(true);
   await bench.advance(1_000);
   t.deepEqual(sentTo(bench.peer(0)), []);
   t.is(bench.counters.hints_dropped_old, 1);
 });
 
-test('a hint for a node that is no member is dropped, one of an earlier run too', async (t) => {
+test('hints for non-members are dropped, including those loaded at startup', async (t) => {
   const bench = await HandoffBench.open();
-  t.is(bench.hints.keep(STRANGER, addressAt(PARTITION, 0, 'k'), LOG, NOBODY), 0);
+  t.is(bench.hints.keep(NON_MEMBER, addressAt(PARTITION, 0, 'k'), LOG, NOOP_WAITER), 0);
   t.is(bench.counters.hints_dropped_stranger, 1);
-  const key = hintKey({ target: STRANGER, address: addressAt(PARTITION, 0, 'k') });
+  const key = hintKey({ target: NON_MEMBER, address: addressAt(PARTITION, 0, 'k') });
   const damaged = key.subarray(0, 9);
   await new Promise<void>((resolve) => {
     const writes = [key, damaged].map((row) => ({ key: row, value: Buffer.alloc(8) }));
@@ -139,24 +139,24 @@ test('a hint for a node that is no member is dropped, one of an earlier run too'
 test('a hint whose object is not there is dropped', async (t) => {
   const bench = await HandoffBench.open();
   bench.hints.note(bench.peer(0).id, addressAt(PARTITION, 0, 'nothing'));
-  bench.peer(0).turn(true);
+  bench.peer(0).setReachable(true);
   await bench.advance(5);
   t.is(bench.hints.count, 0);
   t.like(bench.counters, { hints_delivered: 0, hints_dropped_gone: 1 });
 });
 
-test('who waits for a hint that can not be stored is told, and the hint is stored when that is possible again', async (t) => {
+test('a failed hint write is reported to its waiter and retried', async (t) => {
   const bench = await HandoffBench.open();
   bench.scripted.opened.store.failWrites = 'disk full';
-  const failed = bench.standIn(bench.peer(0), 'cart', 'milk');
+  const failed = bench.putAsFallback(bench.peer(0), 'cart', 'milk');
   bench.hints.note(bench.peer(0).id, addressAt(PARTITION, 0, 'noted'));
   await bench.advance(1_000);
   t.is(failed.answer, 'StoreFailed');
-  const failedAgain = bench.standIn(bench.peer(0), 'cart', 'bread');
+  const failedAgain = bench.putAsFallback(bench.peer(0), 'cart', 'bread');
   await bench.advance(10);
-  t.is(failedAgain.answer, 'StoreFailed', 'nobody waits for the next attempt');
+  t.is(failedAgain.answer, 'StoreFailed', 'fails without waiting for the retry');
   bench.scripted.opened.store.failWrites = undefined;
-  const stored = bench.standIn(bench.peer(0), 'cart', 'eggs');
+  const stored = bench.putAsFallback(bench.peer(0), 'cart', 'eggs');
   await bench.advance(10);
   t.is(stored.answer, 'stored');
   await bench.advance(10_000);
@@ -164,16 +164,16 @@ test('who waits for a hint that can not be stored is told, and the hint is store
   t.is(after.hints.count, 2);
 });
 
-test('hints that come and go while the store fails leave nothing to write', async (t) => {
+test('hints created and delivered during a store failure leave no write backlog', async (t) => {
   const bench = await HandoffBench.open();
   const { store } = bench.scripted.opened;
   const target = bench.peer(0);
-  bench.standIn(target, 'before', 'x');
+  bench.putAsFallback(target, 'before', 'x');
   await bench.advance(200);
   store.failWrites = 'disk full';
-  target.turn(true);
+  target.setReachable(true);
   for (let i = 0; i < 50; i++) {
-    bench.standIn(target, 'cart', `version ${i}`);
+    bench.putAsFallback(target, 'cart', `version ${i}`);
     for (let waited = 0; bench.hints.count > 0 && waited < 200; waited++) {
       await bench.advance(20);
       acknowledge(target);
@@ -195,12 +195,12 @@ test('hints that come and go while the store fails leave nothing to write', asyn
   t.is(after.hints.count, 0);
 });
 
-test('hints that can not be read at the start are read later, and nothing is forgotten meanwhile', async (t) => {
+test('hints that cannot be read at startup are loaded later without loss', async (t) => {
   const before = await HandoffBench.open();
-  before.standIn(before.peer(0), 'cart', 'milk');
+  before.putAsFallback(before.peer(0), 'cart', 'milk');
   await before.advance(150);
   const bench = await HandoffBench.open({ disk: before.kill('process'), failReads: 'bad block' });
-  bench.peer(0).turn(true);
+  bench.peer(0).setReachable(true);
   await bench.advance(2_000);
   t.is(bench.hints.loaded, false);
   bench.scripted.opened.store.failReads = undefined;
@@ -209,31 +209,31 @@ test('hints that can not be read at the start are read later, and nothing is for
   t.deepEqual(sentTo(bench.peer(0)), ['cart milk']);
 });
 
-test('an orderly stop leaves all hints in the store, in the middle of a delivery too', async (t) => {
+test('a graceful shutdown stores all hints, even during a delivery', async (t) => {
   const before = await HandoffBench.open();
   const target = before.peer(0);
-  for (let i = 0; i < 100; i++) before.standIn(target, `key ${i}`, 'x', BUFFER);
-  target.turn(true);
+  for (let i = 0; i < 100; i++) before.putAsFallback(target, `key ${i}`, 'x', BUFFER);
+  target.setReachable(true);
   await before.advance(5);
   t.is(target.puts.length, 64);
-  target.turn(false);
+  target.setReachable(false);
   for (const put of target.puts) put.fail('unreachable');
   before.hints.note(target.id, addressAt(PARTITION, 0, 'last'));
   const after = await HandoffBench.open({ disk: await before.stop() });
   t.is(after.hints.count, 101);
 });
 
-test('a node that comes is brought its hints; when it leaves the cluster they are dropped', async (t) => {
+test('hints are delivered to a new member and dropped when it leaves', async (t) => {
   const bench = await HandoffBench.open();
   const target = bench.peer(0);
   bench.peers.remove(target);
-  t.is(bench.standIn(target, 'cart', 'milk').answer, 'stored');
-  t.is(bench.hints.count, 0, 'it is no node of the cluster');
+  t.is(bench.putAsFallback(target, 'cart', 'milk').answer, 'stored');
+  t.is(bench.hints.count, 0, 'the target is not a member');
   bench.peers.add(target);
-  bench.standIn(target, 'cart', 'eggs');
-  bench.standIn(bench.peer(1), 'cart', 'tea');
+  bench.putAsFallback(target, 'cart', 'eggs');
+  bench.putAsFallback(bench.peer(1), 'cart', 'tea');
   t.is(bench.hints.count, 2);
-  target.turn(true);
+  target.setReachable(true);
   await bench.advance(5);
   t.deepEqual(sentTo(target), ['cart tea']);
   bench.peers.remove(target);

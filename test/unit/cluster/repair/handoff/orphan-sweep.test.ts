@@ -19,15 +19,15 @@ async function openSweeping(options = {}) {
   return bench;
 }
 
-/** For three seconds the primaries say that they do not hold what they are asked for. */
-async function knowNothing(bench: HandoffBench): Promise<void> {
+/** Makes the primaries answer every read with "not found" for three seconds. */
+async function replyNotFound(bench: HandoffBench): Promise<void> {
   for (let elapsedMs = 0; elapsedMs < 3_000; elapsedMs += 100) {
     await bench.advance(100);
     for (const peer of bench.scripted.peers) for (const get of peer.gets) if (!get.isAnswered) get.reply(undefined);
   }
 }
 
-test('a copy without a hint is handed to the primaries, and leaves when W of them have it', async (t) => {
+test('an orphan is handed off to the primaries and dropped once W have it', async (t) => {
   const bench = await openSweeping();
   bench.scripted.hold('cart', bench.objectOf('milk'), SLOT_OF_OTHERS);
   bench.peer(0).up = true;
@@ -44,7 +44,7 @@ test('a copy without a hint is handed to the primaries, and leaves when W of the
   t.is(bench.counters.orphans_handed_over, 1);
 });
 
-test('a copy that fewer than W primaries have taken stays', async (t) => {
+test('an orphan stays if fewer than W primaries accept it', async (t) => {
   const bench = await openSweeping();
   bench.scripted.hold('cart', bench.objectOf('milk'), SLOT_OF_OTHERS);
   for (const peer of bench.scripted.peers) peer.up = true;
@@ -57,12 +57,12 @@ test('a copy that fewer than W primaries have taken stays', async (t) => {
   t.is(bench.counters.orphans_handed_over, 0);
 });
 
-test('a copy that leaves while it waits to be handed over is brought to nobody', async (t) => {
+test('an orphan dropped while it awaits handoff is not sent', async (t) => {
   const bench = await openSweeping();
   const copy = bench.objectOf('milk');
   bench.scripted.hold('cart', copy, SLOT_OF_OTHERS);
   let hasLeft = false;
-  bench.governor.whenAsked = () => {
+  bench.throttle.onAdmit = () => {
     const address = addressAt(partitionOfSlot(SLOT_OF_OTHERS), 0, 'cart');
     hasLeft ||= bench.scripted.node.replica.drop(address, versionFingerprint(copy), { stored: () => undefined });
     if (hasLeft) for (const peer of bench.scripted.peers) peer.up = true;
@@ -72,7 +72,7 @@ test('a copy that leaves while it waits to be handed over is brought to nobody',
   t.deepEqual(bench.scripted.peers.flatMap(sentTo), []);
 });
 
-test('a copy that changes while it is handed over stays until the change is handed over too', async (t) => {
+test('an orphan that changes during handoff stays until the new version is handed off', async (t) => {
   const bench = await openSweeping();
   bench.scripted.hold('cart', bench.objectOf('milk'), SLOT_OF_OTHERS);
   for (const peer of bench.scripted.peers) peer.up = true;
@@ -88,9 +88,9 @@ test('a copy that changes while it is handed over stays until the change is hand
   t.is(bench.held('cart'), null);
 });
 
-test('what a hint speaks of and what is the own is left alone', async (t) => {
+test('the orphan sweep skips hinted keys and keys that the node owns', async (t) => {
   const bench = await openSweeping();
-  bench.standIn(bench.peer(2), 'hinted', 'x');
+  bench.putAsFallback(bench.peer(2), 'hinted', 'x');
   bench.scripted.hold('own', bench.objectOf('x'), SLOT_OF_OWN);
   bench.peer(0).up = true;
   bench.peer(1).up = true;
@@ -116,24 +116,24 @@ test('orphans of an earlier run are found in the store', async (t) => {
   t.true(bench.scripted.opened.store.disk.rows.size < 20);
 });
 
-test('a copy of long ago that no primary knows of is not handed on: the key may be deleted and forgotten', async (t) => {
+test('an old orphan unknown to all primaries is dropped, because its tombstone may have been reaped', async (t) => {
   const bench = await openSweeping();
   bench.scripted.hold('cart', bench.objectOf('milk'), SLOT_OF_OTHERS);
   bench.scripted.world.timers.skip(GRACE_MS + 60_000);
   bench.peer(0).up = true;
   bench.peer(1).up = true;
   await bench.advance(3_000);
-  await knowNothing(bench);
+  await replyNotFound(bench);
   t.deepEqual(valuesOf(bench.held('cart')), ['milk'], 'the third may know of it');
   bench.peer(2).up = true;
   await bench.advance(3_000);
-  await knowNothing(bench);
+  await replyNotFound(bench);
   t.is(bench.held('cart'), null);
   for (const peer of bench.scripted.peers) t.deepEqual(sentTo(peer), []);
   t.like(bench.counters, { orphans_forgotten: 1, orphans_handed_over: 0 });
 });
 
-test('a copy of long ago is handed on where a primary knows of the key', async (t) => {
+test('an old orphan is handed off if a primary has the key', async (t) => {
   const bench = await openSweeping();
   bench.scripted.hold('cart', bench.objectOf('milk'), SLOT_OF_OTHERS);
   bench.scripted.world.timers.skip(GRACE_MS + 60_000);
@@ -146,7 +146,7 @@ test('a copy of long ago is handed on where a primary knows of the key', async (
   for (const peer of bench.scripted.peers) t.deepEqual(sentTo(peer), ['cart milk']);
 });
 
-test('a copy of long ago is handed on where a primary has an older version, and dropped where all have only what began later', async (t) => {
+test('an old orphan is handed off if a primary has an older version, and dropped if the key was recreated', async (t) => {
   const bench = await openSweeping();
   const older = bench.objectOf('bread');
   bench.scripted.hold('cart', bench.objectOf('milk'), SLOT_OF_OTHERS);
@@ -166,7 +166,7 @@ test('a copy of long ago is handed on where a primary has an older version, and 
   t.is(bench.counters.orphans_forgotten, 1);
 });
 
-test('a copy of long ago leaves without being handed on where a primary has a deletion that has seen it', async (t) => {
+test('an old orphan is dropped if a tombstone on a primary supersedes it', async (t) => {
   const bench = await openSweeping();
   const milk = bench.objectOf('milk');
   bench.scripted.hold('cart', milk, SLOT_OF_OTHERS);
@@ -184,7 +184,7 @@ test('a copy of long ago leaves without being handed on where a primary has a de
   t.is(bench.counters.orphans_forgotten, 1);
 });
 
-test('a sweep that can not read says so and goes on, and ends when the node stops', async (t) => {
+test('the orphan sweep logs read failures and continues until the node stops', async (t) => {
   const bench = await openSweeping();
   bench.scripted.hold('cart', bench.objectOf('milk'), SLOT_OF_OTHERS);
   bench.scripted.opened.store.failReads = 'bad block';
@@ -198,7 +198,7 @@ test('a sweep that can not read says so and goes on, and ends when the node stop
   await t.notThrowsAsync(bench.stop());
 });
 
-test('a partition that holds nothing is not read', async (t) => {
+test('the orphan sweep does not read empty partitions', async (t) => {
   const bench = await openSweeping();
   bench.scripted.opened.store.failReads = 'bad block';
   await bench.advance(10_000);

@@ -1,4 +1,4 @@
-/** Connects two nodes of a test without a wire. If the connection is cut, requests under way fail too. */
+/** An in-memory link between two test nodes. Taking it down also fails the requests in flight. */
 
 import type { PeerSet } from '../../../../../cluster/membership/peers.js';
 import type { Address } from '../../../../../cluster/ring/address.js';
@@ -19,13 +19,13 @@ export interface LinkEnd {
 
 export class LinkedPeer {
   readonly id: NodeId;
-  /** Runs before a question is answered. */
+  /** Called before each query is processed. */
   beforeQuery: ((kind: number) => void) | undefined;
-  /** GETs and PUTs that went this way. */
+  /** Numbers of GETs and PUTs sent on this link. */
   gets = 0;
   puts = 0;
   readonly #from: LinkEnd;
-  /** Undefined: the node does not run. */
+  /** Undefined if the target node is not running. */
   readonly #to: LinkEnd | undefined;
   readonly #outstanding = new Set<ReplyHandler>();
   #up: boolean;
@@ -42,10 +42,9 @@ export class LinkedPeer {
   }
 
   onReachableChange(): void {
-    // Hints are brought when they are looked for.
+    // Not needed: hinted handoff also polls for reachable targets.
   }
 
-  /** Nothing goes this way any more, or again. */
   setUp(up: boolean): void {
     this.#up = up && this.#to !== undefined;
     if (up) return;
@@ -135,7 +134,7 @@ export class Links implements PeerSet {
     this.#removed.push(callback);
   }
 
-  /** Takes the place of the link that there was. */
+  /** Replaces any existing link to the same node. */
   put(link: LinkedPeer): void {
     const before = this.#byId.get(link.id);
     before?.setUp(false);

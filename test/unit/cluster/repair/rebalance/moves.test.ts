@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import test from 'ava';
 import fc from 'fast-check';
 import { byMode } from '../../../../run-mode.js';
-import { TransferCluster } from './transfer-cluster.js';
+import { RebalanceCluster } from './rebalance-cluster.js';
 
 const MEMBERS_MIN = 3;
 const MEMBERS_MAX = 5;
@@ -23,7 +23,8 @@ const steps = fc.array(
     {
       weight: 6,
       arbitrary: fc.record({
-        // By a coordinator that knows all, that has not heard of the receivers yet, or that knows but one node that is none of them now.
+        // The coordinator has the current ring, does not know the receivers yet, or writes only to a node that is no
+        // longer a replica.
         kind: fc.constantFrom('put' as const, 'put' as const, 'put past receivers' as const, 'stray put' as const),
         key: fc.nat(KEYS - 1),
       }),
@@ -38,13 +39,13 @@ const steps = fc.array(
 
 type Step = typeof steps extends fc.Arbitrary<infer T> ? (T extends readonly (infer S)[] ? S : never) : never;
 
-/** A cluster to which things happen. One node at a time is down, and not for long. */
-class Story {
+/** Applies random steps to a cluster. At most one node is down at a time. */
+class Scenario {
   #joined = 0;
   #written = 0;
   #down: string | undefined;
 
-  constructor(readonly cluster: TransferCluster) {}
+  constructor(readonly cluster: RebalanceCluster) {}
 
   async run(step: Step): Promise<void> {
     const { cluster } = this;
@@ -62,13 +63,13 @@ class Story {
     } else {
       await this.#put(step.kind, step.key);
     }
-    cluster.forgetGone();
+    cluster.stopDeparted();
   }
 
   async end(): Promise<void> {
     await this.#restart(undefined, 'process');
     await this.cluster.settle();
-    // What is stray is the sweep's.
+    // Give the orphan sweep time to hand off stray writes.
     await this.cluster.advance(10_000);
     await this.cluster.exchangeAll();
     await this.cluster.advance(5_000);
@@ -78,15 +79,15 @@ class Story {
     const { cluster } = this;
     const name = key % 4 === 0 ? `one:${key}` : `key ${key}`;
     const value = `value ${this.#written++}`;
-    const stranger = cluster.strangerTo(name);
+    const nonReplica = cluster.nonReplicaOf(name);
     if (!cluster.canPut(name)) return;
     if (kind === 'put') await cluster.put(name, value);
     else if (kind === 'put past receivers' && !cluster.isRingOld())
-      await cluster.putPast(name, value, ...cluster.receiversOf(name));
-    else if (kind === 'stray put' && stranger !== undefined) await cluster.putAt(name, value, stranger);
+      await cluster.putExcept(name, value, ...cluster.receiversOf(name));
+    else if (kind === 'stray put' && nonReplica !== undefined) await cluster.putAt(name, value, nonReplica);
   }
 
-  /** The one that was down is back, and this one is. */
+  /** Restarts the node that is down, then crashes the named one. */
   async #restart(name: string | undefined, lost: 'process' | 'power'): Promise<void> {
     const { cluster } = this;
     if (this.#down !== undefined) await cluster.start(this.#down);
@@ -95,21 +96,21 @@ class Story {
   }
 }
 
-test('after any joins, leaves and crashes every acknowledged key is held by all its primaries and by nobody else', async (t) => {
+test('after any joins, leaves and crashes, every acknowledged key is on exactly its primaries', async (t) => {
   await fc.assert(
     fc.asyncProperty(steps, async (taken) => {
-      const cluster = await TransferCluster.open({
+      const cluster = await RebalanceCluster.open({
         founders: 4,
-        // What is acknowledged is to survive the loss of power, too.
+        // Acknowledged writes must also survive a power loss.
         keyspaces: [{ durability: 'fsync' }, { prefix: 'one:', n: 1, r: 1, w: 1, durability: 'fsync' }],
       });
-      const story = new Story(cluster);
-      for (let key = 0; key < KEYS; key++) await story.run({ kind: 'put', key });
+      const scenario = new Scenario(cluster);
+      for (let key = 0; key < KEYS; key++) await scenario.run({ kind: 'put', key });
       for (const step of taken) {
-        await story.run(step);
+        await scenario.run(step);
         assert.deepEqual(cluster.lacking(), []);
       }
-      await story.end();
+      await scenario.end();
       assert.deepEqual(await cluster.misplaced(), []);
     }),
     { numRuns: byMode(5, 20) },

@@ -5,18 +5,18 @@ import { RETIRE_PERIOD_MS } from '../../../../../cluster/repair/rebalance/limits
 import { PENDING_PER_PART } from '../../../../../cluster/storage/replica/limits.js';
 import { QUERY_KIND } from '../../../../../cluster/wire/queries.js';
 import { addressAt } from '../../../address-at.js';
-import type { ClusterOptions } from './transfer-cluster.js';
-import { TransferCluster } from './transfer-cluster.js';
-import { RETIRE_AFTER_MS } from './transfer-machine.js';
+import type { ClusterOptions } from './rebalance-cluster.js';
+import { RebalanceCluster } from './rebalance-cluster.js';
+import { RETIRE_AFTER_MS } from './rebalance-machine.js';
 
-async function filled(keys: number, options: ClusterOptions = {}): Promise<TransferCluster> {
-  const cluster = await TransferCluster.open(options);
+async function filled(keys: number, options: ClusterOptions = {}): Promise<RebalanceCluster> {
+  const cluster = await RebalanceCluster.open(options);
   await cluster.fill(keys, 'old');
   return cluster;
 }
 
-/** Whom the joiner asks for pages, and how often; `onPage` runs before each is answered. */
-function watchPages(cluster: TransferCluster, name: string, onPage: (source: string, count: number) => void): void {
+/** Calls `onPage` with the source and a running count before each page request of node `name` is served. */
+function watchPages(cluster: RebalanceCluster, name: string, onPage: (source: string, count: number) => void): void {
   let count = 0;
   for (const [source, machine] of cluster.machines) {
     const link = cluster.node(name).peers.link(machine.id);
@@ -27,44 +27,41 @@ function watchPages(cluster: TransferCluster, name: string, onPage: (source: str
   }
 }
 
-function keysSent(cluster: TransferCluster): number {
+function keysSent(cluster: RebalanceCluster): number {
   return [...cluster.machines.values()].reduce((sum, { counters }) => sum + counters.transfer_keys_sent, 0);
 }
 
-/** Of an actor in hex: 6 bytes, and a number. */
-function lifeAndEpoch(actor: string): [string, number] {
+/** Splits a hex actor ID into its incarnation (6 bytes) and epoch. */
+function parseActor(actor: string): [string, number] {
   return [actor.slice(0, 12), Number.parseInt(actor.slice(12), 16)];
 }
 
-test.serial(
-  'a node that joins receives its partitions, each row once, and those that it displaces let go of them',
-  async (t) => {
-    const cluster = await filled(300);
-    const joined = await cluster.join('n3');
-    await cluster.settle();
-    t.deepEqual(await cluster.misplaced(), []);
-    const { size } = await joined.rows();
-    t.true(size > 100);
-    t.is(joined.counters.transfer_keys_received, size);
-    t.is(keysSent(cluster), size);
-    const dropped = ['n0', 'n1', 'n2'].map((name) => cluster.node(name).counters.transfer_keys_dropped);
-    t.is(
-      dropped.reduce((sum, count) => sum + count, 0),
-      size,
-    );
-    t.deepEqual(joined.transfer.stats(), { receiving: 0, retiring: 0, clearing: 0 });
-  },
-);
+test.serial('a joining node receives each row once, and the displaced nodes drop theirs', async (t) => {
+  const cluster = await filled(300);
+  const joined = await cluster.join('n3');
+  await cluster.settle();
+  t.deepEqual(await cluster.misplaced(), []);
+  const { size } = await joined.rows();
+  t.true(size > 100);
+  t.is(joined.counters.transfer_keys_received, size);
+  t.is(keysSent(cluster), size);
+  const dropped = ['n0', 'n1', 'n2'].map((name) => cluster.node(name).counters.transfer_keys_dropped);
+  t.is(
+    dropped.reduce((sum, count) => sum + count, 0),
+    size,
+  );
+  t.deepEqual(joined.rebalancer.stats(), { receiving: 0, retiring: 0, clearing: 0 });
+});
 
 test.serial('empty partitions move too', async (t) => {
-  const cluster = await TransferCluster.open({ partitionCount: 64 });
+  const cluster = await RebalanceCluster.open({ partitionCount: 64 });
   const joined = await cluster.join('n3');
   await cluster.settle();
   t.is(joined.counters.transfer_keys_received, 0);
   t.is(joined.counters.transfer_partitions_received, 48);
 });
 
-test.serial('a node that leaves hands everything over, says that it is gone, and holds nothing any more', async (t) => {
+test.serial('a leaving node hands over all data and announces its departure', async (t) => {
   const cluster = await filled(200, { founders: 4 });
   const leaver = cluster.node('n1');
   leaver.view.leave();
@@ -82,38 +79,38 @@ test.serial('a node that leaves drops its rows without a pause, though others ha
   while (counters.transfer_partitions_retired < 24) await cluster.advance(100);
   await cluster.fill(400, 'new');
   while (counters.transfer_keys_dropped === 0) await cluster.advance(100);
-  // Some partitions were given up a round later.
+  // Some partitions are released one round later.
   await cluster.advance(2 * RETIRE_PERIOD_MS);
   t.is(counters.transfer_keys_dropped, size);
   await cluster.settle();
   t.deepEqual(await cluster.misplaced(), []);
 });
 
-test.serial('a node that leaves says that it is gone until it is heard, and its disk has it', async (t) => {
+test.serial('a leaving node repeats its departure announcement until it is acknowledged and stored', async (t) => {
   const cluster = await filled(20, { founders: 4 });
   const leaver = cluster.node('n1');
   const { gone } = leaver.view;
-  let asked = 0;
+  let attempts = 0;
   leaver.view.gone = async () => {
-    asked++;
-    // Others may have heard before the disk fails.
-    if (asked === 1) await gone.call(leaver.view);
-    if (asked === 1) throw new StoreError('the disk is full');
-    return asked > 3;
+    attempts++;
+    // Peers may receive the announcement before the disk write fails.
+    if (attempts === 1) await gone.call(leaver.view);
+    if (attempts === 1) throw new StoreError('the disk is full');
+    return attempts > 3;
   };
   leaver.view.leave();
   await cluster.advance(60_000);
-  t.is(asked, 4);
+  t.is(attempts, 4);
   t.true(leaver.isGone);
 });
 
-test.serial('a node that leaves does not wait for ever for a node that it has hints for', async (t) => {
+test.serial('a leaving node eventually drops its hints for an unreachable node', async (t) => {
   const cluster = await filled(50, { founders: 4 });
   const leaver = cluster.node('n1');
   const key = [...cluster.acknowledged.keys()].find((name) => cluster.wanted(name).includes('n1')) ?? '';
-  const away = cluster.wanted(key).find((name) => name !== 'n1') ?? '';
-  cluster.link('n1', away, false);
-  leaver.hints.note(cluster.memberOf(away).id, addressAt(cluster.partitionOf(key), 0, key));
+  const unreachable = cluster.wanted(key).find((name) => name !== 'n1') ?? '';
+  cluster.link('n1', unreachable, false);
+  leaver.hints.note(cluster.memberOf(unreachable).id, addressAt(cluster.partitionOf(key), 0, key));
   leaver.view.leave();
   await cluster.advance(30_000);
   t.false(leaver.isGone, 'the other may come back');
@@ -125,7 +122,7 @@ test.serial('a node that leaves does not wait for ever for a node that it has hi
   t.deepEqual(await cluster.misplaced(), []);
 });
 
-test.serial('a node that leaves waits for one that is to take over from it and is away, and names it', async (t) => {
+test.serial('a leaving node waits for a receiver that is down, and reports it', async (t) => {
   const cluster = await filled(50, { founders: 4 });
   const leaver = cluster.node('n1');
   const { id } = cluster.memberOf('n2');
@@ -134,29 +131,29 @@ test.serial('a node that leaves waits for one that is to take over from it and i
   const beganMs = cluster.world.clock.nowMs();
   await cluster.advance(120_000);
   t.false(leaver.isGone);
-  const [waits, ...others] = leaver.transfer.transfers();
+  const [waits, ...others] = leaver.rebalancer.transfers();
   t.deepEqual(others, []);
   t.like(waits, { direction: 'outgoing', peer: id, etaSeconds: undefined });
   t.true(Math.abs((waits?.waitsSinceMs ?? 0) - beganMs) <= 2_000);
-  const said = cluster.world.log.lines.filter(({ message }) =>
+  const logged = cluster.world.log.lines.filter(({ message }) =>
     /waiting for a node that is down.*CLUSTER FORGET/.test(message),
   );
-  t.is(said.length, 2, 'after five seconds, and a minute later');
-  t.like(said[0]?.fields, { node: id, partitions: waits?.partitionsTotal });
+  t.is(logged.length, 2, 'after five seconds, and a minute later');
+  t.like(logged[0]?.fields, { node: id, partitions: waits?.partitionsTotal });
   await cluster.start('n2');
   await cluster.settle();
   t.true(leaver.isGone);
   t.deepEqual(await cluster.misplaced(), []);
 });
 
-test.serial('a node that leaves goes once the one that it waited for is forgotten', async (t) => {
+test.serial('a leave completes once the awaited node is forgotten', async (t) => {
   const cluster = await filled(50, { founders: 5 });
   const leaver = cluster.node('n1');
   const { id } = cluster.memberOf('n2');
   cluster.crash('n2');
   leaver.view.leave();
   await cluster.advance(30_000);
-  t.true(leaver.transfer.transfers().some(({ peer, waitsSinceMs }) => peer === id && waitsSinceMs !== undefined));
+  t.true(leaver.rebalancer.transfers().some(({ peer, waitsSinceMs }) => peer === id && waitsSinceMs !== undefined));
   leaver.view.forget(id);
   await cluster.settle();
   t.true(leaver.isGone);
@@ -164,7 +161,7 @@ test.serial('a node that leaves goes once the one that it waited for is forgotte
 });
 
 test.serial('keyspaces of N = 1 and N = 3 move side by side, each to its own nodes', async (t) => {
-  const cluster = await TransferCluster.open({ keyspaces: [{}, { prefix: 'one:', n: 1, r: 1, w: 1 }] });
+  const cluster = await RebalanceCluster.open({ keyspaces: [{}, { prefix: 'one:', n: 1, r: 1, w: 1 }] });
   await cluster.fill(200, 'x');
   await cluster.fill(200, 'y', 'one:');
   await cluster.join('n3');
@@ -175,7 +172,7 @@ test.serial('keyspaces of N = 1 and N = 3 move side by side, each to its own nod
   t.deepEqual(await cluster.misplaced(), []);
 });
 
-test.serial('a source that breaks off in the middle: the next one goes on from the mark', async (t) => {
+test.serial('if a source disconnects, the next one resumes from the cursor', async (t) => {
   const cluster = await filled(4_000, { partitionCount: 2 });
   const joined = await cluster.join('n3');
   let broken = '';
@@ -192,10 +189,10 @@ test.serial('a source that breaks off in the middle: the next one goes on from t
   const { size } = await joined.rows();
   t.true(joined.counters.transfer_pulls_broken_off >= 1);
   t.is(joined.counters.transfer_keys_received, size, 'no row came twice');
-  t.true(keysSent(cluster) <= size + 2 * PULL_ROWS_MAX, 'what was under way is all that was sent twice');
+  t.true(keysSent(cluster) <= size + 2 * PULL_ROWS_MAX, 'only pages in flight were sent twice');
 });
 
-test.serial('a source that dies and comes back goes on where it stopped', async (t) => {
+test.serial('a transfer resumes after its source crashes and restarts', async (t) => {
   const cluster = await filled(3_000, { partitionCount: 2 });
   const joined = await cluster.join('n3');
   let died = '';
@@ -212,7 +209,7 @@ test.serial('a source that dies and comes back goes on where it stopped', async 
   t.true(joined.counters.transfer_keys_received <= size + 2 * PULL_ROWS_MAX);
 });
 
-test.serial('a receiver that dies in the middle goes on from its mark', async (t) => {
+test.serial('a receiver resumes from its cursor after a crash', async (t) => {
   const cluster = await filled(4_000, { partitionCount: 2 });
   const joined = await cluster.join('n3');
   let pages = 0;
@@ -230,11 +227,11 @@ test.serial('a receiver that dies in the middle goes on from its mark', async (t
   const before = joined.counters.transfer_keys_received;
   t.true(before >= PULL_ROWS_MAX);
   t.true(back.counters.transfer_keys_received < size);
-  // Of each of the partitions that were under way the page that was not stored yet comes again.
+  // For each partition in progress, the page that was not yet stored is sent again.
   t.true(before + back.counters.transfer_keys_received <= size + 2 * PULL_ROWS_MAX);
 });
 
-test.serial('a receiver that loses its power keeps no mark that is ahead of its rows', async (t) => {
+test.serial('after a power loss, the cursor of a receiver is not ahead of its rows', async (t) => {
   const cluster = await filled(3_000, { partitionCount: 2 });
   await cluster.join('n3');
   let pages = 0;
@@ -248,24 +245,21 @@ test.serial('a receiver that loses its power keeps no mark that is ahead of its 
   t.deepEqual(await cluster.misplaced(), []);
 });
 
-test.serial(
-  'what is written behind the mark while rows come, and misses the receiver, is found by the check',
-  async (t) => {
-    const cluster = await filled(2_000, { partitionCount: 2 });
-    await cluster.join('n3');
-    let pages = 0;
-    watchPages(cluster, 'n3', (_source, count) => {
-      pages = count;
-    });
-    while (pages < 2) await cluster.advance(1);
-    for (let i = 0; i < 50; i++) await cluster.putPast(`key ${i}`, 'new', 'n3');
-    for (let i = 50; i < 100; i++) await cluster.put(`key ${i}`, 'new');
-    await cluster.settle();
-    t.deepEqual(await cluster.misplaced(), []);
-  },
-);
+test.serial('verification finds writes that the receiver missed behind its cursor', async (t) => {
+  const cluster = await filled(2_000, { partitionCount: 2 });
+  await cluster.join('n3');
+  let pages = 0;
+  watchPages(cluster, 'n3', (_source, count) => {
+    pages = count;
+  });
+  while (pages < 2) await cluster.advance(1);
+  for (let i = 0; i < 50; i++) await cluster.putExcept(`key ${i}`, 'new', 'n3');
+  for (let i = 50; i < 100; i++) await cluster.put(`key ${i}`, 'new');
+  await cluster.settle();
+  t.deepEqual(await cluster.misplaced(), []);
+});
 
-test.serial('two nodes that join at once', async (t) => {
+test.serial('two nodes can join concurrently', async (t) => {
   const cluster = await filled(300);
   await cluster.join('n3');
   await cluster.join('n4');
@@ -274,7 +268,7 @@ test.serial('two nodes that join at once', async (t) => {
 });
 
 test.serial(
-  'a receiver that is not wanted any more gets rid of what it took, and what it alone has is handed on',
+  'a receiver that leaves during a transfer drops its rows and hands off those that only it holds',
   async (t) => {
     const cluster = await filled(300, { keyspaces: [{ w: 1 }] });
     const joined = await cluster.join('n3');
@@ -290,37 +284,34 @@ test.serial(
   },
 );
 
-test.serial(
-  'a partition that moves away and comes back is whole again, and dots are minted under another epoch',
-  async (t) => {
-    const cluster = await filled(300);
-    const founders = ['n0', 'n1', 'n2'].map((name) => cluster.node(name));
-    const before = founders.map(({ replica }) => replica.mintingActor(null).toString('hex'));
-    await cluster.join('n3');
-    await cluster.settle();
-    const displaced = new Map(
-      founders.map(({ view }) => [
-        view.self.host,
-        [...cluster.acknowledged.keys()].filter((key) => !cluster.wanted(key).includes(view.self.host)),
-      ]),
-    );
-    await cluster.fill(300, 'new');
-    cluster.node('n3').view.leave();
-    await cluster.settle();
-    t.deepEqual(await cluster.misplaced(), []);
-    for (const [i, { replica, view, counters }] of founders.entries()) {
-      const keys = displaced.get(view.self.host) ?? [];
-      t.true(keys.length > 0 && counters.transfer_keys_dropped > 0);
-      const [life, epoch] = lifeAndEpoch(before[i] ?? '');
-      for (const key of keys) {
-        const held = replica.peek(addressAt(cluster.partitionOf(key), 0, key));
-        const actor = replica.mintingActor(held ?? null).toString('hex');
-        t.is(lifeAndEpoch(actor)[0], life, 'the same life');
-        t.true(lifeAndEpoch(actor)[1] > epoch, 'another epoch than before it left');
-      }
+test.serial('a partition that moves away and back is complete and uses a new epoch for dots', async (t) => {
+  const cluster = await filled(300);
+  const founders = ['n0', 'n1', 'n2'].map((name) => cluster.node(name));
+  const before = founders.map(({ replica }) => replica.mintingActor(null).toString('hex'));
+  await cluster.join('n3');
+  await cluster.settle();
+  const displaced = new Map(
+    founders.map(({ view }) => [
+      view.self.host,
+      [...cluster.acknowledged.keys()].filter((key) => !cluster.wanted(key).includes(view.self.host)),
+    ]),
+  );
+  await cluster.fill(300, 'new');
+  cluster.node('n3').view.leave();
+  await cluster.settle();
+  t.deepEqual(await cluster.misplaced(), []);
+  for (const [i, { replica, view, counters }] of founders.entries()) {
+    const keys = displaced.get(view.self.host) ?? [];
+    t.true(keys.length > 0 && counters.transfer_keys_dropped > 0);
+    const [incarnation, epoch] = parseActor(before[i] ?? '');
+    for (const key of keys) {
+      const held = replica.peek(addressAt(cluster.partitionOf(key), 0, key));
+      const actor = replica.mintingActor(held ?? null).toString('hex');
+      t.is(parseActor(actor)[0], incarnation, 'same incarnation');
+      t.true(parseActor(actor)[1] > epoch, 'a later epoch than before the move');
     }
-  },
-);
+  }
+});
 
 test.serial('a partition that comes back while its rows are being dropped stays', async (t) => {
   const cluster = await filled(600, { partitionCount: 4 });
@@ -333,7 +324,7 @@ test.serial('a partition that comes back while its rows are being dropped stays'
   t.deepEqual(await cluster.misplaced(), []);
 });
 
-test.serial('what comes to the old holder after it has given a partition up is brought to the primaries', async (t) => {
+test.serial('a write to the former owner of a released partition is handed off to the primaries', async (t) => {
   const cluster = await filled(100);
   await cluster.join('n3');
   const stray = (): string | undefined =>
@@ -346,46 +337,41 @@ test.serial('what comes to the old holder after it has given a partition up is b
   t.deepEqual(await cluster.misplaced(), []);
 });
 
-test.serial(
-  'what comes to the old holder while it drops the rows of a large partition is not dropped with them',
-  async (t) => {
-    const cluster = await filled(6_000, {
-      partitionCount: 2,
-      // A pause before each step.
-      governor: ({ timers }) => ({ admit: () => new Promise((resolve) => void timers.after(1, () => resolve(true))) }),
-    });
-    await cluster.join('n3');
-    const clearing = (): string | undefined =>
-      ['n0', 'n1', 'n2'].find((name) => cluster.node(name).counters.transfer_keys_dropped > 0);
-    while (clearing() === undefined) await cluster.advance(1);
-    const old = clearing() ?? '';
-    const left = [...(await cluster.node(old).rows()).keys()]
-      .filter((key) => !cluster.wanted(key).includes(old))
-      .sort();
-    t.true(left.length > PENDING_PER_PART);
-    await cluster.putAt(left.at(-1) ?? '', 'stray', old);
-    await cluster.settle();
-    t.deepEqual(await cluster.misplaced(), []);
-  },
-);
+test.serial('a write to the former owner during cleanup of a large partition is not lost', async (t) => {
+  const cluster = await filled(6_000, {
+    partitionCount: 2,
+    // A pause before each step.
+    throttle: ({ timers }) => ({ admit: () => new Promise((resolve) => void timers.after(1, () => resolve(true))) }),
+  });
+  await cluster.join('n3');
+  const clearing = (): string | undefined =>
+    ['n0', 'n1', 'n2'].find((name) => cluster.node(name).counters.transfer_keys_dropped > 0);
+  while (clearing() === undefined) await cluster.advance(1);
+  const old = clearing() ?? '';
+  const left = [...(await cluster.node(old).rows()).keys()].filter((key) => !cluster.wanted(key).includes(old)).sort();
+  t.true(left.length > PENDING_PER_PART);
+  await cluster.putAt(left.at(-1) ?? '', 'stray', old);
+  await cluster.settle();
+  t.deepEqual(await cluster.misplaced(), []);
+});
 
 test.serial('a dead node is replaced: its partitions come from the primaries that are left', async (t) => {
   const cluster = await filled(300);
   cluster.crash('n1');
   const { id } = cluster.memberOf('n1');
   await cluster.start('n3');
-  cluster.truth.holdings.delete(id);
+  cluster.truth.ownership.delete(id);
   cluster.truth.change([...cluster.truth.members.filter((member) => member.id !== id), cluster.memberOf('n3')], []);
   await cluster.settle();
   t.deepEqual(await cluster.misplaced(), []);
 });
 
-test.serial('what no node holds any more is begun anew, with a warning', async (t) => {
+test.serial('a partition that no node holds restarts empty, with a warning', async (t) => {
   const cluster = await filled(100, { keyspaces: [{ n: 1, r: 1, w: 1 }] });
   cluster.crash('n1');
   const { id } = cluster.memberOf('n1');
   const lost = [...cluster.acknowledged.keys()].filter((key) => cluster.wanted(key).includes('n1'));
-  cluster.truth.holdings.delete(id);
+  cluster.truth.ownership.delete(id);
   cluster.truth.change(
     cluster.truth.members.filter((member) => member.id !== id),
     [],
@@ -399,7 +385,7 @@ test.serial('what no node holds any more is begun anew, with a warning', async (
   t.deepEqual(await cluster.misplaced(), []);
 });
 
-test.serial('progress is told at both ends while it lasts', async (t) => {
+test.serial('both ends report the progress of a transfer', async (t) => {
   const cluster = await filled(4_000, { partitionCount: 4 });
   const joined = await cluster.join('n3');
   let pages = 0;
@@ -407,22 +393,22 @@ test.serial('progress is told at both ends while it lasts', async (t) => {
     pages = count;
   });
   while (pages < 6) await cluster.advance(10);
-  const incoming = joined.transfer.transfers();
+  const incoming = joined.rebalancer.transfers();
   t.true(incoming.length > 0);
-  for (const course of incoming) t.is(course.direction, 'incoming');
+  for (const progress of incoming) t.is(progress.direction, 'incoming');
   t.is(
     incoming.reduce((sum, { keys }) => sum + keys, 0),
     joined.counters.transfer_keys_received,
   );
   t.true(incoming.some(({ keysPerSecond, bytesPerSecond }) => keysPerSecond > 0 && bytesPerSecond > keysPerSecond));
   t.true(incoming.reduce((sum, { partitionsTotal }) => sum + partitionsTotal, 0) <= 4);
-  const outgoing = [...cluster.machines.values()].flatMap(({ transfer }) => transfer.transfers());
+  const outgoing = [...cluster.machines.values()].flatMap(({ rebalancer }) => rebalancer.transfers());
   t.true(outgoing.some(({ direction, peer, bytes }) => direction === 'outgoing' && peer === joined.id && bytes > 0));
   await cluster.settle();
-  for (const { transfer } of cluster.machines.values()) t.deepEqual(transfer.transfers(), []);
+  for (const { rebalancer } of cluster.machines.values()) t.deepEqual(rebalancer.transfers(), []);
 });
 
-test.serial('a store that fails delays a transfer, and is said', async (t) => {
+test.serial('a store failure delays a transfer', async (t) => {
   const cluster = await filled(200);
   const joined = await cluster.join('n3');
   joined.store.failWrites = 'disk full';

@@ -1,4 +1,4 @@
-/** A membership of which all nodes of a test hear at once. */
+/** A fake membership whose changes reach all nodes of a test instantly. */
 import assert from 'node:assert/strict';
 import type { Member, MemberState, OwnershipChange } from '../../../../../cluster/membership/membership.js';
 import type { RebalanceMembership } from '../../../../../cluster/repair/rebalance/rebalance-node.js';
@@ -8,12 +8,12 @@ import { type NodeId, Ring } from '../../../../../cluster/ring/ring.js';
 import type { Partition } from '../../../../../cluster/ring/slots.js';
 import type { ManualWorld } from '../../storage/disk/manual-world.js';
 
-/** What all nodes know. */
-export class SharedTruth {
+/** The state shared by all nodes' views. */
+export class SharedMembership {
   members: Member[] = [];
   leaving: Member[] = [];
   ring: Ring | undefined;
-  readonly holdings = new Map<NodeId, Set<number>>();
+  readonly ownership = new Map<NodeId, Set<number>>();
   readonly views = new Set<SharedView>();
   changedUs = 0;
   ringUs = 0;
@@ -30,10 +30,10 @@ export class SharedTruth {
     this.#owners = claim(this.partitionCount, this.members, this.#owners);
     this.ring = new Ring(this.#owners, this.members);
     this.ringUs = this.world.clock.monotonicUs();
-    this.tell();
+    this.notify();
   }
 
-  tell(): void {
+  notify(): void {
     this.changedUs = this.world.clock.monotonicUs();
     for (const view of this.views) view.changed();
   }
@@ -44,7 +44,7 @@ export class SharedView implements RebalanceMembership {
 
   constructor(
     readonly self: Member,
-    readonly truth: SharedTruth,
+    readonly truth: SharedMembership,
   ) {
     truth.views.add(this);
   }
@@ -63,7 +63,7 @@ export class SharedView implements RebalanceMembership {
   }
 
   holds(id: NodeId, partition: Partition, n: number): boolean {
-    return this.truth.holdings.get(id)?.has(groupIdOf({ partition, n })) === true;
+    return this.truth.ownership.get(id)?.has(groupIdOf({ partition, n })) === true;
   }
 
   onChange(callback: () => void): void {
@@ -74,18 +74,18 @@ export class SharedView implements RebalanceMembership {
     for (const callback of this.#callbacks) callback();
   }
 
-  /** Has all that was written before on the disk, as the real one does. */
+  /** Syncs all earlier writes to disk, as the real membership does. */
   sync: () => Promise<void> = () => Promise.resolve();
 
   async declare(changes: readonly OwnershipChange[]): Promise<void> {
     await this.sync();
-    const held = this.truth.holdings.get(this.self.id) ?? new Set();
-    this.truth.holdings.set(this.self.id, held);
+    const held = this.truth.ownership.get(this.self.id) ?? new Set();
+    this.truth.ownership.set(this.self.id, held);
     for (const { partition, n, holds } of changes) {
       if (holds) held.add(groupIdOf({ partition, n }));
       else held.delete(groupIdOf({ partition, n }));
     }
-    this.truth.tell();
+    this.truth.notify();
   }
 
   leave(): void {
@@ -99,7 +99,7 @@ export class SharedView implements RebalanceMembership {
   forget(id: NodeId): void {
     const { members, leaving } = this.truth;
     const without = (nodes: Member[]): Member[] => nodes.filter((member) => member.id !== id);
-    this.truth.holdings.delete(id);
+    this.truth.ownership.delete(id);
     this.truth.change(without(members), without(leaving));
   }
 

@@ -11,18 +11,18 @@ import { QUERY_KIND } from '../../../../../cluster/wire/queries.js';
 import { addressAt } from '../../../address-at.js';
 import { valuesOf } from '../../../fake-peer.js';
 import { OpenedReplica } from '../../storage/replica/opened-replica.js';
-import { AGE_MS, LittleCluster, objectOf, partitionOfKey } from './little-cluster.js';
+import { AGE_MS, objectOf, partitionOfKey, ReapingCluster } from './reaping-cluster.js';
 
 const PRIMARIES = [0, 1, 2];
 const FALLBACK = 3;
 
-/** Four nodes, the first three of them primaries of everything; the first one reaps. */
+/** Opens four nodes. The first three are the primaries of every key, and the first one reaps. */
 async function open(
   isOn = () => true,
   cutOff: ReadonlySet<number> = new Set(),
-  handsOver: ReadonlySet<number> = new Set(),
+  handingOff: ReadonlySet<number> = new Set(),
 ) {
-  const cluster = await LittleCluster.open({ nodes: 4 });
+  const cluster = await ReapingCluster.open({ nodes: 4 });
   for (const node of cluster.nodes) {
     const { replica } = node.opened;
     const routes = node.routes();
@@ -33,44 +33,44 @@ async function open(
       routes,
       node.keyspaces,
       node.counters,
-      node.forgotten,
+      node.reapTimes,
       AGE_MS,
       {
-        areLinksStable: () => !cutOff.has(node.place),
-        isHandingOff: () => handsOver.has(node.place),
+        areLinksStable: () => !cutOff.has(node.position),
+        isHandingOff: () => handingOff.has(node.position),
         sync: sharedSync(node.opened.store, () => node.clock.nowMs()),
       },
     );
     node.queries.on(QUERY_KIND.reap, local.answer);
     const rounds = new ReapingRounds(routes, node.keyspaces, local);
-    new EarlyReaper(cluster.world, replica, node.keyspaces, rounds, node.governor, isOn).start();
+    new EarlyReaper(cluster.world, replica, node.keyspaces, rounds, node.throttle, isOn).start();
   }
   return cluster;
 }
 
-/** What a node finds of the key when it starts after a loss of power. */
-async function leftWithoutPower(cluster: LittleCluster, place: number, key: string): Promise<string[]> {
-  const disk = cluster.node(place).opened.store.crash('power');
+/** Returns the key's values on a node that restarts after a power loss. */
+async function readAfterPowerLoss(cluster: ReapingCluster, position: number, key: string): Promise<string[]> {
+  const disk = cluster.node(position).opened.store.crash('power');
   const opened = await OpenedReplica.openWarm(cluster.world, { disk });
   return valuesOf(await opened.get(key));
 }
 
-const rounds = (cluster: LittleCluster, count: number) => cluster.world.timers.advance(count * EARLY_ROUND_MS + 50);
+const rounds = (cluster: ReapingCluster, count: number) => cluster.world.timers.advance(count * EARLY_ROUND_MS + 50);
 
-test('where keys are evicted a deletion is forgotten within seconds, once all primaries hold it', async (t) => {
+test('with eviction on, a tombstone is reaped within seconds once all primaries hold it', async (t) => {
   const cluster = await open();
   const deleted = objectOf({ writtenMs: cluster.world.clock.nowMs() });
   await cluster.hold('k', deleted, [0, 1]);
   await cluster.hold('live', objectOf({ writtenMs: 1, value: 'v' }), PRIMARIES);
   await rounds(cluster, 4);
-  t.deepEqual(cluster.holders('k'), [0, 1], 'one of them has yet to hear of it');
+  t.deepEqual(cluster.holders('k'), [0, 1], 'one primary lacks the tombstone');
   await cluster.hold('k', deleted, [2]);
   await rounds(cluster, 3);
   t.deepEqual(cluster.holders('k'), []);
   t.deepEqual(cluster.holders('live'), PRIMARIES);
 });
 
-test('it stays as long as any node of the cluster has something of the key, or can not be asked', async (t) => {
+test('early reaping waits while a fallback holds the key or is unreachable', async (t) => {
   const cluster = await open();
   const nowMs = cluster.world.clock.nowMs();
   const deleted = objectOf({ writtenMs: nowMs });
@@ -86,7 +86,7 @@ test('it stays as long as any node of the cluster has something of the key, or c
   t.deepEqual(cluster.holders('k'), [...PRIMARIES, FALLBACK]);
 });
 
-test('it stays as long as two nodes do not reach each other, whoever else reaches both', async (t) => {
+test('early reaping waits while any two nodes are disconnected', async (t) => {
   const cutOff = new Set([2, FALLBACK]);
   const cluster = await open(() => true, cutOff);
   await cluster.hold('k', objectOf({ writtenMs: cluster.world.clock.nowMs() }), PRIMARIES);
@@ -97,51 +97,55 @@ test('it stays as long as two nodes do not reach each other, whoever else reache
   t.deepEqual(cluster.holders('k'), []);
 });
 
-test('where nothing is evicted deletions are left to the grace, and leave memory once nobody uses them', async (t) => {
+test('with eviction off, tombstones stay for the grace period and leave memory when idle', async (t) => {
   const cluster = await open(() => false);
   const writtenMs = cluster.world.clock.nowMs();
   await cluster.hold('k', objectOf({ writtenMs }), PRIMARIES);
   await cluster.hold('used', objectOf({ writtenMs }), PRIMARIES);
   await cluster.hold('live', objectOf({ writtenMs, value: 'v' }), PRIMARIES);
   const { opened } = cluster.node(0);
-  const remembered = () =>
+  const cached = () =>
     ['k', 'used', 'live'].filter((key) => opened.replica.space.isCached(addressAt(partitionOfKey(key), 0, key)));
   await rounds(cluster, 10);
-  t.deepEqual(remembered(), ['k', 'used', 'live']);
+  t.deepEqual(cached(), ['k', 'used', 'live']);
   for (let second = 0; second < 200; second++) {
     await cluster.world.timers.advance(1_000);
     await opened.get('used');
   }
-  t.deepEqual(remembered(), ['used', 'live']);
+  t.deepEqual(cached(), ['used', 'live']);
   t.deepEqual(valuesOf(await opened.get('k')), ['†']);
 });
 
-test('it stays while a node brings the primaries a copy that it has let go of', async (t) => {
-  const handsOver = new Set([FALLBACK]);
-  const cluster = await open(undefined, undefined, handsOver);
+test('early reaping waits while a handoff is in flight', async (t) => {
+  const handingOff = new Set([FALLBACK]);
+  const cluster = await open(undefined, undefined, handingOff);
   await cluster.hold('k', objectOf({ writtenMs: cluster.world.clock.nowMs() }), PRIMARIES);
   await rounds(cluster, 4);
   t.deepEqual(cluster.holders('k'), PRIMARIES);
-  handsOver.clear();
+  handingOff.clear();
   await rounds(cluster, 3);
   t.deepEqual(cluster.holders('k'), []);
 });
 
-for (const place of PRIMARIES) {
-  test(`a loss of power at primary ${place} does not bring back what a forgotten deletion had replaced`, async (t) => {
+for (const position of PRIMARIES) {
+  test(`a power loss at primary ${position} does not resurrect a value after early reaping`, async (t) => {
     const cluster = await open();
     const nowMs = cluster.world.clock.nowMs();
     await cluster.hold('k', objectOf({ writtenMs: nowMs - 5, value: 'old' }), PRIMARIES);
-    const { store } = cluster.node(place).opened;
+    const { store } = cluster.node(position).opened;
     await cluster.world.timers.until(syncStore(store, nowMs));
     await cluster.hold('k', objectOf({ writtenMs: nowMs }), PRIMARIES);
     await rounds(cluster, 4);
     t.deepEqual(cluster.holders('k'), []);
-    t.deepEqual(await leftWithoutPower(cluster, place, 'k'), ['†'], 'to be forgotten once more');
+    t.deepEqual(
+      await readAfterPowerLoss(cluster, position, 'k'),
+      ['†'],
+      'the tombstone is back and will be reaped again',
+    );
   });
 }
 
-test('nor does one at a node that held it for a primary', async (t) => {
+test('a power loss at a fallback does not resurrect a value after early reaping', async (t) => {
   const cluster = await open();
   const nowMs = cluster.world.clock.nowMs();
   const old = objectOf({ writtenMs: nowMs - 5, value: 'old' });
@@ -152,10 +156,10 @@ test('nor does one at a node that held it for a primary', async (t) => {
   await cluster.hold('k', objectOf({ writtenMs: nowMs }), PRIMARIES);
   await rounds(cluster, 4);
   t.deepEqual(cluster.holders('k'), []);
-  t.deepEqual(await leftWithoutPower(cluster, FALLBACK, 'k'), []);
+  t.deepEqual(await readAfterPowerLoss(cluster, FALLBACK, 'k'), []);
 });
 
-test('a primary that has the deletion only in memory does not say yes: killed now, it would have an older value', async (t) => {
+test('a primary does not confirm a tombstone that is only in memory', async (t) => {
   const cluster = await open();
   const deleted = objectOf({ writtenMs: cluster.world.clock.nowMs() });
   const { opened, queries } = cluster.node(1);
@@ -176,7 +180,7 @@ test('a primary that has the deletion only in memory does not say yes: killed no
   t.deepEqual(await ask(), [1]);
 });
 
-test('it stays while a primary can not write', async (t) => {
+test('early reaping waits while a primary cannot write', async (t) => {
   const cluster = await open();
   await cluster.hold('k', objectOf({ writtenMs: cluster.world.clock.nowMs() }), PRIMARIES);
   const { store } = cluster.node(1).opened;
@@ -188,17 +192,17 @@ test('it stays while a primary can not write', async (t) => {
   t.deepEqual(cluster.holders('k'), []);
 });
 
-/** Has these nodes hold the deletions of many elements. */
-function deleteElements(cluster: LittleCluster, count: number, places: readonly number[]): void {
+/** Stores `count` element tombstones on the given nodes. */
+function deleteElements(cluster: ReapingCluster, count: number, positions: readonly number[]): void {
   const deleted = objectOf({ writtenMs: cluster.world.clock.nowMs() });
   const owner = addressAt(partitionOfKey('hash'), 0, 'hash');
-  for (const place of places) {
-    const { replica } = cluster.node(place).opened;
+  for (const position of positions) {
+    const { replica } = cluster.node(position).opened;
     for (let i = 0; i < count; i++) replica.merge(owner.element(`f${i}`), deleted, BUFFER, { stored: () => undefined });
   }
 }
 
-test('where nothing is evicted, many deleted elements leave memory long before the journal would let them', async (t) => {
+test('with eviction off, many element tombstones leave memory well before a regular checkpoint', async (t) => {
   const cluster = await open(() => false);
   const { replica } = cluster.node(0).opened;
   replica.setMemoryLimit(64 * 1024 * 1024);
@@ -209,7 +213,7 @@ test('where nothing is evicted, many deleted elements leave memory long before t
   t.is(replica.counts.dead([partitionOfKey('hash')]), 10_000);
 });
 
-test('deletions that have left memory before they could be forgotten are fetched from the store', async (t) => {
+test('early reaping loads tombstones that have left memory from the store', async (t) => {
   let isOn = false;
   const cluster = await open(() => isOn);
   const { replica } = cluster.node(0).opened;

@@ -15,10 +15,12 @@ import { ScriptedNode } from '../../../scripted-node.js';
 const ACTOR = '0a'.repeat(8) as ActorId;
 const YEAR_US = 365 * 24 * 3_600 * 1_000_000;
 const PAGE_MS = 100;
-const GOVERNOR = { admit: () => Promise.resolve(true) };
+const THROTTLE = { admit: () => Promise.resolve(true) };
 
-/** A node alone, where a string has taken the place of a large collection. */
-async function withRemains(aheadUs: number): Promise<{ scripted: ScriptedNode; owner: Address; sweep: ElementSweep }> {
+/** Opens a single node on which a string has replaced a large collection. */
+async function withOrphanedRows(
+  aheadUs: number,
+): Promise<{ scripted: ScriptedNode; owner: Address; sweep: ElementSweep }> {
   const scripted = await ScriptedNode.open({ nodes: 1, keyspace: { n: 1, r: 1, w: 1 } });
   const { core, node } = scripted;
   node.hybridClock.observe(node.hybridClock.nowUs() + aheadUs);
@@ -29,11 +31,11 @@ async function withRemains(aheadUs: number): Promise<{ scripted: ScriptedNode; o
     const object = encodeObject({ clock: new Map([[ACTOR, dot.counter]]), siblings: [sibling] });
     node.replica.merge(address, object, BUFFER, { stored: () => undefined });
   }
-  return { scripted, owner, sweep: new ElementSweep(node, core.large, core.routing, GOVERNOR) };
+  return { scripted, owner, sweep: new ElementSweep(node, core.large, core.routing, THROTTLE) };
 }
 
 test('the rows of a replaced collection are deleted though counters are a year ahead of the time of day', async (t) => {
-  const { scripted, owner, sweep } = await withRemains(YEAR_US);
+  const { scripted, owner, sweep } = await withOrphanedRows(YEAR_US);
   const { elements } = scripted.node.replica;
   t.is(elements.owners().length, 1);
   // No commands run here.
@@ -46,8 +48,8 @@ test('the rows of a replaced collection are deleted though counters are a year a
   await scripted.world.timers.until(ended);
 });
 
-test('a key is free again when its sweep has failed', async (t) => {
-  const { scripted, owner, sweep } = await withRemains(0);
+test('a failed sweep unlocks its key', async (t) => {
+  const { scripted, owner, sweep } = await withOrphanedRows(0);
   const { replica } = scripted.node;
   let ended: Promise<unknown> | undefined;
   replica.elements.page = () => {
@@ -61,8 +63,8 @@ test('a key is free again when its sweep has failed', async (t) => {
   t.true(scripted.core.routing.table.isFree(owner.name));
 });
 
-test('a sweep ends with its node, also where a transaction has the key and gives it back no more', async (t) => {
-  const { scripted, owner, sweep } = await withRemains(0);
+test('a sweep can stop while a transaction holds the lock of its key', async (t) => {
+  const { scripted, owner, sweep } = await withOrphanedRows(0);
   t.true(scripted.core.routing.table.tryLock(owner.name));
   sweep.start();
   await scripted.advance(1.5 * SWEEP_PERIOD_MS);
@@ -70,11 +72,11 @@ test('a sweep ends with its node, also where a transaction has the key and gives
 });
 
 for (const [name, isAwaited, pauseMs] of [
-  ['a sweep that has kept a command waiting pauses for as long as it had the key', true, PAGE_MS],
-  ['a sweep that has kept nobody waiting goes on at once', false, SWEEP_PAUSE_MS],
+  ['a sweep that blocked a command pauses for as long as it held the lock', true, PAGE_MS],
+  ['a sweep that blocked no command continues after the minimum pause', false, SWEEP_PAUSE_MS],
 ] as const) {
   test(name, async (t) => {
-    const { scripted, owner, sweep } = await withRemains(0);
+    const { scripted, owner, sweep } = await withOrphanedRows(0);
     const { replica, world } = scripted.node;
     const { table } = scripted.core.routing;
     const { elements } = replica;
@@ -90,7 +92,7 @@ for (const [name, isAwaited, pauseMs] of [
     sweep.start();
     await scripted.advance(1.5 * SWEEP_PERIOD_MS);
     const betweenMs = beganMs[1] - beganMs[0] - PAGE_MS;
-    // The rest is the time of the store.
+    // The margin allows for store latency.
     t.true(betweenMs >= pauseMs && betweenMs < pauseMs + PAGE_MS / 2, `${betweenMs} ms`);
     await scripted.world.timers.until(sweep.stop());
   });
@@ -98,7 +100,7 @@ for (const [name, isAwaited, pauseMs] of [
 
 test('a collection is scanned only if its header hides a row', async (t) => {
   for (const hidesRow of [false, true]) {
-    const { scripted, owner, sweep } = await withRemains(0);
+    const { scripted, owner, sweep } = await withOrphanedRows(0);
     const { hybridClock, replica } = scripted.node;
     const first = newestDot(replica.peek(owner.element('a')) ?? Buffer.alloc(0));
     const value = encodeHeader({

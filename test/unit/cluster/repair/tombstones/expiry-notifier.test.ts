@@ -9,15 +9,15 @@ import { addressAt } from '../../../address-at.js';
 
 const IDS = ['a', 'b', 'c'] as NodeId[];
 
-/** Three nodes that hold each key, in this order. They are apart at first. */
+/** Three nodes, initially disconnected, that form every key's preference list. */
 class Cluster {
-  readonly told: string[] = [];
+  readonly events: string[] = [];
   nowMs = 1_000;
   readonly #nodes = new Map<NodeId, ExpiryNotifier>();
   readonly #up = new Set<string>();
-  readonly #hearBack = new Map<string, ((isUp: boolean) => void)[]>();
+  readonly #linkListeners = new Map<string, ((isUp: boolean) => void)[]>();
 
-  /** A process begins, and knows nothing yet. */
+  /** Starts a node with empty state. */
   start(id: NodeId): ExpiryNotifier {
     const others = IDS.filter((other) => other !== id);
     const peers = new Map(others.map((other) => [other, this.#peer(id, other)]));
@@ -31,61 +31,61 @@ class Cluster {
     const routes = { placement: () => ({ targets }), partitionCount: 16 } as unknown as Routes;
     const world = { clock: { nowMs: () => this.nowMs }, timers: { endOfTick: queueMicrotask } };
     const node = new ExpiryNotifier(world as never, set, routes, { ofRow: () => ({ n: 3 }) } as never, id);
-    node.setListener(({ key }) => this.told.push(`${id} ${key}`));
+    node.setListener(({ key }) => this.events.push(`${id} ${key}`));
     this.#nodes.set(id, node);
     return node;
   }
 
   #peer(from: NodeId, to: NodeId): Peer {
-    const heard: ((isUp: boolean) => void)[] = [];
-    this.#hearBack.set(from + to, heard);
+    const listeners: ((isUp: boolean) => void)[] = [];
+    this.#linkListeners.set(from + to, listeners);
     const peer = {
       id: to,
       reachable: () => this.#up.has(from + to),
-      onReachableChange: (callback: (isUp: boolean) => void) => heard.push(callback),
-      query: (handler: ReplyHandler, question: Buffer) => {
+      onReachableChange: (callback: (isUp: boolean) => void) => listeners.push(callback),
+      query: (handler: ReplyHandler, request: Buffer) => {
         const answer = (reply: Buffer): void => handler.forwardReplied(peer as never, reply);
-        if (this.#up.has(from + to)) this.#nodes.get(to)?.answer(from, question.subarray(1), answer);
+        if (this.#up.has(from + to)) this.#nodes.get(to)?.answer(from, request.subarray(1), answer);
         else handler.failed(peer as never, 'unreachable');
       },
     };
     return peer as unknown as Peer;
   }
 
-  /** The node reaches all others, or is gone. */
+  /** Sets all links of a node up or down. */
   link(id: NodeId, isUp: boolean): void {
     for (const other of IDS) {
       for (const way of other === id ? [] : [id + other, other + id]) {
         if (isUp) this.#up.add(way);
         else this.#up.delete(way);
-        for (const callback of this.#hearBack.get(way) ?? []) callback(isUp);
+        for (const callback of this.#linkListeners.get(way) ?? []) callback(isUp);
       }
     }
   }
 
-  /** Each of these replicas lets go of the key. Returns who has told of it. */
+  /** Expires the key on each given replica. Returns the emitted events as "node key". */
   async expire(key: string, expiryMs: number, replicas: readonly (ExpiryNotifier | undefined)[]): Promise<string[]> {
     for (const replica of replicas) {
       replica?.keyExpired(addressAt(0, 0, key), expiryMs);
       await new Promise((resolve) => setImmediate(resolve));
     }
-    return this.told.splice(0);
+    return this.events.splice(0);
   }
 }
 
-test('of a key that expires one node tells, whichever replicas let go of it, and in whatever order', async (t) => {
+test('exactly one node emits an expiry event, whichever replicas expire the key and in any order', async (t) => {
   const cluster = new Cluster();
   const [a, b, c] = IDS.map((id) => cluster.start(id));
   for (const id of IDS) cluster.link(id, true);
   t.deepEqual(await cluster.expire('k', 2_000, [a, b, c]), ['a k']);
   t.deepEqual(await cluster.expire('l', 2_000, [c, b, a]), ['a l']);
-  // The same key, written anew.
+  // The same key, rewritten with a later expiry.
   t.deepEqual(await cluster.expire('k', 3_000, [b, c]), ['a k']);
   cluster.link('a' as NodeId, false);
   t.deepEqual(await cluster.expire('m', 4_000, [c, b]), ['b m']);
 });
 
-test('a node that comes back tells of what expires from then on, also of keys that it does not have yet', async (t) => {
+test('a restarted node emits events for later expiries, even of keys that it lacks', async (t) => {
   const cluster = new Cluster();
   const [, b, c] = IDS.map((id) => cluster.start(id));
   for (const id of IDS) cluster.link(id, true);
@@ -95,14 +95,14 @@ test('a node that comes back tells of what expires from then on, also of keys th
   const back = cluster.start('a' as NodeId);
   cluster.nowMs = 5_100;
   cluster.link('a' as NodeId, true);
-  // Its own copy is an old one. Another replica lets go only now.
+  // The restarted node and another replica expire the key late. The event must not repeat.
   t.deepEqual(await cluster.expire('away', 4_900, [back, c]), []);
   t.deepEqual(await cluster.expire('between', 5_050, [b, back, c]), ['b between']);
   t.deepEqual(await cluster.expire('later', 5_200, [b, c]), ['a later']);
   t.deepEqual(await cluster.expire('later', 5_200, [back]), []);
 });
 
-test('a node that takes no such messages, or hears of no events yet, leaves them to the next one', async (t) => {
+test('a node without an expiry listener leaves the event to the next node', async (t) => {
   const cluster = new Cluster();
   const [a, b, c] = IDS.map((id) => cluster.start(id));
   for (const id of IDS) cluster.link(id, true);

@@ -7,9 +7,9 @@ import { versionFingerprint } from '../../../../../cluster/versioning/encoded.js
 import { ManualWorld } from '../../storage/disk/manual-world.js';
 import { copyOfDisk, OpenedReplica, type OpenOptions } from '../../storage/replica/opened-replica.js';
 
-const ALWAYS = { admit: () => Promise.resolve(true) };
-const LIFE_MS = 5_000;
-/** A sweep comes soon after that. */
+const OPEN_THROTTLE = { admit: () => Promise.resolve(true) };
+const TTL_MS = 5_000;
+/** Long enough for the TTL to pass and a sweep to run. */
 const SWEPT_MS = 12_000;
 const VALUE = Buffer.alloc(300, 'v');
 
@@ -23,20 +23,20 @@ function valueUntil(expiryMs: number): Buffer {
 
 async function open(world: ManualWorld, options: OpenOptions = {}) {
   const opened = await OpenedReplica.openWarm(world, options);
-  const sweep = new ExpirySweep(world, opened.replica, ALWAYS);
+  const sweep = new ExpirySweep(world, opened.replica, OPEN_THROTTLE);
   sweep.start();
   return { opened, sweep };
 }
 
-/** Rows that tell when values expire. */
+/** Counts the expiry index rows on disk. */
 function expiriesIn({ store }: OpenedReplica): number {
   return [...store.disk.rows.keys()].filter((key) => key.charCodeAt(0) === STORAGE_KIND.expiry).length;
 }
 
-test('an expired value leaves the counts and its memory within seconds, though nobody touches it; its version stays', async (t) => {
+test('the sweep frees an expired value and updates the counts within seconds, but keeps its version', async (t) => {
   const world = new ManualWorld();
   const { opened } = await open(world);
-  const expiryMs = world.clock.nowMs() + LIFE_MS;
+  const expiryMs = world.clock.nowMs() + TTL_MS;
   for (let i = 0; i < 1_000; i++) opened.merge(`k${i}`, valueUntil(expiryMs));
   opened.merge('later', valueUntil(expiryMs + 3_600_000));
   opened.merge('always', valueUntil(0));
@@ -49,7 +49,7 @@ test('an expired value leaves the counts and its memory within seconds, though n
   t.is(versionFingerprint(opened.peek('k7') ?? Buffer.alloc(0)), versionFingerprint(valueUntil(expiryMs)));
 });
 
-test('who finds a value expired lets go of it at once', async (t) => {
+test('reading an expired value frees it immediately', async (t) => {
   const world = new ManualWorld();
   const opened = await OpenedReplica.openWarm(world);
   opened.merge('k', valueUntil(world.clock.nowMs() + 1_500));
@@ -64,7 +64,7 @@ test('who finds a value expired lets go of it at once', async (t) => {
 test('a replica that is behind does not bring an expired value back', async (t) => {
   const world = new ManualWorld();
   const { opened } = await open(world);
-  const value = valueUntil(world.clock.nowMs() + LIFE_MS);
+  const value = valueUntil(world.clock.nowMs() + TTL_MS);
   opened.merge('k', value);
   await world.timers.advance(SWEPT_MS);
   const { batchedRows } = opened.replica.stats();
@@ -76,7 +76,7 @@ test('a replica that is behind does not bring an expired value back', async (t) 
 });
 
 for (const crashes of [false, true]) {
-  test(`values that the disk alone has expire too${crashes ? ', also after a crash' : ''}`, async (t) => {
+  test(`values that are only on disk expire too${crashes ? ', also after a crash' : ''}`, async (t) => {
     const world = new ManualWorld();
     const memoryBytesMax = 50_000;
     let { opened, sweep } = await open(world, { memoryBytesMax });
@@ -99,7 +99,7 @@ for (const crashes of [false, true]) {
     await world.timers.advance(300_000 + SWEPT_MS);
     t.deepEqual([opened.count(), opened.countDead()], [250, 250]);
     await world.timers.advance(120_000);
-    t.is(expiriesIn(opened), 0, 'what is over is forgotten');
+    t.is(expiriesIn(opened), 0, 'past expiry index rows are deleted');
     t.true((await opened.get('k1'))?.includes(VALUE));
   });
 }

@@ -14,75 +14,75 @@ import type { Partition } from '../../../../../cluster/ring/slots.js';
 import { HybridClock } from '../../../../../cluster/versioning/hybrid-clock.js';
 
 const GRACE_MS = 1_000;
-/** This node went away at 10,000 and asks at 20,000. */
+/** The local node went down at 10,000 ms and queries its peers at 20,000 ms. */
 const SINCE_MS = 10_000;
 const NOW_MS = 20_000;
 const CLOCK = new HybridClock({ nowMs: () => NOW_MS, monotonicUs: () => 0 }, { floor: 0 });
 
 const UP = { bornMs: 0, downSinceMs: 500, servesSinceMs: 600 };
-const AWAY_TOO = { bornMs: 0, downSinceMs: 10_100, servesSinceMs: 19_900 };
-const AWAY_STILL = { bornMs: 0, downSinceMs: 9_000, servesSinceMs: undefined };
+const ALSO_DOWN = { bornMs: 0, downSinceMs: 10_100, servesSinceMs: 19_900 };
+const STILL_DOWN = { bornMs: 0, downSinceMs: 9_000, servesSinceMs: undefined };
 const BACK_BEFORE = { bornMs: 0, downSinceMs: 9_000, servesSinceMs: 15_000 };
-const WENT_LATER = { bornMs: 0, downSinceMs: 15_000, servesSinceMs: undefined };
+const DOWN_LATER = { bornMs: 0, downSinceMs: 15_000, servesSinceMs: undefined };
 const NEW = { bornMs: 11_000, downSinceMs: 11_000, servesSinceMs: 11_000 };
 
-type Past = Omit<NodeState, 'reapedMs'>;
+type Uptime = Omit<NodeState, 'reapedMs'>;
 
-/** What this node finds after so long that it no longer awaits the others, or before. */
+/** Returns the local node's verdict. `acceptsMajority` means that it has stopped waiting for all peers to respond. */
 function verdict(others: readonly (NodeState | undefined)[], acceptsMajority = true): Verdict {
   return judge(others, { sinceMs: SINCE_MS, graceMs: GRACE_MS, acceptsMajority }, CLOCK);
 }
 
-function forgot(past: Past, reapedMs: number): NodeState {
+function reapedAt(past: Uptime, reapedMs: number): NodeState {
   return { ...past, reapedMs };
 }
 
-test('what a node had is valid if the others have forgotten nothing since, however long they were up', (t) => {
-  t.is(verdict([forgot(UP, 0), forgot(UP, SINCE_MS)], false), 'valid');
-  t.is(verdict([forgot(AWAY_TOO, 9_000), forgot(AWAY_STILL, 0)], false), 'valid');
+test('local data is valid if no peer has reaped since the node went down', (t) => {
+  t.is(verdict([reapedAt(UP, 0), reapedAt(UP, SINCE_MS)], false), 'valid');
+  t.is(verdict([reapedAt(ALSO_DOWN, 9_000), reapedAt(STILL_DOWN, 0)], false), 'valid');
 });
 
-test('who has forgotten deletions since is the source, the one that served longest; who serves not yet is awaited', (t) => {
+test('the source is the longest-serving peer that has reaped, and is awaited if it does not serve yet', (t) => {
   const lateMs = SINCE_MS + 5_000;
-  t.is(verdict([forgot(AWAY_TOO, lateMs), forgot(UP, lateMs)]), 1);
-  t.is(verdict([forgot(UP, 0), forgot(AWAY_TOO, lateMs)]), 1, 'one is enough');
-  t.is(verdict([forgot(WENT_LATER, lateMs), forgot(UP, 0)]), 'wait');
+  t.is(verdict([reapedAt(ALSO_DOWN, lateMs), reapedAt(UP, lateMs)]), 1);
+  t.is(verdict([reapedAt(UP, 0), reapedAt(ALSO_DOWN, lateMs)]), 1, 'one is enough');
+  t.is(verdict([reapedAt(DOWN_LATER, lateMs), reapedAt(UP, 0)]), 'wait');
 });
 
-test('after a while most of the primaries are enough, with this node, and before all have to answer', (t) => {
-  const sure = forgot(UP, 0);
+test('validation needs all primaries at first, and a majority after a timeout', (t) => {
+  const sure = reapedAt(UP, 0);
   t.is(verdict([sure, undefined], false), 'wait');
   t.is(verdict([sure, undefined]), 'valid');
-  t.is(verdict([undefined, undefined]), 'wait', 'it may be an older copy of a folder');
+  t.is(verdict([undefined, undefined]), 'wait', 'the data directory may be an old backup');
   t.is(verdict([sure, undefined, undefined, undefined]), 'wait');
   t.is(verdict([sure, sure, undefined, undefined]), 'valid');
-  t.is(verdict([sure, undefined, undefined]), 'wait', 'half are not most');
+  t.is(verdict([sure, undefined, undefined]), 'wait', 'half is not a majority');
 });
 
-test('a younger folder knows nothing: it is no source, and not one of most', (t) => {
-  t.is(verdict([forgot(NEW, 0), undefined]), 'wait');
-  t.is(verdict([forgot(NEW, 15_000), undefined]), 'wait');
-  t.is(verdict([forgot(NEW, 15_000), forgot(NEW, 15_000)]), 'valid', 'what is here may be the last copy');
+test('a peer with a newer data directory is no source and does not count towards the majority', (t) => {
+  t.is(verdict([reapedAt(NEW, 0), undefined]), 'wait');
+  t.is(verdict([reapedAt(NEW, 15_000), undefined]), 'wait');
+  t.is(verdict([reapedAt(NEW, 15_000), reapedAt(NEW, 15_000)]), 'valid', 'the local data may be the last copy');
 });
 
-test('what was forgotten within moments of the last sign of life this node had still', (t) => {
+test('reaping just after the last heartbeat does not invalidate local data', (t) => {
   const lostMs = heartbeatSlackMs(GRACE_MS);
-  t.is(verdict([forgot(UP, SINCE_MS + lostMs), forgot(UP, 0)]), 'valid');
-  t.is(verdict([forgot(UP, SINCE_MS + lostMs + 1), forgot(UP, 0)]), 0);
+  t.is(verdict([reapedAt(UP, SINCE_MS + lostMs), reapedAt(UP, 0)]), 'valid');
+  t.is(verdict([reapedAt(UP, SINCE_MS + lostMs + 1), reapedAt(UP, 0)]), 0);
 });
 
-test('a node has served for as long as it was up and settled since this one went away', (t) => {
-  const served = (past: Past): number => servedMs(forgot(past, 0), SINCE_MS, CLOCK);
+test('servedMs counts the time a peer has served since the local node went down', (t) => {
+  const served = (past: Uptime): number => servedMs(reapedAt(past, 0), SINCE_MS, CLOCK);
   t.is(served(UP), 10_000);
-  t.is(served(AWAY_TOO), 200);
-  t.is(served(AWAY_STILL), 0);
+  t.is(served(ALSO_DOWN), 200);
+  t.is(served(STILL_DOWN), 0);
   t.is(served(BACK_BEFORE), 5_000);
-  t.is(served(WENT_LATER), 5_000);
+  t.is(served(DOWN_LATER), 5_000);
 });
 
-test('an answer is read as it was given, and a cut one says nothing', (t) => {
-  const states = [forgot({ ...UP, bornMs: 7 }, 12), forgot({ ...AWAY_STILL, bornMs: 7 }, 0)];
-  const answer = serveNodeState(2, (partition) => states[partition] ?? forgot(UP, 0));
+test('a node state survives encoding and decoding, and a truncated one is rejected', (t) => {
+  const states = [reapedAt({ ...UP, bornMs: 7 }, 12), reapedAt({ ...STILL_DOWN, bornMs: 7 }, 0)];
+  const answer = serveNodeState(2, (partition) => states[partition] ?? reapedAt(UP, 0));
   answer('a'.repeat(40) as NodeId, Buffer.alloc(0), (reply) => {
     t.deepEqual(readNodeState(reply, 0 as Partition, 2), states[0]);
     t.deepEqual(readNodeState(reply, 1 as Partition, 2), states[1]);
@@ -91,18 +91,18 @@ test('an answer is read as it was given, and a cut one says nothing', (t) => {
   });
 });
 
-test('the bytes of an answer are those that other versions read', (t) => {
+test('the node state encoding is stable across versions', (t) => {
   const answer = serveNodeState(1, () => ({ bornMs: 1, downSinceMs: 2, servesSinceMs: 3, reapedMs: 4 }));
   answer('a'.repeat(40) as NodeId, Buffer.alloc(0), (reply) => {
     t.is(reply.toString('hex'), ['01', '02', '03', '04'].map((byte) => byte.padEnd(16, '0')).join(''));
   });
 });
 
-test('where all have started over, one of them finds that what it had is valid: no two wait for each other', (t) => {
+test('if all nodes need validation, at least one finds its data valid, so they cannot deadlock', (t) => {
   const wentMs = fc.integer({ min: 0, max: NOW_MS });
   fc.assert(
     fc.property(fc.array(wentMs, { minLength: 2, maxLength: 5 }), (all) => {
-      // As a node tells of a partition that it has yet to settle. What it has forgotten was before it went away.
+      // The state that a node reports for an unvalidated partition. It last reaped before it went down.
       const stateOf = (downSinceMs: number): NodeState => {
         return { bornMs: 0, downSinceMs, servesSinceMs: undefined, reapedMs: downSinceMs };
       };

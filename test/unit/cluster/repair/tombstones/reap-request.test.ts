@@ -18,16 +18,16 @@ const anyRows = fc.array(fc.record({ db: fc.nat(15), fingerprint: fc.nat(0xfffff
   maxLength: 20,
 });
 
-test('a question is read as it was written; cut or longer it is malformed', (t) => {
+test('a reap request round-trips, and is malformed if truncated or extended', (t) => {
   fc.assert(
     fc.property(anyRows, fc.nat(0xffff), (rows, partition) => {
       const candidates = rows.map(({ db, key, fingerprint }) => ({
         address: addressAt(partition, db, key),
         fingerprint,
       }));
-      const question = { round: ROUND_DROP, partition: partition as Partition, candidates };
-      const body = encodeReapRequest(question);
-      t.deepEqual(decodeReapRequest(body), question);
+      const request = { round: ROUND_DROP, partition: partition as Partition, candidates };
+      const body = encodeReapRequest(request);
+      t.deepEqual(decodeReapRequest(body), request);
       for (let end = 0; end < body.length; end++) {
         t.throws(() => decodeReapRequest(body.subarray(0, end)), { instanceOf: MalformedFields });
       }
@@ -37,7 +37,7 @@ test('a question is read as it was written; cut or longer it is malformed', (t) 
   );
 });
 
-test('many or long keys are asked about in several questions, in order, and none is left out', (t) => {
+test('many or long keys are split across reap requests, in order and without loss', (t) => {
   const key = (length: number): Candidate => ({ address: addressAt(0, 0, 'k'.repeat(length)), fingerprint: length });
   const many = Array.from({ length: 2 * REAP_KEYS_MAX + 1 }, (_, i) => key(i % 7));
   t.deepEqual(

@@ -1,7 +1,7 @@
 import test from 'ava';
 import { isReapable, livenessOf, reapingAgeMs } from '../../../../../cluster/repair/tombstones/reapable.js';
 import { HybridClock } from '../../../../../cluster/versioning/hybrid-clock.js';
-import { objectOf } from './little-cluster.js';
+import { objectOf } from './reaping-cluster.js';
 
 const NOW_MS = 1_700_000_000_000;
 const AGE_MS = 1_000_000;
@@ -13,13 +13,13 @@ function mayReap(object: Buffer): boolean {
   return isReapable(object, NOW_MS, CLOCK, AGE_MS);
 }
 
-test('a tombstone may be reaped once it is older than the age, to the millisecond', (t) => {
+test('a tombstone is reapable as soon as it exceeds the reaping age', (t) => {
   t.true(mayReap(objectOf({ writtenMs: OLD_MS })));
   t.false(mayReap(objectOf({ writtenMs: OLD_MS + 1 })));
   t.false(mayReap(objectOf({ writtenMs: NOW_MS + 5_000 })), 'by a clock that is ahead');
 });
 
-test('an expired value may be reaped once both its write and its expiry are older than the age', (t) => {
+test('an expired value is reapable once both its write and its expiry exceed the reaping age', (t) => {
   t.true(mayReap(objectOf({ writtenMs: OLD_MS - 9, value: 'v', expiryMs: OLD_MS })));
   t.false(mayReap(objectOf({ writtenMs: OLD_MS - 9, value: 'v', expiryMs: OLD_MS + 1 })));
   t.false(mayReap(objectOf({ writtenMs: OLD_MS + 1, value: 'v', expiryMs: OLD_MS })));
@@ -33,7 +33,7 @@ test('one sibling that is live or young keeps the whole object', (t) => {
   t.false(mayReap(objectOf(tombstone, { writtenMs: NOW_MS - 5, actor: OTHER })));
 });
 
-test('the age leaves room for the clocks of writer and reaper to differ', (t) => {
+test('the reaping age allows for clock drift between writer and reaper', (t) => {
   t.is(reapingAgeMs(86_400_000, 60_000), 86_520_000);
 });
 

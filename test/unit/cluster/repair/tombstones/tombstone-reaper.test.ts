@@ -5,17 +5,17 @@ import { versionFingerprint } from '../../../../../cluster/versioning/encoded.js
 import { QUERY_KIND } from '../../../../../cluster/wire/queries.js';
 import { addressAt } from '../../../address-at.js';
 import { ManualWorld } from '../../storage/disk/manual-world.js';
-import { AGE_MS, LittleCluster, objectOf, partitionOfKey } from './little-cluster.js';
+import { AGE_MS, objectOf, partitionOfKey, ReapingCluster } from './reaping-cluster.js';
 
-const ELSEWHERE = 'ff00000000000009';
+const OTHER_ACTOR = 'ff00000000000009';
 
-/** A time at which everything is old. */
+/** Returns a timestamp old enough for reaping. */
 function longAgo({ clock }: ManualWorld): number {
   return clock.nowMs() - AGE_MS - 1;
 }
 
 test('a tombstone that is old and on all primaries is reaped from all', async (t) => {
-  const cluster = await LittleCluster.open();
+  const cluster = await ReapingCluster.open();
   await cluster.hold('k', objectOf({ writtenMs: longAgo(cluster.world) }));
   await cluster.hold('young', objectOf({ writtenMs: cluster.world.clock.nowMs() }));
   await cluster.hold('live', objectOf({ writtenMs: longAgo(cluster.world), value: 'v' }));
@@ -34,8 +34,8 @@ test('a tombstone that is old and on all primaries is reaped from all', async (t
   t.true(lastScanMs > 0);
 });
 
-test('an expired value goes the same way, though nobody touched it', async (t) => {
-  const cluster = await LittleCluster.open();
+test('an expired value is reaped without being accessed', async (t) => {
+  const cluster = await ReapingCluster.open();
   const oldMs = longAgo(cluster.world);
   await cluster.hold('old', objectOf({ writtenMs: oldMs, value: 'v', expiryMs: oldMs }));
   await cluster.hold('young', objectOf({ writtenMs: oldMs, value: 'v', expiryMs: oldMs + AGE_MS / 2 }));
@@ -46,29 +46,29 @@ test('an expired value goes the same way, though nobody touched it', async (t) =
   t.is(reaper.stats().expiredPending, 2, 'as the scan found them');
   await cluster.world.timers.until(reaper.scan());
   t.is(reaper.stats().expiredPending, 1);
-  t.is(cluster.node(0).opened.count(), 0, 'what is kept of it is no key');
+  t.is(cluster.node(0).opened.count(), 0, 'the expired row does not count as a key');
 });
 
-for (const place of [1, 2]) {
-  test(`nothing is reaped while primary ${place} can not be reached`, async (t) => {
-    const cluster = await LittleCluster.open();
+for (const position of [1, 2]) {
+  test(`nothing is reaped while primary ${position} can not be reached`, async (t) => {
+    const cluster = await ReapingCluster.open();
     await cluster.hold('k', objectOf({ writtenMs: longAgo(cluster.world) }));
-    cluster.node(place).up = false;
+    cluster.node(position).up = false;
     const reaper = cluster.reapers();
     await cluster.world.timers.until(reaper.scan());
     t.deepEqual(cluster.holders('k'), [0, 1, 2]);
-    cluster.node(place).up = true;
+    cluster.node(position).up = true;
     await cluster.world.timers.until(reaper.scan());
     t.deepEqual(cluster.holders('k'), []);
   });
 
-  test(`nothing is reaped while primary ${place} holds an older value, or nothing`, async (t) => {
-    const cluster = await LittleCluster.open();
+  test(`nothing is reaped while primary ${position} holds an older value, or nothing`, async (t) => {
+    const cluster = await ReapingCluster.open();
     const oldMs = longAgo(cluster.world);
     const tombstone = objectOf({ writtenMs: oldMs });
-    const others = [0, 1, 2].filter((other) => other !== place);
+    const others = [0, 1, 2].filter((other) => other !== position);
     await cluster.hold('stale', tombstone, others);
-    await cluster.hold('stale', objectOf({ writtenMs: oldMs - 5, value: 'v' }), [place]);
+    await cluster.hold('stale', objectOf({ writtenMs: oldMs - 5, value: 'v' }), [position]);
     await cluster.hold('missed', tombstone, others);
     const reaper = cluster.reapers();
     await cluster.world.timers.until(reaper.scan());
@@ -81,49 +81,49 @@ for (const place of [1, 2]) {
     t.deepEqual(cluster.holders('missed'), []);
   });
 
-  test(`primary ${place} judges the age by its own clock`, async (t) => {
-    const cluster = await LittleCluster.open();
+  test(`primary ${position} judges the age by its own clock`, async (t) => {
+    const cluster = await ReapingCluster.open();
     await cluster.hold('k', objectOf({ writtenMs: longAgo(cluster.world) }));
-    cluster.node(place).skewMs = -10_000;
+    cluster.node(position).skewMs = -10_000;
     const reaper = cluster.reapers();
     await cluster.world.timers.until(reaper.scan());
     t.deepEqual(cluster.holders('k'), [0, 1, 2]);
   });
 }
 
-test('only the first primary asks; a fallback is not asked and keeps what it has', async (t) => {
-  const cluster = await LittleCluster.open({ nodes: 4 });
+test('only the first primary starts reaping, and fallbacks are not involved', async (t) => {
+  const cluster = await ReapingCluster.open({ nodes: 4 });
   await cluster.hold('k', objectOf({ writtenMs: longAgo(cluster.world) }));
   const [first, second] = cluster.nodes.map((node) => node.reaper());
-  let asked = 0;
-  cluster.node(3).beforeAnswer = () => asked++;
+  let queryCount = 0;
+  cluster.node(3).beforeResponse = () => queryCount++;
   await cluster.world.timers.until(second?.scan() ?? Promise.reject());
   t.deepEqual(cluster.holders('k'), [0, 1, 2, 3]);
-  t.is(cluster.node(1).governor.units, 0);
+  t.is(cluster.node(1).throttle.units, 0);
   await cluster.world.timers.until(first?.scan() ?? Promise.reject());
   t.deepEqual(cluster.holders('k'), [3]);
-  t.is(asked, 0);
+  t.is(queryCount, 0);
 });
 
-test('while a partition moves nothing of it is reaped, nor where only one of those that are asked has heard of it', async (t) => {
-  // Of four nodes, the fourth holds what the first, the second or the third has yet to receive, or held it before.
+test('a partition is not reaped while any primary knows that it is moving', async (t) => {
+  // Node 3 holds a partition that one of the primaries has yet to receive, or has just received.
   for (const holders of [[1, 2, 3], [0, 1, 3], [0, 1, 2, 3], []]) {
-    for (const heardBy of [[0, 1, 2], [1], [2]]) {
-      const cluster = await LittleCluster.open({ nodes: 4 });
+    for (const knownTo of [[0, 1, 2], [1], [2]]) {
+      const cluster = await ReapingCluster.open({ nodes: 4 });
       await cluster.hold('k', objectOf({ writtenMs: longAgo(cluster.world) }));
       const reaper = cluster.reapers();
-      for (const place of heardBy) cluster.node(place).hearHolders(holders);
+      for (const position of knownTo) cluster.node(position).setHolders(holders);
       await cluster.world.timers.until(reaper.scan());
-      t.deepEqual(cluster.holders('k'), [0, 1, 2, 3], `${holders} heard by ${heardBy}`);
-      for (const place of heardBy) cluster.node(place).hearHolders([0, 1, 2]);
+      t.deepEqual(cluster.holders('k'), [0, 1, 2, 3], `holders ${holders} known to ${knownTo}`);
+      for (const position of knownTo) cluster.node(position).setHolders([0, 1, 2]);
       await cluster.world.timers.until(reaper.scan());
       t.deepEqual(cluster.holders('k'), [3]);
     }
   }
 });
 
-test('each keyspace has its own primaries', async (t) => {
-  const cluster = await LittleCluster.open({
+test('reaping uses the primaries of each keyspace', async (t) => {
+  const cluster = await ReapingCluster.open({
     nodes: 4,
     keyspaces: [{ n: 3 }, { prefix: 'one:', n: 1 }, { prefix: 'all:', n: 4 }],
   });
@@ -133,20 +133,20 @@ test('each keyspace has its own primaries', async (t) => {
   const reaper = cluster.reapers();
   await cluster.world.timers.until(reaper.scan());
   t.deepEqual(cluster.holders('k'), [3]);
-  t.deepEqual(cluster.holders('one:k'), [1, 2, 3], 'the others are no primaries of it');
+  t.deepEqual(cluster.holders('one:k'), [1, 2, 3], 'the other nodes are not its primaries');
   t.deepEqual(cluster.holders('all:k'), [0, 1, 2, 3]);
 });
 
-test('a write that comes between the rounds is kept by all', async (t) => {
-  const cluster = await LittleCluster.open();
+test('a write between the reaping rounds survives', async (t) => {
+  const cluster = await ReapingCluster.open();
   const oldMs = longAgo(cluster.world);
   await cluster.hold('k', objectOf({ writtenMs: oldMs }));
   const reaper = cluster.reapers();
   const newer = objectOf(
     { writtenMs: oldMs },
-    { writtenMs: cluster.world.clock.nowMs(), value: 'new', actor: ELSEWHERE },
+    { writtenMs: cluster.world.clock.nowMs(), value: 'new', actor: OTHER_ACTOR },
   );
-  cluster.node(2).beforeAnswer = (body) => {
+  cluster.node(2).beforeResponse = (body) => {
     if (body[1] === ROUND_DROP) for (const { opened } of cluster.nodes) opened.merge('k', newer);
   };
   await cluster.world.timers.until(reaper.scan());
@@ -154,30 +154,30 @@ test('a write that comes between the rounds is kept by all', async (t) => {
   t.true(cluster.node(0).holds('k'));
 });
 
-test('where a drop is not answered the own copy stays, for others to take and the next scan to find', async (t) => {
-  const cluster = await LittleCluster.open();
+test('the reaper keeps its local tombstone for the next scan if a drop is not acknowledged', async (t) => {
+  const cluster = await ReapingCluster.open();
   const tombstone = objectOf({ writtenMs: longAgo(cluster.world) });
   await cluster.hold('k', tombstone);
   const reaper = cluster.reapers();
   const lossy = cluster.node(2);
-  lossy.beforeAnswer = (body) => {
-    lossy.losesAnswers = body[1] === ROUND_DROP;
+  lossy.beforeResponse = (body) => {
+    lossy.dropsResponses = body[1] === ROUND_DROP;
   };
   await cluster.world.timers.until(reaper.scan());
   t.deepEqual(cluster.holders('k'), [0]);
-  lossy.losesAnswers = false;
-  lossy.beforeAnswer = undefined;
+  lossy.dropsResponses = false;
+  lossy.beforeResponse = undefined;
   await cluster.hold('k', tombstone);
   await cluster.world.timers.until(reaper.scan());
   t.deepEqual(cluster.holders('k'), []);
 });
 
-test('a copy that does not serve reads neither reaps nor lets others reap', async (t) => {
-  for (const place of [0, 1]) {
-    const cluster = await LittleCluster.open();
+test('a replica that does not serve reads blocks reaping', async (t) => {
+  for (const position of [0, 1]) {
+    const cluster = await ReapingCluster.open();
     await cluster.hold('k', objectOf({ writtenMs: longAgo(cluster.world) }));
     const reaper = cluster.reapers();
-    const { replica } = cluster.node(place).opened;
+    const { replica } = cluster.node(position).opened;
     replica.setServes(partitionOfKey('k'), false);
     await cluster.world.timers.until(reaper.scan());
     t.deepEqual(cluster.holders('k'), [0, 1, 2]);
@@ -187,8 +187,8 @@ test('a copy that does not serve reads neither reaps nor lets others reap', asyn
   }
 });
 
-test('a drop that is asked for without a first round is refused where the version or the age is another', async (t) => {
-  const cluster = await LittleCluster.open();
+test('a drop request is rejected if the version differs or the tombstone is too young', async (t) => {
+  const cluster = await ReapingCluster.open();
   const young = objectOf({ writtenMs: cluster.world.clock.nowMs() });
   const old = objectOf({ writtenMs: longAgo(cluster.world) });
   await cluster.hold('young', young);
@@ -209,8 +209,8 @@ test('a drop that is asked for without a first round is refused where the versio
   t.deepEqual(await dropping('old', versionFingerprint(old)), [1]);
 });
 
-test('a malformed question gets an empty answer', async (t) => {
-  const cluster = await LittleCluster.open();
+test('a malformed reap request gets an empty response', async (t) => {
+  const cluster = await ReapingCluster.open();
   cluster.reapers();
   const candidates = [{ address: addressAt(0, 0, 'k'), fingerprint: 1 }];
   const bodies = [
@@ -229,16 +229,16 @@ test('a malformed question gets an empty answer', async (t) => {
   t.plan(bodies.length);
 });
 
-test('keys that are not in memory are read, judged and reaped', async (t) => {
+test('tombstones that are only on disk are reaped', async (t) => {
   const world = new ManualWorld();
-  const before = await LittleCluster.open({ world });
+  const before = await ReapingCluster.open({ world });
   const keys = Array.from({ length: 300 }, (_, i) => `key ${i}`);
   for (const key of keys)
     for (const { opened } of before.nodes) opened.merge(key, objectOf({ writtenMs: longAgo(world) }));
   await world.timers.advance(1000);
   const disks = [];
   for (const { opened } of before.nodes) disks.push(await opened.stop());
-  const cluster = await LittleCluster.open({ world, disks, memoryBytesMax: 4000 });
+  const cluster = await ReapingCluster.open({ world, disks, memoryBytesMax: 4000 });
   t.true(cluster.node(1).opened.replica.stats().entries < 50);
   await world.timers.until(cluster.reapers().scan());
   for (const { opened, counters } of cluster.nodes) {
@@ -247,21 +247,21 @@ test('keys that are not in memory are read, judged and reaped', async (t) => {
   }
 });
 
-test('a scan asks the governor for what it reads and reaps, and ends when the node stops', async (t) => {
-  const cluster = await LittleCluster.open();
+test('a reaper scan is throttled and ends when the node stops', async (t) => {
+  const cluster = await ReapingCluster.open();
   for (let i = 0; i < 20; i++) cluster.node(0).opened.merge(`k${i}`, objectOf({ writtenMs: longAgo(cluster.world) }));
   await cluster.world.timers.advance(100);
   const reaper = cluster.reapers();
-  const { governor } = cluster.node(0);
+  const { throttle } = cluster.node(0);
   await cluster.world.timers.until(reaper.scan());
-  t.is(governor.units, 40);
-  governor.refuse = true;
+  t.is(throttle.units, 40);
+  throttle.refuse = true;
   await cluster.world.timers.until(reaper.scan());
   t.is(cluster.node(0).opened.countDead(), 20);
 });
 
-test('scans go on by themselves, also after one that the store failed, until the stop', async (t) => {
-  const cluster = await LittleCluster.open();
+test('reaper scans repeat until stopped, even after a store failure', async (t) => {
+  const cluster = await ReapingCluster.open();
   const { timers, log } = cluster.world;
   const reaper = cluster.reapers();
   await cluster.hold('k', objectOf({ writtenMs: longAgo(cluster.world) }));
@@ -280,10 +280,10 @@ test('scans go on by themselves, also after one that the store failed, until the
   t.is(reaper.stats().lastScanMs, lastScanMs);
 });
 
-test('after a reaping the next write of the key is of another epoch on every node', async (t) => {
-  const cluster = await LittleCluster.open();
+test('after reaping, every node writes the key under a new epoch', async (t) => {
+  const cluster = await ReapingCluster.open();
   const actors = cluster.nodes.map(({ opened }) => opened.identity.actor);
   await cluster.hold('k', objectOf({ writtenMs: longAgo(cluster.world) }));
   await cluster.world.timers.until(cluster.reapers().scan());
-  for (const { opened, place } of cluster.nodes) t.not(opened.putKnown('k', 'again').actor, actors[place]);
+  for (const { opened, position } of cluster.nodes) t.not(opened.putKnown('k', 'again').actor, actors[position]);
 });

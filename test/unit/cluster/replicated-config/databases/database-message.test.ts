@@ -18,7 +18,10 @@ const NODE = 'ab'.repeat(20) as NodeId;
 /** Database 1 was flushed; 0 and 2 were swapped by the node `abab…`, one counter later. */
 const STATE = swapped(flushed(UNTOUCHED, [1], COUNTER), 0, 2, COUNTER + 1, NODE);
 
-/** Composed by hand from the drawing in `database-message.ts`. They never change: nodes of other versions send and keep exactly this. */
+/**
+ * Written by hand from the diagram in `database-message.ts`. Must never change: other versions send and store exactly
+ * these bytes.
+ */
 const STATE_BYTES = [
   `${'00'.repeat(8)}00401e18240a0600${'00'.repeat(8 * 14)}`,
   '01401e18240a0600',
@@ -27,10 +30,10 @@ const STATE_BYTES = [
 ].join('');
 const REST_BYTES = '00'.repeat(8 * 112) + Array.from({ length: 112 }, (_, at) => (16 + at).toString(16)).join('');
 
-test('a question, an answer and a row are the bytes that were drawn', (t) => {
+test('database requests, responses and rows match the documented layout', (t) => {
   t.is(encodeDatabaseRequest({ when: ONCE_STORED, state: STATE }).toString('hex'), `01${STATE_BYTES}${REST_BYTES}`);
-  const answer = encodeResponse({ verdict: NOT_STORED, counter: COUNTER, state: STATE });
-  t.is(answer.toString('hex'), `0200401e18240a0600${STATE_BYTES}${REST_BYTES}`);
+  const response = encodeResponse({ verdict: NOT_STORED, counter: COUNTER, state: STATE });
+  t.is(response.toString('hex'), `0200401e18240a0600${STATE_BYTES}${REST_BYTES}`);
   const swept = UNTOUCHED.watermarks.map((_, db) => (db === 15 ? COUNTER : 0));
   const sweptBytes = `${'00'.repeat(8 * 15)}00401e18240a0600`;
   t.is(
@@ -39,12 +42,12 @@ test('a question, an answer and a row are the bytes that were drawn', (t) => {
   );
 });
 
-test('what was written is read, whatever a later version has put behind it', (t) => {
+test('database messages decode despite trailing bytes from a later version', (t) => {
   const later = Buffer.from('later');
-  const question = { when: ONCE_STORED, state: STATE };
-  t.deepEqual(decodeDatabaseRequest(Buffer.concat([encodeDatabaseRequest(question), later])), question);
-  const answer = { verdict: NOT_STORED, counter: COUNTER, state: STATE };
-  t.deepEqual(decodeResponse(Buffer.concat([encodeResponse(answer), later])), answer);
+  const request = { when: ONCE_STORED, state: STATE };
+  t.deepEqual(decodeDatabaseRequest(Buffer.concat([encodeDatabaseRequest(request), later])), request);
+  const response = { verdict: NOT_STORED, counter: COUNTER, state: STATE };
+  t.deepEqual(decodeResponse(Buffer.concat([encodeResponse(response), later])), response);
   const row = { state: STATE, swept: UNTOUCHED.watermarks };
   t.deepEqual(decodeRow(encodeRow(row)), row);
 });
@@ -56,27 +59,27 @@ test('any of the databases may be flushed, swept and swapped', (t) => {
   t.deepEqual(decodeDatabaseRequest(encodeDatabaseRequest({ when: ONCE_STORED, state }))?.state, state);
 });
 
-test('what a node wrote that knew sixteen databases is read, and the others are as they were at first', (t) => {
+test('a row from a version with 16 databases decodes, with defaults for the rest', (t) => {
   const row = decodeRow(Buffer.from(STATE_BYTES + '00'.repeat(8 * 16), 'hex'));
   t.deepEqual(row, { state: STATE, swept: UNTOUCHED.watermarks });
 });
 
-test('bytes that are cut off at any place, or name no order of databases, are none', (t) => {
-  const whole = encodeDatabaseRequest({ when: ONCE_STORED, state: STATE });
+test('truncated database messages and invalid permutations are rejected', (t) => {
+  const encoded = encodeDatabaseRequest({ when: ONCE_STORED, state: STATE });
   const older = 1 + STATE_BYTES.length / 2;
-  for (let length = 0; length < whole.length; length++) {
-    t.is(decodeDatabaseRequest(whole.subarray(0, length)) === undefined, length !== older, `${length}`);
+  for (let length = 0; length < encoded.length; length++) {
+    t.is(decodeDatabaseRequest(encoded.subarray(0, length)) === undefined, length !== older, `${length}`);
   }
-  const twice = Buffer.from(whole);
+  const twice = Buffer.from(encoded);
   twice[twice.length - 1] = 3;
-  t.is(decodeDatabaseRequest(twice), undefined, 'a database is meant by two numbers');
-  const beyond = Buffer.from(whole);
+  t.is(decodeDatabaseRequest(twice), undefined, 'two indexes map to one database');
+  const beyond = Buffer.from(encoded);
   beyond[beyond.length - 1] = 128;
   t.is(decodeDatabaseRequest(beyond), undefined, 'there is no such database');
   t.is(decodeResponse(Buffer.alloc(0)), undefined);
 });
 
-test('random bytes are read as something or as nothing, and nothing is thrown', (t) => {
+test('the database decoders never throw on random bytes', (t) => {
   fc.assert(
     fc.property(fc.uint8Array({ maxLength: 3000 }), (bytes) => {
       decodeDatabaseRequest(Buffer.from(bytes));

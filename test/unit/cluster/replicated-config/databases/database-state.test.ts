@@ -18,7 +18,7 @@ const anyStep = fc.oneof(
   fc.record({ a: anyDb, b: anyDb, stamp: fc.integer({ min: 1, max: 9 }), node: fc.constantFrom(...NODES) }),
 );
 
-/** What a node may know after some flushes and swaps of its own. */
+/** A node's state after a few local flushes and swaps. */
 const anyState: fc.Arbitrary<DatabaseState> = fc
   .array(anyStep, { maxLength: 5 })
   .map((steps) =>
@@ -31,8 +31,8 @@ const anyState: fc.Arbitrary<DatabaseState> = fc
     ),
   );
 
-/** Two orders of the same stamp and node are one order in a cluster: no node gives a time out twice. */
-function areOfOneCluster(...states: readonly DatabaseState[]): boolean {
+/** A node never reuses a timestamp, so database orders with the same timestamp and node must be equal. */
+function canCoexist(...states: readonly DatabaseState[]): boolean {
   const orders = new Map<string, string>();
   return states.every(({ order: { stamp, node, stored } }) => {
     const name = `${stamp} ${node}`;
@@ -43,10 +43,10 @@ function areOfOneCluster(...states: readonly DatabaseState[]): boolean {
   });
 }
 
-test('what nodes know of the databases comes to the same, whoever hears what from whom, and how often', (t) => {
+test('joining database states is commutative, associative and idempotent', (t) => {
   fc.assert(
     fc.property(anyState, anyState, anyState, (a, b, c) => {
-      fc.pre(areOfOneCluster(a, b, c));
+      fc.pre(canCoexist(a, b, c));
       t.deepEqual(joinStates(a, b), joinStates(b, a));
       t.deepEqual(joinStates(joinStates(a, b), c), joinStates(a, joinStates(b, c)));
       t.is(joinStates(a, a), a);
@@ -56,7 +56,7 @@ test('what nodes know of the databases comes to the same, whoever hears what fro
   t.pass();
 });
 
-test('what tells nothing new is told by the very same state', (t) => {
+test('joining a known database state returns the same object', (t) => {
   fc.assert(
     fc.property(anyState, anyState, (a, b) => {
       const both = joinStates(a, b);
@@ -69,7 +69,7 @@ test('what tells nothing new is told by the very same state', (t) => {
   t.pass();
 });
 
-test('each number means one database, whatever was swapped', (t) => {
+test('the database order stays a permutation after any swaps', (t) => {
   fc.assert(
     fc.property(anyState, anyState, (a, b) => {
       const { stored } = joinStates(a, b).order;
@@ -79,7 +79,7 @@ test('each number means one database, whatever was swapped', (t) => {
   t.pass();
 });
 
-test('databases that change places twice are where they were', (t) => {
+test('swapping two databases twice restores their order', (t) => {
   const once = swapped(UNTOUCHED, 0, 5, 1, NODES[0] as NodeId);
   t.deepEqual([once.order.stored[0], once.order.stored[5]], [5, 0]);
   t.deepEqual(swapped(once, 5, 0, 2, NODES[1] as NodeId).order.stored, UNTOUCHED.order.stored);
@@ -87,7 +87,7 @@ test('databases that change places twice are where they were', (t) => {
   t.deepEqual([chain.order.stored[0], chain.order.stored[5], chain.order.stored[6]], [5, 6, 0]);
 });
 
-test('of two swaps at the same time the one of the later stamp holds, and of equal ones that of the higher node', (t) => {
+test('the later of two concurrent swaps wins, and the higher node ID breaks ties', (t) => {
   const [low, , high] = NODES as [NodeId, NodeId, NodeId];
   const early = swapped(UNTOUCHED, 0, 1, 4, high);
   const late = swapped(UNTOUCHED, 2, 3, 5, low);

@@ -16,7 +16,7 @@ const YEAR_MS = 31_536_000_000;
 const STORE_MS = 2;
 type Fault = 'timeout' | 'refused' | 'unreachable';
 
-/** Databases of one node, with what its replica was told. */
+/** One node's `Databases`. Records the flushes passed to its replica. */
 class Node {
   readonly counters = new Counters();
   readonly flushed = new Map<number, number>();
@@ -48,7 +48,7 @@ class Node {
     this.databases = new Databases({ ...parts, self: id }, kept);
   }
 
-  /** `aheadMs`: how far its clock is before that of the others. */
+  /** `aheadMs` is how far this node's clock runs ahead of the others. */
   static async start(world: ManualWorld, id: string, aheadMs = 0, disk?: MemoryDisk): Promise<Node> {
     const latencyMs = (): number => STORE_MS;
     const store = new MemoryStore(world.timers, disk === undefined ? { latencyMs } : { latencyMs, disk });
@@ -57,18 +57,18 @@ class Node {
     return new Node(world, id.repeat(20) as NodeId, store, new HybridClock(wall, { floor: 0 }), kept);
   }
 
-  /** A link to `other`, on which `faults` befall the questions to come. */
-  linkTo(other: Node, faults: Fault[] = []): { up: boolean; asked: number } {
-    const link = { up: true, asked: 0 };
-    const query = (handler: ReplyHandler, question: Buffer): void => {
-      link.asked++;
+  /** Adds a link to `other`. Its next queries fail with `faults`, in order. */
+  linkTo(other: Node, faults: Fault[] = []): { up: boolean; queryCount: number } {
+    const link = { up: true, queryCount: 0 };
+    const query = (handler: ReplyHandler, request: Buffer): void => {
+      link.queryCount++;
       const fault = link.up ? faults.shift() : 'unreachable';
       if (fault !== undefined) {
         this.world.timers.after(1, () => handler.failed(peer, fault));
         return;
       }
-      if (question.readUInt8(0) !== QUERY_KIND.databases) throw new Error('another question');
-      other.databases.answer(this.id, question.subarray(1), (reply) => handler.forwardReplied(peer, reply));
+      if (request.readUInt8(0) !== QUERY_KIND.databases) throw new Error('unexpected query kind');
+      other.databases.answer(this.id, request.subarray(1), (reply) => handler.forwardReplied(peer, reply));
     };
     const peer = {
       id: other.id,
@@ -102,7 +102,7 @@ function pair<T>(nodes: readonly T[]): [T, T, T] {
   return [a, b, c ?? b];
 }
 
-test('a flush is on the disk of every node that can be reached before it is answered', async (t) => {
+test('a flush is stored on every reachable node before it is acknowledged', async (t) => {
   const world = new ManualWorld();
   const nodes = await linked(world, 3);
   const [first] = pair(nodes);
@@ -114,7 +114,7 @@ test('a flush is on the disk of every node that can be reached before it is answ
       [2, upTo],
     ] as [number, number][]);
     t.is(databases.flushedUpTo(1), 0);
-    t.true(clock.next() > Number(upTo), 'what is minted from here on is above');
+    t.true(clock.next() > Number(upTo), 'new counters exceed the watermark');
     const kept = await world.timers.until(
       loadDatabases(new MemoryStore(world.timers, { disk: store.disk }), world.log),
     );
@@ -122,7 +122,7 @@ test('a flush is on the disk of every node that can be reached before it is answ
   }
 });
 
-test('a watermark is above all that a node with a faster clock has minted', async (t) => {
+test('a flush watermark exceeds every counter issued by a node with a faster clock', async (t) => {
   const world = new ManualWorld();
   const slow = await Node.start(world, 'a0');
   const fast = await Node.start(world, 'b0', 20_000);
@@ -131,7 +131,7 @@ test('a watermark is above all that a node with a faster clock has minted', asyn
   t.true(Number(await slow.flush(0)) > minted);
 });
 
-test('flushes one after the other do not carry the clocks away', async (t) => {
+test('repeated flushes do not push the clocks ahead', async (t) => {
   const world = new ManualWorld();
   const [first] = pair(await linked(world, 2));
   let upTo = 0;
@@ -139,28 +139,24 @@ test('flushes one after the other do not carry the clocks away', async (t) => {
   t.true(upTo / 1000 - world.timers.nowMs() < 1_000);
 });
 
-test('a node that could not be reached learns of it by the first question on its link, and from either side', async (t) => {
-  for (const asker of ['the one that knows', 'the one that does not']) {
+test('a node learns of a missed flush from the first query on a link, in either direction', async (t) => {
+  for (const requester of ['the one that knows', 'the one that does not']) {
     const world = new ManualWorld();
     const knows = await Node.start(world, 'a0');
     const missed = await Node.start(world, 'b0');
     const upTo = await knows.flush(4);
     await knows.swap(1, 2);
-    const [from, to] = asker === 'the one that knows' ? [knows, missed] : [missed, knows];
+    const [from, to] = requester === 'the one that knows' ? [knows, missed] : [missed, knows];
     from.linkTo(to);
     const [peer] = from.peers;
     if (peer) from.databases.greet(peer);
-    t.deepEqual(
-      [...missed.flushed],
-      [[4, upTo]] as [number, number][],
-      'within the call in which the question or its answer comes',
-    );
+    t.deepEqual([...missed.flushed], [[4, upTo]] as [number, number][], 'applied synchronously on receipt');
     t.is(missed.databases.stored(1), 2);
     await world.timers.advance(50);
   }
 });
 
-test('what is news is handed on to those whom its source does not reach', async (t) => {
+test('a flush is relayed to nodes that its origin cannot reach', async (t) => {
   const world = new ManualWorld();
   const [a, b, c] = pair([await Node.start(world, 'a0'), await Node.start(world, 'b0'), await Node.start(world, 'c0')]);
   a.linkTo(b);
@@ -170,17 +166,17 @@ test('what is news is handed on to those whom its source does not reach', async 
   t.is(c.flushed.get(0), Number(upTo));
 });
 
-test('a question that timed out is asked again for as long as the peer can be reached', async (t) => {
+test('a flush query that times out is retried while the peer is reachable', async (t) => {
   const world = new ManualWorld();
   const [a, b] = pair([await Node.start(world, 'a0'), await Node.start(world, 'b0')]);
   const link = a.linkTo(b, ['timeout', 'timeout']);
   t.is(typeof (await a.flush(0)), 'number');
-  t.is(link.asked, 4, 'to hear twice more, and to tell');
+  t.is(link.queryCount, 4, 'one read, two retries and one update');
   link.up = false;
-  t.is(typeof (await a.flush(0)), 'number', 'who can not be reached is not waited for');
+  t.is(typeof (await a.flush(0)), 'number', 'an unreachable peer is not awaited');
 });
 
-test('a flush by a node whose clock is years ahead, or years behind, is taken at once', async (t) => {
+test('a flush applies immediately even if the clock of its origin is years off', async (t) => {
   for (const aheadMs of [3 * YEAR_MS, -3 * YEAR_MS]) {
     const world = new ManualWorld();
     const wrong = await Node.start(world, 'a0', aheadMs);
@@ -202,7 +198,7 @@ test('a failed write of the database state is logged and retried', async (t) => 
     code: 'OutcomeUnknown',
     reason: 'there:17001 has not stored the change yet: its store failed',
   });
-  t.deepEqual(b.databases.unswept(), [], 'what is not on disk is not swept');
+  t.deepEqual(b.databases.unswept(), [], 'a flush is not swept until it is stored');
   b.store.failWrites = undefined;
   await world.timers.advance(2_000);
   t.is(b.databases.unswept().length, 1);
@@ -211,7 +207,7 @@ test('a failed write of the database state is logged and retried', async (t) => 
   await a.databases.stop();
 });
 
-test('what a node knew and had swept it knows after its start, before it does anything else', async (t) => {
+test('flushes, swaps and sweep progress are restored at startup', async (t) => {
   const world = new ManualWorld();
   const first = await Node.start(world, 'a0');
   const upTo = await first.flush(0, 1);
@@ -229,7 +225,7 @@ test('what a node knew and had swept it knows after its start, before it does an
   t.true(second.clock.next() > Number(upTo));
 });
 
-test('a damaged row is no row', async (t) => {
+test('loading a damaged database row fails', async (t) => {
   const world = new ManualWorld();
   const store = new MemoryStore(world.timers, { latencyMs: () => 1 });
   const row = new DurableRow(
@@ -240,10 +236,10 @@ test('a damaged row is no row', async (t) => {
   );
   await world.timers.until(row.save());
   const error = await world.timers.until(loadDatabases(store, world.log).catch((reason: Error) => reason.message));
-  t.is(error, 'the row of the databases is damaged');
+  t.is(error, 'the database metadata row is damaged');
 });
 
-test('bytes that are no question are answered with nothing', async (t) => {
+test('a malformed database request gets an empty response', async (t) => {
   const node = await Node.start(new ManualWorld(), 'a0');
   const answers: Buffer[] = [];
   node.databases.answer('b0'.repeat(20) as NodeId, Buffer.from('nonsense'), (reply) => answers.push(reply));

@@ -26,11 +26,11 @@ const MESSAGES: readonly BlockingMessage[] = [
   { kind: 'call', id: 7, key: '\x00k\xff' },
 ];
 
-test('a message arrives as it was sent', (t) => {
+test('a blocking message round-trips', (t) => {
   for (const message of MESSAGES) t.deepEqual(decodeMessage(encodeMessage(message), PARTITIONS), message);
 });
 
-test('bytes that are no message are refused', (t) => {
+test('a malformed blocking message is rejected', (t) => {
   const [enter] = MESSAGES;
   const bytes = encodeMessage(enter as BlockingMessage);
   for (let length = 0; length < bytes.length; length++) {
@@ -39,7 +39,7 @@ test('bytes that are no message are refused', (t) => {
   t.throws(() => decodeMessage(Buffer.of(9), PARTITIONS), { instanceOf: MalformedFields });
 });
 
-test('a node that can not answer a call has nobody waiting', (t) => {
+test('an empty or unknown wake-up response decodes as gone', (t) => {
   for (const outcome of ['served', 'nothing', 'gone'] as const) t.is(decodeOutcome(encodeOutcome(outcome)), outcome);
   t.is(decodeOutcome(Buffer.alloc(0)), 'gone');
   t.is(decodeOutcome(Buffer.of(9)), 'gone');

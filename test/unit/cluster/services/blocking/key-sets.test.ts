@@ -12,14 +12,14 @@ const address = Address.of(0, Buffer.from('list'), 1);
 const ADDRESSES = [address, ...Array.from({ length: 299 }, (_, at) => Address.of(0, Buffer.from(`${at}`), 1))];
 
 class Leader {
-  /** In the list at `address`. */
+  /** Length of the list at `address`. */
   elements = 0;
   lookups = 0;
   nowUs = 0;
   written: Parameters<QueueDependencies['listen']>[0];
   sweep = (): void => undefined;
   readonly served: number[] = [];
-  readonly lines = new LeaderQueues({
+  readonly queues = new LeaderQueues({
     clock: { nowMs: () => 0, monotonicUs: () => this.nowUs },
     timers: {
       every: (_ms: number, sweep: () => void) => {
@@ -43,11 +43,11 @@ class Leader {
   });
 
   enter(id: number, addresses = ADDRESSES): void {
-    this.lines.changeSets(NODE, { left: [], entered: [{ id, type: 'list', keys: encodeKeys(addresses) }] });
+    this.queues.changeSets(NODE, { left: [], entered: [{ id, type: 'list', keys: encodeKeys(addresses) }] });
   }
 
   leave(id: number): void {
-    this.lines.changeSets(NODE, { left: [id], entered: [] });
+    this.queues.changeSets(NODE, { left: [id], entered: [] });
   }
 
   push(count: number): Promise<void> {
@@ -69,7 +69,7 @@ test('repeated waits on the same empty keys look at each key once', (t) => {
 test('waiters of different sets and of single keys are served in the order of their arrival', async (t) => {
   const leader = new Leader();
   leader.enter(1);
-  leader.lines.enter(NODE, [{ id: 2, type: 'list', address }]);
+  leader.queues.enter(NODE, [{ id: 2, type: 'list', address }]);
   leader.enter(3, ADDRESSES.slice(0, 20));
   for (const id of [4, 5]) leader.enter(id);
   leader.leave(4);
@@ -98,13 +98,13 @@ test('the sweep finds an element whose write was not reported', async (t) => {
   t.deepEqual(leader.served, [1]);
 });
 
-test('a waiter is listed for all its keys, and forgotten with its set when its node falls silent', (t) => {
+test('a waiter is listed for all its keys, and expires with its key set when its node goes silent', (t) => {
   const leader = new Leader();
   leader.enter(1);
-  t.is(leader.lines.awaited().length, ADDRESSES.length);
+  t.is(leader.queues.awaited().length, ADDRESSES.length);
   leader.nowUs = WAITER_TTL_MS * 1000 + 1;
   leader.sweep();
-  t.deepEqual(leader.lines.awaited(), []);
+  t.deepEqual(leader.queues.awaited(), []);
   t.is(leader.written, undefined);
 });
 

@@ -10,7 +10,7 @@ function waiter(node: NodeId, id: number, renewedUs = 0): Waiter {
   return { node, id, renewedUs };
 }
 
-function called(readers: StreamReaders, outcome: Outcome): string[] {
+function wakeAll(readers: StreamReaders, outcome: Outcome): string[] {
   const names: string[] = [];
   for (let next = readers.nextToWake(); next !== undefined; next = readers.nextToWake()) {
     names.push(`${next.node}${next.id}`);
@@ -19,31 +19,31 @@ function called(readers: StreamReaders, outcome: Outcome): string[] {
   return names;
 }
 
-test('every reader hears of what comes, and of each write until it has got something', (t) => {
+test('every stream reader is woken on arrival and on each write until it is served', (t) => {
   const readers = new StreamReaders();
   for (const one of [waiter(A, 1), waiter(B, 1), waiter(A, 2)]) readers.enter(one);
-  t.deepEqual(called(readers, 'nothing'), ['a1', 'b1', 'a2']);
-  t.deepEqual(called(readers, 'nothing'), []);
+  t.deepEqual(wakeAll(readers, 'nothing'), ['a1', 'b1', 'a2']);
+  t.deepEqual(wakeAll(readers, 'nothing'), []);
   readers.written();
-  t.deepEqual(called(readers, 'served'), ['a1', 'b1', 'a2']);
+  t.deepEqual(wakeAll(readers, 'served'), ['a1', 'b1', 'a2']);
   readers.written();
-  t.deepEqual(called(readers, 'served'), []);
+  t.deepEqual(wakeAll(readers, 'served'), []);
   t.is(readers.size, 0);
 });
 
-test('a new reader is called alone, and one that is told of again is not', (t) => {
+test('a new stream reader is woken alone, and a renewed one is not woken', (t) => {
   const readers = new StreamReaders();
   readers.enter(waiter(A, 1));
-  called(readers, 'nothing');
+  wakeAll(readers, 'nothing');
   readers.enter(waiter(A, 1, 50));
   readers.enter(waiter(B, 7, 10));
-  t.deepEqual(called(readers, 'nothing'), ['b7']);
+  t.deepEqual(wakeAll(readers, 'nothing'), ['b7']);
   readers.expire(20);
   readers.written();
-  t.deepEqual(called(readers, 'nothing'), ['a1']);
+  t.deepEqual(wakeAll(readers, 'nothing'), ['a1']);
 });
 
-test('some readers are called at a time, and the others when these have ended', (t) => {
+test('stream readers are woken with limited concurrency', (t) => {
   const readers = new StreamReaders();
   for (let id = 0; id <= READER_WAKE_CONCURRENCY; id++) readers.enter(waiter(A, id));
   const first = Array.from({ length: READER_WAKE_CONCURRENCY }, () => readers.nextToWake());

@@ -8,49 +8,49 @@ function waiter(node: NodeId, id: number, renewedUs = 0): Waiter {
   return { node, id, renewedUs };
 }
 
-function lineOf(...waiters: readonly Waiter[]): FifoQueue {
-  const line = new FifoQueue();
-  for (const one of waiters) line.enter(one);
-  return line;
+function queueOf(...waiters: readonly Waiter[]): FifoQueue {
+  const queue = new FifoQueue();
+  for (const one of waiters) queue.enter(one);
+  return queue;
 }
 
-/** Who is served, one after the other, if there is always more. */
-function served(line: FifoQueue): number[] {
+/** Serves every waiter and returns their ids in wake-up order. */
+function serveAll(queue: FifoQueue): number[] {
   const ids: number[] = [];
-  for (let next = line.nextToWake(); next !== undefined; next = line.nextToWake()) {
+  for (let next = queue.nextToWake(); next !== undefined; next = queue.nextToWake()) {
     ids.push(next.id);
-    line.ended(next, 'served');
+    queue.ended(next, 'served');
   }
   return ids;
 }
 
-test('whoever came first is called first, also if its node tells of it later', (t) => {
-  t.deepEqual(served(lineOf(waiter(A, 1), waiter(B, 3), waiter(A, 2), waiter(B, 4))), [1, 2, 3, 4]);
+test('waiters are woken in the order they blocked, even if registered out of order', (t) => {
+  t.deepEqual(serveAll(queueOf(waiter(A, 1), waiter(B, 3), waiter(A, 2), waiter(B, 4))), [1, 2, 3, 4]);
 });
 
-test('whoever is told of again keeps its place', (t) => {
-  const line = lineOf(waiter(A, 1), waiter(B, 1));
-  line.enter(waiter(A, 1, 50));
-  t.is(line.size, 2);
-  t.is(line.nextToWake()?.node, A);
+test('a renewed waiter keeps its position', (t) => {
+  const queue = queueOf(waiter(A, 1), waiter(B, 1));
+  queue.enter(waiter(A, 1, 50));
+  t.is(queue.size, 2);
+  t.is(queue.nextToWake()?.node, A);
 });
 
-test('one is called at a time, and what comes meanwhile is for the same one if it found nothing', (t) => {
-  const line = lineOf(waiter(A, 1), waiter(B, 2));
-  t.is(line.nextToWake()?.id, 1);
-  t.is(line.nextToWake(), undefined);
-  t.true(line.ended(waiter(A, 1), 'nothing'));
-  t.is(line.nextToWake()?.id, 1);
-  t.false(line.ended(waiter(A, 1), 'nothing'));
-  t.is(line.nextToWake()?.id, 1);
-  t.true(line.ended(waiter(A, 1), 'gone'));
-  t.is(line.nextToWake()?.id, 2);
+test('one waiter is woken at a time, and is woken again if it found nothing but a write came meanwhile', (t) => {
+  const queue = queueOf(waiter(A, 1), waiter(B, 2));
+  t.is(queue.nextToWake()?.id, 1);
+  t.is(queue.nextToWake(), undefined);
+  t.true(queue.ended(waiter(A, 1), 'nothing'));
+  t.is(queue.nextToWake()?.id, 1);
+  t.false(queue.ended(waiter(A, 1), 'nothing'));
+  t.is(queue.nextToWake()?.id, 1);
+  t.true(queue.ended(waiter(A, 1), 'gone'));
+  t.is(queue.nextToWake()?.id, 2);
 });
 
-test('whoever leaves, or was not told of for long, is not called', (t) => {
-  const line = lineOf(waiter(A, 1), waiter(B, 2, 100), waiter(B, 3));
-  line.leave(B, 3);
-  line.expire(50);
-  t.deepEqual(served(line), [2]);
-  t.is(line.size, 0);
+test('a waiter that left or expired is not woken', (t) => {
+  const queue = queueOf(waiter(A, 1), waiter(B, 2, 100), waiter(B, 3));
+  queue.leave(B, 3);
+  queue.expire(50);
+  t.deepEqual(serveAll(queue), [2]);
+  t.is(queue.size, 0);
 });

@@ -9,23 +9,23 @@ import { actorNamed, counterAt, objectWith, ScriptedNode } from '../../../script
 
 const MEMORY_BYTES = 200_000;
 const VALUE = 'v'.repeat(800);
-const ALONE = { n: 1, r: 1, w: 1 } as const;
+const SINGLE_NODE = { n: 1, r: 1, w: 1 } as const;
 
 function dependenciesOf({ node, core }: ScriptedNode, flushed: Unswept[] = []) {
   const databases = { ...core.routing.databases, unswept: () => flushed };
   return { ...node, databases, strict: core.strict, openSession: () => core.openSession() };
 }
 
-async function alone(policy: EvictionPolicy) {
-  const scripted = await ScriptedNode.open({ nodes: 1, keyspace: ALONE, memoryBytesMax: MEMORY_BYTES });
+async function openSingleNode(policy: EvictionPolicy) {
+  const scripted = await ScriptedNode.open({ nodes: 1, keyspace: SINGLE_NODE, memoryBytesMax: MEMORY_BYTES });
   const evictor = new Evictor(dependenciesOf(scripted), policy);
   evictor.start();
   await scripted.advance(100);
   return { scripted, evictor, client: scripted.openClient() };
 }
 
-test('a node that is written twice over holds no more than it may, and the keys that are read stay', async (t) => {
-  const { scripted, evictor, client } = await alone('allkeys-lru');
+test('writing twice maxmemory stays within the limit, and keys that are read survive', async (t) => {
+  const { scripted, evictor, client } = await openSingleNode('allkeys-lru');
   const { replica } = scripted.node;
   for (let i = 0; i < 400; i++) {
     client.put(`k${i}`, VALUE);
@@ -40,8 +40,8 @@ test('a node that is written twice over holds no more than it may, and the keys 
   await evictor.stop();
 });
 
-test('what was flushed makes room first, and that is no eviction', async (t) => {
-  const scripted = await ScriptedNode.open({ nodes: 1, keyspace: ALONE, memoryBytesMax: MEMORY_BYTES });
+test('flushed keys are freed first and do not count as evictions', async (t) => {
+  const scripted = await ScriptedNode.open({ nodes: 1, keyspace: SINGLE_NODE, memoryBytesMax: MEMORY_BYTES });
   const { counters, hybridClock, replica } = scripted.node;
   const flushed: Unswept[] = [];
   const evictor = new Evictor(dependenciesOf(scripted, flushed), 'allkeys-lru');
@@ -58,21 +58,21 @@ test('what was flushed makes room first, and that is no eviction', async (t) => 
   replica.flushUpTo(0, upTo);
   replica.setMemoryLimit(replica.space.bytes * 1.05);
   await scripted.advance(200);
-  t.is(counters.flushed_keys, 0, 'nothing goes before the flush is stored');
+  t.is(counters.flushed_keys, 0, 'nothing is freed before the flush is stored');
   flushed.push({ db: 0, upTo });
   await scripted.advance(1_000);
   t.true(counters.flushed_keys > 0);
   t.true(replica.space.bytes < replica.memoryBytesMax * 0.9, `${replica.space.bytes}`);
   t.is(evictor.evicted, evicted);
-  // What is left of them is in the store alone, and will go.
+  // The remaining flushed keys exist only in the store and will be swept.
   replica.setMemoryLimit(replica.space.bytes / 2);
   await scripted.advance(5_000);
   t.false(evictor.isOutOfMemory);
   await evictor.stop();
 });
 
-test('keys that are used often stay longer than those that were used last', async (t) => {
-  const { scripted, client } = await alone('allkeys-lfu');
+test('allkeys-lfu keeps frequently used keys over recently used ones', async (t) => {
+  const { scripted, client } = await openSingleNode('allkeys-lfu');
   for (let i = 0; i < 300; i++) client.get('none');
   client.put('often', VALUE);
   for (let i = 0; i < 2_000; i++) client.get('often');
@@ -83,8 +83,8 @@ test('keys that are used often stay longer than those that were used last', asyn
   t.deepEqual(scripted.heldValues('often'), [VALUE]);
 });
 
-test('only keys with an expiry go where the policy says so, the next to expire first; without any, writes are refused', async (t) => {
-  const { scripted, evictor, client } = await alone('volatile-ttl');
+test('volatile-ttl evicts the keys that expire soonest, and rejects writes once no key has an expiry', async (t) => {
+  const { scripted, evictor, client } = await openSingleNode('volatile-ttl');
   const { replica, world } = scripted.node;
   const putUntil = (key: string, expiryMs: number): void =>
     client.session.put(
@@ -119,7 +119,7 @@ test('only keys with an expiry go where the policy says so, the next to expire f
   await scripted.advance(1_000);
   t.is(left('soon') + left('late'), 0);
   t.true(evictor.isOutOfMemory);
-  t.false(replica.isBacklogged, 'nobody waits for what will not come');
+  t.false(replica.isBacklogged, 'writes do not wait for memory that cannot be freed');
   evictor.policy = 'noeviction';
   t.false(evictor.isOutOfMemory);
   evictor.policy = 'allkeys-random';
@@ -128,8 +128,8 @@ test('only keys with an expiry go where the policy says so, the next to expire f
   t.true(evictor.evicted > 100);
 });
 
-test('where the disk has more than a node may hold, what is not in memory goes first', async (t) => {
-  const { scripted, evictor, client } = await alone('noeviction');
+test('if the data on disk exceeds maxmemory, uncached keys are evicted first', async (t) => {
+  const { scripted, evictor, client } = await openSingleNode('noeviction');
   for (let i = 0; i < 600; i++) {
     client.put(`k${i}`, VALUE);
     await scripted.advance(20);
@@ -143,8 +143,8 @@ test('where the disk has more than a node may hold, what is not in memory goes f
   t.true(scripted.opened.count() > 50, `${scripted.opened.count()}`);
 });
 
-test('with noeviction nothing goes, whatever a node holds', async (t) => {
-  const { scripted, evictor, client } = await alone('noeviction');
+test('noeviction never evicts', async (t) => {
+  const { scripted, evictor, client } = await openSingleNode('noeviction');
   for (let i = 0; i < 400; i++) {
     client.put(`k${i}`, VALUE);
     await scripted.advance(5);
@@ -154,7 +154,7 @@ test('with noeviction nothing goes, whatever a node holds', async (t) => {
   t.is(evictor.evicted, 0);
 });
 
-test('where no quorum is in reach keys are tried again now and then, and stay', async (t) => {
+test('without a quorum, keys stay and eviction retries at a limited rate', async (t) => {
   const scripted = await ScriptedNode.open({ memoryBytesMax: MEMORY_BYTES, keyspace: { sloppy: false } });
   for (let i = 0; i < 300; i++) {
     scripted.hold(`k${i}`, objectWith({ actor: actorNamed('e'), counter: counterAt(scripted.world), value: VALUE }));
@@ -170,25 +170,25 @@ test('where no quorum is in reach keys are tried again now and then, and stay', 
   t.is(scripted.opened.count(), 300);
 });
 
-test('an eviction is a write for all replicas, and what another node writes meanwhile is newer', async (t) => {
+test('an eviction is replicated, and loses to a concurrent write on another node', async (t) => {
   const scripted = await ScriptedNode.open({ keyspace: { durability: 'buffer' } });
   const evictor = new Evictor(dependenciesOf(scripted), 'allkeys-lru');
   const written = { actor: actorNamed('e'), counter: counterAt(scripted.world, -5_000), value: 'old' };
   scripted.hold('k', objectWith(written));
   await scripted.advance(10);
   const record = scripted.held('k');
-  if (record == null) throw new Error('it is not held');
+  if (record == null) throw new Error('the key is missing');
   evictor.evict({ address: addressAt(0, 0, 'k'), record, bytes: record.length });
   t.deepEqual(scripted.heldValues('k'), ['†']);
   const [put] = scripted.peer(0).puts;
   t.deepEqual(put && valuesOf(put.object), ['†']);
-  const meanwhile = objectWith({ actor: actorNamed('f'), counter: written.counter + 1_000, value: 'new' });
-  const joined = joinBytes(meanwhile, put?.object ?? meanwhile);
+  const concurrent = objectWith({ actor: actorNamed('f'), counter: written.counter + 1_000, value: 'new' });
+  const joined = joinBytes(concurrent, put?.object ?? concurrent);
   t.is(valuesOf(joined)[0], 'new');
 });
 
 test('old keys that a burst pushed out of memory are still evicted', async (t) => {
-  const { scripted, client } = await alone('allkeys-lru');
+  const { scripted, client } = await openSingleNode('allkeys-lru');
   const write = async (prefix: string, count: number): Promise<string[]> => {
     const keys = Array.from({ length: count }, (_, i) => `${prefix}${i}`);
     for (const key of keys) {
@@ -212,7 +212,7 @@ test('old keys that a burst pushed out of memory are still evicted', async (t) =
 });
 
 test('eviction starts at nine tenths of maxmemory, also if the scan of the store finds nothing', async (t) => {
-  const { scripted, evictor, client } = await alone('allkeys-lru');
+  const { scripted, evictor, client } = await openSingleNode('allkeys-lru');
   const { space } = scripted.node.replica;
   for (let i = 0; space.bytes < MEMORY_BYTES * 0.93; i++) client.put(`k${i}`, VALUE);
   await scripted.advance(1_000);

@@ -9,23 +9,23 @@ const STRINGS = 500;
 const FIELDS = 600;
 const ROUNDS = 6;
 const CACHE = { maxmemory: 8 * MIB, maxmemoryPolicy: 'allkeys-lru' };
-const ALONE = { n: 1, r: 1, w: 1 };
+const SINGLE_NODE = { n: 1, r: 1, w: 1 };
 const LONG = 'x'.repeat(10_000);
-/** Against what hangs. */
+/** Only guards against hangs. */
 const DEADLINE_MS = 120_000;
 
 function members(from: number, count: number): string {
   return Array.from({ length: count }, (_, at) => `m${from + at}`).join(' ');
 }
 
-test.serial('what a deleted collection has left takes no room from other keys', async (t) => {
+test.serial('the leftover rows of a deleted collection do not cause evictions', async (t) => {
   const live = await LiveServer.start({ maxmemory: 16 * MIB, maxmemoryPolicy: 'allkeys-lru', n: 1, r: 1, w: 1 });
   t.teardown(() => live.stop());
   const client = await live.connect();
   for (let i = 0; i < STRINGS; i++) await client.ask(`SET key:${i} value`);
   const value = 'x'.repeat(5_000);
   for (let round = 0; round < ROUNDS; round++) {
-    // 3 MB: with those of all rounds the memory would be full.
+    // 3 MB per round, so all rounds together exceed maxmemory.
     for (let field = 0; field < FIELDS; field += 10) {
       const words = Array.from({ length: 10 }, (_, at) => `${round}:${field + at} ${value}`);
       t.is(await client.ask(`HSET large ${words.join(' ')}`), ':10\r\n');
@@ -42,24 +42,24 @@ for (const [name, nodes, add] of [
   ['list', 3, () => `RPUSH log ${LONG}`],
 ] as const) {
   test.serial(
-    `a ${name} that outgrows a cache of ${nodes} is evicted and begins anew, and nobody is refused`,
+    `a ${name} that outgrows a ${nodes}-node cache is evicted and recreated without rejecting writes`,
     async (t) => {
-      const cluster = await LiveServer.startCluster(nodes, nodes === 1 ? { ...CACHE, ...ALONE } : CACHE);
+      const cluster = await LiveServer.startCluster(nodes, nodes === 1 ? { ...CACHE, ...SINGLE_NODE } : CACHE);
       t.teardown(() => Promise.all(cluster.map((live) => live.stop())).then(() => undefined));
       const clients = await Promise.all(cluster.map((live) => live.connect()));
-      let mostBytes = 0;
+      let peakBytes = 0;
       for (let i = 0; i < byMode(1_000, 2_000); i++) {
         t.notRegex(await clients[i % nodes].ask(add(i)), /^-/);
         if (i % 50 === 0) t.is(await clients[0].ask('SET other 1'), '+OK\r\n');
-        mostBytes = Math.max(mostBytes, ...cluster.map(({ server }) => server.node.replica.space.bytes));
+        peakBytes = Math.max(peakBytes, ...cluster.map(({ server }) => server.node.replica.space.bytes));
       }
-      t.true(mostBytes < 1.1 * CACHE.maxmemory, `${mostBytes} bytes`);
+      t.true(peakBytes < 1.1 * CACHE.maxmemory, `${peakBytes} bytes`);
     },
   );
 }
 
-test.serial('a set is found and evicted whole, though its head is one entry among very many', async (t) => {
-  const live = await LiveServer.start({ ...CACHE, ...ALONE });
+test.serial('a large set is evicted as a unit, although its header is one entry among many', async (t) => {
+  const live = await LiveServer.start({ ...CACHE, ...SINGLE_NODE });
   t.teardown(() => live.stop());
   const client = await live.connect();
   let count = 0;
@@ -72,8 +72,8 @@ test.serial('a set is found and evicted whole, though its head is one entry amon
   t.is(live.server.node.evictor.evicted, 1);
 });
 
-longTest('a cache that makes and deletes long sets keeps its other keys, and forgets all of the sets', async (t) => {
-  const live = await LiveServer.start({ ...CACHE, ...ALONE });
+longTest('a cache that creates and deletes large sets keeps its other keys and frees the sets', async (t) => {
+  const live = await LiveServer.start({ ...CACHE, ...SINGLE_NODE });
   t.teardown(() => live.stop());
   const client = await live.connect();
   for (let i = 0; i < STRINGS; i++) await client.ask(`SET key:${i} value`);
@@ -83,11 +83,11 @@ longTest('a cache that makes and deletes long sets keeps its other keys, and for
   }
   t.is(await client.ask('DBSIZE'), `:${STRINGS}\r\n`);
   const { space } = live.server.node.replica;
-  await waitUntil('the sets are forgotten', DEADLINE_MS, () => space.bytes < MIB / 4 || `${space.bytes} bytes`);
+  await waitUntil('the sets are freed', DEADLINE_MS, () => space.bytes < MIB / 4 || `${space.bytes} bytes`);
 });
 
-test.serial('where only keys with an expiry may go, a long one does, and one without stays', async (t) => {
-  const live = await LiveServer.start({ ...CACHE, ...ALONE, maxmemoryPolicy: 'volatile-lru' });
+test.serial('volatile-lru evicts a large list with an expiry and keeps one without', async (t) => {
+  const live = await LiveServer.start({ ...CACHE, ...SINGLE_NODE, maxmemoryPolicy: 'volatile-lru' });
   t.teardown(() => live.stop());
   const client = await live.connect();
   for (let i = 0; i < 100; i++) await client.ask(`RPUSH kept ${LONG}`);

@@ -6,12 +6,12 @@ import { LiveServer } from '../../../server/commands/live-server.js';
 
 const MEMORY_BYTES = 8 * 1024 * 1024;
 const KEYS = 50_000;
-const LOT = 200;
-/** Of the keys that fit; what is left of the others is there for a second or two. */
-const SHARE_LEFT = 0.5;
+const BATCH_SIZE = 200;
+/** Minimum live keys, as a fraction of the keys that fit. Tombstones of evicted keys use memory for a second or two. */
+const LIVE_SHARE_MIN = 0.5;
 const WRITTEN = { tombstone: false, expiryMs: 0, value: Buffer.from('v') };
 
-test('a cache of small values stays nearly full, though evicted keys take as much until they are forgotten', async (t) => {
+test('a cache of small values stays well filled, although tombstones are as large until they are reaped', async (t) => {
   const live = await LiveServer.start({ maxmemory: MEMORY_BYTES, maxmemoryPolicy: 'allkeys-lru', n: 1, r: 1, w: 1 });
   t.teardown(() => live.stop());
   const { node } = live.server;
@@ -22,12 +22,12 @@ test('a cache of small values stays nearly full, though evicted keys take as muc
         resolve(),
       );
     });
-  let least = Number.POSITIVE_INFINITY;
-  for (let from = 0; from < KEYS; from += LOT) {
-    await Promise.all(Array.from({ length: LOT }, (_, i) => put(`key:${from + i}`)));
+  let liveMin = Number.POSITIVE_INFINITY;
+  for (let from = 0; from < KEYS; from += BATCH_SIZE) {
+    await Promise.all(Array.from({ length: BATCH_SIZE }, (_, i) => put(`key:${from + i}`)));
     while (node.writes.isFull) await new Promise((resolve) => setTimeout(resolve, 1));
-    if (node.evictor.evicted > 0) least = Math.min(least, node.replica.counts.live(0, node.routes.own(1)));
+    if (node.evictor.evicted > 0) liveMin = Math.min(liveMin, node.replica.counts.live(0, node.routes.own(1)));
   }
   t.true(node.evictor.evicted > 1_000);
-  t.true(least > (SHARE_LEFT * MEMORY_BYTES) / 200, `${least} keys`);
+  t.true(liveMin > (LIVE_SHARE_MIN * MEMORY_BYTES) / 200, `${liveMin} keys`);
 });

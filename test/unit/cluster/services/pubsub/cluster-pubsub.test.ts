@@ -1,4 +1,4 @@
-/** Nodes of one process, whose links a test cuts. */
+/** Tests cluster pub/sub with in-process nodes whose links can be taken down. */
 import test from 'ava';
 import type { PeerSet } from '../../../../../cluster/membership/peers.js';
 import type { NodeId } from '../../../../../cluster/ring/ring.js';
@@ -15,7 +15,7 @@ const CHANNEL = 'news';
 /** A link from one node to another. */
 class Link {
   isUp = false;
-  /** How many frames of messages went over it. */
+  /** Number of message frames sent over this link. */
   frames = 0;
   readonly id: NodeId;
   #callbacks: ((isUp: boolean) => void)[] = [];
@@ -33,23 +33,23 @@ class Link {
     this.#callbacks.push(callback);
   }
 
-  /** The process that has asked for news is no more. */
-  forget(): void {
+  /** Drops the listeners of a process that has died. */
+  clearListeners(): void {
     this.#callbacks = [];
   }
 
-  turn(isUp: boolean): void {
+  setReachable(isUp: boolean): void {
     this.isUp = isUp;
     for (const callback of this.#callbacks) callback(isUp);
   }
 
-  query(handler: ReplyHandler, question: Buffer): void {
+  query(handler: ReplyHandler, query: Buffer): void {
     const peer = this as unknown as Peer;
     if (!this.isUp) {
       handler.failed(peer, 'unreachable');
       return;
     }
-    const body = Buffer.from(question.subarray(1));
+    const body = Buffer.from(query.subarray(1));
     if (body.readUInt8(0) === 3) this.frames++;
     const { timers } = this.from.world;
     timers.after(1, () => {
@@ -64,10 +64,10 @@ class Link {
 class Node implements LocalSubscribers {
   readonly id: NodeId;
   readonly links: Link[] = [];
-  readonly heard: string[] = [];
+  readonly received: string[] = [];
   messages: ClusterPubSub;
   counts = new TopicCounts(this.compile);
-  #lives = 0;
+  #incarnations = 0;
 
   constructor(
     readonly world: ManualWorld,
@@ -83,7 +83,7 @@ class Node implements LocalSubscribers {
 
   deliver(kind: 'channel' | 'shard', channel: string, message: Buffer): number {
     const count = this.receivers(kind, channel);
-    if (count > 0) this.heard.push(message.toString());
+    if (count > 0) this.received.push(message.toString());
     return count;
   }
 
@@ -108,10 +108,10 @@ class Node implements LocalSubscribers {
     return this.messages.publish('channel', CHANNEL, Buffer.from(message));
   }
 
-  /** The process dies, and another one begins with the same links. They are still down. */
+  /** Simulates a process restart. The links are reused and stay down. */
   restart(): void {
     this.messages.stop();
-    for (const link of this.links) link.forget();
+    for (const link of this.links) link.clearListeners();
     this.counts = new TopicCounts(this.compile);
     this.messages = this.#begin();
   }
@@ -127,8 +127,8 @@ class Node implements LocalSubscribers {
       },
       onRemoved: () => undefined,
     };
-    this.#lives++;
-    const messages = new ClusterPubSub(this.world.timers, peers, this.#lives);
+    this.#incarnations++;
+    const messages = new ClusterPubSub(this.world.timers, peers, this.#incarnations);
     messages.serve(this);
     return messages;
   }
@@ -151,10 +151,10 @@ async function pair() {
   return { world, publisher, subscriber, there, back, settle };
 }
 
-test('a message goes to a node only if somebody there wants it, and those of a turn go together', async (t) => {
+test('messages go only to nodes with subscribers, in one frame per tick', async (t) => {
   const { publisher, subscriber, there, back, settle } = await pair();
-  there.turn(true);
-  back.turn(true);
+  there.setReachable(true);
+  back.setReachable(true);
   await settle();
   t.is(publisher.publish('nobody'), 0);
   await settle();
@@ -164,7 +164,7 @@ test('a message goes to a node only if somebody there wants it, and those of a t
   t.deepEqual([publisher.publish('one'), publisher.publish('two')], [3, 3]);
   await settle();
   t.is(there.frames, 1);
-  t.deepEqual(subscriber.heard, ['one', 'two']);
+  t.deepEqual(subscriber.received, ['one', 'two']);
   await subscriber.subscribe('channel', CHANNEL, 0);
   await subscriber.subscribe('pattern', 'ne', 0);
   t.is(publisher.publish('three'), 0);
@@ -172,44 +172,44 @@ test('a message goes to a node only if somebody there wants it, and those of a t
   t.is(there.frames, 1);
 });
 
-test('a node that has not told yet what it wants gets everything, also after a restart', async (t) => {
+test('a node gets all messages until it announces its subscriptions, also after a restart', async (t) => {
   const { publisher, subscriber, there, back, settle } = await pair();
-  there.turn(true);
+  there.setReachable(true);
   await subscriber.subscribe('channel', CHANNEL);
   publisher.publish('before it can tell');
   await settle();
-  back.turn(true);
+  back.setReachable(true);
   await settle();
   t.is(publisher.publish('told'), 1);
   await settle();
-  there.turn(false);
-  back.turn(false);
+  there.setReachable(false);
+  back.setReachable(false);
   subscriber.restart();
-  there.turn(true);
+  there.setReachable(true);
   await settle();
   await subscriber.subscribe('channel', CHANNEL);
   publisher.publish('in its next life');
   await settle();
-  t.deepEqual(subscriber.heard, ['before it can tell', 'told', 'in its next life']);
+  t.deepEqual(subscriber.received, ['before it can tell', 'told', 'in its next life']);
 });
 
-test('a subscription at a node that has just started is confirmed when the others can send there', async (t) => {
+test('a subscription on a newly started node is confirmed once its peers can send to it', async (t) => {
   const { world, publisher, subscriber, there, back, settle } = await pair();
-  there.turn(true);
-  back.turn(true);
+  there.setReachable(true);
+  back.setReachable(true);
   await settle();
-  there.turn(false);
-  back.turn(false);
+  there.setReachable(false);
+  back.setReachable(false);
   subscriber.restart();
-  world.timers.after(10, () => back.turn(true));
-  world.timers.after(50, () => there.turn(true));
+  world.timers.after(10, () => back.setReachable(true));
+  world.timers.after(50, () => there.setReachable(true));
   await subscriber.subscribe('channel', CHANNEL);
   publisher.publish('first');
   await settle();
-  t.deepEqual(subscriber.heard, ['first']);
+  t.deepEqual(subscriber.received, ['first']);
 });
 
-test('a node that is away holds up the subscriptions of a new one only for a while', async (t) => {
+test('a down node delays subscriptions on a newly started node only for a limited time', async (t) => {
   const { world, subscriber } = await pair();
   subscriber.restart();
   await subscriber.subscribe('channel', CHANNEL);
@@ -218,25 +218,25 @@ test('a node that is away holds up the subscriptions of a new one only for a whi
   t.is(world.timers.elapsedMs, RECOVERY_DETECTION_MS);
 });
 
-test('what was told while a link was down is told when it is up again', async (t) => {
+test('subscriptions made while a link was down are announced when it recovers', async (t) => {
   const { publisher, subscriber, there, back, settle } = await pair();
-  there.turn(true);
-  back.turn(true);
+  there.setReachable(true);
+  back.setReachable(true);
   await settle();
-  back.turn(false);
+  back.setReachable(false);
   await subscriber.subscribe('channel', CHANNEL);
   t.is(publisher.publish('missed'), 0);
-  back.turn(true);
+  back.setReachable(true);
   await settle();
   t.is(publisher.publish('heard'), 1);
   await settle();
-  t.deepEqual(subscriber.heard, ['heard']);
+  t.deepEqual(subscriber.received, ['heard']);
 });
 
-test('subscribers at a node that is away do not count until it is back', async (t) => {
+test('subscribers on a down node are not counted until it recovers', async (t) => {
   const { publisher, subscriber, there, back, settle } = await pair();
-  there.turn(true);
-  back.turn(true);
+  there.setReachable(true);
+  back.setReachable(true);
   await settle();
   await subscriber.subscribe('channel', CHANNEL);
   const counts = () => [
@@ -246,16 +246,16 @@ test('subscribers at a node that is away do not count until it is back', async (
     [...publisher.messages.remoteNames('channel')].length,
   ];
   t.deepEqual(counts(), [1, 1, 1, 1]);
-  there.turn(false);
+  there.setReachable(false);
   t.deepEqual(counts(), [0, 0, 0, 0]);
-  there.turn(true);
+  there.setReachable(true);
   t.deepEqual(counts(), [1, 1, 1, 1]);
 });
 
-test('publishers wait while a node does not keep up, and go on when it does or is away', async (t) => {
+test('publishers block on a slow node, and resume when it catches up or goes down', async (t) => {
   const { publisher, subscriber, there, back, settle } = await pair();
-  there.turn(true);
-  back.turn(true);
+  there.setReachable(true);
+  back.setReachable(true);
   await settle();
   await subscriber.subscribe('channel', CHANNEL);
   const long = Buffer.alloc(UNACKED_BYTES_MAX / 4);
@@ -271,7 +271,7 @@ test('publishers wait while a node does not keep up, and go on when it does or i
   await settle();
   t.deepEqual(first, ['goes on']);
   const second = fill();
-  there.turn(false);
+  there.setReachable(false);
   await settle();
   t.deepEqual(second, ['goes on']);
 });

@@ -13,7 +13,7 @@ const unexpected = (): never => {
   throw new Error('there are no messages');
 };
 
-const TOLD: SubscriptionUpdate = {
+const UPDATE: SubscriptionUpdate = {
   process: 0xfedcba98,
   part: 'first',
   topics: [
@@ -23,8 +23,8 @@ const TOLD: SubscriptionUpdate = {
   ],
 };
 
-test('what is told arrives as it was sent', (t) => {
-  t.deepEqual(readMessage(encodeUpdate(TOLD), unexpected), TOLD);
+test('a subscription update round-trips', (t) => {
+  t.deepEqual(readMessage(encodeUpdate(UPDATE), unexpected), UPDATE);
   t.is(readMessage(GREETING, unexpected), 'greeting');
 });
 
@@ -35,11 +35,11 @@ test('the messages of a batch arrive in their order, and the next batch begins e
     batch.add('channel', '\xff', Buffer.from('one'));
     batch.add('shard', '', long);
     batch.add('channel', 'c', Buffer.alloc(0));
-    const question = batch.take();
+    const query = batch.take();
     t.true(batch.isEmpty);
-    t.is(question[0], QUERY_KIND.messages);
+    t.is(query[0], QUERY_KIND.messages);
     const arrived: unknown[] = [];
-    const taken = readMessage(question.subarray(1), (...message) => arrived.push(message));
+    const taken = readMessage(query.subarray(1), (...message) => arrived.push(message));
     t.is(taken, 'messages');
     t.deepEqual(arrived, [
       ['channel', '\xff', Buffer.from('one')],
@@ -52,11 +52,11 @@ test('the messages of a batch arrive in their order, and the next batch begins e
 test('a malformed pub/sub message is rejected', (t) => {
   const batch = new MessageBatch();
   batch.add('channel', 'channel', Buffer.from('message'));
-  const question = batch.take().subarray(1);
-  const cut = [question, encodeUpdate(TOLD)].flatMap((whole) => [whole.subarray(0, -1), whole.subarray(0, 3)]);
-  const ofPatterns = Buffer.from(question);
+  const query = batch.take().subarray(1);
+  const truncated = [query, encodeUpdate(UPDATE)].flatMap((bytes) => [bytes.subarray(0, -1), bytes.subarray(0, 3)]);
+  const ofPatterns = Buffer.from(query);
   ofPatterns[1] = 1;
-  for (const body of [...cut, ofPatterns, Buffer.of(9), Buffer.alloc(0)]) {
+  for (const body of [...truncated, ofPatterns, Buffer.of(9), Buffer.alloc(0)]) {
     t.throws(() => readMessage(body, () => undefined), { instanceOf: MalformedFields }, body.toString('hex'));
   }
 });

@@ -1,10 +1,10 @@
 import test from 'ava';
 import { TopicCounts } from '../../../../../cluster/services/pubsub/topics.js';
 
-/** Patterns here are beginnings. */
+/** In these tests a pattern matches by prefix. */
 const countsOf = (): TopicCounts => new TopicCounts((pattern) => (channel) => channel.startsWith(pattern));
 
-test('a message is received by subscribers of its channel and of each pattern that fits', (t) => {
+test('receivers are the subscribers of the channel and of every matching pattern', (t) => {
   const counts = countsOf();
   counts.set({ kind: 'channel', name: 'ab', count: 2 });
   counts.set({ kind: 'pattern', name: 'a', count: 3 });
@@ -17,7 +17,7 @@ test('a message is received by subscribers of its channel and of each pattern th
   t.is(counts.receivers('shard', 'a'), 0);
 });
 
-test('the last number counts, and a topic without subscribers is forgotten', (t) => {
+test('the latest subscriber count wins, and a topic without subscribers is removed', (t) => {
   const counts = countsOf();
   for (const kind of ['channel', 'pattern', 'shard'] as const) {
     counts.set({ kind, name: 'a', count: 1 });

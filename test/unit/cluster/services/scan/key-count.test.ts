@@ -13,25 +13,24 @@ import {
   SLOT_OF_PEER,
 } from '../../../scripted-node.js';
 
-function answerOf(count: number): Buffer {
-  const answer = Buffer.alloc(8);
-  writeU64(answer, 0, count);
-  return answer;
+function responseOf(count: number): Buffer {
+  const response = Buffer.alloc(8);
+  writeU64(response, 0, count);
+  return response;
 }
 
-function answerQuestion(replica: Replica, question: Buffer): Buffer {
+function handleQuery(replica: Replica, query: Buffer): Buffer {
   const queries = new Queries();
   queries.on(QUERY_KIND.countKeys, keyCountHandler(replica));
   let given: Buffer = Buffer.from('no answer');
-  queries.dispatch('another' as NodeId, question, (reply) => {
+  queries.dispatch('another' as NodeId, query, (reply) => {
     given = reply;
   });
   return given;
 }
 
-/** Partitions that a question asks for. */
-function askedPartitions(question: Buffer | undefined): number[] {
-  return [0, 1, 2, 3].filter((bit) => ((question?.readUInt8(2) ?? 0) & (1 << bit)) !== 0);
+function queriedPartitions(query: Buffer | undefined): number[] {
+  return [0, 1, 2, 3].filter((bit) => ((query?.readUInt8(2) ?? 0) & (1 << bit)) !== 0);
 }
 
 function count(scripted: ScriptedNode, db = 0): { calls: [number, number][] } {
@@ -49,64 +48,64 @@ test('every partition is counted once, by the first node of its preference list'
   scripted.hold('not ours to count', OBJECT, SLOT_OF_PEER);
   const { calls } = count(scripted);
   const [first, second] = scripted.peers.map((peer) => peer.queries[0]);
-  t.deepEqual(askedPartitions(first?.body), [1]);
-  t.deepEqual(askedPartitions(second?.body), [2]);
-  first?.reply(answerOf(10));
+  t.deepEqual(queriedPartitions(first?.body), [1]);
+  t.deepEqual(queriedPartitions(second?.body), [2]);
+  first?.reply(responseOf(10));
   t.deepEqual(calls, []);
-  second?.reply(answerOf(100));
+  second?.reply(responseOf(100));
   t.deepEqual(calls, [[112, 0]]);
 });
 
-test('where a node fails, the next one counts in its place', async (t) => {
+test('if a node fails, the next one counts its partitions', async (t) => {
   const scripted = await ScriptedNode.open();
   scripted.hold('mine in the end', OBJECT, SLOT_OF_PEER);
   const { calls } = count(scripted);
   const [first, second] = scripted.peers;
   first?.queries[0]?.fail('timeout');
-  second?.queries[0]?.reply(answerOf(5));
+  second?.queries[0]?.reply(responseOf(5));
   t.deepEqual(calls, [[6, 0]]);
 });
 
-test('nodes that are down are not asked, and partitions that nobody holds are missing', async (t) => {
+test('the key count does not query nodes that are down', async (t) => {
   const alone = await ScriptedNode.open();
   for (const peer of alone.peers) peer.up = false;
   t.deepEqual(count(alone).calls, [[0, 0]]);
 
-  const unheard = await ScriptedNode.open({ nodes: 1 });
-  t.deepEqual(count(unheard).calls, [[0, 0]]);
+  const singleNode = await ScriptedNode.open({ nodes: 1 });
+  t.deepEqual(count(singleNode).calls, [[0, 0]]);
 });
 
-test('peers that refuse within the call are replaced, and the count ends once', async (t) => {
+test('peers that refuse synchronously are replaced, and the count completes once', async (t) => {
   const scripted = await ScriptedNode.open({ nodes: 4 });
   scripted.hold('k', OBJECT, SLOT_OF_OTHERS);
   for (const peer of scripted.peers) peer.refusals = 9;
   t.deepEqual(count(scripted).calls, [[1, 0]]);
 });
 
-test('an answer that is none leaves its partitions missing', async (t) => {
+test('a malformed count response leaves its partitions missing', async (t) => {
   const scripted = await ScriptedNode.open();
   const { calls } = count(scripted);
   scripted.peer(0).queries[0]?.reply(Buffer.alloc(0));
-  scripted.peer(1).queries[0]?.reply(answerOf(1));
+  scripted.peer(1).queries[0]?.reply(responseOf(1));
   t.deepEqual(calls, [[1, 1]]);
 });
 
-test('a peer answers for the partitions and the database that it was asked for', async (t) => {
+test('a peer counts only the requested partitions and database', async (t) => {
   const scripted = await ScriptedNode.open();
   scripted.hold('a', OBJECT, SLOT_OF_OWN);
   scripted.hold('b', OBJECT, SLOT_OF_PEER);
-  const ask = (db: number, bits: number): number =>
-    readU64(answerQuestion(scripted.node.replica, Buffer.from([1, db, bits])), 0);
-  t.is(ask(0, 0b0001), 1);
-  t.is(ask(0, 0b0011), 2);
-  t.is(ask(0, 0b1100), 0);
-  t.is(ask(1, 0b1111), 0);
+  const countOf = (db: number, bits: number): number =>
+    readU64(handleQuery(scripted.node.replica, Buffer.from([1, db, bits])), 0);
+  t.is(countOf(0, 0b0001), 1);
+  t.is(countOf(0, 0b0011), 2);
+  t.is(countOf(0, 0b1100), 0);
+  t.is(countOf(1, 0b1111), 0);
 });
 
-test('questions that are not known, or ask for what does not exist, do no harm', async (t) => {
+test('unknown or out-of-range count queries do not throw', async (t) => {
   const { node } = await ScriptedNode.open();
-  t.is(answerQuestion(node.replica, Buffer.alloc(0)).length, 0);
-  t.is(answerQuestion(node.replica, Buffer.from([99, 0, 255])).length, 0);
-  t.is(answerQuestion(node.replica, Buffer.from([1])).length, 0);
-  t.notThrows(() => answerQuestion(node.replica, Buffer.concat([Buffer.from([1, 255]), Buffer.alloc(64, 255)])));
+  t.is(handleQuery(node.replica, Buffer.alloc(0)).length, 0);
+  t.is(handleQuery(node.replica, Buffer.from([99, 0, 255])).length, 0);
+  t.is(handleQuery(node.replica, Buffer.from([1])).length, 0);
+  t.notThrows(() => handleQuery(node.replica, Buffer.concat([Buffer.from([1, 255]), Buffer.alloc(64, 255)])));
 });

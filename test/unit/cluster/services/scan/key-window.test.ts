@@ -3,7 +3,7 @@ import fc from 'fast-check';
 import { type KeyWindow, WindowBuilder } from '../../../../../cluster/services/scan/key-window.js';
 import { HASH_MAX } from '../../../../../cluster/services/scan/scan-position.js';
 
-/** Few hashes, so that keys share them: the key's first letter. */
+/** Hashes only the first letter, to force collisions. */
 const hashOf = (key: string): number => key.charCodeAt(0) - 64;
 const key = fc.stringMatching(/^[A-Z][a-c]{0,2}$/);
 const MANY = 1_000_000;
@@ -14,7 +14,7 @@ function windowOf(keys: readonly string[], after = 0, keysMax = MANY, bytesMax =
   return builder.finish();
 }
 
-test('a window has the next keys in the order of their hashes, each once, and never parts keys of one hash', (t) => {
+test('a window returns unique keys in hash order and never splits keys with the same hash', (t) => {
   const window = windowOf(['C', 'A', 'Bb', 'Ba', 'A', 'D']);
   t.is(window.upTo, HASH_MAX);
   t.deepEqual(
@@ -28,7 +28,7 @@ test('a window has the next keys in the order of their hashes, each once, and ne
   t.deepEqual(window.next(4, 1), []);
 });
 
-test('a window that is full ends where the keys of a hash end, and says so', (t) => {
+test('a full window ends at a hash boundary and reports it', (t) => {
   const window = windowOf(['D', 'C', 'Ba', 'Bb', 'A'], 0, 2);
   t.is(window.upTo, 2);
   t.is(window.size, 3);
@@ -37,7 +37,7 @@ test('a window that is full ends where the keys of a hash end, and says so', (t)
   t.is(windowOf(['Aaa', 'Baa', 'Caa'], 0, MANY, 4).upTo, 2);
 });
 
-test('what is before a window is not in it', (t) => {
+test('a window excludes keys before its start', (t) => {
   const window = windowOf(['A', 'B', 'C'], 2);
   t.false(window.covers(1));
   t.deepEqual(
@@ -46,7 +46,7 @@ test('what is before a window is not in it', (t) => {
   );
 });
 
-test('however small its bounds, a window has all keys of its stretch and no others', (t) => {
+test('a window has exactly the keys of its hash range, however small its limits', (t) => {
   fc.assert(
     fc.property(
       fc.array(key),
@@ -66,7 +66,7 @@ test('however small its bounds, a window has all keys of its stretch and no othe
           window.bytes,
           expected.reduce((bytes, { length }) => bytes + length, 0),
         );
-        // As full as it may be, unless there are no further keys.
+        // The window is full unless no more keys exist.
         const inside = new Set(before.filter((one) => hashOf(one) > after));
         if (window.upTo < HASH_MAX) t.true(new Set(before.filter(isInside)).size >= keysMax);
         else t.true(new Set(before.filter(isInside)).size === inside.size);
@@ -75,7 +75,7 @@ test('however small its bounds, a window has all keys of its stretch and no othe
   );
 });
 
-test('a walk by pages gives every key that is there throughout, whatever comes and goes meanwhile', (t) => {
+test('paging through windows returns every key that exists throughout, despite inserts and deletes', (t) => {
   const change = fc.record({ key, comes: fc.boolean() });
   fc.assert(
     fc.property(
@@ -83,18 +83,18 @@ test('a walk by pages gives every key that is there throughout, whatever comes a
       fc.array(fc.array(change, { maxLength: 5 }), { maxLength: 30 }),
       fc.integer({ min: 1, max: 4 }),
       fc.integer({ min: 1, max: 8 }),
-      (stay, rounds, count, keysMax) => {
-        const held = new Set(stay);
-        const given = new Set<string>();
+      (stableKeys, rounds, count, keysMax) => {
+        const held = new Set(stableKeys);
+        const returned = new Set<string>();
         let window: KeyWindow | undefined;
         let after = 0;
         for (let step = 0; after < HASH_MAX; step++) {
           if (window === undefined || !window.covers(after)) window = windowOf([...held], after, keysMax);
           const page = window.next(after, count);
-          for (const row of page) if (held.has(row.key)) given.add(row.key);
+          for (const row of page) if (held.has(row.key)) returned.add(row.key);
           after = page.length < count ? window.upTo : (page.at(-1)?.hash ?? 0);
           for (const one of rounds[step] ?? []) {
-            if (stay.includes(one.key)) continue;
+            if (stableKeys.includes(one.key)) continue;
             if (!one.comes) {
               held.delete(one.key);
               window.remove(one.key);
@@ -105,7 +105,7 @@ test('a walk by pages gives every key that is there throughout, whatever comes a
           }
         }
         t.deepEqual(
-          stay.filter((one) => !given.has(one)),
+          stableKeys.filter((one) => !returned.has(one)),
           [],
         );
       },

@@ -13,13 +13,13 @@ const live = (counter: number) => objectWith({ actor: actorNamed('a'), counter, 
 const dead = (counter: number) => objectWith({ actor: actorNamed('a'), counter, tombstone: true });
 const key = fc.stringMatching(/^[a-h]{1,3}$/);
 
-/** What the own replica holds of a key from now on; `counter` orders the versions. */
+/** Merges `object` into the local replica of the key. */
 function hold(scan: ScriptedScan, name: string, object: Buffer): void {
   const partition = partitionOf(slotOf(Buffer.from(name)), PARTITIONS);
   scan.node.replica.merge(addressAt(partition, 0, name), object, 0, { stored: () => undefined });
 }
 
-test('a walk gives every key that is there throughout, whatever comes and goes between its steps', async (t) => {
+test('a walk returns every key that exists throughout, despite inserts and deletes between steps', async (t) => {
   const change = fc.record({ key, comes: fc.boolean() });
   const rounds = fc.array(fc.array(change, { maxLength: 6 }), { maxLength: 20 });
   const property = fc.asyncProperty(
@@ -27,31 +27,33 @@ test('a walk gives every key that is there throughout, whatever comes and goes b
     fc.uniqueArray(key, { maxLength: 10 }),
     rounds,
     fc.integer({ min: 1, max: 7 }),
-    async (stay, others, changes, count) => {
+    async (stableKeys, others, changes, count) => {
       const scan = await ScriptedScan.open({ nodes: 1 });
       let counter = COUNTER;
-      for (const name of [...stay, ...others]) hold(scan, name, live(counter++));
-      const known = new Set([...stay, ...others]);
-      const given = new Set<string>();
-      let place: ScanPosition | undefined = FIRST_POSITION;
-      for (let step = 0; place !== undefined; step++) {
-        const taken: Awaited<ReturnType<typeof scan.walk.step>> = await scan.settled(scan.walk.step(0, place, count));
-        if ('code' in taken) throw new Error(taken.code);
-        for (const name of taken.keys) given.add(name);
-        t.true(taken.next === undefined || cursorOf(taken.next) > cursorOf(place), 'it goes on');
-        place = taken.next;
+      for (const name of [...stableKeys, ...others]) hold(scan, name, live(counter++));
+      const known = new Set([...stableKeys, ...others]);
+      const returned = new Set<string>();
+      let position: ScanPosition | undefined = FIRST_POSITION;
+      for (let step = 0; position !== undefined; step++) {
+        const result: Awaited<ReturnType<typeof scan.walk.step>> = await scan.settled(
+          scan.walk.step(0, position, count),
+        );
+        if ('code' in result) throw new Error(result.code);
+        for (const name of result.keys) returned.add(name);
+        t.true(result.next === undefined || cursorOf(result.next) > cursorOf(position), 'the cursor advances');
+        position = result.next;
         for (const one of changes[step] ?? []) {
-          if (stay.includes(one.key)) continue;
+          if (stableKeys.includes(one.key)) continue;
           hold(scan, one.key, one.comes ? live(counter++) : dead(counter++));
           known.add(one.key);
         }
       }
       t.deepEqual(
-        stay.filter((name) => !given.has(name)),
+        stableKeys.filter((name) => !returned.has(name)),
         [],
       );
       t.deepEqual(
-        [...given].filter((name) => !known.has(name)),
+        [...returned].filter((name) => !known.has(name)),
         [],
       );
     },
@@ -59,48 +61,48 @@ test('a walk gives every key that is there throughout, whatever comes and goes b
   await fc.assert(property, { numRuns: 60 });
 });
 
-test('a step gives as many keys as it is asked for, and the next one goes on behind them', async (t) => {
+test('a step returns the requested number of keys, and the next step resumes after them', async (t) => {
   const scan = await ScriptedScan.open({ nodes: 1 });
   const names = Array.from({ length: 100 }, (_, index) => `k${index}`);
   for (const name of names) hold(scan, name, live(COUNTER));
-  const given: string[] = [];
-  let place: ScanPosition | undefined = FIRST_POSITION;
-  while (place !== undefined) {
-    const taken: Awaited<ReturnType<typeof scan.walk.step>> = await scan.settled(scan.walk.step(0, place, 7));
-    if ('code' in taken) throw new Error(taken.code);
-    if (taken.next !== undefined) t.is(taken.keys.length, 7);
-    given.push(...taken.keys);
-    place = taken.next;
+  const returned: string[] = [];
+  let position: ScanPosition | undefined = FIRST_POSITION;
+  while (position !== undefined) {
+    const result: Awaited<ReturnType<typeof scan.walk.step>> = await scan.settled(scan.walk.step(0, position, 7));
+    if ('code' in result) throw new Error(result.code);
+    if (result.next !== undefined) t.is(result.keys.length, 7);
+    returned.push(...result.keys);
+    position = result.next;
   }
-  t.deepEqual(given.sort(), names.sort());
+  t.deepEqual(returned.sort(), names.sort());
   const some = await scan.settled(scan.walk.sampleKeys(0));
   t.true('length' in some && some.length === 16 && some.every((name) => names.includes(name)));
 });
 
-test('a walk past many deletions asks for each row about once', async (t) => {
+test('a walk over many tombstones fetches each row about once', async (t) => {
   const scan = await ScriptedScan.open({ nodes: 1, memoryBytesMax: 10_000_000 });
   const names = Array.from({ length: 8_000 }, (_, index) => `k${index}`);
   for (const [index, name] of names.entries()) hold(scan, name, index % 200 === 0 ? live(COUNTER) : dead(COUNTER));
   let rows = 0;
-  const pagesOf = scan.answers.pages.bind(scan.answers);
-  scan.answers.pages = async (question) => {
-    const pages = await pagesOf(question);
+  const pagesOf = scan.responder.pages.bind(scan.responder);
+  scan.responder.pages = async (query) => {
+    const pages = await pagesOf(query);
     for (const page of pages) rows += page?.rows.length ?? 0;
     return pages;
   };
-  const given: string[] = [];
-  let place: ScanPosition | undefined = FIRST_POSITION;
-  while (place !== undefined) {
-    const taken: Awaited<ReturnType<typeof scan.walk.step>> = await scan.settled(scan.walk.step(0, place, 10));
-    if ('code' in taken) throw new Error(taken.code);
-    given.push(...taken.keys);
-    place = taken.next;
+  const returned: string[] = [];
+  let position: ScanPosition | undefined = FIRST_POSITION;
+  while (position !== undefined) {
+    const result: Awaited<ReturnType<typeof scan.walk.step>> = await scan.settled(scan.walk.step(0, position, 10));
+    if ('code' in result) throw new Error(result.code);
+    returned.push(...result.keys);
+    position = result.next;
   }
-  t.is(given.length, names.length / 200);
-  t.true(rows < 2 * names.length, `${rows} rows were asked for`);
+  t.is(returned.length, names.length / 200);
+  t.true(rows < 2 * names.length, `${rows} rows were fetched`);
 });
 
-test('where replicas differ over a deletion, a read tells which of them is right', async (t) => {
+test('if replicas disagree about a deletion, a quorum read decides', async (t) => {
   const scan = await ScriptedScan.open();
   const [deleted, kept] = ['a', 'e'].map((letter) => nameIn(0, letter));
   hold(scan, deleted, live(COUNTER));
@@ -116,7 +118,7 @@ test('where replicas differ over a deletion, a read tells which of them is right
   t.deepEqual(await scan.settled(step), { keys: [kept], next: undefined });
 });
 
-/** A key of that partition. */
+/** Returns a key name that maps to `partition`. */
 function nameIn(partition: number, letter: string): string {
   for (let number = 0; ; number++) {
     const name = `${letter}${number}`;
@@ -124,38 +126,38 @@ function nameIn(partition: number, letter: string): string {
   }
 }
 
-test('walks that go through other partitions each give every key once among them', async (t) => {
+test('walks over disjoint partitions together return every key once', async (t) => {
   const scan = await ScriptedScan.open({ nodes: 1 });
   const names = Array.from({ length: 100 }, (_, index) => `k${index}`);
   for (const name of names) hold(scan, name, live(COUNTER));
-  const given: string[] = [];
+  const returned: string[] = [];
   for (const share of [0, 1, 2]) {
     const isWalked = (partition: Partition) => partition % 3 === share;
-    let place: ScanPosition | undefined = FIRST_POSITION;
-    while (place !== undefined) {
-      const taken: Awaited<ReturnType<typeof scan.walk.step>> = await scan.settled(
-        scan.walk.step(0, place, 7, isWalked),
+    let position: ScanPosition | undefined = FIRST_POSITION;
+    while (position !== undefined) {
+      const result: Awaited<ReturnType<typeof scan.walk.step>> = await scan.settled(
+        scan.walk.step(0, position, 7, isWalked),
       );
-      if ('code' in taken) throw new Error(taken.code);
-      given.push(...taken.keys);
-      place = taken.next;
+      if ('code' in result) throw new Error(result.code);
+      returned.push(...result.keys);
+      position = result.next;
     }
   }
-  t.deepEqual(given.sort(), names.sort());
+  t.deepEqual(returned.sort(), names.sort());
   t.deepEqual(await scan.settled(scan.walk.step(0, FIRST_POSITION, 7, () => false)), { keys: [], next: undefined });
 });
 
-test('a step asks for no more keys than it gives, however many its partition has', async (t) => {
+test('a step requests no more keys than it returns, even from a large partition', async (t) => {
   const scan = await ScriptedScan.open({ nodes: 1 });
   for (let index = 0; index < 2_000; index++) hold(scan, `{one}${index}`, live(COUNTER));
-  const asked: number[] = [];
-  const pagesOf = scan.answers.pages.bind(scan.answers);
-  scan.answers.pages = (question) => {
-    asked.push(question.rows);
-    return pagesOf(question);
+  const requested: number[] = [];
+  const pagesOf = scan.responder.pages.bind(scan.responder);
+  scan.responder.pages = (query) => {
+    requested.push(query.rows);
+    return pagesOf(query);
   };
   const partition = partitionOf(slotOf(Buffer.from('{one}')), PARTITIONS);
-  const taken = await scan.settled(scan.walk.step(0, { partition, after: 0 }, 10));
-  t.deepEqual('keys' in taken && taken.keys.length, 10);
-  t.deepEqual(asked, [10]);
+  const result = await scan.settled(scan.walk.step(0, { partition, after: 0 }, 10));
+  t.deepEqual('keys' in result && result.keys.length, 10);
+  t.deepEqual(requested, [10]);
 });

@@ -15,33 +15,33 @@ const OWNERS = MEMBERS.map(({ id }) => id);
 const PARTITIONS = [0, 1, 2] as Partition[];
 const TEN_MINUTES_MS = 600_000;
 
-/** The node of `place`, as it sees the others. */
-function seenBy(place: number) {
+/** Builds the cluster view of the node at `index`. */
+function seenBy(index: number) {
   const timers = new ManualTimers();
-  const nodes = [...MEMBERS.slice(place), ...MEMBERS.slice(0, place)];
+  const nodes = [...MEMBERS.slice(index), ...MEMBERS.slice(0, index)];
   const peers = nodes.slice(1).map(({ id }) => new FakePeer(id));
   const membership = new ChangingMembership(nodes, OWNERS);
   const routes = new Routes(membership, new Map(peers.map((peer) => [peer.id, peer.asPeer()])));
   const leadership = new Leadership({ clock: timers, timers }, routes, 3);
   leadership.start();
-  const sees = (name: string, up: boolean) => {
+  const setReachable = (name: string, up: boolean) => {
     for (const peer of peers) if (peer.id.startsWith(name)) peer.up = up;
   };
   return {
     timers,
     leadership,
-    sees,
-    ofLate: () => PARTITIONS.filter((partition) => leadership.ledRecently(partition)),
+    setReachable,
+    recentlyLed: () => PARTITIONS.filter((partition) => leadership.ledRecently(partition)),
   };
 }
 
-test('while all see the same each partition is led by one node', (t) => {
+test('each partition has one leader while all nodes have the same view', (t) => {
   const all = [0, 1, 2].map(seenBy);
   t.deepEqual(
     all.map(({ leadership }) => leadership.led()),
     [[0], [1], [2]],
   );
-  for (const { sees } of all.slice(1)) sees('a', false);
+  for (const { setReachable } of all.slice(1)) setReachable('a', false);
   t.deepEqual(
     all
       .slice(1)
@@ -51,31 +51,31 @@ test('while all see the same each partition is led by one node', (t) => {
   );
 });
 
-test('what a node has led in place of another it still tells of when that is back, for ten minutes', async (t) => {
-  const { timers, leadership, sees, ofLate } = seenBy(1);
+test('a partition counts as recently led for ten minutes after its first primary returns', async (t) => {
+  const { timers, leadership, setReachable, recentlyLed } = seenBy(1);
   await timers.advance(5000);
-  t.deepEqual(ofLate(), [1]);
-  sees('a', false);
+  t.deepEqual(recentlyLed(), [1]);
+  setReachable('a', false);
   await timers.advance(5000);
   t.deepEqual(leadership.led(), [0, 1]);
-  sees('a', true);
+  setReachable('a', true);
   t.deepEqual(leadership.led(), [1]);
-  t.deepEqual(ofLate(), [0, 1]);
+  t.deepEqual(recentlyLed(), [0, 1]);
   await timers.advance(TEN_MINUTES_MS);
-  t.deepEqual(ofLate(), [1]);
+  t.deepEqual(recentlyLed(), [1]);
 });
 
-test('a node that has just started and not reached the others yet has led nothing of theirs', async (t) => {
-  const { timers, sees, ofLate } = seenBy(1);
-  sees('a', false);
-  sees('c', false);
+test('partitions led at startup, before any peer was reached, do not count as recently led', async (t) => {
+  const { timers, setReachable, recentlyLed } = seenBy(1);
+  setReachable('a', false);
+  setReachable('c', false);
   await timers.advance(10_000);
-  t.deepEqual(ofLate(), PARTITIONS, 'it leads them now');
-  sees('a', true);
-  sees('c', true);
-  t.deepEqual(ofLate(), [1]);
-  sees('a', false);
+  t.deepEqual(recentlyLed(), PARTITIONS, 'it leads them now');
+  setReachable('a', true);
+  setReachable('c', true);
+  t.deepEqual(recentlyLed(), [1]);
+  setReachable('a', false);
   await timers.advance(60_000);
-  sees('a', true);
-  t.deepEqual(ofLate(), [0, 1]);
+  setReachable('a', true);
+  t.deepEqual(recentlyLed(), [0, 1]);
 });

@@ -12,7 +12,7 @@ import {
 import { HASH_MAX } from '../../../../../cluster/services/scan/scan-position.js';
 
 const hash = fc.integer({ min: 1, max: HASH_MAX });
-const place = fc.record({
+const position = fc.record({
   partition: fc.integer({ min: 0, max: 255 }).map((partition) => partition as Partition),
   after: fc.integer({ min: 0, max: HASH_MAX }),
 });
@@ -22,33 +22,33 @@ const page = fc
   .array(row, { maxLength: 5 })
   .map((rows) => ({ rows: rows.sort((a, b) => a.hash - b.hash), upTo: HASH_MAX }));
 
-test('questions and answers come back as they were', (t) => {
-  const question = fc.record({
+test('scan queries and responses round-trip', (t) => {
+  const query = fc.record({
     db: fc.integer({ min: 0, max: 15 }),
     rows: fc.integer({ min: 1, max: PAGE_ROWS_MAX }),
-    positions: fc.array(place, { maxLength: 10 }),
+    positions: fc.array(position, { maxLength: 10 }),
   });
   fc.assert(
-    fc.property(question, (asked) => {
-      t.deepEqual(decodeScanQuery(encodeScanQuery(asked), 256), asked);
+    fc.property(query, (sent) => {
+      t.deepEqual(decodeScanQuery(encodeScanQuery(sent), 256), sent);
     }),
   );
   const pages = fc.array(fc.option(page, { nil: undefined }), { maxLength: 5 });
   fc.assert(
     fc.property(pages, (answered) => {
-      const places = answered.map(() => ({ partition: 0 as Partition, after: 0 }));
-      t.deepEqual(decodeScanResponse(encodeScanResponse(answered), places), answered);
+      const positions = answered.map(() => ({ partition: 0 as Partition, after: 0 }));
+      t.deepEqual(decodeScanResponse(encodeScanResponse(answered), positions), answered);
     }),
   );
 });
 
-test('what is not as it should be is no question and no answer', (t) => {
+test('invalid scan queries and responses are rejected', (t) => {
   const positions = [{ partition: 7 as Partition, after: 5 }];
-  const question = { db: 0, rows: 1, positions };
-  t.is(decodeScanQuery(encodeScanQuery(question), 7), undefined);
-  t.is(decodeScanQuery(encodeScanQuery({ ...question, db: DB_COUNT }), 256), undefined);
-  t.is(decodeScanQuery(encodeScanQuery({ ...question, rows: 0 }), 256), undefined);
-  t.is(decodeScanQuery(encodeScanQuery({ ...question, rows: PAGE_ROWS_MAX + 1 }), 256), undefined);
+  const query = { db: 0, rows: 1, positions };
+  t.is(decodeScanQuery(encodeScanQuery(query), 7), undefined);
+  t.is(decodeScanQuery(encodeScanQuery({ ...query, db: DB_COUNT }), 256), undefined);
+  t.is(decodeScanQuery(encodeScanQuery({ ...query, rows: 0 }), 256), undefined);
+  t.is(decodeScanQuery(encodeScanQuery({ ...query, rows: PAGE_ROWS_MAX + 1 }), 256), undefined);
   const rowAt = (at: number) => ({ hash: at, key: 'k', isLive: true });
   const answer = (upTo: number, hashes: readonly number[]) =>
     decodeScanResponse(encodeScanResponse([{ upTo, rows: hashes.map(rowAt) }]), positions);
@@ -61,7 +61,7 @@ test('what is not as it should be is no question and no answer', (t) => {
   t.is(decodeScanResponse(encodeScanResponse([undefined, undefined]), positions), undefined);
 });
 
-test('random bytes do no harm', (t) => {
+test('the scan decoders do not throw on random bytes', (t) => {
   fc.assert(
     fc.property(fc.uint8Array({ maxLength: 60 }), (bytes) => {
       t.notThrows(() => decodeScanQuery(Buffer.from(bytes), 256));

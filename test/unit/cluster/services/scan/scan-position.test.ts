@@ -9,17 +9,17 @@ import {
   positionOf,
 } from '../../../../../cluster/services/scan/scan-position.js';
 
-const MOST_PARTITIONS = 16384;
+const PARTITIONS_MAX = 16384;
 
-test('a cursor is the place that it was made of, and a double holds it exactly', (t) => {
-  const partition = fc.integer({ min: 0, max: MOST_PARTITIONS - 1 });
+test('a cursor round-trips its position and fits exactly in a double', (t) => {
+  const partition = fc.integer({ min: 0, max: PARTITIONS_MAX - 1 });
   fc.assert(
     fc.property(partition, fc.integer({ min: 0, max: HASH_MAX - 1 }), (number, after) => {
-      const place = { partition: number as Partition, after };
-      const text = String(cursorOf(place));
+      const position = { partition: number as Partition, after };
+      const text = String(cursorOf(position));
       t.true(BigInt(text) < 2n ** 53n);
       t.is(String(Number(text)), text);
-      t.deepEqual(positionOf(Number(text), MOST_PARTITIONS), place);
+      t.deepEqual(positionOf(Number(text), PARTITIONS_MAX), position);
     }),
   );
 });
@@ -30,16 +30,16 @@ test('a walk begins and ends with 0', (t) => {
   t.deepEqual(positionOf(0, 256), FIRST_POSITION);
 });
 
-test('a cursor behind the last partition is the end', (t) => {
-  const aPartition = HASH_MAX + 1;
-  t.is(positionOf(256 * aPartition, 256), undefined);
-  t.is(positionOf(2 ** 53, MOST_PARTITIONS), undefined);
-  t.is(positionOf(2 ** 64, MOST_PARTITIONS), undefined);
-  t.deepEqual(positionOf(aPartition - 1, 2), { partition: 1 as Partition, after: 0 });
-  t.is(positionOf(2 * aPartition - 1, 2), undefined);
+test('a cursor past the last partition ends the scan', (t) => {
+  const partitionSpan = HASH_MAX + 1;
+  t.is(positionOf(256 * partitionSpan, 256), undefined);
+  t.is(positionOf(2 ** 53, PARTITIONS_MAX), undefined);
+  t.is(positionOf(2 ** 64, PARTITIONS_MAX), undefined);
+  t.deepEqual(positionOf(partitionSpan - 1, 2), { partition: 1 as Partition, after: 0 });
+  t.is(positionOf(2 * partitionSpan - 1, 2), undefined);
 });
 
-test('a key has the same hash wherever the secret is the same, and is never before the beginning', (t) => {
+test('the scan hash of a key depends on the secret and is always positive', (t) => {
   const [one, other] = [hashOfCluster('a secret of sixteen'), hashOfCluster('another of sixteen')];
   t.is(one('key'), hashOfCluster('a secret of sixteen')('key'));
   t.not(one('key'), other('key'));

@@ -6,13 +6,13 @@ import { FIRST_PARTITION, pageOf, replyPages, ScriptedScan } from './scripted-sc
 
 const OBJECT = objectWith({ actor: actorNamed('a'), counter: 1, value: 'x' });
 const STORE_MS = 50;
-const ONE_COPY = { prefix: 'one:', n: 1, r: 1, w: 1, sloppy: true, reconcile: 'newest', durability: 'log' } as const;
+const ONE_REPLICA = { prefix: 'one:', n: 1, r: 1, w: 1, sloppy: true, reconcile: 'newest', durability: 'log' } as const;
 
-/** Asks for the first partition; the outcome is there once there is one. */
-async function asked(scan: ScriptedScan): Promise<{ outcome?: WaveOutcome }> {
+/** Starts a scan of the first partition. `outcome` is set when it completes. */
+async function startWave(scan: ScriptedScan): Promise<{ outcome?: WaveOutcome }> {
   const ended: { outcome?: WaveOutcome } = {};
-  const question = { db: 0, rows: 10, positions: [{ partition: FIRST_PARTITION, after: 0 }] };
-  void runWave(scan.node, scan.answers, quorumClasses(scan.node.keyspaces), question).then((outcome) => {
+  const query = { db: 0, rows: 10, positions: [{ partition: FIRST_PARTITION, after: 0 }] };
+  void runWave(scan.node, scan.responder, quorumClasses(scan.node.keyspaces), query).then((outcome) => {
     ended.outcome = outcome;
   });
   await scan.scripted.advance(STORE_MS);
@@ -24,10 +24,10 @@ function keysOf({ outcome }: { outcome?: WaveOutcome }): unknown {
   return first === undefined || 'code' in first ? first : first.keys.map(({ key }) => key).sort();
 }
 
-test('all primaries are asked, and as many answers as a get needs are enough', async (t) => {
+test('a scan wave queries all primaries and completes with R responses', async (t) => {
   const scan = await ScriptedScan.open();
   scan.scripted.hold('mine', OBJECT);
-  const ended = await asked(scan);
+  const ended = await startWave(scan);
   t.deepEqual(
     scan.scripted.peers.map(({ queries }) => queries.length),
     [1, 1],
@@ -41,9 +41,9 @@ test('all primaries are asked, and as many answers as a get needs are enough', a
   t.deepEqual(keysOf(ended), ['mine', 'theirs']);
 });
 
-test('with too few answers it fails as a get does', async (t) => {
+test('a scan wave with too few responses fails with ReadQuorumNotMet', async (t) => {
   const scan = await ScriptedScan.open();
-  const ended = await asked(scan);
+  const ended = await startWave(scan);
   scan.scripted.peer(0).queries[0]?.fail('timeout');
   await scan.scripted.advance(1);
   t.is(keysOf(ended), undefined);
@@ -52,9 +52,9 @@ test('with too few answers it fails as a get does', async (t) => {
   t.deepEqual(keysOf(ended), { code: 'ReadQuorumNotMet', answered: 1, needed: 2 });
 });
 
-test('the keyspace that needs most answers is waited for', async (t) => {
-  const scan = await ScriptedScan.open({ keyspace: { r: 1 } }, [{ ...ONE_COPY, prefix: 'all:', n: 3, r: 3 }]);
-  const ended = await asked(scan);
+test('a scan wave waits for the highest R of all keyspaces', async (t) => {
+  const scan = await ScriptedScan.open({ keyspace: { r: 1 } }, [{ ...ONE_REPLICA, prefix: 'all:', n: 3, r: 3 }]);
+  const ended = await startWave(scan);
   t.is(keysOf(ended), undefined);
   replyPages(scan.scripted.peer(0), pageOf('a'));
   await scan.scripted.advance(1);
@@ -64,11 +64,11 @@ test('the keyspace that needs most answers is waited for', async (t) => {
   t.deepEqual(keysOf(ended), ['a', 'b']);
 });
 
-test('of the keys of a keyspace with one copy only its one primary is believed', async (t) => {
-  const scan = await ScriptedScan.open({}, [ONE_COPY]);
+test('for a keyspace with N = 1, a scan trusts only the single primary', async (t) => {
+  const scan = await ScriptedScan.open({}, [ONE_REPLICA]);
   scan.scripted.hold('one:mine', OBJECT);
   scan.scripted.hold('both', OBJECT);
-  const ended = await asked(scan);
+  const ended = await startWave(scan);
   replyPages(scan.scripted.peer(0), pageOf('both one:left-over'));
   await scan.scripted.advance(1);
   const [page] = ended.outcome ?? [];
@@ -83,12 +83,12 @@ test('of the keys of a keyspace with one copy only its one primary is believed',
   );
 });
 
-test('where primaries can not be reached others stand in, but not for a keyspace that is strict', async (t) => {
+test('a scan uses fallbacks for unreachable primaries only with sloppy quorum', async (t) => {
   for (const sloppy of [true, false]) {
     const scan = await ScriptedScan.open({ nodes: 4, keyspace: { sloppy } });
     scan.scripted.peer(0).up = false;
     scan.scripted.peer(1).up = false;
-    const ended = await asked(scan);
+    const ended = await startWave(scan);
     if (sloppy) {
       replyPages(scan.scripted.peer(2), pageOf('-gone taken'));
       await scan.scripted.advance(1);
@@ -100,9 +100,9 @@ test('where primaries can not be reached others stand in, but not for a keyspace
   }
 });
 
-test('a node that needs more time is waited for only where the others are too few', async (t) => {
+test('a scan waits for a node whose page is not ready only if the quorum needs it', async (t) => {
   const scan = await ScriptedScan.open();
-  const ended = await asked(scan);
+  const ended = await startWave(scan);
   replyPages(scan.scripted.peer(0), pageOf('', 0));
   await scan.scripted.advance(1);
   t.is(keysOf(ended), undefined);
@@ -110,18 +110,18 @@ test('a node that needs more time is waited for only where the others are too fe
   await scan.scripted.advance(1);
   t.deepEqual(keysOf(ended), ['k']);
 
-  const again = await asked(scan);
+  const second = await startWave(scan);
   replyPages(scan.scripted.peer(0), pageOf('', 0));
   scan.scripted.peer(1).queries.at(-1)?.fail('timeout');
   await scan.scripted.advance(1);
-  t.deepEqual(again.outcome, [{ keys: [], examined: 0, upTo: 0 }]);
+  t.deepEqual(second.outcome, [{ keys: [], examined: 0, upTo: 0 }]);
 });
 
-test('a copy that may not be read does not answer', async (t) => {
+test('a scan skips a replica that does not serve the partition', async (t) => {
   const scan = await ScriptedScan.open();
   scan.scripted.hold('mine', OBJECT);
   scan.node.replica.setServes(FIRST_PARTITION, false);
-  const ended = await asked(scan);
+  const ended = await startWave(scan);
   replyPages(scan.scripted.peer(0), pageOf('a'));
   replyPages(scan.scripted.peer(1), pageOf('b'));
   await scan.scripted.advance(1);

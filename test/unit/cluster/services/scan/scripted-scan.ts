@@ -1,4 +1,4 @@
-/** A walk of a scripted node: its own replica answers as it does, peers answer as the test says. */
+/** A keyspace walk on a scripted node. The local replica is real; the test supplies the responses of peers. */
 
 import { type KeyspaceRow, Keyspaces } from '../../../../../cluster/placement/keyspaces/keyspaces.js';
 import type { QuorumDependencies } from '../../../../../cluster/quorum/dependencies.js';
@@ -20,7 +20,7 @@ export const FIRST_PARTITION = 0 as Partition;
 
 export class ScriptedScan {
   readonly node: QuorumDependencies;
-  readonly answers: ScanResponder;
+  readonly responder: ScanResponder;
   readonly walk: KeyspaceWalk;
 
   private constructor(
@@ -29,23 +29,23 @@ export class ScriptedScan {
   ) {
     this.node = { ...scripted.node, keyspaces };
     const { world, replica } = this.node;
-    this.answers = new ScanResponder(world, replica, keyspaces, PARTITIONS, new KeyWindows(world, replica, hashOf));
-    this.walk = new KeyspaceWalk(this.node, this.answers, scripted.core.openSession());
+    this.responder = new ScanResponder(world, replica, keyspaces, PARTITIONS, new KeyWindows(world, replica, hashOf));
+    this.walk = new KeyspaceWalk(this.node, this.responder, scripted.core.openSession());
   }
 
-  /** `rows`: further keyspaces beside the default one of `options`. */
+  /** @param rows keyspaces in addition to the default one from `options` */
   static async open(options: ScriptedOptions = {}, rows: readonly KeyspaceRow[] = []): Promise<ScriptedScan> {
     const scripted = await ScriptedNode.open(options);
     return new ScriptedScan(scripted, new Keyspaces([...scripted.node.keyspaces.rows(), ...rows]));
   }
 
-  /** Lets time pass until the promise is settled. */
+  /** Advances time until the promise settles. */
   settled<T>(promise: Promise<T>): Promise<T> {
     return this.scripted.world.timers.until(promise, WALK_MS);
   }
 }
 
-/** What a replica says of the rest of a partition: `key` is there, `-key` was deleted. */
+/** Builds a scan page, by default up to the end of the partition: `key` is a live key, `-key` a tombstone. */
 export function pageOf(words: string, upTo: number = HASH_MAX): ScanPage {
   const rows = words
     .split(' ')
@@ -55,7 +55,7 @@ export function pageOf(words: string, upTo: number = HASH_MAX): ScanPage {
   return { rows: rows.sort((a, b) => a.hash - b.hash), upTo };
 }
 
-/** The peer answers the last question that it was sent: a page for each partition asked for, or undefined. */
+/** Answers the peer's latest query with one page, or undefined, per requested partition. */
 export function replyPages(peer: FakePeer, ...pages: (ScanPage | undefined)[]): void {
   peer.queries.at(-1)?.reply(encodeScanResponse(pages));
 }

@@ -1,22 +1,21 @@
 import test from 'ava';
 import { WALK_KEYS_IN_FLIGHT_MAX, WALK_KEYS_PER_TICK } from '../../../../../cluster/services/scan/limits.js';
 import { WalkScheduler } from '../../../../../cluster/services/scan/walk-scheduler.js';
-import { SteppedTurns } from '../../../server/net/admission/stepped-turns.js';
+import { ManualTicks } from '../../../server/net/admission/manual-ticks.js';
 
 const HALF = WALK_KEYS_PER_TICK / 2;
 
-/** Lets all promises that can settle now. */
-function settled(): Promise<void> {
+function flushPromises(): Promise<void> {
   return new Promise((resolve) => setImmediate(resolve));
 }
 
-test('steps begin at once as long as there is room in the turn, and in order in the turns to come', async (t) => {
-  const turns = new SteppedTurns();
-  const walks = new WalkScheduler(turns.timers);
-  const begun: string[] = [];
+test('walk steps start immediately within the tick budget, and the rest in order on later ticks', async (t) => {
+  const ticks = new ManualTicks();
+  const walks = new WalkScheduler(ticks.timers);
+  const started: string[] = [];
   const step = (name: string, count: number) =>
     walks.run(count, async () => {
-      begun.push(name);
+      started.push(name);
     });
   const all = [
     step('a', HALF),
@@ -25,38 +24,38 @@ test('steps begin at once as long as there is room in the turn, and in order in 
     step('huge', WALK_KEYS_IN_FLIGHT_MAX * 2),
     step('d', 1),
   ];
-  t.deepEqual(begun, ['a', 'b']);
-  await settled();
-  turns.turn();
-  await settled();
-  t.deepEqual(begun, ['a', 'b', 'c']);
-  while (turns.isBusy) {
-    turns.turn();
-    await settled();
+  t.deepEqual(started, ['a', 'b']);
+  await flushPromises();
+  ticks.tick();
+  await flushPromises();
+  t.deepEqual(started, ['a', 'b', 'c']);
+  while (ticks.isBusy) {
+    ticks.tick();
+    await flushPromises();
   }
   await Promise.all(all);
-  t.deepEqual(begun, ['a', 'b', 'c', 'huge', 'd']);
+  t.deepEqual(started, ['a', 'b', 'c', 'huge', 'd']);
 });
 
-test('steps that do not end hold up others only once they are about very many keys', async (t) => {
-  const turns = new SteppedTurns();
-  const walks = new WalkScheduler(turns.timers);
-  let begun = 0;
+test('unfinished walk steps block others only at the in-flight key limit', async (t) => {
+  const ticks = new ManualTicks();
+  const walks = new WalkScheduler(ticks.timers);
+  let started = 0;
   const ends: (() => void)[] = [];
   for (let i = 0; i < 6; i++) {
     void walks.run(WALK_KEYS_PER_TICK, () => {
-      begun++;
+      started++;
       return new Promise<void>((resolve) => ends.push(resolve));
     });
   }
-  while (turns.isBusy) {
-    turns.turn();
-    await settled();
+  while (ticks.isBusy) {
+    ticks.tick();
+    await flushPromises();
   }
-  t.is(begun, WALK_KEYS_IN_FLIGHT_MAX / WALK_KEYS_PER_TICK);
+  t.is(started, WALK_KEYS_IN_FLIGHT_MAX / WALK_KEYS_PER_TICK);
   ends[0]?.();
-  await settled();
-  turns.turn();
-  await settled();
-  t.is(begun, WALK_KEYS_IN_FLIGHT_MAX / WALK_KEYS_PER_TICK + 1);
+  await flushPromises();
+  ticks.tick();
+  await flushPromises();
+  t.is(started, WALK_KEYS_IN_FLIGHT_MAX / WALK_KEYS_PER_TICK + 1);
 });

@@ -12,10 +12,10 @@ import type { CommandTable } from '../../../../../server/protocol/catalog/comman
 const BCAST = { redirect: 0, isBroadcast: true, isOptIn: false, isOptOut: false, isNoLoop: false };
 
 test('a repeated CLIENT TRACKING ON BCAST waits for the notifications of a slow node', async (t) => {
-  const news = new WrittenKeys();
+  const writtenKeys = new WrittenKeys();
   const queries: ReplyHandler[] = [];
   const peer = { reachable: () => true, query: (handler: ReplyHandler) => queries.push(handler) } as unknown as Peer;
-  const answer = (): void => queries.shift()?.forwardReplied(peer, news.take());
+  const respond = (): void => queries.shift()?.forwardReplied(peer, writtenKeys.take());
   const peers = { values: () => [peer], onAdded: () => undefined, onRemoved: () => undefined } as unknown as PeerSet;
   const timers = { every: () => ({ stop: () => undefined }), endOfTick: queueMicrotask } as unknown as Timers;
   const clients = new TrackedClients({
@@ -30,14 +30,14 @@ test('a repeated CLIENT TRACKING ON BCAST waits for the notifications of a slow 
   const replies = { push: (bytes: Buffer) => events.push(bytes.includes('written') ? 'notified' : 'other') };
   const client = { resp: 3, outstanding: 0, replies } as unknown as ClientConnection;
   const first = clients.begin(client, BCAST, []);
-  answer();
+  respond();
   await first;
 
-  news.add('written', 1);
+  writtenKeys.add('written', 1);
   const barrier = clients.begin(client, BCAST, []).then(() => events.push('barrier'));
   await setImmediate();
   t.deepEqual(events, []);
-  answer();
+  respond();
   await barrier;
   t.deepEqual(events, ['notified', 'barrier']);
 });

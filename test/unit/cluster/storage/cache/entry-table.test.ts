@@ -9,7 +9,7 @@ import { addressAt } from '../../../address-at.js';
 
 const PARTITION = 7 as Partition;
 const KEYS = 40;
-/** Some fill a slab after a few, some need one of their own. */
+/** Includes record lengths that fill a slab quickly and ones that need a dedicated slab. */
 const lengths = fc.oneof(fc.nat({ max: 300 }), fc.constantFrom(0, 4000, 4096, 5000, SLAB_BYTES, 2 * SLAB_BYTES));
 const step = fc.record({
   kind: fc.constantFrom('write' as const, 'write' as const, 'write' as const, 'clear' as const, 'remove' as const),
@@ -22,7 +22,7 @@ function keyOf(index: number): string {
   return `${index}`.repeat(index % 7 === 0 ? 100 : 1);
 }
 
-test('an entry has its key and its latest record, whatever becomes of the others', (t) => {
+test('an entry keeps its key and latest record while other entries change', (t) => {
   fc.assert(
     fc.property(fc.array(step, { maxLength: 2000, size: 'max' }), (steps) => {
       const table = new EntryTable();
@@ -51,7 +51,7 @@ test('an entry has its key and its latest record, whatever becomes of the others
   );
 });
 
-test('what was looked at stays as it was after its entry has gone', (t) => {
+test('a view of a record stays intact after its entry is removed', (t) => {
   const table = new EntryTable();
   const gone = table.add(addressAt(PARTITION, 0, 'gone'), 0);
   gone.replaceRecord(100).fill(1);
@@ -65,7 +65,7 @@ test('what was looked at stays as it was after its entry has gone', (t) => {
   t.true(record?.equals(Buffer.alloc(100, 1)));
 });
 
-test('memory for records is not much more than the records, however they come and go', (t) => {
+test('slab memory stays close to the size of the records under churn', (t) => {
   const table = new EntryTable();
   const entries = Array.from({ length: 20_000 }, (_, i) => table.add(addressAt(PARTITION, 0, `key ${i}`), 0));
   const held = (): number => entries.reduce((sum, entry) => sum + entry.keyBytes + entry.recordBytes, 0);
@@ -80,22 +80,22 @@ test('memory for records is not much more than the records, however they come an
     entries[index].replaceRecord(50 + (at % 300));
   }
   t.true(table.memory.bytes < held() * 1.7, `${table.memory.bytes} for ${held()}`);
-  t.true(table.end < entries.length + ENTRY_BLOCK_SHIFT, 'rows are taken again');
+  t.true(table.end < entries.length + ENTRY_BLOCK_SHIFT, 'rows are reused');
   for (const entry of entries) table.remove(entry);
   for (let i = 0; i < 10_000; i++) table.remove(table.add(addressAt(PARTITION, 0, 'x'.repeat(100)), 0));
-  t.true(table.memory.bytes <= 4 * SLAB_BYTES, `${table.memory.bytes} for nothing`);
+  t.true(table.memory.bytes <= 4 * SLAB_BYTES, `${table.memory.bytes} bytes for an empty table`);
 });
 
-test('keys that come before all of their records take no more memory than one after the other', (t) => {
+test('adding a batch of keys before their records costs no extra memory', (t) => {
   const table = new EntryTable();
-  for (let lot = 0; lot < 240; lot++) {
-    const entries = Array.from({ length: 100 }, (_, i) => table.add(addressAt(PARTITION, 0, `${lot} ${i}`), 0, 20));
+  for (let batch = 0; batch < 240; batch++) {
+    const entries = Array.from({ length: 100 }, (_, i) => table.add(addressAt(PARTITION, 0, `${batch} ${i}`), 0, 20));
     for (const entry of entries) entry.replaceRecord(20).fill(1);
   }
   t.is(table.memory.bytes, SLAB_BYTES);
 });
 
-test('the empty key keeps its place when its slab is emptied', (t) => {
+test('the empty key survives compaction of its slab', (t) => {
   const table = new EntryTable();
   const entries = Array.from({ length: Math.floor(SLAB_BYTES / 4015) }, (_, i) => {
     const entry = table.add(addressAt(PARTITION, 0, `key ${100 + i}`), 0);
@@ -104,7 +104,7 @@ test('the empty key keeps its place when its slab is emptied', (t) => {
   });
   const last = entries.pop();
   for (const entry of entries.slice(0, -10)) table.remove(entry);
-  // It has a piece of no bytes, the last of its slab.
+  // The empty key gets a zero-length allocation, the last in its slab.
   const empty = table.add(addressAt(PARTITION, 0, ''), 0);
   last?.replaceRecord(4001).fill(2);
   empty.replaceRecord(10).fill(3);
@@ -112,7 +112,7 @@ test('the empty key keeps its place when its slab is emptied', (t) => {
   t.true(empty.record?.equals(Buffer.alloc(10, 3)));
 });
 
-test('a record that was cleared stays as it was for who looks at it, and its memory is free', (t) => {
+test('clearing a record frees its memory and leaves existing views intact', (t) => {
   const table = new EntryTable();
   const entry = table.add(addressAt(PARTITION, 0, 'key'), 0);
   entry.replaceRecord(100).fill(1);
@@ -129,7 +129,7 @@ test('a record that was cleared stays as it was for who looks at it, and its mem
   t.true(table.memory.bytes < 10_000_000, `${table.memory.bytes}`);
 });
 
-test('memory that short records have left is free where long ones take their place', (t) => {
+test('the memory of removed small records is freed when large records replace them', (t) => {
   const table = new EntryTable();
   const entries = Array.from({ length: 100_000 }, (_, i) => table.add(addressAt(PARTITION, 0, `key ${i}`), 0));
   for (const entry of entries) entry.replaceRecord(300);
@@ -145,7 +145,7 @@ test('memory that short records have left is free where long ones take their pla
   t.true(table.memory.bytes < held * 1.3, `${table.memory.bytes} for ${held}`);
 });
 
-test('blocks without entries are given back, and their rows are used again from the first on', (t) => {
+test('empty entry blocks are released, and their rows are reused lowest first', (t) => {
   const rows = 1 << ENTRY_BLOCK_SHIFT;
   const table = new EntryTable();
   const entries = Array.from({ length: 4 * rows }, (_, i) => table.add(addressAt(PARTITION, 0, `k${i}`), i));

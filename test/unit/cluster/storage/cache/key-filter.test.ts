@@ -6,7 +6,7 @@ import { KeyHash } from '../../../../../cluster/storage/cache/key-hash.js';
 const MB = 1024 ** 2;
 const hash = new KeyHash('secret');
 
-test('a key that was added may always be there', (t) => {
+test('the key filter has no false negatives', (t) => {
   fc.assert(
     fc.property(fc.array(fc.integer()), fc.constantFrom(0, MB), (hashes, bytesMax) => {
       const filter = new KeyFilter(() => bytesMax);
@@ -16,21 +16,21 @@ test('a key that was added may always be there', (t) => {
   );
 });
 
-test('of keys that were not added few seem to be there, however many were', (t) => {
+test('the key filter keeps a low false positive rate as it grows', (t) => {
   const filter = new KeyFilter(() => 16 * MB);
-  let seeming = 0;
+  let falsePositives = 0;
   for (let i = 0; i < 400_000; i++) filter.add(hash.of(`key ${i}`));
-  for (let i = 0; i < 100_000; i++) if (filter.mayHave(hash.of(`other ${i}`))) seeming++;
-  t.true(seeming < 2000, `${seeming}`);
+  for (let i = 0; i < 100_000; i++) if (filter.mayHave(hash.of(`other ${i}`))) falsePositives++;
+  t.true(falsePositives < 2000, `${falsePositives}`);
 });
 
-test('keys that come again take no more room', (t) => {
+test('duplicate keys use no extra filter capacity', (t) => {
   const filter = new KeyFilter(() => MB);
   for (let i = 0; i < 3_000_000; i++) filter.add(hash.of(`key ${i % 50_000}`));
   t.false(filter.mayHave(hash.of('another')));
 });
 
-test('where there is no room for more keys any may be there', (t) => {
+test('a full key filter reports every key as possibly present', (t) => {
   const filter = new KeyFilter(() => MB);
   for (let i = 0; i < 500_000; i++) filter.add(hash.of(`key ${i}`));
   t.true(filter.mayHave(hash.of('another')));

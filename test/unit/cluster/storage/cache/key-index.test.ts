@@ -10,7 +10,7 @@ import { addressAt } from '../../../address-at.js';
 
 const PARTITION = 0 as Partition;
 
-test('the index finds what a map finds, whatever comes and goes', (t) => {
+test('the key index matches a Map under random inserts and removals', (t) => {
   const key = fc.record({ db: fc.integer({ min: 0, max: 2 }), text: fc.integer({ min: 0, max: 3000 }).map(String) });
   const step = fc.record({ key, removes: fc.boolean() });
   fc.assert(
@@ -40,12 +40,12 @@ test('the index finds what a map finds, whatever comes and goes', (t) => {
   );
 });
 
-test('removing what is not in the index is a broken invariant', (t) => {
+test('removing an entry that is not in the index throws', (t) => {
   const index = new KeyIndex(new EntryTable(), 'secret');
   t.throws(() => index.remove(1, 2));
 });
 
-test('a key has one hash, as text and as bytes, and another under another secret', (t) => {
+test('a key hashes the same as text and as bytes, and differently with another secret', (t) => {
   const [hash, other] = [new KeyHash('one'), new KeyHash('other')];
   let same = 0;
   fc.assert(
@@ -59,7 +59,7 @@ test('a key has one hash, as text and as bytes, and another under another secret
   t.true(same <= 1);
 });
 
-test('hashes of much the same keys spread over all places', (t) => {
+test('similar keys hash evenly over all buckets', (t) => {
   const hash = new KeyHash('secret');
   const counts = new Array<number>(256).fill(0);
   for (let i = 0; i < 25_600; i++) counts[hash.of(`key:${String(i).padStart(12, '0')}`) & 255] += 1;
@@ -67,7 +67,7 @@ test('hashes of much the same keys spread over all places', (t) => {
   t.true(Math.max(...counts) < 160);
 });
 
-test('the index becomes small again when its keys have gone, and finds those that are left', (t) => {
+test('the index shrinks after removals and still finds the remaining keys', (t) => {
   const table = new EntryTable();
   const index = new KeyIndex(table, 'secret');
   const entries = Array.from({ length: 20_000 }, (_, i) => {

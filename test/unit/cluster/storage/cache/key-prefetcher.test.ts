@@ -19,16 +19,16 @@ const step = fc.record({
   db: fc.integer({ min: 0, max: 1 }),
 });
 
-test('whatever was expected, a key has its own entry', (t) => {
+test('a lookup returns the right entry regardless of what was prefetched', (t) => {
   fc.assert(
     fc.property(fc.array(step, { maxLength: 200 }), (steps) => {
       const cache = new ObjectCache(1, Number.POSITIVE_INFINITY, 'secret');
-      const ahead = new KeyPrefetcher(cache.table, cache.index, cache.next, UNOBSERVED);
+      const prefetcher = new KeyPrefetcher(cache.table, cache.index, cache.next, UNOBSERVED);
       for (const { kind, keys, key: text, db } of steps) {
         const id = cache.index.get(addressAt(0, db, text));
         if (kind === 'expect') {
-          for (const one of keys) ahead.expect(db, Buffer.from(one, 'latin1'), 0, one.length);
-          ahead.fetch();
+          for (const one of keys) prefetcher.expect(db, Buffer.from(one, 'latin1'), 0, one.length);
+          prefetcher.fetch();
         } else if (kind === 'add' && id === NO_ENTRY) cache.add(addressAt(PARTITION, db, text));
         else if (kind === 'forget' && id !== NO_ENTRY) cache.removeAbsent(cache.table.at(id));
         t.is(cache.find(addressAt(0, db, text))?.id ?? NO_ENTRY, cache.index.get(addressAt(0, db, text)));
@@ -37,27 +37,27 @@ test('whatever was expected, a key has its own entry', (t) => {
   );
 });
 
-test('keys that come in the order in which they were expected need no index', (t) => {
+test('keys looked up in prefetch order bypass the index', (t) => {
   const cache = new ObjectCache(1, Number.POSITIVE_INFINITY, 'secret');
-  const ahead = new KeyPrefetcher(cache.table, cache.index, cache.next, UNOBSERVED);
+  const prefetcher = new KeyPrefetcher(cache.table, cache.index, cache.next, UNOBSERVED);
   const entries = KEYS.map((one) => cache.add(addressAt(PARTITION, 0, one)));
-  for (const one of ['a', 'absent', ...KEYS.slice(1)]) ahead.expect(0, Buffer.from(one, 'latin1'), 0, one.length);
-  ahead.fetch();
-  cache.index.get = () => t.fail('looked into the index');
+  for (const one of ['a', 'absent', ...KEYS.slice(1)]) prefetcher.expect(0, Buffer.from(one, 'latin1'), 0, one.length);
+  prefetcher.fetch();
+  cache.index.get = () => t.fail('unexpected index lookup');
   t.deepEqual(
     KEYS.map((one) => cache.find(addressAt(0, 0, one))?.id),
     entries.map(({ id }) => id),
   );
 });
 
-test('neither do the keys of as many frames as arrive together, with ten keys each', (t) => {
+test('a full batch of prefetched frames with ten keys each bypasses the index', (t) => {
   const cache = new ObjectCache(1, Number.POSITIVE_INFINITY, 'secret');
-  const ahead = new KeyPrefetcher(cache.table, cache.index, cache.next, UNOBSERVED);
+  const prefetcher = new KeyPrefetcher(cache.table, cache.index, cache.next, UNOBSERVED);
   const addresses = Array.from({ length: 10 * FRAMES_AHEAD_MAX }, (_, at) => addressAt(PARTITION, 0, `key:${at}`));
   const ids = addresses.map((address) => cache.add(address).id);
-  for (const address of addresses) ahead.expectRow(address);
-  ahead.fetch();
-  cache.index.get = () => t.fail('looked into the index');
+  for (const address of addresses) prefetcher.expectRow(address);
+  prefetcher.fetch();
+  cache.index.get = () => t.fail('unexpected index lookup');
   t.deepEqual(
     addresses.map((address) => cache.find(address)?.id),
     ids,
@@ -67,13 +67,13 @@ test('neither do the keys of as many frames as arrive together, with ten keys ea
 test('the leaves of Merkle trees are fetched only for keys that may be written', (t) => {
   const cache = new ObjectCache(1, Number.POSITIVE_INFINITY, 'secret');
   let leaves = 0;
-  const ahead = new KeyPrefetcher(cache.table, cache.index, cache.next, { ...UNOBSERVED, near: () => leaves++ });
+  const prefetcher = new KeyPrefetcher(cache.table, cache.index, cache.next, { ...UNOBSERVED, near: () => leaves++ });
   const addresses = KEYS.map((one) => addressAt(PARTITION, 0, one));
   for (const address of addresses) cache.add(address);
-  for (const address of addresses) ahead.expectRow(address);
-  ahead.fetchToRead();
+  for (const address of addresses) prefetcher.expectRow(address);
+  prefetcher.fetchToRead();
   t.is(leaves, 0);
-  for (const address of addresses) ahead.expectRow(address);
-  ahead.fetch();
+  for (const address of addresses) prefetcher.expectRow(address);
+  prefetcher.fetch();
   t.is(leaves, KEYS.length);
 });

@@ -14,15 +14,15 @@ const NAMES = 3_000;
 
 const collection = (which: number): Address => new Address(PARTITION, which % 2, 'k'.repeat(1 + (which >> 1)));
 
-test('elements are found in the order of their rows, in both directions, whatever has come and gone', (t) => {
-  const place = fc.tuple(fc.nat({ max: 3 }), fc.nat({ max: NAMES }));
+test('pending elements iterate in row order, in both directions, after any inserts and removals', (t) => {
+  const bound = fc.tuple(fc.nat({ max: 3 }), fc.nat({ max: NAMES }));
   const run = fc.record({
     of: fc.nat({ max: 3 }),
     from: fc.nat({ max: NAMES }),
     step: fc.integer({ min: -7, max: 7 }),
   });
   fc.assert(
-    fc.property(fc.array(run, { minLength: 2, maxLength: 12 }), place, place, (runs, one, other) => {
+    fc.property(fc.array(run, { minLength: 2, maxLength: 12 }), bound, bound, (runs, one, other) => {
       const table = new EntryTable();
       const elements = new PendingElements(table);
       const held = new Map<string, { readonly address: Address; readonly id: number }>();
@@ -57,7 +57,7 @@ test('elements are found in the order of their rows, in both directions, whateve
   );
 });
 
-test('the order of elements takes little memory beside them, in whatever order they come', (t) => {
+test('the sorted index of pending elements uses little memory, even with unordered inserts', (t) => {
   const table = new EntryTable();
   const elements = new PendingElements(table);
   const owner = collection(0);

@@ -9,7 +9,7 @@ import { stagingActor } from '../../../../../cluster/versioning/staged-rows.js';
 const PARTITION = 0 as Partition;
 const ACTOR = 'a'.repeat(16) as ActorId;
 
-test('nothing is kept of a collection that has lost its last element, and that is told once', (t) => {
+test('an emptied collection is reported once, and its counts are then dropped', (t) => {
   const collections = new CollectionCounts(1);
   collections.begin(PARTITION);
   collections.complete(PARTITION);
@@ -21,7 +21,7 @@ test('nothing is kept of a collection that has lost its last element, and that i
   t.is(collections.count(owner), 1);
   t.deepEqual(collections.takeEmptied(), []);
   collections.add(element, -1, 7, dot);
-  // The row of a deleted element stays for some time.
+  // The tombstone of a deleted element remains for a while.
   collections.wrote(element, { actor: ACTOR, counter: 2 }, false);
   t.deepEqual(
     collections.takeEmptied().map(({ name }) => name),
@@ -33,7 +33,7 @@ test('nothing is kept of a collection that has lost its last element, and that i
   t.is(collections.count(owner), 0);
 });
 
-test('what the row of a key hides is not compared, and still there', (t) => {
+test('elements hidden by the header are excluded from the summary but still counted', (t) => {
   const collections = new CollectionCounts(1);
   collections.begin(PARTITION);
   collections.complete(PARTITION);
@@ -49,23 +49,23 @@ test('what the row of a key hides is not compared, and still there', (t) => {
   t.deepEqual(collections.summary(owner), { count: 0, sum: 0 });
   t.is(collections.count(owner), 2);
   write('c', 5);
-  const shown = collections.summary(owner);
-  t.is(shown?.count, 1);
-  // The head of the next collection hides no other.
+  const visible = collections.summary(owner);
+  t.is(visible?.count, 1);
+  // The header of the next collection under this key hides no additional element.
   collections.hide(owner, new Map([[ACTOR, 4]]));
   write('a', 1, -1);
-  t.deepEqual(collections.summary(owner), shown, 'a sweep changes nothing');
+  t.deepEqual(collections.summary(owner), visible, 'a sweep changes nothing');
   t.deepEqual([collections.count(owner), collections.owners().length], [2, 1]);
   write('d', 6);
   collections.hide(owner, new Map([[ACTOR, 5]]));
-  t.is(collections.summary(owner), undefined, 'some of those that were shown are hidden: somebody has to count');
+  t.is(collections.summary(owner), undefined, 'only some visible elements were hidden, so a recount is needed');
   const read = collections.read(owner);
   collections.end(owner, read, { all: { count: 3, sum: 9 }, visible: { count: 1, sum: 7 }, first: 'b', last: 'd' });
   t.deepEqual(collections.summary(owner), { count: 1, sum: 7 });
   t.is(collections.count(owner), 3);
 });
 
-test('rows that wait for their head count once it has come, and nobody reads them for that', (t) => {
+test('staged rows count once their header arrives, without a rescan', (t) => {
   const collections = new CollectionCounts(1);
   collections.begin(PARTITION);
   collections.complete(PARTITION);
@@ -98,7 +98,7 @@ test('rows that wait for their head count once it has come, and nobody reads the
   t.is(collections.summary(owner)?.count, 0);
 });
 
-test('a start counts the elements of a database that was flushed before, but not where it is flushed meanwhile', (t) => {
+test('the startup count of elements is valid after an earlier flush, but not after a concurrent one', (t) => {
   const owner = new Address(PARTITION, 0, 'set');
   for (const isFlushedMeanwhile of [false, true]) {
     const collections = new CollectionCounts(1);
@@ -111,7 +111,7 @@ test('a start counts the elements of a database that was flushed before, but not
   }
 });
 
-test('sums tell collections with similar names apart, though all have the same version', (t) => {
+test('checksums distinguish collections with similar element names and equal versions', (t) => {
   const owner = new Address(PARTITION, 0, 'set');
   const sumOf = (...names: readonly string[]): number =>
     names.reduce((sum, name) => sum ^ checksumTerm(owner.element(name), 7), 0);

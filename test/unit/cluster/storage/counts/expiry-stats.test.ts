@@ -30,46 +30,46 @@ function entryOf(index: number, expiryMs: number): Entry {
   return entry;
 }
 
-test('a key counts as expired when its record leaves after its time, and not again with a merge of the same value', (t) => {
-  const figures = new ExpiryStats(
+test('a key counts as expired when its record is removed after expiry, but not when the same value is merged', (t) => {
+  const stats = new ExpiryStats(
     () => NOW_MS,
     () => [],
   );
-  const heard: unknown[] = [];
-  figures.onExpired = (address) => heard.push(address);
-  figures.recordRemoval(KEY, recordOf(NOW_MS + 1), recordOf(0, 2));
-  figures.recordRemoval(KEY, recordOf(NOW_MS - 1), recordOf(NOW_MS - 1, 2));
-  t.is(figures.expired, 0);
-  figures.recordRemoval(KEY, recordOf(NOW_MS), recordOf(0, 2));
-  figures.recordRemoval(KEY, recordOf(NOW_MS), undefined);
-  t.is(figures.expired, 2);
-  t.deepEqual(heard, [KEY.address, KEY.address]);
-  figures.reset();
-  t.is(figures.expired, 0);
+  const received: unknown[] = [];
+  stats.onExpired = (address) => received.push(address);
+  stats.recordRemoval(KEY, recordOf(NOW_MS + 1), recordOf(0, 2));
+  stats.recordRemoval(KEY, recordOf(NOW_MS - 1), recordOf(NOW_MS - 1, 2));
+  t.is(stats.expired, 0);
+  stats.recordRemoval(KEY, recordOf(NOW_MS), recordOf(0, 2));
+  stats.recordRemoval(KEY, recordOf(NOW_MS), undefined);
+  t.is(stats.expired, 2);
+  t.deepEqual(received, [KEY.address, KEY.address]);
+  stats.reset();
+  t.is(stats.expired, 0);
 });
 
-test('the average time to live comes of samples of the keys that have one', (t) => {
+test('the average TTL is sampled from keys that have one', (t) => {
   const entries = [entryOf(0, 0), entryOf(1, NOW_MS + 1000), entryOf(2, NOW_MS + 3000), entryOf(3, NOW_MS - 5)];
-  const figures = new ExpiryStats(
+  const stats = new ExpiryStats(
     () => NOW_MS,
     (db) => (db === 0 ? entries : []),
   );
-  t.is(figures.averageTtlMs(0), 2000);
-  t.is(figures.averageTtlMs(0), 2000);
-  t.is(figures.averageTtlMs(1), 0);
+  t.is(stats.averageTtlMs(0), 2000);
+  t.is(stats.averageTtlMs(0), 2000);
+  t.is(stats.averageTtlMs(1), 0);
 });
 
-test('a sample looks at a few keys, and the next one goes on where it ended', (t) => {
-  let looked = 0;
+test('a TTL sample visits a bounded number of keys, and the next one resumes there', (t) => {
+  let visited = 0;
   function* many(): Generator<Entry> {
     for (let index = 0; index < 2 * EXPIRY_SAMPLE_STEPS; index++) {
-      looked++;
+      visited++;
       yield entryOf(index, index < EXPIRY_SAMPLE_STEPS ? 0 : NOW_MS + 700);
     }
   }
-  const figures = new ExpiryStats(() => NOW_MS, many);
-  t.is(figures.averageTtlMs(0), 0);
-  t.is(looked, EXPIRY_SAMPLE_STEPS);
-  t.is(figures.averageTtlMs(0), 700);
-  t.is(looked, 2 * EXPIRY_SAMPLE_STEPS);
+  const stats = new ExpiryStats(() => NOW_MS, many);
+  t.is(stats.averageTtlMs(0), 0);
+  t.is(visited, EXPIRY_SAMPLE_STEPS);
+  t.is(stats.averageTtlMs(0), 700);
+  t.is(visited, 2 * EXPIRY_SAMPLE_STEPS);
 });

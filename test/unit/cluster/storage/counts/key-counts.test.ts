@@ -4,7 +4,7 @@ import type { Partition } from '../../../../../cluster/ring/slots.js';
 import { DEAD, LIVE } from '../../../../../cluster/storage/cache/record.js';
 import { KeyCounts } from '../../../../../cluster/storage/counts/key-counts.js';
 
-test('a partition is known to be empty only once all of it was looked at', (t) => {
+test('a partition is known to be empty only after a complete scan', (t) => {
   const counts = new KeyCounts(2);
   const partition = 1 as Partition;
   t.false(counts.isEmpty(partition));
@@ -16,7 +16,7 @@ test('a partition is known to be empty only once all of it was looked at', (t) =
   t.false(counts.isEmpty(partition));
 });
 
-test('a partition is known to have none of a database also where that was flushed before it was counted', (t) => {
+test('hasNoLiveKeys holds for a database that was flushed before the partition was counted', (t) => {
   const counts = new KeyCounts(2);
   const partition = 1 as Partition;
   counts.clear(0);
@@ -24,10 +24,10 @@ test('a partition is known to have none of a database also where that was flushe
   counts.complete(partition);
   t.true(counts.hasNoLiveKeys(0, partition));
   counts.clear(0);
-  t.false(counts.hasNoLiveKeys(0, partition), 'some may have come since');
+  t.false(counts.hasNoLiveKeys(0, partition), 'keys may have been written since the flush');
 });
 
-test('dead keys of all databases are counted, whichever they are', (t) => {
+test('dead keys are counted across all databases', (t) => {
   const counts = new KeyCounts(2);
   const partition = 1 as Partition;
   counts.begin(partition);
@@ -37,7 +37,7 @@ test('dead keys of all databases are counted, whichever they are', (t) => {
   t.is(counts.dead([partition]), 2);
 });
 
-test('elements are no keys, but a partition that has some is not empty', (t) => {
+test('elements do not count as keys, but make a partition non-empty', (t) => {
   const counts = new KeyCounts(2);
   const partition = 1 as Partition;
   const elements = elementsOf(127);
@@ -48,5 +48,5 @@ test('elements are no keys, but a partition that has some is not empty', (t) => 
   t.is(counts.live(elements, [partition]), 1);
   t.false(counts.isEmpty(partition));
   counts.clear(127);
-  t.true(counts.isEmpty(partition), 'they go with their database');
+  t.true(counts.isEmpty(partition), 'elements are flushed with their database');
 });

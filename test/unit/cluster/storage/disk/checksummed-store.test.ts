@@ -3,12 +3,12 @@ import { NodeTimers } from '../../../../../cluster/ports/node-timers.js';
 import { StoreError } from '../../../../../cluster/ports/store.js';
 import { withChecksums } from '../../../../../cluster/storage/disk/checksummed-store.js';
 import { MemoryStore } from '../../../../../cluster/storage/disk/memory-store.js';
-import { keepsTheContract, read, write } from './store-contract.js';
+import { assertStoreContract, read, write } from './store-contract.js';
 
 const KEY = Buffer.from('key');
 const VALUE = Buffer.from('value');
 
-/** A store with checksums over `KEY`, and the disk below, on which bytes can be flipped. */
+/** Returns a checksummed store that holds `KEY`, and a function that corrupts the stored value. */
 async function setUp() {
   const inner = new MemoryStore(new NodeTimers());
   const store = await withChecksums(inner);
@@ -29,19 +29,19 @@ async function setUp() {
   return { inner, store, flip, scanned };
 }
 
-test('a store with checksums keeps the contract of stores', async (t) => {
+test('the checksummed store satisfies the store contract', async (t) => {
   const store = await withChecksums(new MemoryStore(new NodeTimers()));
-  await keepsTheContract(t, store, (promise) => promise);
+  await assertStoreContract(t, store, (promise) => promise);
 });
 
-test('what was written is read without its checksum', async (t) => {
+test('reads strip the checksum', async (t) => {
   const { store, scanned } = await setUp();
   t.deepEqual(await read(store, KEY), VALUE);
   t.deepEqual(await scanned(), [{ key: KEY, value: VALUE }]);
 });
 
 for (let at = 0; at < VALUE.length + 4; at++) {
-  test(`with byte ${at} of a stored value flipped a read fails, and a scan gives an empty value`, async (t) => {
+  test(`with byte ${at} of a stored value flipped, a read fails and a scan returns an empty value`, async (t) => {
     const { store, flip, scanned } = await setUp();
     flip(at);
     await t.throwsAsync(read(store, KEY), { instanceOf: StoreError, message: /checksum/ });
@@ -49,13 +49,13 @@ for (let at = 0; at < VALUE.length + 4; at++) {
   });
 }
 
-test('a value that stands under another key is not its value', async (t) => {
+test('a value copied to another key fails its checksum', async (t) => {
   const { inner, store } = await setUp();
   inner.disk.rows.set('kex', Buffer.from(inner.disk.rows.get('key') ?? ''));
   await t.throwsAsync(read(store, Buffer.from('kex')), { instanceOf: StoreError });
 });
 
-test('the store of an earlier run has checksums again, and one of an earlier version none', async (t) => {
+test('a reopened store keeps its checksums, and a legacy store stays without', async (t) => {
   const { inner } = await setUp();
   t.deepEqual(await read(await withChecksums(inner), KEY), VALUE);
   const old = new MemoryStore(new NodeTimers());

@@ -1,17 +1,17 @@
 import fs from 'node:fs';
 import { syncBuiltinESMExports } from 'node:module';
 
-/** What the file system is told to write fails, though it is there, until the function that this gives is called. */
+/** Makes file writes report ENOSPC even though the data is written. Returns a function that removes the fault. */
 export function failingWrites(): () => void {
   const { write: original, writeSync } = fs;
-  const fail = (...given: unknown[]): void => {
-    const done = given.pop() as (error: Error) => void;
-    const write = original as (...given: unknown[]) => void;
-    write(...given, () => done(new Error('ENOSPC: no space left on device, write')));
+  const fail = (...args: unknown[]): void => {
+    const done = args.pop() as (error: Error) => void;
+    const write = original as (...args: unknown[]) => void;
+    write(...args, () => done(new Error('ENOSPC: no space left on device, write')));
   };
   fs.write = fail as typeof fs.write;
-  fs.writeSync = ((...given: Parameters<typeof writeSync>): number => {
-    writeSync(...given);
+  fs.writeSync = ((...args: Parameters<typeof writeSync>): number => {
+    writeSync(...args);
     throw new Error('ENOSPC: no space left on device, write');
   }) as typeof writeSync;
   syncBuiltinESMExports();
@@ -22,7 +22,7 @@ export function failingWrites(): () => void {
   };
 }
 
-/** No open file can be synced until the function that this gives is called. */
+/** Makes `fdatasync` fail with EIO. Returns a function that removes the fault. */
 export function failingSyncs(): () => void {
   const { fdatasync: original } = fs;
   fs.fdatasync = ((_handle: number, done: fs.NoParamCallback) => {

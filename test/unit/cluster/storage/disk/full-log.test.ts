@@ -1,4 +1,4 @@
-/** What RocksDB acknowledges before and after its log could not grow is there after a crash. */
+/** Writes that RocksDB acknowledges before and after its write-ahead log runs out of space must survive a crash. */
 import { spawnSync } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -14,7 +14,7 @@ const DISK_MIB = 6;
 const LIMIT_BLOCKS = 2048;
 const VALUE_BYTES = 3000;
 
-/** Writes until the store refuses, gives it room, tries again some times, says what was acknowledged, and dies. */
+/** Writes until the store fails, frees space, retries, prints the acknowledged keys and kills itself. */
 const SCRIPT = `
   import { execSync } from 'node:child_process';
   import { writeSync } from 'node:fs';
@@ -37,15 +37,15 @@ const SCRIPT = `
   process.kill(process.pid, 'SIGKILL');
 `;
 
-/** Gives the keys that were acknowledged, once it is sure that all of them are there. */
+/** Runs `SCRIPT`, asserts that all acknowledged keys survived, and returns them. */
 async function writtenIn(
   t: ExecutionContext,
   dir: string,
   limit: string,
-  makeRoom: string,
+  freeSpace: string,
   triesMax: number,
 ): Promise<string[]> {
-  const command = [process.execPath, '--input-type=module', '-e', SCRIPT, MODULE, dir, makeRoom, `${triesMax}`];
+  const command = [process.execPath, '--input-type=module', '-e', SCRIPT, MODULE, dir, freeSpace, `${triesMax}`];
   const child = spawnSync('sh', ['-c', `${limit}; exec "$@"`, 'sh', ...command], { encoding: 'utf8' });
   t.is(child.signal, 'SIGKILL', child.stderr);
   const written = JSON.parse(child.stdout) as string[];
@@ -56,16 +56,16 @@ async function writtenIn(
   return written;
 }
 
-test('a store on a full disk refuses writes, and takes them again once there is room', async (t) => {
+test('a store on a full disk rejects writes, and accepts them again once space is freed', async (t) => {
   const disk = smallDisk(t, DISK_MIB);
   const written = await writtenIn(t, join(disk, 'data'), 'true', `mount -o remount,size=100m ${disk}`, 600);
   t.true(written.includes('late 19'));
 });
 
-test('a store whose log fails for another reason takes nothing until a restart', async (t) => {
-  const folder = mkdtempSync(join(tmpdir(), 'cartwheel-full-'));
-  t.teardown(() => rmSync(folder, { recursive: true, force: true }));
-  const makeRoom = 'prlimit --pid PID --fsize=unlimited';
-  const written = await writtenIn(t, join(folder, 'data'), `ulimit -S -f ${LIMIT_BLOCKS}`, makeRoom, 3);
+test('a store whose log fails for a reason other than a full disk rejects writes until a restart', async (t) => {
+  const root = mkdtempSync(join(tmpdir(), 'cartwheel-full-'));
+  t.teardown(() => rmSync(root, { recursive: true, force: true }));
+  const freeSpace = 'prlimit --pid PID --fsize=unlimited';
+  const written = await writtenIn(t, join(root, 'data'), `ulimit -S -f ${LIMIT_BLOCKS}`, freeSpace, 3);
   t.false(written.includes('again'));
 });

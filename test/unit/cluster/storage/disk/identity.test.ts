@@ -8,20 +8,20 @@ const SECOND_US = 1_000_000;
 const HOUR_MS = 3_600_000;
 const DAY_MS = 24 * HOUR_MS;
 
-async function open(world: ManualWorld, disk?: MemoryDisk, awayMaxMs?: number, partitions = 256) {
+async function open(world: ManualWorld, disk?: MemoryDisk, downtimeMaxMs?: number, partitions = 256) {
   const store = new MemoryStore(world.timers, disk === undefined ? {} : { disk });
-  const identity = await world.timers.until(Identity.open(store, world, partitions, awayMaxMs));
+  const identity = await world.timers.until(Identity.open(store, world, partitions, downtimeMaxMs));
   return { store, identity };
 }
 
-/** An orderly stop; gives the disk for the next start. */
+/** Shuts down cleanly and returns the disk for the next start. */
 async function stop(world: ManualWorld, { store, identity }: Awaited<ReturnType<typeof open>>, counter = 1) {
   await world.timers.until(identity.close(counter));
   await world.timers.until(store.close());
   return store.disk;
 }
 
-test('a new folder begins a new life, and is on disk before anything else', async (t) => {
+test('a new data directory gets a new incarnation, which is synced first', async (t) => {
   const world = new ManualWorld();
   const { store, identity } = await open(world);
   t.is(identity.actor.toString(), '0101010101010000');
@@ -33,7 +33,7 @@ test('a new folder begins a new life, and is on disk before anything else', asyn
   t.is(store.disk.unsynced.length, 0);
 });
 
-test('a start after an orderly stop is a new life too: the folder may be an earlier copy of the one that was left', async (t) => {
+test('a start after a clean shutdown is a new incarnation, because the directory may be an older copy', async (t) => {
   const world = new ManualWorld();
   const first = await open(world);
   const counter = world.clock.nowMs() * 1000 + 5;
@@ -46,7 +46,7 @@ test('a start after an orderly stop is a new life too: the folder may be an earl
 });
 
 for (const lost of ['process', 'power'] as const) {
-  test(`a start after a crash (${lost}) is a new life`, async (t) => {
+  test(`a start after a crash (${lost}) is a new incarnation`, async (t) => {
     const world = new ManualWorld();
     const first = await open(world);
     const second = await open(world, first.store.crash(lost));
@@ -54,7 +54,7 @@ for (const lost of ['process', 'power'] as const) {
   });
 }
 
-test('after a crash counters go on near the last one, also when the clock was set back', async (t) => {
+test('after a crash, counters resume near the last one, even if the clock was set back', async (t) => {
   const world = new ManualWorld();
   const first = await open(world);
   const counter = world.clock.nowMs() * 1000;
@@ -64,10 +64,10 @@ test('after a crash counters go on near the last one, also when the clock was se
   await world.timers.advance(0);
   world.timers.wallMs -= 3_600_000;
   const second = await open(world, first.store.crash('process'));
-  t.is(second.identity.counterFloor, counter, 'marked every few seconds only');
+  t.is(second.identity.counterFloor, counter, 'the watermark is saved only every few seconds');
 });
 
-test('crashing at every start does not carry counters into the future', async (t) => {
+test('a crash loop does not push counters into the future', async (t) => {
   const world = new ManualWorld();
   let { store, identity } = await open(world);
   const counter = world.clock.nowMs() * 1000;
@@ -77,7 +77,7 @@ test('crashing at every start does not carry counters into the future', async (t
   t.is(identity.counterFloor, counter);
 });
 
-test('a store that can not write the mark is asked again some seconds later', async (t) => {
+test('a failed watermark write is retried a few seconds later', async (t) => {
   const world = new ManualWorld();
   const { store, identity } = await open(world);
   const counter = world.clock.nowMs() * 1000;
@@ -91,7 +91,7 @@ test('a store that can not write the mark is asked again some seconds later', as
   t.is(next.identity.counterFloor, counter + 10 * SECOND_US);
 });
 
-test('the next dot after objects have left is of a new epoch, and only the next', async (t) => {
+test('requireNewEpoch advances the actor epoch once, on next use', async (t) => {
   const { identity } = await open(new ManualWorld());
   identity.requireNewEpoch();
   identity.requireNewEpoch();
@@ -101,7 +101,7 @@ test('the next dot after objects have left is of a new epoch, and only the next'
   t.is(identity.actorBytes.toString('hex'), '0101010101010002');
 });
 
-test('a life has no more than 65,536 epochs: then another life begins', async (t) => {
+test('a new incarnation starts after 65,536 actor epochs', async (t) => {
   const { identity } = await open(new ManualWorld());
   for (let epoch = 1; epoch <= 0xffff; epoch++) {
     identity.requireNewEpoch();
@@ -111,7 +111,7 @@ test('a life has no more than 65,536 epochs: then another life begins', async (t
   t.is(identity.actor.toString(), '0202020202020000');
 });
 
-test('a node that gave no sign of life for too long has to ask the others, and does not forget it at the next start', async (t) => {
+test('excessive downtime starts a quarantine, which persists across restarts', async (t) => {
   const world = new ManualWorld();
   const first = await open(world, undefined, DAY_MS);
   const aliveMs = world.clock.nowMs();
@@ -131,18 +131,22 @@ test('a node that gave no sign of life for too long has to ask the others, and d
   await world.timers.until(crashed.identity.markQuarantined());
   const moved = await open(world, crashed.store.crash('power'), DAY_MS);
   t.deepEqual(moved.identity.quarantine, { moving: false, sinceMs: aliveMs, foundMs });
-  t.deepEqual(moved.identity.gap, { fromMs: aliveMs, toMs: aliveMs + DAY_MS }, 'the last gap is shorter');
+  t.deepEqual(
+    moved.identity.gap,
+    { fromMs: aliveMs, toMs: aliveMs + DAY_MS },
+    'the longer, earlier downtime is still reported',
+  );
 
   await world.timers.advance(2 * DAY_MS);
   const again = await open(world, moved.store.crash('power'), DAY_MS);
   const found = { moving: true, sinceMs: aliveMs, foundMs: again.identity.gap.toMs };
-  t.deepEqual(again.identity.quarantine, found, 'what was written meanwhile is old as well');
+  t.deepEqual(again.identity.quarantine, found, 'rows written since the first quarantine are now stale too');
   await world.timers.until(again.identity.endQuarantine());
   const after = await open(world, again.store.crash('power'), DAY_MS);
   t.is(after.identity.quarantine, undefined);
 });
 
-test('a sign of life counts, also where nothing was written; without a bound nobody is away for too long', async (t) => {
+test('a heartbeat prevents quarantine even without writes, as does having no downtime limit', async (t) => {
   const world = new ManualWorld();
   const first = await open(world, undefined, DAY_MS);
   await world.timers.advance(DAY_MS);
@@ -157,7 +161,7 @@ test('a sign of life counts, also where nothing was written; without a bound nob
   t.is((await open(world, disk)).identity.quarantine, undefined);
 });
 
-test('a long time away is told until it ended too long ago, then the last one is', async (t) => {
+test('a long downtime is reported until it ages out, then the latest downtime is', async (t) => {
   const world = new ManualWorld();
   const first = await open(world, undefined, DAY_MS);
   const second = await (async () => {
@@ -177,7 +181,7 @@ test('a long time away is told until it ended too long ago, then the last one is
   t.is(fourth.identity.gap.toMs - fourth.identity.gap.fromMs, 1000);
 });
 
-test('a folder of another partition count is refused', async (t) => {
+test('a data directory with a different partition count is rejected', async (t) => {
   const world = new ManualWorld();
   const { store } = await open(world);
   await t.throwsAsync(world.timers.until(Identity.open(store, world, 128)), {
@@ -186,7 +190,7 @@ test('a folder of another partition count is refused', async (t) => {
   });
 });
 
-test('an open that can not read or write fails', async (t) => {
+test('Identity reports read and write errors at startup', async (t) => {
   const world = new ManualWorld();
   const store = new MemoryStore(world.timers);
   store.failReads = 'bad sector';

@@ -1,4 +1,4 @@
-/** Which writes of the journal the main thread does itself. */
+/** Tests which journal writes run on the main thread and which go to the thread pool. */
 import fs from 'node:fs';
 import { syncBuiltinESMExports } from 'node:module';
 import test, { type ExecutionContext } from 'ava';
@@ -6,30 +6,30 @@ import {
   INLINE_WRITE_BYTES_MAX,
   InlineWriteLimiter,
 } from '../../../../../cluster/storage/disk/inline-write-limiter.js';
-import { folderOf, journalOf, open, row } from './journaled-folder.js';
+import { journalOf, open, row, tempStoreDir } from './journal-fixture.js';
 import { write } from './store-contract.js';
 
 interface Disk {
-  /** How long a write of the main thread takes, and how many bytes it takes at most. */
-  takesMs: number;
+  /** Duration of a main-thread write, and the maximum bytes that one call writes. */
+  latencyMs: number;
   bytesMax: number;
   nowMs: number;
   readonly writers: ('main' | 'pool')[];
 }
 
-/** Notes who writes, and lets time pass only in writes. */
+/** Records which thread performs each write, and fakes the clock so that only writes advance it. */
 function watchDisk(t: ExecutionContext): Disk {
-  const disk: Disk = { takesMs: 0, bytesMax: Number.POSITIVE_INFINITY, nowMs: 0, writers: [] };
+  const disk: Disk = { latencyMs: 0, bytesMax: Number.POSITIVE_INFINITY, nowMs: 0, writers: [] };
   const { write: pooled, writeSync } = fs;
   const { now } = performance;
   performance.now = () => disk.nowMs;
-  fs.write = ((...given: Parameters<typeof pooled>) => {
+  fs.write = ((...args: Parameters<typeof pooled>) => {
     disk.writers.push('pool');
-    pooled(...given);
+    pooled(...args);
   }) as typeof pooled;
   fs.writeSync = ((handle: number, bytes: Buffer, from: number, length: number, at: number) => {
     disk.writers.push('main');
-    disk.nowMs += disk.takesMs;
+    disk.nowMs += disk.latencyMs;
     return writeSync(handle, bytes, from, Math.min(length, disk.bytesMax), at);
   }) as typeof writeSync;
   syncBuiltinESMExports();
@@ -41,8 +41,8 @@ function watchDisk(t: ExecutionContext): Disk {
   return disk;
 }
 
-test.serial('the main thread writes a short row, the pool a long one and one that is synced', async (t) => {
-  const store = await open(folderOf(t));
+test.serial('the main thread writes small rows, and the thread pool writes large or synced ones', async (t) => {
+  const store = await open(tempStoreDir(t));
   await write(store, [row(1)]);
   const disk = watchDisk(t);
   let isAnswered = false;
@@ -53,7 +53,7 @@ test.serial('the main thread writes a short row, the pool a long one and one tha
     });
   });
   t.deepEqual(disk.writers, ['main']);
-  t.false(isAnswered, 'not during the call');
+  t.false(isAnswered, 'the callback is asynchronous');
   t.true(await answered);
   await write(store, [row(3, 'x'.repeat(INLINE_WRITE_BYTES_MAX))]);
   await write(store, [row(4)], true);
@@ -62,10 +62,10 @@ test.serial('the main thread writes a short row, the pool a long one and one tha
 });
 
 test.serial('after a slow write the pool takes over for a while', async (t) => {
-  const store = await open(folderOf(t));
+  const store = await open(tempStoreDir(t));
   await write(store, [row(1)]);
   const disk = watchDisk(t);
-  disk.takesMs = 100;
+  disk.latencyMs = 100;
   await write(store, [row(2)]);
   disk.nowMs += 1000;
   await write(store, [row(3)]);
@@ -75,8 +75,8 @@ test.serial('after a slow write the pool takes over for a while', async (t) => {
   await store.close();
 });
 
-test.serial('the pool writes the rest of a row that the system took in part', async (t) => {
-  const dir = folderOf(t);
+test.serial('the thread pool completes a partial write', async (t) => {
+  const dir = tempStoreDir(t);
   const first = await open(dir);
   await write(first, [row(1)]);
   const disk = watchDisk(t);
@@ -92,19 +92,19 @@ test.serial('the pool writes the rest of a row that the system took in part', as
   await second.close();
 });
 
-test('a disk that is always slow gets about a twentieth of the main thread', (t) => {
-  const pace = new InlineWriteLimiter();
+test('a consistently slow disk blocks the main thread about 5 % of the time', (t) => {
+  const limiter = new InlineWriteLimiter();
   let waitedMs = 0;
   for (let nowMs = 0; nowMs < 60_000; nowMs += 3) {
-    if (!pace.allows(100, nowMs)) continue;
-    pace.wrote(nowMs, nowMs + 3);
+    if (!limiter.allows(100, nowMs)) continue;
+    limiter.wrote(nowMs, nowMs + 3);
     waitedMs += 3;
   }
   t.is(Math.round(waitedMs / 600), 5);
 });
 
-test('one write that was held up for a moment changes nothing', (t) => {
-  const pace = new InlineWriteLimiter();
-  pace.wrote(1000, 1008);
-  t.true(pace.allows(100, 1008));
+test('one slightly slow write does not disable inline writes', (t) => {
+  const limiter = new InlineWriteLimiter();
+  limiter.wrote(1000, 1008);
+  t.true(limiter.allows(100, 1008));
 });

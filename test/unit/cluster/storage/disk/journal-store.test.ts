@@ -1,4 +1,4 @@
-/** What a store with journal files has in them, and what it gives after a start. */
+/** Tests the contents of journal files, and what the store returns from them after a restart. */
 import { appendFileSync, mkdirSync, readFileSync, rmdirSync, statSync, truncateSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'ava';
@@ -10,20 +10,20 @@ import { openDirectoryStore } from '../../../../../cluster/storage/disk/node-dir
 import { type InnerSync, withJournalFiles } from '../../../../../cluster/storage/disk/node-journal-store.js';
 import { openRocksStore } from '../../../../../cluster/storage/disk/rocks-store.js';
 import { byMode } from '../../../../run-mode.js';
-import { deletion, filesOf, folderOf, journalOf, numbersOf, open, row } from './journaled-folder.js';
-import { KeptLog } from './manual-world.js';
-import { snapshotFolder } from './snapshot-folder.js';
-import { keepsTheContract, read, write } from './store-contract.js';
+import { deletion, filesOf, journalOf, numbersOf, open, row, tempStoreDir } from './journal-fixture.js';
+import { RecordingLog } from './manual-world.js';
+import { snapshotDir } from './snapshot-dir.js';
+import { assertStoreContract, read, write } from './store-contract.js';
 
-test('a store with journal files keeps the contract of stores', async (t) => {
-  const store = await open(folderOf(t));
-  await keepsTheContract(t, store, (promise) => promise);
+test('the journal store satisfies the store contract', async (t) => {
+  const store = await open(tempStoreDir(t));
+  await assertStoreContract(t, store, (promise) => promise);
   await store.close();
   await t.throwsAsync(write(store, [row(1)]), { message: 'the store is closed' });
 });
 
-test('journal rows come back in their order after a start, without those that were deleted', async (t) => {
-  const dir = folderOf(t);
+test('after a restart, journal rows are returned in order, without the deleted ones', async (t) => {
+  const dir = tempStoreDir(t);
   const first = await open(dir);
   const other = { key: Buffer.from([STORAGE_KIND.data, 0, 0, 0, 1]), value: Buffer.from('own row') };
   await Promise.all([write(first, [row(1), other]), write(first, [row(2)], true), write(first, [row(3)])]);
@@ -42,8 +42,8 @@ test('journal rows come back in their order after a start, without those that we
   await write(second, [row(5), deletion(3)]);
   await write(second, [deletion(4), deletion(5)]);
   await second.close();
-  t.deepEqual(filesOf(dir), [], 'files that nobody needs are gone');
-  // Numbers begin anew with an empty journal: what was deleted before is another row.
+  t.deepEqual(filesOf(dir), [], 'obsolete files are removed');
+  // Row numbers restart once the journal is empty, so the earlier deletion of row 1 must not affect the new row 1.
   const third = await open(dir);
   t.deepEqual(await numbersOf(third), []);
   await write(third, [row(1)]);
@@ -53,7 +53,7 @@ test('journal rows come back in their order after a start, without those that we
   await fourth.close();
 });
 
-test('whatever is written, deleted and started anew, the journal has the rows that are left', async (t) => {
+test('the journal holds exactly the undeleted rows after random writes, deletions and restarts', async (t) => {
   const step = fc.oneof(
     { weight: 5, arbitrary: fc.record({ kind: fc.constant('write' as const), sync: fc.boolean() }) },
     {
@@ -63,7 +63,7 @@ test('whatever is written, deleted and started anew, the journal has the rows th
     { weight: 1, arbitrary: fc.record({ kind: fc.constant('restart' as const) }) },
   );
   const property = fc.asyncProperty(fc.array(step, { maxLength: 40 }), async (steps) => {
-    const dir = folderOf(t);
+    const dir = tempStoreDir(t);
     let store = await open(dir);
     const left: number[] = [];
     let next = 1;
@@ -89,27 +89,27 @@ test('whatever is written, deleted and started anew, the journal has the rows th
   await fc.assert(property, { numRuns: byMode(6, 25) });
 });
 
-test('a file that ends within a row, or is damaged, gives the rows before that and tells of it', async (t) => {
-  const dir = folderOf(t);
+test('a truncated or corrupt journal file yields the preceding rows and marks the damage', async (t) => {
+  const dir = tempStoreDir(t);
   const first = await open(dir);
   await write(first, [row(1)]);
   await write(first, [row(2, 'x'.repeat(1_000))]);
   await first.close();
   const [name = ''] = filesOf(dir);
   const path = join(dir, 'journal', name);
-  const whole = readFileSync(path);
-  truncateSync(path, whole.length - 1);
+  const bytes = readFileSync(path);
+  truncateSync(path, bytes.length - 1);
   const second = await open(dir);
   const rows = await journalOf(second);
   t.deepEqual(
     rows.map(({ value }) => value.toString()),
     ['value 1', ''],
   );
-  // What comes later is in a file of its own, and is found behind it.
+  // Later rows go to a new file, so they are still found after the damaged one.
   await write(second, [row(3)]);
   await second.close();
-  whole[2] = 0xff;
-  writeFileSync(path, whole);
+  bytes[2] = 0xff;
+  writeFileSync(path, bytes);
   appendFileSync(path, 'more');
   const third = await open(dir);
   t.deepEqual(
@@ -119,8 +119,8 @@ test('a file that ends within a row, or is damaged, gives the rows before that a
   await third.close();
 });
 
-test('a journal file that can not be made is an error, and the next write tries again', async (t) => {
-  const dir = folderOf(t);
+test('a write fails if the journal file cannot be created, and the next write retries', async (t) => {
+  const dir = tempStoreDir(t);
   const store = await open(dir);
   const blocked = join(dir, 'journal', '000000000001.journal');
   mkdirSync(blocked);
@@ -131,9 +131,9 @@ test('a journal file that can not be made is an error, and the next write tries 
   await store.close();
 });
 
-test('journal files that can not be removed are told of, and go the next time', async (t) => {
-  const dir = folderOf(t);
-  const log = new KeptLog();
+test('a failure to remove journal files is logged, and they are removed after the next start', async (t) => {
+  const dir = tempStoreDir(t);
+  const log = new RecordingLog();
   const syncInner: InnerSync = { files: (done) => done(undefined), flush: () => Promise.reject(new Error('no disk')) };
   const store = await withJournalFiles(await openRocksStore(dir), dir, syncInner, log);
   await write(store, [row(1)]);
@@ -144,14 +144,14 @@ test('journal files that can not be removed are told of, and go the next time', 
     [['old journal files could not be removed', 'no disk']],
   );
   t.is(filesOf(dir).length, 1);
-  const again = await open(dir);
-  t.deepEqual(await numbersOf(again), []);
-  await again.close();
+  const reopened = await open(dir);
+  t.deepEqual(await numbersOf(reopened), []);
+  await reopened.close();
   t.deepEqual(filesOf(dir), []);
 });
 
-test('a start after a kill in the middle of forgetting rows does not take that for a loss', async (t) => {
-  const dir = folderOf(t);
+test('a kill during journal trimming is not reported as data loss on restart', async (t) => {
+  const dir = tempStoreDir(t);
   let filesAreSynced = (): void => undefined;
   const syncInner: InnerSync = {
     files: (done) => {
@@ -159,22 +159,22 @@ test('a start after a kill in the middle of forgetting rows does not take that f
     },
     flush: () => Promise.resolve(),
   };
-  const store = await withJournalFiles(await openRocksStore(dir), dir, syncInner, new KeptLog());
+  const store = await withJournalFiles(await openRocksStore(dir), dir, syncInner, new RecordingLog());
   await write(store, [row(1)]);
-  const forgotten = write(store, [deletion(1)]);
+  const trimmed = write(store, [deletion(1)]);
   for (let number = 2; number < 10; number++) await write(store, [row(number)], true);
-  snapshotFolder(dir, `${dir} killed`);
-  const log = new KeptLog();
+  snapshotDir(dir, `${dir} killed`);
+  const log = new RecordingLog();
   const next = await openDirectoryStore(`${dir} killed`, new NodeTimers(), log);
   t.deepEqual(log.errors(), []);
   await next.close();
   filesAreSynced();
-  await forgotten;
+  await trimmed;
   await store.close();
 });
 
-test('rows that an earlier version has left in RocksDB come first, and can be deleted', async (t) => {
-  const dir = folderOf(t);
+test('legacy journal rows in RocksDB come first and can be deleted', async (t) => {
+  const dir = tempStoreDir(t);
   const old = await withChecksums(await openRocksStore(dir));
   await write(old, [row(1), row(2)]);
   await old.close();
@@ -185,13 +185,13 @@ test('rows that an earlier version has left in RocksDB come first, and can be de
   await write(store, [deletion(2), deletion(3)]);
   t.deepEqual(await numbersOf(store), []);
   await store.close();
-  const again = await open(dir);
-  t.deepEqual(await numbersOf(again), []);
-  await again.close();
+  const reopened = await open(dir);
+  t.deepEqual(await numbersOf(reopened), []);
+  await reopened.close();
 });
 
-test('a full file is followed by another, and goes once its rows are deleted', async (t) => {
-  const dir = folderOf(t);
+test('a full journal file is rotated, and removed once its rows are deleted', async (t) => {
+  const dir = tempStoreDir(t);
   const store = await open(dir);
   const long = 'x'.repeat(12 * 1024 * 1024);
   for (let number = 1; number <= 7; number++) await write(store, [row(number, long)]);

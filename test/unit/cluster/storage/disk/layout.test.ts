@@ -30,7 +30,7 @@ test('on-disk kinds keep their numbers', (t) => {
   });
 });
 
-test('a storage key gives back its database and key', (t) => {
+test('a storage key round-trips its database and key', (t) => {
   fc.assert(
     fc.property(partitions, dbs, keys, (partition, db, key) => {
       const stored = storageKey(STORAGE_KIND.data, partition, db, key);

@@ -9,16 +9,16 @@ interface ManualTimer {
   readonly callback: () => void;
 }
 
-/** Timers and a clock that move only when the test says so. */
+/** Fake timers and a fake clock, advanced manually by the test. */
 export class ManualTimers implements Timers, Clock {
   elapsedMs = 0;
-  /** The wall clock is this far ahead of the elapsed time. */
+  /** Wall-clock time when `elapsedMs` is 0. */
   wallMs = 1_700_000_000_000;
   #skippedMs = 0;
   #timers: ManualTimer[] = [];
-  #turn: (() => void)[] = [];
+  #tickCallbacks: (() => void)[] = [];
 
-  /** How many timers were started, and neither stopped nor run. */
+  /** Number of pending timers. */
   get waiting(): number {
     return this.#timers.length;
   }
@@ -31,7 +31,7 @@ export class ManualTimers implements Timers, Clock {
     return (this.elapsedMs + this.#skippedMs) * 1000;
   }
 
-  /** So much time has passed, and nothing has happened meanwhile. */
+  /** Moves both clocks forward by `ms` without running timers or bringing them closer. */
   skip(ms: number): void {
     this.wallMs += ms;
     this.#skippedMs += ms;
@@ -46,14 +46,14 @@ export class ManualTimers implements Timers, Clock {
   }
 
   endOfTick(callback: () => void): void {
-    this.#turn.push(callback);
+    this.#tickCallbacks.push(callback);
   }
 
-  /** Lets `ms` pass: everything due runs in order, each in a turn of its own. */
+  /** Advances time by `ms` and runs the due timers in order, each in its own tick. */
   async advance(ms: number): Promise<void> {
     const untilMs = this.elapsedMs + ms;
     for (;;) {
-      await this.#endTurn();
+      await this.#endTick();
       const next = this.#earliest();
       if (next === undefined || next.dueMs > untilMs) break;
       this.elapsedMs = Math.max(this.elapsedMs, next.dueMs);
@@ -64,7 +64,7 @@ export class ManualTimers implements Timers, Clock {
     this.elapsedMs = untilMs;
   }
 
-  /** Lets time pass until `promise` is settled; throws after `limitMs`. */
+  /** Advances time until `promise` settles. Throws after `limitMs`. */
   async until<T>(promise: Promise<T>, limitMs = 60_000): Promise<T> {
     let settled = false;
     const settle = () => {
@@ -81,13 +81,13 @@ export class ManualTimers implements Timers, Clock {
     }
   }
 
-  async #endTurn(): Promise<void> {
+  async #endTick(): Promise<void> {
     do {
-      const callbacks = this.#turn;
-      this.#turn = [];
+      const callbacks = this.#tickCallbacks;
+      this.#tickCallbacks = [];
       for (const callback of callbacks) callback();
       await new Promise((resolve) => setImmediate(resolve));
-    } while (this.#turn.length > 0);
+    } while (this.#tickCallbacks.length > 0);
   }
 
   #earliest(): ManualTimer | undefined {
@@ -106,8 +106,8 @@ export class ManualTimers implements Timers, Clock {
   }
 }
 
-/** A log that keeps its lines. */
-export class KeptLog implements Log {
+/** A logger that records its lines for assertions. */
+export class RecordingLog implements Log {
   readonly lines: { level: string; fields: LogFields; message: string }[] = [];
 
   debug(fields: LogFields, message: string): void {
@@ -131,7 +131,7 @@ export class KeptLog implements Log {
   }
 }
 
-/** Bytes that differ at each call, and are the same in each run. */
+/** A deterministic `Random` based on a call counter. */
 class CountingRandom implements Random {
   #calls = 0;
 
@@ -146,12 +146,12 @@ class CountingRandom implements Random {
   }
 }
 
-/** One world for the parts under test; `recorded` counts the durations by name. */
+/** A deterministic clock, timers, random source and log for unit tests. `recorded` counts latency samples by name. */
 export class ManualWorld {
   readonly timers = new ManualTimers();
   readonly clock: Clock = this.timers;
   readonly random = new CountingRandom();
-  readonly log = new KeptLog();
+  readonly log = new RecordingLog();
   readonly recorded = new Map<string, number>();
   readonly latencies = {
     recorder: (name: string) => ({

@@ -2,16 +2,16 @@ import test from 'ava';
 import { StoreError, type StoreWrite } from '../../../../../cluster/ports/store.js';
 import { MemoryStore } from '../../../../../cluster/storage/disk/memory-store.js';
 import { ManualTimers } from './manual-world.js';
-import { keepsTheContract, read, write } from './store-contract.js';
+import { assertStoreContract, read, write } from './store-contract.js';
 
 const row = (key: string, value: string): StoreWrite => ({ key: Buffer.from(key), value: Buffer.from(value) });
 
-test('the store in memory keeps the contract of stores', async (t) => {
+test('the memory store satisfies the store contract', async (t) => {
   const timers = new ManualTimers();
-  await keepsTheContract(t, new MemoryStore(timers), (promise) => timers.until(promise));
+  await assertStoreContract(t, new MemoryStore(timers), (promise) => timers.until(promise));
 });
 
-test('batches take effect in the order of the calls, whatever each takes', async (t) => {
+test('batches are applied in call order, regardless of their latency', async (t) => {
   const timers = new ManualTimers();
   const delays = [50, 1, 20];
   const store = new MemoryStore(timers, { latencyMs: () => delays.shift() ?? 0 });
@@ -26,7 +26,7 @@ test('a killed process loses the batches that were not acknowledged', async (t) 
   const timers = new ManualTimers();
   const store = new MemoryStore(timers, { latencyMs: () => 10 });
   await timers.until(write(store, [row('acknowledged', '1')]));
-  store.write([row('on its way', '1')], true, () => t.fail('a dead process was called'));
+  store.write([row('on its way', '1')], true, () => t.fail('a callback ran after the crash'));
   await timers.advance(5);
   const next = new MemoryStore(timers, { disk: store.crash('process') });
   await timers.advance(100);
@@ -34,7 +34,7 @@ test('a killed process loses the batches that were not acknowledged', async (t) 
   t.is(await timers.until(read(next, Buffer.from('on its way'))), undefined);
 });
 
-test('without power only synced batches, and what came before them, are left', async (t) => {
+test('power loss keeps only synced batches and those before them', async (t) => {
   const timers = new ManualTimers();
   const store = new MemoryStore(timers);
   await timers.until(write(store, [row('before', '1')]));
@@ -46,7 +46,7 @@ test('without power only synced batches, and what came before them, are left', a
   t.is(await timers.until(read(next, Buffer.from('after'))), undefined);
 });
 
-test('reads and writes fail on demand, and change nothing', async (t) => {
+test('injected read and write faults leave the data unchanged', async (t) => {
   const timers = new ManualTimers();
   const store = new MemoryStore(timers);
   store.failWrites = 'no space';
@@ -58,7 +58,7 @@ test('reads and writes fail on demand, and change nothing', async (t) => {
   await t.throwsAsync(timers.until(store.scan(Buffer.from('a'), Buffer.from('z')).next(1)), { message: 'bad sector' });
 });
 
-test('a store that closes finishes its writes first, and answers no more after it', async (t) => {
+test('closing the memory store finishes pending writes and rejects later calls', async (t) => {
   const timers = new ManualTimers();
   const store = new MemoryStore(timers, { latencyMs: () => 10 });
   const written = write(store, [row('k', '1')]);

@@ -1,25 +1,25 @@
-/** Loss of power on real folders: of each file what was synced is left, and of the rest as much as chance will have. */
+/** Simulates power loss on real directories: each file keeps its synced bytes and a random prefix of the rest. */
 import fs, { readdirSync, readlinkSync, rmSync, statSync, truncateSync } from 'node:fs';
 import { open } from 'node:fs/promises';
 import { syncBuiltinESMExports } from 'node:module';
 import { join } from 'node:path';
 import { RocksStore } from '../../../../../cluster/storage/disk/rocks-store.js';
-import { snapshotFolder } from './snapshot-folder.js';
+import { snapshotDir } from './snapshot-dir.js';
 
-/** Takes note of all that this process syncs; RocksDB does not say what it syncs by itself. */
+/** Tracks the file syncs of this process. Syncs that RocksDB performs internally are not visible here. */
 export class SyncedFiles {
-  /** By path. */
+  /** Synced length of each file, by path. */
   readonly #bytes = new Map<string, number>();
-  /** Files whose names are on the disk. */
+  /** Paths whose directory entries have been synced. */
   readonly #names = new Set<string>();
 
   static async watch(): Promise<SyncedFiles> {
     const files = new SyncedFiles();
     const { fdatasync } = fs;
     fs.fdatasync = ((handle: number, done: fs.NoParamCallback) => {
-      const note = files.#look(handle);
+      const markSynced = files.#beginSync(handle);
       fdatasync(handle, (error) => {
-        if (error === null) note();
+        if (error === null) markSynced();
         done(error);
       });
     }) as typeof fs.fdatasync;
@@ -29,38 +29,38 @@ export class SyncedFiles {
     await probe.close();
     const { sync } = prototype;
     prototype.sync = async function (): Promise<void> {
-      const note = files.#look(this.fd);
+      const markSynced = files.#beginSync(this.fd);
       await sync.call(this);
-      note();
+      markSynced();
     };
     const { syncLog } = RocksStore.prototype;
     RocksStore.prototype.syncLog = async function (): Promise<void> {
       await syncLog.call(this);
-      files.logsAreSynced(this.dir);
+      files.markLogsSynced(this.dir);
     };
     return files;
   }
 
-  /** What RocksDB in `dir` has in its log is synced now. */
-  logsAreSynced(dir: string): void {
+  /** Treats the current contents of the RocksDB write-ahead logs in `dir` as synced. */
+  markLogsSynced(dir: string): void {
     for (const name of readdirSync(dir)) {
       if (!name.endsWith('.log')) continue;
-      // RocksDB may just have removed it.
+      // RocksDB may have just removed the file.
       const size = statSync(join(dir, name), { throwIfNoEntry: false })?.size;
       if (size !== undefined) this.#bytes.set(join(dir, name), size);
     }
   }
 
-  /** Copies the folder of a store as a kill of the process, or a loss of power, may leave it. `chance` gives numbers from 0 up to 1. */
-  copy(from: string, to: string, lost: 'process' | 'power', chance: () => number): void {
-    snapshotFolder(from, to);
+  /** Copies a store directory as a process kill or power loss could leave it. `random` returns numbers in [0, 1). */
+  copy(from: string, to: string, lost: 'process' | 'power', random: () => number): void {
+    snapshotDir(from, to);
     for (const name of readdirSync(to, { recursive: true, encoding: 'utf8' }).sort()) {
       const isAppended = /\.(journal|values)$/.test(name);
       if (!isAppended && !name.endsWith('.log')) continue;
       const [path, target] = [join(from, name), join(to, name)];
-      const isNameLost = chance() < 0.3 && isAppended && !this.#names.has(path);
-      // Below 0 all that is not synced is lost, above 1 nothing.
-      const kept = lost === 'process' ? 1 : Math.max(0, Math.min(1, chance() * 2 - 0.5));
+      const isNameLost = random() < 0.3 && isAppended && !this.#names.has(path);
+      // Fraction of the unsynced bytes that survives. Clamping makes "none" and "all" common.
+      const kept = lost === 'process' ? 1 : Math.max(0, Math.min(1, random() * 2 - 0.5));
       if (lost === 'power' && isNameLost) {
         rmSync(target);
         continue;
@@ -69,13 +69,13 @@ export class SyncedFiles {
       const synced = this.#bytes.get(path) ?? 0;
       const left = synced + Math.round((size - synced) * kept);
       truncateSync(target, left);
-      // What a loss of power has left is on the disk.
+      // Bytes that survived a power loss count as synced in the copy.
       this.#bytes.set(target, lost === 'power' ? left : synced);
       if (lost === 'power' || this.#names.has(path)) this.#names.add(target);
     }
   }
 
-  #look(handle: number): () => void {
+  #beginSync(handle: number): () => void {
     const path = readlinkSync(`/proc/self/fd/${handle}`);
     if (statSync(path, { throwIfNoEntry: false })?.isDirectory() === true) {
       const names = readdirSync(path);

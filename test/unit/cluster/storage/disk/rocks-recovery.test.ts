@@ -5,11 +5,11 @@ import { RocksDatabase } from '@harperfast/rocksdb-js';
 import test, { type ExecutionContext } from 'ava';
 import { recover } from '../../../../../cluster/storage/disk/rocks-recovery.js';
 import { waitUntil } from '../../../../../scripts/harness/processes/wait.js';
-import { KeptLog } from './manual-world.js';
+import { RecordingLog } from './manual-world.js';
 
 const DEADLINE_MS = 30_000;
 
-function hasSaid(log: KeptLog, text: string): boolean {
+function hasLogged(log: RecordingLog, text: string): boolean {
   return log.lines.some(({ message }) => message === text);
 }
 
@@ -20,7 +20,7 @@ function watched(t: ExecutionContext) {
     db.close();
     rmSync(dir, { recursive: true });
   });
-  const log = new KeptLog();
+  const log = new RecordingLog();
   const state = { db, log, isLost: false };
   recover(db, dir, log, () => {
     state.isLost = true;
@@ -28,16 +28,16 @@ function watched(t: ExecutionContext) {
   return state;
 }
 
-test('RocksDB goes on after an error in the background, once it can', async (t) => {
+test('RocksDB resumes after a recoverable background error', async (t) => {
   const { db, log } = watched(t);
   db.setLastError({ message: 'IO error: No space left on device', severity: 2, writesDisabled: true });
-  await waitUntil('it goes on', DEADLINE_MS, () => hasSaid(log, 'the store takes writes again') || 'not yet');
-  t.true(hasSaid(log, 'the store takes no writes'));
+  await waitUntil('RocksDB resumes', DEADLINE_MS, () => hasLogged(log, 'the store accepts writes again') || 'not yet');
+  t.true(hasLogged(log, 'the store is rejecting writes'));
 });
 
-test('after an error that RocksDB does not get over, a new process is asked for once it could write', async (t) => {
+test('after an unrecoverable RocksDB error, a restart is requested once the disk is writable', async (t) => {
   const state = watched(t);
   state.db.setLastError({ message: 'IO error: Too many open files', severity: 3, writesDisabled: true });
-  await waitUntil('it is lost', DEADLINE_MS, () => state.isLost || 'not yet');
-  t.false(hasSaid(state.log, 'the store takes writes again'));
+  await waitUntil('a restart is requested', DEADLINE_MS, () => state.isLost || 'not yet');
+  t.false(hasLogged(state.log, 'the store accepts writes again'));
 });

@@ -7,32 +7,32 @@ import { fileURLToPath } from 'node:url';
 import test from 'ava';
 import { StoreError } from '../../../../../cluster/ports/store.js';
 import { openRocksStore } from '../../../../../cluster/storage/disk/rocks-store.js';
-import { keepsTheContract, read, write } from './store-contract.js';
+import { assertStoreContract, read, write } from './store-contract.js';
 
-function inTemporaryFolder(t: { teardown: (done: () => void) => void }): string {
+function tempDataDir(t: { teardown: (done: () => void) => void }): string {
   const dir = mkdtempSync(join(tmpdir(), 'cartwheel-rocks-'));
   t.teardown(() => rmSync(dir, { recursive: true, force: true }));
   return join(dir, 'data');
 }
 
-test('RocksDB keeps the contract of stores', async (t) => {
-  const store = await openRocksStore(inTemporaryFolder(t));
-  await keepsTheContract(t, store, (promise) => promise);
+test('the RocksDB store satisfies the store contract', async (t) => {
+  const store = await openRocksStore(tempDataDir(t));
+  await assertStoreContract(t, store, (promise) => promise);
   await store.close();
 });
 
-test('what was written is there after the store was closed and opened again', async (t) => {
-  const dir = inTemporaryFolder(t);
+test('data survives closing and reopening the RocksDB store', async (t) => {
+  const dir = tempDataDir(t);
   const store = await openRocksStore(dir);
   await write(store, [{ key: Buffer.from('k'), value: Buffer.alloc(300_000, 7) }]);
   await store.close();
-  const again = await openRocksStore(dir);
-  t.deepEqual(await read(again, Buffer.from('k')), Buffer.alloc(300_000, 7));
-  await again.close();
+  const reopened = await openRocksStore(dir);
+  t.deepEqual(await read(reopened, Buffer.from('k')), Buffer.alloc(300_000, 7));
+  await reopened.close();
 });
 
-test('keys that are asked for at once each get their own value, and missing ones none', async (t) => {
-  const store = await openRocksStore(inTemporaryFolder(t));
+test('concurrent reads each get their own value, or undefined for a missing key', async (t) => {
+  const store = await openRocksStore(tempDataDir(t));
   const keyOf = (i: number): Buffer => Buffer.from(`k${i}`);
   const evens = Array.from({ length: 50 }, (_, i) => ({ key: keyOf(2 * i), value: Buffer.from(`v${2 * i}`) }));
   await write(store, evens);
@@ -48,8 +48,8 @@ test('keys that are asked for at once each get their own value, and missing ones
   t.is((await Promise.all(late)).filter((value) => value !== undefined).length, 20);
 });
 
-test('a folder that is open already, here or in another process, is refused with a clear error', async (t) => {
-  const dir = inTemporaryFolder(t);
+test('a directory already open in this or another process is rejected with a clear error', async (t) => {
+  const dir = tempDataDir(t);
   const store = await openRocksStore(dir);
   await t.throwsAsync(openRocksStore(dir), { instanceOf: StoreError, message: /in use by another process/ });
   const module = fileURLToPath(new URL('../../../../../cluster/storage/disk/rocks-store.js', import.meta.url));
@@ -60,18 +60,18 @@ test('a folder that is open already, here or in another process, is refused with
   await store.close();
 });
 
-test('a folder that can not be made is an error that names it', async (t) => {
-  await t.throwsAsync(openRocksStore(join(inTemporaryFolder(t), 'no', 'such', 'parent')), {
+test('the error for a directory that cannot be created includes its path', async (t) => {
+  await t.throwsAsync(openRocksStore(join(tempDataDir(t), 'no', 'such', 'parent')), {
     instanceOf: StoreError,
     message: /no\/such\/parent can't be opened/,
   });
 });
 
-test('a scan tells of a damaged block of a table, and goes on behind it', async (t) => {
-  const dir = inTemporaryFolder(t);
+test('a scan reports a corrupt SST block and continues after it', async (t) => {
+  const dir = tempDataDir(t);
   const store = await openRocksStore(dir);
   const keys = Array.from({ length: 2_000 }, (_, i) => `key ${i}`).sort();
-  // Random text takes the room that it has.
+  // Random values do not compress, so they appear verbatim in the SST file.
   const rows = keys.map((key) => ({ key: Buffer.from(key), value: randomBytes(100) }));
   await write(store, rows);
   await store.close();
@@ -82,20 +82,20 @@ test('a scan tells of a damaged block of a table, and goes on behind it', async 
     const damaged = Buffer.from(bytes);
     damaged.writeUInt8(damaged.readUInt8(at) ^ 1, at);
     writeFileSync(join(dir, table), damaged);
-    const again = await openRocksStore(dir);
-    const scan = again.scan(Buffer.from('a'), Buffer.from('z'));
+    const reopened = await openRocksStore(dir);
+    const scan = reopened.scan(Buffer.from('a'), Buffer.from('z'));
     const found = await scan.next(10_000);
     await scan.close();
-    await again.close();
+    await reopened.close();
     t.is(found.filter(({ value }) => value.length === 0).length, 1);
-    const sound = found.filter(({ value }) => value.length > 0).map(({ key }) => key.toString());
-    t.true(sound.length > 1_900, `${sound.length} rows with damage at ${at}`);
-    t.deepEqual(sound, [...new Set(sound)].sort());
+    const intact = found.filter(({ value }) => value.length > 0).map(({ key }) => key.toString());
+    t.true(intact.length > 1_900, `${intact.length} rows with damage at ${at}`);
+    t.deepEqual(intact, [...new Set(intact)].sort());
   }
 });
 
 test('a scan begins at a key of any length', async (t) => {
-  const store = await openRocksStore(inTemporaryFolder(t));
+  const store = await openRocksStore(tempDataDir(t));
   const keyOf = (end: string): Buffer => Buffer.from('k'.repeat(60_000) + end);
   await write(
     store,
@@ -110,8 +110,8 @@ test('a scan begins at a key of any length', async (t) => {
   await store.close();
 });
 
-test('a closed store answers with an error, and closing waits for what runs', async (t) => {
-  const store = await openRocksStore(inTemporaryFolder(t));
+test('closing the RocksDB store waits for running operations and rejects later ones', async (t) => {
+  const store = await openRocksStore(tempDataDir(t));
   const written = write(store, [{ key: Buffer.from('k'), value: Buffer.from('v') }], true);
   const scan = store.scan(Buffer.from('a'), Buffer.from('z'));
   const closed = store.close();

@@ -5,13 +5,13 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { ExecutionContext } from 'ava';
 
-/** Gives its folder; it goes with the test. Only root may mount it, as it does in CI. */
+/** Mounts a tmpfs until the test ends and returns its path. Requires root, as in CI. */
 export function smallDisk(t: ExecutionContext, mebibytes: number): string {
-  const folder = mkdtempSync(join(tmpdir(), 'cartwheel-disk-'));
-  execFileSync('/bin/mount', ['-t', 'tmpfs', '-o', `size=${mebibytes}m`, 'cartwheel', folder]);
+  const dir = mkdtempSync(join(tmpdir(), 'cartwheel-disk-'));
+  execFileSync('/bin/mount', ['-t', 'tmpfs', '-o', `size=${mebibytes}m`, 'cartwheel', dir]);
   t.teardown(() => {
-    execFileSync('/bin/umount', [folder]);
-    rmSync(folder, { recursive: true });
+    execFileSync('/bin/umount', [dir]);
+    rmSync(dir, { recursive: true });
   });
-  return folder;
+  return dir;
 }

@@ -1,7 +1,7 @@
 import type { ExecutionContext } from 'ava';
 import type { Store, StoreWrite } from '../../../../../cluster/ports/store.js';
 
-/** Waits for a promise in whichever time the store lives. */
+/** Awaits a promise, advancing fake time if the store uses it. */
 export type Until = <T>(promise: Promise<T>) => Promise<T>;
 
 export function write(store: Store, writes: readonly StoreWrite[], sync = false): Promise<void> {
@@ -16,8 +16,8 @@ export function read(store: Store, key: Buffer): Promise<Buffer | undefined> {
   });
 }
 
-/** What every store must do; `until` waits for its answers. */
-export async function keepsTheContract(t: ExecutionContext, store: Store, until: Until): Promise<void> {
+/** Checks the behaviour that every `Store` implementation must have. */
+export async function assertStoreContract(t: ExecutionContext, store: Store, until: Until): Promise<void> {
   const row = (key: string, value: string): StoreWrite => ({ key: Buffer.from(key), value: Buffer.from(value) });
   t.is(await until(read(store, Buffer.from('missing'))), undefined);
   await until(write(store, [row('b', '2'), row('a', '1'), row('c', '3'), row('d', '')]));
@@ -32,7 +32,7 @@ export async function keepsTheContract(t: ExecutionContext, store: Store, until:
   t.deepEqual(
     [...first, ...rest].map(({ key, value }) => `${key}=${value}`),
     ['a=1', 'b=2', 'c=3'],
-    'a scan shows the moment at which it was opened',
+    'a scan sees a snapshot from when it was opened',
   );
 
   const later = store.scan(Buffer.from('a'), Buffer.from('z'));
@@ -43,14 +43,14 @@ export async function keepsTheContract(t: ExecutionContext, store: Store, until:
     ['a', 'aa', 'b', 'd'],
   );
 
-  const back = store.scan(Buffer.from('a'), Buffer.from('d'), true);
+  const reverse = store.scan(Buffer.from('a'), Buffer.from('d'), true);
   await until(write(store, [row('az', 'late')]));
-  const last = [...(await until(back.next(1))), ...(await until(back.next(5)))];
-  await until(back.close());
+  const last = [...(await until(reverse.next(1))), ...(await until(reverse.next(5)))];
+  await until(reverse.close());
   t.deepEqual(
     last.map(({ key }) => key.toString()),
     ['b', 'aa', 'a'],
-    'from the last one back, as it was',
+    'a reverse scan also sees a snapshot',
   );
   const prefix = 'long '.repeat(1_000);
   await until(
@@ -59,21 +59,21 @@ export async function keepsTheContract(t: ExecutionContext, store: Store, until:
       ['1', '2', '3'].map((end) => row(prefix + end, '')),
     ),
   );
-  for (const isBack of [false, true]) {
-    const long = store.scan(Buffer.from(`${prefix}2`), Buffer.from(`${prefix}3`), isBack);
+  for (const isReverse of [false, true]) {
+    const long = store.scan(Buffer.from(`${prefix}2`), Buffer.from(`${prefix}3`), isReverse);
     const found = await until(long.next(5));
     await until(long.close());
     t.deepEqual(
       found.map(({ key }) => key.toString('latin1', prefix.length)),
       ['2'],
-      'however long the bounds are',
+      'scan bounds may be very long',
     );
   }
 
   await until(Promise.all([write(store, [row('k', 'first')]), write(store, [row('k', 'second')], true)]));
   t.is((await until(read(store, Buffer.from('k'))))?.toString(), 'second');
 
-  // What is written is copied within the call, also where it waits for the write before it.
+  // The store must copy its input synchronously, even if the write is queued behind another.
   const memory = Buffer.alloc(100, 'o');
   const writes = [0, 1, 2].map((at) => {
     memory.fill(at);

@@ -1,4 +1,4 @@
-/** The room of long values that nobody needs any more. */
+/** Tests garbage collection of value files. */
 import { readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'ava';
@@ -10,41 +10,41 @@ import { byMode } from '../../../../run-mode.js';
 import { ManualTimers } from './manual-world.js';
 import { write } from './store-contract.js';
 import {
+  CHECKPOINT_MS,
+  checkpoint,
+  collectUntil,
   dataKey,
   deletion,
-  folderOf,
   long,
   openOver,
   openValues,
-  passUntil,
   ROUND_MS,
-  SETTLE_MS,
-  settle,
   settled,
   short,
+  tempStoreDir,
   textOf,
   valueFilesOf,
-} from './value-folder.js';
+} from './value-fixture.js';
 
 const FILE_BYTES = 20_000;
 
-test('overwritten values give their room back, once nobody reads them', async (t) => {
-  const folder = await openValues(folderOf(t), FILE_BYTES);
-  const { dir, store } = folder;
+test('the space of overwritten values is reclaimed once no reader needs it', async (t) => {
+  const fixture = await openValues(tempStoreDir(t), FILE_BYTES);
+  const { dir, store } = fixture;
   const keys = Array.from({ length: 10 }, (_, i) => `k${i}`);
   await write(
     store,
     keys.map((key) => long(key, 'old')),
   );
-  await settle(folder);
+  await checkpoint(fixture);
   const { from, to } = kindRange(STORAGE_KIND.data);
   const scan = store.scan(from, to);
   for (let version = 0; version < 20; version++) {
     for (const key of keys) await write(store, [long(key, `${version}`)]);
-    await settle(folder);
+    await checkpoint(fixture);
   }
   const [oldest = ''] = valueFilesOf(dir);
-  await passUntil(folder, () => bytesOf(dir) < 100_000);
+  await collectUntil(fixture, () => bytesOf(dir) < 100_000);
   t.is(valueFilesOf(dir)[0], oldest, 'the scan may still need it');
   const rows = await scan.next(100);
   t.deepEqual(
@@ -52,41 +52,42 @@ test('overwritten values give their room back, once nobody reads them', async (t
     keys.map(() => 'old'),
   );
   await scan.close();
-  await passUntil(folder, () => !valueFilesOf(dir).includes(oldest));
+  await collectUntil(fixture, () => !valueFilesOf(dir).includes(oldest));
   for (const key of keys) t.is(await textOf(store, key), '19');
   await store.close();
-  const again = await openValues(dir);
-  for (const key of keys) t.is(await textOf(again.store, key), '19');
-  await again.store.close();
+  const reopened = await openValues(dir);
+  for (const key of keys) t.is(await textOf(reopened.store, key), '19');
+  await reopened.store.close();
 });
 
-test('a file that is far from full gives its room back too, once nobody writes long values any more', async (t) => {
-  const folder = await openValues(folderOf(t));
-  const { dir, store } = folder;
+test('a partly filled value file is reclaimed once large writes stop', async (t) => {
+  const fixture = await openValues(tempStoreDir(t));
+  const { dir, store } = fixture;
   for (let i = 0; i < 50; i++) await write(store, [long(`k${i}`, 'expires', 100_000)]);
-  await settle(folder);
+  await checkpoint(fixture);
   for (let i = 0; i < 50; i++) await write(store, [short(`k${i}`, 'has expired')]);
-  await passUntil(folder, () => valueFilesOf(dir).length === 0);
+  await collectUntil(fixture, () => valueFilesOf(dir).length === 0);
   await write(store, [long('k1', 'new')]);
-  await settle(folder);
+  await checkpoint(fixture);
   await store.close();
-  const again = await openValues(dir);
-  t.is(await textOf(again.store, 'k0'), 'has expired');
-  t.is(await textOf(again.store, 'k1'), 'new');
-  await again.store.close();
+  const reopened = await openValues(dir);
+  t.is(await textOf(reopened.store, 'k0'), 'has expired');
+  t.is(await textOf(reopened.store, 'k1'), 'new');
+  await reopened.store.close();
 });
 
-test('for what is written while a file is looked through others are looked through too', async (t) => {
-  const folder = await openValues(folderOf(t), 2_000_000);
-  const { dir, store, timers } = folder;
+test('writes during the collection of one file trigger the collection of more files', async (t) => {
+  const fixture = await openValues(tempStoreDir(t), 2_000_000);
+  const { dir, store, timers } = fixture;
   const writeFiles = async (): Promise<void> => {
     for (let i = 0; i < 300; i++) await write(store, [long('k', `${i}`, 100_000)]);
   };
   await writeFiles();
-  await settle(folder);
-  // Now there are files that are due: the first write has one looked through, which takes time, and that does not pass here.
+  await checkpoint(fixture);
+  // Some files are now due for collection. The first write starts on one, which cannot finish because the fake clock
+  // does not advance.
   await writeFiles();
-  const endMs = timers.elapsedMs + ROUND_MS - 2 * SETTLE_MS;
+  const endMs = timers.elapsedMs + ROUND_MS - 2 * CHECKPOINT_MS;
   while (bytesOf(dir) > 40_000_000 && timers.elapsedMs < endMs) {
     await timers.advance(1);
     await textOf(store, 'k');
@@ -95,49 +96,49 @@ test('for what is written while a file is looked through others are looked throu
   await store.close();
 });
 
-test('values that are needed leave a file of which most is not', async (t) => {
-  const folder = await openValues(folderOf(t), FILE_BYTES);
-  const { dir, store } = folder;
+test('live values are moved out of a file that is mostly garbage', async (t) => {
+  const fixture = await openValues(tempStoreDir(t), FILE_BYTES);
+  const { dir, store } = fixture;
   for (let i = 0; i < 10; i++) await write(store, [long(i === 3 ? 'kept' : 'k', `${i}`)]);
-  await settle(folder);
+  await checkpoint(fixture);
   const [oldest = ''] = valueFilesOf(dir);
-  await passUntil(folder, () => !valueFilesOf(dir).includes(oldest));
+  await collectUntil(fixture, () => !valueFilesOf(dir).includes(oldest));
   t.is(await textOf(store, 'kept'), '3');
   await write(store, [deletion('kept'), deletion('k')]);
   await write(store, [short('last', 'x')]);
-  await passUntil(folder, () => valueFilesOf(dir).length <= 1);
+  await collectUntil(fixture, () => valueFilesOf(dir).length <= 1);
   await store.close();
 });
 
-test('what was deleted before a start gives its room back after it, whether or not anything is written', async (t) => {
-  const dir = folderOf(t);
+test('values deleted before a restart are reclaimed after it, even without writes', async (t) => {
+  const dir = tempStoreDir(t);
   const first = await openValues(dir, FILE_BYTES);
   const keys = Array.from({ length: 20 }, (_, i) => `k${i}`);
   for (const key of keys) await write(first.store, [long(key, 'x')]);
   await write(first.store, keys.map(deletion));
   await first.store.close();
   const second = await openValues(dir, FILE_BYTES);
-  await passUntil(second, () => valueFilesOf(dir).length === 0);
+  await collectUntil(second, () => valueFilesOf(dir).length === 0);
   await second.store.close();
   t.deepEqual(valueFilesOf(dir), []);
 });
 
-test('a node at rest looks at no file, and a closed one has no timer', async (t) => {
-  const folder = await openValues(folderOf(t), FILE_BYTES);
-  const { rocks, store, timers } = folder;
+test('the collector scans no files when idle, and leaves no timer when closed', async (t) => {
+  const fixture = await openValues(tempStoreDir(t), FILE_BYTES);
+  const { rocks, store, timers } = fixture;
   const { get } = rocks;
   let reads = 0;
-  rocks.get = (...given) => {
+  rocks.get = (...args) => {
     reads++;
-    get.apply(rocks, given);
+    get.apply(rocks, args);
   };
   for (let i = 0; i < 20; i++) await write(store, [long(`k${i}`, 'x')]);
-  await settle(folder);
+  await checkpoint(fixture);
   for (const change of [short('k1', 'x'), deletion('k2')]) {
     await write(store, [change]);
     const before = reads;
-    await passUntil(folder, () => reads > before);
-    // It comes to rest: for some rounds there are no reads but these.
+    await collectUntil(fixture, () => reads > before);
+    // Wait until the collector is idle: 100 rounds pass with only the test's own reads.
     for (let last = -1; reads !== last + 100; ) {
       last = reads;
       for (let round = 0; round < 100; round++) {
@@ -150,8 +151,8 @@ test('a node at rest looks at no file, and a closed one has no timer', async (t)
   t.is(timers.waiting, 0);
 });
 
-test('a damaged file is kept, as is what can be read of it', async (t) => {
-  const dir = folderOf(t);
+test('a corrupt value file is kept, and its intact values stay readable', async (t) => {
+  const dir = tempStoreDir(t);
   const first = await openValues(dir, FILE_BYTES);
   for (let i = 0; i < 10; i++) await write(first.store, [long(i === 3 ? 'kept' : 'k', `${i}`)]);
   await first.store.close();
@@ -162,68 +163,68 @@ test('a damaged file is kept, as is what can be read of it', async (t) => {
   writeFileSync(path, bytes);
   const second = await openValues(dir, FILE_BYTES);
   await write(second.store, [short('other', 'x')]);
-  await passUntil(second, () => second.log.errors().length > 0);
-  t.deepEqual(second.log.errors(), ['a value file is damaged; it is kept for what can still be read of it']);
+  await collectUntil(second, () => second.log.errors().length > 0);
+  t.deepEqual(second.log.errors(), ['a value file is damaged; keeping it because parts may still be readable']);
   t.is(await textOf(second.store, 'kept'), '3');
   await second.store.close();
   t.true(valueFilesOf(dir).includes(oldest));
 });
 
-test('a file stays where RocksDB can not take the new places of its values', async (t) => {
+test('a value file is kept while RocksDB cannot store the new locations of its values', async (t) => {
   const timers = new ManualTimers();
   const inner = new MemoryStore(timers);
-  const folder = await openOver(inner, timers, folderOf(t), FILE_BYTES);
-  const { dir, store } = folder;
+  const fixture = await openOver(inner, timers, tempStoreDir(t), FILE_BYTES);
+  const { dir, store } = fixture;
   for (let i = 0; i < 10; i++) {
     await settled(timers, write(store, [long(i === 3 ? 'kept' : 'k', `${i}`)]));
   }
   const [oldest = ''] = valueFilesOf(dir);
-  await passUntil(folder, () => inner.disk.rows.has(dataKey('kept').toString('latin1')));
+  await collectUntil(fixture, () => inner.disk.rows.has(dataKey('kept').toString('latin1')));
   const { write: original } = inner;
   inner.write = (writes, sync, done) => {
     if (writes.length === 0) original.call(inner, writes, sync, done);
     else timers.after(0, () => done(new StoreError('no room')));
   };
-  await passUntil(folder, () => folder.log.lines.length > 0);
+  await collectUntil(fixture, () => fixture.log.lines.length > 0);
   for (let round = 0; round < 100; round++) {
     await timers.advance(ROUND_MS);
     t.is(await settled(timers, textOf(store, 'kept')), '3');
   }
   t.true(valueFilesOf(dir).includes(oldest));
   inner.write = original;
-  await passUntil(folder, () => !valueFilesOf(dir).includes(oldest));
+  await collectUntil(fixture, () => !valueFilesOf(dir).includes(oldest));
   t.is(await settled(timers, textOf(store, 'kept')), '3');
   await settled(timers, store.close());
 });
 
-test('a value that is overwritten just before it would be moved does not come back', async (t) => {
+test('a value overwritten just before relocation is not resurrected', async (t) => {
   const timers = new ManualTimers();
   let latencyMs = 0;
   const inner = new MemoryStore(timers, { latencyMs: () => latencyMs });
-  const folder = await openOver(inner, timers, folderOf(t), FILE_BYTES);
-  const { dir, store } = folder;
+  const fixture = await openOver(inner, timers, tempStoreDir(t), FILE_BYTES);
+  const { dir, store } = fixture;
   for (let i = 0; i < 10; i++) await settled(timers, write(store, [long(i === 3 ? 'kept' : 'k', `${i}`)]));
   const [oldest = ''] = valueFilesOf(dir);
   const kept = dataKey('kept');
-  await passUntil(folder, () => inner.disk.rows.has(kept.toString('latin1')));
+  await collectUntil(fixture, () => inner.disk.rows.has(kept.toString('latin1')));
   let written: Promise<void> | undefined;
   const { get } = inner;
   inner.get = (key, done) => {
     if (written === undefined && key.equals(kept)) {
-      // RocksDB has been given it, and takes its time.
+      // The overwrite is submitted to the inner store, but completes slowly.
       latencyMs = 50;
       written = write(store, [short('kept', 'new')]);
       latencyMs = 0;
     }
     get.call(inner, key, done);
   };
-  await passUntil(folder, () => !valueFilesOf(dir).includes(oldest));
+  await collectUntil(fixture, () => !valueFilesOf(dir).includes(oldest));
   t.not(written, undefined);
   t.is(await settled(timers, textOf(store, 'kept')), 'new');
   await settled(timers, store.close());
 });
 
-test('whatever is written while values are moved, each key has what was written last', async (t) => {
+test('every key keeps its latest value under random writes during relocation', async (t) => {
   const step = fc.record({
     key: fc.nat(9),
     as: fc.constantFrom('long' as const, 'long' as const, 'short' as const, 'deleted' as const),
@@ -237,8 +238,8 @@ test('whatever is written while values are moved, each key has what was written 
       const timers = new ManualTimers();
       const options = { latencyMs: () => latency.next().value };
       const inner = new MemoryStore(timers, options);
-      const folder = await openOver(inner, timers, folderOf(t), FILE_BYTES);
-      const { dir, store } = folder;
+      const fixture = await openOver(inner, timers, tempStoreDir(t), FILE_BYTES);
+      const { dir, store } = fixture;
       const latest = new Map<string, string | undefined>();
       const written: Promise<void>[] = [];
       const check = async (of: Store): Promise<void> => {
@@ -252,13 +253,13 @@ test('whatever is written while values are moved, each key has what was written 
       }
       await settled(timers, Promise.all(written));
       await check(store);
-      // At least half of each file is needed, but for the one that was written last.
-      await passUntil(folder, () => valueFilesOf(dir).length <= 4);
+      // After collection, every file except the newest is at least half live.
+      await collectUntil(fixture, () => valueFilesOf(dir).length <= 4);
       await check(store);
       await settled(timers, store.close());
-      const again = await openOver(new MemoryStore(timers, { ...options, disk: inner.disk }), timers, dir);
-      await check(again.store);
-      await settled(timers, again.store.close());
+      const reopened = await openOver(new MemoryStore(timers, { ...options, disk: inner.disk }), timers, dir);
+      await check(reopened.store);
+      await settled(timers, reopened.store.close());
       rmSync(dir, { recursive: true });
     },
   );

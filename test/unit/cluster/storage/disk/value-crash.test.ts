@@ -1,4 +1,7 @@
-/** Long values, short ones and deletions of a few keys at random, while files are collected, the disk fails, the process dies and the power goes. */
+/**
+ * Randomized test of large values, small values and deletions under garbage collection, disk errors, process kills and
+ * power loss.
+ */
 import test from 'ava';
 import fc from 'fast-check';
 import { byMode } from '../../../../run-mode.js';
@@ -6,18 +9,18 @@ import { failingSyncs, failingWrites } from './failing-writes.js';
 import { SyncedFiles } from './power-loss.js';
 import { write } from './store-contract.js';
 import {
+  CHECKPOINT_MS,
+  collectUntil,
   deletion,
-  folderOf,
   long,
   openValues,
-  passUntil,
   ROUND_MS,
-  SETTLE_MS,
   short,
+  tempStoreDir,
   textOf,
-  type ValueFolder,
+  type ValueFixture,
   valueFilesOf,
-} from './value-folder.js';
+} from './value-fixture.js';
 
 const KEYS = ['a', 'b', 'c', 'd'];
 const FILE_BYTES = 10_000;
@@ -25,15 +28,15 @@ const RUNS = byMode(12, 40);
 
 const synced = await SyncedFiles.watch();
 
-type As = 'long' | 'short' | 'deleted';
+type ValueKind = 'long' | 'short' | 'deleted';
 type Lost = 'nothing' | 'process' | 'power';
 
 interface Write {
   readonly kind: 'write';
   readonly keys: readonly string[];
-  readonly as: readonly As[];
+  readonly as: readonly ValueKind[];
   readonly sync: boolean;
-  /** Otherwise the next step comes before it is done. */
+  /** If false, the next step starts while this write is in flight. */
   readonly isAwaited: boolean;
   readonly fails: 'no' | 'write' | 'sync';
 }
@@ -48,7 +51,7 @@ type Step =
 const oneWrite: fc.Arbitrary<Write> = fc.record({
   kind: fc.constant('write' as const),
   keys: fc.uniqueArray(fc.constantFrom(...KEYS), { minLength: 1, maxLength: 3 }),
-  as: fc.array(fc.constantFrom<As>('long', 'long', 'short', 'deleted'), { minLength: 3, maxLength: 3 }),
+  as: fc.array(fc.constantFrom<ValueKind>('long', 'long', 'short', 'deleted'), { minLength: 3, maxLength: 3 }),
   sync: fc.boolean(),
   isAwaited: fc.boolean(),
   fails: fc.constantFrom('no', 'no', 'no', 'no', 'no', 'no', 'write', 'sync'),
@@ -58,59 +61,56 @@ const step: fc.Arbitrary<Step> = fc.oneof(
   { weight: 10, arbitrary: oneWrite },
   {
     weight: 4,
-    arbitrary: fc.record({ kind: fc.constant('pass' as const), ms: fc.constantFrom(0, SETTLE_MS, ROUND_MS) }),
+    arbitrary: fc.record({ kind: fc.constant('pass' as const), ms: fc.constantFrom(0, CHECKPOINT_MS, ROUND_MS) }),
   },
   { weight: 2, arbitrary: fc.constant({ kind: 'collect' as const }) },
   { weight: 1, arbitrary: fc.constant({ kind: 'empty' as const }) },
   { weight: 3, arbitrary: fc.record({ kind: fc.constant('restart' as const), lost }) },
 );
 
-test.serial(
-  'whatever a crash takes, each key has what was last acknowledged, or synced, of it or something later',
-  async (t) => {
-    const chances = fc.infiniteStream(fc.double({ min: 0, max: 1, maxExcluded: true, noNaN: true }));
-    const property = fc.asyncProperty(
-      fc.array(step, { minLength: 5, maxLength: 40 }),
-      chances,
-      async (steps, chance) => {
-        const keys = new Map(KEYS.map((key) => [key, new KeyPast()]));
-        let folder = await openValues(folderOf(t), FILE_BYTES);
-        let writer = new Writer(folder, keys);
-        for (const one of [...steps, { kind: 'restart', lost: 'power' } as const]) {
-          if (one.kind === 'write') await writer.write(one);
-          else if (one.kind === 'pass') await folder.timers.advance(one.ms);
-          else if (one.kind === 'collect') await writer.collect();
-          else if (one.kind === 'empty') await writer.empty();
-          else {
-            let { dir } = folder;
-            if (one.lost !== 'nothing') {
-              if (chance.next().value < 0.5) synced.logsAreSynced(dir);
-              for (const past of keys.values()) past.freeze();
-              synced.copy(dir, `${dir}'`, one.lost, () => chance.next().value);
-              dir = `${dir}'`;
-            }
-            await writer.idle();
-            await folder.store.close();
-            folder = await openValues(dir, FILE_BYTES);
-            writer = new Writer(folder, keys);
-            for (const [key, past] of keys) {
-              const found = await textOf(folder.store, key);
-              t.true(past.restart(found, one.lost), `${key} is ${found} without ${one.lost}: ${past}`);
-            }
-            t.deepEqual(folder.log.errors(), []);
+test.serial('a kill never loses an acknowledged value, and power loss never loses a synced one', async (t) => {
+  const randomStreams = fc.infiniteStream(fc.double({ min: 0, max: 1, maxExcluded: true, noNaN: true }));
+  const property = fc.asyncProperty(
+    fc.array(step, { minLength: 5, maxLength: 40 }),
+    randomStreams,
+    async (steps, random) => {
+      const keys = new Map(KEYS.map((key) => [key, new KeyHistory()]));
+      let fixture = await openValues(tempStoreDir(t), FILE_BYTES);
+      let writer = new Writer(fixture, keys);
+      for (const one of [...steps, { kind: 'restart', lost: 'power' } as const]) {
+        if (one.kind === 'write') await writer.write(one);
+        else if (one.kind === 'pass') await fixture.timers.advance(one.ms);
+        else if (one.kind === 'collect') await writer.collect();
+        else if (one.kind === 'empty') await writer.empty();
+        else {
+          let { dir } = fixture;
+          if (one.lost !== 'nothing') {
+            if (random.next().value < 0.5) synced.markLogsSynced(dir);
+            for (const history of keys.values()) history.freeze();
+            synced.copy(dir, `${dir}'`, one.lost, () => random.next().value);
+            dir = `${dir}'`;
           }
+          await writer.idle();
+          await fixture.store.close();
+          fixture = await openValues(dir, FILE_BYTES);
+          writer = new Writer(fixture, keys);
+          for (const [key, history] of keys) {
+            const found = await textOf(fixture.store, key);
+            t.true(history.restart(found, one.lost), `${key} is ${found} after losing ${one.lost}: ${history}`);
+          }
+          t.deepEqual(fixture.log.errors(), []);
         }
-        await folder.store.close();
-      },
-    );
-    await fc.assert(property, { numRuns: RUNS, includeErrorInReport: true, endOnFailure: true });
-  },
-);
+      }
+      await fixture.store.close();
+    },
+  );
+  await fc.assert(property, { numRuns: RUNS, includeErrorInReport: true, endOnFailure: true });
+});
 
-/** What a key was given, the oldest first. */
-class KeyPast {
+/** The versions written to one key, oldest first. */
+class KeyHistory {
   #all: { readonly version: number; readonly text: string | undefined }[] = [{ version: 0, text: undefined }];
-  /** Neither the death of the process nor a loss of power may leave anything older than these versions. */
+  /** The oldest version allowed after a process kill (`acknowledged`) and after power loss (`#synced`). */
   acknowledged = 0;
   #synced = 0;
   #isFrozen = false;
@@ -119,22 +119,24 @@ class KeyPast {
     this.#all.push({ version, text });
   }
 
-  /** `isSynced`: all that was acknowledged when a synced write began, or was in it. */
+  /**
+   * Records an acknowledgement. `isSynced`: the version was in a synced write, or was acknowledged before one began.
+   */
   end(version: number, isSynced: boolean): void {
     if (this.#isFrozen) return;
     this.acknowledged = Math.max(this.acknowledged, version);
     if (isSynced) this.#synced = Math.max(this.#synced, version);
   }
 
-  /** What is acknowledged from now on the crash may have taken. */
+  /** Marks the moment of the crash. Later acknowledgements are ignored. */
   freeze(): void {
     this.#isFrozen = true;
   }
 
-  /** Whether the next start may find this. It counts from then on. */
+  /** Returns whether `text` is a legal value after the restart. If so, it becomes the new baseline. */
   restart(text: string | undefined, lost: Lost): boolean {
-    const least = lost === 'power' ? this.#synced : this.acknowledged;
-    const found = this.#all.find((one) => one.version >= least && one.text === text);
+    const min = lost === 'power' ? this.#synced : this.acknowledged;
+    const found = this.#all.find((one) => one.version >= min && one.text === text);
     if (found === undefined) return false;
     this.#isFrozen = false;
     this.acknowledged = found.version;
@@ -160,19 +162,19 @@ const DELETION: Write = {
   fails: 'no',
 };
 
-/** Writes to the store of one start. */
+/** Writes to the store between two restarts. */
 class Writer {
-  readonly #folder: ValueFolder;
-  readonly #keys: ReadonlyMap<string, KeyPast>;
+  readonly #fixture: ValueFixture;
+  readonly #keys: ReadonlyMap<string, KeyHistory>;
   #writing: Promise<void>[] = [];
 
-  constructor(folder: ValueFolder, keys: ReadonlyMap<string, KeyPast>) {
-    this.#folder = folder;
+  constructor(fixture: ValueFixture, keys: ReadonlyMap<string, KeyHistory>) {
+    this.#fixture = fixture;
     this.#keys = keys;
   }
 
   async write(one: Write): Promise<void> {
-    // Only this one is to fail.
+    // Drain earlier writes so that the fault hits only this one.
     if (one.fails !== 'no') await this.idle();
     const restore = { no: () => undefined, write: failingWrites, sync: failingSyncs }[one.fails]();
     const written = this.#write(one);
@@ -185,17 +187,17 @@ class Writer {
     await Promise.all(this.#writing.splice(0));
   }
 
-  /** Gives files a chance to be removed. */
+  /** Runs garbage collection until few value files remain. */
   async collect(): Promise<void> {
     await this.idle();
-    // One for each key, and one of which a write failed.
-    await passUntil(this.#folder, () => valueFilesOf(this.#folder.dir).length <= KEYS.length + 1);
+    // Allow one file per key, plus one with a failed write.
+    await collectUntil(this.#fixture, () => valueFilesOf(this.#fixture.dir).length <= KEYS.length + 1);
   }
 
-  /** Leaves no file but the one that is open. */
+  /** Deletes all keys and waits until only the active value file remains. */
   async empty(): Promise<void> {
     await this.write({ ...DELETION, keys: KEYS });
-    await passUntil(this.#folder, () => valueFilesOf(this.#folder.dir).length <= 1);
+    await collectUntil(this.#fixture, () => valueFilesOf(this.#fixture.dir).length <= 1);
   }
 
   async #write({ keys, as, sync }: Write): Promise<void> {
@@ -205,15 +207,15 @@ class Writer {
       if (as[i] === 'deleted') return deletion(key);
       return (as[i] === 'long' ? long : short)(key, `${number}`);
     });
-    const before = [...this.#keys.values()].map((past) => ({ past, acknowledged: past.acknowledged }));
+    const before = [...this.#keys.values()].map((history) => ({ history, acknowledged: history.acknowledged }));
     try {
-      await write(this.#folder.store, rows, sync);
+      await write(this.#fixture.store, rows, sync);
     } catch {
       return;
     }
     for (const key of keys) this.#keys.get(key)?.end(number, sync);
     if (!sync) return;
-    synced.logsAreSynced(this.#folder.dir);
-    for (const { past, acknowledged } of before) past.end(acknowledged, true);
+    synced.markLogsSynced(this.#fixture.dir);
+    for (const { history, acknowledged } of before) history.end(acknowledged, true);
   }
 }

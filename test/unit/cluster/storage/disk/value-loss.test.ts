@@ -1,4 +1,4 @@
-/** What is left of long values when the process dies, the power goes or the disk is full. */
+/** Tests which large values survive a process kill, power loss or a full disk. */
 import { statSync, utimesSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'ava';
@@ -6,66 +6,66 @@ import { failingSyncs, failingWrites } from './failing-writes.js';
 import { SyncedFiles } from './power-loss.js';
 import { write } from './store-contract.js';
 import {
+  checkpoint,
+  collectUntil,
   deletion,
-  folderOf,
   long,
   openValues,
-  passUntil,
-  settle,
   short,
+  tempStoreDir,
   textOf,
   valueFilesOf,
-} from './value-folder.js';
+} from './value-fixture.js';
 
 const FILE_BYTES = 10_000;
 
 const synced = await SyncedFiles.watch();
 
-test.serial('an unsynced long value does not take the synced one before it along', async (t) => {
-  const dir = folderOf(t);
-  const folder = await openValues(dir);
-  await write(folder.store, [long('k', 'old')], true);
-  await settle(folder);
-  await write(folder.store, [long('k', 'new')]);
-  await write(folder.store, [short('other', 'x')]);
-  synced.logsAreSynced(dir);
+test.serial('losing an unsynced large value preserves the previous synced one', async (t) => {
+  const dir = tempStoreDir(t);
+  const fixture = await openValues(dir);
+  await write(fixture.store, [long('k', 'old')], true);
+  await checkpoint(fixture);
+  await write(fixture.store, [long('k', 'new')]);
+  await write(fixture.store, [short('other', 'x')]);
+  synced.markLogsSynced(dir);
   synced.copy(dir, `${dir} copy`, 'power', () => 0);
-  await folder.store.close();
+  await fixture.store.close();
   const next = await openValues(`${dir} copy`);
   t.is(await textOf(next.store, 'k'), 'old');
   t.is(await textOf(next.store, 'other'), 'x');
   await next.store.close();
 });
 
-test.serial('a file is not removed while a loss of power can bring references to it back', async (t) => {
-  const dir = folderOf(t);
-  const folder = await openValues(dir, FILE_BYTES);
+test.serial('a value file is not removed while power loss could restore references to it', async (t) => {
+  const dir = tempStoreDir(t);
+  const fixture = await openValues(dir, FILE_BYTES);
   const keys = ['k1', 'k2', 'k3', 'k4', 'k5'];
-  for (const key of keys) await write(folder.store, [long(key, 'old')]);
-  await settle(folder);
-  synced.logsAreSynced(dir);
+  for (const key of keys) await write(fixture.store, [long(key, 'old')]);
+  await checkpoint(fixture);
+  synced.markLogsSynced(dir);
   const [oldest = ''] = valueFilesOf(dir);
   await write(
-    folder.store,
+    fixture.store,
     keys.map((key) => short(key, 'new')),
   );
-  await passUntil(folder, () => !valueFilesOf(dir).includes(oldest));
+  await collectUntil(fixture, () => !valueFilesOf(dir).includes(oldest));
   synced.copy(dir, `${dir} copy`, 'power', () => 0);
-  await folder.store.close();
+  await fixture.store.close();
   const next = await openValues(`${dir} copy`);
   for (const key of keys) t.is(await textOf(next.store, key), 'new');
   await next.store.close();
 });
 
-test.serial('a file that is new after all others were removed is found by the next start', async (t) => {
-  const dir = folderOf(t);
+test.serial('a value file created after all others were removed is found on restart', async (t) => {
+  const dir = tempStoreDir(t);
   const first = await openValues(dir);
   await write(first.store, [long('k', 'old', 20_000)]);
   await write(first.store, [deletion('k')]);
   await first.store.close();
   const second = await openValues(dir);
   await write(second.store, [short('other', 'x')]);
-  await passUntil(second, () => valueFilesOf(dir).length === 0);
+  await collectUntil(second, () => valueFilesOf(dir).length === 0);
   await second.store.close();
   const third = await openValues(dir);
   await write(third.store, [long('k', 'new')]);
@@ -76,12 +76,12 @@ test.serial('a file that is new after all others were removed is found by the ne
   await fourth.store.close();
 });
 
-test.serial('a long value that could not be synced does not take the place of a later one', async (t) => {
-  const dir = folderOf(t);
-  const folder = await openValues(dir);
-  const { store } = folder;
+test.serial('a large value whose sync failed does not replace a later write', async (t) => {
+  const dir = tempStoreDir(t);
+  const fixture = await openValues(dir);
+  const { store } = fixture;
   await write(store, [long('k', 'first')]);
-  await settle(folder);
+  await checkpoint(fixture);
   const restore = failingSyncs();
   try {
     await t.throwsAsync(write(store, [long('k', 'refused')], true), { name: 'StoreError', message: /EIO/ });
@@ -96,27 +96,27 @@ test.serial('a long value that could not be synced does not take the place of a 
   await next.store.close();
 });
 
-test.serial('what could not be synced is written again before it is taken for safe', async (t) => {
-  const dir = folderOf(t);
-  const folder = await openValues(dir);
+test.serial('after a failed sync, values are rewritten before they count as durable', async (t) => {
+  const dir = tempStoreDir(t);
+  const fixture = await openValues(dir);
   const restore = failingSyncs();
   try {
-    await t.throwsAsync(write(folder.store, [long('k', 'new')], true), { message: /EIO/ });
+    await t.throwsAsync(write(fixture.store, [long('k', 'new')], true), { message: /EIO/ });
   } finally {
     restore();
   }
   const path = join(dir, 'values', valueFilesOf(dir)[0] ?? '');
   utimesSync(path, 0, 0);
-  await settle(folder);
+  await checkpoint(fixture);
   t.true(statSync(path).mtimeMs > 0);
-  t.is(await textOf(folder.store, 'k'), 'new');
-  await folder.store.close();
+  t.is(await textOf(fixture.store, 'k'), 'new');
+  await fixture.store.close();
 });
 
-test.serial('with a full disk long values are refused, and those before them stay', async (t) => {
-  const dir = folderOf(t);
-  const folder = await openValues(dir);
-  const { store } = folder;
+test.serial('a full disk rejects large values and preserves earlier ones', async (t) => {
+  const dir = tempStoreDir(t);
+  const fixture = await openValues(dir);
+  const { store } = fixture;
   await write(store, [long('k', 'old')]);
   const restore = failingWrites();
   try {

@@ -1,4 +1,4 @@
-/** What a store with value files has where, and what it gives. */
+/** Tests where the value store puts values (value files or RocksDB), and what it returns. */
 import { readdirSync, readFileSync, readlinkSync, renameSync, truncateSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'ava';
@@ -8,47 +8,47 @@ import { kindRange, STORAGE_KIND } from '../../../../../cluster/storage/disk/lay
 import { MemoryStore } from '../../../../../cluster/storage/disk/memory-store.js';
 import { openRocksStore } from '../../../../../cluster/storage/disk/rocks-store.js';
 import { ManualTimers } from './manual-world.js';
-import { snapshotFolder } from './snapshot-folder.js';
-import { keepsTheContract, read, write } from './store-contract.js';
+import { snapshotDir } from './snapshot-dir.js';
+import { assertStoreContract, read, write } from './store-contract.js';
 import {
+  checkpoint,
   dataKey,
   deletion,
-  folderOf,
   long,
   openOver,
   openValues,
-  settle,
   settled,
   short,
+  tempStoreDir,
   textOf,
-  type ValueFolder,
+  type ValueFixture,
   valueFilesOf,
-} from './value-folder.js';
+} from './value-fixture.js';
 
 const PADDING = Buffer.alloc(3_000, '.');
 
-test('a store with value files keeps the contract of stores, with short values and with long ones', async (t) => {
-  const folder = await openValues(folderOf(t));
-  await keepsTheContract(t, folder.store, (promise) => promise);
-  await keepsTheContract(t, longOf(folder.store), (promise) => promise);
-  await folder.store.close();
-  await t.throwsAsync(write(folder.store, [long('k', 'v')]), { message: 'the store is closed' });
+test('the value store satisfies the store contract for small and large values', async (t) => {
+  const fixture = await openValues(tempStoreDir(t));
+  await assertStoreContract(t, fixture.store, (promise) => promise);
+  await assertStoreContract(t, withLargeValues(fixture.store), (promise) => promise);
+  await fixture.store.close();
+  await t.throwsAsync(write(fixture.store, [long('k', 'v')]), { message: 'the store is closed' });
 });
 
-test('RocksDB has a reference to a long value some time after it was written, and only then', async (t) => {
-  const folder = await openValues(folderOf(t));
-  const { rocks, store } = folder;
+test('RocksDB gets the reference to a large value only at the checkpoint', async (t) => {
+  const fixture = await openValues(tempStoreDir(t));
+  const { rocks, store } = fixture;
   await write(store, [long('k', 'first')]);
   t.is(await read(rocks, dataKey('k')), undefined);
   t.is(await textOf(store, 'k'), 'first');
-  await settle(folder);
+  await checkpoint(fixture);
   t.is((await read(rocks, dataKey('k')))?.length, 17);
   t.is(await textOf(store, 'k'), 'first');
   await store.close();
 });
 
-test('of long values, short ones and deletions of a key the last one wins, also after a start', async (t) => {
-  const dir = folderOf(t);
+test('the last large value, small value or deletion of a key wins, also after a restart', async (t) => {
+  const dir = tempStoreDir(t);
   const steps: readonly (readonly [StoreWrite, string | undefined])[] = [
     [short('k', '1'), '1'],
     [long('k', '2'), '2'],
@@ -57,25 +57,25 @@ test('of long values, short ones and deletions of a key the last one wins, also 
     [deletion('k'), undefined],
     [long('k', '5'), '5'],
   ];
-  for (const isSettled of [false, true]) {
+  for (const isCheckpointed of [false, true]) {
     for (const [row, text] of steps) {
-      const folder = await openValues(dir);
-      await write(folder.store, [row, long('other', 'x')]);
-      if (isSettled) await settle(folder);
-      t.is(await textOf(folder.store, 'k'), text);
-      await folder.store.close();
-      const again = await openValues(dir);
-      t.is(await textOf(again.store, 'k'), text);
-      await again.store.close();
+      const fixture = await openValues(dir);
+      await write(fixture.store, [row, long('other', 'x')]);
+      if (isCheckpointed) await checkpoint(fixture);
+      t.is(await textOf(fixture.store, 'k'), text);
+      await fixture.store.close();
+      const reopened = await openValues(dir);
+      t.is(await textOf(reopened.store, 'k'), text);
+      await reopened.store.close();
     }
   }
 });
 
-test('a scan shows long values that RocksDB has not yet in their places', async (t) => {
-  const folder = await openValues(folderOf(t));
-  const { store } = folder;
+test('a scan includes large values that are not checkpointed yet, in key order', async (t) => {
+  const fixture = await openValues(tempStoreDir(t));
+  const { store } = fixture;
   await write(store, [long('a', 'a1'), short('b', 'b1'), long('c', 'c1'), long('e', 'e1'), short('f', 'f1')]);
-  await settle(folder);
+  await checkpoint(fixture);
   await write(store, [long('b', 'b2'), deletion('c'), long('d', 'd2'), short('e', 'e2')]);
   await write(store, [short('f', 'f2')]);
   const { from, to } = kindRange(STORAGE_KIND.data);
@@ -93,8 +93,8 @@ test('a scan shows long values that RocksDB has not yet in their places', async 
   await store.close();
 });
 
-test('a value that is damaged or missing fails its key alone, and is empty in a scan', async (t) => {
-  const dir = folderOf(t);
+test('a corrupt or missing value fails only its own key, and is empty in a scan', async (t) => {
+  const dir = tempStoreDir(t);
   const first = await openValues(dir);
   await write(first.store, [long('a', 'a')]);
   await write(first.store, [long('b', 'b')]);
@@ -119,35 +119,35 @@ test('a value that is damaged or missing fails its key alone, and is empty in a 
   await fourth.store.close();
 });
 
-test('long values of an earlier version stay where they are until they are written again', async (t) => {
-  const dir = folderOf(t);
+test('legacy large values stay in RocksDB until they are overwritten', async (t) => {
+  const dir = tempStoreDir(t);
   const old = await withChecksums(await openRocksStore(dir));
   await write(old, [long('a', 'a1'), long('b', 'b1')]);
   await old.close();
-  const folder = await openValues(dir);
-  t.is(await textOf(folder.store, 'a'), 'a1');
-  await write(folder.store, [long('a', 'a2')]);
-  await folder.store.close();
+  const fixture = await openValues(dir);
+  t.is(await textOf(fixture.store, 'a'), 'a1');
+  await write(fixture.store, [long('a', 'a2')]);
+  await fixture.store.close();
   const rocks = await openRocksStore(dir);
   t.is((await read(rocks, dataKey('a')))?.length, 17);
   t.is((await read(rocks, dataKey('b')))?.length, 3_004);
   await rocks.close();
 });
 
-test('a batch that a crash has cut off leaves no trace, and those before it are whole', async (t) => {
-  const dir = folderOf(t);
+test('a batch torn by a crash is discarded, and earlier batches are intact', async (t) => {
+  const dir = tempStoreDir(t);
   const first = await openValues(dir);
   await write(first.store, [long('a', 'a1'), short('b', 'b1')]);
   await first.store.close();
   const second = await openValues(dir);
   await write(second.store, [long('a', 'a2'), short('b', 'b2')]);
   const path = join(dir, 'values', valueFilesOf(dir).at(-1) ?? '');
-  const sound = readFileSync(path);
+  const intact = readFileSync(path);
   await write(second.store, [long('a', 'a3'), short('b', 'b3')]);
   const bytes = readFileSync(path);
-  for (const length of [sound.length + 10, sound.length + 100, sound.length + 3_050, bytes.length - 1]) {
+  for (const length of [intact.length + 10, intact.length + 100, intact.length + 3_050, bytes.length - 1]) {
     const copy = `${dir} ${length}`;
-    snapshotFolder(dir, copy);
+    snapshotDir(dir, copy);
     truncateSync(join(copy, 'values', valueFilesOf(copy).at(-1) ?? ''), length);
     const after = await openValues(copy);
     t.deepEqual([await textOf(after.store, 'a'), await textOf(after.store, 'b')], ['a2', 'b2'], `${length}`);
@@ -155,10 +155,10 @@ test('a batch that a crash has cut off leaves no trace, and those before it are 
     await after.store.close();
   }
   const damaged = `${dir} damaged`;
-  snapshotFolder(dir, damaged);
+  snapshotDir(dir, damaged);
   writeFileSync(
     join(damaged, 'values', valueFilesOf(damaged).at(-1) ?? ''),
-    bytes.fill(0, sound.length + 100, sound.length + 200),
+    bytes.fill(0, intact.length + 100, intact.length + 200),
   );
   const after = await openValues(damaged);
   t.deepEqual([await textOf(after.store, 'a'), await textOf(after.store, 'b')], ['a2', 'b2']);
@@ -166,15 +166,15 @@ test('a batch that a crash has cut off leaves no trace, and those before it are 
   await second.store.close();
 });
 
-test('where a row can not be found any more, those before it count, and the log tells', async (t) => {
-  const dir = folderOf(t);
+test('value file recovery keeps the rows before a corrupt row header and logs an error', async (t) => {
+  const dir = tempStoreDir(t);
   const first = await openValues(dir);
   await write(first.store, [long('a', 'a1')]);
   const path = join(dir, 'values', valueFilesOf(dir)[0] ?? '');
   const { length } = readFileSync(path);
   await write(first.store, [long('b', 'b1')]);
   const copy = `${dir} copy`;
-  snapshotFolder(dir, copy);
+  snapshotDir(dir, copy);
   await first.store.close();
   const copied = join(copy, 'values', valueFilesOf(copy)[0] ?? '');
   const bytes = readFileSync(copied);
@@ -187,8 +187,8 @@ test('where a row can not be found any more, those before it count, and the log 
   await second.store.close();
 });
 
-test('of many value files only some are open at a time, whoever reads them', async (t) => {
-  const dir = folderOf(t);
+test('the number of open value files is bounded', async (t) => {
+  const dir = tempStoreDir(t);
   const openFiles = (): number =>
     readdirSync('/proc/self/fd').filter((fd) => {
       try {
@@ -214,10 +214,10 @@ test('of many value files only some are open at a time, whoever reads them', asy
   t.is(openFiles(), 0);
 });
 
-test('a synced batch of long values carries with it all that came before', async (t) => {
+test('a synced batch of large values also syncs all earlier writes', async (t) => {
   const timers = new ManualTimers();
   const inner = new MemoryStore(timers);
-  const { store } = await openOver(inner, timers, folderOf(t));
+  const { store } = await openOver(inner, timers, tempStoreDir(t));
   await settled(timers, write(store, [short('a', 'a1')]));
   t.is(inner.disk.unsynced.length, 1);
   await settled(timers, write(store, [long('b', 'b1')], true));
@@ -225,8 +225,8 @@ test('a synced batch of long values carries with it all that came before', async
   await settled(timers, store.close());
 });
 
-/** The store as it looks to someone whose values are all long, and of kind data. */
-function longOf(store: Store): Store {
+/** Wraps `store` so that every row is a data row, padded to be a large value. */
+function withLargeValues(store: Store): Store {
   const keyOf = (key: Buffer): Buffer => Buffer.concat([dataKey(''), key]);
   const withoutPadding = (value: Buffer): Buffer => value.subarray(0, -PADDING.length);
   return {
@@ -238,8 +238,8 @@ function longOf(store: Store): Store {
         sync,
         done,
       ),
-    scan: (from, to, isBack) => {
-      const scan = store.scan(keyOf(from), keyOf(to), isBack);
+    scan: (from, to, isReverse) => {
+      const scan = store.scan(keyOf(from), keyOf(to), isReverse);
       return {
         next: async (count) =>
           (await scan.next(count)).map(({ key, value }) => ({
@@ -253,7 +253,7 @@ function longOf(store: Store): Store {
   };
 }
 
-async function lengthsOf({ store }: ValueFolder): Promise<number[]> {
+async function lengthsOf({ store }: ValueFixture): Promise<number[]> {
   const { from, to } = kindRange(STORAGE_KIND.data);
   const scan = store.scan(from, to);
   const rows = await scan.next(10);

@@ -1,4 +1,6 @@
-/** Whatever part of RocksDB's log is damaged, the journal and the value files still have what was acknowledged. */
+/**
+ * Acknowledged writes survive corruption anywhere in the RocksDB log, because the journal and value files hold them.
+ */
 import { cpSync, existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -8,7 +10,7 @@ import { NodeTimers } from '../../../../../cluster/ports/node-timers.js';
 import { openDirectoryStore } from '../../../../../cluster/storage/disk/node-directory-store.js';
 import { FSYNC } from '../../../../../cluster/storage/replica/replica.js';
 import { ManualWorld } from '../disk/manual-world.js';
-import { snapshotFolder } from '../disk/snapshot-folder.js';
+import { snapshotDir } from '../disk/snapshot-dir.js';
 import { objectOf } from '../replica/opened-replica.js';
 import { StoredReplica } from '../replica/stored-replica.js';
 
@@ -17,49 +19,49 @@ const STEP_BYTES = 1500;
 const KEYS = 150;
 const MEMORY_BYTES = 100_000_000;
 const PAUSE_MS = 20;
-const SHORT_BYTES = 300;
-const LONG_BYTES = 3_000;
+const SMALL_BYTES = 300;
+const LARGE_BYTES = 3_000;
 
 const DAMAGES: Readonly<Record<string, (bytes: Buffer, at: number) => Buffer>> = {
   'a zeroed page': (bytes, at) => bytes.fill(0, at, Math.min(at + PAGE_BYTES, bytes.length)),
   'a flipped bit': (bytes, at) => {
-    const place = Math.min(at + 100, bytes.length - 1);
-    bytes.writeUInt8(bytes.readUInt8(place) ^ 1, place);
+    const offset = Math.min(at + 100, bytes.length - 1);
+    bytes.writeUInt8(bytes.readUInt8(offset) ^ 1, offset);
     return bytes;
   },
-  'an early end': (bytes, at) => bytes.subarray(0, at),
+  truncation: (bytes, at) => bytes.subarray(0, at),
 };
 
 async function open(dir: string, world = new ManualWorld()): Promise<StoredReplica> {
   return StoredReplica.open(await openDirectoryStore(dir, new NodeTimers(), world.log), world, MEMORY_BYTES);
 }
 
-const folder = mkdtempSync(join(tmpdir(), 'cartwheel-damaged-'));
-const dir = join(folder, 'killed');
+const root = mkdtempSync(join(tmpdir(), 'cartwheel-damaged-'));
+const dir = join(root, 'killed');
 const expected = new Map<string, Buffer>();
 
 /**
- * What two kills leave of a node. After the first it has settled its journal, and removed the file. Then it has written long values, which
- * are not journaled, and others that are.
+ * Builds the directory of a node that was killed twice. Between the kills it checkpoints and removes its first journal
+ * file, then writes both large values, which bypass the journal, and journaled ones.
  */
 test.before(async () => {
-  const [first, second] = [join(folder, 'first'), join(folder, 'second')];
+  const [first, second] = [join(root, 'first'), join(root, 'second')];
   const killed = await open(first);
-  await putAll(killed, KEYS, (i) => Buffer.alloc(SHORT_BYTES, `first ${i}`));
-  snapshotFolder(first, second);
+  await putAll(killed, KEYS, (i) => Buffer.alloc(SMALL_BYTES, `first ${i}`));
+  snapshotDir(first, second);
   await killed.close();
   const replica = await open(second);
   await replica.replica.flush();
   while (existsSync(join(second, 'journal', '000000000001.journal'))) await delay(PAUSE_MS);
-  await putAll(replica, KEYS / 2, (i) => (i % 3 === 0 ? undefined : Buffer.alloc(SHORT_BYTES, `second ${i}`)));
-  // A key is journaled again until the node has let go of its journal rows.
-  while (bytesIn(join(second, 'values')) < (KEYS / 4) * LONG_BYTES) {
+  await putAll(replica, KEYS / 2, (i) => (i % 3 === 0 ? undefined : Buffer.alloc(SMALL_BYTES, `second ${i}`)));
+  // Large values bypass the journal only once the key's journal rows are released, so retry until they do.
+  while (bytesIn(join(second, 'values')) < (KEYS / 4) * LARGE_BYTES) {
     await replica.replica.flush();
     await delay(PAUSE_MS);
-    await putAll(replica, KEYS / 4, (i) => Buffer.alloc(LONG_BYTES, `long ${i}`));
+    await putAll(replica, KEYS / 4, (i) => Buffer.alloc(LARGE_BYTES, `long ${i}`));
   }
-  await putAll(replica, KEYS / 8, (i) => Buffer.alloc(SHORT_BYTES, `last ${i}`));
-  snapshotFolder(second, dir);
+  await putAll(replica, KEYS / 8, (i) => Buffer.alloc(SMALL_BYTES, `last ${i}`));
+  snapshotDir(second, dir);
   await replica.close();
 });
 
@@ -76,15 +78,15 @@ function bytesIn(path: string): number {
   return readdirSync(path).reduce((sum, name) => sum + statSync(join(path, name)).size, 0);
 }
 
-test.after.always(() => rmSync(folder, { recursive: true, force: true }));
+test.after.always(() => rmSync(root, { recursive: true, force: true }));
 
 for (const [what, damage] of Object.entries(DAMAGES)) {
-  test.serial(`${what} anywhere in the log of a killed node takes nothing that was synced`, async (t) => {
+  test.serial(`${what} anywhere in the RocksDB log of a killed node loses no synced write`, async (t) => {
     const [name = ''] = readdirSync(dir).filter((file) => file.endsWith('.log'));
     const log = readFileSync(join(dir, name));
     t.true(log.length > 2 * PAGE_BYTES);
     for (let at = 0; at < log.length; at += STEP_BYTES) {
-      const copy = join(folder, `${what} ${at}`);
+      const copy = join(root, `${what} ${at}`);
       cpSync(dir, copy, { recursive: true });
       writeFileSync(join(copy, name), damage(Buffer.from(log), at));
       const world = new ManualWorld();

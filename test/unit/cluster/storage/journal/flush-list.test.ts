@@ -17,7 +17,7 @@ function takeAll(list: FlushList): string[] {
   return keys;
 }
 
-test('an entry is due after the flush period, once however often it was written meanwhile', (t) => {
+test('an entry is due once after the flush period, however often it was written', (t) => {
   const list = new FlushList(TABLE, 1000, () => undefined);
   t.is(list.tickMs, 100);
   const [early, late] = [entryOf('early'), entryOf('late')];
@@ -39,7 +39,7 @@ test('an entry is due after the flush period, once however often it was written 
   t.deepEqual(takeAll(list), ['early']);
 });
 
-test('a short period has one part, and what was not taken in time is not passed over', (t) => {
+test('a short flush period has one bucket, and overdue entries are not skipped', (t) => {
   const list = new FlushList(TABLE, 100, () => undefined);
   t.is(list.tickMs, 100);
   for (const key of ['a', 'b', 'c']) {
@@ -51,7 +51,7 @@ test('a short period has one part, and what was not taken in time is not passed 
   t.deepEqual(takeAll(list), ['b', 'c']);
 });
 
-test('an entry that a batch took meanwhile is not flushed; all others are shown, and go when it hurries', (t) => {
+test('forEach and makeAllDue cover all entries except those already taken by a batch', (t) => {
   const list = new FlushList(TABLE, 1000, () => undefined);
   const entries = ['a', 'b', 'c', 'd'].map(entryOf);
   for (const entry of entries) {
@@ -60,11 +60,11 @@ test('an entry that a batch took meanwhile is not flushed; all others are shown,
   }
   const [, taken] = entries;
   if (taken !== undefined) taken.flushLater = false;
-  const shown: string[] = [];
+  const visited: string[] = [];
   list.forEach(({ key }) => {
-    shown.push(key);
+    visited.push(key);
   });
-  t.deepEqual(shown, ['a', 'c', 'd']);
+  t.deepEqual(visited, ['a', 'c', 'd']);
   list.makeAllDue();
   t.deepEqual(takeAll(list), ['a', 'c', 'd']);
 });

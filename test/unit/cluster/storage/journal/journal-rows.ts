@@ -4,7 +4,7 @@ import type { MemoryDisk } from '../../../../../cluster/storage/disk/memory-stor
 import { JournalRowWriter } from '../../../../../cluster/storage/journal/journal-row.js';
 import { addressAt } from '../../../address-at.js';
 
-/** A journal row with these records. */
+/** Encodes the given records as one journal row. */
 export function journalRowOf(
   contents: readonly { partition: number; db: number; key: Buffer; record: Buffer }[],
 ): Buffer {

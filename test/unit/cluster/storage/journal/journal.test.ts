@@ -13,7 +13,7 @@ import { BUFFER, FSYNC, LOG } from '../../../../../cluster/storage/replica/repli
 import { versionFingerprint } from '../../../../../cluster/versioning/encoded.js';
 import { addressAt } from '../../../address-at.js';
 import { ManualWorld } from '../disk/manual-world.js';
-import { OpenedReplica, partitionOfKey, shownValue } from '../replica/opened-replica.js';
+import { OpenedReplica, partitionOfKey, visibleValue } from '../replica/opened-replica.js';
 import { journalRowOf, rowsOfKind } from './journal-rows.js';
 
 const binary = fc.uint8Array({ maxLength: 200 }).map((bytes) => Buffer.from(bytes));
@@ -22,20 +22,20 @@ const records = fc.array(
   { maxLength: 8 },
 );
 
-test('a journal row gives back its records in their order', (t) => {
+test('a journal row round-trips its records in order', (t) => {
   fc.assert(
     fc.property(records, (contents) => {
       const read: unknown[] = [];
-      const fault = readJournalRow(journalRowOf(contents), ({ partition, db, key }, record) =>
+      const error = readJournalRow(journalRowOf(contents), ({ partition, db, key }, record) =>
         read.push({ partition, db, key: Buffer.from(key, 'latin1'), record: Buffer.from(record) }),
       );
-      t.is(fault, undefined);
+      t.is(error, undefined);
       t.deepEqual(read, contents);
     }),
   );
 });
 
-test('a row that is cut anywhere gives whole records, and says so unless the cut is between two', (t) => {
+test('a truncated journal row yields its complete records, and an error unless it ends on a record boundary', (t) => {
   const contents = ['a', 'bb', 'ccc'].map((key) => ({
     partition: 3,
     db: 1,
@@ -46,34 +46,34 @@ test('a row that is cut anywhere gives whole records, and says so unless the cut
   const ends = [0, 1, 2, 3].map((count) => journalRowOf(contents.slice(0, count)).length);
   for (let length = 0; length <= row.length; length++) {
     const keys: string[] = [];
-    const fault = readJournalRow(row.subarray(0, length), ({ key }) => keys.push(key));
+    const error = readJournalRow(row.subarray(0, length), ({ key }) => keys.push(key));
     t.is(keys.length, ends.filter((end) => end <= length).length - 1);
-    t.is(fault === undefined, ends.includes(length));
+    t.is(error === undefined, ends.includes(length));
   }
 });
 
-test('the keys of rows sort by their numbers', (t) => {
+test('journal row keys sort by row number', (t) => {
   const numbers = [1, 2, 255, 256, 65_535, 65_536, 2 ** 32, 2 ** 40];
   const keys = numbers.map(journalRowKey);
   t.deepEqual(keys, [...keys].sort(Buffer.compare));
 });
 
-test('a key that is written again and again gets its own row once', async (t) => {
+test('a repeatedly written key is checkpointed to its data row once', async (t) => {
   const opened = await OpenedReplica.openWarm(new ManualWorld());
   const before = opened.replica.stats().batchedRows;
   for (let i = 0; i < 50; i++) {
     await opened.put('k', `${i}`, LOG);
     await opened.world.timers.advance(5);
   }
-  t.is(rowsOfKind(opened.store.disk, STORAGE_KIND.data), 0, 'the journal has it so far');
+  t.is(rowsOfKind(opened.store.disk, STORAGE_KIND.data), 0, 'the key is only in the journal so far');
   t.is(opened.replica.stats().batchedRows - before, 50);
   await opened.world.timers.advance(90_000);
-  t.is(rowsOfKind(opened.store.disk, STORAGE_KIND.data), 1, 'settled by itself, without further writes');
+  t.is(rowsOfKind(opened.store.disk, STORAGE_KIND.data), 1, 'checkpointed without further writes');
   t.is(rowsOfKind(opened.store.disk, STORAGE_KIND.journal), 0);
   t.is(opened.replica.stats().journalBytes, 0);
 });
 
-test('a long record goes to its own row at once, unless the journal holds an older one of its key', async (t) => {
+test('a large record bypasses the journal unless the journal holds an older record of its key', async (t) => {
   const opened = await OpenedReplica.openWarm(new ManualWorld());
   await opened.put('long', 'x'.repeat(5_000), LOG);
   await opened.put('short first', 'x', LOG);
@@ -82,34 +82,34 @@ test('a long record goes to its own row at once, unless the journal holds an old
   await opened.world.timers.advance(5);
   t.is(rowsOfKind(opened.store.disk, STORAGE_KIND.data), 1);
   const next = await OpenedReplica.open(opened.world, { disk: opened.store.crash('process') });
-  for (const key of ['long', 'short first']) t.is(shownValue(await next.get(key))?.length, 5_000, key);
+  for (const key of ['long', 'short first']) t.is(visibleValue(await next.get(key))?.length, 5_000, key);
 });
 
-test('the journal is settled in the course of the time that it has, at once where somebody waits for it', async (t) => {
+test('a checkpoint is spread over time, but completes immediately on flush', async (t) => {
   for (const waits of [false, true]) {
     const opened = await OpenedReplica.openWarm(new ManualWorld());
     const { timers } = opened.world;
-    const ownRows = (): number => rowsOfKind(opened.store.disk, STORAGE_KIND.data);
+    const dataRows = (): number => rowsOfKind(opened.store.disk, STORAGE_KIND.data);
     const KEYS = 400;
     await Promise.all(Array.from({ length: KEYS }, (_, i) => opened.put(`key ${i}`, 'v', LOG)));
-    // Open for the age of a generation, and resting for as long.
+    // A generation is open for its maximum age, then waits as long again before its checkpoint starts.
     await timers.advance(59_000);
-    t.is(ownRows(), 0);
+    t.is(dataRows(), 0);
     await timers.advance(2_000);
-    t.true(ownRows() > 0 && ownRows() <= KEYS / 2, `${ownRows()} of ${KEYS} rows after a second`);
+    t.true(dataRows() > 0 && dataRows() <= KEYS / 2, `${dataRows()} of ${KEYS} rows after a second`);
     if (waits) {
       await timers.until(opened.replica.flush());
     } else {
       await timers.advance(13_000);
-      t.true(ownRows() >= KEYS / 4 && ownRows() < KEYS, `${ownRows()} of ${KEYS} rows after half of the time`);
+      t.true(dataRows() >= KEYS / 4 && dataRows() < KEYS, `${dataRows()} of ${KEYS} rows after half of the time`);
       await timers.advance(20_000);
     }
-    t.is(ownRows(), KEYS);
+    t.is(dataRows(), KEYS);
     t.is(rowsOfKind(opened.store.disk, STORAGE_KIND.journal), 0);
   }
 });
 
-test('an orderly stop leaves no journal', async (t) => {
+test('a clean shutdown leaves an empty journal', async (t) => {
   const opened = await OpenedReplica.openWarm(new ManualWorld());
   for (const durability of [BUFFER, LOG, FSYNC] as const) await opened.put(`k${durability}`, 'v', durability);
   const disk = await opened.stop();
@@ -117,7 +117,7 @@ test('an orderly stop leaves no journal', async (t) => {
   t.is(rowsOfKind(disk, STORAGE_KIND.data), 3);
 });
 
-test('when the journal has its share of memory, other keys go to their own rows', async (t) => {
+test('once the journal reaches its memory budget, new keys go directly to data rows', async (t) => {
   const world = new ManualWorld();
   const opened = await OpenedReplica.openWarm(world, { memoryBytesMax: 100_000 });
   for (let i = 0; i < 400; i++) {
@@ -127,10 +127,10 @@ test('when the journal has its share of memory, other keys go to their own rows'
   t.true(rowsOfKind(opened.store.disk, STORAGE_KIND.data) > 50);
   t.true(opened.replica.stats().bytes < 110_000);
   const next = await OpenedReplica.open(world, { disk: opened.store.crash('process') });
-  for (let i = 0; i < 400; i++) t.is(shownValue(await next.get(`k${i}`)), 'v', `k${i}`);
+  for (let i = 0; i < 400; i++) t.is(visibleValue(await next.get(`k${i}`)), 'v', `k${i}`);
 });
 
-test('a key that left while the journal held it stays away, also after a crash', async (t) => {
+test('a key dropped while in the journal is not resurrected by a crash', async (t) => {
   const world = new ManualWorld();
   const opened = await OpenedReplica.openWarm(world);
   await opened.put('settled', 'v', LOG);
@@ -147,20 +147,20 @@ test('a key that left while the journal held it stays away, also after a crash',
   const copy = new Map(opened.store.disk.rows);
   const next = await OpenedReplica.open(world, { disk: { rows: copy, unsynced: [], synced: copy } });
   t.deepEqual([await next.get('settled'), await next.get('journaled')], [null, null]);
-  t.is(shownValue(await next.get('kept')), 'v');
+  t.is(visibleValue(await next.get('kept')), 'v');
   await world.timers.until(opened.replica.flush());
   t.is(rowsOfKind(opened.store.disk, STORAGE_KIND.data), 1);
   t.is(opened.peek('settled'), null);
 });
 
-test('a flush gathers a row of the journal over several turns, and a write that somebody waits for takes along what it has', async (t) => {
+test('a flush builds a journal row over several ticks, and an awaited write sends the partial row', async (t) => {
   const opened = await OpenedReplica.openWarm(new ManualWorld());
   const { replica, world } = opened;
   const keys = Array.from({ length: 1_000 }, (_, i) => `key ${i}`);
   for (const key of keys) await opened.put(key, 'buffered', BUFFER);
   const { batches, batchedRows } = replica.stats();
   await world.timers.advance(105);
-  t.is(replica.stats().batches, batches, 'still being gathered');
+  t.is(replica.stats().batches, batches, 'the row is still being built');
   const { acknowledgement } = await opened.put('awaited', 'logged', LOG);
   await world.timers.advance(2);
   t.is(acknowledgement.answer, 'stored');
@@ -170,21 +170,21 @@ test('a flush gathers a row of the journal over several turns, and a write that 
   await world.timers.advance(50);
   t.is(replica.stats().dirtyEntries, 0);
   const next = await OpenedReplica.open(world, { disk: opened.store.crash('process') });
-  for (const key of keys) t.is(shownValue(await next.get(key)), 'buffered', key);
-  t.is(shownValue(await next.get('awaited')), 'logged');
+  for (const key of keys) t.is(visibleValue(await next.get(key)), 'buffered', key);
+  t.is(visibleValue(await next.get('awaited')), 'logged');
 });
 
-test('what a flush has gathered is written when the node stops, and a later record of a key wins', async (t) => {
+test('a partly built journal row is written on shutdown, and the later record of a key wins', async (t) => {
   const opened = await OpenedReplica.openWarm(new ManualWorld());
   const keys = Array.from({ length: 1_000 }, (_, i) => `key ${i}`);
   for (const key of keys) await opened.put(key, 'early', BUFFER);
   await opened.world.timers.advance(105);
   for (const key of keys) if (key.endsWith('7')) await opened.put(key, 'late', BUFFER);
   const next = await OpenedReplica.open(opened.world, { disk: await opened.stop() });
-  for (const key of keys) t.is(shownValue(await next.get(key)), key.endsWith('7') ? 'late' : 'early', key);
+  for (const key of keys) t.is(visibleValue(await next.get(key)), key.endsWith('7') ? 'late' : 'early', key);
 });
 
-test('a key that is written for somebody who waits, whenever in the course of a flush, is shown once', async (t) => {
+test('a scan counts a key once if an awaited write hits it at any point of a flush', async (t) => {
   const slot = slotOf(Buffer.from('k0'));
   for (let ms = 50; ms <= 110; ms++) {
     const opened = await OpenedReplica.openWarm(new ManualWorld(), { latencyMs: () => 20 });
@@ -197,11 +197,11 @@ test('a key that is written for somebody who waits, whenever in the course of a 
   }
 });
 
-test('a row that a flush gathers does not grow without bound where records are long', async (t) => {
+test('the journal row of a flush has a bounded size even with large records', async (t) => {
   const opened = await OpenedReplica.openWarm(new ManualWorld(), { memoryBytesMax: 200_000_000 });
   const { world, store } = opened;
   const keys = Array.from({ length: 300 }, (_, i) => `k${i}`);
-  // What the journal has of a key already it goes on to have, however long.
+  // A key that is already in the journal stays journaled, however large its new value.
   for (const value of ['short', 'x'.repeat(100_000)]) {
     for (const key of keys) await opened.put(key, value, BUFFER);
     await world.timers.advance(200);
@@ -211,14 +211,14 @@ test('a row that a flush gathers does not grow without bound where records are l
   t.true(Math.max(...rows) < 5_000_000, `${Math.max(...rows)} bytes`);
 });
 
-test('of a partition that has nearly all keys, only some are sorted and let go of in one turn', (t) => {
+test('a checkpoint of a large partition sorts and releases a bounded number of keys per tick', (t) => {
   const table = new EntryTable();
   let released = 0;
   const owner = { checkpointed: () => released++, restore: () => undefined };
   const recovered = new RecoveredRows(1, [], new ManualWorld().log);
   const journal = new Journal(table, 1, () => Number.POSITIVE_INFINITY, 0, owner, recovered);
   const KEYS = 2.5 * SORT_BATCH_SIZE;
-  // The first ones come last in their order.
+  // Insert the keys in reverse sort order.
   const addresses = Array.from({ length: KEYS }, (_, at) => addressAt(0, 0, String(2 * KEYS - at)));
   const ids = addresses.map((address) => {
     const entry = table.add(address, 0);
@@ -232,25 +232,25 @@ test('of a partition that has nearly all keys, only some are sorted and let go o
   const writes: StoreWrite[] = [];
   while (journal.isCheckpointing()) {
     const step = journal.addCheckpointStep(writes, KEYS / 10) ?? journal.addTrimStep(writes);
-    if (step === undefined) return t.fail('nothing can be settled');
+    if (step === undefined) return t.fail('the checkpoint makes no progress');
     step.done(false);
   }
-  t.is(writes.length, KEYS + 1, 'a row for each, and the deletion of that of the journal');
+  t.is(writes.length, KEYS + 1, 'one data row per key, plus the deletion of the journal row');
   t.deepEqual(writes[0]?.key, dataKey(addresses[SORT_BATCH_SIZE - 1] ?? NO_ADDRESS));
-  const turns: number[] = [];
+  const releasedPerTick: number[] = [];
   while (journal.hasEnded) {
     released = 0;
     journal.release();
-    turns.push(released);
+    releasedPerTick.push(released);
   }
-  t.is(Math.max(...turns), RELEASED_PER_STEP);
+  t.is(Math.max(...releasedPerTick), RELEASED_PER_STEP);
   t.is(
-    turns.reduce((sum, count) => sum + count, 0),
+    releasedPerTick.reduce((sum, count) => sum + count, 0),
     KEYS,
   );
 });
 
-test('a key that is claimed while a row is made, and its generation closed, is shown once', (t) => {
+test('a key claimed while a row is being built and its generation closes is visited once', (t) => {
   const table = new EntryTable();
   const owner = { checkpointed: () => undefined, restore: () => undefined };
   const recovered = new RecoveredRows(1, [], new ManualWorld().log);
@@ -271,9 +271,9 @@ test('a key that is claimed while a row is made, and its generation closed, is s
     journal.append([claimed.id], 0, [], 0);
     journal.endRow([], 0);
   }
-  const shown: string[] = [];
-  journal.forEachPending(0 as Partition, ({ key }) => shown.push(key));
-  t.deepEqual(shown.sort(), ['a', 'b', 'c']);
+  const visited: string[] = [];
+  journal.forEachPending(0 as Partition, ({ key }) => visited.push(key));
+  t.deepEqual(visited.sort(), ['a', 'b', 'c']);
 });
 
 test('a write is acknowledged while the store is busy with a checkpoint', async (t) => {

@@ -1,23 +1,23 @@
 import test from 'ava';
 import { ManualWorld } from '../disk/manual-world.js';
-import { copyOfDisk, OpenedReplica, PARTITIONS, shownValue } from '../replica/opened-replica.js';
+import { copyOfDisk, OpenedReplica, PARTITIONS, visibleValue } from '../replica/opened-replica.js';
 
 const AMPLE = 1_000_000;
 
-test('a recovered key is known to the first who looks: requests that come together keep their order', async (t) => {
+test('a recovered key is available synchronously, so pipelined requests keep their order', async (t) => {
   const world = new ManualWorld();
   const before = await OpenedReplica.openWarm(world);
   await before.put('key', 'before the crash');
   await world.timers.advance(5);
   const opened = await OpenedReplica.open(world, { disk: copyOfDisk(before.store.disk), starts: false });
-  t.is(shownValue(opened.peek('key')), 'before the crash');
+  t.is(visibleValue(opened.peek('key')), 'before the crash');
   opened.putKnown('key', 'first');
   opened.putKnown('key', 'second');
   await world.timers.advance(5);
-  t.is(shownValue(await opened.get('key')), 'second');
+  t.is(visibleValue(await opened.get('key')), 'second');
 });
 
-test('while records are brought in piece by piece, no older one takes the place of a newer one', async (t) => {
+test('incremental recovery never replaces a newer record with an older one', async (t) => {
   const KEYS = 2_000;
   const ROUNDS = 4;
   for (const memoryBytesMax of [AMPLE * 10, AMPLE * 2]) {
@@ -34,25 +34,25 @@ test('while records are brought in piece by piece, no older one takes the place 
     }
     await world.timers.advance(5);
     const opened = await OpenedReplica.open(world, { disk: copyOfDisk(first.store.disk), memoryBytesMax });
-    // Each millisecond brings in another piece; the clients write, read and make others leave memory meanwhile.
-    let turns = 0;
-    for (; !opened.replica.warm; turns++) {
-      const key = `key${(turns * 7) % KEYS}`;
-      t.is(shownValue(await opened.get(key)), expected.get(key));
-      await put(opened, `key${(turns * 13) % KEYS}`, `later ${turns}`);
-      await put(opened, `new${turns}`, 'x'.repeat(1_000));
+    // Each millisecond recovers another slice, while clients read, write and cause cache evictions.
+    let ticks = 0;
+    for (; !opened.replica.warm; ticks++) {
+      const key = `key${(ticks * 7) % KEYS}`;
+      t.is(visibleValue(await opened.get(key)), expected.get(key));
+      await put(opened, `key${(ticks * 13) % KEYS}`, `later ${ticks}`);
+      await put(opened, `new${ticks}`, 'x'.repeat(1_000));
       await world.timers.advance(1);
     }
-    t.true(turns > PARTITIONS, 'it went piece by piece');
+    t.true(ticks > PARTITIONS, 'recovery was incremental');
     await world.timers.until(opened.replica.flush());
     const wrong: string[] = [];
-    for (const [key, value] of expected) if (shownValue(await opened.get(key)) !== value) wrong.push(key);
+    for (const [key, value] of expected) if (visibleValue(await opened.get(key)) !== value) wrong.push(key);
     t.deepEqual(wrong, []);
     t.is(opened.count(), expected.size);
   }
 });
 
-test('a flush in the midst of that, and another crash behind it, lose nothing', async (t) => {
+test('a flush during recovery followed by a second crash loses nothing', async (t) => {
   const KEYS = 3_000;
   const world = new ManualWorld();
   const first = await OpenedReplica.openWarm(world);
@@ -67,7 +67,7 @@ test('a flush in the midst of that, and another crash behind it, lose nothing', 
   for (const opened of [second, third]) {
     const wrong: number[] = [];
     for (let i = 0; i < KEYS; i++) {
-      const value = shownValue(await opened.get(`key${i}`));
+      const value = visibleValue(await opened.get(`key${i}`));
       if (value !== `${i % 10 === 0 ? 'after' : 'before'} ${i}`) wrong.push(i);
     }
     t.deepEqual(wrong, []);
@@ -80,10 +80,10 @@ test('the journal keeps its rows until their records are in memory, however long
   for (let i = 0; i < 50; i++) await first.put(`key${i}`, `${i}`);
   await world.timers.advance(5);
   const second = await OpenedReplica.open(world, { disk: copyOfDisk(first.store.disk), starts: false });
-  // Longer than a generation of the journal lasts.
+  // Longer than the lifetime of a journal generation.
   await world.timers.advance(60_000);
   const third = await OpenedReplica.open(world, { disk: copyOfDisk(second.store.disk) });
   for (const opened of [second, third]) {
-    for (let i = 0; i < 50; i++) t.is(shownValue(await opened.get(`key${i}`)), `${i}`);
+    for (let i = 0; i < 50; i++) t.is(visibleValue(await opened.get(`key${i}`)), `${i}`);
   }
 });

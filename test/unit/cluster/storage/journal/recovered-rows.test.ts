@@ -9,7 +9,7 @@ import { journalRowOf } from './journal-rows.js';
 
 const { log } = new ManualWorld();
 
-/** Rows of writes, each with its number as the record. */
+/** Builds one journal row per batch of keys. Each record is the sequence number of its write. */
 function recoveredFrom(batches: readonly (readonly string[])[]): { rows: RecoveredRows; latest: Map<string, string> } {
   const latest = new Map<string, string>();
   let count = 0;
@@ -24,7 +24,7 @@ function recoveredFrom(batches: readonly (readonly string[])[]): { rows: Recover
   return { rows: new RecoveredRows(PARTITIONS, rows, log), latest };
 }
 
-test('of each key the latest record is given first, however the rows are taken', (t) => {
+test('the latest record of each key is visited first, in any access order', (t) => {
   const key = fc.constantFrom(
     '',
     'a',
@@ -48,9 +48,9 @@ test('of each key the latest record is given first, however the rows are taken',
       fc.array(step),
       (batches, steps) => {
         const { rows, latest } = recoveredFrom(batches);
-        const given = new Map<string, string>();
+        const firstSeen = new Map<string, string>();
         const visit = ({ key: name }: Address, record: Buffer): void => {
-          if (!given.has(name)) given.set(name, record.toString());
+          if (!firstSeen.has(name)) firstSeen.set(name, record.toString());
         };
         for (const each of steps) {
           if (each.kind === 'next') rows.takeNext(each.count, visit);
@@ -58,17 +58,17 @@ test('of each key the latest record is given first, however the rows are taken',
             const partition = partitionOfKey(each.key);
             if (each.kind === 'key') rows.takeKey(addressAt(partition, 0, each.key), visit);
             else while (!rows.takePartition(partition, visit, 2));
-            t.is(given.get(each.key), latest.get(each.key));
+            t.is(firstSeen.get(each.key), latest.get(each.key));
           }
         }
         while (!rows.isDrained) rows.takeNext(3, visit);
-        t.deepEqual([...given].sort(), [...latest].sort());
+        t.deepEqual([...firstSeen].sort(), [...latest].sort());
       },
     ),
   );
 });
 
-test('a partition is given a few records at a time, if that is wanted', (t) => {
+test('a recovered partition can be taken in bounded steps', (t) => {
   const keys = Array.from({ length: 50_000 }, (_, i) => `key:${String(i).padStart(12, '0')}`);
   const { rows } = recoveredFrom([keys]);
   const partition = partitionOfKey(keys[0] ?? '');
@@ -85,7 +85,7 @@ test('a partition is given a few records at a time, if that is wanted', (t) => {
   );
 });
 
-test('who asks for one key of many waits for a few', (t) => {
+test('recovering one key visits only a few other records', (t) => {
   const keys = Array.from({ length: 100_000 }, (_, i) => `key:${String(i).padStart(12, '0')}`);
   const { rows } = recoveredFrom([keys]);
   let visited = 0;

@@ -16,12 +16,12 @@ import {
   objectOf,
   PARTITIONS,
   partitionOfKey,
-  shownValue,
+  visibleValue,
 } from '../replica/opened-replica.js';
 import { journalRowOf, rowsOfKind } from './journal-rows.js';
 
 const AMPLE = 1_000_000;
-/** The journal of `crashed` is larger than its share of this. */
+/** A memory limit whose journal budget is too small for the journal that `crashed` leaves. */
 const SCARCE = 6_000;
 
 async function putRows(world: ManualWorld, rows: readonly Buffer[]): Promise<MemoryDisk> {
@@ -36,7 +36,7 @@ function drop({ replica }: OpenedReplica, key: string, record: Buffer, acknowled
   return replica.drop(addressAt(partitionOfKey(key), 0, key), versionFingerprint(record), waiter);
 }
 
-/** What every key may show: one value, or where a write was not acknowledged, that or the one before. null: absent. */
+/** The allowed values of each key. After an unacknowledged write, both old and new are allowed. null means absent. */
 class Model {
   readonly #allowed = new Map<string, (string | null)[]>();
   readonly #pending: { readonly name: string; readonly value: string | null; readonly isDone: () => boolean }[] = [];
@@ -45,7 +45,7 @@ class Model {
     this.#allowed.set(`${db} ${key}`, [value]);
   }
 
-  asked(key: string, db: number, value: string | null, isDone: () => boolean): void {
+  requested(key: string, db: number, value: string | null, isDone: () => boolean): void {
     this.#pending.push({ name: `${db} ${key}`, value, isDone });
   }
 
@@ -55,16 +55,16 @@ class Model {
     }
   }
 
-  /** What is not as it must be; what is shown is from then on what must be. */
-  async faults(opened: OpenedReplica): Promise<string[]> {
-    const faults: string[] = [];
+  /** Reads every key and returns the violations. Each observed value becomes the only allowed one. */
+  async violations(opened: OpenedReplica): Promise<string[]> {
+    const violations: string[] = [];
     for (const [name, allowed] of this.#allowed) {
       const [db = '', key = ''] = name.split(' ');
-      const shown = shownValue(await opened.get(key, Number(db))) ?? null;
-      if (!allowed.includes(shown)) faults.push(`${name} shows ${shown}, not ${allowed.join(' or ')}`);
-      this.#allowed.set(name, [shown]);
+      const actual = visibleValue(await opened.get(key, Number(db))) ?? null;
+      if (!allowed.includes(actual)) violations.push(`${name} shows ${actual}, not ${allowed.join(' or ')}`);
+      this.#allowed.set(name, [actual]);
     }
-    return faults;
+    return violations;
   }
 
   get live(): number {
@@ -72,7 +72,9 @@ class Model {
   }
 }
 
-/** A disk with a full journal over rows of their own: overwritten, deleted, dropped keys, in two databases. */
+/**
+ * Returns the disk of a crashed node whose journal overwrites, deletes and drops checkpointed keys, in two databases.
+ */
 async function crashed(world: ManualWorld, model: Model): Promise<MemoryDisk> {
   const opened = await OpenedReplica.openWarm(world);
   const put = async (key: string, value: string, db = 0): Promise<void> => {
@@ -97,7 +99,10 @@ async function crashed(world: ManualWorld, model: Model): Promise<MemoryDisk> {
   return opened.store.crash('process');
 }
 
-/** Opens and uses a replica; the `writesLeft`th write of its store, and none from there on, takes place. Answers whether it got to the end. */
+/**
+ * Runs a workload on a replica whose store ignores all writes after the first `writesLeft`. Also returns whether the
+ * workload finished.
+ */
 async function useUntil(
   world: ManualWorld,
   model: Model,
@@ -113,7 +118,7 @@ async function useUntil(
   };
   const put = async (key: string, value: string, durability: Durability, db = 0): Promise<void> => {
     const { acknowledgement } = await opened.put(key, value, durability, false, db);
-    model.asked(key, db, value, () => acknowledgement.answer === 'stored');
+    model.requested(key, db, value, () => acknowledgement.answer === 'stored');
     await world.timers.advance(2);
   };
   await put('k4', `again ${writesLeft}`, LOG);
@@ -123,29 +128,29 @@ async function useUntil(
   const record = await opened.get('k6');
   let dropped = false;
   if (record !== null && drop(opened, 'k6', record, { answer: 'waiting', calls: 0, stored: () => (dropped = true) })) {
-    model.asked('k6', 0, null, () => dropped);
+    model.requested('k6', 0, null, () => dropped);
   }
-  let isEnd = false;
+  let isFinished = false;
   void opened.replica.flush().then(() => {
-    isEnd = true;
+    isFinished = true;
   });
   await world.timers.advance(200);
-  return { opened, isEnd };
+  return { opened, isFinished };
 }
 
 for (const memoryBytesMax of [AMPLE, SCARCE]) {
   const memory = memoryBytesMax === AMPLE ? 'ample' : 'scarce';
 
-  test(`with ${memory} memory what was acknowledged is there after a second crash at any write behind a recovery`, async (t) => {
+  test(`with ${memory} memory, acknowledged writes survive a second crash at any write after recovery`, async (t) => {
     for (const lost of ['process', 'power'] as const) {
-      let isEnd = false;
-      for (let writesLeft = 0; !isEnd; writesLeft++) {
+      let isFinished = false;
+      for (let writesLeft = 0; !isFinished; writesLeft++) {
         const world = new ManualWorld();
         const model = new Model();
         const disk = copyOfDisk(await crashed(world, model));
         const second = await useUntil(world, model, disk, memoryBytesMax, writesLeft);
-        isEnd = second.isEnd;
-        // Without power what was only logged may be gone, but never what the disk had before: see the model of synced rows.
+        isFinished = second.isFinished;
+        // Power loss may drop unsynced writes, but never data already on disk. That case checks only untouched keys.
         if (lost === 'process') model.crashed();
         const left = copyOfDisk(second.opened.store.crash(lost));
         if (lost === 'power') {
@@ -155,27 +160,27 @@ for (const memoryBytesMax of [AMPLE, SCARCE]) {
           untouched.is('k22', 0, null);
           untouched.is('k8', 0, 'journaled 48');
           const third = await OpenedReplica.open(world, { disk: left, memoryBytesMax });
-          t.deepEqual(await untouched.faults(third), [], `without power, after ${writesLeft} writes`);
+          t.deepEqual(await untouched.violations(third), [], `power loss after ${writesLeft} writes`);
           continue;
         }
         const third = await OpenedReplica.open(world, { disk: copyOfDisk(left), memoryBytesMax });
-        t.deepEqual(await model.faults(third), [], `after ${writesLeft} writes`);
+        t.deepEqual(await model.violations(third), [], `after ${writesLeft} writes`);
         await world.timers.until(third.replica.whenWarm());
         t.is(third.count(), model.live, `counted after ${writesLeft} writes`);
-        // Killed at once, and then left to itself.
+        // Kill the node again, then leave it idle.
         const fourth = await OpenedReplica.open(world, { disk: third.store.crash('process'), memoryBytesMax });
         await world.timers.advance(90_000);
-        t.is(rowsOfKind(fourth.store.disk, STORAGE_KIND.journal), 0, 'settled by itself');
-        t.deepEqual(await model.faults(fourth), [], `after ${writesLeft} writes, settled`);
+        t.is(rowsOfKind(fourth.store.disk, STORAGE_KIND.journal), 0, 'checkpointed while idle');
+        t.deepEqual(await model.violations(fourth), [], `after ${writesLeft} writes and a checkpoint`);
         const fifth = await OpenedReplica.openWarm(world, { disk: await fourth.stop(), memoryBytesMax });
-        t.deepEqual(await model.faults(fifth), [], `after ${writesLeft} writes, and a stop`);
+        t.deepEqual(await model.violations(fifth), [], `after ${writesLeft} writes, and a stop`);
         t.is(fifth.count(), model.live);
       }
     }
   });
 }
 
-test('after a crash nothing is written before the first answers, which are of the journal', async (t) => {
+test('after a crash, reads are served from the journal before anything is written', async (t) => {
   const world = new ManualWorld();
   const model = new Model();
   const disk = await crashed(world, model);
@@ -187,7 +192,7 @@ test('after a crash nothing is written before the first answers, which are of th
     writes.push(rows.length);
     write(rows, sync, done);
   };
-  t.deepEqual(await model.faults(opened), []);
+  t.deepEqual(await model.violations(opened), []);
   t.deepEqual(writes, []);
   for (const [key, value] of before) {
     const kind = key.charCodeAt(0);
@@ -197,21 +202,21 @@ test('after a crash nothing is written before the first answers, which are of th
   t.is(opened.replica.stats().dirtyEntries, 0);
 });
 
-test('whoever asks first, and however, sees a recovered record and not the older row', async (t) => {
+test('every read path sees the recovered record instead of the older data row', async (t) => {
   const world = new ManualWorld();
   const disk = await crashed(world, new Model());
-  // Not the first partition, which the warm-up asks for at once.
+  // Avoid partition 0, which the warm-up recovers immediately.
   const KEY = 'k0';
   const partition = partitionOfKey(KEY);
   t.not(partition, 0);
-  type Ask = (opened: OpenedReplica) => Promise<string | undefined>;
-  const asks: Record<string, Ask> = {
-    load: async (opened) => shownValue(await opened.get(KEY)),
+  type Reader = (opened: OpenedReplica) => Promise<string | undefined>;
+  const readers: Record<string, Reader> = {
+    load: async (opened) => visibleValue(await opened.get(KEY)),
     glance: (opened) =>
       world.timers.until(
         new Promise((resolve) =>
           opened.replica.readWithoutCaching(addressAt(partition, 0, KEY), {
-            loaded: (_failure, object) => resolve(shownValue(object)),
+            loaded: (_failure, object) => resolve(visibleValue(object)),
           }),
         ),
       ),
@@ -220,7 +225,7 @@ test('whoever asks first, and however, sees a recovered record and not the older
       await world.timers.until(
         opened.replica.scans.scanPartition(partition, (rows) => {
           for (const { address, record } of rows)
-            if (address.db === 0 && address.key === KEY) found = shownValue(record);
+            if (address.db === 0 && address.key === KEY) found = visibleValue(record);
           return true;
         }),
       );
@@ -234,13 +239,13 @@ test('whoever asks first, and however, sees a recovered record and not the older
       return siblings.map(({ value }) => value.toString()).find((value) => value !== 'from elsewhere');
     },
   };
-  for (const [name, ask] of Object.entries(asks)) {
+  for (const [name, read] of Object.entries(readers)) {
     const opened = await OpenedReplica.open(world, { disk: copyOfDisk(disk) });
-    t.is(await ask(opened), 'journaled 40', name);
+    t.is(await read(opened), 'journaled 40', name);
   }
 });
 
-test('a replica that is stopped, or settled, before anything was asked of it has given every key its row', async (t) => {
+test('a shutdown or checkpoint right after recovery writes a data row for every key', async (t) => {
   for (const memoryBytesMax of [AMPLE, SCARCE, 0]) {
     const world = new ManualWorld();
     const model = new Model();
@@ -252,13 +257,13 @@ test('a replica that is stopped, or settled, before anything was asked of it has
     const disk = await opened.stop();
     t.is(rowsOfKind(disk, STORAGE_KIND.journal), 0);
     const next = await OpenedReplica.openWarm(world, { disk });
-    t.deepEqual(await model.faults(next), []);
+    t.deepEqual(await model.violations(next), []);
     t.is(next.count(), model.live);
     t.is(rowsOfKind(disk, STORAGE_KIND.data), model.live + 11, 'k1 is a tombstone, ten are in the other database');
   }
 });
 
-test('keys of which the journal is all that there is are counted', async (t) => {
+test('keys that exist only in the journal are counted', async (t) => {
   const world = new ManualWorld();
   const first = await OpenedReplica.openWarm(world);
   for (let i = 0; i < 20; i++) await first.put(`k${i}`, 'v', LOG);
@@ -266,11 +271,11 @@ test('keys of which the journal is all that there is are counted', async (t) => 
   t.is(rowsOfKind(first.store.disk, STORAGE_KIND.data), 0);
   const next = await OpenedReplica.openWarm(world, { disk: first.store.crash('process') });
   t.is(next.count(), 20);
-  for (let i = 0; i < 20; i++) t.is(shownValue(next.peek(`k${i}`)), 'v');
+  for (let i = 0; i < 20; i++) t.is(visibleValue(next.peek(`k${i}`)), 'v');
   t.is(next.peek('another'), null, 'complete');
 });
 
-test('a flush of a database takes recovered records too, also after another crash', async (t) => {
+test('flushing a database also removes recovered records, even after another crash', async (t) => {
   const world = new ManualWorld();
   let opened = await OpenedReplica.open(world, { disk: await crashed(world, new Model()) });
   opened.replica.flushUpTo(3, Number.MAX_SAFE_INTEGER);
@@ -278,7 +283,7 @@ test('a flush of a database takes recovered records too, also after another cras
     await world.timers.until(opened.replica.whenWarm());
     for (let i = 0; i < 10; i++) t.is(await opened.get(`k${i}`, 3), null);
     t.is(opened.count(3), 0);
-    t.is(shownValue(await opened.get('k0')), 'journaled 40');
+    t.is(visibleValue(await opened.get('k0')), 'journaled 40');
     opened = await OpenedReplica.open(world, { disk: opened.store.crash('process') });
     opened.replica.flushUpTo(3, Number.MAX_SAFE_INTEGER);
   }
@@ -300,7 +305,7 @@ test('a flush of a database takes recovered records too, also after another cras
   t.deepEqual(inThree, []);
 });
 
-test('a recovery can be broken off at any write and begun again, whether it settles all rows or the oldest', async (t) => {
+test('recovery can be interrupted at any write and restarted, whether it checkpoints all rows or only the oldest', async (t) => {
   for (const memoryBytesMax of [0, 4_000]) {
     const world = new ManualWorld();
     const first = await OpenedReplica.openWarm(world);
@@ -310,8 +315,8 @@ test('a recovery can be broken off at any write and begun again, whether it sett
     }
     let disk = first.store.crash('process');
     const journaled = rowsOfKind(disk, STORAGE_KIND.journal);
-    let [crashes, isEnd] = [0, false];
-    for (let writesLeft = 0; !isEnd; writesLeft++) {
+    let [crashes, isFinished] = [0, false];
+    for (let writesLeft = 0; !isFinished; writesLeft++) {
       const store = new MemoryStore(world.timers, { disk, latencyMs: () => 1 });
       const write = store.write.bind(store);
       let left = writesLeft;
@@ -320,13 +325,13 @@ test('a recovery can be broken off at any write and begun again, whether it sett
       };
       const bounds = { partitionCount: PARTITIONS, memoryBytesMax, windowBytes: 500 };
       void recoverJournal(store, world.log, bounds).then(() => {
-        isEnd = true;
+        isFinished = true;
       });
       await world.timers.advance(200);
       disk = store.crash('process');
       crashes++;
       const next = await OpenedReplica.open(world, { disk: copyOfDisk(disk) });
-      for (let i = 90; i < 120; i++) t.is(shownValue(await next.get(`k${i % 30}`)), `${i}`);
+      for (let i = 90; i < 120; i++) t.is(visibleValue(await next.get(`k${i % 30}`)), `${i}`);
     }
     t.true(crashes > 3);
     const held = rowsOfKind(disk, STORAGE_KIND.journal);
@@ -334,7 +339,7 @@ test('a recovery can be broken off at any write and begun again, whether it sett
   }
 });
 
-test('of a key that was journaled again and again a recovery writes the latest record only', async (t) => {
+test('recovery writes only the latest record of a repeatedly journaled key', async (t) => {
   const world = new ManualWorld();
   const first = await OpenedReplica.openWarm(world);
   for (let i = 0; i < 120; i++) {
@@ -351,10 +356,10 @@ test('of a key that was journaled again and again a recovery writes the latest r
   await world.timers.until(recoverJournal(store, world.log, { partitionCount: PARTITIONS, memoryBytesMax: 0 }));
   t.deepEqual(written, [STORAGE_KIND.data, STORAGE_KIND.data, STORAGE_KIND.data]);
   const next = await OpenedReplica.open(world, { disk: store.disk });
-  for (let i = 117; i < 120; i++) t.is(shownValue(await next.get(`k${i % 3}`)), `${i}`);
+  for (let i = 117; i < 120; i++) t.is(visibleValue(await next.get(`k${i % 3}`)), `${i}`);
 });
 
-test('where the store has lost its latest writes no value is back that was deleted and forgotten', async (t) => {
+test('a deleted and reaped value is not resurrected when the store has lost its latest writes', async (t) => {
   const world = new ManualWorld();
   const first = await OpenedReplica.openWarm(world);
   const keys = ['forgotten', 'new', 'back'];
@@ -370,7 +375,7 @@ test('where the store has lost its latest writes no value is back that was delet
   await world.timers.advance(5);
   const store = new MemoryStore(world.timers, { disk: first.store.crash('process') });
   const address = addressAt(partitionOfKey('back'), 0, 'back');
-  // A long value goes past the journal.
+  // Simulates a large value, which bypasses the journal.
   const later = Buffer.concat([
     foreignObject('00000000000000ff', 2 ** 40, 'later'),
     Buffer.alloc(RECORD_TRAILER_BYTES),
@@ -382,7 +387,7 @@ test('where the store has lost its latest writes no value is back that was delet
   await world.timers.until(new Promise<void>((resolve) => store.write(writes, false, () => resolve())));
   const next = await OpenedReplica.openWarm(world, { disk: store.disk });
   t.is(await next.get('forgotten'), null);
-  t.is(shownValue(await next.get('back')), 'later');
+  t.is(visibleValue(await next.get('back')), 'later');
   const { siblings } = decodeObject(objectOf((await next.get('new')) ?? Buffer.alloc(8)));
   t.deepEqual(
     siblings.map(({ value }) => value.toString()),
@@ -390,7 +395,7 @@ test('where the store has lost its latest writes no value is back that was delet
   );
 });
 
-test('a damaged record of the journal is left out and logged; the others are recovered', async (t) => {
+test('a corrupt journal record is skipped and logged, and the others are recovered', async (t) => {
   const world = new ManualWorld();
   const first = await OpenedReplica.openWarm(world);
   await first.put('good', 'v', LOG);
@@ -402,10 +407,10 @@ test('a damaged record of the journal is left out and logged; the others are rec
     key: Buffer.from(key),
     record: Buffer.from('not a record'),
   });
-  const elsewhere = { ...good, partition: PARTITIONS };
+  const outOfRange = { ...good, partition: PARTITIONS };
   for (const memoryBytesMax of [AMPLE, 100]) {
     const rows = [journalRowOf([bad('bad'), good]), journalRowOf([bad('good')])];
-    if (memoryBytesMax === AMPLE) rows.push(journalRowOf([elsewhere]));
+    if (memoryBytesMax === AMPLE) rows.push(journalRowOf([outOfRange]));
     const disk = await putRows(world, rows);
     world.log.lines.length = 0;
     const next = await OpenedReplica.openWarm(world, { disk, memoryBytesMax });
@@ -420,7 +425,7 @@ test('a damaged record of the journal is left out and logged; the others are rec
   }
 });
 
-test('of a row that is cut off the whole records are recovered; a row that can not be read is left where it is', async (t) => {
+test('recovery keeps the complete records of a truncated row, and leaves an unreadable row in place', async (t) => {
   const world = new ManualWorld();
   const first = await OpenedReplica.openWarm(world);
   const records: Buffer[] = [];
@@ -434,14 +439,14 @@ test('of a row that is cut off the whole records are recovered; a row that can n
     key: Buffer.from(key),
     record: records[i] ?? Buffer.alloc(0),
   }));
-  const whole = journalRowOf(contents.slice(0, 1));
-  const cut = journalRowOf(contents.slice(1)).subarray(0, -1);
-  const disk = await putRows(world, [whole, Buffer.alloc(0), cut]);
+  const intact = journalRowOf(contents.slice(0, 1));
+  const truncated = journalRowOf(contents.slice(1)).subarray(0, -1);
+  const disk = await putRows(world, [intact, Buffer.alloc(0), truncated]);
   world.log.lines.length = 0;
   const next = await OpenedReplica.openWarm(world, { disk });
   t.deepEqual(world.log.errors(), ['a journal row is damaged', 'a journal row is damaged']);
   t.deepEqual(
-    [shownValue(await next.get('a')), shownValue(await next.get('b')), await next.get('c')],
+    [visibleValue(await next.get('a')), visibleValue(await next.get('b')), await next.get('c')],
     ['a', 'b', null],
   );
   await next.put('c', 'later', LOG);

@@ -7,21 +7,21 @@ import { BUFFER, FSYNC, LOG, STORED } from '../../../../../cluster/storage/repli
 import { mergeTogether } from '../../../../../cluster/storage/replica/when-known.js';
 import { addressAt } from '../../../address-at.js';
 import { ManualWorld } from '../disk/manual-world.js';
-import { copyOfDisk, foreignObject, OpenedReplica, partitionOfKey, shownValue } from './opened-replica.js';
+import { copyOfDisk, foreignObject, OpenedReplica, partitionOfKey, visibleValue } from './opened-replica.js';
 
 const OWNER = addressAt(partitionOfKey('long'), 0, 'long');
 const ACTOR = 'ff00000000000001';
 const MEMORY = { memoryBytesMax: 100_000_000 };
 const ROWS = 256;
 
-/** Not in the order of their rows. */
+/** Element names in numeric order, which differs from row order. */
 const names = (prefix: string, count = ROWS): string[] => Array.from({ length: count }, (_, at) => prefix + at);
 
-/** Resolves when the replica has acknowledged them. Without a value they are deleted. */
-function write(opened: OpenedReplica, some: readonly string[], counter: number, value?: string, isAtomic = false) {
+/** Writes the elements, or deletes them if `value` is omitted. Resolves on acknowledgement. */
+function write(opened: OpenedReplica, members: readonly string[], counter: number, value?: string, isAtomic = false) {
   const { replica, world } = opened;
-  const addresses = some.map((name) => OWNER.element(name));
-  const objects = some.map(() => foreignObject(ACTOR, counter, value ?? '', value === undefined));
+  const addresses = members.map((name) => OWNER.element(name));
+  const objects = members.map(() => foreignObject(ACTOR, counter, value ?? '', value === undefined));
   return world.timers.until(
     new Promise((stored) => {
       if (mergeTogether(replica, { addresses, objects, isAtomic }, BUFFER, { stored }) === STORED) stored(undefined);
@@ -29,27 +29,27 @@ function write(opened: OpenedReplica, some: readonly string[], counter: number, 
   );
 }
 
-async function withLongCollection(): Promise<OpenedReplica> {
+async function withLargeCollection(): Promise<OpenedReplica> {
   const opened = await OpenedReplica.openWarm(new ManualWorld(), MEMORY);
   await write(opened, names('first', BULK_COLLECTION_MIN + ROWS), 1, 'first');
   await opened.world.timers.until(opened.replica.writeDirty());
   return opened;
 }
 
-const inMemory = ({ replica }: OpenedReplica, some: readonly string[]): number =>
-  some.filter((name) => replica.peek(OWNER.element(name))).length;
+const inMemory = ({ replica }: OpenedReplica, members: readonly string[]): number =>
+  members.filter((name) => replica.peek(OWNER.element(name))).length;
 
 async function valuesOf({ replica, world }: OpenedReplica, prefix: string): Promise<(string | undefined)[]> {
   const range = { from: prefix, to: `${prefix}~`, limit: 2 * ROWS };
-  return (await world.timers.until(replica.elements.read(OWNER, range))).map(({ object }) => shownValue(object));
+  return (await world.timers.until(replica.elements.read(OWNER, range))).map(({ object }) => visibleValue(object));
 }
 
 async function afterCrash({ store, world }: OpenedReplica): Promise<OpenedReplica> {
   return OpenedReplica.openWarm(world, { ...MEMORY, disk: copyOfDisk(store.crash('process')) });
 }
 
-test('elements that come and go in lots take no room in memory or in the journal, and outlast a crash', async (t) => {
-  const opened = await withLongCollection();
+test('bulk inserts and deletes bypass the cache and the journal, and survive a crash', async (t) => {
+  const opened = await withLargeCollection();
   const { journalBytes } = opened.replica.stats();
   await write(opened, names('stays'), 2, 'v');
   await write(opened, names('goes'), 3, 'v');
@@ -63,23 +63,23 @@ test('elements that come and go in lots take no room in memory or in the journal
   t.deepEqual(await valuesOf(next, 'stays'), Array(ROWS).fill('v'));
 });
 
-test('a lot that comes late is merged with what has left memory', async (t) => {
-  const opened = await withLongCollection();
+test('a late bulk write is merged with uncached rows', async (t) => {
+  const opened = await withLargeCollection();
   await write(opened, names('m'), 3);
   await write(opened, names('m'), 2, 'late');
   t.deepEqual(await valuesOf(opened, 'm'), []);
 });
 
-test('the journal does not undo the deletion of many elements that it holds', async (t) => {
-  const opened = await withLongCollection();
+test('journal recovery does not undo a bulk delete of journaled elements', async (t) => {
+  const opened = await withLargeCollection();
   await write(opened, names('first'), 2);
   await opened.world.timers.until(opened.replica.writeDirty());
   const next = await afterCrash(opened);
   t.is(await next.world.timers.until(next.replica.elements.count(OWNER)), BULK_COLLECTION_MIN);
 });
 
-test('a lot in the order of its rows is merged with what the store has, and no row is loaded', async (t) => {
-  const opened = await withLongCollection();
+test('a sorted bulk write is merged with the store without loading single rows', async (t) => {
+  const opened = await withLargeCollection();
   const sorted = names('m').sort();
   await write(opened, sorted, 2, 'v');
   const { loads } = opened.replica.stats();
@@ -89,8 +89,8 @@ test('a lot in the order of its rows is merged with what the store has, and no r
   t.deepEqual(await valuesOf(await afterCrash(opened), 'm'), Array(ROWS / 2).fill('v'));
 });
 
-test('a lot that the store has refused is shown, and is written when the store works again', async (t) => {
-  const opened = await withLongCollection();
+test('a failed bulk write stays visible, and is retried when the store recovers', async (t) => {
+  const opened = await withLargeCollection();
   opened.store.failWrites = 'broken';
   t.like(await write(opened, names('m'), 2, 'v'), { code: 'StoreFailed' });
   t.deepEqual(await valuesOf(opened, 'm'), Array(ROWS).fill('v'));
@@ -101,8 +101,8 @@ test('a lot that the store has refused is shown, and is written when the store w
   t.deepEqual(await valuesOf(await afterCrash(opened), 'm'), Array(ROWS).fill('v'));
 });
 
-test('a lot that is written once more does not undo a later one', async (t) => {
-  const opened = await withLongCollection();
+test('a retried bulk write does not undo a later one', async (t) => {
+  const opened = await withLargeCollection();
   const { store, world } = opened;
   const { write: writeRows } = store;
   store.write = (_writes, _sync, done) => {
@@ -116,8 +116,8 @@ test('a lot that is written once more does not undo a later one', async (t) => {
   t.deepEqual(await valuesOf(opened, 'm'), Array(ROWS).fill(later === undefined ? 'later' : 'first'));
 });
 
-test('a lot that is synced outlasts a loss of power with those before it, also if it brings nothing new', async (t) => {
-  const opened = await withLongCollection();
+test('a synced bulk write makes earlier ones durable, even if it changes nothing', async (t) => {
+  const opened = await withLargeCollection();
   const { replica, store, world } = opened;
   const sorted = names('n').sort();
   await write(opened, names('m').sort(), 2, 'v');
@@ -129,26 +129,26 @@ test('a lot that is synced outlasts a loss of power with those before it, also i
   t.deepEqual([...(await valuesOf(next, 'm')), ...(await valuesOf(next, 'n'))], Array(2 * ROWS).fill('v'));
 });
 
-test('an element that is written again while its lot waits stays in memory', async (t) => {
-  const opened = await withLongCollection();
-  const lot = write(opened, names('m'), 2, 'v');
+test('an element overwritten during a pending bulk write stays in memory', async (t) => {
+  const opened = await withLargeCollection();
+  const bulkWrite = write(opened, names('m'), 2, 'v');
   opened.replica.merge(OWNER.element('m0'), foreignObject(ACTOR, 3, 'again'), LOG, { stored: () => undefined });
-  await lot;
+  await bulkWrite;
   await opened.world.timers.advance(10);
   t.is(inMemory(opened, names('m')), 1);
   t.is((await valuesOf(await afterCrash(opened), 'm'))[0], 'again');
 });
 
-test('a scan for a lot is not used if one of its rows has left memory since', async (t) => {
-  const opened = await withLongCollection();
+test('the scan for a bulk write is discarded if one of its rows has since left the cache', async (t) => {
+  const opened = await withLargeCollection();
   const { replica, store, world } = opened;
   const sorted = names('m').sort();
   await write(opened, sorted, 2, 'v');
   const scan = store.scan.bind(store);
-  let goOn = (): void => undefined;
-  const held = new Promise<void>((resolve) => (goOn = resolve));
-  store.scan = (...asked) => {
-    const rows = scan(...asked);
+  let resume = (): void => undefined;
+  const held = new Promise<void>((resolve) => (resume = resolve));
+  store.scan = (...args) => {
+    const rows = scan(...args);
     return { next: (count) => held.then(() => rows.next(count)), close: () => rows.close() };
   };
   const addresses = sorted.map((name) => OWNER.element(name));
@@ -163,13 +163,13 @@ test('a scan for a lot is not used if one of its rows has left memory since', as
   await world.timers.advance(1_000);
   t.is(inMemory(opened, sorted), 0);
   replica.setMemoryLimit(MEMORY.memoryBytesMax);
-  goOn();
+  resume();
   await world.timers.until(late);
   t.is((await valuesOf(opened, 'm'))[5], 'newer');
 });
 
-test('few elements, changed ones, those of a transaction and those of a cache are no lot', async (t) => {
-  const opened = await withLongCollection();
+test('small batches, overwrites, transactions and cache mode do not use bulk writes', async (t) => {
+  const opened = await withLargeCollection();
   await write(opened, names('few', BULK_ROWS_MIN - 1), 2, 'v');
   await write(opened, names('changed'), 3, 'v');
   await write(opened, names('changed'), 4, 'w');
@@ -183,8 +183,8 @@ test('few elements, changed ones, those of a transaction and those of a cache ar
   );
 });
 
-test('a page of elements ends where very many were deleted, and the next ones go on from there', async (t) => {
-  const opened = await withLongCollection();
+test('a page of elements stops in a long run of tombstones, and the next page resumes there', async (t) => {
+  const opened = await withLargeCollection();
   const { replica, world } = opened;
   await write(opened, names('gone', 3 * PAGE_ROWS_MAX), 2);
   await write(opened, names('last', 10), 3, 'v');

@@ -9,7 +9,7 @@ import { addressAt } from '../../../address-at.js';
 import { ManualWorld } from '../disk/manual-world.js';
 import { Acknowledgement, foreignObject, OpenedReplica, objectOf, partitionOfKey } from './opened-replica.js';
 
-const ELSEWHERE = 'ff00000000000001';
+const REMOTE_ACTOR = 'ff00000000000001';
 
 function drop(opened: OpenedReplica, key: string, fingerprint?: number) {
   const acknowledgement = new Acknowledgement();
@@ -28,7 +28,7 @@ function values(object: ObjectBytes | null | undefined): string[] {
   return object ? decodeObject(object).siblings.map(({ value }) => value.toString()) : [];
 }
 
-test('a record that is dropped leaves memory at once and the store behind, and stays away', async (t) => {
+test('a dropped record leaves memory immediately and the store later, and stays gone after a restart', async (t) => {
   const world = new ManualWorld();
   const opened = await OpenedReplica.openWarm(world);
   opened.putKnown('k', 'v');
@@ -42,12 +42,12 @@ test('a record that is dropped leaves memory at once and the store behind, and s
   t.is(acknowledgement.answer, 'stored');
   await world.timers.until(opened.replica.flush());
   t.false(isStored(opened, 'k'));
-  t.is(opened.peek('k'), null, 'the partition is known as a whole still');
+  t.is(opened.peek('k'), null, 'the key is still known to be absent without a load');
   const next = await OpenedReplica.openWarm(world, { disk: await opened.stop() });
   t.is(next.peek('k'), null);
 });
 
-test('only the version that was named is dropped, and only once the store has it', async (t) => {
+test('drop requires a matching version that is already stored', async (t) => {
   const world = new ManualWorld();
   const opened = await OpenedReplica.openWarm(world);
   opened.putKnown('k', 'v', BUFFER);
@@ -62,7 +62,7 @@ test('only the version that was named is dropped, and only once the store has it
   t.true(drop(opened, 'k').dropped);
 });
 
-test('a record that had to be read is dropped by who asked for it, before anyone else can change it', async (t) => {
+test('an uncached record can be dropped from its load callback', async (t) => {
   const world = new ManualWorld();
   const before = await OpenedReplica.openWarm(world);
   for (let i = 0; i < 50; i++) before.putKnown(`k${i}`, 'v');
@@ -81,7 +81,7 @@ test('a record that had to be read is dropped by who asked for it, before anyone
   t.is(opened.count(), 49);
 });
 
-test('a write that comes right behind a drop is kept', async (t) => {
+test('a write immediately after a drop is kept', async (t) => {
   for (const durability of [BUFFER, LOG, FSYNC] as const) {
     const world = new ManualWorld();
     const opened = await OpenedReplica.openWarm(world);
@@ -97,7 +97,7 @@ test('a write that comes right behind a drop is kept', async (t) => {
   }
 });
 
-test('a drop that the store can not write is tried again, and told', async (t) => {
+test('a drop that fails in the store is reported and retried', async (t) => {
   const world = new ManualWorld();
   const opened = await OpenedReplica.openWarm(world);
   opened.putKnown('k', 'v');
@@ -112,20 +112,20 @@ test('a drop that the store can not write is tried again, and told', async (t) =
   t.false(isStored(opened, 'k'));
 });
 
-test('a node that lost its copy of a key mints for it under another actor, so that no merge drops what others hold', async (t) => {
+test('a dropped key is rewritten under a new actor, so merges keep the versions of other replicas', async (t) => {
   const world = new ManualWorld();
   const opened = await OpenedReplica.openWarm(world);
   const first = opened.putKnown('k', 'v');
   await world.timers.advance(50);
-  const elsewhere = objectOf(Buffer.from(opened.peek('k') ?? Buffer.alloc(8)));
+  const remote = objectOf(Buffer.from(opened.peek('k') ?? Buffer.alloc(8)));
   drop(opened, 'k');
   const second = opened.putKnown('k', 'w');
   t.not(second.actor, first.actor);
-  t.deepEqual(values(joinBytes(elsewhere, second.record)).sort(), ['v', 'w'], 'neither has seen the other');
+  t.deepEqual(values(joinBytes(remote, second.record)).sort(), ['v', 'w'], 'the versions are concurrent');
   t.is(trailerOf(opened.peek('k') ?? Buffer.alloc(8)).toString('hex'), second.actor);
 });
 
-test('a key that stays keeps its actor when another leaves', async (t) => {
+test('a key keeps its actor when another key is dropped', async (t) => {
   const world = new ManualWorld();
   const opened = await OpenedReplica.openWarm(world);
   const { actor } = opened.putKnown('stays', 'v');
@@ -136,17 +136,17 @@ test('a key that stays keeps its actor when another leaves', async (t) => {
   t.is(opened.putKnown('stays', 'w').actor, actor);
 });
 
-test('a merged key that leaves begins an epoch too: this actor may have minted for it', async (t) => {
+test('dropping a merged key also starts a new epoch, because this actor may have written it', async (t) => {
   const world = new ManualWorld();
   const opened = await OpenedReplica.openWarm(world);
   const { actor } = opened.identity;
-  opened.merge('k', foreignObject(ELSEWHERE, 1, 'v'));
+  opened.merge('k', foreignObject(REMOTE_ACTOR, 1, 'v'));
   await world.timers.advance(50);
   drop(opened, 'k');
   t.not(opened.identity.actor, actor);
 });
 
-test('many keys that leave together begin one epoch, and those held since an earlier one none', async (t) => {
+test('consecutive drops start one epoch, and keys held since an earlier epoch start none', async (t) => {
   const world = new ManualWorld();
   const opened = await OpenedReplica.openWarm(world);
   for (let i = 0; i < 20; i++) opened.putKnown(`k${i}`, 'v');
@@ -161,7 +161,7 @@ test('many keys that leave together begin one epoch, and those held since an ear
   t.true(opened.identity.actor.endsWith('0002'));
 });
 
-test('a key that was dropped while it was to be flushed leaves memory', async (t) => {
+test('a key dropped while waiting for a flush leaves memory', async (t) => {
   const opened = await OpenedReplica.openWarm(new ManualWorld(), { flushPeriodMs: 1000 });
   const { timers } = opened.world;
   opened.putKnown('k', 'a'.repeat(5000), BUFFER);

@@ -1,4 +1,4 @@
-/** Random writes and reads of elements at one replica, beside a model that keeps everything in a map. */
+/** Runs random element writes and reads on one replica and checks them against an in-memory model. */
 import type { ExecutionContext } from 'ava';
 import type { Address } from '../../../../../cluster/ring/address.js';
 import { isLiveRecord } from '../../../../../cluster/storage/cache/record.js';
@@ -22,7 +22,7 @@ import type { Prng } from '../../../../simulation/prng.js';
 import { addressAt } from '../../../address-at.js';
 import { partitionOfKey } from './opened-replica.js';
 
-/** One of them is the beginning of the other, and both bring bytes that sort last. */
+/** Edge cases: one key is a prefix of another, and keys and names contain 0xff, which sorts last. */
 const OWNERS = ['a', 'a\xff', 'b'].flatMap((key) => [0, 1].map((db) => addressAt(partitionOfKey(key), db, key)));
 const NAMES = [
   '',
@@ -37,26 +37,26 @@ const NAMES = [
   '\xff\xff',
   ...Array.from({ length: 30 }, (_, i) => `e${i}`),
 ];
-const ELSEWHERE = 'ff00000000000001' as ActorId;
+const REMOTE_ACTOR = 'ff00000000000001' as ActorId;
 
 interface Sibling {
   readonly isForeign: boolean;
   readonly counter: number;
   readonly expiryMs: number;
-  /** Undefined: it was deleted. */
+  /** Undefined for a tombstone. */
   readonly value: string | undefined;
 }
 
 export class ElementModel {
   #replica: Replica;
-  /** Up to where each database was flushed. */
+  /** Flush watermark (a counter) of each database. */
   readonly #flushed = [0, 0];
   readonly #t: ExecutionContext;
   readonly #random: Prng;
   readonly #durabilities: readonly Durability[];
   readonly #nowMs: () => number;
   readonly #until: <T>(promise: Promise<T>) => Promise<T>;
-  /** By owner, then by name. */
+  /** Expected siblings by collection, then by element name. */
   readonly #held = new Map(OWNERS.map((owner) => [owner, new Map<string, readonly Sibling[]>()]));
   readonly #reads: Promise<void>[] = [];
   #unacknowledged: Promise<void>[] = [];
@@ -78,26 +78,26 @@ export class ElementModel {
     this.#until = until;
   }
 
-  /** The replica was opened again. It does not remember itself what was flushed. */
-  goOnWith(replica: Replica): void {
+  /** Switches to a reopened replica and reapplies the flush watermarks, which the replica does not persist. */
+  attach(replica: Replica): void {
     this.#replica = replica;
     for (const [db, upTo] of this.#flushed.entries()) replica.flushUpTo(db, upTo);
   }
 
   /** One random write, flush or read. */
   async step(): Promise<void> {
-    const dice = this.#random.below(100);
+    const roll = this.#random.below(100);
     const owner = this.#random.pick(OWNERS);
-    if (dice < 50) await this.#write(owner.element(this.#random.pick(NAMES)), owner, dice < 15);
-    else if (dice < 52) await this.#flush(this.#random.below(2));
-    else if (dice < 57) this.#letGo();
-    else if (dice < 60) this.#drop(owner.element(this.#random.pick(NAMES)));
-    else if (dice < 70) await this.#count(owner);
+    if (roll < 50) await this.#write(owner.element(this.#random.pick(NAMES)), owner, roll < 15);
+    else if (roll < 52) await this.#flush(this.#random.below(2));
+    else if (roll < 57) this.#dropExpired();
+    else if (roll < 60) this.#drop(owner.element(this.#random.pick(NAMES)));
+    else if (roll < 70) await this.#count(owner);
     else this.#read(owner);
   }
 
-  /** Everything that was read is right, and all that was written is acknowledged. */
-  async settle(): Promise<void> {
+  /** Waits until all pending reads are verified and all writes are acknowledged. */
+  async drain(): Promise<void> {
     await this.#until(Promise.all([...this.#reads.splice(0), ...this.#unacknowledged.splice(0)]));
   }
 
@@ -117,13 +117,13 @@ export class ElementModel {
     const expiryMs = !isDeletion && this.#random.chance(0.1) ? this.#nowMs() + this.#random.below(500) : 0;
     const written = { tombstone: isDeletion, expiryMs, value: Buffer.from(value ?? '') };
     const sibling = { isForeign, counter, expiryMs, value };
-    const dot = { actor: ELSEWHERE, counter };
+    const dot = { actor: REMOTE_ACTOR, counter };
     const object = isForeign
-      ? encodeObject({ clock: new Map([[ELSEWHERE, counter]]), siblings: [{ dot, ...written }] })
+      ? encodeObject({ clock: new Map([[REMOTE_ACTOR, counter]]), siblings: [{ dot, ...written }] })
       : encodeReplacing(current ?? undefined, replica.mintingActor(current), counter, written);
     let answer: StoreResult = REFUSED;
     const stored = new Promise<void>((resolve, reject) => {
-      // Where a slow disk leaves no room for more writes, this one is refused, and nothing has changed.
+      // If a slow disk has filled the write buffer, the write is refused and changes nothing.
       const waiter = {
         stored: (failure: unknown) => (failure === undefined || answer === REFUSED ? resolve() : reject(failure)),
       };
@@ -136,10 +136,10 @@ export class ElementModel {
     held.set(name, isForeign ? [...(held.get(name) ?? []).filter((each) => !each.isForeign), sibling] : [sibling]);
   }
 
-  /** Of a few last writes some are as if written later. */
+  /** Flushes a database. The watermark may lag slightly, so the last few writes can survive. */
   async #flush(db: number): Promise<void> {
-    // Reads under way no longer show what is flushed.
-    await this.settle();
+    // Finish in-flight reads first, because the flush would change their results.
+    await this.drain();
     const upTo = this.#counter - this.#random.below(4);
     this.#flushed[db] = Math.max(upTo, this.#flushed[db] ?? 0);
     this.#replica.flushUpTo(db, upTo);
@@ -155,24 +155,24 @@ export class ElementModel {
     this.#counter += 4;
   }
 
-  /** As the reaper does with what is dead. */
+  /** Drops a deleted element, as the tombstone reaper does. */
   #drop(address: Address): void {
     const held = this.#replica.peek(address);
     if (held === undefined || held === null || isLiveRecord(held)) return;
     this.#replica.drop(address, versionFingerprint(held), { stored: () => undefined });
   }
 
-  #letGo(): void {
+  #dropExpired(): void {
     const ids = this.#replica.expired.scanStep();
     if (ids !== undefined) this.#replica.expired.drop(ids);
   }
 
-  /** Expired ones may count until they are let go of. */
+  /** Checks the element count. Expired elements may be counted until they are dropped. */
   async #count(owner: Address): Promise<void> {
     const count = await this.#until(this.#replica.elements.count(owner));
-    const least = this.#living(owner, this.#nowMs()).length;
-    const most = this.#living(owner, 0).length;
-    this.#t.true(count >= least && count <= most, `${count} of ${least} to ${most} in ${owner.db} ${owner.key}`);
+    const min = this.#liveElements(owner, this.#nowMs()).length;
+    const max = this.#liveElements(owner, 0).length;
+    this.#t.true(count >= min && count <= max, `${count} of ${min} to ${max} in ${owner.db} ${owner.key}`);
   }
 
   #read(owner: Address): void {
@@ -183,7 +183,7 @@ export class ElementModel {
       limit: this.#random.pick([1, 2, 3, 10, 1_000]),
     };
     const { from = '', to } = range;
-    const inRange = this.#living(owner, this.#nowMs()).filter(
+    const inRange = this.#liveElements(owner, this.#nowMs()).filter(
       ([name]) => name >= from && (to === undefined || name < to),
     );
     const expected = (range.isReverse ? inRange.reverse() : inRange).slice(0, range.limit);
@@ -194,16 +194,16 @@ export class ElementModel {
     this.#reads.push(this.#until(read));
   }
 
-  /** Name and newest value of each element that lives at `nowMs`, in order. */
-  #living(owner: Address, nowMs: number): [string, string][] {
-    const living: [string, string][] = [];
+  /** Returns the name and newest value of each element that is live at `nowMs`, sorted by name. */
+  #liveElements(owner: Address, nowMs: number): [string, string][] {
+    const live: [string, string][] = [];
     for (const [name, siblings] of this.#held.get(owner) ?? []) {
       const [newest] = siblings
         .filter(({ expiryMs, value }) => value !== undefined && (expiryMs === 0 || expiryMs > nowMs))
         .sort((a, b) => b.counter - a.counter);
-      if (newest?.value !== undefined) living.push([name, newest.value]);
+      if (newest?.value !== undefined) live.push([name, newest.value]);
     }
-    return living.sort(([a], [b]) => (a < b ? -1 : 1));
+    return live.sort(([a], [b]) => (a < b ? -1 : 1));
   }
 }
 

@@ -15,11 +15,11 @@ import { StoredReplica } from './stored-replica.js';
 const RUNS = 12;
 const STEPS = 300;
 const MEMORY_BYTES = 20_000;
-const PLACES = 3_000;
+const QUEUE_LENGTH = 3_000;
 const ACTOR = 'ff00000000000001';
-const NOBODY = { stored: () => undefined };
+const IGNORE_RESULT = { stored: () => undefined };
 
-test('ranges and counts of elements are as a model has them, whatever is written, flushed, evicted or restarted meanwhile', async (t) => {
+test('element ranges and counts match a model under writes, flushes, evictions and restarts', async (t) => {
   for (let seed = 1; seed <= RUNS; seed++) {
     const random = new Prng(seed);
     const world = new ManualWorld();
@@ -38,20 +38,20 @@ test('ranges and counts of elements are as a model has them, whatever is written
       await model.step();
       if (random.chance(0.3)) await world.timers.advance(random.pick([1, 5, 200]));
       if (!random.chance(0.02)) continue;
-      await model.settle();
-      const wasOrderly = random.chance(0.5);
-      // What was only buffered may go with a crash.
-      if (!wasOrderly && durabilities.includes(BUFFER)) await world.timers.until(opened.replica.flush());
-      const disk = wasOrderly ? await opened.stop() : copyOfDisk(opened.store.crash('process'));
+      await model.drain();
+      const isCleanStop = random.chance(0.5);
+      // A crash may lose buffered writes, so flush them first.
+      if (!isCleanStop && durabilities.includes(BUFFER)) await world.timers.until(opened.replica.flush());
+      const disk = isCleanStop ? await opened.stop() : copyOfDisk(opened.store.crash('process'));
       opened = await OpenedReplica.open(world, { memoryBytesMax, disk, starts: false });
-      model.goOnWith(opened.replica);
+      model.attach(opened.replica);
       opened.replica.start();
     }
-    await model.settle();
+    await model.drain();
   }
 });
 
-test('they are so on a folder of a node too, before and behind a restart', async (t) => {
+test('element ranges and counts match the model on a real data directory, across restarts', async (t) => {
   const dir = mkdtempSync(join(tmpdir(), 'cartwheel-elements-'));
   t.teardown(() => rmSync(dir, { recursive: true, force: true }));
   const world = new ManualWorld();
@@ -69,26 +69,26 @@ test('they are so on a folder of a node too, before and behind a restart', async
   );
   for (let restart = 0; restart < 3; restart++) {
     for (let step = 0; step < STEPS; step++) await model.step();
-    await model.settle();
+    await model.drain();
     await opened.close();
     opened = await open();
-    model.goOnWith(opened.replica);
+    model.attach(opened.replica);
   }
   await opened.close();
 });
 
-test('the first element of a queue takes no longer to find after thousands were taken from it', async (t) => {
+test('finding the head of a queue stays cheap after thousands of pops', async (t) => {
   const world = new ManualWorld();
   const opened = await OpenedReplica.openWarm(world, { memoryBytesMax: 100_000 });
   const { replica, store } = opened;
   const queue = addressAt(partitionOfKey('queue'), 0, 'queue');
-  const write = (place: number, isDeletion: boolean): void => {
-    const name = String(place).padStart(6, '0');
+  const write = (index: number, isDeletion: boolean): void => {
+    const name = String(index).padStart(6, '0');
     replica.merge(
       queue.element(name),
-      foreignObject(ACTOR, place * 2 + Number(isDeletion), '', isDeletion),
+      foreignObject(ACTOR, index * 2 + Number(isDeletion), '', isDeletion),
       LOG,
-      NOBODY,
+      IGNORE_RESULT,
     );
   };
   const first = async (): Promise<string | undefined> =>
@@ -104,17 +104,17 @@ test('the first element of a queue takes no longer to find after thousands were 
     };
     return { next, close: () => scanned.close() };
   };
-  for (let place = 0; place < PLACES; place++) {
-    write(place, false);
-    if (place % 100 === 0) await world.timers.advance(10);
+  for (let index = 0; index < QUEUE_LENGTH; index++) {
+    write(index, false);
+    if (index % 100 === 0) await world.timers.advance(10);
   }
-  for (let place = 0; place < PLACES - 1; place++) {
-    write(place, true);
-    if (place % 100 !== 0) continue;
+  for (let index = 0; index < QUEUE_LENGTH - 1; index++) {
+    write(index, true);
+    if (index % 100 !== 0) continue;
     await world.timers.advance(10);
     rows = 0;
-    t.is(await first(), String(place + 1).padStart(6, '0'));
-    t.true(rows < 200, `${rows} rows were read behind ${place} deleted ones`);
+    t.is(await first(), String(index + 1).padStart(6, '0'));
+    t.true(rows < 200, `${rows} rows were read after ${index} deletions`);
   }
   await world.timers.advance(100);
   t.is(await world.timers.until(replica.elements.count(queue)), 1);

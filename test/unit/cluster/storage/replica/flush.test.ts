@@ -10,7 +10,7 @@ import { actorBytes } from '../../../../../cluster/versioning/actor.js';
 import { decodeObject } from '../../../../../cluster/versioning/codec.js';
 import { encodeReplacing, joinBytes, versionFingerprint } from '../../../../../cluster/versioning/encoded.js';
 import { addressAt } from '../../../address-at.js';
-import { textOf } from '../../repair/anti-entropy/rebuilt.js';
+import { textOf } from '../../repair/anti-entropy/tree-snapshots.js';
 import { ManualWorld } from '../disk/manual-world.js';
 import {
   Acknowledgement,
@@ -18,14 +18,14 @@ import {
   OpenedReplica,
   PARTITIONS,
   partitionOfKey,
-  shownValue,
+  visibleValue,
 } from './opened-replica.js';
 
-const ELSEWHERE = 'ff00000000000001';
+const REMOTE_ACTOR = 'ff00000000000001';
 const KEYS = Array.from({ length: 40 }, (_, index) => `k${index}`);
 const ALL = Array.from({ length: PARTITIONS }, (_, partition) => partition as Partition);
 
-/** As a coordinator elsewhere sends it. */
+/** Merges an object as if a remote coordinator had sent it. */
 function merge(opened: OpenedReplica, key: string, object: Buffer, db = 0): Acknowledgement {
   const acknowledgement = new Acknowledgement();
   if (opened.replica.merge(addressAt(partitionOfKey(key), db, key), object, LOG, acknowledgement) === STORED) {
@@ -38,7 +38,7 @@ function rowsOf(opened: OpenedReplica): number {
   return [...opened.store.disk.rows.keys()].filter((name) => name.charCodeAt(0) === STORAGE_KIND.data).length;
 }
 
-/** Lets all go that was flushed of a database; answers what became of each key. */
+/** Removes the flushed rows of a database and returns the result for each key. */
 async function sweep(opened: OpenedReplica, db = 0): Promise<SweepResult[]> {
   const rows = opened.replica.flushedRows();
   const outcomes: SweepResult[] = [];
@@ -53,18 +53,18 @@ async function sweep(opened: OpenedReplica, db = 0): Promise<SweepResult[]> {
   return outcomes;
 }
 
-test('what was flushed is neither shown, counted, loaded, scanned nor taken, and what comes later is', async (t) => {
+test('flushed versions are ignored by reads, counts, scans and merges, but later versions are not', async (t) => {
   const world = new ManualWorld();
   const opened = await OpenedReplica.openWarm(world);
-  for (const key of KEYS) merge(opened, key, foreignObject(ELSEWHERE, 10, 'old'));
-  merge(opened, 'other', foreignObject(ELSEWHERE, 10, 'kept'), 1);
+  for (const key of KEYS) merge(opened, key, foreignObject(REMOTE_ACTOR, 10, 'old'));
+  merge(opened, 'other', foreignObject(REMOTE_ACTOR, 10, 'kept'), 1);
   await world.timers.advance(50);
   t.is(opened.replica.counts.live(0, ALL), KEYS.length);
 
   opened.replica.flushUpTo(0, 10);
   t.is(opened.replica.flushedUpTo(0), 10);
   t.is(opened.replica.counts.live(0, ALL), 0);
-  t.is(opened.replica.counts.live(1, ALL), 1, 'another database is as it was');
+  t.is(opened.replica.counts.live(1, ALL), 1, 'other databases are unaffected');
   for (const key of KEYS) t.is(opened.peek(key), null);
   for (const partition of ALL) {
     const scanned: string[] = [];
@@ -76,41 +76,41 @@ test('what was flushed is neither shown, counted, loaded, scanned nor taken, and
     );
     t.true(scanned.every((key) => key === 'other'));
   }
-  t.is(merge(opened, 'k0', foreignObject(ELSEWHERE, 9, 'late')).answer, 'stored', 'taken, as nothing');
+  t.is(merge(opened, 'k0', foreignObject(REMOTE_ACTOR, 9, 'late')).answer, 'stored', 'acknowledged but discarded');
   t.is(opened.peek('k0'), null);
-  merge(opened, 'k0', foreignObject(ELSEWHERE, 11, 'new'));
-  t.is(shownValue(opened.peek('k0')), 'new');
+  merge(opened, 'k0', foreignObject(REMOTE_ACTOR, 11, 'new'));
+  t.is(visibleValue(opened.peek('k0')), 'new');
   t.is(opened.replica.counts.live(0, ALL), 1);
   opened.replica.flushUpTo(0, 5);
-  t.is(shownValue(opened.peek('k0')), 'new', 'an earlier flush that is heard of later changes nothing');
+  t.is(visibleValue(opened.peek('k0')), 'new', 'an older flush that arrives late changes nothing');
 });
 
-test('of an object that was written before and after the flush the later siblings are shown', async (t) => {
+test('a flush hides only the siblings written before it', async (t) => {
   const world = new ManualWorld();
   const opened = await OpenedReplica.openWarm(world);
-  const both = joinBytes(foreignObject(ELSEWHERE, 10, 'old'), foreignObject('ee00000000000001', 20, 'new'));
+  const both = joinBytes(foreignObject(REMOTE_ACTOR, 10, 'old'), foreignObject('ee00000000000001', 20, 'new'));
   merge(opened, 'k', both);
   opened.replica.flushUpTo(0, 15);
   const values = decodeObject(opened.peek('k') ?? Buffer.alloc(0)).siblings.map(({ value }) => value.toString());
   t.deepEqual(values, ['new']);
   await world.timers.advance(50);
   t.deepEqual(await sweep(opened), ['going']);
-  t.deepEqual(await sweep(opened), [], 'the old one has left the store too');
+  t.deepEqual(await sweep(opened), [], 'the old sibling is gone from the store too');
   t.is(opened.replica.counts.live(0, ALL), 1);
 });
 
-test('the sweep gives memory and store back, puts the count right, and is done once', async (t) => {
+test('one sweep frees memory and disk and corrects the key count', async (t) => {
   const world = new ManualWorld();
   const opened = await OpenedReplica.openWarm(world);
-  for (const key of KEYS) merge(opened, key, foreignObject(ELSEWHERE, 10, 'old'));
-  for (const key of ['late', 'later']) merge(opened, key, foreignObject(ELSEWHERE, 20, 'new'));
+  for (const key of KEYS) merge(opened, key, foreignObject(REMOTE_ACTOR, 10, 'old'));
+  for (const key of ['late', 'later']) merge(opened, key, foreignObject(REMOTE_ACTOR, 20, 'new'));
   await world.timers.until(opened.replica.flush());
   t.is(rowsOf(opened), KEYS.length + 2);
   opened.replica.flushUpTo(0, 15);
   t.is(
     opened.replica.counts.live(0, ALL),
     0,
-    'what was written after the flush, before it was heard of, is counted later',
+    'keys newer than the flush that arrived before it are counted only by the sweep',
   );
 
   const outcomes = await sweep(opened);
@@ -124,15 +124,15 @@ test('the sweep gives memory and store back, puts the count right, and is done o
   t.is(opened.replica.counts.live(0, ALL), 2);
 });
 
-test('what is on its way to the store is swept later, and what is not in memory once it is', async (t) => {
+test('the sweep defers keys that are being written or are not cached', async (t) => {
   const world = new ManualWorld();
   const first = await OpenedReplica.openWarm(world);
-  for (const key of KEYS) merge(first, key, foreignObject(ELSEWHERE, 10, 'old'));
+  for (const key of KEYS) merge(first, key, foreignObject(REMOTE_ACTOR, 10, 'old'));
   const disk = await first.stop();
   const opened = await OpenedReplica.openWarm(world, { disk, memoryBytesMax: 2_000 });
   opened.replica.merge(
     addressAt(partitionOfKey('busy'), 0, 'busy'),
-    foreignObject(ELSEWHERE, 10, 'old'),
+    foreignObject(REMOTE_ACTOR, 10, 'old'),
     BUFFER,
     new Acknowledgement(),
   );
@@ -143,28 +143,28 @@ test('what is on its way to the store is swept later, and what is not in memory 
   t.true(outcomes.includes('not in memory'));
 });
 
-test('a replica that starts on what was flushed counts and shows nothing of it', async (t) => {
+test('a restarted replica neither counts nor returns flushed keys', async (t) => {
   const world = new ManualWorld();
   const first = await OpenedReplica.openWarm(world);
-  for (const key of KEYS) merge(first, key, foreignObject(ELSEWHERE, 10, 'old'));
-  merge(first, 'new', foreignObject(ELSEWHERE, 20, 'new'));
+  for (const key of KEYS) merge(first, key, foreignObject(REMOTE_ACTOR, 10, 'old'));
+  merge(first, 'new', foreignObject(REMOTE_ACTOR, 20, 'new'));
   const opened = await OpenedReplica.open(world, { disk: await first.stop() });
   opened.replica.flushUpTo(0, 15);
   await world.timers.until(opened.replica.whenWarm());
   t.is(opened.replica.counts.live(0, ALL), 1);
   for (const key of KEYS) t.is(opened.peek(key), null);
-  t.is(shownValue(opened.peek('new')), 'new');
+  t.is(visibleValue(opened.peek('new')), 'new');
 });
 
-test('the trees go on counting what was flushed until it leaves, and nothing of it then', async (t) => {
+test('Merkle trees include flushed keys only until they are swept', async (t) => {
   const world = new ManualWorld();
   const keyspace = { prefix: '', n: 3, r: 2, w: 2, sloppy: true, reconcile: 'newest', durability: 'log' } as const;
   const forest = new MerkleForest(PARTITIONS, new Keyspaces([keyspace]));
   const opened = await OpenedReplica.openWarm(world, { observer: forest });
-  for (const key of KEYS) merge(opened, key, foreignObject(ELSEWHERE, 10, 'old'));
+  for (const key of KEYS) merge(opened, key, foreignObject(REMOTE_ACTOR, 10, 'old'));
   await world.timers.advance(50);
   opened.replica.flushUpTo(0, 15);
-  const replaced = foreignObject(ELSEWHERE, 30, 'new');
+  const replaced = foreignObject(REMOTE_ACTOR, 30, 'new');
   merge(opened, 'k1', replaced);
   await world.timers.advance(50);
   await sweep(opened);
@@ -176,7 +176,7 @@ test('the trees go on counting what was flushed until it leaves, and nothing of 
   }
 });
 
-test('a key that was flushed goes on under the actor that minted for it: nobody can miss what that claims', async (t) => {
+test('a flushed key keeps its actor, because all earlier versions by that actor are flushed everywhere', async (t) => {
   const world = new ManualWorld();
   const opened = await OpenedReplica.openWarm(world);
   opened.putKnown('k', 'old');
@@ -192,41 +192,41 @@ test('a key that was flushed goes on under the actor that minted for it: nobody 
   t.deepEqual(actor, actorBytes(dot.actor));
   const written = { tombstone: false, expiryMs: 0, value: Buffer.from('new') };
   const next = encodeReplacing(undefined, actor, dot.counter + 1, written);
-  // At a node that has yet to hear of the flush the old value gives way, as it must.
-  const there = joinBytes(old, next);
+  // On a node that has not received the flush yet, the new value must supersede the old one.
+  const remote = joinBytes(old, next);
   t.deepEqual(
-    decodeObject(there).siblings.map(({ value }) => value.toString()),
+    decodeObject(remote).siblings.map(({ value }) => value.toString()),
     ['new'],
   );
 });
 
-test('a row that is read from the store while its database is flushed is not shown', async (t) => {
+test('a row is hidden if its database is flushed while it is loading', async (t) => {
   const world = new ManualWorld();
   const first = await OpenedReplica.openWarm(world);
-  merge(first, 'k', foreignObject(ELSEWHERE, 10, 'old'));
+  merge(first, 'k', foreignObject(REMOTE_ACTOR, 10, 'old'));
   const opened = await OpenedReplica.open(world, { disk: await first.stop(), latencyMs: () => 5 });
-  let heard: unknown = 'nothing';
+  let received: unknown = 'nothing';
   opened.replica.load(addressAt(partitionOfKey('k'), 0, 'k'), {
     loaded: (failure, object) => {
-      heard = [failure, object];
+      received = [failure, object];
     },
   });
   opened.replica.flushUpTo(0, 10);
   await world.timers.advance(20);
-  t.deepEqual(heard, [undefined, undefined]);
+  t.deepEqual(received, [undefined, undefined]);
   t.true(opened.store.disk.rows.has(storageKey(STORAGE_KIND.data, partitionOfKey('k'), 0, 'k').toString('latin1')));
 });
 
-test('the elements of a flushed database go with it, also after a restart, and those of others stay', async (t) => {
+test('a flush permanently removes the elements of its database only', async (t) => {
   const world = new ManualWorld();
   const opened = await OpenedReplica.openWarm(world);
   const [flushed, kept] = [0, 1].map((db) => addressAt(partitionOfKey('set'), db, 'set').element('member'));
   for (const address of [flushed, kept]) {
-    if (address !== undefined) merge(opened, address.key, foreignObject(ELSEWHERE, 10, 'old'), address.db);
+    if (address !== undefined) merge(opened, address.key, foreignObject(REMOTE_ACTOR, 10, 'old'), address.db);
   }
   opened.replica.flushUpTo(0, 10);
   t.is(opened.peek(flushed?.key ?? '', flushed?.db), null);
-  t.is(shownValue(opened.peek(kept?.key ?? '', kept?.db)), 'old');
+  t.is(visibleValue(opened.peek(kept?.key ?? '', kept?.db)), 'old');
   t.deepEqual(await sweep(opened, flushed?.db), ['going']);
   const next = await OpenedReplica.openWarm(world, { disk: await opened.stop() });
   t.is(rowsOf(next), 1);
@@ -236,7 +236,7 @@ test('a value that expires after its database was flushed is not written again b
   const world = new ManualWorld();
   const opened = await OpenedReplica.openWarm(world);
   const written = { tombstone: false, expiryMs: world.clock.nowMs() + 1_000, value: Buffer.from('v') };
-  merge(opened, 'k', encodeReplacing(undefined, Buffer.from(ELSEWHERE, 'hex'), 10, written));
+  merge(opened, 'k', encodeReplacing(undefined, Buffer.from(REMOTE_ACTOR, 'hex'), 10, written));
   await world.timers.advance(500);
   opened.replica.flushUpTo(0, 20);
   await world.timers.advance(5_000);
@@ -247,7 +247,7 @@ test('a value that expires after its database was flushed is not written again b
     expired.drop(ids);
   }
   t.is(found.length, 1);
-  t.is(expired.scanStep(), undefined, 'it is looked for once');
+  t.is(expired.scanStep(), undefined, 'the expired key is found only once');
   t.is(opened.replica.stats().dirtyEntries, 0);
   t.is(opened.countDead(), 0);
   t.deepEqual(await sweep(opened), ['going']);

@@ -26,10 +26,10 @@ import type { ManualWorld } from '../disk/manual-world.js';
 
 export const PARTITIONS = 4;
 
-/** What a waiter heard: `waiting` until it was called. */
+/** The outcome of a write, or `waiting` until its callback runs. */
 export type Answer = 'waiting' | 'stored' | Failure['code'];
 
-/** A write under way or done. */
+/** A write callback that records the outcome and how often it was called. */
 export class Acknowledgement {
   answer: Answer = 'waiting';
   calls = 0;
@@ -45,10 +45,10 @@ export function partitionOfKey(key: string): Partition {
 }
 
 const ALL_PARTITIONS = Array.from({ length: PARTITIONS }, (_, partition) => partition as Partition);
-/** When every third of the values written here expires. */
-const FAR_MS = 2 ** 45;
+/** A far-future expiry time, given to every third value that `putKnown` writes. */
+const FAR_EXPIRY_MS = 2 ** 45;
 
-/** One sibling by an actor from elsewhere. */
+/** Encodes an object with one sibling written by a remote actor. */
 export function foreignObject(actor: string, counter: number, value: string, tombstone = false): Buffer {
   const dot = { actor: actor as ActorId, counter };
   return encodeObject({
@@ -57,19 +57,19 @@ export function foreignObject(actor: string, counter: number, value: string, tom
   });
 }
 
-/** The object alone, without its note. */
+/** Strips the trailer from a record. */
 export function objectOf(record: ObjectBytes): Buffer {
   return record.subarray(0, objectLength(record));
 }
 
-/** The value that a plain GET would show. */
-export function shownValue(record: Buffer | null | undefined): string | undefined {
+/** The value that a plain GET would return. */
+export function visibleValue(record: Buffer | null | undefined): string | undefined {
   if (record === null || record === undefined) return undefined;
   const at = newestLiveSibling(record, 0);
   return at < 0 ? undefined : siblingValue(record, at).toString();
 }
 
-/** What a crash leaves of it, while it goes on. */
+/** Copies a disk as a process crash would leave it. The original stays usable. */
 export function copyOfDisk({ rows }: MemoryDisk): MemoryDisk {
   const copy = new Map(rows);
   return { rows: copy, unsynced: [], synced: new Map(copy) };
@@ -81,13 +81,13 @@ export interface OpenOptions {
   readonly memoryBytesMax?: number;
   readonly flushPeriodMs?: number;
   readonly observer?: RecordObserver;
-  /** false: `replica.start` is left to the test. */
+  /** If false, the test must call `replica.start` itself. */
   readonly starts?: boolean;
-  /** A node that was away for longer sets its data aside; never, if absent. */
-  readonly awayMaxMs?: number;
+  /** A node that was down for longer quarantines its data. Default: no limit. */
+  readonly downtimeMaxMs?: number;
 }
 
-/** A replica over a store in memory, with the moves of a coordinator. */
+/** A replica on an in-memory store, with helpers that read and write as a coordinator does. */
 export class OpenedReplica {
   static #counter = 1;
 
@@ -95,42 +95,36 @@ export class OpenedReplica {
   readonly store: MemoryStore;
   readonly identity: Identity;
   readonly replica: Replica;
-  readonly heldBack: GatedStore;
+  readonly gated: GatedStore;
 
-  private constructor(
-    world: ManualWorld,
-    store: MemoryStore,
-    heldBack: GatedStore,
-    identity: Identity,
-    replica: Replica,
-  ) {
+  private constructor(world: ManualWorld, store: MemoryStore, gated: GatedStore, identity: Identity, replica: Replica) {
     this.world = world;
     this.store = store;
-    this.heldBack = heldBack;
+    this.gated = gated;
     this.identity = identity;
     this.replica = replica;
   }
 
   static async open(world: ManualWorld, options: OpenOptions = {}): Promise<OpenedReplica> {
-    const { latencyMs = () => 1, memoryBytesMax = 1_000_000, disk, observer, awayMaxMs } = options;
+    const { latencyMs = () => 1, memoryBytesMax = 1_000_000, disk, observer, downtimeMaxMs } = options;
     const { flushPeriodMs = 100 } = options;
     const store = new MemoryStore(world.timers, disk === undefined ? { latencyMs } : { latencyMs, disk });
-    const identity = await world.timers.until(Identity.open(store, world, PARTITIONS, awayMaxMs));
+    const identity = await world.timers.until(Identity.open(store, world, PARTITIONS, downtimeMaxMs));
     const bounds = {
       partitionCount: PARTITIONS,
       memoryBytesMax: identity.quarantine?.moving === true ? 0 : memoryBytesMax,
     };
     const recovered = await world.timers.until(recoverJournal(store, world.log, bounds));
-    const heldBack = new GatedStore(store);
-    const isGated = (partition: Partition): boolean => heldBack.isHeld(partition);
+    const gated = new GatedStore(store);
+    const isGated = (partition: Partition): boolean => gated.isHeld(partition);
     const replicaOptions = { partitionCount: PARTITIONS, memoryBytesMax, flushPeriodMs, secret: '', isGated };
-    const replica = new Replica(world, heldBack, identity, replicaOptions, recovered, observer);
+    const replica = new Replica(world, gated, identity, replicaOptions, recovered, observer);
     await world.timers.until(replica.restoreCounts());
     if (options.starts !== false) replica.start();
-    return new OpenedReplica(world, store, heldBack, identity, replica);
+    return new OpenedReplica(world, store, gated, identity, replica);
   }
 
-  /** As `open`, and waits until everything is counted. */
+  /** Like `open`, but waits for the warm-up to finish. */
   static async openWarm(world: ManualWorld, options: OpenOptions = {}): Promise<OpenedReplica> {
     const opened = await OpenedReplica.open(world, options);
     await world.timers.until(opened.replica.whenWarm());
@@ -141,7 +135,7 @@ export class OpenedReplica {
     return this.replica.peek(addressAt(partitionOfKey(key), db, key));
   }
 
-  /** The object, read from the store if need be; null: absent. */
+  /** Returns the object, loading it from the store if needed, or null if the key is absent. */
   async get(key: string, db = 0): Promise<ObjectBytes | null> {
     const known = this.peek(key, db);
     if (known !== undefined) return known;
@@ -155,16 +149,16 @@ export class OpenedReplica {
     );
   }
 
-  /** What a coordinator does with a plain SET, for a key that `peek` knows. Gives the dot too. */
+  /** Performs the local write of a plain SET and returns its dot and record. The key must not need a load. */
   putKnown(key: string, value: string, durability: Durability = LOG, tombstone = false, db = 0) {
     const current = this.peek(key, db);
     if (current === undefined) throw new Error(`${key} is not known`);
     const actor = this.replica.mintingActor(current);
     const counter = OpenedReplica.#counter++;
-    const expiryMs = !tombstone && counter % 3 === 0 ? FAR_MS : 0;
+    const expiryMs = !tombstone && counter % 3 === 0 ? FAR_EXPIRY_MS : 0;
     const written = { tombstone, expiryMs, value: tombstone ? Buffer.alloc(0) : Buffer.from(value) };
     const minted = { actor: actor.toString('hex') as ActorId, counter };
-    // Whoever does not have to send the object to others has the replica make it, every other time here.
+    // Every second buffered write uses `replace`, the path for objects that need not be sent to other nodes.
     if (durability === BUFFER && this.replica.canBuffer && counter % 2 === 0) {
       const made = this.replica.replace(addressAt(partitionOfKey(key), db, key), current, actor, counter, written);
       const known = new Acknowledgement();
@@ -191,8 +185,8 @@ export class OpenedReplica {
   }
 
   /**
-   * Writes values under several keys in one step: as a coordinator, or as a replica that gets them from one. Gives the dot
-   * of each. The keys must be known.
+   * Writes several keys in one step, as a coordinator or, with `merges`, as a receiving replica. Returns each key's
+   * dot. The keys must not need a load.
    */
   putTogether(keys: readonly string[], value: string, durability: Durability = LOG, merges = false, isAtomic = true) {
     const dots: { key: string; actor: ActorId; counter: number }[] = [];
@@ -220,14 +214,14 @@ export class OpenedReplica {
     return this.replica.counts.expiring(db, ALL_PARTITIONS);
   }
 
-  /** Keys of which nothing but tombstones is left. */
+  /** Counts the keys that have only tombstones. */
   countDead(): number {
     return this.replica.counts.dead(ALL_PARTITIONS);
   }
 
-  /** An orderly stop; gives the disk for the next start. */
+  /** Shuts down cleanly and returns the disk for the next start. */
   async stop(counter = 1): Promise<MemoryDisk> {
-    this.heldBack.stop();
+    this.gated.stop();
     await this.world.timers.until(this.replica.close());
     await this.world.timers.until(this.identity.close(counter));
     await this.world.timers.until(this.store.close());

@@ -5,9 +5,9 @@ import { addressAt } from '../../../address-at.js';
 import { ManualWorld } from '../disk/manual-world.js';
 import { foreignObject, OpenedReplica, objectOf, partitionOfKey } from './opened-replica.js';
 
-const ELSEWHERE = 'ff00000000000001';
+const REMOTE_ACTOR = 'ff00000000000001';
 
-/** A put whose record the replica makes. */
+/** Writes through `Replica.replace`, which encodes the record itself. */
 function replace({ replica }: OpenedReplica, key: string, counter: number, value: string, expiryMs = 0): Buffer {
   const current = replica.peek(addressAt(partitionOfKey(key), 0, key));
   if (current === undefined) throw new Error(`${key} is not known`);
@@ -16,13 +16,13 @@ function replace({ replica }: OpenedReplica, key: string, counter: number, value
   return replica.replace(addressAt(partitionOfKey(key), 0, key), current, actor, counter, written);
 }
 
-test('a record is made well in the place of the one before, however long that was and whoever wrote it', async (t) => {
+test('replace encodes correctly over a previous record of any length from another actor', async (t) => {
   const opened = await OpenedReplica.openWarm(new ManualWorld());
   const { actorBytes } = opened.identity;
-  // An entry more in the clock takes as much as a shorter value leaves.
+  // For one of these lengths, the extra clock entry exactly offsets the shorter value, so the record size is unchanged.
   for (let bytes = 0; bytes <= 40; bytes++) {
     const key = `k${bytes}`;
-    const before = foreignObject(ELSEWHERE, 1, 'f'.repeat(bytes));
+    const before = foreignObject(REMOTE_ACTOR, 1, 'f'.repeat(bytes));
     opened.merge(key, before, BUFFER);
     const written = { tombstone: false, expiryMs: 0, value: Buffer.from('v'.repeat(20)) };
     const expected = encodeReplacing(before, actorBytes, 2, written);
@@ -31,7 +31,7 @@ test('a record is made well in the place of the one before, however long that wa
   }
 });
 
-test('a key that had expired counts as such when the replica makes its next record', async (t) => {
+test('replacing an expired key counts as an expiration', async (t) => {
   const world = new ManualWorld();
   const opened = await OpenedReplica.openWarm(world);
   replace(opened, 'k', 1, 'v', world.clock.nowMs() + 1_000);

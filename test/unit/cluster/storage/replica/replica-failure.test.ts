@@ -5,11 +5,11 @@ import { BUFFER, FSYNC, LOG, PENDING, STORED } from '../../../../../cluster/stor
 import { ManualWorld } from '../disk/manual-world.js';
 import { write } from '../disk/store-contract.js';
 import { rowsOfKind } from '../journal/journal-rows.js';
-import { foreignObject, OpenedReplica, partitionOfKey, shownValue } from './opened-replica.js';
+import { foreignObject, OpenedReplica, partitionOfKey, visibleValue } from './opened-replica.js';
 
-const ELSEWHERE = 'ff00000000000001';
+const REMOTE_ACTOR = 'ff00000000000001';
 
-test('a failed write answers its waiters, stays in memory, and is tried again until it succeeds', async (t) => {
+test('a failed store write notifies its waiters, stays in memory and is retried until it succeeds', async (t) => {
   const world = new ManualWorld();
   const opened = await OpenedReplica.openWarm(world);
   opened.store.failWrites = 'no space';
@@ -19,11 +19,11 @@ test('a failed write answers its waiters, stays in memory, and is tried again un
   t.deepEqual([logged.acknowledgement.answer, synced.acknowledgement.answer], ['StoreFailed', 'StoreFailed']);
   t.not(opened.peek('a'), null);
   const buffered = opened.putKnown('c', '1', BUFFER);
-  t.is(buffered.answer, PENDING, 'a failing store is not hidden from writers of the buffer');
+  t.is(buffered.answer, PENDING, 'buffered writes also see the store failure');
   await world.timers.advance(2000);
   t.is(buffered.acknowledgement.answer, 'StoreFailed');
   t.is(opened.replica.stats().dirtyEntries, 3);
-  t.deepEqual(world.log.errors(), ['the store could not write'], 'one line, not one a try');
+  t.deepEqual(world.log.errors(), ['the store could not write'], 'logged once, not per attempt');
   const { storeFailures } = opened.replica.stats();
   t.true(storeFailures > 3 && storeFailures < 10, 'with back-off');
 
@@ -36,10 +36,10 @@ test('a failed write answers its waiters, stays in memory, and is tried again un
   t.not(await next.get('a'), null);
 });
 
-test('what was acknowledged stays in the store when the batch that was to sync it fails', async (t) => {
+test('an acknowledged write stays in the store if a later batch fails to sync it', async (t) => {
   const world = new ManualWorld();
   const opened = await OpenedReplica.openWarm(world);
-  const object = foreignObject(ELSEWHERE, 1, 'v');
+  const object = foreignObject(REMOTE_ACTOR, 1, 'v');
   const logged = opened.merge('k', object, LOG);
   await world.timers.advance(31_000);
   t.is(logged.acknowledgement.answer, 'stored');
@@ -57,11 +57,11 @@ test('what was acknowledged stays in the store when the batch that was to sync i
   t.is(rowsOfKind(disk, STORAGE_KIND.journal), 0);
 });
 
-test('a failed read answers those who wait for the key, and the next load tries again', async (t) => {
+test('a failed read fails all waiters for the key, and the next load retries', async (t) => {
   const world = new ManualWorld();
   const opened = await OpenedReplica.open(world);
   opened.store.failReads = 'bad sector';
-  const merged = opened.merge('k', foreignObject(ELSEWHERE, 1, 'v'));
+  const merged = opened.merge('k', foreignObject(REMOTE_ACTOR, 1, 'v'));
   await t.throwsAsync(opened.get('k'), { message: 'StoreFailed' });
   t.is(merged.acknowledgement.answer, 'StoreFailed');
   t.is(opened.replica.stats().heldBytes, 0);
@@ -87,7 +87,7 @@ test('a damaged record is a failed read, and no part of it is served', async (t)
   await t.throwsAsync(opened.get('k'), { message: 'StoreFailed' });
 });
 
-test('what another node sends takes the place of a damaged record, which is an error until then', async (t) => {
+test('reads of a corrupt record fail until a merge from another node replaces it', async (t) => {
   const world = new ManualWorld();
   const first = await OpenedReplica.openWarm(world);
   const damaged = ['k', 'l'].map((key) => ({
@@ -98,16 +98,16 @@ test('what another node sends takes the place of a damaged record, which is an e
   const opened = await OpenedReplica.openWarm(world, { disk: await first.stop() });
   const { actor } = opened.identity;
   const before = t.throwsAsync(opened.get('k'), { message: 'StoreFailed' });
-  const { acknowledgement } = opened.merge('k', foreignObject(ELSEWHERE, 1, 'v'));
-  const behind = opened.get('k');
+  const { acknowledgement } = opened.merge('k', foreignObject(REMOTE_ACTOR, 1, 'v'));
+  const after = opened.get('k');
   await before;
-  t.is(shownValue(await behind), 'v');
+  t.is(visibleValue(await after), 'v');
   await world.timers.advance(10);
   t.is(acknowledgement.answer, 'stored');
-  t.not(opened.identity.actor, actor, 'it may have written what is lost');
+  t.not(opened.identity.actor, actor, 'the old actor may have written the lost record');
   t.is(opened.count(), 1);
-  // What was flushed while it was on its way leaves the row as it is.
-  const late = opened.merge('l', foreignObject(ELSEWHERE, 2, 'v'));
+  // A merge that is flushed while in flight does not repair the row.
+  const late = opened.merge('l', foreignObject(REMOTE_ACTOR, 2, 'v'));
   opened.replica.flushUpTo(0, 2);
   await world.timers.advance(10);
   t.is(late.acknowledgement.answer, 'stored');
@@ -115,7 +115,7 @@ test('what another node sends takes the place of a damaged record, which is an e
   await world.timers.until(opened.replica.flush());
 });
 
-test('when half the memory is dirty writers of the buffer wait for the store; when all is, they are refused', async (t) => {
+test('buffered writes wait once half of memory is dirty, and are rejected once all of it is', async (t) => {
   const world = new ManualWorld();
   let latencyMs = 1;
   const opened = await OpenedReplica.openWarm(world, { memoryBytesMax: 20_000, latencyMs: () => latencyMs });
@@ -138,10 +138,10 @@ test('when half the memory is dirty writers of the buffer wait for the store; wh
   await world.timers.advance(5000);
   t.is(puts[answers.indexOf('waits')]?.acknowledgement.answer, 'stored');
   t.false(opened.replica.isBacklogged);
-  t.is(opened.putKnown('k0', value, BUFFER).answer, STORED, 'once it is written the buffer takes more');
+  t.is(opened.putKnown('k0', value, BUFFER).answer, STORED, 'the drained buffer accepts writes again');
 });
 
-test('a full buffer is the fault of a store that fails, where it does: others can take the write', async (t) => {
+test('a buffer filled by store failures reports StoreFailed, so another node can take the write', async (t) => {
   const world = new ManualWorld();
   const opened = await OpenedReplica.openWarm(world, { memoryBytesMax: 20_000 });
   opened.store.failWrites = 'disk full';
@@ -150,13 +150,13 @@ test('a full buffer is the fault of a store that fails, where it does: others ca
     opened.putKnown(`k${i}`, value, LOG);
     await world.timers.advance(5);
   }
-  t.false(opened.replica.isBacklogged, 'to wait here would not help');
+  t.false(opened.replica.isBacklogged, 'backpressure would not help');
   const refused = opened.putKnown('one more', value, LOG);
   await world.timers.advance(1);
   t.is(refused.acknowledgement.answer, 'StoreFailed');
 });
 
-test('on a disk that is nearly full only what needs no more room than before is taken', async (t) => {
+test('a nearly full disk accepts only writes that do not grow the data', async (t) => {
   const world = new ManualWorld();
   const opened = await OpenedReplica.openWarm(world);
   for (const key of ['deleted', 'shorter', 'longer']) opened.putKnown(key, 'x'.repeat(100), LOG);
@@ -168,7 +168,7 @@ test('on a disk that is nearly full only what needs no more room than before is 
     opened.putKnown('shorter', 'x'.repeat(50), LOG),
     opened.putKnown('longer', 'x'.repeat(200), LOG),
     opened.putKnown('new', 'x', BUFFER),
-    opened.merge('elsewhere', foreignObject(ELSEWHERE, 1, 'x')),
+    opened.merge('elsewhere', foreignObject(REMOTE_ACTOR, 1, 'x')),
   ];
   await world.timers.advance(100);
   const refused = 'StoreFailed';
@@ -180,11 +180,11 @@ test('on a disk that is nearly full only what needs no more room than before is 
   t.is(opened.putKnown('new', 'x', BUFFER).answer, STORED);
 });
 
-test('writes that wait for keys to be read are bounded', async (t) => {
+test('the memory of writes waiting for key loads is bounded', async (t) => {
   const world = new ManualWorld();
   const opened = await OpenedReplica.open(world, { memoryBytesMax: 20_000, latencyMs: () => 10 });
   const merges = Array.from({ length: 20 }, (_, i) =>
-    opened.merge(`k${i}`, foreignObject(ELSEWHERE, i + 1, 'x'.repeat(1000))),
+    opened.merge(`k${i}`, foreignObject(REMOTE_ACTOR, i + 1, 'x'.repeat(1000))),
   );
   t.true(opened.replica.stats().heldBytes <= 5_000);
   await world.timers.advance(1);
@@ -194,10 +194,10 @@ test('writes that wait for keys to be read are bounded', async (t) => {
   t.is(opened.replica.stats().heldBytes, 0);
 });
 
-test('a value larger than all bounds is taken all the same', async (t) => {
+test('a single value larger than the memory limit is still accepted', async (t) => {
   const world = new ManualWorld();
   const opened = await OpenedReplica.open(world, { memoryBytesMax: 1000 });
-  const merged = opened.merge('k', foreignObject(ELSEWHERE, 1, 'x'.repeat(100_000)));
+  const merged = opened.merge('k', foreignObject(REMOTE_ACTOR, 1, 'x'.repeat(100_000)));
   await world.timers.advance(100);
   t.is(merged.acknowledgement.answer, 'stored');
 });
@@ -210,7 +210,7 @@ test('a close that can not flush fails', async (t) => {
   await t.throwsAsync(world.timers.until(opened.replica.close()), { instanceOf: StoreError, message: 'no space' });
 });
 
-test('a warm-up that can not read says so, and goes on when it can', async (t) => {
+test('the warm-up logs read errors and resumes when the store recovers', async (t) => {
   const world = new ManualWorld();
   const first = await OpenedReplica.openWarm(world);
   for (let i = 0; i < 20; i++) await first.put(`k${i}`, 'v');
@@ -225,7 +225,7 @@ test('a warm-up that can not read says so, and goes on when it can', async (t) =
   t.is(opened.count(), 20);
 });
 
-test('a replica that closes during the warm-up frees its snapshot, and nobody waits for ever', async (t) => {
+test('closing during the warm-up frees the snapshot and resolves whenWarm', async (t) => {
   const world = new ManualWorld();
   const first = await OpenedReplica.openWarm(world);
   for (let i = 0; i < 2000; i++) first.putKnown(`k${i}`, 'v');

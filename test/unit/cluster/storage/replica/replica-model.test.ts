@@ -34,7 +34,7 @@ type Operation =
   | { kind: 'kill'; begun: 'journal' | 'others' | undefined };
 
 const durabilities = fc.constantFrom<Durability[]>(BUFFER, LOG, FSYNC);
-/** Some keys are hot, so that writes to one key meet. */
+/** Some keys are hot, so that writes to the same key overlap. */
 const keys = fc.oneof(fc.constantFrom(...KEYS.slice(0, 3)), fc.constantFrom(...KEYS));
 const operations: fc.Arbitrary<Operation> = fc.oneof(
   {
@@ -56,7 +56,7 @@ const operations: fc.Arbitrary<Operation> = fc.oneof(
     arbitrary: fc.record({
       kind: fc.constant('together' as const),
       keys: fc.uniqueArray(keys, { minLength: 2, maxLength: 4 }),
-      // Some are too long for the journal, were they written alone.
+      // Some values would bypass the journal if written on their own.
       valueBytes: fc.oneof(fc.nat({ max: 300 }), fc.constant(2_500)),
       merges: fc.boolean(),
       durability: durabilities,
@@ -82,13 +82,13 @@ interface Promised {
   readonly acknowledgement: Acknowledgement;
 }
 
-/** What the replica must hold, told by a model that keeps everything. */
+/** Runs operations on a replica and on a model of its expected contents. */
 class Run {
   readonly world = new ManualWorld();
   readonly memoryBytesMax: number;
   readonly expected = new Map<string, Buffer>();
   promised: Promised[] = [];
-  /** What was written together: a dot for each key. */
+  /** The atomic multi-key writes, each with one dot per key. */
   groups: { readonly key: string; readonly dot: Dot }[][] = [];
   /** Highest counter that an actor minted for a key. */
   readonly minted = new Map<string, number>();
@@ -132,7 +132,7 @@ class Run {
     }
   }
 
-  /** Everything known to the replica is what the model holds. */
+  /** Checks that the replica's contents and counts match the model. */
   async check(): Promise<void> {
     for (const key of KEYS) await this.#get(key);
     this.opened.store.failWrites = undefined;
@@ -140,17 +140,17 @@ class Run {
     await this.world.timers.advance(10_000);
     for (const { acknowledgement } of this.promised) {
       if (acknowledgement.answer === 'waiting' || acknowledgement.calls > 1)
-        throw new Error('a writer was not answered once');
+        throw new Error('a write was not answered exactly once');
     }
     const live = [...this.expected.values()].filter((object) => isLiveRecord(object)).length;
     const dead = this.expected.size - live;
     if (this.opened.countDead() !== dead) throw new Error(`counted ${this.opened.countDead()} dead keys of ${dead}`);
     const expiring = [...this.expected.values()].filter((object) => livenessOf(object) === EXPIRING).length;
-    if (this.opened.countExpiring() !== expiring) throw new Error('keys that expire are not counted well');
+    if (this.opened.countExpiring() !== expiring) throw new Error('wrong count of expiring keys');
     if (this.opened.count() !== live) throw new Error(`counted ${this.opened.count()} keys of ${live}`);
   }
 
-  /** The object, which must be the one that the model expects. */
+  /** Reads a key and throws if it differs from the model. */
   async #get(key: string): Promise<Buffer | null> {
     const object = await this.opened.get(key);
     const held = object === null ? undefined : objectOf(object);
@@ -167,7 +167,7 @@ class Run {
     if (this.opened.replica.stats().refusedWrites > refusedWrites) return;
     const actorOfKey = `${put.actor} ${key}`;
     const before = this.minted.get(actorOfKey) ?? 0;
-    // The rule behind actors: who mints on has held all that this actor ever minted for the key.
+    // Invariant: an actor may mint a dot for a key only if the local object has seen all its earlier dots for that key.
     if ((seen.get(put.actor) ?? 0) < before) throw new Error(`${put.actor} mints for ${key} after a gap`);
     this.minted.set(actorOfKey, put.counter);
     this.expected.set(key, Buffer.from(objectOf(put.record)));
@@ -194,13 +194,13 @@ class Run {
     const local = this.expected.get(key);
     const joined = local === undefined ? incoming : encodeObject(join(decodeObject(local), decodeObject(incoming)));
     this.expected.set(key, Buffer.from(joined));
-    incoming.fill(0xee); // a transient slice is overwritten as soon as the call is over
+    incoming.fill(0xee); // Like a receive buffer, the input is overwritten right after the call.
     this.#promise(key, dot, durability, acknowledgement);
   }
 
   async #putTogether(keys: string[], valueBytes: number, merges: boolean, durability: Durability): Promise<void> {
     for (const key of keys) await this.#get(key);
-    // With little memory, one may have left while the next one came.
+    // With little memory, loading one key may have evicted another.
     if (keys.some((key) => this.opened.peek(key) === undefined)) return;
     const { refusedWrites } = this.opened.replica.stats();
     const put = this.opened.putTogether(keys, 'z'.repeat(valueBytes), durability, merges);
@@ -217,8 +217,9 @@ class Run {
   async #drop(key: string): Promise<void> {
     const held = await this.#get(key);
     if (held === null) return;
-    const unheard = { stored: () => undefined };
-    if (!this.opened.replica.drop(addressAt(partitionOfKey(key), 0, key), versionFingerprint(held), unheard)) return;
+    const ignoreResult = { stored: () => undefined };
+    if (!this.opened.replica.drop(addressAt(partitionOfKey(key), 0, key), versionFingerprint(held), ignoreResult))
+      return;
     this.expected.delete(key);
     this.groups = this.groups.filter((group) => !group.some((row) => row.key === key));
     this.promised = this.promised.filter((promised) => {
@@ -243,8 +244,8 @@ class Run {
       disk = this.opened.store.crash(kind === 'kill' ? 'process' : 'power', begun);
     }
     this.opened = await OpenedReplica.open(world, { memoryBytesMax, disk });
-    if (this.opened.identity.actor === actorBefore) throw new Error('an actor goes on after a restart');
-    // A later crash may not lose it either.
+    if (this.opened.identity.actor === actorBefore) throw new Error('the actor was reused after a restart');
+    // Keep the writes that must survive this restart. After a clean shutdown they must survive any later crash too.
     this.promised = this.promised
       .filter(({ acknowledgement }) => acknowledgement.answer === 'stored')
       .map((promised): Promised => (kind === 'stop' ? { ...promised, durability: FSYNC } : promised))
@@ -277,7 +278,7 @@ for (const [name, memoryBytesMax] of [
   ['ample', 1_000_000],
   ['scarce', 3_000],
 ] as const) {
-  test(`with ${name} memory a replica keeps what it acknowledged, counts right and never mints after a gap`, async (t) => {
+  test(`with ${name} memory a replica keeps acknowledged writes, counts correctly and never reuses an actor after losing its writes`, async (t) => {
     await fc.assert(
       fc.asyncProperty(fc.array(operations, { minLength: 1, maxLength: 60 }), async (list) => {
         const run = await Run.start(memoryBytesMax);
@@ -290,7 +291,7 @@ for (const [name, memoryBytesMax] of [
   });
 }
 
-test('a scan of all partitions shows what is in memory and in the store, once', async (t) => {
+test('a scan of all partitions returns each cached or stored key exactly once', async (t) => {
   await fc.assert(
     fc.asyncProperty(fc.array(operations, { minLength: 1, maxLength: 40 }), async (list) => {
       const run = await Run.start(3_000);
@@ -300,8 +301,8 @@ test('a scan of all partitions shows what is in memory and in the store, once', 
       const rows = new Map<string, Buffer>();
       for (let partition = 0; partition < PARTITIONS; partition++) {
         let last = '';
-        const scanned = run.opened.replica.scans.scanPartition(partition as Partition, (some) => {
-          for (const { address, record } of some) {
+        const scanned = run.opened.replica.scans.scanPartition(partition as Partition, (batch) => {
+          for (const { address, record } of batch) {
             const { key } = address;
             if (rows.has(key) || key <= last) throw new Error(`${key} came twice or out of order`);
             last = key;
@@ -310,7 +311,7 @@ test('a scan of all partitions shows what is in memory and in the store, once', 
           return true;
         });
         await run.world.timers.until(scanned);
-        await checkScanBehind(run, partition as Partition, rows);
+        await checkScanAfter(run, partition as Partition, rows);
       }
       t.deepEqual([...rows].sort(), [...run.expected].sort());
     }),
@@ -318,23 +319,23 @@ test('a scan of all partitions shows what is in memory and in the store, once', 
   );
 });
 
-/** A scan that begins behind a key shows the rest, wherever the key stands and whether it is there or not. */
-async function checkScanBehind(run: Run, partition: Partition, rows: ReadonlyMap<string, Buffer>): Promise<void> {
+/** Checks that a scan starting after a key returns the remaining rows, whether or not that key exists. */
+async function checkScanAfter(run: Run, partition: Partition, rows: ReadonlyMap<string, Buffer>): Promise<void> {
   for (const key of ['key 1', 'key 10', 'key 2x']) {
     const seen: string[] = [];
-    const take = (some: readonly ScannedRow[]): boolean => seen.push(...some.map(({ address }) => address.key)) >= 0;
+    const take = (batch: readonly ScannedRow[]): boolean => seen.push(...batch.map(({ address }) => address.key)) >= 0;
     await run.world.timers.until(run.opened.replica.scans.scanPartition(partition, take, { db: 0, key }));
     const expected = [...rows.keys()].filter((other) => other > key && partitionOfKey(other) === partition);
-    if (!isDeepStrictEqual(seen, expected.sort())) throw new Error(`behind ${key} a scan shows ${seen}`);
-    for (const most of [1, 2, 3]) {
+    if (!isDeepStrictEqual(seen, expected.sort())) throw new Error(`the scan after ${key} returned ${seen}`);
+    for (const limit of [1, 2, 3]) {
       const page: (readonly [string, Buffer])[] = [];
-      const takePage = (some: readonly ScannedRow[]): boolean => {
-        for (const { address, record } of some) page.push([address.key, Buffer.from(objectOf(record))]);
-        return page.length < most;
+      const takePage = (batch: readonly ScannedRow[]): boolean => {
+        for (const { address, record } of batch) page.push([address.key, Buffer.from(objectOf(record))]);
+        return page.length < limit;
       };
       await run.world.timers.until(run.opened.replica.scans.scanPartition(partition, takePage, { db: 0, key }));
-      const wanted = expected.slice(0, most).map((other) => [other, rows.get(other)]);
-      if (!isDeepStrictEqual(page.slice(0, most), wanted)) throw new Error(`a page behind ${key} shows ${page}`);
+      const wanted = expected.slice(0, limit).map((other) => [other, rows.get(other)]);
+      if (!isDeepStrictEqual(page.slice(0, limit), wanted)) throw new Error(`the page after ${key} returned ${page}`);
     }
   }
 }

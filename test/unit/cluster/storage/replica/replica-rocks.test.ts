@@ -11,7 +11,7 @@ import { ManualWorld } from '../disk/manual-world.js';
 import { PARTITIONS } from './opened-replica.js';
 import { StoredReplica } from './stored-replica.js';
 
-test('on RocksDB a replica takes many writes at every durability, and has them after it was opened again', async (t) => {
+test('a replica on RocksDB keeps writes of every durability across a restart', async (t) => {
   const dir = mkdtempSync(join(tmpdir(), 'cartwheel-replica-'));
   t.teardown(() => rmSync(dir, { recursive: true, force: true }));
   const world = new ManualWorld();

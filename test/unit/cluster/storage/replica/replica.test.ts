@@ -23,28 +23,28 @@ import {
   objectOf,
   PARTITIONS,
   partitionOfKey,
-  shownValue,
+  visibleValue,
 } from './opened-replica.js';
 
-const ELSEWHERE = 'ff00000000000001';
-const NOBODY = { stored: () => undefined };
+const REMOTE_ACTOR = 'ff00000000000001';
+const IGNORE_RESULT = { stored: () => undefined };
 
 test('in an empty store every missing key is known to be absent, without a read', async (t) => {
   const opened = await OpenedReplica.openWarm(new ManualWorld());
   t.is(opened.peek('k'), null);
   t.is(opened.replica.stats().loads, 0);
   opened.putKnown('k', 'v');
-  t.is(shownValue(opened.peek('k')), 'v');
+  t.is(visibleValue(opened.peek('k')), 'v');
 });
 
-test('before the store was looked at a missing key has to be loaded', async (t) => {
+test('before the warm-up, a missing key must be loaded', async (t) => {
   const opened = await OpenedReplica.open(new ManualWorld());
   t.is(opened.peek('k'), undefined);
   t.is(await opened.get('k'), null);
   t.is(opened.peek('k'), null);
 });
 
-test('loads of one key share a read, and peek is certain while a waiter runs', async (t) => {
+test('loads of one key share a read, and the key stays cached during their callbacks', async (t) => {
   const world = new ManualWorld();
   const first = await OpenedReplica.openWarm(world);
   await first.put('k', 'v');
@@ -52,16 +52,16 @@ test('loads of one key share a read, and peek is certain while a waiter runs', a
   const seen: (string | undefined)[] = [];
   for (let i = 0; i < 3; i++) {
     opened.replica.load(addressAt(partitionOfKey('k'), 0, 'k'), {
-      loaded: () => seen.push(shownValue(opened.peek('k'))),
+      loaded: () => seen.push(visibleValue(opened.peek('k'))),
     });
   }
-  t.deepEqual(seen, [], 'never inside the call');
+  t.deepEqual(seen, [], 'callbacks are never synchronous');
   await world.timers.advance(10);
   t.deepEqual(seen, ['v', 'v', 'v']);
   t.is(opened.replica.stats().loads, 1);
 });
 
-test('what a waiter does does not take the key out of memory for the next one', async (t) => {
+test('a load callback cannot evict the key before the next callback runs', async (t) => {
   const world = new ManualWorld();
   const first = await OpenedReplica.openWarm(world);
   await first.put('k', 'v');
@@ -73,16 +73,16 @@ test('what a waiter does does not take the key out of memory for the next one', 
     for (const key of others) opened.replica.load(addressAt(partitionOfKey(key), 0, key), { loaded: () => undefined });
     t.true(opened.replica.stats().bytes > 100_000, 'memory is scarce');
   });
-  load(() => seen.push(shownValue(opened.peek('k'))));
+  load(() => seen.push(visibleValue(opened.peek('k'))));
   await world.timers.advance(1);
   t.deepEqual(seen, ['v']);
 });
 
-test('a load of a known key answers later too', async (t) => {
+test('loading a cached key also completes asynchronously', async (t) => {
   const opened = await OpenedReplica.openWarm(new ManualWorld());
   opened.putKnown('k', 'v');
   const seen: (string | undefined)[] = [];
-  const waiter = { loaded: (_: unknown, object: Buffer | undefined) => seen.push(shownValue(object)) };
+  const waiter = { loaded: (_: unknown, object: Buffer | undefined) => seen.push(visibleValue(object)) };
   opened.replica.load(addressAt(partitionOfKey('k'), 0, 'k'), waiter);
   opened.replica.load(addressAt(partitionOfKey('absent'), 0, 'absent'), waiter);
   t.deepEqual(seen, []);
@@ -90,12 +90,12 @@ test('a load of a known key answers later too', async (t) => {
   t.deepEqual(seen, ['v', undefined]);
 });
 
-test('databases are apart', async (t) => {
+test('a replica keeps databases separate', async (t) => {
   const opened = await OpenedReplica.openWarm(new ManualWorld());
   opened.putKnown('k', 'in 0');
   opened.putKnown('k', 'in 5', LOG, false, 5);
-  t.is(shownValue(opened.peek('k')), 'in 0');
-  t.is(shownValue(opened.peek('k', 5)), 'in 5');
+  t.is(visibleValue(opened.peek('k')), 'in 0');
+  t.is(visibleValue(opened.peek('k', 5)), 'in 5');
   t.is(opened.peek('k', 1), null);
   t.deepEqual([opened.count(0), opened.count(5), opened.count(1)], [1, 1, 0]);
 });
@@ -119,7 +119,7 @@ test('buffer is acknowledged at once, log when its batch is written, fsync when 
   t.true((opened.world.recorded.get('store write') ?? 0) >= 3);
 });
 
-test('the writes of a turn share a batch, and those of one key a row', async (t) => {
+test('writes in one tick share a batch, and writes to one key share a row', async (t) => {
   const opened = await OpenedReplica.openWarm(new ManualWorld());
   const before = opened.replica.stats();
   const puts = [1, 2, 3].map((i) => opened.putKnown('hot', `${i}`));
@@ -134,31 +134,31 @@ test('the writes of a turn share a batch, and those of one key a row', async (t)
   t.is(after.batchedRows - before.batchedRows, 2);
 });
 
-test('what comes while a batch is under way shares the next one', async (t) => {
+test('writes that arrive while a batch is in flight share the next batch', async (t) => {
   const world = new ManualWorld();
   const opened = await OpenedReplica.openWarm(world, { latencyMs: () => 10 });
   const first = opened.putKnown('k', '0');
   await world.timers.advance(1);
   const rest = Array.from({ length: 50 }, (_, i) => opened.putKnown(`k${i % 5}`, `${i}`));
-  const again = opened.putKnown('k', '1');
+  const newer = opened.putKnown('k', '1');
   await world.timers.advance(9);
   t.is(first.acknowledgement.answer, 'stored');
-  t.is(again.acknowledgement.answer, 'waiting');
+  t.is(newer.acknowledgement.answer, 'waiting');
   await world.timers.advance(10);
-  t.is(again.acknowledgement.answer, 'stored');
+  t.is(newer.acknowledgement.answer, 'stored');
   t.true(rest.every((put) => put.acknowledgement.answer === 'stored'));
   t.is(opened.replica.stats().batches, 2);
   t.is(opened.replica.stats().batchedRows, 7);
 });
 
-test('a buffered hot key costs one row a flush', async (t) => {
+test('a buffered hot key costs one row per flush', async (t) => {
   const opened = await OpenedReplica.openWarm(new ManualWorld());
   for (let i = 0; i < 1000; i++) opened.putKnown('hot', `${i}`, BUFFER);
   await opened.world.timers.advance(150);
   t.is(opened.replica.stats().batchedRows, 1);
 });
 
-test('the flush goes in slices', async (t) => {
+test('a large flush is split into batches', async (t) => {
   const opened = await OpenedReplica.openWarm(new ManualWorld());
   for (let i = 0; i < 1500; i++) opened.putKnown(`k${i}`, 'v', BUFFER);
   await opened.world.timers.advance(150);
@@ -166,7 +166,7 @@ test('the flush goes in slices', async (t) => {
   t.is(opened.replica.stats().batchedRows, 1500);
 });
 
-test('what waits for a flush goes at once when memory is short', async (t) => {
+test('buffered writes are flushed immediately under memory pressure', async (t) => {
   const options = { memoryBytesMax: 100_000, flushPeriodMs: 60_000 };
   const opened = await OpenedReplica.openWarm(new ManualWorld(), options);
   const puts = Array.from({ length: 130 }, (_, i) => opened.putKnown(`k${i}`, 'v'.repeat(500), BUFFER));
@@ -176,17 +176,17 @@ test('what waits for a flush goes at once when memory is short', async (t) => {
   t.is(opened.replica.stats().dirtyEntries, 0);
 });
 
-test('a merge that adds nothing still means what it says', async (t) => {
+test('a no-op merge still waits for the requested durability', async (t) => {
   const world = new ManualWorld();
   const opened = await OpenedReplica.openWarm(world, { latencyMs: () => 10 });
-  const object = foreignObject(ELSEWHERE, 1, 'v');
+  const object = foreignObject(REMOTE_ACTOR, 1, 'v');
   t.is(opened.merge('k', object, BUFFER).answer, STORED);
   t.is(opened.merge('k', object, BUFFER).answer, STORED);
   const logged = opened.merge('k', object, LOG);
   t.is(logged.answer, PENDING, 'the record is only in memory');
   await world.timers.advance(1);
   const joins = opened.merge('k', object, LOG);
-  t.is(joins.answer, PENDING, 'its batch is under way');
+  t.is(joins.answer, PENDING, 'its batch is in flight');
   const synced = opened.merge('k', object, FSYNC);
   await world.timers.advance(10);
   t.deepEqual([logged.acknowledgement.answer, joins.acknowledgement.answer], ['stored', 'stored']);
@@ -198,7 +198,7 @@ test('a merge that adds nothing still means what it says', async (t) => {
   t.is(opened.store.disk.unsynced.length, 0);
 });
 
-test('a record that replaced the one under way is not taken for written when that one is', async (t) => {
+test('a record that replaces an in-flight one stays dirty when that batch completes', async (t) => {
   const world = new ManualWorld();
   const opened = await OpenedReplica.openWarm(world, { latencyMs: () => 10 });
   opened.putKnown('k', 'first', LOG);
@@ -210,13 +210,13 @@ test('a record that replaced the one under way is not taken for written when tha
   await world.timers.advance(15);
   t.is(merged.acknowledgement.answer, 'stored');
   const next = await OpenedReplica.open(world, { disk: opened.store.crash('process') });
-  t.is(shownValue(await next.get('k')), 'second');
+  t.is(visibleValue(await next.get('k')), 'second');
 });
 
-test('a merge joins siblings, keeps what is newer, and copies what it is given', async (t) => {
+test('a merge joins siblings, keeps newer versions and copies its input', async (t) => {
   const opened = await OpenedReplica.openWarm(new ManualWorld());
   const mine = opened.putKnown('k', 'mine');
-  const theirs = foreignObject(ELSEWHERE, 1, 'theirs');
+  const theirs = foreignObject(REMOTE_ACTOR, 1, 'theirs');
   opened.merge('k', theirs);
   theirs.fill(0);
   const held = decodeObject(objectOf(opened.peek('k') ?? Buffer.alloc(0)));
@@ -234,7 +234,7 @@ test('writes to a key that is being read keep their order', async (t) => {
   const merged = (name: string) => ({ stored: () => order.push(name) });
   const { replica } = opened;
   const partition = partitionOfKey('k');
-  replica.merge(addressAt(partition, 0, 'k'), foreignObject(ELSEWHERE, 1, 'one'), BUFFER, merged('one'));
+  replica.merge(addressAt(partition, 0, 'k'), foreignObject(REMOTE_ACTOR, 1, 'one'), BUFFER, merged('one'));
   replica.load(addressAt(partition, 0, 'k'), {
     loaded: (_, object) => order.push(`read ${decodeObject(objectOf(object ?? Buffer.alloc(0))).siblings.length}`),
   });
@@ -243,18 +243,18 @@ test('writes to a key that is being read keep their order', async (t) => {
   t.deepEqual(order, ['one', 'read 2', 'two']);
 });
 
-test('a record that was put without a look is held back until the key is known', async (t) => {
+test('a write to an unloaded key waits for the load', async (t) => {
   const world = new ManualWorld();
   const first = await OpenedReplica.openWarm(world);
   await first.put('k', 'old');
   const opened = await OpenedReplica.open(world, { disk: await first.stop() });
   const acknowledgement = new Acknowledgement();
-  const again = foreignObject(ELSEWHERE, 9, 'new');
-  t.is(opened.replica.store(addressAt(partitionOfKey('k'), 0, 'k'), again, LOG, acknowledgement), PENDING);
+  const newer = foreignObject(REMOTE_ACTOR, 9, 'new');
+  t.is(opened.replica.store(addressAt(partitionOfKey('k'), 0, 'k'), newer, LOG, acknowledgement), PENDING);
   t.is(opened.peek('k'), undefined);
   await world.timers.advance(10);
   t.is(acknowledgement.answer, 'stored');
-  t.is(shownValue(opened.peek('k')), 'new');
+  t.is(visibleValue(opened.peek('k')), 'new');
   t.deepEqual(opened.peek('k')?.subarray(-RECORD_TRAILER_BYTES), opened.identity.actorBytes);
 });
 
@@ -277,7 +277,7 @@ test('keys of a slot are listed and counted from memory and store alike', async 
   t.deepEqual(await replica.scans.keysInSlot(0, slot, 0), []);
 });
 
-test('a scan shows a record once that is journaled and waits to be synced', async (t) => {
+test('a scan returns a journaled record once while it waits for a sync', async (t) => {
   const world = new ManualWorld();
   const opened = await OpenedReplica.openWarm(world);
   const { record } = opened.putKnown('k', 'v', LOG);
@@ -292,7 +292,7 @@ test('a scan shows a record once that is journaled and waits to be synced', asyn
   t.deepEqual(keys, ['k']);
 });
 
-test('a scan of very many keys and elements that the store lacks takes some at a time from memory, and shows each once', async (t) => {
+test('a scan returns many unflushed keys and elements in bounded pages, each once', async (t) => {
   const world = new ManualWorld();
   const opened = await OpenedReplica.openWarm(world, { memoryBytesMax: 100_000_000 });
   const partition = partitionOfKey('{tag}');
@@ -300,41 +300,43 @@ test('a scan of very many keys and elements that the store lacks takes some at a
   const keys = Array.from({ length: 2_500 }, (_, at) => addressAt(partition, 0, `{tag}${9_999 - at}`));
   const elements = Array.from({ length: 5_000 }, (_, at) => owner.element(String(9_999 - at)));
   const other = owner.in(1).element('other');
-  const elsewhere = [1, 2].map((away) => addressAt((partition + away) % PARTITIONS, 0, 'k').element('elsewhere'));
-  for (const [at, row] of [...keys, ...elements, other, ...elsewhere].entries()) {
-    opened.replica.merge(row, foreignObject(ELSEWHERE, at + 1, 'v'), BUFFER, NOBODY);
-    // The store has some.
+  const inOtherPartitions = [1, 2].map((offset) =>
+    addressAt((partition + offset) % PARTITIONS, 0, 'k').element('elsewhere'),
+  );
+  for (const [at, row] of [...keys, ...elements, other, ...inOtherPartitions].entries()) {
+    opened.replica.merge(row, foreignObject(REMOTE_ACTOR, at + 1, 'v'), BUFFER, IGNORE_RESULT);
+    // Put some of the rows into the store.
     if (at % 3_000 === 1_000) await world.timers.until(opened.replica.flush());
   }
   const expected = [...keys, ...elements, other].sort(compareCursors).map(({ name }) => name);
   for (const from of [0, 100, 2_499, 2_500, 4_000, 7_499]) {
-    const given: string[] = [];
+    const returned: string[] = [];
     const largest: number[] = [];
     const take = (rows: readonly ScannedRow[]): boolean => {
       largest.push(rows.length);
-      for (const { address } of rows) given.push(address.name);
+      for (const { address } of rows) returned.push(address.name);
       return true;
     };
     const after = from === 0 ? undefined : [...keys, ...elements, other].sort(compareCursors)[from - 1];
     await world.timers.until(opened.replica.scans.scanPartition(partition, take, after));
-    t.deepEqual(given, expected.slice(from));
+    t.deepEqual(returned, expected.slice(from));
     t.true(Math.max(...largest) <= 2_000, `${Math.max(...largest)} at once`);
   }
 });
 
-test('a closed replica has everything in the store, and takes no more', async (t) => {
+test('closing a replica flushes everything and rejects later writes', async (t) => {
   const world = new ManualWorld();
   const opened = await OpenedReplica.openWarm(world);
   opened.putKnown('k', 'v', BUFFER);
   const disk = await opened.stop();
-  const acknowledgement = opened.merge('k', foreignObject(ELSEWHERE, 1, 'late')).acknowledgement;
+  const acknowledgement = opened.merge('k', foreignObject(REMOTE_ACTOR, 1, 'late')).acknowledgement;
   await world.timers.advance(0);
   t.is(acknowledgement.answer, 'StoreFailed');
   const next = await OpenedReplica.open(world, { disk });
-  t.is(shownValue(await next.get('k')), 'v');
+  t.is(visibleValue(await next.get('k')), 'v');
 });
 
-test('the fingerprint that is kept is always that of the record', async (t) => {
+test('the cached fingerprint always matches the record', async (t) => {
   const keyspaces = new Keyspaces([
     { prefix: '', n: 1, r: 1, w: 1, reconcile: 'newest', durability: 'log', sloppy: true },
   ]);
@@ -343,7 +345,7 @@ test('the fingerprint that is kept is always that of the record', async (t) => {
     for (let i = 0; i < 3; i++) {
       opened.putKnown('k', `${i}`);
       const held = opened.peek('k') ?? Buffer.alloc(0);
-      for (let look = 0; look < 2; look++)
+      for (let attempt = 0; attempt < 2; attempt++)
         t.is(opened.replica.fingerprint(addressAt(0, 0, 'k'), held), versionFingerprint(held));
     }
   }

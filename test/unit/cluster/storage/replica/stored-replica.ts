@@ -49,7 +49,7 @@ export class StoredReplica {
     return new StoredReplica(store, identity, replica);
   }
 
-  /** The object of a key, null where there is none. */
+  /** Returns the key's object, or null if the key is absent. */
   async get(key: string): Promise<Buffer | null> {
     const partition = partitionOfKey(key);
     const known = this.replica.peek(addressAt(partition, 0, key));

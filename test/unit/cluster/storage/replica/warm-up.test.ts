@@ -18,16 +18,16 @@ async function diskWith(world: ManualWorld, keys: readonly string[]) {
 
 const liveOf = (keys: readonly string[]) => keys.filter((_, i) => i % 3 !== 0).length;
 
-test('after a clean stop all is counted and in memory again', async (t) => {
+test('after a clean shutdown, the warm-up counts and caches all keys', async (t) => {
   const world = new ManualWorld();
   const opened = await OpenedReplica.openWarm(world, { disk: await diskWith(world, KEYS) });
   t.is(opened.count(), liveOf(KEYS));
   for (const key of KEYS) t.not(opened.peek(key), undefined);
-  t.is(opened.peek('absent'), null, 'a partition that is all in memory knows what is absent');
+  t.is(opened.peek('absent'), null, 'a fully cached partition needs no load for a missing key');
   t.is(opened.replica.stats().loads, 0);
 });
 
-test('what comes before the warm-up has begun is counted, and in the trees', async (t) => {
+test('writes before the warm-up starts are counted and added to the Merkle trees', async (t) => {
   const world = new ManualWorld();
   const keyspaces = new Keyspaces([
     { prefix: '', n: 3, r: 2, w: 2, sloppy: true, reconcile: 'newest', durability: 'log' },
@@ -45,7 +45,7 @@ test('what comes before the warm-up has begun is counted, and in the trees', asy
   );
 });
 
-test('a node that is stopped as it warms up waits for no more of it, nor does anybody else', async (t) => {
+test('stopping a node aborts the warm-up and resolves its waiters', async (t) => {
   const world = new ManualWorld();
   const opened = await OpenedReplica.open(world, { disk: await diskWith(world, KEYS), latencyMs: () => 100 });
   const warm = opened.replica.whenWarm();
@@ -55,7 +55,7 @@ test('a node that is stopped as it warms up waits for no more of it, nor does an
   t.true(world.timers.elapsedMs - from <= 300, `${world.timers.elapsedMs - from} ms`);
 });
 
-test('a store that does not fit is counted, and fills the memory up to its bound', async (t) => {
+test('the warm-up counts a store larger than memory, and fills the cache up to its limit', async (t) => {
   const world = new ManualWorld();
   const memoryBytesMax = 100_000;
   const opened = await OpenedReplica.openWarm(world, { disk: await diskWith(world, KEYS), memoryBytesMax });
@@ -64,10 +64,10 @@ test('a store that does not fit is counted, and fills the memory up to its bound
   t.true(bytes > memoryBytesMax * 0.7 && bytes < memoryBytesMax, `${bytes}`);
   t.is(evictions, 0);
   t.not(await opened.get('k1'), null);
-  t.is(opened.peek('absent'), null, 'what is neither in memory nor left out of it is absent');
+  t.is(opened.peek('absent'), null, 'a key in neither the cache nor the key filter is absent');
 });
 
-test('the memory stays bounded, and only what the store has leaves it', async (t) => {
+test('the cache stays bounded and evicts only stored records', async (t) => {
   const world = new ManualWorld();
   const memoryBytesMax = 50_000;
   const opened = await OpenedReplica.openWarm(world, { memoryBytesMax });
@@ -81,7 +81,7 @@ test('the memory stays bounded, and only what the store has leaves it', async (t
   for (const [i, key] of KEYS.entries()) t.true((await opened.get(key))?.includes(`${i}`), key);
 });
 
-test('a new key is written without a look into the store, though most keys are there alone', async (t) => {
+test('writing a new key needs no store read, even if most keys are uncached', async (t) => {
   const world = new ManualWorld();
   const opened = await OpenedReplica.openWarm(world, { memoryBytesMax: 60_000 });
   for (const [i, key] of KEYS.entries()) {
@@ -94,7 +94,7 @@ test('a new key is written without a look into the store, though most keys are t
   t.is(loads, 0);
 });
 
-test('a key that is read again and again stays in memory', async (t) => {
+test('a frequently read key stays cached', async (t) => {
   const world = new ManualWorld();
   const opened = await OpenedReplica.openWarm(world, { memoryBytesMax: 50_000 });
   opened.putKnown('popular', 'v');
@@ -108,7 +108,7 @@ test('a key that is read again and again stays in memory', async (t) => {
 test('writes during the warm-up are counted once, and never overwritten by what the scan read', async (t) => {
   const world = new ManualWorld();
   const disk = await diskWith(world, KEYS);
-  const moves = fc.array(
+  const writes = fc.array(
     fc.record({
       key: fc.nat({ max: KEYS.length + 20 }).map((i) => `k${i}`),
       tombstone: fc.boolean(),
@@ -118,7 +118,7 @@ test('writes during the warm-up are counted once, and never overwritten by what 
     { maxLength: 60 },
   );
   await fc.assert(
-    fc.asyncProperty(moves, fc.constantFrom(5_000, 100_000, 10_000_000), async (list, memoryBytesMax) => {
+    fc.asyncProperty(writes, fc.constantFrom(5_000, 100_000, 10_000_000), async (list, memoryBytesMax) => {
       const copy = { rows: new Map(disk.rows), unsynced: [], synced: new Map(disk.synced) };
       const opened = await OpenedReplica.open(world, { disk: copy, memoryBytesMax });
       const live = new Map(KEYS.map((key, i) => [key, i % 3 !== 0]));
@@ -143,10 +143,10 @@ test('writes during the warm-up are counted once, and never overwritten by what 
   );
 });
 
-test('a row that was written and evicted since the snapshot does not come back from it', async (t) => {
+test('the warm-up snapshot does not restore a row that was overwritten and evicted since', async (t) => {
   const world = new ManualWorld();
   const disk = await diskWith(world, KEYS);
-  // Reads and writes take no time here, and a slice of the scan comes each ms: all of this happens between two slices.
+  // Store calls take no time here and the warm-up scans one slice per ms, so all these writes fall between two slices.
   for (let waitMs = 0; waitMs < 5; waitMs++) {
     const copy = { rows: new Map(disk.rows), unsynced: [], synced: new Map(disk.synced) };
     const opened = await OpenedReplica.open(world, { disk: copy, memoryBytesMax: 1_000_000, latencyMs: () => 0 });

@@ -8,10 +8,10 @@ import { byMode } from '../../../../run-mode.js';
 import { viewOf } from '../../../../simulation/disk-view.js';
 import { addressAt } from '../../../address-at.js';
 import { ManualWorld } from '../disk/manual-world.js';
-import { Acknowledgement, foreignObject, OpenedReplica, partitionOfKey, shownValue } from './opened-replica.js';
+import { Acknowledgement, foreignObject, OpenedReplica, partitionOfKey, visibleValue } from './opened-replica.js';
 
 const KEYS = ['a', 'b', 'c', 'd', 'e', 'f'];
-/** More than one batch of the store takes. */
+/** More rows than fit in one store batch. */
 const MANY = 1_100;
 
 type Step =
@@ -51,7 +51,7 @@ interface WrittenRow {
   readonly dot: Dot;
 }
 
-/** Throws if the disk has some of the rows that were written together, and not the others. */
+/** Throws if the disk holds only part of an atomic write. */
 function checkDisk(opened: OpenedReplica, groups: readonly (readonly WrittenRow[])[]): void {
   const view = viewOf(opened.store.disk);
   const clocks = new Map([...view].map(([key, record]) => [key, decodeObject(record).clock]));
@@ -62,7 +62,7 @@ function checkDisk(opened: OpenedReplica, groups: readonly (readonly WrittenRow[
   }
 }
 
-test('whenever a node is killed, its disk has all rows that were written together or none', async (t) => {
+test('a kill at any moment leaves all rows of an atomic write on disk, or none', async (t) => {
   await fc.assert(
     fc.asyncProperty(fc.array(steps, { minLength: 1, maxLength: 40 }), async (list) => {
       const opened = await OpenedReplica.openWarm(new ManualWorld(), { memoryBytesMax: 10_000_000 });
@@ -79,7 +79,7 @@ test('whenever a node is killed, its disk has all rows that were written togethe
         } else if (step.kind === 'fail') {
           opened.store.failWrites = step.fails ? 'no space' : undefined;
         } else {
-          // A batch takes a millisecond, so each state of the disk is seen.
+          // A batch takes 1 ms, so this loop observes every disk state.
           for (let ms = 0; ms < Math.min(step.ms, 200); ms++) {
             await opened.world.timers.advance(1);
             checkDisk(opened, groups);
@@ -101,7 +101,7 @@ test('whenever a node is killed, its disk has all rows that were written togethe
   t.pass();
 });
 
-test('if the store fails at first, a later write of one row does not leave the others behind', async (t) => {
+test('after a store failure, rewriting one row of an atomic write also writes the others', async (t) => {
   const opened = await OpenedReplica.openWarm(new ManualWorld());
   opened.store.failWrites = 'no space';
   const { dots } = opened.putTogether(['a', 'b'], 'v', LOG);
@@ -114,19 +114,19 @@ test('if the store fails at first, a later write of one row does not leave the o
   t.true(viewOf(opened.store.disk).has('a'));
 });
 
-test('rows that need not be whole do not wait for each other', async (t) => {
-  for (const isWhole of [true, false]) {
+test('the rows of a non-atomic write are stored independently', async (t) => {
+  for (const isAtomic of [true, false]) {
     const opened = await OpenedReplica.openWarm(new ManualWorld());
-    opened.putTogether(['a', 'b'], 'v', BUFFER, true, isWhole);
-    t.deepEqual([shownValue(opened.peek('a')), shownValue(opened.peek('b'))], ['v', 'v']);
+    opened.putTogether(['a', 'b'], 'v', BUFFER, true, isAtomic);
+    t.deepEqual([visibleValue(opened.peek('a')), visibleValue(opened.peek('b'))], ['v', 'v']);
     opened.putKnown('a', 'w', LOG);
     await opened.world.timers.advance(2);
     const view = viewOf(opened.store.disk);
-    t.deepEqual([view.has('a'), view.has('b')], [true, isWhole]);
+    t.deepEqual([view.has('a'), view.has('b')], [true, isAtomic]);
   }
 });
 
-test('rows that wait in several batches are written together nevertheless', async (t) => {
+test('an atomic write stays atomic if its rows are already queued in different batches', async (t) => {
   const opened = await OpenedReplica.openWarm(new ManualWorld(), { memoryBytesMax: 10_000_000 });
   const fill = (name: string) => {
     for (let i = 0; i < MANY; i++) opened.putKnown(`${name} ${i}`, 'v', LOG);
@@ -145,10 +145,10 @@ test('rows that wait in several batches are written together nevertheless', asyn
       groups.map((dots) => dots.map(({ key, actor, counter }) => ({ key, dot: { actor, counter } }))),
     );
   }
-  t.is(shownValue(viewOf(opened.store.disk).get('c')), 'x');
+  t.is(visibleValue(viewOf(opened.store.disk).get('c')), 'x');
 });
 
-test('a row that the journal lets go of while it waits is nevertheless written with the others', async (t) => {
+test('an atomic write stays atomic if the journal releases one of its rows while it waits', async (t) => {
   let latencyMs = 1;
   const opened = await OpenedReplica.openWarm(new ManualWorld(), { latencyMs: () => latencyMs });
   const { timers } = opened.world;
@@ -158,13 +158,13 @@ test('a row that the journal lets go of while it waits is nevertheless written w
   const { dots } = opened.putTogether(['a', 'b'], 'x'.repeat(3_000), BUFFER);
   latencyMs = 1_000;
   await timers.advance(500);
-  // The system has what goes to the journal, and not what goes to rows of their own.
+  // In-flight journal writes survive this crash; in-flight writes of data rows do not.
   opened.store.crash('process', 'journal');
   checkDisk(opened, [dots.map(({ key, actor, counter }) => ({ key, dot: { actor, counter } }))]);
-  t.is(shownValue(viewOf(opened.store.disk).get('b'))?.length, 3_000);
+  t.is(visibleValue(viewOf(opened.store.disk).get('b'))?.length, 3_000);
 });
 
-test('rows that are written together wait for the store as one write does', async (t) => {
+test('an atomic write is acknowledged once, at the requested durability', async (t) => {
   for (const [level, answer] of [
     [BUFFER, 'stored'],
     [LOG, 'waiting'],
@@ -173,37 +173,37 @@ test('rows that are written together wait for the store as one write does', asyn
     const opened = await OpenedReplica.openWarm(new ManualWorld());
     const { acknowledgement } = opened.putTogether(['a', 'b'], 'v', level);
     t.is(acknowledgement.answer, answer);
-    t.deepEqual([shownValue(opened.peek('a')), shownValue(opened.peek('b'))], ['v', 'v']);
+    t.deepEqual([visibleValue(opened.peek('a')), visibleValue(opened.peek('b'))], ['v', 'v']);
     t.is(opened.store.disk.rows.has('a'), false);
     await opened.world.timers.advance(200);
     t.is(acknowledgement.answer, 'stored');
     t.is(acknowledgement.calls, answer === 'stored' ? 0 : 1);
     const left = opened.store.crash(level === FSYNC ? 'power' : 'process');
     const next = await OpenedReplica.open(new ManualWorld(), { disk: left });
-    t.deepEqual([shownValue(await next.get('a')), shownValue(await next.get('b'))], ['v', 'v']);
+    t.deepEqual([visibleValue(await next.get('a')), visibleValue(await next.get('b'))], ['v', 'v']);
   }
 });
 
-test('objects that the replica has are written again only if they are not as safe as asked', async (t) => {
+test('unchanged objects are rewritten only to reach a higher durability', async (t) => {
   const opened = await OpenedReplica.openWarm(new ManualWorld());
   const { objects } = opened.putTogether(['a', 'b'], 'v', LOG, true);
   await opened.world.timers.advance(5);
   const addresses = ['a', 'b'].map((key) => addressAt(partitionOfKey(key), 0, key));
-  const again = (level: Durability) => {
+  const rewrite = (level: Durability) => {
     const waiter = new Acknowledgement();
     return {
       waiter,
       answer: opened.replica.writeTogether({ addresses, objects, isAtomic: true }, true, level, waiter),
     };
   };
-  t.is(again(LOG).answer, 0);
-  const synced = again(FSYNC);
+  t.is(rewrite(LOG).answer, 0);
+  const synced = rewrite(FSYNC);
   t.is(synced.waiter.answer, 'waiting');
   await opened.world.timers.advance(5);
   t.is(synced.waiter.answer, 'stored');
 });
 
-test('keys that are not in memory are loaded first, and all rows appear in the same turn', async (t) => {
+test('an atomic write loads uncached keys first, then applies all rows in one tick', async (t) => {
   const before = await OpenedReplica.openWarm(new ManualWorld());
   for (const key of KEYS) await before.put(key, 'old');
   const disk = await before.stop();
@@ -212,13 +212,13 @@ test('keys that are not in memory are loaded first, and all rows appear in the s
   const objects = KEYS.map(() => foreignObject('ff00000000000001', 2 ** 40, 'new'));
   const waiter = new Acknowledgement();
   let answer: unknown;
-  const shown = () => KEYS.map((key) => shownValue(opened.peek(key)));
+  const values = () => KEYS.map((key) => visibleValue(opened.peek(key)));
   const write = () => opened.replica.writeTogether({ addresses, objects, isAtomic: true }, true, BUFFER, waiter);
   t.is(write(), undefined);
   whenKnown(opened.replica, addresses, (failure) => {
     t.is(failure, undefined);
     t.is(write(), 0);
-    answer = shown();
+    answer = values();
   });
   t.is(answer, undefined);
   await opened.world.timers.advance(5);
@@ -233,9 +233,9 @@ test('rows that can not be loaded are not written', async (t) => {
   await before.put('a', 'old');
   const opened = await OpenedReplica.open(new ManualWorld(), { disk: await before.stop(), starts: false });
   opened.store.failReads = 'broken';
-  const heard: string[] = [];
+  const received: string[] = [];
   const addresses = ['a', 'b'].map((key) => addressAt(partitionOfKey(key), 0, key));
-  whenKnown(opened.replica, addresses, (failure) => heard.push(failure?.code ?? 'known'));
+  whenKnown(opened.replica, addresses, (failure) => received.push(failure?.code ?? 'known'));
   await opened.world.timers.advance(5);
-  t.deepEqual(heard, ['StoreFailed']);
+  t.deepEqual(received, ['StoreFailed']);
 });

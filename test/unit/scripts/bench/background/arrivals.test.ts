@@ -7,13 +7,13 @@ function takeAll(arrivals: Arrivals, nowUs: number): number[] {
   return due;
 }
 
-test('requests are due at even distances', (t) => {
+test('requests are scheduled at even intervals', (t) => {
   const arrivals = new Arrivals(500, 1000);
   t.deepEqual(takeAll(arrivals, 499), []);
   t.deepEqual(takeAll(arrivals, 2_600), [500, 1_500, 2_500]);
 });
 
-test('a stall makes none of them later', (t) => {
+test('a stall does not shift the request schedule', (t) => {
   const arrivals = new Arrivals(0, 10_000);
   takeAll(arrivals, 1_000);
   const due = takeAll(arrivals, 1_000_000);
@@ -21,13 +21,13 @@ test('a stall makes none of them later', (t) => {
   t.is(Math.round(due[0] ?? 0), 1_100);
 });
 
-test('gaps may differ, and their mean is what the rate says', (t) => {
+test('intervals may vary while their mean matches the rate', (t) => {
   const shares = [2, 0.5, 0.5];
   const arrivals = new Arrivals(0, 1000, () => shares.shift() ?? 1);
   t.deepEqual(takeAll(arrivals, 4_000), [0, 2_000, 2_500, 3_000, 4_000]);
 });
 
-test('requests are due at the rate of their time, whatever was taken when', (t) => {
+test("a variable rate applies at each request's scheduled time, regardless of when it is polled", (t) => {
   const arrivals = new Arrivals(500, (seconds) => (seconds < 1 ? 100 : 300));
   t.is(takeAll(arrivals, 500 + 999_999).length, 100);
   t.is(takeAll(arrivals, 500 + 1_999_999).length, 300);

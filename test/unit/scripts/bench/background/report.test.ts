@@ -4,7 +4,7 @@ import { parseStats, sumOf } from '../../../../../scripts/bench/background/node-
 import { parseOptions } from '../../../../../scripts/bench/background/plan.js';
 import { outcomeTable } from '../../../../../scripts/bench/background/report.js';
 
-test('the table shows latencies in ms and whether the node was healed', (t) => {
+test('the table shows latencies in ms and whether the repair finished', (t) => {
   const latencies = build({ numberOfSignificantValueDigits: 3 });
   for (let us = 1; us <= 10_000; us++) latencies.recordValue(us);
   const outcome = {
@@ -32,22 +32,22 @@ test('the table shows latencies in ms and whether the node was healed', (t) => {
     'in 10.0 s',
   ]);
   t.true(unfinished.endsWith('not in 10 s'));
-  t.true(none.endsWith('nothing to heal'));
+  t.true(none.endsWith('nothing to repair'));
 });
 
-test('numbers of INFO are read, other fields passed over', (t) => {
-  const figures = parseStats('# Dynamo\r\nnode_id:ab12\r\nhints_kept:12\r\nshare:0.5\r\nzone:\r\n');
+test('parseStats reads numeric INFO fields and skips the rest', (t) => {
+  const stats = parseStats('# Dynamo\r\nnode_id:ab12\r\nhints_kept:12\r\nshare:0.5\r\nzone:\r\n');
   t.deepEqual(
-    [...figures],
+    [...stats],
     [
       ['hints_kept', 12],
       ['share', 0.5],
     ],
   );
-  t.is(sumOf([figures, figures, new Map()], ['hints_kept', 'share']), 25);
+  t.is(sumOf([stats, stats, new Map()], ['hints_kept', 'share']), 25);
 });
 
-test('a quick run is a small one, and what is given wins', (t) => {
+test('--quick shrinks the background benchmark, and explicit options override it', (t) => {
   t.deepEqual(parseOptions([]), { work: 'hints', keys: 200_000, seconds: 60, rate: undefined });
   t.deepEqual(parseOptions(['--quick', '--work', 'exchange', '--rate', '500', '--seconds', '9']), {
     work: 'exchange',
@@ -57,7 +57,7 @@ test('a quick run is a small one, and what is given wins', (t) => {
   });
 });
 
-test('what is wrong with a command line is named', (t) => {
+test('the background benchmark reports invalid options', (t) => {
   for (const [argv, reason] of [
     [['--work', 'none'], /--work: expected hints or exchange/],
     [['--keys', '0'], /--keys/],

@@ -4,26 +4,26 @@ import { PLAIN } from '../../../../../scripts/bench/throughput/plan.js';
 
 const MIB = 1024 ** 2;
 
-function labels(name: (typeof AXIS_NAMES)[number], most: number): string[] {
-  return axisUpTo(name, most).steps.map(({ label }) => label);
+function labels(name: (typeof AXIS_NAMES)[number], max: number): string[] {
+  return axisUpTo(name, max).steps.map(({ label }) => label);
 }
 
-test('an axis goes up to what is asked for, which is its last step', (t) => {
+test('the last step of an axis is the requested maximum', (t) => {
   t.deepEqual(labels('pipelines', 256), ['1', '4', '16', '64', '256']);
   t.deepEqual(labels('pipelines', 20), ['1', '4', '16', '20']);
   t.deepEqual(labels('keys', 10_000_000).slice(-2), ['5,000,000', '10,000,000']);
   t.deepEqual(labels('connections', 1), ['1']);
 });
 
-test('along an axis one thing grows, and nothing else', (t) => {
+test('only one parameter varies along an axis', (t) => {
   for (const name of ['keys', 'connections', 'pipelines'] as const) {
-    const figures = { keys: 'keys', connections: 'connections', pipelines: 'pipeline' } as const;
-    const { [figures[name]]: _grown, name: _label, ...rest } = { ...PLAIN, name: '' };
+    const fields = { keys: 'keys', connections: 'connections', pipelines: 'pipeline' } as const;
+    const { [fields[name]]: _grown, name: _label, ...rest } = { ...PLAIN, name: '' };
     for (const { load } of axisUpTo(name, DEFAULT_MAX[name]).steps) t.like(load, rest);
   }
 });
 
-test('long values have fewer keys', (t) => {
+test('steps with larger values use fewer keys', (t) => {
   const steps = axisUpTo('values', MIB).steps.map(({ label, keys }) => ({ label, keys }));
   t.deepEqual(steps, [
     { label: '100 B', keys: 100_000 },
@@ -34,13 +34,13 @@ test('long values have fewer keys', (t) => {
   ]);
 });
 
-test('all keys that are drawn from are written before', (t) => {
+test('each step preloads all keys that its load uses', (t) => {
   for (const name of AXIS_NAMES) {
     for (const { load, keys } of axisUpTo(name, DEFAULT_MAX[name]).steps) t.is(keys, load.keys ?? 0);
   }
 });
 
-test('a run has some requests for each connection, but not too many bytes', (t) => {
+test('the minimum request count grows with connections and shrinks with value size', (t) => {
   t.is(requestsMin(PLAIN), 20_000);
   t.is(requestsMin({ ...PLAIN, connections: 1 }), 1_000);
   t.is(requestsMin({ ...PLAIN, connections: 50_000 }), 100_000);
@@ -49,6 +49,6 @@ test('a run has some requests for each connection, but not too many bytes', (t) 
   t.is(requestsMin({ ...PLAIN, valueBytes: 64 * MIB }), 200);
 });
 
-test('bytes are told in the unit that fits', (t) => {
+test('bytesText picks a suitable unit', (t) => {
   t.deepEqual([100, 1024, 1536, 10 * 1024, MIB].map(bytesText), ['100 B', '1 KiB', '1.5 KiB', '10 KiB', '1 MiB']);
 });

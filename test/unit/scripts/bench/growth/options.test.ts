@@ -2,14 +2,14 @@ import test from 'ava';
 import { type Options, parseOptions } from '../../../../../scripts/bench/growth/options.js';
 import { HELP } from '../../../../../scripts/harness/processes/command-line.js';
 
-function wishes(...words: string[]): Options {
+function optionsOf(...words: string[]): Options {
   const read = parseOptions(words);
   if (typeof read === 'string') throw new Error(read);
   return read;
 }
 
-test('without options everything grows, in a cluster of three', (t) => {
-  const { axes, others, nodes, nodeArgs } = wishes();
+test('the growth benchmark defaults to all axes on three nodes', (t) => {
+  const { axes, others, nodes, nodeArgs } = optionsOf();
   t.deepEqual(
     axes.map(({ name }) => name),
     ['keys', 'values', 'connections', 'pipelines'],
@@ -17,24 +17,24 @@ test('without options everything grows, in a cluster of three', (t) => {
   t.deepEqual(others, ['idle', 'memory', 'restart', 'collections', 'subscribers']);
   t.is(nodes, 3);
   t.is(nodeArgs.join(' '), '--n 3 --r 2 --w 2 --durability buffer');
-  t.is(wishes('--maxmemory', '100mb').nodeArgs.slice(-2).join(' '), '--maxmemory 100mb');
+  t.is(optionsOf('--maxmemory', '100mb').nodeArgs.slice(-2).join(' '), '--maxmemory 100mb');
 });
 
-test('a single axis goes as far as is asked for', (t) => {
-  const [axis] = wishes('--axis', 'keys', '--most', '5000000', '--nodes', '1').axes;
+test('--most sets the maximum of a single axis', (t) => {
+  const [axis] = optionsOf('--axis', 'keys', '--most', '5000000', '--nodes', '1').axes;
   t.is(axis?.steps.at(-1)?.keys, 5_000_000);
 });
 
-test('--quick does the first steps only', (t) => {
+test('--quick runs only the first two steps of each axis', (t) => {
   t.deepEqual(
-    wishes('--quick').axes.map(({ steps }) => steps.length),
+    optionsOf('--quick').axes.map(({ steps }) => steps.length),
     [2, 2, 2, 2],
   );
 });
 
-test('the commands, types and sizes of long keys can be chosen', (t) => {
-  t.deepEqual(wishes().sizes, [1_000, 100_000, 1_000_000]);
-  t.like(wishes('--sizes', '1000,10000000', '--rows', 'dump,death', '--kinds', 'list'), {
+test('options select the commands, types and sizes of large collections', (t) => {
+  t.deepEqual(optionsOf().sizes, [1_000, 100_000, 1_000_000]);
+  t.like(optionsOf('--sizes', '1000,10000000', '--rows', 'dump,death', '--kinds', 'list'), {
     sizes: [1_000, 10_000_000],
     rows: ['dump', 'death'],
     kinds: ['list'],
@@ -44,7 +44,7 @@ test('the commands, types and sizes of long keys can be chosen', (t) => {
   t.regex(String(parseOptions(['--kinds', 'tree'])), /^--kinds/);
 });
 
-test('what can not be measured is said', (t) => {
+test('the growth benchmark reports invalid options', (t) => {
   t.regex(String(parseOptions(['--axis', 'height'])), /^--axis: expected some of keys,/);
   t.regex(String(parseOptions(['--most', '10'])), /^--most/);
   t.regex(String(parseOptions(['--axis', 'keys,values', '--most', '10'])), /^--most/);

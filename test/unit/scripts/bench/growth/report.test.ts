@@ -31,7 +31,7 @@ const OUTCOMES = [
   outcome('16', 'SET', undefined),
 ];
 
-test('each test is held against itself', (t) => {
+test('cliffs are detected separately for each command', (t) => {
   t.deepEqual(
     marked(OUTCOMES).map(({ mark }) => mark),
     ['', '', 'cliff', '', 'failed'],
@@ -47,20 +47,20 @@ test('the table has a row for each test of each step, marks cliffs, and says wha
   t.is(lines[7], '16 SET: refused');
 });
 
-test('what a key takes is the difference over the keys between', (t) => {
+test('memory per key is the memory difference divided by the key count difference', (t) => {
   const few = { keys: 100, usedBytes: 50_000, residentBytes: 90_000, countedBytes: 40_000 };
   const many = { keys: 200, usedBytes: 90_000, residentBytes: 150_000, countedBytes: 70_000 };
   t.deepEqual(perKey(few, many), { usedBytes: 400, residentBytes: 600, countedBytes: 300 });
 });
 
-test('trees are built once those of all partitions are', (t) => {
+test('areBuilt requires the Merkle trees of all partitions', (t) => {
   const reply = (built: number) => ['partitions', 256, 'built', built, 'keys', 7, 'compared', 0, 'repaired', []];
   t.true(areBuilt(reply(256)));
   t.false(areBuilt(reply(255)));
   t.false(areBuilt(null));
 });
 
-test('a restart is a row in ms', (t) => {
+test('the restart table shows timings in ms', (t) => {
   const restart = {
     keys: 1000,
     nodes: 3,

@@ -4,7 +4,7 @@ import test from 'ava';
 import { Generation } from '../../../../../scripts/bench/load/generation.js';
 import { decode } from '../../../../../scripts/harness/load/latencies.js';
 
-test('a closed loop goes on once a server that closed all connections takes new ones', async (t) => {
+test('a closed-loop load reconnects after the server closes all connections', async (t) => {
   const sockets = new Set<Socket>();
   const server = createServer((socket) => {
     sockets.add(socket);

@@ -9,11 +9,11 @@ import {
   record,
 } from '../../../../../scripts/harness/load/latencies.js';
 
-test('a log has a histogram for each second in which requests were due, and its reader finds them', (t) => {
+test('the latency log has a readable histogram for each second with scheduled requests', (t) => {
   const latencies = new PerSecondLatencies();
   for (let i = 0; i < 99; i++) latencies.record(100_000 + i, 1000);
   latencies.record(900_000, 50_000);
-  // The second after that had none.
+  // No requests between 1 s and 2 s.
   latencies.record(2_100_000, 2000);
   const reader = new HistogramLogReader(latencies.log(1_700_000_000_000));
   const first = reader.nextIntervalHistogram();
@@ -31,7 +31,7 @@ test('a log has a histogram for each second in which requests were due, and its 
   );
 });
 
-test('a log has no empty lines', (t) => {
+test('the latency log has no empty lines', (t) => {
   const latencies = new PerSecondLatencies();
   latencies.record(0, 1);
   const lines = latencies.log(0).split('\n');
@@ -40,7 +40,7 @@ test('a log has no empty lines', (t) => {
   t.true(lines[0]?.startsWith('#[Histogram log format version 1.3]'));
 });
 
-test('latencies go as text between processes, to three digits', (t) => {
+test('a histogram round-trips through text with three significant digits', (t) => {
   const histogram = emptyHistogram();
   for (let us = 1; us <= 1000; us++) record(histogram, us * 100);
   const copy = decode(encode(histogram));
@@ -49,7 +49,7 @@ test('latencies go as text between processes, to three digits', (t) => {
   t.true(Math.abs(percentileMs(copy, 99.9) - 99.9) < 0.1);
 });
 
-test('what is shorter or longer than can be told counts as the least or the most', (t) => {
+test('out-of-range latencies are clamped', (t) => {
   const histogram = emptyHistogram();
   record(histogram, -5);
   record(histogram, 1e12);

@@ -33,13 +33,13 @@ const NOTHING: Outcome = {
   tally: { ...OUTCOME.tally, latencies: encode(emptyHistogram()), p99sMs: [], lateness: encode(emptyHistogram()) },
 };
 
-test('the table has the percentiles in ms, the errors, and how late the generator was', (t) => {
+test("the table shows percentiles in ms, errors and the load generator's lag", (t) => {
   const [, , row = '', empty = ''] = outcomeTable([OUTCOME, NOTHING]).split('\n');
   t.regex(row, /^three nodes +500 +50\.0\d +99\.0\d +99\.9\d +100\.\d\d +8\.00 +3 +4 +0\.25$/);
   t.regex(empty, /^nobody there +0 +0\.00/);
 });
 
-test('a curve goes as far as there is a latency beyond, a nine as wide as the one before', (t) => {
+test('a percentile curve extends as far as the sample count allows, with 90, 99 and 99.9 evenly spaced', (t) => {
   const points = percentileCurve(histogramOfThousand());
   t.is(points.length, 91);
   t.is(points[30]?.x, 10);
@@ -49,7 +49,7 @@ test('a curve goes as far as there is a latency beyond, a nine as wide as the on
   t.deepEqual(percentileCurve(emptyHistogram()), []);
 });
 
-test('the plot has a curve and a name for each run, and marks for each nine', async (t) => {
+test('the percentile plot has a labelled curve per run and ticks at 90, 99 and 99.9', async (t) => {
   const svg = await renderSvg(percentilePlot('a title', [OUTCOME, NOTHING, { ...OUTCOME, name: 'again' }]));
   t.is(svg.match(/"line mark"/g)?.length, 2);
   for (const words of ['a title', 'three nodes', 'nobody there', '90', '99', '99.9', '0.1', '100']) {

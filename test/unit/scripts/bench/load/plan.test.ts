@@ -2,14 +2,14 @@ import test from 'ava';
 import { type Options, parseOptions } from '../../../../../scripts/bench/load/plan.js';
 import { HELP } from '../../../../../scripts/harness/processes/command-line.js';
 
-function wishes(...words: string[]): Options {
+function optionsOf(...words: string[]): Options {
   const read = parseOptions(words);
   if (typeof read === 'string') throw new Error(read);
   return read;
 }
 
-test('a target is a name and where its servers listen', (t) => {
-  const { targets } = wishes('--target', 'ours=7001,10.0.0.2:7002', '--target', 'redis=6379');
+test('--target takes a name and server addresses', (t) => {
+  const { targets } = optionsOf('--target', 'ours=7001,10.0.0.2:7002', '--target', 'redis=6379');
   t.deepEqual(targets, [
     {
       name: 'ours',
@@ -22,17 +22,17 @@ test('a target is a name and where its servers listen', (t) => {
   ]);
 });
 
-test('without a rate the loop is closed', (t) => {
-  t.is(wishes('--target', 'a=1').traffic.rate, undefined);
-  t.is(wishes('--target', 'a=1', '--rate', '5000').traffic.rate, 5000);
+test('the load is closed-loop without --rate', (t) => {
+  t.is(optionsOf('--target', 'a=1').traffic.rate, undefined);
+  t.is(optionsOf('--target', 'a=1', '--rate', '5000').traffic.rate, 5000);
 });
 
-test('what is said counts before what --quick would choose', (t) => {
-  const { traffic } = wishes('--compare', '--quick', '--seconds', '7');
+test('explicit load options override --quick', (t) => {
+  const { traffic } = optionsOf('--compare', '--quick', '--seconds', '7');
   t.deepEqual([traffic.seconds, traffic.mix.keys], [7, 5000]);
 });
 
-test('what makes no load is said', (t) => {
+test('the load generator reports invalid options', (t) => {
   t.regex(String(parseOptions([])), /either --target or --compare/);
   t.regex(String(parseOptions(['--compare', '--target', 'a=1'])), /either --target or --compare/);
   t.regex(String(parseOptions(['--target', 'a=x'])), /^--target: expected NAME=PORT/);

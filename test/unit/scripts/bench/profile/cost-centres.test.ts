@@ -5,12 +5,12 @@ function frame(functionName: string, url: string) {
   return { functionName, url, lineNumber: 0 };
 }
 
-function below(path: string): string {
+function distUrl(path: string): string {
   return `file:///home/someone/cartwheel/dist/${path}`;
 }
 
-test('a function belongs to the part of the program that it stands in', (t) => {
-  const places = [
+test("a function's cost centre is determined by its source file", (t) => {
+  const cases = [
     ['server/protocol/resp/request-reader.js', 'parse requests'],
     ['server/protocol/resp/reply-buffer.js', 'replies'],
     ['server/net/connection/client-scheduler.js', 'client connections'],
@@ -26,25 +26,25 @@ test('a function belongs to the part of the program that it stands in', (t) => {
     ['cluster/wire/frames.js', 'peer frames'],
     ['cluster/storage/disk/rocks-store.js', 'RocksDB'],
   ];
-  for (const [path = '', centre] of places) t.is(centreOf(frame('f', below(path)), 'other'), centre);
+  for (const [path = '', centre] of cases) t.is(centreOf(frame('f', distUrl(path)), 'other'), centre);
 });
 
-test('a package counts by its name, wherever it is installed', (t) => {
+test('a package is attributed by name, wherever it is installed', (t) => {
   t.is(pathOf('file:///a/dist/b/node_modules/redis-parser/lib/parser.js'), 'node_modules/redis-parser/lib/parser.js');
   t.is(centreOf(frame('parse', 'file:///a/node_modules/redis-parser/lib/parser.js'), 'other'), 'parse requests');
 });
 
-test('native functions and buffers count where they were called from', (t) => {
+test('native and Buffer functions are attributed to their caller', (t) => {
   t.is(centreOf(frame('batch_put', ''), 'RocksDB'), 'RocksDB');
   t.is(centreOf(frame('copy', 'node:buffer'), 'peer frames'), 'peer frames');
 });
 
-test('a write is a system call on a socket, and not on a file', (t) => {
+test('socket writes count as system calls, but file writes count as files', (t) => {
   t.is(centreOf(frame('writev', ''), 'sockets in Node'), 'system calls: socket writes');
   t.is(centreOf(frame('writeBuffer', ''), centreOf(frame('writeSync', 'node:fs'), 'RocksDB')), 'files');
 });
 
-test('what V8 does by itself has centres of its own', (t) => {
+test('garbage collection and idle time have their own cost centres', (t) => {
   t.is(centreOf(frame('(garbage collector)', ''), 'peer frames'), 'garbage collection');
   t.is(centreOf(frame('(idle)', ''), 'other'), IDLE);
 });

@@ -15,7 +15,7 @@ function cost(functionName: string, centre: string, self: number): SelfCost {
 
 const TIMES = [cost('put', 'coordinator put', 300), cost('merge', 'version vectors', 100), cost('none', 'idle', 600)];
 
-test('shares are of busy time, and what is left is told as idle', (t) => {
+test('percentages are relative to busy time, and idle time is reported separately', (t) => {
   const table = centreTable(
     { costs: TIMES, requests: 10 },
     { costs: [cost('put', 'coordinator put', 50)], requests: 5 },
@@ -27,7 +27,7 @@ test('shares are of busy time, and what is left is told as idle', (t) => {
   t.is(idleShare(TIMES), '60.0 %');
 });
 
-test('time on a clock becomes CPU time by what the thread took', (t) => {
+test("wall-clock time is scaled to the thread's CPU time", (t) => {
   const busy = asCpuTime(TIMES, 200).filter(({ centre }) => centre !== 'idle');
   t.deepEqual(
     busy.map(({ self }) => self),
@@ -36,7 +36,7 @@ test('time on a clock becomes CPU time by what the thread took', (t) => {
   t.deepEqual(asCpuTime(TIMES, undefined), TIMES);
 });
 
-test('a function that is called from several places is named once, the costliest first', (t) => {
+test('the function table merges call sites and sorts by cost', (t) => {
   const costs = [...TIMES, cost('merge', 'coordinator get', 500)];
   const [, , first = '', second = '', ...rest] = functionTable({ costs, requests: 10 }, 'µs', 2).split('\n');
   t.regex(first, /^merge {2}cluster\/merge\.js:5 +66\.7 % +60\.00$/);
@@ -44,7 +44,7 @@ test('a function that is called from several places is named once, the costliest
   t.deepEqual(rest, []);
 });
 
-test('threads are told by what they took meanwhile, those that did nothing not at all', (t) => {
+test('the thread table shows CPU time used during the run and omits idle threads', (t) => {
   const before = new Map([
     ['main thread', 1000],
     ['asleep', 70],

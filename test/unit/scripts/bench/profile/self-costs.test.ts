@@ -6,7 +6,7 @@ const PUT = { functionName: 'put', url: 'file:///x/dist/cluster/quorum/put.js', 
 const NATIVE = { functionName: 'set', url: '', lineNumber: -1 };
 const IDLE = { functionName: '(idle)', url: '', lineNumber: -1 };
 
-test('a sample is worth the time until the next one, and counts for its function alone', (t) => {
+test('the time until the next sample counts as self time of the sampled function', (t) => {
   const costs = cpuCosts({
     nodes: [
       { id: 1, callFrame: ROOT, children: [2, 4] },
@@ -15,7 +15,7 @@ test('a sample is worth the time until the next one, and counts for its function
       { id: 4, callFrame: IDLE },
     ],
     samples: [2, 3, 4, 2],
-    // The last sample has no next one; a clock that goes backwards is worth nothing.
+    // The last sample has no successor, and a negative delta counts as zero.
     timeDeltas: [1000, 200, 300, -5],
   });
   t.deepEqual(
@@ -27,7 +27,7 @@ test('a sample is worth the time until the next one, and counts for its function
   );
 });
 
-test('allocations are those of the function itself', (t) => {
+test("a function's allocations exclude those of its callees", (t) => {
   const leaf = { callFrame: NATIVE, selfSize: 64, children: [] };
   const costs = allocationCosts({
     callFrame: ROOT,

@@ -12,7 +12,7 @@ test('a row gives the rate and the percentiles of its test', (t) => {
   );
 });
 
-test('warnings around the rows are passed over', (t) => {
+test('warnings around the CSV rows are skipped', (t) => {
   const row = '"MSET (10 keys)","5","1","1","2","1","3","1"';
   const measured = parseBenchmarkCsv(`WARNING: Could not fetch server CONFIG\n${HEADER}\r\n${row}\r\n\r\n`);
   t.deepEqual(measured.get('MSET (10 keys)'), { operationsPerSecond: 5, p50Ms: 2, p99Ms: 3 });

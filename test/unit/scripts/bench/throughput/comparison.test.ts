@@ -15,13 +15,13 @@ const COMPARISON: Comparison = {
   contender: 'buffer3',
   load: 'plain',
   test: 'SET',
-  // The second round was slow for all.
+  // All three servers were slow in the second round.
   revision: [run(10_000, 100), run(5_000, 100), run(10_000, 100)],
   present: [run(12_000, 80), run(5_500, 90), run(11_000, 85)],
   redis: [run(100_000, 10), run(50_000, 10), run(100_000, 10)],
 };
 
-test('ratios are taken within a round, and their spread is over the rounds', (t) => {
+test('ratios are computed per round, and their spread across rounds', (t) => {
   const rates = spreadOf(COMPARISON, (one) => one.operationsPerSecond);
   t.deepEqual(rates, { median: 1.1, min: 1.1, max: 1.2 });
   t.deepEqual(
@@ -30,7 +30,7 @@ test('ratios are taken within a round, and their spread is over the rounds', (t)
   );
 });
 
-test('a figure that is not known in a round has no ratio there', (t) => {
+test('a round with a missing measurement yields no ratio', (t) => {
   const revision = [run(1, undefined), run(1, 50)];
   const present = [run(1, 10), run(1, 100)];
   t.deepEqual(
@@ -43,20 +43,20 @@ test('a figure that is not known in a round has no ratio there', (t) => {
   );
 });
 
-test('the table has both, their ratios with the spread, and both against Redis', (t) => {
+test('the comparison table shows both revisions, their ratio with its spread, and their ratios to Redis', (t) => {
   const [header = '', , row = ''] = comparisonTable([COMPARISON], 'abc1234').split('\n');
   t.regex(header, /abc1234 ops\/s +now +now\/abc1234 +least–most +abc1234 CPU µs +now +now\/abc1234 +least–most/);
   t.regex(row, /^buffer3 +plain +SET +10,000 +11,000 +1\.100 +1\.100–1\.200 +100\.0 +85\.0 +0\.850 +0\.800–0\.900/);
   t.regex(row, / 2\.00 +2\.00 +100,000 +10\.0 +2\.00 +0\.10 +0\.11$/);
 });
 
-test('where no CPU time is told, the table says so', (t) => {
+test('the comparison table shows ? for unknown CPU time', (t) => {
   const unknown = [run(10_000, undefined)];
   const row = comparisonTable([{ ...COMPARISON, revision: unknown, present: unknown }], 'old').split('\n')[2] ?? '';
   t.regex(row, / 1\.000–1\.000 +\? +\? +\? +2\.00/);
 });
 
-test('a bout is told by the names of those who took part', (t) => {
+test('comparisonOf looks up runs by server name', (t) => {
   const runs = new Map([
     ['revision', [run(1, 1)]],
     ['present', [run(2, 2)]],

@@ -2,7 +2,7 @@ import test from 'ava';
 import fc from 'fast-check';
 import { median, medianRun } from '../../../../../scripts/bench/throughput/median.js';
 
-test('the median of an odd number of values is the middle one, of an even number the mean of two', (t) => {
+test('the median is the middle value, or the mean of the two middle values', (t) => {
   t.is(median([9, 1, 5]), 5);
   t.is(median([4, 1, 3, 100]), 3.5);
 });
@@ -19,11 +19,11 @@ test('as many values lie below the median as above it', (t) => {
   t.pass();
 });
 
-test('there is no median of nothing', (t) => {
+test('the median of an empty list throws', (t) => {
   t.throws(() => median([]));
 });
 
-test('each figure of a run has its own median, of those that are known', (t) => {
+test('medianRun takes the median of each metric and ignores missing values', (t) => {
   const rounds = [
     { operationsPerSecond: 10, p50Ms: 3, p99Ms: 7, cpuUs: 40 },
     { operationsPerSecond: 30, p50Ms: 1, p99Ms: 9, cpuUs: undefined },

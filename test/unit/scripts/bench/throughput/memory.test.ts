@@ -8,7 +8,7 @@ test('resident memory and its peak are read in bytes', (t) => {
   });
 });
 
-test('a status without figures, as of a process that has ended, is unknown', (t) => {
+test('memory usage is undefined for a process that has exited', (t) => {
   t.is(parseStatus('Name:\tnode\nState:\tZ (zombie)\n'), undefined);
   t.is(processMemory(0), undefined);
 });

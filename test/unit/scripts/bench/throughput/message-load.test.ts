@@ -3,7 +3,7 @@ import { runMessages } from '../../../../../scripts/bench/throughput/message-loa
 import { PLAIN } from '../../../../../scripts/bench/throughput/plan.js';
 import { LiveServer } from '../../../server/commands/live-server.js';
 
-test.serial('as many messages reach subscribers of other nodes as were asked for', async (t) => {
+test.serial('the pub/sub load delivers the requested number of messages to subscribers on other nodes', async (t) => {
   const cluster = await LiveServer.startCluster(2);
   t.teardown(() => Promise.all(cluster.map((server) => server.stop())));
   const { operationsPerSecond, p99Ms } = await runMessages(cluster[0]?.port ?? 0, { ...PLAIN, connections: 5 }, 60);

@@ -10,7 +10,7 @@ function result(operationsPerSecond: number): Result {
   return { contender: 'buffer3', load: 'plain', test: 'SET', cluster, redis: REDIS };
 }
 
-test('the columns of a table are as wide as their widest cells, figures flush right', (t) => {
+test('table columns fit their widest cell, and numbers are right-aligned', (t) => {
   t.is(
     textTable(
       ['name', 'n'],
@@ -32,13 +32,13 @@ test('a result shows its ratio to Redis and whether its target is reached', (t) 
   t.regex(missed, /0\.49 +0\.50 +MISSED$/);
 });
 
-test('one hot key has the target of many keys, and a load without a target has none', (t) => {
+test('hot-key loads share the target ratio of many-key loads, and some loads have no target', (t) => {
   t.is(targetRatio('buffer3', 'one key', 'GET'), targetRatio('buffer3', 'plain', 'GET'));
   t.is(targetRatio('buffer3', 'one key -P 16', 'SET'), 0.22);
   t.is(targetRatio('log3', '10 KiB', 'SET'), undefined);
 });
 
-test('memory over its bound is a miss, and unknown memory is no verdict', (t) => {
+test('memory above its limit is marked MISSED, and unknown memory gets no verdict', (t) => {
   const mib = 1024 ** 2;
   const rows = [
     { contender: 'a', idleBytes: 100 * mib, loadedBytes: 500 * mib },

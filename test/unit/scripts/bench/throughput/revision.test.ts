@@ -7,7 +7,7 @@ function lock(packages: object): string {
 
 const ROCKSDB = { version: '2.15.0' };
 
-test('the same packages are the same in any order, and whatever the version of the project', (t) => {
+test('lockedPackages ignores the order of packages', (t) => {
   const [one, other] = [
     { 'node_modules/pino': { version: '10.4.0' } },
     { 'node_modules/@harperfast/rocksdb-js': ROCKSDB },
@@ -15,7 +15,7 @@ test('the same packages are the same in any order, and whatever the version of t
   t.is(lockedPackages(lock({ ...one, ...other })), lockedPackages(lock({ ...other, ...one })));
 });
 
-test('another version of a package makes a difference', (t) => {
+test('lockedPackages differs if a package is missing or has another version', (t) => {
   const own = lock({ 'node_modules/@harperfast/rocksdb-js': ROCKSDB });
   t.not(lockedPackages(own), lockedPackages(lock({ 'node_modules/@harperfast/rocksdb-js': { version: '2.15.1' } })));
   t.not(lockedPackages(own), lockedPackages(lock({})));

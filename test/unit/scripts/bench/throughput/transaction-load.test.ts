@@ -3,17 +3,17 @@ import test from 'ava';
 import { PLAIN } from '../../../../../scripts/bench/throughput/plan.js';
 import { runTransactions } from '../../../../../scripts/bench/throughput/transaction-load.js';
 
-/** A server that gives this answer to each `EXEC`. Its port, and how many it has got. */
-async function serve(answer: string) {
+/** Starts a server that sends `reply` to each `EXEC`. Returns its port and a live transaction count. */
+async function serve(reply: string) {
   const seen = { port: 0, transactions: 0 };
   const server = createServer((socket) => {
     socket.on('error', () => undefined);
     socket.on('data', (request) => {
       if (!request.toString('latin1').endsWith('EXEC\r\n')) return;
       seen.transactions++;
-      // In two pieces, as a network may deliver it.
+      // Split the reply into two chunks, as a network might.
       socket.write('+OK\r\n+QUEUED\r\n');
-      setImmediate(() => socket.write(`+QUEUED\r\n${answer}`));
+      setImmediate(() => socket.write(`+QUEUED\r\n${reply}`));
     });
   });
   server.unref();
@@ -22,14 +22,14 @@ async function serve(answer: string) {
   return seen;
 }
 
-test('as many transactions are sent as were asked for', async (t) => {
+test('the transaction load sends the requested number of transactions', async (t) => {
   const seen = await serve('*2\r\n+OK\r\n+OK\r\n');
   const { operationsPerSecond } = await runTransactions(seen.port, PLAIN, 120);
   t.is(seen.transactions, 120);
   t.true(operationsPerSecond > 0);
 });
 
-test('a transaction that fails ends the run with what the server said', async (t) => {
+test("a failed transaction aborts the run with the server's error", async (t) => {
   const { port } = await serve('-TRYAGAIN later\r\n');
   await t.throwsAsync(runTransactions(port, PLAIN, 120), { message: /TRYAGAIN later/ });
 });

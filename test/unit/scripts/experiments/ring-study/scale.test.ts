@@ -1,7 +1,7 @@
 import test from 'ava';
 import { measureScale, scaleTable } from '../../../../../scripts/experiments/ring-study/scale.js';
 
-test('the history grows with the nodes, what they hold with the partitions too, and gossip with neither', (t) => {
+test('the membership log grows with nodes, ownership data also with partitions, and gossip with neither', (t) => {
   const few = measureScale(5, 64, 1);
   const many = measureScale(20, 64, 1);
   const finer = measureScale(20, 128, 1);
@@ -12,7 +12,7 @@ test('the history grows with the nodes, what they hold with the partitions too, 
   t.true(few.gossipBytesPerSecond < 200);
 });
 
-test('a row of the table has the bytes whole and the times in milliseconds', (t) => {
+test('the scale table shows exact byte counts and times in milliseconds', (t) => {
   const row = {
     nodes: 1_000,
     historyBytes: 81_000,

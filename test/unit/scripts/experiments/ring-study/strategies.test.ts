@@ -18,13 +18,13 @@ const THREE = [
   { position: 0.9, node: 2 },
 ];
 
-test('efficiency is the mean load over that of the hottest node', (t) => {
+test('efficiency is the mean load divided by the maximum load', (t) => {
   t.is(efficiencyOf([1, 1, 1, 1]), 1);
   t.is(efficiencyOf([2, 1, 0, 1]), 0.5);
   t.is(efficiencyOf([0, 0, 0, 5]), 0.25);
 });
 
-test('a range between tokens belongs to the nodes that a walk from its upper end meets first', (t) => {
+test('a token range belongs to the first N nodes clockwise from its upper end', (t) => {
   const alone = loadsByTokenRanges(THREE, 3, 1);
   t.true(
     [0.2, 0.4, 0.4].every((load, node) => close(load, alone[node] ?? 0)),
@@ -37,13 +37,13 @@ test('a range between tokens belongs to the nodes that a walk from its upper end
   );
 });
 
-test('an equal partition belongs to the nodes that a walk from its upper end meets first', (t) => {
-  // The partitions end at 0.25, 0.5, 0.75 and 1. A token at the end of a partition is met.
+test('an equal-sized partition belongs to the first N nodes clockwise from its upper end', (t) => {
+  // The partitions end at 0.25, 0.5, 0.75 and 1. The ring walk includes a token exactly at the partition's end.
   t.deepEqual(loadsByEqualPartitions(THREE, 3, 1, 4), [0.25, 0.5, 0.25]);
   t.deepEqual(loadsByEqualPartitions(THREE, 3, 2, 4), [0.5, 0.75, 0.75]);
 });
 
-test('a node with several tokens in a row is met once', (t) => {
+test('a node with consecutive tokens is counted once', (t) => {
   const tokens = [
     { position: 0.25, node: 0 },
     { position: 0.5, node: 0 },
@@ -52,14 +52,14 @@ test('a node with several tokens in a row is met once', (t) => {
   t.deepEqual(loadsByTokenRanges(tokens, 2, 2), [1, 1]);
 });
 
-test('the hottest of thirty nodes with Q/S tokens serves its tokens, rounded up, N times', (t) => {
+test('with Q/S tokens per node, the busiest of 30 nodes serves N * ceil(Q/S) partitions', (t) => {
   for (const partitions of [64, 256, 1024]) {
     const hottest = Math.ceil(partitions / 30) * 3;
     t.true(close(efficiencyOf(loadsByClaim(30, 3, partitions)), (partitions * 3) / 30 / hottest), String(partitions));
   }
 });
 
-test('whatever the strategy, each key is served N times', (t) => {
+test('every strategy assigns each key to N nodes', (t) => {
   fc.assert(
     fc.property(fc.nat(), fc.integer({ min: 1, max: 12 }), fc.integer({ min: 1, max: 20 }), (seed, nodes, each) => {
       const tokens = randomTokens(nodes, each, new Prng(seed));
@@ -82,7 +82,7 @@ test('whatever the strategy, each key is served N times', (t) => {
   );
 });
 
-test('random tokens are sorted, as many for each node, and the same for the same seed', (t) => {
+test('random tokens are sorted, equal in number per node, and reproducible from the seed', (t) => {
   const tokens = randomTokens(5, 7, new Prng(42));
   t.deepEqual(tokens, randomTokens(5, 7, new Prng(42)));
   t.notDeepEqual(tokens, randomTokens(5, 7, new Prng(43)));

@@ -7,28 +7,28 @@ import { renderSvg } from '../../../../../scripts/harness/chart.js';
 
 const result = study(1, 3);
 
-test('the same seed gives the same study, in a table and a drawing', (t) => {
+test('the same seed produces the same results, table and chart', (t) => {
   const again = study(1, 3);
   t.deepEqual(again, result);
   t.is(studyTable(again), studyTable(result));
   t.deepEqual(chartOf(again), chartOf(result));
 });
 
-test('a number of partitions never takes more metadata than it is compared with', (t) => {
+test('partitionsWithin never exceeds the metadata budget', (t) => {
   t.is(partitionsWithin(60), 32);
   t.is(partitionsWithin(64), 64);
   t.is(partitionsWithin(30_720), 16_384);
   t.is(partitionsWithin(1e6), 16_384);
 });
 
-test('the table has a row for each size of the figure, with the paper beside what was measured', (t) => {
+test("the table compares measured and published values for each size in the paper's Figure 8", (t) => {
   const [header = '', , ...rows] = studyTable(result).split('\n');
   t.regex(header, /^metadata +T +1 +paper +2 +paper +Q of 3 +3 +paper$/);
   t.is(rows.length, FIGURE_8.length);
   t.regex(rows[1] ?? '', /^960 +32 +0\.\d{3} +0\.82 +0\.\d{3} +0\.82 +512 +0\.948 +0\.94$/);
 });
 
-test("the order of the strategies from a thousand entries on is the paper's: 3, then 1, then 2", (t) => {
+test('from 1,000 metadata entries up, the strategies rank as in the paper: 3, 1, 2', (t) => {
   const [first, second, third] = result.measured;
   for (const [at, { metadata, efficiency }] of first.entries()) {
     if (metadata < 1_000) continue;
@@ -38,7 +38,7 @@ test("the order of the strategies from a thousand entries on is the paper's: 3, 
   }
 });
 
-test('each curve of the drawing has all its points within the plot', async (t) => {
+test('all points of the chart lie inside the plot area', async (t) => {
   const svg = await renderSvg(chartOf(result));
   t.true(svg.startsWith('<svg xmlns="http://www.w3.org/2000/svg"') && svg.endsWith('</svg>\n'));
   t.is(svg.match(/"line mark"/g)?.length, 6);
@@ -49,7 +49,7 @@ test('each curve of the drawing has all its points within the plot', async (t) =
   }
 });
 
-test('options that make no plan are refused with the reason', (t) => {
+test('the ring study reports invalid options', (t) => {
   t.deepEqual(readPlan([]), {
     seed: 1,
     trials: 50,
@@ -61,7 +61,7 @@ test('options that make no plan are refused with the reason', (t) => {
   t.throws(() => readPlan(['--partitions', '100']), { message: '--partitions must be a power of two' });
   t.is(readPlan(['--svg', 'there.svg']).svg, 'there.svg');
   t.throws(() => readPlan(['--seed', 'x']), {
-    message: "--seed must be a whole number from 0 to 4294967295, and is 'x'",
+    message: "--seed must be a whole number from 0 to 4294967295, got 'x'",
   });
   t.throws(() => readPlan(['--trials', '0']), { instanceOf: RangeError });
 });

@@ -3,11 +3,11 @@ import test from 'ava';
 import { NodeProcess } from '../../../../../scripts/harness/processes/node-process.js';
 import { NODE_PROGRAM } from '../../../../../scripts/harness/processes/node-start.js';
 
-test('the command to start a node by hand names files from the folder where it is typed', (t) => {
-  const folder = join(NODE_PROGRAM, '..', '..', '..');
+test("a node's printed command line uses paths relative to the working directory", (t) => {
+  const dir = join(NODE_PROGRAM, '..', '..', '..');
   const args = [
     '--dir',
-    join(folder, 'data', '7001'),
+    join(dir, 'data', '7001'),
     '--cluster-secret-file',
     '/etc/secret',
     '--peers',
@@ -15,7 +15,7 @@ test('the command to start a node by hand names files from the folder where it i
   ];
   const node = new NodeProcess({ port: 7001, args, environment: {}, logPath: '/dev/null' });
   t.regex(
-    node.commandLine(folder),
+    node.commandLine(dir),
     /^node (?:--\S+ )*dist\/program\/main\.js --port 7001 --dir data\/7001 --cluster-secret-file \/etc\/secret --peers 127/,
   );
 });

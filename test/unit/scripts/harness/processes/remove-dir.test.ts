@@ -6,8 +6,8 @@ import { join } from 'node:path';
 import test from 'ava';
 import { removeDir } from '../../../../../scripts/harness/processes/remove-dir.js';
 
-/** Makes files, and the folder anew where it is gone, until it is killed. */
-const MAKES_FILES = `
+/** Creates files until killed, and recreates the directory if it is removed. */
+const WRITER_SCRIPT = `
   const { mkdirSync, writeFileSync } = require('node:fs');
   for (let i = 0; ; i++) {
     try {
@@ -18,22 +18,22 @@ const MAKES_FILES = `
   }
 `;
 
-test('a folder is removed with all that is below it; none that is gone is no error', (t) => {
-  const folder = mkdtempSync(join(tmpdir(), 'cartwheel-test-'));
-  mkdirSync(join(folder, 'a', 'b'), { recursive: true });
-  writeFileSync(join(folder, 'a', 'b', 'file'), 'text');
-  removeDir(folder);
-  t.false(existsSync(folder));
-  t.notThrows(() => removeDir(folder));
+test('removeDir removes recursively and ignores a missing directory', (t) => {
+  const dir = mkdtempSync(join(tmpdir(), 'cartwheel-test-'));
+  mkdirSync(join(dir, 'a', 'b'), { recursive: true });
+  writeFileSync(join(dir, 'a', 'b', 'file'), 'text');
+  removeDir(dir);
+  t.false(existsSync(dir));
+  t.notThrows(() => removeDir(dir));
 });
 
-test('a folder is removed though the process that made files in it was killed only now', async (t) => {
-  const folder = mkdtempSync(join(tmpdir(), 'cartwheel-test-'));
-  const child = spawn(process.execPath, ['-e', MAKES_FILES, folder], { stdio: ['ignore', 'pipe', 'inherit'] });
+test('removeDir succeeds right after killing a process that was creating files there', async (t) => {
+  const dir = mkdtempSync(join(tmpdir(), 'cartwheel-test-'));
+  const child = spawn(process.execPath, ['-e', WRITER_SCRIPT, dir], { stdio: ['ignore', 'pipe', 'inherit'] });
   const ended = once(child, 'exit');
   await once(child.stdout, 'data');
   child.kill('SIGKILL');
-  removeDir(folder);
+  removeDir(dir);
   await ended;
-  t.false(existsSync(folder));
+  t.false(existsSync(dir));
 });

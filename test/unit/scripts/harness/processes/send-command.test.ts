@@ -11,7 +11,7 @@ const NODES = [
   '',
 ].join('\n');
 
-test('connected are the other nodes whose link stands and that are not failing', (t) => {
+test('countConnected counts the peers that are connected and not failing', (t) => {
   t.is(countConnected(NODES), 1);
   t.is(countConnected(''), 0);
 });
@@ -22,7 +22,7 @@ test('free ports are different and can be listened on', async (t) => {
   t.deepEqual(await Promise.all(ports.map(listenError)), [undefined, undefined, undefined, undefined, undefined]);
 });
 
-test('a port that somebody listens on has a fault', async (t) => {
+test('listenError reports a port that is in use', async (t) => {
   const [port = 0] = await freePorts(1);
   const server = createServer().listen(port, '127.0.0.1');
   t.teardown(() => server.close());
@@ -30,7 +30,7 @@ test('a port that somebody listens on has a fault', async (t) => {
   t.is(await listenError(port), 'EADDRINUSE');
 });
 
-test('a server that closes without an answer, or that nobody runs, is an error', async (t) => {
+test('sendCommand rejects if the connection is refused or closed without a reply', async (t) => {
   const [open = 0, closed = 0] = await freePorts(2);
   const server = createServer((socket) => socket.end()).listen(open, '127.0.0.1');
   t.teardown(() => server.close());

@@ -1,4 +1,4 @@
-/** Changes of users reach all nodes. */
+/** ACL user changes are replicated to all nodes. */
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -15,27 +15,25 @@ async function clusterOf(t: ExecutionContext, given: Readonly<Record<string, unk
   return cluster;
 }
 
-/** A client at each node. */
 function clientsOf(cluster: readonly LiveServer[]): Promise<RawClient[]> {
   return Promise.all(cluster.map((live) => live.connect()));
 }
 
-/** What each node answers. */
-function askAll(clients: readonly RawClient[], line: string): Promise<string[]> {
+function sendToAll(clients: readonly RawClient[], line: string): Promise<string[]> {
   return Promise.all(clients.map((client) => client.ask(line)));
 }
 
-test.serial('whoever is deleted at one node is out at all, and can log in at none', async (t) => {
+test.serial('a user deleted on one node is disconnected and rejected on all nodes', async (t) => {
   const cluster = await clusterOf(t);
   const clients = await clientsOf(cluster);
   const logins = await clientsOf(cluster);
-  for (const answer of await askAll(logins, 'AUTH alice wonderland')) t.is(answer, OK);
+  for (const reply of await sendToAll(logins, 'AUTH alice wonderland')) t.is(reply, OK);
   t.is(await clients[0]?.ask('ACL DELUSER alice'), ':1\r\n');
   for (const login of logins) await login.ended();
-  for (const answer of await askAll(clients, 'AUTH alice wonderland')) t.regex(answer, REFUSED);
+  for (const reply of await sendToAll(clients, 'AUTH alice wonderland')) t.regex(reply, REFUSED);
 });
 
-test.serial('who deletes itself gets the answer first, and is out everywhere', async (t) => {
+test.serial('a user who deletes itself gets the reply and is then disconnected from all nodes', async (t) => {
   const cluster = await clusterOf(t);
   const [self, other] = await clientsOf(cluster);
   for (const client of [self, other]) t.is(await client?.ask('AUTH alice wonderland'), OK);
@@ -44,19 +42,19 @@ test.serial('who deletes itself gets the answer first, and is out everywhere', a
   t.pass();
 });
 
-test.serial('rules and passwords that are set at one node hold at all, and travel as hashes', async (t) => {
+test.serial('ACL rules and passwords replicate to all nodes, passwords only as hashes', async (t) => {
   const cluster = await clusterOf(t);
   const clients = await clientsOf(cluster);
   t.is(await clients[1]?.ask('ACL SETUSER bob on >builder ~b:* +echo +get (%R~c:* +get) +select|0'), OK);
   t.is(await clients[2]?.ask('ACL SETUSER bob +set'), OK);
   t.is(await clients[0]?.ask('CONFIG SET requirepass sesame'), OK);
-  const [first, ...others] = await askAll(clients, 'ACL LIST');
+  const [first, ...others] = await sendToAll(clients, 'ACL LIST');
   t.regex(first ?? '', /user bob on .*\+get \+set \+echo/);
   t.notRegex(first ?? '', /builder|sesame/);
   for (const other of others) t.is(other, first);
   const fresh = await clientsOf(cluster);
-  for (const answer of await askAll(fresh, 'AUTH sesame')) t.is(answer, OK);
-  for (const answer of await askAll(fresh, 'AUTH bob builder')) t.is(answer, OK);
+  for (const reply of await sendToAll(fresh, 'AUTH sesame')) t.is(reply, OK);
+  for (const reply of await sendToAll(fresh, 'AUTH bob builder')) t.is(reply, OK);
   for (const { server } of cluster) {
     const kept = [...server.node.users.state.versions.values()].map(({ text }) => text?.toString()).join();
     t.notRegex(kept, /builder|sesame/);
@@ -76,14 +74,14 @@ test.serial('ACL LOAD gives all nodes the users of one file', async (t) => {
   writeFileSync(file, 'user default on nopass ~* &* +@all\nuser carol on >c\n');
   t.is(await clients[1]?.ask('ACL LOAD'), OK);
   await login?.ended();
-  for (const answer of await askAll(clients, 'ACL USERS')) t.is(answer, `*2\r\n${bulk('carol')}${bulk('default')}`);
+  for (const reply of await sendToAll(clients, 'ACL USERS')) t.is(reply, `*2\r\n${bulk('carol')}${bulk('default')}`);
 });
 
-test.serial('a node with cluster-users no keeps its own', async (t) => {
+test.serial('with cluster-users no, ACL changes stay local', async (t) => {
   const cluster = await clusterOf(t, { clusterUsers: false });
   const clients = await clientsOf(cluster);
   t.is(await clients[0]?.ask('ACL DELUSER alice'), ':1\r\n');
-  const [first, ...others] = await askAll(clients, 'AUTH alice wonderland');
+  const [first, ...others] = await sendToAll(clients, 'AUTH alice wonderland');
   t.regex(first ?? '', REFUSED);
   t.deepEqual(others, [OK, OK]);
 });

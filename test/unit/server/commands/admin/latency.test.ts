@@ -1,11 +1,11 @@
 import test from 'ava';
 import { LiveServer } from '../live-server.js';
 
-/** Far above what a busy machine takes for a command by itself. */
+/** Far longer than an ordinary command takes, even on a busy machine. */
 const SLEEP_S = 0.6;
 const THRESHOLD_MS = 500;
 
-test('what stood still is told as a command and as an event of the loop, and is forgotten by RESET', async (t) => {
+test('a stall is recorded as command and event-loop spikes, and LATENCY RESET clears them', async (t) => {
   const live = await LiveServer.start({ enableDebugCommand: 'yes' });
   t.teardown(() => live.stop());
   const client = await live.connect();
@@ -18,7 +18,7 @@ test('what stood still is told as a command and as an event of the loop, and is 
     /\r\ncommand - high \d+ ms, low \d+ ms \(all time high \d+ ms\)\n/,
   );
   while (live.server.spikes.series('event-loop') === undefined) await client.ask('PING');
-  // From here on a machine that is held up itself adds nothing.
+  // Raise the threshold, so that stalls of the test machine add no more spikes.
   t.is(await client.ask('CONFIG SET latency-monitor-threshold 3600000'), '+OK\r\n');
   t.regex(await client.ask('LATENCY DOCTOR'), /command: \d+ latency spikes[\s\S]*event-loop: \d+ latency spikes/);
   t.is(await client.ask('LATENCY RESET command nosuch event-loop'), ':2\r\n');

@@ -3,7 +3,7 @@ import { LiveServer } from '../live-server.js';
 
 const OUTPUT_BYTES_MAX = 1024 * 1024;
 
-test('a monitor that does not read is closed at the bound of its output, and others go on', async (t) => {
+test('a MONITOR client that does not read is closed at its output limit, without affecting others', async (t) => {
   const live = await LiveServer.start({ clientOutputBufferLimit: { normal: OUTPUT_BYTES_MAX } });
   t.teardown(() => live.stop());
   const [monitor, worker] = await Promise.all([live.connect(), live.connect()]);
@@ -18,7 +18,7 @@ test('a monitor that does not read is closed at the bound of its output, and oth
   t.false(live.server.monitors.isOn);
 });
 
-test('a monitor that has gone is forgotten', async (t) => {
+test('a disconnected MONITOR client is unregistered', async (t) => {
   const live = await LiveServer.start();
   t.teardown(() => live.stop());
   const [monitor, worker] = await Promise.all([live.connect(), live.connect()]);

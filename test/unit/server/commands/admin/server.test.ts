@@ -8,7 +8,7 @@ test.beforeEach(async (t) => {
 });
 test.afterEach.always((t) => t.context.stop());
 
-test('COMMAND tells of every command, with as many as it counts', async (t) => {
+test('COMMAND lists as many commands as COMMAND COUNT reports', async (t) => {
   const client = await t.context.connect();
   const count = Number((await client.ask('COMMAND COUNT')).slice(1));
   t.true((await client.ask('COMMAND')).startsWith(`*${count}\r\n*10\r\n`));
@@ -38,14 +38,14 @@ test('CONFIG GET never shows a secret', async (t) => {
   t.false(all.includes('sixteen letters!'));
 });
 
-test('an option that was set takes effect at once', async (t) => {
+test('CONFIG SET takes effect immediately', async (t) => {
   const client = await t.context.connect();
   await client.ask('CONFIG SET maxclients 1');
   const refused = await t.context.connect();
   t.is(await refused.ended(), '-ERR max number of clients reached\r\n');
 });
 
-test('INFO has the asked-for sections in a fixed order, and the default ones unless asked', async (t) => {
+test('INFO returns the requested or default sections in a fixed order', async (t) => {
   const client = await t.context.connect();
   const titles = async (line: string) => (await client.ask(line)).match(/^# \w+/gm)?.map((title) => title.slice(2));
   const defaults = ['Server', 'Clients', 'Memory', 'Persistence', 'Stats', 'Replication', 'CPU', 'Modules'];
@@ -84,7 +84,7 @@ test('INFO has the asked-for sections in a fixed order, and the default ones unl
   t.regex(await client.ask('INFO cluster'), /^=34\r\ntxt:# Cluster\r\ncluster_enabled:1\r\n\r\n$/);
 });
 
-test('INFO has what clients and tools look for', async (t) => {
+test('INFO has the fields that clients and tools rely on', async (t) => {
   const client = await t.context.connect();
   const info = await client.ask('INFO');
   for (const line of [
@@ -103,7 +103,7 @@ test('INFO has what clients and tools look for', async (t) => {
   t.regex(info, /\r\nlistener0:name=tcp,bind=127\.0\.0\.1,port=\d+\r\n/);
 });
 
-test('INFO has the maxmemory that was set, and what the node makes of it', async (t) => {
+test('INFO reports the configured maxmemory and the effective cache limit', async (t) => {
   const client = await t.context.connect();
   const unset = await client.ask('INFO memory dynamo');
   t.true(unset.includes('\r\nmaxmemory:0\r\nmaxmemory_human:0B\r\n'));
@@ -112,14 +112,14 @@ test('INFO has the maxmemory that was set, and what the node makes of it', async
   t.true((await client.ask('INFO memory')).includes('\r\nmaxmemory:1048576\r\nmaxmemory_human:1.00M\r\n'));
 });
 
-test('INFO says that a node is loading as long as no key can be read through it', async (t) => {
+test('INFO reports loading:1 while the node cannot serve any key', async (t) => {
   const { validator } = t.context.server.node;
   Object.defineProperty(validator, 'isNothingServed', { get: () => true });
   const client = await t.context.connect();
   t.true((await client.ask('INFO persistence')).includes('\r\nloading:1\r\n'));
 });
 
-test('INFO dynamo tells of quorums and of the work of this coordinator', async (t) => {
+test('INFO dynamo reports quorum settings and coordinator counters', async (t) => {
   const client = await t.context.connect();
   await client.ask('SET a 1');
   await client.ask('GET a');
@@ -140,7 +140,7 @@ test('INFO dynamo tells of quorums and of the work of this coordinator', async (
   }
 });
 
-test('INFO healing tells what is still to be brought to others, and what the work behind may take', async (t) => {
+test('INFO healing reports pending repairs and the share of background work', async (t) => {
   const client = await t.context.connect();
   const info = await client.ask('INFO healing');
   for (const field of [
@@ -153,16 +153,16 @@ test('INFO healing tells what is still to be brought to others, and what the wor
     t.true(info.includes(`\r\n${field}\r\n`), `${field} in ${info}`);
   }
   t.regex(info, /\r\nbackground_share:[\d.]+\r\n/);
-  t.false((await client.ask('INFO dynamo')).includes('hints_'), 'each figure stands in one section');
+  t.false((await client.ask('INFO dynamo')).includes('hints_'), 'each field appears in only one section');
 });
 
-test('INFO latency has a whole life and a last minute of everything that is measured', async (t) => {
+test('INFO latency reports lifetime and last-minute statistics', async (t) => {
   const client = await t.context.connect();
   await client.ask('SET a 1');
   const info = await client.ask('INFO latency');
-  const figures = String.raw`:count=1,mean=[\d.]+,p50=[\d.]+,p99=[\d.]+,p99\.9=[\d.]+,max=[\d.]+`;
+  const stats = String.raw`:count=1,mean=[\d.]+,p50=[\d.]+,p99=[\d.]+,p99\.9=[\d.]+,max=[\d.]+`;
   for (const name of ['command_set', 'coordinator_put']) {
-    t.regex(info, new RegExp(`\r\nlatency_usec_${name}${figures}\r\nlatency_usec_${name}_last_minute${figures}\r\n`));
+    t.regex(info, new RegExp(`\r\nlatency_usec_${name}${stats}\r\nlatency_usec_${name}_last_minute${stats}\r\n`));
   }
 });
 
@@ -179,17 +179,17 @@ test('keys are counted by database', async (t) => {
   t.is(await client.ask('DBSIZE'), ':1\r\n');
   t.regex(
     await client.ask('INFO keyspace'),
-    // Within the millisecond in which it was set a key has all of its time left.
+    // avg_ttl is the full TTL if INFO runs in the same millisecond as EXPIRE.
     /\r\n# Keyspace\r\ndb0:keys=3,expires=1,avg_ttl=(?:1000000|9\d{5})\r\ndb4:keys=1,expires=0,avg_ttl=0\r\n/,
   );
 });
 
-test('INFO tells of all that its connection sent before', async (t) => {
+test('INFO reflects all earlier commands on its connection', async (t) => {
   const client = await t.context.connect();
   t.regex(await client.ask('MSETNX a 1 b 2\r\nCOPY a c\r\nINFO keyspace'), /^:1\r\n:1\r\n[\s\S]*\r\ndb0:keys=3,/);
 });
 
-test('a key that has expired is counted when it is written over', async (t) => {
+test('overwriting an expired key increments expired_keys', async (t) => {
   const client = await t.context.connect();
   await client.ask('SET a 1 PX 1');
   while ((await client.ask('GET a')) !== '$-1\r\n') await client.ask('PING');
@@ -211,5 +211,5 @@ test('TIME is in seconds and microseconds', async (t) => {
 test('SHUTDOWN asks the process to stop and answers nothing', async (t) => {
   const client = await t.context.connect();
   t.is(await client.ask('SHUTDOWN NOSAVE NOW\r\nCLIENT REPLY ON'), '+OK\r\n');
-  t.is(t.context.stopsAsked, 1);
+  t.is(t.context.shutdownRequests, 1);
 });

@@ -2,7 +2,7 @@ import test from 'ava';
 import fc from 'fast-check';
 import { bitAt, countBits, findBit } from '../../../../../server/commands/bits/bit-search.js';
 
-/** Rows of the same byte, which are stepped over by whole words, from any place in memory. */
+/** Buffers at every alignment, with runs of 0x00 and 0xff that the search skips a word at a time. */
 const values = fc
   .tuple(
     fc.nat({ max: 3 }),
@@ -19,7 +19,7 @@ function digitsOf(value: Buffer): string {
   return [...value].map((byte) => byte.toString(2).padStart(8, '0')).join('');
 }
 
-test('bits are numbered from the highest of the first byte, and are 0 beyond the end', (t) => {
+test('bitAt counts from the most significant bit and returns 0 past the end', (t) => {
   fc.assert(
     fc.property(values, (value) => {
       const digits = digitsOf(value);
@@ -30,7 +30,7 @@ test('bits are numbered from the highest of the first byte, and are 0 beyond the
   t.is(bitAt(Buffer.from([0xff]), 2 ** 32 - 1), 0);
 });
 
-test('counted are the ones among the bits of the range', (t) => {
+test('countBits counts the set bits in a range', (t) => {
   fc.assert(
     fc.property(inValue, ({ value, range }) => {
       const digits = digitsOf(value).slice(range.first, range.last + 1);
@@ -39,7 +39,7 @@ test('counted are the ones among the bits of the range', (t) => {
   );
 });
 
-test('found is the first such bit of the range', (t) => {
+test('findBit returns the first matching bit in a range', (t) => {
   fc.assert(
     fc.property(inValue, fc.constantFrom(0, 1), ({ value, range }, bit) => {
       const at = digitsOf(value).indexOf(`${bit}`, range.first);

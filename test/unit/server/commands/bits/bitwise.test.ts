@@ -7,7 +7,7 @@ import {
   bitwiseNot,
 } from '../../../../../server/commands/bits/bitwise.js';
 
-/** From any place in memory, and longer than what is put together at a time. */
+/** Buffers at every alignment, some longer than one processing chunk. */
 const values = fc
   .tuple(fc.uint8Array({ maxLength: 12 }), fc.constantFrom(0, 0, 16_380, 40_000), fc.nat({ max: 3 }))
   .map(([bytes, more, from]) =>
@@ -22,7 +22,7 @@ const OF_BYTES: Readonly<Record<BitwiseOperation, (a: number, b: number) => numb
   xor: (a, b) => a ^ b,
 };
 
-test('each byte is put to that of the other string, and to 0 behind its end', (t) => {
+test('bitwise operations combine byte by byte and zero-pad the shorter string', (t) => {
   fc.assert(
     fc.property(operations, values, values, (operation, a, b) => {
       const expected = Buffer.from(
@@ -33,7 +33,7 @@ test('each byte is put to that of the other string, and to 0 behind its end', (t
   );
 });
 
-test('the order in which strings are put together makes no difference', (t) => {
+test('AND, OR and XOR are commutative and associative', (t) => {
   fc.assert(
     fc.property(operations, values, values, values, (operation, a, b, c) => {
       const inOrder = bitwise(operation, bitwise(operation, a, b), c);
@@ -43,7 +43,7 @@ test('the order in which strings are put together makes no difference', (t) => {
   );
 });
 
-test('turned over twice is as before', (t) => {
+test('NOT is its own inverse', (t) => {
   fc.assert(fc.property(values, (value) => t.true(bitwiseNot(bitwiseNot(value)).equals(value))));
   t.deepEqual(bitwiseNot(Buffer.of(0, 255, 0x0f)), Buffer.of(255, 0, 0xf0));
 });

@@ -1,7 +1,7 @@
 import test from 'ava';
 import { waitUntil } from '../../../../../scripts/harness/processes/wait.js';
 import { bulk, bulks, LiveServer, type RawClient } from '../live-server.js';
-import { blockedCount, DEADLINE_MS, waiting as waitingAt } from './waiting-client.js';
+import { blockedCount, DEADLINE_MS, sendBlocking as waitingAt } from './blocked-client.js';
 
 const NULL_ARRAY = '*-1\r\n';
 
@@ -12,7 +12,7 @@ test.after.always(async () => {
   await Promise.all(cluster.map((live) => live.stop()));
 });
 
-/** A key that no other test uses. The keys of several tests have other leads. */
+/** Returns a key that no other test uses. Varying the key also varies its leader. */
 function freshKey(): string {
   return `key-${++lastKey}`;
 }
@@ -21,17 +21,17 @@ function at(index: number): LiveServer {
   return cluster[index % cluster.length] as LiveServer;
 }
 
-/** Sends a command that waits, and returns when it does. */
-function waiting(client: RawClient, line: string, nodes = cluster): Promise<{ readonly reply: Promise<string> }> {
+/** Sends a blocking command and resolves once the client is blocked. */
+function block(client: RawClient, line: string, nodes = cluster): Promise<{ readonly reply: Promise<string> }> {
   return waitingAt(client, line, nodes);
 }
 
-test.serial('whoever waits first is served first, through any node', async (t) => {
+test.serial('blocked clients are served in FIFO order across nodes', async (t) => {
   for (let round = 0; round < 3; round++) {
     const key = freshKey();
     const replies: Promise<string>[] = [];
     for (const index of [0, 1, 2, 1, 0]) {
-      replies.push((await waiting(await at(index).connect(), `BLPOP ${key} 0`)).reply);
+      replies.push((await block(await at(index).connect(), `BLPOP ${key} 0`)).reply);
     }
     const pusher = await at(round).connect();
     t.is(await pusher.ask(`RPUSH ${key} a b`), ':2\r\n');
@@ -43,21 +43,21 @@ test.serial('whoever waits first is served first, through any node', async (t) =
   }
 });
 
-test.serial('somebody who waits for several keys gets from the first that has something', async (t) => {
+test.serial('a client blocked on several keys pops from the first non-empty one', async (t) => {
   const [first, second, third] = [freshKey(), freshKey(), freshKey()];
-  const { reply } = await waiting(await at(0).connect(), `BRPOP ${first} ${second} ${third} 0`);
+  const { reply } = await block(await at(0).connect(), `BRPOP ${first} ${second} ${third} 0`);
   const pusher = await at(1).connect();
   t.is(await pusher.ask(`RPUSH ${third} a b`), ':2\r\n');
   t.is(await reply, bulks(third, 'b'));
-  // It waits for none of them any more.
+  // The client is no longer blocked on the other keys either.
   await pusher.ask(`RPUSH ${first} c`);
   t.is(await pusher.ask(`LLEN ${first}`), ':1\r\n');
 });
 
 test.serial('a key of another type leaves clients waiting', async (t) => {
   const key = freshKey();
-  const list = await waiting(await at(0).connect(), `BLPOP ${key} 0`);
-  const members = await waiting(await at(1).connect(), `BZPOPMIN ${key} 0`);
+  const list = await block(await at(0).connect(), `BLPOP ${key} 0`);
+  const members = await block(await at(1).connect(), `BZPOPMIN ${key} 0`);
   const client = await at(2).connect();
   await client.ask(`SET ${key} v`);
   await client.ask(`DEL ${key}`);
@@ -67,32 +67,32 @@ test.serial('a key of another type leaves clients waiting', async (t) => {
   t.is(await list.reply, bulks(key, 'a'));
 });
 
-test.serial('an element moves on when somebody waits for it, and wakes the next', async (t) => {
+test.serial('an element moved by BLMOVE wakes a client blocked on the destination', async (t) => {
   const [from, to] = [freshKey(), freshKey()];
-  const last = await waiting(await at(0).connect(), `BLPOP ${to} 0`);
-  const mover = await waiting(await at(1).connect(), `BLMOVE ${from} ${to} LEFT RIGHT 0`);
+  const last = await block(await at(0).connect(), `BLPOP ${to} 0`);
+  const mover = await block(await at(1).connect(), `BLMOVE ${from} ${to} LEFT RIGHT 0`);
   await (await at(2).connect()).ask(`MULTI\r\nRPUSH ${from} a\r\nEXEC`);
   t.is(await mover.reply, bulk('a'));
   t.is(await last.reply, bulks(to, 'a'));
 });
 
-test.serial('a client that goes away or is too late takes nothing', async (t) => {
+test.serial('a blocked client that disconnects or times out consumes no element', async (t) => {
   const key = freshKey();
   const gone = await at(0).connect();
-  const { reply } = await waiting(gone, `BLPOP ${key} 0`);
+  const { reply } = await block(gone, `BLPOP ${key} 0`);
   const before = blockedCount(cluster);
   gone.socket.end();
   await waitUntil('the server notices', DEADLINE_MS, () => blockedCount(cluster) < before || 'not yet');
   await t.throwsAsync(reply);
   t.is(await (await at(1).connect()).ask(`BLPOP ${key} 0.05`), NULL_ARRAY);
-  const next = await waiting(await at(2).connect(), `BLPOP ${key} 0`);
+  const next = await block(await at(2).connect(), `BLPOP ${key} 0`);
   const client = await at(1).connect();
   await client.ask(`RPUSH ${key} a b`);
   t.is(await next.reply, bulks(key, 'a'));
   t.is(await client.ask(`LRANGE ${key} 0 -1`), bulks('b'));
 });
 
-test.serial('what was taken for a client that has gone meanwhile is put back', async (t) => {
+test.serial('an element popped for a client that has since disconnected is restored', async (t) => {
   const key = freshKey();
   const other = await at(1).connect();
   const calls = [
@@ -106,52 +106,52 @@ test.serial('what was taken for a client that has gone meanwhile is put back', a
       bulks('a', '1', 'b', '2.5'),
     ],
   ] as const;
-  for (const [command, push, look, expected] of calls) {
+  for (const [command, push, readCommand, expected] of calls) {
     const client = await at(0).connect();
     const id = Number(/\d+/.exec(await client.ask('CLIENT ID'))?.[0]);
-    const { reply } = await waiting(client, command);
+    const { reply } = await block(client, command);
     const connection = at(0).server.clients.byId(id);
     if (connection === undefined) throw new Error('the client is not known');
-    let turns = 0;
+    let transactions = 0;
     const { clusterSession } = connection;
     const transact = clusterSession.transact.bind(clusterSession);
     clusterSession.transact = (wanted, run, done) =>
       transact(wanted, run, (failure) => {
-        turns++;
+        transactions++;
         connection.close('for this test');
         done(failure);
       });
     await other.ask(push);
     await t.throwsAsync(reply);
-    await waitUntil('it is back', DEADLINE_MS, async () => {
-      const found = await other.ask(look);
+    await waitUntil('the elements are restored', DEADLINE_MS, async () => {
+      const found = await other.ask(readCommand);
       return found === expected || found;
     });
-    t.is(turns, 1);
+    t.is(transactions, 1);
     await other.ask(`DEL ${key}`);
   }
 });
 
-test.serial('what nobody has to acknowledge stays in its stream when the consumer is killed', async (t) => {
+test.serial('an entry stays deliverable when a blocked NOACK consumer is killed', async (t) => {
   const client = await at(1).connect();
   for (let round = 0; round < 20; round++) {
     const key = freshKey();
     const consumer = await at(0).connect();
     const id = (await consumer.ask('CLIENT ID')).slice(1, -2);
     await client.ask(`XGROUP CREATE ${key} g $ MKSTREAM`);
-    const { reply } = await waiting(consumer, `XREADGROUP GROUP g one NOACK BLOCK 0 STREAMS ${key} >`);
+    const { reply } = await block(consumer, `XREADGROUP GROUP g one NOACK BLOCK 0 STREAMS ${key} >`);
     reply.catch(() => undefined);
     await (await at(0).connect()).ask(`XADD ${key} 1-1 f v\r\nCLIENT KILL ID ${id}`);
     t.regex(await client.ask(`XREADGROUP GROUP g other NOACK STREAMS ${key} >`), /1-1/);
   }
 });
 
-test.serial('a consumer of two streams gets what one has when the other goes', async (t) => {
+test.serial("a consumer blocked on two streams gets one stream's entry even if the other is deleted", async (t) => {
   const [first, second] = [freshKey(), freshKey()];
   const client = await at(1).connect();
   for (const key of [first, second]) await client.ask(`XGROUP CREATE ${key} g $ MKSTREAM`);
   const line = `XREADGROUP GROUP g one NOACK BLOCK 0 STREAMS ${first} ${second} > >`;
-  const { reply } = await waiting(await at(0).connect(), line);
+  const { reply } = await block(await at(0).connect(), line);
   await client.ask(`MULTI\r\nXADD ${first} 1-1 f v\r\nDEL ${second}\r\nEXEC`);
   t.regex(await reply, /1-1/);
 });
@@ -166,7 +166,7 @@ test.serial('CLIENT UNBLOCK ends a wait, and CLIENT LIST and INFO show it', asyn
   ]) {
     const client = await at(0).connect();
     const id = /\d+/.exec(await client.ask('CLIENT ID'))?.[0];
-    const { reply } = await waiting(client, `BLPOP ${key} 0`);
+    const { reply } = await block(client, `BLPOP ${key} 0`);
     t.regex(await other.ask(`CLIENT LIST ID ${id}`), / flags=b .* cmd=blpop /);
     t.regex(await other.ask('INFO clients'), /blocked_clients:1\r\n/);
     t.is(await other.ask(`CLIENT UNBLOCK ${id} ${reason}`), ':1\r\n');
@@ -176,9 +176,9 @@ test.serial('CLIENT UNBLOCK ends a wait, and CLIENT LIST and INFO show it', asyn
   t.regex(await other.ask('INFO clients'), /blocked_clients:0\r\n/);
 });
 
-test.serial('what a client sends behind a command that waits runs after it', async (t) => {
+test.serial('commands pipelined after a blocking command wait for it', async (t) => {
   const key = freshKey();
-  const { reply } = await waiting(await at(0).connect(), `BLPOP ${key} 0\r\nRPUSH ${key} b\r\nLLEN ${key}`);
+  const { reply } = await block(await at(0).connect(), `BLPOP ${key} 0\r\nRPUSH ${key} b\r\nLLEN ${key}`);
   const other = await at(1).connect();
   t.is(await other.ask(`LLEN ${key}`), ':0\r\n');
   await other.ask(`RPUSH ${key} a`);
@@ -186,14 +186,14 @@ test.serial('what a client sends behind a command that waits runs after it', asy
 });
 
 test.serial(
-  'what stands behind two commands that wait runs after both, though the first had to wait for subscribers too',
+  'a command waits for two earlier blocking commands, even if pub/sub backpressure delayed the first',
   async (t) => {
     const alone = await LiveServer.start({ notifyKeyspaceEvents: 'KEl' });
     t.teardown(() => alone.stop());
-    let looks = 0;
-    Object.defineProperty(alone.server.node.pubSub, 'isFull', { get: () => looks++ === 0 });
+    let checks = 0;
+    Object.defineProperty(alone.server.node.pubSub, 'isFull', { get: () => checks++ === 0 });
     const other = await alone.connect();
-    const { reply } = await waiting(await alone.connect(), 'BLPOP a 0\r\nBLPOP b 0\r\nSET k 1', [alone]);
+    const { reply } = await block(await alone.connect(), 'BLPOP a 0\r\nBLPOP b 0\r\nSET k 1', [alone]);
     await other.ask('RPUSH a 1');
     while (alone.server.commands.findFull('blpop')?.calls !== 2) await other.ask('PING');
     t.is(await other.ask('GET k'), '$-1\r\n');
@@ -202,7 +202,7 @@ test.serial(
   },
 );
 
-test.serial('the time that a client waits does not make its command slow', async (t) => {
+test.serial('time spent blocked does not count towards the slow log', async (t) => {
   const client = await at(0).connect();
   const other = await at(0).connect();
   await other.ask('CONFIG SET slowlog-log-slower-than 2000000');
@@ -211,19 +211,19 @@ test.serial('the time that a client waits does not make its command slow', async
   t.is(await other.ask('SLOWLOG LEN'), ':0\r\n');
 });
 
-test.serial('clients that wait do not hold up a node that stops', async (t) => {
+test.serial('blocked clients do not delay shutdown', async (t) => {
   const alone = await LiveServer.start();
   const client = await alone.connect();
-  const { reply } = await waiting(client, `BLPOP ${freshKey()} 0`, [alone]);
+  const { reply } = await block(client, `BLPOP ${freshKey()} 0`, [alone]);
   const ended = t.throwsAsync(reply);
   await alone.server.clients.endAll(10 * DEADLINE_MS);
   await ended;
   await alone.stop();
 });
 
-test.serial('while writes are paused, those who wait take nothing', async (t) => {
+test.serial('blocked clients pop nothing while writes are paused', async (t) => {
   const key = freshKey();
-  const { reply } = await waiting(await at(0).connect(), `BLPOP ${key} 0`);
+  const { reply } = await block(await at(0).connect(), `BLPOP ${key} 0`);
   const here = await at(0).connect();
   await here.ask('CLIENT PAUSE 100000 WRITE');
   const other = await at(1).connect();
@@ -235,7 +235,7 @@ test.serial('while writes are paused, those who wait take nothing', async (t) =>
   t.is(await reply, bulks(key, 'b'));
 });
 
-test.serial('elements that many take at once go to one client each', async (t) => {
+test.serial('with many concurrent consumers, each element goes to exactly one', async (t) => {
   const key = freshKey();
   const workers = await Promise.all(Array.from({ length: 9 }, (_, index) => at(index).connect()));
   const taken: string[] = [];
@@ -258,36 +258,33 @@ test.serial('elements that many take at once go to one client each', async (t) =
   );
 });
 
-test.serial(
-  'who waits for many keys only reads them while there is nothing, and then takes only the one that has something',
-  async (t) => {
-    const keys = Array.from({ length: 100 }, freshKey);
-    const client = await at(0).connect();
-    await client.ask('PING');
-    const session = [...at(0).server.clients].at(-1)?.session;
-    if (session === undefined) return t.fail();
-    const transact = session.transact.bind(session);
-    const taken: string[][] = [];
-    session.transact = (wanted, ...rest) => {
-      taken.push(wanted.map(({ address }) => address.key));
-      transact(wanted, ...rest);
-    };
-    const { reply } = await waiting(client, `BRPOP ${keys.join(' ')} 0`);
-    t.deepEqual(taken, []);
-    const pusher = await at(1).connect();
-    await pusher.ask(`RPUSH ${keys[70]} a`);
-    t.is(await reply, bulks(keys[70] ?? '', 'a'));
-    for (const index of [60, 3]) await pusher.ask(`RPUSH ${keys[index]} b`);
-    t.is(await client.ask(`BRPOP ${keys.join(' ')} 0`), bulks(keys[3] ?? '', 'b'));
-    t.deepEqual(taken, [[keys[70]]]);
-  },
-);
+test.serial('a client blocked on many keys locks none while they are empty, then only the non-empty one', async (t) => {
+  const keys = Array.from({ length: 100 }, freshKey);
+  const client = await at(0).connect();
+  await client.ask('PING');
+  const session = [...at(0).server.clients].at(-1)?.session;
+  if (session === undefined) return t.fail();
+  const transact = session.transact.bind(session);
+  const taken: string[][] = [];
+  session.transact = (wanted, ...rest) => {
+    taken.push(wanted.map(({ address }) => address.key));
+    transact(wanted, ...rest);
+  };
+  const { reply } = await block(client, `BRPOP ${keys.join(' ')} 0`);
+  t.deepEqual(taken, []);
+  const pusher = await at(1).connect();
+  await pusher.ask(`RPUSH ${keys[70]} a`);
+  t.is(await reply, bulks(keys[70] ?? '', 'a'));
+  for (const index of [60, 3]) await pusher.ask(`RPUSH ${keys[index]} b`);
+  t.is(await client.ask(`BRPOP ${keys.join(' ')} 0`), bulks(keys[3] ?? '', 'b'));
+  t.deepEqual(taken, [[keys[70]]]);
+});
 
-test.serial('clients of several nodes whose keys overlap get each element once, the first of them first', async (t) => {
+test.serial('clients on different nodes with overlapping keys get each element once, in FIFO order', async (t) => {
   const keys = Array.from({ length: 12 }, freshKey);
   const [first, second] = [keys.slice(0, 10), keys.slice(2)];
-  const one = await waiting(await at(0).connect(), `BLPOP ${first.join(' ')} 0`);
-  const two = await waiting(await at(1).connect(), `BLPOP ${second.join(' ')} 0`);
+  const one = await block(await at(0).connect(), `BLPOP ${first.join(' ')} 0`);
+  const two = await block(await at(1).connect(), `BLPOP ${second.join(' ')} 0`);
   const pusher = await at(2).connect();
   await pusher.ask(`RPUSH ${keys[7]} a`);
   t.is(await one.reply, bulks(keys[7] ?? '', 'a'));
@@ -296,7 +293,7 @@ test.serial('clients of several nodes whose keys overlap get each element once, 
   t.is(await pusher.ask(`LRANGE ${keys[4]} 0 -1`), bulks('c'));
 });
 
-test.serial('a pop from lists that have elements takes from the first, and needs no transaction', async (t) => {
+test.serial('BLPOP pops from the first non-empty list without a transaction', async (t) => {
   const [empty, second, third] = [freshKey(), freshKey(), freshKey()];
   const pusher = await at(0).connect();
   for (const key of [third, second]) await pusher.ask(`RPUSH ${key} 0 1 2`);

@@ -17,7 +17,7 @@ function listed(count: number): ListedNode[] {
   return Array.from({ length: count }, (_, k) => ({ host: `10.0.0.${k}`, port: 7000 + k, peerPort: 17000 + k }));
 }
 
-/** The map that the first of `count` nodes has while it can't reach those on the ports `lost`. */
+/** Returns the cluster map as seen by the first of `count` nodes. `lost` lists the ports of the unreachable nodes. */
 function mapOf(
   count: number,
   lost: readonly number[] = [],
@@ -54,7 +54,7 @@ function written(resp: RespVersion, write: (out: ReplyBuffer) => void): string {
   return out.first().toString();
 }
 
-/** Clusters of 1 to 12 nodes where any but the first may be lost. */
+/** Clusters of 1 to 12 nodes, in which any node but the first may be unreachable. */
 const maps = fc
   .integer({ min: 1, max: 12 })
   .chain((count) =>
@@ -77,7 +77,7 @@ test('all slots are covered, in order and once, by masters that can be reached',
   );
 });
 
-test('no range could be one with the next', (t) => {
+test('adjacent slot ranges with the same nodes are merged', (t) => {
   fc.assert(
     fc.property(maps, (map) => {
       const owners = map.ranges.map(({ master, replicas }) =>
@@ -98,7 +98,7 @@ test('while all are up the replicas are the other primaries, and each node is ma
   t.is(new Set(map.ranges.map((range) => range.master)).size, 5);
 });
 
-test('while the first node of a list is lost the second is master and the lost one a replica', (t) => {
+test('if the first node of a preference list is down, the second becomes master and the first a replica', (t) => {
   const [before, after] = [mapOf(3), mapOf(3, [7001])];
   t.true(after.ranges.every((range) => range.master.member.port !== 7001));
   t.true(after.ranges.every((range) => range.replicas.some(({ member }) => member.port === 7001)));
@@ -111,7 +111,7 @@ test('a fallback is master where no primary can be reached', (t) => {
   t.true(map.ranges.some((range) => range.replicas.length === 3));
 });
 
-test('shards have each range once, and no two are of the same nodes', (t) => {
+test('each range is in exactly one shard, and no two shards have the same nodes', (t) => {
   fc.assert(
     fc.property(maps, (map) => {
       const shards = shardsOf(map);
@@ -126,7 +126,7 @@ test('shards have each range once, and no two are of the same nodes', (t) => {
   );
 });
 
-test('three nodes are three shards', (t) => {
+test('three nodes form three shards', (t) => {
   t.is(shardsOf(mapOf(3)).length, 3);
 });
 
@@ -134,7 +134,9 @@ function byPort(a: { member: { port: number } }, b: { member: { port: number } }
   return a.member.port - b.member.port;
 }
 
-/** Reads as redis-benchmark and ioredis do: blanks between fields, slots from the ninth. */
+/**
+ * Parses `CLUSTER NODES` as redis-benchmark and ioredis do: space-separated fields, with slots starting at the ninth.
+ */
 function parseNodes(text: string) {
   return text
     .trimEnd()
@@ -170,8 +172,8 @@ test('CLUSTER NODES has a line for each node, all masters, with every slot once'
   );
 });
 
-// What a redis-server 7.0.15 with all slots answers, with the host, port and id of the node here in it.
-test('one node alone answers with the bytes of a redis-server that has all slots', (t) => {
+// The expected replies come from redis-server 7.0.15, with this node's host, port and ID substituted.
+test("a single node's replies are byte-identical to those of a redis-server that owns all slots", (t) => {
   const map = mapOf(1);
   const { id } = map.self;
   const entry = `$8\r\n10.0.0.0\r\n:7000\r\n$40\r\n${id}\r\n`;
@@ -205,7 +207,7 @@ test('one node alone answers with the bytes of a redis-server that has all slots
   );
 });
 
-test('lost replicas are left out of SLOTS and shown as failed in SHARDS', (t) => {
+test('unreachable replicas are omitted from SLOTS and shown as failed in SHARDS', (t) => {
   const map = mapOf(3, [7002]);
   const lost = map.nodes.find((node) => !node.isReachable)?.member.id ?? '';
   t.is(lost.length, 40);
@@ -214,7 +216,7 @@ test('lost replicas are left out of SLOTS and shown as failed in SHARDS', (t) =>
   t.true(written(2, (out) => writeShards(out, map)).includes('fail\r\n'));
 });
 
-test('NODES tells when each node was heard last, where Redis tells of its pongs', (t) => {
+test("CLUSTER NODES reports each node's last-seen time in the pong-recv field", (t) => {
   const [own = '', other = ''] = nodesText(mapOf(2))
     .split('\n')
     .sort((a) => (a.includes('myself') ? -1 : 1));
@@ -222,7 +224,7 @@ test('NODES tells when each node was heard last, where Redis tells of its pongs'
   t.is(other.split(' ')[5], '1700000000000');
 });
 
-test('INFO says fail while too few nodes can be reached to write', (t) => {
+test('CLUSTER INFO reports fail while too few nodes are reachable for a write quorum', (t) => {
   const state = (map: ClusterMap) => infoText(map).split('\r\n').slice(0, 4).join(' ');
   const ok = 'cluster_state:ok cluster_slots_assigned:16384 cluster_slots_ok:16384 cluster_slots_pfail:0';
   t.is(state(mapOf(3, [7002])), ok);
@@ -230,11 +232,11 @@ test('INFO says fail while too few nodes can be reached to write', (t) => {
     state(mapOf(3, [7001, 7002])),
     'cluster_state:fail cluster_slots_assigned:16384 cluster_slots_ok:0 cluster_slots_pfail:16384',
   );
-  // Two of five are left: where others may stand in for the primaries that is enough for every slot.
+  // Two of five nodes are up. With a sloppy quorum, that is enough for every slot.
   t.is(state(mapOf(5, [7001, 7002, 7003])), ok);
   t.regex(state(mapOf(5, [7001, 7002, 7003], 3, false)), /^cluster_state:fail .* cluster_slots_pfail:[1-9]/);
 });
 
-test('INFO counts the nodes, and as the size those that are masters now', (t) => {
+test('cluster_known_nodes counts all nodes, and cluster_size the current masters', (t) => {
   t.regex(infoText(mapOf(3, [7002])), /cluster_known_nodes:3\r\ncluster_size:2\r\n/);
 });

@@ -4,35 +4,35 @@ import { writeTransfers } from '../../../../../server/commands/dynamo/dynamo-tra
 import { ReplyBuffer } from '../../../../../server/protocol/resp/reply-buffer.js';
 import { BufferPool } from '../../../../../server/protocol/resp/reply-memory.js';
 import { treeOf, valuesOf } from '../../../../commands/reply-tree.js';
+import { FakeMembership, memberAt, PARTITIONS } from '../fake-membership.js';
 import { LiveServer, type RawClient } from '../live-server.js';
-import { memberAt, PARTITIONS, ToldMembership } from '../told-membership.js';
 
 const OK = '+OK\r\n';
 
 async function serverOf(
   t: ExecutionContext,
-  members?: ToldMembership,
+  members?: FakeMembership,
 ): Promise<{ live: LiveServer; client: RawClient }> {
   const live = await LiveServer.start({ partitions: PARTITIONS }, members);
   t.teardown(() => live.stop());
   return { live, client: await live.connect() };
 }
 
-function three(): ToldMembership {
-  return new ToldMembership([memberAt(1), memberAt(2), memberAt(3)]);
+function three(): FakeMembership {
+  return new FakeMembership([memberAt(1), memberAt(2), memberAt(3)]);
 }
 
-test('MEET takes an address or a name, and a peer port where it is not 10000 above', async (t) => {
+test('MEET accepts an IP address or host name, and the peer port defaults to port + 10000', async (t) => {
   const members = three();
   const { client } = await serverOf(t, members);
   t.is(await client.ask('CLUSTER MEET 10.0.0.4 7004'), OK);
   t.is(await client.ask('CLUSTER MEET Node-4.example 7004 9004'), OK);
   t.is(await client.ask('CLUSTER MEET ::1 7004'), OK);
-  t.deepEqual(members.asked, ['meet 10.0.0.4:7004@17004', 'meet node-4.example:7004@9004', 'meet ::1:7004@17004']);
+  t.deepEqual(members.calls, ['meet 10.0.0.4:7004@17004', 'meet node-4.example:7004@9004', 'meet ::1:7004@17004']);
 });
 
-// What a redis-server 7.0.15 answers.
-test('MEET refuses what is no address in the words of Redis', async (t) => {
+// The expected errors come from redis-server 7.0.15.
+test("MEET rejects invalid addresses with Redis's errors", async (t) => {
   const members = three();
   const { client } = await serverOf(t, members);
   for (const [line, reply] of [
@@ -51,21 +51,21 @@ test('MEET refuses what is no address in the words of Redis', async (t) => {
   ] as const) {
     t.is(await client.ask(line), `-${reply}\r\n`, line);
   }
-  t.deepEqual(members.asked, []);
+  t.deepEqual(members.calls, []);
 });
 
-test('FORGET takes a node that is known and is not the asked one', async (t) => {
+test('FORGET accepts only a known node other than the local one', async (t) => {
   const members = three();
   const { client } = await serverOf(t, members);
   t.is(await client.ask(`CLUSTER FORGET ${memberAt(2).id}`), OK);
-  t.deepEqual(members.asked, [`forget ${memberAt(2).id}`]);
+  t.deepEqual(members.calls, [`forget ${memberAt(2).id}`]);
   t.is(await client.ask('CLUSTER FORGET abc'), '-ERR Unknown node abc\r\n');
   t.is(await client.ask(`CLUSTER FORGET ${memberAt(1).id}`), "-ERR I tried hard but I can't forget myself...\r\n");
   t.is(await client.ask('CLUSTER FORGET'), "-ERR wrong number of arguments for 'cluster|forget' command\r\n");
-  t.is(members.asked.length, 1);
+  t.is(members.calls.length, 1);
 });
 
-test('a change of members that is refused says why, in one line', async (t) => {
+test('a rejected membership change returns its reason on one line', async (t) => {
   const members = three();
   const { client } = await serverOf(t, members);
   members.reason = 'it can be\r\nreached';
@@ -75,36 +75,36 @@ test('a change of members that is refused says why, in one line', async (t) => {
   t.is(await client.ask('DYNAMO LEAVE'), refused);
 });
 
-test('LEAVE answers at once, and only for a member', async (t) => {
+test('LEAVE replies immediately, and fails unless the node is a member', async (t) => {
   const members = three();
   const { client } = await serverOf(t, members);
   t.is(await client.ask('DYNAMO LEAVE'), OK);
-  t.deepEqual(members.asked, ['leave']);
+  t.deepEqual(members.calls, ['leave']);
   members.ownState = 'leaving';
-  t.is(await client.ask('DYNAMO LEAVE'), OK, 'it is under way');
+  t.is(await client.ask('DYNAMO LEAVE'), OK, 'the node is already leaving');
   const refusals: readonly (readonly [MemberState, string])[] = [
     ['joining', 'not a member yet: it is still joining'],
     ['gone', 'gone from the cluster already'],
-    ['forgotten', 'no member: another node has declared it dead'],
+    ['forgotten', 'no longer a member: another node has declared it dead'],
   ];
   for (const [state, words] of refusals) {
     members.ownState = state;
     t.is(await client.ask('DYNAMO LEAVE'), `-ERR this node is ${words}\r\n`);
   }
   t.is(await client.ask('DYNAMO LEAVE now'), "-ERR wrong number of arguments for 'dynamo|leave' command\r\n");
-  t.is(members.asked.length, 1);
+  t.is(members.calls.length, 1);
 });
 
-test('the members of a fixed list do not change', async (t) => {
+test('a static membership rejects changes', async (t) => {
   const { live, client } = await serverOf(t);
   const id = live.server.node.membership.self.id;
-  t.regex(await client.ask('CLUSTER MEET 10.0.0.4 7004'), /^-ERR this node stands alone/);
-  t.regex(await client.ask('DYNAMO LEAVE'), /^-ERR this node stands alone/);
+  t.regex(await client.ask('CLUSTER MEET 10.0.0.4 7004'), /^-ERR this node is standalone/);
+  t.regex(await client.ask('DYNAMO LEAVE'), /^-ERR this node is standalone/);
   t.is(await client.ask(`CLUSTER FORGET ${id}`), "-ERR I tried hard but I can't forget myself...\r\n");
   t.is(await client.ask('DYNAMO TRANSFERS'), '*0\r\n');
 });
 
-test('TRANSFERS tells how far each is', (t) => {
+test('TRANSFERS reports the progress of each transfer', (t) => {
   const out = new ReplyBuffer(new BufferPool());
   const { id } = memberAt(2);
   const moved = { keys: 120, bytes: 4096, keysPerSecond: 10.4, bytesPerSecond: 355.6, startedMs: 1_700_000_000_000 };

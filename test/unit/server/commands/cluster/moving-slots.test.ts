@@ -1,4 +1,4 @@
-/** What clients that know the slots see while partitions move. */
+/** Tests the topology that cluster clients see during a rebalance. */
 import test from 'ava';
 import * as fc from 'fast-check';
 import { assignRoles } from '../../../../../cluster/placement/placement.js';
@@ -9,14 +9,14 @@ import { writeShards, writeSlots } from '../../../../../server/commands/cluster/
 import { ReplyBuffer } from '../../../../../server/protocol/resp/reply-buffer.js';
 import { BufferPool } from '../../../../../server/protocol/resp/reply-memory.js';
 import { type ReplyTree, treeOf, valuesOf } from '../../../../commands/reply-tree.js';
+import { FakeMembership, memberAt, PARTITIONS } from '../fake-membership.js';
 import { bulk, LiveServer } from '../live-server.js';
-import { memberAt, PARTITIONS, ToldMembership } from '../told-membership.js';
 
 const [FIRST, SECOND, THIRD, FOURTH] = [memberAt(1), memberAt(2), memberAt(3), memberAt(4)];
 const ALL = Array.from({ length: PARTITIONS }, (_, partition) => partition as Partition);
 
-/** The map of a node that reaches all others. */
-function mapOf(membership: ToldMembership): ClusterMap {
+/** Returns the cluster map with all nodes reachable. */
+function mapOf(membership: FakeMembership): ClusterMap {
   const members = membership.members();
   const nodes = membership.nodes();
   const leaving = nodes.filter((node) => !members.includes(node)).map(({ id }) => id);
@@ -27,12 +27,12 @@ function mapOf(membership: ToldMembership): ClusterMap {
     keyspace: { w: 2, sloppy: true },
     placement: (partition) => {
       const list = [...membership.ring().preferenceList(partition), ...leaving];
-      const places = assignRoles(list, members.length, 3, (id) => membership.holds(id, partition));
-      const ids = [...places.primaries, ...places.receivers, ...places.retiring, ...places.fallbacks];
+      const roles = assignRoles(list, members.length, 3, (id) => membership.holds(id, partition));
+      const ids = [...roles.primaries, ...roles.receivers, ...roles.retiring, ...roles.fallbacks];
       return {
         targets: ids.map((id) => ({ id })),
-        n: places.primaries.length,
-        receivers: places.receivers.length,
+        n: roles.primaries.length,
+        receivers: roles.receivers.length,
       };
     },
     isReachable: () => true,
@@ -55,7 +55,7 @@ function numberIn(tree: ReplyTree | undefined): number {
   return Number(String(tree).slice(1));
 }
 
-/** The ids that `CLUSTER SLOTS` names for each partition, the master first. */
+/** Returns the node IDs that `CLUSTER SLOTS` lists for each partition, master first. */
 function serversIn(ranges: readonly ReplyTree[]): string[][] {
   const byPartition: string[][] = ALL.map(() => []);
   for (const range of ranges) {
@@ -69,12 +69,12 @@ function serversIn(ranges: readonly ReplyTree[]): string[][] {
   return byPartition;
 }
 
-function servers(members: ToldMembership): string[][] {
+function servers(members: FakeMembership): string[][] {
   return serversIn(treeWritten((out) => writeSlots(out, mapOf(members))));
 }
 
 /** Nodes that `CLUSTER SHARDS` shows with this health. */
-function shownAs(members: ToldMembership, health: string): Set<ReplyTree | undefined> {
+function shownAs(members: FakeMembership, health: string): Set<ReplyTree | undefined> {
   const shards = treeWritten((out) => writeShards(out, mapOf(members)));
   const nodes = shards.flatMap((shard) => itemsOf(valuesOf(shard, ['nodes'])[0]));
   const shown = nodes.filter((node) => valuesOf(node, ['health'])[0] === health);
@@ -82,20 +82,20 @@ function shownAs(members: ToldMembership, health: string): Set<ReplyTree | undef
 }
 
 test('SLOTS changes partition by partition as a joiner becomes ready', (t) => {
-  const members = new ToldMembership([FIRST, SECOND, THIRD]);
+  const members = new FakeMembership([FIRST, SECOND, THIRD]);
   const before = servers(members);
   members.join(FOURTH);
   t.deepEqual(
     servers(members).map((ids) => ids.toSorted()),
     before.map((ids) => ids.toSorted()),
-    'one that holds nothing serves nothing',
+    'a node that holds no partitions serves no slots',
   );
-  const wanted = members.wanted(FOURTH.id);
+  const wanted = members.assignedTo(FOURTH.id);
   t.true(wanted.length > PARTITIONS / 2);
   const ready = new Set<Partition>();
   for (const partition of wanted) {
     ready.add(partition);
-    members.tell(FOURTH.id, ready);
+    members.setOwnership(FOURTH.id, ready);
     for (const [at, ids] of servers(members).entries()) {
       t.is(ids.length, 3);
       t.is(ids.includes(FOURTH.id), ready.has(at as Partition));
@@ -105,27 +105,27 @@ test('SLOTS changes partition by partition as a joiner becomes ready', (t) => {
   t.is(masters.length, PARTITIONS / 4, 'in the end it is master of its share');
 });
 
-test('a joiner is loading in SHARDS until it holds all that it is to hold, and a master without slots in NODES', (t) => {
-  const members = new ToldMembership([FIRST, SECOND, THIRD]);
+test('a joining node is loading in SHARDS until it has all its partitions, and starts without slots in NODES', (t) => {
+  const members = new FakeMembership([FIRST, SECOND, THIRD]);
   t.is(shownAs(members, 'loading').size, 0);
   members.join(FOURTH);
   t.deepEqual([...shownAs(members, 'loading')], [FOURTH.id]);
   t.is(shownAs(members, 'online').size, 3);
   t.regex(nodesText(mapOf(members)), /^\w{40} 10\.0\.0\.4:7004@17004 master - 0 0 0 connected$/m);
-  members.tell(FOURTH.id, members.wanted(FOURTH.id));
+  members.setOwnership(FOURTH.id, members.assignedTo(FOURTH.id));
   t.is(shownAs(members, 'loading').size, 0);
   t.is(shownAs(members, 'online').size, 4);
 });
 
-test('a node that leaves serves what it holds until others hold it, and nothing after', (t) => {
-  const members = new ToldMembership([FIRST, SECOND, THIRD, FOURTH]);
+test('a leaving node serves its partitions only until their new owners hold them', (t) => {
+  const members = new FakeMembership([FIRST, SECOND, THIRD, FOURTH]);
   const before = servers(members);
   members.depart(FIRST.id);
   for (const [at, ids] of servers(members).entries()) {
-    t.deepEqual(ids.toSorted(), before[at]?.toSorted(), 'whoever held it serves it still');
+    t.deepEqual(ids.toSorted(), before[at]?.toSorted(), 'the previous owners still serve the partition');
   }
   t.true(nodesText(mapOf(members)).includes(FIRST.id));
-  for (const { id } of [SECOND, THIRD, FOURTH]) members.tell(id, ALL);
+  for (const { id } of [SECOND, THIRD, FOURTH]) members.setOwnership(id, ALL);
   t.false(servers(members).some((ids) => ids.includes(FIRST.id)));
   t.regex(nodesText(mapOf(members)), /^\w{40} 10\.0\.0\.1:7001@17001 myself,master - 0 0 0 connected$/m);
 });
@@ -134,14 +134,14 @@ const somePartitions = fc.uniqueArray(
   fc.integer({ min: 0, max: PARTITIONS - 1 }).map((partition) => partition as Partition),
 );
 
-test('all slots have a server, whoever holds what', (t) => {
-  const members = new ToldMembership([FIRST, SECOND, THIRD]);
+test('every slot has a master in any ownership state', (t) => {
+  const members = new FakeMembership([FIRST, SECOND, THIRD]);
   members.join(FOURTH);
   members.depart(SECOND.id);
   const ids: readonly NodeId[] = members.nodes().map(({ id }) => id);
   fc.assert(
     fc.property(fc.tuple(somePartitions, somePartitions, somePartitions, somePartitions), (held) => {
-      for (const [at, partitions] of held.entries()) members.tell(ids[at] ?? FIRST.id, partitions);
+      for (const [at, partitions] of held.entries()) members.setOwnership(ids[at] ?? FIRST.id, partitions);
       let next = 0;
       for (const range of treeWritten((out) => writeSlots(out, mapOf(members)))) {
         const [first, last, master] = itemsOf(range);
@@ -155,16 +155,16 @@ test('all slots have a server, whoever holds what', (t) => {
   );
 });
 
-test('a server answers by what its membership says at that moment', async (t) => {
-  const members = new ToldMembership([FIRST, SECOND, THIRD, FOURTH]);
+test('DYNAMO OWNERS reflects the current membership', async (t) => {
+  const members = new FakeMembership([FIRST, SECOND, THIRD, FOURTH]);
   const live = await LiveServer.start({ partitions: PARTITIONS }, members);
   t.teardown(() => live.stop());
   const client = await live.connect();
-  const key = keyIn(members.wanted(FOURTH.id));
+  const key = keyIn(members.assignedTo(FOURTH.id));
   t.false((await client.ask(`DYNAMO OWNERS ${key}`)).includes(bulk('receiver')));
-  members.tell(FOURTH.id, []);
+  members.setOwnership(FOURTH.id, []);
   t.true((await client.ask(`DYNAMO OWNERS ${key}`)).includes(bulk('receiver')));
-  members.tell(FOURTH.id, members.wanted(FOURTH.id));
+  members.setOwnership(FOURTH.id, members.assignedTo(FOURTH.id));
   t.false((await client.ask(`DYNAMO OWNERS ${key}`)).includes(bulk('receiver')));
   members.depart(THIRD.id);
   const [nodes] = valuesOf(treeOf(await client.ask('DYNAMO OWNERS k')), ['nodes']);

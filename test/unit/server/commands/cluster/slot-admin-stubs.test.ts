@@ -1,4 +1,6 @@
-/** What clients and operators of a Redis Cluster ask for that this cluster does by itself. */
+/**
+ * Tests Redis Cluster's slot administration commands. Most are stubs, because Cartwheel assigns slots automatically.
+ */
 import testOf, { type TestFn } from 'ava';
 import { slotOf } from '../../../../../cluster/ring/slots.js';
 import { bulk, LiveServer } from '../live-server.js';
@@ -12,7 +14,7 @@ test.afterEach.always((t) => t.context.stop());
 
 const stats = (slot: number, count: number) => `*2\r\n:${slot}\r\n*2\r\n${bulk('key-count')}:${count}\r\n`;
 
-test('CLUSTER SLOT-STATS counts the keys of slots, in the order that is asked for', async (t) => {
+test('CLUSTER SLOT-STATS reports keys per slot in the requested order', async (t) => {
   const client = await t.context.connect();
   const [few, many] = [slotOf(Buffer.from('{a}')), slotOf(Buffer.from('{b}'))];
   await client.ask('MSET {a}1 v {b}1 v {b}2 v');
@@ -35,12 +37,12 @@ test('CLUSTER SLOT-STATS counts the keys of slots, in the order that is asked fo
   }
 });
 
-test('what an operator of Redis would do by hand is answered as where there is nothing to do', async (t) => {
+test('manual cluster administration commands reply as if there were nothing to do', async (t) => {
   const client = await t.context.connect();
   const id = await client.ask('CLUSTER MYID');
   t.is(await client.ask('CLUSTER MYSHARDID'), id);
   const [, own = ''] = id.split('\r\n');
-  for (const [request, answer] of [
+  for (const [request, reply] of [
     [`REPLICAS ${own}`, '*0'],
     [`SLAVES ${own}`, '*0'],
     ['REPLICAS abc', '-ERR Unknown node abc'],
@@ -56,15 +58,15 @@ test('what an operator of Redis would do by hand is answered as where there is n
     ['GETSLOTMIGRATIONS', '*0'],
     ['SAVECONFIG', '+OK'],
   ]) {
-    t.is(await client.ask(`CLUSTER ${request}`), `${answer}\r\n`);
+    t.is(await client.ask(`CLUSTER ${request}`), `${reply}\r\n`);
   }
 });
 
-test('CLUSTER SLOT-STATS tells time and traffic only while they are counted', async (t) => {
+test('CLUSTER SLOT-STATS reports CPU time and traffic only while slot stats are enabled', async (t) => {
   const client = await t.context.connect();
   const slot = slotOf(Buffer.from('a'));
   const first = (metric: string) => client.ask(`CLUSTER SLOT-STATS ORDERBY ${metric} LIMIT 1`);
-  const told = (us: string, bytesIn: number, bytesOut: number) =>
+  const statsPattern = (us: string, bytesIn: number, bytesOut: number) =>
     new RegExp(
       `^\\*1\\s+\\*2\\s+:${slot}\\s.*cpu-usec\\s+:${us}\\s.*-in\\s+:${bytesIn}\\s.*-out\\s+:${bytesOut}\\s+$`,
       's',
@@ -74,16 +76,16 @@ test('CLUSTER SLOT-STATS tells time and traffic only while they are counted', as
   await client.ask('SET a value');
   await client.ask('GET a');
   for (const metric of ['CPU-USEC', 'network-bytes-in', 'network-bytes-out'])
-    t.regex(await first(metric), told('[1-9]\\d*', 51, 16));
+    t.regex(await first(metric), statsPattern('[1-9]\\d*', 51, 16));
   await client.ask('CONFIG RESETSTAT');
-  t.regex(await first('key-count'), told('0', 0, 0));
+  t.regex(await first('key-count'), statsPattern('0', 0, 0));
   await client.ask('CONFIG SET cluster-slot-stats-enabled no');
   t.is(await first('key-count'), `*1\r\n${stats(slot, 1)}`);
 });
 
-test('what has no meaning here says why', async (t) => {
+test('commands that do not apply to Cartwheel return an explanation', async (t) => {
   const client = await t.context.connect();
-  for (const [request, answer] of [
+  for (const [request, reply] of [
     ['TRIMSLOTS RANGES 1 0 5', /^-ERR TRIMSLOTS is not needed/],
     ['CLUSTER SYNCSLOTS ACK', /^-ERR The ring assigns the slots/],
     ['PFDEBUG GETREG key', /^-ERR PFDEBUG is internal to the Redis test suite/],
@@ -91,6 +93,6 @@ test('what has no meaning here says why', async (t) => {
     ['BGSAVE CANCEL', /^-ERR Background saving is currently not in progress/],
     ['SHUTDOWN SAFE FAILOVER', /^-ERR SHUTDOWN SAFE is refused by a node that has slots/],
   ] as const) {
-    t.regex(await client.ask(request), answer);
+    t.regex(await client.ask(request), reply);
   }
 });

@@ -4,7 +4,7 @@ import test from 'ava';
 import { BLOCKED_INPUT_BYTES_MAX } from '../../../../../server/net/connection/limits.js';
 import { bulks, LiveServer } from '../live-server.js';
 
-test('commands that wait go on in order when the pause is ended, and those behind them too', async (t) => {
+test('a paused command and those pipelined after it resume in order', async (t) => {
   const live = await LiveServer.start();
   t.teardown(() => live.stop());
   const [admin, client] = await Promise.all([live.connect(), live.connect()]);
@@ -17,7 +17,7 @@ test('commands that wait go on in order when the pause is ended, and those behin
   t.is(await replies, '+OK\r\n:2\r\n$2\r\n12\r\n');
 });
 
-test('scripts, functions, messages and PFCOUNT wait for the end of a pause of writes', async (t) => {
+test('CLIENT PAUSE WRITE holds scripts, functions, PUBLISH and PFCOUNT', async (t) => {
   const live = await LiveServer.start();
   t.teardown(() => live.stop());
   const [admin, client] = await Promise.all([live.connect(), live.connect()]);
@@ -35,12 +35,12 @@ test('scripts, functions, messages and PFCOUNT wait for the end of a pause of wr
   }
 });
 
-test('what is sent behind a login waits for it, though that waited for the end of a pause first', async (t) => {
+test('a command waits for an earlier AUTH that is first paused and then delayed', async (t) => {
   const live = await LiveServer.start();
   t.teardown(() => live.stop());
   const client = await live.connect();
   await client.ask('ACL SETUSER u on >right ~* +@all');
-  // From now on logins wait before their password is looked at.
+  // Fail often enough that later logins are delayed before the password check.
   for (let i = 0; i < 6; i++) t.regex(await client.ask('AUTH u wrong'), /^-WRONGPASS/);
   live.server.pause.begin(600_000, false);
   const replies = client.ask('AUTH u right\r\nACL WHOAMI');
@@ -49,7 +49,7 @@ test('what is sent behind a login waits for it, though that waited for the end o
   t.is(await replies, '+OK\r\n$1\r\nu\r\n');
 });
 
-test('what stands behind a command that waits does so too, though that came behind a late login', async (t) => {
+test('a command waits for an earlier BLPOP that follows a delayed AUTH', async (t) => {
   const live = await LiveServer.start();
   t.teardown(() => live.stop());
   const [admin, client] = await Promise.all([live.connect(), live.connect()]);
@@ -62,7 +62,7 @@ test('what stands behind a command that waits does so too, though that came behi
   t.is(await replies, `+OK\r\n${bulks('list', 'a')}+OK\r\n`);
 });
 
-test('of two pauses the longer and the stricter holds', async (t) => {
+test('overlapping pauses use the longer timeout and the stricter mode', async (t) => {
   const live = await LiveServer.start();
   t.teardown(() => live.stop());
   const admin = await live.connect();
@@ -78,7 +78,7 @@ test('of two pauses the longer and the stricter holds', async (t) => {
   t.is(await reply, '+PONG\r\n');
 });
 
-test('nothing is done for a client that was killed while its command waited', async (t) => {
+test('a paused command is dropped if its client is killed', async (t) => {
   const live = await LiveServer.start();
   t.teardown(() => live.stop());
   const [admin, client] = await Promise.all([live.connect(), live.connect()]);
@@ -91,19 +91,19 @@ test('nothing is done for a client that was killed while its command waited', as
   t.is(await admin.ask('GET k'), '$-1\r\n');
 });
 
-for (const [how, go] of [
+for (const [how, disconnect] of [
   ['closes its connection', (socket: Socket) => socket.destroy()],
-  ['shuts down its side of it', (socket: Socket) => socket.end()],
-  ['resets it', (socket: Socket) => socket.resetAndDestroy()],
+  ['half-closes its connection', (socket: Socket) => socket.end()],
+  ['resets its connection', (socket: Socket) => socket.resetAndDestroy()],
 ] as const) {
-  test(`a client that ${how} while its command waits is released, and nothing is done for it`, async (t) => {
+  test(`a paused client that ${how} is released, and its commands are dropped`, async (t) => {
     const live = await LiveServer.start();
     t.teardown(() => live.stop());
     const [admin, client] = await Promise.all([live.connect(), live.connect()]);
     await admin.ask('CLIENT PAUSE 600000 WRITE');
     client.socket.write('SET k 1\r\nSET k 2\r\n');
     while (live.server.pause.heldCount === 0) await admin.ask('PING');
-    go(client.socket);
+    disconnect(client.socket);
     while (/cmd=set /.test(await admin.ask('CLIENT LIST'))) await admin.ask('PING');
     t.is(live.server.pause.heldCount, 0);
     t.regex(await admin.ask('INFO clients'), /connected_clients:1\r\n[\s\S]*blocked_clients:0\r\n/);
@@ -112,7 +112,7 @@ for (const [how, go] of [
   });
 }
 
-test('what a client sends on while its command waits is bounded, and all of it is done afterwards', async (t) => {
+test("a paused client's input buffer is bounded, and all its commands run after the pause", async (t) => {
   const live = await LiveServer.start();
   t.teardown(() => live.stop());
   const [admin, client] = await Promise.all([live.connect(), live.connect()]);
@@ -128,7 +128,7 @@ test('what a client sends on while its command waits is bounded, and all of it i
   t.true((await replies).startsWith(':30000\r\n:60000\r\n'));
 });
 
-test('a command that waited is refused where its user may no longer run it, as in Redis', async (t) => {
+test('a paused command is rejected if its permission was revoked meanwhile, as in Redis', async (t) => {
   const live = await LiveServer.start();
   t.teardown(() => live.stop());
   const [admin, client] = await Promise.all([live.connect(), live.connect()]);
@@ -159,28 +159,28 @@ test('a WAIT is ended by CLIENT UNBLOCK', async (t) => {
     ['TIMEOUT', /^:\d+\r\n$/],
     ['ERROR', /^-UNBLOCKED client unblocked via CLIENT UNBLOCK\r\n$/],
   ] as const) {
-    const answer = client.ask('WAIT 9 0');
+    const pending = client.ask('WAIT 9 0');
     while ((await admin.ask(`CLIENT UNBLOCK ${id} ${reason}`)) !== ':1\r\n') await admin.ask('PING');
-    t.regex(await answer, reply);
+    t.regex(await pending, reply);
   }
 });
 
-test('what a client sends behind a WAIT runs after it, and each WAIT can be ended', async (t) => {
+test('commands pipelined after WAIT run after it, and each WAIT can be unblocked', async (t) => {
   const live = await LiveServer.start();
   t.teardown(() => live.stop());
   const [admin, client] = await Promise.all([live.connect(), live.connect()]);
   const id = (await client.ask('CLIENT ID')).slice(1, -2);
-  const answer = client.ask('SET k 1\r\nWAIT 9 0\r\nWAIT 9 0\r\nINCR k');
+  const pending = client.ask('SET k 1\r\nWAIT 9 0\r\nWAIT 9 0\r\nINCR k');
   for (let ended = 0; ended < 2; ended++) {
     while ((await admin.ask(`CLIENT UNBLOCK ${id} ERROR`)) !== ':1\r\n') t.is(await admin.ask('INCRBY k 0'), ':1\r\n');
   }
-  t.regex(await answer, /^\+OK\r\n(-UNBLOCKED .*\r\n){2}:2\r\n$/);
+  t.regex(await pending, /^\+OK\r\n(-UNBLOCKED .*\r\n){2}:2\r\n$/);
   const last = client.askLast('WAIT 9 600000\r\nQUIT');
   while ((await admin.ask(`CLIENT UNBLOCK ${id} ERROR`)) !== ':1\r\n') await admin.ask('PING');
   t.regex(await last, /-UNBLOCKED .*\r\n\+OK\r\n$/);
 });
 
-test('a pause inside of a transaction begins behind it', async (t) => {
+test('CLIENT PAUSE in a transaction takes effect after the transaction', async (t) => {
   const live = await LiveServer.start();
   t.teardown(() => live.stop());
   const [admin, client] = await Promise.all([live.connect(), live.connect()]);

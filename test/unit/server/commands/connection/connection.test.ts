@@ -8,7 +8,7 @@ test.beforeEach(async (t) => {
 });
 test.afterEach.always((t) => t.context.stop());
 
-test('HELLO changes the protocol and tells about the server', async (t) => {
+test('HELLO switches the protocol and returns server information', async (t) => {
   const client = await t.context.connect();
   const pairs = (proto: number) =>
     `${bulk('server') + bulk('redis') + bulk('version') + bulk('8.8.0') + bulk('proto')}:${proto}\r\n${bulk('id')}:1\r\n` +
@@ -21,14 +21,14 @@ test('HELLO changes the protocol and tells about the server', async (t) => {
   t.is(await client.ask('GET nothing'), '$-1\r\n');
 });
 
-test('what a HELLO that is refused said before the bad option holds, as in Redis, but its protocol does not', async (t) => {
+test('a failed HELLO applies the options before the bad one but keeps the protocol, as in Redis', async (t) => {
   const client = await t.context.connect();
   await client.ask('HELLO 3 SETNAME me AUTH a b');
   t.is(await client.ask('CLIENT GETNAME'), bulk('me'));
   t.is(await client.ask('GET nothing'), '$-1\r\n');
 });
 
-test('RESET brings back protocol, database and name', async (t) => {
+test('RESET restores the default protocol, database and name', async (t) => {
   const client = await t.context.connect();
   await client.ask('HELLO 3 SETNAME me');
   await client.ask('SELECT 3');
@@ -38,7 +38,7 @@ test('RESET brings back protocol, database and name', async (t) => {
   t.regex(line, / name= .* flags=N db=0 .* resp=2 /);
 });
 
-test('databases are apart, and as many as configured', async (t) => {
+test('databases are isolated and limited to the configured number', async (t) => {
   const few = await LiveServer.start({ databases: 2 });
   try {
     const client = await few.connect();
@@ -51,12 +51,12 @@ test('databases are apart, and as many as configured', async (t) => {
   }
 });
 
-test('QUIT answers what came before it and closes', async (t) => {
+test('QUIT closes the connection after the replies to earlier commands', async (t) => {
   const client = await t.context.connect();
   t.is(await client.askLast('PING\r\nQUIT now\r\nPING'), '+PONG\r\n+OK\r\n');
 });
 
-test('CLIENT LIST and INFO describe connections in the fields of Redis and of their libraries', async (t) => {
+test("CLIENT LIST and CLIENT INFO report Redis's fields, including library name and version", async (t) => {
   const [one, two] = [await t.context.connect(), await t.context.connect()];
   t.is(await one.ask('CLIENT SETINFO lib-name ioredis'), '+OK\r\n');
   t.is(await one.ask('CLIENT SETINFO LIB-VER 6.0.0'), '+OK\r\n');
@@ -76,7 +76,7 @@ test('CLIENT LIST and INFO describe connections in the fields of Redis and of th
   t.regex(await two.ask('CLIENT INFO'), /^=\d+\r\ntxt:id=2 [^\n]*\n\r\n$/);
 });
 
-test('CLIENT KILL closes those that all filters name, and spares the caller unless told otherwise', async (t) => {
+test('CLIENT KILL closes clients that match all filters, and skips the caller by default', async (t) => {
   const [killer, one, two, three] = await Promise.all([1, 2, 3, 4].map(() => t.context.connect()));
   const idOf = async (client: typeof killer) => (await client?.ask('CLIENT ID'))?.slice(1).trim() ?? '';
   t.is(await killer?.ask(`CLIENT KILL ID ${await idOf(one)}`), ':1\r\n');
@@ -90,13 +90,13 @@ test('CLIENT KILL closes those that all filters name, and spares the caller unle
   t.is(await killer?.askLast('CLIENT KILL SKIPME no'), ':1\r\n');
 });
 
-test('CLIENT REPLY skips one answer, or all until it is on again', async (t) => {
+test('CLIENT REPLY SKIP suppresses one reply, and OFF suppresses all until ON', async (t) => {
   const client = await t.context.connect();
   t.is(await client.ask('CLIENT REPLY SKIP\r\nPING\r\nECHO a'), bulk('a'));
   t.is(await client.ask('CLIENT REPLY OFF\r\nPING\r\nNOSUCH\r\nCLIENT REPLY ON'), '+OK\r\n');
 });
 
-test('HELP of a container is a list of lines', async (t) => {
+test('the HELP subcommand returns an array of lines', async (t) => {
   const client = await t.context.connect();
   for (const container of ['CLIENT', 'CONFIG', 'COMMAND', 'LATENCY']) {
     t.regex(await client.ask(`${container} HELP`), new RegExp(`^\\*\\d+\r\n\\+${container} <subcommand> `));

@@ -1,7 +1,7 @@
 import test from 'ava';
 import { bulk, LiveServer } from '../live-server.js';
 
-test('there are as many databases as the option says, and all commands know them', async (t) => {
+test('commands work with a configured database count above 16', async (t) => {
   const live = await LiveServer.start({ databases: 32 });
   t.teardown(() => live.stop());
   const client = await live.connect();

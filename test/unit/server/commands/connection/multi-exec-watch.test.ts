@@ -12,13 +12,13 @@ async function clusterOf(t: ExecutionContext, count: number): Promise<LiveServer
   return cluster;
 }
 
-/** The reply to `EXEC` for these commands. */
-async function executed(client: RawClient, ...commands: readonly string[]): Promise<string> {
+/** Runs the commands in a transaction and returns the reply to `EXEC`. */
+async function exec(client: RawClient, ...commands: readonly string[]): Promise<string> {
   const reply = await client.ask(['MULTI', ...commands, 'EXEC'].join('\r\n'));
   return reply.slice(reply.lastIndexOf('+QUEUED\r\n') + '+QUEUED\r\n'.length);
 }
 
-/** The integers that a reply has as bulk strings. */
+/** Sums the integer bulk strings in a reply. */
 function sumOf(reply: string): number {
   return [...reply.matchAll(/\$\d+\r\n(-?\d+)\r\n/g)].reduce((sum, [, digits]) => sum + Number(digits), 0);
 }
@@ -28,21 +28,21 @@ test('no transaction sees another one half done, whichever nodes they run at', a
   const clients = await Promise.all([...cluster, ...cluster].map((live) => live.connect()));
   const [first, ...readers] = clients.splice(0, 3);
   await first?.ask(`MSET ${ACCOUNTS.map((name) => `${name} ${BALANCE}`).join(' ')}`);
-  let isOver = false;
+  let isDone = false;
   const transfers = clients.map(async (client, at) => {
     for (let i = 0; i < 60; i++) {
       const [from, to] = [ACCOUNTS[(i + at) % 6], ACCOUNTS[(i * 5 + at + 1) % 6]];
-      const reply = await executed(client, `DECRBY ${from} ${i}`, `INCRBY ${to} ${i}`);
+      const reply = await exec(client, `DECRBY ${from} ${i}`, `INCRBY ${to} ${i}`);
       t.regex(reply, /^\*2\r\n:/);
     }
   });
   const sums: number[] = [];
-  const looks = readers.map(async (client) => {
-    while (!isOver) sums.push(sumOf(await executed(client, ...ACCOUNTS.map((name) => `GET ${name}`))));
+  const reads = readers.map(async (client) => {
+    while (!isDone) sums.push(sumOf(await exec(client, ...ACCOUNTS.map((name) => `GET ${name}`))));
   });
   await Promise.all(transfers);
-  isOver = true;
-  await Promise.all(looks);
+  isDone = true;
+  await Promise.all(reads);
   t.true(sums.length > 0);
   t.deepEqual([...new Set(sums)], [ACCOUNTS.length * BALANCE]);
 });
@@ -54,7 +54,7 @@ test('changes by other clients come before or after a transaction, never between
     for (let i = 0; i < 40; i++) {
       if (at === 0) await client.ask('INCR n');
       else {
-        const reply = await executed(client, 'GET n', 'INCR n', 'INCR n');
+        const reply = await exec(client, 'GET n', 'INCR n', 'INCR n');
         const [before = 0, ...after] = [...reply.matchAll(/(?:\$\d+\r\n|:)(\d+)\r\n/g)].map(([, digits]) =>
           Number(digits),
         );
@@ -67,11 +67,11 @@ test('changes by other clients come before or after a transaction, never between
   t.is(await clients[0]?.ask('GET n'), bulk('200'));
 });
 
-test('commands of a transaction see what those before them wrote, and others run after an error', async (t) => {
+test('commands in a transaction see earlier writes, and continue after an error', async (t) => {
   const [live] = await clusterOf(t, 1);
   const client = await live?.connect();
   t.is(
-    await executed(
+    await exec(
       client as RawClient,
       'SET k v',
       'APPEND k w',
@@ -87,19 +87,19 @@ test('commands of a transaction see what those before them wrote, and others run
   t.is(await client?.ask('GET k'), bulk('x'));
 });
 
-test('a plain write waits while a transaction has its key', async (t) => {
+test('a plain write waits while a transaction has locked its key', async (t) => {
   const [live] = await clusterOf(t, 1);
   const [client, other] = [await live?.connect(), await live?.connect()];
   const session = live?.server.node.openSession();
   const address = session?.addressOf(0, Buffer.from('k'));
   let late: Promise<unknown> | undefined;
-  const look = async (): Promise<void> => {
+  const writeWhileLocked = async (): Promise<void> => {
     late = other?.ask('SET k theirs');
     t.is(await client?.ask('GET k'), '$-1\r\n');
   };
   const failure = await new Promise((resolve) => {
     const wanted = address === undefined ? [] : [{ address, reads: true }];
-    session?.transact(wanted, (_within, end) => void look().then(end), resolve);
+    session?.transact(wanted, (_within, end) => void writeWhileLocked().then(end), resolve);
   });
   t.is(failure, undefined);
   await late;
@@ -108,8 +108,8 @@ test('a plain write waits while a transaction has its key', async (t) => {
 
 for (const writesFirst of [true, false]) {
   const title = writesFirst
-    ? 'what a transaction has written before a flush is flushed too'
-    : 'a transaction that writes on top of flushed values runs again without them';
+    ? 'a flush also removes the earlier writes of a running transaction'
+    : 'a transaction that modifies a value flushed since it was read is retried';
   test(title, async (t) => {
     const [live] = await clusterOf(t, 1);
     const client = await live.connect();
@@ -138,12 +138,12 @@ test('EXEC runs nothing if a watched key has changed', async (t) => {
   await client?.ask('SET k 1');
   await client?.ask('WATCH k');
   await other?.ask('SET k 2');
-  t.is(await executed(client as RawClient, 'SET k 3', 'SET l 3'), '*-1\r\n');
+  t.is(await exec(client as RawClient, 'SET k 3', 'SET l 3'), '*-1\r\n');
   t.is(await client?.ask('MGET k l'), `*2\r\n${bulk('2')}$-1\r\n`);
   await client?.ask('WATCH k');
-  t.is(await executed(client as RawClient, 'SET k 3', 'MGET k l'), `*2\r\n+OK\r\n*2\r\n${bulk('3')}$-1\r\n`);
+  t.is(await exec(client as RawClient, 'SET k 3', 'MGET k l'), `*2\r\n+OK\r\n*2\r\n${bulk('3')}$-1\r\n`);
   t.is(
-    await executed(client as RawClient, 'SET l 1', 'KEYS l', 'FLUSHALL', 'GET l'),
+    await exec(client as RawClient, 'SET l 1', 'KEYS l', 'FLUSHALL', 'GET l'),
     `*4\r\n+OK\r\n${bulks('l')}+OK\r\n$-1\r\n`,
   );
 });
@@ -152,13 +152,13 @@ test('INFO counts transactions and scripts', async (t) => {
   const [live] = await clusterOf(t, 1);
   const client = await live?.connect();
   if (client === undefined) throw new Error('there is no server');
-  await executed(client, 'SET a 1', 'INCR b');
+  await exec(client, 'SET a 1', 'INCR b');
   await client.ask(`EVAL "return redis.call('get', 'a')" 0`);
   const info = await client.ask('INFO dynamo');
   t.regex(info, /\r\ntransactions:2\r\ntransactions_run_again:0\r\ntransactions_given_up:0\r\n/);
 });
 
-test('a transaction runs with the rights that its client had when it came', async (t) => {
+test('a transaction runs with the permissions that its client had at EXEC', async (t) => {
   const live = await LiveServer.start({ requirepass: 'p' });
   t.teardown(() => live.stop());
   const client = await live.connect();

@@ -26,7 +26,7 @@ const membership = new StaticMembership({ host: '10.0.0.1', port: 7000, peerPort
 const slot = slotOf(Buffer.from('cart:42'));
 const partition = partitionOf(slot, 256);
 const keyspace = { prefix: '', n: 3, r: 2, w: 2, reconcile: 'newest', durability: 'log', sloppy: true } as const;
-const place: KeyLocation = { slot, partition, keyspace, primaries: 3 };
+const location: KeyLocation = { slot, partition, keyspace, primaries: 3 };
 const list = membership.ring().preferenceList(partition);
 
 const A = `${'0a'.repeat(6)}0000` as ActorId;
@@ -57,24 +57,24 @@ function memberOf(id: string): Member | undefined {
   return membership.members().find((member) => member.id === id);
 }
 
-function roleOf(place: number): Role {
-  return place < 3 ? 'primary' : 'fallback';
+function roleOf(location: number): Role {
+  return location < 3 ? 'primary' : 'fallback';
 }
 
-function versionsOf(held: readonly ReplicaState['held'][]): { whole: ReplyTree[]; replicas: readonly ReplyTree[] } {
+function versionsOf(held: readonly ReplicaState['held'][]): { summary: ReplyTree[]; replicas: readonly ReplyTree[] } {
   const copies = list.map((id, index) => ({ id, role: roleOf(index), held: held[index] }));
-  const tree = treeWritten(2, (out) => writeVersions(out, place, copies, memberOf, (counter) => counter / 1000));
+  const tree = treeWritten(2, (out) => writeVersions(out, location, copies, memberOf, (counter) => counter / 1000));
   const [replicas] = valuesOf(tree, ['replicas']);
   if (replicas === undefined || typeof replicas === 'string') throw new Error('no replicas');
-  return { whole: valuesOf(tree, ['slot', 'equal', 'unreachable']), replicas };
+  return { summary: valuesOf(tree, ['slot', 'equal', 'unreachable']), replicas };
 }
 
-test('OWNERS tells the preference list, the primaries first, and who can be reached', (t) => {
+test("OWNERS reports the preference list, primaries first, with each node's reachability", (t) => {
   const members = list.map((id) => membership.members().find((member) => member.id === id));
   const owners = members.flatMap((member, at) =>
     member === undefined ? [] : { member, role: roleOf(at), isReachable: at !== 1, isLeaving: at === 3 },
   );
-  const tree = treeWritten(2, (out) => writeOwners(out, place, owners));
+  const tree = treeWritten(2, (out) => writeOwners(out, location, owners));
   const [shownSlot, shownPartition, n, nodes] = valuesOf(tree, ['slot', 'partition', 'n', 'nodes']);
   t.deepEqual([shownSlot, shownPartition, n], [`:${slot}`, `:${partition}`, ':3']);
   if (nodes === undefined || typeof nodes === 'string') throw new Error('no nodes');
@@ -85,9 +85,9 @@ test('OWNERS tells the preference list, the primaries first, and who can be reac
   t.is(valuesOf(nodes[0], ['address'])[0], `10.0.0.1:${members[0]?.port}`);
 });
 
-test('VERSIONS of replicas that agree are equal', (t) => {
-  const { whole, replicas } = versionsOf([NEW, NEW, NEW]);
-  t.deepEqual(whole, [`:${slot}`, ':1', []]);
+test('VERSIONS reports equal when the replicas agree', (t) => {
+  const { summary, replicas } = versionsOf([NEW, NEW, NEW]);
+  t.deepEqual(summary, [`:${slot}`, ':1', []]);
   t.is(replicas.length, 3, 'a fallback that holds nothing is not shown');
   const [state, clock, siblings, missing] = valuesOf(replicas[0], ['state', 'clock', 'siblings', 'missing']);
   t.deepEqual([state, missing], ['holds', []]);
@@ -100,9 +100,9 @@ test('VERSIONS of replicas that agree are equal', (t) => {
   ]);
 });
 
-test('VERSIONS tells what a stale replica misses and what it still holds', (t) => {
-  const { whole, replicas } = versionsOf([NEW, OLD, undefined, NEW]);
-  t.deepEqual(whole, [`:${slot}`, ':0', []]);
+test("VERSIONS reports a stale replica's missing and superseded versions", (t) => {
+  const { summary, replicas } = versionsOf([NEW, OLD, undefined, NEW]);
+  t.deepEqual(summary, [`:${slot}`, ':0', []]);
   const names = ['role', 'state', 'missing', 'superseded'];
   t.deepEqual(
     replicas.map((replica) => valuesOf(replica, names)),
@@ -115,26 +115,32 @@ test('VERSIONS tells what a stale replica misses and what it still holds', (t) =
   );
 });
 
-test('VERSIONS names who can not be asked, and compares the others', (t) => {
-  const { whole, replicas } = versionsOf([NEW, 'unreachable', NEW, 'timeout']);
-  t.deepEqual(whole, [`:${slot}`, ':1', [list[1], list[3]]]);
+test('VERSIONS lists unreachable replicas and compares the rest', (t) => {
+  const { summary, replicas } = versionsOf([NEW, 'unreachable', NEW, 'timeout']);
+  t.deepEqual(summary, [`:${slot}`, ':1', [list[1], list[3]]]);
   t.deepEqual(valuesOf(replicas[1], ['node', 'state', 'clock']), [list[1], 'unreachable', '']);
 });
 
-test('a tombstone is shown as what it is', (t) => {
+test('VERSIONS marks tombstones', (t) => {
   const deleted = { clock: new Map([[A, T]]), siblings: [siblingOf(A, T, '')] };
   const [siblings] = valuesOf(versionsOf([deleted, deleted, deleted]).replicas[0], ['siblings']);
   t.deepEqual(valuesOf(siblings?.[0], ['tombstone', 'bytes']), [':1', ':0']);
 });
 
-test('HINTS tells by target what waits for it, and for how long', (t) => {
+test('HINTS reports the pending hints and their age per target', (t) => {
   const [member] = membership.members();
   if (member === undefined) throw new Error('a cluster has a node');
   const pending = { target: member.id, count: 7, bytes: 700, oldestMs: 1_700_000_000_000, delivering: true };
-  const strange = { target: A as string as typeof member.id, count: 1, bytes: 90, oldestMs: 0, delivering: false };
+  const unknownTarget = {
+    target: A as string as typeof member.id,
+    count: 1,
+    bytes: 90,
+    oldestMs: 0,
+    delivering: false,
+  };
   const shown = [
     { ...pending, member, isReachable: true },
-    { ...strange, member: undefined, isReachable: false },
+    { ...unknownTarget, member: undefined, isReachable: false },
   ];
   const tree = treeWritten(2, (out) => writeHints(out, shown, true, 1_700_000_004_000));
   t.deepEqual(valuesOf(tree, ['hints', 'bytes', 'loaded']), [':8', ':790', ':1']);
@@ -151,7 +157,7 @@ test('HINTS tells by target what waits for it, and for how long', (t) => {
   );
 });
 
-test('SYNC counts what was compared and tells where something was repaired', (t) => {
+test('SYNC counts the compared partitions and lists the repaired ones', (t) => {
   const [peer] = list;
   if (peer === undefined) throw new Error('a partition has owners');
   const last = { peer, atMs: 1_700_000_000_000, pushed: 0, pulled: 0, failed: 0 };
@@ -171,7 +177,7 @@ test('SYNC counts what was compared and tells where something was repaired', (t)
   ]);
 });
 
-test('SYNC of a partition tells what each exchange did, and why one ended early', (t) => {
+test('SYNC of one partition reports the result or error of each exchange', (t) => {
   const [first, second] = list;
   if (first === undefined || second === undefined) throw new Error('a partition has owners');
   const status = { partition, built: true, keys: 5, root: 'ab'.repeat(8), last: undefined };
@@ -193,7 +199,7 @@ test('SYNC of a partition tells what each exchange did, and why one ended early'
   );
 });
 
-test('DYNAMO answers like a container of Redis', async (t) => {
+test('DYNAMO handles subcommands like a Redis container command', async (t) => {
   const client = await t.context.connect();
   for (const [line, reply] of [
     ['DYNAMO', "-ERR wrong number of arguments for 'dynamo' command\r\n"],

@@ -11,8 +11,8 @@ function clientOf({ port }: LiveServer): Promise<NodeClient> {
 
 const textsOf = (reply: NodeReply): string[] => (reply as readonly NodeReply[]).map(String);
 
-test('an import fills the gaps of a database, and what clients have written since it began stays', async (t) => {
-  // With four nodes, the one that is asked does not hold all keys.
+test('an import fills in missing keys and preserves client writes made since it began', async (t) => {
+  // With four nodes and N = 3, the coordinator is not a replica of every key.
   const servers = await LiveServer.startCluster(4);
   t.teardown(() => Promise.all(servers.map((server) => server.stop())));
   const [ours, theirs] = await Promise.all(servers.slice(0, 2).map(clientOf));
@@ -25,14 +25,14 @@ test('an import fills the gaps of a database, and what clients have written sinc
   const expected = KEYS.map((_key, index) => (index % 3 === 0 ? 'newer' : 'old'));
   for (const client of [ours, theirs]) t.deepEqual(textsOf(await client.call('MGET', ...KEYS)), expected);
   t.is(String(await theirs.call('PEXPIRETIME', 'k1')), FAR_MS);
-  // Clients that are at work slow it down.
+  // While clients are active, the import is throttled as background work.
   t.regex(String(await ours.call('INFO', 'healing')), /^background_keys_copies:[1-9]/m);
   t.is(await ours.call('DYNAMO', 'EMPTY'), null);
   t.is(await theirs.call('SET', 'k1', 'newest').then(String), 'OK');
   t.is(String(await ours.call('GET', 'k1')), 'newest');
 });
 
-test('a token from before a flush fills nothing', async (t) => {
+test('FILL rejects a token issued before a flush', async (t) => {
   const servers = await LiveServer.startCluster(3);
   t.teardown(() => Promise.all(servers.map((server) => server.stop())));
   const [client, other] = await Promise.all(servers.slice(0, 2).map(clientOf));
@@ -45,15 +45,15 @@ test('a token from before a flush fills nothing', async (t) => {
   t.is(String(await other.call('GET', 'k')), 'v');
 });
 
-test('a wrong token or a missing word fills nothing', async (t) => {
+test('FILL writes nothing if its token or arguments are invalid', async (t) => {
   const server = await LiveServer.start();
   t.teardown(() => server.stop());
   const client = await clientOf(server);
   t.teardown(() => client.close());
   const token = String(await client.call('DYNAMO', 'EMPTY'));
   const later = `${Number(token) + 1e9}`;
-  t.regex(String(await client.call('DYNAMO', 'FILL', later, 'k', 'v', '0')), /no token of this node/);
-  t.regex(String(await client.call('DYNAMO', 'FILL', 'x', 'k', 'v', '0')), /no token of this node/);
+  t.regex(String(await client.call('DYNAMO', 'FILL', later, 'k', 'v', '0')), /not issued by this node/);
+  t.regex(String(await client.call('DYNAMO', 'FILL', 'x', 'k', 'v', '0')), /not issued by this node/);
   t.regex(String(await client.call('DYNAMO', 'FILL', token, 'k', 'v')), /wrong number of arguments/);
   for (const expiry of ['-1', 'x', `${2 ** 60}`]) {
     t.regex(String(await client.call('DYNAMO', 'FILL', token, 'k', 'v', expiry)), /not an integer/);

@@ -15,25 +15,26 @@ const WRONG_TYPE = '-WRONGTYPE Operation against a key holding the wrong kind of
 
 test.serial('a field has an expiry of its own, which HSET clears and HINCRBY keeps', async (t) => {
   const client = await live.connect();
-  const ask = async (line: string, reply: string): Promise<void> => void t.is(await client.ask(line), reply, line);
-  await ask('HSET own a 1 b 2 c 3', ':3\r\n');
-  await ask(`HEXPIREAT own ${FAR_S} FIELDS 3 a b x`, integers(1, 1, -2));
-  await ask('HEXPIRETIME own FIELDS 4 a b c x', integers(FAR_S, FAR_S, -1, -2));
-  await ask('HPEXPIRETIME own FIELDS 1 a', integers(FAR_S * 1000));
-  await ask('HINCRBY own a 4', ':5\r\n');
-  await ask('HINCRBYFLOAT own a 0.5', bulk('5.5'));
-  await ask('HSET own b 7', ':0\r\n');
-  await ask('HEXPIRETIME own FIELDS 2 a b', integers(FAR_S, -1));
-  await ask('HPERSIST own FIELDS 3 a b x', integers(1, -1, -2));
-  await ask('HTTL own FIELDS 2 a x', integers(-1, -2));
-  await ask('HPEXPIREAT own 1 FIELDS 2 a a', integers(2, -2));
-  await ask('HGETALL own', bulks('b', '7', 'c', '3'));
-  await ask('HEXPIRE own 100 FIELDS 1 b', integers(1));
+  const expectReply = async (line: string, reply: string): Promise<void> =>
+    void t.is(await client.ask(line), reply, line);
+  await expectReply('HSET own a 1 b 2 c 3', ':3\r\n');
+  await expectReply(`HEXPIREAT own ${FAR_S} FIELDS 3 a b x`, integers(1, 1, -2));
+  await expectReply('HEXPIRETIME own FIELDS 4 a b c x', integers(FAR_S, FAR_S, -1, -2));
+  await expectReply('HPEXPIRETIME own FIELDS 1 a', integers(FAR_S * 1000));
+  await expectReply('HINCRBY own a 4', ':5\r\n');
+  await expectReply('HINCRBYFLOAT own a 0.5', bulk('5.5'));
+  await expectReply('HSET own b 7', ':0\r\n');
+  await expectReply('HEXPIRETIME own FIELDS 2 a b', integers(FAR_S, -1));
+  await expectReply('HPERSIST own FIELDS 3 a b x', integers(1, -1, -2));
+  await expectReply('HTTL own FIELDS 2 a x', integers(-1, -2));
+  await expectReply('HPEXPIREAT own 1 FIELDS 2 a a', integers(2, -2));
+  await expectReply('HGETALL own', bulks('b', '7', 'c', '3'));
+  await expectReply('HEXPIRE own 100 FIELDS 1 b', integers(1));
   t.regex(await client.ask('HTTL own FIELDS 1 b'), /^\*1\r\n:(?:9\d|100)\r\n$/);
   t.regex(await client.ask('HPTTL own FIELDS 1 b'), /^\*1\r\n:(?:9\d{4}|100000)\r\n$/);
 });
 
-test.serial('a condition decides which fields get a new expiry; none counts as later than all others', async (t) => {
+test.serial('NX, XX, GT and LT apply per field, and no expiry counts as infinite', async (t) => {
   const client = await live.connect();
   await client.ask('HSET when a 1 b 2');
   await client.ask(`HEXPIREAT when ${FAR_S} FIELDS 1 a`);
@@ -51,7 +52,7 @@ test.serial('a condition decides which fields get a new expiry; none counts as l
   t.is(await client.ask('HEXPIRETIME when FIELDS 2 a b'), integers(FAR_S + 1, FAR_S + 1));
 });
 
-test.serial('wrong arguments are refused in the words of Redis 7.4', async (t) => {
+test.serial('field expiry commands reject invalid arguments with the errors of Redis 7.4', async (t) => {
   const client = await live.connect();
   await client.ask('SET text v');
   const refusals = {
@@ -77,9 +78,10 @@ test.serial('wrong arguments are refused in the words of Redis 7.4', async (t) =
   for (const [line, reply] of Object.entries(refusals)) t.is(await client.ask(line), reply, line);
 });
 
-test.serial('a field is gone once its time is over, and a hash with its last field', async (t) => {
+test.serial('an expired field is removed, and the hash is removed with its last field', async (t) => {
   const client = await live.connect();
-  const ask = async (line: string, reply: string): Promise<void> => void t.is(await client.ask(line), reply, line);
+  const expectReply = async (line: string, reply: string): Promise<void> =>
+    void t.is(await client.ask(line), reply, line);
   await client.ask('FLUSHALL');
   await client.ask('HSET partly a 1 b 2');
   await client.ask('HSET wholly a 1 b 2');
@@ -87,34 +89,35 @@ test.serial('a field is gone once its time is over, and a hash with its last fie
   await client.ask('HEXPIRE partly 50 FIELDS 1 a');
   await client.ask('HEXPIRE wholly 50 FIELDS 2 a b');
   await client.ask('HEXPIRE saved 50 FIELDS 1 a');
-  // The keys themselves have none, or keep theirs.
-  await ask('TTL wholly', ':-1\r\n');
-  await ask('PERSIST wholly', ':0\r\n');
-  await ask(`EXPIREAT saved ${FAR_S} NX`, ':1\r\n');
-  await ask('EXPIRETIME saved', `:${FAR_S}\r\n`);
-  await ask('RENAME saved kept', '+OK\r\n');
-  await ask('EXPIRETIME kept', `:${FAR_S}\r\n`);
-  await ask('HSET kept b 2', ':1\r\n');
+  // Field expiries do not affect the TTL of the key itself.
+  await expectReply('TTL wholly', ':-1\r\n');
+  await expectReply('PERSIST wholly', ':0\r\n');
+  await expectReply(`EXPIREAT saved ${FAR_S} NX`, ':1\r\n');
+  await expectReply('EXPIRETIME saved', `:${FAR_S}\r\n`);
+  await expectReply('RENAME saved kept', '+OK\r\n');
+  await expectReply('EXPIRETIME kept', `:${FAR_S}\r\n`);
+  await expectReply('HSET kept b 2', ':1\r\n');
   const many = Array.from({ length: 600 }, (_, index) => `field${index}`);
-  await ask(`HSET large ${many.map((field) => `${field} v`).join(' ')}`, ':600\r\n');
-  await ask(`HEXPIRE large 50 FIELDS 600 ${many.join(' ')}`, integers(...many.map(() => 1)));
-  await ask('DEBUG CLOCK-AHEAD 60000', '+OK\r\n');
-  const isOver = async (): Promise<true | string> => (await client.ask('HEXISTS partly a')) === ':0\r\n' || 'not yet';
-  await waitUntil('the node has looked at its clock', DEADLINE_MS, isOver);
-  await ask('HGETALL partly', bulks('b', '2'));
-  await ask('HLEN partly', ':1\r\n');
-  await ask('HTTL partly FIELDS 1 a', integers(-2));
-  await ask('HGETALL wholly', '*0\r\n');
-  await ask('EXISTS wholly', ':0\r\n');
-  await ask('TYPE wholly', '+none\r\n');
-  await ask('DEL wholly', ':0\r\n');
-  await ask('HGETALL kept', bulks('b', '2'));
-  await ask('EXPIRETIME kept', `:${FAR_S}\r\n`);
-  await ask('HLEN large', ':0\r\n');
+  await expectReply(`HSET large ${many.map((field) => `${field} v`).join(' ')}`, ':600\r\n');
+  await expectReply(`HEXPIRE large 50 FIELDS 600 ${many.join(' ')}`, integers(...many.map(() => 1)));
+  await expectReply('DEBUG CLOCK-AHEAD 60000', '+OK\r\n');
+  const isExpired = async (): Promise<true | string> =>
+    (await client.ask('HEXISTS partly a')) === ':0\r\n' || 'not yet';
+  await waitUntil('the node applies the clock offset', DEADLINE_MS, isExpired);
+  await expectReply('HGETALL partly', bulks('b', '2'));
+  await expectReply('HLEN partly', ':1\r\n');
+  await expectReply('HTTL partly FIELDS 1 a', integers(-2));
+  await expectReply('HGETALL wholly', '*0\r\n');
+  await expectReply('EXISTS wholly', ':0\r\n');
+  await expectReply('TYPE wholly', '+none\r\n');
+  await expectReply('DEL wholly', ':0\r\n');
+  await expectReply('HGETALL kept', bulks('b', '2'));
+  await expectReply('EXPIRETIME kept', `:${FAR_S}\r\n`);
+  await expectReply('HLEN large', ':0\r\n');
   const isGone = async (): Promise<true | string> => (await client.ask('EXISTS large')) === ':0\r\n' || 'still there';
   await waitUntil('the large hash is gone', DEADLINE_MS, isGone);
-  await ask('HSET wholly c 3', ':1\r\n');
-  await ask('HGETALL wholly', bulks('c', '3'));
-  await ask('TTL wholly', ':-1\r\n');
-  await ask('DEBUG CLOCK-AHEAD 0', '+OK\r\n');
+  await expectReply('HSET wholly c 3', ':1\r\n');
+  await expectReply('HGETALL wholly', bulks('c', '3'));
+  await expectReply('TTL wholly', ':-1\r\n');
+  await expectReply('DEBUG CLOCK-AHEAD 0', '+OK\r\n');
 });

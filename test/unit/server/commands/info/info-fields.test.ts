@@ -1,4 +1,4 @@
-/** What tools read of `INFO`: all fields of Redis 7.0.15, in its order. */
+/** Tools parse `INFO`, so it must have all fields of Redis 7.0.15 in the same order. */
 import test from 'ava';
 import { LiveServer } from '../live-server.js';
 
@@ -63,8 +63,8 @@ test.after.always(() => live.stop());
 for (const [title, names] of Object.entries(FIELDS)) {
   test(`INFO has the fields of Redis in its order: ${title}`, async (t) => {
     const client = await live.connect();
-    const [, head, ...lines] = (await client.ask(`INFO ${title}`)).split('\r\n');
-    t.is(head, `# ${title}`);
+    const [, header, ...lines] = (await client.ask(`INFO ${title}`)).split('\r\n');
+    t.is(header, `# ${title}`);
     const wanted = names.split(' ').filter((name) => name !== '');
     const shown = lines.map((line) => line.slice(0, Math.max(0, line.indexOf(':'))));
     t.deepEqual(
@@ -74,10 +74,10 @@ for (const [title, names] of Object.entries(FIELDS)) {
   });
 }
 
-test('several sections are told at once, in the order of Redis, and each but once', async (t) => {
+test("INFO returns each requested section once, in Redis's order", async (t) => {
   const client = await live.connect();
-  const titlesOf = async (asked: string): Promise<string[]> =>
-    [...(await client.ask(`INFO ${asked}`)).matchAll(/^# (\w+)\r$/gm)].map(([, title]) => title ?? '');
+  const titlesOf = async (sections: string): Promise<string[]> =>
+    [...(await client.ask(`INFO ${sections}`)).matchAll(/^# (\w+)\r$/gm)].map(([, title]) => title ?? '');
   t.deepEqual(await titlesOf('keyspace CPU server cpu nosuch'), ['Server', 'CPU', 'Keyspace']);
   const redis = [...Object.keys(FIELDS), 'Commandstats', 'Errorstats', 'Latencystats', 'Cluster', 'Keyspace'];
   for (const all of ['all', 'everything']) {

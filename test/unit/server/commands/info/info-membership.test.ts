@@ -1,21 +1,21 @@
 import test from 'ava';
 import { ownershipCounts } from '../../../../../server/commands/info/ownership-counts.js';
+import { FakeMembership, memberAt, PARTITIONS } from '../fake-membership.js';
 import { LiveServer } from '../live-server.js';
-import { memberAt, PARTITIONS, ToldMembership } from '../told-membership.js';
 
 function fieldsOf(reply: string): Map<string, string> {
   const lines = reply.split('\r\n').filter((line) => /^[a-z]\w*:/.test(line));
   return new Map(lines.map((line) => [line.slice(0, line.indexOf(':')), line.slice(line.indexOf(':') + 1)]));
 }
 
-test('a node that has joined is to receive what the ring gives it, and the others hand that over when it has it', (t) => {
+test('ownership counts show the partitions that a joining node must receive and the others must hand over', (t) => {
   const [first, second, third, fourth] = [memberAt(1), memberAt(2), memberAt(3), memberAt(4)];
-  const members = new ToldMembership([first, second, third]);
+  const members = new FakeMembership([first, second, third]);
   members.join(fourth);
   const before = ownershipCounts(members, members.nodes(), [3]);
   t.deepEqual(before.get(fourth.id), { tokens: PARTITIONS / 4, held: 0, toReceive: 48, toHandOver: 0 });
   t.deepEqual(before.get(first.id), { tokens: PARTITIONS / 4, held: 64, toReceive: 0, toHandOver: 16 });
-  members.tell(fourth.id, members.wanted(fourth.id));
+  members.setOwnership(fourth.id, members.assignedTo(fourth.id));
   t.deepEqual(ownershipCounts(members, [fourth], [3]).get(fourth.id), {
     tokens: PARTITIONS / 4,
     held: 48,
@@ -24,9 +24,9 @@ test('a node that has joined is to receive what the ring gives it, and the other
   });
 });
 
-test('a node that leaves has no share and is to hand over all that it holds', (t) => {
+test('a leaving node has no tokens and must hand over all its partitions', (t) => {
   const nodes = [1, 2, 3, 4].map((k) => memberAt(k));
-  const members = new ToldMembership(nodes);
+  const members = new FakeMembership(nodes);
   const leaver = memberAt(2).id;
   members.depart(leaver);
   t.deepEqual(ownershipCounts(members, members.nodes(), [3]).get(leaver), {
@@ -37,13 +37,13 @@ test('a node that leaves has no share and is to hand over all that it holds', (t
   });
 });
 
-test('no more nodes than there are members are to hold a partition', (t) => {
-  const members = new ToldMembership([memberAt(1), memberAt(2)]);
+test('ownership counts cap N at the number of members', (t) => {
+  const members = new FakeMembership([memberAt(1), memberAt(2)]);
   t.is(ownershipCounts(members, members.nodes(), [3]).get(memberAt(2).id)?.toReceive, 0);
 });
 
-test('INFO tells the state of the membership, and each node when asked for', async (t) => {
-  const members = new ToldMembership([memberAt(1, 'a', 2), memberAt(2, 'b'), memberAt(3)]);
+test('INFO reports the membership state by default, and individual members on request', async (t) => {
+  const members = new FakeMembership([memberAt(1, 'a', 2), memberAt(2, 'b'), memberAt(3)]);
   members.join(memberAt(4));
   members.depart(memberAt(3).id);
   members.ownState = 'member';

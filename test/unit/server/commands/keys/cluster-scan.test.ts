@@ -1,4 +1,4 @@
-/** `CLUSTERSCAN` of Valkey 9.1. Its cursors are those of `SCAN`: clients send back what they get. */
+/** Tests `CLUSTERSCAN` from Valkey 9.1. It uses `SCAN` cursors, which works because clients treat cursors as opaque. */
 import test from 'ava';
 import { Redis } from 'ioredis';
 import { slotOf } from '../../../../../cluster/ring/slots.js';
@@ -14,13 +14,13 @@ test.after.always(async () => {
   for (const server of cluster) await server.stop();
 });
 
-/** All keys of a scan whose steps go to one node after the other. */
-async function scanned(...options: readonly string[]): Promise<string[]> {
+/** Runs a full scan, sending each step to the next node, and returns the sorted keys. */
+async function scanAll(...options: readonly string[]): Promise<string[]> {
   const found: string[] = [];
   let cursor = '0';
-  let turn = 0;
+  let step = 0;
   do {
-    const reply = await clients[turn++ % clients.length]?.call('CLUSTERSCAN', cursor, ...options);
+    const reply = await clients[step++ % clients.length]?.call('CLUSTERSCAN', cursor, ...options);
     const [next, keys] = reply as [string, string[]];
     found.push(...keys);
     cursor = next;
@@ -28,18 +28,18 @@ async function scanned(...options: readonly string[]): Promise<string[]> {
   return found.sort();
 }
 
-test('a scan goes through the whole cluster or one slot, also for clients that know all masters', async (t) => {
+test('CLUSTERSCAN covers the whole cluster or one slot, even for clients that queried the topology', async (t) => {
   const [client] = clients;
   for (const key of [...KEYS, ...TAGGED]) await client?.set(key, 'v');
   for (const each of clients) await each.cluster('SLOTS');
   const slot = String(slotOf(Buffer.from('{a}')));
-  t.deepEqual(await scanned('COUNT', '50'), [...KEYS, ...TAGGED].sort());
-  t.deepEqual(await scanned('MATCH', '*k1', 'SLOT', slot), ['{a}k1']);
-  t.deepEqual(await scanned('SLOT', slot, 'COUNT', '5', 'TYPE', 'string'), TAGGED.toSorted());
-  t.deepEqual(await scanned('TYPE', 'list'), []);
+  t.deepEqual(await scanAll('COUNT', '50'), [...KEYS, ...TAGGED].sort());
+  t.deepEqual(await scanAll('MATCH', '*k1', 'SLOT', slot), ['{a}k1']);
+  t.deepEqual(await scanAll('SLOT', slot, 'COUNT', '5', 'TYPE', 'string'), TAGGED.toSorted());
+  t.deepEqual(await scanAll('TYPE', 'list'), []);
 });
 
-test('wrong arguments are refused in the words of Valkey', async (t) => {
+test("CLUSTERSCAN rejects invalid arguments with Valkey's errors", async (t) => {
   const refused = async (...words: string[]) => String(await clients[0]?.call('CLUSTERSCAN', ...words).catch(String));
   for (const slot of ['x', '-1', '16384'])
     t.regex(await refused('0', 'SLOT', slot), /ERR Invalid or out of range slot$/);

@@ -1,23 +1,23 @@
-/** Commands on collections with more elements than a function of JavaScript takes as arguments. */
+/** Tests collections with more elements than JavaScript's limit on function arguments. */
 import test from 'ava';
 import { byMode } from '../../../../run-mode.js';
 import { bulks, LiveServer } from '../live-server.js';
 
 const ELEMENTS = byMode(20_000, 130_000);
-const ELEMENTS_A_COMMAND = 10_000;
-const FIELDS_A_COMMAND = 1_000;
+const ELEMENTS_PER_COMMAND = 10_000;
+const FIELDS_PER_COMMAND = 1_000;
 
 test('many elements are dumped, restored, and changed by a script', async (t) => {
   const live = await LiveServer.start();
   t.teardown(() => live.stop());
   const client = await live.connect();
-  for (let from = 0; from < ELEMENTS; from += ELEMENTS_A_COMMAND) {
-    const members = Array.from({ length: ELEMENTS_A_COMMAND }, (_, at) => `${from + at}`);
+  for (let from = 0; from < ELEMENTS; from += ELEMENTS_PER_COMMAND) {
+    const members = Array.from({ length: ELEMENTS_PER_COMMAND }, (_, at) => `${from + at}`);
     await client.ask(bulks('SADD', 'many', ...members));
   }
   const size = `:${ELEMENTS}\r\n`;
   t.is(await client.ask('SCARD many'), size);
-  // The script hands the dump on: a client would have to write it in another form.
+  // Use a script, so that the test client does not have to re-encode the binary payload.
   const restoring = `EVAL 'return redis.call("restore", KEYS[2], 0, redis.call("dump", KEYS[1]))' 2 many restored`;
   t.is(await client.ask(restoring), '+OK\r\n');
   t.is(await client.ask('SCARD restored'), size);
@@ -30,7 +30,7 @@ test('many elements are dumped, restored, and changed by a script', async (t) =>
   t.is(await client.ask('SCARD many'), `:${2 * ELEMENTS}\r\n`);
 });
 
-test('a collection of any length is copied and renamed, also over another one', async (t) => {
+test('a very large collection can be renamed, and copied over an existing one', async (t) => {
   const live = await LiveServer.start();
   t.teardown(() => live.stop());
   const client = await live.connect();
@@ -39,8 +39,8 @@ test('a collection of any length is copied and renamed, also over another one', 
     ['long', 20_000],
     ['other', 2_000],
   ] as const) {
-    for (let from = 0; from < count; from += FIELDS_A_COMMAND) {
-      const fields = Array.from({ length: FIELDS_A_COMMAND }, (_, at) => [`f${from + at}`, value]);
+    for (let from = 0; from < count; from += FIELDS_PER_COMMAND) {
+      const fields = Array.from({ length: FIELDS_PER_COMMAND }, (_, at) => [`f${from + at}`, value]);
       await client.ask(bulks('HSET', key, ...fields.flat()));
     }
   }

@@ -2,7 +2,7 @@ import { createServer, type Server, type Socket } from 'node:net';
 import test, { type ExecutionContext } from 'ava';
 import { LiveServer } from '../live-server.js';
 
-/** Collections of more than one element have a row for each. */
+/** Store any collection with more than one element as one row per element. */
 const SIZES = { smallElementsMax: 1 };
 
 async function start(t: ExecutionContext, given = {}, sizes = {}): Promise<LiveServer> {
@@ -11,17 +11,20 @@ async function start(t: ExecutionContext, given = {}, sizes = {}): Promise<LiveS
   return server;
 }
 
-/** A server that answers what `answer` says to what it is sent; undefined: nothing. */
+/**
+ * Starts a mock target and returns its port. `respond` returns the reply to each received chunk, or undefined for no
+ * reply.
+ */
 async function mock(
   t: ExecutionContext,
-  answer: (sent: string, socket: Socket) => string | undefined,
+  respond: (sent: string, socket: Socket) => string | undefined,
 ): Promise<number> {
   const sockets = new Set<Socket>();
   const server: Server = createServer((socket) => {
     sockets.add(socket);
     socket.on('error', () => undefined);
     socket.on('data', (chunk) => {
-      const reply = answer(chunk.toString('latin1'), socket);
+      const reply = respond(chunk.toString('latin1'), socket);
       if (reply !== undefined) socket.write(reply);
     });
   });
@@ -38,12 +41,12 @@ for (const [size, sizes] of [
   ['short', {}],
   ['long', SIZES],
 ] as const) {
-  test(`MIGRATE moves keys of all types, with their expiries, also ${size} collections`, async (t) => {
-    const [here, there] = await Promise.all([start(t, {}, sizes), start(t)]);
-    const [client, other] = await Promise.all([here.connect(), there.connect()]);
+  test(`MIGRATE moves keys of all types with their expiries (${size} collections)`, async (t) => {
+    const [source, target] = await Promise.all([start(t, {}, sizes), start(t)]);
+    const [client, other] = await Promise.all([source.connect(), target.connect()]);
     await client.ask('SET s v PXAT 4102444800000\r\nRPUSH l a b\r\nSADD m a b\r\nZADD z 1 a 2 b\r\nXADD x 1-1 f v');
     await client.ask('HSET h a 1 b 2 c 3\r\nHPEXPIREAT h 4102444800000 FIELDS 2 a b\r\nSET stays v');
-    t.is(await client.ask(`MIGRATE 127.0.0.1 ${there.port} "" 3 1000 KEYS s l m z x h none`), '+OK\r\n');
+    t.is(await client.ask(`MIGRATE 127.0.0.1 ${target.port} "" 3 1000 KEYS s l m z x h none`), '+OK\r\n');
     t.is(await client.ask('KEYS *'), '*1\r\n$5\r\nstays\r\n');
     t.is(await other.ask('SELECT 3\r\nPEXPIRETIME s\r\nDBSIZE'), '+OK\r\n:4102444800000\r\n:6\r\n');
     t.is(
@@ -52,9 +55,9 @@ for (const [size, sizes] of [
     );
   });
 
-  test(`a key that was changed while it was sent stays, also ${size} collections`, async (t) => {
-    const here = await start(t, {}, sizes);
-    const [client, writer] = await Promise.all([here.connect(), here.connect()]);
+  test(`MIGRATE keeps a key that was modified in transit (${size} collections)`, async (t) => {
+    const source = await start(t, {}, sizes);
+    const [client, writer] = await Promise.all([source.connect(), source.connect()]);
     const port = await mock(t, (sent, socket) => {
       if (!sent.includes('RESTORE')) return '+OK\r\n';
       void writer
@@ -63,18 +66,19 @@ for (const [size, sizes] of [
       return undefined;
     });
     await client.ask('SET k old\r\nHSET h a 1 b 2\r\nSET same v');
-    // The own row of a long key is written with the first change of a second, and then stays.
+    // Only the first change in each second rewrites a large collection's header row. Make that change here, so that the
+    // concurrent write touches only an element.
     await client.ask('HSET h b 3');
     t.regex(await client.ask(`MIGRATE 127.0.0.1 ${port} "" 0 5000 KEYS k h same`), /^-ERR Keys were changed/);
     t.is(await client.ask('GET k\r\nHGET h a\r\nEXISTS same'), '$3\r\nnew\r\n$1\r\n2\r\n:0\r\n');
   });
 }
 
-test('MIGRATE does as its options say', async (t) => {
-  const [here, there] = await Promise.all([start(t), start(t, { requirepass: 'secret' })]);
-  const [client, other] = await Promise.all([here.connect(), there.connect()]);
+test('MIGRATE honours COPY, REPLACE, AUTH and AUTH2', async (t) => {
+  const [source, target] = await Promise.all([start(t), start(t, { requirepass: 'secret' })]);
+  const [client, other] = await Promise.all([source.connect(), target.connect()]);
   await client.ask('SET k 1');
-  const migrate = (rest: string) => client.ask(`MIGRATE 127.0.0.1 ${there.port} k 0 1000 ${rest}`);
+  const migrate = (rest: string) => client.ask(`MIGRATE 127.0.0.1 ${target.port} k 0 1000 ${rest}`);
   t.regex(await migrate(''), /^-ERR Target instance replied with error: NOAUTH /);
   t.regex(await migrate('AUTH wrong'), /^-ERR Target instance replied with error: WRONGPASS /);
   t.is(await migrate('COPY AUTH secret'), '+OK\r\n');
@@ -88,9 +92,9 @@ test('MIGRATE does as its options say', async (t) => {
   t.is(await migrate('AUTH secret'), '+NOKEY\r\n');
 });
 
-test('a target that is silent, or goes away, takes no key, and holds up nobody else', async (t) => {
-  const here = await start(t);
-  const [client, writer] = await Promise.all([here.connect(), here.connect()]);
+test('MIGRATE keeps the key and blocks no other client if the target hangs or disconnects', async (t) => {
+  const source = await start(t);
+  const [client, writer] = await Promise.all([source.connect(), source.connect()]);
   await client.ask('SET k v');
   const silent = await mock(t, () => undefined);
   const halfway = await mock(t, (sent) => (sent.includes('RESTORE') ? undefined : '+OK\r\n'));
@@ -104,13 +108,13 @@ test('a target that is silent, or goes away, takes no key, and holds up nobody e
   t.is(await client.ask('EXISTS k'), ':1\r\n');
 });
 
-test('only who may run dangerous commands, and use the keys, may have a node write elsewhere', async (t) => {
-  const [here, there] = await Promise.all([start(t), start(t)]);
-  const client = await here.connect();
+test('MIGRATE requires permission for @dangerous and for its keys', async (t) => {
+  const [source, target] = await Promise.all([start(t), start(t)]);
+  const client = await source.connect();
   await client.ask(
     'SET a:1 v\r\nSET b:1 v\r\nACL SETUSER app on >p ~a:* +@all -@dangerous\r\nACL SETUSER mover on >p ~a:* +@all',
   );
-  const migrate = (keys: string) => client.ask(`MIGRATE 127.0.0.1 ${there.port} "" 0 1000 KEYS ${keys}`);
+  const migrate = (keys: string) => client.ask(`MIGRATE 127.0.0.1 ${target.port} "" 0 1000 KEYS ${keys}`);
   await client.ask('AUTH app p');
   t.regex(await migrate('a:1'), /^-NOPERM /);
   await client.ask('AUTH mover p');
@@ -119,9 +123,9 @@ test('only who may run dangerous commands, and use the keys, may have a node wri
 });
 
 test('MIGRATE is refused in transactions and scripts, which can not wait for another server', async (t) => {
-  const [here, there] = await Promise.all([start(t), start(t)]);
-  const client = await here.connect();
-  const words = `127.0.0.1 ${there.port} k 0 1000`;
+  const [source, target] = await Promise.all([start(t), start(t)]);
+  const client = await source.connect();
+  const words = `127.0.0.1 ${target.port} k 0 1000`;
   t.regex(
     await client.ask(`SET k v\r\nMULTI\r\nMIGRATE ${words}\r\nEXEC`),
     /\*1\r\n-ERR MIGRATE waits for another server/,

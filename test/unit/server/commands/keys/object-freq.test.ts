@@ -1,7 +1,7 @@
 import test from 'ava';
 import { LiveServer } from '../live-server.js';
 
-test('OBJECT FREQ tells how often a key was used with an LFU policy, as in Redis also without maxmemory', async (t) => {
+test('OBJECT FREQ reports access frequency under an LFU policy even without maxmemory, as in Redis', async (t) => {
   const live = await LiveServer.start({ maxmemoryPolicy: 'allkeys-lfu' });
   t.teardown(() => live.stop());
   const client = await live.connect();

@@ -12,7 +12,7 @@ function siblingsIn(reply: string): string {
   return reply.slice(reply.indexOf('\r\n*') + 2);
 }
 
-test('where the store fails, a value is still there, under one of its two names', async (t) => {
+test('if the store fails during RENAME, the value survives under exactly one name', async (t) => {
   const client = await connected(t);
   for (const command of ['RENAME', 'RENAMENX']) {
     await client.ask('FLUSHALL');
@@ -24,7 +24,7 @@ test('where the store fails, a value is still there, under one of its two names'
   }
 });
 
-test('all values of a key whose values an application merges go with it, the newest as the newest', async (t) => {
+test('RENAME moves all siblings and preserves their order', async (t) => {
   const client = await connected(t);
   await client.ask('SET cart:1 milk');
   await client.ask('SET cart:1 bread PX 1000000');
@@ -35,7 +35,7 @@ test('all values of a key whose values an application merges go with it, the new
   t.is(await client.ask('GET plain'), bulk('bread'));
 });
 
-test('nothing is overwritten where an application merges values', async (t) => {
+test('with reconcile=siblings, RENAME and COPY overwrite nothing', async (t) => {
   const client = await connected(t);
   await client.ask('SET cart:1 milk');
   await client.ask('SET plain bread');
@@ -46,7 +46,7 @@ test('nothing is overwritten where an application merges values', async (t) => {
   t.is(await client.ask('COPY cart:1 cart:2'), ':0\r\n');
 });
 
-test('commands behind a RENAME in a pipeline see what it did', async (t) => {
+test('commands pipelined after RENAME see its effect', async (t) => {
   const client = await connected(t);
   const lines = ['SET a 1', 'RENAME a b', 'GET a', 'GET b', 'RENAME b a', 'INCR a', 'RENAMENX a b', 'GET b'];
   t.is(await client.ask(lines.join('\r\n')), '+OK\r\n+OK\r\n$-1\r\n$1\r\n1\r\n+OK\r\n:2\r\n:1\r\n$1\r\n2\r\n');

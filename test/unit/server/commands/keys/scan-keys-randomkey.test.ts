@@ -1,7 +1,7 @@
 import test from 'ava';
 import { bulks, LiveServer } from '../live-server.js';
 
-test('KEYS is refused where its reply would be too long; SCAN goes on', async (t) => {
+test('KEYS is rejected if its reply would be too large, but SCAN still works', async (t) => {
   const live = await LiveServer.start({ partitions: 8, clientOutputBufferLimit: { normal: 64 * 1024 } });
   t.teardown(() => live.stop());
   const client = await live.connect();
@@ -15,7 +15,7 @@ test('KEYS is refused where its reply would be too long; SCAN goes on', async (t
   t.is(await client.ask(`KEYS ${keys[7]}`), bulks(keys[7] ?? ''));
 });
 
-test('a long reply of KEYS is whole, and the replies behind it follow', async (t) => {
+test('a large KEYS reply is complete and followed by later replies', async (t) => {
   const live = await LiveServer.start({ partitions: 8 });
   t.teardown(() => live.stop());
   const client = await live.connect();
@@ -29,7 +29,7 @@ test('a long reply of KEYS is whole, and the replies behind it follow', async (t
   t.is(new Set(reply.match(/key:\d+/g)).size, count);
 });
 
-test('SCAN COUNT 1 comes to all keys and an end for a client that makes numbers of cursors', async (t) => {
+test('SCAN COUNT 1 finds all keys and terminates when the client parses cursors as doubles', async (t) => {
   const live = await LiveServer.start({ partitions: 8 });
   t.teardown(() => live.stop());
   const client = await live.connect();
@@ -46,7 +46,7 @@ test('SCAN COUNT 1 comes to all keys and an end for a client that makes numbers 
   t.deepEqual([...seen].sort(), keys.sort());
 });
 
-test('a cursor that is larger than any that was given ends the walk', async (t) => {
+test('an out-of-range cursor ends the scan', async (t) => {
   const live = await LiveServer.start({ partitions: 8 });
   t.teardown(() => live.stop());
   const client = await live.connect();

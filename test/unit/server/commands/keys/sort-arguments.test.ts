@@ -1,7 +1,7 @@
 import test from 'ava';
 import { parseSort, storePosition } from '../../../../../server/commands/keys/sort-arguments.js';
 
-test('rights are asked for the key that SORT writes, also where keys are named like options', (t) => {
+test("the ACL check finds SORT's destination key, even if keys are named like options", (t) => {
   const requests = [
     'SORT k STORE a',
     'SORT k STORE limit ALPHA STORE secret',

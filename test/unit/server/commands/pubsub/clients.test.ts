@@ -1,29 +1,29 @@
-/** What becomes of clients that have subscribed. */
+/** Tests subscriber connections: output limits, message delivery and ACL changes. */
 import test from 'ava';
 import { waitUntil } from '../../../../../scripts/harness/processes/wait.js';
 import { bulk, LiveServer, type RawClient } from '../live-server.js';
 
 const MB = 1024 * 1024;
-const SEEN_MS = 60_000;
+const DEADLINE_MS = 60_000;
 
-/** As a push of RESP3. */
+/** Encodes a RESP3 push message. */
 const pushed = (...words: string[]): string => `>${words.length}\r\n${words.map(bulk).join('')}`;
 
-async function listening(live: LiveServer, channel: string): Promise<RawClient> {
+async function subscribe(live: LiveServer, channel: string): Promise<RawClient> {
   const client = await live.connect();
   await client.ask('HELLO 3');
   await client.ask(`SUBSCRIBE ${channel}`);
   return client;
 }
 
-test('a subscriber that does not read is closed at its limit, and others get all', async (t) => {
+test('a subscriber that does not read is closed at the hard limit, and others get every message', async (t) => {
   const live = await LiveServer.start({
     clientOutputBufferLimit: { normal: 64 * MB, pubsub: { hardBytes: 2 * MB, softBytes: 0, softS: 0 } },
   });
   t.teardown(() => live.stop());
-  const [deaf, reader] = [await listening(live, 'c'), await listening(live, 'c')];
+  const [stalled, reader] = [await subscribe(live, 'c'), await subscribe(live, 'c')];
   const publisher = await live.connect();
-  deaf.socket.pause();
+  stalled.socket.pause();
   const text = 'x'.repeat(50_000);
   let sent = 0;
   while (live.server.clients.totals.outputBufferCloses === 0) {
@@ -32,66 +32,66 @@ test('a subscriber that does not read is closed at its limit, and others get all
   }
   t.is(live.server.clients.count, 2);
   t.is(await publisher.ask('PUBLISH c last'), ':1\r\n');
-  const heard = await reader.ask('PING');
+  const received = await reader.ask('PING');
   t.is(
-    heard,
+    received,
     [...Array<string>(sent).fill(pushed('message', 'c', text)), pushed('message', 'c', 'last'), '+PONG\r\n'].join(''),
   );
 });
 
-test('a subscriber that is behind for too long is closed too', async (t) => {
+test('a subscriber that stays above the soft limit is closed', async (t) => {
   const live = await LiveServer.start({
     clientOutputBufferLimit: { normal: 64 * MB, pubsub: { hardBytes: 0, softBytes: MB, softS: 1 } },
   });
   t.teardown(() => live.stop());
-  const deaf = await listening(live, 'c');
+  const stalled = await subscribe(live, 'c');
   const publisher = await live.connect();
-  deaf.socket.pause();
+  stalled.socket.pause();
   const text = 'x'.repeat(60_000);
   const [connection] = live.server.clients;
   while ((connection?.queuedBytes ?? 0) <= MB) await publisher.ask(`PUBLISH c ${text}`);
   t.is(live.server.clients.count, 2);
-  await waitUntil('it is closed', SEEN_MS, async () => live.server.clients.count === 1 || 'not yet');
+  await waitUntil('the subscriber is closed', DEADLINE_MS, async () => live.server.clients.count === 1 || 'not yet');
   t.is(live.server.clients.totals.outputBufferCloses, 1);
 });
 
-test('messages come while another command of the same connection waits', async (t) => {
+test('messages are delivered while the connection is blocked in a command', async (t) => {
   const live = await LiveServer.start();
   t.teardown(() => live.stop());
-  const waiting = await listening(live, 'c');
+  const waiting = await subscribe(live, 'c');
   const others = await live.connect();
-  const answer = waiting.ask('BLPOP queue 0');
+  const response = waiting.ask('BLPOP queue 0');
   await waitUntil(
-    'it waits',
-    SEEN_MS,
+    'the client is blocked',
+    DEADLINE_MS,
     async () => (await others.ask('INFO clients')).includes('blocked_clients:1') || 'no',
   );
   const arrived = new Promise<string>((resolve) => waiting.socket.once('data', (data) => resolve(String(data))));
   await others.ask('PUBLISH c hello');
   t.is(await arrived, pushed('message', 'c', 'hello'));
   await others.ask('RPUSH queue element');
-  t.is(await answer, `${pushed('message', 'c', 'hello')}*2\r\n${bulk('queue')}${bulk('element')}`);
+  t.is(await response, `${pushed('message', 'c', 'hello')}*2\r\n${bulk('queue')}${bulk('element')}`);
 });
 
-test('a message never comes amid a reply', async (t) => {
+test('a message never interrupts a reply', async (t) => {
   const live = await LiveServer.start();
   t.teardown(() => live.stop());
-  const reader = await listening(live, 'c');
+  const reader = await subscribe(live, 'c');
   const publisher = await live.connect();
   const keys = Array.from({ length: 2000 }, (_, index) => `k${index}`);
   await publisher.ask(`MSET ${keys.map((key) => `${key} v`).join(' ')}`);
   const reply = `*${keys.length}\r\n${bulk('v').repeat(keys.length)}`;
   const message = pushed('message', 'c', 'm');
   for (let round = 0; round < 20; round++) {
-    const [answer] = await Promise.all([reader.ask(`MGET ${keys.join(' ')}`), publisher.ask('PUBLISH c m')]);
-    t.is(answer.replace(message, ''), reply);
+    const [response] = await Promise.all([reader.ask(`MGET ${keys.join(' ')}`), publisher.ask('PUBLISH c m')]);
+    t.is(response.replace(message, ''), reply);
   }
 });
 
-test('CLIENT and INFO know who has subscribed', async (t) => {
+test('CLIENT LIST and INFO report subscriptions', async (t) => {
   const live = await LiveServer.start();
   t.teardown(() => live.stop());
-  const subscriber = await listening(live, 'a b');
+  const subscriber = await subscribe(live, 'a b');
   await subscriber.ask('PSUBSCRIBE p*');
   const other = await live.connect();
   t.regex(await other.ask('CLIENT LIST TYPE pubsub'), / flags=P db=0 sub=2 psub=1 ssub=0 /);
@@ -103,7 +103,7 @@ test('CLIENT and INFO know who has subscribed', async (t) => {
   t.is(await other.ask('PUBSUB NUMPAT'), ':0\r\n');
 });
 
-test('whoever may not use its channels any more is closed, as in Redis', async (t) => {
+test('a subscriber that loses access to its channel is closed, as in Redis', async (t) => {
   const live = await LiveServer.start();
   t.teardown(() => live.stop());
   const admin = await live.connect();

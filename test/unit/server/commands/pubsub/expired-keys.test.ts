@@ -1,15 +1,15 @@
-/** Messages about keys that have expired. */
+/** Tests keyspace notifications for expired keys. */
 import test from 'ava';
 import { Redis } from 'ioredis';
 import { waitUntil } from '../../../../../scripts/harness/processes/wait.js';
 import { LiveServer } from '../live-server.js';
 
-const SEEN_MS = 60_000;
+const DEADLINE_MS = 60_000;
 const KEYS = 40;
-/** By then all replicas have the keys. */
+/** Long enough for the keys to reach all replicas before they expire. */
 const TTL_MS = 3000;
 
-test('each key that expires is told of once in the whole cluster, in the channels of Redis', async (t) => {
+test("each expiry is published once per cluster, on Redis's keyspace and keyevent channels", async (t) => {
   const cluster = await LiveServer.startCluster(3);
   const clients = cluster.map(({ port }) => new Redis({ port }));
   const subscriber = new Redis({ port: cluster[1]?.port ?? 0 });
@@ -19,29 +19,32 @@ test('each key that expires is told of once in the whole cluster, in the channel
   });
   const [first] = clients;
   if (first === undefined) return t.fail();
-  // The other nodes follow.
+  // The setting propagates to the other nodes.
   await first.config('SET', 'notify-keyspace-events', 'KEx');
-  const heard: string[] = [];
-  subscriber.on('pmessage', (_, channel, message) => heard.push(`${channel} ${message}`));
+  const received: string[] = [];
+  subscriber.on('pmessage', (_, channel, message) => received.push(`${channel} ${message}`));
   await subscriber.psubscribe('__key*__:*', 'end');
 
   const keys = Array.from({ length: KEYS }, (_, index) => `k${index}`);
   await Promise.all(keys.map((key, index) => first.set(key, 'v', 'PX', TTL_MS + index)));
   await first.multi().select(3).rpush('list', 'a').pexpire('list', TTL_MS).select(0).exec();
   await first.set('stays', 'v');
-  // Each of the three replicas has let go of them.
-  await waitUntil('all have expired everywhere', SEEN_MS, async () => {
+  await waitUntil('all keys have expired on all replicas', DEADLINE_MS, async () => {
     const counts = cluster.map(({ server }) => server.node.replica.expiry.expired);
     return counts.every((count) => count >= KEYS + 1) || counts.join(' ');
   });
-  await waitUntil('all are told of', SEEN_MS, async () => heard.length >= 2 * (KEYS + 1) || `${heard.length}`);
+  await waitUntil(
+    'all expiry events arrive',
+    DEADLINE_MS,
+    async () => received.length >= 2 * (KEYS + 1) || `${received.length}`,
+  );
   for (const client of clients) await client.publish('end', 'x');
   await waitUntil(
-    'the end is heard',
-    SEEN_MS,
-    async () => heard.filter((line) => line === 'end x').length === 3 || 'no',
+    'the end markers arrive',
+    DEADLINE_MS,
+    async () => received.filter((line) => line === 'end x').length === 3 || 'no',
   );
   const expected = keys.flatMap((key) => [`__keyevent@0__:expired ${key}`, `__keyspace@0__:${key} expired`]);
   const all = [...expected, '__keyevent@3__:expired list', '__keyspace@3__:list expired', 'end x', 'end x', 'end x'];
-  t.deepEqual([...heard].sort(), all.sort());
+  t.deepEqual([...received].sort(), all.sort());
 });

@@ -7,7 +7,7 @@ import type { StreamedReply } from '../../../../../server/migration/to-redis/str
 
 const ACK = '*3\r\n$8\r\nREPLCONF\r\n$3\r\nACK\r\n$4\r\n1234\r\n';
 
-test('an acknowledgement is found wherever its bytes are split', async (t) => {
+test('REPLCONF ACK is parsed when split at any byte', async (t) => {
   for (let at = 0; at < ACK.length; at++) {
     const input = new ReplicaInput();
     input.receive(Buffer.from(`\n\n${ACK.slice(0, at)}`));

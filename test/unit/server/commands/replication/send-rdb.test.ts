@@ -1,4 +1,4 @@
-/** What `redis-cli --rdb`, tools and replicas get from a node. */
+/** Tests the RDB stream that a node sends to `redis-cli --rdb`, other tools and Redis replicas. */
 import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -9,15 +9,15 @@ import { LiveServer, type RawClient } from '../live-server.js';
 
 const MARK_CHARS = 40;
 const KEYS = 3_000;
-/** Against what hangs, no limit on speed. */
+/** Guards against hangs. This is not a performance requirement. */
 const DEADLINE_MS = 120_000;
 
-let folder: string;
+let dir: string;
 let server: LiveServer;
 
 test.before(async () => {
-  folder = mkdtempSync(join(tmpdir(), 'cartwheel-sync-'));
-  server = await LiveServer.start({ dir: folder });
+  dir = mkdtempSync(join(tmpdir(), 'cartwheel-sync-'));
+  server = await LiveServer.start({ dir });
   const client = await server.connect();
   const line = (at: number): string => `SET key:${at} ${'v'.repeat(at % 300)}.\r\n`;
   client.socket.write(Array.from({ length: KEYS }, (_, at) => line(at)).join(''));
@@ -27,10 +27,10 @@ test.before(async () => {
 });
 test.after.always(async () => {
   await server.stop();
-  rmSync(folder, { recursive: true });
+  rmSync(dir, { recursive: true });
 });
 
-/** How many keys and libraries are in a file. */
+/** Counts the keys and function libraries in an RDB file. */
 function counts(file: string): { readonly keys: number; readonly libraries: number } {
   const parser = new FileParser();
   const entries = [...parser.push(Buffer.from(file, 'latin1')), ...parser.flush()];
@@ -39,38 +39,38 @@ function counts(file: string): { readonly keys: number; readonly libraries: numb
   return { keys, libraries: entries.length - keys };
 }
 
-/** The file between two marks. */
+/** Extracts the RDB file between the two EOF markers. */
 function markedFile(reply: string): string {
   const [, mark = '', file = ''] = /^\$EOF:(.{40})\r\n(.*)$/s.exec(reply) ?? [];
   return file.endsWith(mark) && mark !== '' ? file.slice(0, -MARK_CHARS) : `no file: ${reply.slice(0, 100)}`;
 }
 
-async function telling(...words: string[]): Promise<RawClient> {
+async function connectWithReplconf(...words: string[]): Promise<RawClient> {
   const client = await server.connect();
   for (const each of words) await client.ask(`REPLCONF ${each}`);
   return client;
 }
 
-test('a client that wants a file gets all databases and libraries, up to a mark', async (t) => {
-  const client = await telling('capa eof', 'rdb-only 1');
+test('an rdb-only client gets all databases and libraries, terminated by an EOF marker', async (t) => {
+  const client = await connectWithReplconf('capa eof', 'rdb-only 1');
   t.deepEqual(counts(markedFile(await client.askLast('SYNC'))), { keys: KEYS + 1, libraries: 1 });
-  const other = await telling('capa eof capa psync2', 'rdb-only 1');
+  const other = await connectWithReplconf('capa eof capa psync2', 'rdb-only 1');
   const [, , rest = ''] = /^\+FULLRESYNC ([0-9a-f]{40}) 0\r\n(.*)$/s.exec(await other.askLast('PSYNC ? -1')) ?? [];
   t.deepEqual(counts(markedFile(rest)), { keys: KEYS + 1, libraries: 1 });
 });
 
-test('a client that knows no marks is told the length first, and no file stays', async (t) => {
-  const client = await telling('rdb-only 1');
+test('a client without capa eof gets a length-prefixed RDB, and no temporary file remains', async (t) => {
+  const client = await connectWithReplconf('rdb-only 1');
   const [, length, file = ''] = /^\$(\d+)\r\n(.*)$/s.exec(await client.askLast('SYNC')) ?? [];
   t.is(file.length, Number(length));
   t.deepEqual(counts(file), { keys: KEYS + 1, libraries: 1 });
-  t.deepEqual(readdirSync(folder), []);
+  t.deepEqual(readdirSync(dir), []);
 });
 
-test('a client may want the libraries only, or nothing at all', async (t) => {
-  const client = await telling('capa eof', 'rdb-only 1', 'rdb-filter-only functions');
+test('rdb-filter-only selects only the libraries, or nothing', async (t) => {
+  const client = await connectWithReplconf('capa eof', 'rdb-only 1', 'rdb-filter-only functions');
   t.deepEqual(counts(markedFile(await client.askLast('SYNC'))), { keys: 0, libraries: 1 });
-  const other = await telling('capa eof', 'rdb-only 1', 'rdb-filter-only ""');
+  const other = await connectWithReplconf('capa eof', 'rdb-only 1', 'rdb-filter-only ""');
   t.deepEqual(counts(markedFile(await other.askLast('SYNC'))), { keys: 0, libraries: 0 });
   t.is(
     await other.ask.call(await server.connect(), 'REPLCONF rdb-filter-only keys'),
@@ -78,7 +78,7 @@ test('a client may want the libraries only, or nothing at all', async (t) => {
   );
 });
 
-test('only users with the right to it get a file', async (t) => {
+test('SYNC and PSYNC require ACL permission', async (t) => {
   const admin = await server.connect();
   t.is(await admin.ask('ACL SETUSER reader on >pw ~* +@all -@admin'), '+OK\r\n');
   t.is(await admin.ask('ACL SETUSER copier on >pw +psync +replconf +echo'), '+OK\r\n');
@@ -93,8 +93,8 @@ test('only users with the right to it get a file', async (t) => {
   t.is(counts(markedFile(reply.slice(reply.indexOf('$')))).keys, KEYS + 1);
 });
 
-test('others are answered while a file is made, also if its client does not read or leaves', async (t) => {
-  const client = await telling('capa eof', 'rdb-only 1');
+test('other clients are served during an RDB transfer, even if the receiver stalls or disconnects', async (t) => {
+  const client = await connectWithReplconf('capa eof', 'rdb-only 1');
   client.socket.pause();
   client.socket.write('SYNC\r\n');
   const other = await server.connect();
@@ -104,33 +104,33 @@ test('others are answered while a file is made, also if its client does not read
 });
 
 test.serial('a replica gets changes only after it has acknowledged the file', async (t) => {
-  const replica = await telling('capa eof', 'version 8.0.0');
+  const replica = await connectWithReplconf('capa eof', 'version 8.0.0');
   let received = '';
   replica.socket.on('data', (text) => {
     received += text;
   });
   replica.socket.write('SYNC\r\n');
-  const [, mark = ''] = await heard(/^\$EOF:(.{40})\r\n/);
+  const [, mark = ''] = await waitForData(/^\$EOF:(.{40})\r\n/);
   const end = new RegExp(`${mark}.*${mark}`, 's');
-  await heard(end);
+  await waitForData(end);
   const other = await server.connect();
   await other.ask('SET early 1');
   for (let at = 0; at < 20; at++) t.regex(await other.ask('INFO replication'), /slave0:.*state=send_bulk/);
   t.true(received.endsWith(mark));
   replica.socket.write('REPLCONF ACK 0\r\nnonsense\r\n');
-  await heard(/RESTORE\r\n\$5\r\nearly/);
+  await waitForData(/RESTORE\r\n\$5\r\nearly/);
   await other.ask('DEL early');
   t.regex(await other.ask('CLIENT LIST'), / flags=S .* cmd=sync /);
   await other.ask('SELECT 5');
   await other.ask('SET of-a-new-database 1 PXAT 4102444800000');
-  await heard(/SELECT\r\n\$1\r\n5\r\n.*RESTORE\r\n.*of-a-new-database\r\n\$13\r\n4102444800000\r\n/s);
+  await waitForData(/SELECT\r\n\$1\r\n5\r\n.*RESTORE\r\n.*of-a-new-database\r\n\$13\r\n4102444800000\r\n/s);
   await other.ask('DEL of-a-new-database');
-  await heard(/DEL\r\n\$17\r\nof-a-new-database\r\n/);
+  await waitForData(/DEL\r\n\$17\r\nof-a-new-database\r\n/);
   t.notRegex(received, /-ERR|NaN/);
   await other.ask('FLUSHDB');
   await replica.ended();
 
-  async function heard(what: RegExp): Promise<RegExpExecArray> {
+  async function waitForData(what: RegExp): Promise<RegExpExecArray> {
     await waitUntil(`${what}`, DEADLINE_MS, () => what.test(received) || received.slice(-200));
     return what.exec(received) as RegExpExecArray;
   }

@@ -7,13 +7,13 @@ const live = await LiveServer.start();
 const client = await live.connect();
 test.after.always(() => live.stop());
 
-/** The strings in the reply. */
+/** Sends the command and returns the strings in its reply. */
 async function wordsFor(line: string): Promise<string[]> {
   const reply = await client.ask(line);
   return reply.split('\r\n').filter((line) => line !== '' && !/^[*$]/.test(line));
 }
 
-test.serial('SPOP removes as many different members as it is asked for, and no other', async (t) => {
+test.serial('SPOP removes exactly the requested number of distinct members', async (t) => {
   await client.ask(`SADD popped ${MEMBERS.join(' ')}`);
   const popped = [...(await wordsFor('SPOP popped 2')), ...(await wordsFor('SPOP popped'))];
   const left = await wordsFor('SMEMBERS popped');
@@ -21,7 +21,7 @@ test.serial('SPOP removes as many different members as it is asked for, and no o
   t.deepEqual([...popped, ...left].sort(), MEMBERS);
 });
 
-test.serial('SRANDMEMBER gives different members, or as many as asked for if they may repeat', async (t) => {
+test.serial('SRANDMEMBER returns distinct members, or allows repeats with a negative count', async (t) => {
   await client.ask(`SADD drawn ${MEMBERS.join(' ')}`);
   const different = await wordsFor('SRANDMEMBER drawn 4');
   t.is(new Set(different).size, 4);
@@ -31,6 +31,6 @@ test.serial('SRANDMEMBER gives different members, or as many as asked for if the
   t.is((await wordsFor('SMEMBERS drawn')).length, MEMBERS.length);
 });
 
-test.serial('SRANDMEMBER refuses to repeat members until the memory is full', async (t) => {
+test.serial('SRANDMEMBER rejects a negative count that would exhaust memory', async (t) => {
   t.regex(await client.ask('SRANDMEMBER drawn -9223372036854775807'), /^-ERR at most 1048576 elements/);
 });

@@ -16,15 +16,15 @@ function scoresOf(names: readonly string[]): Scores {
   return { size: held.size, names: () => held.keys(), score: (name) => (held.has(name) ? 1 : undefined) };
 }
 
-/** How many times others could have their turn, and the result. */
-function turnsOf<T>(work: Work<T>): { readonly turns: number; readonly result: T } {
-  for (let turns = 0; ; turns++) {
+/** Runs the work to completion. Returns the number of times it yielded, and its result. */
+function countYields<T>(work: Work<T>): { readonly yields: number; readonly result: T } {
+  for (let yields = 0; ; yields++) {
     const { done, value } = work.next();
-    if (done === true) return { turns, result: value };
+    if (done === true) return { yields, result: value };
   }
 }
 
-test('others can have their turn while large sorted sets are combined', (t) => {
+test('union, intersection and difference of large sorted sets yield regularly', (t) => {
   const names = Array.from({ length: MEMBERS }, (_, at) => `${at}`);
   const sources = [names, names.slice(1)].map((some) => ({ scores: scoresOf(some), weight: 1 }));
   const sum = AGGREGATES.SUM ?? Math.max;
@@ -33,8 +33,8 @@ test('others can have their turn while large sorted sets are combined', (t) => {
     [intersection(sources, sum), MEMBERS - 1],
     [difference(sources), 1],
   ] as const) {
-    const { turns, result } = turnsOf(work);
-    t.true(turns >= MEMBERS / ITEMS_PER_STEP - 1);
+    const { yields, result } = countYields(work);
+    t.true(yields >= MEMBERS / ITEMS_PER_STEP - 1);
     t.is(result.length, size);
   }
 });

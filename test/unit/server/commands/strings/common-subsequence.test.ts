@@ -2,14 +2,14 @@ import test from 'ava';
 import fc from 'fast-check';
 import { type CommonRun, commonLength, commonRuns } from '../../../../../server/commands/strings/common-subsequence.js';
 
-/** Few letters, so that much is in common; up to lengths that take several words of a row. */
+/** Small alphabets produce long common subsequences. The longer strings need several machine words per table row. */
 const texts = fc.oneof(
   fc.string({ unit: fc.constantFrom('a', 'b', 'c'), maxLength: 100, size: 'max' }),
   fc.string({ unit: fc.constantFrom('a', 'b'), maxLength: 40, size: 'max' }),
   fc.string({ maxLength: 20 }),
 );
 
-/** `table[i][j]`: how long the subsequence of the first i of `a` and the first j of `b` is. */
+/** `table[i][j]` is the LCS length of the first i characters of `a` and the first j characters of `b`. */
 function tableOf(a: string, b: string): number[][] {
   const table = [new Array<number>(b.length + 1).fill(0)];
   for (let i = 1; i <= a.length; i++) {
@@ -24,7 +24,7 @@ function tableOf(a: string, b: string): number[][] {
   return table;
 }
 
-/** The way back through the table that Redis takes: up where that is longer, else to the left. */
+/** Backtracks through the table as Redis does: up if that cell is greater, otherwise left. */
 function pathOf(a: string, b: string): (readonly [number, number])[] {
   const table = tableOf(a, b);
   const path: (readonly [number, number])[] = [];
@@ -37,33 +37,33 @@ function pathOf(a: string, b: string): (readonly [number, number])[] {
   return path;
 }
 
-function placesOf(pieces: readonly CommonRun[]): (readonly [number, number])[] {
-  return pieces.flatMap(({ aStart, bStart, length }) =>
+function positionsOf(runs: readonly CommonRun[]): (readonly [number, number])[] {
+  return runs.flatMap(({ aStart, bStart, length }) =>
     Array.from({ length }, (_, index) => [aStart + length - 1 - index, bStart + length - 1 - index] as const),
   );
 }
 
-test('the length and the pieces are those of the table of all pairs', (t) => {
+test('the LCS length and matches agree with the classic dynamic programming table', (t) => {
   fc.assert(
     fc.property(texts, texts, (a, b) => {
       const [left, right] = [Buffer.from(a, 'latin1'), Buffer.from(b, 'latin1')];
       const path = pathOf(a, b);
       t.is(commonLength(left, right), path.length);
-      t.deepEqual(placesOf(commonRuns(left, right)), path);
+      t.deepEqual(positionsOf(commonRuns(left, right)), path);
     }),
     { numRuns: 500 },
   );
 });
 
-test('pieces that touch in both strings are one', (t) => {
-  const pieces = commonRuns(Buffer.from('ohmytext'), Buffer.from('mynewtext'));
-  t.deepEqual(pieces, [
+test('matches that are adjacent in both strings merge into one run', (t) => {
+  const runs = commonRuns(Buffer.from('ohmytext'), Buffer.from('mynewtext'));
+  t.deepEqual(runs, [
     { aStart: 4, bStart: 5, length: 4 },
     { aStart: 2, bStart: 0, length: 2 },
   ]);
 });
 
-test('an empty string has nothing in common with any', (t) => {
+test('the LCS with an empty string is empty', (t) => {
   t.deepEqual(commonRuns(Buffer.alloc(0), Buffer.from('a')), []);
   t.is(commonLength(Buffer.from('a'), Buffer.alloc(0)), 0);
 });

@@ -1,7 +1,7 @@
 import test from 'ava';
 import { bulk, LiveServer } from '../live-server.js';
 
-test('a reply that would be longer than a client may have waiting is refused before it is built', async (t) => {
+test('a reply above the output buffer limit is rejected before it is built', async (t) => {
   const live = await LiveServer.start({ clientOutputBufferLimit: { normal: 1024 * 1024 } });
   t.teardown(() => live.stop());
   const client = await live.connect();
@@ -15,13 +15,13 @@ test('a reply that would be longer than a client may have waiting is refused bef
   t.is(await client.ask('PING'), '+PONG\r\n');
 });
 
-test('what has expired does not give way to an older value that it was written beside', async (t) => {
+test('an older sibling does not resurface when the newest one expires', async (t) => {
   const live = await LiveServer.start();
   t.teardown(() => live.stop());
   const client = await live.connect();
   const token = String(await client.ask('GET k CONTEXT')).split('\r\n')[2] ?? '';
   t.is(await client.ask('SET k old'), '+OK\r\n');
-  // With a token of before: the two stand beside each other.
+  // The stale context makes the new value a sibling of the old one.
   t.regex(String(await client.ask(`SET k new PX 1 CONTEXT ${token}`)), /^\$/);
   let shown = await client.ask('GET k');
   while (shown === bulk('new')) shown = await client.ask('GET k');
@@ -33,7 +33,7 @@ test('what has expired does not give way to an older value that it was written b
   t.is(await client.ask('SET k again NX'), '+OK\r\n');
 });
 
-test('the stored form of a collection is never shown, also where an application merges values', async (t) => {
+test("string commands never expose a collection's stored encoding, even with reconcile=siblings", async (t) => {
   const live = await LiveServer.start({ keyspace: 'cart: reconcile=siblings' });
   t.teardown(() => live.stop());
   const client = await live.connect();

@@ -5,7 +5,7 @@ import { indexRange, isReversed } from '../../../../../server/commands/strings/i
 const INT64_MIN = -(2n ** 63n);
 const INT64_MAX = 2n ** 63n - 1n;
 
-test('what lies between two indexes is what a slice of as many items has', (t) => {
+test('indexRange selects the same items as an inclusive array slice', (t) => {
   fc.assert(
     fc.property(
       fc.bigInt({ min: -12n, max: 12n }),
@@ -13,7 +13,7 @@ test('what lies between two indexes is what a slice of as many items has', (t) =
       fc.nat({ max: 10 }),
       (start, end, length) => {
         const items = Array.from({ length }, (_, index) => index);
-        // An end before the first item is the first one itself to Redis.
+        // Redis clamps an end index before the first item to 0.
         const last = Number(end < -length ? 0n : end);
         const expected = items.slice(Number(start), last === -1 ? undefined : last + 1);
         const range = indexRange(start, end, length);
@@ -23,7 +23,7 @@ test('what lies between two indexes is what a slice of as many items has', (t) =
   );
 });
 
-test('indexes at the ends of 64 bits are cut off', (t) => {
+test('extreme 64-bit indexes are clamped', (t) => {
   t.deepEqual(indexRange(INT64_MIN, INT64_MAX, 5), { first: 0, last: 4 });
   t.is(indexRange(INT64_MAX, INT64_MIN, 5), undefined);
   t.is(indexRange(INT64_MIN, INT64_MAX, 0), undefined);

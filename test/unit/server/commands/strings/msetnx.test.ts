@@ -1,7 +1,7 @@
 import test from 'ava';
 import { bulk, LiveServer } from '../live-server.js';
 
-test('a command behind MSETNX or BITOP in a pipeline sees what that did', async (t) => {
+test('commands pipelined after MSETNX or BITOP see their effects', async (t) => {
   const live = await LiveServer.start();
   t.teardown(() => live.stop());
   const client = await live.connect();

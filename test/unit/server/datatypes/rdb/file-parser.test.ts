@@ -10,7 +10,7 @@ const BODY = Buffer.concat([
   Buffer.concat([Buffer.of(250), text('redis-ver'), text('7.0.15')]),
   Buffer.concat([Buffer.of(245), text('#!lua name=lib')]),
   Buffer.concat([Buffer.of(254, 3), Buffer.of(251, 2, 1)]),
-  // A slot with its keys, and what a module has attached to the next key.
+  // A slot info record, then module metadata for the next key.
   Buffer.concat([Buffer.of(244, 12, 1, 1), Buffer.of(243, 1, 0, 0, 0, 0, 2, 7, 0)]),
   Buffer.concat([Buffer.of(253, 0, 0, 0, 1, 249, 7, 0), text('k'), text('a value')]),
   // A stream with one group, whose consumer has one entry.
@@ -46,7 +46,7 @@ function parsed(file: Buffer, chunkBytes: number): FileEntry[] {
   return entries;
 }
 
-test('a file gives the same entries, however it is cut into pieces', (t) => {
+test('an RDB file parses to the same entries with any chunk size', (t) => {
   const entries = parsed(FILE, FILE.length);
   t.deepEqual(
     entries.map((entry) => (entry.kind === 'key' ? `${entry.db} ${entry.name} ${entry.expiryMs}` : `${entry.kind}`)),
@@ -55,13 +55,13 @@ test('a file gives the same entries, however it is cut into pieces', (t) => {
   for (let size = 1; size < FILE.length; size++) t.deepEqual(parsed(FILE, size), entries);
 });
 
-test('a file that Valkey has saved while slots came to it is read', (t) => {
+test('an RDB file that Valkey saved during a slot import is parsed', (t) => {
   const slots = Buffer.concat([Buffer.of(243), text('migration'), Buffer.of(2, 1, 5, 64, 100, 7)]);
   const file = [Buffer.from('VALKEY080'), slots, Buffer.of(0), text('k'), text('v'), Buffer.of(255), Buffer.alloc(8)];
   t.is(parsed(Buffer.concat(file), 4).length, 1);
 });
 
-test('a file that was changed or cut is refused, with the place', (t) => {
+test('a corrupt or truncated RDB file is rejected with the byte offset', (t) => {
   fc.assert(
     fc.property(fc.nat(FILE.length - 1), fc.integer({ min: 1, max: 255 }), (at, change) => {
       const damaged = Buffer.from(FILE);

@@ -11,19 +11,19 @@ function dumpString(value: Buffer): Buffer {
   return dumped({ type: 'string', words: [value] });
 }
 
-/** The string, or why there is none. */
+/** Returns the restored value as a Buffer, or the error as a string. */
 function restoredString(payload: Buffer, bytesMax: number): Buffer | string | undefined {
   const value = restored(payload, bytesMax);
   return typeof value === 'string' ? value : value.words[0];
 }
 
-/** What repeats itself here and there, and what doesn't. */
+/** A mix of compressible and incompressible data. */
 const text = fc
   .array(fc.tuple(fc.uint8Array({ maxLength: 40 }), fc.integer({ min: 1, max: 300 })), { maxLength: 8 })
   .map((pieces) => Buffer.concat(pieces.flatMap(([piece, times]) => Array<Uint8Array>(times).fill(piece))));
 
-/** What DUMP of Redis 7.0.15 gives, in hex and without the footer. */
-const OF_REDIS: readonly (readonly [value: string, payload: string])[] = [
+/** `DUMP` output of Redis 7.0.15, in hex and without the footer. */
+const REDIS_PAYLOADS: readonly (readonly [value: string, payload: string])[] = [
   ['v', '000176'],
   ['', '0000'],
   ['-128', '00c080'],
@@ -34,7 +34,7 @@ const OF_REDIS: readonly (readonly [value: string, payload: string])[] = [
 ];
 const COMPRESSED_BY_REDIS = '00c30b405a0361626361e04b02016263';
 
-test('what was dumped is restored, whatever it is', (t) => {
+test('any string round-trips through DUMP and RESTORE', (t) => {
   fc.assert(
     fc.property(text, (value) => {
       t.deepEqual(restoredString(dumpString(value), MANY), value);
@@ -46,27 +46,27 @@ test('what was dumped is restored, whatever it is', (t) => {
   }
 });
 
-test('short strings and integers are dumped to the byte as Redis does', (t) => {
-  for (const [value, payload] of OF_REDIS) {
+test("dumps of short strings and integers are byte-identical to Redis's", (t) => {
+  for (const [value, payload] of REDIS_PAYLOADS) {
     t.is(dumpString(Buffer.from(value)).subarray(0, -10).toString('hex'), payload);
   }
 });
 
-test('what Redis has compressed in its own way is restored', (t) => {
+test('a string that Redis compressed with LZF is restored', (t) => {
   const body = Buffer.concat([Buffer.from(COMPRESSED_BY_REDIS, 'hex'), Buffer.of(10, 0)]);
   t.deepEqual(restoredString(Buffer.concat([body, crc64(body)]), MANY), Buffer.from('abc'.repeat(30)));
 });
 
-test('for a damaged length no memory is taken', (t) => {
+test('a corrupt LZF length causes no allocation', (t) => {
   t.is(lzfDecompress(Buffer.of(0, 1), 2 ** 50), undefined);
 });
 
-test('a string that is too long is not even unpacked', (t) => {
+test('an oversized string is rejected before decompression', (t) => {
   t.is(restoredString(dumpString(Buffer.alloc(1000)), 999), 'too long');
   t.is(restoredString(dumpString(Buffer.from('abc')), 2), 'too long');
 });
 
-test('bytes that were changed, and random ones, are refused without harm', (t) => {
+test('corrupt and random payloads are rejected without throwing', (t) => {
   fc.assert(
     fc.property(fc.uint8Array({ maxLength: 50 }), fc.nat(200), (bytes, length) => {
       t.notThrows(() => restoredString(Buffer.from(bytes), MANY));
@@ -82,7 +82,7 @@ test('bytes that were changed, and random ones, are refused without harm', (t) =
   }
 });
 
-test('a stream is restored and dumped whatever its times and counts are', (t) => {
+test('a stream with extreme timestamps and counts round-trips', (t) => {
   const highest = 'ff'.repeat(8);
   const id = '00'.repeat(16);
   const pending = `01${id}${highest}81${highest}`;

@@ -1,4 +1,6 @@
-/** Keys go back and forth between two masters, whose streams arrive in any order. */
+/**
+ * Tests keys that migrate back and forth between two Redis masters whose replication streams interleave arbitrarily.
+ */
 import test from 'ava';
 import fc from 'fast-check';
 import { type Slot, slotOf } from '../../../../../cluster/ring/slots.js';
@@ -18,13 +20,13 @@ const slotOfName = (key: string): Slot => slotOf(Buffer.from(key));
 
 class Master {
   readonly counts = new Map<string, number>();
-  /** What it has sent, and has not arrived. */
+  /** Commands that were sent but not yet delivered. */
   readonly stream: SourceCommand[] = [];
   readonly reader: ValueReader;
   readonly replay: Replay;
   #offset = 0;
 
-  constructor(port: number, { target, keys, masters }: Sides) {
+  constructor(port: number, { target, keys, masters }: Fixture) {
     const read = async (key: DbKey): Promise<ReadValue> => {
       const count = this.counts.get(String(key.name));
       if (masters[1 - port].counts.has(String(key.name))) throw new Error(`ASK 0 127.0.0.1:${1 - port}`);
@@ -52,7 +54,7 @@ class Master {
   }
 }
 
-class Sides {
+class Fixture {
   readonly ours = new Map<string, number>();
   readonly masters: Master[] = [];
   readonly keys = new ClusterKeys(() => this.masters);
@@ -62,8 +64,8 @@ class Sides {
   constructor() {
     const client = {
       isOpen: true,
-      call: async (...words: unknown[]) => this.#answer(words.map(String)),
-      callRaw: async (bytes: Buffer) => this.#answer(wordsOf({ bytes }).map(String)),
+      call: async (...words: unknown[]) => this.#reply(words.map(String)),
+      callRaw: async (bytes: Buffer) => this.#reply(wordsOf({ bytes }).map(String)),
     } as unknown as NodeClient;
     const keys = {
       take: async ({ name, value }: { name: Buffer; value: Buffer }) => this.ours.set(String(name), value[0]),
@@ -74,7 +76,7 @@ class Sides {
     for (const key of KEYS) this.keys.slots.assign(slotOfName(key), this.masters[0]);
   }
 
-  #answer(words: string[]): NodeReply {
+  #reply(words: string[]): NodeReply {
     if (words[0] === 'MULTI') this.#queue = [];
     else if (words[0] === 'EXEC') {
       const queue = this.#queue ?? [];
@@ -99,9 +101,9 @@ const event = fc.record({
   at: fc.constantFrom(0, 1),
 });
 
-test('each key ends as it is at the source, in whatever order its masters are heard', async (t) => {
+test("every key converges to the source's value in any interleaving of the masters' streams", async (t) => {
   const property = fc.asyncProperty(fc.array(event, { maxLength: 60, size: 'max' }), async (events) => {
-    const { masters, ours, keys } = new Sides();
+    const { masters, ours, keys } = new Fixture();
     const catchUp = async (): Promise<void> => {
       for (const master of masters) await master.deliver(master.stream.length);
       for (const { replay } of masters) await replay.settle();

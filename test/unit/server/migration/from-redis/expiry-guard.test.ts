@@ -2,7 +2,7 @@ import test from 'ava';
 import { TIMED_HASH } from '../../../../../server/datatypes/rdb/timed-hash.js';
 import { ExpiryGuard, mayHaveExpired } from '../../../../../server/migration/from-redis/expiry-guard.js';
 
-/** The probes of a command whose keys are its first `keyCount` arguments. */
+/** Returns the expiry probes for a command whose keys are its first `keyCount` arguments. */
 function probes(guard: ExpiryGuard, command: string, keyCount = 1): string[] {
   const words = command.split(' ').map((word) => Buffer.from(word));
   return guard.probesFor(String(words[0]), words, words.slice(1, 1 + keyCount)).map((probe) => probe.join(' '));

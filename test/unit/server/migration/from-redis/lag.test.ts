@@ -11,7 +11,7 @@ function setUp() {
   return { world, lag };
 }
 
-test('only a recent answer of the source counts', async (t) => {
+test('lag is known only while the source has replied recently', async (t) => {
   const { world, lag } = setUp();
   t.is(lag.problem, 'has not answered yet');
   await lag.poll();
@@ -21,7 +21,7 @@ test('only a recent answer of the source counts', async (t) => {
   t.false(lag.hasReached(0));
 });
 
-test('a moment is reached once an offset that was sampled after it is written', async (t) => {
+test('the copy reaches a point in time once it has applied an offset sampled after that time', async (t) => {
   const { world, lag } = setUp();
   await lag.poll();
   world.nowMs = 10;
@@ -36,7 +36,7 @@ test('a moment is reached once an offset that was sampled after it is written', 
 });
 
 for (const [what, fields, problem] of [
-  ['another server at its address', 'master_replid:b', /new replication id/],
+  ["a different server at the source's address", 'master_replid:b', /new replication id/],
   [
     'a replica without a link',
     'master_replid:a\r\nrole:slave\r\nmaster_link_status:down',
@@ -48,7 +48,7 @@ for (const [what, fields, problem] of [
     /silent for 16 s/,
   ],
 ] as const) {
-  test(`the answer of ${what} does not count`, async (t) => {
+  test(`an offset reported by ${what} is not trusted`, async (t) => {
     const { world, lag } = setUp();
     world.info = `${fields}\r\nmaster_repl_offset:100\r\n`;
     await lag.poll();

@@ -8,17 +8,17 @@ import { TouchedKeys } from '../../../../../server/migration/from-redis/touched-
 import type { ValueReader } from '../../../../../server/migration/from-redis/value-reader.js';
 import type { KeyImport } from '../../../../../server/migration/import-export/import-keys.js';
 
-/** A source that counts, and a node that has counters too. Some of its answers are lost. */
-class Sides {
+/** A fake source and a fake target node that both store counters. The test can make the target's replies fail. */
+class Fixture {
   readonly theirs = new Map<string, number>();
   readonly ours = new Map<string, number>();
-  /** What the node answers to the next `EXEC` in place of its result. It has run all the same, or not. */
+  /** An error to return for the next `EXEC`, and whether the transaction takes effect anyway. */
   next: { readonly reply: Error; readonly hasRun: boolean } | undefined;
   readonly reads: string[] = [];
   #queue: string[] | undefined;
   #offset = 0;
 
-  /** The source runs a command, and sends it. */
+  /** Applies a command at the source and returns it as a replication stream entry. */
   write(...words: string[]): SourceCommand {
     const [name, key] = words;
     if (name.endsWith('incr')) this.theirs.set(key, (this.theirs.get(key) ?? 0) + 1);
@@ -31,8 +31,8 @@ class Sides {
   replay(maybeAppliedUntil = 0): Replay {
     const client = {
       isOpen: true,
-      call: async (name: string) => (/MULTI|EXEC/.test(name) ? this.#answer([name.toLowerCase()]) : Buffer.from('OK')),
-      callRaw: async (bytes: Buffer) => this.#answer(wordsOf({ bytes }).map(String)),
+      call: async (name: string) => (/MULTI|EXEC/.test(name) ? this.#reply([name.toLowerCase()]) : Buffer.from('OK')),
+      callRaw: async (bytes: Buffer) => this.#reply(wordsOf({ bytes }).map(String)),
     } as unknown as NodeClient;
     const keys = {
       take: async ({ name, value }: { name: Buffer; value: Buffer }) => this.ours.set(String(name), value[0]),
@@ -50,7 +50,7 @@ class Sides {
     return new Replay({ target, keys: touched, reader }, { offset: 0, db: 0, maybeAppliedUntil });
   }
 
-  #answer([name, key]: readonly string[]): NodeReply {
+  #reply([name, key]: readonly string[]): NodeReply {
     if (name === 'multi') this.#queue = [];
     else if (name === 'exec') return this.#execute(this.#queue ?? []);
     else if (name === 'flushdb') return Buffer.from('OK');
@@ -70,12 +70,12 @@ class Sides {
 }
 
 for (const hasRun of [true, false]) {
-  test(`nothing counts twice if a node dies that ${hasRun ? 'has run all' : 'has run nothing'}`, async (t) => {
-    const sides = new Sides();
+  test(`no command is applied twice if the target node dies ${hasRun ? 'after running the batch' : 'before running the batch'}`, async (t) => {
+    const sides = new Fixture();
     const replay = sides.replay();
     sides.next = { reply: new Error('INDOUBT a write may still persist'), hasRun };
     for (const key of ['a', 'b', 'a']) await replay.push(sides.write('incr', key));
-    // The source has written these before its values are read: they must not count again.
+    // The refetched values already include these writes, so they must not be applied again.
     const late = ['a', 'c', 'multi', 'b', 'exec'].map((key) =>
       key === 'multi' || key === 'exec' ? sides.write(key) : sides.write('incr', key),
     );
@@ -91,8 +91,8 @@ for (const hasRun of [true, false]) {
   });
 }
 
-test('what may have run before a new start is read, and what comes then runs', async (t) => {
-  const sides = new Sides();
+test('after a restart, keys of possibly applied commands are refetched and later commands are replayed', async (t) => {
+  const sides = new Fixture();
   const before = ['a', 'b', 'a'].map((key) => sides.write('incr', key));
   sides.ours.set('a', 1);
   const replay = sides.replay(before.at(-1)?.end);
@@ -111,8 +111,8 @@ test('what may have run before a new start is read, and what comes then runs', a
   t.deepEqual(sides.reads.sort(), ['a', 'b']);
 });
 
-test('the keys of unknown commands are read, and the commands counted', async (t) => {
-  const sides = new Sides();
+test('unknown commands are counted and their keys refetched', async (t) => {
+  const sides = new Fixture();
   const replay = sides.replay();
   for (const words of [
     ['incr', 'a'],
@@ -127,8 +127,8 @@ test('the keys of unknown commands are read, and the commands counted', async (t
   t.deepEqual([...replay.unknown], [['json.incr', 2]]);
 });
 
-test('a flush of another database does not make a value that was read ahead count twice', async (t) => {
-  const sides = new Sides();
+test('flushing another database does not replay writes that a refetched value already includes', async (t) => {
+  const sides = new Fixture();
   const replay = sides.replay();
   sides.next = { reply: new Error('INDOUBT a write may still persist'), hasRun: true };
   await replay.push(sides.write('incr', 'a'));

@@ -15,16 +15,16 @@ const SENT = COMMANDS.map(
   (words) => `*${words.length}\r\n${words.map((word) => `$${word.length}\r\n${word}\r\n`).join('')}`,
 );
 
-/** What a source says, and what is read of it. */
+/** The start of each replication stream, with the expected parse results. */
 const STREAMS: readonly (readonly [head: string, offset: number, reply: string, file: string])[] = [
   [`+OK\r\n+FULLRESYNC abc 100\r\n\n\n$${FILE.length}\r\n${FILE}`, 100, '+FULLRESYNC abc 100', FILE],
   [`+OK\r\n\n+FULLRESYNC abc 7\r\n\n$EOF:${MARK}\r\n${FILE}${MARK}`, 7, '+FULLRESYNC abc 7', FILE],
   ['+OK\r\n+CONTINUE def\r\n', 40, '+CONTINUE def', ''],
 ];
 
-for (const [head, offset, reply, file] of STREAMS) {
-  test(`whatever the pieces, the same is read after ${reply}`, (t) => {
-    const bytes = Buffer.from(head + SENT.join(''), 'latin1');
+for (const [preamble, offset, reply, file] of STREAMS) {
+  test(`the stream after ${reply} parses the same with any chunking`, (t) => {
+    const bytes = Buffer.from(preamble + SENT.join(''), 'latin1');
     const ends = SENT.map((_, at) => offset + SENT.slice(0, at + 1).join('').length);
     fc.assert(
       fc.property(fc.array(fc.integer({ min: 0, max: bytes.length })), (cuts) => {
@@ -51,9 +51,9 @@ for (const [head, offset, reply, file] of STREAMS) {
   });
 }
 
-test('what is no replication is refused', (t) => {
-  const after = (head: string): (() => SourceEvent[]) => {
-    return () => new SourceParser().push(Buffer.from(`+CONTINUE\r\n${head}`));
+test('input that is not a replication stream is rejected', (t) => {
+  const after = (preamble: string): (() => SourceEvent[]) => {
+    return () => new SourceParser().push(Buffer.from(`+CONTINUE\r\n${preamble}`));
   };
   t.throws(after('GET / HTTP/1.1\r\n'), { message: /not a RESP array/ });
   t.throws(after('*1\r\n+PING\r\n'), { message: /not a bulk string/ });

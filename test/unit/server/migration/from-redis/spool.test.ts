@@ -28,7 +28,7 @@ for (const [where, directory, warningCount] of [
   });
 }
 
-test('who waits for more gets it, and the error behind the last bytes', async (t) => {
+test('a waiting spool reader gets new data, and gets an error only after the last bytes', async (t) => {
   const spool = new Spool(tmpdir(), t.fail);
   t.teardown(() => spool.close());
   const waiting = spool.take();

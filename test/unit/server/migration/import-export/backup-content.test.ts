@@ -1,4 +1,4 @@
-/** What a backup and an export carry, and what they say about the rest. */
+/** Tests which data backups and exports preserve, and how they report data that they omit. */
 import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname } from 'node:path';
 import test from 'ava';
@@ -6,14 +6,14 @@ import { waitUntil } from '../../../../../scripts/harness/processes/wait.js';
 import { crc64 } from '../../../../../server/datatypes/rdb/crc64.js';
 import { restored } from '../../../../../server/datatypes/rdb/value-payload.js';
 import { writeNewFile } from '../../../../../server/migration/import-export/new-file.js';
-import { addSiblings, type Bench, cartwheel, FAR_MS, STALLED, siblingsOf, startBench } from './file-bench.js';
+import { addSiblings, cartwheel, FAR_MS, type Fixture, STALLED, siblingsOf, startFixture } from './fixture.js';
 
 /** Enough elements for a collection that is stored in rows. */
 const MANY = Array.from({ length: 1500 }, (_, at) => at);
 
 /** Small and large keys with everything that the format of Redis 7.0 lacks. Returns the id of the idempotent entry. */
-async function fillRecent(bench: Bench): Promise<unknown> {
-  const { ask } = bench;
+async function fillRecent(fixture: Fixture): Promise<unknown> {
+  const { ask } = fixture;
   await ask('HSET', 'hash', 'stays', 1, 'goes', 2);
   await ask('HSET', 'large hash', 'stays', 1, 'goes', 2, ...MANY.flatMap((at) => [at, at]));
   for (const key of ['hash', 'large hash']) await ask('HPEXPIREAT', key, FAR_MS, 'FIELDS', 1, 'goes');
@@ -28,7 +28,7 @@ async function fillRecent(bench: Bench): Promise<unknown> {
     await ask('XCFGSET', key, 'IDMP-DURATION', 3600);
   }
   await ask('ARSET', 'array', 7, 'x');
-  await addSiblings(bench, 'cart', ['milk', FAR_MS + 1], ['bread', 0], ['eggs', FAR_MS]);
+  await addSiblings(fixture, 'cart', ['milk', FAR_MS + 1], ['bread', 0], ['eggs', FAR_MS]);
   await ask('FUNCTION', 'LOAD', '#!lua name=lib\nredis.register_function("one", function() return 1 end)');
   return ask('XADD', 'stream', 'IDMP', 'producer', 'order', '*', 'f', 'v');
 }
@@ -37,20 +37,20 @@ test.serial(
   'a backup without options keeps field TTLs, sibling TTLs, stream state, arrays and functions',
   async (t) => {
     const [source, target] = [
-      await startBench(t, { reconcile: 'siblings' }),
-      await startBench(t, { reconcile: 'siblings' }),
+      await startFixture(t, { reconcile: 'siblings' }),
+      await startFixture(t, { reconcile: 'siblings' }),
     ];
     const id = await fillRecent(source);
     t.like(await cartwheel('backup', source.file, '-p', source.port), { code: 0 });
     t.like(await cartwheel('import', source.file, '-p', target.port), { code: 0 });
-    const questions = [
+    const queries = [
       ...['hash', 'large hash'].map((key) => ['HPEXPIRETIME', key, 'FIELDS', 2, 'stays', 'goes']),
       ...['stream', 'large stream'].map((key) => ['XINFO', 'STREAM', key, 'FULL']),
       ['PEXPIRETIME', 'large hash'],
       ['ARGET', 'array', 7],
       ['FCALL', 'one', 0],
     ];
-    for (const words of questions) t.deepEqual(await target.ask(...words), await source.ask(...words), words.join(' '));
+    for (const words of queries) t.deepEqual(await target.ask(...words), await source.ask(...words), words.join(' '));
     t.is(await target.ask('XADD', 'stream', 'IDMP', 'producer', 'order', '*', 'f', 'v'), id);
     const [, ...cart] = (await target.ask('DUMP', 'cart', 'VERSION', 14)) as unknown[];
     t.deepEqual(cart, [FAR_MS, ['siblings'], ['bread', 0, 'milk', FAR_MS + 1]]);
@@ -58,8 +58,8 @@ test.serial(
   },
 );
 
-test.serial('a backup without options has the oldest format that its keys need', async (t) => {
-  const { ask, file, port } = await startBench(t);
+test.serial('a backup defaults to the oldest RDB version that can hold its keys', async (t) => {
+  const { ask, file, port } = await startFixture(t);
   const backUp = async (redis: string, ...options: readonly string[]): Promise<Buffer> => {
     const { code, text } = await cartwheel('backup', file + redis, '-p', port, ...options);
     t.is(code, 0);
@@ -80,11 +80,11 @@ test.serial('a backup without options has the oldest format that its keys need',
   t.regex((await backUp('8.8')).toString('latin1'), /^REDIS0012/);
 });
 
-test.serial('an export for an older Redis names what it can not carry, and fails', async (t) => {
-  const bench = await startBench(t, { reconcile: 'siblings' });
-  await fillRecent(bench);
+test.serial('an export for an older Redis lists the data that it cannot represent, and fails', async (t) => {
+  const fixture = await startFixture(t, { reconcile: 'siblings' });
+  await fillRecent(fixture);
   const named = async (version: string): Promise<string[]> => {
-    const { code, text } = await cartwheel('export', bench.file + version, '--version', version, '-p', bench.port);
+    const { code, text } = await cartwheel('export', fixture.file + version, '--version', version, '-p', fixture.port);
     t.is(code, 1);
     return Array.from(
       text.matchAll(/db 0 "(.*)": .*(TTLs|XNACK|idempotency|array|siblings)/g),
@@ -98,10 +98,14 @@ test.serial('an export for an older Redis names what it can not carry, and fails
 });
 
 test.serial('DUMP omits a hash field that has expired', async (t) => {
-  const { ask } = await startBench(t);
+  const { ask } = await startFixture(t);
   await ask('HSET', 'hash', 'stays', 1, 'goes', 2);
   await ask('HPEXPIRE', 'hash', 20, 'FIELDS', 1, 'goes');
-  await waitUntil('the field expires', 60_000, async () => (await ask('HLEN', 'hash')) === 1 || 'it is there');
+  await waitUntil(
+    'the field expires',
+    60_000,
+    async () => (await ask('HLEN', 'hash')) === 1 || 'the field still exists',
+  );
   const [versioned] = (await ask('DUMP', 'hash', 'VERSION', 10)) as [string];
   for (const payload of [versioned, String(await ask('DUMP', 'hash'))]) {
     const value = restored(Buffer.from(payload, 'latin1'), 100);
@@ -110,7 +114,7 @@ test.serial('DUMP omits a hash field that has expired', async (t) => {
 });
 
 test.serial('DUMP and RESTORE reject invalid versions and siblings', async (t) => {
-  const { ask } = await startBench(t);
+  const { ask } = await startFixture(t);
   await ask('SADD', 'set', 'a');
   const payload = Buffer.from(String(await ask('DUMP', 'set')), 'latin1');
   await t.throwsAsync(ask('DUMP', 'set', 'VERSION', 9), { message: /from 10 to 14/ });
@@ -122,35 +126,35 @@ test.serial('DUMP and RESTORE reject invalid versions and siblings', async (t) =
 });
 
 test.serial('a backup of release adab4175 restores, with the TTL of the key on every sibling', async (t) => {
-  const bench = await startBench(t, { reconcile: 'siblings' });
-  writeFileSync(bench.file, Buffer.from(RELEASED_BACKUP, 'base64'));
-  t.like(await cartwheel('import', bench.file, '-p', bench.port), { code: 0 });
-  t.deepEqual(await siblingsOf(bench, 'cart'), ['bread', 'milk']);
-  t.deepEqual(((await bench.ask('DUMP', 'cart', 'VERSION', 14)) as unknown[])[3], ['milk', FAR_MS]);
-  t.deepEqual(await bench.ask('HPEXPIRETIME', 'hash', 'FIELDS', 2, 'stays', 'goes'), [-1, FAR_MS]);
-  t.is(await bench.ask('XLEN', 'stream'), 1);
-  t.is(await bench.ask('ARGET', 'array', 7), 'x');
+  const fixture = await startFixture(t, { reconcile: 'siblings' });
+  writeFileSync(fixture.file, Buffer.from(RELEASED_BACKUP, 'base64'));
+  t.like(await cartwheel('import', fixture.file, '-p', fixture.port), { code: 0 });
+  t.deepEqual(await siblingsOf(fixture, 'cart'), ['bread', 'milk']);
+  t.deepEqual(((await fixture.ask('DUMP', 'cart', 'VERSION', 14)) as unknown[])[3], ['milk', FAR_MS]);
+  t.deepEqual(await fixture.ask('HPEXPIRETIME', 'hash', 'FIELDS', 2, 'stays', 'goes'), [-1, FAR_MS]);
+  t.is(await fixture.ask('XLEN', 'stream'), 1);
+  t.is(await fixture.ask('ARGET', 'array', 7), 'x');
 });
 
 /** Written by `cartwheel export --version 8` of that release. */
 const RELEASED_BACKUP =
   'UkVESVMwMDEy+glyZWRpcy12ZXIGNy4wLjE1/gAYBGhhc2gA2MMsuwMAAAIABXN0YXlzwAEBBGdvZXPAAhMGc3RyZWFtARAAAAAAAAAAAQAAAAAAAAABHR0AAAAKAAEBAAEBAYFmAgABAgEAAQABgXYCBAH/AQEBAQEAAAEAHAVhcnJheQEABwABePoRY2FydHdoZWVsLXNpYmxpbmcEbWlsa/wA2MMsuwMAAAAEY2FydAVicmVhZP/UYbtxPrNp0g==';
 
-for (const [command, says] of [
+for (const [command, message] of [
   [['FLUSHDB'], /database 0 was flushed during this run/],
   [['SWAPDB', 0, 1], /databases were swapped during this run/],
 ] as const) {
   test.serial(`a backup fails if ${command[0]} runs meanwhile`, async (t) => {
-    const { ask, file, disturbed } = await startBench(t);
+    const { ask, file, disturbed } = await startFixture(t);
     await ask('SET', 'key', 'value');
     const { code, text } = await disturbed('SCAN', () => ask(...command), 'backup', file);
     t.is(code, 1);
-    t.regex(text, says);
+    t.regex(text, message);
   });
 }
 
 test.serial('a backup fails and leaves no file if its node stalls or disconnects', async (t) => {
-  const { ask, file, disturbed } = await startBench(t);
+  const { ask, file, disturbed } = await startFixture(t);
   await ask('SET', 'key', 'value');
   const cut = await disturbed('VERSION', (proxy) => proxy.cut(), 'backup', file);
   t.regex(cut.text, /has closed the connection|can't be reached/);
@@ -160,17 +164,17 @@ test.serial('a backup fails and leaves no file if its node stalls or disconnects
 });
 
 test.serial('a user with the permissions of earlier releases can still back up, with a warning', async (t) => {
-  const { ask, file, port } = await startBench(t);
+  const { ask, file, port } = await startFixture(t);
   await ask('SET', 'key', 'value');
-  const rights = '~* +select +dbsize +scan +dump +get +pexpiretime +hpexpiretime +function|dump'.split(' ');
-  await ask('ACL', 'SETUSER', 'backup', 'on', '>secret', ...rights);
+  const permissions = '~* +select +dbsize +scan +dump +get +pexpiretime +hpexpiretime +function|dump'.split(' ');
+  await ask('ACL', 'SETUSER', 'backup', 'on', '>secret', ...permissions);
   const { code, text } = await cartwheel('backup', file, '-p', port, '--user', 'backup', '--pass', 'secret');
   t.is(code, 0);
   t.regex(text, /would go unnoticed: NOPERM.*\n.*\nkeys written: 1\n$/);
 });
 
-test.serial('of two runs that write the same file, one fails and the file is whole', async (t) => {
-  const { file } = await startBench(t);
+test.serial('if two runs write the same file, one fails and the file stays intact', async (t) => {
+  const { file } = await startFixture(t);
   const first = writeNewFile(file, async (write) => {
     await write(Buffer.from('first, '));
     await writeNewFile(file, (other) => other(Buffer.from('second')));

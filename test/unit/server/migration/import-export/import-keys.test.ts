@@ -5,21 +5,21 @@ import { dumped } from '../../../../../server/datatypes/rdb/value-payload.js';
 import { WRITTEN_TYPES } from '../../../../../server/datatypes/rdb/value-types.js';
 import { KeyImport } from '../../../../../server/migration/import-export/import-keys.js';
 
-const THERE = new Error('BUSYKEY Target key name already exists.');
+const BUSY_KEY = new Error('BUSYKEY Target key name already exists.');
 
-test('a key whose write was in doubt counts as written, and one that was there stays', async (t) => {
+test('BUSYKEY counts as written after an in-doubt write, and otherwise as kept', async (t) => {
   const replies = new Map<string, NodeReply[]>([
-    ['doubted', [new Error('INDOUBT the write may still persist'), THERE]],
-    ['refused at first', [new Error('NOREPLICAS too few'), THERE]],
-    ['there', [THERE]],
+    ['doubted', [new Error('INDOUBT the write may still persist'), BUSY_KEY]],
+    ['refused at first', [new Error('NOREPLICAS too few'), BUSY_KEY]],
+    ['there', [BUSY_KEY]],
     ['new', [Buffer.from('OK')]],
   ]);
-  const asked: string[] = [];
+  const requests: string[] = [];
   const client = {
     call: async (command: string, name: Buffer): Promise<NodeReply> => {
       if (command === 'DUMP') return [dumped({ type: 'string', words: [Buffer.from('v')] }), 0, [], []];
       if (command !== 'RESTORE') return null;
-      asked.push(String(name));
+      requests.push(String(name));
       return replies.get(String(name))?.shift() ?? new Error('ERR it was asked too often');
     },
   };
@@ -37,20 +37,20 @@ test('a key whose write was in doubt counts as written, and one that was there s
     });
   }
   await keys.end();
-  t.is(asked.length, 6);
+  t.is(requests.length, 6);
   t.is(keys.counts.written, 2);
   t.is(keys.counts.kept, 2);
   t.deepEqual(keys.examples, []);
 });
 
-test('strings go on many at a time after nodes were slow for a moment', async (t) => {
+test('batched string import resumes after transient errors', async (t) => {
   const replies = new Map<string, NodeReply[]>([
     ['EMPTY', [new Error('TRYAGAIN not all nodes have reported'), Buffer.from('1'), null]],
     ['FILL', [new Error('INDOUBT the write may still persist'), 0]],
   ]);
-  const asked: string[] = [];
+  const requests: string[] = [];
   const call = async (command: string, word: Buffer | string): Promise<NodeReply> => {
-    asked.push(command === 'DYNAMO' ? String(word) : command);
+    requests.push(command === 'DYNAMO' ? String(word) : command);
     return replies.get(String(word))?.shift() ?? null;
   };
   const keys = new KeyImport({ call } as unknown as NodeClient, false);
@@ -67,6 +67,6 @@ test('strings go on many at a time after nodes were slow for a moment', async (t
     });
     await keys.end();
   }
-  t.deepEqual(asked, ['EMPTY', 'EMPTY', 'FILL', 'RESTORE', 'FILL']);
+  t.deepEqual(requests, ['EMPTY', 'EMPTY', 'FILL', 'RESTORE', 'FILL']);
   t.is(keys.counts.written, 2);
 });

@@ -12,24 +12,24 @@ const LIST = Buffer.concat([
   ...ELEMENTS.flatMap((element) => encodeString(Buffer.from(element))),
 ]);
 const KEY = { kind: 'key', db: 0, name: Buffer.from('k'), type: WRITTEN_TYPES.list, version: 10, expiryMs: 0 } as const;
-const AGAIN = new Error('INDOUBT a node has just died');
+const IN_DOUBT = new Error('INDOUBT a node has just died');
 
-/** A node with one key. Some of its answers do not tell whether it has done what was asked. */
-class UnsureNode {
+/** A fake node with one key. It sometimes replies `INDOUBT`, whether or not it has applied the command. */
+class FlakyNode {
   list: string[] | undefined;
   expiryMs = -1;
-  asked = 0;
+  calls = 0;
 
   constructor(
-    readonly isUnsure: () => boolean,
-    readonly isDone: () => boolean,
+    readonly isInDoubt: () => boolean,
+    readonly isApplied: () => boolean,
   ) {}
 
   async call(...words: readonly (Buffer | string)[]): Promise<NodeReply> {
-    this.asked++;
-    if (!this.isUnsure()) return this.#run(words);
-    if (this.isDone()) this.#run(words);
-    return AGAIN;
+    this.calls++;
+    if (!this.isInDoubt()) return this.#run(words);
+    if (this.isApplied()) this.#run(words);
+    return IN_DOUBT;
   }
 
   #run([command, , ...rest]: readonly (Buffer | string)[]): NodeReply {
@@ -66,16 +66,16 @@ class UnsureNode {
   }
 }
 
-function write(node: UnsureNode, replaces = false, value = LIST): Promise<NodeReply> {
+function write(node: FlakyNode, replaces = false, value = LIST): Promise<NodeReply> {
   return new LargeCollectionImport(node as unknown as NodeClient, { ...KEY, value }).write(replaces);
 }
 
-test('each element comes once and in its place, whatever answers get lost', async (t) => {
+test('each element is imported once and in order despite in-doubt replies', async (t) => {
   const random = new Prng(1);
   const nodes = Array.from(
     { length: 10 },
     () =>
-      new UnsureNode(
+      new FlakyNode(
         () => random.chance(0.2),
         () => random.chance(0.5),
       ),
@@ -87,8 +87,8 @@ test('each element comes once and in its place, whatever answers get lost', asyn
   }
 });
 
-test('a key that is there stays, unless it is to be replaced', async (t) => {
-  const node = new UnsureNode(
+test('an existing key is kept unless replacement is requested', async (t) => {
+  const node = new FlakyNode(
     () => node.asked === 1,
     () => false,
   );
@@ -99,12 +99,12 @@ test('a key that is there stays, unless it is to be replaced', async (t) => {
   t.deepEqual(node.list, ELEMENTS);
 });
 
-test('of a value that is damaged behind its beginning nothing stays', async (t) => {
-  const node = new UnsureNode(
+test('a partially imported value is removed if its remainder is corrupt', async (t) => {
+  const node = new FlakyNode(
     () => false,
     () => false,
   );
   t.regex(String(await write(node, false, LIST.subarray(0, -1))), /its value is damaged/);
   t.is(node.list, undefined);
-  t.true(node.asked > 4);
+  t.true(node.calls > 4);
 });

@@ -11,16 +11,16 @@ import { BACKLOG_KEYS_MAX } from '../../../../../server/migration/to-redis/limit
 
 const DEADLINE_MS = 120_000;
 
-/** One database at each end. Values don't matter here. */
-class Ends {
+/** A fake cluster and a fake Redis with one database each. Only key names are tracked. */
+class Fixture {
   readonly cluster = new Set<string>();
   readonly redis = new Set<string>();
-  /** Names that the next barrier delivers. */
+  /** Changed keys whose notifications arrive with the next barrier. */
   pending: string[] = [];
   size = (): number => this.cluster.size;
   beforeWrite = async (): Promise<void> => undefined;
   onNextBarrier: (() => Promise<void>) | undefined;
-  readonly book = new CopyState();
+  readonly state = new CopyState();
   readonly session: CopySession;
 
   constructor(t: ExecutionContext) {
@@ -60,70 +60,71 @@ class Ends {
       },
       remove: async (_db, name) => void redis.delete(`${name}`),
     };
-    this.session = new CopySession(source, target, this.book);
+    this.session = new CopySession(source, target, this.state);
     this.session.run().catch(() => undefined);
     t.teardown(() => this.session.close());
   }
 }
 
 test('a key that was read before a flush and written after it is deleted', async (t) => {
-  const ends = new Ends(t);
-  ends.cluster.add('first');
-  await ends.session.finish();
+  const fixture = new Fixture(t);
+  fixture.cluster.add('first');
+  await fixture.session.finish();
   let release: (() => void) | undefined;
-  ends.beforeWrite = () =>
+  fixture.beforeWrite = () =>
     new Promise((resolve) => {
       release = resolve;
     });
-  ends.onNextBarrier = async () => {
-    ends.cluster.add('in flight');
-    ends.session.changed(['in flight']);
+  fixture.onNextBarrier = async () => {
+    fixture.cluster.add('in flight');
+    fixture.session.changed(['in flight']);
     await waitUntil('the write is in flight', DEADLINE_MS, () => release !== undefined || 'not yet');
-    ends.cluster.clear();
-    ends.session.changed(undefined);
-    // The fakes answer within one tick, so a scan that does not wait has passed by then.
+    fixture.cluster.clear();
+    fixture.session.changed(undefined);
+    // The fakes respond within one tick, so a scan that failed to wait for this write would finish before it is
+    // released.
     setImmediate(() => release?.());
   };
-  await ends.session.finish();
-  t.deepEqual([...ends.redis], []);
+  await fixture.session.finish();
+  t.deepEqual([...fixture.redis], []);
 });
 
 test('each full pass counts its keys from 0', async (t) => {
-  const ends = new Ends(t);
-  ends.cluster.add('only');
-  await ends.session.finish();
-  ends.session.changed(undefined);
-  await ends.session.finish();
-  t.like(ends.book, { passes: 2, scanned: 1, total: 1 });
+  const fixture = new Fixture(t);
+  fixture.cluster.add('only');
+  await fixture.session.finish();
+  fixture.session.changed(undefined);
+  await fixture.session.finish();
+  t.like(fixture.state, { passes: 2, scanned: 1, total: 1 });
 });
 
-test('the end waits for notifications that only a barrier delivers', async (t) => {
-  const ends = new Ends(t);
-  ends.cluster.add('first');
-  await ends.session.finish();
-  ends.cluster.add('late');
-  ends.pending.push('late');
-  await ends.session.finish();
-  t.deepEqual([...ends.redis], ['first', 'late']);
+test('finish waits for notifications that only a barrier delivers', async (t) => {
+  const fixture = new Fixture(t);
+  fixture.cluster.add('first');
+  await fixture.session.finish();
+  fixture.cluster.add('late');
+  fixture.pending.push('late');
+  await fixture.session.finish();
+  t.deepEqual([...fixture.redis], ['first', 'late']);
 });
 
-test('the end finds keys in a database whose size is reported as 0', async (t) => {
-  const ends = new Ends(t);
-  ends.size = () => 0;
-  ends.cluster.add('uncounted');
-  await ends.session.finish();
-  t.deepEqual([...ends.redis], ['uncounted']);
+test('finish finds keys in a database whose size is reported as 0', async (t) => {
+  const fixture = new Fixture(t);
+  fixture.size = () => 0;
+  fixture.cluster.add('uncounted');
+  await fixture.session.finish();
+  t.deepEqual([...fixture.redis], ['uncounted']);
 });
 
 test('a backlog that is too long is replaced by a full pass', async (t) => {
-  const ends = new Ends(t);
-  ends.cluster.add('deleted');
-  await ends.session.finish();
-  ends.cluster.clear();
-  ends.cluster.add('added');
-  ends.session.changed(Array.from({ length: BACKLOG_KEYS_MAX + 1 }, (_, at) => `${at}`));
-  ends.session.changed(['added', 'deleted']);
-  t.is(ends.session.lag.keys, 0);
-  await ends.session.finish();
-  t.deepEqual([...ends.redis], ['added']);
+  const fixture = new Fixture(t);
+  fixture.cluster.add('deleted');
+  await fixture.session.finish();
+  fixture.cluster.clear();
+  fixture.cluster.add('added');
+  fixture.session.changed(Array.from({ length: BACKLOG_KEYS_MAX + 1 }, (_, at) => `${at}`));
+  fixture.session.changed(['added', 'deleted']);
+  t.is(fixture.session.lag.keys, 0);
+  await fixture.session.finish();
+  t.deepEqual([...fixture.redis], ['added']);
 });

@@ -1,4 +1,4 @@
-/** The reports about keys and slow requests, through three servers in one process. */
+/** Tests the cluster-wide key and slow log reports on three in-process servers. */
 import test, { type ExecutionContext } from 'ava';
 import { Redis } from 'ioredis';
 import { waitUntil } from '../../../../../scripts/harness/processes/wait.js';
@@ -10,21 +10,21 @@ import type {
 } from '../../../../../server/monitoring/cluster/report-fields.js';
 import { LiveServer } from '../../commands/live-server.js';
 
-const SEEN_MS = 120_000;
+const DEADLINE_MS = 120_000;
 
 async function start(t: ExecutionContext, options = {}) {
-  const lives = await LiveServer.startCluster(3, options);
+  const servers = await LiveServer.startCluster(3, options);
   const clients: Redis[] = [];
   t.teardown(async () => {
     for (const client of clients) client.disconnect();
-    for (const live of lives) await live.stop();
+    for (const live of servers) await live.stop();
   });
   const connect = (index: number, options: { db?: number; username?: string; password?: string } = {}): Redis => {
-    const client = new Redis({ host: '127.0.0.1', port: lives[index].port, enableReadyCheck: false, ...options });
+    const client = new Redis({ host: '127.0.0.1', port: servers[index].port, enableReadyCheck: false, ...options });
     clients.push(client);
     return client;
   };
-  return { lives, connect };
+  return { lives: servers, connect };
 }
 
 async function report<Report>(client: Redis, ...words: (string | number)[]): Promise<Report> {
@@ -32,21 +32,21 @@ async function report<Report>(client: Redis, ...words: (string | number)[]): Pro
 }
 
 /** Waits until a complete report has these rows. */
-function shows(client: Redis, words: string, rows: readonly string[]): Promise<void> {
-  return waitUntil(`${words} shows ${rows}`, SEEN_MS, async () => {
-    const told = await report<BigKeysReport | QueuesReport>(client, ...words.split(' '));
+function waitForRows(client: Redis, words: string, rows: readonly string[]): Promise<void> {
+  return waitUntil(`${words} shows ${rows}`, DEADLINE_MS, async () => {
+    const result = await report<BigKeysReport | QueuesReport>(client, ...words.split(' '));
     const shown =
-      'keys' in told
-        ? told.keys.map(({ db, key, type, elements }) => `${db} ${key} ${type} ${elements}`)
-        : told.queues.map(({ key, type, length, waiting }) => `${key} ${type} ${length} ${waiting}`);
-    return (told.complete && shown.join() === rows.join()) || JSON.stringify(told);
+      'keys' in result
+        ? result.keys.map(({ db, key, type, elements }) => `${db} ${key} ${type} ${elements}`)
+        : result.queues.map(({ key, type, length, waiting }) => `${key} ${type} ${length} ${waiting}`);
+    return (result.complete && shown.join() === rows.join()) || JSON.stringify(result);
   });
 }
 
 const numbers = (count: number): string[] => Array.from({ length: count }, (_, at) => String(at));
 
-test.serial('BIGKEYS tells the biggest and the longest keys, and follows what becomes of them', async (t) => {
-  // One node tells of each key. It has to have what was acknowledged.
+test.serial('BIGKEYS reports the top keys by size and element count, and tracks changes', async (t) => {
+  // Only one replica reports each key. W = 3 ensures that it has every acknowledged write.
   const { connect } = await start(t, { w: 3 });
   const client = connect(0);
   for (const part of numbers(35)) await client.mset(numbers(100).flatMap((key) => [`${part} ${key}`, 'x']));
@@ -55,7 +55,7 @@ test.serial('BIGKEYS tells the biggest and the longest keys, and follows what be
   await client.sadd('set', numbers(3100));
   await client.rpush('list', ...numbers(3000));
   await client.hset('hash', 'a', 1, 'b', 2);
-  await shows(client, 'BIGKEYS 2', [
+  await waitForRows(client, 'BIGKEYS 2', [
     '0 big\xff string null',
     '3 other string null',
     '0 set set 3100',
@@ -66,26 +66,26 @@ test.serial('BIGKEYS tells the biggest and the longest keys, and follows what be
 
   await client.del(Buffer.from('big\xff', 'latin1'), 'set');
   await client.swapdb(3, 4);
-  await shows(client, 'BIGKEYS 2', ['4 other string null', '0 list list 3000', '0 hash hash 2']);
+  await waitForRows(client, 'BIGKEYS 2', ['4 other string null', '0 list list 3000', '0 hash hash 2']);
   await client.set('new', 'x'.repeat(1_000_000));
   await client.ltrim('list', 0, 999);
   const [first] = (await report<BigKeysReport>(client, 'BIGKEYS')).keys;
-  t.is(first.key, 'new', 'a key that is written is there without a walk');
-  await shows(client, 'BIGKEYS 1', ['0 new string null', '0 list list 1000']);
+  t.is(first.key, 'new', 'a newly written key appears without a scan');
+  await waitForRows(client, 'BIGKEYS 1', ['0 new string null', '0 list list 1000']);
   await client.pexpire('new', 1);
-  await shows(client, 'BIGKEYS 1', ['4 other string null', '0 list list 1000']);
+  await waitForRows(client, 'BIGKEYS 1', ['4 other string null', '0 list list 1000']);
   await client.flushall();
   t.deepEqual((await report<BigKeysReport>(client, 'BIGKEYS')).keys, []);
   await client.rpush('list', ...numbers(700));
-  await shows(client, 'BIGKEYS', ['0 list list 700']);
+  await waitForRows(client, 'BIGKEYS', ['0 list list 700']);
   await client.del('list');
   await client.call('ARINSERT', 'array', 'a', 'b');
-  await shows(client, 'BIGKEYS', ['0 array array 2']);
+  await waitForRows(client, 'BIGKEYS', ['0 array array 2']);
   await client.set('short', 'x');
   t.is((await report<BigKeysReport>(client, 'BIGKEYS')).keys.at(-1)?.key, 'short');
 });
 
-test.serial('QUEUES tells lengths, and the clients that wait at all nodes', async (t) => {
+test.serial('QUEUES reports queue lengths and blocked clients across all nodes', async (t) => {
   const { connect } = await start(t);
   const client = connect(0);
   await client.rpush('jobs', ...numbers(2000));
@@ -100,26 +100,26 @@ test.serial('QUEUES tells lengths, and the clients that wait at all nodes', asyn
   const workers = numbers(30).map((_, at) => connect(at % 3).blpop('empty', 0));
   const others = [connect(1).bzpopmin('timers', 0), connect(2).xread('BLOCK', 0, 'STREAMS', 'short', '$')];
   const awaited = ['short stream 3 1', 'empty list 0 30', 'timers zset 0 1'];
-  await shows(client, 'QUEUES 2', ['jobs list 2000 0', 'long stream 700 0', ...awaited]);
+  await waitForRows(client, 'QUEUES 2', ['jobs list 2000 0', 'long stream 700 0', ...awaited]);
 
   await client.rpush('empty', ...numbers(30));
   await client.zadd('timers', 1, 'a');
   await client.xadd('short', '*', 'n', 4);
   await client.lpop('jobs', 1500);
   await Promise.all([...workers, ...others]);
-  await shows(connect(1), 'QUEUES', ['long stream 700 0', 'jobs list 500 0', 'short stream 4 0', 'few list 1 0']);
+  await waitForRows(connect(1), 'QUEUES', ['long stream 700 0', 'jobs list 500 0', 'short stream 4 0', 'few list 1 0']);
   t.pass();
 });
 
-test.serial('HOTKEYS adds up all nodes, beside the HOTKEYS of Redis', async (t) => {
-  const { lives, connect } = await start(t);
+test.serial("DYNAMO HOTKEYS aggregates all nodes and coexists with Redis's HOTKEYS", async (t) => {
+  const { lives: servers, connect } = await start(t);
   const clients = [connect(0), connect(1), connect(2)];
-  t.false(lives.some(({ server }) => server.insight.hotKeys.sampler.isOn));
+  t.false(servers.some(({ server }) => server.insight.hotKeys.sampler.isOn));
   await clients[0].call('HOTKEYS', 'START', 'METRICS', 1, 'NET');
   t.deepEqual(await report(clients[0], 'HOTKEYS'), { seconds: 0, keys: [], silent: [] });
   const other = connect(1, { db: 2 });
-  await waitUntil('the hot keys are told', SEEN_MS, async () => {
-    // At its node the second key is the hotter one.
+  await waitUntil('the hot keys are reported', DEADLINE_MS, async () => {
+    // `warm` is the hotter key on node 1, but `hot` is hotter across the cluster.
     await Promise.all(clients.flatMap((client) => [client.get('hot'), client.incr('hot')]));
     await Promise.all(numbers(3).map(() => other.get('warm')));
     const { keys } = await report<HotKeysReport>(clients[2], 'HOTKEYS', 2);
@@ -143,9 +143,9 @@ test.serial('a user sees only the keys that it may read, and no slow log', async
   await admin.rpush('drop:box', ...numbers(40));
   await admin.rpush('shop:jobs', 'a');
   const waits = connect(1).blpop('secret line', 0);
-  await shows(admin, 'QUEUES 1', ['secret list 50 0', 'secret line list 0 1']);
-  await shows(shop, 'QUEUES 1', ['shop:jobs list 1 0']);
-  await shows(shop, 'BIGKEYS 1', ['0 shop:jobs list 1']);
+  await waitForRows(admin, 'QUEUES 1', ['secret list 50 0', 'secret line list 0 1']);
+  await waitForRows(shop, 'QUEUES 1', ['shop:jobs list 1 0']);
+  await waitForRows(shop, 'BIGKEYS 1', ['0 shop:jobs list 1']);
   await Promise.all([admin.llen('secret'), admin.llen('shop:jobs')]);
   const { keys } = await report<HotKeysReport>(shop, 'HOTKEYS');
   t.deepEqual(
@@ -159,7 +159,7 @@ test.serial('a user sees only the keys that it may read, and no slow log', async
 });
 
 test.serial('SLOWLOG has the requests of all nodes, the newest first', async (t) => {
-  const { lives, connect } = await start(t);
+  const { lives: servers, connect } = await start(t);
   for (const index of [1, 2]) {
     const client = connect(index);
     await client.client('SETNAME', `app${index}`);
@@ -172,7 +172,7 @@ test.serial('SLOWLOG has the requests of all nodes, the newest first', async (t)
   const gets = entries
     .filter(({ args }) => args[0] === 'get')
     .map(({ node, args, client }) => [args[1], node, client.split(' ')[1]]);
-  const idOf = (index: number) => lives[index].server.node.membership.self.id;
+  const idOf = (index: number) => servers[index].server.node.membership.self.id;
   t.deepEqual(gets.sort(), [
     ['\xf1', idOf(1), 'app1'],
     ['\xf2', idOf(2), 'app2'],
@@ -180,7 +180,7 @@ test.serial('SLOWLOG has the requests of all nodes, the newest first', async (t)
   t.is((await report<SlowLogReport>(connect(0), 'SLOWLOG', 1)).entries.length, 1);
 });
 
-test.serial('wrong arguments are refused', async (t) => {
+test.serial('the monitoring commands reject invalid arguments', async (t) => {
   const live = await LiveServer.start();
   t.teardown(() => live.stop());
   const client = await live.connect();

@@ -13,7 +13,7 @@ import { fullInS } from '../../../../../server/monitoring/cluster/trend.js';
 import { LatencyRegistry } from '../../../../../server/monitoring/node/latency-registry.js';
 
 const USAGE = { residentBytes: 1, cachedBytes: 1, dataBytes: 1, diskUsedBytes: 1 };
-const ROOM = {
+const CAPACITY = {
   memoryMaxBytes: 9,
   isBounded: false,
   evicts: false,
@@ -28,12 +28,12 @@ function packed(...counts: (readonly [us: number, count: number])[]): string {
   return distribution.packed();
 }
 
-function told(...steps: ReportedStep[]): ReportedHistory {
-  return { firstMs: steps[0]?.[0] ?? null, steps, calls: [['get', 5]], room: ROOM };
+function historyOf(...steps: ReportedStep[]): ReportedHistory {
+  return { firstMs: steps[0]?.[0] ?? null, steps, calls: [['get', 5]], room: CAPACITY };
 }
 
-/** A book whose timer runs when the test says so. */
-async function openBook() {
+/** Creates a latency registry whose timer the test fires manually. */
+async function openRegistry() {
   const next = { delayMs: 0, run: (): void => undefined };
   const timer = { stop: () => undefined };
   const timers: Timers = {
@@ -47,8 +47,8 @@ async function openBook() {
   return { book: new LatencyRegistry(timers), next };
 }
 
-test('percentiles of packed and added histograms are those of all values, within 3 %', async (t) => {
-  const recording = (await openBook()).book.recorder('any');
+test('percentiles of packed and merged histograms are within 3 % of the exact values', async (t) => {
+  const recording = (await openRegistry()).book.recorder('any');
   const values = fc.array(fc.oneof(fc.integer({ min: 1, max: 2000 }), fc.integer({ min: 1, max: 59e6 })), {
     minLength: 1,
     maxLength: 300,
@@ -73,11 +73,11 @@ test('percentiles of packed and added histograms are those of all values, within
   t.is(new Distribution().percentile(50), null);
 });
 
-test('intervals end on the borders of the clock, also if the timer comes early or late', async (t) => {
-  const { book, next } = await openBook();
+test('intervals align to wall-clock boundaries, even if the timer fires early or late', async (t) => {
+  const { book: registry, next } = await openRegistry();
   let nowMs = 1_003_500;
   const ends: number[] = [];
-  book.alignRotation({ nowMs: () => nowMs, monotonicUs: () => 0 }, (endMs) => ends.push(endMs));
+  registry.alignRotation({ nowMs: () => nowMs, monotonicUs: () => 0 }, (endMs) => ends.push(endMs));
   t.is(next.delayMs, 6500);
   for (nowMs of [1_009_999, 1_045_000, 1_050_001]) next.run();
   t.deepEqual(ends, [1_010_000, 1_020_000, 1_050_000]);
@@ -86,8 +86,8 @@ test('intervals end on the borders of the clock, also if the timer comes early o
 
 test('a slow node with few calls moves the p99.9 of the cluster, and not its p99', async (t) => {
   const nodes = new Map([
-    ['a', told([10_000, 1, 2, 9950, packed([128, 9950])])],
-    ['b', told([10_000, 3, null, 50, packed([65_536, 50])], [30_000, 4, 5, 0, ''])],
+    ['a', historyOf([10_000, 1, 2, 9950, packed([128, 9950])])],
+    ['b', historyOf([10_000, 3, null, 50, packed([65_536, 50])], [30_000, 4, 5, 0, ''])],
   ]);
   t.deepEqual(await mergeHistory(nodes, 0, 30_000), {
     stepMs: 10_000,
@@ -98,15 +98,15 @@ test('a slow node with few calls moves the p99.9 of the cluster, and not its p99
     p99Us: [128, null, null],
     p999Us: [65_536, null, null],
     nodes: [
-      { id: 'a', memoryBytes: [1, null, null], diskUsedBytes: [2, null, null], ...ROOM },
-      { id: 'b', memoryBytes: [3, null, 4], diskUsedBytes: [null, null, 5], ...ROOM },
+      { id: 'a', memoryBytes: [1, null, null], diskUsedBytes: [2, null, null], ...CAPACITY },
+      { id: 'b', memoryBytes: [3, null, 4], diskUsedBytes: [null, null, 5], ...CAPACITY },
     ],
   });
   t.deepEqual((await mergeHistory(nodes, 10_000, 30_000)).timesMs, [20_000, 30_000]);
-  t.deepEqual((await mergeHistory(new Map([['a', told()]]), 0, 30_000)).timesMs, []);
+  t.deepEqual((await mergeHistory(new Map([['a', historyOf()]]), 0, 30_000)).timesMs, []);
 });
 
-test('a node keeps an hour, and a bounded part of each step', (t) => {
+test('a node keeps one hour of samples, each of bounded size', (t) => {
   const steps = new TimeSeries();
   const wide = packed(...Array.from({ length: 400 }, (_, at) => [2 ** (at / 16), 1000] as const));
   const commands = Array.from({ length: 20 }, (_, at) => ({
@@ -122,10 +122,10 @@ test('a node keeps an hour, and a bounded part of each step', (t) => {
   t.is(loads[0].durations, wide);
   t.true(loads.map(({ durations }) => durations).join('').length <= STEP_BYTES_MAX);
   steps.add(500_000, USAGE, []);
-  t.is(steps.all.at(-2)?.endMs, 490_000, 'a clock that was set back leaves no later steps');
+  t.is(steps.all.at(-2)?.endMs, 490_000, 'setting the clock back discards later samples');
 });
 
-test('a command that waits counts as a call, and not in the durations of all', (t) => {
+test('a blocking command counts as a call but is excluded from overall latency', (t) => {
   const steps = new TimeSeries();
   steps.add(10_000, USAGE, [
     { name: 'get', calls: 1, durations: packed([100, 1]), waits: false },
@@ -134,7 +134,7 @@ test('a command that waits counts as a call, and not in the durations of all', (
   t.deepEqual(steps.all[0].all, { calls: 3, durations: packed([100, 1]) });
 });
 
-test('only what grows steadily gets full', (t) => {
+test('time until full is predicted only for steady growth', (t) => {
   const series = (length: number, value: (step: number) => number) => Array.from({ length }, (_, step) => value(step));
   t.is(
     fullInS(
@@ -149,7 +149,7 @@ test('only what grows steadily gets full', (t) => {
       5000,
     ),
     500,
-    'a saw that rises',
+    'rising sawtooth',
   );
   t.is(
     fullInS(
@@ -157,7 +157,7 @@ test('only what grows steadily gets full', (t) => {
       5000,
     ),
     500,
-    'it has begun lately',
+    'growth started recently',
   );
   t.is(
     fullInS(
@@ -165,7 +165,7 @@ test('only what grows steadily gets full', (t) => {
       5000,
     ),
     null,
-    'too little is known',
+    'too few samples',
   );
   t.is(
     fullInS(
@@ -173,7 +173,7 @@ test('only what grows steadily gets full', (t) => {
       5000,
     ),
     null,
-    'a saw with long teeth',
+    'flat sawtooth with a long period',
   );
   t.is(
     fullInS(
@@ -181,7 +181,7 @@ test('only what grows steadily gets full', (t) => {
       5000,
     ),
     null,
-    'a saw',
+    'flat sawtooth',
   );
   t.is(
     fullInS(
@@ -189,7 +189,7 @@ test('only what grows steadily gets full', (t) => {
       5000,
     ),
     null,
-    'one leap',
+    'a single jump',
   );
   t.is(
     fullInS(
@@ -197,7 +197,7 @@ test('only what grows steadily gets full', (t) => {
       5000,
     ),
     null,
-    'it has stopped',
+    'growth has stopped',
   );
   t.is(
     fullInS(
@@ -205,6 +205,6 @@ test('only what grows steadily gets full', (t) => {
       1e9,
     ),
     null,
-    'in years',
+    'full only after years',
   );
 });

@@ -6,8 +6,8 @@ import { CommandTable } from '../../../../../server/protocol/catalog/command-tab
 
 const commands = new CommandTable(commandRows);
 
-/** A sampler that somebody has asked, with a time and a chance of its own. */
-function asked() {
+/** Creates a sampler with a fake clock and seeded randomness, and activates it with a first query. */
+function activeSampler() {
   let nowUs = 0;
   let tick: (() => void) | undefined;
   let state = 1;
@@ -38,7 +38,7 @@ function asked() {
       const command = commands.find(args[0]);
       if (command !== undefined) sampler.record(command.row, args, { db: 1 });
     },
-    pass: (seconds: number): void => {
+    advance: (seconds: number): void => {
       for (let left = seconds; left > 0; left--) {
         nowUs += 1e6;
         tick?.();
@@ -47,12 +47,12 @@ function asked() {
   };
 }
 
-test('a quiet node counts each key, and tells reads from writes', (t) => {
-  const { sampler, send, pass } = asked();
+test('under low load the sampler counts every key and separates reads from writes', (t) => {
+  const { sampler, send, advance } = activeSampler();
   send('COPY', 'from', 'to');
   send('GET', 'to');
   send('PING');
-  pass(2);
+  advance(2);
   t.deepEqual(sampler.query(), {
     seconds: 2,
     keys: [
@@ -62,8 +62,8 @@ test('a quiet node counts each key, and tells reads from writes', (t) => {
   });
 });
 
-test('a busy node finds hot keys that come in turn, with few samples', (t) => {
-  const { sampler, send, pass, draws } = asked();
+test('under high load the sampler finds hot keys in a periodic pattern with few samples', (t) => {
+  const { sampler, send, advance, draws } = activeSampler();
   for (let second = 0; second < 12; second++) {
     for (let round = 0; round < 5000; round++) {
       send('GET', 'one');
@@ -71,7 +71,7 @@ test('a busy node finds hot keys that come in turn, with few samples', (t) => {
       send('SET', 'two', 'x');
       send('GET', 'one');
     }
-    pass(1);
+    advance(1);
   }
   const { seconds, keys } = sampler.query();
   t.is(seconds, 10);
@@ -79,23 +79,23 @@ test('a busy node finds hot keys that come in turn, with few samples', (t) => {
   t.true(draws() < 20_000, 'of 240,000 requests');
 });
 
-test('many keys in a request, and long ones, take little memory', (t) => {
-  const { sampler, send, pass } = asked();
+test("the sampler's memory stays bounded with many keys per request or long keys", (t) => {
+  const { sampler, send, advance } = activeSampler();
   send('MGET', ...Array.from({ length: 1600 }, () => 'same'));
-  pass(1);
+  advance(1);
   t.like(sampler.query().keys, [{ key: 'same', perSecond: 1600 }]);
   for (let key = 0; key < 1000; key++) send('GET', String(key).padEnd(60_000));
   t.true(sampler.query().keys.length < 20);
 });
 
-test('sampling ends half a minute after the last question', (t) => {
-  const { sampler, send, pass } = asked();
-  pass(29);
+test('sampling stops 30 seconds after the last query', (t) => {
+  const { sampler, send, advance } = activeSampler();
+  advance(29);
   sampler.query();
-  pass(29);
+  advance(29);
   t.true(sampler.isOn);
   send('GET', 'key');
-  pass(1);
+  advance(1);
   t.false(sampler.isOn);
   t.deepEqual(sampler.query(), { seconds: 0, keys: [] });
   t.true(sampler.isOn);

@@ -6,9 +6,9 @@ import { SURVEY_MS } from '../../../../../server/monitoring/cluster/limits.js';
 import { SizeSurvey } from '../../../../../server/monitoring/cluster/size-survey.js';
 import { LiveServer } from '../../commands/live-server.js';
 
-const SEEN_MS = 120_000;
+const DEADLINE_MS = 120_000;
 
-test('the survey begins with a question, and ends when nobody asks any more', async (t) => {
+test('the size survey starts on the first query and stops when queries cease', async (t) => {
   const live = await LiveServer.start({ partitions: 4 });
   t.teardown(() => live.stop());
   const { node, timers } = live.server;
@@ -43,9 +43,13 @@ test('the survey begins with a question, and ends when nobody asks any more', as
   t.teardown(() => survey.close());
   t.is(running.size, 0);
   t.deepEqual(await survey.query(), { partitions: 0, isComplete: false });
-  await waitUntil('all is walked', SEEN_MS, async () => (await survey.query()).isComplete || 'not yet');
+  await waitUntil(
+    'all partitions are scanned',
+    DEADLINE_MS,
+    async () => (await survey.query()).isComplete || 'not yet',
+  );
   aheadUs = SURVEY_MS * 1000;
   minuteOver();
-  await waitUntil('nothing runs', SEEN_MS, () => running.size === 0 || `${running.size} timers`);
+  await waitUntil('all timers have stopped', DEADLINE_MS, () => running.size === 0 || `${running.size} timers`);
   t.deepEqual(await survey.query(), { partitions: 0, isComplete: false });
 });

@@ -12,7 +12,7 @@ function put(largest: LargestKeys, key: string, size: KeySize): void {
   largest.put({ ...size, address: addressOf(key), tally: undefined, readUs: 0, flushedUpTo: 0 });
 }
 
-test('of many keys the largest are kept by each measure, and few others', (t) => {
+test('LargestKeys keeps the top keys by each measure in bounded space', (t) => {
   const largest = new LargestKeys();
   put(largest, 'queue', { type: 'list', bytes: 1, elements: 1 });
   for (let n = 1; n <= 5000; n++) {
@@ -20,14 +20,14 @@ test('of many keys the largest are kept by each measure, and few others', (t) =>
     put(largest, `set ${n}`, { type: 'set', bytes: 2, elements: 10_000 - n });
   }
   const first = (measure: 'bytes' | 'elements' | 'queued') => largest.ranked(measure).map(({ address }) => address.key);
-  const places = Array.from({ length: RANKED_KEYS_MAX }, (_, place) => place);
+  const ranks = Array.from({ length: RANKED_KEYS_MAX }, (_, rank) => rank);
   t.deepEqual(
     first('bytes').slice(0, RANKED_KEYS_MAX),
-    places.map((place) => `string ${5000 - place}`),
+    ranks.map((rank) => `string ${5000 - rank}`),
   );
   t.deepEqual(
     first('elements').slice(0, RANKED_KEYS_MAX),
-    places.map((place) => `set ${place + 1}`),
+    ranks.map((rank) => `set ${rank + 1}`),
   );
   t.deepEqual(first('queued'), ['queue']);
   t.true(first('bytes').length <= 4 * RANKED_KEYS_MAX);
@@ -35,16 +35,16 @@ test('of many keys the largest are kept by each measure, and few others', (t) =>
   const small = { type: 'string', bytes: 5, elements: null } as const;
   t.false(largest.qualifies(small));
   largest.remove(addressOf('string 5000'));
-  t.true(largest.qualifies(small), 'a place is free');
+  t.true(largest.qualifies(small), 'the removal freed a slot in the ranking');
 });
 
-test('what was counted of a large collection is scaled to the rows that it has now', (t) => {
-  const head: KeySize = { type: 'list', bytes: 50, elements: 0 };
+test("a large collection's measured size is extrapolated to its current row count", (t) => {
+  const header: KeySize = { type: 'list', bytes: 50, elements: 0 };
   const summary = { count: 100, sum: 7 };
   const tally = { rows: 100, bytes: 9000, elements: 500, isComplete: true, summary, atUs: 0 };
-  t.like(withRows(head, tally, summary), { bytes: 9050, elements: 500 });
-  t.like(withRows(head, tally, { count: 150, sum: 8 }), { bytes: 13_550, elements: 750 });
-  t.like(withRows(head, undefined, summary), { bytes: 50, elements: 100 });
+  t.like(withRows(header, tally, summary), { bytes: 9050, elements: 500 });
+  t.like(withRows(header, tally, { count: 150, sum: 8 }), { bytes: 13_550, elements: 750 });
+  t.like(withRows(header, undefined, summary), { bytes: 50, elements: 100 });
 
   t.false(isOutdated(tally, summary, 1e12), 'unchanged');
   t.false(isOutdated(tally, { count: 150, sum: 8 }, 0.9e6));

@@ -6,7 +6,7 @@ function watched(thresholdMs: number) {
   return { clock, spikes: new LatencySpikes(clock, () => thresholdMs) };
 }
 
-test('only what takes at least the threshold is noted', (t) => {
+test('only durations at or above the threshold are recorded as spikes', (t) => {
   const { spikes } = watched(5);
   spikes.record('command', 4_999);
   t.deepEqual(spikes.all(), []);
@@ -14,19 +14,19 @@ test('only what takes at least the threshold is noted', (t) => {
   t.deepEqual(spikes.series('command'), { event: 'command', spikes: [{ atS: 1000, ms: 5 }], maxMs: 5 });
 });
 
-test('with a threshold of 0 nothing is noted', (t) => {
+test('a threshold of 0 disables spike recording', (t) => {
   const { spikes } = watched(0);
   spikes.record('command', 60_000_000);
   t.deepEqual(spikes.all(), []);
 });
 
-test('of several within a second the longest counts', (t) => {
+test('only the longest spike in each second is kept', (t) => {
   const { spikes } = watched(1);
   for (const ms of [7, 9, 8]) spikes.record('command', ms * 1000);
   t.deepEqual(spikes.series('command')?.spikes, [{ atS: 1000, ms: 9 }]);
 });
 
-test('the last 160 seconds are kept, and the longest of all times', (t) => {
+test('the last 160 spikes and the all-time maximum are kept', (t) => {
   const { clock, spikes } = watched(1);
   for (let at = 0; at < 200; at++) {
     spikes.record('command', (500 - at) * 1000);
@@ -38,7 +38,7 @@ test('the last 160 seconds are kept, and the longest of all times', (t) => {
   t.is(series?.maxMs, 500);
 });
 
-test('what was noted of an event can be forgotten', (t) => {
+test("reset clears an event's spikes", (t) => {
   const { spikes } = watched(1);
   spikes.record('command', 2000);
   t.true(spikes.reset('command'));

@@ -8,7 +8,7 @@ function texts(log: SlowLog, count: number): string[] {
   return log.newest(count).map(({ id, args }) => `${id}:${args.join(' ')}`);
 }
 
-test('keeps the last requests, however many came before', (t) => {
+test('the slow log keeps only the newest entries', (t) => {
   const log = new SlowLog(CLOCK, () => 3);
   for (let i = 0; i < SLOW_COMPACT_MIN * 5; i++) {
     log.add(20_000, [Buffer.from('get'), Buffer.from(`${i}`)], '127.0.0.1:1', '');
@@ -23,7 +23,7 @@ test('keeps the last requests, however many came before', (t) => {
   t.deepEqual(texts(log, 10), [`${SLOW_COMPACT_MIN * 5}:ping`]);
 });
 
-test('keeps more or fewer as its length is changed, from the next request on', (t) => {
+test('a new slow log length applies from the next entry', (t) => {
   let length = 4;
   const log = new SlowLog(CLOCK, () => length);
   for (let i = 0; i < 6; i++) log.add(1, [Buffer.from('x')], '', '');
@@ -37,7 +37,7 @@ test('keeps more or fewer as its length is changed, from the next request on', (
   t.is(log.length, 0);
 });
 
-test('cuts long and many arguments as Redis does, and keeps their bytes', (t) => {
+test('the slow log is binary-safe and truncates arguments as Redis does', (t) => {
   const log = new SlowLog(CLOCK, () => 9);
   log.add(1, [Buffer.from([0, 255]), Buffer.alloc(200, 'a')], '', '');
   log.add(
@@ -52,12 +52,12 @@ test('cuts long and many arguments as Redis does, and keeps their bytes', (t) =>
   t.is(many?.args[31], '... (9 more arguments)');
 });
 
-test('of a request with very many arguments the first are enough', (t) => {
+test("the slow log needs only a request's first 32 arguments and their total count", (t) => {
   const log = new SlowLog(CLOCK, () => 9);
   const first = Array.from({ length: 32 }, (_, at) => Buffer.from(`${at}`));
   log.add(1, first, '', '', 1_000_000);
   log.add(1, first, '', '', 32);
-  const [whole, long] = log.newest(2);
+  const [complete, long] = log.newest(2);
   t.deepEqual(long?.args.slice(30), ['30', '... (999969 more arguments)']);
-  t.deepEqual(whole?.args.slice(30), ['30', '31']);
+  t.deepEqual(complete?.args.slice(30), ['30', '31']);
 });

@@ -1,32 +1,35 @@
 import test from 'ava';
 import { statusOf } from '../../../../../server/monitoring/status/cluster-status.js';
 import { type NodeResponse, parseResponse } from '../../../../../server/monitoring/status/node-response.js';
-import { answerFrom, idOf, memberLine, told, transferRow } from './answers.js';
+import { idOf, memberLine, parsedUsers, responseFrom, transferRow } from './fixtures.js';
 
 const AT = new Date(1_700_000_000_000);
 const LINES = [memberLine(1), memberLine(2, { zone: 'b', weight: 2 }), memberLine(3, { reachable: false })];
 
 function statusFrom(view: NodeResponse, ...others: readonly (readonly [number, NodeResponse])[]) {
-  const answers = new Map([[idOf(1), view], ...others.map(([k, answer]) => [idOf(k), answer] as const)]);
-  return statusOf('10.0.0.1:7001', view, answers, AT);
+  const responses = new Map([[idOf(1), view], ...others.map(([k, response]) => [idOf(k), response] as const)]);
+  return statusOf('10.0.0.1:7001', view, responses, AT);
 }
 
-test('the asked node tells who is there, each node how it is', (t) => {
-  const status = statusFrom(answerFrom(1, LINES), [2, answerFrom(2, ['hints_pending:7'])]);
+test('status takes the member list from the queried node, and statistics from each node', (t) => {
+  const status = statusFrom(responseFrom(1, LINES), [2, responseFrom(2, ['hints_pending:7'])]);
   t.is(status.keys, 2010);
   t.deepEqual([status.partitions, status.events, status.agreed, status.state], [256, 4, true, 'ok']);
   t.is(status.at, '2023-11-14T22:13:20.000Z');
   const [first, second, third] = status.nodes;
   t.is(first?.getP999Us, 1210);
-  t.is(first?.putP999Us, null, 'nothing was put');
+  t.is(first?.putP999Us, null, 'there were no puts');
   t.like(second, { zone: 'b', weight: 2, hints: 7, keys: 1005, share: 0.25, reachable: true, answered: true });
   t.like(third, { reachable: false, answered: false, keys: null, hints: null, program: null });
 });
 
-test('a transfer that both sides tell of is there once, as the receiver has it', (t) => {
-  const giver = answerFrom(1, LINES, [transferRow('outgoing', 2, 9, 48, null), transferRow('outgoing', 3, 0, 5, null)]);
-  const receiver = answerFrom(2, [], [transferRow('incoming', 1, 12, 48, 30)]);
-  const { transfers } = statusFrom(giver, [2, receiver]);
+test("a transfer reported by both ends appears once, with the receiver's progress", (t) => {
+  const sender = responseFrom(1, LINES, [
+    transferRow('outgoing', 2, 9, 48, null),
+    transferRow('outgoing', 3, 0, 5, null),
+  ]);
+  const receiver = responseFrom(2, [], [transferRow('incoming', 1, 12, 48, 30)]);
+  const { transfers } = statusFrom(sender, [2, receiver]);
   t.deepEqual(
     transfers.map(({ from, to, partitionsDone, partitions, etaSeconds }) => [
       from,
@@ -42,11 +45,11 @@ test('a transfer that both sides tell of is there once, as the receiver has it',
   );
 });
 
-test('nodes whose keyspaces or histories are not the same are told', (t) => {
+test('status reports differing keyspaces and membership logs', (t) => {
   const cart = 'keyspace_cart%3A:n=3,r=2,w=2';
-  const view = answerFrom(1, [...LINES, cart, 'keyspace_hits:7']);
-  const other = answerFrom(2, ['keyspace_cart%3A:n=2,r=2,w=2', 'history_digest:ffff']);
-  const status = statusFrom(view, [2, other], [3, answerFrom(3)]);
+  const view = responseFrom(1, [...LINES, cart, 'keyspace_hits:7']);
+  const other = responseFrom(2, ['keyspace_cart%3A:n=2,r=2,w=2', 'history_digest:ffff']);
+  const status = statusFrom(view, [2, other], [3, responseFrom(3)]);
   t.false(status.agreed);
   t.deepEqual(status.differingKeyspaces, [
     {
@@ -60,10 +63,10 @@ test('nodes whose keyspaces or histories are not the same are told', (t) => {
   ]);
 });
 
-test('a user is the same on all nodes that say theirs, and have none of their own', (t) => {
-  const view = { ...answerFrom(1, LINES), ...told(['user alice on']) };
+test('ACL users are compared only across nodes that report them and have cluster-users enabled', (t) => {
+  const view = { ...responseFrom(1, LINES), ...parsedUsers(['user alice on']) };
   const differing = (users: unknown, option?: readonly string[]) =>
-    statusFrom(view, [2, { ...answerFrom(2), ...told(users, option) }]).differingUsers;
+    statusFrom(view, [2, { ...responseFrom(2), ...parsedUsers(users, option) }]).differingUsers;
   t.deepEqual(differing(['user alice on']), []);
   t.deepEqual(differing(new Error('NOPERM')), []);
   t.deepEqual(differing([], ['cluster-users', 'no']), []);
@@ -78,9 +81,9 @@ test('a user is the same on all nodes that say theirs, and have none of their ow
   ]);
 });
 
-test('what an operator should look at is told, one phrase for each thing', (t) => {
+test('status reports one message per problem', (t) => {
   const members = [memberLine(1), memberLine(2)];
-  const faultsWith = (...more: string[]) => statusFrom(answerFrom(1, members), [2, answerFrom(2, more)]).faults;
+  const faultsWith = (...more: string[]) => statusFrom(responseFrom(1, members), [2, responseFrom(2, more)]).faults;
   t.deepEqual(faultsWith('tls_certificate_days_left:0', 'store_disk_nearly_full:0', 'clock:right'), []);
   t.deepEqual(faultsWith('tls_cluster_certificate_days_left:-1', 'store_disk_nearly_full:1', 'clock:wrong'), [
     'the clock of 10.0.0.1:7002 is wrong',
@@ -89,11 +92,11 @@ test('what an operator should look at is told, one phrase for each thing', (t) =
   ]);
 });
 
-test('a node that does not know of transfers has none', (t) => {
-  t.deepEqual(statusFrom(answerFrom(1, LINES, new Error('ERR unknown subcommand'))).transfers, []);
+test('a node without DYNAMO TRANSFERS reports no transfers', (t) => {
+  t.deepEqual(statusFrom(responseFrom(1, LINES, new Error('ERR unknown subcommand'))).transfers, []);
 });
 
-test('what is no cartwheel node is said to be none', (t) => {
+test('status reports a server that is not a Cartwheel node', (t) => {
   t.is(parseResponse(['redis_version:7.0.15\r\n', [], '']), 'it is not a cartwheel node');
   t.is(parseResponse([new Error('NOAUTH Authentication required.'), [], '']), 'NOAUTH Authentication required.');
 });

@@ -12,14 +12,14 @@ import {
 } from '../../../../../server/monitoring/status/format.js';
 import { gatherStatus } from '../../../../../server/monitoring/status/gather.js';
 import type { ClusterStatus } from '../../../../../server/monitoring/status/status-fields.js';
+import { FakeMembership, memberAt, PARTITIONS } from '../../commands/fake-membership.js';
 import { LiveServer } from '../../commands/live-server.js';
-import { memberAt, PARTITIONS, ToldMembership } from '../../commands/told-membership.js';
 
-/** Asks again where there was no answer in time: asker and node are one process here, and it may stand still for seconds. */
-async function inTime<T>(asking: () => Promise<T>): Promise<T> {
+/** Retries on timeout, because client and node share one process that may stall for seconds. */
+async function retryOnTimeout<T>(request: () => Promise<T>): Promise<T> {
   for (;;) {
     try {
-      return await asking();
+      return await request();
     } catch (error) {
       if (!(error instanceof Error) || !error.message.endsWith('does not answer')) throw error;
     }
@@ -27,15 +27,15 @@ async function inTime<T>(asking: () => Promise<T>): Promise<T> {
 }
 
 function gather(port: number, credentials?: Credentials): Promise<ClusterStatus> {
-  return inTime(() => gatherStatus('127.0.0.1', port, credentials));
+  return retryOnTimeout(() => gatherStatus('127.0.0.1', port, credentials));
 }
 
-function ask(port: number, commands: readonly (readonly string[])[], credentials?: Credentials): Promise<Reply[]> {
-  return inTime(() => queryNode('127.0.0.1', port, commands, credentials));
+function query(port: number, commands: readonly (readonly string[])[], credentials?: Credentials): Promise<Reply[]> {
+  return retryOnTimeout(() => queryNode('127.0.0.1', port, commands, credentials));
 }
 
-test('a node is asked about the cluster and about itself', async (t) => {
-  const members = new ToldMembership([memberAt(1), memberAt(2), memberAt(3)]);
+test("gatherStatus queries a node for the cluster's state and its own", async (t) => {
+  const members = new FakeMembership([memberAt(1), memberAt(2), memberAt(3)]);
   const live = await LiveServer.start({ partitions: PARTITIONS }, members);
   t.teardown(() => live.stop());
   const client = await live.connect();
@@ -50,15 +50,15 @@ test('a node is asked about the cluster and about itself', async (t) => {
   t.deepEqual([status.transfers, status.differingKeyspaces], [[], []]);
 });
 
-test('errors stand among the replies, in the order of the commands', async (t) => {
+test('queryNode returns errors among the replies, in command order', async (t) => {
   const live = await LiveServer.start();
   t.teardown(() => live.stop());
-  const [pong, refusal, again] = await ask(live.port, [['PING'], ['NOSUCH'], ['PING']]);
+  const [pong, refusal, again] = await query(live.port, [['PING'], ['NOSUCH'], ['PING']]);
   t.deepEqual([pong, again], ['PONG', 'PONG']);
   t.regex(refusal instanceof Error ? refusal.message : '', /^ERR unknown command/);
 });
 
-test('a node that is not there, or hangs up, is named', async (t) => {
+test('a node that is unreachable or disconnects is reported by address', async (t) => {
   const server = net.createServer((socket) => socket.destroy());
   await new Promise<void>((resolve) => {
     server.listen(0, '127.0.0.1', resolve);
@@ -73,7 +73,7 @@ test('a node that is not there, or hangs up, is named', async (t) => {
   await t.throwsAsync(gather(port), { message: /can't be reached/ });
 });
 
-test('what speaks another protocol is named: a port for TLS sends an alert', async (t) => {
+test('a TLS alert in place of a RESP reply produces a hint to use --tls', async (t) => {
   const server = net.createServer((socket) => socket.end(Buffer.from([0x15, 3, 1, 0, 2, 2, 0x46])));
   await new Promise<void>((resolve) => {
     server.listen(0, '127.0.0.1', resolve);
@@ -85,18 +85,18 @@ test('what speaks another protocol is named: a port for TLS sends an alert', asy
   await t.throwsAsync(gather(port), { message });
 });
 
-test('a node that wants a password is asked with one, and tells who has a wrong one', async (t) => {
+test('status authenticates, and reports a missing or wrong password', async (t) => {
   const live = await LiveServer.start({ requirepass: 'sesame' });
   t.teardown(() => live.stop());
   const credentials = { user: 'default', password: 'sesame' };
-  t.deepEqual(await ask(live.port, [['PING']], credentials), ['PONG']);
+  t.deepEqual(await query(live.port, [['PING']], credentials), ['PONG']);
   t.is((await gather(live.port, credentials)).nodes.length, 1);
   await t.throwsAsync(gather(live.port), { message: /NOAUTH Authentication required/ });
   const wrong = { user: 'default', password: 'simsim' };
   await t.throwsAsync(gather(live.port, wrong), { message: /WRONGPASS/ });
 });
 
-test('a word that status does not know is named, with the one that may have been meant', (t) => {
+test('status reports an unknown option and suggests the closest one', (t) => {
   t.is(readStatusOptions(['--wach'], {}), "unknown option '--wach'; did you mean '--watch'?");
   t.is(readStatusOptions(['--nothing-like-it'], {}), "unknown option '--nothing-like-it'");
   t.is(readStatusOptions(['7001'], {}), "unexpected word '7001': options begin with --");
@@ -132,7 +132,7 @@ test('the options of status have defaults and bounds', (t) => {
   t.regex(String(readStatusOptions(['7001'], {})), /7001/);
 });
 
-test('amounts are written for people', (t) => {
+test('sizes, durations and counts are formatted readably', (t) => {
   t.deepEqual([0, 999, 1000, 3_200_000].map(bytesText), ['0 B', '999 B', '1.0 kB', '3.2 MB']);
   t.deepEqual([850.4, 1210, 2_340_000].map(latencyText), ['850 µs', '1.21 ms', '2.3 s']);
   t.deepEqual([0.2, 59.5, 185, 7440].map(durationText), ['1 s', '1 min 0 s', '3 min 5 s', '2 h 4 min']);

@@ -7,33 +7,33 @@ import { Loopback, type TestClient, until } from '../connection/loopback.js';
 const TIMEOUT_MS = 200;
 const WAIT_MS = TIMEOUT_MS * BACKPRESSURE_TIMEOUTS_MAX;
 
-/** What the client sends meanwhile, and what one read from a socket gives at the most. */
+/** The count and size of the requests that a held client sends, and the maximum size of one socket read. */
 const REQUESTS = 200;
 const REQUEST_BYTES = 30_000;
 const READ_BYTES = 64 * 1024;
 
-/** Room for so many writes. */
-class Room {
-  places = 0;
-  cameRoom: () => void = () => undefined;
+/** An in-flight write limit that the test controls. */
+class FakeCapacity {
+  freeSlots = 0;
+  notify: () => void = () => undefined;
 
   get isFull(): boolean {
-    return this.places <= 0;
+    return this.freeSlots <= 0;
   }
 
-  onCapacity(cameRoom: () => void): void {
-    this.cameRoom = cameRoom;
+  onCapacity(notify: () => void): void {
+    this.notify = notify;
   }
 
   awaitCapacity(): void {}
 }
 
-/** Every request is a write: it is answered with its text when it runs, and takes a place. */
-class Gated {
+/** A server that treats every request as a write. A write uses one free slot and replies with its own text. */
+class Fixture {
   readonly world = new ManualWorld();
-  readonly room = new Room();
-  readonly writes = new WriteBackpressure(this.world, this.room, () => TIMEOUT_MS);
-  /** In the order in which they ran. */
+  readonly capacity = new FakeCapacity();
+  readonly writes = new WriteBackpressure(this.world, this.capacity, () => TIMEOUT_MS);
+  /** The executed writes, in order. */
   readonly ran: string[] = [];
   readonly refused: string[] = [];
 
@@ -42,29 +42,29 @@ class Gated {
     readonly loopback: Loopback,
   ) {}
 
-  static async open(t: ExecutionContext): Promise<Gated> {
+  static async open(t: ExecutionContext): Promise<Fixture> {
     const loopback: Loopback = await Loopback.start((slot, args, connection) => {
       const text = String(args[0]);
       const run = (): void => {
-        gated.ran.push(text);
-        gated.room.places--;
+        fixture.ran.push(text);
+        fixture.capacity.freeSlots--;
         slot.out.simple(text);
         slot.complete();
       };
       const refuse = (): void => {
-        gated.refused.push(text);
+        fixture.refused.push(text);
         slot.out.error(text, 'latin1');
         slot.complete();
       };
-      if (gated.writes.isOn) gated.writes.hold(connection, run, refuse);
+      if (fixture.writes.isOn) fixture.writes.hold(connection, run, refuse);
       else run();
     });
-    const gated = new Gated(t, loopback);
+    const fixture = new Fixture(t, loopback);
     t.teardown(() => loopback.stop());
-    return gated;
+    return fixture;
   }
 
-  /** A client whose first write waits. */
+  /** Connects a client, sends `text`, and waits until its first write is held. */
   async client(text: string): Promise<TestClient> {
     const client = await this.loopback.connect();
     const before = this.writes.count;
@@ -74,71 +74,71 @@ class Gated {
     return client;
   }
 
-  async letGo(places: number): Promise<void> {
-    this.room.places = places;
-    this.room.cameRoom();
+  async admit(freeSlots: number): Promise<void> {
+    this.capacity.freeSlots = freeSlots;
+    this.capacity.notify();
     await this.world.timers.advance(0);
   }
 }
 
-test('writes wait while there is no room, and go in their order as there is', async (t) => {
-  const gated = await Gated.open(t);
-  const first = await gated.client('a\r\nd\r\n');
-  const second = await gated.client('b\r\n');
-  const third = await gated.client('c\r\n');
-  await gated.letGo(2);
-  t.deepEqual(gated.ran, ['a', 'b']);
+test('writes wait for capacity and then run in FIFO order', async (t) => {
+  const fixture = await Fixture.open(t);
+  const first = await fixture.client('a\r\nd\r\n');
+  const second = await fixture.client('b\r\n');
+  const third = await fixture.client('c\r\n');
+  await fixture.admit(2);
+  t.deepEqual(fixture.ran, ['a', 'b']);
   await first.receives('+a\r\n');
   await second.receives('+b\r\n');
-  t.is(gated.writes.count, 2, 'the next of the first client waits behind those that came before it');
-  await gated.letGo(2);
-  t.deepEqual(gated.ran, ['a', 'b', 'c', 'd']);
+  t.is(fixture.writes.count, 2, 'the first client queues its second write behind earlier writes');
+  await fixture.admit(2);
+  t.deepEqual(fixture.ran, ['a', 'b', 'c', 'd']);
   await third.receives('+c\r\n');
   await first.receives('+a\r\n+d\r\n');
-  t.is(gated.writes.count, 0);
+  t.is(fixture.writes.count, 0);
 });
 
-test('a client whose write waits is not read, so what it sends stays with it', async (t) => {
-  const gated = await Gated.open(t);
-  const client = await gated.client('a\r\n');
-  const connection = gated.loopback.newest();
+test("a client's socket is not read while its write is held", async (t) => {
+  const fixture = await Fixture.open(t);
+  const client = await fixture.client('a\r\n');
+  const connection = fixture.loopback.newest();
   t.true(connection.isHeld);
   const seen = connection.bytesIn;
   for (let count = 0; count < REQUESTS; count++) client.send(`${'x'.repeat(REQUEST_BYTES)}\r\n`);
-  const other = await gated.client('b\r\n');
-  t.true(connection.bytesIn - seen <= READ_BYTES, 'no more than what was on its way');
-  await gated.letGo(2 * REQUESTS);
-  await until(() => gated.ran.length === REQUESTS + 2);
+  const other = await fixture.client('b\r\n');
+  t.true(connection.bytesIn - seen <= READ_BYTES, 'at most one more socket read');
+  await fixture.admit(2 * REQUESTS);
+  await until(() => fixture.ran.length === REQUESTS + 2);
   await other.receives('+b\r\n');
 });
 
-test('room is found without a call too', async (t) => {
-  const gated = await Gated.open(t);
-  const client = await gated.client('a\r\n');
-  gated.room.places = 1;
-  await gated.world.timers.advance(50);
+test('free capacity is also detected by polling', async (t) => {
+  const fixture = await Fixture.open(t);
+  const client = await fixture.client('a\r\n');
+  fixture.capacity.freeSlots = 1;
+  await fixture.world.timers.advance(50);
   await client.receives('+a\r\n');
 });
 
-test('a write is refused only when none was let go for some request timeouts', async (t) => {
-  const gated = await Gated.open(t);
+test('held writes are rejected only after several request timeouts without progress', async (t) => {
+  const fixture = await Fixture.open(t);
   const texts = ['a', 'b', 'c', 'd'];
-  for (const text of texts) await gated.client(`${text}\r\n`);
+  for (const text of texts) await fixture.client(`${text}\r\n`);
   for (const _ of texts.slice(1)) {
-    await gated.world.timers.advance(WAIT_MS - 100);
-    await gated.letGo(1);
+    await fixture.world.timers.advance(WAIT_MS - 100);
+    await fixture.admit(1);
   }
-  t.deepEqual(gated.ran, ['a', 'b', 'c'], 'the last has waited for longer, and others went before it');
-  const late = await gated.client('e\r\n');
-  await gated.world.timers.advance(WAIT_MS + 50);
-  t.deepEqual(gated.refused, ['d', 'e']);
+  t.deepEqual(fixture.ran, ['a', 'b', 'c'], 'the last write is not rejected while the queue makes progress');
+  const late = await fixture.client('e\r\n');
+  await fixture.world.timers.advance(WAIT_MS + 50);
+  t.deepEqual(fixture.refused, ['d', 'e']);
   await late.receives('-e\r\n');
-  t.is(gated.writes.refused, 2);
+  t.is(fixture.writes.refused, 2);
 });
 
-test('what waits is let go when the server closes', async (t) => {
-  const gated = await Gated.open(t);
-  await gated.client('a\r\n');
-  gated.writes.end();
-  t.deepEqual(gated.ran, ['a']);
+test('held writes are released when the server closes', async (t) => {
+  const fixture = await Fixture.open(t);
+  await fixture.client('a\r\n');
+  fixture.writes.end();
+  t.deepEqual(fixture.ran, ['a']);
 });

@@ -9,7 +9,7 @@ function pong(slot: ReplySlot): void {
   slot.complete();
 }
 
-test('a client too many is told so and closed; when one leaves, the next may come', async (t) => {
+test('a client above maxclients is rejected, and a disconnect frees a slot', async (t) => {
   const loopback = await Loopback.start(pong, { clientsMax: 2 });
   const [first, second] = [await loopback.connect(), await loopback.connect()];
   const third = await loopback.connect();
@@ -27,7 +27,7 @@ test('a client too many is told so and closed; when one leaves, the next may com
   await loopback.stop();
 });
 
-test('clients are found by ids that rise and are not used again', async (t) => {
+test('client IDs increase and are never reused', async (t) => {
   const loopback = await Loopback.start(pong);
   const first = await loopback.connect();
   await loopback.connect();
@@ -46,44 +46,44 @@ test('clients are found by ids that rise and are not used again', async (t) => {
   await loopback.stop();
 });
 
-test('a client is not idle while what it has sent waits or is being read', async (t) => {
+test('a client is not idle while its requests are suspended', async (t) => {
   const loopback = await Loopback.start(pong, { idleTimeoutS: 10 });
   const client = await loopback.connect();
   const [connection] = loopback.clients;
   connection?.requests.suspend();
-  loopback.pass(11);
+  loopback.advance(11);
   t.is(loopback.clients.count, 1);
   t.false(connection?.isIdle);
   connection?.requests.resume();
   connection?.replies.flush();
-  loopback.pass(11);
+  loopback.advance(11);
   await until(() => client.isClosed);
   await loopback.stop();
 });
 
-test('an idle client is closed after the timeout, and not while a command of it is under way', async (t) => {
+test('an idle client is closed after the timeout, but not while a command is in flight', async (t) => {
   const waiting: ReplySlot[] = [];
   const loopback = await Loopback.start((slot, args) => (args.length > 1 ? waiting.push(slot) : pong(slot)), {
     idleTimeoutS: 10,
   });
   const [idle, busy, waits] = [await loopback.connect(), await loopback.connect(), await loopback.connect()];
-  loopback.pass(6);
+  loopback.advance(6);
   busy.send('PING\r\n');
   await busy.receives('+PONG\r\n');
   waits.send('PING later\r\n');
   await until(() => waiting.length === 1);
-  loopback.pass(5);
+  loopback.advance(5);
   await until(() => idle.isClosed);
   t.deepEqual(
     [...loopback.clients].map((connection) => connection.id),
     [2, 3],
   );
-  loopback.pass(6);
+  loopback.advance(6);
   await until(() => busy.isClosed);
   t.is(loopback.clients.count, 1);
   waiting.forEach(pong);
   await waits.receives('+PONG\r\n');
-  loopback.pass(1);
+  loopback.advance(1);
   await until(() => waits.isClosed);
   await loopback.stop();
 });
@@ -91,14 +91,14 @@ test('an idle client is closed after the timeout, and not while a command of it 
 test('without a timeout no client is closed for being idle', async (t) => {
   const loopback = await Loopback.start(pong);
   const client = await loopback.connect();
-  loopback.pass(1_000_000);
+  loopback.advance(1_000_000);
   client.send('PING\r\n');
   await client.receives('+PONG\r\n');
   t.is(loopback.clients.count, 1);
   await loopback.stop();
 });
 
-test('a client that was told goodbye and does not close its end is cut off', async (t) => {
+test('a client that does not close its end after QUIT is dropped after the linger time', async (t) => {
   const loopback = await Loopback.start((slot, _args, connection) => {
     pong(slot);
     connection.closeAfterReplies();
@@ -109,8 +109,8 @@ test('a client that was told goodbye and does not close its end is cut off', asy
   await client.receives('+PONG\r\n');
   await until(() => loopback.clients.count === 0);
   t.false(client.isClosed);
-  loopback.pass(LINGER_US / 1_000_000 + 1);
-  // Who sends to a closed socket is told by a reset.
+  loopback.advance(LINGER_US / 1_000_000 + 1);
+  // The client notices the close only when a write triggers a TCP reset.
   await until(() => {
     client.send('anyone there?\r\n');
     return client.isClosed;
@@ -118,7 +118,7 @@ test('a client that was told goodbye and does not close its end is cut off', asy
   await loopback.stop();
 });
 
-test('a client is described by the fields of Redis 7.0, in its order, and those that came later', async (t) => {
+test('client info has the fields of Redis 7.0 in order, followed by newer fields', async (t) => {
   const loopback = await Loopback.start((slot, _args, connection) => {
     connection.lastCommand = 'client|list';
     slot.out.verbatim('txt', `${formatClientInfo(connection, connection.createdUs + 3_500_000)}\n`);

@@ -6,12 +6,12 @@ import {
   WRITE_BYTES_MAX,
 } from '../../../../../server/net/connection/limits.js';
 import type { ReplySlot } from '../../../../../server/net/connection/reply-queue.js';
-import { type Answer, Loopback, until } from './loopback.js';
+import { Loopback, type RequestHandler, until } from './loopback.js';
 
-/** `now …`: echoed at once; `later …`: kept in `waiting`. */
-function answerer(): { answer: Answer; waiting: { slot: ReplySlot; text: string }[] } {
+/** Returns a handler that echoes `now <text>` immediately and parks `later <text>` in `waiting`. */
+function echoHandler(): { handler: RequestHandler; waiting: { slot: ReplySlot; text: string }[] } {
   const waiting: { slot: ReplySlot; text: string }[] = [];
-  const answer: Answer = (slot, args) => {
+  const handler: RequestHandler = (slot, args) => {
     const text = String(args[1]);
     if (String(args[0]) === 'later') {
       waiting.push({ slot, text });
@@ -20,21 +20,21 @@ function answerer(): { answer: Answer; waiting: { slot: ReplySlot; text: string 
     slot.out.bulkText(text);
     slot.complete();
   };
-  return { answer, waiting };
+  return { handler, waiting };
 }
 
 function bulk(text: string): string {
   return `$${text.length}\r\n${text}\r\n`;
 }
 
-/** After so many short replies a connection takes those to come for short ones. */
+/** The number of small replies after which a connection expects further replies to be small. */
 const SHORT_REPLIES = 40;
 
-test('replies leave in the order of the requests, in whatever order they are completed', async (t) => {
-  const { answer, waiting } = answerer();
-  const loopback = await Loopback.start(answer);
+test('replies are sent in request order, regardless of completion order', async (t) => {
+  const { handler, waiting } = echoHandler();
+  const loopback = await Loopback.start(handler);
   const client = await loopback.connect();
-  // Of a client whose replies may be long, few are under way.
+  // Warm up with small replies, because a connection allows few requests in flight while it expects large ones.
   let expected = bulk('short').repeat(SHORT_REPLIES);
   client.send('now short\r\n'.repeat(SHORT_REPLIES));
   await client.receives(expected);
@@ -43,7 +43,7 @@ test('replies leave in the order of the requests, in whatever order they are com
     maxLength: 100,
   });
   await fc.assert(
-    fc.asyncProperty(rounds, fc.boolean(), async (commands, inTurns) => {
+    fc.asyncProperty(rounds, fc.boolean(), async (commands, flushesEach) => {
       const before = loopback.newest().commandCount;
       commands.forEach(({ later, bytes }, i) => {
         const text = `${i}.${'x'.repeat(bytes)}`;
@@ -58,7 +58,7 @@ test('replies leave in the order of the requests, in whatever order they are com
         const late = slots[i];
         late?.slot.out.bulkText(late.text);
         late?.slot.complete();
-        if (inTurns) await until(() => loopback.newest().out.length === 0);
+        if (flushesEach) await until(() => loopback.newest().out.length === 0);
       }
       await client.receives(expected);
       t.is(loopback.newest().outstanding, 0);
@@ -68,9 +68,9 @@ test('replies leave in the order of the requests, in whatever order they are com
   await loopback.stop();
 });
 
-test('a reply may be written in parts while it is its turn, and while it is not', async (t) => {
-  const { answer, waiting } = answerer();
-  const loopback = await Loopback.start(answer);
+test('a reply can be written in parts, whether or not it is first in the queue', async (t) => {
+  const { handler, waiting } = echoHandler();
+  const loopback = await Loopback.start(handler);
   const client = await loopback.connect();
   client.send('later a\r\nlater b\r\n');
   await until(() => waiting.length === 2);
@@ -90,24 +90,24 @@ test('a reply may be written in parts while it is its turn, and while it is not'
   await loopback.stop();
 });
 
-test('of replies that are longer, a client is written so much at a stretch', async (t) => {
+test('the bytes written to a client per tick are limited', async (t) => {
   const value = Buffer.alloc(10 * TICK_WRITE_BYTES_MAX, 'v');
-  const atOnce: number[] = [];
+  const syncBytes: number[] = [];
   const loopback = await Loopback.start((slot, _args, connection) => {
     const before = connection.replies.bytesSent;
     slot.out.bulk(value);
     slot.complete();
-    atOnce.push(connection.replies.bytesSent - before);
+    syncBytes.push(connection.replies.bytesSent - before);
   });
   const client = await loopback.connect();
   client.send('GET\r\nGET\r\n');
   await until(() => client.receivedBytes === 2 * bulk(value.toString()).length);
-  t.is(atOnce.length, 2);
-  for (const bytes of atOnce) t.true(bytes <= TICK_WRITE_BYTES_MAX + WRITE_BYTES_MAX, `${bytes} bytes`);
+  t.is(syncBytes.length, 2);
+  for (const bytes of syncBytes) t.true(bytes <= TICK_WRITE_BYTES_MAX + WRITE_BYTES_MAX, `${bytes} bytes`);
   await loopback.stop();
 });
 
-test('a change of protocol applies to the commands behind it only', async (t) => {
+test('a protocol switch applies only to later commands', async (t) => {
   const waiting: ReplySlot[] = [];
   const loopback = await Loopback.start((slot, args, connection) => {
     if (String(args[0]) === 'hello') {
@@ -142,8 +142,8 @@ test('CLIENT REPLY silences commands as in Redis', async (t) => {
     else if (args[1] !== undefined) slot.out.bulk(args[1]);
     slot.complete();
   });
-  // What redis-server 7.0.15 answers to the same with CLIENT REPLY and PING.
-  const stories = [
+  // The expected replies come from redis-server 7.0.15, using CLIENT REPLY and PING.
+  const scenarios = [
     ['skip\r\nping 0\r\nping 1\r\n', '$1\r\n1\r\n'],
     ['skip\r\nskip\r\nping 0\r\nping 1\r\n', '$1\r\n1\r\n'],
     ['skip\r\non\r\nping 0\r\nping 1\r\n', '+OK\r\n$1\r\n0\r\n$1\r\n1\r\n'],
@@ -151,7 +151,7 @@ test('CLIENT REPLY silences commands as in Redis', async (t) => {
     ['off\r\nskip\r\nping 0\r\nping 1\r\non\r\n', '+OK\r\n'],
     ['off\r\nlater\r\nping 0\r\non\r\n', '+OK\r\n'],
   ];
-  for (const [requests = '', replies = ''] of stories) {
+  for (const [requests = '', replies = ''] of scenarios) {
     const client = await loopback.connect();
     const last = loopback.newest();
     const count = requests.split('\n').length - 1;
@@ -167,9 +167,9 @@ test('CLIENT REPLY silences commands as in Redis', async (t) => {
   await loopback.stop();
 });
 
-test('a protocol error is told after the earlier replies, and ends the connection', async (t) => {
-  const { answer, waiting } = answerer();
-  const loopback = await Loopback.start(answer);
+test('a protocol error is sent after earlier replies and closes the connection', async (t) => {
+  const { handler, waiting } = echoHandler();
+  const loopback = await Loopback.start(handler);
   const client = await loopback.connect();
   client.send('later 1\r\nnow 2\r\n*1\r\nxPING\r\nnow 3\r\n');
   await until(() => waiting.length === 1 && loopback.newest().isClosed);
@@ -183,10 +183,10 @@ test('a protocol error is told after the earlier replies, and ends the connectio
   await loopback.stop();
 });
 
-test('a connection that is to close takes no more requests and answers those it took', async (t) => {
-  const { answer, waiting } = answerer();
+test('a closing connection accepts no new requests but answers accepted ones', async (t) => {
+  const { handler, waiting } = echoHandler();
   const loopback = await Loopback.start((slot, args, connection) => {
-    answer(slot, args, connection);
+    handler(slot, args, connection);
     if (String(args[1]) === 'quit') connection.closeAfterReplies();
   });
   const client = await loopback.connect();
@@ -199,8 +199,8 @@ test('a connection that is to close takes no more requests and answers those it 
 });
 
 test('a client that has shut down its sending side still gets its replies', async (t) => {
-  const { answer, waiting } = answerer();
-  const loopback = await Loopback.start(answer);
+  const { handler, waiting } = echoHandler();
+  const loopback = await Loopback.start(handler);
   const client = await loopback.connect();
   client.socket.end('now 1\r\nlater 2\r\nnow 3\r\n');
   await until(() => waiting.length === 1 && loopback.newest().isClosed);
@@ -212,8 +212,8 @@ test('a client that has shut down its sending side still gets its replies', asyn
 });
 
 test('commands may be completed after their client has gone', async (t) => {
-  const { answer, waiting } = answerer();
-  const loopback = await Loopback.start(answer);
+  const { handler, waiting } = echoHandler();
+  const loopback = await Loopback.start(handler);
   const client = await loopback.connect();
   client.send('later 1\r\nlater 2\r\nlater 3\r\n');
   await until(() => waiting.length === 3);
@@ -230,8 +230,8 @@ test('commands may be completed after their client has gone', async (t) => {
 });
 
 test('a request over the query buffer limit closes its client', async (t) => {
-  const { answer } = answerer();
-  const loopback = await Loopback.start(answer, { queryBufferBytesMax: 1000 });
+  const { handler } = echoHandler();
+  const loopback = await Loopback.start(handler, { queryBufferBytesMax: 1000 });
   const client = await loopback.connect();
   client.send('*2\r\n$3\r\nnow\r\n$100000\r\n');
   for (let i = 0; i < 20; i++) client.send('x'.repeat(100));
@@ -241,14 +241,14 @@ test('a request over the query buffer limit closes its client', async (t) => {
   await loopback.stop();
 });
 
-test('a million commands in one go are answered in order', async (t) => {
+test('a million pipelined commands are answered in order', async (t) => {
   const count = 1_000_000;
-  let most = 0;
+  let peak = 0;
   let answered = 0;
   const loopback = await Loopback.start((slot, _args, connection) => {
     slot.out.integer(answered++ % 10);
     slot.complete();
-    most = Math.max(most, connection.queuedBytes);
+    peak = Math.max(peak, connection.queuedBytes);
   });
   const client = await loopback.connect();
   client.send('*1\r\n$4\r\nPING\r\n'.repeat(count));
@@ -256,16 +256,16 @@ test('a million commands in one go are answered in order', async (t) => {
   const received = client.received;
   t.is(received.length, count * 4);
   t.is(received, ':0\r\n:1\r\n:2\r\n:3\r\n:4\r\n:5\r\n:6\r\n:7\r\n:8\r\n:9\r\n'.repeat(count / 10));
-  t.true(most < 20 * 1024 * 1024);
+  t.true(peak < 20 * 1024 * 1024);
   await loopback.stop();
 });
 
-test('a reply that grows beyond client-output-buffer-limit is not kept, and ends the connection', async (t) => {
+test('a reply that exceeds client-output-buffer-limit is discarded and closes the connection', async (t) => {
   const outputBytesMax = 1024 * 1024;
   const value = Buffer.alloc(100_000);
   let longest = 0;
   const waiting: ReplySlot[] = [];
-  const answer: Answer = (slot, args) => {
+  const handler: RequestHandler = (slot, args) => {
     if (args[0]?.toString() === 'later') {
       waiting.push(slot);
       return;
@@ -274,7 +274,7 @@ test('a reply that grows beyond client-output-buffer-limit is not kept, and ends
     longest = Math.max(longest, slot.out.length);
     slot.complete();
   };
-  const loopback = await Loopback.start(answer, { outputBytesMax });
+  const loopback = await Loopback.start(handler, { outputBytesMax });
   for (const request of ['long\r\n', 'later\r\nlong\r\n']) {
     const client = await loopback.connect();
     client.send(request);
@@ -286,20 +286,20 @@ test('a reply that grows beyond client-output-buffer-limit is not kept, and ends
   await loopback.stop();
 });
 
-for (const what of ['long', 'short, and made from long values'] as const) {
-  test(`of answers that are ${what}, a client has few under way, and all come in order`, async (t) => {
+for (const what of ['long', 'short but computed from large values'] as const) {
+  test(`when replies are ${what}, few requests are in flight and order is preserved`, async (t) => {
     const count = 100;
     const bytes = EXPECTED_REPLY_BYTES_MAX / 4;
-    const { answer, waiting } = answerer();
-    const loopback = await Loopback.start(answer);
+    const { handler, waiting } = echoHandler();
+    const loopback = await Loopback.start(handler);
     const client = await loopback.connect();
     client.send(Array.from({ length: count }, (_, i) => `later ${i}\r\n`).join(''));
     let expected = '';
-    let most = 0;
+    let peak = 0;
     for (let done = 0; done < count; done++) {
       await until(() => waiting.length > 0);
-      // The first ones are dispatched before anything is known of their length.
-      if (done > count / 2) most = Math.max(most, loopback.newest().outstanding);
+      // Ignore the first requests, which are dispatched before any reply size is known.
+      if (done > count / 2) peak = Math.max(peak, loopback.newest().outstanding);
       const first = waiting.shift();
       if (first === undefined) return t.fail();
       const reply = what === 'long' ? first.text.padEnd(bytes, 'x') : first.text;
@@ -309,12 +309,12 @@ for (const what of ['long', 'short, and made from long values'] as const) {
       expected += bulk(reply);
     }
     await client.receives(expected);
-    t.true(most <= EXPECTED_REPLY_BYTES_MAX / bytes + 2, `${most} under way`);
+    t.true(peak <= EXPECTED_REPLY_BYTES_MAX / bytes + 2, `${peak} in flight`);
     await loopback.stop();
   });
 }
 
-test('a request that is taken up while the one before it is being answered keeps its arguments', async (t) => {
+test('a request dispatched while the previous one completes keeps its arguments', async (t) => {
   const waiting: ReplySlot[] = [];
   const loopback = await Loopback.start((slot, args, connection) => {
     slot.args = args;

@@ -8,14 +8,14 @@ import type { ReplySlot } from '../../../../../server/net/connection/reply-queue
 import { RUN_REQUESTS_MAX } from '../../../../../server/protocol/resp/limits.js';
 import { Loopback, until } from './loopback.js';
 
-test('commands that wait for their answers are bounded, and all are answered', async (t) => {
+test("a client's in-flight commands are bounded, and all are answered", async (t) => {
   const count = 50_000;
   const waiting: ReplySlot[] = [];
-  let most = 0;
+  let peak = 0;
   let answered = 0;
   const loopback = await Loopback.start((slot, _args, connection) => {
     waiting.push(slot);
-    most = Math.max(most, connection.outstanding);
+    peak = Math.max(peak, connection.outstanding);
   });
   const client = await loopback.connect();
   client.send('*1\r\n$4\r\nPING\r\n'.repeat(count));
@@ -28,11 +28,11 @@ test('commands that wait for their answers are bounded, and all are answered', a
   }
   await until(() => client.receivedBytes === count * 4);
   t.is(client.received, ':0\r\n:1\r\n:2\r\n:3\r\n:4\r\n:5\r\n:6\r\n:7\r\n:8\r\n:9\r\n'.repeat(count / 10));
-  t.true(most > OUTSTANDING_MAX / 2 && most <= OUTSTANDING_MAX + RUN_REQUESTS_MAX + 1, `${most} outstanding`);
+  t.true(peak > OUTSTANDING_MAX / 2 && peak <= OUTSTANDING_MAX + RUN_REQUESTS_MAX + 1, `${peak} outstanding`);
   await loopback.stop();
 });
 
-test('many clients with many commands each are held sooner than one alone, and all are answered', async (t) => {
+test('the global in-flight limit holds many clients sooner than one, and all are answered', async (t) => {
   const clientCount = 30;
   const count = 500;
   const waiting: ReplySlot[] = [];
@@ -40,13 +40,13 @@ test('many clients with many commands each are held sooner than one alone, and a
   const { totals } = loopback.clients;
   const clients = await Promise.all(Array.from({ length: clientCount }, () => loopback.connect()));
   for (const client of clients) client.send('*1\r\n$4\r\nPING\r\n'.repeat(count));
-  // All but those that had sent everything before there were too many.
+  // All clients are held, except those whose commands were all dispatched before the global limit was reached.
   const heldCount = clientCount - Math.ceil(ALL_OUTSTANDING_MAX / count);
   await until(() => [...loopback.clients].filter(({ isHeld }) => isHeld).length >= heldCount);
-  let most = 0;
+  let peak = 0;
   for (let answered = 0; answered < clientCount * count; ) {
     await until(() => waiting.length > 0);
-    most = Math.max(most, totals.outstanding);
+    peak = Math.max(peak, totals.outstanding);
     for (const slot of waiting.splice(0)) {
       slot.out.integer(1);
       slot.complete();
@@ -56,11 +56,11 @@ test('many clients with many commands each are held sooner than one alone, and a
   await until(() => clients.every(({ receivedBytes }) => receivedBytes === count * 4));
   t.is(totals.outstanding, 0);
   const heldAt = OUTSTANDING_SMALL + RUN_REQUESTS_MAX + 1;
-  t.true(most > ALL_OUTSTANDING_MAX / 2 && most <= ALL_OUTSTANDING_MAX + clientCount * heldAt, `${most} outstanding`);
+  t.true(peak > ALL_OUTSTANDING_MAX / 2 && peak <= ALL_OUTSTANDING_MAX + clientCount * heldAt, `${peak} outstanding`);
   await loopback.stop();
 });
 
-test('commands of a client that has gone are not counted as its any more', async (t) => {
+test("a disconnected client's commands no longer count as in flight", async (t) => {
   const waiting: ReplySlot[] = [];
   const loopback = await Loopback.start((slot) => waiting.push(slot));
   const client = await loopback.connect();
@@ -72,13 +72,13 @@ test('commands of a client that has gone are not counted as its any more', async
   t.is(loopback.clients.totals.outstanding, 0);
   for (const slot of waiting) slot.complete();
   t.is(loopback.clients.totals.outstanding, 0);
-  // What a transaction had yet to run when its client went.
+  // Simulates a command that a transaction runs after its client has disconnected.
   gone.replies.open().complete();
   t.is(loopback.clients.totals.outstanding, 0);
   await loopback.stop();
 });
 
-test('a client that goes is heard of though its requests are held behind a command that waits for ever', async (t) => {
+test('a disconnect is detected while requests are held behind a blocking command', async (t) => {
   for (const isHeldFirst of [true, false]) {
     const waiting: ReplySlot[] = [];
     const loopback = await Loopback.start((slot) => waiting.push(slot));
@@ -98,7 +98,7 @@ test('a client that goes is heard of though its requests are held behind a comma
   }
 });
 
-test('large requests that wait for their answers are bounded by their bytes', async (t) => {
+test('large in-flight requests are bounded by their total size', async (t) => {
   const waiting: ReplySlot[] = [];
   const loopback = await Loopback.start((slot) => waiting.push(slot));
   const client = await loopback.connect();

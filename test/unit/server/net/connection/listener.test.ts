@@ -21,17 +21,17 @@ async function ping(host: string, port: number): Promise<string> {
   return Buffer.concat(chunks).toString();
 }
 
-test('clients come through a Unix socket, in the place of one that was left', async (t) => {
+test('the listener serves a Unix socket and replaces a stale socket file', async (t) => {
   const loopback = await Loopback.start((slot) => {
     slot.out.simple('OK');
     slot.complete();
   });
-  const folder = mkdtempSync(join(tmpdir(), 'cartwheel-socket-'));
+  const dir = mkdtempSync(join(tmpdir(), 'cartwheel-socket-'));
   t.teardown(async () => {
     await loopback.stop();
-    rmSync(folder, { recursive: true });
+    rmSync(dir, { recursive: true });
   });
-  const path = join(folder, 'redis.sock');
+  const path = join(dir, 'redis.sock');
   writeFileSync(path, 'left');
   await loopback.listener.listenUnix({ path, mode: 0o770, backlog: 10 });
   t.is(statSync(path).mode & 0o777, 0o770);
@@ -41,11 +41,11 @@ test('clients come through a Unix socket, in the place of one that was left', as
   t.is(loopback.newest().address, `${path}:0`);
   t.regex(formatClientInfo(loopback.newest(), 0), / flags=U /);
   client.socket.end();
-  const missing = { path: join(folder, 'none', 'redis.sock'), mode: undefined, backlog: 10 };
+  const missing = { path: join(dir, 'none', 'redis.sock'), mode: undefined, backlog: 10 };
   await t.throwsAsync(loopback.listener.listenUnix(missing), { message: /^cannot listen on the Unix socket / });
 });
 
-test('an address in use is named', async (t) => {
+test('the error for an address in use includes the address', async (t) => {
   const first = await Loopback.start(pong);
   const second = await Loopback.start(pong);
   const { port } = first.listener;
@@ -57,7 +57,7 @@ test('an address in use is named', async (t) => {
   await second.stop();
 });
 
-test('an address that this machine has not got is named, or passed over where it may be missing', async (t) => {
+test('an unavailable bind address is an error, unless it is marked optional', async (t) => {
   const loopback = await Loopback.start(pong);
   const listen = (bind: string[]) => loopback.listener.listen({ bind, port: 0, backlog: 10 });
   await t.throwsAsync(listen(['192.0.2.1']), {
@@ -77,31 +77,28 @@ test('several addresses share one port', async (t) => {
   await loopback.stop();
 });
 
-test.serial(
-  'a silent client is probed as by Redis: after a while, then three times within as long again',
-  async (t) => {
-    const asked: unknown[][] = [];
-    const { setKeepAlive } = net.Socket.prototype;
-    t.teardown(() => {
-      net.Socket.prototype.setKeepAlive = setKeepAlive;
-    });
-    net.Socket.prototype.setKeepAlive = function (...given: unknown[]) {
-      asked.push(given);
-      return this;
-    };
-    const loopback = await Loopback.start(pong);
-    t.is(await ping('127.0.0.1', loopback.listener.port), '+PONG\r\n');
-    t.deepEqual(asked, [[true, 300_000, 100_000, 3]]);
-    await loopback.stop();
-  },
-);
+test.serial('TCP keepalive matches Redis: an idle period, then three probes within an equal period', async (t) => {
+  const calls: unknown[][] = [];
+  const { setKeepAlive } = net.Socket.prototype;
+  t.teardown(() => {
+    net.Socket.prototype.setKeepAlive = setKeepAlive;
+  });
+  net.Socket.prototype.setKeepAlive = function (...given: unknown[]) {
+    calls.push(given);
+    return this;
+  };
+  const loopback = await Loopback.start(pong);
+  t.is(await ping('127.0.0.1', loopback.listener.port), '+PONG\r\n');
+  t.deepEqual(calls, [[true, 300_000, 100_000, 3]]);
+  await loopback.stop();
+});
 
-test('closing answers what is under way, and cuts off who dallies', async (t) => {
+test('closing the listener waits for in-flight replies, and drops clients after the grace period', async (t) => {
   const waiting: ReplySlot[] = [];
   const loopback = await Loopback.start((slot) => waiting.push(slot));
-  const [served, dallying] = [await loopback.connect(), await loopback.connect()];
+  const [served, unfinished] = [await loopback.connect(), await loopback.connect()];
   served.send('PING\r\n');
-  dallying.send('PING\r\n');
+  unfinished.send('PING\r\n');
   await until(() => waiting.length === 2);
   const { port } = loopback.listener;
   const closing = loopback.listener.close(200);
@@ -109,12 +106,12 @@ test('closing answers what is under way, and cuts off who dallies', async (t) =>
   if (first !== undefined) pong(first);
   await closing;
   t.is(loopback.clients.count, 0);
-  await until(() => served.isClosed && dallying.isClosed);
-  t.is(served.received + dallying.received, '+PONG\r\n');
+  await until(() => served.isClosed && unfinished.isClosed);
+  t.is(served.received + unfinished.received, '+PONG\r\n');
   await t.throwsAsync(ping('127.0.0.1', port), { code: 'ECONNREFUSED' });
 });
 
-test('a request that waits stays as it was sent, whatever other clients send meanwhile', async (t) => {
+test("a pending request's arguments are not overwritten by other clients' input", async (t) => {
   const waiting: { readonly slot: ReplySlot; readonly args: readonly Buffer[] }[] = [];
   const loopback = await Loopback.start((slot, args) => waiting.push({ slot, args }));
   const clients = [await loopback.connect(), await loopback.connect(), await loopback.connect()];

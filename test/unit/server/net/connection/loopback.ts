@@ -1,6 +1,8 @@
-/** A listener on 127.0.0.1 whose commands a test answers itself, with a clock and periodic timers that it moves. */
+/**
+ * A listener on 127.0.0.1 for which the test supplies the request handler and controls the clock and periodic timers.
+ */
 import net from 'node:net';
-import { setImmediate as nextTurn } from 'node:timers/promises';
+import { setImmediate as nextTick } from 'node:timers/promises';
 import type { LogFields } from '../../../../../cluster/ports/log.js';
 import { NodeTimers } from '../../../../../cluster/ports/node-timers.js';
 import type { Timer } from '../../../../../cluster/ports/timers.js';
@@ -15,7 +17,7 @@ import type { ReplySlot } from '../../../../../server/net/connection/reply-queue
 import { CommandTable } from '../../../../../server/protocol/catalog/command-table.js';
 import { CommandCatalogue } from '../../../../../server/protocol/catalog/known-commands.js';
 
-/** Against what hangs: on a busy machine a million commands take a minute. */
+/** Guards against hangs. On a busy machine, a million commands take a minute. */
 const DEADLINE_MS = 300_000;
 const GRACE_MS = 100;
 const MB = 1024 * 1024;
@@ -30,10 +32,10 @@ const LIMITS: ClientLimits = {
   messages: { hardBytes: 32 * MB, softBytes: 8 * MB, softS: 60 },
 };
 
-/** Answers one request: with `slot.complete()`, now or later. */
-export type Answer = (slot: ReplySlot, args: readonly Buffer[], connection: ClientConnection) => void;
+/** Handles one request. Must call `slot.complete()`, immediately or later. */
+export type RequestHandler = (slot: ReplySlot, args: readonly Buffer[], connection: ClientConnection) => void;
 
-/** Time stands still until a test moves it; turns of the event loop and single timers are real. */
+/** Periodic timers fire only when the test advances time. Event loop ticks and one-shot timers are real. */
 class SteppedTimers extends NodeTimers {
   readonly periodic = new Set<() => void>();
 
@@ -51,7 +53,7 @@ export class Loopback {
   private readonly opened: net.Socket[] = [];
   private nowUs = 1_000_000;
 
-  private constructor(answer: Answer, limits: ClientLimits) {
+  private constructor(handler: RequestHandler, limits: ClientLimits) {
     const keep = (fields: LogFields, message: string): void => {
       this.logged.push({ fields, message });
     };
@@ -65,7 +67,7 @@ export class Loopback {
     const login = new Login(new User('default', new CommandCatalogue(new CommandTable([])), true));
     login.needsAuth = false;
     this.listener = new ClientListener(world, this.clients, limits, {
-      // No command of these tests asks the cluster for anything.
+      // A stub is enough, because these tests never access the cluster.
       openSession: () =>
         Object.create(Session.prototype, {
           prefetcher: { value: { expect: () => undefined, fetch: () => undefined } },
@@ -73,18 +75,18 @@ export class Loopback {
         }),
       openLogin: () => login,
       doorFault: () => undefined,
-      dispatch: (connection, args) => answer(connection.replies.open(), args, connection),
+      dispatch: (connection, args) => handler(connection.replies.open(), args, connection),
       times: { observe: () => undefined },
     });
   }
 
-  static async start(answer: Answer, limits: Partial<ClientLimits> = {}): Promise<Loopback> {
-    const loopback = new Loopback(answer, { ...LIMITS, ...limits });
+  static async start(handler: RequestHandler, limits: Partial<ClientLimits> = {}): Promise<Loopback> {
+    const loopback = new Loopback(handler, { ...LIMITS, ...limits });
     await loopback.listener.listen({ bind: ['127.0.0.1'], port: 0, backlog: 511 });
     return loopback;
   }
 
-  /** A client that reads all it is sent; the connection has been accepted. */
+  /** Connects a client that records all data, and waits until the server has accepted or rejected it. */
   async connect(): Promise<TestClient> {
     const socket = net.connect({ host: '127.0.0.1', port: this.listener.port, allowHalfOpen: true });
     this.opened.push(socket);
@@ -94,15 +96,15 @@ export class Loopback {
     return client;
   }
 
-  /** The server's end of the client that connected last. */
+  /** Returns the server side of the most recent connection. */
   newest(): ClientConnection {
     const connection = [...this.clients].at(-1);
     if (connection === undefined) throw new Error('no client is connected');
     return connection;
   }
 
-  /** Lets `seconds` pass and the periodic timers run once. */
-  pass(seconds: number): void {
+  /** Advances the clock and fires each periodic timer once. */
+  advance(seconds: number): void {
     this.nowUs += seconds * 1_000_000;
     for (const callback of [...this.timers.periodic]) callback();
   }
@@ -113,7 +115,7 @@ export class Loopback {
   }
 }
 
-/** A bare socket and what it has received. */
+/** A raw socket that records the data it receives. */
 export class TestClient {
   readonly chunks: Buffer[] = [];
   receivedBytes = 0;
@@ -143,7 +145,7 @@ export class TestClient {
     this.socket.write(text, 'latin1');
   }
 
-  /** Waits for exactly these bytes since the connection began. */
+  /** Waits for data, and throws unless everything received since connecting equals `expected`. */
   async receives(expected: string): Promise<void> {
     await until(
       () => this.receivedBytes >= expected.length,
@@ -155,11 +157,11 @@ export class TestClient {
   }
 }
 
-/** Waits until `condition` holds, a turn of the event loop at a time; throws after a deadline. */
-export async function until(condition: () => boolean, tell: () => string = () => ''): Promise<void> {
+/** Polls `condition` once per event loop tick until it holds. Throws after the deadline. */
+export async function until(condition: () => boolean, describe: () => string = () => ''): Promise<void> {
   const deadline = performance.now() + DEADLINE_MS;
   while (!condition()) {
-    if (performance.now() > deadline) throw new Error(`waited in vain for ${condition}. ${tell()}`);
-    await nextTurn();
+    if (performance.now() > deadline) throw new Error(`timed out waiting for ${condition}. ${describe()}`);
+    await nextTick();
   }
 }

@@ -1,25 +1,25 @@
 import test from 'ava';
 import { Loopback, until } from './loopback.js';
 
-/** Answers each request with its first argument; `WAIT` suspends its connection and is answered when told. */
-function waiting(): { start: Promise<Loopback>; goOn: () => void; asked: string[] } {
-  const asked: string[] = [];
-  let goOn = (): void => undefined;
+/** Starts a server that echoes each command name. `WAIT` suspends its connection until the test calls `resume`. */
+function suspendingServer(): { start: Promise<Loopback>; resume: () => void; dispatched: string[] } {
+  const dispatched: string[] = [];
+  let resume = (): void => undefined;
   const start = Loopback.start((slot, args, connection) => {
     const word = String(args[0]);
-    asked.push(word);
-    const answer = (): void => {
+    dispatched.push(word);
+    const reply = (): void => {
       slot.out.simple(word);
       slot.complete();
     };
-    if (word !== 'WAIT') return answer();
+    if (word !== 'WAIT') return reply();
     connection.requests.suspend();
-    goOn = () => {
-      answer();
+    resume = () => {
+      reply();
       connection.requests.resume();
     };
   });
-  return { start, goOn: () => goOn(), asked };
+  return { start, resume: () => resume(), dispatched };
 }
 
 function received(client: { readonly received: string }, text: string): Promise<void> {
@@ -29,61 +29,61 @@ function received(client: { readonly received: string }, text: string): Promise<
   );
 }
 
-test('what stands behind a request that suspends its connection comes after the answer, in order', async (t) => {
-  const { start, goOn, asked } = waiting();
+test('requests after a suspending request run in order once it completes', async (t) => {
+  const { start, resume, dispatched } = suspendingServer();
   const loopback = await start;
   t.teardown(() => loopback.stop());
   const client = await loopback.connect();
   client.socket.write('*1\r\n$1\r\na\r\n*1\r\n$4\r\nWAIT\r\n*1\r\n$1\r\nb\r\n*1\r\n$4\r\nWAIT\r\n*1\r\n$1\r\nc\r\n');
   await received(client, '+a\r\n');
-  t.deepEqual(asked, ['a', 'WAIT']);
+  t.deepEqual(dispatched, ['a', 'WAIT']);
   client.socket.write('*1\r\n$1\r\nd\r\n');
-  goOn();
+  resume();
   await received(client, '+a\r\n+WAIT\r\n+b\r\n');
-  t.deepEqual(asked, ['a', 'WAIT', 'b', 'WAIT']);
-  goOn();
+  t.deepEqual(dispatched, ['a', 'WAIT', 'b', 'WAIT']);
+  resume();
   await received(client, '+a\r\n+WAIT\r\n+b\r\n+WAIT\r\n+c\r\n+d\r\n');
 });
 
-test('what breaks the protocol behind a request that waits is told in its turn', async (t) => {
-  const { start, goOn } = waiting();
+test('a protocol error after a suspended request is reported in order', async (t) => {
+  const { start, resume } = suspendingServer();
   const loopback = await start;
   t.teardown(() => loopback.stop());
   const client = await loopback.connect();
   client.socket.write('*1\r\n$4\r\nWAIT\r\n*1\r\n$1\r\nb\r\n*x\r\n');
   await until(() => loopback.newest().outstanding > 0);
-  goOn();
+  resume();
   await t.notThrowsAsync(received(client, '+WAIT\r\n+b\r\n-ERR Protocol error: invalid multibulk length\r\n'));
 });
 
-test('a client that goes while its request waits leaves nothing behind', async (t) => {
-  const { start, goOn, asked } = waiting();
+test('a client that disconnects while suspended is cleaned up', async (t) => {
+  const { start, resume, dispatched } = suspendingServer();
   const loopback = await start;
   t.teardown(() => loopback.stop());
   const client = await loopback.connect();
   client.socket.write('*1\r\n$4\r\nWAIT\r\n*1\r\n$1\r\nb\r\n');
   await until(() => loopback.newest().outstanding > 0);
   client.socket.destroy();
-  // Its socket is not read meanwhile, and so it is not heard to go.
-  goOn();
+  // A suspended connection's socket is not read, so the server notices the disconnect only after resuming.
+  resume();
   await until(() => loopback.clients.count === 0);
-  t.is(asked[0], 'WAIT');
+  t.is(dispatched[0], 'WAIT');
 });
 
-test('a client that is heard while its request waits keeps no memory but that of its own bytes', async (t) => {
+test('input buffered for a blocked client does not retain larger read buffers', async (t) => {
   const taken: Buffer[] = [];
-  let goOn = (): void => undefined;
+  let resume = (): void => undefined;
   const loopback = await Loopback.start((slot, args, connection) => {
     taken.push(...args);
-    const answer = (): void => {
+    const reply = (): void => {
       slot.out.simple('OK');
       slot.complete();
     };
-    if (String(args[0]) !== 'WAIT') return answer();
+    if (String(args[0]) !== 'WAIT') return reply();
     const { requests } = connection;
     requests.suspendBlocked();
-    goOn = () => {
-      answer();
+    resume = () => {
+      reply();
       requests.resume();
     };
   });
@@ -97,7 +97,7 @@ test('a client that is heard while its request waits keeps no memory but that of
     client.socket.write(request);
     await until(() => connection.requestBytes === count * request.length);
   }
-  goOn();
+  resume();
   await received(client, '+OK\r\n'.repeat(4));
   t.is(taken.length, 4);
   for (const { buffer } of taken.slice(1)) t.true(buffer.byteLength <= request.length);

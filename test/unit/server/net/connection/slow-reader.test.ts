@@ -12,28 +12,28 @@ const KB = 1024;
 const MB = 1024 * KB;
 const VALUE = Buffer.alloc(256 * KB, 'v');
 const REPLY_BYTES = VALUE.length + `$${VALUE.length}\r\n\r\n`.length;
-/** What may come on top of a bound: the requests of one run. */
+/** The allowed overshoot of an output limit: the replies to one batch of parsed requests. */
 const RUN_BYTES = (RUN_REQUESTS_MAX + 2) * REPLY_BYTES;
 
-function answerAtOnce(slot: ReplySlot): void {
+function replyWithValue(slot: ReplySlot): void {
   slot.out.bulk(VALUE);
   slot.complete();
 }
 
 test('a client that does not read is held back, and gets every reply in order once it reads', async (t) => {
-  let asked = 0;
+  let dispatched = 0;
   const loopback = await Loopback.start((slot, _args, connection) => {
-    slot.out.integer(asked++);
+    slot.out.integer(dispatched++);
     slot.complete();
-    answerAtOnce(connection.replies.open());
+    replyWithValue(connection.replies.open());
   });
   const client = await loopback.connect();
   client.socket.pause();
   const count = 200;
   client.send('*1\r\n$3\r\nGET\r\n'.repeat(count));
   const connection = loopback.newest();
-  await until(() => connection.isHeld && asked > 0);
-  t.true(asked < count);
+  await until(() => connection.isHeld && dispatched > 0);
+  t.true(dispatched < count);
   t.true(connection.queuedBytes <= OUTPUT_HOLD_BYTES + RUN_BYTES, `${connection.queuedBytes} bytes`);
   client.socket.resume();
   let expectedBytes = 0;
@@ -42,8 +42,8 @@ test('a client that does not read is held back, and gets every reply in order on
   const received = Buffer.concat(client.chunks);
   let at = 0;
   for (let i = 0; i < count; i++) {
-    const head = `:${i}\r\n$${VALUE.length}\r\nvvv`;
-    t.is(received.toString('latin1', at, at + head.length), head);
+    const prefix = `:${i}\r\n$${VALUE.length}\r\nvvv`;
+    t.is(received.toString('latin1', at, at + prefix.length), prefix);
     at += `:${i}\r\n`.length + REPLY_BYTES;
   }
   t.is(connection.queuedBytes, 0);
@@ -52,17 +52,17 @@ test('a client that does not read is held back, and gets every reply in order on
   await loopback.stop();
 });
 
-test('a client that is held and goes on not reading is closed after a while', async (t) => {
-  const loopback = await Loopback.start(answerAtOnce);
+test('a held client that never reads is closed after the stall timeout', async (t) => {
+  const loopback = await Loopback.start(replyWithValue);
   const client = await loopback.connect();
   client.socket.pause();
   client.send('*1\r\n$3\r\nGET\r\n'.repeat(200));
   const connection = loopback.newest();
   await until(() => connection.isHeld);
-  // The kernel may go on taking bytes for a while, and the time begins anew with each lot.
+  // The kernel may keep accepting bytes for a while, and each accepted chunk restarts the timeout.
   let passes = 0;
   await until(() => {
-    loopback.pass(OUTPUT_STALL_US / 1_000_000 - 1);
+    loopback.advance(OUTPUT_STALL_US / 1_000_000 - 1);
     passes++;
     return connection.isClosed;
   });
@@ -73,7 +73,7 @@ test('a client that is held and goes on not reading is closed after a while', as
   await loopback.stop();
 });
 
-test('a client whose replies outgrow the hard bound is closed at once', async (t) => {
+test('a client whose replies exceed the hard limit is closed immediately', async (t) => {
   const waiting: ReplySlot[] = [];
   const loopback = await Loopback.start(
     (slot, args) => {
@@ -86,27 +86,27 @@ test('a client whose replies outgrow the hard bound is closed at once', async (t
     { outputBytesMax: 4 * MB },
   );
   const client = await loopback.connect();
-  // Short replies first: what comes then can't be known beforehand.
+  // Start with small replies, so that the server does not anticipate the large ones.
   client.send('PING\r\n'.repeat(200));
   await client.receives('+OK\r\n'.repeat(200));
   client.socket.pause();
   client.send('GET k\r\n'.repeat(200));
   await until(() => waiting.length === 200);
   const connection = loopback.newest();
-  let most = 0;
+  let peak = 0;
   for (const slot of waiting.reverse()) {
-    answerAtOnce(slot);
-    most = Math.max(most, connection.queuedBytes);
+    replyWithValue(slot);
+    peak = Math.max(peak, connection.queuedBytes);
   }
   t.true(connection.isClosed);
-  t.true(most <= 4 * MB + REPLY_BYTES, `${most} bytes`);
+  t.true(peak <= 4 * MB + REPLY_BYTES, `${peak} bytes`);
   t.is(loopback.clients.totals.outputBufferCloses, 1);
   await until(() => client.isClosed || client.socket.destroyed || loopback.clients.count === 0);
   await loopback.stop();
 });
 
-test('many clients that do not read share one bound', async (t) => {
-  const loopback = await Loopback.start(answerAtOnce);
+test('clients that do not read share a global output limit', async (t) => {
+  const loopback = await Loopback.start(replyWithValue);
   const clients: TestClient[] = [];
   for (let i = 0; i < 8; i++) {
     const client = await loopback.connect();
@@ -123,7 +123,7 @@ test('many clients that do not read share one bound', async (t) => {
   await loopback.stop();
 });
 
-test('replies as long as a value may be come whole', async (t) => {
+test('very large replies arrive complete', async (t) => {
   const value = Buffer.alloc(20 * MB, 'z');
   const loopback = await Loopback.start((slot) => {
     slot.out.bulk(value);

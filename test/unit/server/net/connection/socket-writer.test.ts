@@ -5,18 +5,20 @@ import test from 'ava';
 import { DirectWriter } from '../../../../../cluster/wire/direct-writes.js';
 import { SocketWriter } from '../../../../../server/net/connection/socket-writer.js';
 
-test('a socket that has failed takes nothing: what is written stays unsent, and nobody hears that it was sent', async (t) => {
+test('a write to a failed socket stays unsent and never triggers the sent callback', async (t) => {
   const socket = new Socket();
   const errored = new Promise((resolve) => socket.once('error', resolve));
   socket.destroy(new Error('reset'));
-  const writer = new SocketWriter(socket, { nowMs: () => 0, monotonicUs: () => 0 }, () => t.fail('it was sent'));
+  const writer = new SocketWriter(socket, { nowMs: () => 0, monotonicUs: () => 0 }, () =>
+    t.fail('the sent callback fired'),
+  );
   t.false(writer.write(Buffer.alloc(1_000_000)));
   t.is(writer.unsentBytes, 1_000_000);
   await errored;
   t.is(writer.unsentBytes, 1_000_000);
 });
 
-test('memory is given back once, when all of a lot is gone, though the write before it went through the stream', async (t) => {
+test('the sent callback fires once, after the whole chunk is sent, even if the previous write used the stream', async (t) => {
   const server = createServer();
   server.listen(0, '127.0.0.1');
   await once(server, 'listening');
@@ -32,7 +34,8 @@ test('memory is given back once, when all of a lot is gone, though the write bef
     sent++;
     t.is(here.destroyed ? 0 : new DirectWriter(here).queuedBytes, 0);
   });
-  // The first write of a process shows how the others are made; its callback comes after the second has begun.
+  // A process's first write goes through the stream, to learn how to make direct writes. Its callback fires after the
+  // second write has started.
   t.true(writer.write(Buffer.from('first')));
   t.false(writer.write(Buffer.alloc(20_000_000)));
   await setImmediate();

@@ -9,18 +9,18 @@ const DEFAULT: TrackerOptions = {
   isNoLoop: false,
 };
 
-function trackerOf(choice: Partial<TrackerOptions> = {}) {
+function trackerOf(options: Partial<TrackerOptions> = {}) {
   const client = { resp: 3 as const, outstanding: 0, replies: { push: () => undefined } };
   const tracker = new Tracker(
     client,
-    { ...DEFAULT, ...choice },
+    { ...DEFAULT, ...options },
     () => undefined,
     () => undefined,
   );
   return { client, tracker };
 }
 
-test('a client hears again of a key that changed while it was being read, behind the reply', (t) => {
+test('a key that changes during a read is invalidated again after the reply', (t) => {
   const { client, tracker } = trackerOf();
   client.outstanding = 1;
   tracker.changed('k', '', 8, false);
@@ -33,7 +33,7 @@ test('a client hears again of a key that changed while it was being read, behind
   t.deepEqual(tracker.takeDue(), []);
 });
 
-test('where all keys may have changed, a client hears by name of those that it was reading, before and behind the reply', (t) => {
+test('a full invalidation also invalidates keys being read by name, before and after the reply', (t) => {
   const { tracker } = trackerOf();
   const reads = { names: ['k'], startSequence: 2 };
   tracker.beginRead(reads);
@@ -47,7 +47,7 @@ test('where all keys may have changed, a client hears by name of those that it w
   t.deepEqual(tracker.takeDue(), [undefined]);
 });
 
-test('keys of one turn are told together for each prefix with BCAST, else one by one', (t) => {
+test('invalidations in one tick are batched per prefix with BCAST, and sent individually otherwise', (t) => {
   const changes = [
     ['a1', 'a'],
     ['b1', 'b'],
@@ -62,7 +62,7 @@ test('keys of one turn are told together for each prefix with BCAST, else one by
   t.deepEqual(other.takeDue(), [['a1'], ['b1'], ['a2']]);
 });
 
-test('what CLIENT CACHING says is for the next command, or for the next transaction', (t) => {
+test('CLIENT CACHING applies to the next command or transaction', (t) => {
   const { tracker } = trackerOf({ isOptIn: true });
   const tracks = (fullName: string): boolean => {
     tracker.beginCommand(fullName);

@@ -2,7 +2,7 @@ import test from 'ava';
 import { WATCHED_BYTES_MAX, WATCHED_KEYS_MAX } from '../../../../../server/net/connection/limits.js';
 import { QueuedRequests, WatchedKeys } from '../../../../../server/net/connection/transaction.js';
 
-test('a transaction keeps little more memory than its requests have bytes, whatever they were read into', (t) => {
+test('queued requests are copied compactly out of their read buffers', (t) => {
   const transaction = new QueuedRequests();
   const read = Buffer.alloc(64 * 1024, 'x');
   let bytes = 0;
@@ -11,7 +11,7 @@ test('a transaction keeps little more memory than its requests have bytes, whate
     transaction.add([Buffer.from('set'), value]);
     transaction.copyArguments();
     bytes += 3 + value.length;
-    // What others ask meanwhile.
+    // Simulates allocations from the shared Buffer pool by other clients.
     Buffer.from('y'.repeat(3000));
   }
   read.fill('z');
@@ -22,7 +22,7 @@ test('a transaction keeps little more memory than its requests have bytes, whate
   t.true(kept < 2 * bytes, `${kept} bytes for ${bytes}`);
 });
 
-test('a client may watch many short keys or some long ones, and what is refused takes no room', (t) => {
+test('watched keys are limited by count and bytes, and rejected keys use no quota', (t) => {
   const long = Buffer.alloc(WATCHED_BYTES_MAX / 4);
   const ofLong = new WatchedKeys();
   t.deepEqual(
@@ -37,7 +37,7 @@ test('a client may watch many short keys or some long ones, and what is refused 
   );
 });
 
-test('empty arguments take room too', (t) => {
+test("empty arguments count towards a transaction's size limit", (t) => {
   const transaction = new QueuedRequests();
   const request = Array.from({ length: 1000 }, () => Buffer.alloc(0));
   let taken = 0;

@@ -13,24 +13,24 @@ const THERE_ADDRESS = { host: '127.0.0.1', port: THERE.peerPort };
 const HERE_ADDRESS = { host: '127.0.0.1', port: HERE.peerPort };
 const OUTAGE_MS = 500;
 
-/** Writes down what one end of a link hears. */
-class Heard implements LinkEvents {
-  readonly story: string[] = [];
+/** Records the events at one end of a link. */
+class EventRecorder implements LinkEvents {
+  readonly events: string[] = [];
 
   opened(): void {
-    this.story.push('opened');
+    this.events.push('opened');
   }
 
   received(chunk: Buffer): void {
-    this.story.push(chunk.length > 20 ? 'greeting' : chunk.toString('latin1'));
+    this.events.push(chunk.length > 20 ? 'greeting' : chunk.toString('latin1'));
   }
 
   closed(reason: string): void {
-    this.story.push(`closed: ${reason}`);
+    this.events.push(`closed: ${reason}`);
   }
 }
 
-/** A node with fault injection, and another without, on one network. */
+/** Creates two nodes on one fake network. Only the local node has fault injection. */
 function setUp() {
   const world = new FakeWorld();
   const membership = new StaticMembership(HERE, [HERE, THERE], 16);
@@ -41,88 +41,92 @@ function setUp() {
   return { world, faults, there: there.id, gated: faults.transport(ports.transport), plain: ports.transport };
 }
 
-/** A link that this node dialled. */
+/** Sets up an outgoing link, which the test opens with `dial`. */
 async function dialled() {
-  const made = setUp();
-  const near = new Heard();
-  const far = new Heard();
+  const fixture = setUp();
+  const near = new EventRecorder();
+  const far = new EventRecorder();
   let farLink: Link | undefined;
-  await made.plain.listen(THERE_ADDRESS, (link) => {
+  await fixture.plain.listen(THERE_ADDRESS, (link) => {
     farLink = link;
     return far;
   });
-  const dial = () => made.gated.dial(THERE_ADDRESS, near);
-  const answer = (text: string) => farLink?.write(Buffer.from(text));
-  return { ...made, near, far, dial, answer };
+  const dial = () => fixture.gated.dial(THERE_ADDRESS, near);
+  const respond = (text: string) => farLink?.write(Buffer.from(text));
+  return { ...fixture, near, far, dial, answer: respond };
 }
 
-/** A link that the other node dialled; its greeting has been read. */
+/** Sets up an incoming link whose handshake greeting has already been read. */
 async function accepted() {
-  const made = setUp();
-  const near = new Heard();
-  const far = new Heard();
+  const fixture = setUp();
+  const near = new EventRecorder();
+  const far = new EventRecorder();
   const nearLinks: Link[] = [];
-  await made.gated.listen(HERE_ADDRESS, (link) => {
+  await fixture.gated.listen(HERE_ADDRESS, (link) => {
     nearLinks.push(link);
     return near;
   });
-  const farLink = made.plain.dial(HERE_ADDRESS, far);
-  const greeting = new DiallingHandshake({ ...DIALLER, nodeId: made.there }, Buffer.alloc(NONCE_BYTES), made.there);
-  made.world.settle();
+  const farLink = fixture.plain.dial(HERE_ADDRESS, far);
+  const greeting = new DiallingHandshake(
+    { ...DIALLER, nodeId: fixture.there },
+    Buffer.alloc(NONCE_BYTES),
+    fixture.there,
+  );
+  fixture.world.settle();
   farLink.write(Buffer.concat([Buffer.alloc(FRAME_HEADER_BYTES), greeting.hello()]));
-  made.world.settle();
+  fixture.world.settle();
   const [nearLink] = nearLinks;
   if (nearLink === undefined) throw new Error('no link was accepted');
-  return { ...made, near, far, nearLink, farLink };
+  return { ...fixture, near, far, nearLink, farLink };
 }
 
-test('without an outage a link is as it was', async (t) => {
-  const { world, near, far, dial, answer } = await dialled();
+test('without an outage, a gated link passes all traffic', async (t) => {
+  const { world, near, far, dial, answer: respond } = await dialled();
   const link = dial();
   world.settle();
   link.write(Buffer.from('ping'));
-  answer('pong');
+  respond('pong');
   world.settle();
   link.close('done');
   world.settle();
-  t.deepEqual(near.story, ['opened', 'pong', 'closed: done']);
-  t.deepEqual(far.story.slice(0, 2), ['opened', 'ping']);
+  t.deepEqual(near.events, ['opened', 'pong', 'closed: done']);
+  t.deepEqual(far.events.slice(0, 2), ['opened', 'ping']);
 });
 
-test('what is sent while nothing goes out arrives afterwards, in order', async (t) => {
-  const { world, faults, there, near, far, dial, answer } = await dialled();
+test('data sent during an outbound outage arrives afterwards, in order', async (t) => {
+  const { world, faults, there, near, far, dial, answer: respond } = await dialled();
   const link = dial();
   world.settle();
   faults.dropPeer(there, 'out', OUTAGE_MS);
   t.false(link.write(Buffer.from('one')));
   t.false(link.write(Buffer.from('two')));
   t.is(link.queuedBytes(), 6);
-  answer('heard');
+  respond('heard');
   world.advance(OUTAGE_MS - 1);
-  t.deepEqual(far.story, ['opened']);
-  t.deepEqual(near.story, ['opened', 'heard']);
+  t.deepEqual(far.events, ['opened']);
+  t.deepEqual(near.events, ['opened', 'heard']);
   world.advance(1);
-  t.deepEqual(far.story, ['opened', 'one', 'two']);
+  t.deepEqual(far.events, ['opened', 'one', 'two']);
   t.is(link.queuedBytes(), 0);
 });
 
-test('what is sent to this node while nothing comes in arrives afterwards', async (t) => {
-  const { world, faults, there, near, far, dial, answer } = await dialled();
+test('data held by an inbound outage arrives afterwards', async (t) => {
+  const { world, faults, there, near, far, dial, answer: respond } = await dialled();
   const link = dial();
   world.settle();
   faults.dropPeer(there, 'in', OUTAGE_MS);
   link.write(Buffer.from('out'));
-  answer('one');
+  respond('one');
   world.settle();
-  answer('two');
+  respond('two');
   world.advance(OUTAGE_MS - 1);
-  t.deepEqual(far.story, ['opened', 'out']);
-  t.deepEqual(near.story, ['opened']);
+  t.deepEqual(far.events, ['opened', 'out']);
+  t.deepEqual(near.events, ['opened']);
   world.advance(1);
-  t.deepEqual(near.story, ['opened', 'one', 'two']);
+  t.deepEqual(near.events, ['opened', 'one', 'two']);
 });
 
-test('an outage of 0 ms ends the one that is on', async (t) => {
+test('an outage of 0 ms cancels the current outage', async (t) => {
   const { world, faults, there, far, dial } = await dialled();
   const link = dial();
   world.settle();
@@ -130,61 +134,61 @@ test('an outage of 0 ms ends the one that is on', async (t) => {
   link.write(Buffer.from('one'));
   faults.dropPeer(there, 'both', 0);
   world.settle();
-  t.deepEqual(far.story, ['opened', 'one']);
+  t.deepEqual(far.events, ['opened', 'one']);
 });
 
 for (const direction of ['in', 'out', 'both'] as const) {
-  test(`a link that is dialled in an outage (${direction}) stands only after it`, async (t) => {
+  test(`a link dialled during an outage (${direction}) opens only afterwards`, async (t) => {
     const { world, faults, there, near, dial } = await dialled();
     faults.dropPeer(there, direction, OUTAGE_MS);
     dial();
     world.advance(OUTAGE_MS - 1);
-    t.deepEqual(near.story, []);
+    t.deepEqual(near.events, []);
     world.advance(1);
-    t.deepEqual(near.story, ['opened']);
+    t.deepEqual(near.events, ['opened']);
   });
 
-  test(`a link that is dialled and given up in an outage (${direction}) is never made`, async (t) => {
+  test(`a link dialled and closed during an outage (${direction}) never connects`, async (t) => {
     const { world, faults, there, near, far, dial } = await dialled();
     faults.dropPeer(there, direction, OUTAGE_MS);
     dial().close('late');
     world.advance(OUTAGE_MS * 2);
-    t.deepEqual(near.story, ['closed: late']);
-    t.deepEqual(far.story, []);
+    t.deepEqual(near.events, ['closed: late']);
+    t.deepEqual(far.events, []);
   });
 
-  test(`a link that is closed in an outage (${direction}) says so once, here`, async (t) => {
+  test(`a link closed during an outage (${direction}) emits one local close event`, async (t) => {
     const { world, faults, there, near, dial } = await dialled();
     const link = dial();
     world.settle();
     faults.dropPeer(there, direction, OUTAGE_MS);
     link.close('silent');
     world.advance(OUTAGE_MS * 2);
-    t.deepEqual(near.story, ['opened', 'closed: silent']);
+    t.deepEqual(near.events, ['opened', 'closed: silent']);
   });
 }
 
-test('the other side does not see the end of a link while nothing goes out', async (t) => {
+test('the peer does not see a close during an outbound outage', async (t) => {
   const { world, faults, there, far, dial } = await dialled();
   const link = dial();
   world.settle();
   faults.dropPeer(there, 'out', OUTAGE_MS);
   link.close('silent');
   world.advance(OUTAGE_MS - 1);
-  t.deepEqual(far.story, ['opened']);
+  t.deepEqual(far.events, ['opened']);
   world.advance(1);
-  t.deepEqual(far.story, ['opened', 'closed: the other end closed the connection']);
+  t.deepEqual(far.events, ['opened', 'closed: the other end closed the connection']);
 });
 
-test('a link that was accepted belongs to the node that its greeting names', async (t) => {
+test('an incoming link is gated by the node ID in its greeting', async (t) => {
   const { world, faults, there, near, far, nearLink, farLink } = await accepted();
   faults.dropPeer(there, 'both', OUTAGE_MS);
   nearLink.write(Buffer.from('reply'));
   farLink.write(Buffer.from('request'));
   world.advance(OUTAGE_MS - 1);
-  t.deepEqual(near.story, ['opened', 'greeting']);
-  t.deepEqual(far.story, ['opened']);
+  t.deepEqual(near.events, ['opened', 'greeting']);
+  t.deepEqual(far.events, ['opened']);
   world.advance(1);
-  t.deepEqual(near.story, ['opened', 'greeting', 'request']);
-  t.deepEqual(far.story, ['opened', 'reply']);
+  t.deepEqual(near.events, ['opened', 'greeting', 'request']);
+  t.deepEqual(far.events, ['opened', 'reply']);
 });

@@ -15,28 +15,28 @@ function watched() {
   };
   const watch = new ExpiryMonitor({ nowMs: () => nowMs, monotonicUs: () => nowMs * 1000 }, log);
   const certificate = { subject: 'CN=node', fingerprint: 'AB:CD', notAfterMs: 40 * DAY_MS };
-  const lookAt = (ms: number) => {
+  const checkAt = (ms: number) => {
     nowMs = ms;
     watch.check([certificate, certificate]);
     return lines.splice(0);
   };
-  return { lookAt };
+  return { checkAt };
 }
 
-test('the log warns once a day from thirty days before the end on, and each hour after it', (t) => {
-  const { lookAt } = watched();
-  t.deepEqual(lookAt(0), []);
-  t.deepEqual(lookAt(10 * DAY_MS), []);
-  t.deepEqual(lookAt(10 * DAY_MS + 1), ['warn 29']);
-  t.deepEqual(lookAt(10 * DAY_MS + HOUR_MS), []);
-  t.deepEqual(lookAt(11 * DAY_MS + 1), ['warn 28']);
-  t.deepEqual(lookAt(40 * DAY_MS - 1), ['warn 0']);
-  t.deepEqual(lookAt(40 * DAY_MS + HOUR_MS), ['error -1']);
-  t.deepEqual(lookAt(40 * DAY_MS + HOUR_MS + 1), []);
-  t.deepEqual(lookAt(40 * DAY_MS + 2 * HOUR_MS), ['error -1']);
+test('certificate expiry is logged daily for the last 30 days, and hourly once expired', (t) => {
+  const { checkAt } = watched();
+  t.deepEqual(checkAt(0), []);
+  t.deepEqual(checkAt(10 * DAY_MS), []);
+  t.deepEqual(checkAt(10 * DAY_MS + 1), ['warn 29']);
+  t.deepEqual(checkAt(10 * DAY_MS + HOUR_MS), []);
+  t.deepEqual(checkAt(11 * DAY_MS + 1), ['warn 28']);
+  t.deepEqual(checkAt(40 * DAY_MS - 1), ['warn 0']);
+  t.deepEqual(checkAt(40 * DAY_MS + HOUR_MS), ['error -1']);
+  t.deepEqual(checkAt(40 * DAY_MS + HOUR_MS + 1), []);
+  t.deepEqual(checkAt(40 * DAY_MS + 2 * HOUR_MS), ['error -1']);
 });
 
-test('days that are left are whole ones', (t) => {
+test('daysLeft rounds down', (t) => {
   const certificate = { subject: '', fingerprint: '', notAfterMs: 2 * DAY_MS };
   t.is(daysLeft(certificate, 0), 2);
   t.is(daysLeft(certificate, 1), 1);

@@ -6,7 +6,7 @@ import { bulks, LiveServer } from '../../commands/live-server.js';
 const TRIES_MAX = 100;
 const POLL_MS = 20;
 
-test('the keys that a client has cached do not keep it when it has gone', async (t) => {
+test('tracked keys do not prevent garbage collection of a disconnected client', async (t) => {
   const live = await LiveServer.start();
   t.teardown(() => live.stop());
   const stays = await live.connect();
@@ -26,15 +26,15 @@ test('the keys that a client has cached do not keep it when it has gone', async 
   t.is(connection.deref(), undefined);
 });
 
-test('a client that wants to hear nothing of its own writes hears that such a key has expired', async (t) => {
+test('a NOLOOP client is notified when a key that it wrote expires', async (t) => {
   for (const mode of ['NOLOOP', 'BCAST NOLOOP']) {
     const live = await LiveServer.start();
     t.teardown(() => live.stop());
     const client = await live.connect();
     await client.ask(`HELLO 3\r\nCLIENT TRACKING ON ${mode}`);
     t.is(await client.ask('SET k v PX 100'), '+OK\r\n', mode);
-    let heard = await client.ask('GET k');
-    while (!heard.includes('invalidate')) heard = await setTimeout(POLL_MS).then(() => client.ask('PING'));
-    t.true(heard.includes(bulks('k')), mode);
+    let received = await client.ask('GET k');
+    while (!received.includes('invalidate')) received = await setTimeout(POLL_MS).then(() => client.ask('PING'));
+    t.true(received.includes(bulks('k')), mode);
   }
 });

@@ -1,7 +1,7 @@
 import test from 'ava';
 import { TrackedKeys } from '../../../../../server/notifications/tracking/tracked-keys.js';
 
-test('each key knows who holds it, once, and forgets it when it is taken', (t) => {
+test('a tracked key records each client once, and take removes them', (t) => {
   const keys = new TrackedKeys<{ id: string }>(() => false);
   const [a, b] = [{ id: 'a' }, { id: 'b' }];
   for (const holder of [a, a, b, b]) keys.add('both', holder);
@@ -16,7 +16,7 @@ test('each key knows who holds it, once, and forgets it when it is taken', (t) =
   t.deepEqual([keys.size, keys.items, keys.oldest()], [0, 0, undefined]);
 });
 
-test('holders that have gone do not pile up', (t) => {
+test('disconnected clients do not accumulate in the tracking table', (t) => {
   const keys = new TrackedKeys<{ hasGone: boolean }>(({ hasGone }) => hasGone);
   const stay = Array.from({ length: 10 }, () => ({ hasGone: false }));
   for (let count = 0; count < 1000; count++) {

@@ -18,7 +18,7 @@ test('every command is found by its name in any letter case', (t) => {
   );
 });
 
-test('a name that is not in the table, or only begins or ends like one, is not found', (t) => {
+test('unknown command names and partial matches are not found', (t) => {
   const names = new Set(commandRows.map((row) => row.name));
   fc.assert(
     fc.property(fc.uint8Array({ maxLength: 40 }), (bytes) => {
@@ -40,13 +40,13 @@ test('subcommands are found by their full names', (t) => {
   }
 });
 
-test('a name that stands twice is a mistake', (t) => {
+test('a duplicate command name throws', (t) => {
   const [row] = commandRows;
   if (row === undefined) return t.fail();
   t.throws(() => new CommandTable([row, row]), { message: /duplicate command name/ });
 });
 
-test('rows are complete and consistent', (t) => {
+test('command definitions are complete and consistent', (t) => {
   for (const command of table.withSubcommands()) {
     const { row, fullName } = command;
     t.regex(row.name, /^[a-z_-]+$/, fullName);
@@ -61,7 +61,7 @@ test('rows are complete and consistent', (t) => {
   }
 });
 
-test('keys stand where the row says, or the arguments do not fit', (t) => {
+test('keyPositions follows the command definition, and returns undefined if arguments are missing', (t) => {
   const positions = (name: string, argumentCount: number, second = '') => {
     const row = table.find(Buffer.from(name))?.row;
     const args = Array.from({ length: argumentCount }, (_, at) => Buffer.from(at === 2 ? second : ''));
@@ -78,7 +78,7 @@ test('keys stand where the row says, or the arguments do not fit', (t) => {
   t.is(positions('mget', 1), undefined);
 });
 
-test('the table for people has a line for each command and names subcommands', (t) => {
+test('the Markdown command table has a row per command and lists subcommands', (t) => {
   const markdown = commandTable();
   t.is(markdown.trim().split('\n').length, commandRows.length + 2);
   t.true(markdown.includes('| `GET` | string | 2+ | 1.0.0 |'));

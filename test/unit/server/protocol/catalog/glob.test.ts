@@ -32,7 +32,7 @@ test('patterns match as in Redis', (t) => {
   for (const [pattern, text, matches] of CASES) t.is(compileGlob(pattern)(text), matches, `${pattern} ${text}`);
 });
 
-test('stars, question marks and letters mean what they mean in a regular expression', (t) => {
+test('glob patterns agree with the equivalent regular expressions', (t) => {
   const letter = fc.constantFrom('a', 'b', '*', '?');
   fc.assert(
     fc.property(fc.array(letter, { maxLength: 8 }), fc.stringMatching(/^[ab]{0,8}$/), (pattern, text) => {
@@ -42,7 +42,7 @@ test('stars, question marks and letters mean what they mean in a regular express
   );
 });
 
-test('a pattern of many stars takes no longer than its length asks for', (t) => {
+test('a glob with many stars causes no exponential backtracking', (t) => {
   const pattern = `${'*a'.repeat(200)}*b`;
   t.false(compileGlob(pattern)('a'.repeat(2000)));
 });

@@ -2,13 +2,13 @@ import test from 'ava';
 import { REDIS_NAMES, redisCategories } from '../../../../../server/protocol/catalog/redis-commands.js';
 import { catalogue, commands } from '../../acl/fixtures.js';
 
-test('commands that Redis has too are in the categories in which they are there', (t) => {
+test('commands have the same ACL categories as in Redis', (t) => {
   for (const name of REDIS_NAMES) {
     t.deepEqual([...(catalogue.find(name)?.categories ?? [])].sort(), [...redisCategories(name)].sort(), name);
   }
 });
 
-test('all commands have a number of their own, and stand behind their container', (t) => {
+test('command IDs are unique, and subcommands directly follow their parent', (t) => {
   t.deepEqual(
     catalogue.all.map(({ id }) => id).toSorted((a, b) => a - b),
     Array.from({ length: catalogue.count }, (_, id) => id),
@@ -21,7 +21,7 @@ test('all commands have a number of their own, and stand behind their container'
   }
 });
 
-test('a command is found by its name in any letter case, and from its row', (t) => {
+test('the catalogue finds a command by case-insensitive name or by its table entry', (t) => {
   const get = commands.findFull('config|get');
   if (get === undefined) throw new Error('there is no CONFIG GET');
   t.is(catalogue.find('Config|GET'), catalogue.of(get));

@@ -2,7 +2,7 @@ import test from 'ava';
 import fc from 'fast-check';
 import { splitInline } from '../../../../../server/protocol/resp/inline-command.js';
 
-/** What redis-server 7.0.15 makes of these lines; undefined: `unbalanced quotes in request`. */
+/** How redis-server 7.0.15 splits these lines. Undefined means the error `unbalanced quotes in request`. */
 const LINES: readonly [line: string, words: readonly string[] | undefined][] = [
   ['PING', ['PING']],
   ['', []],
@@ -42,7 +42,7 @@ test('inline commands are split as Redis splits them', (t) => {
   for (const [line, words] of LINES) t.deepEqual(split(line), words?.slice(), line);
 });
 
-test('a word that is quoted with escapes comes out as it was', (t) => {
+test('any bytes round-trip as a quoted, hex-escaped argument', (t) => {
   fc.assert(
     fc.property(fc.array(fc.uint8Array()), (words) => {
       const hex = (byte: number): string => `\\x${byte.toString(16).padStart(2, '0')}`;
@@ -55,7 +55,7 @@ test('a word that is quoted with escapes comes out as it was', (t) => {
   );
 });
 
-test('no line makes the splitter throw or grow', (t) => {
+test('the splitter never throws, and its output is never longer than its input', (t) => {
   const bytes = fc.array(
     fc.oneof(fc.constantFrom(...Buffer.from(' "\'\\xntab09\r\n')), fc.integer({ min: 0, max: 255 })),
   );

@@ -15,20 +15,20 @@ function text(write: Write, resp: RespVersion = 2): string {
   const out = new ReplyBuffer(new BufferPool());
   out.resp = resp;
   write(out);
-  return taken(out).toString('latin1');
+  return drain(out).toString('latin1');
 }
 
-/** All that it holds, as a socket takes it; it is empty then. */
-function taken(out: ReplyBuffer): Buffer {
-  const lots: Buffer[] = [];
+/** Empties the buffer chunk by chunk, as a socket would, and returns its bytes. */
+function drain(out: ReplyBuffer): Buffer {
+  const pieces: Buffer[] = [];
   while (out.length > 0) {
-    lots.push(out.first());
+    pieces.push(out.first());
     out.dropFirst();
   }
-  return Buffer.concat(lots);
+  return Buffer.concat(pieces);
 }
 
-/** What is written, and its bytes in RESP2 and (where they differ) in RESP3. */
+/** Each write with its expected RESP2 encoding, and its RESP3 encoding if that differs. */
 const REPLIES: readonly [write: Write, resp2: string, resp3?: string][] = [
   [(out) => out.ok(), '+OK\r\n'],
   [(out) => out.simple('PONG'), '+PONG\r\n'],
@@ -61,14 +61,14 @@ const REPLIES: readonly [write: Write, resp2: string, resp3?: string][] = [
   [(out) => out.bigNumber(2n ** 70n), '$22\r\n1180591620717411303424\r\n', '(1180591620717411303424\r\n'],
 ];
 
-test('every reply has its bytes, in RESP2 and in RESP3', (t) => {
+test('every reply type is encoded correctly in RESP2 and RESP3', (t) => {
   for (const [write, resp2, resp3] of REPLIES) {
     t.is(text(write), resp2);
     t.is(text(write, 3), resp3 ?? resp2);
   }
 });
 
-test('replies stand one behind the other, however many and however long they are', (t) => {
+test('replies of any number and size are concatenated in order', (t) => {
   const pool = new BufferPool();
   const reply = fc.oneof(
     fc.nat({ max: REPLIES.length - 1 }).map((i): [Write, string] => [REPLIES[i]?.[0] ?? t.fail, REPLIES[i]?.[1] ?? '']),
@@ -85,30 +85,30 @@ test('replies stand one behind the other, however many and however long they are
     fc.property(fc.array(fc.tuple(reply, fc.nat({ max: 9 })), { maxLength: 100 }), (replies) => {
       const out = new ReplyBuffer(pool);
       const all = new ReplyBuffer(pool);
-      const lots: Buffer[] = [];
+      const pieces: Buffer[] = [];
       for (const [[write], what] of replies) {
         write(out);
         if (what > 6) continue;
         all.append(out);
         out.clear();
         if (what > 1) continue;
-        lots.push(Buffer.from(all.first()));
+        pieces.push(Buffer.from(all.first()));
         const memory = all.dropFirst();
         if (memory !== undefined) pool.release(memory);
       }
       all.append(out);
       out.clear();
       const expected = replies.map(([[, bytes]]) => bytes).join('');
-      const before = Buffer.concat(lots).length;
+      const before = Buffer.concat(pieces).length;
       t.is(all.length, expected.length - before);
-      t.true(Buffer.concat([...lots, taken(all)]).toString('latin1') === expected);
+      t.true(Buffer.concat([...pieces, drain(all)]).toString('latin1') === expected);
       t.is(all.length, 0);
     }),
     { numRuns: 50 },
   );
 });
 
-test('small buffers are used again, and those that are still needed or grew large are not', (t) => {
+test('small buffers are reused, but large buffers and those still in use are not', (t) => {
   const pool = new BufferPool();
   const out = new ReplyBuffer(pool);
   out.ok();
@@ -130,7 +130,7 @@ test('small buffers are used again, and those that are still needed or grew larg
   }
 });
 
-test('what is written of a long reply stays where it is, in chunks that are used again', (t) => {
+test('a large reply grows in pooled chunks without moving written data', (t) => {
   const pool = new BufferPool();
   const out = new ReplyBuffer(pool);
   const write = (): void => {
@@ -141,11 +141,11 @@ test('what is written of a long reply stays where it is, in chunks that are used
   const seen = new Set<ArrayBufferLike>();
   const take = (): void => {
     while (out.length > 0) {
-      const lot = out.first();
-      t.true(lot.length <= REPLY_CHUNK_BYTES);
-      t.true(lot.length >= ZERO_COPY_REPLY_BYTES_MIN || lot.length === out.length);
+      const piece = out.first();
+      t.true(piece.length <= REPLY_CHUNK_BYTES);
+      t.true(piece.length >= ZERO_COPY_REPLY_BYTES_MIN || piece.length === out.length);
       const memory = out.dropFirst();
-      t.is(memory?.buffer, lot.buffer);
+      t.is(memory?.buffer, piece.buffer);
       if (memory !== undefined) pool.release(memory);
       if (memory?.length === REPLY_CHUNK_BYTES) seen.add(memory.buffer);
     }
@@ -158,7 +158,7 @@ test('what is written of a long reply stays where it is, in chunks that are used
   t.is(seen.size, chunks);
 });
 
-test('the memory of a reply between the two sizes is used again, and bytes that others send too are left alone', (t) => {
+test('medium-sized buffers are reused, but shared buffers never enter the pool', (t) => {
   const pool = new BufferPool();
   const out = new ReplyBuffer(pool);
   const value = Buffer.alloc(4 * POOLED_BUFFER_BYTES_MAX, 'v');
@@ -177,7 +177,7 @@ test('the memory of a reply between the two sizes is used again, and bytes that 
   }
 });
 
-test('a string of many chunks is taken in pieces, and one that is put behind others is not copied', (t) => {
+test('a large string is appended without copying and drained in chunks', (t) => {
   const pool = new BufferPool();
   const out = new ReplyBuffer(pool);
   const own = new ReplyBuffer(pool);
@@ -190,20 +190,20 @@ test('a string of many chunks is taken in pieces, and one that is put behind oth
   t.is(out.first().toString(), '+OK\r\n');
   out.dropFirst();
   t.is(out.first().buffer, memory);
-  const lots: Buffer[] = [];
+  const pieces: Buffer[] = [];
   let freed: Buffer | undefined;
   while (out.length > 0) {
     t.is(freed, undefined);
-    lots.push(out.first());
+    pieces.push(out.first());
     freed = out.dropFirst();
   }
   t.is(freed?.buffer, memory);
-  t.is(lots.length, 6);
-  t.true(lots.every(({ length }) => length <= REPLY_CHUNK_BYTES));
-  t.true(Buffer.concat(lots).equals(Buffer.from(`$${value.length}\r\n${value.toString()}\r\n`)));
+  t.is(pieces.length, 6);
+  t.true(pieces.every(({ length }) => length <= REPLY_CHUNK_BYTES));
+  t.true(Buffer.concat(pieces).equals(Buffer.from(`$${value.length}\r\n${value.toString()}\r\n`)));
 });
 
-test('an error with very many line ends is one line', (t) => {
+test('an error with very many line breaks is flattened to one line', (t) => {
   const ends = '\r\n'.repeat(200_000);
   t.is(
     text((out) => out.error(`ERR ${ends}x${ends}`)),
@@ -211,7 +211,7 @@ test('an error with very many line ends is one line', (t) => {
   );
 });
 
-test('a reply that is too long takes no more memory than it may, and is marked', (t) => {
+test('an oversized reply stays within the memory limit and is marked overfull', (t) => {
   const outputBytesMax = 100_000;
   const out = new ReplyBuffer(new BufferPool(), { outputBytesMax });
   const value = Buffer.alloc(5_000, 'v');
@@ -229,7 +229,7 @@ test('a reply that is too long takes no more memory than it may, and is marked',
   t.is(out.length, value.length + '$5000\r\n\r\n'.length);
 });
 
-test('a reply that is too long as the sum of its chunks is marked, and gives them back', (t) => {
+test('a reply whose chunks together exceed the limit is marked overfull and releases them', (t) => {
   const outputBytesMax = 5 * REPLY_CHUNK_BYTES;
   const pool = new BufferPool();
   const out = new ReplyBuffer(pool, { outputBytesMax });

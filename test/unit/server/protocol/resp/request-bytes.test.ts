@@ -2,7 +2,7 @@ import test from 'ava';
 import fc from 'fast-check';
 import { RequestMemory } from '../../../../../server/protocol/resp/request-bytes.js';
 
-test('what is kept stays as it was, whatever its length, and whatever is read into the same memory later', (t) => {
+test('retained request bytes of any length survive reuse of the read buffer', (t) => {
   const lengths = fc.array(fc.oneof(fc.integer({ min: 1, max: 300 }), fc.integer({ min: 1, max: 65_536 })), {
     minLength: 1,
     maxLength: 60,

@@ -10,36 +10,36 @@ import { RequestReader, RequestRun, type RequestSink } from '../../../../../serv
 
 const LIMITS: RequestLimits = { bulkBytesMax: 512 * 1024 * 1024, queryBufferBytesMax: 64 * 1024 * 1024 };
 
-/** What came out of a reader: requests as lists of latin1 strings, then what ended it, if anything did. */
-interface Heard {
+/** A reader's output: the parsed requests as latin1 strings, and the error that stopped it, if any. */
+interface ReaderOutput {
   readonly requests: string[][];
-  readonly faults: string[];
+  readonly errors: string[];
 }
 
-function readerOf(limits: RequestLimits = LIMITS): { reader: RequestReader; heard: Heard } {
-  const heard: Heard = { requests: [], faults: [] };
+function readerOf(limits: RequestLimits = LIMITS): { reader: RequestReader; output: ReaderOutput } {
+  const output: ReaderOutput = { requests: [], errors: [] };
   const reader = new RequestReader(limits, {
-    request: (args) => heard.requests.push(args.map((arg) => arg.toString('latin1'))),
+    request: (args) => output.requests.push(args.map((arg) => arg.toString('latin1'))),
     keep: Buffer.from,
-    protocolError: (text) => heard.faults.push(text),
-    queryBufferFull: () => heard.faults.push('query buffer full'),
+    protocolError: (text) => output.errors.push(text),
+    queryBufferFull: () => output.errors.push('query buffer full'),
   });
-  return { reader, heard };
+  return { reader, output };
 }
 
-/** Of a taker: what it hears of faults where there should be none. */
-function faultless(t: ExecutionContext): Pick<RequestSink, 'keep' | 'protocolError' | 'queryBufferFull'> {
+/** Returns sink callbacks that fail the test on any error. */
+function failOnError(t: ExecutionContext): Pick<RequestSink, 'keep' | 'protocolError' | 'queryBufferFull'> {
   return { keep: Buffer.from, protocolError: (text) => t.fail(text), queryBufferFull: () => t.fail() };
 }
 
-function read(chunks: readonly (string | Buffer)[], limits?: RequestLimits): Heard {
-  const { reader, heard } = readerOf(limits);
+function read(chunks: readonly (string | Buffer)[], limits?: RequestLimits): ReaderOutput {
+  const { reader, output } = readerOf(limits);
   for (const chunk of chunks) {
-    const lent = Buffer.from(chunk as string, 'latin1');
-    reader.feed(lent);
-    lent.fill('?');
+    const borrowed = Buffer.from(chunk as string, 'latin1');
+    reader.feed(borrowed);
+    borrowed.fill('?');
   }
-  return heard;
+  return output;
 }
 
 function encode(args: readonly Uint8Array[]): Buffer {
@@ -47,23 +47,25 @@ function encode(args: readonly Uint8Array[]): Buffer {
   return Buffer.concat([Buffer.from(`*${args.length}\r\n`), ...parts]);
 }
 
-/** Streams and the requests in them. */
+/** Input streams with their expected requests. */
 const VECTORS: readonly [name: string, stream: string, requests: readonly (readonly string[])[]][] = [
   ['one command', '*1\r\n$4\r\nPING\r\n', [['PING']]],
   ['an empty argument', '*2\r\n$4\r\nECHO\r\n$0\r\n\r\n', [['ECHO', '']]],
-  ['ends of line inside an argument', '*2\r\n$4\r\nECHO\r\n$6\r\n\r\n*1\r\n\r\n', [['ECHO', '\r\n*1\r\n']]],
+  ['line breaks inside an argument', '*2\r\n$4\r\nECHO\r\n$6\r\n\r\n*1\r\n\r\n', [['ECHO', '\r\n*1\r\n']]],
   ['every byte', `*1\r\n$256\r\n${bytes256()}\r\n`, [[bytes256()]]],
   ['a pipeline', '*1\r\n$1\r\na\r\n*2\r\n$1\r\nb\r\n$2\r\ncc\r\n*1\r\n$1\r\nd\r\n', [['a'], ['b', 'cc'], ['d']]],
-  ['requests for nothing', '*0\r\n*1\r\n$1\r\na\r\n*-1\r\n*-10\r\n*1\r\n$1\r\nb\r\n', [['a'], ['b']]],
+  ['empty requests', '*0\r\n*1\r\n$1\r\na\r\n*-1\r\n*-10\r\n*1\r\n$1\r\nb\r\n', [['a'], ['b']]],
   ['inline commands', 'PING\r\nSET a "b c"\n', [['PING'], ['SET', 'a', 'b c']]],
   ['empty lines', '\r\n\n  \r\nPING\n\r\n', [['PING']]],
   ['inline and arrays mixed', 'a\r\n*1\r\n$1\r\nb\r\nc\n*1\r\n$1\r\nd\r\n', [['a'], ['b'], ['c'], ['d']]],
-  ['ends of line that nobody looks at', '*1\rx$4\rxPINGxx*1\r\n$1\r\na\r\n', [['PING'], ['a']]],
+  ['line terminators that are not validated', '*1\rx$4\rxPINGxx*1\r\n$1\r\na\r\n', [['PING'], ['a']]],
   ['a NUL in an inline command', 'a\0b c\r\n', [['a\0b', 'c']]],
 ];
 
-/** Streams that end in what redis-server 7.0.15 answers with this error before it closes. */
-const FAULTS: readonly [stream: string, requests: number, text: string][] = [
+/**
+ * Invalid streams, each with its number of valid requests and the error that redis-server 7.0.15 sends before closing.
+ */
+const PROTOCOL_ERRORS: readonly [stream: string, requests: number, text: string][] = [
   ['*1\r\nxPING\r\n', 0, "Protocol error: expected '$', got 'x'"],
   ['*1\r\n\r\n', 0, "Protocol error: expected '$', got '\r'"],
   ['*1\r\n\n\r\n', 0, "Protocol error: expected '$', got '\n'"],
@@ -84,7 +86,7 @@ const FAULTS: readonly [stream: string, requests: number, text: string][] = [
   [`*1\r\nx${'1'.repeat(LINE_BYTES_MAX)}`, 0, 'Protocol error: too big bulk count string'],
 ];
 
-/** Streams that redis-server waits to hear more of. */
+/** Incomplete streams, for which redis-server waits for more input. */
 const UNFINISHED = [
   'a'.repeat(LINE_BYTES_MAX),
   `*${'1'.repeat(LINE_BYTES_MAX - 1)}`,
@@ -99,9 +101,9 @@ function bytes256(): string {
   return Buffer.from(Array.from({ length: 256 }, (_, i) => i)).toString('latin1');
 }
 
-test('requests come out as they were sent: whole, byte by byte, and cut at every point', (t) => {
+test('requests parse the same in one chunk, byte by byte, and split at any offset', (t) => {
   for (const [name, stream, requests] of VECTORS) {
-    const expected = { requests: requests.map((request) => request.slice()), faults: [] };
+    const expected = { requests: requests.map((request) => request.slice()), errors: [] };
     t.deepEqual(read([stream]), expected, name);
     t.deepEqual(read(Array.from(stream)), expected, `${name}, byte by byte`);
     for (let cut = 1; cut < stream.length; cut++) {
@@ -110,49 +112,49 @@ test('requests come out as they were sent: whole, byte by byte, and cut at every
   }
 });
 
-test('broken requests are refused in the words of Redis, after the sound ones before them', (t) => {
-  for (const [stream, requests, text] of FAULTS) {
+test("malformed requests get Redis's errors, after the valid requests before them", (t) => {
+  for (const [stream, requests, text] of PROTOCOL_ERRORS) {
     const label = JSON.stringify(stream.slice(0, 40));
     const pieces =
       stream.length < 1000 ? [Array.from(stream), [stream]] : [[stream], [stream.slice(0, 9), stream.slice(9)]];
     for (const chunks of pieces) {
-      const heard = read([...chunks, '*1\r\n$4\r\nPING\r\n']);
-      t.is(heard.requests.length, requests, label);
-      t.deepEqual(heard.faults, [text], label);
+      const output = read([...chunks, '*1\r\n$4\r\nPING\r\n']);
+      t.is(output.requests.length, requests, label);
+      t.deepEqual(output.errors, [text], label);
     }
   }
 });
 
-test('what is not yet broken is waited for', (t) => {
-  for (const stream of UNFINISHED) t.deepEqual(read([stream]), { requests: [], faults: [] }, stream.slice(0, 40));
+test('incomplete input yields neither a request nor an error', (t) => {
+  for (const stream of UNFINISHED) t.deepEqual(read([stream]), { requests: [], errors: [] }, stream.slice(0, 40));
 });
 
-test('the limits that the reader was given hold', (t) => {
+test('the reader enforces its limits', (t) => {
   const limits = { bulkBytesMax: 8, queryBufferBytesMax: 100 };
   t.deepEqual(read(['*1\r\n$8\r\n12345678\r\n'], limits).requests, [['12345678']]);
-  t.deepEqual(read(['*1\r\n$9\r\n'], limits).faults, ['Protocol error: invalid bulk length']);
-  t.deepEqual(read([`*${ARGUMENTS_MAX + 1}\r\n`]).faults, [
+  t.deepEqual(read(['*1\r\n$9\r\n'], limits).errors, ['Protocol error: invalid bulk length']);
+  t.deepEqual(read([`*${ARGUMENTS_MAX + 1}\r\n`]).errors, [
     `Protocol error: invalid multibulk length: a request has at most ${ARGUMENTS_MAX} arguments`,
   ]);
   const many = '$8\r\n12345678\r\n';
-  t.deepEqual(read(['*90\r\n', many.repeat(6)], limits).faults, []);
-  t.deepEqual(read(['*90\r\n', many.repeat(6), many], limits).faults, ['query buffer full']);
-  t.deepEqual(read(['x'.repeat(101), '\n'], limits).faults, ['query buffer full']);
+  t.deepEqual(read(['*90\r\n', many.repeat(6)], limits).errors, []);
+  t.deepEqual(read(['*90\r\n', many.repeat(6), many], limits).errors, ['query buffer full']);
+  t.deepEqual(read(['x'.repeat(101), '\n'], limits).errors, ['query buffer full']);
 });
 
-test('a stream of requests comes out the same however it is cut', (t) => {
+test('random requests parse the same with any chunking', (t) => {
   const request = fc.array(fc.uint8Array({ maxLength: 40 }), { minLength: 1, maxLength: 5 });
   const cuts = fc.array(fc.nat(), { maxLength: 20 });
   fc.assert(
     fc.property(fc.array(request, { maxLength: 60 }), cuts, (requests, points) => {
       const stream = Buffer.concat(requests.map(encode));
       const expected = requests.map((args) => args.map((arg) => Buffer.from(arg).toString('latin1')));
-      t.deepEqual(read(cutAt(stream, points)), { requests: expected, faults: [] });
+      t.deepEqual(read(cutAt(stream, points)), { requests: expected, errors: [] });
     }),
   );
 });
 
-test('random bytes never throw, and mean the same however they are cut', (t) => {
+test('random bytes never throw, and parse the same with any chunking', (t) => {
   const likely = fc.constantFrom(
     '*',
     '$',
@@ -194,20 +196,20 @@ test('a huge announced argument allocates nothing until its bytes come', (t) => 
 });
 
 test('a request that trickles in a byte at a time costs time and memory in proportion to its bytes', (t) => {
-  const { reader, heard } = readerOf();
+  const { reader, output } = readerOf();
   const value = Buffer.alloc(1024 * 1024, 'v');
   const stream = encode([Buffer.from('SET'), Buffer.from('k'), value]);
   const before = process.memoryUsage().arrayBuffers;
-  let mostBytes = 0;
+  let peakBytes = 0;
   for (let i = 0; i < stream.length; i++) {
     reader.feed(stream.subarray(i, i + 1));
-    if (i % 100_000 === 0) mostBytes = Math.max(mostBytes, process.memoryUsage().arrayBuffers - before);
+    if (i % 100_000 === 0) peakBytes = Math.max(peakBytes, process.memoryUsage().arrayBuffers - before);
   }
   t.deepEqual(
-    heard.requests[0]?.map((arg) => arg.length),
+    output.requests[0]?.map((arg) => arg.length),
     [3, 1, value.length],
   );
-  t.true(mostBytes < 4 * value.length, `${mostBytes} bytes`);
+  t.true(peakBytes < 4 * value.length, `${peakBytes} bytes`);
 });
 
 test('small pieces between large ones do not keep large blocks alive', (t) => {
@@ -221,14 +223,14 @@ test('small pieces between large ones do not keep large blocks alive', (t) => {
   t.true(process.memoryUsage().arrayBuffers - before < 3 * 400 * 4097);
 });
 
-test('a reader that holds keeps the rest, and goes on where it stopped', (t) => {
+test('a held reader buffers its input and resumes where it stopped', (t) => {
   const requests: string[] = [];
   const reader: RequestReader = new RequestReader(LIMITS, {
     request: (args) => {
       requests.push(String(args[0]));
       reader.hold();
     },
-    ...faultless(t),
+    ...failOnError(t),
   });
   const sent = Array.from({ length: 1000 }, (_, i) => `${i}`);
   const stream = Buffer.concat(
@@ -245,7 +247,7 @@ test('a reader that holds keeps the rest, and goes on where it stopped', (t) => 
   t.is(reader.bufferedBytes, 0);
 });
 
-test('whoever holds and lets go within a request has what waits read after it, in its order', (t) => {
+test('holding and releasing inside the request callback preserves request order', (t) => {
   const requests: string[] = [];
   let waits = true;
   const reader: RequestReader = new RequestReader(LIMITS, {
@@ -254,11 +256,11 @@ test('whoever holds and lets go within a request has what waits read after it, i
       reader.hold();
       if (!waits) reader.release();
     },
-    ...faultless(t),
+    ...failOnError(t),
   });
   const sent = Array.from({ length: 300 }, (_, i) => `${i}`);
   for (const [i, word] of sent.entries()) {
-    // One request a chunk, two, or one and a half.
+    // Split the requests into chunks at varying offsets.
     const bytes = i % 7 === 0 ? Buffer.from(`${word}\n`) : encode([Buffer.from(word)]);
     reader.feed(bytes.subarray(0, i % 5));
     reader.feed(bytes.subarray(i % 5));
@@ -269,21 +271,21 @@ test('whoever holds and lets go within a request has what waits read after it, i
   t.is(reader.bufferedBytes, 0);
 });
 
-test('a reader that was stopped says nothing more, even within a run of requests', (t) => {
+test('a stopped reader emits nothing more, even from the current chunk', (t) => {
   const requests: string[] = [];
   const reader: RequestReader = new RequestReader(LIMITS, {
     request: (args) => {
       requests.push(String(args[0]));
       if (requests.length === 2) reader.stop();
     },
-    ...faultless(t),
+    ...failOnError(t),
   });
   reader.feed(Buffer.from('*1\r\n$1\r\na\r\n'.repeat(5)));
   reader.feed(Buffer.from('*1\r\n$1\r\na\r\n*x\r\n'));
   t.is(requests.length, 2);
 });
 
-test('many arguments come out as they went in, however the stream is cut, and count from their arrival', (t) => {
+test('a request with many arguments parses with any chunking, and counts as buffered while incomplete', (t) => {
   const words = Array.from({ length: 20_000 }, (_, at) => (at % 7 === 0 ? '' : `${'x'.repeat(at % 30)}\r\n${at}`));
   const many = encode(words.map((word) => Buffer.from(word)));
   const stream = Buffer.concat([encode([Buffer.from('first')]), many, encode([Buffer.from('behind')])]);
@@ -293,18 +295,18 @@ test('many arguments come out as they went in, however the stream is cut, and co
   for (const bytes of [997, 65_536, 100_000, stream.length]) {
     const chunks = [];
     for (let at = 0; at < stream.length; at += bytes) chunks.push(stream.subarray(at, at + bytes));
-    t.deepEqual(read(chunks), { requests: [['first'], words, ['behind']], faults: [] }, `pieces of ${bytes}`);
+    t.deepEqual(read(chunks), { requests: [['first'], words, ['behind']], errors: [] }, `pieces of ${bytes}`);
   }
 });
 
-test('the keys of requests that came at once are told before the first of them is handed on', (t) => {
-  const heard: string[] = [];
+test('the keys of pipelined requests are prefetched before the first request is dispatched', (t) => {
+  const output: string[] = [];
   const reader = new RequestReader(LIMITS, {
-    request: (args) => heard.push(args.join(' ')),
-    ...faultless(t),
+    request: (args) => output.push(args.join(' ')),
+    ...failOnError(t),
     keys: {
-      expect: (bytes, start, end) => heard.push(`soon ${bytes.toString('latin1', start, end)}`),
-      fetch: () => heard.push('now'),
+      expect: (bytes, start, end) => output.push(`soon ${bytes.toString('latin1', start, end)}`),
+      fetch: () => output.push('now'),
     },
   });
   reader.feed(Buffer.concat([encode([Buffer.from('GET'), Buffer.from('a')]), encode([Buffer.from('PING')])]));
@@ -312,7 +314,7 @@ test('the keys of requests that came at once are told before the first of them i
     Buffer.concat(['b', 'cc'].map((key) => encode([Buffer.from('SET'), Buffer.from(key), Buffer.from('v')]))),
   );
   reader.feed(encode([Buffer.from('GET'), Buffer.from('alone')]));
-  t.deepEqual(heard, [
+  t.deepEqual(output, [
     'soon a',
     'now',
     'GET a',
@@ -327,7 +329,7 @@ test('the keys of requests that came at once are told before the first of them i
   ]);
 });
 
-test('arguments are what a slice of a Buffer is, however often they come', (t) => {
+test('RequestRun.slice matches a Buffer slice, also for repeated arguments', (t) => {
   const word = fc.string({ maxLength: 10, unit: fc.constantFrom('a', 'b', 'G', '\0', 'ÿ') });
   fc.assert(
     fc.property(fc.array(word, { maxLength: 300 }), fc.nat({ max: 5 }), (all, start) => {
@@ -349,7 +351,7 @@ test('arguments are what a slice of a Buffer is, however often they come', (t) =
   );
 });
 
-test('a word that comes again is made once, and keeps no request in memory', (t) => {
+test("a repeated argument is interned and does not retain its request's buffer", (t) => {
   const chunk = Buffer.concat([Buffer.from('COMMAND'), Buffer.alloc(1000)]);
   const words = Array.from({ length: 4 }, () => new RequestRun(chunk, 0, chunk.length).slice(0, 7));
   t.is(words[3], words[2]);

@@ -1,0 +1,49 @@
+/**
+ * Setup for strict-key scenarios. Importing this module patches `StrictRpc` so that tests can drop selected requests
+ * between nodes.
+ */
+import type { KeyspaceRow } from '../../cluster/placement/keyspaces/keyspaces.js';
+import type { NodeId } from '../../cluster/ring/ring.js';
+import { type Queries, queriesOf } from '../../cluster/strict/queries.js';
+import { StrictRpc } from '../../cluster/strict/rpc.js';
+import type { Machine } from './machine.js';
+import { Scenario } from './scenario.js';
+import { awaitConvergence, STRICT_KEYS } from './strict.js';
+
+type Name = Exclude<keyof Queries, 'kept' | 'given'>;
+
+const QUERIES = queriesOf(1);
+let isLost: (code: number, to: NodeId) => boolean = () => false;
+
+const { on } = StrictRpc.prototype;
+StrictRpc.prototype.on = function losing(this: StrictRpc, query, handler) {
+  const self = Reflect.get(this, 'self') as NodeId;
+  on.call(this, query, (request, from) =>
+    isLost(query.code, self) ? new Promise(() => undefined) : handler(request as never, from),
+  );
+};
+
+/** Delivers the named requests only to these machines, until the next call. */
+export function deliverOnlyTo(machines: readonly Machine[], ...names: readonly Name[]): void {
+  isLost = (code, to) => names.some((name) => QUERIES[name].code === code) && machines.every(({ id }) => id !== to);
+}
+
+export function deliverAll(): void {
+  deliverOnlyTo([]);
+}
+
+/** Starts a cluster and waits until it serves strict keys. */
+export async function strictScenario(
+  more: Parameters<typeof Scenario.begin>[2] & { readonly nodes?: number; readonly rows?: readonly KeyspaceRow[] } = {},
+): Promise<Scenario> {
+  const { nodes, rows = [STRICT_KEYS], ...others } = more;
+  deliverAll();
+  const scenario = await Scenario.begin(rows, nodes, others);
+  await settle(scenario);
+  return scenario;
+}
+
+export async function settle({ small }: Scenario): Promise<void> {
+  const left = await awaitConvergence(small);
+  if (left.length > 0) throw new Error(left.join('\n'));
+}

@@ -1,0 +1,88 @@
+import test, { type ExecutionContext } from 'ava';
+import { Grants } from '../../cluster/compat/grants.js';
+import { Assumptions } from '../../cluster/executor/assumptions.js';
+import { LockTable } from '../../cluster/executor/lock-table.js';
+import { byMode, sampledVariants } from '../run-mode.js';
+import { stubMethod } from './stub-method.js';
+import { TEST_TIMEOUT_MS } from './test-timeout.js';
+import { simulateTransactions, type TransactionsOptions, VARIANTS } from './transactions.js';
+
+type Variant = Omit<TransactionsOptions, 'seed' | 'durationMs'>;
+
+const FIRST_SEED = 9_000;
+const SEEDS = byMode(1, 2);
+const DURATION_MS = 3_000;
+/** One of the few seeds that expose a partial commit. */
+const PARTIAL_COMMIT_SEED = 9_026;
+/** The maximum number of seeds tried to detect a mutation. */
+const MUTATION_SEEDS_MAX = 60;
+/** Violations caused by a transaction overwriting another that it did not see. */
+const LOST = /^(wrong order|lost)/;
+
+for (const [title, variant] of sampledVariants(Object.entries(VARIANTS), 2)) {
+  test.serial(title, async (t) => {
+    t.timeout(TEST_TIMEOUT_MS);
+    let sum = 0;
+    for (let seed = FIRST_SEED; seed < FIRST_SEED + SEEDS; seed++) {
+      const { violations, acknowledged } = await simulateTransactions({ seed, durationMs: DURATION_MS, ...variant });
+      t.deepEqual(violations, [], `seed ${seed}`);
+      sum += acknowledged;
+    }
+    t.true(sum > 25 * SEEDS);
+  });
+}
+
+/** Replaces a method on all nodes while seeds are run, until one shows a violation of the kind `expected`. */
+async function detectsMutation<K extends PropertyKey, T extends Record<K, unknown>>(
+  t: ExecutionContext,
+  prototype: T,
+  name: K,
+  broken: T[K],
+  variant: Variant,
+  expected: RegExp,
+  firstSeed = FIRST_SEED,
+): Promise<void> {
+  t.timeout(TEST_TIMEOUT_MS);
+  stubMethod(t, prototype, name, broken);
+  for (let seed = firstSeed; seed < firstSeed + MUTATION_SEEDS_MAX; seed++) {
+    const { violations } = await simulateTransactions({ seed, durationMs: DURATION_MS, ...variant });
+    const found = violations.find((violation) => expected.test(violation));
+    if (found === undefined) continue;
+    t.log(`seed ${seed}: ${found}`);
+    t.pass();
+    return;
+  }
+  t.fail('no seed detected the mutation');
+}
+
+test.serial('locks without mutual exclusion are detected', async (t) => {
+  stubMethod(t, LockTable.prototype, 'unlock', () => undefined);
+  await detectsMutation(t, LockTable.prototype, 'tryLock', () => true, { load: 'merged', faults: ['pauses'] }, LOST);
+});
+
+test.serial('a leader that unlocks keys before the commit is detected', async (t) => {
+  const { lock } = Grants.prototype;
+  const tooEarly: Grants['lock'] = async function (this: Grants, kind, owner, id, wanted) {
+    const granted = await lock.call(this, kind, owner, id, wanted);
+    this.unlock(owner, id);
+    return granted;
+  };
+  await detectsMutation(t, Grants.prototype, 'lock', tooEarly, { load: 'appended', faults: ['pauses'] }, LOST);
+});
+
+test.serial('a batch that does not check its assumptions is detected', async (t) => {
+  const unchecked: Assumptions['confirm'] = function (this: Assumptions, { address }) {
+    return this.assume(address);
+  };
+  const variant = { load: 'appended', faults: ['pauses'], namesOneKey: true } as const;
+  await detectsMutation(t, Assumptions.prototype, 'confirm', unchecked, variant, LOST);
+});
+
+test.serial('leaders that keep only their own rows of a commit are detected', async (t) => {
+  const { commit } = Grants.prototype;
+  const onlyOwn: Grants['commit'] = function (this: Grants, owner, id, rows, own, done, durability) {
+    commit.call(this, owner, id, durability === undefined ? rows.slice(0, own) : rows, own, done, durability);
+  };
+  const variant = { load: 'merged', faults: ['kills'] } as const;
+  await detectsMutation(t, Grants.prototype, 'commit', onlyOwn, variant, /^in part/, PARTIAL_COMMIT_SEED);
+});

@@ -1,0 +1,148 @@
+import test from 'ava';
+import { bitfieldUpdate } from '../../../../cluster/updates/bitfield.js';
+import {
+  appendUpdate,
+  GETDEL_UPDATE,
+  setBitUpdate,
+  setRangeUpdate,
+} from '../../../../cluster/updates/string-operations.js';
+import { applyRetry as applyAgainSince, applyUpdate, type Update } from '../../../../cluster/updates/update.js';
+import type { UpdateEnv } from '../../../../cluster/updates/update-kind.js';
+import type { ActorId } from '../../../../cluster/versioning/actor.js';
+import { NEVER_WRITTEN } from '../../../../cluster/versioning/counter.js';
+import type { Written } from '../../../../cluster/versioning/encoded.js';
+import { actorNamed, objectWith } from '../../scripted-node.js';
+
+const NOW_MS = 1_000_000;
+const envOf = (newestDecides: boolean): UpdateEnv => ({
+  nowMs: NOW_MS,
+  newestDecides,
+  actor: 'f'.repeat(16) as ActorId,
+  absentEpoch: NEVER_WRITTEN,
+});
+/** The dot counter of the stored version in these tests. */
+const COUNTER = 5;
+const applyAgain = (...[object, change, env]: Parameters<typeof applyUpdate>) =>
+  applyAgainSince(object, change, env, COUNTER - 1);
+const LATER = NOW_MS + 5_000;
+const EMPTY_CONTEXT = new Map();
+
+function set(overrides: Partial<Update & { kind: 'set' }> = {}): Update {
+  const plain = { keepExpiry: false, expiryMs: 0, returnsPrevious: false, context: undefined } as const;
+  return { kind: 'set', condition: 'always', value: Buffer.from('mine'), ...plain, ...overrides };
+}
+
+function held(value: string | undefined, expiryMs = 0): Buffer {
+  const dot = { actor: actorNamed('a'), counter: COUNTER };
+  return value === undefined ? objectWith({ ...dot, tombstone: true }) : objectWith({ ...dot, value, expiryMs });
+}
+
+function texts(written: readonly Written[] | undefined): string[] | undefined {
+  return written?.map(({ tombstone, expiryMs, value }) => (tombstone ? '†' : `${value}@${expiryMs}`));
+}
+
+test('a retried SET that finds its own value counts as applied and rewrites it, under any condition', (t) => {
+  for (const condition of ['always', 'absent', 'present'] as const) {
+    const outcome = applyAgain(held('mine'), set({ condition }), envOf(false));
+    t.like(outcome, { applied: true, previous: undefined });
+    t.deepEqual(texts(outcome?.written), ['mine@0'], condition);
+  }
+});
+
+test('a retried SET IFEQ recognizes its own value', (t) => {
+  const condition = { word: 'IFEQ', to: Buffer.from('before') } as const;
+  t.deepEqual(texts(applyAgain(held('mine'), set({ condition }), envOf(false))?.written), ['mine@0']);
+  t.deepEqual(texts(applyAgain(held('before'), set({ condition }), envOf(false))?.written), ['mine@0']);
+  t.like(applyAgain(held('theirs'), set({ condition }), envOf(false)), { applied: false, written: undefined });
+});
+
+test('a retried SET that finds another value or expiry behaves like a first attempt', (t) => {
+  for (const object of [held('theirs'), held('mine', LATER), null, held(undefined)]) {
+    for (const condition of ['always', 'absent', 'present'] as const) {
+      const change = set({ condition });
+      t.deepEqual(applyAgain(object, change, envOf(false)), applyUpdate(object, change, envOf(false)));
+    }
+  }
+  t.false(applyAgain(held('theirs'), set({ condition: 'absent' }), envOf(false))?.applied);
+});
+
+test('a retried SET KEEPTTL keeps the expiry', (t) => {
+  const outcome = applyAgain(held('mine', LATER), set({ keepExpiry: true }), envOf(false));
+  t.deepEqual(texts(outcome?.written), [`mine@${LATER}`]);
+});
+
+test('a retried SET GET succeeds only if the previous value can still be determined', (t) => {
+  const withGet = { returnsPrevious: true } as const;
+  t.is(applyAgain(held('mine'), set(withGet), envOf(false)), undefined);
+  t.is(applyAgain(held('mine'), set({ ...withGet, condition: 'present' }), envOf(false)), undefined);
+  t.like(applyAgain(held('theirs'), set(withGet), envOf(false)), { applied: true, previous: Buffer.from('theirs') });
+  t.like(applyAgain(held('mine'), set({ ...withGet, condition: 'absent' }), envOf(false)), {
+    applied: true,
+    previous: undefined,
+  });
+});
+
+test('a retried delete counts as applied on a tombstone, but not on an absent key', (t) => {
+  for (const context of [undefined, EMPTY_CONTEXT]) {
+    const outcome = applyAgain(held(undefined), { kind: 'delete', context }, envOf(false));
+    t.true(outcome?.applied);
+    t.deepEqual(texts(outcome?.written), ['†']);
+    t.like(applyAgain(null, { kind: 'delete', context }, envOf(false)), { applied: false, written: undefined });
+  }
+  t.like(applyAgain(held('theirs'), { kind: 'delete', context: undefined }, envOf(false)), { applied: true });
+});
+
+test('a version older than the request is not attributed to its first attempt', (t) => {
+  const past: Update = { kind: 'expire', condition: 0, expiryMs: NOW_MS - 1 };
+  const deletion: Update = { kind: 'delete', context: undefined };
+  const cases: [Buffer, Update][] = [
+    [held('mine'), set({ condition: 'absent' })],
+    [held(undefined), deletion],
+    [held(undefined), { ...deletion, context: EMPTY_CONTEXT }],
+    [held(undefined), past],
+  ];
+  for (const [object, change] of cases) {
+    t.true(applyAgain(object, change, envOf(false))?.applied, change.kind);
+    t.like(applyAgainSince(object, change, envOf(false), COUNTER), { applied: false, written: undefined });
+  }
+});
+
+test('a retried EXPIRE that finds its own expiry counts as applied', (t) => {
+  const EXPIRE_IF_NONE = 1;
+  const change: Update = { kind: 'expire', condition: EXPIRE_IF_NONE, expiryMs: LATER };
+  t.deepEqual(texts(applyAgain(held('x', LATER), change, envOf(false))?.written), [`x@${LATER}`]);
+  t.false(applyAgainSince(held('x', LATER + 1), change, envOf(false), COUNTER)?.applied);
+  const persist: Update = { kind: 'expire', condition: 0, expiryMs: 0 };
+  t.true(applyAgain(held('x'), persist, envOf(false))?.applied);
+  const past: Update = { kind: 'expire', condition: 0, expiryMs: NOW_MS - 1 };
+  t.true(applyAgain(held(undefined), past, envOf(false))?.applied);
+  t.false(applyAgain(null, past, envOf(false))?.applied);
+  t.deepEqual(texts(applyAgain(held('x'), past, envOf(false))?.written), ['†']);
+});
+
+test('non-idempotent updates are never retried', (t) => {
+  const value = Buffer.from('y');
+  const changes = [
+    appendUpdate(value, 10),
+    setRangeUpdate(1, value),
+    setBitUpdate(3, 1),
+    GETDEL_UPDATE,
+    bitfieldUpdate([]),
+  ];
+  for (const change of changes) {
+    for (const object of [null, held('xy')]) t.is(applyAgain(object, change, envOf(false)), undefined);
+  }
+});
+
+test('a retried delete or EXPIRE does not touch versions written after the request', (t) => {
+  const before = { actor: actorNamed('a'), counter: COUNTER - 2, value: 'old' };
+  const since = { actor: actorNamed('b'), counter: COUNTER, value: 'another lock' };
+  const deletes: Update = { kind: 'delete', context: undefined };
+  t.like(applyAgain(objectWith(since), deletes, envOf(true)), { applied: true, written: undefined });
+  const both = applyAgain(objectWith(since, before), deletes, envOf(false));
+  t.deepEqual(texts(both?.written), ['†']);
+  t.deepEqual([...(both?.context ?? [])], [[before.actor, before.counter]]);
+  const expires: Update = { kind: 'expire', condition: 0, expiryMs: LATER };
+  t.like(applyAgain(objectWith(since), expires, envOf(true)), { applied: true, written: undefined });
+  t.deepEqual(texts(applyAgain(objectWith(before), expires, envOf(true))?.written), [`old@${LATER}`]);
+});
