@@ -53,7 +53,7 @@ test.serial('redis-cli --rdb exports keys with the documented permissions', asyn
   const admin = connect(t, port);
   await grant(admin, 'import-export.md', /`\+[^`]+`/);
   await admin.set('exported', 'value');
-  const file = join(cluster.folder, 'dump.rdb');
+  const file = join(cluster.dir, 'dump.rdb');
   const result = await runProgram('redis-cli', ['-p', port, ...LOGIN, '--rdb', file]);
   t.is(result.code, 0, result.errorOutput);
   t.true(readFileSync(file).includes('exported'));

@@ -2,8 +2,8 @@
 import { readFileSync, rmSync } from 'node:fs';
 import test from 'ava';
 import { waitUntil } from '../../scripts/harness/processes/wait.js';
-import { basePort, type Launched, launchLine, launchLocalCluster } from './launched.js';
-import { READY_MS, runProgram, temporaryFolder } from './processes.js';
+import { basePort, type Launched, launchLine, launchLocalCluster } from './launch.js';
+import { READY_MS, runProgram, temporaryDir } from './processes.js';
 
 const PLACEHOLDER = /<(\w+)>/g;
 
@@ -34,7 +34,7 @@ async function terminalOutput(command: string): Promise<string> {
 
 test('every command in the tutorial prints the output that the page shows', async (t) => {
   const port = await basePort();
-  const directory = temporaryFolder();
+  const directory = temporaryDir();
   t.teardown(() => rmSync(directory, { recursive: true, maxRetries: 5 }));
   const page = readFileSync('server/docs/tutorial.md', 'utf8')
     .replace(/\b700[1-3]\b/g, (shown) => String(port + Number(shown) - 7001))

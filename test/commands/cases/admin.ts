@@ -209,8 +209,8 @@ const tracking: readonly Case[] = [
 
 export const adminFamilies: readonly CaseFamily[] = [
   { name: 'MEMORY', cases: memory },
-  { name: 'SAVE and its kin', cases: persistence },
-  { name: 'ROLE and its kin', cases: replication },
+  { name: 'SAVE and related commands', cases: persistence },
+  { name: 'ROLE and related commands', cases: replication },
   { name: 'FUNCTION, SCRIPT and MODULE', cases: scripting },
   { name: 'LOLWUT', cases: lolwut },
   { name: 'CLIENT PAUSE and UNBLOCK', cases: pause },

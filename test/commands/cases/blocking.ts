@@ -126,6 +126,6 @@ const keysOf: readonly Case[] = [
 export const blockingFamilies: readonly CaseFamily[] = [
   { name: 'lists that wait', cases: lists },
   { name: 'sorted sets that wait', cases: sortedSets },
-  { name: 'nobody waits in transactions', cases: inTransactions },
+  { name: 'blocking commands in transactions', cases: inTransactions },
   { name: 'keys of lists that wait', cases: keysOf },
 ];

@@ -120,10 +120,10 @@ function overtime(resp: 2 | 3, nullReply: string): CaseFamily {
 }
 
 export const expiryFamilies: readonly CaseFamily[] = [
-  { name: 'the times of EXPIRE and its kin', cases: numbers },
-  { name: 'the conditions of EXPIRE and its kin', cases: conditions },
+  { name: 'the times of EXPIRE and related commands', cases: numbers },
+  { name: 'the conditions of EXPIRE and related commands', cases: conditions },
   { name: 'times in the past', cases: past },
-  { name: 'TTL, PERSIST and their kin', cases: readers },
+  { name: 'TTL, PERSIST and related commands', cases: readers },
 ];
 
 /** Cases that wait for a key to expire. They select their own RESP version. */

@@ -236,7 +236,7 @@ test('loading a damaged database row fails', async (t) => {
   );
   await world.timers.until(row.save());
   const error = await world.timers.until(loadDatabases(store, world.log).catch((reason: Error) => reason.message));
-  t.is(error, 'the database metadata row is damaged');
+  t.is(error, 'the stored databases row is damaged');
 });
 
 test('a malformed database request gets an empty response', async (t) => {

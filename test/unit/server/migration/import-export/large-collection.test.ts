@@ -89,7 +89,7 @@ test('each element is imported once and in order despite in-doubt replies', asyn
 
 test('an existing key is kept unless replacement is requested', async (t) => {
   const node = new FlakyNode(
-    () => node.asked === 1,
+    () => node.calls === 1,
     () => false,
   );
   node.list = ['mine'];
