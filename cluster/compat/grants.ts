@@ -157,7 +157,7 @@ export class Grants {
       grant?.locks.unlockAfter(ownRows, progress);
     };
     if (durability !== undefined)
-      mergeLocally(quorum, rows, { durability, isWhole: true }, () => progressed('local'), done);
+      mergeLocally(quorum, rows, { durability, isAtomic: true }, () => progressed('local'), done);
     else {
       const reply = (failure: Failure | undefined): void => {
         if (failure !== undefined && !mayHaveWritten(failure) && failure.code !== 'StoreFailed') this.unlock(owner, id);

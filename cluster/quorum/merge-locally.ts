@@ -9,7 +9,7 @@ import type { FinalRow } from './write-all.js';
 export function mergeLocally(
   { replica, hybridClock }: Pick<WriteDependencies, 'replica' | 'hybridClock'>,
   rows: readonly FinalRow[],
-  { durability, isWhole: isAtomic }: { readonly durability: Durability; readonly isWhole: boolean },
+  { durability, isAtomic }: { readonly durability: Durability; readonly isAtomic: boolean },
   merged: () => void,
   done: (failure: Failure | undefined) => void,
 ): void {

@@ -11,7 +11,7 @@
  *            └─ unknown ──────────────────────────────────────> the next leader, marked as a retry; three runs at most
  * ```
  *
- * A retried update checks whether it has already taken effect: see `applyAgain`.
+ * A retried update checks whether it has already taken effect: see `applyRetry`.
  */
 
 import { copyOf } from '../bytes/short-bytes.js';

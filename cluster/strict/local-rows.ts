@@ -40,7 +40,7 @@ export async function mergeRows(
   for (const batch of chunksOf(rows, ROWS_PER_STEP)) {
     left -= batch.length;
     const failure = await new Promise<Failure | undefined>((stored) =>
-      mergeLocally(node, batch, { durability: LOG, isWhole: false }, () => left === 0 && merged(), stored),
+      mergeLocally(node, batch, { durability: LOG, isAtomic: false }, () => left === 0 && merged(), stored),
     );
     if (failure !== undefined) return failure;
   }

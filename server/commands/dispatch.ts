@@ -77,7 +77,7 @@ export class Dispatcher implements RequestHandler {
     return this.#server.access.createLogin();
   }
 
-  doorFault(remoteAddress: string | undefined): string | undefined {
+  rejectionFor(remoteAddress: string | undefined): string | undefined {
     return this.#server.access.protectedModeError(remoteAddress);
   }
 

@@ -59,12 +59,12 @@ export class Gather<T> implements Schedulable {
     this.#parts = parts;
     this.#batchSize = Math.max(1, Math.min(Math.floor(KEYS_PER_BATCH / keysEach), fitting));
     this.#next = 0;
-    if (requests.isExclusive) this.goOnInTurn();
-    else requests.runExclusive(this.#call.slot, () => this.goOnInTurn());
+    if (requests.isExclusive) this.resumeScheduled();
+    else requests.runExclusive(this.#call.slot, () => this.resumeScheduled());
   }
 
   /** Sends the next batch. */
-  goOnInTurn(): void {
+  resumeScheduled(): void {
     const { clock, scheduler } = this.#call.connection.context;
     const from = this.#next;
     this.#next = Math.min(this.#count, from + this.#batchSize);

@@ -37,7 +37,7 @@ async function begin(t: ExecutionContext, nodes = 3, options: Parameters<typeof 
         }),
       ),
     );
-  return { story: scenario, leadsAt: selectionAt, leadersOf };
+  return { scenario, leadersAt: selectionAt, leadersOf };
 }
 
 /** Returns one key led by each node. */
@@ -128,7 +128,7 @@ class Pipelines {
 }
 
 test.serial('transactions from all nodes on one prefix give it a single leader until it goes idle', async (t) => {
-  const { story: scenario, leadersOf } = await begin(t);
+  const { scenario, leadersOf } = await begin(t);
   const keys = keysOf(scenario, 'q:mail:');
   await runPrograms(scenario, scenario.machines, keys, 3 * CLAIM.programs);
   t.is(leadersOf([...keys, ...keysOf(scenario, 'q:mail:job:')]).size, 1);
@@ -139,7 +139,7 @@ test.serial('transactions from all nodes on one prefix give it a single leader u
 });
 
 test.serial('a cluster with an older node makes no claims', async (t) => {
-  const { story: scenario, leadersOf } = await begin(t, 3, { protocolVersionMax: VERSION_MAX - 1 });
+  const { scenario, leadersOf } = await begin(t, 3, { protocolVersionMax: VERSION_MAX - 1 });
   const keys = keysOf(scenario, 'q:');
   for (const machine of scenario.machines) {
     machine.crash('process');
@@ -152,7 +152,7 @@ test.serial('a cluster with an older node makes no claims', async (t) => {
 });
 
 test.serial('a claim ends when keys under its prefix become strict', async (t) => {
-  const { story: scenario, leadsAt: selectionAt } = await begin(t);
+  const { scenario, leadersAt: selectionAt } = await begin(t);
   const [claimant, other] = scenario.machines;
   const [keys, strictKeys] = [keysOf(scenario, 'q:'), keysOf(scenario, 'q:strict:')];
   selectionAt(claimant).setClaims(['q:', 'r:']);
@@ -172,7 +172,7 @@ test.serial('a claim ends when keys under its prefix become strict', async (t) =
 
 /** Two nodes claim overlapping prefixes at the same time, and release them one after the other. */
 async function claimAndRelease(t: ExecutionContext, nodes: number): Promise<string[]> {
-  const { story: scenario, leadsAt: selectionAt } = await begin(t, nodes);
+  const { scenario, leadersAt: selectionAt } = await begin(t, nodes);
   const clients = new Pipelines(scenario, ['q:', 'q:a:'], 1);
   await scenario.advance(20);
   for (const at of [1, 2]) {
@@ -196,7 +196,7 @@ for (const nodes of [3, 5]) {
 
 /** Counts the appends that are lost when the old and the new leader both receive one while a claim is propagating. */
 async function lostAppends(t: ExecutionContext): Promise<number> {
-  const { story: scenario, leadsAt: selectionAt } = await begin(t);
+  const { scenario, leadersAt: selectionAt } = await begin(t);
   const [first, claimant] = scenario.machines;
   const keys = Array.from({ length: 8 }, () => scenario.keyLedBy(first, 'q:'));
   await scenario.run(first, 'append', scenario.keyLedBy(first), 'confirms its view');
@@ -232,7 +232,7 @@ const FAULTS: Record<string, (scenario: Scenario, claimant: Machine) => void> = 
 
 for (const [name, fault] of Object.entries(FAULTS)) {
   test.serial(`a claim ends without loss when its node ${name}`, async (t) => {
-    const { story: scenario, leadsAt: selectionAt, leadersOf } = await begin(t);
+    const { scenario, leadersAt: selectionAt, leadersOf } = await begin(t);
     const clients = new Pipelines(scenario, ['q:'], 50);
     selectionAt(scenario.node(1)).setClaims(['q:']);
     await scenario.advance(300);
@@ -246,7 +246,7 @@ for (const [name, fault] of Object.entries(FAULTS)) {
 }
 
 test.serial('a node that joins learns the claims', async (t) => {
-  const { story: scenario, leadsAt: selectionAt, leadersOf } = await begin(t, 3, { isElastic: true });
+  const { scenario, leadersAt: selectionAt, leadersOf } = await begin(t, 3, { isElastic: true });
   const claimant = scenario.node(1);
   selectionAt(claimant).setClaims(['q:']);
   const clients = new Pipelines(scenario, ['q:'], 50);
@@ -261,7 +261,7 @@ test.serial('a node that joins learns the claims', async (t) => {
 });
 
 test.serial('each leader of a large collection compares its rows again after a claim or a release', async (t) => {
-  const { story: scenario, leadsAt: selectionAt } = await begin(t, 3, { smallElementsMax: 4 });
+  const { scenario, leadersAt: selectionAt } = await begin(t, 3, { smallElementsMax: 4 });
   const [key, first, claimant, third] = scenario.key('q:');
   const items = [...'abcdefgh'];
   await scenario.run(third, 'rpush', key, ...items);

@@ -23,7 +23,7 @@ for (const [title, faults] of sampledVariants(Object.entries(SCENARIOS), 2)) {
       const { violations, acknowledged } = await simulateCollections({
         seed,
         durationMs: DURATION_MS,
-        troubles: faults,
+        faults,
       });
       t.deepEqual(violations, [], `seed ${seed}`);
       t.true(acknowledged > 10);

@@ -16,7 +16,7 @@ export interface CollectionsOptions {
   readonly seed: number;
   /** How long the clients run, in simulated time. */
   readonly durationMs: number;
-  readonly troubles: readonly InjectorKind[];
+  readonly faults: readonly InjectorKind[];
   readonly tampering?: Tampering;
 }
 
@@ -36,7 +36,7 @@ const ANSWER_US_MAX = 5_000_000;
 const RECONNECT_US = 50_000;
 
 export async function simulateCollections(options: CollectionsOptions): Promise<CollectionsResult> {
-  const { seed, durationMs, troubles: faults, tampering = {} } = options;
+  const { seed, durationMs, faults, tampering = {} } = options;
   const random = new Prng(seed);
   const isSteady = faults.every((kind) => INJECTORS[kind].isSteady);
   const keyspaces = [faults.includes('kills') ? STRICT_ROW : ROW];

@@ -49,11 +49,11 @@ class PausableDisks {
   }
 }
 
-async function begin(): Promise<{ story: Scenario; disks: PausableDisks; key: string; lead: Machine }> {
+async function begin(): Promise<{ scenario: Scenario; disks: PausableDisks; key: string; leader: Machine }> {
   const disks = new PausableDisks();
   const scenario = await Scenario.begin([STRICT_ROW], 3, { smallElementsMax: 8, tampering: { store: disks.store } });
   const [key, leader] = scenario.key('key');
-  return { story: scenario, disks, key, lead: leader };
+  return { scenario, disks, key, leader };
 }
 
 async function stopAll(scenario: Scenario): Promise<void> {
@@ -76,7 +76,7 @@ async function killAll(scenario: Scenario): Promise<void> {
 
 test.serial('after a clean shutdown, commands on a large collection run without recounting it', async (t) => {
   t.timeout(TEST_TIMEOUT_MS);
-  const { story: scenario, disks, key, lead: leader } = await begin();
+  const { scenario, disks, key, leader } = await begin();
   const list = scenario.keyLedBy(leader, 'key');
   await scenario.run(leader, 'sadd', key, ...MEMBERS.map((member) => `gone ${member}`));
   await scenario.run(leader, 'del', key);
@@ -102,7 +102,7 @@ for (const isOlder of [false, true]) {
   const who = isOlder ? 'an older version that ignores them' : 'a node that was killed';
   test.serial(`counts saved at a clean shutdown are discarded once ${who} has used the data directory`, async (t) => {
     t.timeout(TEST_TIMEOUT_MS);
-    const { story: scenario, disks, key, lead: leader } = await begin();
+    const { scenario, disks, key, leader } = await begin();
     await scenario.run(leader, 'sadd', key, ...MEMBERS);
     await stopAll(scenario);
     const name = storageKey(STORAGE_KIND.meta, 0, 0, 'left').toString('latin1');
@@ -126,7 +126,7 @@ test.serial(
   'after a crash, a member lookup does not wait for the recount, and each node counts only once',
   async (t) => {
     t.timeout(TEST_TIMEOUT_MS);
-    const { story: scenario, disks, key, lead: leader } = await begin();
+    const { scenario, disks, key, leader } = await begin();
     await scenario.run(leader, 'sadd', key, ...MEMBERS);
     await killAll(scenario);
     disks.isPaused = true;
@@ -150,7 +150,7 @@ test.serial(
 
 test.serial('a row that arrives while a collection is loading does not cause a reload', async (t) => {
   t.timeout(TEST_TIMEOUT_MS);
-  const { story: scenario, disks, key, lead: leader } = await begin();
+  const { scenario, disks, key, leader } = await begin();
   await scenario.run(leader, 'sadd', key, ...MEMBERS);
   await stopAll(scenario);
   await startAll(scenario);
@@ -194,7 +194,7 @@ test.serial(
   'a scan of an unloaded collection reads only the rows it returns, and returns each member once',
   async (t) => {
     t.timeout(TEST_TIMEOUT_MS);
-    const { story: scenario, key, lead: leader } = await begin();
+    const { scenario, key, leader } = await begin();
     await scenario.run(leader, 'sadd', key, ...MEMBERS);
     await stopAll(scenario);
     await startAll(scenario);

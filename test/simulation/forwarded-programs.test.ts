@@ -44,11 +44,11 @@ async function begin() {
       scenario.small.request(origin, send, resolve);
     });
   };
-  return { story: scenario, key, leader, origin, third, forward };
+  return { scenario, key, leader, origin, third, forward };
 }
 
 test.serial('if the leader dies before a replica has accepted, the program runs at its origin', async (t) => {
-  const { story: scenario, key, leader, origin, forward } = await begin();
+  const { scenario, key, leader, origin, forward } = await begin();
   let hasRun = false;
   const reply = forward(() => {
     scenario.cutOff(leader);
@@ -63,7 +63,7 @@ test.serial('if the leader dies before a replica has accepted, the program runs 
 });
 
 test.serial('if the leader dies after one replica has accepted, the reply comes from the receipt', async (t) => {
-  const { story: scenario, key, leader, origin, third, forward } = await begin();
+  const { scenario, key, leader, origin, third, forward } = await begin();
   const reply = forward(() => {
     scenario.cut(leader, origin);
     scenario.delay(third, leader, SETTLED_MS);
@@ -75,7 +75,7 @@ test.serial('if the leader dies after one replica has accepted, the reply comes 
 });
 
 test.serial('if the leader and the replica that has accepted both die, the outcome is unknown', async (t) => {
-  const { story: scenario, key, leader, origin, third, forward } = await begin();
+  const { scenario, key, leader, origin, third, forward } = await begin();
   const reply = forward(() => scenario.cut(leader, origin));
   await scenario.until('a replica to accept', () => scenario.holds(third, key));
   for (const machine of [leader, third]) machine.crash('process');
@@ -83,7 +83,7 @@ test.serial('if the leader and the replica that has accepted both die, the outco
 });
 
 test.serial('a program that arrives after its origin has run it has no second effect', async (t) => {
-  const { story: scenario, key, leader, origin, forward } = await begin();
+  const { scenario, key, leader, origin, forward } = await begin();
   scenario.delay(origin, leader, SETTLED_MS);
   t.is(await scenario.waitFor(forward()), 'at the origin');
   await scenario.advance(2 * SETTLED_MS);
@@ -91,7 +91,7 @@ test.serial('a program that arrives after its origin has run it has no second ef
 });
 
 test.serial('a program whose key stays locked returns to its origin', async (t) => {
-  const { story: scenario, key, leader, origin, forward } = await begin();
+  const { scenario, key, leader, origin, forward } = await begin();
   scenario.transact(leader, [key], () => scenario.sleep(SETTLED_MS));
   await scenario.advance(10);
   t.is(await scenario.waitFor(forward()), 'at the origin');
@@ -100,14 +100,14 @@ test.serial('a program whose key stays locked returns to its origin', async (t) 
 });
 
 test.serial("the client's next put replaces what its forwarded program has written", async (t) => {
-  const { story: scenario, key, origin, forward } = await begin();
+  const { scenario, key, origin, forward } = await begin();
   t.is(await scenario.waitFor(forward(undefined, (session) => put(session, key, 'next'))), 'at the leader');
   await scenario.advance(SETTLED_MS);
   t.deepEqual(await scenario.read(origin, key), ['next']);
 });
 
 test.serial('a program that a slow leader has declined is offered again', async (t) => {
-  const { story: scenario, key, leader, origin, forward } = await begin();
+  const { scenario, key, leader, origin, forward } = await begin();
   // Together these transactions outlast the wait limit of a forwarded program, but neither is long enough to mark the
   // key as busy.
   const occupy = (times: number): unknown =>

@@ -9,9 +9,9 @@ const APPENDED: Operation = {
   startUs: 0,
   endUs: 10,
   outcome: 'done',
-  told: '2',
+  reply: '2',
 };
-const ADDED: Operation = { ...APPENDED, kind: 'increment', key: 'n', told: '1' };
+const ADDED: Operation = { ...APPENDED, kind: 'increment', key: 'n', reply: '1' };
 
 function kinds(operations: readonly Operation[], held: string): (string | undefined)[] {
   const final = new Map(operations.map(({ key }) => [key, held]));
@@ -19,7 +19,7 @@ function kinds(operations: readonly Operation[], held: string): (string | undefi
 }
 
 test('the append check requires each acknowledged append exactly once, at the offset in its reply', (t) => {
-  const second = { ...APPENDED, token: '2;', told: '4' };
+  const second = { ...APPENDED, token: '2;', reply: '4' };
   t.deepEqual(kinds([APPENDED, second], '1;2;'), []);
   t.deepEqual(kinds([APPENDED, second], '2;'), ['lost', 'moved']);
   t.deepEqual(kinds([APPENDED, second], '1;2;1;'), ['twice']);
@@ -28,7 +28,7 @@ test('the append check requires each acknowledged append exactly once, at the of
 });
 
 test('the increment check requires each increment to count once and to get a distinct reply', (t) => {
-  const second = { ...ADDED, told: '2' };
+  const second = { ...ADDED, reply: '2' };
   t.deepEqual(kinds([ADDED, second], '2'), []);
   t.deepEqual(kinds([ADDED, second], '1'), ['lost']);
   t.deepEqual(kinds([ADDED, second], '3'), ['twice']);

@@ -16,7 +16,7 @@ export interface Operation {
   endUs: number;
   outcome: Outcome;
   /** The new string length or counter value. */
-  told: string;
+  reply: string;
 }
 
 /** The interval during which a client was certain that it held a lock. */
@@ -50,8 +50,8 @@ function checkAppends(appends: readonly Operation[], held: string): string[] {
     if (more.length > 0) found.push(`twice: ${describe(append)}`);
     else if (end === undefined && append.outcome === 'done') found.push(`lost: ${describe(append)}`);
     else if (end !== undefined && append.outcome === 'nothing') found.push(`refused, but there: ${describe(append)}`);
-    else if (append.outcome === 'done' && append.told !== `${end}`) {
-      found.push(`moved: ${describe(append)} returned ${append.told}, but ends at ${end}`);
+    else if (append.outcome === 'done' && append.reply !== `${end}`) {
+      found.push(`moved: ${describe(append)} returned ${append.reply}, but ends at ${end}`);
     }
   }
   return found;
@@ -68,11 +68,11 @@ function checkIncrements(key: string, increments: readonly Operation[], held: st
   }
   const byReply = new Map<string, Operation>();
   return done.flatMap((increment) => {
-    const other = byReply.get(increment.told);
-    byReply.set(increment.told, increment);
+    const other = byReply.get(increment.reply);
+    byReply.set(increment.reply, increment);
     return other === undefined
       ? []
-      : [`same number: ${describe(increment)} returned ${increment.told}, as did an increment by ${other.by}`];
+      : [`same number: ${describe(increment)} returned ${increment.reply}, as did an increment by ${other.by}`];
   });
 }
 

@@ -45,7 +45,7 @@ const LOCKS = ['l0', 'l1'];
 /** The result of a request. Callers get undefined instead if the node died. */
 interface Result {
   readonly failure?: Failure | undefined;
-  readonly told?: string | undefined;
+  readonly reply?: string | undefined;
 }
 
 export class LeaderClients {
@@ -115,7 +115,7 @@ export class LeaderClients {
   async #checkFinalState(): Promise<string[]> {
     const final = new Map<string, string>();
     for (const key of [...ACCOUNTS, ...TEXTS, ...NUMBERS]) {
-      const { failure, told: reply = '' } = await this.#runNow('get', key);
+      const { failure, reply = '' } = await this.#runNow('get', key);
       if (failure !== undefined) return [`${key} can't be read at the end: ${failure.code}`];
       final.set(key, reply);
     }
@@ -147,21 +147,21 @@ export class LeaderClients {
       startUs,
       endUs: startUs,
       outcome: 'unknown',
-      told: '',
+      reply: '',
     };
     this.#operations.push(operation);
     const result = await this.#run(machine, kind === 'append' ? ['append', key, token] : ['incrby', key, '1']);
     operation.outcome = this.#outcomeOf(result);
-    operation.told = result?.told ?? '';
+    operation.reply = result?.reply ?? '';
     operation.endUs = this.#nowUs;
-    this.#small.trace.line(machine.host, `${kind} ${token} to ${key}: ${operation.outcome} ${operation.told}`);
+    this.#small.trace.line(machine.host, `${kind} ${token} to ${key}: ${operation.outcome} ${operation.reply}`);
   }
 
   /** Transfers money like `WATCH`, `MGET` and `EXEC`: it writes only if both balances are unchanged. */
   async #move(machine: Machine, at: number, step: number): Promise<void> {
     const pair = [ACCOUNTS[at] ?? '', ACCOUNTS[(at + 1 + step) % ACCOUNTS.length] ?? ''];
     const seen: (string | undefined)[] = [];
-    for (const key of pair) seen.push((await this.#run(machine, ['get', key]))?.told);
+    for (const key of pair) seen.push((await this.#run(machine, ['get', key]))?.reply);
     if (seen.includes(undefined) || this.#areMovesPaused) return;
     let isMoved = false;
     this.#movesInFlight++;
@@ -198,7 +198,7 @@ export class LeaderClients {
     const value = `${++this.#lastToken}`;
     const result = await this.#run(machine, ['setnx', key, value]);
     const outcome = this.#outcomeOf(result);
-    if (outcome === 'nothing' || (outcome === 'done' && result?.told !== ':1')) return;
+    if (outcome === 'nothing' || (outcome === 'done' && result?.reply !== ':1')) return;
     const hold = { key, by: machine.host, fromUs: this.#nowUs, untilUs: Number.POSITIVE_INFINITY };
     if (outcome === 'done') this.#lockHolds.push(hold);
     await this.#pass(random.below(HOLD_US_MAX));
@@ -294,13 +294,13 @@ export class LeaderClients {
 }
 
 function resultOf(failure: Failure | undefined, reply: string): Result {
-  return failure === undefined ? { told: reply } : { failure };
+  return failure === undefined ? { reply } : { failure };
 }
 
 /** Resolves to undefined if the read fails. */
 function readValue(keys: Keys, key: string): Promise<string | undefined> {
   return new Promise((resolve) =>
-    runCommand(keys, ['get', key], (failure, reply) => resolve(resultOf(failure, reply).told)),
+    runCommand(keys, ['get', key], (failure, reply) => resolve(resultOf(failure, reply).reply)),
   );
 }
 

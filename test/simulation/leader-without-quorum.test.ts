@@ -32,12 +32,12 @@ async function open(r: number = ROW.r) {
     await scenario.until('the transaction', () => pending.answer !== undefined);
     return pending.answer;
   };
-  return { story: scenario, key, origin, third, blind, transact };
+  return { scenario, key, origin, third, blind, transact };
 }
 
 test.serial('a transaction is retried if the leader cannot read its key', async (t) => {
   t.timeout(TEST_TIMEOUT_MS);
-  const { story: scenario, key, origin, blind, transact } = await open();
+  const { scenario, key, origin, blind, transact } = await open();
   blind(BLIND_MS);
   t.is(await transact(), 'done');
   t.deepEqual(await scenario.read(origin, key), ['1']);
@@ -45,7 +45,7 @@ test.serial('a transaction is retried if the leader cannot read its key', async 
 
 test.serial('a transaction is retried if the leader refuses its commit', async (t) => {
   t.timeout(TEST_TIMEOUT_MS);
-  const { story: scenario, key, origin, blind, transact } = await open();
+  const { scenario, key, origin, blind, transact } = await open();
   let runs = 0;
   t.is(await transact(() => ++runs === 1 && blind(BLIND_MS)), 'done');
   t.deepEqual([runs, await scenario.read(origin, key)], [2, ['1']]);
@@ -57,7 +57,7 @@ for (const [name, args, reply, length] of [
 ] as const) {
   test.serial(`${name} is retried if only the leader lacks a quorum`, async (t) => {
     t.timeout(TEST_TIMEOUT_MS);
-    const { story: scenario, key, origin, blind } = await open();
+    const { scenario, key, origin, blind } = await open();
     await scenario.run(origin, 'RPUSH', key, 'a', 'b');
     blind(BLIND_MS);
     t.is(await scenario.run(origin, name, key, ...args), reply);
@@ -67,14 +67,14 @@ for (const [name, args, reply, length] of [
 
 test.serial('retries end if the leader neither recovers nor is replaced', async (t) => {
   t.timeout(TEST_TIMEOUT_MS);
-  const { story: scenario, key, origin, blind, transact } = await open();
+  const { scenario, key, origin, blind, transact } = await open();
   blind(3 * REFUSED_MS_MAX);
   t.deepEqual([await transact(), await scenario.run(origin, 'LPOP', key)], ['ReadQuorumNotMet', 'ReadQuorumNotMet']);
 });
 
 test.serial('requests fail without retries if the origin lacks a quorum too', async (t) => {
   t.timeout(TEST_TIMEOUT_MS);
-  const { story: scenario, key, origin, third, transact } = await open(3);
+  const { scenario, key, origin, third, transact } = await open(3);
   third.crash('process');
   await scenario.advance(REFUSED_MS_MAX);
   const startMs = scenario.nowMs;

@@ -27,15 +27,15 @@ const NUMBERS = Array.from({ length: COUNT }, (_, at) => at);
 class Leaderboard {
   readonly scores = new Map(NUMBERS.map((at) => [`m${at}`, (at * 7_919) % 10_007]));
   readonly key: string;
-  readonly lead: Machine;
+  readonly leader: Machine;
   readonly second: Machine;
   readonly third: Machine;
 
   private constructor(
-    readonly story: Scenario,
+    readonly scenario: Scenario,
     readonly random: Prng,
   ) {
-    [this.key, this.lead, this.second, this.third] = story.key();
+    [this.key, this.leader, this.second, this.third] = scenario.key();
   }
 
   static async begin(seed = 1): Promise<Leaderboard> {
@@ -44,7 +44,7 @@ class Leaderboard {
 
   static async within(scenario: Scenario, seed = 1): Promise<Leaderboard> {
     const board = new Leaderboard(scenario, new Prng(seed));
-    const { key, lead: leader, scores } = board;
+    const { key, leader, scores } = board;
     await scenario.run(leader, 'zadd', key, ...[...scores].flatMap(([name, score]) => [`${score}`, name]));
     await scenario.run(leader, 'zrange', key, '0', '0');
     await scenario.advance(DETECTION_MS);
@@ -57,7 +57,7 @@ class Leaderboard {
   }
 
   readAll(through: Machine): Promise<string> {
-    return this.story.run(through, 'zrange', this.key, '0', '-1', 'withscores');
+    return this.scenario.run(through, 'zrange', this.key, '0', '-1', 'withscores');
   }
 
   /** Randomly adds and removes members and changes scores. */
@@ -66,10 +66,10 @@ class Leaderboard {
       const name = `m${this.random.below(2 * COUNT)}`;
       const score = this.random.below(100);
       if (left % 3 === 0) {
-        await this.story.run(through, 'zrem', this.key, name);
+        await this.scenario.run(through, 'zrem', this.key, name);
         this.scores.delete(name);
       } else {
-        await this.story.run(through, 'zincrby', this.key, `${score}`, name);
+        await this.scenario.run(through, 'zincrby', this.key, `${score}`, name);
         this.scores.set(name, (this.scores.get(name) ?? 0) + score);
       }
     }
@@ -80,7 +80,7 @@ class Leaderboard {
    * `rollsBack` is set.
    */
   async rotate(through: Machine, rollsBack: boolean): Promise<void> {
-    const { key, scores, story: scenario } = this;
+    const { key, scores, scenario } = this;
     const [first] = this.expected.split(' ');
     const score = this.random.below(10_000);
     const asked = scenario.transact(through, [key], async (within) => {
@@ -121,7 +121,7 @@ function savedRows({ disk }: Machine): string[] {
 test.serial('each next leader in line preloads a sorted set and keeps it up to date', async (t) => {
   t.timeout(TEST_TIMEOUT_MS);
   const board = await Leaderboard.begin();
-  const { story: scenario, lead: leader, second, third } = board;
+  const { scenario, leader, second, third } = board;
   const [atSecond, atThird] = [rowsRead(second), rowsRead(third)];
   await board.change(third, 300);
   t.is(atThird(), 0, 'only the next leader preloads the set');
@@ -137,7 +137,7 @@ test.serial('each next leader in line preloads a sorted set and keeps it up to d
 test.serial('bulk-written members do not fill the cache of the next leader, which has them preloaded', async (t) => {
   t.timeout(TEST_TIMEOUT_MS);
   const board = await Leaderboard.begin();
-  const { story: scenario, key, lead: leader, second, scores } = board;
+  const { scenario, key, leader, second, scores } = board;
   const add = async (start: string, count: number): Promise<void> => {
     for (let at = 0; at < count; at += 256) {
       const names = Array.from({ length: 256 }, (_, more) => `${start}${at + more}`);
@@ -160,7 +160,7 @@ test.serial('bulk-written members do not fill the cache of the next leader, whic
 test.serial('the next leader preloads a sorted set that replaces the one it had loaded', async (t) => {
   t.timeout(TEST_TIMEOUT_MS);
   const board = await Leaderboard.begin();
-  const { story: scenario, key, lead: leader, second, scores } = board;
+  const { scenario, key, leader, second, scores } = board;
   await scenario.run(leader, 'del', key);
   for (const [name, score] of scores) scores.set(name, -score - 1);
   await scenario.run(leader, 'zadd', key, ...[...scores].flatMap(([name, score]) => [`${score}`, name]));
@@ -176,7 +176,7 @@ test.serial('the next leader preloads a sorted set that replaces the one it had 
 test.serial('the next leader applies writes that arrived while it was preloading the collection', async (t) => {
   t.timeout(TEST_TIMEOUT_MS);
   const board = await Leaderboard.begin();
-  const { story: scenario, lead: leader, second, third } = board;
+  const { scenario, leader, second, third } = board;
   second.crash('process');
   await scenario.advance(DETECTION_MS);
   await start(scenario, [second]);
@@ -196,7 +196,7 @@ test.serial(
   async (t) => {
     t.timeout(TEST_TIMEOUT_MS);
     const board = await Leaderboard.begin();
-    const { story: scenario, lead: leader, second } = board;
+    const { scenario, leader, second } = board;
     for (let round = 0; round < 2; round++) {
       await board.change(second, 50);
       await stop(scenario, scenario.machines);
@@ -215,7 +215,7 @@ test.serial(
 test.serial('a restarted leader updates its saved snapshot with the writes that it missed', async (t) => {
   t.timeout(TEST_TIMEOUT_MS);
   const board = await Leaderboard.begin();
-  const { story: scenario, lead: leader, third } = board;
+  const { scenario, leader, third } = board;
   await stop(scenario, [leader]);
   await scenario.advance(DETECTION_MS);
   await board.change(third, 200);
@@ -247,7 +247,7 @@ for (const downMs of [0, DETECTION_MS]) {
     async (t) => {
       t.timeout(TEST_TIMEOUT_MS);
       const board = await Leaderboard.begin();
-      const { story: scenario, lead: leader, third } = board;
+      const { scenario, leader, third } = board;
       leader.crash('process');
       await scenario.advance(downMs);
       await start(scenario, [leader]);
@@ -298,7 +298,7 @@ test.serial('a killed leader leads again only after counting a large hash that w
 test.serial('a shutdown still counts as clean if the node is killed while saving a sorted set', async (t) => {
   t.timeout(TEST_TIMEOUT_MS);
   const board = await Leaderboard.begin();
-  const { story: scenario, lead: leader, third } = board;
+  const { scenario, leader, third } = board;
   await board.change(third, 50);
   const store = leader.incarnation?.store;
   assert(store !== undefined);
@@ -323,7 +323,7 @@ test.serial('a shutdown still counts as clean if the node is killed while saving
 test.serial('a leader does not wait for a restarted replica that still has to count the members', async (t) => {
   t.timeout(TEST_TIMEOUT_MS);
   const board = await Leaderboard.begin();
-  const { story: scenario, lead: leader, second, third } = board;
+  const { scenario, leader, second, third } = board;
   second.crash('process');
   await scenario.advance(DETECTION_MS);
   await start(scenario, [second]);
@@ -347,7 +347,7 @@ test.serial(
   'a restarted leader that is still loading a sorted set becomes eligible immediately if another node dies',
   async (t) => {
     t.timeout(TEST_TIMEOUT_MS);
-    const { story: scenario, lead: leader, second, third } = await Leaderboard.begin();
+    const { scenario, leader, second, third } = await Leaderboard.begin();
     leader.crash('process');
     await start(scenario, [leader]);
     await holdReads(scenario, leader);
@@ -365,7 +365,7 @@ test.serial(
   async (t) => {
     t.timeout(TEST_TIMEOUT_MS);
     const board = await Leaderboard.begin();
-    const { story: scenario, lead: leader, second } = board;
+    const { scenario, leader, second } = board;
     for (const machine of scenario.machines) machine.crash('process');
     await start(scenario, scenario.machines);
     await scenario.until('all nodes see each other', () => scenario.small.cluster.isFullyConnected());
@@ -411,7 +411,7 @@ for (const what of ['deleted and recreated', 'flushed and recreated', 'lost in p
   test.serial(`a saved sorted set is not used if it was ${what}`, async (t) => {
     t.timeout(TEST_TIMEOUT_MS);
     const board = await Leaderboard.begin();
-    const { story: scenario, key, lead: leader, second, scores } = board;
+    const { scenario, key, leader, second, scores } = board;
     await stop(scenario, [leader]);
     await scenario.advance(DETECTION_MS);
     if (what === 'lost in part') t.true(leader.disk?.rows.delete(savedRows(leader)[0]));
@@ -470,7 +470,7 @@ for (const seed of SEEDS) {
     async (t) => {
       t.timeout(TEST_TIMEOUT_MS);
       const board = await Leaderboard.begin(seed);
-      const { random, story: scenario } = board;
+      const { random, scenario } = board;
       let down: Machine | undefined;
       for (let step = 0; step < 40; step++) {
         const through = (): Machine => random.pick(scenario.machines.filter((machine) => machine !== down));

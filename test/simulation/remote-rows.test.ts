@@ -21,12 +21,12 @@ async function begin() {
     await scenario.until('an answer', () => request.answer !== undefined);
     return request.answer;
   };
-  return { story: scenario, key, long, lead: leader, client, ended };
+  return { scenario, key, long, leader, client, ended };
 }
 
 test.serial('a transaction starts again if the leader from which it loads rows dies', async (t) => {
   t.timeout(TEST_TIMEOUT_MS);
-  const { story: scenario, long, lead: leader, client, ended } = await begin();
+  const { scenario, long, leader, client, ended } = await begin();
   let removed = '';
   const request = scenario.transact(client, [long], async (within) => {
     if (leader.incarnation !== undefined) leader.crash('process');
@@ -40,7 +40,7 @@ test.serial('a transaction starts again if the leader from which it loads rows d
 
 test.serial('a transaction that loads remote rows proceeds while a concurrent one waits for a key', async (t) => {
   t.timeout(TEST_TIMEOUT_MS);
-  const { story: scenario, key, long, lead: leader, client, ended } = await begin();
+  const { scenario, key, long, leader, client, ended } = await begin();
   const holding = scenario.transact(leader, [key], () => scenario.sleep(5 * SECOND_MS));
   await scenario.advance(100);
   const request = scenario.transact(client, [long], async (within) =>
@@ -56,7 +56,7 @@ test.serial('a transaction that loads remote rows proceeds while a concurrent on
 
 test.serial('an operation loads the rows of an undeclared key that another operation has locked', async (t) => {
   t.timeout(TEST_TIMEOUT_MS);
-  const { story: scenario, long, client, ended } = await begin();
+  const { scenario, long, client, ended } = await begin();
   scenario.transact(client, [long], () => Promise.resolve());
   const oneAfterTheOther = (within: Keys, end: () => void): void => {
     runCommand(within, ['srem', long, '7'], (_failure, removed) => {

@@ -16,12 +16,12 @@ async function begin() {
   const [key, leader, second, third] = scenario.key();
   await scenario.run(leader, 'append', key, 'a');
   await scenario.advance(SECOND_MS);
-  return { story: scenario, key, lead: leader, second, third, other: scenario.another(leader, second, third) };
+  return { scenario, key, leader, second, third, other: scenario.another(leader, second, third) };
 }
 
 test.serial('no append is lost while the leader of the key stalls briefly', async (t) => {
   t.timeout(TEST_TIMEOUT_MS);
-  const { story: scenario, key, lead: leader, second, third, other } = await begin();
+  const { scenario, key, leader, second, third, other } = await begin();
   leader.freeze(STALL_MS * 1_000);
   const late = [scenario.command(third, 'append', key, 'b'), scenario.command(other, 'append', key, 'c')];
   await scenario.advance(STALL_MS / 2);
@@ -34,7 +34,7 @@ test.serial('no append is lost while the leader of the key stalls briefly', asyn
 
 test.serial('an update stays serialized with later ones if its leader stalls halfway through it', async (t) => {
   t.timeout(TEST_TIMEOUT_MS);
-  const { story: scenario, key, lead: leader, other } = await begin();
+  const { scenario, key, leader, other } = await begin();
   const first = scenario.command(other, 'append', key, 'b');
   // The update has now reached the leader, which is reading from other replicas.
   await scenario.advance(1);

@@ -30,7 +30,7 @@ const QUEUE = 'q';
 const LOCKS = ['k0', 'k1'];
 
 /** The reply is only meaningful if the outcome is `done`. */
-type Ended<T> = Timed & { readonly told: T | undefined };
+type Ended<T> = Timed & { readonly reply: T | undefined };
 
 export class StrictClients {
   /** Failure counts by reason. */
@@ -64,7 +64,7 @@ export class StrictClients {
   async check(rng: Prng): Promise<string[]> {
     const final = new Map<string, readonly string[]>();
     for (const key of [...LISTS, QUEUE]) {
-      const { told: reply, outcome } = await this.#request<readonly string[]>(rng, (session, end) =>
+      const { reply, outcome } = await this.#request<readonly string[]>(rng, (session, end) =>
         readList(session, key, end),
       );
       if (outcome !== 'done') return [`unread: ${key} at the end: ${[...this.failures.keys()].at(-1)}`];
@@ -99,13 +99,13 @@ export class StrictClients {
   async #register(rng: Prng, key: string, writes: boolean): Promise<void> {
     const token = this.#token();
     const ended = await this.#run(rng, writes ? ['set', key, token] : ['get', key]);
-    this.#registers.push({ ...ended, key, writes, value: writes ? token : (ended.told ?? '') });
+    this.#registers.push({ ...ended, key, writes, value: writes ? token : (ended.reply ?? '') });
   }
 
   async #singleCommand(rng: Prng, key: string): Promise<void> {
     if (rng.chance(0.6)) {
       const ended = await this.#request<readonly string[]>(rng, (session, end) => readList(session, key, end));
-      this.#lists.push({ ...ended, seen: new Map([[key, ended.told ?? []]]), added: new Map() });
+      this.#lists.push({ ...ended, seen: new Map([[key, ended.reply ?? []]]), added: new Map() });
     } else {
       const token = this.#token();
       this.#lists.push({
@@ -141,7 +141,7 @@ export class StrictClients {
 
   async #queue(rng: Prng): Promise<void> {
     const token = this.#token();
-    if (rng.chance(0.55)) this.#pushes.push({ ...(await this.#run(rng, ['rpush', QUEUE, token])), told: token });
+    if (rng.chance(0.55)) this.#pushes.push({ ...(await this.#run(rng, ['rpush', QUEUE, token])), reply: token });
     else this.#pops.push(await this.#run(rng, ['lpop', QUEUE]));
   }
 
@@ -165,27 +165,27 @@ export class StrictClients {
   }
 
   #checkQueue(left: readonly string[]): string[] {
-    const popped = this.#pops.flatMap(({ outcome, told: reply = '' }) =>
+    const popped = this.#pops.flatMap(({ outcome, reply = '' }) =>
       outcome === 'done' && /^\d/.test(reply) ? reply : [],
     );
     const found = new Set([...popped, ...left]);
-    const missing = this.#pushes.filter(({ outcome, told: reply = '' }) => outcome === 'done' && !found.has(reply));
-    const refused = this.#pushes.filter(({ outcome, told: reply = '' }) => outcome === 'nothing' && found.has(reply));
+    const missing = this.#pushes.filter(({ outcome, reply = '' }) => outcome === 'done' && !found.has(reply));
+    const refused = this.#pushes.filter(({ outcome, reply = '' }) => outcome === 'nothing' && found.has(reply));
     return [
       ...(found.size < popped.length + left.length ? ['twice: an element of the queue'] : []),
       ...(missing.length > this.#pops.filter(({ outcome }) => outcome === 'unknown').length
-        ? [`lost: ${missing[0]?.told} of the queue`]
+        ? [`lost: ${missing[0]?.reply} of the queue`]
         : []),
-      ...refused.map(({ told: reply }) => `refused, but there: ${reply} of the queue`),
+      ...refused.map(({ reply }) => `refused, but there: ${reply} of the queue`),
     ];
   }
 
   /** Checks that a holder never reappears after its lock was seen free or with a higher version counter. */
   #checkLocks(): string[] {
     return [...groupBy(this.#locks, ({ key }) => key)].flatMap(([key, observations]) =>
-      observations.flatMap(({ holder, start, told: reply = 0 }) => {
+      observations.flatMap(({ holder, start, reply = 0 }) => {
         const first = Math.min(...observations.flatMap((each) => (each.holder === holder ? each.end : [])));
-        const isLater = (each: Ended<number>): boolean => each.start > first || (each.told ?? 0) > reply;
+        const isLater = (each: Ended<number>): boolean => each.start > first || (each.reply ?? 0) > reply;
         const between =
           holder !== '' && observations.find((each) => each.holder !== holder && each.end < start && isLater(each));
         return between ? `came back: ${key} of ${holder} at ${start}, after '${between.holder}' at ${between.end}` : [];
@@ -216,7 +216,7 @@ export class StrictClients {
     const open = machines.filter(
       ({ node, status }) => node !== undefined && (this.small.isOver ? status === 'in' : status !== 'out'),
     );
-    if (open.length === 0) return { by: 'nobody', start, end: start, outcome: 'nothing', told: undefined };
+    if (open.length === 0) return { by: 'nobody', start, end: start, outcome: 'nothing', reply: undefined };
     const machine = rng.pick(open);
     const answer = await new Promise<{ failure: Failure | undefined; reply: T } | undefined>((resolve) =>
       this.small.request(
@@ -236,7 +236,7 @@ export class StrictClients {
       start,
       end: scheduler.nowUs,
       outcome: answer === undefined ? 'unknown' : known,
-      told: reply,
+      reply,
     };
     trace.line(machine.host, `${what} of ${start}: ${reason ?? ended.outcome}`);
     this.#ends.push(ended);

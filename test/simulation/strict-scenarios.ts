@@ -58,7 +58,7 @@ export const STRICT_SCENARIOS = {
   'an acknowledged strict transaction survives if its coordinator dies before any replica applies it': {
     expected: ['done', '-10', '11'],
     async run() {
-      const { story: scenario, x, y, asker: client, answer } = await transferThenCrash(() => []);
+      const { scenario, x, y, client, answer } = await transferThenCrash(() => []);
       return [answer, await scenario.run(client, 'get', x), await scenario.run(client, 'incrby', y, '1')];
     },
   },
@@ -66,7 +66,7 @@ export const STRICT_SCENARIOS = {
   'a strict transaction survives if its coordinator dies and the only leader that applied it restarts': {
     expected: ['done', '-10', '10'],
     async run() {
-      const { story: scenario, x, y, asker: client, answer } = await transferThenCrash((leader) => [leader]);
+      const { scenario, x, y, client, answer } = await transferThenCrash((leader) => [leader]);
       await scenario.advance(SECOND_MS / 10);
       scenario.leaderOf(x).crash('process');
       scenario.leaderOf(x).start();
@@ -229,7 +229,7 @@ export const STRICT_SCENARIOS = {
   'a strict write survives a power loss when the next majority includes a voter that missed it': {
     expected: ['new'],
     async run() {
-      const { story: scenario, key, lead: leader, second, third } = await writtenAtTwo();
+      const { scenario, key, leader, second, third } = await writtenAtTwo();
       for (const machine of [leader, second]) machine.crash('power');
       deliverAll();
       second.start();
@@ -251,7 +251,7 @@ export const STRICT_SCENARIOS = {
   'a new voter does not count until it has copied the data': {
     expected: [REFUSED, 'new'],
     async run() {
-      const { story: scenario, key, lead: leader, second, third } = await writtenAtTwo();
+      const { scenario, key, leader, second, third } = await writtenAtTwo();
       deliverOnlyTo([], 'copy');
       await scenario.emptyDisk(second, 0);
       await scenario.advance(DETECTION_MS);
@@ -443,7 +443,7 @@ async function transferThenCrash(applying: (leader: Machine) => readonly Machine
   await scenario.advance(10);
   coordinator.crash('power');
   deliverAll();
-  return { story: scenario, x, y, asker: ofX[2], answer: moving.answer };
+  return { scenario, x, y, client: ofX[2], answer: moving.answer };
 }
 
 /** Prepares a write on a single voter, then crashes its coordinator. */
@@ -469,11 +469,11 @@ async function writtenAtTwo() {
   await scenario.advance(100);
   deliverOnlyTo([leader, second], 'vote', 'apply');
   await scenario.run(leader, 'set', key, 'new');
-  return { story: scenario, key, lead: leader, second, third, copy };
+  return { scenario, key, leader, second, third, copy };
 }
 
 async function restartWithDataLoss(hasCopy: boolean): Promise<readonly string[]> {
-  const { story: scenario, key, lead: leader, second, third, copy } = await writtenAtTwo();
+  const { scenario, key, leader, second, third, copy } = await writtenAtTwo();
   for (const machine of [leader, second]) machine.crash('power');
   deliverAll();
   second.replaceDisk(hasCopy ? copy : undefined);

@@ -51,8 +51,8 @@ for (const [what, happens] of sampledVariants(Object.entries(MAINTENANCE), 3)) {
 }
 
 const OUTAGES: Readonly<Record<string, (scenario: Scenario, leader: Machine) => void>> = {
-  dead: (_story, leader) => leader.crash('power'),
-  frozen: (_story, leader) => leader.freeze(10 * SECOND_MS * 1_000),
+  dead: (_scenario, leader) => leader.crash('power'),
+  frozen: (_scenario, leader) => leader.freeze(10 * SECOND_MS * 1_000),
   'cut off': (scenario, leader) => scenario.cutOff(leader),
 };
 

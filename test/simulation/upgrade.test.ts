@@ -37,7 +37,7 @@ async function restart(scenario: Scenario, machine: Machine, protocolVersionMax:
 }
 
 /** A cluster with one key, whose nodes have the previous protocol version and disk format. */
-async function previousCluster(): Promise<{ story: Scenario; key: string }> {
+async function previousCluster(): Promise<{ scenario: Scenario; key: string }> {
   const options = { protocolVersionMax: PREVIOUS_VERSION, smallElementsMax: ONE_ROW_ELEMENTS_MAX };
   const scenario = await Scenario.begin(undefined, NODES, options);
   for (const machine of scenario.machines) {
@@ -49,7 +49,7 @@ async function previousCluster(): Promise<{ story: Scenario; key: string }> {
   const [key, leader] = scenario.key();
   const set = scenario.set(leader, key, 'x');
   await scenario.until('SET', () => set.answer !== undefined);
-  return { story: scenario, key };
+  return { scenario, key };
 }
 
 /** Adds fields to a new hash, one at a time, until it has outgrown one row. Returns its key. */
@@ -93,7 +93,7 @@ test.serial('data directories keep their format until all nodes have met, and th
 
 test.serial('while one node speaks the previous version, the format stays and any node can go back', async (t) => {
   t.timeout(TEST_TIMEOUT_MS);
-  const { story: scenario, key } = await previousCluster();
+  const { scenario, key } = await previousCluster();
   const [first, second] = scenario.machines;
   await restart(scenario, first, VERSION_MAX);
   await restart(scenario, second, VERSION_MAX);
@@ -112,7 +112,7 @@ test.serial('while one node speaks the previous version, the format stays and an
 
 test.serial('once all nodes are upgraded, the format is the latest and the previous version is refused', async (t) => {
   t.timeout(TEST_TIMEOUT_MS);
-  const { story: scenario, key } = await previousCluster();
+  const { scenario, key } = await previousCluster();
   const [first, second, last] = scenario.machines;
   for (const machine of scenario.machines) await restart(scenario, machine, VERSION_MAX);
   t.deepEqual(scenario.machines.map(formatOf), [DISK_FORMAT, DISK_FORMAT, DISK_FORMAT]);
@@ -137,7 +137,7 @@ test.serial('once all nodes are upgraded, the format is the latest and the previ
 
 test.serial('a collection that grows gets the second clock in its header only after the upgrade', async (t) => {
   t.timeout(TEST_TIMEOUT_MS);
-  const { story: scenario } = await previousCluster();
+  const { scenario } = await previousCluster();
   const [first, second, last] = scenario.machines;
   await restart(scenario, first, VERSION_MAX);
   await restart(scenario, second, VERSION_MAX);
@@ -154,7 +154,7 @@ test.serial('a collection that grows gets the second clock in its header only af
 
 test.serial('transfers apply atomically and once while the last old node dies and the upgrade ends', async (t) => {
   t.timeout(TEST_TIMEOUT_MS);
-  const { story: scenario } = await previousCluster();
+  const { scenario } = await previousCluster();
   const [old, ...upgraded] = scenario.machines;
   for (const machine of upgraded) await restart(scenario, machine, VERSION_MAX);
   const [from, to] = [scenario.keyLedBy(old), scenario.keyLedBy(upgraded[0])];

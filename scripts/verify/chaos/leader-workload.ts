@@ -133,7 +133,7 @@ export class LeaderWorkload {
     const outcome = await this.#outcomeOf(async () => {
       reply = `${await (kind === 'append' ? client.append(key, token) : client.eval(INCREMENT, 1, key))}`;
     });
-    this.#operations.push({ kind, key, token, by, startUs, endUs: this.#nowUs, outcome, told: reply });
+    this.#operations.push({ kind, key, token, by, startUs, endUs: this.#nowUs, outcome, reply });
   }
 
   async #lock(client: Redis, key: string, prng: Prng): Promise<void> {

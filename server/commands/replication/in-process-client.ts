@@ -39,12 +39,12 @@ export class InProcessClient {
     const { clock } = this.#server;
     if (this.#nextTick === undefined && clock.monotonicUs() - this.#sliceStartUs > TIME_SLICE_US) {
       this.#nextTick = new Promise((resolve) => {
-        const goOnInTurn = (): void => {
+        const resumeScheduled = (): void => {
           this.#nextTick = undefined;
           this.#sliceStartUs = clock.monotonicUs();
           resolve();
         };
-        this.#connection.context.scheduler.deferLong({ goOnInTurn });
+        this.#connection.context.scheduler.deferLong({ resumeScheduled });
       });
     }
     await this.#nextTick;

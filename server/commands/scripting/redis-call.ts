@@ -79,13 +79,13 @@ export class ScriptCalls implements ScriptHost {
     private readonly connection: ClientConnection,
     private readonly keys: Keys,
     private readonly rights: ScriptRights,
-    private readonly pace: TimeBudget,
+    private readonly budget: TimeBudget,
   ) {
     this.#selected = connection.selected;
   }
 
   call(args: Buffer[], resp: 2 | 3): Buffer | Stop {
-    this.pace.calls++;
+    this.budget.calls++;
     const command = this.server.commands.resolve(args);
     if (command === undefined) return this.#reject(command, 'ERR Unknown Redis command called from script');
     const traits = TRAITS.get(command) ?? this.#traits(command, args);
@@ -143,12 +143,12 @@ export class ScriptCalls implements ScriptHost {
     this.server.log[LEVELS[level] ?? 'info']({ script: true }, text);
   }
 
-  mustStop(look: InterruptPoint): Stop | 'pause' | undefined {
-    return this.pace.next(look);
+  mustStop(point: InterruptPoint): Stop | 'pause' | undefined {
+    return this.budget.next(point);
   }
 
   hasTimeLeft(): boolean {
-    return this.pace.hasTimeLeft;
+    return this.budget.hasTimeLeft;
   }
 
   #newSlot(): ScriptSlot {

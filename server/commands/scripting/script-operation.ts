@@ -70,7 +70,7 @@ export abstract class ScriptExecution {
       clock: server.clock,
       limitMs: server.config.luaTimeLimit,
       begin: () => this.begin(),
-      host: (pace) => new ScriptCalls(server, connection, within, rights, pace),
+      host: (budget) => new ScriptCalls(server, connection, within, rights, budget),
       end: () => {
         this.usesUndeclared ||= within.usesUndeclared === true || within.missing?.length !== 0;
         end();

@@ -5,7 +5,7 @@ import { CLIENT_SLICE_US, HEAVY_BUDGET_US, TICK_BUDGET_US } from './limits.js';
 
 /** A client whose requests can be deferred to a later tick. */
 export interface Schedulable {
-  goOnInTurn(): void;
+  resumeScheduled(): void;
 }
 
 /**
@@ -116,7 +116,7 @@ export class ClientScheduler {
     let at = 0;
     while (at < clients.length && this.#spentUs < spentUsMax) {
       this.begin(this.#clock.monotonicUs());
-      clients[at++]?.goOnInTurn();
+      clients[at++]?.resumeScheduled();
       this.end();
     }
     return at;

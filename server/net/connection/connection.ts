@@ -24,7 +24,7 @@ export interface RequestHandler {
   /** Creates the initial login state of a new connection. */
   openLogin(): Login;
   /** Returns the encoded error reply if clients from this address are rejected, otherwise undefined. */
-  doorFault(remoteAddress: string | undefined): string | undefined;
+  rejectionFor(remoteAddress: string | undefined): string | undefined;
   /**
    * Executes one request: opens a reply slot, writes the reply and completes the slot, possibly asynchronously. `args`
    * is never empty. A nested command passes the `slot` to reply into.

@@ -170,7 +170,7 @@ export class ClientListener {
 
   /** Returns the error reply if the client's address is not allowed. Unix socket clients are always allowed. */
   private rejectionFor({ remoteAddress }: net.Socket, path: string | undefined): string | undefined {
-    return path === undefined ? this.context.handler.doorFault(remoteAddress) : undefined;
+    return path === undefined ? this.context.handler.rejectionFor(remoteAddress) : undefined;
   }
 
   private refuse(socket: net.Socket, rejection: string): void {

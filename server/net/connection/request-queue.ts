@@ -275,7 +275,7 @@ export class RequestQueue implements Schedulable {
   }
 
   /** Called only by the scheduler. */
-  goOnInTurn(): void {
+  resumeScheduled(): void {
     if (!this.#connection.isDisconnected) this.resume();
   }
 

@@ -1,8 +1,8 @@
 import type { Case } from '../case.js';
 import type { RecordedFamily } from './recorded-family.js';
 
-const NOBODY = ['ID 999998', 'MAXAGE 1000000', 'ADDR 1.2.3.4:5', 'LADDR 1.2.3.4:5', 'TYPE pubsub'];
-const NOBODY_OF_VALKEY = [
+const NO_MATCH = ['ID 999998', 'MAXAGE 1000000', 'ADDR 1.2.3.4:5', 'LADDR 1.2.3.4:5', 'TYPE pubsub'];
+const NO_MATCH_OF_VALKEY = [
   ...['ID 999998 999999', 'TYPE primary', 'NAME nobody', 'IDLE 1000000', 'LIB-NAME x', 'LIB-VER 1', 'DB 7', 'CAPA r'],
   ...['FLAGS O', 'IP 1.2.3.4', 'NOT-USER default', 'NOT-TYPE normal', 'NOT-DB 0', 'NOT-FLAGS N', 'NOT-IP 127.0.0.1'],
   'ID 999998 NAME nobody SKIPME no',
@@ -13,8 +13,8 @@ const FAULTS_OF_VALKEY = [
   ...['NOT-ID 0', 'NOT-USER nobody', 'NOT-TYPE x', 'NOT-MAXAGE 1', 'NOT-IDLE 1', 'NOT-SKIPME yes'],
 ];
 
-const kills: Case = [...NOBODY, ...FAULTS].map((filter) => `CLIENT KILL ${filter}`);
-const listing: Case = [...NOBODY, ...NOBODY_OF_VALKEY, ...FAULTS, ...FAULTS_OF_VALKEY.slice(0, 10)].map(
+const kills: Case = [...NO_MATCH, ...FAULTS].map((filter) => `CLIENT KILL ${filter}`);
+const listing: Case = [...NO_MATCH, ...NO_MATCH_OF_VALKEY, ...FAULTS, ...FAULTS_OF_VALKEY.slice(0, 10)].map(
   (filter) => `CLIENT LIST ${filter}`,
 );
 
@@ -65,7 +65,7 @@ export const clientFamilies: readonly RecordedFamily[] = [
     like: ['valkey'],
     cases: [
       listing,
-      [...NOBODY_OF_VALKEY, ...FAULTS_OF_VALKEY].map((filter) => `CLIENT KILL ${filter}`),
+      [...NO_MATCH_OF_VALKEY, ...FAULTS_OF_VALKEY].map((filter) => `CLIENT KILL ${filter}`),
       ['CLIENT CAPA', 'CLIENT CAPA redirect', 'CLIENT CAPA x y', 'CLIENT IMPORT-SOURCE on', 'CLIENT IMPORT-SOURCE off'],
       ['SCRIPT SHOW x', 'SCRIPT LOAD "return 1"', 'SCRIPT SHOW e0e1f9fabfc9d4800c877a703b823ac0578ff8db'],
       ...['GET 1', 'LEN', 'RESET'].map(

@@ -109,5 +109,7 @@ test('one address with two ports for clients is refused', (t) => {
   const self = { host: 'a', port: 7001, peerPort: 17001 };
   t.is(peerListError(self, [self, ...THREE]), undefined);
   t.is(peerListError(self, [{ ...self, port: 7002 }]), 'a:17001 is listed with conflicting ports 7001 and 7002');
-  t.throws(() => new StaticMembership(self, [{ ...self, port: 7002 }], 256), { message: /listed with conflicting ports/ });
+  t.throws(() => new StaticMembership(self, [{ ...self, port: 7002 }], 256), {
+    message: /listed with conflicting ports/,
+  });
 });

@@ -37,11 +37,11 @@ async function open() {
       encodeReply({ failure: undefined, applied: false, previous, object: undefined }),
     );
   };
-  return { lead: leader, heard: received, ask: send, errands: requests, answer, endTurn: () => scripted.advance(0) };
+  return { leader, received, send, requests, answer, endTick: () => scripted.advance(0) };
 }
 
 test('the commands for a key in one tick form one ordered request, and all keys share one frame', async (t) => {
-  const { lead: leader, heard: received, ask: send, errands: requests, answer, endTurn: endTick } = await open();
+  const { leader, received, send, requests, answer, endTick } = await open();
   send('k', ['1', '2']);
   send('other', ['x']);
   send('k', ['3']);
@@ -54,7 +54,7 @@ test('the commands for a key in one tick form one ordered request, and all keys 
 });
 
 test('at the in-flight limit, new commands queue and are then sent together', async (t) => {
-  const { ask: send, errands: requests, answer, endTurn: endTick } = await open();
+  const { send, requests, answer, endTick } = await open();
   const first = Array.from({ length: REQUESTS_IN_FLIGHT_MAX }, (_, at) => `first${at}`);
   for (const word of [...first, '1', '2', '3']) {
     send('k', [word]);
@@ -67,7 +67,7 @@ test('at the in-flight limit, new commands queue and are then sent together', as
 });
 
 test('commands beyond the per-request limit go into a second request', async (t) => {
-  const { ask: send, errands: requests, endTurn: endTick } = await open();
+  const { send, requests, endTick } = await open();
   const fullBatch = Array.from({ length: COMMANDS_PER_REQUEST_MAX }, () => 'x');
   send('k', [...fullBatch, 'last']);
   await endTick();
@@ -75,7 +75,7 @@ test('commands beyond the per-request limit go into a second request', async (t)
 });
 
 test('identical reads share a reply, unless the request was already sent', async (t) => {
-  const { heard: received, ask: send, errands: requests, answer, endTurn: endTick } = await open();
+  const { received, send, requests, answer, endTick } = await open();
   send('k', ['range', 'other', 'range'], SHARED);
   await endTick();
   send('k', ['range'], SHARED);
@@ -86,7 +86,7 @@ test('identical reads share a reply, unless the request was already sent', async
 });
 
 test('a command is never merged with a read of another key, even with ambiguous key names', async (t) => {
-  const { ask: send, errands: requests, endTurn: endTick } = await open();
+  const { send, requests, endTick } = await open();
   send('k', ['range'], SHARED);
   send('k range', ['push']);
   send('k range', ['all'], SHARED);

@@ -22,7 +22,7 @@ const envOf = (newestDecides: boolean): UpdateEnv => ({
 });
 /** The dot counter of the stored version in these tests. */
 const COUNTER = 5;
-const applyAgain = (...[object, change, env]: Parameters<typeof applyUpdate>) =>
+const applyRetry = (...[object, change, env]: Parameters<typeof applyUpdate>) =>
   applyAgainSince(object, change, env, COUNTER - 1);
 const LATER = NOW_MS + 5_000;
 const EMPTY_CONTEXT = new Map();
@@ -43,7 +43,7 @@ function texts(written: readonly Written[] | undefined): string[] | undefined {
 
 test('a retried SET that finds its own value counts as applied and rewrites it, under any condition', (t) => {
   for (const condition of ['always', 'absent', 'present'] as const) {
-    const outcome = applyAgain(held('mine'), set({ condition }), envOf(false));
+    const outcome = applyRetry(held('mine'), set({ condition }), envOf(false));
     t.like(outcome, { applied: true, previous: undefined });
     t.deepEqual(texts(outcome?.written), ['mine@0'], condition);
   }
@@ -51,32 +51,32 @@ test('a retried SET that finds its own value counts as applied and rewrites it, 
 
 test('a retried SET IFEQ recognizes its own value', (t) => {
   const condition = { word: 'IFEQ', to: Buffer.from('before') } as const;
-  t.deepEqual(texts(applyAgain(held('mine'), set({ condition }), envOf(false))?.written), ['mine@0']);
-  t.deepEqual(texts(applyAgain(held('before'), set({ condition }), envOf(false))?.written), ['mine@0']);
-  t.like(applyAgain(held('theirs'), set({ condition }), envOf(false)), { applied: false, written: undefined });
+  t.deepEqual(texts(applyRetry(held('mine'), set({ condition }), envOf(false))?.written), ['mine@0']);
+  t.deepEqual(texts(applyRetry(held('before'), set({ condition }), envOf(false))?.written), ['mine@0']);
+  t.like(applyRetry(held('theirs'), set({ condition }), envOf(false)), { applied: false, written: undefined });
 });
 
 test('a retried SET that finds another value or expiry behaves like a first attempt', (t) => {
   for (const object of [held('theirs'), held('mine', LATER), null, held(undefined)]) {
     for (const condition of ['always', 'absent', 'present'] as const) {
       const change = set({ condition });
-      t.deepEqual(applyAgain(object, change, envOf(false)), applyUpdate(object, change, envOf(false)));
+      t.deepEqual(applyRetry(object, change, envOf(false)), applyUpdate(object, change, envOf(false)));
     }
   }
-  t.false(applyAgain(held('theirs'), set({ condition: 'absent' }), envOf(false))?.applied);
+  t.false(applyRetry(held('theirs'), set({ condition: 'absent' }), envOf(false))?.applied);
 });
 
 test('a retried SET KEEPTTL keeps the expiry', (t) => {
-  const outcome = applyAgain(held('mine', LATER), set({ keepExpiry: true }), envOf(false));
+  const outcome = applyRetry(held('mine', LATER), set({ keepExpiry: true }), envOf(false));
   t.deepEqual(texts(outcome?.written), [`mine@${LATER}`]);
 });
 
 test('a retried SET GET succeeds only if the previous value can still be determined', (t) => {
   const withGet = { returnsPrevious: true } as const;
-  t.is(applyAgain(held('mine'), set(withGet), envOf(false)), undefined);
-  t.is(applyAgain(held('mine'), set({ ...withGet, condition: 'present' }), envOf(false)), undefined);
-  t.like(applyAgain(held('theirs'), set(withGet), envOf(false)), { applied: true, previous: Buffer.from('theirs') });
-  t.like(applyAgain(held('mine'), set({ ...withGet, condition: 'absent' }), envOf(false)), {
+  t.is(applyRetry(held('mine'), set(withGet), envOf(false)), undefined);
+  t.is(applyRetry(held('mine'), set({ ...withGet, condition: 'present' }), envOf(false)), undefined);
+  t.like(applyRetry(held('theirs'), set(withGet), envOf(false)), { applied: true, previous: Buffer.from('theirs') });
+  t.like(applyRetry(held('mine'), set({ ...withGet, condition: 'absent' }), envOf(false)), {
     applied: true,
     previous: undefined,
   });
@@ -84,12 +84,12 @@ test('a retried SET GET succeeds only if the previous value can still be determi
 
 test('a retried delete counts as applied on a tombstone, but not on an absent key', (t) => {
   for (const context of [undefined, EMPTY_CONTEXT]) {
-    const outcome = applyAgain(held(undefined), { kind: 'delete', context }, envOf(false));
+    const outcome = applyRetry(held(undefined), { kind: 'delete', context }, envOf(false));
     t.true(outcome?.applied);
     t.deepEqual(texts(outcome?.written), ['†']);
-    t.like(applyAgain(null, { kind: 'delete', context }, envOf(false)), { applied: false, written: undefined });
+    t.like(applyRetry(null, { kind: 'delete', context }, envOf(false)), { applied: false, written: undefined });
   }
-  t.like(applyAgain(held('theirs'), { kind: 'delete', context: undefined }, envOf(false)), { applied: true });
+  t.like(applyRetry(held('theirs'), { kind: 'delete', context: undefined }, envOf(false)), { applied: true });
 });
 
 test('a version older than the request is not attributed to its first attempt', (t) => {
@@ -102,7 +102,7 @@ test('a version older than the request is not attributed to its first attempt', 
     [held(undefined), past],
   ];
   for (const [object, change] of cases) {
-    t.true(applyAgain(object, change, envOf(false))?.applied, change.kind);
+    t.true(applyRetry(object, change, envOf(false))?.applied, change.kind);
     t.like(applyAgainSince(object, change, envOf(false), COUNTER), { applied: false, written: undefined });
   }
 });
@@ -110,14 +110,14 @@ test('a version older than the request is not attributed to its first attempt', 
 test('a retried EXPIRE that finds its own expiry counts as applied', (t) => {
   const EXPIRE_IF_NONE = 1;
   const change: Update = { kind: 'expire', condition: EXPIRE_IF_NONE, expiryMs: LATER };
-  t.deepEqual(texts(applyAgain(held('x', LATER), change, envOf(false))?.written), [`x@${LATER}`]);
+  t.deepEqual(texts(applyRetry(held('x', LATER), change, envOf(false))?.written), [`x@${LATER}`]);
   t.false(applyAgainSince(held('x', LATER + 1), change, envOf(false), COUNTER)?.applied);
   const persist: Update = { kind: 'expire', condition: 0, expiryMs: 0 };
-  t.true(applyAgain(held('x'), persist, envOf(false))?.applied);
+  t.true(applyRetry(held('x'), persist, envOf(false))?.applied);
   const past: Update = { kind: 'expire', condition: 0, expiryMs: NOW_MS - 1 };
-  t.true(applyAgain(held(undefined), past, envOf(false))?.applied);
-  t.false(applyAgain(null, past, envOf(false))?.applied);
-  t.deepEqual(texts(applyAgain(held('x'), past, envOf(false))?.written), ['†']);
+  t.true(applyRetry(held(undefined), past, envOf(false))?.applied);
+  t.false(applyRetry(null, past, envOf(false))?.applied);
+  t.deepEqual(texts(applyRetry(held('x'), past, envOf(false))?.written), ['†']);
 });
 
 test('non-idempotent updates are never retried', (t) => {
@@ -130,7 +130,7 @@ test('non-idempotent updates are never retried', (t) => {
     bitfieldUpdate([]),
   ];
   for (const change of changes) {
-    for (const object of [null, held('xy')]) t.is(applyAgain(object, change, envOf(false)), undefined);
+    for (const object of [null, held('xy')]) t.is(applyRetry(object, change, envOf(false)), undefined);
   }
 });
 
@@ -138,11 +138,11 @@ test('a retried delete or EXPIRE does not touch versions written after the reque
   const before = { actor: actorNamed('a'), counter: COUNTER - 2, value: 'old' };
   const since = { actor: actorNamed('b'), counter: COUNTER, value: 'another lock' };
   const deletes: Update = { kind: 'delete', context: undefined };
-  t.like(applyAgain(objectWith(since), deletes, envOf(true)), { applied: true, written: undefined });
-  const both = applyAgain(objectWith(since, before), deletes, envOf(false));
+  t.like(applyRetry(objectWith(since), deletes, envOf(true)), { applied: true, written: undefined });
+  const both = applyRetry(objectWith(since, before), deletes, envOf(false));
   t.deepEqual(texts(both?.written), ['†']);
   t.deepEqual([...(both?.context ?? [])], [[before.actor, before.counter]]);
   const expires: Update = { kind: 'expire', condition: 0, expiryMs: LATER };
-  t.like(applyAgain(objectWith(since), expires, envOf(true)), { applied: true, written: undefined });
-  t.deepEqual(texts(applyAgain(objectWith(before), expires, envOf(true))?.written), [`old@${LATER}`]);
+  t.like(applyRetry(objectWith(since), expires, envOf(true)), { applied: true, written: undefined });
+  t.deepEqual(texts(applyRetry(objectWith(before), expires, envOf(true))?.written), [`old@${LATER}`]);
 });

@@ -45,7 +45,7 @@ test('deferred clients are served round-robin, starting with those skipped in th
   const client = (name: string, slices: number, tookUs: number) => {
     let left = slices;
     const deferred = {
-      goOnInTurn: () => {
+      resumeScheduled: () => {
         served.push(name);
         scheduler.recordReply(tookUs);
         if (--left > 0) scheduler.defer(deferred);
@@ -69,7 +69,7 @@ test('light clients run before heavy ones, which still get part of every tick', 
   const served: string[] = [];
   const greedy = (name: string) => {
     const client = {
-      goOnInTurn: () => {
+      resumeScheduled: () => {
         served.push(name);
         scheduler.recordReply(ticks.clock.monotonicUs() + CLIENT_SLICE_US);
         scheduler.defer(client);
@@ -82,7 +82,7 @@ test('light clients run before heavy ones, which still get part of every tick', 
   ticks.tick();
   const taken = Math.ceil(HEAVY_BUDGET_US / CLIENT_SLICE_US);
   served.length = 0;
-  scheduler.defer({ goOnInTurn: () => void served.push('little') });
+  scheduler.defer({ resumeScheduled: () => void served.push('little') });
   ticks.tick();
   t.is(served[0], 'little');
   t.is(served.length, 1 + taken, 'heavy clients stay within their budget');

@@ -74,7 +74,7 @@ export class Loopback {
           storedDatabase: { value: () => 0 },
         }),
       openLogin: () => login,
-      doorFault: () => undefined,
+      rejectionFor: () => undefined,
       dispatch: (connection, args) => handler(connection.replies.open(), args, connection),
       times: { observe: () => undefined },
     });
