@@ -33,7 +33,7 @@ export async function runSeed(options: SimulationOptions): Promise<SimulationRes
   const transfers = scenario && (await simulateTransactions({ seed, durationMs, ...scenario }));
   const fault = pickForSeed(Object.keys(INJECTORS) as InjectorKind[], seed, SEEDS_PER_COLLECTION_RUN);
   const collectionsMs = Math.min(durationMs, COLLECTIONS_MS_MAX);
-  const collections = fault && (await simulateCollections({ seed, durationMs: collectionsMs, troubles: [fault] }));
+  const collections = fault && (await simulateCollections({ seed, durationMs: collectionsMs, faults: [fault] }));
   const leaders = seed % SEEDS_PER_LEADER_RUN === 1 ? await simulateLeaders({ seed, durationMs }) : undefined;
   const others = [rising, transfers, collections, leaders].filter((each) => each !== undefined);
   return {
