@@ -2,6 +2,7 @@
  * `REPLICAOF`, `ROLE`, and `DYNAMO FOLLOW`, which `cartwheel follow` uses to register its source and report progress.
  */
 
+import { TAKEN_OVER } from '../../migration/from-redis/errors.js';
 import type { FollowedSource, FollowProgress, KeyspaceRule } from '../../migration/from-redis/following.js';
 import { linkState, offsetOf } from '../../migration/from-redis/link-state.js';
 import { refusalText } from '../../migration/from-redis/refused-keys.js';
@@ -22,7 +23,6 @@ const HAS_KEYS_FOR_CLI =
   'ERR this cluster has keys: --replace deletes them, --merge keeps those that the source does not have';
 const OWN_ADDRESS =
   'ERR this address belongs to this cluster, which cannot replicate from itself. Specify the source server';
-const TAKEN_OVER = 'ERR this replication run was stopped or replaced';
 
 /** `REPLICAOF host port [MERGE | REPLACE]` and `REPLICAOF NO ONE`. */
 function replicaof(call: Call): void {

@@ -8,3 +8,6 @@ export class FatalFollowError extends Error {}
 
 /** A client ran `REPLICAOF NO ONE`, or another process took over the replication. */
 export class TakenOver extends FatalFollowError {}
+
+/** The reply to a run that was stopped or replaced. `cartwheel follow` of every release matches this text. */
+export const TAKEN_OVER = 'ERR the cluster does not follow this any more';

@@ -9,7 +9,7 @@ import type { NodeAddress } from '../../client/connection-options.js';
 import type { NodeClient } from '../../client/node-client.js';
 import type { ClusterKeys } from './cluster-keys.js';
 import { ClusterWatch } from './cluster-watch.js';
-import { CopyNeeded, FatalFollowError, TakenOver } from './errors.js';
+import { CopyNeeded, FatalFollowError, TAKEN_OVER, TakenOver } from './errors.js';
 import type { FollowState } from './follow-state.js';
 import type { FollowProgress, LinkProgress } from './following.js';
 import { FRESH_MS } from './lag.js';
@@ -275,7 +275,7 @@ export class FollowRun {
       ownKeys: target.own?.token,
     };
     const reply = await client.call('DYNAMO', 'FOLLOW', 'NOTE', this.#parts.id, JSON.stringify(note)).catch(() => null);
-    if (reply instanceof Error && /any more/.test(reply.message)) throw new TakenOver(reply.message);
+    if (reply instanceof Error && reply.message === TAKEN_OVER) throw new TakenOver(reply.message);
     return Buffer.isBuffer(reply);
   }
 

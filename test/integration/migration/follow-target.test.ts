@@ -217,3 +217,8 @@ test.serial('a cache evicts nothing while it follows, and returns to its limit a
   t.regex(run.output, /evicts what exceeds maxmemory after the cut-over/);
   await waitUntil('the cache evicts', READY_MS, async () => (await ours.dbsize()) < keys.length || 'not yet');
 });
+
+test.serial('a progress report of a stopped run gets the error text that released followers match', async (t) => {
+  const ours = await connectEmptied(t, port);
+  await t.throwsAsync(ours.call('DYNAMO', 'FOLLOW', 'NOTE', 'stopped-run', '{}'), { message: /any more/ });
+});
