@@ -130,7 +130,7 @@ test('fields out of bounds are refused with a reason', (t) => {
   t.regex(put(0, 128, 0, 'k'.repeat(131_076), OBJECT) ?? '', /key of 131076/);
   t.regex(put(0, 0, 3, 'k', OBJECT) ?? '', /durability 3/);
   t.regex(put(0, 0, 0, 'k'.repeat(65_537), OBJECT) ?? '', /key of 65537/);
-  t.regex(put(0, 0, 0, 'k', Buffer.concat([OBJECT, OBJECT])) ?? '', /follow/);
+  t.regex(put(0, 0, 0, 'k', Buffer.concat([OBJECT, OBJECT])) ?? '', /trailing bytes/);
   const get = (partition: number, db: number, key: string) => {
     const bytes = appended((out) => appendGet(out, 1, addressAt(partition, db, key), 0));
     return new GetFields().read(bytes, BODY, bytes.length, 128);
@@ -182,7 +182,7 @@ test('rows with fields out of bounds are refused with a reason', (t) => {
   t.regex(read(128, 0, 0, 'k', OBJECT), /partition 128/);
   t.regex(read(0, 0, 3, 'k', OBJECT), /durability 3/);
   t.regex(read(0, 0, 0, 'k'.repeat(65_537), OBJECT), /key of 65537/);
-  t.regex(read(0, 0, 0, 'k', Buffer.concat([OBJECT, OBJECT])), /follow/);
+  t.regex(read(0, 0, 0, 'k', Buffer.concat([OBJECT, OBJECT])), /trailing bytes/);
 });
 
 test('PUT and GET_REPLY round-trip for any key, and omit the record trailer', (t) => {
