@@ -141,7 +141,7 @@ test('fields out of bounds are refused with a reason', (t) => {
   t.regex(get(0, 128, 'k'.repeat(131_076)) ?? '', /key of 131076/);
   t.regex(get(0, 0, 'k'.repeat(65_537)) ?? '', /key of 65537/);
   t.regex(new GetReplyFields().read(Buffer.from([3]), 0, 1) ?? '', /verdict 3/);
-  t.regex(new GetReplyFields().read(Buffer.from([1, 0]), 0, 2) ?? '', /follow/);
+  t.regex(new GetReplyFields().read(Buffer.from([1, 0]), 0, 2) ?? '', /trailing bytes/);
 });
 
 test('a row group round-trips, and its keys are announced for prefetching', (t) => {
