@@ -54,7 +54,11 @@ async function providePackages(dir: string): Promise<void> {
   if (lockedPackages(own ?? '') === lockedPackages(theirs ?? '')) {
     symlinkSync(join(ROOT, PACKAGES), join(dir, PACKAGES), 'dir');
   } else {
-    await run(dir, 'npm', ['ci', '--no-audit', '--no-fund', '--loglevel=error']);
+    // The build also compiles the tests, whose packages are in a workspace that is not installed by default.
+    const workspaces = existsSync(join(dir, 'test', 'package.json'))
+      ? ['--workspaces', '--include-workspace-root']
+      : [];
+    await run(dir, 'npm', ['ci', ...workspaces, '--ignore-scripts', '--no-audit', '--no-fund', '--loglevel=error']);
   }
 }
 
