@@ -145,8 +145,8 @@ async function readPage(
 }
 
 /**
- * Encodes where the next page starts. A request without N needs no explicit cursor, because its pages contain every
- * scanned row.
+ * Encodes where the next page starts. A request that filters keys by their replication factor `n` skips rows, so it
+ * gets an explicit cursor. An unfiltered request continues after the last row of the page.
  */
 function headerOf(end: KeyCursor | undefined, n: number | undefined): Buffer {
   if (end === undefined) return Buffer.of(END);

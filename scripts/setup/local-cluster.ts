@@ -133,8 +133,8 @@ class Supervisor {
   }
 
   #reportCrash(node: NodeProcess, how: string): void {
-    console.error(`\nNode ${node.port} has ended (${how}). ${node.start.logPath} ends with:\n${node.logTail()}\n`);
-    console.error(`To bring it back by hand, from this folder (Ctrl-C here does not stop it then):`);
+    console.error(`\nNode ${node.port} has exited (${how}). ${node.start.logPath} ends with:\n${node.logTail()}\n`);
+    console.error(`To restart it, run this in another terminal (Ctrl-C here will not stop it):`);
     console.error(`  ${node.commandLine(process.cwd())}\n`);
   }
 
@@ -148,7 +148,7 @@ class Supervisor {
 
   #reportIfAllExited(): void {
     if (this.#nodes.every(({ pid }) => pid === undefined)) {
-      console.error('All nodes that this command has started have ended.');
+      console.error('All nodes that this command started have exited.');
       process.exitCode = 1;
     }
   }
@@ -168,18 +168,18 @@ function welcome(nodes: readonly NodeProcess[], dir: string, consolePort: number
   return `${nodes.length === 1 ? 'One node is' : `${nodes.length} nodes are`} ready:
 ${rows.join('\n')}
 
-  http://127.0.0.1:${consolePort}                  the console, in a browser
-  redis-cli -p ${first?.port}                      any node takes any command
+  http://127.0.0.1:${consolePort}                  web console
+  redis-cli -p ${first?.port}                      every node accepts every command
   redis-benchmark -p ${first?.port} -t set,get -r 100000
   new Redis(${first?.port})                        ioredis, one node
   new Redis.Cluster([${startNodes}])
-  npx cartwheel status -p ${first?.port} --watch   who is there, and what moves
+  npx cartwheel status -p ${first?.port} --watch   nodes, health and data transfers
 
-Another node joins, from this folder in another terminal, by
+To add a node, run this from the same folder in another terminal:
   ${joining}
-and any node hands over what it holds and leaves by  redis-cli -p PORT DYNAMO LEAVE
+To remove a node after transferring its data:  redis-cli -p PORT DYNAMO LEAVE
 
-Data are under ${shown}. Ctrl-C stops the cluster.`;
+Data is stored in ${shown}. Ctrl-C stops the cluster.`;
 }
 
 /** Returns the shell command that adds a node on the next port. */

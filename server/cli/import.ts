@@ -121,7 +121,7 @@ async function importFile({ file, replaces, listsAll }: FileOptions, client: Nod
   }
   report.end();
   if (keys.usedDatabases.length > 0) {
-    const databases = keys.usedDatabases.join(', ');
+    const databases = keys.usedDatabases.map((db) => `db${db}`).join(', ');
     process.stdout.write(`databases that were not empty (keys not in the file were kept): ${databases}\n`);
   }
   return report.count === 0 && change === undefined && later.length === 0 ? 0 : 1;

@@ -81,19 +81,17 @@ function headline({
   const parts = [
     `${countOf(nodes.length - leaving, 'node')}${leaving > 0 ? ` and ${leaving} leaving` : ''}`,
     countOf(partitions, 'partition'),
-    `${countOf(keys, 'key')}${answering < nodes.length ? ` on the ${answering} that answer` : ''}`,
+    `${countOf(keys, 'key')}${answering < nodes.length ? ` on ${countOf(answering, 'responding node')}` : ''}`,
     moving > 0 ? `${countOf(moving, 'transfer')} in progress` : activityText(isStable, isHandingOff),
-    ...(events > 0
-      ? [agreed ? `history of ${events}, all agree` : `history of ${events}, not yet the same everywhere`]
-      : []),
+    ...(events > 0 ? [agreed ? 'membership agreed' : 'membership change still spreading'] : []),
     ...(state === 'ok' ? [] : [`state ${state.toUpperCase()}: too few nodes to write`]),
   ];
   return `cluster as ${asked}${askedState === 'member' ? '' : ` (${askedState})`} sees it: ${parts.join(', ')}`;
 }
 
 function activityText(isStable: boolean, isHandingOff: boolean): string {
-  if (!isStable) return 'settling';
-  return isHandingOff ? 'hinted handoff in progress' : 'nothing moves';
+  if (!isStable) return 'rebalancing';
+  return isHandingOff ? 'hinted handoff in progress' : 'no transfers';
 }
 
 function countOf(count: number, what: string): string {

@@ -31,7 +31,10 @@ export interface Consumer {
 
 const HEADER_BYTES = 16;
 const COUNT_MAX = 2n ** 63n - 1n;
-/** With an empty consumer name, times up to this value (February 1970) are release sequence numbers. */
+/**
+ * An entry released by XNACK is stored with an empty consumer name, and with its position in the release order in place
+ * of the delivery time. This is the largest position. As a time it is in 1970, so it cannot be a real delivery time.
+ */
 export const RELEASED_MAX = 2 ** 32 - 1;
 
 /** Clamps a delivery count to Redis's signed 64-bit range. */

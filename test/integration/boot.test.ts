@@ -191,9 +191,9 @@ test.serial(
     await waitUntil('the cluster is ready', READY_MS, () => printed().includes('Ctrl-C') || printed());
     const pid = Number(new RegExp(`${base + 1} +process (\\d+)`).exec(printed())?.[1]);
     process.kill(pid, 'SIGKILL');
-    const command = (): string | undefined => /To bring it back .*\n +(.*)\n/.exec(printed())?.[1];
+    const command = (): string | undefined => /To restart it, .*\n +(.*)\n/.exec(printed())?.[1];
     await waitUntil('the restart command is printed', READY_MS, () => command() !== undefined || printed());
-    t.true(printed().includes(`Node ${base + 1} has ended (SIGKILL)`));
+    t.true(printed().includes(`Node ${base + 1} has exited (SIGKILL)`));
     t.is(await sendCommand(base, 'SET', 'k', 'v'), 'OK');
     const restarted = launchLine(t, command() ?? '');
     await waitUntil(

@@ -9,7 +9,7 @@ import type { ClusterStatus } from '../../server/monitoring/status/status-fields
 import { longTest } from '../long-test.js';
 import { READY_MS, runProgram, TestCluster } from './processes.js';
 
-const HEALTHY = /^all is well\ncluster as .* sees it: 3 nodes, 256 partitions, 20 keys, nothing moves/;
+const HEALTHY = /^all is well\ncluster as .* sees it: 3 nodes, 256 partitions, 20 keys, no transfers/;
 const STATUS = [...nodeFlags(), NODE_PROGRAM, 'status'];
 
 test.serial('cartwheel status reports all nodes and the key count, as text and as JSON', async (t) => {

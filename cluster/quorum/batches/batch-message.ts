@@ -55,8 +55,8 @@ export interface BatchMessage extends BatchContent {
 }
 
 /**
- * A replica responds with an index into this list. The first two mean that it accepted the batch and will complete it
- * if the leader does not. The others mean that it stored nothing.
+ * A replica's response to a batch, sent as an index into this list. After `stored`, and even after `store failed`, the
+ * replica has accepted the batch and finishes replicating it if the leader fails. The other responses reject the batch.
  */
 export const VERDICTS = ['stored', 'store failed', 'stale', 'ineligible', 'fenced', 'declined'] as const;
 export type BatchVerdict = (typeof VERDICTS)[number];

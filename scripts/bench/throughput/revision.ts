@@ -58,7 +58,7 @@ async function providePackages(dir: string): Promise<void> {
     const workspaces = existsSync(join(dir, 'test', 'package.json'))
       ? ['--workspaces', '--include-workspace-root']
       : [];
-    await run(dir, 'npm', ['ci', ...workspaces, '--ignore-scripts', '--no-audit', '--no-fund', '--loglevel=error']);
+    await run(dir, 'npm', ['ci', ...workspaces, '--no-audit', '--no-fund', '--loglevel=error']);
   }
 }
 

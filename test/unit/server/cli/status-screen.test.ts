@@ -15,7 +15,7 @@ test('the status screen of an idle cluster has one line per node', (t) => {
     screen(responseFrom(1, lines), [2, responseFrom(2)]),
     `
 all is well
-cluster as 10.0.0.1:7001 sees it: 2 nodes, 256 partitions, 2,010 keys, nothing moves, history of 4, all agree
+cluster as 10.0.0.1:7001 sees it: 2 nodes, 256 partitions, 2,010 keys, no transfers, membership agreed
 
   node              share  state   link   keys  hints  get p99.9  put p99.9
   10.0.0.1:7001 *  25.0 %  member  up    1,005      0    1.21 ms          -
@@ -62,7 +62,7 @@ test('pending hints show as hinted handoff only if their target is reachable', (
     return screenLines(statusOf('10.0.0.1:7001', view, new Map([[idOf(1), view]]), new Date(0)))[1];
   };
   t.regex(headlineOf(true) ?? '', /hinted handoff in progress/);
-  t.regex(headlineOf(false) ?? '', /1,005 keys on the 1 that answer, nothing moves/);
+  t.regex(headlineOf(false) ?? '', /1,005 keys on the 1 responding node, no transfers/);
 });
 
 test('the status screen lists ACL users that differ between nodes', (t) => {
@@ -110,7 +110,7 @@ test('transfers have progress bars while nodes join and leave', (t) => {
     screen(view, [2, receiver]),
     `
 NOT WELL: 10.0.0.1:7003 does not answer; 10.0.0.1:7004 is down
-cluster as 10.0.0.1:7001 sees it: 3 nodes and 1 leaving, 256 partitions, 2,010 keys on the 2 that answer, 1 transfer in progress, history of 4, all agree
+cluster as 10.0.0.1:7001 sees it: 3 nodes and 1 leaving, 256 partitions, 2,010 keys on the 2 responding nodes, 1 transfer in progress, membership agreed
 
   node             zone  weight   share  state             link         keys  hints  get p99.9  put p99.9
   10.0.0.1:7001 *  a          1  25.0 %  member            up          1,005      0    1.21 ms          -

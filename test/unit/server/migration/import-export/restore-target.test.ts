@@ -48,7 +48,7 @@ test.serial('existing keys and libraries that differ are reported, and kept unle
     'db 0 "zset": the cluster has it with other elements',
     'library "#!lua name=lib": the cluster has it with different code',
   ]);
-  t.regex(text, /keys not in the file were kept\): 0\n/);
+  t.regex(text, /keys not in the file were kept\): db0\n/);
   t.is(await ask('GET', 'value'), '2');
   t.like(await restore(fixture, '--replace'), { code: 0 });
   t.like(await restore(fixture), { code: 0 });
