@@ -2,12 +2,10 @@
 import test from 'ava';
 import { TestCluster } from '../integration/processes.js';
 import { byMode } from '../run-mode.js';
-import { comparePipelines } from './compare-random.js';
 import { Comparison } from './comparison.js';
 import { RedisProcess } from './redis-process.js';
 import { pipelineOf } from './request.js';
 
-const RUNS = byMode(2, 30);
 /** A long request timeout, so that a busy machine does not fail the tests. */
 const LONG_TIMEOUT_ARGS = ['--login-delay-max-ms', '0', '--request-timeout-ms', '10000'];
 
@@ -41,12 +39,6 @@ const cluster = await TestCluster.start({ args: LONG_TIMEOUT_ARGS });
 test.after.always(async () => {
   await cluster.close();
   await redis.stop();
-});
-
-cluster.nodes.forEach(({ port }, index) => {
-  test.serial(`random pipelines match Redis through node ${index} of three`, async (t) => {
-    await t.notThrowsAsync(comparePipelines(new Comparison(redis.port, port), { resp: 3, runs: RUNS }));
-  });
 });
 
 test.serial('a deferred command in a pipeline sees the database and keys as of its position', async (t) => {

@@ -1,12 +1,9 @@
 import test from 'ava';
 import { TestCluster } from '../integration/processes.js';
-import { byMode } from '../run-mode.js';
-import { compareOneByOne } from './compare-random.js';
 import { compareTable } from './compare-table.js';
 import { Comparison } from './comparison.js';
 import { RedisProcess } from './redis-process.js';
 
-const RUNS = byMode(1, 30);
 /** A long request timeout, so that a busy machine does not fail the tests. */
 const LONG_TIMEOUT_ARGS = ['--login-delay-max-ms', '0', '--request-timeout-ms', '10000'];
 
@@ -19,9 +16,3 @@ test.after.always(async () => {
 });
 
 compareTable(test, new Comparison(redis.port, cluster.node(0).port));
-
-cluster.nodes.forEach(({ port }, index) => {
-  test.serial(`random commands match Redis through node ${index} of three`, async (t) => {
-    await t.notThrowsAsync(compareOneByOne(new Comparison(redis.port, port), { resp: 2, runs: RUNS }));
-  });
-});

@@ -13,7 +13,7 @@ export class EventCollector {
 
   private constructor(
     private readonly subscriber: Redis,
-    private readonly publisher: Redis,
+    private readonly publishers: readonly Redis[],
   ) {
     subscriber.on('pmessageBuffer', (_pattern, channel: Buffer, message: Buffer) => {
       const event = `${channel.toString('latin1')} ${message.toString('latin1')}`;
@@ -23,28 +23,32 @@ export class EventCollector {
     });
   }
 
-  static async open(port: number): Promise<EventCollector> {
-    const collector = new EventCollector(new Redis({ port }), new Redis({ port }));
-    await collector.subscriber.psubscribe('__key*__:*', END);
+  /** Subscribes at `port`. For a cluster, `otherPorts` are the other nodes that may send events. */
+  static async open(port: number, ...otherPorts: readonly number[]): Promise<EventCollector> {
+    const collector = new EventCollector(
+      new Redis({ port }),
+      [port, ...otherPorts].map((each) => new Redis({ port: each })),
+    );
+    await collector.subscriber.psubscribe('__*key*__:*', END);
     return collector;
   }
 
   /** Returns the events received since the last call. */
   async take(): Promise<string[]> {
     const marker = `${END} ${this.#markerCount++}`;
-    await this.publisher.publish(END, marker.slice(END.length + 1));
-    while (this.#received.at(-1) !== marker) {
+    await Promise.all(this.publishers.map((publisher) => publisher.publish(END, marker.slice(END.length + 1))));
+    while (this.#received.filter((event) => event === marker).length < this.publishers.length) {
       await new Promise<void>((resolve) => {
         this.#wake = resolve;
       });
     }
-    const events = this.#received.slice(0, -1);
+    const events = this.#received.filter((event) => event !== marker);
     this.#received = [];
     return events;
   }
 
   close(): void {
     this.subscriber.disconnect();
-    this.publisher.disconnect();
+    for (const publisher of this.publishers) publisher.disconnect();
   }
 }

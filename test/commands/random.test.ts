@@ -1,27 +1,53 @@
+/** Compares random commands with Redis, for each way of storing and replicating keys. */
 import test from 'ava';
+import { TestCluster } from '../integration/processes.js';
 import { byMode } from '../run-mode.js';
 import { LiveServer } from '../unit/server/commands/live-server.js';
-import { compareOneByOne, comparePipelines } from './compare-random.js';
-import { Comparison } from './comparison.js';
-import { RedisProcess } from './redis-process.js';
+import { compareRandom } from './random/compare.js';
 
-const RUNS = byMode(25, 80);
+const OPTIONS = { loginDelayMaxMs: 0 };
+const STRICT = { ...OPTIONS, strict: true };
+const ROW_PER_ELEMENT = { smallElementsMax: 0 };
+const CLUSTER_SEQUENCES = byMode(4, 60);
 
-const redis = await RedisProcess.start();
-const live = await LiveServer.start({ loginDelayMaxMs: 0 });
-const comparison = new Comparison(redis.port, live.port);
+const single = async (smallElementsMax: number) => [
+  await LiveServer.start(OPTIONS, undefined, undefined, { smallElementsMax }),
+];
 
-test.after.always(async () => {
-  await live.stop();
-  await redis.stop();
-});
+const SETUPS: readonly [name: string, sequences: number, start: () => Promise<readonly LiveServer[]>][] = [
+  ['one node', byMode(60, 1000), async () => [await LiveServer.start(OPTIONS)]],
+  ['one node whose collections outgrow a single row', byMode(12, 200), () => single(2)],
+  ['one node with a row per element', byMode(6, 100), () => single(0)],
+  [
+    'three nodes with a row per element',
+    CLUSTER_SEQUENCES,
+    () => LiveServer.startCluster(3, { ...OPTIONS, n: 3, r: 3, w: 3 }, ROW_PER_ELEMENT),
+  ],
+  [
+    'two nodes with N=1 and a row per element',
+    CLUSTER_SEQUENCES,
+    () => LiveServer.startCluster(2, { ...OPTIONS, n: 1, r: 1, w: 1 }, ROW_PER_ELEMENT),
+  ],
+  ['four strict nodes', CLUSTER_SEQUENCES, () => LiveServer.startCluster(4, STRICT)],
+  [
+    'four strict nodes with a row per element',
+    CLUSTER_SEQUENCES,
+    () => LiveServer.startCluster(4, STRICT, ROW_PER_ELEMENT),
+  ],
+];
 
-for (const resp of [2, 3] as const) {
-  test.serial(`random commands on a few keys match Redis (RESP${resp})`, async (t) => {
-    await t.notThrowsAsync(compareOneByOne(comparison, { resp, runs: RUNS }));
-  });
-
-  test.serial(`random pipelines on a few keys match Redis (RESP${resp})`, async (t) => {
-    await t.notThrowsAsync(comparePipelines(comparison, { resp, runs: RUNS }));
+for (const [name, sequences, start] of SETUPS) {
+  test.serial(`random commands match Redis on ${name}`, async (t) => {
+    const nodes = await start();
+    t.teardown(async () => {
+      await Promise.all(nodes.map((node) => node.stop()));
+    });
+    await t.notThrowsAsync(compareRandom(nodes, sequences));
   });
 }
+
+test.serial('random commands match Redis through three processes', async (t) => {
+  const cluster = await TestCluster.start({ args: ['--login-delay-max-ms', '0'] });
+  t.teardown(() => cluster.close());
+  await t.notThrowsAsync(compareRandom(cluster.nodes, byMode(12, 300)));
+});

@@ -2,15 +2,12 @@
  * Compares replies with Redis while every collection is stored as one row per element, as normally only large ones are.
  */
 import test from 'ava';
-import { byMode } from '../run-mode.js';
 import { LiveServer } from '../unit/server/commands/live-server.js';
-import { compareOneByOne, comparePipelines } from './compare-random.js';
 import { compareTable } from './compare-table.js';
 import { Comparison } from './comparison.js';
 import { RedisProcess } from './redis-process.js';
 import { pipelineOf } from './request.js';
 
-const RUNS = byMode(3, 80);
 /** This also makes commands read only the elements that they name. */
 const SIZES = { smallElementsMax: 0 };
 const FULL_QUORUM = { n: 3, r: 3, w: 3, loginDelayMaxMs: 0 };
@@ -22,29 +19,11 @@ const live = await LiveServer.start({ loginDelayMaxMs: 0 }, undefined, undefined
 const cluster = await LiveServer.startCluster(3, FULL_QUORUM, SIZES);
 const comparison = new Comparison(redis.port, live.port);
 const [first = 0, ...others] = cluster.map(({ port }) => port);
-const sharded = await LiveServer.startCluster(2, { ...FULL_QUORUM, n: 1, r: 1, w: 1 }, SIZES);
-const roundRobinSharded = new Comparison(redis.port, sharded[0].port, sharded[1].port);
 const roundRobin = new Comparison(redis.port, first, ...others);
 
 test.after.always(async () => {
-  await Promise.all([live, ...cluster, ...sharded].map((server) => server.stop()));
+  await Promise.all([live, ...cluster].map((server) => server.stop()));
   await redis.stop();
-});
-
-test.serial('with one row per element, random commands match Redis', async (t) => {
-  await t.notThrowsAsync(compareOneByOne(comparison, { resp: 2, runs: RUNS }));
-});
-
-test.serial('with one row per element, random pipelines match Redis', async (t) => {
-  await t.notThrowsAsync(comparePipelines(comparison, { resp: 2, runs: RUNS }));
-});
-
-test.serial('with one row per element, random commands sent round-robin to three nodes match Redis', async (t) => {
-  await t.notThrowsAsync(compareOneByOne(roundRobin, { resp: 2, runs: RUNS }));
-});
-
-test.serial('with one row per element, random commands sent to two nodes with N=1 match Redis', async (t) => {
-  await t.notThrowsAsync(compareOneByOne(roundRobinSharded, { resp: 2, runs: RUNS }));
 });
 
 test.serial('a pipelined write does not overtake an earlier command on several large sets', async (t) => {

@@ -1,61 +1,50 @@
 /** Command-line options of `npm run compare`. */
 import { parseArgs } from 'node:util';
+import type { RandomRun } from '../../../test/commands/random/compare.js';
+import { SEQUENCE_COMMANDS } from '../../../test/commands/random/sequences.js';
+import { HELP } from '../../harness/processes/command-line.js';
 
-export const SEND_MODES = ['one-by-one', 'pipelines', 'in-turn'] as const;
-export type SendMode = (typeof SEND_MODES)[number];
-/** A send mode and a protocol version, e.g. `pipelines/3`. */
-export interface Kind {
-  readonly sendMode: SendMode;
-  readonly resp: 2 | 3;
-}
+export const USAGE = `Usage: npm run compare -- [--commands N] [--nodes LIST] [--seed N] [--only REGEX] [--no-events]
+  --commands N   number of random commands, in sequences of ${SEQUENCE_COMMANDS} (100000)
+  --nodes LIST   cluster sizes to test, from 1 to 4 (1,3)
+  --seed N       seed of the first sequence; later ones count up (1)
+  --only REGEX   only commands whose name or group matches, such as '^(hash|sort)$'
+  --no-events    leave keyspace events off`;
 
 export interface Plan {
-  /** How long to keep starting new runs. Ignored if `path` is given, in which case each kind runs once. */
-  readonly minutes: number;
-  readonly seed: number;
-  readonly path?: string;
-  readonly kinds: readonly Kind[];
-  /** Number of command sequences per seed. */
-  readonly runs: number;
+  readonly nodeCounts: readonly number[];
+  readonly run: RandomRun;
 }
 
-const MINUTES_MAX = 100_000;
-const RUNS_MAX = 1_000_000;
-
-/** Throws `RangeError`, or the `TypeError` of `parseArgs`, if the arguments are invalid. */
-export function readPlan(): Plan {
-  const { values } = parseArgs({
-    options: {
-      minutes: { type: 'string', default: '5' },
-      seed: { type: 'string', default: '1' },
-      path: { type: 'string' },
-      kind: { type: 'string' },
-      runs: { type: 'string', default: '20' },
-    },
-  });
-  const kinds = SEND_MODES.flatMap((sendMode): Kind[] => [
-    { sendMode, resp: 2 },
-    { sendMode, resp: 3 },
-  ]).filter((kind) => values.kind === undefined || nameOf(kind) === values.kind || kind.sendMode === values.kind);
-  if (kinds.length === 0)
-    throw new RangeError(`--kind must be one of ${SEND_MODES.join(', ')}, or one of them with /2 or /3`);
-  return {
-    minutes: numberIn('minutes', values.minutes, 0, MINUTES_MAX),
-    seed: Math.trunc(numberIn('seed', values.seed, -(2 ** 31), 2 ** 31 - 1)),
-    kinds,
-    runs: Math.trunc(numberIn('runs', values.runs, 1, RUNS_MAX)),
-    ...(values.path !== undefined && { path: values.path }),
-  };
-}
-
-export function nameOf({ sendMode, resp }: Kind): string {
-  return `${sendMode}/${resp}`;
-}
-
-function numberIn(name: string, text: string, min: number, max: number): number {
-  const value = Number(text);
-  if (text.trim() === '' || !(value >= min && value <= max)) {
-    throw new RangeError(`--${name} must be a number from ${min} to ${max}`);
+/** Returns an error message if the arguments are invalid. */
+export function readPlan(): Plan | string {
+  if (process.argv.includes(HELP)) return HELP;
+  try {
+    const { values } = parseArgs({
+      options: {
+        commands: { type: 'string', default: '100000' },
+        nodes: { type: 'string', default: '1,3' },
+        seed: { type: 'string', default: '1' },
+        only: { type: 'string', default: '.' },
+        'no-events': { type: 'boolean', default: false },
+      },
+    });
+    return {
+      nodeCounts: values.nodes.split(',').map((count) => integerIn('nodes', count, 1, 4)),
+      run: {
+        sequences: Math.ceil(integerIn('commands', values.commands, 1, 2 ** 31) / SEQUENCE_COMMANDS),
+        seed: integerIn('seed', values.seed, 0, 2 ** 32),
+        only: new RegExp(values.only, 'i'),
+        hasEvents: !values['no-events'],
+        shrinks: true,
+      },
+    };
+  } catch (error) {
+    return error instanceof Error ? error.message : String(error);
   }
-  return value;
+}
+
+function integerIn(name: string, text: string, min: number, max: number): number {
+  if (/^\d+$/.test(text) && Number(text) >= min && Number(text) <= max) return Number(text);
+  throw new RangeError(`--${name} must be an integer from ${min} to ${max}`);
 }

@@ -1,0 +1,59 @@
+/** Keeps random commands comparable: the data that they leave must not depend on timing or chance. */
+import type { Prng } from '../../simulation/prng.js';
+import { FIXTURES } from './vocabulary.js';
+
+/** Commands that are never generated. The example cases and the integration tests cover them. */
+export const EXCLUDED: readonly RegExp[] = [
+  // They open connections to other servers, or turn the connection into a stream.
+  /^(?:migrate|replicaof|slaveof|failover|sync|psync|replconf|monitor|quit|script\|debug)$/,
+  // They stop or reconfigure the server, or disturb other connections.
+  /^(?:shutdown|debug|save|bgsave|bgrewriteaof|config\|(?:set|rewrite)|client\|(?:kill|pause)|module\|.*load.*|hotkeys\|.*)$/,
+  // acl-random.test.ts generates users.
+  /^acl\|(?:setuser|load|save)$/,
+  // The reference runs without cluster mode and without replicas.
+  /^(?:cluster\|.*|asking|readonly|readwrite|trimslots|wait|waitaof)$/,
+  // Only Valkey has them.
+  /^(?:client\|(?:capa|import-source)|clusterscan|commandlog.*|delifeq|script\|show)$/,
+  // They test Redis's internals.
+  /^(?:pfdebug|pfselftest)$/,
+];
+
+const TTL_AFTER_KEY = /^(?:H?P?EXPIRE|P?SETEX|RESTORE|RESTORE-ASKING)$/;
+const TTL_IN_MS = /^(?:H?PEXPIRE|PSETEX|RESTORE.*|PX)$/;
+const SKETCHES = FIXTURES.hyperloglog.keys;
+
+function isInteger(word: string | undefined, min: number, max: number): boolean {
+  return /^(?:0|-?[1-9]\d*)$/.test(word ?? '') && Number(word) >= min && Number(word) <= max;
+}
+
+/** Replaces the arguments that would make the outcome unpredictable. Invalid arguments stay invalid. */
+export function makeDeterministic(words: string[], prng: Prng): string[] {
+  const [name] = words;
+  const last = words.length - 1;
+  for (const [at, word] of words.entries()) {
+    const option = words[at - 1]?.toUpperCase();
+    // A TTL must not end during the run, nor equal another one that GT or LT may compare it with.
+    const ttlKind = at === 2 && TTL_AFTER_KEY.test(name) ? name : /^[EP]X$/.exec(option ?? '')?.[0];
+    if (ttlKind !== undefined && isInteger(word, 1, 1e12))
+      words[at] = `${prng.between(10, 1e6) * (TTL_IN_MS.test(ttlKind) ? 100_000 : 100)}`;
+    if (option === 'IDMP-DURATION' && isInteger(word, 1, 899)) words[at] = '900';
+    // Nobody else writes, so a command that blocks must time out at once.
+    if (option === 'BLOCK' && isInteger(word, 0, 1e15)) words[at] = '1';
+    const isTimeout = /^B[LRZ]/.test(name) && at === (name.endsWith('MPOP') ? 1 : last);
+    if (isTimeout && /^\S+$/.test(word) && Number(word) >= 0 && Number(word) < 1e15) words[at] = '0.001';
+    const isIdleTime = option === 'IDLE' || option === 'CLAIM' || (at === 4 && /^X(?:AUTO)?CLAIM$/.test(name));
+    if (isIdleTime && isInteger(word, 1, 1e6)) words[at] = '0';
+    // A page of a scan depends on the hash function, unless it is the only one.
+    if (/^[HSZ]?SCAN$/.test(name) && option === 'COUNT' && isInteger(word, 1, 999)) words[at] = '1000';
+    if (/^[HSZ]?SCAN$/.test(name) && at === (name === 'SCAN' ? 1 : 2) && /^ ?\+?\d{1,19}$/.test(word)) words[at] = '0';
+    // Redis would allocate hundreds of megabytes, which is beyond our `value-max-len`.
+    if (/^(?:SETBIT|BITFIELD)$/.test(name) && word === '2147483648') words[at] = '2048';
+    // Redis would try to build a reply with that many elements.
+    if (/RAND/.test(name) && word === '-9223372036854775807') words[at] = '-3';
+  }
+  if (name === 'SCAN' && last > 0) words.splice(2, 0, 'COUNT', '1000');
+  if (name === 'SPOP' && (last === 1 || isInteger(words[2], 1, 99))) words[2] = '100';
+  // Sketches have their own keys, because Redis's PFCOUNT modifies the string and ours does not.
+  if (/^PF(?:ADD|MERGE)$/.test(name) && last > 0) words[1] = prng.pick(SKETCHES);
+  return words;
+}
