@@ -88,10 +88,7 @@ export interface Keys {
    * rerun.
    */
   readonly isStuck: boolean;
-  /**
-   * Transactions only: whether an undeclared key was used and could be locked immediately. Such keys are not listed in
-   * `missing`.
-   */
+  /** Transactions only: whether an undeclared key was used, even one that is not `missing` because it was locked at once. */
   readonly usesUndeclared?: boolean;
   /** Ends this run early, so that it is rerun once the `missing` keys are locked. Only valid if keys are missing. */
   abortRun(): void;

@@ -46,7 +46,6 @@ export class Slot implements KeyContext, LargeKey {
   leaderRows: RowSource | undefined;
   /** Whether jobs ran on this slot speculatively, before the key was locked. */
   isAssumed = false;
-  isUndeclared = false;
   /** The wall-clock time of the job that is using the slot. */
   nowMs = 0;
   #actorId: ActorId | undefined;

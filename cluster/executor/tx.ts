@@ -56,6 +56,8 @@ const PREVIOUS_UNKNOWN: Failure = {
 };
 const NEEDS_CLOCK: Need = { kind: 'clock' };
 const NEEDS_ALL: Need = { kind: 'all' };
+/** Up to this many keys, a linear search is cheaper than building a set. */
+const SEARCHED_KEYS_MAX = 16;
 const NO_KEYS: readonly Address[] = [];
 
 export class Tx implements Keys {
@@ -77,12 +79,19 @@ export class Tx implements Keys {
   readonly #isSingleKey: boolean;
   readonly #isAlone: boolean;
   readonly #nowMs: number;
+  readonly #declared: readonly WantedKey[];
+  #declaredNames: ReadonlySet<string> | undefined;
   #missed: Map<string, Address> | undefined;
 
   /** `isAlone` is true if no job on other keys is waiting for this job. */
-  constructor(batch: Batch, job: { readonly address: Address | undefined }, isAlone: boolean) {
+  constructor(
+    batch: Batch,
+    job: { readonly address: Address | undefined; readonly keys: readonly WantedKey[] },
+    isAlone: boolean,
+  ) {
     this.#batch = batch;
     this.#isSingleKey = job.address !== undefined;
+    this.#declared = job.keys;
     this.#isAlone = isAlone;
     this.#nowMs = batch.deps.quorum.world.clock.nowMs();
   }
@@ -364,11 +373,7 @@ export class Tx implements Keys {
     const batch = this.#batch;
     let slot = this.lastSlot;
     if (slot?.address !== address) slot = batch.slots.get(address.name);
-    if (slot === undefined) {
-      slot = batch.lockNow(address);
-      // Only a tick batch locks declared keys lazily. In any other batch, this key must be undeclared.
-      if (slot !== undefined) slot.isUndeclared = !batch.isInTick;
-    }
+    slot ??= batch.lockNow(address);
     if (slot === undefined) {
       this.#miss(address);
       slot = batch.assume(address);
@@ -382,10 +387,16 @@ export class Tx implements Keys {
     const { readFailure } = slot.key;
     if (readFailure !== undefined && !this.#merges(address, readFailure, use))
       return this.#fail(beforeWriting(readFailure));
-    this.usesUndeclared ||= slot.isUndeclared;
+    if (!this.#isSingleKey && slot !== this.lastSlot) this.usesUndeclared ||= !this.#isDeclared(address);
     slot.nowMs = this.#nowMs;
     this.lastSlot = slot;
     return slot;
+  }
+
+  #isDeclared({ name }: Address): boolean {
+    if (this.#declared.length <= SEARCHED_KEYS_MAX) return this.#declared.some(({ address }) => address.name === name);
+    this.#declaredNames ??= new Set(this.#declared.map(({ address }) => address.name));
+    return this.#declaredNames.has(name);
   }
 
   /**

@@ -29,7 +29,7 @@ interface IdSequence {
 const SCRIPTS_MAX = 1_000;
 const TEMPLATES_MAX = 32;
 const SEQUENCES_MAX = 10_000;
-/** After this many consecutive runs without undeclared keys, a script is assumed to declare all its keys. */
+/** A script that has run this often and never used an undeclared key is assumed to declare all its keys. */
 const DECLARED_RUNS_MIN = 100;
 /** A template is used only from its second occurrence, because a single one may never recur. */
 const SEEN_MIN = 2;
@@ -52,7 +52,7 @@ export interface KeyPrediction {
 export class KeyPredictor {
   /** Templates by script, ordered from the least to the most recent miss. */
   readonly #templates = new Map<string, KeyTemplate[]>();
-  /** Consecutive runs without undeclared keys, by script, in order of first run. */
+  /** Run counts by script, in order of first run. Minus infinity once the script has used an undeclared key. */
   readonly #declaredRuns = new Map<string, number>();
   /** Keyed by the key name with its number removed. */
   readonly #sequences = new Map<string, IdSequence>();
@@ -90,7 +90,7 @@ export class KeyPredictor {
       finish: (isUsed, usedOthers) => {
         if (declaresAll && !usedOthers && !names.some(isUsed))
           this.#declaredRuns.set(script, (this.#declaredRuns.get(script) ?? 0) + 1);
-        else this.#declaredRuns.set(script, 0);
+        else this.#declaredRuns.set(script, Number.NEGATIVE_INFINITY);
         evictOldest(this.#declaredRuns, SCRIPTS_MAX);
         for (const { name, number, numbers: sequence } of reserved) {
           sequence.reserved--;
