@@ -58,6 +58,11 @@ export class HostFunctions {
         api.lua_pushboolean(this.lua.L, this.run.stop === undefined ? 0 : 1);
         return 1;
       },
+      clock: () => {
+        const { user, system } = process.cpuUsage();
+        this.lua.pushNumber((user + system) / 1e6);
+        return 1;
+      },
       log: () => this.#log(),
       look: () => {
         this.lua.triggerHook();
@@ -123,7 +128,7 @@ export class HostFunctions {
     for (let at = 1; at <= count; at++) {
       const text = this.lua.stringArgument(at);
       if (text === undefined && api.lua_type(L, at) !== TYPE.number) return undefined;
-      args[at - 1] = text ?? bytesOfText(doubleText(api.lua_tonumber(L, at)));
+      args[at - 1] = text ?? bytesOfText(doubleText(api.lua_tonumber(L, at) + 0));
     }
     return args;
   }
@@ -165,6 +170,7 @@ export class HostFunctions {
     if (args === undefined) return this.#raise(WRONG_ARGUMENT);
     const may = this.run.host.mayRun(args);
     if (may === undefined) return this.#raise('ERR Invalid command passed to redis.acl_check_cmd()');
+    if (may === 'arity') return this.#raise('ERR Wrong number of args for redis.acl_check_cmd()');
     api.lua_pushboolean(L, may ? 1 : 0);
     return 1;
   }
@@ -175,7 +181,7 @@ export class HostFunctions {
     if (count < 2) return this.#raise('ERR redis.log() requires two arguments or more.');
     if (api.lua_type(L, 1) !== TYPE.number) return this.#raise('ERR First argument must be a number (log level).');
     const level = api.lua_tonumber(L, 1);
-    if (level < 0 || level > 3) return this.#raise('ERR Invalid debug level.');
+    if (level < 0 || level > 3) return this.#raise('ERR Invalid log level.');
     const words: string[] = [];
     for (let at = 2; at <= count; at++) words.push(this.lua.bytesAt(at)?.toString() ?? '');
     this.run.host.log(level, words.join(' '));

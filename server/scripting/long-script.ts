@@ -21,7 +21,7 @@ export type WorkerRequest =
   | { readonly kind: 'may run'; readonly args: Uint8Array[] }
   | { readonly kind: 'log'; readonly level: number; readonly text: string }
   | { readonly kind: 'end'; readonly end: ScriptEnd; readonly reply: Uint8Array };
-export type WorkerResponse = Uint8Array | Stop | boolean | undefined;
+export type WorkerResponse = Uint8Array | Stop | boolean | 'arity' | undefined;
 
 /**
  * `again`: the script needs more keys and must be rerun. `stopped`: it was aborted, and its effects must be rolled

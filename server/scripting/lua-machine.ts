@@ -106,6 +106,7 @@ const RESULTS_AT = 16;
 const NODES_LOG_AT = 7;
 const NODES_AT = 16;
 
+const BYTECODE_SIGNATURE = 27;
 const PAGE_BYTES = 65_536;
 const SCRATCH_BYTES = 4096;
 /** Returned by every system call: function not implemented. */
@@ -158,7 +159,7 @@ export class LuaMachine {
       this.bytes.copyWithin(to, from, from + count);
       return 0;
     };
-    env.emscripten_resize_heap = (wanted: number) => (this.#grow(wanted, memoryBytesMax) ? 1 : 0);
+    env.emscripten_resize_heap = (wanted: number) => (this.#grow(wanted >>> 0, memoryBytesMax) ? 1 : 0);
     env.emscripten_date_now = () => 0;
     env.exit = () => {
       throw new Error('the Lua interpreter called exit()');
@@ -236,7 +237,13 @@ export class LuaMachine {
   /** Compiles source code and pushes the function. On failure, pushes the error and returns false. */
   load(text: Buffer, name: string): boolean {
     const { lua, L } = this;
-    const source = lua.malloc(text.length + name.length + 1);
+    // Bytecode can address any memory. Like Redis, treat its signature as a syntax error.
+    const isBytecode = text[0] === BYTECODE_SIGNATURE;
+    const source = isBytecode ? 0 : lua.malloc(text.length + name.length + 1);
+    if (source === 0) {
+      this.pushText(isBytecode ? `${name.slice(1)}:1: unexpected symbol near 'char(27)'` : 'not enough memory');
+      return false;
+    }
     this.bytes.set(text, source);
     this.bytes.write(`${name}\0`, source + text.length, 'latin1');
     const status = lua.luaL_loadbuffer(L, source, text.length, source + text.length);

@@ -1,5 +1,6 @@
 -- Builds the sandboxed globals for scripts, once per interpreter. format.lua is prepended. The host passes in:
 --   call, pcall, log, sha1hex, setresp, checkcommand    host functions
+--   clock                                               returns the CPU time of the process in seconds
 --   version, versionNumber                              the Redis version
 --   functions                                           the source of functions.lua
 --   libraries, null                                     library sources by name, such as cjson; the value of `cjson.null`
@@ -52,8 +53,20 @@ local globals = {
   tonumber = tonumber,
   tostring = tostring,
   type = type,
-  unpack = unpack,
 }
+
+-- Lua's own range check overflows if the range has 2^31 elements or more.
+local RESULTS_MAX = 8000
+function globals.unpack(list, first, last)
+  if first and type(list) == 'table' then
+    local from, to = tonumber(first), tonumber(last or #list)
+    if from and to then
+      if to - from <= -1 then return end
+      if not (to - from < RESULTS_MAX) then error('too many results to unpack', 2) end
+    end
+  end
+  return unpack(list, first, last)
+end
 
 function globals.rawset(t, key, value)
   if behind[t] then error('Attempt to modify a readonly table', 0) end
@@ -127,7 +140,7 @@ local redis = {
   debug = function() end,
   replicate_commands = function() return true end,
   set_repl = function(...)
-    if select('#', ...) ~= 1 then error({ err = 'ERR redis.set_repl() requires two arguments.' }) end
+    if select('#', ...) ~= 1 then error({ err = 'ERR redis.set_repl() requires one argument.' }) end
     local flags = tonumber((...)) or 0
     if flags % 1 ~= 0 or flags < 0 or flags > 3 then
       error({ err = 'ERR Invalid replication flags. Use REPL_AOF, REPL_REPLICA, REPL_ALL or REPL_NONE.' })
@@ -163,7 +176,14 @@ local repetitions = setmetatable({}, { __mode = 'k' })
 local find, gmatch, gsub, lower, match = string.find, string.gmatch, string.gsub, string.lower, string.match
 local rep, reverse, sub, upper = string.rep, string.reverse, string.sub, string.upper
 
+-- The matcher recurses for each repetition and capture, and has no depth limit of its own.
+local DEPTH_MAX = 5000
+
 local function guard(isPlain, text, pattern)
+  if not isPlain and type(pattern) == 'string' and #pattern > DEPTH_MAX then
+    local _, depth = gsub(gsub(pattern, '%%%p', ''), '[-*+?()]', '')
+    if depth > DEPTH_MAX then error('pattern too complex', 3) end
+  end
   if type(text) ~= 'string' or type(pattern) ~= 'string' or #text <= 4 then return end
   local count = isPlain and 0 or repetitions[pattern]
   if not count then
@@ -197,6 +217,7 @@ function texts.gmatch(...)
   guard(false, ...)
   return gmatch(...)
 end
+texts.gfind = texts.gmatch
 function texts.gsub(...)
   guard(false, ...)
   return gsub(...)
@@ -214,7 +235,20 @@ getmetatable('').__index = texts
 
 globals.redis = protected(redis)
 globals.string = protected(texts)
-globals.table = protected(table)
+globals.os = protected({ clock = host.clock })
+
+local tables, insert = {}, table.insert
+for name, run in pairs(table) do tables[name] = run end
+function tables.insert(...)
+  local _, position = ...
+  if select('#', ...) == 3 then
+    -- Inserting moves every index from the position on. A position beyond 32 bits is taken as -2^31.
+    position = tonumber(position) or 0
+    if not (position > -BYTES_MAX and position < 2 ^ 31) then host.takesLong() end
+  end
+  return insert(...)
+end
+globals.table = protected(tables)
 for name, text in pairs(host.libraries) do
   globals[name] = protected(loadstring(text, '@' .. name)(host.null, host.readMsgpack))
 end

@@ -1,9 +1,9 @@
 /**
- * Runs Lua scripts and library functions as Redis 7.0 does. Their only access to the outside is the synchronous
+ * Runs Lua scripts and library functions as Redis does. Their only access to the outside is the synchronous
  * `redis.call`. No Lua state carries over between scripts, except a library's local variables, as in Redis.
  */
 import type { ReplyBuffer } from '../protocol/resp/reply-buffer.js';
-import luaBinary from './liblua.wasm.js';
+import { luaBinary } from './lua-binary.js';
 import { LuaMachine } from './lua-machine.js';
 import type { LibraryFunction, Run, Script, ScriptHost } from './script-host.js';
 import { type RunEnd, ScriptMachine } from './script-machine.js';
@@ -92,7 +92,7 @@ export class ScriptEngine {
 
   #acquire(): ScriptMachine {
     if ((this.#machine?.memoryBytes ?? 0) > REUSE_BYTES_MAX) this.#machine = undefined;
-    compiledLua ??= new WebAssembly.Module(luaBinary);
+    compiledLua ??= new WebAssembly.Module(luaBinary());
     this.#machine ??= this.#spare.pop() ?? new ScriptMachine(new LuaMachine(compiledLua, MEMORY_BYTES_MAX));
     // Reload libraries when switching interpreters: their variables may be reset, but must not revert to stale values.
     if (this.#machine !== this.#usedLast) this.#machine.unloadFunctions();

@@ -38,7 +38,7 @@ export interface ScriptHost {
   /** Runs a command. Returns its RESP reply, or the reason why the script must stop. */
   call(args: Buffer[], resp: 2 | 3): Buffer | Stop;
   /** Whether the user may run the command. Returns undefined for an unknown command. */
-  mayRun(args: readonly Buffer[]): boolean | undefined;
+  mayRun(args: readonly Buffer[]): boolean | 'arity' | undefined;
   log(level: number, text: string): void;
   /** Polled while the script runs. May return 'pause' only at a 'can pause' point. */
   mustStop(point: InterruptPoint): Stop | 'pause' | undefined;

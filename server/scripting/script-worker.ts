@@ -21,7 +21,7 @@ const host: ScriptHost = {
     const response = callHost({ kind: 'call', args: command, resp });
     return response instanceof Uint8Array ? Buffer.from(response) : (response as Stop);
   },
-  mayRun: (command) => callHost({ kind: 'may run', args: [...command] }) as boolean | undefined,
+  mayRun: (command) => callHost({ kind: 'may run', args: [...command] }) as boolean | 'arity' | undefined,
   log: (level, text) => void callHost({ kind: 'log', level, text }),
   mustStop: () => undefined,
 };

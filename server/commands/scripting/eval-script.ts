@@ -14,6 +14,7 @@ import { engine } from './script-operation.js';
 
 const NO_SCRIPT = 'NOSCRIPT No matching script. Please use EVAL.';
 const SHORT_BYTES_MAX = 1024;
+const SHA_LENGTH = 40;
 const SHA = /^[0-9a-f]{40}$/;
 
 function evalHandler(isReadonly: boolean): Handler {
@@ -41,6 +42,8 @@ function evalShaHandler(isReadonly: boolean): Handler {
     const sha = binaryText(args[1]).toLowerCase();
     const known = server.node.scripts.get(sha);
     if (known !== undefined) return run(call, { sha, text: known }, isReadonly);
+    const count = sha.length === SHA_LENGTH ? keyCount(args, NOT_AN_INTEGER) : 0;
+    if (typeof count === 'string') return refuse(server, slot, count);
     if (!SHA.test(sha)) return refuse(server, slot, NO_SCRIPT);
     // Hold the client's later requests while fetching the script: they may depend on its writes.
     connection.requests.runExclusive(slot, () => {

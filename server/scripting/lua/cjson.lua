@@ -142,6 +142,7 @@ end
 
 -- Creates an instance of the library with its own settings.
 local function new()
+  local marksArrays = false
   local convertsSparse, sparseRatio, sparseSafe = false, 2, 10
   local encodeDepthMax, decodeDepthMax = 1000, 1000
   local encodesInvalid, decodesInvalid, keepsBuffer = false, true, true
@@ -196,8 +197,14 @@ local function new()
     else
       depth = depth + 1
       if depth > encodeDepthMax then error('Cannot serialise, excessive nesting (' .. depth .. ')', depth + 2) end
-      local length, isWhole = arrayLength(value, depth - 1)
-      if length > 0 then
+      local meta = getmetatable(value)
+      local isMarked = type(meta) == 'table' and meta.__is_cjson_array
+      local length, isWhole = #value, false
+      if not isMarked then length, isWhole = arrayLength(value, depth - 1) end
+      if isMarked and length == 0 then
+        parts[count] = '[]'
+        return count
+      elseif length > 0 then
         parts[count] = '['
         for index = 1, length do
           local item
@@ -293,6 +300,7 @@ local function new()
     elseif first == 91 then
       checkDepth(depth + 1, at)
       local array, length = {}, 0
+      if marksArrays then setmetatable(array, { __is_cjson_array = true }) end
       at = skip(text, at + 1)
       if byte(text, at) == 93 then return array, at + 1 end
       while true do
@@ -408,6 +416,11 @@ local function new()
       checkCount('encode_invalid_numbers', select('#', ...), 1)
       encodesInvalid = toChoice((...), 'encode_invalid_numbers', encodesInvalid, true)
       return encodesInvalid
+    end,
+    decode_array_with_array_mt = function(...)
+      checkCount('decode_array_with_array_mt', select('#', ...), 1)
+      marksArrays = toChoice((...), 'decode_array_with_array_mt', marksArrays, false)
+      return marksArrays
     end,
     decode_invalid_numbers = function(...)
       checkCount('decode_invalid_numbers', select('#', ...), 1)
