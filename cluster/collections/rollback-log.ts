@@ -84,6 +84,11 @@ export class RollbackLog {
     return this.dot;
   }
 
+  /** The names of the elements that were written after the first `length` writes, in order. */
+  namesSince(length: number): string[] {
+    return this.#entries.slice(length).map(({ name }) => name);
+  }
+
   /** Discards all but the first `length` writes. Returns the element states to restore. */
   rollback(length: number): ElementChanges {
     const restored = new Map<string, Element | undefined>();

@@ -1,13 +1,11 @@
 /** Parses `notify-keyspace-events`. As in Redis, each letter selects an event class or a channel type. */
 import type { OptionType } from './option-types.js';
 
-/** The letters listed in Redis 7.0's error message. Later versions add `a` for arrays. */
-const REDIS_7_LETTERS = 'Ag$lshzxeKEtmdn';
-const ALL_LETTERS = `${REDIS_7_LETTERS}a`;
+const ALL_LETTERS = 'Ag$lshzxeKEtmdnocaSTIV';
 /** The classes that `A` expands to. Module events (`d`) are accepted but never emitted. */
 const ALL_CLASSES = 'g$lshzxetda';
 /** Event letters in the order in which Redis prints them. */
-export const EVENT_LETTERS = `${ALL_CLASSES}nKEm`;
+export const EVENT_LETTERS = `${ALL_CLASSES}nocKEmSTIV`;
 
 /** Parsed values have `A` expanded to its individual classes. */
 export const eventClasses: OptionType<string> = {
@@ -16,7 +14,7 @@ export const eventClasses: OptionType<string> = {
     if ([...text].some((letter) => !ALL_LETTERS.includes(letter))) {
       return {
         ok: false,
-        reason: `Invalid event class character. Use '${REDIS_7_LETTERS}'.`,
+        reason: `Invalid event class character. Use '${ALL_LETTERS}'.`,
         repeatsBounds: false,
       };
     }

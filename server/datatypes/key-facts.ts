@@ -5,8 +5,12 @@
  * ```
  *   request:  … | 1
  *   response: reply | facts u8    HAS_FACTS distinguishes this byte from the newline that ends a reply
+ *
+ *   request:  … | 2               also asks which hash fields were written. Release adab4175 treats it as 1
+ *   response: reply | (length u32 | field) … | length of the reply u32 | 0 | facts u8
  * ```
  */
+import { FieldReader, FieldWriter } from '../../cluster/bytes/byte-fields.js';
 
 /** Whether the key was missing before the command, is missing after it, or was changed. */
 export const WAS_MISSING = 1;
@@ -23,15 +27,33 @@ export const QUIET = 64;
 /** Set in every facts byte. Only successful commands have one. */
 export const HAS_FACTS = 128;
 
-const FACTS_REQUESTED = Buffer.of(1);
+/** What a request asks for besides the reply. */
+export const REQUESTED = { nothing: 0, facts: 1, fields: 2 } as const;
+const FIELDS_TRAILER_BYTES = 5;
 
-/** Marks a request so that its response includes the facts byte. */
-export function requestingFacts(request: Buffer): Buffer {
-  return Buffer.concat([request, FACTS_REQUESTED]);
+export function requestingFacts(request: Buffer, requested: number = REQUESTED.facts): Buffer {
+  return Buffer.concat([request, Buffer.of(requested)]);
 }
 
-/** Splits a response into the reply and the facts byte. `facts` is 0 for an error reply. */
-export function splitFacts(response: Buffer): { readonly reply: Buffer; readonly facts: number } {
-  const last = response.at(-1) ?? 0;
-  return (last & HAS_FACTS) === 0 ? { reply: response, facts: 0 } : { reply: response.subarray(0, -1), facts: last };
+/** Returns the bytes between a reply of `replyBytes` and the facts byte. */
+export function encodeFields(fields: readonly string[], replyBytes: number): Buffer {
+  const writer = new FieldWriter();
+  for (const field of fields) writer.bytes(Buffer.from(field, 'latin1'));
+  return writer.u32(replyBytes).u8(0).finish();
+}
+
+/** Splits a response into its parts. `facts` is 0 for an error reply. */
+export function splitFacts(
+  response: Buffer,
+  requested: number = REQUESTED.facts,
+): { reply: Buffer; facts: number; fields: string[] } {
+  const facts = response.at(-1) ?? 0;
+  const fields: string[] = [];
+  if ((facts & HAS_FACTS) === 0) return { reply: response, facts: 0, fields };
+  const body = response.subarray(0, -1);
+  if (requested !== REQUESTED.fields || body.at(-1) !== 0) return { reply: body, facts, fields };
+  const replyBytes = new FieldReader(body.subarray(-FIELDS_TRAILER_BYTES)).u32();
+  const reader = new FieldReader(body.subarray(replyBytes, -FIELDS_TRAILER_BYTES));
+  while (!reader.isAtEnd()) fields.push(reader.bytes().toString('latin1'));
+  return { reply: body.subarray(0, replyBytes), facts, fields };
 }

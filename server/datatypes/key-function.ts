@@ -14,7 +14,16 @@ import { encodeCollection } from '../../cluster/versioning/collection.js';
 import { ReplyBuffer, type RespVersion } from '../protocol/resp/reply-buffer.js';
 import { BufferPool } from '../protocol/resp/reply-memory.js';
 import { dumpLoaded } from './dumped-key.js';
-import { CHANGED, HAS_FACTS, IS_MISSING, REMOVED, requestingFacts, WAS_MISSING } from './key-facts.js';
+import {
+  CHANGED,
+  encodeFields,
+  HAS_FACTS,
+  IS_MISSING,
+  REMOVED,
+  REQUESTED,
+  requestingFacts,
+  WAS_MISSING,
+} from './key-facts.js';
 import type { KeyFunction } from './key-type.js';
 import { accessesByName, elementsNeeded, onlyAdds } from './needed-elements.js';
 import { encodeSample, MOMENT, SAMPLE } from './sample.js';
@@ -84,18 +93,18 @@ export function namedFunction(name: string, fn: KeyFunction): NamedFunction {
   return { type, run, scanIn, name, visitsAll: scanIn === undefined && !accessesByName(name) };
 }
 
-/** One invocation of a command. With `includesFacts`, the response ends with the flags from `key-facts.ts`. */
+/** One invocation of a command. `requested` selects what the response includes from `key-facts.ts`. */
 export class KeyRequest implements KeyCommand {
   constructor(
     private readonly fn: NamedFunction,
     private readonly args: readonly Buffer[],
     private readonly resp: RespVersion,
-    private readonly includesFacts = false,
+    private readonly requested: number = REQUESTED.nothing,
   ) {}
 
   get bytes(): Buffer {
     const bytes = encodeRequest(this.args, this.resp);
-    return this.includesFacts ? requestingFacts(bytes) : bytes;
+    return this.requested !== REQUESTED.nothing ? requestingFacts(bytes, this.requested) : bytes;
   }
 
   get argumentCount(): number {
@@ -124,7 +133,7 @@ export class KeyRequest implements KeyCommand {
     if (live.isFull && GROWING_COMMANDS.has(this.fn.name)) return errorReply(`OOM ${TOO_MANY.reason}`);
     const out = replies;
     const { length } = live.log;
-    const wasMissing = this.includesFacts && live.isMissing;
+    const wasMissing = this.requested !== REQUESTED.nothing && live.isMissing;
     // A command that was aborted on reaching unloaded elements may have left a partial reply.
     if (out.length > 0) out.clear();
     out.resp = this.resp;
@@ -154,9 +163,10 @@ export class KeyRequest implements KeyCommand {
       if (log.length > length) live.rollback(length);
       return errorReply(error);
     }
-    if (this.includesFacts) {
+    if (this.requested !== REQUESTED.nothing) {
       const missing = (wasMissing ? WAS_MISSING : 0) | (live.isMissing ? IS_MISSING : 0);
       const changed = (log.length > length ? CHANGED : 0) | (log.hasDeleted ? REMOVED : 0);
+      if (this.requested === REQUESTED.fields) out.raw(encodeFields(log.namesSince(length), out.length));
       out.raw(Buffer.of(HAS_FACTS | missing | changed | log.eventFlags));
     }
     return out.takeAll();
@@ -180,10 +190,12 @@ export function commandSetOf(functions: ReadonlyMap<string, NamedFunction>): Com
       if (count > WORDS_MAX) throw new MalformedFields('a command has too many arguments');
       const args: Buffer[] = [];
       while (args.length < count) args.push(reader.bytes());
-      const includesFacts = !reader.isAtEnd();
+      const requested = reader.isAtEnd() ? REQUESTED.nothing : reader.u8();
       const name = args.length === 0 ? '' : binaryText(args[0]).toLowerCase();
       const fn = functions.get(name);
-      return fn ? new KeyRequest(fn, args, resp, includesFacts) : inspection(name, args, bytes, includesFacts);
+      return fn
+        ? new KeyRequest(fn, args, resp, requested)
+        : inspection(name, args, bytes, requested !== REQUESTED.nothing);
     },
   };
 }

@@ -43,9 +43,9 @@ export class Keyed implements LoadedCollection {
   }
 
   /** Returns whether the name is new. */
-  set(name: string, value: Buffer = EMPTY): boolean {
+  set(name: string, value: Buffer = EMPTY, expiryMs = 0): boolean {
     const existing = this.byName.get(name);
-    this.byName.put(this.#log.element(name, value, 0, undefined, existing));
+    this.byName.put(this.#log.element(name, value, expiryMs, undefined, existing));
     return existing === undefined;
   }
 

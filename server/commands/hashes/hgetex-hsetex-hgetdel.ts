@@ -70,7 +70,8 @@ function readOptions(args: readonly Buffer[], form: Form, nowMs: number): FieldO
       if (at === args.length) return 'ERR missing expire time';
       const time = readTime(args[at], units, nowMs, args[0]);
       if (typeof time === 'string') return time;
-      expiryMs = time;
+      // The Unix time 0 is in the past, and must not be mistaken for `NEVER`.
+      expiryMs = Math.max(1, time);
     } else if (form.conditions[word] !== undefined) {
       const isOfKey = !word.startsWith('F');
       if (conditions.has(form.conditions[word]) || (conditions.has(word) && !isOfKey)) {
@@ -96,7 +97,7 @@ function areMet(hash: Keyed, { conditions, words }: FieldOptions): boolean {
 /** Sets a field's expiry, or deletes the field if that time has passed. */
 function expire(hash: Keyed, field: string, expiryMs: number, nowMs: number): void {
   if (expiryMs !== NEVER && expiryMs <= nowMs) hash.delete(field);
-  else if (expiryMs !== hash.expiryMs(field)) hash.expire(field, expiryMs);
+  else if (expiryMs !== NEVER || hash.expiryMs(field) !== NEVER) hash.expire(field, expiryMs);
 }
 
 const lengthsOf = (hash: Keyed, fields: readonly string[]) => fields.map((field) => hash.get(field)?.length ?? 0);
@@ -146,9 +147,8 @@ export const fieldOptionCommands: readonly CommandRow[] = [
       yield* eachOf(words.keys(), (at) => {
         if (at % 2 === 1) return;
         const field = words[at].toString('latin1');
-        const wantedMs = expiryMs ?? hash.expiryMs(field);
-        hash.set(field, words[at + 1]);
-        expire(hash, field, wantedMs, nowMs);
+        hash.set(field, words[at + 1], expiryMs === undefined ? hash.expiryMs(field) : NEVER);
+        if (expiryMs !== undefined) expire(hash, field, expiryMs, nowMs);
       });
       return undefined;
     },

@@ -9,6 +9,7 @@ export type EventName = `${string} ${string}`;
 export interface KeyEvent {
   readonly name: EventName;
   readonly address: Address;
+  readonly fields?: readonly string[];
 }
 
 /** By class letter and event: the commands that emit the event when they modify a key. */
@@ -97,13 +98,20 @@ const EVENTS: ReadonlyMap<string, EventName> = new Map(
 /** Matches `INCR` among the options of `ZADD`, which precede the first score. */
 const HAS_INCR = /^(?:(?:nx|xx|gt|lt|ch) )*incr /i;
 
-/** Matches an expiry option of `HSETEX`. */
-const HAS_EXPIRY = /^hsetex .* (?:EX|PX|EXAT|PXAT) /i;
+/** Returns the options of `HGETEX` or `HSETEX` in upper case, without the fields, which take `width` words each. */
+function fieldOptions(words: readonly string[], width: number): string[] {
+  const options = words.slice(2).map((word) => word.toUpperCase());
+  const at = options.indexOf('FIELDS');
+  return options.toSpliced(at, 2 + width * Number(options[at + 1]));
+}
+
+/** The type of the collection that a function creates when a command stores its result. */
+const STORED_TYPES: Readonly<Record<string, string | undefined>> = { sadd: 'set', zadd: 'zset', rpush: 'list' };
 
 /** For single-key functions whose event depends on their arguments: returns the equivalent command. */
 const EQUIVALENT_COMMAND: Readonly<Record<string, ((words: readonly string[]) => string) | undefined>> = {
   zadd: (words) => (HAS_INCR.test(words.slice(2).join(' ')) ? 'zincrby' : 'zadd'),
-  hgetex: ([, , option]) => (option?.toUpperCase() === 'PERSIST' ? 'hpersist' : 'hexpire'),
+  hgetex: (words) => (fieldOptions(words, 1).includes('PERSIST') ? 'hpersist' : 'hexpire'),
   zmpop: ([, , end]) => (end?.toUpperCase() === 'MAX' ? 'zpopmax' : 'zpopmin'),
   xgroup: ([, , subcommand]) => `xgroup-${subcommand?.toLowerCase()}`,
 };
@@ -146,7 +154,35 @@ function has({ flags }: KeyAccess, flag: number): boolean {
 }
 
 function defaultEvents(accesses: readonly KeyAccess[], command: string): KeyEvent[] {
-  return accesses.flatMap((access) => namesOf(access, command).map((name) => ({ name, address: access.address })));
+  return accesses.flatMap((access) =>
+    namesOf(access, command).map((name) => ({
+      name,
+      address: access.address,
+      fields: name[0] === 'h' ? fieldsOf(access) : [],
+    })),
+  );
+}
+
+function setsFieldExpiry({ args }: KeyAccess): boolean {
+  return args[0]?.toLowerCase() === 'hsetex' && fieldOptions(args, 2).some((option) => /^[EP]X/.test(option));
+}
+
+/** `HSETEX` with an expiry writes each field twice. */
+function fieldsOf(access: KeyAccess): readonly string[] {
+  return setsFieldExpiry(access) ? access.fields.filter((_, at) => at % 2 === 0) : access.fields;
+}
+
+/** Returns the events of replacing a key's value by `written`. */
+function replacementNames(before: KeyAccess['before'], { after, args }: KeyAccess): EventName[] {
+  if (before === undefined) return [];
+  return before.type === (after?.type ?? STORED_TYPES[args[0]])
+    ? ['o overwritten']
+    : ['o overwritten', 'c type_changed'];
+}
+
+/** Returns the state of the key that `written` replaces. The command may have deleted the key first. */
+function replacedBy(written: KeyAccess, accesses: readonly KeyAccess[]): KeyAccess['before'] {
+  return accesses.find(({ kind, address }) => kind !== 'read' && address.name === written.address.name)?.before;
 }
 
 function namesOf(access: KeyAccess, command: string): EventName[] {
@@ -159,13 +195,14 @@ function namesOf(access: KeyAccess, command: string): EventName[] {
   const first = args[0]?.toLowerCase() ?? command;
   const cause = EQUIVALENT_COMMAND[first]?.(args) ?? first;
   if (!isChanged && (wasMissing || !NOTIFY_IF_UNCHANGED.includes(cause))) return names;
-  if (kind === 'delete') return [...names, 'g del'];
+  if (kind === 'delete') return wasMissing ? names : [...names, 'g del'];
   if (kind === 'expire') return [...names, expiryMs === 0 ? 'g persist' : 'g expire'];
   if (wasMissing) names.push('n new');
   const event = EVENTS.get(cause);
+  if (event === '$ set') names.push(...replacementNames(access.before, access));
   // A field whose new expiry is in the past is deleted immediately, which emits `hdel`.
   if (event !== undefined) names.push(event === 'h hexpire' && has(access, REMOVED) ? 'h hdel' : event);
-  if (HAS_EXPIRY.test(args.join(' '))) names.push(has(access, REMOVED) ? 'h hdel' : 'h hexpire');
+  if (setsFieldExpiry(access)) names.push(has(access, REMOVED) ? 'h hdel' : 'h hexpire');
   if (has(access, TRIMMED)) names.push('t xtrim');
   if (has(access, NEW_CONSUMER)) names.push('t xgroup-createconsumer');
   if (expiryMs !== 0) names.push('g expire');
@@ -191,8 +228,12 @@ function storeEvents(accesses: readonly KeyAccess[], command: string): KeyEvent[
     return deleted === undefined ? misses : [...misses, { name: 'g del', address: deleted.address }];
   }
   const { address } = written;
-  const isNew = ALWAYS_NEW.includes(command) || (has(written, WAS_MISSING) && deleted === undefined);
-  return [...misses, ...(isNew ? [{ name: 'n new', address } as const] : []), { name: event, address }];
+  const replacement = replacementNames(replacedBy(written, accesses), written);
+  const creation: EventName[] = has(written, WAS_MISSING) && deleted === undefined ? ['n new'] : [];
+  const names: EventName[] = ALWAYS_NEW.includes(command)
+    ? ['n new', event, ...replacement]
+    : [...creation, ...replacement, event];
+  return [...misses, ...names.map((name) => ({ name, address }))];
 }
 
 /** Events of a command that moves a value to another key or database. */
@@ -206,6 +247,7 @@ function renameEvents(from: EventName, to: EventName): EventsOf {
       { name: 'n new', address },
       { name: from, address: source.address },
       { name: to, address },
+      ...replacementNames(replacedBy(written, accesses), written).map((name) => ({ name, address })),
     ];
   };
 }

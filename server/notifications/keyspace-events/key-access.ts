@@ -1,5 +1,10 @@
 import type { Address } from '../../../cluster/ring/address.js';
 
+export interface KeyState {
+  readonly type: string;
+  readonly hasExpiry: boolean;
+}
+
 /** One read or write of a key by a command, with its outcome. */
 export interface KeyAccess {
   readonly address: Address;
@@ -15,4 +20,9 @@ export interface KeyAccess {
   readonly returnsPrevious: boolean;
   /** Outcome flags from `key-facts.ts`. 0 if the access failed or has not finished. */
   flags: number;
+  /** The hash fields that were written, if subkey events are on. */
+  fields: readonly string[];
+  /** The key before and after the access, if it existed and the observer has read it. */
+  before: KeyState | undefined;
+  after: KeyState | undefined;
 }

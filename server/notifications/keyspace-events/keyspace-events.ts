@@ -8,21 +8,24 @@ import type { Clock } from '../../../cluster/ports/clock.js';
 import type { Timers } from '../../../cluster/ports/timers.js';
 import type { Address } from '../../../cluster/ring/address.js';
 import type { ObjectBytes } from '../../../cluster/versioning/codec.js';
-import { siblingCount, visibleSibling } from '../../../cluster/versioning/encoded.js';
+import { siblingExpiryMs, siblingKind } from '../../../cluster/versioning/codec.js';
+import { collectionTypeOf } from '../../../cluster/versioning/collection.js';
+import { siblingCount, storedValue, visibleSibling } from '../../../cluster/versioning/encoded.js';
 import { foldedObject } from '../../../cluster/versioning/folded.js';
+import { COLLECTION, LARGE } from '../../../cluster/versioning/kinds.js';
 import { EVENT_LETTERS } from '../../config/event-classes.js';
 import type { Settings } from '../../config/settings.js';
 import type { ClientConnection } from '../../net/connection/connection.js';
 import type { Command } from '../../protocol/catalog/command-table.js';
 import type { Subscribers } from '../pubsub/subscribers.js';
+import { CHANNEL_LETTERS, type Publish, publishOnChannels, SUBKEY_LETTERS } from './channels.js';
 import { EnabledEvents } from './enabled-events.js';
-import { type EventName, eventsOf } from './event-table.js';
+import { type EventName, eventsOf, type KeyEvent } from './event-table.js';
+import type { KeyState } from './key-access.js';
 import { type KeyObserver, ObservedKeys, type Step } from './observed-keys.js';
 
-/** Letters of `notify-keyspace-events`. */
-const TO_KEYSPACE = 'K';
-const TO_KEYEVENT = 'E';
-const NEW = 'n';
+/** The classes that depend on a key's previous state: `keymiss`, `new`, `overwritten` and `type_changed`. */
+const NEEDS_STATE = /[mnoc]/;
 const MISSES = 'm';
 
 /**
@@ -37,8 +40,6 @@ interface EventParts {
   readonly timers: Pick<Timers, 'endOfTick'>;
   readonly clock: Clock;
 }
-
-type Publish = (channel: string, message: Buffer) => void;
 
 export class KeyspaceEvents {
   /** HOT PATH. Whether commands must be observed for events. */
@@ -76,9 +77,10 @@ export class KeyspaceEvents {
     const steps = (outbox === undefined ? this.#steps.get(session) : undefined) ?? [];
     if (outbox === undefined) this.#steps.set(session, steps);
     const observer: KeyObserver = {
-      detectsMissing: emitsMisses || this.#classes.includes(NEW),
+      detectsMissing: NEEDS_STATE.test(this.#classes),
+      needsFields: mayWrite && row.group === 'hash' && SUBKEY_LETTERS.test(this.#classes),
       nowMs: () => clock.nowMs(),
-      exists: (address, object) => this.#exists(address, object),
+      stateOf: (address, object) => this.#stateOf(address, object),
       beginStep() {
         const step = { accesses: [], hasEnded: false, name };
         steps.push(step);
@@ -89,7 +91,7 @@ export class KeyspaceEvents {
         // Publish in request order, as a single server would.
         for (let first = steps[0]; first?.hasEnded; first = steps[0]) {
           steps.shift();
-          for (const event of eventsOf(first.accesses, first.name)) this.#emit(event.name, event.address, publish);
+          for (const event of eventsOf(first.accesses, first.name)) this.#emit(event, publish);
         }
       },
     };
@@ -101,35 +103,36 @@ export class KeyspaceEvents {
     if (all === this.#classes) return;
     this.#classes = all;
     const { node, timers } = this.#parts;
-    const hasChannels = this.#classes.includes(TO_KEYSPACE) || this.#classes.includes(TO_KEYEVENT);
+    const hasChannels = CHANNEL_LETTERS.test(this.#classes);
     const publish: Publish = (channel, message) => node.pubSub.publish('channel', channel, message);
     // The key is still being written when the callback runs, so publish at the end of the tick.
     const emitter = (letter: string, name: EventName) =>
       hasChannels && this.#classes.includes(letter)
-        ? (address: Address) => timers.endOfTick(() => this.#emit(name, address, publish))
+        ? (address: Address) => timers.endOfTick(() => this.#emit({ name, address }, publish))
         : undefined;
-    this.isOn = hasChannels && /[^KExe]/.test(this.#classes);
+    this.isOn = hasChannels && /[^KESTIVxe]/.test(this.#classes);
     node.onExpired(emitter('x', 'x expired'));
     node.evictor.onEvicted = emitter('e', 'e evicted');
   }
 
-  #emit(event: EventName, { db, key }: Address, publish: Publish): void {
+  #emit({ name: event, address: { db, key }, fields = [] }: KeyEvent, publish: Publish): void {
     const [letter = '', name = ''] = event.split(' ');
     const classes = this.#classes;
     if (!classes.includes(letter)) return;
     const number = this.#logicalDbOf(db);
-    if (number === undefined) return;
-    if (classes.includes(TO_KEYSPACE)) publish(`__keyspace@${number}__:${key}`, Buffer.from(name));
-    if (classes.includes(TO_KEYEVENT)) publish(`__keyevent@${number}__:${name}`, Buffer.from(key, 'latin1'));
+    if (number !== undefined) publishOnChannels(classes, { db: number, name, key, fields }, publish);
   }
 
-  /** Whether a plain read of this object would return a value. */
-  #exists(address: Address, object: ObjectBytes | undefined): boolean {
-    if (object === undefined) return false;
+  #stateOf(address: Address, object: ObjectBytes | undefined): KeyState | undefined {
+    if (object === undefined) return undefined;
     const { node, clock } = this.#parts;
     const nowMs = clock.nowMs();
     const read = siblingCount(object) === 1 ? object : foldedObject(object, nowMs);
-    return visibleSibling(read, nowMs, node.keyspaces.of(address.key).reconcile === 'newest') >= 0;
+    const at = visibleSibling(read, nowMs, node.keyspaces.of(address.key).reconcile === 'newest');
+    if (at < 0) return undefined;
+    const kind = siblingKind(read, at);
+    const type = kind === COLLECTION || kind === LARGE ? collectionTypeOf(storedValue(read, at)) : 'string';
+    return { type, hasExpiry: siblingExpiryMs(read, at) !== 0 };
   }
 
   /** Maps a stored database to its logical number. Returns undefined if clients cannot select it. */

@@ -19,15 +19,18 @@ import type { ReadDone } from '../../../cluster/quorum/get.js';
 import type { Address } from '../../../cluster/ring/address.js';
 import type { Update } from '../../../cluster/updates/update.js';
 import type { ObjectBytes } from '../../../cluster/versioning/codec.js';
+import { collectionTypeOf } from '../../../cluster/versioning/collection.js';
 import type { Written } from '../../../cluster/versioning/encoded.js';
 import type { VersionVector } from '../../../cluster/versioning/object.js';
 import type { KeyPrefetcher } from '../../../cluster/wire/messages.js';
-import { CHANGED, HAS_FACTS, requestingFacts, splitFacts, WAS_MISSING } from '../../datatypes/key-facts.js';
-import { firstWords } from '../../datatypes/key-function.js';
-import type { KeyAccess } from './key-access.js';
+import { CHANGED, HAS_FACTS, REQUESTED, requestingFacts, splitFacts, WAS_MISSING } from '../../datatypes/key-facts.js';
+import { ALL_ELEMENTS, firstWords } from '../../datatypes/key-function.js';
+import type { KeyAccess, KeyState } from './key-access.js';
 
 /** Number of leading arguments needed to determine the event, as in `zadd key NX GT CH INCR`. */
 const LEADING_ARGS = 7;
+/** The options of these commands may follow any number of fields. */
+const TRAILING_OPTIONS = /^h[gs]etex$/i;
 
 /** A group of key accesses that take effect atomically. */
 export interface Step {
@@ -37,10 +40,13 @@ export interface Step {
 
 /** Receives the steps of a command. */
 export interface KeyObserver {
-  /** Whether the observer needs to know which keys were missing, which costs extra reads. */
+  /** Whether the observer needs to know the previous state of keys, which costs extra reads. */
   readonly detectsMissing: boolean;
   readonly nowMs: () => number;
-  readonly exists: (address: Address, object: ObjectBytes | undefined) => boolean;
+  /** Whether the command works on a hash, and the observer needs the written fields. */
+  readonly needsFields: boolean;
+  /** Returns undefined if a plain read of this object would find no value. */
+  readonly stateOf: (address: Address, object: ObjectBytes | undefined) => KeyState | undefined;
   beginStep(): Step;
   endStep(step: Step): void;
 }
@@ -109,7 +115,7 @@ export class ObservedKeys implements Keys {
     const access = newAccess(address, 'read');
     step.accesses.push(access);
     this.#keys.get(address, undefined, (_state, failure, object) => {
-      if (failure === undefined) access.flags = HAS_FACTS | (this.#observer.exists(address, object) ? 0 : WAS_MISSING);
+      if (failure === undefined) access.flags = HAS_FACTS | (this.#observer.stateOf(address, object) ? 0 : WAS_MISSING);
       this.#end(step);
       done(state, failure, object);
     });
@@ -121,7 +127,7 @@ export class ObservedKeys implements Keys {
   }
 
   put<T>(address: Address, context: VersionVector | undefined, written: Written, state: T, done: WriteDone<T>): void {
-    const ended = this.#observeWrites([newAccess(address, 'write', written.expiryMs)]);
+    const ended = this.#observeWrites([this.#accessOfSet(address, written.expiryMs)]);
     this.#keys.put(address, context, written, undefined, (_state, failure, object) => {
       ended(failure, true);
       done(state, failure, object);
@@ -129,9 +135,7 @@ export class ObservedKeys implements Keys {
   }
 
   putMany(rows: readonly ClientPut[], done: PutsDone): void {
-    const ended = this.#observeWrites(
-      rows.map(({ address, written }) => newAccess(address, 'write', written.expiryMs)),
-    );
+    const ended = this.#observeWrites(rows.map(({ address, written }) => this.#accessOfSet(address, written.expiryMs)));
     this.#keys.putMany(rows, (failure) => {
       ended(failure, true);
       done(failure);
@@ -161,15 +165,29 @@ export class ObservedKeys implements Keys {
 
   command(address: Address, request: CommandRequest, done: CommandDone, read?: LargeRead): void {
     const step = this.#begin();
-    const access = newAccess(address, 'write', 0, firstWords(requestBytes(request), LEADING_ARGS));
+    const bytes = requestBytes(request);
+    const leading = firstWords(bytes, LEADING_ARGS);
+    const access = newAccess(
+      address,
+      'write',
+      0,
+      TRAILING_OPTIONS.test(leading[0]) ? firstWords(bytes, Infinity) : leading,
+    );
     step.accesses.push(access);
+    const requested = this.#observer.needsFields && leading[0] !== ALL_ELEMENTS ? REQUESTED.fields : REQUESTED.facts;
+    // This function replaces a key of any type. It runs in a transaction, where reads are synchronous.
+    const readsTypes = leading[0] === 'restore' && this.#observer.detectsMissing;
+    if (readsTypes) this.#readState(address, (before) => Object.assign(access, { before }));
     const onDone: CommandDone = (failure, response) => {
-      const { reply, facts } = response === undefined ? { reply: undefined, facts: 0 } : splitFacts(response);
+      const { reply, facts = 0, fields = [] } = response === undefined ? {} : splitFacts(response, requested);
       access.flags = facts;
+      access.fields = fields;
       this.#end(step);
       done(failure, reply);
     };
-    this.#keys.command(address, requestingFacts(requestBytes(request)), onDone, read);
+    this.#keys.command(address, requestingFacts(bytes, requested), onDone, read);
+    if (readsTypes)
+      access.after = { type: collectionTypeOf(Buffer.from(leading[4], 'latin1')), hasExpiry: leading[3] !== '0' };
   }
 
   /** A transaction is one step. It may be retried with more keys, which discards the accesses recorded so far. */
@@ -204,10 +222,24 @@ export class ObservedKeys implements Keys {
     if (step !== this.#outerStep) this.#observer.endStep(step);
   }
 
+  /** Writing a string that has already expired counts as deleting the key. */
+  #accessOfSet(address: Address, expiryMs: number, returnsPrevious = false): KeyAccess {
+    const isExpired = expiryMs !== 0 && expiryMs <= this.#observer.nowMs();
+    const access = newAccess(address, isExpired ? 'delete' : 'write', expiryMs, [], returnsPrevious);
+    access.after = { type: 'string', hasExpiry: expiryMs !== 0 };
+    return access;
+  }
+
+  #readState(address: Address, done: (state: KeyState | undefined) => void): void {
+    this.#keys.get(address, undefined, (_state, failure, object) => {
+      if (failure === undefined) done(this.#observer.stateOf(address, object));
+    });
+  }
+
   #accessOfChange(address: Address, change: Update): KeyAccess {
     const { kind } = change;
     if (kind === 'set') {
-      return newAccess(address, 'write', change.keepExpiry ? 0 : change.expiryMs, [], change.returnsPrevious);
+      return this.#accessOfSet(address, change.keepExpiry ? 0 : change.expiryMs, change.returnsPrevious);
     }
     if (kind === 'operate' && change.notifyAs !== undefined) {
       return newAccess(address, 'write', change.notifyAs.expiryMs, [change.notifyAs.for]);
@@ -220,18 +252,21 @@ export class ObservedKeys implements Keys {
   /** Records writes that are about to start, checking for missing keys if required. Returns the completion callback. */
   #observeWrites(accesses: readonly KeyAccess[]): (failure: Failure | undefined, isChanged: boolean) => void {
     const step = this.#begin();
-    const missing = new Set<string>();
+    const states = new Map<string, KeyState | undefined>();
     for (const access of accesses) {
       step.accesses.push(access);
-      if (!this.#observer.detectsMissing) continue;
-      this.#keys.get(access.address, access.address, (address, failure, object) => {
-        if (failure === undefined && !this.#observer.exists(address, object)) missing.add(address.name);
-      });
+      const isExpiredSet = access.kind === 'delete' && access.after !== undefined;
+      if (!this.#observer.detectsMissing && !isExpiredSet) continue;
+      this.#readState(access.address, (state) => states.set(access.address.name, state));
     }
     return (failure, isChanged) => {
-      // Only the first write of a key creates it.
       for (const access of failure === undefined ? accesses : []) {
-        access.flags = HAS_FACTS | (isChanged ? CHANGED : 0) | (missing.delete(access.address.name) ? WAS_MISSING : 0);
+        const { name } = access.address;
+        access.before = states.get(name);
+        access.flags =
+          HAS_FACTS | (isChanged ? CHANGED : 0) | (states.has(name) && access.before === undefined ? WAS_MISSING : 0);
+        // A key may be repeated, as in `MSET a 1 a 2`.
+        if (states.has(name)) states.set(name, access.after);
       }
       this.#end(step);
     };
@@ -245,5 +280,5 @@ function newAccess(
   args: readonly string[] = [],
   returnsPrevious = false,
 ): KeyAccess {
-  return { address, kind, args, expiryMs, returnsPrevious, flags: 0 };
+  return { address, kind, args, expiryMs, returnsPrevious, flags: 0, fields: [], before: undefined, after: undefined };
 }
