@@ -36,10 +36,10 @@ export class LocalConfig {
     );
   }
 
-  /** Applies the configuration read at startup. */
-  read(texts: ConfigEntries): void {
+  /** Applies the configuration read at startup. An entry that `isSame` as at the last startup keeps its date. */
+  read(texts: ConfigEntries, isSame?: (a: Buffer, b: Buffer) => boolean): void {
     const { hybridClock, self } = this.#deps;
-    const state = reread(this.#state, texts, hybridClock.next(), self);
+    const state = reread(this.#state, texts, hybridClock.next(), self, isSame);
     if (state !== this.#state) this.#save(state);
   }
 
@@ -73,14 +73,21 @@ export class LocalConfig {
  * Stamps the entries that differ from `stored` with `nowStamp`, or returns `stored` itself if none do. The first
  * configuration in a data directory gets stamp 0, so any replicated change overrides it.
  */
-export function reread(stored: ConfigState, texts: ConfigEntries, nowStamp: number, node: NodeId): ConfigState {
+export function reread(
+  stored: ConfigState,
+  texts: ConfigEntries,
+  nowStamp: number,
+  node: NodeId,
+  isSame?: (a: Buffer, b: Buffer) => boolean,
+): ConfigState {
   const before = stored.versions;
   const versions = new Map<string, EntryVersion>();
   let isNew = before.size === 0;
   for (const name of new Set([...before.keys(), ...texts.keys()])) {
     const [old, text] = [before.get(name), texts.get(name)];
-    const isUnchanged = old?.text === undefined || text === undefined ? old?.text === text : old.text.equals(text);
-    isNew ||= !isUnchanged;
+    const isEqual = old?.text === undefined || text === undefined ? old?.text === text : old.text.equals(text);
+    const isUnchanged = isEqual || (old?.text !== undefined && text !== undefined && isSame?.(old.text, text) === true);
+    isNew ||= !isEqual;
     const stamp = before.size === 0 ? 0 : isUnchanged ? (old?.stamp ?? 0) : nowStamp;
     versions.set(name, { stamp, node, text });
   }

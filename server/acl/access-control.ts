@@ -62,8 +62,6 @@ export class AccessControl {
   readonly #waiting = new Map<string, number>();
   /** Undefined if this node's users are not replicated. */
   #replicated: ReplicatedUsers | undefined;
-  /** The `flushedUpTo` of the last full replacement of users that this node has handled. */
-  #replacedUpTo = 0;
 
   /** Throws `ConfigError` if the users in the configuration or the ACL file cannot be loaded. */
   constructor(deps: AccessDeps) {
@@ -83,7 +81,7 @@ export class AccessControl {
    */
   enableReplication(replicated: ReplicatedUsers): void {
     this.#replicated = replicated;
-    replicated.configuredUsers.read(this.users.serializeAll());
+    replicated.configuredUsers.read(this.users.serializeAll(), (a, b) => this.users.areEquivalent(a, b));
     replicated.users.onUpdate(() => this.#applyReplicated());
     this.#applyReplicated();
   }
@@ -99,7 +97,6 @@ export class AccessControl {
       new Map([...names].map((name) => [name, this.users.serialize(name)])),
       replacesAll,
     );
-    this.#replacedUpTo = replicated.users.state.flushedUpTo;
     return replication.then((failure) => {
       // No node accepted the change, so revert it locally.
       if (failure?.code === 'Refused') this.#applyReplicated();
@@ -204,7 +201,7 @@ export class AccessControl {
   }
 
   /**
-   * Reads the ACL file again, and closes the connections of all users but the default one, as Redis 7.0 does. Returns
+   * Reads the ACL file again, and closes the connections of users that it no longer defines. Returns
    * the error if that fails.
    */
   reload(caller: AccessClient): string | undefined {
@@ -212,7 +209,8 @@ export class AccessControl {
     if (typeof outcome === 'string') return outcome;
     this.#audit(caller, 'users loaded');
     this.#warnIfNoPassword();
-    this.#closeAll(outcome, caller);
+    for (const name of outcome.changed) this.#closeDeniedSubscribers(name, caller);
+    this.#closeAll(outcome.removed, caller);
     return undefined;
   }
 
@@ -281,12 +279,7 @@ export class AccessControl {
       this.#deps.log.info(fields, 'the users of this node have changed');
     }
     for (const name of changed) this.#closeDeniedSubscribers(name);
-    // After `ACL LOAD` on another node, close the connections of all non-default users here too.
-    const { flushedUpTo } = users.state;
-    const areReplaced = flushedUpTo > this.#replacedUpTo;
-    this.#replacedUpTo = flushedUpTo;
-    const named = areReplaced ? this.users.all().filter((user) => user !== this.users.default) : [];
-    this.#closeAll(new Set([...removed, ...named]));
+    this.#closeAll(removed);
   }
 
   /**

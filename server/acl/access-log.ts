@@ -19,13 +19,16 @@ export interface DeniedAccess {
 export interface LogEntry extends DeniedAccess {
   /** Number of identical denials merged into this entry. */
   readonly count: number;
-  /** Wall-clock time of the latest denial. */
+  readonly id: number;
+  /** Wall-clock times of the first and the latest denial. */
+  readonly firstMs: number;
   readonly lastMs: number;
 }
 
 /** The entries of `ACL LOG`, newest first. */
 export class AccessLog {
   #entries: readonly LogEntry[] = [];
+  #nextId = 0;
 
   constructor(
     private readonly clock: Clock,
@@ -39,7 +42,17 @@ export class AccessLog {
   /** Records a denial. A repeat within a minute is merged into the existing entry, which moves to the front. */
   add({ reason, context, object, user, client }: DeniedAccess): void {
     const nowMs = this.clock.nowMs();
-    const entry = { reason, context, object: truncate(object), user: truncate(user), client, count: 1, lastMs: nowMs };
+    const entry = {
+      reason,
+      context,
+      object: truncate(object),
+      user: truncate(user),
+      client,
+      count: 1,
+      id: this.#nextId,
+      firstMs: nowMs,
+      lastMs: nowMs,
+    };
     const isSame = (known: LogEntry): boolean =>
       known.reason === reason &&
       known.context === context &&
@@ -47,7 +60,8 @@ export class AccessLog {
       known.user === entry.user &&
       Math.abs(nowMs - known.lastMs) <= LOG_MERGE_MS;
     const existing = this.#entries.slice(0, LOG_SCAN_MAX).find(isSame);
-    if (existing !== undefined) entry.count += existing.count;
+    if (existing === undefined) this.#nextId++;
+    else Object.assign(entry, { count: existing.count + 1, id: existing.id, firstMs: existing.firstMs });
     const others = this.#entries.filter((known) => known !== existing);
     // As in Redis, the log is trimmed only when it grows, so a lower limit takes effect with the next new entry.
     this.#entries = existing === undefined ? [entry, ...others].slice(0, this.lengthMax()) : [entry, ...others];

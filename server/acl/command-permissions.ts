@@ -5,10 +5,8 @@ import type { CommandCatalogue, KnownCommand } from '../protocol/catalog/known-c
 export class CommandPermissions {
   /** Whether all commands are allowed, including future ones. Cleared as soon as any command is revoked. */
   allowsAll = false;
-  /** Whether the rules begin with `+@all`, which also allows commands added in future versions. */
-  startFromAll = false;
-  /** Incremented on every change, to invalidate cached descriptions. */
-  version = 0;
+  /** The rules in the order given, without those that a later rule for the same name has replaced. */
+  #rules: readonly string[] = ['-@all'];
   readonly #allowed: Uint8Array;
   readonly #firstArguments = new Map<number, readonly string[]>();
 
@@ -20,7 +18,7 @@ export class CommandPermissions {
   copy(): CommandPermissions {
     const copy = new CommandPermissions(this.catalogue);
     copy.allowsAll = this.allowsAll;
-    copy.startFromAll = this.startFromAll;
+    copy.#rules = this.#rules;
     copy.#allowed.set(this.#allowed);
     for (const [id, words] of this.#firstArguments) copy.#firstArguments.set(id, words);
     return copy;
@@ -37,32 +35,55 @@ export class CommandPermissions {
 
   setAll(allowed: boolean): void {
     this.allowsAll = allowed;
-    this.startFromAll = allowed;
+    this.#rules = [allowed ? '+@all' : '-@all'];
     this.#allowed.fill(allowed ? 1 : 0);
     this.#firstArguments.clear();
-    this.version++;
   }
 
   /** Allows or denies a command and all its subcommands. */
   set(command: KnownCommand, allowed: boolean): void {
+    this.#addRule(command.fullName, allowed);
+    this.#setWithSubcommands(command, allowed);
+  }
+
+  #setWithSubcommands(command: KnownCommand, allowed: boolean): void {
     this.#setOne(command, allowed);
     this.#firstArguments.delete(command.id);
     for (const subcommand of command.subcommands.values()) this.#setOne(subcommand, allowed);
-    this.version++;
   }
 
   /** Allows or denies all commands in a category, including their subcommands. */
   setCategory(category: Category, allowed: boolean): void {
+    this.#addRule(`@${category}`, allowed);
     for (const command of this.catalogue.all) {
-      if (command.categories.has(category)) this.set(command, allowed);
+      if (command.categories.has(category)) this.#setWithSubcommands(command, allowed);
     }
   }
 
   addFirstArgument(command: KnownCommand, argument: string): void {
+    this.#addRule(`${command.fullName}|${argument.replace(/[A-Z]+/g, (letters) => letters.toLowerCase())}`, true);
     const before = this.firstArgumentsOf(command);
     if (before.some((known) => known.toLowerCase() === argument.toLowerCase())) return;
     this.#firstArguments.set(command.id, [...before, argument]);
-    this.version++;
+  }
+
+  describe(): string {
+    return this.#rules.join(' ');
+  }
+
+  /** Lists what can be run. Different rules with the same effect give the same text. */
+  describeEffect(): string {
+    const effectOn = (command: KnownCommand): string =>
+      this.allows(command) ? '+' : `-${this.firstArgumentsOf(command).join('|').toLowerCase()}`;
+    return this.catalogue.all
+      .filter(({ isImplemented }) => isImplemented)
+      .map(effectOn)
+      .join(' ');
+  }
+
+  #addRule(name: string, allowed: boolean): void {
+    const others = this.#rules.filter((rule) => rule.slice(1) !== name && !rule.startsWith(`${name}|`, 1));
+    this.#rules = [...others, `${allowed ? '+' : '-'}${name}`];
   }
 
   #setOne({ id }: KnownCommand, allowed: boolean): void {

@@ -93,3 +93,15 @@ function mayRun(selector: Selector, known: KnownCommand, row: DescribedCommand, 
   const argument = args[known.container === undefined ? 1 : 2]?.toString('latin1').toLowerCase();
   return selector.commands.firstArgumentsOf(known).some((allowed) => allowed.toLowerCase() === argument);
 }
+
+/** Returns Redis's explanation of a denial. It names the key or channel only if `args` is given. */
+export function denialReason(
+  user: User,
+  { fullName }: Command,
+  { kind, position }: Denial,
+  args?: readonly Buffer[],
+): string {
+  if (kind === 'command') return `User ${user.name} has no permissions to run the '${fullName}' command`;
+  if (args === undefined) return `No permissions to access a ${kind}`;
+  return `User ${user.name} has no permissions to access the '${args[position].toString('latin1')}' ${kind}`;
+}

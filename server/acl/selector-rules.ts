@@ -1,5 +1,5 @@
 /**
- * Parses the command, key and channel rules of `ACL SETUSER` as Redis 7.0 does. Strings are latin1, with one character
+ * Parses the command, key and channel rules of `ACL SETUSER` as Redis does. Strings are latin1, with one character
  * per byte.
  */
 import { isCategory } from '../protocol/catalog/categories.js';

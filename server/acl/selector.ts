@@ -1,7 +1,6 @@
 import { compileExactGlob } from '../protocol/catalog/glob.js';
 import type { CommandCatalogue } from '../protocol/catalog/known-commands.js';
 import { CommandPermissions } from './command-permissions.js';
-import { describeCommands } from './describe-commands.js';
 
 /** A key pattern and the access it grants. */
 export interface KeyPattern {
@@ -18,8 +17,6 @@ export class Selector {
   allKeys = false;
   keyPatterns: readonly KeyPattern[] = [];
   channels: readonly string[] = [];
-  /** Cached rule text for `commands`, with the version it was computed from. */
-  #rulesCache = { changes: -1, rules: '' };
   /** Cached glob matchers, with the `channels` array they were compiled from. */
   #channelMatchers:
     | { readonly channels: readonly string[]; readonly tests: readonly ((channel: string) => boolean)[] }
@@ -87,9 +84,6 @@ export class Selector {
   }
 
   commandRules(): string {
-    const { version } = this.commands;
-    if (this.#rulesCache.changes !== version)
-      this.#rulesCache = { changes: version, rules: describeCommands(this.commands) };
-    return this.#rulesCache.rules;
+    return this.commands.describe();
   }
 }

@@ -1,5 +1,5 @@
 /**
- * Parses the rules of `ACL SETUSER`, ACL files and `user` directives as Redis 7.0 does. Strings are latin1, with one
+ * Parses the rules of `ACL SETUSER`, ACL files and `user` directives as Redis does. Strings are latin1, with one
  * character per byte.
  */
 import { splitInline } from '../protocol/resp/inline-command.js';

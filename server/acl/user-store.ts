@@ -20,6 +20,11 @@ const PASSWORD_RULE = /^(?:[>#]|nopass$|resetpass$)/i;
 /** Only the owner may read the file, because hashes of weak passwords can be guessed. */
 const FILE_MODE = 0o600;
 
+interface Replacement {
+  readonly removed: ReadonlySet<User>;
+  readonly changed: readonly string[];
+}
+
 interface RefusedRule {
   readonly rule: string;
   readonly error: RuleError;
@@ -108,23 +113,37 @@ export class UserStore {
    * Replaces the users with the given serialized definitions. Returns the removed users and the names of the changed
    * ones.
    */
-  replaceAll(texts: ReadonlyMap<string, Buffer>): { readonly removed: ReadonlySet<User>; readonly changed: string[] } {
-    const changed = [...texts].filter(
-      ([name, text]) => !hasSpaces(name) && this.serialize(name)?.equals(text) !== true,
-    );
-    for (const [name, text] of changed) {
-      const user = this.#users.get(name) ?? this.#create(name);
-      const next = this.#create(name);
-      const merged = mergeSelectors(text.toString('latin1').split(' '));
-      // Ignore rule errors: a newer node may name a command that does not exist here, and so can't be run anyway.
-      if ('rules' in merged) for (const rule of merged.rules) applyUserRule(next, rule, false);
-      user.copyFrom(next);
-      this.#users.set(name, user);
+  replaceAll(texts: ReadonlyMap<string, Buffer>): Replacement {
+    const users = [...texts].filter(([name]) => !hasSpaces(name)).map(([name, text]) => this.#parse(name, text));
+    return this.#replaceUsers(users);
+  }
+
+  /** Whether two serialized definitions mean the same. Release adab4175 serialized rules in another form. */
+  areEquivalent(a: Buffer, b: Buffer): boolean {
+    return this.#parse('', a).describeEffect() === this.#parse('', b).describeEffect();
+  }
+
+  #parse(name: string, text: Buffer): User {
+    const user = this.#create(name);
+    const merged = mergeSelectors(text.toString('latin1').split(' '));
+    // Ignore rule errors: a newer node may name a command that does not exist here, and so can't be run anyway.
+    if ('rules' in merged) for (const rule of merged.rules) applyUserRule(user, rule, false);
+    return user;
+  }
+
+  /** Updates existing users in place, because their connections refer to them. */
+  #replaceUsers(users: readonly User[]): Replacement {
+    const changed = users.filter((user) => this.#users.get(user.name)?.describe() !== user.describe());
+    for (const user of changed) {
+      const existing = this.#users.get(user.name);
+      if (existing === undefined) this.#users.set(user.name, user);
+      else existing.copyFrom(user);
     }
-    const removed = new Set([...this.#users.values()].filter((user) => user !== this.default && !texts.has(user.name)));
+    const names = new Set(users.map(({ name }) => name));
+    const removed = new Set([...this.#users.values()].filter((user) => user !== this.default && !names.has(user.name)));
     for (const { name } of removed) this.#users.delete(name);
     if (changed.length + removed.size > 0) this.#changed();
-    return { removed, changed: changed.map(([name]) => name) };
+    return { removed, changed: changed.map(({ name }) => name) };
   }
 
   /**
@@ -151,24 +170,17 @@ export class UserStore {
     return removed;
   }
 
-  /** Replaces all users by those of the ACL file. Returns the old ones, or the errors in the file. */
-  load(): ReadonlySet<User> | string {
+  /** Replaces all users by those of the ACL file. Returns what changed, or the errors in the file. */
+  load(): Replacement | string {
     const path = this.#config.aclfile;
     const content = readText(this.#file);
     if (content instanceof Error) return `Error loading ACLs, opening file '${path}': ${reasonOf(content)}`;
     const create = (name: string): User => this.#create(name);
     const users = readAclFile({ path, content, allChannels: this.#allChannels, create });
     if (typeof users === 'string') return users;
-    const replaced = new Set([...this.#users.values()].filter((user) => user !== this.default));
-    const newDefault = users.get(DEFAULT_USER) ?? this.#create(DEFAULT_USER);
-    if (!users.has(DEFAULT_USER))
-      this.#applyBuiltIn(newDefault, ['allkeys', 'allchannels', 'allcommands', 'on', 'nopass']);
-    this.default.copyFrom(newDefault);
-    this.#users.clear();
-    for (const [name, user] of users) this.#users.set(name, user);
-    this.#users.set(DEFAULT_USER, this.default);
-    this.#changed();
-    return replaced;
+    const open = this.#create(DEFAULT_USER);
+    this.#applyBuiltIn(open, ['allkeys', 'allchannels', 'allcommands', 'on', 'nopass']);
+    return this.#replaceUsers([...users.values(), ...(users.has(DEFAULT_USER) ? [] : [open])]);
   }
 
   /** Replaces the ACL file atomically. Throws on failure. */

@@ -9,7 +9,7 @@ export class User {
   isEnabled = false;
   /** Any password is accepted. */
   needsNoPassword = false;
-  payloadCheck: PayloadCheck | undefined;
+  payloadCheck: PayloadCheck = 'sanitize-payload';
   /** SHA-256, 64 hex digits each. */
   passwords: readonly string[] = [];
   root: Selector;
@@ -61,8 +61,18 @@ export class User {
   flags(): string[] {
     const flags = [this.isEnabled ? 'on' : 'off'];
     if (this.needsNoPassword) flags.push('nopass');
-    if (this.payloadCheck !== undefined) flags.push(this.payloadCheck);
+    flags.push(this.payloadCheck);
     return flags;
+  }
+
+  /** Returns a text that is equal for users with the same passwords and permissions, however their rules are written. */
+  describeEffect(): string {
+    const selectors = [this.root, ...this.selectors].map((each) => [
+      each.keyRules(),
+      each.channelRules(),
+      each.commands.describeEffect(),
+    ]);
+    return JSON.stringify([this.flags(), this.passwords, selectors]);
   }
 
   /** The rules that create this user, as in `ACL LIST` and in ACL files. */

@@ -1,6 +1,6 @@
 /** Commands that block until one of their keys has data, such as `BLPOP`. */
 
-import { hasSameBytes, partOf } from '../../cluster/bytes/short-bytes.js';
+import { binaryText, hasSameBytes, partOf } from '../../cluster/bytes/short-bytes.js';
 import type { Keys } from '../../cluster/executor/keys.js';
 import type { Timer } from '../../cluster/ports/timers.js';
 import { mayHaveWritten } from '../../cluster/quorum/outcome.js';
@@ -11,6 +11,7 @@ import type { CollectionType } from '../../cluster/versioning/collection.js';
 import type { Block } from '../net/connection/client-state.js';
 import type { ClientConnection } from '../net/connection/connection.js';
 import { parseDouble } from './arguments/double.js';
+import { checkedTimeout } from './arguments/words.js';
 import { type Attempt, type AttemptResult, attemptInTransaction, attemptOnce, replyOf } from './attempt.js';
 import { type Call, finish } from './command.js';
 import { CommandError, fail, UNBLOCKED } from './command-error.js';
@@ -18,7 +19,6 @@ import { NULL_ARRAY, type Reply } from './reply.js';
 import type { Server } from './server.js';
 import { hasVisibleValue } from './visible-sibling.js';
 
-const INT64_MAX = 2 ** 63;
 /** Maximum delay of a Node timer. Longer timeouts chain several timers. */
 const TIMER_MS_MAX = 2 ** 31 - 1;
 /**
@@ -53,11 +53,10 @@ interface BlockingSpec {
 
 /** Parses a timeout in seconds and returns it in ms. */
 export function timeoutOf(argument: Buffer): number {
-  const seconds = parseDouble(argument);
+  // Redis parses a long double, so a number that overflows a double is merely too long a timeout.
+  const seconds = parseDouble(argument) ?? (/^\d+e\d{3}$/i.test(binaryText(argument)) ? Infinity : undefined);
   if (seconds === undefined) fail('ERR timeout is not a float or out of range');
-  const ms = Math.ceil(seconds * 1000);
-  // Values beyond int64 overflow in Redis, which then reports them as negative.
-  return ms < 0 || ms >= INT64_MAX ? fail('ERR timeout is negative') : ms;
+  return checkedTimeout(Math.ceil(seconds * 1000));
 }
 
 /**

@@ -4,6 +4,7 @@ import type { Session } from '../../cluster/routing/session.js';
 import { RateLimitedLog } from '../../cluster/wire/rate-limited-log.js';
 import type { Login } from '../acl/login.js';
 import type { Denial } from '../acl/permission.js';
+import { denialReason } from '../acl/permission.js';
 import { READ_ONLY } from '../migration/from-redis/following.js';
 import type { KeySampler } from '../monitoring/cluster/key-sampler.js';
 import type { CommandTimings } from '../monitoring/node/command-timings.js';
@@ -265,7 +266,9 @@ export class Dispatcher implements RequestHandler {
   #accessError(connection: ClientConnection, command: RunnableCommand, args: readonly Buffer[]): string | undefined {
     if (connection.login.needsAuth && !command.row.flags.includes('no_auth')) return LOGIN_NEEDED;
     const denial = this.#server.access.denial(connection, command, args);
-    return connection.executing > 0 ? execDenialText(denial) : denialText(command, denial);
+    return connection.executing > 0
+      ? execDenialText(denial)
+      : denial && `NOPERM ${denialReason(connection.login.user, command, denial)}`;
   }
 
   /**
@@ -304,19 +307,6 @@ function handle(command: RunnableCommand, call: Call): void {
 
 function refusesSubscriber({ resp, executing }: ClientConnection, { fullName }: Command): boolean {
   return resp === 2 && executing === 0 && !SUBSCRIBER_COMMANDS.includes(fullName);
-}
-
-function denialText({ fullName }: Command, denial: Denial | undefined): string | undefined {
-  switch (denial?.kind) {
-    case 'command':
-      return `NOPERM this user has no permissions to run the '${fullName}' command`;
-    case 'key':
-      return 'NOPERM this user has no permissions to access one of the keys used as arguments';
-    case 'channel':
-      return 'NOPERM this user has no permissions to access one of the channels used as arguments';
-    default:
-      return undefined;
-  }
 }
 
 /** Returns the error for a queued command whose permission was revoked before `EXEC`. */
@@ -363,7 +353,7 @@ function unknownCommand(args: readonly Buffer[]): string {
   for (let i = 1; i < args.length && quoted.length < QUOTED_BYTES_MAX; i++) {
     quoted += `'${excerpt(args[i], QUOTED_BYTES_MAX - quoted.length)}' `;
   }
-  return `ERR unknown command '${excerpt(args[0], QUOTED_BYTES_MAX)}', with args beginning with: ${quoted}`;
+  return `ERR unknown command '${excerpt(args[0], QUOTED_BYTES_MAX)}'${args.length > 1 ? `, with args beginning with: ${quoted}` : ''}`;
 }
 
 function unknownSubcommand(container: Command, name: Buffer): string {

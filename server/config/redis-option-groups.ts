@@ -58,12 +58,13 @@ export const OPTION_GROUPS: readonly OptionGroup[] = [
   {
     explanation: 'collections have a single encoding; these affect only what `OBJECT ENCODING` reports',
     options: `hash-max-listpack-entries=512 hash-max-listpack-value=64 set-max-intset-entries=512
-      zset-max-listpack-entries=128 zset-max-listpack-value=64`,
+      zset-max-listpack-entries=128 zset-max-listpack-value=64 set-max-listpack-entries=128 set-max-listpack-value=64
+      list-max-listpack-size=-2`,
     effect: 'applied',
   },
   {
     explanation: 'collections have a single encoding',
-    options: `set-max-listpack-entries set-max-listpack-value list-max-listpack-size=-2 list-max-ziplist-entries
+    options: `list-max-ziplist-entries
       list-max-ziplist-value list-compress-depth=0 hll-sparse-max-bytes stream-node-max-bytes stream-node-max-entries
       array-slice-size array-sparse-kmax array-sparse-kmin vset-force-single-threaded-execution`,
   },

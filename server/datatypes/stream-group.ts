@@ -215,11 +215,6 @@ export class Group {
     return this.#consumers.get(name);
   }
 
-  /** Updates a consumer's seen time without creating the consumer. */
-  touchIfExists(name: string, nowMs: number): void {
-    if (this.#consumers.has(name)) this.touch(name, nowMs);
-  }
-
   /**
    * Updates a consumer's seen time, creating the consumer if needed. `isActive` means that it also received entries.
    */

@@ -1,4 +1,4 @@
-/** Builds the replies of `ACL GETUSER` and `ACL LOG` in the format of Redis 7.0. */
+/** Builds the replies of `ACL GETUSER` and `ACL LOG` in the format of Redis. */
 import type { LogEntry } from '../../acl/access-log.js';
 import type { Selector } from '../../acl/selector.js';
 import type { User } from '../../acl/user.js';
@@ -32,5 +32,8 @@ export function logEntryReply(entry: LogEntry, nowMs: number): Reply {
     username: binary(entry.user),
     'age-seconds': double(Math.max(0, Math.trunc(nowMs - entry.lastMs)) / MS_PER_S),
     'client-info': entry.client,
+    'entry-id': entry.id,
+    'timestamp-created': Math.trunc(entry.firstMs),
+    'timestamp-last-updated': Math.trunc(entry.lastMs),
   };
 }

@@ -1,7 +1,7 @@
-/** The `ACL` command, compatible with Redis 7.0. Names and rules are latin1, with one character per byte. */
+/** The `ACL` command. Names and rules are latin1, with one character per byte. */
 import { randomBytes } from 'node:crypto';
 import { UNKNOWN_NAME_BYTES_MAX } from '../../acl/limits.js';
-import { denialOf } from '../../acl/permission.js';
+import { denialOf, denialReason } from '../../acl/permission.js';
 import { CATEGORIES, isCategory } from '../../protocol/catalog/categories.js';
 import { allFrom } from '../arguments/secret-arguments.js';
 import { integerOf, keyword } from '../arguments/words.js';
@@ -129,9 +129,7 @@ function dryRun({ server, args, slot }: Call) {
   if (!command.matchesArity(request.length)) fail(wrongArity(command.fullName));
   const denial = denialOf(user, command, request);
   if (denial === undefined) return respond(slot, OK);
-  const action =
-    denial.kind === 'command' ? `run the '${command.fullName}'` : `access the '${textOf(request[denial.position])}'`;
-  respond(slot, binary(`This user has no permissions to ${action} ${denial.kind}`));
+  respond(slot, binary(denialReason(user, command, denial, request)));
 }
 
 const PER_USER = 'O(N) where N is the number of users';

@@ -1,4 +1,4 @@
-/** Builds the replies of `COMMAND` from the command definitions, in the format of Redis 7.0. */
+/** Builds the replies of `COMMAND` from the command definitions, in the format of Redis. */
 
 import type { Command } from '../../protocol/catalog/command-table.js';
 import type { ArgumentRow, KeySpec } from '../../protocol/catalog/described-command.js';
@@ -79,6 +79,7 @@ function argumentsReply(rows: readonly ArgumentRow[] = []): Reply {
     withoutAbsent({
       name: row.name,
       type: row.type,
+      display_text: row.arguments === undefined ? (row.displayText ?? row.name) : undefined,
       key_spec_index: row.keyPart ?? (row.type === 'key' ? 0 : undefined),
       token: row.token,
       since: row.since,

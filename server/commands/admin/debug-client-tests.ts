@@ -9,7 +9,7 @@ import { keyword } from '../arguments/words.js';
 import { always, type Call, refuse } from '../command.js';
 import { fail } from '../command-error.js';
 import { readComplete } from '../key-access.js';
-import { idleSeconds, referencesTo, visibleValueOf } from '../keys/object.js';
+import { idleSeconds, visibleValueOf } from '../keys/object.js';
 import { encodingOf } from '../keys/object-encoding.js';
 import { runDirectly } from '../program.js';
 import { double, OK, type Reply, respond, setOf, simple, verbatim } from '../reply.js';
@@ -110,9 +110,9 @@ export function object(call: Call) {
     const idleS = idleSeconds(server, shown);
     const lru = (Math.trunc(server.clock.nowMs() / MS_PER_SECOND) - idleS) % LRU_CLOCK_WRAP_S;
     const serialized = dumpedValue(shown, server.clock.nowMs()).length - PAYLOAD_FRAME_BYTES;
-    const encoding = encodingOf(shown, server.config.foreign);
+    const encoding = encodingOf(call.args[2], shown, server.config.foreign);
     return simple(
-      `Value at:0x0 refcount:${referencesTo(shown)} encoding:${encoding} serializedlength:${serialized} lru:${lru} lru_seconds_idle:${idleS}`,
+      `Value at:0x0 refcount:1 encoding:${encoding} serializedlength:${serialized} lru:${lru} lru_seconds_idle:${idleS}`,
     );
   });
 }

@@ -16,7 +16,7 @@ function info(call: Call) {
   const { server, args, slot } = call;
   if (args.length === 2) return all(call);
   const named = args.slice(2).map((name) => server.commands.findFull(name.toString('latin1')));
-  // An unknown command is a null string in RESP2, as in Redis 7.0.
+  // An unknown command is a null string in RESP2, as in Redis.
   const infos = named.map((command) => command && infoReply(command));
   respond(slot, infos);
 }
@@ -60,8 +60,8 @@ function getKeys({ server, args, slot }: Call, withFlags = false) {
   const command = server.commands.resolve(inner) ?? fail('ERR Invalid command specified');
   const { keys } = command.row;
   if (keys === undefined || keys.flags[0] === 'not_key') fail('ERR The command has no key arguments');
-  const positions = command.matchesArity(inner.length) ? keyPositions(command.row, inner) : undefined;
-  if (positions === undefined) fail('ERR Invalid number of arguments specified for command');
+  if (!command.matchesArity(inner.length)) fail('ERR Invalid number of arguments specified for command');
+  const positions = keyPositions(command.row, inner) ?? [];
   if (positions.length === 0 && !command.row.flags.includes('no_mandatory_keys')) {
     fail('ERR Invalid arguments specified for command');
   }
@@ -71,10 +71,6 @@ function getKeys({ server, args, slot }: Call, withFlags = false) {
 }
 
 const PER_COMMAND = 'O(N) where N is the number of commands';
-const WHOLE_COMMAND: CommandRow['arguments'] = [
-  { name: 'command', type: 'string' },
-  { name: 'arg', type: 'string', flags: ['optional', 'multiple'] },
-];
 
 const subcommands: readonly CommandRow[] = [
   { name: 'count', summary: 'Counts the commands of this server', run: count },
@@ -90,7 +86,6 @@ const subcommands: readonly CommandRow[] = [
     name: 'getkeys',
     complexity: 'O(N) where N is the number of arguments',
     summary: 'Extracts the keys from a command',
-    arguments: WHOLE_COMMAND,
     takesMany: true,
     run: (call) => getKeys(call),
   },
@@ -98,7 +93,6 @@ const subcommands: readonly CommandRow[] = [
     name: 'getkeysandflags',
     complexity: 'O(N) where N is the number of arguments',
     summary: 'Extracts the keys and their access flags from a command',
-    arguments: WHOLE_COMMAND,
     takesMany: true,
     run: (call) => getKeys(call, true),
   },

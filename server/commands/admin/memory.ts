@@ -25,7 +25,7 @@ const HIGH_RSS_RATIO = 3;
 
 const usageOfKey = describeHandler(({ server, args }, shown) => {
   const { value, isCollection, count } = shown;
-  const encoding = encodingOf(shown, server.config.foreign);
+  const encoding = encodingOf(args[2], shown, server.config.foreign);
   const bytes = isCollection ? collectionUsage(value, encoding, count) : valueUsage(value.length, encoding === 'int');
   return keyUsage(args[2].length) + bytes;
 });

@@ -1,7 +1,7 @@
 /** The arguments of `SRANDMEMBER`, `HRANDFIELD` and `ZRANDMEMBER`. */
 
 import { fail, SYNTAX_ERROR } from '../command-error.js';
-import { integerOf, keyword } from './words.js';
+import { keyword, negatableIntegerOf } from './words.js';
 
 /**
  * Maximum sample size for a negative count. Elements may then repeat, so even a small collection could exhaust memory.
@@ -23,8 +23,7 @@ interface SampleOptions {
 export function parseSampleOptions([, , given, word, ...more]: readonly Buffer[], option?: string): SampleOptions {
   if (given === undefined) return { count: undefined, withValues: false };
   if (option === undefined && word !== undefined) fail(SYNTAX_ERROR);
-  const count = integerOf(given);
-  if (count < -LONG_MAX) fail(`ERR value is out of range, value must between -${LONG_MAX} and ${LONG_MAX}`);
+  const count = negatableIntegerOf(given);
   if (more.length > 0 || (word !== undefined && keyword(word) !== option)) fail(SYNTAX_ERROR);
   const withValues = word !== undefined;
   if (withValues && (count < -LONG_MAX / 2n || count > LONG_MAX / 2n)) fail('ERR value is out of range');

@@ -8,8 +8,8 @@ export const INVALID_CURSOR = 'ERR invalid cursor';
 const COUNT_DEFAULT = 10;
 const ANY = '*';
 const CURSOR_MAX = 2n ** 64n - 1n;
-/** The number syntax of C's `strtoul`, without leading whitespace. An empty string is 0. */
-const CURSOR = /^(?:[+-]?\d+)?$/;
+/** The number syntax of C's `strtoul`. */
+const CURSOR = /^[ \t-\r]*[+-]?\d+$/;
 /** Bounds the time spent parsing a cursor. Unlike in Redis, leading zeros count towards the limit. */
 const CURSOR_BYTES_MAX = 4096;
 
@@ -35,10 +35,10 @@ export function parseCursor(argument: Buffer): number | undefined {
   const digits = end < 0 ? argument : argument.subarray(0, end);
   if (digits.length > CURSOR_BYTES_MAX) return undefined;
   const text = digits.toString('latin1');
-  if (!CURSOR.test(text)) return undefined;
-  const value = BigInt(text.replace(/^\+/, ''));
+  if (!CURSOR.test(text) || (parseInt64(digits) ?? 0n) < 0n) return undefined;
+  const value = BigInt(text);
   const magnitude = value < 0n ? -value : value;
-  // A negative cursor wraps around, as with `strtoul`.
+  // Redis rejects only plainly written negative cursors. Any other wraps around, as with `strtoul`.
   return magnitude > CURSOR_MAX ? undefined : Number(BigInt.asUintN(64, value));
 }
 
@@ -66,6 +66,7 @@ export function parseScanOptions(
       i--;
       continue;
     }
+    if (option === 'NOVALUES') return 'ERR NOVALUES option can only be used in HSCAN';
     if (value === undefined) return SYNTAX_ERROR;
     if (option === 'COUNT') {
       const number = parseInt64(value);

@@ -12,6 +12,7 @@ export function keyword(argument: Buffer | undefined): string {
   return binaryText(argument);
 }
 
+const INT64_MAX = 2n ** 63n - 1n;
 export const INT32_MIN = -(2n ** 31n);
 export const INT32_MAX = 2n ** 31n - 1n;
 
@@ -26,4 +27,22 @@ export function parseInt64(argument: Buffer): bigint | undefined {
 /** Like `parseInt64`, but fails the command with `error` if the argument is not an integer. */
 export function integerOf(argument: Buffer, error = NOT_AN_INTEGER): bigint {
   return parseInteger(argument) ?? fail(error);
+}
+
+/** Like `integerOf`, for an argument whose sign selects a direction, and which must therefore have a negation. */
+export function negatableIntegerOf(argument: Buffer): bigint {
+  const value = integerOf(argument);
+  return value < -INT64_MAX
+    ? fail(`ERR value is out of range, value must between -${INT64_MAX} and ${INT64_MAX}`)
+    : value;
+}
+
+/** Parses a timeout in milliseconds. */
+export function timeoutMsOf(argument: Buffer): number {
+  return checkedTimeout(Number(integerOf(argument, 'ERR timeout is not an integer or out of range')));
+}
+
+export function checkedTimeout(ms: number): number {
+  if (ms < 0) fail('ERR timeout is negative');
+  return ms >= INT64_MAX ? fail('ERR timeout is out of range') : ms;
 }

@@ -10,6 +10,9 @@ import { type IndexRange, indexRange, isReversed } from '../strings/index-range.
 import { parseBitOffset } from './bit-offset.js';
 import { bitAt, countBits, findBit } from './bit-search.js';
 
+/** Returns the selected bit offsets of a value, or undefined if there are none. */
+type RangeIn = (value: Buffer) => IndexRange | undefined;
+
 const getBit: Handler = (call) => {
   const { server, args } = call;
   const offset = parseBitOffset(server, args[2]);
@@ -28,22 +31,22 @@ const setBit: Handler = (call) => {
 
 const bitCount: Handler = (call) => {
   const { args } = call;
+  const rangeIn = args.length === 2 ? fullRange : countedRange(args);
   readString(call, (value) => {
-    // Redis validates the arguments only if the key exists.
     if (value === undefined) return 0;
-    const range = args.length === 2 ? fullRange(value) : countedRange(args, value.length);
+    const range = rangeIn(value);
     return range === undefined ? 0 : countBits(value, range);
   });
 };
 
-/** Parses the range of `BITCOUNT key start end [unit]` into bit offsets. Returns undefined if it is empty. */
-function countedRange(args: readonly Buffer[], byteLength: number): IndexRange | undefined {
+/** Parses the range of `BITCOUNT key start end [unit]`. */
+function countedRange(args: readonly Buffer[]): RangeIn {
   if (args.length !== 4 && args.length !== 5) fail(SYNTAX_ERROR);
   const [start, end] = [parseInt64(args[2]), parseInt64(args[3])];
   if (start === undefined || end === undefined) fail(NOT_AN_INTEGER);
-  if (isReversed(start, end)) return undefined;
   const unitBits = args.length === 5 ? unitOf(args[4]) : 8;
-  return unitBits === undefined ? fail(SYNTAX_ERROR) : bitRange(start, end, byteLength, unitBits);
+  if (unitBits === undefined) fail(SYNTAX_ERROR);
+  return ({ length }) => (isReversed(start, end) ? undefined : bitRange(start, end, length, unitBits));
 }
 
 const bitPos: Handler = (call) => {
@@ -51,10 +54,11 @@ const bitPos: Handler = (call) => {
   const wanted = integerOf(args[2]);
   if (wanted !== 0n && wanted !== 1n) fail('ERR The bit argument must be 1 or 0.');
   const bit = wanted === 1n ? 1 : 0;
+  const rangeIn = args.length === 3 ? fullRange : searchedRange(args);
   readString(call, (value) => {
-    // A missing key is treated as an infinite run of zeros. As in Redis, the remaining arguments are not validated.
+    // A missing key is treated as an infinite run of zeros.
     if (value === undefined) return bit === 1 ? -1 : 0;
-    const range = args.length === 3 ? fullRange(value) : searchedRange(args, value.length);
+    const range = rangeIn(value);
     const found = range === undefined ? -1 : findBit(value, bit, range);
     // Without an explicit end, the string is treated as padded with zeros.
     const isPastEnd = found < 0 && bit === 0 && args.length < 5 && range !== undefined;
@@ -62,15 +66,15 @@ const bitPos: Handler = (call) => {
   });
 };
 
-/** Parses the range of `BITPOS key bit start [end [unit]]` into bit offsets. Returns undefined if it is empty. */
-function searchedRange(args: readonly Buffer[], byteLength: number): IndexRange | undefined {
+/** Parses the range of `BITPOS key bit start [end [unit]]`. */
+function searchedRange(args: readonly Buffer[]): RangeIn {
   const start = parseInt64(args[3]);
   if (args.length > 6) fail(SYNTAX_ERROR);
   if (start === undefined) fail(NOT_AN_INTEGER);
   const unitBits = args.length === 6 ? unitOf(args[5]) : 8;
   if (unitBits === undefined) fail(SYNTAX_ERROR);
   const end = args.length > 4 ? parseInt64(args[4]) : -1n;
-  return end === undefined ? fail(NOT_AN_INTEGER) : bitRange(start, end, byteLength, unitBits);
+  return end === undefined ? fail(NOT_AN_INTEGER) : ({ length }) => bitRange(start, end, length, unitBits);
 }
 
 /** Parses the `BYTE` or `BIT` option into the unit's size in bits. */

@@ -1,6 +1,6 @@
 /** `CLIENT PAUSE`, `CLIENT UNPAUSE` and `CLIENT UNBLOCK`. */
 
-import { integerOf, keyword } from '../arguments/words.js';
+import { integerOf, keyword, timeoutMsOf } from '../arguments/words.js';
 import type { Call, CommandRow } from '../command.js';
 import { fail } from '../command-error.js';
 import { OK, respond } from '../reply.js';
@@ -12,10 +12,9 @@ function pause({ server, args, slot }: Call) {
   if (args.length > 4) fail(subcommandError(args), 'latin1');
   const mode = args[3] === undefined ? 'ALL' : keyword(args[3]);
   if (mode !== 'ALL' && mode !== 'WRITE') fail(MODE_REFUSED);
-  const ms = integerOf(args[2], 'ERR timeout is not an integer or out of range');
-  if (ms < 0n) fail('ERR timeout is negative');
+  const ms = timeoutMsOf(args[2]);
   respond(slot, OK);
-  server.pause.begin(Number(ms), mode === 'WRITE');
+  server.pause.begin(ms, mode === 'WRITE');
 }
 
 function unpause({ server, slot }: Call) {

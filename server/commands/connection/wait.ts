@@ -1,6 +1,6 @@
 /** `WAIT` and `WAITAOF`: wait until this connection's latest writes are replicated or synced to disk. */
 import type { Block } from '../../net/connection/client-state.js';
-import { integerOf, parseInt64 } from '../arguments/words.js';
+import { integerOf, parseInt64, timeoutMsOf } from '../arguments/words.js';
 import { type Call, type CommandRow, finish, type Handler } from '../command.js';
 import { CommandError, fail, UNBLOCKED } from '../command-error.js';
 import { errorOf } from '../errors.js';
@@ -33,8 +33,7 @@ function waitForReplicas(
   reply: (held: number) => Reply,
 ): void {
   const { server, connection } = call;
-  const timeoutMs = integerOf(timeout, 'ERR timeout is not an integer or out of range');
-  if (timeoutMs < 0n) fail('ERR timeout is negative');
+  const timeoutMs = timeoutMsOf(timeout);
   const block: Block = { end: undefined, canUnblock: true };
   const { requests } = connection;
   requests.suspend();
@@ -45,7 +44,7 @@ function waitForReplicas(
     isInTransaction,
     // Inside a transaction, check once without blocking, as Redis does.
     replicas: isInTransaction ? 0 : copies,
-    timeoutMs: Number(timeoutMs),
+    timeoutMs: timeoutMs,
     isCancelled: () => connection.isClosed || block.end !== undefined,
   };
   void server.node.heldWrites(connection.clusterSession, until, mustBeSynced).then((held) => {
@@ -61,6 +60,8 @@ function waitForReplicas(
 export const waitCommands: readonly CommandRow[] = [
   {
     name: 'wait',
+    // Redis 7.2 added `@blocking`, which would take the command away from existing users with `-@blocking`.
+    categories: ['@slow', '@connection'],
     tips: [],
     summary:
       'Wait until a given number of replicas, excluding the coordinator, have the last 32 keys that this connection wrote',

@@ -1,6 +1,6 @@
 /** `GEOADD`, `GEODIST`, `GEOHASH`, `GEOPOS`. Locations are sorted set members with geohashes as scores. */
 import { type Member, SORTED_SET, type SortedSet } from '../../datatypes/sorted-set.js';
-import { fixedText, trimTrailingZeros } from '../../protocol/resp/number-text.js';
+import { fixedText } from '../../protocol/resp/number-text.js';
 import type { ReplyBuffer } from '../../protocol/resp/reply-buffer.js';
 import { keyword } from '../arguments/words.js';
 import type { CommandRow } from '../command.js';
@@ -37,7 +37,7 @@ export function positionIn(members: SortedSet, name: Buffer): Position | undefin
 
 export function writePosition(out: ReplyBuffer, { longitude, latitude }: Position): void {
   out.array(2);
-  for (const degrees of [longitude, latitude]) out.decimal(trimTrailingZeros(fixedText(degrees, 17)));
+  for (const degrees of [longitude, latitude]) out.double(degrees);
 }
 
 /** Writes a distance in the requested unit. `unit` is in metres. */

@@ -1,7 +1,7 @@
 /** Hash field expiry, as in Redis 7.4. */
 import type { KeyCall } from '../../datatypes/key-type.js';
 import { HASH, type Keyed } from '../../datatypes/keyed.js';
-import { keyword, parseInt64 } from '../arguments/words.js';
+import { INT32_MAX, keyword, parseInt64 } from '../arguments/words.js';
 import type { CommandRow } from '../command.js';
 import { NOT_AN_INTEGER } from '../command-error.js';
 import { onKey } from '../on-key.js';
@@ -51,12 +51,12 @@ const COMMAND_UNITS: readonly (readonly [expire: string, time: string, units: Un
 ];
 
 /** Parses a trailing `FIELDS count field…` at index `at`. Returns the fields or an error message. */
-export function fieldsAt(args: readonly Buffer[], at: number, badCount = NOT_POSITIVE): readonly string[] | string {
+export function fieldsAt(args: readonly Buffer[], at: number): readonly string[] | string {
   if (keyword(args[at]) !== 'FIELDS') {
     return 'ERR Mandatory argument FIELDS is missing or not at the right position';
   }
   const count = parseInt64(args[at + 1]) ?? 0n;
-  if (count < 1n) return badCount;
+  if (count < 1n) return NOT_POSITIVE;
   const fields = args.slice(at + 2);
   if (count !== BigInt(fields.length)) return 'ERR The `numfields` parameter must match the number of arguments';
   return fields.map((field) => field.toString('latin1'));
@@ -65,12 +65,10 @@ export function fieldsAt(args: readonly Buffer[], at: number, badCount = NOT_POS
 /** Writes one integer per field, or returns an error message. Calls `resultOf` only for existing fields. */
 function replyPerField(
   hash: Keyed,
-  { args, out }: KeyCall,
-  at: number,
-  badCount: string,
+  { out }: KeyCall,
+  fields: readonly string[] | string,
   resultOf: (field: string, expiryMs: number) => number,
 ): string | undefined {
-  const fields = fieldsAt(args, at, badCount);
   if (typeof fields === 'string') return fields;
   out.array(fields.length);
   for (const field of fields) {
@@ -89,6 +87,29 @@ export function readTime(argument: Buffer, units: Units, nowMs: number, name: Bu
   return `ERR invalid expire time in '${name.toString('latin1').toLowerCase()}' command`;
 }
 
+/** Parses the condition and the fields of `HEXPIRE`, in either order, or returns an error message. */
+function readExpireOptions(args: readonly Buffer[]): { condition: string; fields: readonly string[] } | string {
+  const conditions = new Set<string>();
+  let fields: readonly string[] | undefined;
+  for (let at = 3; at < args.length; at++) {
+    const word = keyword(args[at]);
+    if (word in CONDITIONS) {
+      conditions.add(word);
+      continue;
+    }
+    if (word !== 'FIELDS') return `ERR unknown argument: ${args[at].toString('latin1')}`;
+    if (fields !== undefined) return 'ERR FIELDS keyword specified multiple times';
+    if (at + 2 >= args.length) return 'ERR FIELDS requires at least numfields and one field argument';
+    const count = Number(parseInt64(args[++at]) ?? 0n);
+    if (count < 1 || count > INT32_MAX) return NOT_ABOVE_ZERO;
+    if (at + count >= args.length) return 'ERR wrong number of arguments';
+    fields = args.slice(at + 1, at + 1 + count).map((field) => field.toString('latin1'));
+    at += count;
+  }
+  if (fields === undefined) return 'ERR missing FIELDS argument';
+  return conditions.size > 1 ? 'ERR Multiple condition flags specified' : { condition: [...conditions].join(), fields };
+}
+
 function expireRow(name: string, units: Units, about: string): CommandRow {
   return onKey(HASH, {
     name,
@@ -98,8 +119,10 @@ function expireRow(name: string, units: Units, about: string): CommandRow {
       const { args, nowMs } = call;
       const newMs = readTime(args[2], units, nowMs, args[0]);
       if (typeof newMs === 'string') return newMs;
-      const isMet = CONDITIONS[keyword(args[3])];
-      return replyPerField(hash, call, isMet === undefined ? 3 : 4, NOT_ABOVE_ZERO, (field, currentMs) => {
+      const options = readExpireOptions(args);
+      if (typeof options === 'string') return options;
+      const isMet = CONDITIONS[options.condition];
+      return replyPerField(hash, call, options.fields, (field, currentMs) => {
         if (isMet?.(currentMs, newMs) === false) return UNCHANGED;
         if (newMs <= nowMs) return hash.delete(field) ? DELETED : NO_FIELD;
         hash.expire(field, newMs);
@@ -115,7 +138,7 @@ function timeRow(name: string, { msInUnit, isAbsolute }: Units, about: string): 
     summary: `Get the expiry of hash fields, ${about}`,
     complexity: EACH_FIELD,
     run: (hash, call) =>
-      replyPerField(hash, call, 2, NOT_POSITIVE, (_field, currentMs) =>
+      replyPerField(hash, call, fieldsAt(call.args, 2), (_field, currentMs) =>
         currentMs === NEVER ? NO_EXPIRY : Math.ceil((currentMs - (isAbsolute ? 0 : call.nowMs)) / msInUnit),
       ),
   });
@@ -130,7 +153,7 @@ export const fieldExpiryCommands: readonly CommandRow[] = [
     summary: 'Remove the expiry from fields of a hash',
     complexity: EACH_FIELD,
     run: (hash, call) =>
-      replyPerField(hash, call, 2, NOT_POSITIVE, (field, currentMs) => {
+      replyPerField(hash, call, fieldsAt(call.args, 2), (field, currentMs) => {
         if (currentMs === NEVER) return NO_EXPIRY;
         hash.expire(field, NEVER);
         return CHANGED;

@@ -23,7 +23,6 @@ import { EMPTY_CONTEXT, setIfAbsent } from '../strings/put-string.js';
 import { hasVisibleValue, keepsSiblings } from '../visible-sibling.js';
 import { copyCollection } from './copy-collection.js';
 import { dumpVersion } from './dump-version.js';
-import { readDumped } from './read-dumped.js';
 
 const BUSY_KEY = 'BUSYKEY Target key name already exists.';
 const BAD_VERSION = `ERR VERSION must be an RDB version from ${RDB_VERSION.redis70} to ${RDB_VERSION.redis88}`;
@@ -45,7 +44,7 @@ const PAYLOAD_ERRORS: Readonly<Record<Exclude<PayloadError, 'too long'>, string>
 };
 
 const dump: Handler = (call) => {
-  const { server, slot, args } = call;
+  const { args } = call;
   const hasVersion = args.length === 4 && keyword(args[2]) === 'VERSION';
   if (args.length !== 2 && !hasVersion) fail(wrongArity('dump'));
   const address = keyAt(call, 1);
@@ -55,10 +54,7 @@ const dump: Handler = (call) => {
     return runDirectly(call, (keys) => dumpVersion(call, keys, address, version));
   }
   runDirectly(call, function* (keys) {
-    const { dumped } = yield* readDumped(server, keys, address);
-    server.statistics.countLookup(dumped !== undefined);
-    slot.readBytes = dumped?.payload.length ?? 0;
-    return dumped?.payload;
+    return (yield* dumpVersion(call, keys, address, RDB_VERSION.redis88))?.[0];
   });
 };
 

@@ -19,7 +19,12 @@ import { visibleValueOf } from './object.js';
  * `DUMP key VERSION n`. Replies null, or `[payload, expiry, [loss, …], [sibling, expiry, …]]`, where each loss names
  * data that this RDB version cannot represent. Expiries are Unix times in ms, or 0 for none.
  */
-export function* dumpVersion({ server, slot }: Call, keys: Keys, address: Address, version: number): Steps<Reply> {
+export function* dumpVersion(
+  { server, slot }: Call,
+  keys: Keys,
+  address: Address,
+  version: number,
+): Steps<Reply[] | undefined> {
   const { object: row, response } = yield* readLarge(keys, address, `dump-${version}`);
   const large = response && decodeVersioned(response);
   // A leader running release adab4175 supports only the Redis 7.0 format, so read the full value instead.

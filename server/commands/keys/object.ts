@@ -9,7 +9,6 @@ import type { StoredValue } from '../../datatypes/rdb/stored-value.js';
 import { decodeSample, SAMPLE } from '../../datatypes/sample.js';
 import { isLfuPolicy } from '../../net/admission/eviction.js';
 import { keyAt } from '../arguments/key-argument.js';
-import { parseInt64 } from '../arguments/words.js';
 import { type Call, type CommandRow, type Handler, runSubcommand } from '../command.js';
 import { fail } from '../command-error.js';
 import { inspect, readComplete, readRow } from '../key-access.js';
@@ -20,9 +19,6 @@ import { HELP_ROW } from '../subcommand-help.js';
 import { isCollection, readable, visibleOffset } from '../visible-sibling.js';
 import { encodingOf } from './object-encoding.js';
 
-/** Redis uses shared objects for non-negative integers below this value. */
-const SHARED_INTEGERS = 10_000n;
-const SHARED_REFERENCES = 2_147_483_647;
 const NO_LFU =
   'ERR An LFU maxmemory policy is not selected, access frequency not tracked. Please note that when switching between policies at runtime LRU and LFU data will take some time to adjust.';
 const MS_PER_SECOND = 1_000;
@@ -69,16 +65,10 @@ export function visibleValueOf(
   return { value, isCollection: isOther, writtenUs: highestCounter(object) };
 }
 
-const encoding = describeHandler(({ server }, shown) => encodingOf(shown, server.config.foreign));
+const encoding = describeHandler(({ server, args }, shown) => encodingOf(args[2], shown, server.config.foreign));
 
-/** The reference count that Redis would report. */
-export function referencesTo({ value, isCollection }: VisibleValue): number {
-  const number = isCollection ? undefined : parseInt64(value);
-  const isShared = number !== undefined && number >= 0n && number < SHARED_INTEGERS;
-  return isShared ? SHARED_REFERENCES : 1;
-}
-
-const refCount = describeHandler((_call, shown) => referencesTo(shown));
+/** Redis does not share values between keys. */
+const refCount = describeHandler(() => 1);
 
 /** Reads are not recorded, so this is the time since the last write. */
 export function idleSeconds(server: Server, { writtenUs }: VisibleValue): number {

@@ -1,4 +1,4 @@
-/** Reads a key in the serialised form used by `DUMP` and `MIGRATE`. */
+/** Reads a key in the format of Redis 7.0, which every target of `MIGRATE` accepts. */
 
 import type { Keys } from '../../../cluster/executor/keys.js';
 import type { Address } from '../../../cluster/ring/address.js';

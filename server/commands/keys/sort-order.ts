@@ -5,7 +5,6 @@ import { sorted } from '../../datatypes/sorted.js';
 import { ITEMS_PER_STEP, mapped } from '../../datatypes/work.js';
 import { parseDouble } from '../arguments/double.js';
 
-const BLANKS = /^[ \t-\r]+/;
 const PLAIN_NUMBER = /^-?\d{1,15}(?:\.\d{1,15})?$/;
 
 /**
@@ -40,9 +39,7 @@ function compare(a: string | undefined, b: string | undefined): number {
   return a === undefined || (b !== undefined && a < b) ? -1 : 1;
 }
 
-/** Parses like C's `strtod`: skips leading whitespace and stops at a NUL byte. A missing or empty weight is 0. */
-function parseWeight(text: string | undefined): number | undefined {
-  if (text !== undefined && PLAIN_NUMBER.test(text)) return Number(text);
-  const [number = ''] = (text ?? '').split('\0', 1);
-  return number === '' ? 0 : parseDouble(Buffer.from(number.replace(BLANKS, ''), 'latin1'));
+/** A missing weight is 0. */
+function parseWeight(text = '0'): number | undefined {
+  return PLAIN_NUMBER.test(text) ? Number(text) : parseDouble(Buffer.from(text, 'latin1'));
 }

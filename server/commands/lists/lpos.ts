@@ -4,9 +4,9 @@ import type { Work } from '../../../cluster/collections/key-command.js';
 import type { KeyCall } from '../../datatypes/key-type.js';
 import { LIST, type List } from '../../datatypes/list.js';
 import { eachOf, ITEMS_PER_STEP } from '../../datatypes/work.js';
-import { keyword, parseInt64 } from '../arguments/words.js';
+import { keyword, negatableIntegerOf, parseInt64 } from '../arguments/words.js';
 import type { CommandRow } from '../command.js';
-import { fail, NOT_AN_INTEGER, SYNTAX_ERROR } from '../command-error.js';
+import { fail, SYNTAX_ERROR } from '../command-error.js';
 import { onParsed } from '../parsed-row.js';
 import { writeReply } from '../reply.js';
 
@@ -33,9 +33,8 @@ function parseSearch(args: readonly Buffer[]): Search {
     if (!['RANK', 'COUNT', 'MAXLEN'].includes(word) || at + 1 === args.length) fail(SYNTAX_ERROR);
     const given = parseInt64(args[at + 1]);
     if (word === 'RANK') {
-      if (given === undefined) fail(NOT_AN_INTEGER);
-      if (given === 0n) fail(ZERO_RANK);
-      rank = given;
+      rank = negatableIntegerOf(args[at + 1]);
+      if (rank === 0n) fail(ZERO_RANK);
     } else {
       if (given === undefined || given < 0n) fail(`ERR ${word} can't be negative`);
       if (word === 'COUNT') count = given;

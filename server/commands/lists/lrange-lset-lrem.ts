@@ -3,7 +3,7 @@
 import { hasSameBytes } from '../../../cluster/bytes/short-bytes.js';
 import { LIST } from '../../datatypes/list.js';
 import { eachOf, ITEMS_PER_STEP } from '../../datatypes/work.js';
-import { integerOf, keyword, parseInt64 } from '../arguments/words.js';
+import { integerOf, keyword, negatableIntegerOf, parseInt64 } from '../arguments/words.js';
 import type { CommandRow } from '../command.js';
 import { NOT_AN_INTEGER, SYNTAX_ERROR } from '../command-error.js';
 import { onKey } from '../on-key.js';
@@ -92,7 +92,7 @@ export const listCommands: readonly CommandRow[] = [
     name: 'lrem',
     complexity: 'O(N+M) where N is the length of the list and M is the number of elements removed.',
     summary: 'Remove all occurrences of a value from a list, or a given number from one end',
-    check: (args) => (parseInt64(args[2]) === undefined ? NOT_AN_INTEGER : undefined),
+    check: (args) => void negatableIntegerOf(args[2]),
     *run(list, { args, out }) {
       const count = Number(parseInt64(args[2]) ?? 0n);
       const isReverse = count < 0;

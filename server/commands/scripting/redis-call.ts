@@ -1,6 +1,6 @@
 /** Implements `redis.call`: runs the normal command handlers inside the script's transaction. */
 import type { Keys } from '../../../cluster/executor/keys.js';
-import { denialOf } from '../../acl/permission.js';
+import { denialOf, denialReason } from '../../acl/permission.js';
 import { READ_ONLY } from '../../migration/from-redis/following.js';
 import type { ClientConnection } from '../../net/connection/connection.js';
 import { ReplySlot } from '../../net/connection/reply-queue.js';
@@ -14,19 +14,11 @@ import type { Handler } from '../command.js';
 import type { Server } from '../server.js';
 import type { ScriptRecord } from './script-record.js';
 
-/** Handlers that check their own arity reply with this prefix. Scripts get `WRONG_COUNT` instead. */
-const WRONG_ARITY = '-ERR wrong number of arguments for ';
 const WRONG_COUNT = 'ERR Wrong number of args calling Redis command from script';
 const NOT_ALLOWED = 'ERR This Redis command is not allowed from script';
-const REFUSALS = {
-  command: "ERR The user executing the script can't run this command or subcommand",
-  key: "ERR The user executing the script can't access at least one of the keys mentioned in the command arguments",
-  channel: "ERR The user executing the script can't publish to the channel mentioned in the command",
-} as const;
 /** These commands have side effects, so read-only scripts may not call them. */
 const PUBLISHING: readonly string[] = ['publish', 'spublish'];
 const LEVELS = ['debug', 'debug', 'info', 'warn'] as const;
-const ERROR = 45; // ASCII `-`
 
 /** A script's permissions beyond ACL rules, and the collectors for its side effects. */
 export interface ScriptRights {
@@ -129,13 +121,13 @@ export class ScriptCalls implements ScriptHost {
     }
     const reply = sent ?? out.takeAll();
     this.rights.record.ran(command, args, db, reply);
-    const isWrongCount = reply[0] === ERROR && reply.toString('latin1', 0, WRONG_ARITY.length) === WRONG_ARITY;
-    return isWrongCount ? Buffer.from(`-${WRONG_COUNT}\r\n`) : reply;
+    return reply;
   }
 
-  mayRun(args: readonly Buffer[]): boolean | undefined {
+  mayRun(args: readonly Buffer[]): boolean | 'arity' | undefined {
     const command = this.server.commands.resolve(args);
     if (command === undefined) return undefined;
+    if (!command.matchesArity(args.length)) return 'arity';
     return denialOf(this.connection.login.user, command, args) === undefined;
   }
 
@@ -192,6 +184,6 @@ export class ScriptCalls implements ScriptHost {
       ? undefined
       : this.server.access.denial(this.connection, command, args, 'lua');
     if (denial === undefined) return undefined;
-    return REFUSALS[denial.kind];
+    return `ERR ACL failure in script: ${denialReason(this.connection.login.user, command, denial)}`;
   }
 }

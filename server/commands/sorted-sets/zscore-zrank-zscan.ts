@@ -46,10 +46,8 @@ function rankRow(name: string, summary: string, isReverse: boolean): CommandRow 
   });
 }
 
-/** Prints large integer scores without an exponent, as Redis's `ZSCAN` does for small sets. */
 function scannedScore(score: number): Buffer {
-  const isInteger = Number.isInteger(score) && Math.abs(score) <= 2 ** 62;
-  return Buffer.from(isInteger ? String(BigInt(score)) : doubleText(score));
+  return Buffer.from(doubleText(score + 0));
 }
 
 export const memberCommands: readonly CommandRow[] = [

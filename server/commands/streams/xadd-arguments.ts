@@ -71,8 +71,8 @@ export function parseXadd(args: readonly Buffer[]): XaddArguments {
   }
   const id = at < args.length ? newId(args[at]) : 'next';
   if (id === undefined) fail(INVALID_ID);
-  checkLimit(options);
   if (idmp !== undefined && id !== 'next') fail(IDMP_WITH_ID);
+  checkLimit(options);
   const words = args.length - at - 1;
   if (words < 2 || words % 2 === 1) fail(wrongArity('xadd'));
   if (id !== 'next' && 'id' in id && id.id === LOWEST_ID) {

@@ -16,8 +16,6 @@ import { parseXadd, parseXtrim, type XaddArguments } from './xadd-arguments.js';
 
 const EXHAUSTED = 'ERR The stream has exhausted the last possible ID, unable to add more items';
 const ID_TOO_SMALL = 'ERR The ID specified in XADD is equal or smaller than the target stream top item';
-/** Redis's error when the sequence numbers of the given timestamp are exhausted. */
-const TOO_LARGE = 'ERR Elements are too large to be stored';
 
 function add(
   stream: Stream,
@@ -39,8 +37,7 @@ function add(
   if (lastId === HIGHEST_ID) return EXHAUSTED;
   const id =
     given === 'next' ? idAt(nowMs, lastId, position) : 'ms' in given ? idWithin(given.ms, lastId, position) : given.id;
-  if (id === undefined) return TOO_LARGE;
-  if (id <= lastId) return ID_TOO_SMALL;
+  if (id === undefined || id <= lastId) return ID_TOO_SMALL;
   stream.add(id, args.slice(fieldsAt));
   if (insertion !== undefined) stream.recordIdmp(insertion, id, nowMs);
   out.bulkBinary(idText(id));
@@ -124,6 +121,7 @@ function parseXsetid(args: readonly Buffer[]): XsetidArguments {
 
 function setLast(stream: Stream, { id, added, deletedId }: XsetidArguments, { out }: KeyCall): string | undefined {
   if (stream.size === 0) return NO_SUCH_KEY;
+  if (id < stream.deletedId) return 'ERR The ID specified in XSETID is smaller than current max_deleted_entry_id';
   if (stream.countUpTo(id) < stream.length) {
     return 'ERR The ID specified in XSETID is smaller than the target stream top item';
   }

@@ -105,7 +105,7 @@ function claim(stream: Stream, { args, out, nowMs }: KeyCall): string | undefine
     group.save();
   }
   const consumer = args[3].toString('latin1');
-  group.touchIfExists(consumer, nowMs);
+  group.touch(consumer, nowMs);
   const claimed: Element[] = [];
   for (const id of ids) {
     const entry = stream.entry(id);
@@ -156,7 +156,7 @@ function claimIdle(stream: Stream, search: Search, { args, out, nowMs }: KeyCall
   const group = stream.group(args[2].toString('latin1'));
   if (group === undefined) return noGroup(args);
   const consumer = args[3].toString('latin1');
-  group.touchIfExists(consumer, nowMs);
+  group.touch(consumer, nowMs);
   const { claimed, deleted, next } = takeIdle(stream, group, consumer, search, nowMs);
   writeReply(out, [idText(next), () => writeClaimed(out, claimed, search.isJustId), deleted.map(idText)]);
   return undefined;

@@ -62,10 +62,16 @@ const create: Run = function* (stream, group, { args, out }) {
   const options = readOptions(args, true);
   if (typeof options === 'string') return options;
   if (stream.size === 0 && !options.createsStream) return NO_KEY;
+  if (args.length > 8) return subcommandError([args[0], args[2]]);
   const id = parseStartId(stream, args[4]);
   if (id === undefined) return INVALID_ID;
   if (stream.group(group) !== undefined) return BUSY;
-  stream.createGroup(group, id, options.entriesRead, yield* stream.lastPerWriter(id));
+  stream.createGroup(
+    group,
+    id,
+    options.entriesRead && Math.min(options.entriesRead, stream.added),
+    yield* stream.lastPerWriter(id),
+  );
   out.ok();
   return undefined;
 };
@@ -75,9 +81,10 @@ const setId: Run = function* (stream, name, { args, out }) {
   if (typeof options === 'string') return options;
   const group = stream.group(name);
   if (group === undefined) return stream.size === 0 ? NO_KEY : noGroup(args);
+  if (args.length > 7) return subcommandError([args[0], args[2]]);
   const id = { '-': LOWEST_ID, '+': HIGHEST_ID }[args[4].toString('latin1')] ?? parseStartId(stream, args[4]);
   if (id === undefined) return INVALID_ID;
-  group.moveTo(id, options.entriesRead, yield* stream.lastPerWriter(id));
+  group.moveTo(id, options.entriesRead && Math.min(options.entriesRead, stream.added), yield* stream.lastPerWriter(id));
   out.ok();
   return undefined;
 };

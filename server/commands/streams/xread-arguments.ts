@@ -1,8 +1,10 @@
 /** The arguments of `XREAD` and `XREADGROUP`. */
-import { integerOf, keyword } from '../arguments/words.js';
+import { integerOf, keyword, timeoutMsOf } from '../arguments/words.js';
 import { fail, SYNTAX_ERROR } from '../command-error.js';
 
-const UNBALANCED = "ERR Unbalanced XREAD list of streams: for each stream key an ID or '$' must be specified.";
+const UNBALANCED = "ERR Unbalanced 'xread' list of streams: for each stream key an ID, '+', or '$' must be specified.";
+const UNBALANCED_GROUP =
+  "ERR Unbalanced 'xreadgroup' list of streams: for each stream key an ID or '>' must be specified.";
 /** Number of arguments of each option. */
 const VALUES: ReadonlyMap<string, number> = new Map([
   ['BLOCK', 1],
@@ -42,7 +44,7 @@ export function streamPositions(args: readonly Buffer[]): readonly number[] {
   return [];
 }
 
-export function parseXread(args: readonly Buffer[], isGroup: boolean, isScript: boolean): XreadArguments {
+export function parseXread(args: readonly Buffer[], isGroup: boolean): XreadArguments {
   let count = 0;
   let timeoutMs: number | undefined;
   let group: XreadArguments['group'];
@@ -58,10 +60,7 @@ export function parseXread(args: readonly Buffer[], isGroup: boolean, isScript: 
       fail(`ERR The ${word} option is only supported by XREADGROUP. You called XREAD instead.`);
     }
     if (word === 'BLOCK') {
-      if (isScript) fail(`ERR ${args[0].toString('latin1')} command is not allowed with BLOCK option from scripts`);
-      const timeout = integerOf(args[++at], 'ERR timeout is not an integer or out of range');
-      if (timeout < 0n) fail('ERR timeout is negative');
-      timeoutMs = Number(timeout);
+      timeoutMs = timeoutMsOf(args[++at]);
     } else if (word === 'COUNT') {
       const given = integerOf(args[++at]);
       count = Math.max(0, Number(given));
@@ -78,7 +77,7 @@ export function parseXread(args: readonly Buffer[], isGroup: boolean, isScript: 
   }
   const words = args.slice(at + 1);
   if (at >= args.length) fail(SYNTAX_ERROR);
-  if (words.length % 2 === 1) fail(UNBALANCED);
+  if (words.length % 2 === 1) fail(isGroup ? UNBALANCED_GROUP : UNBALANCED);
   if (isGroup && group === undefined) fail('ERR Missing GROUP option for XREADGROUP');
   const half = words.length / 2;
   return { keys: words.slice(0, half), ids: words.slice(half), count, timeoutMs, group, isNoAck, claimMs };

@@ -7,25 +7,28 @@ import { WRONG_TYPE } from '../../../cluster/updates/update-kind.js';
 import { namedFunction } from '../../datatypes/key-function.js';
 import type { KeyFunction } from '../../datatypes/key-type.js';
 import { STREAM, type Stream } from '../../datatypes/stream.js';
-import { INVALID_ID, parseId } from '../../datatypes/stream-id.js';
+import { INVALID_ID, LOWEST_ID, parseId } from '../../datatypes/stream-id.js';
 import { checkKeys } from '../arguments/key-argument.js';
 import { type Attempt, attemptOnce } from '../attempt.js';
 import { attemptOrWait, retainCall } from '../blocking.js';
 import type { Call, CommandRow } from '../command.js';
 import { CommandError, fail } from '../command-error.js';
-import { bulkIn, callAll, type FunctionCall, integerIn, readOptionsFor } from '../function-call.js';
+import { bulkIn, callAll, type FunctionCall, functionOf, integerIn, readOptionsFor } from '../function-call.js';
 import { runExclusive } from '../pipeline-barrier.js';
 import type { Steps } from '../program.js';
 import { NULL_ARRAY } from '../reply.js';
 import { writeFirst } from './entry-replies.js';
+import { streamCommands } from './xadd-xrange-xtrim.js';
 import { parseXread, streamPositions, type XreadArguments } from './xread-arguments.js';
-import { CLAIM, claimOfGroup, readOfGroup, STREAM_GONE } from './xreadgroup-delivery.js';
+import { CLAIM, claimOfGroup, readOfGroup } from './xreadgroup-delivery.js';
 
 /** Default `COUNT` for a client that was blocked. */
 const BLOCKED_COUNT_DEFAULT = 1_000;
 const LAST = '$';
+const LAST_ENTRY = '+';
 const NEW = '>';
 const ARRAY_REPLY = 42; // ASCII `*`
+const NO_ENTRIES = Buffer.from('*0\r\n');
 const INTEGER = 58; // ASCII `:`
 const MEANINGLESS_LAST =
   'ERR The $ ID is meaningless in the context of XREADGROUP: you want to read the history of this consumer by specifying a proper ID, or use the > ID to get new messages. The $ ID would just return an empty result set.';
@@ -51,6 +54,7 @@ const readAfter: KeyFunction<Stream> = {
 };
 
 const XREAD = namedFunction('xread', readAfter);
+const XREVRANGE = functionOf(streamCommands, 'xrevrange');
 const XREADGROUP = namedFunction('xreadgroup', readOfGroup);
 const XREADGROUP_CLAIM = namedFunction(CLAIM, claimOfGroup);
 
@@ -66,6 +70,12 @@ interface StreamQuery {
 function queryFor({ ids, group, isNoAck, claimMs }: XreadArguments, index: number): StreamQuery {
   const text = ids[index].toString('latin1');
   const id = text === NEW && group !== undefined ? NEW : parseId(ids[index]);
+  if (group === undefined && text === LAST_ENTRY) {
+    // The client blocks only on an empty stream, so every entry that it finds after waiting is new.
+    const read: StreamQuery['read'] = (count, isWaiting) =>
+      isWaiting ? [XREAD, LOWEST_ID, String(count)] : [XREVRANGE, '+', '-', 'COUNT', '1'];
+    return { check: [XREAD, LAST, ''], read, error: INVALID_ID };
+  }
   if (group === undefined) {
     return {
       check: [XREAD, LAST, ''],
@@ -82,7 +92,7 @@ function queryFor({ ids, group, isNoAck, claimMs }: XreadArguments, index: numbe
   return {
     check: [XREADGROUP, name, consumer, '', '', '', ''],
     read: id === undefined ? undefined : read,
-    error: text === LAST ? MEANINGLESS_LAST : INVALID_ID,
+    error: text === LAST || text === LAST_ENTRY ? MEANINGLESS_LAST.replaceAll(LAST, text) : INVALID_ID,
   };
 }
 
@@ -129,11 +139,10 @@ function readAttempt(call: Call, reading: XreadArguments): (changed?: ReadonlySe
     claimableInMs = Number.POSITIVE_INFINITY;
     for (const [at, found] of (yield* callAll(within, calls, resp, only)).entries()) {
       if (found instanceof CommandError) {
-        if (!isWaiting || found.text !== WRONG_TYPE) failed ??= found;
-        else if (group !== undefined) failed ??= new CommandError(STREAM_GONE);
+        if (!isWaiting || found.text !== WRONG_TYPE || group !== undefined) failed ??= found;
       } else if (found[0] === INTEGER) {
         claimableInMs = Math.min(claimableInMs, integerIn(found));
-      } else if (found[0] === ARRAY_REPLY) {
+      } else if (found[0] === ARRAY_REPLY && (group !== undefined || !found.equals(NO_ENTRIES))) {
         const { key } = some[at] as NamedStream;
         if (resp === 2) parts.push(Buffer.from('*2\r\n'));
         parts.push(Buffer.from(`$${key.length}\r\n`), key, Buffer.from('\r\n'), found);
@@ -167,8 +176,7 @@ function reading(name: 'xread' | 'xreadgroup'): CommandRow['run'] {
   return (given) => {
     const call = retainCall(given);
     const { connection, args } = call;
-    const isScript = !connection.usesClusterSession && connection.executing === 0;
-    const options = parseXread(args, name === 'xreadgroup', isScript);
+    const options = parseXread(args, name === 'xreadgroup');
     checkKeys(call, args.length - 2 * options.keys.length);
     const attempt = readAttempt(call, options);
     const { timeoutMs } = options;

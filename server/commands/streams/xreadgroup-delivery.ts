@@ -9,9 +9,8 @@ import { entriesReadAt } from '../../datatypes/stream-lag.js';
 import { entryId } from '../../datatypes/stream-parts.js';
 import { firstOf, writeEntries, writeEntry } from './entry-replies.js';
 
-/** The error for a blocked client whose stream is deleted. */
-export const STREAM_GONE = 'UNBLOCKED the stream key no longer exists';
-const GROUP_GONE = 'NOGROUP the consumer group this client was blocked on no longer exists';
+/** A read that finds nothing updates the consumer's seen time at most this often, because that is a replicated write. */
+const SEEN_INTERVAL_MS = 1000;
 
 type Run = (stream: Stream, group: Group, call: KeyCall) => void;
 
@@ -20,10 +19,9 @@ function onGroup(run: Run): KeyFunction<Stream> {
   return {
     type: STREAM,
     run(stream, call) {
-      const [, key, name, , id, , , isWaiting] = call.args.map((word) => word.toString('latin1'));
+      const [, key, name, , id] = call.args.map((word) => word.toString('latin1'));
       const group = stream.group(name ?? '');
       if (group === undefined) {
-        if (isWaiting !== '') return stream.size === 0 ? STREAM_GONE : GROUP_GONE;
         return `NOGROUP No such key '${key}' or consumer group '${name}' in XREADGROUP with GROUP option`;
       }
       if (id === '>' && !group.knowsLate) return afterLate(run, stream, group, call);
@@ -103,8 +101,12 @@ function readNew(stream: Stream, group: Group, call: KeyCall): void {
 /** Delivers up to `limit` of the group's undelivered entries to the consumer. */
 function deliverNew(stream: Stream, group: Group, { args, nowMs }: KeyCall, limit: number): readonly Element[] {
   const entries = firstOf(stream.unreadBy(group), limit);
-  if (entries.length === 0) return entries;
   const consumer = args[3].toString('latin1');
+  if (entries.length === 0) {
+    const isWaiting = args[7].length > 0;
+    if (!isWaiting && nowMs - (group.consumer(consumer)?.seenMs ?? 0) >= SEEN_INTERVAL_MS) group.touch(consumer, nowMs);
+    return entries;
+  }
   const mustAcknowledge = args[6].length === 0;
   group.touch(consumer, nowMs, mustAcknowledge);
   for (const entry of entries) {

@@ -17,8 +17,8 @@ const delex: Handler = (call) => {
   const address = keyAt(call, 1);
   if (args.length !== 2 && args.length !== 4) fail(wrongArity('delex'));
   const word = keyword(args[2]);
-  if (word === '' || word === 'CONTEXT') {
-    const context = word === '' ? undefined : contextOfToken(server, address, args[3]);
+  if (args.length === 2 || word === 'CONTEXT') {
+    const context = args.length === 2 ? undefined : contextOfToken(server, address, args[3]);
     return updateKey(call, { kind: 'delete', context }, oneIfApplied);
   }
   const comparison = COMPARISONS.find((name) => name === word);

@@ -35,6 +35,8 @@ function readOptions(args: readonly Buffer[]): ReadonlyMap<string, ParsedOption>
     const group = kind ?? FLAGS[word];
     if (group === undefined || found.has(group) || (kind !== undefined && at + 1 === args.length)) return undefined;
     found.set(group, { word, value: kind === undefined ? undefined : args[++at] });
+    // Redis reports an invalid increment before any mistake in later options.
+    if (group === 'BY') numberIn(found.get(group), word === 'BYFLOAT', 'Increment', INTEGERS.min);
   }
   return found;
 }
@@ -54,15 +56,14 @@ function readChange(args: readonly Buffer[], nowMs: number): BoundedIncrement {
   if (options === undefined) fail(SYNTAX_ERROR);
   const expiration = options.get('EXPIRY');
   const onlyIfNone = options.has('ENX');
-  if (onlyIfNone && expiration?.value === undefined) {
-    fail(expiration === undefined ? 'ERR ENX flag requires an expiration' : SYNTAX_ERROR);
-  }
+  if (onlyIfNone && expiration?.word === 'PERSIST') fail(SYNTAX_ERROR);
   const isFloat = options.get('BY')?.word === 'BYFLOAT';
   const bounds = isFloat ? FLOATS : INTEGERS;
   const by = numberIn(options.get('BY'), isFloat, 'Increment', fromInteger(1n));
   const min = numberIn(options.get('LBOUND'), isFloat, 'LBOUND', bounds.min);
   const max = numberIn(options.get('UBOUND'), isFloat, 'UBOUND', bounds.max);
   if (unitsAt(min, 17) > unitsAt(max, 17)) fail("ERR LBOUND can't be greater than UBOUND");
+  if (onlyIfNone && expiration === undefined) fail('ERR ENX flag requires an expiration');
   const unit = EXPIRY_OPTIONS.get(expiration?.word ?? '');
   const expiryMs =
     unit && expiration?.value ? positiveExpiryMs({ ...unit, argument: expiration.value }, 'increx', nowMs) : NEVER;

@@ -49,7 +49,8 @@ export function* stripFooterInSteps(payload: Buffer): Work<Body | undefined> {
   const end = payload.length - FOOTER_BYTES;
   if (end < 0) return undefined;
   const checksum = yield* checksumOf([payload.subarray(0, -CRC_BYTES)]);
-  const isRight = checksum.equals(payload.subarray(-CRC_BYTES));
+  // As in Redis, a checksum of zero means that the writer did not compute one.
+  const isRight = checksum.equals(payload.subarray(-CRC_BYTES)) || payload.readBigUInt64LE(end + VERSION_BYTES) === 0n;
   return isRight ? { bytes: payload.subarray(0, end), version: payload.readUInt16LE(end) } : undefined;
 }
 

@@ -69,7 +69,8 @@ function* versionedStream(stream: Stream, version: number, nowMs: number): Work<
   if (needsLatest && version >= RDB_VERSION.redis88) {
     return { pieces: yield* streamPayload(stream, 'redis88', nowMs), losses: [] };
   }
-  // Redis 7.2 added the time at which a consumer was last active.
-  const format = groups.length > 0 && version >= RDB_VERSION.redis74 ? 'redis72' : 'redis70';
+  // Redis 7.2 added the time at which a consumer was last active. Without it, readers assume the seen time.
+  const hasActiveTimes = groups.some((group) => group.consumers().some(({ seenMs, activeMs }) => seenMs !== activeMs));
+  const format = hasActiveTimes && version >= RDB_VERSION.redis74 ? 'redis72' : 'redis70';
   return { pieces: yield* streamPayload(stream, format), losses: recent };
 }

@@ -76,7 +76,7 @@ export class RequestQueue implements Schedulable {
       protocolError: (text) => this.#refuse(`ERR ${text}`),
       queryBufferFull: () => {
         context.totals.queryBufferCloses++;
-        connection.close('its request outgrew client-query-buffer-limit');
+        this.#refuse('ERR Protocol error: the request is larger than client-query-buffer-limit');
       },
       needsAuth: () => connection.login.needsAuth,
       keys: {

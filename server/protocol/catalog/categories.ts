@@ -1,4 +1,4 @@
-/** Redis's ACL categories, in the order of `ACL CAT`. They are also tried in this order when formatting ACL rules. */
+/** Redis's ACL categories, in the order of `ACL CAT`. */
 export const CATEGORIES = [
   'keyspace',
   'read',

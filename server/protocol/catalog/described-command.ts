@@ -1,4 +1,4 @@
-/** The flags of `COMMAND INFO`, in the order in which Redis 7.0 prints them. */
+/** The flags of `COMMAND INFO`, in the order in which Redis prints them. */
 export type CommandFlag =
   | 'write'
   | 'readonly'
@@ -20,7 +20,7 @@ export type CommandFlag =
   | 'no_mandatory_keys'
   | 'skip_monitor';
 
-/** What a command does with its keys; the words and their order are those of Redis 7.0's key specifications. */
+/** What a command does with its keys; the words and their order are those of Redis's key specifications. */
 export type KeyFlag =
   | 'RO'
   | 'RW'
@@ -62,6 +62,8 @@ export interface KeySpec {
 export interface ArgumentRow {
   readonly name: string;
   readonly type: 'string' | 'integer' | 'double' | 'key' | 'pattern' | 'unix-time' | 'pure-token' | 'oneof' | 'block';
+  /** What syntax hints show for the value, if it differs from `name`. */
+  readonly displayText?: string;
   readonly token?: string;
   /** For a key, or a pattern of keys: the index of its entry in `KeySpec.parts`. 0 if absent. */
   readonly keyPart?: number;
@@ -112,7 +114,7 @@ export interface DescribedCommand<Run = unknown> {
 /** Commands that contact an external server. */
 const REMOTE_COMMANDS: readonly string[] = ['migrate'];
 /** Keyless commands that reply synchronously. The others may need other nodes, or suspend the client's requests. */
-const KEYLESS: readonly string[] = ['ping', 'echo', 'select', 'time', 'command'];
+const KEYLESS: readonly string[] = ['ping', 'echo', 'select', 'time', 'command', 'help'];
 
 /** Whether a command replies synchronously inside a transaction, whose keys are already loaded. */
 export function repliesSynchronously({ name, flags, keys }: DescribedCommand): boolean {

@@ -11,8 +11,6 @@ export interface KnownCommand {
   readonly fullName: string;
   readonly categories: ReadonlySet<Category>;
   readonly isImplemented: boolean;
-  /** Whether Redis 7.0 has the command. False for Cartwheel's own commands. */
-  readonly isInRedis: boolean;
   readonly container: KnownCommand | undefined;
   /** Keyed by lowercase name. Empty unless this is a container command. */
   readonly subcommands: ReadonlyMap<string, KnownCommand>;
@@ -21,8 +19,6 @@ export interface KnownCommand {
 interface Entry extends KnownCommand {
   readonly subcommands: Map<string, KnownCommand>;
 }
-
-const NAMES_OF_REDIS: ReadonlySet<string> = new Set(REDIS_NAMES);
 
 /** All commands that ACL rules can name, each container followed by its subcommands. */
 export class CommandCatalogue {
@@ -61,13 +57,11 @@ export class CommandCatalogue {
     if (before !== undefined) return before;
     const [containerName = '', name] = fullName.split('|');
     const container = name === undefined ? undefined : this.#byName.get(containerName);
-    const isInRedis = NAMES_OF_REDIS.has(fullName);
     const entry = {
       id: this.#count++,
       fullName,
       categories,
       isImplemented,
-      isInRedis,
       container,
       subcommands: new Map(),
     };

@@ -1,6 +1,6 @@
 import type { ArgumentRow, CommandFlag, DescribedCommand, KeyFlag, KeySpec } from './described-command.js';
-import { LATER_TABLE } from './later-table.js';
 import { REDIS_TABLE } from './redis-table.js';
+import { VALKEY_TABLE } from './valkey-table.js';
 
 /** A command's metadata as reported by Redis, or by Valkey for Valkey-only commands. */
 export type RedisCommand = Pick<
@@ -17,14 +17,11 @@ function columnsOf(table: string): [name: string, columns: readonly string[]][] 
     .map((columns) => [columns[0] ?? '', columns]);
 }
 
-const REDIS_7 = columnsOf(REDIS_TABLE);
-const LATER = columnsOf(LATER_TABLE);
-const COLUMNS: ReadonlyMap<string, readonly string[]> = new Map([...REDIS_7, ...LATER]);
+const REDIS = columnsOf(REDIS_TABLE);
+const COLUMNS: ReadonlyMap<string, readonly string[]> = new Map([...REDIS, ...columnsOf(VALKEY_TABLE)]);
 
-/** The full names of all commands of Redis 7.0, subcommands too. */
-export const REDIS_NAMES: readonly string[] = REDIS_7.map(([name]) => name);
-/** The commands that later versions added or extended. */
-export const LATER_NAMES: readonly string[] = LATER.map(([name]) => name);
+/** The full names of all commands of Redis 8.8, subcommands too. */
+export const REDIS_NAMES: readonly string[] = REDIS.map(([name]) => name);
 
 /** Returns a Redis command's ACL categories, without the `@`. */
 export function redisCategories(fullName: string): readonly string[] {
@@ -64,15 +61,25 @@ function keysOf(text: string): KeySpec {
 }
 
 const ARGUMENT =
-  /([^\s()]+):([a-z-]+)(?:=(?:"(.*?)"|([\w.-]+)))?(?:#(\d))?(?:@([\d.]+))?(?:!([\d.]+))?([?*+]*)(\()?|(\))/g;
+  /([^\s()]+):([a-z-]+)(?:~"(.*?)")?(?:=(?:"(.*?)"|([\w.-]+)))?(?:#(\d))?(?:@([\d.]+))?(?:!([\d.]+))?([?*+]*)(\()?|(\))/g;
 const ARGUMENT_FLAGS = { '?': 'optional', '*': 'multiple', '+': 'multiple_token' } as const;
 
 function argumentsOf(text: string): readonly ArgumentRow[] {
   const outermost: ArgumentRow[] = [];
   const open = [outermost];
-  for (const [, name, type, quoted, token = quoted, part, since, deprecatedSince, flags, opens] of text.matchAll(
-    ARGUMENT,
-  )) {
+  for (const [
+    ,
+    name,
+    type,
+    displayText,
+    quoted,
+    token = quoted,
+    part,
+    since,
+    deprecatedSince,
+    flags,
+    opens,
+  ] of text.matchAll(ARGUMENT)) {
     if (name === undefined) {
       open.pop();
       continue;
@@ -81,6 +88,7 @@ function argumentsOf(text: string): readonly ArgumentRow[] {
     open.at(-1)?.push({
       name,
       type: type as ArgumentRow['type'],
+      ...(displayText !== undefined && { displayText }),
       ...(token !== undefined && { token }),
       ...(part !== undefined && { keyPart: Number(part) }),
       ...(since !== undefined && { since }),
