@@ -2,17 +2,18 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { build, ensureInstalled, ROOT, runScript, SetupError } from './setup.mjs';
-import { ensureRedisTools } from './test-tools.mjs';
+import { ensureRedis8, ensureRedisTools } from './test-tools.mjs';
 
 /** Scripts that need redis-server, redis-cli or redis-benchmark. */
 const NEED_REDIS_TOOLS = [
   'bench/throughput/main',
-  'verify/compare/main',
   'bench/growth/main',
   'bench/import-speed',
   'bench/load/main',
   'bench/profile/main',
 ];
+
+const NEED_REDIS_8 = ['verify/compare/main', 'verify/record/main'];
 
 await runScript(async () => {
   const name = process.argv[2] ?? '';
@@ -21,6 +22,8 @@ await runScript(async () => {
   }
   ensureInstalled();
   if (NEED_REDIS_TOOLS.includes(name) || process.argv.includes('--redis')) ensureRedisTools();
+  if (NEED_REDIS_8.includes(name) && !process.argv.some((arg) => /^--(redis|help)/.test(arg)))
+    process.env.REDIS_8_SERVER = ensureRedis8();
   build();
   process.argv.splice(1, 2, join(ROOT, 'dist', 'scripts', `${name}.js`));
   await import(`../../dist/scripts/${name}.js`);

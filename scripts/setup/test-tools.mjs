@@ -50,7 +50,7 @@ export function ensureRedis8() {
   const program = join(REDIS_8_PREFIX, 'bin', 'redis-server');
   if (existsSync(program)) return program;
   const advice = `Install micromamba, or set REDIS_8_SERVER to the path of a redis-server ${REDIS_8_VERSION}.`;
-  if (!isOnPath('micromamba')) throw new SetupError(`The long tests need Redis ${REDIS_8_VERSION}. ${advice}`);
+  if (!isOnPath('micromamba')) throw new SetupError(`This command needs Redis ${REDIS_8_VERSION}. ${advice}`);
   console.log(`Installing Redis ${REDIS_8_VERSION} (micromamba) …`);
   const args = ['create', '-y', '-q', '-p', REDIS_8_PREFIX, '-c', 'conda-forge', `redis-server=${REDIS_8_VERSION}`];
   if (runHere('micromamba', args) !== 0) throw new SetupError(`micromamba failed, see above. ${advice}`);

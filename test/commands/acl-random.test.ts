@@ -1,24 +1,23 @@
 import test, { type ExecutionContext } from 'ava';
 import fc from 'fast-check';
-import { LATER_NAMES, REDIS_NAMES, redisCommand } from '../../server/protocol/catalog/redis-commands.js';
+import { REDIS_NAMES, redisCommand } from '../../server/protocol/catalog/redis-commands.js';
 import { byMode } from '../run-mode.js';
-import { catalogue } from '../unit/server/acl/fixtures.js';
 import { ruleLists } from '../unit/server/acl/rule-lists.js';
 import { LiveServer } from '../unit/server/commands/live-server.js';
 import { Comparison } from './comparison.js';
 import { RawConnection } from './raw-connection.js';
-import { RedisProcess } from './redis-process.js';
+import { Reference } from './reference.js';
 import { treeOf } from './reply-tree.js';
 import { requestOf, wordsOf } from './request.js';
 
 const RUNS = byMode(30, 150);
 
-const redis = await RedisProcess.start();
+const redis = await Reference.open('acl-random');
 const live = await LiveServer.start();
 
 test.after.always(async () => {
   await live.stop();
-  await redis.stop();
+  await redis.close();
 });
 
 /** Commands to check with `ACL DRYRUN`. Their keys match different key patterns of `ruleLists`. */
@@ -104,23 +103,13 @@ async function checkProperty(
   );
 }
 
-/** The rules of a line of `ACL LIST`, without those about commands that only our server has. */
-function sharedRules(line: string): string[] {
-  const words = line.split(' ').slice(2);
-  const isOwn = (word: string): boolean => {
-    const name = word.replace(/^[+-]|\)$/g, '');
-    return name === '@array' || catalogue.find(name)?.isInRedis === false;
-  };
-  return words.flatMap((word) => (isOwn(word) ? (word.endsWith(')') ? [')'] : []) : [word]));
-}
-
 function quoted(rule: string): string {
   return `"${rule}"`;
 }
 
 for (const resp of [2, 3] as const) {
   test.serial(`random ACL rules produce the same user as in Redis (RESP${resp})`, async (t) => {
-    const comparison = new Comparison(redis.port, live.port);
+    const comparison = new Comparison(redis, live.port);
     const property = fc.asyncProperty(ruleLists, async (rules) => {
       const found = await comparison.differences(
         [
@@ -185,7 +174,7 @@ const oddWords = fc.array(
 );
 
 test.serial('malformed ACL rules are accepted or rejected as in Redis', async (t) => {
-  const comparison = new Comparison(redis.port, live.port);
+  const comparison = new Comparison(redis, live.port);
   const property = fc.asyncProperty(oddWords, async (words) => {
     const found = await comparison.differences(
       ['ACL DELUSER u', `ACL SETUSER u ${words.map(quoted).join(' ')}`, 'ACL GETUSER u', 'ACL LIST'],
@@ -197,14 +186,14 @@ test.serial('malformed ACL rules are accepted or rejected as in Redis', async (t
 });
 
 test.serial('rules from our ACL LIST create the same user on both servers', async (t) => {
-  const comparison = new Comparison(redis.port, live.port);
+  const comparison = new Comparison(redis, live.port);
   const ours = await RawConnection.open(live.port);
   t.teardown(() => ours.close());
   const property = fc.asyncProperty(ruleLists, async (rules) => {
     await ours.exchange(requestOf(wordsOf('ACL DELUSER u')));
     await ours.exchange(requestOf(['ACL', 'SETUSER', 'u', ...rules].map((word) => Buffer.from(word))));
     const described = treeOf((await ours.exchange(requestOf(wordsOf('ACL LIST')))).bytes);
-    const line = sharedRules(String(described[1])).map(quoted).join(' ');
+    const line = String(described[1]).split(' ').slice(2).map(quoted).join(' ');
     const found = await comparison.differences([`ACL SETUSER v ${line}`, 'ACL GETUSER v', 'ACL DELUSER v'], 2);
     if (found.length > 0) throw new Error(found.join('\n\n'));
   });
@@ -212,9 +201,11 @@ test.serial('rules from our ACL LIST create the same user on both servers', asyn
 });
 
 test.serial('our table of Redis commands matches redis-server in arity, flags and categories', async (t) => {
-  const connection = await RawConnection.open(redis.port);
-  t.teardown(() => connection.close());
-  const tree = treeOf((await connection.exchange(requestOf(wordsOf('COMMAND')))).bytes);
+  const tree = await redis.observe('COMMAND', async (port) => {
+    const connection = await RawConnection.open(port);
+    t.teardown(() => connection.close());
+    return treeOf((await connection.exchange(requestOf(wordsOf('COMMAND')))).bytes);
+  });
   const theirs: [name: string, description: string][] = [];
   const collect = (command: unknown): void => {
     if (!Array.isArray(command)) return;
@@ -223,11 +214,9 @@ test.serial('our table of Redis commands matches redis-server in arity, flags an
     for (const subcommand of subcommands) collect(subcommand);
   };
   for (const command of tree) collect(command);
-  // Skips commands whose metadata comes from a later Redis version.
-  const compared = REDIS_NAMES.filter((name) => !LATER_NAMES.includes(name));
-  const ours = compared.map((name) => {
+  const ours = REDIS_NAMES.map((name) => {
     const { arity, flags = [], categories = [] } = redisCommand(name) ?? {};
     return [name, [`:${arity}`, ...[...flags, ...categories].map((word) => `+${word}`)].join(' ')];
   });
-  t.deepEqual(ours.sort(), theirs.filter(([name]) => !LATER_NAMES.includes(name)).sort());
+  t.deepEqual(ours.sort(), theirs.filter(([, description]) => !description.includes('+module')).sort());
 });

@@ -8,25 +8,6 @@ import { treeOf } from './reply-tree.js';
 
 const LOGGED_FIELDS = /(?<= )(?:name|db|cmd|user|resp)=\S*/g;
 
-/**
- * Sorts the words of each string and drops Cartwheel-only commands. Redis lists rules in randomly seeded hash table
- * order.
- */
-function sortRules(reply: string): string {
-  return reply
-    .split('\r\n')
-    .map((line) => (/^\$\d+$/.test(line) ? '$' : sortWords(line)))
-    .join('\r\n');
-}
-
-function sortWords(line: string): string {
-  const words = line.split(/([ ()])/).filter((word) => !OWN_NAMES.has(word.slice(1)));
-  return words
-    .filter((word) => word.trim() !== '')
-    .sort()
-    .join(' ');
-}
-
 /** Leaves out commands that only one of the two servers has. */
 function sharedNames(reply: string): string {
   const tree = treeOf(reply);
@@ -35,19 +16,8 @@ function sharedNames(reply: string): string {
 
 const OUR_NAMES = [...new CommandTable(commandRows).withSubcommands()].map(({ fullName }) => fullName);
 const SHARED_NAMES: ReadonlySet<string> = new Set(OUR_NAMES.filter((name) => REDIS_NAMES.includes(name)));
-const OWN_NAMES: ReadonlySet<string> = new Set(['@array', ...OUR_NAMES.filter((name) => !REDIS_NAMES.includes(name))]);
 
 export const aclDifferences: readonly AllowedDifference[] = [
-  {
-    reason: 'we list command rules in command table order and have extra commands; Redis uses hash table order',
-    when: /^ACL (?:LIST|GETUSER)/i,
-    normalize: sortRules,
-  },
-  {
-    reason: 'the array category was added in Redis 8.8',
-    when: /^ACL CAT$/i,
-    normalize: (reply) => reply.replace(/^\*22(.*)\$5\r\narray\r\n/s, '*21$1'),
-  },
   {
     reason: 'each server lists its own commands, in the order of its command table',
     when: /^ACL CAT \w+$/,
@@ -59,10 +29,11 @@ export const aclDifferences: readonly AllowedDifference[] = [
     normalize: (reply) => reply.replace(/\r\n[0-9a-f]+\r\n/, '\r\npassword\r\n'),
   },
   {
-    reason: 'log entries differ in age, and their client info differs as in CLIENT LIST',
+    reason: 'log entries differ in ID and times, and their client info differs as in CLIENT LIST',
     when: /^ACL LOG/i,
     normalize: (reply) =>
       reply
+        .replace(/((?:entry-id|timestamp-[a-z-]+)\r\n):\d+/g, '$1')
         .replace(/(age-seconds\r\n)(?:\$\d+\r\n[\d.e-]+|,[\d.e-]+)\r\n/g, '$1')
         .replace(/\$\d+\r\nid=.*\r\n/g, (line) => (line.match(LOGGED_FIELDS) ?? []).join(' ')),
   },

@@ -6,7 +6,7 @@ import { streamDifferences } from './allowed-stream-differences.js';
 import { type ReplyTree, treeOf, valuesOf } from './reply-tree.js';
 
 /**
- * The allowed differences from Redis 7.0, with reasons. Replies are compared as raw bytes, followed by `<closed>` if
+ * The allowed differences from Redis 8.8, with reasons. Replies are compared as raw bytes, followed by `<closed>` if
  * the connection was closed. A difference that no longer occurs fails the tests, unless `mayBeAbsent` is set.
  */
 export interface AllowedDifference {
@@ -49,6 +49,32 @@ export const allowedDifferences: readonly AllowedDifference[] = [
   ...monitoringDifferences,
   ...streamDifferences,
   {
+    reason: 'WAIT is not in the ACL category @blocking, so that existing users keep the command',
+    when: /^COMMAND INFO wait$/,
+    normalize: (reply) => JSON.stringify(treeOf(reply)[0].slice(0, 6)),
+  },
+  {
+    reason: 'ARINFO describes a newly built array, while the layout in Redis depends on earlier writes',
+    when: /^ARINFO/,
+    mayBeAbsent: true,
+    normalize: (reply) =>
+      reply.replaceAll(/((?:directory-size|super-dir-entries|-slices|avg-[a-z-]+)\r\n)(?:\$\d+\r\n)?.*\r\n/g, '$1'),
+  },
+  {
+    reason: 'OBJECT ENCODING describes the current elements, while Redis never returns to a compact encoding',
+    when: /^OBJECT ENCODING/i,
+    after: /^(?:SORT|HDEL|HGETDEL|HPERSIST|H[GS]ETEX|HP?EXPIRE|HM?SET .*\w{65}|SREM|SMOVE|\w+STORE|GEORADIUS)/m,
+    mayBeAbsent: true,
+    normalize: (reply) => reply.replace(/^\$\d+\r\n(?:intset|listpack(?:ex)?|skiplist|hashtable)\r\n/, 'a collection'),
+  },
+  {
+    reason: 'Redis orders fields with a TTL by expiry time',
+    when: /^HGETALL/,
+    after: /^H(?:P?EXPIRE|SETEX|GETEX)/m,
+    mayBeAbsent: true,
+    normalize: (reply) => reply.charAt(0) + pairsOf(reply).sort().join(),
+  },
+  {
     reason: 'our error for too many arguments states the limit',
     when: /^\*2147483648/,
     normalize: (reply) => reply.replace(/: a request has at most \d+ arguments/, ''),
@@ -59,12 +85,12 @@ export const allowedDifferences: readonly AllowedDifference[] = [
     normalize: (reply) => reply.replace(/^:\d+/, ':number'),
   },
   {
-    reason:
-      'we report the latest Redis version whose commands we support, and cluster mode with several nodes; client IDs differ',
+    reason: 'we report cluster mode with several nodes, and have no modules; client IDs differ',
     when: /^HELLO/i,
     normalize: (reply) =>
       reply
         .replace(/(\$2\r\nid\r\n):\d+/, '$1:number')
+        .replace(/(modules\r\n)\*1\r\n.*?args\r\n/s, '$1')
         .replace(/(version\r\n)\$\d+\r\n[\d.]+/, '$1version')
         .replace(/\$(?:10\r\nstandalone|7\r\ncluster)/, 'mode'),
   },
@@ -120,11 +146,6 @@ export const allowedDifferences: readonly AllowedDifference[] = [
     ),
   },
   {
-    reason: '`ZRANK key member WITHSCORE` (7.2) makes the arity of ZRANK and ZREVRANK -3',
-    when: /^COMMAND INFO z(?:rev)?rank$/i,
-    normalize: (reply) => reply.replace(/(rank\r\n):-?3\r\n/, '$1:arity\r\n'),
-  },
-  {
     reason: '`DUMP key VERSION n` makes the arity of DUMP -2',
     when: /^COMMAND INFO dump$/i,
     normalize: (reply) => reply.replace(/(dump\r\n):-?2\r\n/, '$1:arity\r\n'),
@@ -148,7 +169,7 @@ export const allowedDifferences: readonly AllowedDifference[] = [
   {
     reason:
       'DBSIZE, SCAN and similar commands cover the whole cluster, so their tips must not make clients query every node',
-    when: /^COMMAND INFO (?:dbsize|scan|keys|randomkey|wait)$/,
+    when: /^COMMAND INFO (?:dbsize|scan|keys|randomkey|waitaof)$/,
     normalize: (reply) => JSON.stringify(treeOf(reply), (key, value) => (key === TIPS_INDEX ? 'tips' : value)),
   },
   {
@@ -209,11 +230,6 @@ export const allowedDifferences: readonly AllowedDifference[] = [
     normalize: (reply) => JSON.stringify(valuesBeforeSubcommands(reply)),
   },
   {
-    reason: 'COMMAND GETKEYS documents its arguments, for the hints of redis-cli; in Redis 7.0 it does not',
-    when: /^COMMAND DOCS command\|getkeys(?:andflags)?$/,
-    normalize: (reply) => JSON.stringify(valuesOf(documentation(reply), ['since', 'group'])),
-  },
-  {
     reason: 'commands are described in our own words, without the history of Redis, and with arguments of our own',
     when: /^COMMAND DOCS (?!(?:acl|client|config|latency|command|cluster|slowlog|memory|function|script|module|object)$)/,
     normalize: (reply) => JSON.stringify(documented(reply)),
@@ -270,7 +286,7 @@ function documentation(reply: string) {
 const DOCUMENTED = ['since', 'group', 'doc_flags', 'deprecated_since', 'replaced_by'];
 
 /** The parts of a command's documentation that must equal Redis's. */
-export function documented(reply: string): unknown {
+function documented(reply: string): unknown {
   const [args, ...texts] = valuesOf(documentation(reply), ['arguments', ...DOCUMENTED]);
   const own = (argument: unknown): boolean => /CONTEXT|MERGE|SIBLING|rdb-version/.test(JSON.stringify(argument));
   return [...texts, typeof args === 'string' ? args : args?.filter((argument) => !own(argument))];

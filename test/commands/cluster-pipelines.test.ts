@@ -3,7 +3,7 @@ import test from 'ava';
 import { TestCluster } from '../integration/processes.js';
 import { byMode } from '../run-mode.js';
 import { Comparison } from './comparison.js';
-import { RedisProcess } from './redis-process.js';
+import { Reference } from './reference.js';
 import { pipelineOf } from './request.js';
 
 /** A long request timeout, so that a busy machine does not fail the tests. */
@@ -33,17 +33,17 @@ const PIPELINES: readonly (readonly string[])[] = [
   ],
 ];
 
-const redis = await RedisProcess.start();
+const redis = await Reference.open('cluster-pipelines');
 const cluster = await TestCluster.start({ args: LONG_TIMEOUT_ARGS });
 
 test.after.always(async () => {
   await cluster.close();
-  await redis.stop();
+  await redis.close();
 });
 
 test.serial('a deferred command in a pipeline sees the database and keys as of its position', async (t) => {
   const [first = 0] = cluster.ports;
-  const comparison = new Comparison(redis.port, first);
+  const comparison = new Comparison(redis, first);
   for (const lines of PIPELINES) {
     const raw = pipelineOf(lines).toString('latin1');
     for (let time = 0; time < REPEATS; time++) t.deepEqual(await comparison.differences([{ raw }], 2, true), []);

@@ -2,15 +2,15 @@
 import test from 'ava';
 import { LiveServer } from '../unit/server/commands/live-server.js';
 import { RawConnection } from './raw-connection.js';
-import { RedisProcess } from './redis-process.js';
+import { Reference } from './reference.js';
 import { requestOf, wordsOf } from './request.js';
 
-const redis = await RedisProcess.start(['--enable-debug-command', 'yes']);
+const redis = await Reference.open('debug', ['--enable-debug-command', 'yes']);
 const live = await LiveServer.start({ enableDebugCommand: 'yes' });
 
 test.after.always(async () => {
   await live.stop();
-  await redis.stop();
+  await redis.close();
 });
 
 /** Incompressible, because Redis would otherwise report the compressed length. */
@@ -50,15 +50,15 @@ const LINES: readonly string[] = [
 
 for (const resp of [2, 3]) {
   test.serial(`DEBUG: replies match Redis (RESP${resp})`, async (t) => {
-    const connections = await Promise.all([redis.port, live.port].map((port) => RawConnection.open(port)));
-    const replies = (line: string) =>
-      Promise.all(connections.map((connection) => connection.exchange(requestOf(wordsOf(line)))));
-    await replies(`HELLO ${resp}`);
-    for (const line of LINES) {
-      const [theirs, ours] = (await replies(line)).map(({ bytes }) => withoutAddressAndLru(bytes));
-      t.is(ours, theirs, line);
-    }
-    for (const connection of connections) connection.close();
+    const play = async (port: number): Promise<string[]> => {
+      const connection = await RawConnection.open(port);
+      const replies: string[] = [];
+      for (const line of [`HELLO ${resp}`, ...LINES])
+        replies.push(`${line}: ${withoutAddressAndLru((await connection.exchange(requestOf(wordsOf(line)))).bytes)}`);
+      connection.close();
+      return replies.slice(1);
+    };
+    t.deepEqual(await play(live.port), await redis.observe([resp, LINES], play));
   });
 }
 

@@ -10,66 +10,62 @@ import { FAMILIES } from './compare-table.js';
 import { sendStep, textOf } from './comparison.js';
 import { EventCollector } from './event-collector.js';
 import { RawConnection } from './raw-connection.js';
-import { RedisProcess } from './redis-process.js';
+import { Reference } from './reference.js';
 import { pipelineOf } from './request.js';
 import { sampledCases } from './sampled-cases.js';
 
-const CLASSES = 'KEAnm';
+const CLASSES = 'KEAmnocaSTIV';
 const parsed = eventClasses.parse(CLASSES);
 const TIMEOUT_MS = 60_000;
 const used = new Set<unknown>();
 
-const redis = await RedisProcess.start(['--notify-keyspace-events', CLASSES]);
+const redis = await Reference.open('events', ['--notify-keyspace-events', CLASSES]);
 const live = await LiveServer.start({ notifyKeyspaceEvents: parsed.ok && parsed.value, loginDelayMaxMs: 0 });
-const sides = await Promise.all(
-  [redis, live].map(async ({ port }) => ({ port, events: await EventCollector.open(port) })),
-);
+const collectors = new Map<number, EventCollector>();
 
 test.after.always(async () => {
-  for (const { events } of sides) events.close();
+  for (const events of collectors.values()) events.close();
   await live.stop();
-  await redis.stop();
+  await redis.close();
 });
+
+async function collectorAt(port: number): Promise<EventCollector> {
+  const events = collectors.get(port) ?? (await EventCollector.open(port));
+  collectors.set(port, events);
+  return events;
+}
+
+/** Returns the events of each step. */
+async function eventsOf(steps: Case, port: number): Promise<(readonly string[])[]> {
+  const [events, connection] = [await collectorAt(port), await RawConnection.open(port)];
+  const found: (readonly string[])[] = [];
+  await sendStep(connection, 'FLUSHALL');
+  for (const step of steps) {
+    const { end } = await sendStep(connection, step);
+    const taken = await events.take();
+    // A key may expire between the lookup that emits `keymiss` and the reply.
+    found.push(typeof step === 'string' ? taken : withoutMisses(taken));
+    if (end !== 'open') break;
+  }
+  connection.close();
+  return found;
+}
 
 /** Runs a case on both servers. Returns a text for each step with different events. */
 async function differences(steps: Case): Promise<string[]> {
-  return (await matchesWhenPipelined(steps)) ? [] : differencesPerStep(steps);
-}
-
-/** Sends a whole case at once, which is much faster. */
-async function matchesWhenPipelined(steps: Case): Promise<boolean> {
-  const lines = steps.filter((step) => typeof step === 'string');
-  if (lines.length < steps.length) return false;
-  const [theirs, ours] = await Promise.all(
-    sides.map(async ({ port, events }) => {
-      const connection = await RawConnection.open(port);
-      await connection.exchange(pipelineOf(['FLUSHALL', ...lines]));
-      connection.close();
-      return (await events.take()).join('\n');
-    }),
-  );
-  return theirs === ours;
-}
-
-async function differencesPerStep(steps: Case): Promise<string[]> {
-  const both = await Promise.all(
-    sides.map(async ({ port, events }) => ({ events, connection: await RawConnection.open(port) })),
-  );
-  const found: string[] = [];
-  const done: string[] = [];
-  for (const step of ['FLUSHALL', ...steps]) {
-    done.push(textOf(step));
-    const replies = await Promise.all(both.map(({ connection }) => sendStep(connection, step)));
-    const events = await Promise.all(both.map((side) => side.events.take()));
-    // A key may expire between the lookup that emits `keymiss` and the reply.
-    const [theirs = [], ours = []] = typeof step === 'string' ? events : events.map(withoutMisses);
-    if (!areEqual(textOf(step), theirs, ours)) {
-      found.push(`${done.join('\n').slice(-600)}\n  Redis: ${theirs.join(', ')}\n  ours:  ${ours.join(', ')}`);
-    }
-    if (replies.some(({ end }) => end !== 'open')) break;
-  }
-  for (const { connection } of both) connection.close();
-  return found;
+  const expected = await redis.observe(steps, (port) => eventsOf(steps, port));
+  const actual = await eventsOf(steps, live.port);
+  const texts = steps.map(textOf);
+  return expected.flatMap((theirs, at) => {
+    const ours = actual[at] ?? [];
+    if (areEqual(texts[at], theirs, ours)) return [];
+    return [
+      `${texts
+        .slice(0, at + 1)
+        .join('\n')
+        .slice(-600)}\n  Redis: ${theirs.join(', ')}\n  ours:  ${ours.join(', ')}`,
+    ];
+  });
 }
 
 function withoutMisses(events: readonly string[]): readonly string[] {
@@ -114,24 +110,23 @@ const blockingCases: readonly (readonly [waits: string, ...others: string[]])[] 
 
 test.serial('unblocked commands: keyspace events match Redis', async (t) => {
   for (const [waits, ...others] of blockingCases) {
-    const [theirs, ours] = await Promise.all(
-      sides.map(async ({ port, events }) => {
-        const [waiter, other] = [await RawConnection.open(port), await RawConnection.open(port)];
-        await other.exchange(pipelineOf(['FLUSHALL', 'XGROUP CREATE {t}a g $ MKSTREAM']));
-        await events.take();
-        const reply = waiter.exchange(pipelineOf([waits]));
-        await waitUntil('the client is blocked', TIMEOUT_MS, async () => {
-          const { bytes } = await other.exchange(pipelineOf(['INFO clients']));
-          return /blocked_clients:1\b/.test(bytes) || 'no';
-        });
-        await other.exchange(pipelineOf(others));
-        await reply;
-        waiter.close();
-        other.close();
-        return events.take();
-      }),
-    );
-    t.deepEqual(ours, theirs, waits);
+    const play = async (port: number): Promise<string[]> => {
+      const events = await collectorAt(port);
+      const [waiter, other] = [await RawConnection.open(port), await RawConnection.open(port)];
+      await other.exchange(pipelineOf(['FLUSHALL', 'XGROUP CREATE {t}a g $ MKSTREAM']));
+      await events.take();
+      const reply = waiter.exchange(pipelineOf([waits]));
+      await waitUntil('the client is blocked', TIMEOUT_MS, async () => {
+        const { bytes } = await other.exchange(pipelineOf(['INFO clients']));
+        return /blocked_clients:1\b/.test(bytes) || 'no';
+      });
+      await other.exchange(pipelineOf(others));
+      await reply;
+      waiter.close();
+      other.close();
+      return events.take();
+    };
+    t.deepEqual(await play(live.port), await redis.observe([waits, others], play), waits);
   }
 });
 

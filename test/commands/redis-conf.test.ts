@@ -8,35 +8,37 @@ import { canonicalName } from '../../server/config/option-aliases.js';
 import { ignoredOptionsMessage, isNativeValue, redisOption } from '../../server/config/redis-options.js';
 import { Settings } from '../../server/config/settings.js';
 import { fakeFiles } from '../unit/server/config/fake-files.js';
-import { RedisProcess } from './redis-process.js';
+import { Reference } from './reference.js';
 
 /** The file shipped in Debian's package. */
 const STOCK = '/etc/redis/redis.conf';
+
+const redis = await Reference.open('redis-conf');
+test.after.always(() => redis.close());
+const reported = await redis.observe('CONFIG GET *', (port) => sendCommand(port, 'CONFIG', 'GET', '*'));
+if (!Array.isArray(reported)) throw new Error(`${reported}`);
 
 function load(content: string) {
   return loadConfig({ argv: ['redis.conf'], environment: {}, files: fakeFiles({ 'redis.conf': content }) });
 }
 
-test('every option that Redis reports is known as either a native or a Redis-only option', async (t) => {
-  const redis = await RedisProcess.start();
-  t.teardown(() => redis.stop());
-  const reported = await sendCommand(redis.port, 'CONFIG', 'GET', '*');
-  if (!Array.isArray(reported)) throw new Error(`${reported}`);
+test('every option that Redis reports is known as either a native or a Redis-only option', (t) => {
   const names = reported.filter((_, index) => index % 2 === 0).map((name) => canonicalName(`${name}`));
   t.true(names.length > 150);
-  for (const name of names) t.true((optionRow(name) === undefined) !== (redisOption(name) === undefined), name);
+  t.deepEqual(
+    names.filter((name) => (optionRow(name) === undefined) === (redisOption(name) === undefined)),
+    [],
+  );
 });
 
 test('CONFIG SET accepts a Redis-only option exactly when Redis does', async (t) => {
-  const redis = await RedisProcess.start();
-  t.teardown(() => redis.stop());
-  const reported = await sendCommand(redis.port, 'CONFIG', 'GET', '*');
-  if (!Array.isArray(reported)) throw new Error(`${reported}`);
   for (let at = 0; at < reported.length; at += 2) {
     const [name, value] = [`${reported[at]}`, `${reported[at + 1]}`];
     const option = redisOption(canonicalName(name));
     if (option === undefined || (option.effect === 'applied at startup' && !isNativeValue(option, value))) continue;
-    const reply = await sendCommand(redis.port, 'CONFIG', 'SET', name, value).catch(String);
+    const reply = await redis.observe(name, (port) =>
+      sendCommand(port, 'CONFIG', 'SET', name, value).then(String, String),
+    );
     const refusal = new Settings(completeConfig({})).change([[name, value]]);
     t.is(refusal === undefined, reply === 'OK', `${name} ${value}: ${reply}`);
   }

@@ -1,4 +1,4 @@
-/** Runs the reference server for comparisons (by default Debian's `redis-server`) as a child process. */
+/** Runs a Redis server (by default Debian's) as a child process. */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';

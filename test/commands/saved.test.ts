@@ -11,7 +11,7 @@ import { KeyExport } from '../../server/migration/import-export/export-keys.js';
 import { KeyImport } from '../../server/migration/import-export/import-keys.js';
 import { LiveServer } from '../unit/server/commands/live-server.js';
 import { RawConnection } from './raw-connection.js';
-import { MODELS, type ModelName } from './recorded/recorded-family.js';
+import { MODELS, type ModelName } from './reference.js';
 import { pipelineOf } from './request.js';
 import { queriesFor, readSaved, type Saved, savedPath } from './saved/saved-values.js';
 

@@ -4,17 +4,16 @@ import { LiveServer } from '../unit/server/commands/live-server.js';
 import { type AllowedDifference, allowedDifferences } from './allowed-differences.js';
 import { compareTable } from './compare-table.js';
 import { Comparison } from './comparison.js';
-import { RawConnection } from './raw-connection.js';
-import { RedisProcess } from './redis-process.js';
+import { Reference } from './reference.js';
 
 const STRICT = { strict: true, loginDelayMaxMs: 0 };
 
-const redis = await RedisProcess.start();
+const redis = await Reference.open('strict');
 const alone = await LiveServer.start(STRICT);
 
 test.after.always(async () => {
   await alone.stop();
-  await redis.stop();
+  await redis.close();
 });
 
 const NOT_TRANSACTIONAL: AllowedDifference = {
@@ -23,5 +22,5 @@ const NOT_TRANSACTIONAL: AllowedDifference = {
   after: /MULTI.*(FLUSHDB|FUNCTION LOAD)/s,
   normalize: () => '',
 };
-const model = { open: () => RawConnection.open(redis.port), allowed: [...allowedDifferences, NOT_TRANSACTIONAL] };
+const model = { reference: redis, allowed: [...allowedDifferences, NOT_TRANSACTIONAL] };
 compareTable(test, new Comparison(model, alone.port));

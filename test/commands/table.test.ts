@@ -2,14 +2,14 @@ import test from 'ava';
 import { LiveServer } from '../unit/server/commands/live-server.js';
 import { compareTable } from './compare-table.js';
 import { Comparison } from './comparison.js';
-import { RedisProcess } from './redis-process.js';
+import { Reference } from './reference.js';
 
-const redis = await RedisProcess.start();
+const redis = await Reference.open('table');
 const live = await LiveServer.start({ loginDelayMaxMs: 0 });
 
 test.after.always(async () => {
   await live.stop();
-  await redis.stop();
+  await redis.close();
 });
 
-compareTable(test, new Comparison(redis.port, live.port), { resp3: true, isThorough: true });
+compareTable(test, new Comparison(redis, live.port), { resp3: true, isThorough: true });

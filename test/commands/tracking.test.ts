@@ -4,7 +4,7 @@ import { LiveServer } from '../unit/server/commands/live-server.js';
 import type { Case } from './case.js';
 import { Comparison } from './comparison.js';
 import { RawConnection } from './raw-connection.js';
-import { RedisProcess } from './redis-process.js';
+import { Reference } from './reference.js';
 
 /** A `PING` follows each write, because the invalidation arrives after the write's reply. */
 const cases: readonly Case[] = [
@@ -44,10 +44,10 @@ const cases: readonly Case[] = [
 ];
 
 test('invalidation messages match Redis in content and order', async (t) => {
-  const redis = await RedisProcess.start();
+  const redis = await Reference.open('tracking');
   const live = await LiveServer.start();
-  t.teardown(() => Promise.all([live.stop(), redis.stop()]));
-  const comparison = new Comparison(redis.port, live.port);
+  t.teardown(() => Promise.all([live.stop(), redis.close()]));
+  const comparison = new Comparison(redis, live.port);
   const found: string[] = [];
   for (const steps of cases) found.push(...(await comparison.differences(steps, 2, true)));
   t.is(found.length, 0, found.join('\n\n'));

@@ -1,72 +1,65 @@
-/**
- * Records the replies of Redis and Valkey to the cases in test/commands/recorded, which cover commands that Debian's
- * redis-server lacks.
- *
- * ```
- * npm run record -- --redis PATH --valkey PATH        paths of redis-server and valkey-server
- * npm run record -- --redis PATH --only field-expiry  one file, one server
- * npm run record -- --redis PATH --only saved         test/commands/saved: an RDB file with every data type
- * ```
- */
-import { writeFileSync } from 'node:fs';
+/** Records the replies of the reference servers, by running the tests that compare with them. */
+import { spawnSync } from 'node:child_process';
+import { readdirSync, readFileSync, rmSync } from 'node:fs';
+import { basename, join } from 'node:path';
 import { parseArgs } from 'node:util';
-import type { Case } from '../../../test/commands/case.js';
-import { sendStep, textOf } from '../../../test/commands/comparison.js';
-import { RawConnection } from '../../../test/commands/raw-connection.js';
-import { RECORDED } from '../../../test/commands/recorded/families.js';
-import { MODELS, type ModelName } from '../../../test/commands/recorded/recorded-family.js';
-import { pathOf, type Recording, recordedStep, textOfRecording } from '../../../test/commands/recorded/recording.js';
 import { RedisProcess } from '../../../test/commands/redis-process.js';
-import { pipelineOf } from '../../../test/commands/request.js';
+import { MODELS, RECORDINGS, SERVERS } from '../../../test/commands/reference.js';
+import { HELP, orUsage } from '../../harness/processes/command-line.js';
 import { infoField } from '../../harness/processes/send-command.js';
 import { recordSavedFile } from './saved-file.js';
 
-async function repliesTo(steps: Case, port: number, resp: 2 | 3): Promise<string[]> {
-  const connection = await RawConnection.open(port);
+const USAGE = `Usage: npm run record -- [--only NAME] [--redis PATH] [--valkey PATH]
+  --only NAME     one test file, such as 'table'; or 'saved' for the RDB files in test/commands/saved
+  --redis PATH    a redis-server 8.8 (REDIS_8_SERVER, or else installed with micromamba)
+  --valkey PATH   a valkey-server 9.1. Without it, the recordings of Valkey are kept`;
+const TESTS = 'dist/test';
+const USES_REFERENCE = /\bReference\.open\(|\bcompareRandom\(/;
+
+function readOptions(): { only?: string; redis?: string; valkey?: string } | string {
+  if (process.argv.includes(HELP)) return HELP;
   try {
-    await connection.exchange(pipelineOf(['FLUSHALL', `HELLO ${resp}`]));
-    const replies: string[] = [];
-    for (const step of steps) {
-      const { bytes, end } = await sendStep(connection, step);
-      if (end !== 'open') throw new Error(`${textOf(step)}: the connection must stay open`);
-      replies.push(bytes);
-    }
-    return replies;
-  } finally {
-    connection.close();
+    return parseArgs({ options: { redis: { type: 'string' }, valkey: { type: 'string' }, only: { type: 'string' } } })
+      .values;
+  } catch (error) {
+    return error instanceof Error ? error.message : String(error);
   }
 }
 
-async function record(file: string, model: ModelName, port: number, version: string): Promise<void> {
-  const families: Record<string, Recording['families'][string]> = {};
-  for (const { name, like, cases } of RECORDED[file] ?? []) {
-    if (!like.includes(model)) continue;
-    const recorded: ReturnType<typeof recordedStep>[][] = [];
-    for (const steps of cases) {
-      const [resp2, resp3] = [await repliesTo(steps, port, 2), await repliesTo(steps, port, 3)];
-      recorded.push(steps.map((step, at) => recordedStep(textOf(step), resp2[at] ?? '', resp3[at] ?? '')));
+async function recordSavedFiles(): Promise<void> {
+  for (const model of MODELS) {
+    const program = process.env[SERVERS[model].variable];
+    if (program === undefined) continue;
+    const server = await RedisProcess.start([], program);
+    try {
+      await recordSavedFile(model, server.port, await infoField(server.port, 'server', `${model}_version`));
+    } finally {
+      await server.stop();
     }
-    families[name] = recorded;
   }
-  if (Object.keys(families).length === 0) return;
-  const path = pathOf(file, model);
-  writeFileSync(path, textOfRecording({ version, families }));
-  console.log(`Wrote ${path}.`);
 }
 
-const { values } = parseArgs({
-  options: { redis: { type: 'string' }, valkey: { type: 'string' }, only: { type: 'string' } },
-});
-for (const model of MODELS) {
-  const program = values[model];
-  if (program === undefined) continue;
-  const server = await RedisProcess.start([], program);
-  try {
-    const version = await infoField(server.port, 'server', `${model}_version`);
-    const isWanted = (file: string): boolean => values.only === undefined || values.only === file;
-    for (const file of Object.keys(RECORDED)) if (isWanted(file)) await record(file, model, server.port, version);
-    if (isWanted('saved')) await recordSavedFile(model, server.port, version);
-  } finally {
-    await server.stop();
+function recordTests(only: string | undefined): void {
+  const nameOf = (file: string): string => basename(file, '.test.js');
+  const files = readdirSync(TESTS, { recursive: true, encoding: 'utf8' })
+    .map((file) => join(TESTS, file))
+    .filter((file) => file.endsWith('.test.js') && (only === undefined || nameOf(file) === only))
+    .filter((file) => USES_REFERENCE.test(readFileSync(file, 'utf8')));
+  if (files.length === 0) {
+    orUsage(`--only: no test named '${only}' has a recording`, USAGE);
+    return;
   }
+  for (const model of MODELS.filter((each) => SERVERS[each].variable in process.env))
+    for (const file of files) rmSync(`${RECORDINGS}${nameOf(file)}.${model}.json.br`, { force: true });
+  const env = { ...process.env, RECORD_REPLIES: 'yes', TEST_MODE: undefined, TEST_SEED: undefined };
+  process.exitCode =
+    spawnSync(process.execPath, ['node_modules/ava/entrypoints/cli.mjs', ...files], { env, stdio: 'inherit' }).status ??
+    1;
+}
+
+const options = orUsage(readOptions(), USAGE);
+if (options !== undefined) {
+  for (const model of MODELS) if (options[model] !== undefined) process.env[SERVERS[model].variable] = options[model];
+  if (options.only === 'saved') await recordSavedFiles();
+  else recordTests(options.only);
 }

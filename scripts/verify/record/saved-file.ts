@@ -1,7 +1,7 @@
 import { copyFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { RawConnection } from '../../../test/commands/raw-connection.js';
-import type { ModelName } from '../../../test/commands/recorded/recorded-family.js';
+import type { ModelName } from '../../../test/commands/reference.js';
 import { pipelineOf } from '../../../test/commands/request.js';
 import { queriesFor, type Saved, SETUP_COMMANDS, savedPath } from '../../../test/commands/saved/saved-values.js';
 import { sendCommand } from '../../harness/processes/send-command.js';

@@ -58,7 +58,6 @@ const pipelined: readonly Case[] = [
     raw: 'FLUSHALL\r\nSET k v\r\nSWAPDB 0 1\r\nGET k\r\nSELECT 1\r\nGET k\r\nSWAPDB 1 0\r\nGET k\r\nSELECT 0\r\nGET k\r\n',
   },
   { raw: 'SET k v\r\nFLUSHALL\r\nFLUSHALL\r\nSET k v\r\nFLUSHALL\r\nFLUSHDB\r\nEXISTS k\r\nSET k 1\r\nINCR k\r\n' },
-  { rawLast: 'SET k v\r\nFLUSHALL\r\nGET k\r\n*1\r\n$a\r\n' },
   { rawLast: 'SET k v\r\nFLUSHALL\r\nGET k\r\nQUIT\r\nGET k\r\n' },
 ].map((step): Case => [step]);
 

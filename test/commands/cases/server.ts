@@ -1,6 +1,6 @@
 import { commandRows } from '../../../server/commands/table.js';
 import { CommandTable } from '../../../server/protocol/catalog/command-table.js';
-import { LATER_NAMES, REDIS_NAMES } from '../../../server/protocol/catalog/redis-commands.js';
+import { REDIS_NAMES } from '../../../server/protocol/catalog/redis-commands.js';
 import type { Case, CaseFamily } from '../case.js';
 
 /** The commands that both servers have, subcommands too. */
@@ -10,7 +10,7 @@ const SHARED = [...new CommandTable(commandRows).withSubcommands()]
 
 const descriptions: readonly Case[] = [
   SHARED.map((name) => `COMMAND INFO ${name}`),
-  SHARED.filter((name) => !LATER_NAMES.includes(name)).map((name) => `COMMAND DOCS ${name}`),
+  SHARED.map((name) => `COMMAND DOCS ${name}`),
   [
     'COMMAND INFO nosuch',
     'COMMAND INFO nosuch GET',

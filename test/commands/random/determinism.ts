@@ -12,11 +12,15 @@ export const EXCLUDED: readonly RegExp[] = [
   /^acl\|(?:setuser|load|save)$/,
   // The reference runs without cluster mode and without replicas.
   /^(?:cluster\|.*|asking|readonly|readwrite|trimslots|wait|waitaof)$/,
-  // Only Valkey has them.
-  /^(?:client\|(?:capa|import-source)|clusterscan|commandlog.*|delifeq|script\|show)$/,
   // They test Redis's internals.
   /^(?:pfdebug|pfselftest)$/,
 ];
+
+/** Our scripts cannot call commands that describe or change a whole database or server. */
+export const NOT_IN_SCRIPTS =
+  /^(?:keys|scan|randomkey|dbsize|flush.*|swapdb|info|lastsave|lolwut|slowlog\|.*|memory\|(?!usage).*)$/;
+/** Redis 8.8 omits the reply to a failed login that follows other commands in a pipeline or transaction. */
+export const SENT_ALONE = /^(?:auth|hello)$/i;
 
 const TTL_AFTER_KEY = /^(?:H?P?EXPIRE|P?SETEX|RESTORE|RESTORE-ASKING)$/;
 const TTL_IN_MS = /^(?:H?PEXPIRE|PSETEX|RESTORE.*|PX)$/;
@@ -51,6 +55,9 @@ export function makeDeterministic(words: string[], prng: Prng): string[] {
     // Redis would try to build a reply with that many elements.
     if (/RAND/.test(name) && word === '-9223372036854775807') words[at] = '-3';
   }
+  // Our extensions make longer forms of these commands valid: CONTEXT, VERSION, and Valkey's client filters.
+  if (name === 'GET' || name === 'DUMP') return words.slice(0, 2);
+  if (name === 'CLIENT' && words[1] === 'LIST') return words.slice(0, 4);
   if (name === 'SCAN' && last > 0) words.splice(2, 0, 'COUNT', '1000');
   if (name === 'SPOP' && (last === 1 || isInteger(words[2], 1, 99))) words[2] = '100';
   // Sketches have their own keys, because Redis's PFCOUNT modifies the string and ours does not.

@@ -5,6 +5,8 @@ import { areEquivalent, itemsOf } from './equivalence.js';
 import type { Outcome } from './play.js';
 import { type Command, lineOf, requestsOf, type Sequence, type Step } from './sequences.js';
 
+const RETURNS_MAPS = /^(?:XINFO|XREAD|XREADGROUP|ARINFO|LCS|COMMAND)$/;
+
 export interface Mismatch {
   /** The name of the command whose reply differs, or another kind of mismatch, such as `events`. */
   readonly subject: string;
@@ -54,6 +56,8 @@ function isWellFormed(bytes: string): boolean {
 function repliesByCommand(steps: readonly Step[], bytes: string): [Command, string][] {
   const replies = repliesIn(bytes);
   const pairs = steps.flatMap((step): [Command, string][] => {
+    if (step.script?.[0].includes('setresp') && RETURNS_MAPS.test(step.commands[0][0]))
+      return [[step.commands[0], withSortedMaps(replies.shift() ?? '')]];
     if (step.mode !== 'multi') return [[step.commands[0], replies.shift() ?? '']];
     const before = requestsOf(step)
       .slice(0, -1)
@@ -67,6 +71,17 @@ function repliesByCommand(steps: readonly Step[], bytes: string): [Command, stri
     ];
   });
   return [...pairs, [['(end)'], replies.join('')]];
+}
+
+/** A Lua table does not keep the order of a map or set. In RESP2, a map is a list with a string at every even index. */
+function withSortedMaps(reply: string): string {
+  const { header, items } = itemsOf(reply);
+  const inner = items.map(withSortedMaps);
+  if (inner.every((item) => item.startsWith('+'))) return header + inner.sort().join('');
+  const isMap = inner.length % 2 === 0 && inner.every((item, at) => at % 2 === 1 || item.startsWith('$'));
+  return (
+    header + (isMap ? inner.flatMap((item, at) => (at % 2 === 0 ? [item + inner[at + 1]] : [])).sort() : inner).join('')
+  );
 }
 
 /** Redis unsubscribes from all channels in hash table order. */

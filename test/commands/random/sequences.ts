@@ -1,7 +1,7 @@
 /** Builds seeded sequences of random commands, sent directly, in transactions and from scripts. */
-import { LATER_NAMES, REDIS_NAMES } from '../../../server/protocol/catalog/redis-commands.js';
+import { REDIS_NAMES } from '../../../server/protocol/catalog/redis-commands.js';
 import { Prng } from '../../simulation/prng.js';
-import { EXCLUDED, makeDeterministic } from './determinism.js';
+import { EXCLUDED, makeDeterministic, NOT_IN_SCRIPTS, SENT_ALONE } from './determinism.js';
 import { Grammar } from './grammar.js';
 import { FIXTURES } from './vocabulary.js';
 
@@ -41,11 +41,10 @@ const SCRIPTS = [
 ];
 const SESSION_PROBES: readonly Command[] = [['PING'], ['ECHO', 'a'], ['NOSUCH']];
 
-export const GRAMMARS: readonly Grammar[] = [...new Set([...REDIS_NAMES, ...LATER_NAMES])]
-  .filter(
-    (name) =>
-      !EXCLUDED.some((pattern) => pattern.test(name)) && !REDIS_NAMES.some((other) => other.startsWith(`${name}|`)),
-  )
+export const GRAMMARS: readonly Grammar[] = REDIS_NAMES.filter(
+  (name) =>
+    !EXCLUDED.some((pattern) => pattern.test(name)) && !REDIS_NAMES.some((other) => other.startsWith(`${name}|`)),
+)
   .toSorted()
   .map((name) => new Grammar(name));
 
@@ -72,11 +71,15 @@ export function randomSequence(seed: number, grammars: readonly Grammar[]): Sequ
   send(forEachKey((type) => (prng.chance(0.8) ? prng.pick(FIXTURES[type].fill) : [])));
   while (source.remaining > 0) {
     const steps = source.take(prng.pick([1, 1, 4, 12, 30]));
-    send(steps.filter(({ mode }) => mode !== 'session'));
-    for (const step of steps) if (step.mode === 'session') send([step]);
+    send(steps.filter((step) => !isSentAlone(step)));
+    for (const step of steps) if (isSentAlone(step)) send([step]);
   }
   send([...forEachKey((type) => [...FIXTURES[type].read, 'PEXPIRETIME K']), fixedStep('KEYS K', '*')]);
   return { resp: prng.pick([2, 3]), pipelines };
+}
+
+function isSentAlone({ mode, commands }: Step): boolean {
+  return mode === 'session' || SENT_ALONE.test(commands[0][0]);
 }
 
 function fixedStep(line: string, key: string): Step {
@@ -103,15 +106,15 @@ class StepSource {
     const grammar = prng.pick(this.grammars);
     if (SESSION.test(grammar.name))
       return { mode: 'session', commands: this.#several(true).flatMap((each) => [each, prng.pick(SESSION_PROBES)]) };
-    if (prng.chance(0.07)) return { mode: 'multi', commands: this.#several(false) };
+    if (prng.chance(0.07) && !SENT_ALONE.test(grammar.name)) return { mode: 'multi', commands: this.#several(false) };
     const command = this.#command(grammar);
-    if (prng.chance(0.85)) return { mode: 'direct', commands: [command] };
+    if (prng.chance(0.85) || NOT_IN_SCRIPTS.test(grammar.name)) return { mode: 'direct', commands: [command] };
     const declared = prng.chance(0.7) ? this.keys.filter((key) => command.includes(key)) : [];
     return { mode: 'lua', commands: [command], script: [prng.pick(SCRIPTS), `${declared.length}`, ...declared] };
   }
 
   #several(isSession: boolean): Command[] {
-    const grammars = this.grammars.filter(({ name }) => SESSION.test(name) === isSession);
+    const grammars = this.grammars.filter(({ name }) => SESSION.test(name) === isSession && !SENT_ALONE.test(name));
     const length = Math.min(this.remaining, this.prng.between(1, isSession ? 8 : 4));
     return Array.from({ length }, () => this.#command(this.prng.pick(grammars)));
   }

@@ -67,7 +67,7 @@ const SCRIPTS = [
   'return {KEYS, ARGV}',
   "return redis.call('INCR', KEYS[1])",
   '#!lua flags=no-writes\nreturn 1.5',
-  'error(ARGV[1])',
+  'error(#ARGV)',
 ];
 const LIBRARY = "#!lua name=lib\nredis.register_function('echo', function(keys, args) return {keys, args} end)";
 /** The `DUMP` payload of the string `10`. */
@@ -126,6 +126,7 @@ const POOLS: readonly (readonly [RegExp, readonly string[]])[] = [
   [/ library-name:/, ['lib']],
   [/ username:/, list('default nobody')],
   [/ command(-name)?:/, list('set mset zunion eval sort xread lmpop ping nosuch')],
+  [/command\|getkeys\S* arg:/, list('1 1 2 a b STORE STREAMS')],
   [/ protover:/, list('2 3')],
   [/:integer$/, COUNTS],
   [/:double$/, list('0.5 -1.25 2 1e2 0')],

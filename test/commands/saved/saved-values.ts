@@ -4,7 +4,7 @@
  */
 import { readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
-import type { ModelName } from '../recorded/recorded-family.js';
+import type { ModelName } from '../reference.js';
 
 const LIBRARY =
   "#!lua name=lib\\nredis.register_function{function_name='add', callback=function(_, n) return n[1] + n[2] end}";

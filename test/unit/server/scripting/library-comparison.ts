@@ -1,26 +1,17 @@
 import { sendCommand } from '../../../../scripts/harness/processes/send-command.js';
 import { ReplyBuffer } from '../../../../server/protocol/resp/reply-buffer.js';
 import { BufferPool } from '../../../../server/protocol/resp/reply-memory.js';
-import { LUA_LIBRARIES } from '../../../../server/scripting/lua-libraries.js';
 import { ScriptEngine } from '../../../../server/scripting/script-engine.js';
 import { noRun } from '../../../../server/scripting/script-host.js';
+import type { Reference } from '../../../commands/reference.js';
+import { treeOf } from '../../../commands/reply-tree.js';
 
 /**
- * Evaluates each expression inside `redis-server`, first with its own libraries and then with ours. Returns the results
- * as text that preserves types, full number precision, raw bytes and table iteration order.
+ * Evaluates each expression. Returns the results
+ * as text that preserves types, full number precision and raw bytes.
  */
 const SCRIPT = `
-local function loadBit(...) ${LUA_LIBRARIES.bit} end
-local function loadCjson(...) ${LUA_LIBRARIES.cjson} end
-local function loadCmsgpack(...) ${LUA_LIBRARIES.cmsgpack} end
-local function loadMath(...) ${LUA_LIBRARIES.math} end
-local function loadStruct(...) ${LUA_LIBRARIES.struct} end
-local theirs = { cjson, cmsgpack, struct, bit, math }
-local ours = { loadCjson(cjson.null), loadCmsgpack(), loadStruct(), loadBit(), loadMath() }
-
--- Our interpreter hashes long strings differently from Redis's.
-local isSorted
-
+-- Our interpreter hashes long strings differently from Redis's, so tables are shown sorted.
 local function show(value, depth)
   if type(value) == 'string' then
     return '"' .. value:gsub('[^ !#-~]', function(c) return ('\\\\%03d'):format(c:byte()) end) .. '"'
@@ -30,7 +21,7 @@ local function show(value, depth)
   if type(value) ~= 'table' then return tostring(value) end
   local parts = {}
   for key, item in next, value do parts[#parts + 1] = show(key, depth + 1) .. '=' .. show(item, depth + 1) end
-  if isSorted then table.sort(parts) end
+  table.sort(parts)
   return '{' .. table.concat(parts, ', ') .. '}'
 end
 
@@ -43,38 +34,32 @@ end
 local results = {}
 for _, expression in ipairs(ARGV) do
   local code = 'return function(cjson, cmsgpack, struct, bit, math, showAll) return (showAll(' .. expression .. ')) end'
-  isSorted = expression:find('cmsgpack.unpack', 1, true)
   local case = assert(loadstring(code, '=case'))()
-  for _, libraries in ipairs({ theirs, ours }) do
-    libraries[6] = showAll
-    local _, result = pcall(case, unpack(libraries))
-    results[#results + 1] = tostring(result)
-  end
+  local _, result = pcall(case, cjson, cmsgpack, struct, bit, math, showAll)
+  results[#results + 1] = tostring(result)
 end
 return results
 `;
 
-/**
- * Evaluates each Lua expression on the `redis-server` at `port`, and returns the results with its libraries and with
- * ours.
- */
+/** Evaluates each Lua expression in Redis and in our engine. */
 export async function compareLibraries(
-  port: number,
+  redis: Reference,
   expressions: readonly string[],
 ): Promise<{ theirs: string[]; ours: string[] }> {
-  const results = await sendCommand(port, 'EVAL', SCRIPT, '0', ...expressions);
-  if (!Array.isArray(results)) throw new Error('expected the script to return an array');
-  // The host decodes MessagePack, so those expressions need our own interpreter.
-  const engine = new ScriptEngine();
-  for (const [index, expression] of expressions.entries()) {
-    if (!expression.includes('cmsgpack.unpack')) continue;
-    const out = new ReplyBuffer(new BufferPool());
-    engine.run({ sha: '', text: Buffer.from(`${SCRIPT}[1]`) }, [], [Buffer.from(expression)], noRun().host, out);
-    results[2 * index + 1] = out
-      .takeAll()
-      .toString()
-      .replace(/^\$\d+\r\n|\r\n$/g, '');
-  }
-  const texts = results.map((result, index) => `${expressions[index >> 1]} → ${result}`);
-  return { theirs: texts.filter((_, index) => index % 2 === 0), ours: texts.filter((_, index) => index % 2 === 1) };
+  const theirs = await redis.observe(expressions, (port) => sendCommand(port, 'EVAL', SCRIPT, '0', ...expressions));
+  const out = new ReplyBuffer(new BufferPool());
+  new ScriptEngine().run(
+    { sha: '', text: Buffer.from(SCRIPT) },
+    [],
+    expressions.map((text) => Buffer.from(text)),
+    noRun().host,
+    out,
+  );
+  const ours = treeOf(out.takeAll().toString('latin1'));
+  if (!Array.isArray(theirs) || typeof ours === 'string') throw new Error(`expected two arrays: ${theirs} ${ours}`);
+  const shown = (result: unknown, index: number): string => `${expressions[index]} → ${result}`;
+  return {
+    theirs: theirs.map(shown),
+    ours: ours.map((result, index) => shown(Buffer.from(`${result}`, 'latin1'), index)),
+  };
 }

@@ -1,18 +1,18 @@
 import test from 'ava';
 import fc from 'fast-check';
-import { RedisProcess } from '../../../commands/redis-process.js';
+import { Reference } from '../../../commands/reference.js';
 import { compareLibraries } from './library-comparison.js';
 import { BIT_CASES, CJSON_CASES, CMSGPACK_CASES, MATH_CASES, STRUCT_CASES } from './lua-cases.js';
 
 // Disable BUSY replies, because a script may exceed the default five-second threshold on a busy machine.
-const redis = await RedisProcess.start(['--busy-reply-threshold', '0']);
-test.after.always(() => redis.stop());
+const redis = await Reference.open('lua-libraries', ['--busy-reply-threshold', '0']);
+test.after.always(() => redis.close());
 
 const CASES = { cjson: CJSON_CASES, cmsgpack: CMSGPACK_CASES, struct: STRUCT_CASES, bit: BIT_CASES, math: MATH_CASES };
 
 for (const [name, cases] of Object.entries(CASES)) {
   test(`${name} matches redis-server's results and errors`, async (t) => {
-    const { theirs, ours } = await compareLibraries(redis.port, cases);
+    const { theirs, ours } = await compareLibraries(redis, cases);
     t.deepEqual(ours, theirs);
   });
 }
@@ -99,7 +99,7 @@ const expression = fc.oneof(
 test('the Lua libraries match redis-server on random input', async (t) => {
   await fc.assert(
     fc.asyncProperty(fc.array(expression, { minLength: 10, maxLength: 30 }), async (expressions) => {
-      const { theirs, ours } = await compareLibraries(redis.port, expressions);
+      const { theirs, ours } = await compareLibraries(redis, expressions);
       t.deepEqual(ours, theirs);
     }),
     { numRuns: 50 },

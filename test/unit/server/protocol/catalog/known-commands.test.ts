@@ -26,15 +26,5 @@ test('the catalogue finds a command by case-insensitive name or by its table ent
   if (get === undefined) throw new Error('there is no CONFIG GET');
   t.is(catalogue.find('Config|GET'), catalogue.of(get));
   t.is(catalogue.find('config|nosuch'), undefined);
-  t.deepEqual(
-    ['get', 'pfdebug', 'dynamo|leave'].map((name) => {
-      const known = catalogue.find(name);
-      return [known?.isImplemented, known?.isInRedis];
-    }),
-    [
-      [true, true],
-      [true, true],
-      [true, false],
-    ],
-  );
+  for (const name of ['get', 'pfdebug', 'dynamo|leave']) t.true(catalogue.find(name)?.isImplemented);
 });

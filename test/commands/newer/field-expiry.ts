@@ -1,5 +1,5 @@
 import type { Case } from '../case.js';
-import type { RecordedFamily } from './recorded-family.js';
+import type { NewerFamily } from './newer-family.js';
 
 const SETTERS = ['HEXPIRE', 'HPEXPIRE', 'HEXPIREAT', 'HPEXPIREAT'];
 const READERS = ['HTTL', 'HPTTL', 'HEXPIRETIME', 'HPEXPIRETIME', 'HPERSIST'];
@@ -25,6 +25,6 @@ const fields: readonly Case[] = [
 ];
 
 /** Hash field expiry: in Redis since 7.4, in Valkey since 9.0. */
-export const fieldExpiryFamilies: readonly RecordedFamily[] = [
+export const fieldExpiryFamilies: readonly NewerFamily[] = [
   { name: 'fields that expire', like: ['redis', 'valkey'], cases: fields },
 ];

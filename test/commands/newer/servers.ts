@@ -1,7 +1,7 @@
-import type { RecordedFamily } from './recorded-family.js';
+import type { NewerFamily } from './newer-family.js';
 
 /** Cases for server-level commands (`WAITAOF`). */
-export const serverFamilies: readonly RecordedFamily[] = [
+export const serverFamilies: readonly NewerFamily[] = [
   {
     name: 'waiting for disks',
     like: ['redis', 'valkey'],

@@ -1,5 +1,5 @@
 import type { Case } from '../case.js';
-import type { RecordedFamily } from './recorded-family.js';
+import type { NewerFamily } from './newer-family.js';
 
 const LOOK = ['GET k', 'EXPIRETIME k'];
 const HELD = 'SET k old EXAT 4102444000';
@@ -98,7 +98,7 @@ const increased: readonly Case[] = [
 ];
 
 /** String commands and options added after Redis 7.0. */
-export const stringFamilies: readonly RecordedFamily[] = [
+export const stringFamilies: readonly NewerFamily[] = [
   { name: 'strings written if they are as expected', like: ['redis', 'valkey'], cases: compared },
   { name: 'strings compared as in Redis', like: ['redis'], cases: ofRedis },
   { name: 'DELIFEQ', like: ['valkey'], cases: ofValkey },

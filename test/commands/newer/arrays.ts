@@ -1,5 +1,5 @@
 import { type Case, NUMBERS } from '../case.js';
-import type { RecordedFamily } from './recorded-family.js';
+import type { NewerFamily } from './newer-family.js';
 
 const LAST = '18446744073709551614';
 const BEYOND = '18446744073709551615';
@@ -136,7 +136,7 @@ const keys: readonly Case[] = [
 ];
 
 /** Arrays: in Redis since 8.8. */
-export const arrayFamilies: readonly RecordedFamily[] = [
+export const arrayFamilies: readonly NewerFamily[] = [
   { name: 'elements of arrays', like: ['redis'], cases: elements },
   { name: 'cursors of arrays', like: ['redis'], cases: cursors },
   { name: 'AROP', like: ['redis'], cases: operations },

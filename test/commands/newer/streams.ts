@@ -1,5 +1,5 @@
 import type { Case } from '../case.js';
-import type { RecordedFamily } from './recorded-family.js';
+import type { NewerFamily } from './newer-family.js';
 
 const ENTRIES = [1, 2, 3, 4, 5].map((ms) => `XADD k ${ms}-0 f ${ms}`);
 const read = (group: string, consumer: string, rest: string): string =>
@@ -203,7 +203,7 @@ const descriptions: readonly Case[] = [
   ]),
 ];
 
-export const streamFamilies: readonly RecordedFamily[] = [
+export const streamFamilies: readonly NewerFamily[] = [
   { name: 'entries deleted with their references', like: ['redis'], cases: deletions },
   { name: 'streams trimmed with references', like: ['redis'], cases: trimmings },
   { name: 'entries given back', like: ['redis'], cases: releases },

@@ -1,5 +1,5 @@
 import type { Case } from '../case.js';
-import type { RecordedFamily } from './recorded-family.js';
+import type { NewerFamily } from './newer-family.js';
 
 const LOOK = ['HEXPIRETIME k FIELDS 3 a b c', 'HMGET k a b c', 'HLEN k'];
 const HELD = ['HSET k a 1 b 2', 'HEXPIREAT k 4102444000 FIELDS 1 a'];
@@ -54,7 +54,7 @@ const ofValkey: readonly Case[] = ['NX', 'XX', 'nx FXX', 'XX FNX', 'XX XX', 'XX 
 ]);
 
 /** HGETEX, HSETEX and HGETDEL: in Redis since 8.0, in Valkey since 9.0 and 9.1. */
-export const fieldOptionFamilies: readonly RecordedFamily[] = [
+export const fieldOptionFamilies: readonly NewerFamily[] = [
   { name: 'fields with options', like: ['redis', 'valkey'], cases: both },
   { name: 'fields with wrong options', like: ['redis'], cases: ofRedis },
   { name: 'fields with conditions about the key', like: ['valkey'], cases: ofValkey },

@@ -1,5 +1,5 @@
 import type { Case } from '../case.js';
-import type { RecordedFamily } from './recorded-family.js';
+import type { NewerFamily } from './newer-family.js';
 
 const OPERATIONS = ['DIFF', 'DIFF1', 'ANDOR', 'ONE', 'one'];
 const STRINGS = ['SET k "\\xff\\x0f\\x01\\x80\\x07"', 'SET k2 "\\x0f\\xff"', 'SET k3 "\\x11"'];
@@ -80,7 +80,7 @@ const polygons: readonly Case[] = [
 ];
 
 /** Options added to existing commands after Redis 7.0. */
-export const optionFamilies: readonly RecordedFamily[] = [
+export const optionFamilies: readonly NewerFamily[] = [
   { name: 'BITOP with later operations', like: ['redis'], cases: bits },
   { name: 'ranks with scores', like: ['redis', 'valkey'], cases: ranks },
   { name: 'scans of fields alone', like: ['redis', 'valkey'], cases: names },

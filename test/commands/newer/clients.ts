@@ -1,5 +1,5 @@
 import type { Case } from '../case.js';
-import type { RecordedFamily } from './recorded-family.js';
+import type { NewerFamily } from './newer-family.js';
 
 const NO_MATCH = ['ID 999998', 'MAXAGE 1000000', 'ADDR 1.2.3.4:5', 'LADDR 1.2.3.4:5', 'TYPE pubsub'];
 const NO_MATCH_OF_VALKEY = [
@@ -19,7 +19,7 @@ const listing: Case = [...NO_MATCH, ...NO_MATCH_OF_VALKEY, ...FAULTS, ...FAULTS_
 );
 
 /** Cases for `CLIENT` filters and metadata, `HOTKEYS` and `COMMANDLOG`. */
-export const clientFamilies: readonly RecordedFamily[] = [
+export const clientFamilies: readonly NewerFamily[] = [
   {
     name: 'clients that are killed',
     like: ['redis', 'valkey'],
