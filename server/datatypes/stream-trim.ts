@@ -56,10 +56,13 @@ function* trimAcknowledged(stream: Stream, { to }: Trim, count: number): Work<nu
   return ranks.length;
 }
 
-export function countToTrim(stream: Stream, { to, isApproximate, limit }: Trim): number {
+export function countToTrim(stream: Stream, { to, isApproximate, limit, unacknowledged }: Trim): number {
   const { length } = stream;
   const excess = 'id' in to ? stream.countBefore(to.id) : Math.max(0, length - to.length);
   if (!isApproximate) return excess;
+  // With `DELREF` and `ACKED`, Redis examines each entry, and so trims exactly, unless a node would exceed the limit.
+  if (unacknowledged !== 'pending')
+    return limit === 0 || length <= limit ? excess : Math.min(excess, wholeHundreds(limit));
   const count = excess === length ? excess : wholeHundreds(excess);
   return limit === 0 || count <= limit ? count : wholeHundreds(limit);
 }

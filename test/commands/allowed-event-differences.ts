@@ -1,4 +1,4 @@
-/** The allowed differences from Redis 7.0 in keyspace notifications. */
+/** The allowed differences from Redis 8.8 in keyspace notifications. */
 export interface EventDifference {
   readonly reason: string;
   /** Matches the steps that the difference applies to. */
@@ -17,11 +17,6 @@ export const eventDifferences: readonly EventDifference[] = [
     reason: 'a BITFIELD that only extends the string counts as a change',
     when: /^BITFIELD .*OVERFLOW FAIL /i,
     normalize: without('setbit'),
-  },
-  {
-    reason: 'MSETNX writes a repeated key only once',
-    when: /^MSETNX /i,
-    normalize: unique,
   },
   {
     reason: 'XREAD looks once for each stream, and Redis twice',

@@ -23,6 +23,7 @@ export class ExpiryStats {
   constructor(
     private readonly nowMs: () => number,
     private readonly entriesOf: (db: number) => Iterable<Entry>,
+    private readonly isFlushed: (db: number, record: Buffer) => boolean,
   ) {}
 
   /** HOT PATH for keys with an expiry. Called when the key's record is removed, or replaced by `next`. */
@@ -46,7 +47,7 @@ export class ExpiryStats {
       const entry = this.#next(db);
       if (entry === undefined) break;
       const record = entry.liveness === EXPIRING ? entry.record : undefined;
-      const leftMs = record === undefined ? 0 : expiryOf(record) - nowMs;
+      const leftMs = record === undefined || this.isFlushed(db, record) ? 0 : expiryOf(record) - nowMs;
       if (leftMs <= 0) continue;
       sumMs += leftMs;
       count++;
@@ -57,6 +58,12 @@ export class ExpiryStats {
     const averageMs = before === undefined ? sampleMs : before + (sampleMs - before) * SAMPLE_WEIGHT;
     this.#averagesMs.set(db, averageMs);
     return Math.round(averageMs);
+  }
+
+  /** Forgets the TTLs sampled from a database that was flushed. */
+  flushed(db: number): void {
+    this.#averagesMs.delete(db);
+    this.#walks.delete(db);
   }
 
   reset(): void {

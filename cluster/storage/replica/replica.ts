@@ -194,6 +194,7 @@ export class Replica {
     this.expiry = new ExpiryStats(
       () => world.clock.nowMs(),
       (db) => this.#cache.entriesOf(db),
+      (db, record) => this.#watermarks.isFlushed(db, record),
     );
     this.#journal = new Journal(
       this.#cache.table,
@@ -505,6 +506,7 @@ export class Replica {
   flushUpTo(db: number, counter: number): void {
     if (!this.#watermarks.raise(db, counter)) return;
     this.#counts.clear(db);
+    this.expiry.flushed(db);
     this.#collections.flushed(db);
   }
 

@@ -8,7 +8,7 @@ import type { Call, CommandRow, Handler } from '../command.js';
 import { fail, SYNTAX_ERROR, wrongArity } from '../command-error.js';
 import { readRows } from '../key-access.js';
 import { runAtomically, type Steps, waitFor } from '../program.js';
-import { expiryOfKey } from '../visible-sibling.js';
+import { expiryOfKey, keepsSiblings } from '../visible-sibling.js';
 import { contextOfPlainPut } from './put-string.js';
 import { parseSetArguments, type SetArguments } from './set-arguments.js';
 
@@ -39,14 +39,12 @@ const msetex: Handler = (call) => {
   setAtomically(call, pairsIn(connection, args.slice(2, end)), { condition, keepTtl, expiryMs });
 };
 
-/** Parses the key-value pairs. If a key is repeated, its last value wins, as in Redis. */
+/** Parses the key-value pairs. */
 function pairsIn({ db, session }: Call['connection'], words: readonly Buffer[]): readonly Pair[] {
-  const pairs = new Map<string, Pair>();
-  for (let at = 0; at < words.length; at += 2) {
-    const address = session.addressOf(db, words[at]);
-    pairs.set(address.key, { address, value: words[at + 1] });
-  }
-  return [...pairs.values()];
+  return Array.from({ length: words.length / 2 }, (_, at) => ({
+    address: session.addressOf(db, words[2 * at]),
+    value: words[2 * at + 1],
+  }));
 }
 
 type Options = Pick<SetArguments, 'condition' | 'keepTtl' | 'expiryMs'>;
@@ -65,12 +63,16 @@ function setAtomically(call: Call, pairs: readonly Pair[], { condition, keepTtl,
       return isMet;
     });
     if (!isMet) return 0;
+    const lastIndexes = new Map(pairs.map(({ address }, at) => [address.name, at]));
+    // Each pair is a write with its own events, unless a repeated key would become its own sibling.
+    const isWritten = ({ address }: Pick<Pair, 'address'>, at: number): boolean =>
+      lastIndexes.get(address.name) === at || !keepsSiblings(server, address);
     const rows = pairs.map(({ address, value }, at) => ({
       address,
       context: contextOfPlainPut(server, address),
       written: { tombstone: false, expiryMs: keepTtl ? (expiries[at] ?? 0) : expiryMs, value },
     }));
-    yield* waitFor((done) => keys.putMany(rows, done));
+    yield* waitFor((done) => keys.putMany(rows.filter(isWritten), done));
     return 1;
   }
   runAtomically(call, read, program, writeOnly);

@@ -52,6 +52,7 @@ export class RequestQueue implements Schedulable {
   #isDraining = false;
   /** The pending or running exclusive command. Later requests wait for it. */
   #exclusive: { readonly slot: ReplySlot; readonly begin: () => void; hasBegun: boolean } | undefined;
+  #isBeginning = false;
   /** In-flight scripts that may access any key. They run in order, and exclude all other commands of this client. */
   readonly #scripts = new Set<ReplySlot>();
   /** Whether a command is waiting for those scripts to finish. */
@@ -128,7 +129,7 @@ export class RequestQueue implements Schedulable {
   resume(): void {
     const connection = this.#connection;
     this.#isBlocked = false;
-    if (this.#exclusive !== undefined) return;
+    if (this.#exclusive !== undefined || this.#isBeginning) return;
     this.#awaitsScripts = false;
     this.#isSuspended = false;
     if (this.#isDraining) return;
@@ -284,7 +285,11 @@ export class RequestQueue implements Schedulable {
     const exclusive = this.#exclusive;
     if (exclusive === undefined || exclusive.hasBegun || !this.#connection.replies.isFirst(exclusive.slot)) return;
     exclusive.hasBegun = true;
+    // `begin` may complete at once, while it has wrapped the connection's session. Later requests must not see that.
+    this.#isBeginning = true;
     exclusive.begin();
+    this.#isBeginning = false;
+    if (this.#exclusive === undefined) this.resume();
   }
 
   #canResumeReading(): boolean {

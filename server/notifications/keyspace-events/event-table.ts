@@ -122,7 +122,18 @@ const NOTIFY_IF_UNCHANGED: readonly string[] = ['append', 'ltrim'];
 const KEYMISS_ON_WRITE: readonly string[] = ['getdel', 'getex', 'bitfield', 'xread', 'xack'];
 /** Commands that do not emit `keymiss` when they read a missing key. */
 const NO_KEYMISS: readonly string[] = [
-  ...['rename', 'renamenx', 'move', 'restore', 'restore-asking', 'msetnx', 'setrange', 'smove', 'incrbyfloat'],
+  ...[
+    'rename',
+    'renamenx',
+    'move',
+    'restore',
+    'restore-asking',
+    'msetnx',
+    'msetex',
+    'setrange',
+    'smove',
+    'incrbyfloat',
+  ],
   ...['lmove', 'rpoplpush', 'blmove', 'brpoplpush'],
 ];
 
@@ -205,7 +216,7 @@ function namesOf(access: KeyAccess, command: string): EventName[] {
   if (setsFieldExpiry(access)) names.push(has(access, REMOVED) ? 'h hdel' : 'h hexpire');
   if (has(access, TRIMMED)) names.push('t xtrim');
   if (has(access, NEW_CONSUMER)) names.push('t xgroup-createconsumer');
-  if (expiryMs !== 0) names.push('g expire');
+  if (expiryMs !== 0) names.splice(cause === 'msetex' ? -1 : names.length, 0, 'g expire');
   if (has(access, IS_MISSING)) names.push('g del');
   return names;
 }
