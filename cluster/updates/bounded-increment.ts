@@ -35,7 +35,7 @@ export function boundedIncrement(update: BoundedIncrement): OperationUpdate {
   for (const number of [by, min, max]) writer.text(decimalText(number));
   return {
     ...operate(CODE, writer.u8(EXPIRIES.indexOf(expiry)).u64(expiryMs)),
-    notifyAs: { for: isFloat ? 'incrbyfloat' : 'incrby', expiryMs },
+    notifyAs: { for: isFloat ? 'incrbyfloat' : 'incrby', expiry, expiryMs },
   };
 }
 

@@ -29,7 +29,7 @@ export interface OperationUpdate {
    * The command whose keyspace events to emit, if the name of the invoked command does not determine them. Not sent on
    * the wire.
    */
-  readonly notifyAs?: { readonly for: string; readonly expiryMs: number };
+  readonly notifyAs?: { readonly for: string; readonly expiry: string; readonly expiryMs: number };
 }
 
 export interface Operation {

@@ -19,13 +19,8 @@ export const eventDifferences: readonly EventDifference[] = [
     normalize: without('setbit'),
   },
   {
-    reason: 'XREAD looks once for each stream, and Redis twice',
-    when: /^XREAD /i,
-    normalize: unique,
-  },
-  {
-    reason: 'commands that only read several keys read all of them, even if an earlier one is of another type',
-    when: /^(?:SINTER|SUNION|SDIFF|PFCOUNT) k k\d$/i,
+    reason: 'commands that only read several keys read each of them once, even if an earlier one is of another type',
+    when: /^(?:SINTER|SUNION|SDIFF|PFCOUNT|XREAD) \S+ /i,
     normalize: without('keymiss'),
   },
   {
@@ -39,10 +34,6 @@ export const eventDifferences: readonly EventDifference[] = [
     normalize: (events) => events.toSorted(),
   },
 ];
-
-function unique(events: readonly string[]): readonly string[] {
-  return [...new Set(events)];
-}
 
 function without(name: string): EventDifference['normalize'] {
   return (events) => events.filter((event) => !event.includes(`:${name} `) && !event.endsWith(` ${name}`));

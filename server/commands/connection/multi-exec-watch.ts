@@ -24,7 +24,7 @@ import { Gather } from '../gather.js';
 import { readRow } from '../key-access.js';
 import { ABSENT_STATE, hasNewElements, isVisible, type KeySnapshot, snapshotKey, stateOf } from '../key-state.js';
 import { type Program, runProgram, type Steps } from '../program.js';
-import { sendAll } from '../pubsub/publish.js';
+import { outboxSender } from '../pubsub/publish.js';
 import { OK, respond } from '../reply.js';
 import type { Server } from '../server.js';
 import { hasUnnamedKeys, keysOf } from './transaction-keys.js';
@@ -122,8 +122,9 @@ function runTransaction(
 ): void {
   let outcome: Outcome = 'done';
   const outbox: Outgoing[] = [];
+  const send = outboxSender(server, connection);
   const finish = (failure?: Failure): void => {
-    if (failure === undefined && outcome === 'done') sendAll(server, outbox);
+    send(failure === undefined && outcome === 'done' ? outbox : []);
     done(failure ? errorOf(failure) : outcome);
   };
   const { selected } = connection;

@@ -1,6 +1,6 @@
 import type { ChannelKind } from '../../../cluster/services/pubsub/topics.js';
 import type { Outgoing } from '../../net/connection/transaction.js';
-import type { CommandRow, Handler } from '../command.js';
+import type { Call, CommandRow, Handler } from '../command.js';
 import { respond } from '../reply.js';
 import type { Server } from '../server.js';
 
@@ -30,9 +30,20 @@ function publishHandler(kind: ChannelKind): Handler {
   };
 }
 
-/** Publishes the messages buffered by a transaction or script. */
-export function sendAll({ node }: Server, outgoing: readonly Outgoing[]): void {
-  for (const { kind, channel, message } of outgoing) node.pubSub.publish(kind, channel, message);
+/**
+ * Call when a transaction or script begins. Returns a function to call once with its messages and keyspace events, which
+ * keep their place among the events of the client's other requests.
+ */
+export function outboxSender(
+  { node, events }: Server,
+  { clusterSession }: Call['connection'],
+): (outgoing: readonly Outgoing[]) => void {
+  const send = (outgoing: readonly Outgoing[]): void => {
+    for (const { kind, channel, message } of outgoing) node.pubSub.publish(kind, channel, message);
+  };
+  if (!events.isOn) return send;
+  const inOrder = events.orderOf(clusterSession).reserve();
+  return (outgoing) => inOrder(() => send(outgoing));
 }
 
 export const publishingCommands: readonly CommandRow[] = [

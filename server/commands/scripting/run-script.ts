@@ -6,7 +6,7 @@ import type { LongScripts } from '../../scripting/long-script.js';
 import type { Script, ScriptRequest } from '../../scripting/script-host.js';
 import { parseInt64 } from '../arguments/words.js';
 import { type Call, refuse } from '../command.js';
-import { sendAll } from '../pubsub/publish.js';
+import { outboxSender } from '../pubsub/publish.js';
 import type { Server } from '../server.js';
 import { engine, runner, ScriptOperation } from './script-operation.js';
 
@@ -64,14 +64,15 @@ export function runScript(
   const operation = new ScriptOperation(server, connection, invocation);
   const { wanted, run } = operation;
   const { clusterSession, session, requests, outbox: outer } = connection;
+  let send: ReturnType<typeof outboxSender> | undefined;
   const done = (failure: Failure | undefined): void => {
     const error = operation.ended(failure, slot.command);
+    send?.(error === undefined ? operation.outbox : []);
     if (error !== undefined) {
       refuse(server, slot, error);
       return;
     }
-    if (outer === undefined) sendAll(server, operation.outbox);
-    else for (const message of operation.outbox) outer.push(message);
+    if (outer !== undefined) for (const message of operation.outbox) outer.push(message);
     slot.out.append(operation.reply);
     operation.reply.clear();
     slot.complete();
@@ -79,10 +80,11 @@ export function runScript(
   // If this script or an earlier one may use undeclared keys, per-key ordering is not enough to keep the client's
   // requests in order.
   const mayNeedMore = connection.usesClusterSession && (operation.mayNeedMore || requests.hasScripts);
-  const start = (): void =>
-    operation.isPortable
-      ? clusterSession.transact(wanted, run, done, mayNeedMore, operation)
-      : session.transact(wanted, run, done, mayNeedMore);
+  const start = (): void => {
+    if (outer === undefined) send = outboxSender(server, connection);
+    if (operation.isPortable) clusterSession.transact(wanted, run, done, mayNeedMore, operation);
+    else session.transact(wanted, run, done, mayNeedMore);
+  };
   if (mayNeedMore) requests.runAsScript(slot, start);
   else start();
 }

@@ -86,8 +86,9 @@ function queryFor({ ids, group, isNoAck, claimMs }: XreadArguments, index: numbe
   const { name, consumer } = group;
   const read = (count: number, isWaiting: boolean): FunctionCall => {
     const words = [name, consumer, id ?? '', String(count), isNoAck ? 'noack' : '', isWaiting ? 'waiting' : ''];
-    // `CLAIM` does not apply when reading the consumer's own pending entries.
-    return id === NEW && claimMs !== undefined ? [XREADGROUP_CLAIM, ...words, String(claimMs)] : [XREADGROUP, ...words];
+    // `CLAIM` does not apply when reading the consumer's own pending entries, nor, in Redis, to any later stream.
+    const claims = claimMs !== undefined && ids.slice(0, index + 1).every((each) => each.toString('latin1') === NEW);
+    return claims ? [XREADGROUP_CLAIM, ...words, String(claimMs)] : [XREADGROUP, ...words];
   };
   return {
     check: [XREADGROUP, name, consumer, '', '', '', ''],

@@ -7,9 +7,11 @@ import { keyAt } from '../arguments/key-argument.js';
 import { keyword } from '../arguments/words.js';
 import type { CommandRow, Handler } from '../command.js';
 import { fail, wrongArity } from '../command-error.js';
-import { oneIfApplied, readString, updateKey } from '../single-key.js';
+import { oneIfApplied, readKey, readString, updateKey } from '../single-key.js';
+import { visibleType } from '../visible-sibling.js';
 import { contextOfToken } from './put-string.js';
 
+const INVALID_CONDITION = 'ERR Invalid condition. Use IFEQ, IFNE, IFDEQ, or IFDNE';
 const NOT_A_STRING = 'ERR Key should be of string type if conditions are specified';
 
 const delex: Handler = (call) => {
@@ -22,7 +24,13 @@ const delex: Handler = (call) => {
     return updateKey(call, { kind: 'delete', context }, oneIfApplied);
   }
   const comparison = COMPARISONS.find((name) => name === word);
-  if (comparison === undefined) fail('ERR Invalid condition. Use IFEQ, IFNE, IFDEQ, or IFDNE');
+  if (comparison === undefined) {
+    // Redis looks at the key before the condition.
+    return readKey(call, (object) => {
+      const type = visibleType(server, address, object);
+      return type === undefined ? 0 : fail(type === 'string' ? INVALID_CONDITION : NOT_A_STRING);
+    });
+  }
   const change = deleteIfUpdate({ word: comparison, to: args[3] });
   updateKey(call, change, oneIfApplied, (error) => (error === WRONG_TYPE ? NOT_A_STRING : error));
 };

@@ -6,10 +6,10 @@ import { checkKeys, checkValues } from '../arguments/key-argument.js';
 import { INT32_MAX, parseInt64 } from '../arguments/words.js';
 import type { Call, CommandRow, Handler } from '../command.js';
 import { fail, SYNTAX_ERROR, wrongArity } from '../command-error.js';
-import { readRows } from '../key-access.js';
+import { readRows, update } from '../key-access.js';
 import { runAtomically, type Steps, waitFor } from '../program.js';
-import { expiryOfKey, keepsSiblings } from '../visible-sibling.js';
-import { contextOfPlainPut } from './put-string.js';
+import { hasVisibleValue, keepsSiblings } from '../visible-sibling.js';
+import { contextOfPlainPut, setIfAbsent } from './put-string.js';
 import { parseSetArguments, type SetArguments } from './set-arguments.js';
 
 interface Pair {
@@ -55,11 +55,9 @@ function setAtomically(call: Call, pairs: readonly Pair[], { condition, keepTtl,
   const addresses = pairs.map(({ address }) => address);
   const [read, writeOnly] = condition !== 'always' || keepTtl ? [addresses, []] : [[], addresses];
   function* program(keys: Keys): Steps<number> {
-    const expiries: (number | undefined)[] = [];
     let isMet = true;
     yield* readRows(keys, read, (at, object) => {
-      expiries[at] = expiryOfKey(server, addresses[at], object);
-      isMet &&= condition === 'always' || (expiries[at] !== undefined) === (condition === 'present');
+      isMet &&= condition === 'always' || hasVisibleValue(server, addresses[at], object) === (condition === 'present');
       return isMet;
     });
     if (!isMet) return 0;
@@ -67,12 +65,18 @@ function setAtomically(call: Call, pairs: readonly Pair[], { condition, keepTtl,
     // Each pair is a write with its own events, unless a repeated key would become its own sibling.
     const isWritten = ({ address }: Pick<Pair, 'address'>, at: number): boolean =>
       lastIndexes.get(address.name) === at || !keepsSiblings(server, address);
-    const rows = pairs.map(({ address, value }, at) => ({
+    const rows = pairs.map(({ address, value }) => ({
       address,
       context: contextOfPlainPut(server, address),
-      written: { tombstone: false, expiryMs: keepTtl ? (expiries[at] ?? 0) : expiryMs, value },
+      written: { tombstone: false, expiryMs: expiryMs, value },
     }));
-    yield* waitFor((done) => keys.putMany(rows.filter(isWritten), done));
+    if (!keepTtl) yield* waitFor((done) => keys.putMany(rows.filter(isWritten), done));
+    for (const { address, written } of keepTtl ? rows.filter(isWritten) : [])
+      yield* update(keys, address, {
+        ...setIfAbsent(server, address, written.value, 0),
+        condition: 'always',
+        keepExpiry: true,
+      });
     return 1;
   }
   runAtomically(call, read, program, writeOnly);

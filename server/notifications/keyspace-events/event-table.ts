@@ -119,7 +119,7 @@ const EQUIVALENT_COMMAND: Readonly<Record<string, ((words: readonly string[]) =>
 /** Commands that emit their event even if they leave an existing key unchanged. */
 const NOTIFY_IF_UNCHANGED: readonly string[] = ['append', 'ltrim'];
 /** Commands that emit `keymiss` if the key they would modify is missing. */
-const KEYMISS_ON_WRITE: readonly string[] = ['getdel', 'getex', 'bitfield', 'xread', 'xack'];
+const KEYMISS_ON_WRITE: readonly string[] = ['getdel', 'getex', 'bitfield', 'xread', 'xack', 'xackdel'];
 /** Commands that do not emit `keymiss` when they read a missing key. */
 const NO_KEYMISS: readonly string[] = [
   ...[
@@ -135,6 +135,7 @@ const NO_KEYMISS: readonly string[] = [
     'incrbyfloat',
   ],
   ...['lmove', 'rpoplpush', 'blmove', 'brpoplpush'],
+  ...['blpop', 'brpop', 'lmpop', 'blmpop', 'bzpopmin', 'bzpopmax', 'zmpop', 'bzmpop'],
 ];
 
 type EventsOf = (accesses: readonly KeyAccess[], command: string) => KeyEvent[];
@@ -203,10 +204,13 @@ function namesOf(access: KeyAccess, command: string): EventName[] {
   if (kind === 'read') return wasMissing && !NO_KEYMISS.includes(command) ? ['m keymiss'] : [];
   const names: EventName[] = [];
   if (wasMissing && (returnsPrevious || (KEYMISS_ON_WRITE.includes(command) && !isChanged))) names.push('m keymiss');
+  if (wasMissing && command === 'delex' && kind === 'write') names.push('m keymiss');
   const first = args[0]?.toLowerCase() ?? command;
   const cause = EQUIVALENT_COMMAND[first]?.(args) ?? first;
   if (!isChanged && (wasMissing || !NOTIFY_IF_UNCHANGED.includes(cause))) return names;
-  if (kind === 'delete') return wasMissing ? names : [...names, 'g del'];
+  const keepsExpiry = args[1] === 'given if none' && (access.before?.expiryMs ?? 0) !== 0;
+  // Unlike `SET`, Redis's `MSETEX` stores a value that has already expired.
+  if (kind === 'delete' && command !== 'msetex' && !keepsExpiry) return wasMissing ? names : [...names, 'g del'];
   if (kind === 'expire') return [...names, expiryMs === 0 ? 'g persist' : 'g expire'];
   if (wasMissing) names.push('n new');
   const event = EVENTS.get(cause);
@@ -216,9 +220,17 @@ function namesOf(access: KeyAccess, command: string): EventName[] {
   if (setsFieldExpiry(access)) names.push(has(access, REMOVED) ? 'h hdel' : 'h hexpire');
   if (has(access, TRIMMED)) names.push('t xtrim');
   if (has(access, NEW_CONSUMER)) names.push('t xgroup-createconsumer');
-  if (expiryMs !== 0) names.splice(cause === 'msetex' ? -1 : names.length, 0, 'g expire');
+  names.splice(cause === 'msetex' ? -1 : names.length, 0, ...expiryNames(access, command));
   if (has(access, IS_MISSING)) names.push('g del');
   return names;
+}
+
+/** Returns the event, if any, for what a write did to the key's expiry. */
+function expiryNames({ args: [, mode], expiryMs, before }: KeyAccess, command: string): EventName[] {
+  const hadExpiry = (before?.expiryMs ?? 0) !== 0;
+  if (command === 'increx' && hadExpiry && mode === 'given if none') return [];
+  if (command === 'increx' && hadExpiry && mode === 'given' && expiryMs === 0) return ['g persist'];
+  return expiryMs === 0 ? [] : ['g expire'];
 }
 
 /** Returns the first write that changed a key, if any. */

@@ -2,7 +2,7 @@ import type { Address } from '../../../cluster/ring/address.js';
 
 export interface KeyState {
   readonly type: string;
-  readonly hasExpiry: boolean;
+  readonly expiryMs: number;
 }
 
 /** One read or write of a key by a command, with its outcome. */

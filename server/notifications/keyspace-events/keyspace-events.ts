@@ -20,9 +20,10 @@ import type { Command } from '../../protocol/catalog/command-table.js';
 import type { Subscribers } from '../pubsub/subscribers.js';
 import { CHANNEL_LETTERS, type Publish, publishOnChannels, SUBKEY_LETTERS } from './channels.js';
 import { EnabledEvents } from './enabled-events.js';
+import { EventOrder } from './event-order.js';
 import { type EventName, eventsOf, type KeyEvent } from './event-table.js';
-import type { KeyState } from './key-access.js';
-import { type KeyObserver, ObservedKeys, type Step } from './observed-keys.js';
+import type { KeyAccess, KeyState } from './key-access.js';
+import { type KeyObserver, ObservedKeys } from './observed-keys.js';
 
 /** The classes that depend on a key's previous state: `keymiss`, `new`, `overwritten` and `type_changed`. */
 const NEEDS_STATE = /[mnoc]/;
@@ -46,8 +47,7 @@ export class KeyspaceEvents {
   isOn = false;
   readonly #parts: EventParts;
   readonly #enabled: EnabledEvents;
-  /** For each client, the groups of key accesses whose events are not yet published, each with its command name. */
-  readonly #steps = new WeakMap<Keys, (Step & { readonly name: string })[]>();
+  readonly #orders = new WeakMap<Keys, EventOrder>();
   /** The union of the `notify-keyspace-events` letters of all nodes. */
   #classes = '';
 
@@ -74,28 +74,28 @@ export class KeyspaceEvents {
       outbox === undefined
         ? (channel, message) => node.pubSub.publish('channel', channel, message)
         : (channel, message) => outbox.push({ kind: 'channel', channel, message });
-    const steps = (outbox === undefined ? this.#steps.get(session) : undefined) ?? [];
-    if (outbox === undefined) this.#steps.set(session, steps);
+    const order = outbox === undefined ? this.orderOf(session) : new EventOrder();
     const observer: KeyObserver = {
       detectsMissing: NEEDS_STATE.test(this.#classes),
       needsFields: mayWrite && row.group === 'hash' && SUBKEY_LETTERS.test(this.#classes),
       nowMs: () => clock.nowMs(),
       stateOf: (address, object) => this.#stateOf(address, object),
-      beginStep() {
-        const step = { accesses: [], hasEnded: false, name };
-        steps.push(step);
-        return step;
-      },
-      endStep: (ended) => {
-        ended.hasEnded = true;
-        // Publish in request order, as a single server would.
-        for (let first = steps[0]; first?.hasEnded; first = steps[0]) {
-          steps.shift();
-          for (const event of eventsOf(first.accesses, first.name)) this.#emit(event, publish);
-        }
+      beginStep: () => {
+        const accesses: KeyAccess[] = [];
+        const inOrder = order.reserve();
+        const emitAll = (): void => {
+          for (const event of eventsOf(accesses, name)) this.#emit(event, publish);
+        };
+        return { accesses, end: () => inOrder(emitAll) };
       },
     };
     return new ObservedKeys(session, observer);
+  }
+
+  orderOf(session: Keys): EventOrder {
+    const order = this.#orders.get(session) ?? new EventOrder();
+    this.#orders.set(session, order);
+    return order;
   }
 
   #updateClasses(): void {
@@ -132,7 +132,7 @@ export class KeyspaceEvents {
     if (at < 0) return undefined;
     const kind = siblingKind(read, at);
     const type = kind === COLLECTION || kind === LARGE ? collectionTypeOf(storedValue(read, at)) : 'string';
-    return { type, hasExpiry: siblingExpiryMs(read, at) !== 0 };
+    return { type, expiryMs: siblingExpiryMs(read, at) };
   }
 
   /** Maps a stored database to its logical number. Returns undefined if clients cannot select it. */

@@ -35,7 +35,7 @@ const TRAILING_OPTIONS = /^h[gs]etex$/i;
 /** A group of key accesses that take effect atomically. */
 export interface Step {
   readonly accesses: KeyAccess[];
-  hasEnded: boolean;
+  end(): void;
 }
 
 /** Receives the steps of a command. */
@@ -48,7 +48,6 @@ export interface KeyObserver {
   /** Returns undefined if a plain read of this object would find no value. */
   readonly stateOf: (address: Address, object: ObjectBytes | undefined) => KeyState | undefined;
   beginStep(): Step;
-  endStep(step: Step): void;
 }
 
 export class ObservedKeys implements Keys {
@@ -187,7 +186,7 @@ export class ObservedKeys implements Keys {
     };
     this.#keys.command(address, requestingFacts(bytes, requested), onDone, read);
     if (readsTypes)
-      access.after = { type: collectionTypeOf(Buffer.from(leading[4], 'latin1')), hasExpiry: leading[3] !== '0' };
+      access.after = { type: collectionTypeOf(Buffer.from(leading[4], 'latin1')), expiryMs: Number(leading[3]) };
   }
 
   /** A transaction is one step. It may be retried with more keys, which discards the accesses recorded so far. */
@@ -219,14 +218,14 @@ export class ObservedKeys implements Keys {
   }
 
   #end(step: Step): void {
-    if (step !== this.#outerStep) this.#observer.endStep(step);
+    if (step !== this.#outerStep) step.end();
   }
 
   /** Writing a string that has already expired counts as deleting the key. */
   #accessOfSet(address: Address, expiryMs: number, returnsPrevious = false): KeyAccess {
     const isExpired = expiryMs !== 0 && expiryMs <= this.#observer.nowMs();
     const access = newAccess(address, isExpired ? 'delete' : 'write', expiryMs, [], returnsPrevious);
-    access.after = { type: 'string', hasExpiry: expiryMs !== 0 };
+    access.after = { type: 'string', expiryMs };
     return access;
   }
 
@@ -242,7 +241,8 @@ export class ObservedKeys implements Keys {
       return this.#accessOfSet(address, change.keepExpiry ? 0 : change.expiryMs, change.returnsPrevious);
     }
     if (kind === 'operate' && change.notifyAs !== undefined) {
-      return newAccess(address, 'write', change.notifyAs.expiryMs, [change.notifyAs.for]);
+      const { for: command, expiry, expiryMs } = change.notifyAs;
+      return { ...this.#accessOfSet(address, expiryMs), args: [command, expiry] };
     }
     if (kind !== 'expire') return newAccess(address, kind === 'delete' ? 'delete' : 'write');
     const { expiryMs } = change;
@@ -255,8 +255,9 @@ export class ObservedKeys implements Keys {
     const states = new Map<string, KeyState | undefined>();
     for (const access of accesses) {
       step.accesses.push(access);
-      const isExpiredSet = access.kind === 'delete' && access.after !== undefined;
-      if (!this.#observer.detectsMissing && !isExpiredSet) continue;
+      // Whether these writes delete a key or change its expiry depends on its previous state.
+      const needsState = (access.kind === 'delete' && access.after !== undefined) || access.args.length > 0;
+      if (!this.#observer.detectsMissing && !needsState) continue;
       this.#readState(access.address, (state) => states.set(access.address.name, state));
     }
     return (failure, isChanged) => {

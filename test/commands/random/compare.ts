@@ -20,7 +20,7 @@ export interface RandomRun {
 /** Redis notices the timeout of a blocked command only this many times per second. */
 const REDIS_OPTIONS = ['--hz', '500'];
 /** Event mismatches have many possible causes, so more than one is shrunk. */
-const EVENT_EXAMPLES_MAX = 40;
+const EVENT_EXAMPLES_MAX = 15;
 
 /** Runs sequences through the nodes at `ports`, and yields a description of each one that differs. */
 export async function* randomMismatches(

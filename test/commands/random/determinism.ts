@@ -57,10 +57,32 @@ export function makeDeterministic(words: string[], prng: Prng): string[] {
   }
   // Our extensions make longer forms of these commands valid: CONTEXT, VERSION, and Valkey's client filters.
   if (name === 'GET' || name === 'DUMP') return words.slice(0, 2);
+  // Redis reads the digits at the start of a malformed key count here, although the command itself rejects it.
+  if (name === 'COMMAND') return words.map((word) => (/^[ +]?\d/.test(word) && !isInteger(word, 0, 1e9) ? 'x' : word));
   if (name === 'CLIENT' && words[1] === 'LIST') return words.slice(0, 4);
   if (name === 'SCAN' && last > 0) words.splice(2, 0, 'COUNT', '1000');
   if (name === 'SPOP' && (last === 1 || isInteger(words[2], 1, 99))) words[2] = '100';
   // Sketches have their own keys, because Redis's PFCOUNT modifies the string and ours does not.
   if (/^PF(?:ADD|MERGE)$/.test(name) && last > 0) words[1] = prng.pick(SKETCHES);
   return words;
+}
+
+/**
+ * Our decimal increments are exact, while Redis rounds to a long double. The results agree for small binary fractions, so
+ * a sequence has either decimal increments or huge numbers in strings and hashes, whichever comes first.
+ */
+export class PrecisionGuard {
+  #has: 'decimals' | 'huge numbers' | undefined;
+
+  adapt(words: string[]): string[] {
+    if (!/^(?:H|INCR|DECR|APPEND|\w*SET)/.test(words[0])) return words;
+    const isHuge = (word: string): boolean => Math.abs(Number(word)) > 1e15;
+    const isDecimal = words.some((word) => /BYFLOAT$/i.test(word));
+    if (isDecimal) this.#has ??= 'decimals';
+    else if (words.some(isHuge)) this.#has ??= 'huge numbers';
+    if (this.#has === 'decimals' && words[0] === 'APPEND')
+      return words.map((word, at) => (at === 2 ? `x${word}` : word));
+    if (this.#has === 'decimals') return words.map((word) => (isHuge(word) ? 'huge' : word));
+    return words.map((word) => word.replace(/INCRBYFLOAT$/, 'INCRBY').replace(/^BYFLOAT$/i, 'BYINT'));
+  }
 }

@@ -1,7 +1,7 @@
 /** Builds seeded sequences of random commands, sent directly, in transactions and from scripts. */
 import { REDIS_NAMES } from '../../../server/protocol/catalog/redis-commands.js';
 import { Prng } from '../../simulation/prng.js';
-import { EXCLUDED, makeDeterministic, NOT_IN_SCRIPTS, SENT_ALONE } from './determinism.js';
+import { EXCLUDED, makeDeterministic, NOT_IN_SCRIPTS, PrecisionGuard, SENT_ALONE } from './determinism.js';
 import { Grammar } from './grammar.js';
 import { FIXTURES } from './vocabulary.js';
 
@@ -88,6 +88,7 @@ function fixedStep(line: string, key: string): Step {
 
 class StepSource {
   remaining = SEQUENCE_COMMANDS;
+  readonly #precision = new PrecisionGuard();
 
   constructor(
     private readonly prng: Prng,
@@ -123,7 +124,7 @@ class StepSource {
     const { prng, keys } = this;
     this.remaining--;
     const key = (): string => prng.pick(prng.chance(0.92) ? (FIXTURES[grammar.group]?.keys ?? keys) : keys);
-    return makeDeterministic(grammar.generate(prng, key), prng);
+    return this.#precision.adapt(makeDeterministic(grammar.generate(prng, key), prng));
   }
 }
 
