@@ -20,6 +20,8 @@ const BYTES_MAX = 64 * 1024 * 1024;
 const COUNT_MAX = 100_000;
 
 export class ScriptRegistry {
+  /** Number of scripts evicted because of the limits. */
+  evicted = 0;
   readonly #peers: { values(): Iterable<Peer> };
   /** In LRU order, most recently used last. */
   readonly #texts = new Map<string, Buffer>();
@@ -55,6 +57,7 @@ export class ScriptRegistry {
       if (this.#bytes <= BYTES_MAX && this.#texts.size <= COUNT_MAX) break;
       this.#texts.delete(oldest);
       this.#bytes -= length;
+      this.evicted++;
     }
   }
 

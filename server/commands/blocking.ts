@@ -104,6 +104,7 @@ class BlockingCommand {
   readonly #block: Block = {
     end: undefined,
     canUnblock: true,
+    hasTimeout: false,
     abandon: () => this.#end(),
     onUnblocked: () => this.#end(),
   };
@@ -122,6 +123,7 @@ class BlockingCommand {
     this.#keys = connection.session;
     this.#call = call;
     this.#spec = spec;
+    this.#block.hasTimeout = spec.timeoutMs > 0;
   }
 
   async run(): Promise<void> {

@@ -8,7 +8,7 @@ const US_PER_S = 1_000_000;
 export class Saves {
   /** Unix time in seconds of the last successful save, or of the node's start if there was none. */
   lastS: number;
-  lastFailed = false;
+  consecutiveFailures = 0;
   /** Duration of the last save, or -1 if there was none. */
   lastDurationS = -1;
   /** Number of successful saves. */
@@ -37,11 +37,11 @@ export class Saves {
     this.#startedUs = startedUs;
     try {
       await this.node.persist();
-      this.lastFailed = false;
+      this.consecutiveFailures = 0;
       this.lastS = Math.trunc(this.clock.nowMs() / MS_PER_S);
       this.count++;
     } catch (error) {
-      this.lastFailed = true;
+      this.consecutiveFailures++;
       throw error;
     } finally {
       this.lastDurationS = Math.trunc((this.clock.monotonicUs() - startedUs) / US_PER_S);

@@ -164,5 +164,6 @@ export class Server {
     this.node.counters.reset();
     this.node.replica.expiry.reset();
     this.node.evictor.evicted = 0;
+    this.node.scripts.evicted = 0;
   }
 }

@@ -267,7 +267,7 @@ export const allowedDifferences: readonly AllowedDifference[] = [
         reply
           .split('\r\n')
           .filter((line) => line.startsWith('cmdstat_') && !STARTED_OR_ENDED.test(line))
-          .map((line) => line.replace(/usec=.*?,usec_per_call=.*?,/, ''))
+          .map((line) => line.replace(/usec=.*?,usec_per_call=.*?,/, '').replace(/,slowlog_count=.*/, ''))
           .sort(),
       ),
   },

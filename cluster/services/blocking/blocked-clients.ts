@@ -113,6 +113,24 @@ export class BlockedClients {
     this.#renewTimer = undefined;
   }
 
+  /** Counts the distinct keys for which this node's clients wait, and those of them that a consumer group reads. */
+  keyCounts(): { readonly all: number; readonly ofGroups: number } {
+    const all = new Set<string>();
+    const ofGroups = new Set<string>();
+    const countedSets = new Set<string>();
+    for (const { sets, registeredKeys, addresses, group } of this.#waiters.values()) {
+      // Queue workers often share a long list of keys, which is visited only once.
+      const encoded = [...(sets?.values() ?? [])];
+      if (encoded.length > 0 && encoded.every((keys) => countedSets.has(keys))) continue;
+      for (const keys of encoded) countedSets.add(keys);
+      for (const { name } of sets === undefined ? registeredKeys : addresses()) {
+        all.add(name);
+        if (group !== undefined) ofGroups.add(name);
+      }
+    }
+    return { all: all.size, ofGroups: ofGroups.size };
+  }
+
   /** The keys that this node leads, and for which clients of any node wait. */
   awaitedKeys(): AwaitedKey[] {
     return this.#awaitedKeys.awaited();

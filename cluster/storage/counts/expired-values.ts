@@ -7,10 +7,12 @@ import type { ObjectCache } from '../cache/object-cache.js';
 import type { LoadWaiter } from '../cache/waiters.js';
 import type { ExpiryKey } from '../disk/layout.js';
 import { ExpiryIndex } from './expiry-index.js';
+import type { ExpiryStats } from './expiry-stats.js';
 import { EXPIRED_BATCH_SIZE, EXPIRED_SCAN_STEPS } from './limits.js';
 
 /** The part of the replica that active expiry needs. */
 interface ExpiringReplica {
+  readonly expiry: Pick<ExpiryStats, 'countSwept'>;
   dropExpired(entry: Entry): void;
   load(address: Address, waiter: LoadWaiter): void;
   peek(address: Address): unknown;
@@ -79,7 +81,7 @@ export class ExpiredValues {
     for (const id of ids) {
       if (!table.isUsed(id)) continue;
       const entry = table.at(id);
-      if (entry.expiresMs !== 0) this.#replica.dropExpired(entry);
+      if (entry.expiresMs !== 0) this.#replica.expiry.countSwept(() => this.#replica.dropExpired(entry));
       // An expiry can remain if a sibling had to be kept, or the entry was still loading.
       if (entry.expiresMs === 0) continue;
       this.#firstMs = Math.min(this.#firstMs, entry.expiresMs);
@@ -103,7 +105,7 @@ export class ExpiredValues {
             if (!this.#replica.serves(address.partition)) return resolve(false);
             this.#replica.load(address, {
               loaded: (failure) => {
-                if (failure === undefined) this.#replica.peek(address);
+                if (failure === undefined) this.#replica.expiry.countSwept(() => this.#replica.peek(address));
                 resolve(failure === undefined);
               },
             });

@@ -15,6 +15,8 @@ const SAMPLE_WEIGHT = 0.1;
 export class ExpiryStats {
   /** Keys that had expired when they were overwritten, deleted or reaped. */
   expired = 0;
+  /** Those of them that the expiry sweep found. */
+  expiredBySweep = 0;
   /** Called for each expired key, during the write that replaces or removes it. */
   onExpired: ((address: Address, expiryMs: number) => void) | undefined = undefined;
   readonly #averagesMs = new Map<number, number>();
@@ -60,6 +62,13 @@ export class ExpiryStats {
     return Math.round(averageMs);
   }
 
+  /** Runs a synchronous step of the expiry sweep, and counts the keys that it expires. */
+  countSwept(step: () => void): void {
+    const before = this.expired;
+    step();
+    this.expiredBySweep += this.expired - before;
+  }
+
   /** Forgets the TTLs sampled from a database that was flushed. */
   flushed(db: number): void {
     this.#averagesMs.delete(db);
@@ -68,6 +77,7 @@ export class ExpiryStats {
 
   reset(): void {
     this.expired = 0;
+    this.expiredBySweep = 0;
   }
 
   /** The next entry. Undefined at the end of the table; the next call starts again. */

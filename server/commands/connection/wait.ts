@@ -34,7 +34,7 @@ function waitForReplicas(
 ): void {
   const { server, connection } = call;
   const timeoutMs = timeoutMsOf(timeout);
-  const block: Block = { end: undefined, canUnblock: true };
+  const block: Block = { end: undefined, canUnblock: true, hasTimeout: timeoutMs > 0 };
   const { requests } = connection;
   requests.suspend();
   connection.block = block;

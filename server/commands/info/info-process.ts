@@ -73,6 +73,7 @@ function clientFields(server: Server): InfoField[] {
   let largestOutput = 0;
   let held = 0;
   let blocked = 0;
+  let timed = 0;
   let subscribed = 0;
   let watching = 0;
   let watched = 0;
@@ -81,11 +82,13 @@ function clientFields(server: Server): InfoField[] {
     largestOutput = Math.max(largestOutput, connection.queuedBytes);
     if (connection.isHeld) held++;
     if (connection.block !== undefined) blocked++;
+    if (connection.block?.hasTimeout === true) timed++;
     if (connection.subscriptions !== undefined) subscribed++;
     const { length } = connection.watched.keys;
     if (length > 0) watching++;
     watched += length;
   }
+  const blockingKeys = server.node.blockedClients.keyCounts();
   return [
     ['connected_clients', server.clients.count],
     ['cluster_connections', [...server.node.peers.values()].filter((peer) => peer.reachable()).length],
@@ -96,8 +99,11 @@ function clientFields(server: Server): InfoField[] {
     ['tracking_clients', server.tracking.clientCount],
     ['pubsub_clients', subscribed],
     ['watching_clients', watching],
-    ['clients_in_timeout_table', 0],
+    ['clients_in_timeout_table', timed],
     ['total_watched_keys', watched],
+    ['total_blocking_keys', blockingKeys.all],
+    // Only `XREADGROUP` stops waiting when its key is deleted.
+    ['total_blocking_keys_on_nokey', blockingKeys.ofGroups],
     ['held_clients', held],
   ];
 }

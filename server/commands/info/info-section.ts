@@ -23,3 +23,8 @@ export function humanBytes(bytes: number): string {
   }
   return unit === 0 ? `${bytes}B` : `${value.toFixed(2)}${units[unit]}`;
 }
+
+/** Formats microseconds as milliseconds with two decimals. */
+export function millisecondsText(us: number): string {
+  return (us / 1000).toFixed(2);
+}

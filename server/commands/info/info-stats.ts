@@ -4,18 +4,22 @@ import type { LatencySummary } from '../../monitoring/node/latency-recording.js'
 import { COMMAND_PREFIX } from '../../monitoring/node/latency-registry.js';
 import type { Server } from '../server.js';
 import { counterFields } from './info-healing.js';
-import type { InfoField, InfoSection } from './info-section.js';
+import { type InfoField, type InfoSection, millisecondsText } from './info-section.js';
 import { strictFields } from './info-strict.js';
 
 function commandFields({ commands }: Server): InfoField[] {
   const fields: InfoField[] = [];
   for (const command of commands.withSubcommands()) {
-    const { calls, totalUs, rejectedCalls, failedCalls } = command;
+    const { calls, totalUs, rejectedCalls, failedCalls, slow } = command;
     if (calls === 0 && rejectedCalls === 0) continue;
     const perCall = calls === 0 ? 0 : totalUs / calls;
+    const slowText =
+      slow.count === 0
+        ? ''
+        : `,slowlog_count=${slow.count},slowlog_time_ms_sum=${millisecondsText(slow.totalUs)},slowlog_time_ms_max=${millisecondsText(slow.maxUs)}`;
     fields.push([
       `cmdstat_${command.fullName}`,
-      `calls=${calls},usec=${Math.round(totalUs)},usec_per_call=${perCall.toFixed(2)},rejected_calls=${rejectedCalls},failed_calls=${failedCalls}`,
+      `calls=${calls},usec=${Math.round(totalUs)},usec_per_call=${perCall.toFixed(2)},rejected_calls=${rejectedCalls},failed_calls=${failedCalls}${slowText}`,
     ]);
   }
   return fields;

@@ -7,9 +7,10 @@ import { freemem, totalmem } from 'node:os';
 import { isInternalTopic } from '../../notifications/keyspace-events/enabled-events.js';
 import { functionsOf } from '../scripting/run-script.js';
 import type { Server } from '../server.js';
-import { humanBytes, type InfoField, type InfoSection } from './info-section.js';
+import { humanBytes, type InfoField, type InfoSection, millisecondsText } from './info-section.js';
 
 const PERCENT = 100;
+const MS_PER_S = 1000;
 const BYTES_PER_KIB = 1024;
 
 /** A byte count field and its `_human` counterpart. */
@@ -29,11 +30,12 @@ const zeros = (...names: readonly string[]): InfoField[] => names.map((name) => 
 function memoryFields(server: Server): InfoField[] {
   const { libraries, functions } = functionsOf(server);
   const { scripts } = server.node;
-  const { used, peak, startup, allocated, resident, dataset, overhead, clients } = server.memory.measure();
+  const { used, peak, peakAtMs, startup, allocated, resident, dataset, overhead, clients } = server.memory.measure();
   return [
     ...bytesField('used_memory', used),
     ...bytesField('used_memory_rss', resident),
     ...bytesField('used_memory_peak', peak),
+    ['used_memory_peak_time', Math.trunc(peakAtMs / MS_PER_S)],
     ['used_memory_peak_perc', percent(used, peak)],
     ['used_memory_overhead', overhead],
     ['used_memory_startup', startup],
@@ -100,10 +102,11 @@ function persistenceFields({ node, saves, disk }: Server): InfoField[] {
     ['rdb_changes_since_last_save', replica.dirtyEntries],
     ['rdb_bgsave_in_progress', saves.isRunning ? 1 : 0],
     ['rdb_last_save_time', saves.lastS],
-    ['rdb_last_bgsave_status', saves.lastFailed ? 'err' : 'ok'],
+    ['rdb_last_bgsave_status', saves.consecutiveFailures > 0 ? 'err' : 'ok'],
     ['rdb_last_bgsave_time_sec', saves.lastDurationS],
     ['rdb_current_bgsave_time_sec', saves.currentDurationS()],
     ['rdb_saves', saves.count],
+    ['rdb_saves_consecutive_failures', saves.consecutiveFailures],
     ...zeros('rdb_last_cow_size', 'rdb_last_load_keys_expired', 'rdb_last_load_keys_loaded'),
     ...zeros('aof_enabled', 'aof_rewrite_in_progress', 'aof_rewrite_scheduled'),
     ['aof_last_rewrite_time_sec', -1],
@@ -123,7 +126,25 @@ function persistenceFields({ node, saves, disk }: Server): InfoField[] {
   ];
 }
 
-function statsFields({ statistics, clients, node, access, subscribers, tracking }: Server): InfoField[] {
+function eventLoopFields({ eventLoop: { total, recent } }: Server['statistics']): InfoField[] {
+  return [
+    ['eventloop_cycles', total.cycles],
+    ['eventloop_duration_sum', total.busyUs],
+    ['instantaneous_eventloop_cycles_per_sec', recent.cycles],
+    ['instantaneous_eventloop_duration_usec', recent.cycles === 0 ? 0 : Math.round(recent.busyUs / recent.cycles)],
+  ];
+}
+
+function slowLogFields(commands: Server['commands']): InfoField[] {
+  const all = Array.from(commands.withSubcommands(), ({ slow }) => slow);
+  return [
+    ['slowlog_commands_count', all.reduce((sum, { count }) => sum + count, 0)],
+    ['slowlog_commands_time_ms_max', millisecondsText(Math.max(...all.map(({ maxUs }) => maxUs)))],
+    ['slowlog_commands_time_ms_sum', millisecondsText(all.reduce((sum, { totalUs }) => sum + totalUs, 0))],
+  ];
+}
+
+function statsFields({ statistics, commands, clients, node, access, subscribers, tracking }: Server): InfoField[] {
   const { totals } = clients;
   return [
     ['total_connections_received', totals.connectionsAccepted + totals.connectionsRefused],
@@ -139,10 +160,12 @@ function statsFields({ statistics, clients, node, access, subscribers, tracking 
     ['rejected_connections', totals.connectionsRefused],
     ...zeros('sync_full', 'sync_partial_ok', 'sync_partial_err'),
     ['expired_keys', node.replica.expiry.expired],
+    ['expired_keys_active', node.replica.expiry.expiredBySweep],
     ['expired_stale_perc', '0.00'],
     ...zeros('expired_time_cap_reached_count', 'expire_cycle_cpu_milliseconds'),
     ['evicted_keys', node.evictor.evicted],
     ['evicted_clients', totals.outputBufferCloses],
+    ['evicted_scripts', node.scripts.evicted],
     ...zeros('total_eviction_exceeded_time', 'current_eviction_exceeded_time'),
     ['keyspace_hits', statistics.keyspaceHits],
     ['keyspace_misses', statistics.keyspaceMisses],
@@ -162,15 +185,18 @@ function statsFields({ statistics, clients, node, access, subscribers, tracking 
     ['total_reads_processed', totals.reads],
     ['total_writes_processed', totals.writes],
     ...zeros('io_threaded_reads_processed', 'io_threaded_writes_processed'),
-    ...zeros('reply_buffer_shrinks', 'reply_buffer_expands'),
     ['client_query_buffer_limit_disconnections', totals.queryBufferCloses],
     ['client_output_buffer_limit_disconnections', totals.outputBufferCloses],
-    ['cache_evictions', node.replica.stats().evictions],
-    // Field names from Redis 7.2. Redis 7.0 lacks these counters.
+    ...zeros('reply_buffer_shrinks', 'reply_buffer_expands'),
+    ...eventLoopFields(statistics),
+    ...slowLogFields(commands),
     ['acl_access_denied_auth', access.denied.auth],
     ['acl_access_denied_cmd', access.denied.command],
     ['acl_access_denied_key', access.denied.key],
     ['acl_access_denied_channel', access.denied.channel],
+    // Certificates never select a user: `tls-auth-clients-user` is always off.
+    ['acl_access_denied_tls_cert', 0],
+    ['cache_evictions', node.replica.stats().evictions],
   ];
 }
 

@@ -20,6 +20,8 @@ export class CommandTimings {
   /** Undefined while per-slot statistics are disabled. */
   slotStats: SlotStats | undefined = undefined;
   #isTracking = true;
+  /** Whether the slow log has room for any entry. */
+  #keepsEntries = true;
   /** The lower of the slow log and latency monitor thresholds. */
   #slowThresholdUs = Number.POSITIVE_INFINITY;
   #logThresholdUs = Number.POSITIVE_INFINITY;
@@ -35,6 +37,7 @@ export class CommandTimings {
     const read = (): void => {
       const { latencyTracking, slowlogLogSlowerThan, latencyMonitorThreshold } = settings.config;
       this.#isTracking = latencyTracking;
+      this.#keepsEntries = settings.config.slowlogMaxLen > 0;
       this.#logThresholdUs = slowlogLogSlowerThan < 0 ? Number.POSITIVE_INFINITY : slowlogLogSlowerThan;
       const spikeThresholdUs =
         latencyMonitorThreshold === 0 ? Number.POSITIVE_INFINITY : latencyMonitorThreshold * US_PER_MS;
@@ -80,6 +83,7 @@ export class CommandTimings {
     if (command.row.flags.includes('skip_slowlog') && command.fullName !== 'exec') return;
     this.spikes.record(command.row.flags.includes('fast') ? 'fast-command' : 'command', us);
     if (us < this.#logThresholdUs) return;
+    if (this.#keepsEntries) command.countSlow(us);
     // Only the arguments that the slow log keeps are read.
     const kept = args.length > SLOW_ARGUMENTS_MAX ? args.slice(0, SLOW_ARGUMENTS_MAX) : args;
     this.log.add(us, redactArguments(command.row, kept), address, name, args.length);

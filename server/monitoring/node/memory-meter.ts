@@ -8,6 +8,8 @@ export interface ProcessMemory {
   readonly used: number;
   /** The highest value of `used` so far. */
   readonly peak: number;
+  /** When `peak` was measured, as Unix time in ms. */
+  readonly peakAtMs: number;
   /** The value of `used` at startup. */
   readonly startup: number;
   /** Memory that the allocator has requested from the operating system. */
@@ -26,15 +28,19 @@ export interface ProcessMemory {
 export class MemoryMeter {
   readonly #startup = usedNow();
   #peak = this.#startup;
+  #peakAtMs: number;
 
   constructor(
     private readonly node: ClusterNode,
     private readonly clients: ClientRegistry,
-  ) {}
+  ) {
+    this.#peakAtMs = node.clock.nowMs();
+  }
 
   measure(): ProcessMemory {
     const { rss: resident, heapTotal, external } = usageNow();
     const used = usedNow();
+    if (used > this.#peak) this.#peakAtMs = this.node.clock.nowMs();
     this.#peak = Math.max(this.#peak, used);
     const dataset = Math.min(used, this.node.replica.stats().bytes);
     let clients = 0;
@@ -42,6 +48,7 @@ export class MemoryMeter {
     return {
       used,
       peak: this.#peak,
+      peakAtMs: this.#peakAtMs,
       startup: this.#startup,
       allocated: Math.max(used, heapTotal + external),
       resident,

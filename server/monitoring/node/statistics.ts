@@ -1,6 +1,7 @@
 import type { Timer, Timers } from '../../../cluster/ports/timers.js';
 import type { TrafficTotals } from '../../net/connection/traffic-totals.js';
 import type { CommandTable } from '../../protocol/catalog/command-table.js';
+import { EventLoopUsage } from './event-loop-usage.js';
 
 /** Maximum distinct error codes tracked. Only custom errors from scripts can reach this limit. */
 const ERROR_CODES_MAX = 128;
@@ -19,6 +20,7 @@ export class Statistics {
   bytesInPerSecond = 0;
   bytesOutPerSecond = 0;
   readonly errorCounts = new Map<string, number>();
+  readonly eventLoop = new EventLoopUsage();
   readonly #sampling: Timer;
   #sampledCommands = 0;
   #sampledBytesIn = 0;
@@ -33,6 +35,7 @@ export class Statistics {
       this.bytesOutPerSecond = Math.max(0, totals.bytesOut - this.#sampledBytesOut);
       this.#sampledBytesIn = totals.bytesIn;
       this.#sampledBytesOut = totals.bytesOut;
+      this.eventLoop.sample();
     });
   }
 
@@ -62,6 +65,7 @@ export class Statistics {
     this.keyspaceHits = 0;
     this.keyspaceMisses = 0;
     this.errorCounts.clear();
+    this.eventLoop.reset();
     for (const command of commands.withSubcommands()) command.resetCounts();
   }
 

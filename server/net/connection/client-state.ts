@@ -14,6 +14,8 @@ export interface Block {
   end: 'timeout' | 'error' | undefined;
   /** Whether `CLIENT UNBLOCK` may end the wait. */
   readonly canUnblock: boolean;
+  /** Whether the command has set a time limit for the wait. */
+  hasTimeout?: boolean;
   /** Called if the client disconnects before the wait ends. */
   readonly abandon?: () => void;
   /** Called when `CLIENT UNBLOCK` has set `end`. */

@@ -34,6 +34,8 @@ export class Command<Run = unknown> {
   failedCalls = 0;
   /** Number of calls rejected before the handler ran, as for a wrong argument count. */
   rejectedCalls = 0;
+  /** Number of calls that entered the slow log, with their total and longest time in µs. */
+  readonly slow = { count: 0, totalUs: 0, maxUs: 0 };
   /** The latency histogram. Undefined before the first call. */
   recording: CommandLatencies | undefined = undefined;
 
@@ -46,11 +48,19 @@ export class Command<Run = unknown> {
       row.subcommands && new NameIndex(row.subcommands.map((subcommand) => new Command(subcommand, row.name)));
   }
 
+  countSlow(us: number): void {
+    const { slow } = this;
+    slow.count++;
+    slow.totalUs += us;
+    slow.maxUs = Math.max(slow.maxUs, us);
+  }
+
   resetCounts(): void {
     this.calls = 0;
     this.totalUs = 0;
     this.failedCalls = 0;
     this.rejectedCalls = 0;
+    Object.assign(this.slow, { count: 0, totalUs: 0, maxUs: 0 });
   }
 
   /** Whether this number of arguments, including the name, is allowed. */

@@ -54,10 +54,10 @@ test('calls, failures and rejections are counted for each command', async (t) =>
   const info = await client.ask('INFO commandstats');
   t.regex(
     field(info, 'cmdstat_ping') ?? '',
-    /^calls=3,usec=\d+,usec_per_call=\d+\.\d\d,rejected_calls=0,failed_calls=1$/,
+    /^calls=3,usec=\d+,usec_per_call=\d+\.\d\d,rejected_calls=0,failed_calls=1(?:$|,slowlog_)/,
   );
-  t.regex(field(info, 'cmdstat_select') ?? '', /^calls=1,.*rejected_calls=1,failed_calls=1$/);
-  t.regex(field(info, 'cmdstat_client|list') ?? '', /^calls=1,.*rejected_calls=0,failed_calls=1$/);
+  t.regex(field(info, 'cmdstat_select') ?? '', /^calls=1,.*rejected_calls=1,failed_calls=1(?:$|,slowlog_)/);
+  t.regex(field(info, 'cmdstat_client|list') ?? '', /^calls=1,.*rejected_calls=0,failed_calls=1(?:$|,slowlog_)/);
   t.regex(field(info, 'cmdstat_config') ?? '', /^calls=0,usec=0,usec_per_call=0\.00,rejected_calls=2,failed_calls=0$/);
   t.is(field(await client.ask('INFO errorstats'), 'errorstat_ERR'), 'count=7');
   t.is(field(await client.ask('INFO stats'), 'total_error_replies'), '7');

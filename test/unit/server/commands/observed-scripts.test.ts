@@ -43,7 +43,9 @@ test("INFO counts a script's commands and errors exactly once", async (t) => {
   }
   const info = await client.ask('INFO everything');
   const counts = (name: string) =>
-    new RegExp(`\\n${name}:(?:calls=(\\d+).*,rejected_calls=(\\d+),failed_calls=(\\d+)|count=(\\d+))\\r`)
+    new RegExp(
+      `\\n${name}:(?:calls=(\\d+).*,rejected_calls=(\\d+),failed_calls=(\\d+)(?:,slowlog_.*)?|count=(\\d+))\\r`,
+    )
       .exec(info)
       ?.slice(1)
       .filter(Boolean)

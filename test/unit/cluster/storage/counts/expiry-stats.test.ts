@@ -34,6 +34,7 @@ test('a key counts as expired when its record is removed after expiry, but not w
   const stats = new ExpiryStats(
     () => NOW_MS,
     () => [],
+    () => false,
   );
   const received: unknown[] = [];
   stats.onExpired = (address) => received.push(address);
@@ -41,7 +42,8 @@ test('a key counts as expired when its record is removed after expiry, but not w
   stats.recordRemoval(KEY, recordOf(NOW_MS - 1), recordOf(NOW_MS - 1, 2));
   t.is(stats.expired, 0);
   stats.recordRemoval(KEY, recordOf(NOW_MS), recordOf(0, 2));
-  stats.recordRemoval(KEY, recordOf(NOW_MS), undefined);
+  stats.countSwept(() => stats.recordRemoval(KEY, recordOf(NOW_MS), undefined));
+  t.is(stats.expiredBySweep, 1);
   t.is(stats.expired, 2);
   t.deepEqual(received, [KEY.address, KEY.address]);
   stats.reset();
@@ -53,10 +55,25 @@ test('the average TTL is sampled from keys that have one', (t) => {
   const stats = new ExpiryStats(
     () => NOW_MS,
     (db) => (db === 0 ? entries : []),
+    () => false,
   );
   t.is(stats.averageTtlMs(0), 2000);
   t.is(stats.averageTtlMs(0), 2000);
   t.is(stats.averageTtlMs(1), 0);
+});
+
+test('a flush discards the average TTL, and flushed records are not sampled again', (t) => {
+  const entries = [entryOf(0, NOW_MS + 9000), entryOf(1, NOW_MS + 1000)];
+  const flushed: Buffer[] = [];
+  const stats = new ExpiryStats(
+    () => NOW_MS,
+    () => entries,
+    (_db, record) => flushed.some((one) => one.equals(record)),
+  );
+  t.is(stats.averageTtlMs(0), 5000);
+  flushed.push(recordOf(NOW_MS + 9000));
+  stats.flushed(0);
+  t.is(stats.averageTtlMs(0), 1000);
 });
 
 test('a TTL sample visits a bounded number of keys, and the next one resumes there', (t) => {
@@ -67,7 +84,11 @@ test('a TTL sample visits a bounded number of keys, and the next one resumes the
       yield entryOf(index, index < EXPIRY_SAMPLE_STEPS ? 0 : NOW_MS + 700);
     }
   }
-  const stats = new ExpiryStats(() => NOW_MS, many);
+  const stats = new ExpiryStats(
+    () => NOW_MS,
+    many,
+    () => false,
+  );
   t.is(stats.averageTtlMs(0), 0);
   t.is(visited, EXPIRY_SAMPLE_STEPS);
   t.is(stats.averageTtlMs(0), 700);

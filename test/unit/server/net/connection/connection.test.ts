@@ -229,14 +229,28 @@ test('commands may be completed after their client has gone', async (t) => {
   await loopback.stop();
 });
 
-test('a request over the query buffer limit closes its client', async (t) => {
+const TOO_LARGE = '-ERR Protocol error: the request is larger than client-query-buffer-limit\r\n';
+
+test('a request over the query buffer limit gets an error before its connection closes', async (t) => {
   const { handler } = echoHandler();
   const loopback = await Loopback.start(handler, { queryBufferBytesMax: 1000 });
   const client = await loopback.connect();
   client.send('*2\r\n$3\r\nnow\r\n$100000\r\n');
   for (let i = 0; i < 20; i++) client.send('x'.repeat(100));
   await until(() => client.isClosed);
-  t.is(client.received, '');
+  t.is(client.received, TOO_LARGE);
+  t.is(loopback.clients.totals.queryBufferCloses, 1);
+  await loopback.stop();
+});
+
+test('a client that is still sending an oversized request receives earlier replies and the error', async (t) => {
+  const { handler } = echoHandler();
+  const loopback = await Loopback.start(handler, { queryBufferBytesMax: 1000 });
+  const client = await loopback.connect();
+  const value = 'x'.repeat(8_000_000);
+  client.send(`now a\r\n*2\r\n$3\r\nnow\r\n$${value.length}\r\n${value}\r\nnow b\r\n`);
+  await until(() => client.isClosed);
+  t.is(client.received, `$1\r\na\r\n${TOO_LARGE}`);
   t.is(loopback.clients.totals.queryBufferCloses, 1);
   await loopback.stop();
 });
