@@ -14,7 +14,7 @@ import { READY_MS, runProgram, TestCluster } from './processes.js';
 const STATUS = [...nodeFlags(), NODE_PROGRAM, 'status'];
 const ALICE = { username: 'alice', password: 'wonderland' };
 const SECRETS = ['wonderland', 'sesame', 'simsim'];
-const NO_KEY_PERMISSION = /NOPERM this user has no permissions to access one of the keys/;
+const NO_KEY_PERMISSION = /NOPERM No permissions to access a key/;
 
 let cluster: TestCluster;
 
@@ -66,7 +66,7 @@ test.serial('redis-cli logs in with --user and --pass, with -a, and by REDISCLI_
   const { port } = cluster.node(2);
   const words = ['-p', port, '--no-auth-warning'];
   const asAlice = await runProgram('redis-cli', [...words, '--user', 'alice', '--pass', 'wonderland', 'ACL', 'WHOAMI']);
-  t.regex(asAlice.output, /NOPERM this user has no permissions to run the 'acl\|whoami' command/);
+  t.regex(asAlice.output, /NOPERM User alice has no permissions to run the 'acl\|whoami' command/);
   const cart = await runProgram('redis-cli', [
     ...words,
     '--user',

@@ -47,6 +47,7 @@ export function collectionUsage(stored: Buffer, encoding: string, totalCount = 0
     case 'intset':
       return OBJECT_BYTES + allocated(INTSET_HEADER_BYTES + count * integerWidth(entries));
     case 'listpack':
+    case 'listpackex':
       return OBJECT_BYTES + allocated(LISTPACK_FRAME_BYTES + scaled(sum(entries.map(packedBytes))));
     case 'quicklist': {
       const bytes = scaled(sum(entries.map(packedBytes)));

@@ -7,7 +7,7 @@ import { WRONG_TYPE } from '../../../cluster/updates/update-kind.js';
 import { namedFunction } from '../../datatypes/key-function.js';
 import type { KeyFunction } from '../../datatypes/key-type.js';
 import { STREAM, type Stream } from '../../datatypes/stream.js';
-import { INVALID_ID, LOWEST_ID, parseId } from '../../datatypes/stream-id.js';
+import { INVALID_ID, parseId } from '../../datatypes/stream-id.js';
 import { checkKeys } from '../arguments/key-argument.js';
 import { type Attempt, attemptOnce } from '../attempt.js';
 import { attemptOrWait, retainCall } from '../blocking.js';
@@ -71,10 +71,7 @@ function queryFor({ ids, group, isNoAck, claimMs }: XreadArguments, index: numbe
   const text = ids[index].toString('latin1');
   const id = text === NEW && group !== undefined ? NEW : parseId(ids[index]);
   if (group === undefined && text === LAST_ENTRY) {
-    // The client blocks only on an empty stream, so every entry that it finds after waiting is new.
-    const read: StreamQuery['read'] = (count, isWaiting) =>
-      isWaiting ? [XREAD, LOWEST_ID, String(count)] : [XREVRANGE, '+', '-', 'COUNT', '1'];
-    return { check: [XREAD, LAST, ''], read, error: INVALID_ID };
+    return { check: [XREAD, LAST, ''], read: () => [XREVRANGE, '+', '-', 'COUNT', '1'], error: INVALID_ID };
   }
   if (group === undefined) {
     return {

@@ -56,7 +56,9 @@ export function grisuDigits(value: number): { digits: string; exponent: number }
   const point = BigInt(-(twos + scale.twos + 64));
   const width = upper - lower;
   let place = `${width >> point}`.length;
-  if (upper % (TENS[place] << point) >= width + (place >= GUARD_DIGITS ? 1n : 0n)) place--;
+  const rest = upper % (TENS[place] << point);
+  // The lower bound itself is acceptable only if it is an integer after scaling.
+  if (rest > width || (rest === width && lower % (TENS[GUARD_DIGITS] << point) !== 0n)) place--;
   const unit = TENS[place] << point;
   const target = scaled(exact) * TENS[GUARD_DIGITS];
   let units = upper / unit;

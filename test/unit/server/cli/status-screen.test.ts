@@ -62,7 +62,7 @@ test('pending hints show as hinted handoff only if their target is reachable', (
     return screenLines(statusOf('10.0.0.1:7001', view, new Map([[idOf(1), view]]), new Date(0)))[1];
   };
   t.regex(headlineOf(true) ?? '', /hinted handoff in progress/);
-  t.regex(headlineOf(false) ?? '', /1,005 keys on the 1 responding node, no transfers/);
+  t.regex(headlineOf(false) ?? '', /1,005 keys on 1 responding node, no transfers/);
 });
 
 test('the status screen lists ACL users that differ between nodes', (t) => {
@@ -110,7 +110,7 @@ test('transfers have progress bars while nodes join and leave', (t) => {
     screen(view, [2, receiver]),
     `
 NOT WELL: 10.0.0.1:7003 does not answer; 10.0.0.1:7004 is down
-cluster as 10.0.0.1:7001 sees it: 3 nodes and 1 leaving, 256 partitions, 2,010 keys on the 2 responding nodes, 1 transfer in progress, membership agreed
+cluster as 10.0.0.1:7001 sees it: 3 nodes and 1 leaving, 256 partitions, 2,010 keys on 2 responding nodes, 1 transfer in progress, membership agreed
 
   node             zone  weight   share  state             link         keys  hints  get p99.9  put p99.9
   10.0.0.1:7001 *  a          1  25.0 %  member            up          1,005      0    1.21 ms          -

@@ -161,10 +161,7 @@ test.serial('a large request is rejected if the ACL denies one of its keys', asy
   t.is(await client.ask('ACL SETUSER u on nopass ~k* +@all'), '+OK\r\n');
   t.is(await client.ask('AUTH u any'), '+OK\r\n');
   client.socket.write(largeRequest(['EXISTS'], (at) => (at === 1999 ? 'other' : `k${at}`), 2000));
-  t.is(
-    await client.ask('PING'),
-    '-NOPERM this user has no permissions to access one of the keys used as arguments\r\n+PONG\r\n',
-  );
+  t.is(await client.ask('PING'), '-NOPERM No permissions to access a key\r\n+PONG\r\n');
   client.socket.write(largeRequest(['EXISTS'], (at) => `k${at}`, 2000));
   t.is(await client.ask('PING'), ':0\r\n+PONG\r\n');
 });

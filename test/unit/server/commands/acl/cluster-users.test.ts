@@ -49,7 +49,7 @@ test.serial('ACL rules and passwords replicate to all nodes, passwords only as h
   t.is(await clients[2]?.ask('ACL SETUSER bob +set'), OK);
   t.is(await clients[0]?.ask('CONFIG SET requirepass sesame'), OK);
   const [first, ...others] = await sendToAll(clients, 'ACL LIST');
-  t.regex(first ?? '', /user bob on .*\+get \+set \+echo/);
+  t.regex(first ?? '', /user bob on .*\+echo \+get \+select\|0 \+set/);
   t.notRegex(first ?? '', /builder|sesame/);
   for (const other of others) t.is(other, first);
   const fresh = await clientsOf(cluster);
@@ -68,9 +68,11 @@ test.serial('ACL LOAD gives all nodes the users of one file', async (t) => {
   writeFileSync(file, `user default on nopass ~* &* +@all\nuser ${ALICE}\n`);
   const cluster = await clusterOf(t, { user: '', aclfile: file });
   const clients = await clientsOf(cluster);
-  t.is(await clients[0]?.ask('ACL SETUSER bob on'), OK);
   const login = await cluster[2]?.connect();
   t.is(await login?.ask('AUTH alice wonderland'), OK);
+  t.is(await clients[1]?.ask('ACL LOAD'), OK);
+  t.is(await login?.ask('ACL WHOAMI'), bulk('alice'), 'a user that is still in the file stays connected');
+  t.is(await clients[0]?.ask('ACL SETUSER bob on'), OK);
   writeFileSync(file, 'user default on nopass ~* &* +@all\nuser carol on >c\n');
   t.is(await clients[1]?.ask('ACL LOAD'), OK);
   await login?.ended();

@@ -53,6 +53,17 @@ test.serial('XREAD can block on several streams that do not exist yet', async (t
   t.is(await writer.ask(`XREAD BLOCK 20 STREAMS ${second} $`), NULL_ARRAY);
 });
 
+test.serial('XREAD with + blocks only on an empty stream, and returns just the last entry on any node', async (t) => {
+  const key = freshKey();
+  const line = `XREAD COUNT 5 BLOCK 0 STREAMS ${key} +`;
+  const writer = await connect(1);
+  await writer.ask(`XADD ${key} MAXLEN 0 1-1 f trimmed`);
+  const replies: Promise<string>[] = [];
+  for (const index of cluster.keys()) replies.push((await sendBlocking(await connect(index), line, cluster)).reply);
+  await writer.ask(`MULTI\r\nXADD ${key} 2-1 f a\r\nXADD ${key} 3-1 f b\r\nEXEC`);
+  for (const reply of [...replies, writer.ask(line)]) t.is(await reply, streamReply(key, ['3-1', 'b']));
+});
+
 test.serial('each group delivers an entry once, to its longest-blocked consumer', async (t) => {
   const key = freshKey();
   const writer = await connect(1);
@@ -77,10 +88,11 @@ test.serial('blocked consumers get an error when their group or stream is delete
   const key = freshKey();
   const writer = await connect(1);
   const line = `XREADGROUP GROUP g c BLOCK 0 STREAMS ${key} >`;
+  const noGroup = `-NOGROUP No such key '${key}' or consumer group 'g' in XREADGROUP with GROUP option\r\n`;
   const ends = [
-    [`XGROUP DESTROY ${key} g`, '-NOGROUP the consumer group this client was blocked on no longer exists\r\n'],
-    [`DEL ${key}`, '-UNBLOCKED the stream key no longer exists\r\n'],
-    [`SET ${key} v`, '-UNBLOCKED the stream key no longer exists\r\n'],
+    [`XGROUP DESTROY ${key} g`, noGroup],
+    [`DEL ${key}`, noGroup],
+    [`SET ${key} v`, '-WRONGTYPE Operation against a key holding the wrong kind of value\r\n'],
   ] as const;
   for (const [end, error] of ends) {
     await writer.ask(`XGROUP CREATE ${key} g $ MKSTREAM`);

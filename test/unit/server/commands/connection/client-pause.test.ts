@@ -139,7 +139,7 @@ test('a paused command is rejected if its permission was revoked meanwhile, as i
   while (live.server.pause.heldCount === 0) await admin.ask('PING');
   await admin.ask('ACL SETUSER u -set');
   await admin.ask('CLIENT UNPAUSE');
-  t.is(await reply, "-NOPERM this user has no permissions to run the 'set' command\r\n");
+  t.is(await reply, "-NOPERM User u has no permissions to run the 'set' command\r\n");
   t.is(await admin.ask('GET k'), '$-1\r\n');
 });
 

@@ -51,9 +51,10 @@ test('an out-of-range cursor ends the scan', async (t) => {
   t.teardown(() => live.stop());
   const client = await live.connect();
   await client.ask('SET key v');
-  for (const cursor of [2n ** 53n, 2n ** 63n + 1n, 2n ** 64n - 1n, -1n]) {
+  for (const cursor of [2n ** 53n, 2n ** 63n + 1n, 2n ** 64n - 1n]) {
     t.is(await client.ask(`SCAN ${cursor}`), '*2\r\n$1\r\n0\r\n*0\r\n');
   }
+  t.is(await client.ask('SCAN -1'), '-ERR invalid cursor\r\n');
 });
 
 test('SCAN without COUNT gives many keys at a time, so that redis-cli --bigkeys needs few steps', async (t) => {

@@ -2,6 +2,7 @@
 import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname } from 'node:path';
 import test from 'ava';
+import { Redis } from 'ioredis';
 import { waitUntil } from '../../../../../scripts/harness/processes/wait.js';
 import { crc64 } from '../../../../../server/datatypes/rdb/crc64.js';
 import { restored } from '../../../../../server/datatypes/rdb/value-payload.js';
@@ -57,6 +58,22 @@ test.serial(
     t.regex((await cartwheel('import', source.file, '-p', source.port)).text, /same value: 6\n/);
   },
 );
+
+test.serial('a plain DUMP and RESTORE keep field TTLs and the IDMP, XCFGSET and XNACK state of streams', async (t) => {
+  const fixture = await startFixture(t, { reconcile: 'siblings' });
+  const id = await fillRecent(fixture);
+  const client = new Redis(Number(fixture.port));
+  t.teardown(() => client.disconnect());
+  for (const key of ['hash', 'large hash', 'large stream', 'stream']) {
+    const stateOf = (name: string): Promise<unknown> =>
+      key.endsWith('hash')
+        ? client.call('HPEXPIRETIME', name, 'FIELDS', 2, 'stays', 'goes')
+        : client.call('XINFO', 'STREAM', name, 'FULL');
+    await client.restore('copy', 0, await client.dumpBuffer(key), 'REPLACE');
+    t.deepEqual(await stateOf('copy'), await stateOf(key), key);
+  }
+  t.is(await client.call('XADD', 'copy', 'IDMP', 'producer', 'order', '*', 'f', 'v'), id);
+});
 
 test.serial('a backup defaults to the oldest RDB version that can hold its keys', async (t) => {
   const { ask, file, port } = await startFixture(t);
