@@ -1,4 +1,4 @@
-/** The error sent to remote clients in protected mode, with the wording of Redis 7.0. */
+/** The error sent to remote clients in protected mode, with the wording of Redis. */
 export const PROTECTED =
   '-DENIED Redis is running in protected mode because protected mode is enabled and no password is set for the default user. ' +
   'In this mode connections are only accepted from the loopback interface. If you want to connect from external computers to ' +

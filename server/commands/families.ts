@@ -38,7 +38,7 @@ const FAMILIES: readonly (readonly [group: string, name: string, promise?: strin
   [
     'hash',
     'hashes',
-    'Fields can expire, as in Redis 7.4. [Concurrent changes merge](#when-two-nodes-change-a-key-at-once)',
+    '[Concurrent changes merge](#when-two-nodes-change-a-key-at-once)',
   ],
   ['set', 'sets', '[Concurrent changes merge](#when-two-nodes-change-a-key-at-once)'],
   [

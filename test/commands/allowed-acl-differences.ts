@@ -1,4 +1,4 @@
-/** Allowed differences from Redis 7.0 in the replies to `ACL`, and in replies about passwords. */
+/** Allowed differences from Redis 8.8 in the replies to `ACL`, and in replies about passwords. */
 
 import { commandRows } from '../../server/commands/table.js';
 import { CommandTable } from '../../server/protocol/catalog/command-table.js';

@@ -5,7 +5,7 @@ const ENTRY_NUMBERS = /(\*6\r\n)(?::\d+\r\n){3}/g;
 const CLIENT_ADDRESS = /\$\d+\r\n127\.0\.0\.1:\d+\r\n/g;
 const MONITORED = /\+\d+\.\d{6} \[(\d+) 127\.0\.0\.1:\d+\]/g;
 
-/** The allowed differences from Redis 7.0 in replies of `SLOWLOG`, `LATENCY` and similar commands. */
+/** The allowed differences from Redis 8.8 in replies of `SLOWLOG`, `LATENCY` and similar commands. */
 export const monitoringDifferences: readonly AllowedDifference[] = [
   {
     reason: 'slow log entries differ in ID, times and client address',

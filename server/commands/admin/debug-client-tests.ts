@@ -1,5 +1,5 @@
 /**
- * The `DEBUG` subcommands used by the test suites of clients and tools, with the replies of Redis 7.0. None of them
+ * The `DEBUG` subcommands used by the test suites of clients and tools, with the replies of Redis. None of them
  * injects a fault.
  */
 import { dumpedValue } from '../../datatypes/rdb/stored-value.js';

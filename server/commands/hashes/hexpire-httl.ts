@@ -1,4 +1,4 @@
-/** Hash field expiry, as in Redis 7.4. */
+/** Hash field expiry. */
 import type { KeyCall } from '../../datatypes/key-type.js';
 import { HASH, type Keyed } from '../../datatypes/keyed.js';
 import { INT32_MAX, keyword, parseInt64 } from '../arguments/words.js';

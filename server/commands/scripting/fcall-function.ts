@@ -225,7 +225,7 @@ const subcommands: readonly CommandRow[] = [
   },
   { name: 'flush', summary: 'Delete all libraries on all nodes', run: flush },
   { name: 'dump', summary: 'Return all libraries as one payload, which Redis 7.0 restores', run: dump },
-  { name: 'restore', summary: 'Load the libraries of a payload, here or from Redis up to 7.0', run: restore },
+  { name: 'restore', summary: 'Load the libraries of a payload, from Cartwheel or Redis', run: restore },
   HELP_ROW,
 ];
 

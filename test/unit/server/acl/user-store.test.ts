@@ -34,7 +34,7 @@ test('by default there is one unrestricted user without a password', (t) => {
     storeOf({})
       .all()
       .map((user) => `${user.name} ${user.describe()}`),
-    ['default on nopass ~* &* +@all'],
+    ['default on nopass sanitize-payload ~* &* +@all'],
   );
 });
 
@@ -147,6 +147,6 @@ test('a default user configured only by requirepass gets no user directive', (t)
   const store = storeOf({ requirepass: 'old' });
   t.deepEqual(store.declarations(), []);
   t.is(store.set('default', ['-flushall']), undefined);
-  t.regex(store.declarations()[0] ?? '', /^default on #\w+ ~\* &\* \+@all -flushall$/);
-  t.deepEqual(storeOf({}).declarations(), ['default on nopass ~* &* +@all']);
+  t.regex(store.declarations()[0] ?? '', /^default on sanitize-payload #\w+ ~\* &\* \+@all -flushall$/);
+  t.deepEqual(storeOf({}).declarations(), ['default on nopass sanitize-payload ~* &* +@all']);
 });
