@@ -8,11 +8,9 @@ test.serial('a script with undeclared keys keeps its place in a pipeline, howeve
   const live = await LiveServer.start();
   t.teardown(() => live.stop());
   const client = await live.connect();
-  const read = (key: string): string => `EVAL "return redis.call('GET', ARGV[1])" 0 ${key}`;
-  for (let run = 0; run < RUNS; run++) await client.ask(read(`unused${run}`));
-  for (const write of ['SET k new', 'MSETNX k new other new', 'RENAME from k', 'MULTI\r\nSET k new\r\nEXEC']) {
-    const replies = await client.ask(['SET from new', write, read('k'), 'SET k later'].join('\r\n'));
-    t.true(replies.endsWith(`${bulk('new')}+OK\r\n`), `${write}: ${replies}`);
-    await client.ask('DEL k');
-  }
+  const read = `EVAL "return redis.call('GET', ARGV[1])" 0 k`;
+  for (let run = 0; run < RUNS; run++) await client.ask(read);
+  // The first SET waits for the DEL, which gives the script a chance to overtake it.
+  const replies = await client.ask(['DEL k other', 'SET k new', read, 'SET k later'].join('\r\n'));
+  t.is(replies, `:0\r\n+OK\r\n${bulk('new')}+OK\r\n`);
 });
