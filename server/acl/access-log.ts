@@ -63,8 +63,9 @@ export class AccessLog {
     if (existing === undefined) this.#nextId++;
     else Object.assign(entry, { count: existing.count + 1, id: existing.id, firstMs: existing.firstMs });
     const others = this.#entries.filter((known) => known !== existing);
-    // As in Redis, the log is trimmed only when it grows, so a lower limit takes effect with the next new entry.
-    this.#entries = existing === undefined ? [entry, ...others].slice(0, this.lengthMax()) : [entry, ...others];
+    // As in Redis, a lower limit takes effect with the next new entry, and a limit of 0 with any denial.
+    const lengthMax = this.lengthMax();
+    this.#entries = [entry, ...others].slice(0, existing === undefined || lengthMax === 0 ? lengthMax : undefined);
   }
 
   reset(): void {

@@ -22,7 +22,7 @@ export function readAclFile(input: AclFileInput): ReadonlyMap<string, User> | st
   let errors = '';
   for (const [at, raw] of textLines(input.content).lines.entries()) {
     const line = trim(raw);
-    if (line !== '') errors += readLine(input, users, line, `${input.path}:${at + 1}`);
+    if (line !== '' && !line.startsWith('#')) errors += readLine(input, users, line, `${input.path}:${at + 1}`);
   }
   return errors === '' ? users : errors + NOTHING_CHANGED;
 }

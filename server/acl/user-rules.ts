@@ -17,8 +17,7 @@ export function mergeSelectors(
   let selectorStart = -1;
   let selector = '';
   for (const [at, word] of words.entries()) {
-    if (word.startsWith('(') && !word.endsWith(')')) {
-      // As in Redis, a preceding unclosed selector is discarded.
+    if (selectorStart < 0 && word.startsWith('(') && !word.endsWith(')')) {
       selector = word;
       selectorStart = at;
     } else if (selectorStart >= 0) {

@@ -1,46 +1,47 @@
-/** Computes the memory that Redis 7.0 would use for a string key. Tools use this to compare key sizes. */
+/** Computes the memory that Redis 8.8 would use for a string key. Tools use this to compare key sizes. */
 
-/** Sizes of Redis's object header and hash table entry. */
-export const OBJECT_BYTES = 16;
-export const TABLE_ENTRY_BYTES = 24;
-/** A value up to this length shares an allocation with its object header (embstr). */
-const EMBEDDED_BYTES_MAX = 44;
+/** The object header, and the byte that locates the key name behind it. */
+const OBJECT_BYTES = 17;
+/** From this key length, the object reserves room for an expiry time. */
+const LONG_KEY_BYTES = 128;
+const EXPIRY_BYTES = 8;
 const EMBEDDED_HEADER_BYTES = 3;
 const TERMINATOR_BYTES = 1;
-/** SDS header sizes, by exclusive length limit. Values never use the smallest header. */
+/** SDS header sizes, by exclusive length limit. */
 const HEADERS: readonly (readonly [lengthBelow: number, bytes: number])[] = [
   [32, 1],
-  [256, 3],
-  [65_536, 5],
+  [253, 3],
+  [65_531, 5],
   [Number.POSITIVE_INFINITY, 9],
 ];
-/** Size classes of the allocator: 8, 16, 32 … 128, then four for each doubling. */
-const SMALLEST_BYTES = 8;
-const QUANTUM_BYTES = 16;
+/** Size classes of the allocator: 8, 16, 24 … 64, then four for each doubling. */
+const QUANTUM_BYTES = 8;
 const CLASSES_PER_DOUBLING = 4;
 
-/** Returns the `MEMORY USAGE` of a key name of this length. */
-export function keyUsage(keyBytes: number): number {
-  return TABLE_ENTRY_BYTES + stringBytes(keyBytes, keyBytes === 0 ? 1 : 0);
+/** Returns the size of a key's object, which holds its name and `embeddedBytes` of its value. */
+export function keyUsage(keyBytes: number, embeddedBytes = 0): number {
+  const expiry = keyBytes >= LONG_KEY_BYTES ? EXPIRY_BYTES : 0;
+  return allocated(OBJECT_BYTES + expiry + headerBytes(keyBytes) + keyBytes + TERMINATOR_BYTES + embeddedBytes);
 }
 
-/** Returns the `MEMORY USAGE` of a string value. */
-export function valueUsage(bytes: number, isInteger: boolean): number {
-  if (isInteger) return OBJECT_BYTES;
-  if (bytes <= EMBEDDED_BYTES_MAX) {
-    return allocated(OBJECT_BYTES + EMBEDDED_HEADER_BYTES + bytes + TERMINATOR_BYTES);
-  }
-  return OBJECT_BYTES + stringBytes(bytes, 1);
+/** Returns the `MEMORY USAGE` of a key with a string value. `encoding` is as in `OBJECT ENCODING`. */
+export function stringUsage(keyBytes: number, valueBytes: number, encoding: string): number {
+  if (encoding === 'embstr') return keyUsage(keyBytes, EMBEDDED_HEADER_BYTES + valueBytes + TERMINATOR_BYTES);
+  return keyUsage(keyBytes) + (encoding === 'int' ? 0 : stringBytes(valueBytes));
 }
 
-/** @param headerIndexMin index in `HEADERS` of the smallest header that may be used */
-export function stringBytes(length: number, headerIndexMin: number): number {
-  const header = HEADERS.slice(headerIndexMin).find(([lengthBelow]) => length < lengthBelow)?.[1] ?? 0;
-  return allocated(header + length + TERMINATOR_BYTES);
+/** The smallest header does not record the size of the allocation, so Redis counts only the bytes in use. */
+export function stringBytes(length: number): number {
+  const header = headerBytes(length);
+  const bytes = header + length + TERMINATOR_BYTES;
+  return header === 1 && length > 0 ? bytes : allocated(bytes);
+}
+
+function headerBytes(length: number): number {
+  return HEADERS.find(([lengthBelow]) => length < lengthBelow)?.[1] ?? 0;
 }
 
 export function allocated(bytes: number): number {
-  if (bytes <= SMALLEST_BYTES) return SMALLEST_BYTES;
   const doubling = 2 ** Math.ceil(Math.log2(bytes));
   const step = Math.max(QUANTUM_BYTES, doubling / 2 / CLASSES_PER_DOUBLING);
   return Math.ceil(bytes / step) * step;

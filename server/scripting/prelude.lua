@@ -1,4 +1,4 @@
--- Builds the sandboxed globals for scripts, once per interpreter. format.lua is prepended. The host passes in:
+-- Builds the sandboxed globals for scripts, once per interpreter. format.lua and tonumber.lua are prepended. The host passes in:
 --   call, pcall, log, sha1hex, setresp, checkcommand    host functions
 --   clock                                               returns the CPU time of the process in seconds
 --   version, versionNumber                              the Redis version
@@ -50,7 +50,7 @@ local globals = {
   rawequal = rawequal,
   rawget = function(t, key) return rawget(real(t), key) end,
   select = select,
-  tonumber = tonumber,
+  tonumber = longToNumber,
   tostring = tostring,
   type = type,
 }
@@ -249,6 +249,8 @@ function tables.insert(...)
   return insert(...)
 end
 globals.table = protected(tables)
+-- `cjson.null` is a NULL pointer, which the C library of this interpreter would print as 0.
+debug.setmetatable(host.null, { __tostring = function() return 'userdata: (nil)' end, __metatable = false })
 for name, text in pairs(host.libraries) do
   globals[name] = protected(loadstring(text, '@' .. name)(host.null, host.readMsgpack))
 end

@@ -1,6 +1,7 @@
 import type { ReplyBuffer } from '../protocol/resp/reply-buffer.js';
 import { HostFunctions, type RegisteredFunction } from './host-functions.js';
 import longFormat from './lua/format.lua.js';
+import longToNumber from './lua/tonumber.lua.js';
 import { LUA_GLOBALS, LUA_REGISTRY, type LuaMachine, STATUS, type State, TYPE } from './lua-machine.js';
 import { writeValue } from './lua-values.js';
 import prelude from './prelude.lua.js';
@@ -45,7 +46,7 @@ export class ScriptMachine {
       open(L);
       api.lua_settop(L, 0);
     }
-    if (!lua.load(Buffer.from(longFormat + prelude), '@prelude')) throw new Error(lua.textAt(-1));
+    if (!lua.load(Buffer.from(longFormat + longToNumber + prelude), '@prelude')) throw new Error(lua.textAt(-1));
     this.#host.push();
     if (api.lua_pcall(L, 1, 4, 0) !== 0) throw new Error(lua.textAt(-1));
     this.#onError = api.luaL_ref(L, LUA_REGISTRY);

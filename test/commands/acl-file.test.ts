@@ -48,6 +48,8 @@ const CONTENTS: readonly string[] = [
   'user default off +@all\nuser u on nopass +@all ~* &*',
   'user default on >foo +@all',
   '# a comment',
+  '  #user v on\nuser u on',
+  '# a comment\nuser u on # not a comment',
   'users u on',
   'user',
   'user ',

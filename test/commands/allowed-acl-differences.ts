@@ -4,7 +4,7 @@ import { commandRows } from '../../server/commands/table.js';
 import { CommandTable } from '../../server/protocol/catalog/command-table.js';
 import { REDIS_NAMES } from '../../server/protocol/catalog/redis-commands.js';
 import type { AllowedDifference } from './allowed-differences.js';
-import { treeOf } from './reply-tree.js';
+import { treeOf, valuesOf } from './reply-tree.js';
 
 const LOGGED_FIELDS = /(?<= )(?:name|db|cmd|user|resp)=\S*/g;
 
@@ -22,6 +22,25 @@ export const aclDifferences: readonly AllowedDifference[] = [
     reason: 'each server lists its own commands, in the order of its command table',
     when: /^ACL CAT \w+$/,
     normalize: sharedNames,
+  },
+  {
+    reason: 'DELEX is also in @keyspace, so that existing rules keep their meaning',
+    when: /^(?:ACL CAT keyspace|COMMAND INFO delex)$/,
+    normalize: (reply) =>
+      reply.includes('+@')
+        ? reply.replace(/([*~])4\r\n\+@keyspace/, (_, type) => `${type}3`)
+        : sharedNames(reply).replace('"delex",', ''),
+  },
+  {
+    reason: 'Redis lets a transaction use keys whose permission it has just revoked',
+    when: /^MULTI\r\nACL SETUSER u resetkeys/,
+    normalize: (reply) => reply.replace(/(?:\$-1|_|-NOPERM ACLs rules changed .*)(?=\r\n\+PONG)/, ''),
+  },
+  {
+    reason: 'only we log the denial in such a transaction',
+    when: /^ACL LOG$/,
+    after: /^MULTI\r\nACL SETUSER u resetkeys/m,
+    normalize: (reply) => JSON.stringify(valuesOf(treeOf(reply)[0], ['count', 'reason', 'context', 'object'])),
   },
   {
     reason: 'generated passwords are random',

@@ -41,9 +41,19 @@ const maskFarFuture = (from: number) => (reply: string) =>
 
 export const allowedDifferences: readonly AllowedDifference[] = [
   {
-    reason: 'LOLWUT shows the Redis version that we report to clients',
+    reason: 'LOLWUT shows only the version, without a poem',
     when: /^LOLWUT/i,
-    normalize: (reply) => reply.replace(/[$=]\d+|ver\. [\d.]+/g, ''),
+    normalize: (reply) => reply.replace(/^([$=])\d+.*Redis ver\. [\d.]+\s*$/s, '$1'),
+  },
+  {
+    reason: 'we have no modules, while Redis has vector sets built in',
+    when: /^MODULE LIST$/i,
+    normalize: either(/^\*1\r\n.*vectorset/s, /^\*0\r\n$/),
+  },
+  {
+    reason: 'Redis checks a client name only up to a NUL byte',
+    when: /^CLIENT SETNAME "\\x00"$/,
+    normalize: either(/^\+OK/, /^-ERR Client names cannot contain/),
   },
   ...aclDifferences,
   ...monitoringDifferences,
@@ -146,6 +156,11 @@ export const allowedDifferences: readonly AllowedDifference[] = [
     ),
   },
   {
+    reason: 'the arity of GET also affects the error in a script',
+    when: /^EVAL "redis.call\(\\"get\\",\\"a\\",/,
+    normalize: (reply) => reply.replace(/^-ERR wrong number of arg.*?(?= script: )/i, ''),
+  },
+  {
     reason: '`DUMP key VERSION n` makes the arity of DUMP -2',
     when: /^COMMAND INFO dump$/i,
     normalize: (reply) => reply.replace(/(dump\r\n):-?2\r\n/, '$1:arity\r\n'),
@@ -226,7 +241,7 @@ export const allowedDifferences: readonly AllowedDifference[] = [
   },
   {
     reason: 'container commands differ in the set and order of their subcommands, which are compared separately',
-    when: /^COMMAND INFO (?:acl|client|config|latency|command|cluster|slowlog|memory|function|script|module|object|pubsub|xgroup|xinfo)$/,
+    when: /^COMMAND INFO (?:acl|client|config|hotkeys|latency|command|cluster|slowlog|memory|function|script|module|object|pubsub|xgroup|xinfo)$/,
     normalize: (reply) => JSON.stringify(valuesBeforeSubcommands(reply)),
   },
   {
@@ -289,7 +304,12 @@ const DOCUMENTED = ['since', 'group', 'doc_flags', 'deprecated_since', 'replaced
 function documented(reply: string): unknown {
   const [args, ...texts] = valuesOf(documentation(reply), ['arguments', ...DOCUMENTED]);
   const own = (argument: unknown): boolean => /CONTEXT|MERGE|SIBLING|rdb-version/.test(JSON.stringify(argument));
-  return [...texts, typeof args === 'string' ? args : args?.filter((argument) => !own(argument))];
+  return [...texts, typeof args === 'string' ? args : args?.filter((argument) => !own(argument)).map(withoutSummaries)];
+}
+
+function withoutSummaries(tree: ReplyTree): ReplyTree {
+  if (typeof tree === 'string') return tree;
+  return tree.filter((_, at) => tree[at - (at % 2)] !== 'summary').map(withoutSummaries);
 }
 
 /** Sorts the strings of each list. */
@@ -329,8 +349,8 @@ export const unansweredByRedis: readonly Unanswered[] = [
     ours: /^-ERR Protocol error: invalid multibulk length: a request has at most 262144 arguments\r\n$/,
   },
   {
-    reason: 'Redis finds the end of the line with strchr, which stops at a NUL byte',
-    input: '*1\r\n\0\r\n',
-    ours: /^-ERR Protocol error: expected '\$', got '\0'\r\n$/,
+    reason: 'Redis waits for the end of an argument length, however long it is',
+    input: `*1\r\n$${'1'.repeat(70_000)}`,
+    ours: /^-ERR Protocol error: too big bulk count string\r\n$/,
   },
 ];

@@ -96,7 +96,7 @@ export function compareTable(
 
   for (const allowed of unansweredByRedis) {
     test.serial(
-      `Redis still does not reply to ${JSON.stringify(allowed.input)}, while we close the connection`,
+      `Redis still does not reply to ${JSON.stringify(allowed.input.slice(0, 40))}, while we close the connection`,
       async (t) => {
         t.deepEqual(await comparison.unanswered(allowed), []);
       },

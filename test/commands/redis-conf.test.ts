@@ -14,9 +14,9 @@ import { Reference } from './reference.js';
 const STOCK = '/etc/redis/redis.conf';
 
 const redis = await Reference.open('redis-conf');
-test.after.always(() => redis.close());
 const reported = await redis.observe('CONFIG GET *', (port) => sendCommand(port, 'CONFIG', 'GET', '*'));
 if (!Array.isArray(reported)) throw new Error(`${reported}`);
+test.after.always(() => redis.close());
 
 function load(content: string) {
   return loadConfig({ argv: ['redis.conf'], environment: {}, files: fakeFiles({ 'redis.conf': content }) });

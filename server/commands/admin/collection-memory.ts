@@ -1,14 +1,15 @@
 /**
- * Computes the memory that Redis 7.0 would use for a collection. As in Redis, this is exact for packed encodings and an
+ * Computes the memory that Redis 8.8 would use for a collection. As in Redis, this is exact for packed encodings and an
  * estimate otherwise.
  */
 import { type Collection, decodeCollection } from '../../../cluster/versioning/collection.js';
 import { parseInteger } from '../../../cluster/versioning/decimal.js';
 import { arrayUsage } from '../arrays/arinfo.js';
-import { allocated, OBJECT_BYTES, stringBytes, TABLE_ENTRY_BYTES } from '../redis-memory.js';
+import { stringBytes } from '../redis-memory.js';
 
 /** Sizes of Redis's internal structures. */
 const TABLE_BYTES = 56;
+const TABLE_ENTRY_BYTES = 24;
 const POINTER_BYTES = 8;
 const TABLE_SLOTS_MIN = 4;
 const LIST_BYTES = 40;
@@ -45,20 +46,20 @@ export function collectionUsage(stored: Buffer, encoding: string, totalCount = 0
   const entries = elements.flatMap((element) => entriesOf(type, element));
   switch (encoding) {
     case 'intset':
-      return OBJECT_BYTES + allocated(INTSET_HEADER_BYTES + count * integerWidth(entries));
+      return INTSET_HEADER_BYTES + count * integerWidth(entries);
     case 'listpack':
     case 'listpackex':
-      return OBJECT_BYTES + allocated(LISTPACK_FRAME_BYTES + scaled(sum(entries.map(packedBytes))));
+      return LISTPACK_FRAME_BYTES + scaled(sum(entries.map(packedBytes)));
     case 'quicklist': {
       const bytes = scaled(sum(entries.map(packedBytes)));
       const nodes = Math.max(1, Math.ceil(bytes / LIST_NODE_CONTENT_MAX));
-      return OBJECT_BYTES + LIST_BYTES + nodes * (LIST_NODE_BYTES + allocated(LISTPACK_FRAME_BYTES + bytes / nodes));
+      return LIST_BYTES + nodes * (LIST_NODE_BYTES + LISTPACK_FRAME_BYTES) + bytes;
     }
   }
   const slots = 2 ** Math.ceil(Math.log2(Math.max(TABLE_SLOTS_MIN, count)));
-  const table = OBJECT_BYTES + TABLE_BYTES + slots * POINTER_BYTES + count * TABLE_ENTRY_BYTES;
+  const table = TABLE_BYTES + slots * POINTER_BYTES + count * TABLE_ENTRY_BYTES;
   const texts = type === 'zset' ? elements.map(({ name }) => Buffer.from(name, 'latin1')) : entries;
-  const strings = scaled(sum(texts.map(({ length }) => stringBytes(length, 0))));
+  const strings = scaled(sum(texts.map(({ length }) => stringBytes(length))));
   return table + strings + (type === 'zset' ? SORTED_SET_BYTES + count * SKIPLIST_NODE_BYTES : 0);
 }
 

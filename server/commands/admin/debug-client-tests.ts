@@ -59,10 +59,11 @@ function writeAttribute(out: ReplyBuffer): void {
 }
 
 function writePush(out: ReplyBuffer): void {
+  // Despite its text, this reply comes first in Redis 8.8.
+  out.bulkText('Some real reply following the push reply');
   out.push(2);
   out.bulkText('server-cpu-usage');
   out.integer(42);
-  out.bulkText('Some real reply following the push reply');
 }
 
 /** `DEBUG PROTOCOL type`. */

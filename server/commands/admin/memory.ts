@@ -4,7 +4,7 @@ import { always, type Call, type CommandRow, runSubcommand } from '../command.js
 import { fail, SYNTAX_ERROR } from '../command-error.js';
 import { describeHandler } from '../keys/object.js';
 import { encodingOf } from '../keys/object-encoding.js';
-import { keyUsage, valueUsage } from '../redis-memory.js';
+import { keyUsage, stringUsage } from '../redis-memory.js';
 import { double, OK, respond, verbatim } from '../reply.js';
 import type { Server } from '../server.js';
 import { HELP_ROW } from '../subcommand-help.js';
@@ -26,8 +26,8 @@ const HIGH_RSS_RATIO = 3;
 const usageOfKey = describeHandler(({ server, args }, shown) => {
   const { value, isCollection, count } = shown;
   const encoding = encodingOf(args[2], shown, server.config.foreign);
-  const bytes = isCollection ? collectionUsage(value, encoding, count) : valueUsage(value.length, encoding === 'int');
-  return keyUsage(args[2].length) + bytes;
+  if (!isCollection) return stringUsage(args[2].length, value.length, encoding);
+  return keyUsage(args[2].length) + collectionUsage(value, encoding, count);
 });
 
 function usage(call: Call) {

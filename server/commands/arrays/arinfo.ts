@@ -13,7 +13,7 @@ import { keyword, parseInt64 } from '../arguments/words.js';
 import type { CommandRow } from '../command.js';
 import { fail, SYNTAX_ERROR } from '../command-error.js';
 import { onParsed } from '../parsed-row.js';
-import { allocated, OBJECT_BYTES } from '../redis-memory.js';
+import { allocated } from '../redis-memory.js';
 import { inlineDouble } from './arop.js';
 import { writeIndex } from './indexes.js';
 
@@ -89,7 +89,6 @@ export function arrayUsage(stored: readonly Element[]): number {
   const isInline = (value: Buffer): boolean =>
     value.length <= INLINE_BYTES_MAX || parseInt64(value) !== undefined || inlineDouble(value) !== undefined;
   return (
-    OBJECT_BYTES +
     ARRAY_BYTES +
     allocated(directory * (blocks === 0 ? POINTER_BYTES : BLOCK_ENTRY_BYTES)) +
     blocks * BLOCK_SLICES * POINTER_BYTES +

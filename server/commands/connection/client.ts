@@ -65,7 +65,7 @@ function setInfo({ connection, args, slot }: Call) {
     fail(`ERR Unrecognized option '${args[2]?.toString('latin1') ?? ''}'`, 'latin1');
   }
   if (!isPrintableWord(value)) {
-    fail(`ERR ${attribute.toLowerCase()} cannot contain spaces, newlines or special characters.`);
+    fail(`ERR ${args[2]} cannot contain spaces, newlines or special characters.`);
   }
   if (attribute === 'LIB-NAME') connection.libraryName = value;
   else connection.libraryVersion = value;

@@ -16,12 +16,11 @@ import type { Server } from '../server.js';
 
 const WRONG_PASSWORD = 'WRONGPASS invalid username-password pair or user is disabled.';
 const PONG = simple('PONG');
-const HELLO_ARGUMENTS_MAX = 64;
 const TOO_MANY_LOGINS = 'ERR Too many logins from this address have failed; try again later';
 const NO_PASSWORD_SET =
   'ERR AUTH <password> called without any password configured for the default user. Are you sure your configuration is correct?';
 const HELLO_NEEDS_LOGIN =
-  'NOAUTH HELLO must be called with the client already authenticated, otherwise the HELLO AUTH <user> <pass> option can be used to authenticate the client and select the RESP protocol version at the same time';
+  'NOAUTH HELLO must be called with the client already authenticated, otherwise the HELLO <proto> AUTH <user> <pass> option can be used to authenticate the client and select the RESP protocol version at the same time';
 
 function ping({ connection, args, slot }: Call) {
   if (args.length > 2) fail(wrongArity('ping'));
@@ -53,10 +52,7 @@ function refusalOf(verdict: Exclude<LoginResult, 'welcome'>): string {
   return verdict === 'wrong' ? WRONG_PASSWORD : TOO_MANY_LOGINS;
 }
 
-function hello(call: Call) {
-  const { connection, args } = call;
-  // Each AUTH option is a separate login attempt and all run in one tick, so limit their number.
-  if (args.length > HELLO_ARGUMENTS_MAX) fail(`ERR HELLO takes at most ${HELLO_ARGUMENTS_MAX - 1} arguments`);
+function hello({ server, connection, args, slot }: Call) {
   let resp = connection.resp;
   if (args[1] !== undefined) {
     const version = integerOf(args[1], 'ERR Protocol version is not an integer or out of range');
@@ -64,38 +60,44 @@ function hello(call: Call) {
     if (version !== 2n && version !== 3n) fail('NOPROTO unsupported protocol version');
     resp = version === 2n ? 2 : 3;
   }
-  applyHelloOptions(call, 2, resp);
+  const { login, name } = helloOptions(args);
+  const finish = () => {
+    if (!connection.login.isAuthenticated) return refuse(server, slot, HELLO_NEEDS_LOGIN);
+    if (name !== undefined) connection.name = name;
+    connection.resp = resp;
+    writeHello(server, connection, slot, resp);
+  };
+  if (login === undefined) return finish();
+  const conclude = (verdict: LoginResult): void =>
+    verdict === 'welcome' ? finish() : refuse(server, slot, refusalOf(verdict));
+  const verdict = server.access.logIn(connection, login.user, login.password, args[0].toString('latin1'), conclude);
+  if (verdict !== 'later') conclude(verdict);
 }
 
-/** Applies `HELLO` options in order from index `from`. As in Redis, options before an invalid one still take effect. */
-function applyHelloOptions(call: Call, from: number, resp: RespVersion) {
-  const { server, connection, args, slot } = call;
-  for (let at = from; at < args.length; ) {
+interface HelloOptions {
+  login?: { readonly user: string; readonly password: Buffer };
+  name?: string;
+}
+
+/** Validates all options before any takes effect. If an option is repeated, the last one counts. */
+function helloOptions(args: readonly Buffer[]): HelloOptions {
+  const options: HelloOptions = {};
+  for (let at = 2; at < args.length; ) {
     const option = keyword(args[at]);
     const [first, second] = [args[at + 1], args[at + 2]];
     if (option === 'AUTH' && first !== undefined && second !== undefined) {
-      const next = at + 3;
-      const command = args[0]?.toString('latin1') ?? '';
-      const verdict = server.access.logIn(connection, first.toString('latin1'), second, command, (late) => {
-        if (late !== 'welcome') refuse(server, slot, refusalOf(late));
-        else applyHelloOptions(call, next, resp);
-      });
-      if (verdict === 'later') return;
-      if (verdict !== 'welcome') return refuse(server, slot, refusalOf(verdict));
-      at = next;
+      options.login = { user: first.toString('latin1'), password: second };
+      at += 3;
     } else if (option === 'SETNAME' && first !== undefined) {
-      const name = first.toString('latin1');
-      const refusal = clientNameError(name);
-      if (refusal !== undefined) return refuse(server, slot, refusal);
-      connection.name = name;
+      options.name = first.toString('latin1');
+      const refusal = clientNameError(options.name);
+      if (refusal !== undefined) fail(refusal);
       at += 2;
     } else {
-      return refuse(server, slot, `ERR Syntax error in HELLO option '${args[at]?.toString('latin1')}'`, 'latin1');
+      fail(`ERR Syntax error in HELLO option '${args[at].toString('latin1')}'`, 'latin1');
     }
   }
-  if (!connection.login.isAuthenticated) return refuse(server, slot, HELLO_NEEDS_LOGIN);
-  connection.resp = resp;
-  writeHello(server, connection, slot, resp);
+  return options;
 }
 
 function writeHello(server: Server, connection: ClientConnection, slot: ReplySlot, resp: RespVersion): void {

@@ -20,12 +20,9 @@ function publishHandler(kind: ChannelKind): Handler {
       respond(slot, pubSub.receivers(kind, channel));
       return;
     }
-    const publish = (): void => {
-      // Publish first: as in Redis, a publisher that is also subscribed gets the message before the reply.
-      const receivers = pubSub.publish(kind, channel, message);
-      respond(slot, receivers);
-    };
-    if (connection.replies.isFirst(slot) && !pubSub.isFull) publish();
+    const publish = (): void => respond(slot, pubSub.publish(kind, channel, message));
+    // As in Redis, a subscribed publisher gets the reply before its message: an exclusive command holds messages back.
+    if (connection.replies.isFirst(slot) && !pubSub.isFull && connection.subscriptions === undefined) publish();
     else connection.requests.runExclusive(slot, () => pubSub.whenWritable(publish));
   };
 }

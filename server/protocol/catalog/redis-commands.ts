@@ -61,7 +61,7 @@ function keysOf(text: string): KeySpec {
 }
 
 const ARGUMENT =
-  /([^\s()]+):([a-z-]+)(?:~"(.*?)")?(?:=(?:"(.*?)"|([\w.-]+)))?(?:#(\d))?(?:@([\d.]+))?(?:!([\d.]+))?([?*+]*)(\()?|(\))/g;
+  /([^\s()~]+):([a-z-]+)(?:~"(.*?)")?(?:=(?:"(.*?)"|([\w.-]+)))?(?:#(\d))?(?:@([\d.]+))?(?:!([\d.]+))?([?*+]*)(\()?|(\))/g;
 const ARGUMENT_FLAGS = { '?': 'optional', '*': 'multiple', '+': 'multiple_token' } as const;
 
 function argumentsOf(text: string): readonly ArgumentRow[] {

@@ -116,6 +116,8 @@ local function readNumber(text, at, takesInvalid)
   for _, pattern in ipairs(NUMBERS) do
     local digits = match(text, pattern, at)
     local number = digits and tonumber(digits)
+    -- This interpreter's `tonumber` drops the sign of a NaN.
+    if number ~= number and sub(digits, 1, 1) == '-' then number = -number end
     if number then return number, at + #digits end
   end
   return nil

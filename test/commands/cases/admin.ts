@@ -33,7 +33,7 @@ const memory: readonly Case[] = [
         'abc',
         '-1',
         '01',
-        ...[43, 44, 45, 60, 255, 256, 300, 1000, 5000].map((n) => 'x'.repeat(n)),
+        ...[31, 37, 38, 40, 41, 42, 60, 252, 253, 256, 300, 1000, 5000].map((n) => 'x'.repeat(n)),
       ].flatMap((value) => [`SET ${key} ${value}`, `MEMORY USAGE ${key}`]),
   ),
 ];

@@ -112,6 +112,7 @@ const client: readonly Case[] = [
     'CLIENT SETNAME "a\\nb"',
     'CLIENT SETNAME "\\xc3\\xa4"',
     'CLIENT SETNAME "\\x00"',
+    'CLIENT SETINFO Lib-Name "a b"',
     'CLIENT SETNAME !~',
     'CLIENT GETNAME',
     'CLIENT SETNAME "\\x7f"',

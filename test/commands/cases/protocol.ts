@@ -92,7 +92,7 @@ const multibulk: readonly Case[] = [
     '*2\r\n$4\r\nECHO\r\n!5\r\n',
     `${PING}*x\r\n${PING}`,
     `*${'1'.repeat(70_000)}`,
-    `*1\r\n$${'1'.repeat(70_000)}`,
+    '*1\r\n\0\r\n',
   ].map(rawLast),
   raw('*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$3\r\n\x00\r\n\r\nGET k\r\n*1\r\n$4\r\nPING\r\nPING inline\r\n'),
 ];

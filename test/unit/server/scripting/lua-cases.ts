@@ -303,3 +303,9 @@ math.random(3, 2)
 math.random(1, 2, 3)
 math.floor(2.5), math.max(1, 2), math.pi
 `);
+
+export const TONUMBER_CASES = lines(`
+tonumber('ffffffff',16), tonumber('ffffffffff',16), tonumber(' 0X123456789abcdef1 ','16'), tonumber(('f'):rep(20),16)
+tonumber('-1',16), tonumber('-0',16), tonumber('-ffffffffff',16), tonumber('+zzzzzzzzz',36.5), tonumber(('10'):rep(30),2)
+tonumber(12345678901,16), tonumber('-1.5e20',10), tonumber('fffffffffg',16), tonumber('',16), tonumber(nil), tonumber('7')
+`);

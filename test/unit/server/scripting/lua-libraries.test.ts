@@ -2,13 +2,20 @@ import test from 'ava';
 import fc from 'fast-check';
 import { Reference } from '../../../commands/reference.js';
 import { compareLibraries } from './library-comparison.js';
-import { BIT_CASES, CJSON_CASES, CMSGPACK_CASES, MATH_CASES, STRUCT_CASES } from './lua-cases.js';
+import { BIT_CASES, CJSON_CASES, CMSGPACK_CASES, MATH_CASES, STRUCT_CASES, TONUMBER_CASES } from './lua-cases.js';
 
 // Disable BUSY replies, because a script may exceed the default five-second threshold on a busy machine.
 const redis = await Reference.open('lua-libraries', ['--busy-reply-threshold', '0']);
 test.after.always(() => redis.close());
 
-const CASES = { cjson: CJSON_CASES, cmsgpack: CMSGPACK_CASES, struct: STRUCT_CASES, bit: BIT_CASES, math: MATH_CASES };
+const CASES = {
+  cjson: CJSON_CASES,
+  cmsgpack: CMSGPACK_CASES,
+  struct: STRUCT_CASES,
+  bit: BIT_CASES,
+  math: MATH_CASES,
+  tonumber: TONUMBER_CASES,
+};
 
 for (const [name, cases] of Object.entries(CASES)) {
   test(`${name} matches redis-server's results and errors`, async (t) => {
@@ -42,13 +49,15 @@ const text = fc.oneof(
   fc.uint8Array({ maxLength: 40 }).map(quoted),
   fc.integer({ min: 0, max: 300 }).map((length) => `('x'):rep(${length})`),
 );
+/** Redis hashes strings of 32 bytes or more differently, which changes the order in which a table is encoded. */
+const shortText = fc.uint8Array({ maxLength: 31 }).map(quoted);
 
 const { value } = fc.letrec<{ value: string; table: string }>((tie) => ({
   value: fc.oneof({ maxDepth: 4 }, number, text, fc.constantFrom('true', 'false', 'cjson.null'), tie('table')),
   table: fc.oneof(
     fc.array(tie('value'), { maxLength: 20 }).map((items) => `{${items.join(', ')}}`),
     fc
-      .array(fc.tuple(fc.oneof(text, fc.integer({ min: 1, max: 9 }).map(String)), tie('value')), { maxLength: 20 })
+      .array(fc.tuple(fc.oneof(shortText, fc.integer({ min: 1, max: 9 }).map(String)), tie('value')), { maxLength: 20 })
       .map((entries) => `{${entries.map(([key, item]) => `[${key}] = ${item}`).join(', ')}}`),
   ),
 }));

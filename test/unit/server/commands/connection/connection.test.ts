@@ -21,10 +21,10 @@ test('HELLO switches the protocol and returns server information', async (t) => 
   t.is(await client.ask('GET nothing'), '$-1\r\n');
 });
 
-test('a failed HELLO applies the options before the bad one but keeps the protocol, as in Redis', async (t) => {
+test('a failed HELLO changes neither the name nor the protocol, as in Redis', async (t) => {
   const client = await t.context.connect();
   await client.ask('HELLO 3 SETNAME me AUTH a b');
-  t.is(await client.ask('CLIENT GETNAME'), bulk('me'));
+  t.is(await client.ask('CLIENT GETNAME'), '$-1\r\n');
   t.is(await client.ask('GET nothing'), '$-1\r\n');
 });
 
@@ -62,7 +62,7 @@ test("CLIENT LIST and CLIENT INFO report Redis's fields, including library name 
   t.is(await one.ask('CLIENT SETINFO LIB-VER 6.0.0'), '+OK\r\n');
   t.is(
     await one.ask('CLIENT SETINFO LIB-NAME "a b"'),
-    '-ERR lib-name cannot contain spaces, newlines or special characters.\r\n',
+    '-ERR LIB-NAME cannot contain spaces, newlines or special characters.\r\n',
   );
   t.is(await one.ask('CLIENT SETINFO foo bar'), "-ERR Unrecognized option 'foo'\r\n");
   const list = await two.ask('CLIENT LIST');
