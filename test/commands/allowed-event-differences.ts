@@ -25,7 +25,7 @@ export const eventDifferences: readonly EventDifference[] = [
   },
   {
     reason: 'a missing stream causes an error but no keymiss event',
-    when: /^(?:XINFO|XREADGROUP|XCLAIM|XAUTOCLAIM) /i,
+    when: /^(?:XINFO|XREADGROUP|XCLAIM|XAUTOCLAIM|XACKDEL) /i,
     normalize: without('keymiss'),
   },
   {

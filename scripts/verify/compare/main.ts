@@ -5,11 +5,21 @@ import { TestCluster } from '../../../test/integration/processes.js';
 import { orUsage } from '../../harness/processes/command-line.js';
 import { type Plan, readPlan, USAGE } from './plan.js';
 
+/** Every sequence runs `FLUSHALL` and `KEYS`, whose cost grows with the number of partitions. */
+const NODE_ARGS = ['--partitions', '16', '--login-delay-max-ms', '0'];
+
+const PROGRESS_SEQUENCES = 500;
+
+function onProgress(count: number): void {
+  if (count % PROGRESS_SEQUENCES === 0)
+    console.error(`${count * SEQUENCE_COMMANDS} commands after ${Math.round(process.uptime())} s`);
+}
+
 async function compare(nodeCount: number, { run }: Plan): Promise<void> {
-  const cluster = await TestCluster.start({ nodeCount, args: ['--login-delay-max-ms', '0'] });
+  const cluster = await TestCluster.start({ nodeCount, args: NODE_ARGS });
   try {
     let mismatches = 0;
-    for await (const text of randomMismatches(cluster.ports, run)) {
+    for await (const text of randomMismatches(cluster.ports, { ...run, onProgress })) {
       console.log(text);
       mismatches++;
     }

@@ -267,7 +267,7 @@ export class ObservedKeys implements Keys {
         access.flags =
           HAS_FACTS | (isChanged ? CHANGED : 0) | (states.has(name) && access.before === undefined ? WAS_MISSING : 0);
         // A key may be repeated, as in `MSET a 1 a 2`.
-        if (states.has(name)) states.set(name, access.after);
+        if (states.has(name)) states.set(name, access.kind === 'delete' ? undefined : access.after);
       }
       this.#end(step);
     };

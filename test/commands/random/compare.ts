@@ -15,6 +15,8 @@ export interface RandomRun {
   readonly hasEvents?: boolean;
   /** Shrinks the first mismatch of each command, which needs a running Redis. */
   readonly shrinks?: boolean;
+  /** Called with the number of sequences compared so far. */
+  readonly onProgress?: (count: number) => void;
 }
 
 /** Redis notices the timeout of a blocked command only this many times per second. */
@@ -25,7 +27,7 @@ const EVENT_EXAMPLES_MAX = 15;
 /** Runs sequences through the nodes at `ports`, and yields a description of each one that differs. */
 export async function* randomMismatches(
   ports: readonly number[],
-  { sequences, seed: firstSeed = SEED, only = /./, hasEvents = true, shrinks = false }: RandomRun,
+  { sequences, seed: firstSeed = SEED, only = /./, hasEvents = true, shrinks = false, onProgress }: RandomRun,
 ): AsyncGenerator<string> {
   const grammars = GRAMMARS.filter(({ name, group }) => only.test(name) || only.test(group));
   if (grammars.length === 0) throw new RangeError(`no command matches ${only}`);
@@ -44,6 +46,7 @@ export async function* randomMismatches(
     for (let seed = firstSeed; seed < firstSeed + sequences; seed++) {
       const sequence = randomSequence(seed, grammars);
       const mismatch = await check(sequence);
+      onProgress?.(seed - firstSeed + 1);
       if (mismatch === undefined) continue;
       const { subject } = mismatch;
       const count = (counts.get(subject) ?? 0) + 1;

@@ -1,6 +1,6 @@
 /** Keeps random commands comparable: the data that they leave must not depend on timing or chance. */
 import type { Prng } from '../../simulation/prng.js';
-import { FIXTURES } from './vocabulary.js';
+import { FIXTURES, FUTURE_ID } from './vocabulary.js';
 
 /** Commands that are never generated. The example cases and the integration tests cover them. */
 export const EXCLUDED: readonly RegExp[] = [
@@ -60,6 +60,8 @@ export function makeDeterministic(words: string[], prng: Prng): string[] {
   // Redis reads the digits at the start of a malformed key count here, although the command itself rejects it.
   if (name === 'COMMAND') return words.map((word) => (/^[ +]?\d/.test(word) && !isInteger(word, 0, 1e9) ? 'x' : word));
   if (name === 'CLIENT' && words[1] === 'LIST') return words.slice(0, 4);
+  // A timer in Redis discards the idempotency records of entries with old IDs.
+  if (name === 'XIDMPRECORD' && /^[ +]?0?[1-9]/.test(words[4] ?? '')) words[4] = FUTURE_ID;
   if (name === 'SCAN' && last > 0) words.splice(2, 0, 'COUNT', '1000');
   if (name === 'SPOP' && (last === 1 || isInteger(words[2], 1, 99))) words[2] = '100';
   // Sketches have their own keys, because Redis's PFCOUNT modifies the string and ours does not.

@@ -12,6 +12,7 @@ interface Fixture {
   readonly read: readonly string[];
 }
 
+export const FUTURE_ID = '4102444800000-0';
 const STREAM = ['XADD K 1-0 a 1', 'XADD K 2-0 b 2', 'XADD K 2-1 c 3', 'XADD K 3-0 a 4', 'XGROUP CREATE K g 0'];
 const READ_SORTED_SET = ['ZRANGE K 0 -1 WITHSCORES'];
 
@@ -37,7 +38,7 @@ export const FIXTURES: Readonly<Record<string, Fixture>> = {
   geo: { keys: list('geo1 geo2'), fill: [['GEOADD K 13.4 52.5 a 13.36 38.11 b 15.08 37.5 c']], read: READ_SORTED_SET },
   stream: {
     keys: list('log1 log2'),
-    fill: [STREAM, [...STREAM, 'XREADGROUP GROUP g ann COUNT 3 STREAMS K >']],
+    fill: [STREAM, [...STREAM, 'XREADGROUP GROUP g ann COUNT 3 STREAMS K >'], [...STREAM, `XADD K ${FUTURE_ID} a 5`]],
     read: ['XINFO STREAM K FULL'],
   },
   array: {
@@ -105,7 +106,7 @@ const POOLS: readonly (readonly [RegExp, readonly string[]])[] = [
   [/ group:/, list('g g g g h')],
   [/ consumer:/, list('ann bob')],
   [/ (min-idle-time|ms):/, list('0 0 0 5000000')],
-  [/ xadd id:/i, list('3-1 4-0 4-* 5-1 5-* 6 7-0 8-* 9-0 9-* 5-18446744073709551615')],
+  [/ xadd id:/i, [FUTURE_ID, ...list('3-1 4-0 4-* 5-1 5-* 6 7-0 8-* 9-0 9-* 5-18446744073709551615')]],
   [/ xread id:/i, [...IDS, ...list('$ + + +')]],
   [/ xreadgroup id:/i, list('> > > 0 2-0')],
   [/ [pi]id:/, list('p q')],
