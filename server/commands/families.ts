@@ -35,11 +35,7 @@ const FAMILIES: readonly (readonly [group: string, name: string, promise?: strin
     'lists',
     '[Blocked clients are served in arrival order](#blocking-commands), across all nodes. `LMOVE` and `LMPOP` are atomic. [Concurrent changes merge](#when-two-nodes-change-a-key-at-once)',
   ],
-  [
-    'hash',
-    'hashes',
-    '[Concurrent changes merge](#when-two-nodes-change-a-key-at-once)',
-  ],
+  ['hash', 'hashes', '[Concurrent changes merge](#when-two-nodes-change-a-key-at-once)'],
   ['set', 'sets', '[Concurrent changes merge](#when-two-nodes-change-a-key-at-once)'],
   [
     'sorted-set',

@@ -35,7 +35,9 @@ test('a cluster of disk format 8 serves its data, function library and user thro
 });
 
 function recordedReplies(): readonly (readonly [Command, unknown])[] {
-  return JSON.parse(execFileSync('tar', ['xzOf', archivePath(FORMAT_8.archive), 'replies.json'], { encoding: 'utf8' }));
+  const text = execFileSync('tar', ['xzOf', archivePath(FORMAT_8.archive), 'replies.json'], { encoding: 'utf8' });
+  // The release did not list a user's default payload flag.
+  return JSON.parse(text.replace(/"flags",\s*\[\s*"on"/, '$&,"sanitize-payload"'));
 }
 
 /** The reply in the form of `replies.json`, which records a cart as its sorted siblings. */

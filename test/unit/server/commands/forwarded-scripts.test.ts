@@ -98,7 +98,10 @@ test.serial('a long-running script moves back to its origin node, where it can b
 test.serial('scripts are not forwarded if the origin node must check or observe their commands', async (t) => {
   const { client, origin, sent } = await open(t);
   await client.ask('ACL SETUSER u on >p ~* &* +@all -incr');
-  t.regex(await (await origin.connect()).ask(`AUTH u p\r\n${COUNT}`), /ACL failure in script: User u has no permissions to run the 'incr' command/);
+  t.regex(
+    await (await origin.connect()).ask(`AUTH u p\r\n${COUNT}`),
+    /ACL failure in script: User u has no permissions to run the 'incr' command/,
+  );
   t.regex(await (await origin.connect()).ask(`HELLO 3\r\nCLIENT TRACKING on\r\n${COUNT}`), /:1\r\n/);
   await client.ask('CONFIG SET notify-keyspace-events KA');
   t.is(await client.ask(COUNT), ':2\r\n');

@@ -65,7 +65,7 @@ test('Redis options report their effective value and can be set', (t) => {
     ]),
     {
       name: 'notify-keyspace-events',
-      reason: "Invalid event class character. Use 'Ag$lshzxeKEtmdn'.",
+      reason: "Invalid event class character. Use 'Ag$lshzxeKEtmdnocaSTIV'.",
     },
   );
   t.is(settings.config.timeout, 0);

@@ -69,5 +69,5 @@ test("on request, flags that describe a command's effect on the key are appended
 test('a reply has no effect flags if they were not requested or the node does not support them', (t) => {
   const reply = openKey().run(requestOf('rpush k a'));
   t.is(reply.toString(), ':1\r\n');
-  t.deepEqual(splitFacts(reply), { reply, facts: 0 });
+  t.deepEqual(splitFacts(reply), { reply, facts: 0, fields: [] });
 });

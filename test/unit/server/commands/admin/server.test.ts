@@ -23,8 +23,8 @@ test('COMMAND DOCS documents arguments and subcommands', async (t) => {
   t.is(
     await client.ask('COMMAND DOCS echo'),
     `%1\r\n${bulk('echo')}%5\r\n${bulk('summary')}${bulk('Returns the message')}${bulk('since')}${bulk('1.0.0')}` +
-      `${bulk('group')}${bulk('connection')}${bulk('complexity')}${bulk('O(1)')}${bulk('arguments')}*1\r\n%2\r\n` +
-      `${bulk('name')}${bulk('message')}${bulk('type')}${bulk('string')}`,
+      `${bulk('group')}${bulk('connection')}${bulk('complexity')}${bulk('O(1)')}${bulk('arguments')}*1\r\n%3\r\n` +
+      `${bulk('name')}${bulk('message')}${bulk('type')}${bulk('string')}${bulk('display_text')}${bulk('message')}`,
   );
   const config = await client.ask('COMMAND DOCS config');
   t.true(config.includes(`${bulk('subcommands')}%5\r\n${bulk('config|get')}%5\r\n`));

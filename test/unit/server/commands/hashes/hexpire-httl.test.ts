@@ -52,7 +52,7 @@ test.serial('NX, XX, GT and LT apply per field, and no expiry counts as infinite
   t.is(await client.ask('HEXPIRETIME when FIELDS 2 a b'), integers(FAR_S + 1, FAR_S + 1));
 });
 
-test.serial('field expiry commands reject invalid arguments with the errors of Redis 7.4', async (t) => {
+test.serial('field expiry commands reject invalid arguments with the errors of Redis', async (t) => {
   const client = await live.connect();
   await client.ask('SET text v');
   const refusals = {
@@ -62,11 +62,12 @@ test.serial('field expiry commands reject invalid arguments with the errors of R
     'HEXPIRE none -1 FIELDS 1 a': '-ERR invalid expire time, must be >= 0\r\n',
     'HEXPIRE none 70368744178 FIELDS 1 a': "-ERR invalid expire time in 'hexpire' command\r\n",
     'HPEXPIREAT none 70368744177664 FIELDS 1 a': "-ERR invalid expire time in 'hpexpireat' command\r\n",
-    'HEXPIRE none 1 1 a b': MISPLACED,
-    'HEXPIRE none 1 ZZ FIELDS 1 a': MISPLACED,
+    'HEXPIRE none 1 1 a b': '-ERR unknown argument: 1\r\n',
+    'HEXPIRE none 1 ZZ FIELDS 1 a': '-ERR unknown argument: ZZ\r\n',
+    'HTTL none FIELD 1 a': MISPLACED,
     'HEXPIRE none 1 FIELDS 0 a': '-ERR Parameter `numFields` should be greater than 0\r\n',
-    'HEXPIRE none 1 FIELDS 2 a': UNEQUAL,
-    'HEXPIRE none 1 NX FIELDS 1': UNEQUAL,
+    'HEXPIRE none 1 FIELDS 2 a': '-ERR wrong number of arguments\r\n',
+    'HEXPIRE none 1 NX FIELDS 1': '-ERR FIELDS requires at least numfields and one field argument\r\n',
     'HTTL none FIELDS x a': '-ERR Number of fields must be a positive integer\r\n',
     'HPERSIST none FIELDS 1 a b': UNEQUAL,
     'HEXPIRE none 1 FIELDS a': "-ERR wrong number of arguments for 'hexpire' command\r\n",

@@ -88,6 +88,8 @@ test.serial('a backup defaults to the oldest RDB version that can hold its keys'
   await ask('XADD', 'stream', '1-1', 'f', 'v');
   await ask('XGROUP', 'CREATE', 'stream', 'group', 0);
   await ask('XREADGROUP', 'GROUP', 'group', 'worker', 'STREAMS', 'stream', '>');
+  // Only the newer stream format can record that a consumer has never been active.
+  await ask('XGROUP', 'CREATECONSUMER', 'stream', 'group', 'idle');
   t.regex((await backUp('7.0')).toString('latin1'), /^REDIS0010/);
   t.true((await backUp('any', '--version', '8')).includes('\x15\x06stream'));
   await ask('HSET', 'hash', 'goes', 2);

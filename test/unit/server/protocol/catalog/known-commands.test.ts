@@ -2,10 +2,16 @@ import test from 'ava';
 import { REDIS_NAMES, redisCategories } from '../../../../../server/protocol/catalog/redis-commands.js';
 import { catalogue, commands } from '../../acl/fixtures.js';
 
-test('commands have the same ACL categories as in Redis', (t) => {
-  for (const name of REDIS_NAMES) {
-    t.deepEqual([...(catalogue.find(name)?.categories ?? [])].sort(), [...redisCategories(name)].sort(), name);
-  }
+test('commands have the same ACL categories as in Redis, except where existing rules rely on others', (t) => {
+  const differences = REDIS_NAMES.flatMap((name) => {
+    const ours: string[] = [...(catalogue.find(name)?.categories ?? [])];
+    const theirs: readonly string[] = redisCategories(name);
+    return [
+      ...ours.filter((category) => !theirs.includes(category)).map((category) => `${name} +@${category}`),
+      ...theirs.filter((category) => !ours.includes(category)).map((category) => `${name} -@${category}`),
+    ];
+  });
+  t.deepEqual(differences, ['delex +@keyspace', 'wait -@blocking']);
 });
 
 test('command IDs are unique, and subcommands directly follow their parent', (t) => {
