@@ -1,9 +1,20 @@
+import { STREAM_FORMS } from '../../server/datatypes/rdb/stream-writer.js';
 import type { AllowedDifference } from './allowed-differences.js';
 
 /** Matches the idle time of a consumer or pending entry, in ms: a small value, plus any offset set by the case. */
-const IDLE = /(\$4\r\nidle\r\n|\$8\r\ninactive\r\n|\r\n\d+-\d+\r\n\$\d+\r\n\w+\r\n):(?:\d{1,4}|5000\d{3})\r\n/g;
+const IDLE =
+  /(\$4\r\nidle\r\n|\$8\r\ninactive\r\n|\r\n(?:\d+-\d+|now)\r\n\$\d+\r\n.*(?:\r\n)+):(?:\d{1,4}|500\d{4}|21474\d{5}|42949\d{5}|now)\r\n/g;
+
+const STREAM_TYPES = Object.values(STREAM_FORMS).map(({ type }) => type);
 
 export const streamDifferences: readonly AllowedDifference[] = [
+  {
+    reason: 'the payload of a stream contains generated IDs and delivery times',
+    when: /^DUMP/,
+    after: /^X(?:READGROUP|CLAIM|AUTOCLAIM|GROUP CREATECONSUMER|ADD .* \*)/m,
+    mayBeAbsent: true,
+    normalize: (reply) => (STREAM_TYPES.includes(reply.charCodeAt(reply.indexOf('\n') + 1)) ? 'a stream' : reply),
+  },
   {
     reason: 'our radix tree counts in XINFO STREAM are what Redis would report if nothing had been deleted',
     when: /^XINFO STREAM/i,

@@ -92,7 +92,7 @@ const exists: Handler = ({ server, slot, args }) => {
 };
 
 const flush: Handler = ({ server, slot, args }) => {
-  if (args.length > 3 || !['', 'SYNC', 'ASYNC'].includes(keyword(args[2] ?? Buffer.alloc(0)))) {
+  if (args.length > 3 || (args.length === 3 && !['SYNC', 'ASYNC'].includes(keyword(args[2])))) {
     return refuse(server, slot, 'ERR SCRIPT FLUSH only support SYNC|ASYNC option');
   }
   void server.node.scripts.flush().then(() => {

@@ -61,6 +61,7 @@ export const idempotencyCommands: readonly CommandRow[] = [
   onKey(STREAM, {
     name: 'xidmprecord',
     summary: 'Record the idempotency id of an existing entry',
+    check: (args) => (parseId(args[4]) === undefined ? INVALID_ID : undefined),
     run: record,
   }),
 ];

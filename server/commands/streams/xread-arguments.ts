@@ -35,7 +35,7 @@ export function streamPositions(args: readonly Buffer[]): readonly number[] {
     const word = keyword(args[at]);
     if (word === 'STREAMS') {
       const words = args.length - at - 1;
-      return words % 2 === 0 ? Array.from({ length: words / 2 }, (_, index) => at + 1 + index) : [];
+      return Array.from({ length: Math.floor(words / 2) }, (_, index) => at + 1 + index);
     }
     const values = VALUES.get(word);
     if (values === undefined) break;

@@ -55,8 +55,18 @@ export function makeDeterministic(words: string[], prng: Prng): string[] {
     // Redis would try to build a reply with that many elements.
     if (/RAND/.test(name) && word === '-9223372036854775807') words[at] = '-3';
   }
+  // How much an approximate trim removes depends on deleted entries, unless it removes all entries or none.
+  const minIdAt = words.findIndex((word, at) => /^MINID$/i.test(word) && words[at + 1] === '~');
+  if (minIdAt > 0 && /^[ +]?0?[1-9]/.test(words[minIdAt + 2] ?? '')) words[minIdAt + 2] = '9999999999999';
+  // Elements with equal alphabetic weights have no defined order.
+  if (/^SORT\S* .*BY \S*\*/is.test(words.join(' '))) return words.filter((word) => !/^ALPHA$/i.test(word));
+  // Redis documents these conditions as mutually exclusive, but enforces that in one order only.
+  const comparisonAt = name === 'SET' ? words.findIndex((word) => /^IF/i.test(word)) : -1;
+  if (comparisonAt > 0) return words.filter((word, at) => at < comparisonAt || !/^[NX]X$/i.test(word));
   // Our extensions make longer forms of these commands valid: CONTEXT, VERSION, and Valkey's client filters.
   if (name === 'GET' || name === 'DUMP') return words.slice(0, 2);
+  // Redis quotes an unknown argument with its line breaks, which makes the reply malformed.
+  if (name === 'FUNCTION' && words[1] === 'LIST') return words.map((word) => word.replace('\r\n', ''));
   // Redis reads the digits at the start of a malformed key count here, although the command itself rejects it.
   if (name === 'COMMAND') return words.map((word) => (/^[ +]?\d/.test(word) && !isInteger(word, 0, 1e9) ? 'x' : word));
   if (name === 'CLIENT' && words[1] === 'LIST') return words.slice(0, 4);

@@ -115,9 +115,13 @@ class StepSource {
   }
 
   #several(isSession: boolean): Command[] {
-    const grammars = this.grammars.filter(({ name }) => SESSION.test(name) === isSession && !SENT_ALONE.test(name));
+    // `CLIENT REPLY OFF` in a transaction makes Redis send an incomplete reply, so a session has only one of the two.
+    const omitted = this.prng.pick(['multi', 'client|reply']);
+    const grammars = this.grammars.filter(
+      ({ name }) => name !== omitted && SESSION.test(name) === isSession && !SENT_ALONE.test(name),
+    );
     const length = Math.min(this.remaining, this.prng.between(1, isSession ? 8 : 4));
-    return Array.from({ length }, () => this.#command(this.prng.pick(grammars)));
+    return Array.from({ length }, () => this.#command(this.prng.pick(grammars.length > 0 ? grammars : this.grammars)));
   }
 
   #command(grammar: Grammar): Command {
