@@ -60,8 +60,9 @@ export const NUMBERS: readonly string[] = [
 
 /**
  * Returns numeric arguments for an expiry option or command, except those that would expire the key in the middle of a
- * case.
+ * case, or between recording and replay (2^31 seconds is in 2038).
  */
 export function numbersFor(expiry: string): readonly string[] {
-  return expiry.endsWith('AT') ? NUMBERS : NUMBERS.filter((number) => number !== '1');
+  const unstable = expiry.endsWith('AT') ? '2147483648' : '1';
+  return NUMBERS.filter((number) => number !== unstable);
 }

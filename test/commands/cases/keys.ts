@@ -243,7 +243,7 @@ const dumps: readonly Case[] = [
 
 const restores: readonly Case[] = [
   ['RESTORE', 'RESTORE k', 'RESTORE k 0', `RESTORE k 0 ${PAYLOAD}`, 'GET k', 'PTTL k', `RESTORE k 0 ${PAYLOAD}`],
-  [...WRONG_PAYLOADS.flatMap((payload) => [`RESTORE k 0 ${payload}`, 'GET k'])],
+  [...WRONG_PAYLOADS.flatMap((payload) => [`RESTORE k 0 ${payload}`, 'GETDEL k'])],
   [...RIGHT_PAYLOADS.flatMap((payload) => [`RESTORE k 0 ${payload} REPLACE`, 'GET k', 'OBJECT ENCODING k'])],
   [...numbersFor('PX').flatMap((number) => [`RESTORE k ${number} ${PAYLOAD}`, 'EXISTS k', 'DEL k'])],
   [...NUMBERS.flatMap((number) => [`RESTORE k ${number} ${PAYLOAD} ABSTTL`, 'EXISTS k', 'DEL k'])],
