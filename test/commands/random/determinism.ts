@@ -63,6 +63,8 @@ export function makeDeterministic(words: string[], prng: Prng): string[] {
   // Redis documents these conditions as mutually exclusive, but enforces that in one order only.
   const comparisonAt = name === 'SET' ? words.findIndex((word) => /^IF/i.test(word)) : -1;
   if (comparisonAt > 0) return words.filter((word, at) => at < comparisonAt || !/^[NX]X$/i.test(word));
+  // Redis truncates this index to 32 bits, and overwrites an element that the client did not name.
+  if (name === 'LSET' && Math.abs(Number(words[2])) >= 2 ** 31) words[2] = '1000';
   // Our extensions make longer forms of these commands valid: CONTEXT, VERSION, and Valkey's client filters.
   if (name === 'GET' || name === 'DUMP') return words.slice(0, 2);
   // Redis quotes an unknown argument with its line breaks, which makes the reply malformed.
