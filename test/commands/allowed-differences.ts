@@ -59,6 +59,14 @@ export const allowedDifferences: readonly AllowedDifference[] = [
   ...monitoringDifferences,
   ...streamDifferences,
   {
+    reason: 'the last digits of a stored distance depend on the math library',
+    when: /^B?Z/,
+    after: /STOREDIST/i,
+    mayBeAbsent: true,
+    normalize: (reply) =>
+      reply.replaceAll(/(?:\$\d+\r\n|,)(-?\d+\.\d{6,})/g, (_whole, number) => Number(number).toPrecision(10)),
+  },
+  {
     reason: 'WAIT is not in the ACL category @blocking, so that existing users keep the command',
     when: /^COMMAND INFO wait$/,
     normalize: (reply) => JSON.stringify(treeOf(reply)[0].slice(0, 6)),

@@ -34,7 +34,7 @@ export const streamDifferences: readonly AllowedDifference[] = [
 ];
 
 /** Masks IDs, timestamps and idle times, which depend on the clock. */
-function maskTimes(reply: string): string {
+export function maskTimes(reply: string): string {
   return reply
     .replaceAll(/\d{13}-\d+/g, 'now')
     .replaceAll(/:\d{13}/g, ':now')

@@ -3,7 +3,7 @@
  * results come from a recording, which `npm run record` writes.
  */
 import { createHash } from 'node:crypto';
-import { existsSync, readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { brotliCompressSync, brotliDecompressSync } from 'node:zlib';
 import { infoField } from '../../scripts/harness/processes/send-command.js';
@@ -62,6 +62,8 @@ export class Reference {
   async close(): Promise<void> {
     if (this.server === undefined) return;
     await this.server.stop();
-    if (IS_RECORDING) writeFileSync(this.path, brotliCompressSync(JSON.stringify(this.#results)));
+    if (!IS_RECORDING) return;
+    mkdirSync(RECORDINGS, { recursive: true });
+    writeFileSync(this.path, brotliCompressSync(JSON.stringify(this.#results)));
   }
 }

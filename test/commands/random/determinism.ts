@@ -65,6 +65,9 @@ export function makeDeterministic(words: string[], prng: Prng): string[] {
   if (comparisonAt > 0) return words.filter((word, at) => at < comparisonAt || !/^[NX]X$/i.test(word));
   // Redis truncates this index to 32 bits, and overwrites an element that the client did not name.
   if (name === 'LSET' && Math.abs(Number(words[2])) >= 2 ** 31) words[2] = '1000';
+  // Entries that were delivered in the same millisecond are claimed in any order, so all of them must be claimed.
+  if (name === 'XREADGROUP' && words.some((word) => /^CLAIM$/i.test(word)))
+    return words.map((word, at) => (/^COUNT$/i.test(words[at - 1]) && isInteger(word, 1, 99) ? '100' : word));
   // Our extensions make longer forms of these commands valid: CONTEXT, VERSION, and Valkey's client filters.
   if (name === 'GET' || name === 'DUMP') return words.slice(0, 2);
   // Redis quotes an unknown argument with its line breaks, which makes the reply malformed.

@@ -1,5 +1,6 @@
 /** Decides whether two replies to a random command mean the same, given what Redis leaves to chance or to the clock. */
 import { allowedDifferences } from '../allowed-differences.js';
+import { maskTimes } from '../allowed-stream-differences.js';
 import { repliesIn } from '../reply-tree.js';
 
 /** Maximum delay between the two servers running a command on a busy machine. Random TTLs are further apart. */
@@ -12,6 +13,7 @@ const SERVER_SPECIFIC =
   /^(?:\S+ HELP$|INFO|TIME|LASTSAVE|LOLWUT|ROLE|MEMORY|LATENCY|SLOWLOG|MODULE LIST|CONFIG GET|ACL (?:LOG|CAT)|COMMAND (?:COUNT|LIST|DOCS|INFO$)|CLIENT (?:ID|INFO|LIST)|OBJECT IDLETIME)/;
 const UNORDERED = /^(?:SMEMBERS|SINTER|SUNION|SDIFF|SPOP|KEYS|HKEYS|HVALS|S?SCAN|HSCAN .*NOVALUES)\b/i;
 const UNORDERED_PAIRS = /^(?:HGETALL|[HZ]SCAN) /;
+const CLAIMS = /^XREADGROUP .*CLAIM/i;
 const RANDOM = /^(?:[SZ]RANDMEMBER|HRANDFIELD|RANDOMKEY)\b/;
 
 export interface ReplyContext {
@@ -32,6 +34,17 @@ export function areEquivalent(
   if (SERVER_SPECIFIC.test(line) && same((reply) => (reply.startsWith('-') ? reply : reply.charAt(0)))) return true;
   if (UNORDERED.test(line) && same((reply) => sorted(reply, 1))) return true;
   if (UNORDERED_PAIRS.test(line) && same((reply) => sorted(reply, 2))) return true;
+  if (
+    CLAIMS.test(line) &&
+    same((reply) =>
+      maskTimes(reply)
+        .replaceAll(/:\d+(?=\r\n:)/g, '')
+        .split('\r\n')
+        .sort()
+        .join(),
+    )
+  )
+    return true;
   if (RANDOM.test(line) && same(shapeOf)) return true;
   if (haveSameTimes(line, redis, ours, elapsedMs)) return true;
   return allowedDifferences.some(
