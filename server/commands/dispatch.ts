@@ -239,6 +239,8 @@ export class Dispatcher implements RequestHandler {
   ): void {
     if (command.row.flags.includes('no_multi')) {
       this.#reject(connection, slot, 'ERR Command not allowed inside a transaction', command);
+    } else if (command.row.hasValidForm?.(args) === false) {
+      this.#reject(connection, slot, wrongArity(command.fullName), command);
     } else if (transaction.add(args)) {
       if (mayWrite(connection, command)) transaction.writes = true;
       if (takesMemory(connection, command)) transaction.mayGrowMemory = true;

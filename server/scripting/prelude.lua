@@ -61,7 +61,7 @@ function globals.unpack(list, first, last)
   if first and type(list) == 'table' then
     local from, to = tonumber(first), tonumber(last or #list)
     if from and to then
-      if to - from <= -1 then return end
+      if to - from <= -1 or to >= 2 ^ 31 then return end
       if not (to - from < RESULTS_MAX) then error('too many results to unpack', 2) end
     end
   end

@@ -126,7 +126,8 @@ function dryRun({ server, args, slot }: Call) {
   if (user === undefined) fail(`ERR User '${textOf(args[2])}' not found`, 'latin1');
   const request = args.slice(3);
   const command = server.commands.resolve(request) ?? fail(`ERR Command '${textOf(args[3])}' not found`, 'latin1');
-  if (!command.matchesArity(request.length)) fail(wrongArity(command.fullName));
+  if (!command.matchesArity(request.length) || command.row.hasValidForm?.(request) === false)
+    fail(wrongArity(command.fullName));
   const denial = denialOf(user, command, request);
   if (denial === undefined) return respond(slot, OK);
   respond(slot, binary(denialReason(user, command, denial, request)));

@@ -43,12 +43,15 @@ const PAYLOAD_ERRORS: Readonly<Record<Exclude<PayloadError, 'too long'>, string>
   'unknown type': 'ERR Bad data format: values of this type are not known here',
 };
 
+function isValidDump(args: readonly Buffer[]): boolean {
+  return args.length === 2 || (args.length === 4 && keyword(args[2]) === 'VERSION');
+}
+
 const dump: Handler = (call) => {
   const { args } = call;
-  const hasVersion = args.length === 4 && keyword(args[2]) === 'VERSION';
-  if (args.length !== 2 && !hasVersion) fail(wrongArity('dump'));
+  if (!isValidDump(args)) fail(wrongArity('dump'));
   const address = keyAt(call, 1);
-  if (hasVersion) {
+  if (args.length > 2) {
     const version = Number(parseInt64(args[3]));
     if (!(version >= RDB_VERSION.redis70 && version <= RDB_VERSION.redis88)) fail(BAD_VERSION);
     return runDirectly(call, (keys) => dumpVersion(call, keys, address, version));
@@ -204,6 +207,7 @@ export const dumpCommands: readonly CommandRow[] = [
       'O(1) to access the key and additional O(N*M) to serialize it, where N is the number of Redis objects composing the value and M their average size. For small string values the time complexity is thus O(1)+O(1*M) where M is small, so simply O(1).',
     summary: 'Serialize a value in RDB format; with VERSION, also return its expiry and siblings',
     arity: -2,
+    hasValidForm: isValidDump,
     extraArguments: [{ name: 'rdb-version', type: 'integer', token: 'VERSION', flags: ['optional'] }],
     run: dump,
   },

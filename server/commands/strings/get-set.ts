@@ -30,10 +30,14 @@ import { contextReply } from './context-reply.js';
 import { contextOfPlainPut, contextOfToken, putPlain, setWithOptions } from './put-string.js';
 import { parseSetArguments } from './set-arguments.js';
 
+function isValidGet(args: readonly Buffer[]): boolean {
+  return args.length === 2 || (args.length === 3 && keyword(args[2]) === 'CONTEXT');
+}
+
 const get: Handler = (call) => {
   const { server, connection, args } = call;
   const address = keyAt(call, 1);
-  if (args.length > 2 && !(args.length === 3 && keyword(args[2]) === 'CONTEXT')) fail(wrongArity('get'));
+  if (!isValidGet(args)) fail(wrongArity('get'));
   if (args.length === 3 || keepsSiblings(server, address)) getWithContext(call);
   else connection.session.get(address, call, replyNewest);
 };
@@ -139,6 +143,7 @@ export const stringCommands: readonly CommandRow[] = [
   {
     name: 'get',
     arity: -2,
+    hasValidForm: isValidGet,
     summary: 'Get the value of a key; with CONTEXT, get all siblings and a context token',
     extraArguments: [{ name: 'context', type: 'pure-token', token: 'CONTEXT', flags: ['optional'] }],
     run: get,
