@@ -29,8 +29,8 @@ export const eventDifferences: readonly EventDifference[] = [
     normalize: without('keymiss'),
   },
   {
-    reason: 'member order in large sets depends on the hash function',
-    when: /^SORT k BY k\* DESC /i,
+    reason: 'member order in sets and sorted sets depends on the hash function',
+    when: /^SORT(?:_RO)? .*BY /i,
     normalize: (events) => events.toSorted(),
   },
 ];

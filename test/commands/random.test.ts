@@ -8,6 +8,9 @@ import { compareRandom } from './random/compare.js';
 const OPTIONS = { loginDelayMaxMs: 0 };
 const STRICT = { ...OPTIONS, strict: true };
 const ROW_PER_ELEMENT = { smallElementsMax: 0 };
+/** A strict transaction cannot contain commands on a whole database. */
+const ON_NAMED_KEYS =
+  /^(?:string|bitmap|list|set|hash|sorted-set|geo|stream|array|hyperloglog|del|copy|rename.*|p?expire.*)$/;
 const CLUSTER_SEQUENCES = byMode(4, 60);
 
 const single = async (smallElementsMax: number) => [
@@ -42,7 +45,7 @@ for (const [name, sequences, start] of SETUPS) {
     t.teardown(async () => {
       await Promise.all(nodes.map((node) => node.stop()));
     });
-    await t.notThrowsAsync(compareRandom(nodes, sequences));
+    await t.notThrowsAsync(compareRandom(nodes, sequences, name.includes('strict') ? ON_NAMED_KEYS : undefined));
   });
 }
 

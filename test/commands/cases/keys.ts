@@ -193,7 +193,7 @@ const objects: readonly Case[] = [
 const word = (bytes: Buffer): string =>
   `"${Array.from(bytes, (byte) => `\\x${byte.toString(16).padStart(2, '0')}`).join('')}"`;
 const dumpString = (value: Buffer): Buffer => dumped({ type: 'string', words: [value] });
-export const payloadOf = (value: string): string => word(dumpString(Buffer.from(value, 'latin1')));
+const payloadOf = (value: string): string => word(dumpString(Buffer.from(value, 'latin1')));
 /** Builds a DUMP payload with an arbitrary body and a valid footer. */
 function forged(...body: readonly number[]): string {
   const bytes = Buffer.from([...body, 10, 0]);

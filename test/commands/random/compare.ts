@@ -62,10 +62,14 @@ export async function* randomMismatches(
 }
 
 /** Rejects at the first sequence that differs. */
-export async function compareRandom(nodes: readonly { port: number }[], sequences: number): Promise<void> {
+export async function compareRandom(
+  nodes: readonly { port: number }[],
+  sequences: number,
+  only?: RegExp,
+): Promise<void> {
   for await (const text of randomMismatches(
     nodes.map(({ port }) => port),
-    { sequences },
+    { sequences, only },
   ))
     throw new Error(`${text}\nFor a shorter example: npm run compare -- --commands 100 --seed SEED`);
 }

@@ -22,6 +22,9 @@ export const NOT_IN_SCRIPTS =
 /** Redis 8.8 omits the reply to a failed login that follows other commands in a pipeline or transaction. */
 export const SENT_ALONE = /^(?:auth|hello)$/i;
 
+/** A transaction that we restart finds the scripts that its first run has cached, so these commands go last. */
+export const READS_SCRIPT_CACHE = /^(?:SCRIPT EXISTS|EVALSHA)/;
+
 const TTL_AFTER_KEY = /^(?:H?P?EXPIRE|P?SETEX|RESTORE|RESTORE-ASKING)$/;
 const TTL_IN_MS = /^(?:H?PEXPIRE|PSETEX|RESTORE.*|PX)$/;
 const SKETCHES = FIXTURES.hyperloglog.keys;
@@ -52,6 +55,11 @@ export function makeDeterministic(words: string[], prng: Prng): string[] {
     if (/^[HSZ]?SCAN$/.test(name) && at === (name === 'SCAN' ? 1 : 2) && /^ ?\+?\d{1,19}$/.test(word)) words[at] = '0';
     // Redis would allocate hundreds of megabytes, which is beyond our `value-max-len`.
     if (/^(?:SETBIT|BITFIELD)$/.test(name) && word === '2147483648') words[at] = '2048';
+    // Each server numbers its clients differently.
+    if ((option === 'REDIRECT' || option === 'UNBLOCK') && isInteger(word, 1, 1e6)) words[at] = '999999999';
+    // Places at the same distance have no defined order, so each member gets its own latitudes.
+    if (name === 'GEOADD' && at > 2 && (last - at) % 3 === 1 && /^\d+(?:\.\d+)?$/.test(word))
+      words[at] = `${Number(word) - Buffer.from(words[at + 1]).reduce((sum, byte) => 2 * sum + byte, 1) / 1e4}`;
     // Redis would try to build a reply with that many elements.
     if (/RAND/.test(name) && word === '-9223372036854775807') words[at] = '-3';
   }
@@ -62,12 +70,17 @@ export function makeDeterministic(words: string[], prng: Prng): string[] {
   if (/^SORT\S* .*BY \S*\*/is.test(words.join(' '))) return words.filter((word) => !/^ALPHA$/i.test(word));
   // Redis documents these conditions as mutually exclusive, but enforces that in one order only.
   const comparisonAt = name === 'SET' ? words.findIndex((word) => /^IF/i.test(word)) : -1;
+  // With `GET` and a malformed digest, Redis sends two replies.
+  if (comparisonAt > 0 && / IFD(?:EQ|NE) (?!\w{16}\b)/i.test(words.join(' ')))
+    return words.filter((word) => !/^(?:GET|[NX]X)$/i.test(word));
   if (comparisonAt > 0) return words.filter((word, at) => at < comparisonAt || !/^[NX]X$/i.test(word));
   // Redis truncates this index to 32 bits, and overwrites an element that the client did not name.
   if (name === 'LSET' && Math.abs(Number(words[2])) >= 2 ** 31) words[2] = '1000';
   // Entries that were delivered in the same millisecond are claimed in any order, so all of them must be claimed.
   if (name === 'XREADGROUP' && words.some((word) => /^CLAIM$/i.test(word)))
     return words.map((word, at) => (/^COUNT$/i.test(words[at - 1]) && isInteger(word, 1, 99) ? '100' : word));
+  // A change to a consumer group counts as a change of a watched stream here, but not in Redis.
+  if (name === 'WATCH') return words.map((word) => (FIXTURES.stream.keys.includes(word) ? 'str1' : word));
   // Our extensions make longer forms of these commands valid: CONTEXT, VERSION, and Valkey's client filters.
   if (name === 'GET' || name === 'DUMP') return words.slice(0, 2);
   // Redis quotes an unknown argument with its line breaks, which makes the reply malformed.

@@ -77,7 +77,8 @@ function repliesByCommand(steps: readonly Step[], bytes: string): [Command, stri
 function withSortedMaps(reply: string): string {
   const { header, items } = itemsOf(reply);
   const inner = items.map(withSortedMaps);
-  if (inner.every((item) => item.startsWith('+'))) return header + inner.sort().join('');
+  if (inner.every((item) => item.startsWith('+') || /^[*%]\d+\r\n\$12\r\nbegin_search/.test(item)))
+    return header + inner.sort().join('');
   const isMap = inner.length % 2 === 0 && inner.every((item, at) => at % 2 === 1 || item.startsWith('$'));
   return (
     header + (isMap ? inner.flatMap((item, at) => (at % 2 === 0 ? [item + inner[at + 1]] : [])).sort() : inner).join('')
@@ -85,7 +86,11 @@ function withSortedMaps(reply: string): string {
 }
 
 /** Redis unsubscribes from all channels in hash table order. */
-function sessionText({ commands }: Step, replies: string): string {
+function sessionText({ commands }: Step, received: string): string {
+  // On a cluster, `CLIENT TRACKING … BCAST` may also report a write that has just been acknowledged.
+  const replies = repliesIn(received)
+    .filter((reply) => !reply.startsWith('>2\r\n$10\r\ninvalidate'))
+    .join('');
   const isUnordered = commands.some((command) => command.length === 1 && command[0].endsWith('UNSUBSCRIBE'));
   return isUnordered ? replies.split('\r\n').sort().join() : replies;
 }

@@ -1,7 +1,14 @@
 /** Builds seeded sequences of random commands, sent directly, in transactions and from scripts. */
 import { REDIS_NAMES } from '../../../server/protocol/catalog/redis-commands.js';
 import { Prng } from '../../simulation/prng.js';
-import { EXCLUDED, makeDeterministic, NOT_IN_SCRIPTS, PrecisionGuard, SENT_ALONE } from './determinism.js';
+import {
+  EXCLUDED,
+  makeDeterministic,
+  NOT_IN_SCRIPTS,
+  PrecisionGuard,
+  READS_SCRIPT_CACHE,
+  SENT_ALONE,
+} from './determinism.js';
 import { Grammar } from './grammar.js';
 import { FIXTURES } from './vocabulary.js';
 
@@ -107,7 +114,11 @@ class StepSource {
     const grammar = prng.pick(this.grammars);
     if (SESSION.test(grammar.name))
       return { mode: 'session', commands: this.#several(true).flatMap((each) => [each, prng.pick(SESSION_PROBES)]) };
-    if (prng.chance(0.07) && !SENT_ALONE.test(grammar.name)) return { mode: 'multi', commands: this.#several(false) };
+    if (prng.chance(0.07) && !SENT_ALONE.test(grammar.name)) {
+      const commands = this.#several(false);
+      const readsCache = (command: Command): number => Number(READS_SCRIPT_CACHE.test(command.join(' ')));
+      return { mode: 'multi', commands: commands.sort((a, b) => readsCache(a) - readsCache(b)) };
+    }
     const command = this.#command(grammar);
     if (prng.chance(0.85) || NOT_IN_SCRIPTS.test(grammar.name)) return { mode: 'direct', commands: [command] };
     const declared = prng.chance(0.7) ? this.keys.filter((key) => command.includes(key)) : [];
