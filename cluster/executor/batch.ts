@@ -128,6 +128,8 @@ export class Batch {
     if (!(this.isInTick ? table.isUnlisted(address.name) : table.tryLock(address.name))) return undefined;
     if (!this.isInTick) this.locks.adopt(address);
     const slot = this.#addSlot(key, placement.targets[placement.ownPosition], true);
+    // A batch that spans several nodes commits only the keys of its `leaders`.
+    if (this.remote !== undefined) this.leaders.set(slot.leader.id, slot.leader);
     if (placement.written > 1) this.unverified.push(slot);
     return slot;
   }
