@@ -59,6 +59,13 @@ export const allowedDifferences: readonly AllowedDifference[] = [
   ...monitoringDifferences,
   ...streamDifferences,
   {
+    reason: 'DBSIZE counts an expired key until it is removed, which each server does at its own pace',
+    when: /^DBSIZE/,
+    after: /[EP]XAT [123]\b|EXPIREAT/i,
+    mayBeAbsent: true,
+    normalize: (reply) => reply.charAt(0),
+  },
+  {
     reason: 'the last digits of a stored distance depend on the math library',
     when: /^B?Z/,
     after: /STOREDIST/i,

@@ -33,10 +33,10 @@ export const streamDifferences: readonly AllowedDifference[] = [
   },
 ];
 
-/** Masks IDs, timestamps and idle times, which depend on the clock. */
+/** Masks IDs, timestamps and idle times, which depend on the clock. Also masks huge counts, which we round. */
 export function maskTimes(reply: string): string {
   return reply
     .replaceAll(/\d{13}-\d+/g, 'now')
-    .replaceAll(/:\d{13}/g, ':now')
+    .replaceAll(/:\d{13,}/g, ':now')
     .replaceAll(IDLE, '$1:just now');
 }

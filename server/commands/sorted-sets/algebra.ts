@@ -31,8 +31,8 @@ export type Aggregate = (a: number, b: number) => number;
 export const AGGREGATES: Readonly<Record<string, Aggregate>> = {
   SUM: (a, b) => orZero(a + b),
   COUNT: (a, b) => orZero(a + b),
-  MIN: (a, b) => (Number.isNaN(b) ? a : Math.min(a, b)),
-  MAX: (a, b) => (Number.isNaN(b) ? a : Math.max(a, b)),
+  MIN: (a, b) => (b < a ? b : a),
+  MAX: (a, b) => (b > a ? b : a),
 };
 
 /** The result is unordered. */
