@@ -26,13 +26,13 @@ export type Aggregate = (a: number, b: number) => number;
 
 /**
  * The `AGGREGATE` functions. As in Redis, a NaN sum (inf + -inf) becomes 0. `b` may be NaN, from an infinite score with
- * weight 0.
+ * weight 0. Of 0 and -0, the first is kept.
  */
 export const AGGREGATES: Readonly<Record<string, Aggregate>> = {
   SUM: (a, b) => orZero(a + b),
   COUNT: (a, b) => orZero(a + b),
-  MIN: (a, b) => (b < a ? b : a),
-  MAX: (a, b) => (b > a ? b : a),
+  MIN: (a, b) => (Number.isNaN(b) || a === b ? a : Math.min(a, b)),
+  MAX: (a, b) => (Number.isNaN(b) || a === b ? a : Math.max(a, b)),
 };
 
 /** The result is unordered. */

@@ -85,8 +85,11 @@ export function makeDeterministic(words: string[], prng: Prng): string[] {
   if (name === 'GET' || name === 'DUMP') return words.slice(0, 2);
   // Redis quotes an unknown argument with its line breaks, which makes the reply malformed.
   if (name === 'FUNCTION' && words[1] === 'LIST') return words.map((word) => word.replace('\r\n', ''));
+  // Here Redis skips invalid options before `STREAMS`, although the command itself rejects them.
+  if (name === 'COMMAND' && words[2] === 'xread') words.splice(3, words.indexOf('STREAMS') - 3);
   // Redis reads the digits at the start of a malformed key count here, although the command itself rejects it.
-  if (name === 'COMMAND') return words.map((word) => (/^[ +]?\d/.test(word) && !isInteger(word, 0, 1e9) ? 'x' : word));
+  if (name === 'COMMAND')
+    return words.map((word) => (/^[ +-]?\d/.test(word) && !isInteger(word, -1e9, 1e9) ? 'x' : word));
   if (name === 'CLIENT' && words[1] === 'LIST') return words.slice(0, 4);
   // A timer in Redis discards the idempotency records of entries with old IDs.
   if (name === 'XIDMPRECORD' && /^[ +]?0?[1-9]/.test(words[4] ?? '')) words[4] = FUTURE_ID;
