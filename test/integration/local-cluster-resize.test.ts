@@ -33,7 +33,7 @@ async function startCluster(t: ExecutionContext): Promise<LocalCluster> {
     removeDir(dir);
   });
   await waitUntil('the cluster is ready', READY_MS, () => cluster.printed().includes('Ctrl-C') || cluster.printed());
-  const [, joining] = /joins,.*\n +(.*)\n/.exec(cluster.printed()) ?? [];
+  const [, joining] = /To add a node,.*\n +(.*)\n/.exec(cluster.printed()) ?? [];
   if (joining === undefined) throw new Error(cluster.printed());
   for (let k = 0; k < KEYS; k++) await sendCommand(base, 'SET', `key:${k}`, `value ${k}`);
   return { ...cluster, base, dir, joining };
