@@ -83,8 +83,8 @@ function areEqual(step: string, theirs: readonly string[], ours: readonly string
 }
 
 for (const { name, cases } of FAMILIES) {
-  // These cases would disconnect the subscribers.
-  if (name === 'CLIENT') continue;
+  // These cases would disconnect the subscribers, or pause the publishing of markers.
+  if (name === 'CLIENT' || name === 'CLIENT PAUSE and UNBLOCK') continue;
   test.serial(`${name}: keyspace events match Redis`, async (t) => {
     const found: string[] = [];
     for (const steps of sampledCases(cases)) found.push(...(await differences(steps)));

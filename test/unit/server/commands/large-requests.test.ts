@@ -224,7 +224,7 @@ test.serial('only commands that are made for many arguments take more than 1,023
   t.teardown(() => live.stop());
   const client = await live.connect();
   const requests: [words: string, word: string, max: number][] = [
-    ['HELLO 3', 'AUTH', 63],
+    ['HELLO 3', 'AUTH', 1023],
     ['BITFIELD key', 'GET', 16_383],
     ['SET k v', 'XX', 1023],
     ['SCAN 0', 'MATCH', 1023],

@@ -27,7 +27,7 @@ test('arguments without secrets are not redacted', (t) => {
   for (const [name, line] of [
     ['get', 'GET k'],
     ['hello', 'HELLO 3'],
-    ['acl|getuser', 'ACL GETUSER u'],
+    ['acl|cat', 'ACL CAT read'],
     ['config|set', 'CONFIG SET timeout 1'],
   ] as const) {
     t.is(redacted(name, line), line);
