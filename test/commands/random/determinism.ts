@@ -44,7 +44,7 @@ export function makeDeterministic(words: string[], prng: Prng): string[] {
     if (ttlKind !== undefined && isInteger(word, 1, 1e12))
       words[at] = `${prng.between(10, 1e6) * (TTL_IN_MS.test(ttlKind) ? 100_000 : 100)}`;
     if (option === 'IDMP-DURATION' && isInteger(word, 1, 899)) words[at] = '900';
-    // Nobody else writes, so a command that blocks must time out at once.
+    // No other client writes, so a command that blocks must time out at once.
     if (option === 'BLOCK' && isInteger(word, 0, 1e15)) words[at] = '1';
     const isTimeout = /^B[LRZ]/.test(name) && at === (name.endsWith('MPOP') ? 1 : last);
     if (isTimeout && /^\S+$/.test(word) && Number(word) >= 0 && Number(word) < 1e15) words[at] = '0.001';

@@ -12,7 +12,7 @@ import { Prng } from '../../../simulation/prng.js';
 const CALLS_PER_FUNCTION = byMode(60, 1500);
 /** The engine replies like this when it has caught a trap and discarded the interpreter. */
 const CRASHED = /the script was ended/;
-/** Stands in for `lua-time-limit`. The host is asked about once per thousand instructions. */
+/** Replaces `lua-time-limit`. The engine checks it about once per thousand instructions. */
 const CHECKS_MAX = 2000;
 /** Walks all of Lua's objects, and then allocates, which exposes damaged memory. */
 const HEALTH_CHECK = "collectgarbage() local t = {} for i = 1, 200 do t[i] = ('x'):rep(i) end return #table.concat(t)";
