@@ -1,4 +1,5 @@
 /** No script may crash the interpreter or damage its memory, whatever it passes to a library function. */
+
 import test from 'ava';
 import { ReplyBuffer } from '../../../../server/protocol/resp/reply-buffer.js';
 import { BufferPool } from '../../../../server/protocol/resp/reply-memory.js';
@@ -6,74 +7,13 @@ import { sha1 } from '../../../../server/scripting/host-functions.js';
 import { ScriptEngine } from '../../../../server/scripting/script-engine.js';
 import { noRun, type ScriptHost } from '../../../../server/scripting/script-host.js';
 import { treeOf } from '../../../commands/reply-tree.js';
+import { CRASHED, extremeCall, HEALTH_CHECK, LIST_FUNCTIONS, NUMBERS } from '../../../fuzz/lua-calls.js';
 import { byMode, SEED } from '../../../run-mode.js';
 import { Prng } from '../../../simulation/prng.js';
 
 const CALLS_PER_FUNCTION = byMode(60, 1500);
-/** The engine replies like this when it has caught a trap and discarded the interpreter. */
-const CRASHED = /the script was ended/;
 /** Replaces `lua-time-limit`. The engine checks it about once per thousand instructions. */
 const CHECKS_MAX = 2000;
-/** Walks all of Lua's objects, and then allocates, which exposes damaged memory. */
-const HEALTH_CHECK = "collectgarbage() local t = {} for i = 1, 200 do t[i] = ('x'):rep(i) end return #table.concat(t)";
-
-const NUMBERS = '0 1 -1 2 0.5 255 7999 8001 2^31-1 2^31 -2^31 -2^31+1 -2^31-1 2^32 2^53 -2^63 1e308 1/0 -1/0 0/0'.split(
-  ' ',
-);
-const STRINGS = [
-  ...[
-    '',
-    'a',
-    '\\0',
-    '%',
-    '[',
-    '%b',
-    '%f',
-    '(()',
-    '%9',
-    '%99.99f',
-    '%q%s%c%d',
-    '2147483647',
-    '-2147483648',
-    '#',
-    'step',
-  ],
-  ...[
-    'c2147483647',
-    'bc0',
-    'i2147483648',
-    '!4294967296d',
-    '\\27Lua',
-    '\\219\\255\\255\\255\\255',
-    '\\221\\127\\255\\255\\255',
-  ],
-]
-  .map((text) => `'${text}'`)
-  .concat(['a', 'a?', '.-', '(', '[', '{"a":', '\\145', '%s', 'b'].map((text) => `('${text}'):rep(20000)`));
-const TABLES = [
-  '{}',
-  '{1, 2, 3}',
-  "{'a', [2^31-1] = 1, [-2^31] = 2}",
-  'cyclic()',
-  'nested()',
-  '_G',
-  'setmetatable({}, {__index = recurse, __tostring = recurse})',
-];
-const OTHERS = [
-  'nil',
-  'true',
-  'cjson.null',
-  'recurse',
-  'error',
-  'function() return true end',
-  'coroutine.create(recurse)',
-  'unpack({}, 1, 7900)',
-];
-const HELPERS = `
-local function cyclic() local t = {} t[1] = t return t end
-local function nested() local t = {} for _ = 1, 5000 do t = {t} end return t end
-local function recurse() return (('a'):gsub('a', recurse)) end`;
-
 function run(engine: ScriptEngine, code: string): string {
   let checks = 0;
   const host: ScriptHost = {
@@ -90,33 +30,13 @@ function run(engine: ScriptEngine, code: string): string {
 
 test('every library function survives extreme arguments, and other scripts still run', (t) => {
   const engine = new ScriptEngine();
-  const listing = `local names = {}
-    for name, value in pairs(_G) do
-      if type(value) == 'function' then names[#names + 1] = name end
-      for field, inner in pairs(type(value) == 'table' and name ~= '_G' and value or {}) do
-        if type(inner) == 'function' then names[#names + 1] = name .. '.' .. field end
-      end
-    end
-    return names`;
-  const names = [...treeOf(run(engine, listing))].sort();
+  const names = [...treeOf(run(engine, LIST_FUNCTIONS))].sort();
   t.true(names.length > 100 && names.includes('unpack') && names.includes('struct.pack'));
   const prng = new Prng(SEED);
   for (const name of names) {
     for (let call = 0; call < CALLS_PER_FUNCTION; call++) {
-      const kindAt = (at: number) =>
-        prng.pick(
-          at === 0
-            ? [STRINGS, STRINGS, TABLES, TABLES, NUMBERS, OTHERS]
-            : [NUMBERS, NUMBERS, NUMBERS, STRINGS, STRINGS, TABLES, OTHERS],
-        );
-      const args = Array.from({ length: prng.between(1, 4) }, (_, at) => prng.pick(kindAt(at)));
-      const code = `local result = ${name}(${args.join(', ')})`;
-      // Some functions do their work only when their result is called.
-      t.notRegex(
-        run(engine, `${HELPERS} ${code} return type(result) == 'function' and result() or result`),
-        CRASHED,
-        code,
-      );
+      const { call: text, script } = extremeCall(name, prng);
+      t.notRegex(run(engine, script), CRASHED, text);
     }
     t.is(run(engine, HEALTH_CHECK), ':20100\r\n', `after ${name}`);
   }
