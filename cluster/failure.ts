@@ -10,6 +10,8 @@ export type Failure =
       readonly needed: number;
       readonly attempted: boolean;
       readonly isLedElsewhere?: boolean;
+      /** `answered` and `needed` count zones instead of replicas. */
+      readonly countsZones?: boolean;
     }
   /** Fewer than R replicas answered. */
   | { readonly code: 'ReadQuorumNotMet'; readonly answered: number; readonly needed: number }

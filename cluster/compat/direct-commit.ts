@@ -55,6 +55,8 @@ export function commitDirectly(
   const { w, sloppy, durability } = keyspace;
   const isShared = ({ address }: FinalRow): boolean => {
     const rowKeyspace = keyspaces.ofRow(address);
+    // This commit counts replicas only, so writes that need zones go through their leaders.
+    if (rowKeyspace.writeZones !== undefined) return false;
     const isSame =
       rowKeyspace === keyspace ||
       (rowKeyspace.w === w && rowKeyspace.sloppy === sloppy && rowKeyspace.durability === durability);

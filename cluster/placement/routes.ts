@@ -30,6 +30,7 @@ export class Routes {
   /** Maps each assignment of nodes to roles to its `Placement.group` number. */
   readonly #groups = new Map<string, number>();
   #ring: Ring;
+  #zones: ReadonlyMap<NodeId, string | undefined> = new Map();
   /** The nodes that requests can be routed to: this node and its peers. */
   #known: readonly NodeId[] = [];
   /** Nodes that are leaving, and so are off the ring, in the order of their ids. */
@@ -83,8 +84,9 @@ export class Routes {
     const members = new Set(this.#membership.members().map(({ id }) => id));
     const known = this.#membership.nodes().flatMap(({ id }) => (this.#isKnown(id) ? [id] : []));
     let isSame = ring === this.#ring && areEqual(known, this.#known);
-    for (const [id, { peer }] of this.#targets) {
-      if (peer === this.#peers.get(id)) continue;
+    this.#zones = new Map(this.#membership.nodes().map(({ id, zone }) => [id, zone || undefined]));
+    for (const [id, { peer, zone }] of this.#targets) {
+      if (peer === this.#peers.get(id) && zone === this.#zones.get(id)) continue;
       this.#targets.delete(id);
       isSame = false;
     }
@@ -184,7 +186,7 @@ export class Routes {
   #target(id: NodeId): Target {
     const known = this.#targets.get(id);
     if (known !== undefined) return known;
-    const target = { id, peer: this.#peers.get(id) };
+    const target = { id, peer: this.#peers.get(id), zone: this.#zones.get(id) };
     this.#targets.set(id, target);
     return target;
   }

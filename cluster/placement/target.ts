@@ -8,6 +8,8 @@ import type { Peer } from '../wire/peer.js';
 export interface Target {
   readonly id: NodeId;
   readonly peer: Peer | undefined;
+  /** Undefined if the node has no zone. */
+  readonly zone?: string | undefined;
 }
 
 /** Whether this node can reach the target, as far as it knows. */

@@ -1,5 +1,6 @@
 import { type Placement, roleAt } from '../placement/placement.js';
 import { countReachable, type Target } from '../placement/target.js';
+import { zoneOf } from '../placement/zones.js';
 import type { NodeId } from '../ring/ring.js';
 import type { ObjectBytes } from '../versioning/codec.js';
 import { highestCounter } from '../versioning/encoded.js';
@@ -8,32 +9,45 @@ import type { ReadDependencies } from './dependencies.js';
 
 /** Assigns fallbacks to the primaries that they replace in one put (Dynamo §4.6). Each fallback is used once. */
 export class Fallbacks {
-  readonly #targets: readonly Target[];
   /** Maps each fallback to the primary that it replaces. */
   readonly primaryOf = new Map<NodeId, NodeId>();
-  #next: number;
 
-  constructor({ targets, written }: Placement) {
-    this.#targets = targets;
-    this.#next = written;
-  }
+  constructor(
+    private readonly placement: Placement,
+    private readonly needsZones: boolean,
+  ) {}
 
   /** Assigns the next reachable fallback to `primary`. Returns undefined if none is left. */
   take(primary: NodeId): Peer | undefined {
-    while (this.#next < this.#targets.length) {
-      const peer = this.#targets[this.#next++]?.peer;
-      if (peer === undefined || !peer.reachable()) continue;
-      this.primaryOf.set(peer.id, primary);
-      return peer;
-    }
-    return undefined;
+    const { targets, written } = this.placement;
+    const isFree = ({ id, peer }: Target, position: number): boolean =>
+      position >= written && peer?.reachable() === true && !this.primaryOf.has(id);
+    const fallback = this.needsZones ? this.#chooseByZone(primary, targets.filter(isFree)) : targets.find(isFree);
+    if (fallback !== undefined) this.primaryOf.set(fallback.id, primary);
+    return fallback?.peer;
+  }
+
+  /** Prefers the primary's zone, and leaves a fallback of another zone to a primary that is down there. */
+  #chooseByZone(primary: NodeId, free: readonly Target[]): Target | undefined {
+    const own = zoneOf(this.placement, primary);
+    const covered = [...this.primaryOf.values()];
+    const waiting = unreachablePrimaries(this.placement).filter(({ id }) => !covered.includes(id));
+    return (
+      free.find(({ zone }) => zone === own) ?? free.find(({ zone }) => waiting.every((other) => other.zone !== zone))
+    );
   }
 }
 
-/** The primary for which this node acts as a fallback: the first unreachable one, or else the first. */
-export function primaryCoveredLocally(targets: readonly Target[], n: number): NodeId | undefined {
-  const primaries = targets.slice(0, n);
-  return (primaries.find(({ peer }) => peer?.reachable() === false) ?? primaries.at(0))?.id;
+/** The primary for which this node acts as a fallback: an unreachable one, or else the first. */
+export function primaryCoveredLocally(placement: Placement, needsZones: boolean): NodeId | undefined {
+  const { targets, ownPosition } = placement;
+  const down = unreachablePrimaries(placement);
+  const sameZone = needsZones ? down.find(({ zone }) => zone === targets[ownPosition]?.zone) : undefined;
+  return (sameZone ?? down.at(0) ?? targets.at(0))?.id;
+}
+
+function unreachablePrimaries({ targets, n }: Placement): Target[] {
+  return targets.slice(0, n).filter(({ peer }) => peer?.reachable() === false);
 }
 
 /**

@@ -1,11 +1,13 @@
 /** HOT PATH. The replicas and the leader of a key. */
 
 import type { Failure } from '../failure.js';
+import type { KeyspaceRow } from '../placement/keyspaces/keyspaces.js';
 import type { Placement } from '../placement/placement.js';
 import { countReachable, firstReachable, type Target } from '../placement/target.js';
+import { writableZones } from '../placement/zones.js';
 import type { Address } from '../ring/address.js';
 import type { PlacementDependencies, QuorumDependencies } from './dependencies.js';
-import { isDiskFull, isRetryable } from './outcome.js';
+import { isDiskFull, isRetryable, type WriteQuorumFailure } from './outcome.js';
 
 type PlacementNode = Pick<PlacementDependencies, 'keyspaces' | 'routes'>;
 type LeaderNode = Pick<QuorumDependencies, 'keyspaces' | 'routes' | 'leaders'>;
@@ -37,11 +39,20 @@ export function isLeader(node: LeaderNode, address: Address): boolean {
 
 /** Returns a quorum failure if too few replicas are reachable to write the key now. */
 export function unreachableQuorum(node: PlacementNode, address: Address): Failure | undefined {
-  const { w, sloppy } = node.keyspaces.ofRow(address);
-  const { targets, n } = placementOf(node, address);
+  return missingWriters(placementOf(node, address), node.keyspaces.ofRow(address));
+}
+
+/** Like `unreachableQuorum`, for all keys of a keyspace in one partition. */
+export function missingWriters(placement: Placement, keyspace: KeyspaceRow): WriteQuorumFailure | undefined {
+  const { w, sloppy, writeZones } = keyspace;
+  const { targets, n } = placement;
   const needed = Math.min(w, n);
   const answered = countReachable(targets, 0, sloppy ? targets.length : n);
-  return answered < needed ? { code: 'WriteQuorumNotMet', answered, needed, attempted: false } : undefined;
+  if (answered < needed) return { code: 'WriteQuorumNotMet', answered, needed, attempted: false };
+  if (writeZones === undefined) return undefined;
+  const zones = writableZones(placement, keyspace);
+  if (zones >= writeZones) return undefined;
+  return { code: 'WriteQuorumNotMet', answered: zones, needed: writeZones, attempted: false, countsZones: true };
 }
 
 /**
@@ -50,6 +61,7 @@ export function unreachableQuorum(node: PlacementNode, address: Address): Failur
  */
 export function isTransientRefusal(node: PlacementNode, address: Address, failure: Failure): boolean {
   if (!('needed' in failure) || !isRetryable(failure) || isDiskFull(failure)) return false;
+  if ('countsZones' in failure) return unreachableQuorum(node, address) === undefined;
   const { targets, n } = placementOf(node, address);
   const candidates = node.keyspaces.ofRow(address).sloppy ? targets.length : n;
   return countReachable(targets, 0, candidates) >= Math.min(failure.needed, candidates);

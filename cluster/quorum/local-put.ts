@@ -19,12 +19,13 @@ import type { FinalRow } from './write-all.js';
 export function putLocally(
   node: WriteDependencies,
   { n, written: copies, isPrimary }: Placement,
-  { durability }: KeyspaceRow,
+  { durability, writeZones }: KeyspaceRow,
   address: Address,
   written: Written,
 ): Buffer | undefined {
   const { replica, identity, hybridClock } = node;
   if (n !== 1 || copies !== 1 || !isPrimary || durability !== 'buffer' || !replica.canBuffer) return undefined;
+  if (writeZones !== undefined) return undefined;
   const current = replica.peek(address);
   if (current === undefined) return undefined;
   const actor = replica.mintingActor(current);
@@ -52,6 +53,7 @@ export function localOnlyDurability(
     const { written, isPrimary } = node.routes.placement(address.partition, keyspace.n);
     first ??= keyspace;
     if (written !== 1 || !isPrimary || keyspace.durability !== first.durability) return undefined;
+    if (keyspace.writeZones !== undefined) return undefined;
   }
   return first !== undefined && node.replica.canBuffer ? durabilityPlan(first).local : undefined;
 }

@@ -31,6 +31,12 @@ export function isDiskFull(failure: Failure): boolean {
   return failure.code === 'WriteQuorumNotMet' && failure.needed === 0;
 }
 
+export type WriteQuorumFailure = Extract<Failure, { readonly code: 'WriteQuorumNotMet' }>;
+
+export function writeQuorumCounts({ answered, needed, countsZones }: WriteQuorumFailure): string {
+  return `${answered} of ${needed} required ${countsZones === true ? 'zones' : 'replicas'}`;
+}
+
 export function readQuorumMessage({
   answered,
   needed,

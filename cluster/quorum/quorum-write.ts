@@ -13,6 +13,7 @@ import type { Failure } from '../failure.js';
 import type { KeyspaceRow } from '../placement/keyspaces/keyspaces.js';
 import { type Placement, roleAt } from '../placement/placement.js';
 import { countReachable, isReachable } from '../placement/target.js';
+import { zoneOf } from '../placement/zones.js';
 import type { NodeId } from '../ring/ring.js';
 import {
   FSYNC,
@@ -28,6 +29,7 @@ import type { Peer, PutHandler } from '../wire/peer.js';
 import type { WriteDependencies } from './dependencies.js';
 import { type DurabilityPlan, durabilityPlan } from './durability.js';
 import { Fallbacks, primaryCoveredLocally } from './fallbacks.js';
+import { missingWriters } from './key-placement.js';
 import { asPartialWrite, beforeWriting } from './outcome.js';
 import { PUT_LEADER_INELIGIBLE, PUT_STORE_FAILED, PUT_STORED } from './put-status.js';
 import type { Policy, ReplicateDone, RowPut } from './row-put.js';
@@ -71,7 +73,7 @@ export class QuorumWrite implements PutHandler, WriteWaiter, LoadWaiter {
   ) {
     this.#plan = durabilityPlan(keyspace, policy.bulkDurability);
     this.#objects = new WrittenObjects(node, rows, policy);
-    this.#tally = new Tally(keyspace.sloppy);
+    this.#tally = new Tally(keyspace.sloppy, keyspace.writeZones);
     this.#startedUs = node.world.clock.monotonicUs();
   }
 
@@ -110,6 +112,7 @@ export class QuorumWrite implements PutHandler, WriteWaiter, LoadWaiter {
   }
 
   putReplied(peer: Peer, status: number): void {
+    if (status === PUT_STORED && this.#needsZones) this.#countZone(peer.id, this.#fallbacks?.primaryOf.get(peer.id));
     if (status === PUT_LEADER_INELIGIBLE) this.#rejectedAsLeader();
     else if (status !== PUT_STORED) this.#missed(peer.id, status === PUT_STORE_FAILED);
     else if (this.#isTransitional(peer.id)) this.#countTransitional();
@@ -177,20 +180,19 @@ export class QuorumWrite implements PutHandler, WriteWaiter, LoadWaiter {
 
   /** Whether enough nodes are reachable and the deadline has not passed. If not, this ends the write. */
   #mayWrite(): boolean {
-    const { sloppy } = this.keyspace;
     const { targets, n, isPrimary, isOwn } = this.placement;
     const w = this.#w;
     const primaries = countReachable(targets, 0, n);
-    const reachable = primaries < w && sloppy ? countReachable(targets, 0, targets.length) : primaries;
+    const missing = primaries < w || this.#needsZones ? missingWriters(this.placement, this.keyspace) : undefined;
     const { notAfterUs } = this.policy;
-    if (reachable < w || (notAfterUs !== undefined && isPast(notAfterUs, this.node))) {
-      this.#finish({ code: 'WriteQuorumNotMet', answered: reachable < w ? reachable : 0, needed: w, attempted: false });
+    if (missing !== undefined || (notAfterUs !== undefined && isPast(notAfterUs, this.node))) {
+      this.#finish(missing ?? { code: 'WriteQuorumNotMet', answered: 0, needed: w, attempted: false });
       return false;
     }
     this.#allReachable = primaries === n;
     if (!isPrimary) {
       this.#isFallback = primaries < n;
-      if (this.#isFallback || !isOwn) this.#coveredPrimary = primaryCoveredLocally(targets, n);
+      if (this.#isFallback || !isOwn) this.#coveredPrimary = primaryCoveredLocally(this.placement, this.#needsZones);
     }
     return true;
   }
@@ -257,7 +259,7 @@ export class QuorumWrite implements PutHandler, WriteWaiter, LoadWaiter {
     const position = targets.findIndex((target) => target.id === primary);
     const role = roleAt(this.placement, position);
     if (primary !== this.#coveredPrimary && role !== 'receiver') {
-      const needed = role !== 'retiring' && (failed || this.#tally.attainable - 1 < this.#w);
+      const needed = role !== 'retiring' && (failed || this.#needsZones || this.#tally.attainable - 1 < this.#w);
       if (needed && !this.#finished && this.keyspace.sloppy && this.#sendToFallback(primary)) return;
       // Hints are only for nodes that are down; anti-entropy repairs a slow node. A retiring holder gets them because it becomes a
       // primary again at once if the ring changes back. A receiver needs none: it fetches the whole partition.
@@ -267,7 +269,7 @@ export class QuorumWrite implements PutHandler, WriteWaiter, LoadWaiter {
   }
 
   #sendToFallback(primary: NodeId): boolean {
-    this.#fallbacks ??= new Fallbacks(this.placement);
+    this.#fallbacks ??= new Fallbacks(this.placement, this.#needsZones);
     const peer = this.#fallbacks.take(primary);
     if (peer === undefined) return false;
     this.node.counters.stand_ins++;
@@ -335,9 +337,18 @@ export class QuorumWrite implements PutHandler, WriteWaiter, LoadWaiter {
 
   /** A fallback's own replica does not count while all primaries are reachable, because no later read would include it. */
   #countLocal(): void {
-    const { isPrimary, isOwn } = this.placement;
+    const { isPrimary, isOwn, ownPosition, targets } = this.placement;
+    if (this.#needsZones && ownPosition >= 0 && (isOwn || this.#isFallback))
+      this.#countZone(targets[ownPosition].id, isOwn ? undefined : this.#coveredPrimary);
     if (isOwn && !isPrimary) this.#countTransitional();
     else this.#count(isPrimary || this.#isFallback);
+  }
+
+  /** A fallback deletes its objects once the primary that it `replaces` has them, so it counts only if both share a zone. */
+  #countZone(id: NodeId, replaces: NodeId | undefined): void {
+    if (!this.keyspace.sloppy && (replaces !== undefined || this.#isTransitional(id))) return;
+    const zone = zoneOf(this.placement, id);
+    if (replaces === undefined || zone === zoneOf(this.placement, replaces)) this.#tally.countZone(zone);
   }
 
   #countTransitional(): void {
@@ -356,10 +367,18 @@ export class QuorumWrite implements PutHandler, WriteWaiter, LoadWaiter {
     const verdict = this.#tally.verdict(w);
     if (verdict === QUORUM_MET && (this.#isSynced || !this.#plan.localRequired)) this.#finish(undefined);
     else if (verdict === QUORUM_FAILED || this.#tally.outstanding === 0) {
-      const answered = this.#tally.successes;
+      const { successes, zones, zonesNeeded } = this.#tally;
+      const lacksZones = successes >= w && zones < zonesNeeded;
+      const counts = lacksZones
+        ? { answered: zones, needed: zonesNeeded, countsZones: true }
+        : { answered: successes, needed: w };
       // A local store failure is more informative than the number of acknowledgements.
-      this.#finish(this.#localFailure ?? { code: 'WriteQuorumNotMet', answered, needed: w, attempted: true });
+      this.#finish(this.#localFailure ?? { code: 'WriteQuorumNotMet', ...counts, attempted: true });
     }
+  }
+
+  get #needsZones(): boolean {
+    return this.#tally.zonesNeeded > 0;
   }
 
   /** The W of the keyspace, but at most the number of primaries. */

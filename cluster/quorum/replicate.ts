@@ -101,10 +101,10 @@ class Group {
   }
 
   /** Whether a row with this many bytes may be added. */
-  accepts({ w, sloppy, durability }: KeyspaceRow, { group }: Placement, bytes: number): boolean {
+  accepts({ w, writeZones, sloppy, durability }: KeyspaceRow, { group }: Placement, bytes: number): boolean {
     const { keyspace, placement } = this;
     if (group !== placement.group || this.rows.length >= GROUP_ROWS_MAX) return false;
-    if (this.#bytes + bytes > GROUP_BYTES_MAX) return false;
+    if (this.#bytes + bytes > GROUP_BYTES_MAX || writeZones !== keyspace.writeZones) return false;
     return w === keyspace.w && sloppy === keyspace.sloppy && durability === keyspace.durability;
   }
 

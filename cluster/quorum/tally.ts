@@ -18,9 +18,18 @@ export class Tally {
   #regular = 0;
   #transitional = 0;
   #transitionalAwaited = 0;
+  #zones: Set<string> | undefined;
 
   /** `isSloppy`: transitional replicas count towards the quorum, as fallbacks do. */
-  constructor(private readonly isSloppy: boolean) {}
+  constructor(
+    private readonly isSloppy: boolean,
+    readonly zonesNeeded = 0,
+  ) {}
+
+  /** The number of zones that have responded successfully. */
+  get zones(): number {
+    return this.#zones?.size ?? 0;
+  }
 
   /** Requests that have neither succeeded nor failed. */
   get outstanding(): number {
@@ -53,6 +62,13 @@ export class Tally {
     this.#regular++;
   }
 
+  /** Records the zone of a successful response, in addition to counting the response. */
+  countZone(zone: string | undefined): void {
+    if (zone === undefined) return;
+    this.#zones ??= new Set();
+    this.#zones.add(zone);
+  }
+
   countTransitional(): void {
     this.#outstanding--;
     this.#transitional++;
@@ -68,6 +84,7 @@ export class Tally {
     const { successes } = this;
     const counted = this.isSloppy ? successes : this.#regular;
     if (counted < quorum) return counted + this.#outstanding < quorum ? QUORUM_FAILED : QUORUM_PENDING;
+    if (this.zones < this.zonesNeeded) return this.#outstanding === 0 ? QUORUM_FAILED : QUORUM_PENDING;
     const wanted = quorum + this.#transitionalAwaited;
     return successes >= wanted || successes + this.#outstanding < wanted ? QUORUM_MET : QUORUM_PENDING;
   }

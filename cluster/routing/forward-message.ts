@@ -84,7 +84,7 @@ const SEEN = 0x20;
 const TRACKED = 0x10;
 
 // Failure codes are part of the wire format: only append new ones.
-export const FAILURE: Codec<Failure> = oneOf('code', {
+const WIRE_FAILURE = oneOf('code', {
   WriteQuorumNotMet: [1, { answered: U16, needed: U16, attempted: FLAG }],
   ReadQuorumNotMet: [2, { answered: U16, needed: U16 }],
   StoreFailed: [3, { reason: UTF8 }],
@@ -93,7 +93,20 @@ export const FAILURE: Codec<Failure> = oneOf('code', {
   Refused: [6, { reason: UTF8 }],
   NotApplicable: [7, { reason: UTF8 }],
   Unavailable: [8, { reason: UTF8 }],
+  // Sent only with `write-zones`, which needs version 1.0.0 on all nodes.
+  WriteZonesNotMet: [9, { answered: U16, needed: U16, attempted: FLAG }],
 });
+
+export const FAILURE: Codec<Failure> = {
+  write: (to, failure) => {
+    const countsZones = failure.code === 'WriteQuorumNotMet' && failure.countsZones === true;
+    WIRE_FAILURE.write(to, countsZones ? { ...failure, code: 'WriteZonesNotMet' } : failure);
+  },
+  read: (from) => {
+    const failure = WIRE_FAILURE.read(from);
+    return failure.code === 'WriteZonesNotMet' ? { ...failure, code: 'WriteQuorumNotMet', countsZones: true } : failure;
+  },
+};
 
 export function encodeRequest(request: ForwardedRequest, partitionCount: number, prefix: Buffer = NO_BYTES): Buffer {
   const valueBytes =

@@ -18,6 +18,7 @@ import type { Slot } from '../executor/slot.js';
 import type { StrictTransaction } from '../executor/strict-keys.js';
 import type { Failure } from '../failure.js';
 import type { Target } from '../placement/target.js';
+import { majoritiesSpan } from '../placement/zones.js';
 import type { RowsToWrite } from '../quorum/row-put.js';
 import type { FinalRow } from '../quorum/write-all.js';
 import type { Address } from '../ring/address.js';
@@ -37,16 +38,21 @@ import {
   type PreparedWrite,
   type PrepareId,
   type StrictGroup,
+  type Voter,
 } from './epoch-config.js';
 import { END_LATER_MS, OUTCOME_WAIT_MS_MAX, PREPARE_BYTES_MAX, RETRY_MS } from './limits.js';
 import { queryOutcome } from './outcome.js';
 import { OUTCOME, type PrepareResponse, VERDICT } from './queries.js';
 import type { Reply } from './rpc.js';
-import { groupOf, noMajority, type StrictNode } from './strict-node.js';
+import { groupOf, noMajority, placementOf, type StrictNode } from './strict-node.js';
 
 const TOO_LARGE: Failure = {
   code: 'Refused',
   reason: `a transaction on strict keys may write at most ${PREPARE_BYTES_MAX} bytes`,
+};
+const TOO_FEW_ZONES: Failure = {
+  code: 'Refused',
+  reason: 'a majority of the replicas of a strict key is in fewer zones than write-zones requires',
 };
 const DISKS_FULL: Failure = {
   code: 'StoreFailed',
@@ -170,9 +176,23 @@ export class StrictCommit implements StrictTransaction {
   #refusal(rows: readonly FinalRow[]): Failure | undefined {
     const { rpc, databases } = this.node;
     if (bytesOf(rows) > PREPARE_BYTES_MAX) return TOO_LARGE;
+    if (rows.some(({ address }) => this.#lacksZones(address))) return TOO_FEW_ZONES;
     const areReachable = [...this.#configs.values()].every(({ voters }) => mayBeMajority(voters, rpc.isReachable));
     const areGranted = rows.every(({ address }) => this.#configs.has(groupOf(this.node, address)));
     return areReachable && areGranted && this.#databases === databases.stamp ? undefined : LEADER_GONE;
+  }
+
+  /** Any majority decides a write, so each majority must span the zones that the keyspace requires. */
+  #lacksZones(address: Address): boolean {
+    const { writeZones } = this.node.keyspaces.ofRow(address);
+    if (writeZones === undefined) return false;
+    const group = groupOf(this.node, address);
+    const { targets } = placementOf(this.node, group);
+    const isSpread = (voters: readonly Voter[]): boolean => {
+      const zones = targets.filter(({ id }) => voters.some((voter) => voter.id === id)).map(({ zone }) => zone);
+      return majoritiesSpan(writeZones, voters.length, zones);
+    };
+    return this.#configs.get(group)?.voters.some(isSpread) === false;
   }
 
   /**

@@ -1,5 +1,5 @@
 import type { Failure } from '../../cluster/failure.js';
-import { mayHaveWritten, readQuorumMessage } from '../../cluster/quorum/outcome.js';
+import { mayHaveWritten, readQuorumMessage, writeQuorumCounts } from '../../cluster/quorum/outcome.js';
 import type { ReplySlot } from '../net/connection/reply-queue.js';
 import { type Call, finish, refuse } from './command.js';
 import { CommandError, caught } from './command-error.js';
@@ -15,8 +15,8 @@ export function failureText(failure: Failure): string {
   switch (failure.code) {
     case 'WriteQuorumNotMet':
       return isInDoubt
-        ? `INDOUBT ${failure.answered} of ${failure.needed} required replicas acknowledged the write; it may still persist`
-        : `NOREPLICAS ${failure.answered} of ${failure.needed} required replicas can be reached; nothing was written`;
+        ? `INDOUBT ${writeQuorumCounts(failure)} acknowledged the write; it may still persist`
+        : `NOREPLICAS ${writeQuorumCounts(failure)} can be reached; nothing was written`;
     case 'ReadQuorumNotMet':
       return `CLUSTERDOWN ${readQuorumMessage(failure)}`;
     case 'StoreFailed':

@@ -5,14 +5,18 @@ import type { OptionRow, OptionValues } from './options.js';
 import { OPTION_ROWS } from './options.js';
 import { decodeUtf8 } from './text-lines.js';
 
-type Setting = Exclude<keyof KeyspaceRow, 'prefix'>;
-const SETTINGS: readonly Setting[] = ['n', 'r', 'w', 'sloppy', 'reconcile', 'durability', 'strict'];
+const SETTINGS = ['n', 'r', 'w', 'sloppy', 'reconcile', 'durability', 'strict', 'write-zones'] as const;
+type Setting = (typeof SETTINGS)[number];
+
 const SYNTAX_HINT = `expected a prefix, then some of ${SETTINGS.join('=, ')}=, as in 'cart: n=3 r=2 w=2'`;
 
 /** The default keyspace and one for each `keyspace` line; a later line for the same prefix replaces the earlier one. Throws ConfigError. */
 export function parseKeyspaces(options: OptionValues): readonly KeyspaceRow[] {
   const { n, r, w, sloppy, reconcile, durability, strict } = options;
-  const defaults: KeyspaceRow = { prefix: '', n, r, w, sloppy, reconcile, durability, ...(strict && { strict }) };
+  const defaults = withZones(
+    { prefix: '', n, r, w, sloppy, reconcile, durability, ...(strict && { strict }) },
+    options.writeZones,
+  );
   checkRow(defaults, 'the default keyspace');
   const rows = new Map([['', Object.freeze(defaults)]]);
   for (const line of options.keyspace.split('\n')) {
@@ -30,7 +34,7 @@ function parseKeyspace(line: string, defaults: KeyspaceRow): KeyspaceRow {
   const shown = decodeUtf8(line).trim();
   const source = `keyspace ${shown}`;
   const [prefix, ...words] = splitWords(line, source);
-  if (prefix === undefined || prefix === '' || /^(n|r|w|sloppy|reconcile|durability|strict)=/.test(prefix)) {
+  if (prefix === undefined || prefix === '' || SETTINGS.some((name) => prefix.startsWith(`${name}=`))) {
     throw new ConfigError(`bad value '${shown}' for option 'keyspace': the key prefix is missing; ${SYNTAX_HINT}`);
   }
   if (words.length === 0) {
@@ -47,12 +51,18 @@ function parseKeyspace(line: string, defaults: KeyspaceRow): KeyspaceRow {
     given[setting] = parseSetting(setting, value, source);
   }
   // Safe cast: each setting was parsed with the type of the option of the same name.
-  const row = { ...defaults, ...(given as Partial<KeyspaceRow>), prefix };
+  const { 'write-zones': writeZones, ...others } = given as Partial<KeyspaceRow & { 'write-zones': number }>;
+  const row = { ...defaults, ...others, prefix };
   // Cap inherited quorums at n, so that a line can lower n without also setting r and w.
   if (given.r === undefined) Object.assign(row, { r: Math.min(row.r, row.n) });
   if (given.w === undefined) Object.assign(row, { w: Math.min(row.w, row.n) });
-  checkRow(row, `'${source}'`);
-  return row;
+  const complete = withZones(row, writeZones ?? Math.min(defaults.writeZones ?? 1, row.w));
+  checkRow(complete, `'${source}'`);
+  return complete;
+}
+
+function withZones({ writeZones: _, ...row }: KeyspaceRow, writeZones: number): KeyspaceRow {
+  return writeZones > 1 ? { ...row, writeZones } : row;
 }
 
 function parseSetting(setting: Setting, value: string, source: string): unknown {
@@ -68,6 +78,8 @@ function checkRow(row: KeyspaceRow, of: string): void {
   if (row.strict === true && row.reconcile === 'siblings') {
     throw new ConfigError(`a strict key has one value, so ${of} can not have both strict=yes and reconcile=siblings`);
   }
+  if ((row.writeZones ?? 1) > row.w)
+    throw new ConfigError(`write-zones = ${row.writeZones} of ${of} must not be more than w = ${row.w}`);
   for (const name of ['r', 'w'] as const) {
     if (row[name] > row.n) throw new ConfigError(`${name} = ${row[name]} of ${of} must not be more than n = ${row.n}`);
   }

@@ -153,6 +153,12 @@ export const OPTION_ROWS = [
   row('n', integer(1, 16), 3, 'Replicas of each key (N).'),
   row('r', integer(1, 16), 2, 'Replicas that must answer a read (R).'),
   row('w', integer(1, 16), 2, 'Replicas that must acknowledge a write (W).'),
+  row(
+    'write-zones',
+    integer(1, 16),
+    1,
+    '[Zones](zones.md) that must have a write before it is acknowledged. At most `w`.',
+  ),
   row('sloppy', yesNo, true, 'Use sloppy quorums: fallback nodes serve reads and writes for unreachable replicas.'),
   row(
     'reconcile',
@@ -175,7 +181,7 @@ export const OPTION_ROWS = [
   row(
     'keyspace',
     // Parsed later, once the options that supply its defaults are known.
-    bytes(65536, 'a prefix, then some of n=, r=, w=, sloppy=, reconcile=, durability=, strict='),
+    bytes(65536, 'a prefix, then some of n=, r=, w=, sloppy=, reconcile=, durability=, strict=, write-zones='),
     '',
     'Settings for keys with a given prefix: `keyspace cart: n=3 r=2 w=2 sloppy=yes reconcile=siblings durability=log`. Omitted settings use the global options.',
     { repeatable: true, defaultDoc: 'none' },

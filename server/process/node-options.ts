@@ -31,10 +31,15 @@ export function nodeOptionsOf(config: Config): NodeOptions {
   if (config.backgroundRateMin > config.backgroundRateMax) {
     throw new ConfigError("bad value for option 'background-rate-min': it is above 'background-rate-max'");
   }
+  const membership = isStandalone(config)
+    ? new StaticMembership(self, [], config.partitions)
+    : membershipPlan(config, peers);
+  const isInZone = !isStandalone(config) && membership.self.zone !== '';
+  if (!isInZone && config.keyspaces.some(({ writeZones }) => writeZones !== undefined)) {
+    throw new ConfigError("option 'write-zones' needs a cluster in which this node has a 'zone'");
+  }
   return {
-    membership: isStandalone(config)
-      ? new StaticMembership(self, [], config.partitions)
-      : membershipPlan(config, peers),
+    membership,
     secret: config.clusterSecret === '' ? randomBytes(SECRET_BYTES).toString('hex') : config.clusterSecret,
     listen: isStandalone(config) ? undefined : { host: config.peerBind, port: config.peerPort },
     clientPorts: { plain: config.port, tls: config.tlsPort },

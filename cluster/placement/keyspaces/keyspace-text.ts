@@ -10,14 +10,19 @@
  */
 import type { KeyspaceRow } from './keyspaces.js';
 
+/** The settings that the text omits, so that earlier releases produce the same text. */
+const OMITTED_DEFAULTS = [
+  ['strict=', 'no'],
+  ['write-zones=', '1'],
+];
 const LINE = /^("(?:[^"\\]|\\.)*") (.*)$/;
 
 /** Serializes all settings of all keyspaces. */
 export function keyspaceText(rows: readonly KeyspaceRow[]): string {
   return rows
     .map(
-      ({ prefix, n, r, w, sloppy, reconcile, durability, strict }) =>
-        `${JSON.stringify(prefix)} n=${n} r=${r} w=${w} sloppy=${sloppy ? 'yes' : 'no'} reconcile=${reconcile} durability=${durability}${strict ? ' strict=yes' : ''}`,
+      ({ prefix, n, r, w, sloppy, reconcile, durability, strict, writeZones }) =>
+        `${JSON.stringify(prefix)} n=${n} r=${r} w=${w} sloppy=${sloppy ? 'yes' : 'no'} reconcile=${reconcile} durability=${durability}${strict ? ' strict=yes' : ''}${writeZones ? ` write-zones=${writeZones}` : ''}`,
     )
     .sort()
     .join('\n');
@@ -56,6 +61,6 @@ function settingsByPrefix(text: string): Map<string, string> {
 function settingsNotIn(row: string, other: string): string {
   const known = new Set(other.split(' '));
   const settings = row.split(' ').filter((setting) => !known.has(setting));
-  // `strict=no` is the only setting that the text omits.
-  return settings.join(' ') || 'strict=no';
+  const omitted = OMITTED_DEFAULTS.filter(([name]) => other.includes(name) && !row.includes(name));
+  return [...settings, ...omitted.map((setting) => setting.join(''))].join(' ') || 'fewer settings';
 }

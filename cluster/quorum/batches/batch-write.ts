@@ -4,7 +4,9 @@
  */
 
 import type { Failure } from '../../failure.js';
+import { zoneOf } from '../../placement/zones.js';
 import type { Address } from '../../ring/address.js';
+import type { NodeId } from '../../ring/ring.js';
 import { REFUSED, STORED, type WriteWaiter } from '../../storage/cache/waiters.js';
 import { rowGroupOf } from '../../versioning/row-group.js';
 import { IGNORE_RESULT } from '../../wire/ignore-result.js';
@@ -43,7 +45,7 @@ export class BatchWrite implements QueryHandler, WriteWaiter {
   readonly #id: number;
   readonly #epoch: number;
   readonly #plan: DurabilityPlan;
-  readonly #tally = new Tally(false);
+  readonly #tally: Tally;
   readonly #startedUs: number;
   readonly #bytes: number;
   readonly #generation: WriteGeneration;
@@ -68,6 +70,7 @@ export class BatchWrite implements QueryHandler, WriteWaiter {
     this.#node = sender.node;
     this.#id = hybridClock.next();
     this.#epoch = leaders.epoch;
+    this.#tally = new Tally(false, route.keyspace.writeZones);
     this.#plan = durabilityPlan(route.keyspace);
     this.#startedUs = world.clock.monotonicUs();
     this.#bytes = content.rows.reduce((sum, { object }) => sum + object.length, 0);
@@ -96,7 +99,7 @@ export class BatchWrite implements QueryHandler, WriteWaiter {
 
   stored(failure: Failure | undefined): void {
     this.#isStoredLocally = failure === undefined;
-    if (failure === undefined) this.#tally.count();
+    if (failure === undefined) this.#count(this.sender.self);
     else if (this.#state === 'accepted') this.#rewrite();
     this.#decide();
   }
@@ -108,7 +111,7 @@ export class BatchWrite implements QueryHandler, WriteWaiter {
   #responded(peer: Peer, verdict: BatchVerdict): void {
     const { leaders, writes } = this.#node;
     const isLast = --this.#awaitedPeers === 0;
-    if (verdict === 'stored') this.#tally.count();
+    if (verdict === 'stored') this.#count(peer.id);
     else {
       this.#tally.discard();
       this.#lacking.push(peer);
@@ -124,6 +127,11 @@ export class BatchWrite implements QueryHandler, WriteWaiter {
     if (this.#isMerged && this.#lacking.length > 0) for (const each of this.#lacking.splice(0)) this.#repair(each);
     this.#decide();
     if (isLast && this.#bytes > 0) writes.end(this.#bytes);
+  }
+
+  #count(id: NodeId): void {
+    this.#tally.count();
+    if (this.#tally.zonesNeeded > 0) this.#tally.countZone(zoneOf(this.route.placement, id));
   }
 
   #accept(): void {
@@ -155,7 +163,7 @@ export class BatchWrite implements QueryHandler, WriteWaiter {
     if (result === undefined || result === REFUSED) return false;
     counters.coordinated_puts += rows.length;
     this.#isStoredLocally = result === STORED;
-    if (result === STORED) this.#tally.count();
+    if (result === STORED) this.#count(this.sender.self);
     this.#isMerged = true;
     return true;
   }

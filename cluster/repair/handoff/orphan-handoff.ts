@@ -9,6 +9,7 @@
 
 import { readLocal } from '../../background/replica-calls.js';
 import type { Target } from '../../placement/target.js';
+import { spanWriteZones } from '../../placement/zones.js';
 import type { Address } from '../../ring/address.js';
 import type { ScannedRow } from '../../storage/replica/partition-scan.js';
 import { decodeObject } from '../../versioning/codec.js';
@@ -53,7 +54,8 @@ export class OrphanHandoff {
   async #deliver({ address, record }: ScannedRow): Promise<void> {
     const { routes, keyspaces, counters } = this.node;
     const keyspace = keyspaces.ofRow(address);
-    const { targets, n, written } = routes.placement(address.partition, keyspace.n);
+    const placement = routes.placement(address.partition, keyspace.n);
+    const { targets, n, written } = placement;
     const primaries = reachablePeers(targets.slice(0, n));
     const transitional = reachablePeers(targets.slice(n, written));
     // While the partition moves, require the same extra acknowledgements as a put.
@@ -73,6 +75,8 @@ export class OrphanHandoff {
       [...primaries, ...transitional].map((peer) => putTo(peer, address, record, durability)),
     );
     if (stored.filter((isStored) => isStored).length < needed) return;
+    const holders = primaries.filter((_, at) => stored[at]);
+    if (!spanWriteZones(placement, keyspace, holders)) return;
     counters.orphans_handed_over++;
     this.cleanup.remove(address, versionFingerprint(record));
   }

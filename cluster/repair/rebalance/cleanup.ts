@@ -15,6 +15,7 @@
 
 import { Pause } from '../../background/pause.js';
 import { readLocal } from '../../background/replica-calls.js';
+import { spanWriteZones } from '../../placement/zones.js';
 import type { ScannedRow } from '../../storage/replica/partition-scan.js';
 import { joinBytes, sameObject, versionFingerprint } from '../../versioning/encoded.js';
 import type { Peer } from '../../wire/peer.js';
@@ -105,12 +106,13 @@ export class Cleanup {
     const { keyspaces, routes, replica, counters } = this.#node;
     const { address, record } = orphan;
     const keyspace = keyspaces.ofRow(address);
-    const { n } = routes.placement(address.partition, keyspace.n);
+    const placement = routes.placement(address.partition, keyspace.n);
     const fingerprint = versionFingerprint(record);
     const leaf = leafOf(keyHash(address));
     const queried = [...differing].flatMap(([peer, leaves]) => (leaves?.has(leaf) === true ? [peer] : []));
     const have = await Promise.all(queried.map((peer) => has(peer, orphan, fingerprint)));
-    if (differing.size < Math.min(keyspace.w, n)) return;
+    if (differing.size < Math.min(keyspace.w, placement.n)) return;
+    if (!spanWriteZones(placement, keyspace, [...differing.keys()])) return;
     if (!have.every((isHeld) => isHeld)) {
       await this.#handoff.handOff(orphan);
       return;

@@ -97,10 +97,13 @@ function dynamoFields(server: Server): InfoField[] {
     ['nodes', members.length],
     ['nodes_reachable', members.filter((member) => node.isReachable(member.id)).length],
   ];
-  for (const { prefix, n, r, w, sloppy, reconcile, durability, strict } of keyspaces.rows()) {
+  for (const { prefix, n, r, w, sloppy, reconcile, durability, strict, writeZones } of keyspaces.rows()) {
     const name = prefix === '' ? 'keyspace_default' : `keyspace_${fieldNameOf(prefix)}`;
     const quorum = `n=${n},r=${r},w=${w},sloppy=${sloppy ? 'yes' : 'no'}`;
-    fields.push([name, `${quorum},reconcile=${reconcile},durability=${durability}${strict ? ',strict=yes' : ''}`]);
+    fields.push([
+      name,
+      `${quorum},reconcile=${reconcile},durability=${durability}${strict ? ',strict=yes' : ''}${writeZones ? `,write-zones=${writeZones}` : ''}`,
+    ]);
   }
   fields.push(...strictFields(server).map(([name, value]): InfoField => [`strict_${name}`, value]));
   fields.push(...counterFields(counters, false));
