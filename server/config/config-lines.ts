@@ -66,9 +66,16 @@ const ENVIRONMENT_PREFIX = 'CARTWHEEL_';
 export function readEnvironment(environment: Readonly<Record<string, string | undefined>>): GivenOption[] {
   const given: GivenOption[] = [];
   for (const [variable, value] of Object.entries(environment)) {
-    if (value === undefined || !variable.startsWith(ENVIRONMENT_PREFIX)) continue;
+    if (value === undefined || !variable.startsWith(ENVIRONMENT_PREFIX) || isServiceVariable(variable, value)) continue;
     const name = variable.slice(ENVIRONMENT_PREFIX.length).toLowerCase().replaceAll('_', '-');
     given.push({ name, words: [bytesOf(value)], source: variable });
   }
   return given;
+}
+
+/** Whether Kubernetes has injected the variable for a Service whose name begins with `cartwheel`. */
+function isServiceVariable(variable: string, value: string): boolean {
+  // Only the value tells the `CARTWHEEL_PORT` of a Service from the option.
+  if (variable.endsWith('_PORT') && /^(?:tcp|udp|sctp):\/\//.test(value)) return true;
+  return /_(?:SERVICE_HOST|SERVICE_PORT(?:_\w+)?|PORT_\d+_(?:TCP|UDP|SCTP)(?:_PROTO|_PORT|_ADDR)?)$/.test(variable);
 }
