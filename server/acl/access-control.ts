@@ -202,16 +202,19 @@ export class AccessControl {
 
   /**
    * Reads the ACL file again, and closes the connections of users that it no longer defines. Returns
-   * the error if that fails.
+   * the error if that fails, and otherwise the result of `replicate`. A reload on SIGHUP has no `caller`.
    */
-  reload(caller: AccessClient): string | undefined {
+  reload(caller?: AccessClient): string | Promise<Failure | undefined> | undefined {
     const outcome = this.users.load();
     if (typeof outcome === 'string') return outcome;
     this.#audit(caller, 'users loaded');
     this.#warnIfNoPassword();
     for (const name of outcome.changed) this.#closeDeniedSubscribers(name, caller);
     this.#closeAll(outcome.removed, caller);
-    return undefined;
+    const names = this.users.all().map(({ name }) => name);
+    const replication = this.replicate(names, true);
+    this.markPersisted();
+    return replication;
   }
 
   resetCounts(): void {
@@ -261,9 +264,9 @@ export class AccessControl {
   }
 
   /** Writes an audit log entry for a change to the users. */
-  #audit(caller: AccessClient, event: string, user?: string): void {
+  #audit(caller: AccessClient | undefined, event: string, user?: string): void {
     this.#deps.log.info(
-      { ...audit(caller.login.user.name, caller.address, event), user },
+      { ...audit(caller?.login.user.name, caller?.address ?? 'SIGHUP', event), user },
       'the users of this node have changed',
     );
   }

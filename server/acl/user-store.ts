@@ -40,6 +40,8 @@ export class UserStore {
   readonly #listeners: (() => void)[] = [];
   /** The last applied value of `requirepass`. */
   #requirepass: string;
+  /** The content of the ACL file when it was last loaded or saved. */
+  #fileContent: string | undefined;
 
   /** Loads the users from the configuration or the ACL file. Throws `ConfigError`. */
   constructor(settings: Settings, commands: CommandTable) {
@@ -178,6 +180,7 @@ export class UserStore {
     const create = (name: string): User => this.#create(name);
     const users = readAclFile({ path, content, allChannels: this.#allChannels, create });
     if (typeof users === 'string') return users;
+    this.#fileContent = content;
     const open = this.#create(DEFAULT_USER);
     this.#applyBuiltIn(open, ['allkeys', 'allchannels', 'allcommands', 'on', 'nopass']);
     return this.#replaceUsers([...users.values(), ...(users.has(DEFAULT_USER) ? [] : [open])]);
@@ -185,7 +188,14 @@ export class UserStore {
 
   /** Replaces the ACL file atomically. Throws on failure. */
   save(): void {
-    replaceFile(this.#file, Buffer.from(printAclFile(this.all()), 'latin1'), FILE_MODE);
+    const content = printAclFile(this.all());
+    replaceFile(this.#file, Buffer.from(content, 'latin1'), FILE_MODE);
+    this.#fileContent = content;
+  }
+
+  /** Whether the ACL file was edited or has become unreadable since it was last loaded or saved. */
+  hasFileChanged(): boolean {
+    return readText(this.#file) !== this.#fileContent;
   }
 
   get #config(): Config {

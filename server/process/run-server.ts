@@ -33,13 +33,14 @@ import type { FileBudget } from './file-budget.js';
 import { nodeOptionsOf } from './node-options.js';
 import type { OpeningStore } from './open-store.js';
 import { startMemoryReclaimer } from './reclaim-memory.js';
+import { reloadFiles } from './reload-files.js';
 
 const CLIENT_GRACE_MS = 2_000;
 
 export interface RunningServer {
   /** Port for clients. */
   readonly port: number;
-  /** Reloads the TLS files, if any, and logs the result. */
+  /** Reloads the TLS files and the ACL file, if any, and logs the result. */
   reload(): void;
   /** Completes running requests, writes everything to the store and closes it. May be called several times. */
   stop(): Promise<void>;
@@ -131,10 +132,7 @@ export async function runServer(config: Config, opening: OpeningStore, shutDown:
   };
   return {
     port,
-    reload: () => {
-      if (security.isUsed) security.reload('SIGHUP');
-      else log.info({}, 'SIGHUP is ignored: without TLS there is nothing to reload');
-    },
+    reload: () => reloadFiles(server),
     stop: () => {
       stopping ??= stop();
       return stopping;

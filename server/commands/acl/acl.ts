@@ -101,11 +101,9 @@ function generatePassword({ args, slot }: Call) {
 function load(call: Call) {
   const { server, connection } = call;
   if (server.config.aclfile === '') fail(NO_FILE);
-  const error = server.access.reload(connection);
-  if (error !== undefined) fail(`ERR ${error}`, 'latin1');
-  const names = server.access.users.all().map(({ name }) => name);
-  replyAfterBroadcast(call, server.access.replicate(names, true));
-  server.access.markPersisted();
+  const outcome = server.access.reload(connection);
+  if (typeof outcome === 'string') fail(`ERR ${outcome}`, 'latin1');
+  replyAfterBroadcast(call, outcome);
 }
 
 function save({ server, slot }: Call) {
