@@ -66,6 +66,7 @@ import { BlockedClients } from './services/blocking/blocked-clients.js';
 import { Evictor } from './services/eviction/evictor.js';
 import { inspectReplicas, type ReplicaState } from './services/inspect-replicas.js';
 import { ClusterPubSub } from './services/pubsub/cluster-pubsub.js';
+import { Readiness } from './services/readiness.js';
 import { ReplicaFsync } from './services/replica-fsync.js';
 import { countKeys, keyCountHandler } from './services/scan/key-count.js';
 import { KeyspaceWalk } from './services/scan/keyspace-walk.js';
@@ -150,6 +151,7 @@ export class ClusterNode {
   /** The source and progress of replication from an external Redis server. */
   readonly following: ReplicatedConfig;
   readonly strict: Strict;
+  readonly readiness: Readiness;
   /** The partitions that this node reports as its own when a client queries every node. */
   readonly leadership: Leadership;
   /** Handlers for queries from other nodes. */
@@ -366,6 +368,8 @@ export class ClusterNode {
     const core = new Core(quorum, coreOptions, makeStrict);
     this.#core = core;
     this.strict = core.strict;
+    const strictness = () => this.strict.defaultStrictness;
+    this.readiness = new Readiness({ ...quorum, membership, peers: this.peers, strictness });
     this.gaps = new Backfill(core.routing, this.#throttle, world.latencies.recorder('coordinator copy'));
     const { tombstoneGraceMs, clockDriftMaxMs } = options;
     const ageMs = reapingAgeMs(tombstoneGraceMs, clockDriftMaxMs);

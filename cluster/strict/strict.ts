@@ -115,6 +115,12 @@ export class Strict implements StrictKeys, BackgroundTask {
     return this.#transition.covers(address);
   }
 
+  /** Whether the default keyspace is strict, or is becoming so. */
+  get defaultStrictness(): 'no' | 'pending' | 'yes' {
+    if (!this.covers(Address.of(0, Buffer.alloc(0), this.#node.routes.partitionCount))) return 'no';
+    return this.#transition.serves('') ? 'yes' : 'pending';
+  }
+
   /** Whether any key with this prefix is strict, or is becoming so. */
   overlaps(prefix: string): boolean {
     if (!this.isOn) return false;

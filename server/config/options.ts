@@ -81,7 +81,7 @@ export const OPTION_ROWS = [
     'console-port',
     integer(0, PORT_MAX),
     0,
-    'Port for [the console](console.md) and `/metrics`, on the `bind` addresses. 0 disables both.',
+    'Port for [the console](console.md), `/metrics` and the [probes](monitoring.md#probes), on the `bind` addresses. 0 disables them.',
   ),
   row(
     'console-hosts',
@@ -208,6 +208,13 @@ export const OPTION_ROWS = [
     integer(1, 1_000_000),
     10_000,
     'Maximum number of connected clients. Reduced, with a log message, if the open file limit (`ulimit -n`) is too low.',
+    { mutable: true },
+  ),
+  row(
+    'shutdown-drain-ms',
+    milliseconds(0, 600_000),
+    0,
+    'How long a node keeps serving after SIGTERM or `SHUTDOWN` while it reports itself as unready, so that load balancers can stop sending it clients.',
     { mutable: true },
   ),
   row(

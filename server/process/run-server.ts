@@ -1,9 +1,11 @@
 import { resolve } from 'node:path';
+import { setTimeout as pause } from 'node:timers/promises';
 import { isElastic } from '../../cluster/membership/membership.js';
 import { ClusterNode } from '../../cluster/node.js';
 import type { Log } from '../../cluster/ports/log.js';
 import { nodeClock } from '../../cluster/ports/node-clock.js';
 import { nodeRandom } from '../../cluster/ports/node-random.js';
+import type { Unready } from '../../cluster/services/readiness.js';
 import { AccessControl } from '../acl/access-control.js';
 import { Dispatcher } from '../commands/dispatch.js';
 import { registerStatusHandler } from '../commands/dynamo/dynamo-status.js';
@@ -16,6 +18,8 @@ import type { Config } from '../config/config.js';
 import { renamedCommands } from '../config/renamed-commands.js';
 import { Settings } from '../config/settings.js';
 import { decodeUtf8 } from '../config/text-lines.js';
+import type { ConsoleServer, EarlyServer } from '../console/console-server.js';
+import type { ReadinessCheck } from '../console/probes.js';
 import { commandSetOf } from '../datatypes/key-function.js';
 import { LatencyRegistry } from '../monitoring/node/latency-registry.js';
 import { LatencySpikes } from '../monitoring/node/latency-spikes.js';
@@ -36,6 +40,8 @@ import { startMemoryReclaimer } from './reclaim-memory.js';
 import { reloadFiles } from './reload-files.js';
 
 const CLIENT_GRACE_MS = 2_000;
+const STARTING: Unready = { state: 'starting', reason: 'this node is loading its data or waiting for its seeds' };
+const STOPPING: Unready = { state: 'draining', reason: 'this node is shutting down' };
 
 export interface RunningServer {
   /** Port for clients. */
@@ -55,6 +61,9 @@ export async function runServer(config: Config, opening: OpeningStore, shutDown:
   const settings = capMaxClients(new Settings(config), files, log);
   const security = new TransportSecurity({ clock: nodeClock, timers, log }, settings);
   const latency = new LatencyRegistry(timers);
+  let checkReadiness: ReadinessCheck = () => STARTING;
+  // Open the console port first, so that the probes answer during a long start.
+  const webConsole = await openConsole({ clock: nodeClock, config, log, security }, () => checkReadiness());
   const diskStore = await opening.store;
   const options = { ...nodeOptionsOf(config), commands: commandSetOf(keyFunctions) };
   const isDebugEnabled = config.enableDebugCommand !== 'no';
@@ -107,10 +116,11 @@ export async function runServer(config: Config, opening: OpeningStore, shutDown:
   // Sync the ACL users first, so that a user deleted while this node was down cannot log in.
   await node.whenUsersSynced();
   // Open the client port last, so that a PONG implies that the console and metrics are up too.
-  const webConsole = config.consolePort === 0 ? undefined : await openConsole(server, listener);
+  webConsole?.serve(server, (socket) => listener.adopt(socket));
   const port = await listenForClients(listener, config, security);
   const chosen = config.clientPort === 0 ? { port } : {};
   node.replica.start();
+  checkReadiness = () => node.readiness.check();
   const secure = config.tlsPort === 0 ? {} : { tlsPort: config.tlsPort };
   const shown = webConsole === undefined ? {} : { consolePort: config.consolePort };
   log.info({ ...chosen, ...secure, ...shown, node: node.membership.self.id }, 'ready to accept connections');
@@ -119,14 +129,17 @@ export async function runServer(config: Config, opening: OpeningStore, shutDown:
   let stopping: Promise<void> | undefined;
   const stop = async (): Promise<void> => {
     log.info({}, 'stopping');
+    checkReadiness = () => STOPPING;
+    if (server.config.shutdownDrainMs > 0) await pause(server.config.shutdownDrainMs);
     follower.stop();
     reclaimer.stop();
-    await webConsole?.close();
+    webConsole?.stopServing();
     await listener.close(CLIENT_GRACE_MS);
-    security.close();
     server.close();
     await node.close();
     await store.close();
+    await webConsole?.close();
+    security.close();
     latency.close();
     log.info({}, 'stopped; everything is in the store');
   };
@@ -141,9 +154,10 @@ export async function runServer(config: Config, opening: OpeningStore, shutDown:
 }
 
 /** Imported lazily, so that a node without a console never loads its code. */
-async function openConsole(server: Server, listener: ClientListener): Promise<{ close(): Promise<void> }> {
+async function openConsole(server: EarlyServer, checkReadiness: ReadinessCheck): Promise<ConsoleServer | undefined> {
+  if (server.config.consolePort === 0) return undefined;
   const { ConsoleServer } = await import('../console/console-server.js');
-  return ConsoleServer.open(server, (socket) => listener.adopt(socket));
+  return ConsoleServer.open(server, checkReadiness);
 }
 
 /** As in Redis, `maxclients` is capped by the open-file limit. */

@@ -1,0 +1,101 @@
+/**
+ * Decides whether clients should be sent to this node. Only the default keyspace counts: otherwise a keyspace with one
+ * replica would make all nodes unready whenever one is down.
+ */
+import { isElastic, type MemberState, type Membership } from '../membership/membership.js';
+import type { PeerSet } from '../membership/peers.js';
+import type { KeyspaceRow } from '../placement/keyspaces/keyspaces.js';
+import type { Placement } from '../placement/placement.js';
+import { countReachable, isReachable } from '../placement/target.js';
+import { majoritiesSpan } from '../placement/zones.js';
+import type { ReadDependencies } from '../quorum/dependencies.js';
+import { missingWriters } from '../quorum/key-placement.js';
+import { writeQuorumCounts } from '../quorum/outcome.js';
+import type { Partition } from '../ring/slots.js';
+
+export interface Unready {
+  readonly state: 'starting' | 'draining' | 'no quorum';
+  readonly reason: string;
+}
+
+interface ReadinessDependencies extends Pick<ReadDependencies, 'keyspaces' | 'leaders' | 'routes'> {
+  readonly membership: Membership;
+  readonly peers: Pick<PeerSet, 'values'>;
+  /** Whether the default keyspace is strict. */
+  readonly strictness: () => 'no' | 'pending' | 'yes';
+}
+
+const BY_MEMBER_STATE: Readonly<Partial<Record<MemberState, Unready>>> = {
+  joining: { state: 'starting', reason: 'this node is joining the cluster' },
+  leaving: { state: 'draining', reason: 'this node is leaving the cluster' },
+  gone: { state: 'draining', reason: 'this node has left the cluster' },
+  forgotten: { state: 'draining', reason: 'this node was removed from the cluster' },
+};
+const CATCHING_UP: Unready = { state: 'starting', reason: 'this node is catching up on missed writes' };
+const BECOMING_STRICT: Unready = { state: 'starting', reason: 'the default keyspace is not strict yet' };
+
+export class Readiness {
+  #hasBeenReady = false;
+
+  constructor(private readonly deps: ReadinessDependencies) {}
+
+  /** Returns undefined if this node can read and write every key of the default keyspace. */
+  check(): Unready | undefined {
+    const { membership } = this.deps;
+    const unready =
+      (isElastic(membership) ? BY_MEMBER_STATE[membership.state()] : undefined) ??
+      this.#checkQuorums() ??
+      (this.#awaitsCatchUp() ? CATCHING_UP : undefined);
+    this.#hasBeenReady ||= unready === undefined;
+    return unready;
+  }
+
+  /**
+   * A rolling restart should wait until this node has caught up. Waiting is pointless if too many nodes are down for
+   * that, or if all others have restarted too.
+   */
+  #awaitsCatchUp(): boolean {
+    const { keyspaces, leaders, membership, peers } = this.deps;
+    if (this.#hasBeenReady || leaders.isNodeCaughtUp({ id: membership.self.id, peer: undefined })) return false;
+    const others = Array.from(peers.values(), (peer) => ({ id: peer.id, peer }));
+    const up = others.filter(isReachable);
+    const canCatchUp = keyspaces.rows().every(({ w }) => w === 1 || others.length - up.length < w);
+    return canCatchUp && up.some((other) => leaders.isNodeCaughtUp(other));
+  }
+
+  #checkQuorums(): Unready | undefined {
+    const { keyspaces, routes } = this.deps;
+    const keyspace = keyspaces.of('');
+    const strictness = this.deps.strictness();
+    const checked = new Set<number>();
+    for (let partition = 0 as Partition; partition < routes.partitionCount; partition++) {
+      const placement = routes.placement(partition, keyspace.n);
+      if (checked.has(placement.group)) continue;
+      checked.add(placement.group);
+      const reason =
+        strictness === 'no' ? this.#missingQuorum(placement, keyspace) : missingMajority(placement, keyspace);
+      if (reason !== undefined) return { state: 'no quorum', reason };
+    }
+    return strictness === 'pending' ? BECOMING_STRICT : undefined;
+  }
+
+  #missingQuorum(placement: Placement, keyspace: KeyspaceRow): string | undefined {
+    const missing = missingWriters(placement, keyspace);
+    if (missing !== undefined) return `${writeQuorumCounts(missing)} can be reached for writes`;
+    const { targets, n } = placement;
+    const { r, w, sloppy } = keyspace;
+    const primaries = targets.slice(0, n).filter(isReachable);
+    const afterDowntime = sloppy && r + w > keyspace.n ? this.deps.leaders.readersNeeded(primaries, Math.min(w, n)) : 0;
+    const needed = Math.max(Math.min(r, n), afterDowntime);
+    const readers = countReachable(targets, 0, sloppy ? targets.length : n);
+    return readers < needed ? `${readers} of ${needed} required replicas can be reached for reads` : undefined;
+  }
+}
+
+function missingMajority({ targets, n }: Placement, { writeZones }: KeyspaceRow): string | undefined {
+  const reachable = countReachable(targets, 0, n);
+  if (2 * reachable <= n) return `strict keys need a majority, and ${reachable} of ${n} replicas can be reached`;
+  const zones = targets.slice(0, n).map(({ zone }) => zone);
+  if (writeZones === undefined || majoritiesSpan(writeZones, n, zones)) return undefined;
+  return `a majority of the replicas of some strict keys is in fewer than ${writeZones} zones`;
+}
