@@ -280,7 +280,7 @@ export class GetOperation<T> implements GetHandler, LoadWaiter, Hedgeable {
     const { isPrimary, targets, n } = this.placement;
     if (!isPrimary) {
       // This node is a fallback and will keep the object, so it needs a hint.
-      const primary = primaryCoveredLocally(targets, n);
+      const primary = primaryCoveredLocally(this.placement, false);
       if (primary !== undefined) this.node.hints.note(primary, this.address);
     }
     replica.merge(this.address, object, this.#repairDurability(), IGNORE_RESULT);

@@ -7,7 +7,7 @@ import type { Failure } from '../failure.js';
 import type { Target } from '../placement/target.js';
 import { type Store, StoreError } from '../ports/store.js';
 import type { ReplicationGroup } from '../repair/rebalance/roles.js';
-import { type Address, isElement } from '../ring/address.js';
+import { Address, isElement } from '../ring/address.js';
 import { normalizedValue } from '../updates/strict-value.js';
 import { siblingCount } from '../versioning/encoded.js';
 import type { QueryResponder } from '../wire/queries.js';

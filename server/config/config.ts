@@ -60,6 +60,8 @@ export function completeConfig(given: GivenValues): Config {
   checkGrace(options);
   checkPeerTimeout(options);
   checkTlsPort(options);
+  if (options.sentinelPort !== 0 && clientPortOf(options) === 0)
+    throw new ConfigError("option 'sentinel-port' needs a fixed 'port' or 'tls-port' to send clients to");
   return Object.freeze({
     ...options,
     peerPort: derivePeerPort(options),

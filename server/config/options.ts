@@ -90,6 +90,25 @@ export const OPTION_ROWS = [
     "Extra host names at which the console accepts users without a password. IP addresses, `localhost`, `announce-host` and the machine's host name are always allowed.",
     { mutable: true, defaultDoc: 'none' },
   ),
+  row(
+    'sentinel-port',
+    integer(0, PORT_MAX),
+    0,
+    'Port on which this node answers as a [Sentinel](sentinel.md), on the `bind` addresses. 0 disables it.',
+  ),
+  row(
+    'sentinel-name',
+    text(64, { form: /^[\w.-]+$/, description: '1 to 64 letters, digits and any of ._-' }),
+    'mymaster',
+    'Master name that Sentinel clients ask for. Must be the same on all nodes.',
+  ),
+  row(
+    'sentinel-requirepass',
+    bytes(4096),
+    '',
+    'Password of the Sentinel port. If unset, its clients need not authenticate.',
+    { secret: true, defaultDoc: 'none' },
+  ),
   ...TLS_OPTION_ROWS,
   row(
     'dir',

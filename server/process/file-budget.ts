@@ -28,7 +28,8 @@ export function fileBudget(config: Config, openMax = openFilesMax()): FileBudget
   const links = isStandalone(config) ? 0 : Math.min(LINKS_MAX, Math.floor(openMax / 8));
   const browsers = config.consolePort === 0 ? 0 : SOCKETS_MAX;
   const left = openMax - RESERVED - storeFiles - links - browsers;
-  const clientsMax = left - refusedMax(left);
+  // The Sentinel port accepts `maxclients` connections of its own.
+  const clientsMax = Math.floor((left - refusedMax(left)) / (config.sentinelPort === 0 ? 1 : 2));
   if (clientsMax > 0) return { openMax, storeFiles, clientsMax };
   throw new ConfigError(
     `the process may have only ${openMax} files open, which is too few to serve clients: see 'ulimit -n'`,

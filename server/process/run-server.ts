@@ -32,6 +32,7 @@ import { FaultInjection } from '../net/fault-injection/fault-injection.js';
 import { PeerTransport } from '../net/tls/peer-transport.js';
 import { TransportSecurity } from '../net/tls/transport-security.js';
 import { CommandTable } from '../protocol/catalog/command-table.js';
+import type { SentinelServer } from '../sentinel/sentinel-server.js';
 import { clientLimitsOf } from './client-limits.js';
 import type { FileBudget } from './file-budget.js';
 import { nodeOptionsOf } from './node-options.js';
@@ -117,10 +118,12 @@ export async function runServer(config: Config, opening: OpeningStore, shutDown:
   await node.whenUsersSynced();
   // Open the client port last, so that a PONG implies that the console and metrics are up too.
   webConsole?.serve(server, (socket) => listener.adopt(socket));
+  const sentinel = await openSentinel(server, () => checkReadiness());
   const port = await listenForClients(listener, config, security);
   const chosen = config.clientPort === 0 ? { port } : {};
   node.replica.start();
   checkReadiness = () => node.readiness.check();
+  sentinel?.readinessChanged();
   const secure = config.tlsPort === 0 ? {} : { tlsPort: config.tlsPort };
   const shown = webConsole === undefined ? {} : { consolePort: config.consolePort };
   log.info({ ...chosen, ...secure, ...shown, node: node.membership.self.id }, 'ready to accept connections');
@@ -130,11 +133,13 @@ export async function runServer(config: Config, opening: OpeningStore, shutDown:
   const stop = async (): Promise<void> => {
     log.info({}, 'stopping');
     checkReadiness = () => STOPPING;
+    sentinel?.readinessChanged();
     if (server.config.shutdownDrainMs > 0) await pause(server.config.shutdownDrainMs);
     follower.stop();
     reclaimer.stop();
     webConsole?.stopServing();
     await listener.close(CLIENT_GRACE_MS);
+    await sentinel?.close();
     server.close();
     await node.close();
     await store.close();
@@ -158,6 +163,14 @@ async function openConsole(server: EarlyServer, checkReadiness: ReadinessCheck):
   if (server.config.consolePort === 0) return undefined;
   const { ConsoleServer } = await import('../console/console-server.js');
   return ConsoleServer.open(server, checkReadiness);
+}
+
+async function openSentinel(server: Server, checkReadiness: ReadinessCheck): Promise<SentinelServer | undefined> {
+  if (server.config.sentinelPort === 0) return undefined;
+  const { SentinelServer } = await import('../sentinel/sentinel-server.js');
+  const sentinel = new SentinelServer(server, checkReadiness);
+  await sentinel.listen();
+  return sentinel;
 }
 
 /** As in Redis, `maxclients` is capped by the open-file limit. */

@@ -162,7 +162,7 @@ export function nodesText(map: ClusterMap, isSecure = false): string {
 /**
  * Returns the TLS or plain port to match the client. As in Redis, falls back to the other port if that one is disabled.
  */
-export function portFor({ ports }: ShownNode, isSecure: boolean): number {
+export function portFor({ ports }: Pick<ShownNode, 'ports'>, isSecure: boolean): number {
   const [wanted, other] = isSecure ? [ports.tls, ports.plain] : [ports.plain, ports.tls];
   return wanted === 0 ? other : wanted;
 }

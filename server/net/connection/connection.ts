@@ -1,5 +1,5 @@
 /** HOT PATH. */
-import type { Socket } from 'node:net';
+import { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { TLSSocket } from 'node:tls';
 import type { Session } from '../../../cluster/routing/session.js';
@@ -90,6 +90,11 @@ export class ClientConnection extends ClientState {
       this.markDisconnected('it closed the connection');
       context.onSocketClosed(this);
     });
+  }
+
+  /** Whether the client uses TCP, rather than a Unix socket or an in-process stream. */
+  get isOnNetwork(): boolean {
+    return this.socket instanceof Socket && this.socket.remoteAddress !== undefined;
   }
 
   /** Number of commands awaiting a reply. */

@@ -30,6 +30,8 @@ export class TransportSecurity {
   readonly clients: TlsAcceptor;
   /** Handshakes with the web console's browsers, using the client settings. */
   readonly console: TlsAcceptor;
+  /** Accepts TLS connections on the Sentinel port, using the client settings. */
+  readonly sentinel: TlsAcceptor;
   /** Accepts TLS connections from peers. */
   readonly peers: TlsAcceptor;
   reloads = 0;
@@ -53,6 +55,7 @@ export class TransportSecurity {
     this.#settings = settings;
     this.clients = new TlsAcceptor(world.timers, CLIENT_ACCEPTOR_LIMITS);
     this.console = new TlsAcceptor(world.timers, CLIENT_ACCEPTOR_LIMITS);
+    this.sentinel = new TlsAcceptor(world.timers, CLIENT_ACCEPTOR_LIMITS);
     this.peers = new TlsAcceptor(world.timers, PEER_ACCEPTOR_LIMITS);
     this.#expiry = new ExpiryMonitor(world.clock, world.log);
     this.#setup = readSetup(settings.config);
@@ -116,6 +119,7 @@ export class TransportSecurity {
     for (const timer of this.#timers) timer.stop();
     this.clients.close();
     this.console.close();
+    this.sentinel.close();
     this.peers.close();
   }
 
@@ -169,6 +173,7 @@ export class TransportSecurity {
   #configureAcceptors(setup: TlsSetup): void {
     this.clients.configure(setup.clients);
     this.console.configure(setup.clients);
+    this.sentinel.configure(setup.clients);
     this.peers.configure(setup.peers);
     this.#expiry.check(this.#certificates());
   }

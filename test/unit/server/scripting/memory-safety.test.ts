@@ -35,7 +35,7 @@ test('every library function survives extreme arguments, and other scripts still
   const prng = new Prng(SEED);
   for (const name of names) {
     for (let call = 0; call < CALLS_PER_FUNCTION; call++) {
-      const { call: text, script } = extremeCall(name, prng);
+      const { call: text, script } = extremeCall(String(name), prng);
       t.notRegex(run(engine, script), CRASHED, text);
     }
     t.is(run(engine, HEALTH_CHECK), ':20100\r\n', `after ${name}`);

@@ -1,0 +1,12 @@
+import type { RequestLimits } from '../protocol/resp/limits.js';
+
+/** How often a node checks its own readiness. */
+export const CHECK_PERIOD_MS = 100;
+/** An unchanged state is announced again after this many checks, in case a message was lost. */
+export const CHECKS_PER_REPEAT = 30;
+export const REQUEST_LIMITS: RequestLimits = { bulkBytesMax: 8 * 1024, queryBufferBytesMax: 64 * 1024 };
+/** A client with more unread replies than this is disconnected. */
+export const OUTPUT_BYTES_MAX = 1024 * 1024;
+export const SUBSCRIPTIONS_MAX = 256;
+/** Maximum length of a channel or pattern. Event names are far shorter. */
+export const TOPIC_BYTES_MAX = 128;

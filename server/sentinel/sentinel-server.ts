@@ -1,0 +1,80 @@
+import type { Socket } from 'node:net';
+import type { Unready } from '../../cluster/services/readiness.js';
+import { RateLimitedLog } from '../../cluster/wire/rate-limited-log.js';
+import { LoginDelay } from '../acl/login-delay.js';
+import type { Server } from '../commands/server.js';
+import { OpenPorts } from '../net/connection/open-ports.js';
+import { acceptLikeClientPorts } from '../net/tls/mixed-port.js';
+import { type Choice, MasterChoice } from './master-choice.js';
+import { SentinelConnection } from './sentinel-connection.js';
+
+/** Listens on `sentinel-port`, and tells clients when the master changes. */
+export class SentinelServer {
+  readonly #choice: MasterChoice;
+  readonly #ports: OpenPorts;
+  readonly #loginDelay: LoginDelay;
+  /** All TCP sockets, including those in a TLS handshake. */
+  readonly #sockets = new Set<Socket>();
+  readonly #connections = new Set<SentinelConnection>();
+
+  constructor(
+    private readonly server: Server,
+    private readonly checkReadiness: () => Unready | undefined,
+  ) {
+    this.#ports = new OpenPorts(new RateLimitedLog(server.clock, server.log), ' for Sentinel clients');
+    this.#loginDelay = new LoginDelay(server.clock, () => server.config.loginDelayMaxMs);
+    this.#choice = new MasterChoice(
+      server,
+      () => checkReadiness() === undefined,
+      (before) => this.#onChange(before),
+    );
+  }
+
+  /** Rejects with `ListenError`. */
+  async listen(): Promise<void> {
+    const { server } = this;
+    const { bind, sentinelPort: port, tcpBacklog: backlog } = server.config;
+    const accept = acceptLikeClientPorts(server, server.security.sentinel, 'Sentinel', (socket) => this.#admit(socket));
+    await this.#ports.listen({ bind, port, backlog }, (socket) => {
+      const { maxclients, tcpKeepalive } = server.config;
+      if (this.#sockets.size >= maxclients) return void socket.destroy();
+      this.#sockets.add(socket);
+      socket.once('close', () => this.#sockets.delete(socket));
+      socket.setKeepAlive(tcpKeepalive > 0, tcpKeepalive * 1000);
+      accept(socket);
+    });
+  }
+
+  /** Announces a change of readiness without waiting for the next periodic check. */
+  readinessChanged(): void {
+    this.#choice.check();
+  }
+
+  async close(): Promise<void> {
+    this.#choice.stop();
+    const closed = this.#ports.close();
+    for (const socket of this.#sockets) socket.destroy();
+    await closed;
+  }
+
+  #admit(socket: Socket): void {
+    const connection = new SentinelConnection(this.server, socket, this.#choice, this.#loginDelay);
+    this.#connections.add(connection);
+    socket.once('close', () => this.#connections.delete(connection));
+  }
+
+  #onChange(before: Choice): void {
+    const { clients, log, node } = this.server;
+    const { id, host, isReady } = this.#choice.current.master;
+    for (const connection of this.#connections) connection.publishChangesSince(before);
+    if (id !== before.master.id || isReady !== before.master.isReady) {
+      if (isReady) log.info({ node: id, host }, 'the Sentinel port names a new master');
+      else log.warn({}, 'the Sentinel port names no master, because no node is ready');
+    }
+    // Most clients ask for the master only when they reconnect, and would otherwise stay on an isolated node.
+    const isSelfReady = ({ candidates }: Choice): boolean =>
+      candidates.some((candidate) => candidate.id === node.membership.self.id && candidate.isReady);
+    if (isSelfReady(before) && !isSelfReady(this.#choice.current) && this.checkReadiness()?.state === 'no quorum')
+      for (const client of clients) if (client.isOnNetwork) client.closeAfterReplies();
+  }
+}
