@@ -31,14 +31,17 @@ import { contextOfPlainPut, contextOfToken, putPlain, setWithOptions } from './p
 import { parseSetArguments } from './set-arguments.js';
 
 function isValidGet(args: readonly Buffer[]): boolean {
-  return args.length === 2 || (args.length === 3 && keyword(args[2]) === 'CONTEXT');
+  if (args.length === 2) return true;
+  return (
+    (args.length === 3 || (args.length === 4 && keyword(args[3]) === 'WITHMETA')) && keyword(args[2]) === 'CONTEXT'
+  );
 }
 
 const get: Handler = (call) => {
   const { server, connection, args } = call;
   const address = keyAt(call, 1);
   if (!isValidGet(args)) fail(wrongArity('get'));
-  if (args.length === 3 || keepsSiblings(server, address)) getWithContext(call);
+  if (args.length > 2 || keepsSiblings(server, address)) getWithContext(call);
   else connection.session.get(address, call, replyNewest);
 };
 
@@ -61,10 +64,12 @@ function replyNewest({ server, slot }: Call, failure: Failure | undefined, held:
 
 function getWithContext(call: Call): void {
   const { clock, statistics, node } = call.server;
+  const hasMeta = call.args.length === 4;
   readKey(call, (object, address) => {
     const nowMs = clock.nowMs();
     statistics.countLookup(object !== undefined && newestLiveSibling(object, nowMs) >= 0);
-    return contextReply(node.tokens, address, object, nowMs);
+    const meta = hasMeta ? { isStrict: node.strict.covers(address) } : undefined;
+    return contextReply(node.tokens, address, object, nowMs, meta);
   });
 }
 
@@ -145,7 +150,10 @@ export const stringCommands: readonly CommandRow[] = [
     arity: -2,
     hasValidForm: isValidGet,
     summary: 'Get the value of a key; with CONTEXT, get all siblings and a context token',
-    extraArguments: [{ name: 'context', type: 'pure-token', token: 'CONTEXT', flags: ['optional'] }],
+    extraArguments: [
+      { name: 'context', type: 'pure-token', token: 'CONTEXT', flags: ['optional'] },
+      { name: 'withmeta', type: 'pure-token', token: 'WITHMETA', flags: ['optional'] },
+    ],
     run: get,
   },
   {
