@@ -1,5 +1,6 @@
 /** The keys and the traffic of a small shop, so that the console has something to show. */
 import { Redis } from 'ioredis';
+import { siblings } from '../../server/client/ioredis.js';
 import { pause } from './processes/wait.js';
 
 const SESSIONS = 20_000;
@@ -29,8 +30,9 @@ export class Shop {
     for (let order = 0; order < 120; order++) await client.xadd('orders', '*', 'order', order, 'sum', '19.90');
     await client.xreadgroup('GROUP', 'billing', 'worker-1', 'COUNT', 7, 'STREAMS', 'orders', '>');
     await client.set('cart:42', '["milk"]');
-    const [token] = (await client.call('GET', 'cart:42', 'CONTEXT')) as [string];
-    for (const more of ['bread', 'eggs']) await client.call('SET', 'cart:42', `["milk", "${more}"]`, 'CONTEXT', token);
+    const carts = siblings(client);
+    const { token } = await carts.read('cart:42');
+    for (const more of ['bread', 'eggs']) await carts.write('cart:42', `["milk", "${more}"]`, token);
   }
 
   /** Generates traffic until `close` is called. Ignores failed requests, which are expected when a node is killed. */

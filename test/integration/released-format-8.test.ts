@@ -2,7 +2,7 @@
 import { execFileSync } from 'node:child_process';
 import test from 'ava';
 import { Redis } from 'ioredis';
-import { readContextReply } from '../../scripts/verify/chaos/clients.js';
+import { siblings } from '../../server/client/ioredis.js';
 import { archivePath, startReleased, threeNodes } from './released-cluster.js';
 
 const FORMAT_8 = { archive: 'format-8.tgz', secret: 'release-fixture-secret', nodes: threeNodes(8600) };
@@ -43,5 +43,5 @@ function recordedReplies(): readonly (readonly [Command, unknown])[] {
 /** The reply in the form of `replies.json`, which records a cart as its sorted siblings. */
 async function replyTo(client: Redis, [name, ...args]: Command): Promise<unknown> {
   if (name !== 'get' || !String(args[0]).startsWith('cart:')) return client.call(name, ...args);
-  return readContextReply(await client.call(name, ...args, 'CONTEXT')).siblings.sort();
+  return (await siblings(client).read(String(args[0]))).values.sort();
 }

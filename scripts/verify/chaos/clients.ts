@@ -47,14 +47,3 @@ function clientOf(port: number): Redis {
   client.on('error', () => undefined);
   return client;
 }
-
-/** Reads the reply to `GET key CONTEXT`, which consists of arrays and strings. */
-export function readContextReply(reply: unknown): { token: string; siblings: string[] } {
-  if (Array.isArray(reply) && reply.length === 2) {
-    const [token, siblings]: unknown[] = reply;
-    if (typeof token === 'string' && Array.isArray(siblings) && siblings.every((value) => typeof value === 'string')) {
-      return { token, siblings };
-    }
-  }
-  throw new Error(`not a reply to GET key CONTEXT: ${JSON.stringify(reply)}`);
-}

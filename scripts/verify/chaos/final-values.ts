@@ -1,7 +1,8 @@
 /** Reads the final state of all keys after a chaos run. */
 import type { Redis } from 'ioredis';
+import { siblings as siblingsOf } from '../../../server/client/ioredis.js';
 import { pause } from '../../harness/processes/wait.js';
-import { Clients, readContextReply } from './clients.js';
+import { Clients } from './clients.js';
 import type { Ledger } from './ledger.js';
 import type { FinalState } from './verdict.js';
 import { COUNTER_FIELD } from './workload.js';
@@ -25,8 +26,8 @@ export async function finalValues(
   const readSome = async (first: number): Promise<void> => {
     for (let at = first; at < keys.length; at += READERS) {
       const key = keys[at] ?? '';
-      const reply = await withRetries((attempt) => clientAt(clients, at + attempt).call('GET', key, 'CONTEXT'));
-      siblings.set(key, readContextReply(reply).siblings);
+      const { values } = await withRetries((attempt) => siblingsOf(clientAt(clients, at + attempt)).read(key));
+      siblings.set(key, values);
     }
   };
   const readAllThrough = async (port: number): Promise<void> => {

@@ -15,9 +15,10 @@
  * | `churn:…` | one worker's SETs, DELs and expiring SETs | tombstones reaped during outages |
  */
 import type { Redis } from 'ioredis';
+import { siblings } from '../../../server/client/ioredis.js';
 import type { Prng } from '../../../test/simulation/prng.js';
 import { pause } from '../../harness/processes/wait.js';
-import { type Clients, readContextReply } from './clients.js';
+import type { Clients } from './clients.js';
 import { type ErrorKind, errorKind, saysNothingWritten } from './errors.js';
 import { idIn, itemsIn, type Ledger, valueFrom, type Write } from './ledger.js';
 import { moveByExec, moveByScript } from './transfers.js';
@@ -223,11 +224,11 @@ export class Workload {
 
   /** Reads a cart and writes it back changed, once or twice: the second time with the token of the first reply. */
   async #updateCart(client: Redis, key: string, prng: Prng): Promise<void> {
-    const read = await this.#measured(portOf(client), () => client.call('GET', key, 'CONTEXT'));
+    const read = await this.#measured(portOf(client), () => siblings(client).read(key));
     if (read === undefined) return;
-    let { token, siblings } = readContextReply(read.reply);
+    let { token, values } = read.reply;
     for (let left = prng.between(1, 2); left > 0; left--) {
-      const items = [...new Set(siblings.flatMap(itemsIn))].sort();
+      const items = [...new Set(values.flatMap(itemsIn))].sort();
       const isFull = items.length >= CART_ITEMS_MAX;
       const removed = isFull || (items.length > 0 && prng.chance(0.2)) ? [prng.pick(items)] : [];
       const write = this.ledger.beginCart(key, items, removed, portOf(client), this.#nowMs());
@@ -235,7 +236,7 @@ export class Workload {
       const written = await this.#write(write, () => client.call('SET', key, value, 'CONTEXT', token));
       if (typeof written !== 'string') return;
       token = written;
-      siblings = [value];
+      values = [value];
     }
   }
 
@@ -278,11 +279,11 @@ export class Workload {
     return done.reply;
   }
 
-  async #measured(
+  async #measured<Reply>(
     port: number,
-    run: () => Promise<unknown>,
+    run: () => Promise<Reply>,
     onError?: (message: string) => void,
-  ): Promise<{ reply: unknown } | undefined> {
+  ): Promise<{ reply: Reply } | undefined> {
     const startMs = this.#nowMs();
     this.tally.ops++;
     try {
