@@ -29,6 +29,11 @@ const MAIN = join(DIST, 'server', 'main.js');
 /** The worker thread needs its own entry point, next to the file that spawns it. */
 const SCRIPT_WORKER = join(DIST, 'server', 'scripting', 'script-worker.js');
 const PROGRAM_DIR = join(DIST, 'program');
+/** `cartwheel/ioredis`: its source, the compiler configuration for its declarations, and its output. */
+const HELPER = join(ROOT, 'server', 'client', 'ioredis.ts');
+const HELPER_TYPES = join(ROOT, 'scripts', 'setup', 'helper.tsconfig.json');
+const HELPER_DIR = join(DIST, 'helper');
+const PACKAGED_DIRS = [PROGRAM_DIR, HELPER_DIR];
 const BUNDLED_GLOBALS = join(ROOT, 'scripts', 'setup', 'bundled-globals.mjs');
 const BUNDLED_PAKO = join(ROOT, 'scripts', 'setup', 'bundled-pako.mjs');
 const BUNDLED_HISTOGRAM = join(ROOT, 'scripts', 'setup', 'bundled-histogram.mjs');
@@ -122,8 +127,10 @@ export function buildProgram() {
     for (const path of ['.npmrc', ...SOURCES]) cpSync(join(ROOT, path), join(dir, path), { recursive: true });
     // The install triggers the `prepare` script, which calls this function in the copy.
     if (!install([], dir)) throw new SetupError('The program could not be built, see above.');
-    rmSync(PROGRAM_DIR, { recursive: true, force: true });
-    cpSync(join(dir, relative(ROOT, PROGRAM_DIR)), PROGRAM_DIR, { recursive: true });
+    for (const built of PACKAGED_DIRS) {
+      rmSync(built, { recursive: true, force: true });
+      cpSync(join(dir, relative(ROOT, built)), built, { recursive: true });
+    }
   } finally {
     rmSync(dir, { recursive: true, force: true });
   }
@@ -157,7 +164,7 @@ function inputsStamp() {
 }
 
 function isBuilt() {
-  return existsSync(BUILD_STAMP) && existsSync(PROGRAM_DIR) && readFileSync(BUILD_STAMP, 'utf8') === inputsStamp();
+  return [BUILD_STAMP, ...PACKAGED_DIRS].every(existsSync) && readFileSync(BUILD_STAMP, 'utf8') === inputsStamp();
 }
 
 /** @param args additional arguments for the TypeScript compiler */
@@ -171,6 +178,7 @@ function compile(args) {
   writeLuaModules(join(ROOT, 'server'));
   writeLuaInterpreter();
   writePage();
+  writeHelper();
   if (existsSync(MAIN)) bundle();
   if (!compiles) throw new SetupError('The sources do not compile, see above.');
 }
@@ -216,6 +224,18 @@ function writePage() {
   const module = `export default ${JSON.stringify(Object.fromEntries(files))};\n`;
   mkdirSync(join(DIST, 'server', 'console'), { recursive: true });
   writeFileSync(join(DIST, 'server', 'console', 'files.built.js'), module);
+}
+
+/** Builds `cartwheel/ioredis` as an ES module and as CommonJS, each with its declarations. */
+function writeHelper() {
+  for (const [format, name] of Object.entries({ esm: 'ioredis.mjs', cjs: 'ioredis.cjs' })) {
+    const outfile = join(HELPER_DIR, name);
+    require('esbuild').buildSync({ entryPoints: [HELPER], outfile, format, platform: 'node', target: 'es2022' });
+  }
+  if (runHere(process.execPath, [COMPILER, '--project', HELPER_TYPES]) !== 0) {
+    throw new SetupError('The declarations of cartwheel/ioredis could not be built, see above.');
+  }
+  cpSync(join(HELPER_DIR, 'ioredis.d.ts'), join(HELPER_DIR, 'ioredis.d.cts'));
 }
 
 /**

@@ -1,17 +1,23 @@
-/** Packs, installs and runs the npm package on each supported major version of Node.js. */
-import { cpSync, readdirSync, readFileSync, symlinkSync } from 'node:fs';
-import { delimiter, join } from 'node:path';
-import { fileURLToPath } from 'node:url';
+/** Packs, installs and runs the npm package on each supported major version of Node.js, and uses it in an application. */
+import { cpSync, existsSync, readdirSync, readFileSync, symlinkSync } from 'node:fs';
+import { createRequire } from 'node:module';
+import { delimiter, dirname, join } from 'node:path';
+import { fileURLToPath, pathToFileURL } from 'node:url';
 import test, { type ExecutionContext } from 'ava';
+import { Redis } from 'ioredis';
 import { removeDir } from '../../scripts/harness/processes/remove-dir.js';
-import { sendCommand } from '../../scripts/harness/processes/send-command.js';
+import { infoField, sendCommand } from '../../scripts/harness/processes/send-command.js';
 import { waitUntil, within } from '../../scripts/harness/processes/wait.js';
+import { versionText } from '../../server/protocol/product-version.js';
+import { longTest } from '../long-test.js';
 import { byMode, IS_LONG_RUN } from '../run-mode.js';
+import { ExampleProject, type Setup } from './example-project.js';
 import { launchLine } from './launch.js';
-import { portPairs, READY_MS, runProgram, STOP_MS, temporaryDir } from './processes.js';
+import { CATCH_UP_MS, portPairs, READY_MS, runProgram, STOP_MS, TestCluster, temporaryDir } from './processes.js';
 
 const ROOT = fileURLToPath(new URL('../../../', import.meta.url));
-const IN_GIT = /^(?:\.npmrc|cluster|server|scripts|test|LICENSE|README\.md|package.*\.json|tsconfig\.json)$/;
+const IN_GIT =
+  /^(?:\.gitignore|\.npmrc|cluster|server|scripts|test|LICENSE|README\.md|package.*\.json|tsconfig\.json)$/;
 /** The npm package that contains the Node.js binary for this platform. */
 const NODE_PACKAGE =
   process.platform === 'darwin' && process.arch === 'arm64'
@@ -22,9 +28,21 @@ const [, COMMAND = ''] =
   /^ExecStart=(.+)$/m.exec(readFileSync(join(ROOT, 'scripts/deploy/cartwheel.service'), 'utf8')) ?? [];
 /** Direct writes rely on a Node.js internal. If a version changes it, they would silently become slower. */
 const DIRECT_WRITES_TEST = join(ROOT, 'dist/test/unit/cluster/wire/direct-writes.test.js');
+/** Link targets that the package omits: code, its folders and the linter's configuration. */
+const SOURCE_CODE = /\.(?:tsx?|mjs|lua)$|^[^.]*$|^\.biome/;
+const PARTITIONS = 16;
+const ROUND_PAUSE_MS = 100;
 
 let dir = '';
 let archive = '';
+let project: ExampleProject;
+let cluster: TestCluster;
+
+function copySources(clone: string): void {
+  for (const name of readdirSync(ROOT).filter((entry) => IN_GIT.test(entry))) {
+    cpSync(join(ROOT, name), join(clone, name), { recursive: true });
+  }
+}
 
 /** Runs a program with `path` as PATH and asserts exit code 0. */
 async function run(t: ExecutionContext, path: string, ...command: readonly string[]): Promise<void> {
@@ -32,12 +50,10 @@ async function run(t: ExecutionContext, path: string, ...command: readonly strin
   t.is(code, 0, `${command.join(' ')}\n${output}${errorOutput}`);
 }
 
-test.before('npm pack works on an unbuilt checkout', async (t) => {
+test.serial.before('npm pack works on an unbuilt checkout', async (t) => {
   dir = temporaryDir();
   const clone = join(dir, 'clone');
-  for (const name of readdirSync(ROOT).filter((entry) => IN_GIT.test(entry))) {
-    cpSync(join(ROOT, name), join(clone, name), { recursive: true });
-  }
+  copySources(clone);
   symlinkSync(join(ROOT, 'node_modules'), join(clone, 'node_modules'));
   await run(t, process.env.PATH ?? '', 'npm', 'pack', clone, '--pack-destination', dir);
   archive = join(dir, readdirSync(dir).find((name) => name.endsWith('.tgz')) ?? '');
@@ -46,7 +62,20 @@ test.before('npm pack works on an unbuilt checkout', async (t) => {
   t.notRegex(output, /"prepare":/, 'a prepare script would make npm warn on install');
 });
 
-test.after.always(() => removeDir(dir));
+test.serial.before('a new project installs the archive', async () => {
+  project = await ExampleProject.install(join(dir, 'from-archive'), archive, 'ioredis@6');
+  cluster = await TestCluster.start({
+    args: [
+      ...['--enable-debug-command', 'local', '--keyspace', 'siblings: reconcile=siblings'],
+      ...['--partitions', `${PARTITIONS}`, '--transfer-settle-ms', '6000'],
+    ],
+  });
+});
+
+test.after.always(async () => {
+  await cluster?.close();
+  removeDir(dir);
+});
 
 for (const major of byMode([Number.parseInt(process.versions.node, 10)], [20, 22, 24, 26])) {
   test.serial(`on Node.js ${major}, the installed package keeps its data across a restart`, async (t) => {
@@ -86,4 +115,115 @@ for (const major of byMode([Number.parseInt(process.versions.node, 10)], [20, 22
     }
     await run(t, path, 'node', join(ROOT, 'node_modules/ava/entrypoints/cli.mjs'), DIRECT_WRITES_TEST);
   });
+}
+
+test.serial(
+  'the package has the manual and the deployment files, and only its links to source code lead nowhere',
+  (t) => {
+    const { packageDir } = project;
+    const filesIn = (...path: string[]) => readdirSync(join(...path), { recursive: true, encoding: 'utf8' }).sort();
+    for (const folder of ['server/docs', 'scripts/deploy'])
+      t.deepEqual(filesIn(packageDir, folder), filesIn(ROOT, folder));
+    for (const page of filesIn(packageDir).filter((file) => file.endsWith('.md') && !file.includes('node_modules'))) {
+      for (const [, target] of readFileSync(join(packageDir, page), 'utf8').matchAll(/\]\((?![a-z]+:)([^)\s#]+)/g)) {
+        const path = join(dirname(page), target);
+        t.true(existsSync(join(packageDir, path)) || SOURCE_CODE.test(path), `${page} links to ${target}`);
+      }
+    }
+  },
+);
+
+test.serial('the helper loads no other file, and the manifest and the program can still be resolved', async (t) => {
+  const loaded = await project.node('-p', 'require("cartwheel/ioredis"), Object.keys(require.cache).length');
+  t.is(loaded, '1');
+  t.notRegex(readFileSync(join(project.packageDir, 'dist/helper/ioredis.mjs'), 'utf8'), /\bimport\b/);
+  const require = createRequire(join(project.dir, 'package.json'));
+  for (const path of ['package', 'package.json']) t.is(require(`cartwheel/${path}`).version, versionText());
+  const program = require.resolve('cartwheel/dist/program/main.js');
+  t.is(require.resolve('cartwheel/dist/program/main'), program);
+  t.true((await project.node(program, '--version')).includes(versionText()));
+});
+
+async function runExample(t: ExecutionContext, application: ExampleProject, setup: Setup): Promise<void> {
+  const { port } = cluster.node(0);
+  await sendCommand(port, 'DEL', 'cart:7');
+  await application.compile(setup, cluster.ports);
+  t.is(await application.node(`${setup}/main.js`), "[ 'bread', 'eggs', 'milk' ]", setup);
+  t.true(Number(await sendCommand(port, 'TTL', 'cart:7')) > 0, setup);
+}
+
+test.serial("the manual's cart example compiles with strict and runs, as an ES module and as CommonJS", async (t) => {
+  const setups = byMode<Setup[]>(['esm', 'commonjs'], ['esm', 'commonjs', 'bundler']);
+  for (const setup of setups) await runExample(t, project, setup);
+});
+
+longTest('the cart example runs when installed from a git URL, with ioredis 5 and TypeScript 5', async (t) => {
+  const repository = join(dir, 'repository');
+  copySources(repository);
+  const git = ['git', '-C', repository, '-c', 'user.name=Test', '-c', 'user.email=test@localhost'];
+  for (const args of [['init'], ['add', '.'], ['commit', '--no-gpg-sign', '-m', 'Add the sources']]) {
+    await run(t, process.env.PATH ?? '', ...git, ...args);
+  }
+  const url = `git+${pathToFileURL(repository)}`;
+  const application = await ExampleProject.install(join(dir, 'from-git'), url, 'ioredis@5', 'typescript@5');
+  for (const setup of ['esm', 'node10'] as const) await runExample(t, application, setup);
+});
+
+test.serial('two writers of the cart example lose no item during a join and a network partition', async (t) => {
+  const { addItem, listItems } = await project.loadCart();
+  const writers = [0, 2].map((index) => new Redis(cluster.node(index).port, '127.0.0.1'));
+  for (const writer of writers) t.teardown(() => writer.disconnect());
+  const keys = ['cart:a', 'cart:b', 'cart:c', 'siblings:a', 'siblings:b', 'siblings:c'];
+  const added: string[] = [];
+  /** Each writer adds an item to every cart. Commands may fail until the nodes notice a partition, so they are retried. */
+  const addRound = () =>
+    Promise.all(
+      writers.flatMap((writer) => {
+        const item = `item ${added.length}`;
+        added.push(item);
+        return keys.map((key) =>
+          waitUntil(`${item} is in ${key}`, READY_MS, () => addItem(writer, key, item).then(() => true)),
+        );
+      }),
+    );
+  const assertComplete = async (): Promise<void> => {
+    for (const key of keys) {
+      await waitUntil(`${key} has every item`, READY_MS, async () => {
+        const carts = await Promise.all(writers.map((writer) => listItems(writer, key)));
+        return added.filter((item) => carts.some((items) => !items.includes(item))).join() || true;
+      });
+    }
+  };
+
+  await addRound();
+  const writeUntilJoined = waitUntil(
+    'the fourth node has taken over its partitions',
+    CATCH_UP_MS,
+    async () => {
+      await addRound();
+      const held = await Promise.all(cluster.ports.map((port) => infoField(port, 'membership', 'partitions_held')));
+      const total = held.reduce((sum, count) => sum + Number(count), 0);
+      return (Number(held[3]) > 0 && total === 3 * PARTITIONS) || held.join();
+    },
+    ROUND_PAUSE_MS,
+  );
+  await Promise.all([cluster.join(), writeUntilJoined]);
+  await assertComplete();
+
+  await separateHalves(CATCH_UP_MS);
+  for (let round = 0; round < 3; round++) await addRound();
+  t.notDeepEqual(await listItems(writers[0], keys[0]), await listItems(writers[1], keys[0]));
+  await separateHalves(0);
+  await addRound();
+  await assertComplete();
+});
+
+/** Drops the traffic between the first two nodes and the others for `ms`. 0 reconnects them. */
+async function separateHalves(ms: number): Promise<void> {
+  const { ports } = cluster;
+  for (const [index, other] of ports.entries()) {
+    const id = String(await sendCommand(other, 'CLUSTER', 'MYID'));
+    const farSide = index < 2 ? ports.slice(2) : ports.slice(0, 2);
+    for (const port of farSide) await sendCommand(port, 'DEBUG', 'PEER-DROP', id, 'both', `${ms}`);
+  }
 }

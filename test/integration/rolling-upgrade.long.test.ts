@@ -23,8 +23,7 @@ import {
 } from './upgrade-workloads.js';
 
 const RELEASE = 'adab41750786b35eef004fbda695a292804f3375';
-/** A field of `INFO replication` that was added after the release. Both builds report the same version number. */
-const FIELD_ADDED_SINCE_RELEASE = 'last_dump_inexact_keys';
+const RELEASE_VERSION = '0.1.0';
 const NODE_COUNT = 3;
 /** The minimum of acknowledged requests per operation and node, while all nodes are up and while one is down. */
 const REQUESTS_ALL_UP = 80;
@@ -106,7 +105,7 @@ async function assertBuilds(t: ExecutionContext, cluster: TestCluster, upgradedC
 }
 
 async function buildOf({ port }: NodeProcess): Promise<string> {
-  return (await infoFields(port, 'replication')).has(FIELD_ADDED_SINCE_RELEASE) ? 'current' : 'release';
+  return (await infoFields(port, 'server')).get('cartwheel_version') === RELEASE_VERSION ? 'release' : 'current';
 }
 
 function assertNone(t: ExecutionContext, problems: readonly string[], context: string): void {

@@ -141,10 +141,10 @@ waiting for nodes that are down
 });
 
 test('the status screen reports differing keyspaces and a cluster that cannot write', (t) => {
-  const view = responseFrom(1, [memberLine(1), memberLine(2), 'keyspace_cart:n=3,r=2', 'cartwheel_version:0.2.0']);
+  const view = responseFrom(1, [memberLine(1), memberLine(2), 'keyspace_cart:n=3,r=2', 'cartwheel_version:1.1.0']);
   const text = screen(view, [2, responseFrom(2)]);
   t.regex(text, /keyspaces that differ\n {2}cart: n=3,r=2 on 10.0.0.1:7001\n {2}cart: not there on 10.0.0.1:7002\n/);
-  t.regex(text, /version\n.* 0\.2\.0\n.* 0\.1\.0\n/);
+  t.regex(text, /version\n.* 1\.1\.0\n.* 1\.0\.0\n/);
   const failed = responseFrom(1, [memberLine(1)]);
   const lost = { ...failed, info: new Map([...failed.info, ['cluster_state', 'fail']]) };
   t.regex(screen(lost), /state FAIL: too few nodes to write/);

@@ -10,7 +10,7 @@ export function idOf(k: number): string {
 export function responseFrom(k: number, more: readonly string[] = [], transfers: unknown = []): NodeResponse {
   const info = [
     '# Server',
-    'cartwheel_version:0.1.0',
+    'cartwheel_version:1.0.0',
     `node_id:${idOf(k)}`,
     'partitions:256',
     'membership_state:member',
