@@ -32,7 +32,7 @@ export function planOf(
 ): MembershipPlan {
   const list = new StaticMembership(self, peers, partitionCount);
   return {
-    self: { ...list.self, weight: self.weight },
+    self: { ...list.self, zone: self.zone || list.self.zone, weight: self.weight },
     founders: list.members(),
     seeds,
     replace,

@@ -22,7 +22,7 @@ export interface ListedNode {
 
 /**
  * Returns the reason why these nodes can't form a cluster, if any. Zones affect the ring, so with zones every list must
- * include every node, with the same zone.
+ * include every node, with the same zone. If the list has no zones, a founder announces its own after it starts.
  */
 export function peerListError(self: ListedNode, peers: readonly ListedNode[]): string | undefined {
   const ports = new Map<string, number>([[addressOf(self), self.port]]);
@@ -45,9 +45,10 @@ function zoneError(self: ListedNode, peers: readonly ListedNode[]): string | und
   }
   const listed = zones.get(addressOf(self));
   const own = self.zone ?? '';
-  if (listed === undefined && (own !== '' || [...zones.values()].some((zone) => zone !== '')))
+  const hasZones = [...zones.values()].some((zone) => zone !== '');
+  if (listed === undefined && (own !== '' || hasZones))
     return `a list with zones must name this node too: ${addressOf(self)}`;
-  if (listed !== undefined && own !== '' && own !== listed)
+  if (hasZones && own !== '' && own !== listed)
     return `this node is in the zone '${own}', but the peer list says '${listed}'`;
   return undefined;
 }

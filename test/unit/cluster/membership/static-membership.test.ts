@@ -98,7 +98,8 @@ test('a peer list with zones must include every node with its zone', (t) => {
   t.is(peerListError(first, listed), undefined);
   t.is(peerListError(first, others), 'a list with zones must name this node too: 127.0.0.1:17001');
   t.is(peerListError(plain, others), 'a list with zones must name this node too: 127.0.0.1:17001');
-  t.is(peerListError(first, THREE), "this node is in the zone 'zone 0', but the peer list says ''");
+  t.is(peerListError(first, THREE), undefined);
+  t.is(peerListError(first, [plain, ...others]), "this node is in the zone 'zone 0', but the peer list says ''");
   t.is(
     peerListError(first, [first, { ...first, zone: 'b' }]),
     "127.0.0.1:17001 is listed with conflicting zones 'zone 0' and 'b'",
