@@ -26,6 +26,7 @@ const action = subcommandOf(argv);
 if (action === 'help') process.stdout.write(helpText());
 else if (action === 'version') process.stdout.write(`cartwheel ${versionText()}\n`);
 else if (action === undefined) await serveNode();
+else if (action === 'pod') await (await import('./cli/pod/run-pod.js')).runPod(argv.slice(1));
 else await runClient(action);
 
 /** Runs a CLI subcommand. Imports only its own modules, not the storage engine or the server. */

@@ -92,6 +92,12 @@ export async function checkStandalone(log: Log, store: Store, partitionCount: nu
   );
 }
 
+/** Whether the store's node has finished leaving, and so has handed over all its data. Rejects with `StoreError`. */
+export async function hasLeft(log: Log, store: Store, partitionCount: number): Promise<boolean> {
+  const { node, events, isJoining } = await new MembershipRows(store, partitionCount).load(log);
+  return node !== undefined && !isJoining && new ClusterView(partitionCount, events).stateOf(node) === 'gone';
+}
+
 async function loadInitialState(
   world: World,
   rows: MembershipRows,

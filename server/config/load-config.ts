@@ -35,6 +35,7 @@ const SUBCOMMANDS = {
   verify: 'verify',
   restore: 'import',
   backup: 'backup',
+  pod: 'pod',
 } as const;
 
 /** Matches an argument that looks more like a subcommand than a file name. */

@@ -60,6 +60,7 @@ export function helpText(): string {
     '       cartwheel follow --to redis://H:P       replicate continuously from a cluster to Redis',
     '       cartwheel verify redis://H:P            list the differences between Redis and a cluster',
     '       cartwheel backup FILE, restore FILE     back up or restore all data',
+    '       cartwheel pod start, pod pre-stop       run a node in a pod of the Helm chart',
     '',
     'Options can be set in the file (`option value`, as in redis.conf), in the environment',
     '(CARTWHEEL_REQUEST_TIMEOUT_MS=500) or on the command line, in increasing precedence. A redis.conf works unchanged;',
