@@ -34,7 +34,6 @@ const TEST_PACKAGES = {
 const SERVICES = ['redis-server', 'prometheus', 'prometheus-redis-exporter'];
 
 const REDIS_8_VERSION = '8.8';
-const REDIS_8_PREFIX = join(ROOT, 'node_modules', '.cache', `redis-${REDIS_8_VERSION}`);
 
 export function ensureRedisTools() {
   ensure(REDIS_PACKAGES);
@@ -46,13 +45,32 @@ export function ensureTestTools() {
 
 /** Returns the path of a Redis 8.8 server: the one in `REDIS_8_SERVER`, or else conda-forge's build. */
 export function ensureRedis8() {
-  if (process.env.REDIS_8_SERVER !== undefined) return process.env.REDIS_8_SERVER;
-  const program = join(REDIS_8_PREFIX, 'bin', 'redis-server');
+  return ensureCondaProgram(
+    'REDIS_8_SERVER',
+    'redis-server',
+    `redis-server=${REDIS_8_VERSION}`,
+    `redis-${REDIS_8_VERSION}`,
+  );
+}
+
+/** Returns the variables that give tests the paths of Helm and Docker Compose. */
+export function ensureDeployTools() {
+  return {
+    HELM: ensureCondaProgram('HELM', 'helm', 'kubernetes-helm=4', 'helm-4'),
+    DOCKER_COMPOSE: ensureCondaProgram('DOCKER_COMPOSE', 'docker-compose', 'docker-compose=5', 'docker-compose-5'),
+  };
+}
+
+/** Returns the path in `variable`, or else installs conda-forge's package `spec` and returns the path of its program `name`. */
+function ensureCondaProgram(variable, name, spec, cacheName) {
+  if (process.env[variable] !== undefined) return process.env[variable];
+  const prefix = join(ROOT, 'node_modules', '.cache', cacheName);
+  const program = join(prefix, 'bin', name);
   if (existsSync(program)) return program;
-  const advice = `Install micromamba, or set REDIS_8_SERVER to the path of a redis-server ${REDIS_8_VERSION}.`;
-  if (!isOnPath('micromamba')) throw new SetupError(`This command needs Redis ${REDIS_8_VERSION}. ${advice}`);
-  console.log(`Installing Redis ${REDIS_8_VERSION} (micromamba) …`);
-  const args = ['create', '-y', '-q', '-p', REDIS_8_PREFIX, '-c', 'conda-forge', `redis-server=${REDIS_8_VERSION}`];
+  const advice = `Install micromamba, or set ${variable} to the path of ${name}.`;
+  if (!isOnPath('micromamba')) throw new SetupError(`This command needs ${spec}. ${advice}`);
+  console.log(`Installing ${spec} (micromamba) …`);
+  const args = ['create', '-y', '-q', '-p', prefix, '-c', 'conda-forge', spec];
   if (runHere('micromamba', args) !== 0) throw new SetupError(`micromamba failed, see above. ${advice}`);
   return program;
 }

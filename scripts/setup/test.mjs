@@ -9,7 +9,7 @@ import { stripVTControlCharacters } from 'node:util';
 import { runChecks } from './checks.mjs';
 import { build, ensureInstalled, ROOT, SetupError } from './setup.mjs';
 import { testEntryPoints } from './test-groups.mjs';
-import { ensureRedis8, ensureTestTools } from './test-tools.mjs';
+import { ensureDeployTools, ensureRedis8, ensureTestTools } from './test-tools.mjs';
 
 /** The lines of ava's summary that mean a failure. */
 const FAILURE_LINE =
@@ -39,6 +39,7 @@ try {
     process.env.TEST_MODE = 'long';
     process.env.TEST_SEED ??= `${randomInt(SEED_END)}`;
     process.env.REDIS_8_SERVER = ensureRedis8();
+    Object.assign(process.env, ensureDeployTools());
   }
   try {
     build();

@@ -1,0 +1,84 @@
+# The guide is server/docs/containers.md.
+
+# At least 3. With 0, all nodes stop and keep their data.
+replicas: 3
+
+image:
+  # There is no public image. Build scripts/deploy/Containerfile and push it to your registry.
+  repository: ""
+  # Defaults to the chart's appVersion.
+  tag: ""
+  pullPolicy: IfNotPresent
+imagePullSecrets: []
+
+# A Secret with the keys `password` and `cluster-secret`, and for the ServiceMonitor also `metrics-user` and
+# `metrics-password`. If empty, the chart generates one.
+existingSecret: ""
+
+# The volume of each node. Kubernetes does not let an upgrade change these values.
+storage:
+  size: 10Gi
+  # Defaults to the cluster's default class.
+  className: ""
+
+# Options from server/docs/options.md. A list repeats the option:
+#   maxmemory: 512mb
+#   keyspace: ["cart: reconcile=siblings", "lock: strict=yes"]
+options: {}
+
+zones:
+  # Spreads pods and replicas over zones. Adds a ClusterRole that can read Kubernetes nodes.
+  enabled: false
+  label: topology.kubernetes.io/zone
+  # The `write-zones` option.
+  writeZones: 1
+
+sentinel:
+  enabled: false
+  name: mymaster
+  # Whether the Sentinel port also requires the password.
+  auth: true
+
+serviceMonitor:
+  # Needs the Prometheus Operator.
+  enabled: false
+  interval: 15s
+  labels: {}
+
+# Nodes know each other by name and port, so choose these values before the first installation.
+clusterDomain: cluster.local
+ports:
+  redis: 6379
+  peer: 16379
+  console: 8080
+  sentinel: 26379
+
+# How long a stopping node keeps serving, so that the Service can stop sending it clients.
+shutdownDrainMs: 5000
+# How long a node may take to hand over its data when scaling down. A restart does not wait this long.
+terminationGracePeriodSeconds: 3600
+# The pause between the pods of a rolling update, in which a restarted node receives the writes that it missed.
+minReadySeconds: 30
+
+resources:
+  requests:
+    cpu: 500m
+    memory: 1Gi
+
+# The user `node` of the image.
+podSecurityContext:
+  runAsNonRoot: true
+  runAsUser: 1000
+  runAsGroup: 1000
+  fsGroup: 1000
+  fsGroupChangePolicy: OnRootMismatch
+  seccompProfile:
+    type: RuntimeDefault
+
+podAnnotations: {}
+nodeSelector: {}
+tolerations: []
+affinity: {}
+extraEnv: []
+extraVolumes: []
+extraVolumeMounts: []

@@ -1,0 +1,97 @@
+/** Checks the manifests that the Helm chart renders. */
+import { cpSync, readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import test from 'ava';
+import { removeDir } from '../../../scripts/harness/processes/remove-dir.js';
+import { temporaryDir } from '../processes.js';
+import { CHART, DEPLOY_DIR, manifestOf, renderChart, runTool } from './render.js';
+
+test('the chart passes helm lint, with and without its optional parts', async (t) => {
+  for (const more of ['', ',zones.enabled=true,sentinel.enabled=true,serviceMonitor.enabled=true']) {
+    t.regex(
+      await runTool('HELM', ['lint', '--strict', CHART, '--set', `image.repository=x${more}`]),
+      /0 chart\(s\) failed/,
+    );
+  }
+});
+
+test("the chart's default image tag is the package's version", async (t) => {
+  const { version } = JSON.parse(readFileSync(join(DEPLOY_DIR, '../../package.json'), 'utf8'));
+  t.is(manifestOf(await renderChart({}), 'StatefulSet').spec.template.spec.containers[0].image, `cartwheel:${version}`);
+});
+
+test('scaling does not change the pod template', async (t) => {
+  const { template } = manifestOf(await renderChart({}), 'StatefulSet').spec;
+  for (const replicas of [0, 5])
+    t.like(manifestOf(await renderChart({ replicas }), 'StatefulSet').spec, { replicas, template });
+});
+
+test('pods find each other before they are ready, and all selectors match', async (t) => {
+  const all = await renderChart({ serviceMonitor: { enabled: true, labels: { release: 'monitoring' } } });
+  const { serviceName, podManagementPolicy, template } = manifestOf(all, 'StatefulSet').spec;
+  const headless = manifestOf(all, 'Service', serviceName);
+  const monitor = manifestOf(all, 'ServiceMonitor');
+  t.is(podManagementPolicy, 'Parallel');
+  t.like(headless.spec, { clusterIP: 'None', publishNotReadyAddresses: true });
+  t.like(template.metadata.labels, headless.spec.selector);
+  t.like(template.metadata.labels, manifestOf(all, 'Service').spec.selector);
+  t.like(template.metadata.labels, manifestOf(all, 'PodDisruptionBudget').spec.selector.matchLabels);
+  t.like(headless.metadata.labels, monitor.spec.selector.matchLabels);
+  t.is(monitor.metadata.labels.release, 'monitoring');
+});
+
+test('pods may read only their StatefulSet, and with zones the Kubernetes nodes', async (t) => {
+  const plain = await renderChart({});
+  t.deepEqual(manifestOf(plain, 'Role').rules, [
+    { apiGroups: ['apps'], resources: ['statefulsets'], resourceNames: ['cartwheel'], verbs: ['get'] },
+  ]);
+  t.false(plain.some(({ kind }) => kind.startsWith('Cluster')));
+  t.deepEqual(manifestOf(await renderChart({ zones: { enabled: true } }), 'ClusterRole', 'cartwheel:shop').rules, [
+    { apiGroups: [''], resources: ['nodes'], verbs: ['get'] },
+  ]);
+});
+
+test('the chart generates secrets unless it finds installed ones', async (t) => {
+  const installed = manifestOf(await renderChart({}), 'Secret');
+  t.not(manifestOf(await renderChart({}), 'Secret').data.password, installed.data.password);
+  // Helm's `lookup` needs a cluster, so a copy of the chart takes its result from the values.
+  const copy = temporaryDir();
+  t.teardown(() => removeDir(copy));
+  cpSync(CHART, copy, { recursive: true });
+  const file = join(copy, 'templates/secret.yaml');
+  writeFileSync(file, readFileSync(file, 'utf8').replace(/lookup [^}]+/, '.Values.global.installed '));
+  t.deepEqual(manifestOf(await renderChart({ global: { installed } }, copy), 'Secret').data, installed.data);
+});
+
+test('existingSecret replaces the generated Secret', async (t) => {
+  const all = await renderChart({
+    existingSecret: 'mine',
+    sentinel: { enabled: true },
+    serviceMonitor: { enabled: true },
+  });
+  const [{ env }] = manifestOf(all, 'StatefulSet').spec.template.spec.containers;
+  t.false(all.some(({ kind }) => kind === 'Secret'));
+  t.deepEqual(new Set(env.flatMap(({ valueFrom }) => valueFrom?.secretKeyRef?.name ?? [])), new Set(['mine']));
+});
+
+test("options survive YAML's booleans and numbers", async (t) => {
+  const all = await renderChart(
+    'options: {n: 5, hint-window-ms: 10800000, keyspace: ["a: w=1", "b: r=1"], sloppy: no}',
+  );
+  const [{ args }] = manifestOf(all, 'StatefulSet').spec.template.spec.containers;
+  t.deepEqual(args.slice(2).sort(), [
+    '--hint-window-ms=10800000',
+    '--keyspace=a: w=1',
+    '--keyspace=b: r=1',
+    '--n=5',
+    '--sloppy=no',
+  ]);
+});
+
+test('the chart rejects bad values by name', async (t) => {
+  await t.throwsAsync(runTool('HELM', ['template', CHART]), { message: /set image.repository/ });
+  await t.throwsAsync(renderChart({ replicas: 2 }), { message: /replicas/ });
+  await t.throwsAsync(renderChart({ replicaCount: 5 }), { message: /replicaCount/ });
+  await t.throwsAsync(renderChart({ options: { peers: 'a:1' } }), { message: /options.peers is set by the chart/ });
+  await t.throwsAsync(renderChart({ zones: { writeZones: 2 } }), { message: /needs zones.enabled/ });
+});
