@@ -10,7 +10,7 @@ import { throwIfError } from '../../../scripts/harness/processes/send-command.js
 import { waitUntil } from '../../../scripts/harness/processes/wait.js';
 import { NodeClient } from '../../../server/client/node-client.js';
 import type { ClusterStatus } from '../../../server/monitoring/status/status-fields.js';
-import { LONG_TIMEOUTS_ENV, READY_MS, temporaryDir } from '../processes.js';
+import { CATCH_UP_MS, LONG_TIMEOUTS_ENV, READY_MS, temporaryDir } from '../processes.js';
 
 export type Variables = Readonly<Record<string, string>>;
 
@@ -118,7 +118,7 @@ export class ContainerHost {
 /** Waits until exactly these nodes form a healthy cluster in which no data moves. */
 export async function settled(containers: readonly Container[]): Promise<void> {
   for (const container of containers) {
-    await waitUntil(`${containers.length} nodes have settled`, READY_MS, async () => {
+    await waitUntil(`${containers.length} nodes have settled`, CATCH_UP_MS, async () => {
       const { nodes, faults, agreed } = await container.status();
       const isIdle = nodes.every((node) => node.state === 'member' && node.toReceive + node.toHandOver === 0);
       const isHealthy = agreed && faults.length === 0 && nodes.length === containers.length;

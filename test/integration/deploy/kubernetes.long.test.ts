@@ -61,7 +61,7 @@ async function lostKeys(pod: Container, keys: readonly string[]): Promise<string
   return keys.filter((key, index) => values[index] !== key);
 }
 
-test('the chart forms a cluster although names resolve late, with zones, Sentinel and metrics', async (t) => {
+test.serial('the chart forms a cluster although names resolve late, with zones, Sentinel and metrics', async (t) => {
   const set = await install(t, { zones: ZONES, sentinel: { enabled: true }, serviceMonitor: { enabled: true } });
   for (const pod of set.pods) {
     await pod.logs(/ready to accept connections/);
@@ -90,7 +90,7 @@ test('the chart forms a cluster although names resolve late, with zones, Sentine
   t.regex(await (await fetch(url, { headers: { authorization } })).text(), /^cartwheel_nodes_reachable 3$/m);
 });
 
-test('all pods restart at new addresses, and then at swapped ones, while DNS is stale', async (t) => {
+test.serial('all pods restart at new addresses, and then at swapped ones, while DNS is stale', async (t) => {
   const set = await install(t, {});
   const all = [...FOUNDERS, 3];
   scaleUp(set, [3]);
@@ -115,7 +115,7 @@ test('all pods restart at new addresses, and then at swapped ones, while DNS is 
   t.is((await set.pod(0).status()).events, events, 'the membership has not changed');
 });
 
-test('scaling from three to five, back and up again under load loses nothing, even if a leave is cut short', async (t) => {
+test.serial('scaling from three to five, back and up again under load loses nothing, even if a leave is cut short', async (t) => {
   const set = await install(t, { zones: ZONES });
   await set.ready();
   const load = new Load(t, set);
