@@ -27,12 +27,18 @@ export class GatedTransport implements Transport {
   }
 
   dial(address: PeerAddress, events: LinkEvents): Link {
-    const node = this.#registry.nodeAt(address);
-    const outages = node === undefined ? this.#registry.noOutages : this.#registry.outagesOf(node);
+    const outages = this.#outagesAt(address);
     const link = new GatedLink(`${address.host}:${address.port}`, this.#timers, outages);
     link.watch(events);
+    // A node dials its first links just before its members become known here.
+    if (outages === this.#registry.noOutages) this.#timers.endOfTick(() => link.setOutages(this.#outagesAt(address)));
     link.dialWhenPossible(() => this.#inner.dial(address, link));
     return link;
+  }
+
+  #outagesAt(address: PeerAddress): PeerOutages {
+    const node = this.#registry.nodeAt(address);
+    return node === undefined ? this.#registry.noOutages : this.#registry.outagesOf(node);
   }
 
   listen(address: PeerAddress, accept: (link: Link) => LinkEvents): Promise<Listener> {
