@@ -369,7 +369,14 @@ export class ClusterNode {
     this.#core = core;
     this.strict = core.strict;
     const strictness = () => this.strict.defaultStrictness;
-    this.readiness = new Readiness({ ...quorum, membership, peers: this.peers, strictness });
+    this.readiness = new Readiness({
+      keyspaces,
+      routes,
+      leaders: this.#leaders,
+      membership,
+      peers: this.peers,
+      strictness,
+    });
     this.gaps = new Backfill(core.routing, this.#throttle, world.latencies.recorder('coordinator copy'));
     const { tombstoneGraceMs, clockDriftMaxMs } = options;
     const ageMs = reapingAgeMs(tombstoneGraceMs, clockDriftMaxMs);

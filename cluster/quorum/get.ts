@@ -277,8 +277,7 @@ export class GetOperation<T> implements GetHandler, LoadWaiter, Hedgeable {
     this.#localVersion = merged;
     counters.read_repairs++;
     const object = merged.subarray(0, objectLength(merged));
-    const { isPrimary, targets, n } = this.placement;
-    if (!isPrimary) {
+    if (!this.placement.isPrimary) {
       // This node is a fallback and will keep the object, so it needs a hint.
       const primary = primaryCoveredLocally(this.placement, false);
       if (primary !== undefined) this.node.hints.note(primary, this.address);

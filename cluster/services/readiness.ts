@@ -2,6 +2,7 @@
  * Decides whether clients should be sent to this node. Only the default keyspace counts: otherwise a keyspace with one
  * replica would make all nodes unready whenever one is down.
  */
+
 import { isElastic, type MemberState, type Membership } from '../membership/membership.js';
 import type { PeerSet } from '../membership/peers.js';
 import type { KeyspaceRow } from '../placement/keyspaces/keyspaces.js';
@@ -9,6 +10,7 @@ import type { Placement } from '../placement/placement.js';
 import { countReachable, isReachable } from '../placement/target.js';
 import { majoritiesSpan } from '../placement/zones.js';
 import type { ReadDependencies } from '../quorum/dependencies.js';
+import type { LeaderSelection } from '../quorum/eligibility/leader-selection.js';
 import { missingWriters } from '../quorum/key-placement.js';
 import { writeQuorumCounts } from '../quorum/outcome.js';
 import type { Partition } from '../ring/slots.js';
@@ -18,7 +20,8 @@ export interface Unready {
   readonly reason: string;
 }
 
-interface ReadinessDependencies extends Pick<ReadDependencies, 'keyspaces' | 'leaders' | 'routes'> {
+interface ReadinessDependencies extends Pick<ReadDependencies, 'keyspaces' | 'routes'> {
+  readonly leaders: Pick<LeaderSelection, 'isCaughtUp' | 'isKnownToLag' | 'readersNeeded'>;
   readonly membership: Membership;
   readonly peers: Pick<PeerSet, 'values'>;
   /** Whether the default keyspace is strict. */
@@ -55,12 +58,12 @@ export class Readiness {
    * that, or if all others have restarted too.
    */
   #awaitsCatchUp(): boolean {
-    const { keyspaces, leaders, membership, peers } = this.deps;
-    if (this.#hasBeenReady || leaders.isNodeCaughtUp({ id: membership.self.id, peer: undefined })) return false;
-    const others = Array.from(peers.values(), (peer) => ({ id: peer.id, peer }));
-    const up = others.filter(isReachable);
+    const { keyspaces, leaders, peers } = this.deps;
+    if (this.#hasBeenReady || leaders.isCaughtUp) return false;
+    const others = [...peers.values()];
+    const up = others.filter((peer) => peer.reachable());
     const canCatchUp = keyspaces.rows().every(({ w }) => w === 1 || others.length - up.length < w);
-    return canCatchUp && up.some((other) => leaders.isNodeCaughtUp(other));
+    return canCatchUp && up.some(({ id }) => !leaders.isKnownToLag(id));
   }
 
   #checkQuorums(): Unready | undefined {

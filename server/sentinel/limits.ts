@@ -4,6 +4,8 @@ import type { RequestLimits } from '../protocol/resp/limits.js';
 export const CHECK_PERIOD_MS = 100;
 /** An unchanged state is announced again after this many checks, in case a message was lost. */
 export const CHECKS_PER_REPEAT = 30;
+/** A node disconnects its clients after this long without a quorum. A brief stall should not cost them their connections. */
+export const ISOLATED_MS = 2_000;
 export const REQUEST_LIMITS: RequestLimits = { bulkBytesMax: 8 * 1024, queryBufferBytesMax: 64 * 1024 };
 /** A client with more unread replies than this is disconnected. */
 export const OUTPUT_BYTES_MAX = 1024 * 1024;

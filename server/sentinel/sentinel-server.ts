@@ -1,10 +1,12 @@
 import type { Socket } from 'node:net';
+import type { Timer } from '../../cluster/ports/timers.js';
 import type { Unready } from '../../cluster/services/readiness.js';
 import { RateLimitedLog } from '../../cluster/wire/rate-limited-log.js';
 import { LoginDelay } from '../acl/login-delay.js';
 import type { Server } from '../commands/server.js';
 import { OpenPorts } from '../net/connection/open-ports.js';
 import { acceptLikeClientPorts } from '../net/tls/mixed-port.js';
+import { ISOLATED_MS } from './limits.js';
 import { type Choice, MasterChoice } from './master-choice.js';
 import { SentinelConnection } from './sentinel-connection.js';
 
@@ -16,6 +18,7 @@ export class SentinelServer {
   /** All TCP sockets, including those in a TLS handshake. */
   readonly #sockets = new Set<Socket>();
   readonly #connections = new Set<SentinelConnection>();
+  #disconnectTimer: Timer | undefined;
 
   constructor(
     private readonly server: Server,
@@ -52,6 +55,7 @@ export class SentinelServer {
 
   async close(): Promise<void> {
     this.#choice.stop();
+    this.#disconnectTimer?.stop();
     const closed = this.#ports.close();
     for (const socket of this.#sockets) socket.destroy();
     await closed;
@@ -64,17 +68,24 @@ export class SentinelServer {
   }
 
   #onChange(before: Choice): void {
-    const { clients, log, node } = this.server;
+    const { log, node, timers } = this.server;
     const { id, host, isReady } = this.#choice.current.master;
     for (const connection of this.#connections) connection.publishChangesSince(before);
     if (id !== before.master.id || isReady !== before.master.isReady) {
       if (isReady) log.info({ node: id, host }, 'the Sentinel port names a new master');
       else log.warn({}, 'the Sentinel port names no master, because no node is ready');
     }
-    // Most clients ask for the master only when they reconnect, and would otherwise stay on an isolated node.
     const isSelfReady = ({ candidates }: Choice): boolean =>
       candidates.some((candidate) => candidate.id === node.membership.self.id && candidate.isReady);
-    if (isSelfReady(before) && !isSelfReady(this.#choice.current) && this.checkReadiness()?.state === 'no quorum')
-      for (const client of clients) if (client.isOnNetwork) client.closeAfterReplies();
+    if (!isSelfReady(before) || isSelfReady(this.#choice.current)) return;
+    this.#disconnectTimer?.stop();
+    this.#disconnectTimer = timers.after(ISOLATED_MS, () => this.#disconnectIfIsolated());
+  }
+
+  /** Most clients ask for the master only when they reconnect, and would otherwise stay on a node without a quorum. */
+  #disconnectIfIsolated(): void {
+    if (this.checkReadiness()?.state !== 'no quorum') return;
+    this.server.log.warn({}, 'disconnecting all clients, so that Sentinel clients move to a node with a quorum');
+    for (const client of this.server.clients) if (client.isOnNetwork) client.closeAfterReplies();
   }
 }

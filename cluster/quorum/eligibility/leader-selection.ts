@@ -277,6 +277,11 @@ export class LeaderSelection implements LeaderView {
     return this.#eligibility.isCaughtUp(id);
   }
 
+  /** Whether the node has announced itself, and has not caught up since. */
+  isKnownToLag(id: NodeId): boolean {
+    return this.#eligibility.of(id).epoch > 0 && !this.#eligibility.isCaughtUp(id);
+  }
+
   readersNeeded(primaries: readonly Target[], w: number): number {
     const { evicts, memberCount } = this.deps;
     if (evicts() || primaries.some((target) => this.isNodeCaughtUp(target))) return 0;
@@ -407,8 +412,7 @@ export class LeaderSelection implements LeaderView {
    * collections, which would delay the transfer back.
    */
   #becomeEligibleIfPeersLag(): void {
-    const lacks = ({ id }: Peer): boolean => this.#eligibility.of(id).epoch > 0 && !this.#eligibility.isCaughtUp(id);
-    if (![...this.deps.others.values()].some(lacks)) return;
+    if (![...this.deps.others.values()].some(({ id }) => this.isKnownToLag(id))) return;
     this.#isIneligibleSinceStart = false;
     this.#eligibleTimer?.stop();
     this.#eligibleTimer = undefined;
