@@ -57,6 +57,29 @@ test.serial('a node without TLS ignores SIGHUP and logs that it did', async (t) 
   t.is(await sendCommand(node.port, 'SET', 'k', 'v'), 'OK');
 });
 
+test.serial('SIGHUP loads the ACL file only if it has changed and is valid', async (t) => {
+  const dir = temporaryDir();
+  t.teardown(() => removeDir(dir));
+  const aclFile = join(dir, 'users.acl');
+  writeFileSync(aclFile, 'user shop on >old\n');
+  const cluster = await TestCluster.start({ nodeCount: 1, args: ['--aclfile', aclFile] });
+  t.teardown(() => cluster.close());
+  const node = cluster.node(0);
+  const reload = async (logged: string): Promise<unknown> => {
+    node.signal('SIGHUP');
+    await waitUntil('the signal is logged', READY_MS, () => node.logTail().includes(logged) || node.logTail());
+    return sendCommand(node.port, 'ACL', 'USERS');
+  };
+  await sendCommand(node.port, 'ACL', 'SETUSER', 'extra');
+  t.deepEqual(await reload('is unchanged'), ['default', 'extra', 'shop']);
+  writeFileSync(aclFile, 'user shop on >new nonsense\n');
+  t.deepEqual(await reload('invalid'), ['default', 'extra', 'shop']);
+  writeFileSync(aclFile, 'user shop on >new\n');
+  t.deepEqual(await reload('is reloaded'), ['default', 'shop']);
+  t.is(await sendCommand(node.port, 'AUTH', 'shop', 'new'), 'OK');
+  await t.throwsAsync(sendCommand(node.port, 'AUTH', 'shop', 'old'), { message: /WRONGPASS/ });
+});
+
 test.serial('SHUTDOWN stops a node cleanly', async (t) => {
   const cluster = await TestCluster.start({ nodeCount: 1 });
   t.teardown(() => cluster.close());

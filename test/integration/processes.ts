@@ -42,6 +42,8 @@ export interface ClusterOptions {
   readonly nodeCount?: number;
   /** Arguments for every node, e.g. `['--durability', 'buffer']`. They override `LONG_TIMEOUTS`. */
   readonly args?: readonly string[];
+  /** The zone of each node. */
+  readonly zones?: readonly string[];
   /** Omits `LONG_TIMEOUTS`. */
   readonly hasDefaultTimeouts?: boolean;
   /** Per-node arguments, which override `args`. */
@@ -76,7 +78,7 @@ export class TestCluster {
     const args = [...(options.hasDefaultTimeouts === true ? [] : LONG_TIMEOUTS), ...(options.args ?? [])];
     const argsOf = options.argsOf ?? (() => []);
     const { program = NODE_PROGRAM } = options;
-    const nodes = localNodes(dir, ports, args).map((node, index) =>
+    const nodes = localNodes(dir, ports, args, options.zones).map((node, index) =>
       withProgram(withArgs(node, argsOf(index)), program),
     );
     const [seed] = ports;
@@ -151,6 +153,15 @@ export class TestCluster {
     await this.revive(index);
   }
 
+  /** Silently drops all traffic between these nodes and the others for `ms`, or stops doing so if it is 0. Needs `enable-debug-command`. */
+  async dropTraffic(side: readonly NodeProcess[], ms: number): Promise<void> {
+    const others = this.nodes.filter((node) => !side.includes(node));
+    const ids = await Promise.all(others.map(({ port }) => sendCommand(port, 'CLUSTER', 'MYID')));
+    await Promise.all(
+      side.flatMap(({ port }) => ids.map((id) => sendCommand(port, 'DEBUG', 'PEER-DROP', `${id}`, 'both', `${ms}`))),
+    );
+  }
+
   /** Starts a node that joins with the first node as its seed, and waits until it responds. */
   async join(args: readonly string[] = []): Promise<NodeProcess> {
     const [ports] = await portPairs(1);
@@ -209,7 +220,7 @@ export function waitUntilCaughtUp(ports: readonly number[]): Promise<void> {
   });
 }
 
-function dirOf({ start: { args } }: NodeProcess): string {
+export function dirOf({ start: { args } }: NodeProcess): string {
   return args[args.lastIndexOf('--dir') + 1] ?? '';
 }
 

@@ -33,6 +33,8 @@ export interface ClusterOptions {
   readonly times: Times;
   /** Initial number of nodes. */
   readonly nodes: number;
+  /** Machines are assigned to this many zones in turn. By default they have no zone. */
+  readonly zones?: number | undefined;
   /** If true, membership is gossiped and nodes can join. Otherwise it is a static list. */
   readonly isElastic: boolean;
   readonly partitionCount: number;
@@ -92,7 +94,7 @@ export class Cluster {
     const { network } = this;
     const left = (machine: Machine): void => this.setStatus(machine, 'out');
     this.#deps = { scheduler, network, trace, tampering, diskMs: options.diskMs, opened, left, onError };
-    this.#founders = Array.from({ length: options.nodes }, (_, i) => addressOf(`n${i + 1}`));
+    this.#founders = Array.from({ length: options.nodes }, (_, i) => this.#listedNode(`n${i + 1}`));
     const [first] = this.#founders;
     if (first === undefined) throw new Error('a cluster needs a machine');
     this.#list = new StaticMembership(first, this.#founders, options.partitionCount);
@@ -188,6 +190,15 @@ export class Cluster {
     return addressNamed(key, this.#options.partitionCount);
   }
 
+  zoneOf({ host }: Pick<Machine, 'host'>): string {
+    const { zones } = this.#options;
+    return zones === undefined ? '' : `zone-${Number(host.slice(1)) % zones}`;
+  }
+
+  #listedNode(host: string) {
+    return { host, port: PORT, peerPort: PEER_PORT, zone: this.zoneOf({ host }) };
+  }
+
   #make(host: string, membership: NodeOptions['membership']): Machine {
     this.#count++;
     const machine = new Machine(host, this.#nodeOptions(host, membership), this.#random.fork(), this.#deps);
@@ -198,11 +209,11 @@ export class Cluster {
 
   #membershipOf(host: string, join: JoinOptions | undefined): NodeOptions['membership'] {
     const { partitionCount } = this.#options;
-    const self = addressOf(host);
+    const self = this.#listedNode(host);
     if (!this.#options.isElastic) return new StaticMembership(self, this.#founders, partitionCount);
     const { replaces, seeds = [] } = join ?? {};
     return {
-      self: { id: nodeIdOf(host, PEER_PORT), ...self, zone: '', weight: 1 },
+      self: { id: nodeIdOf(host, PEER_PORT), ...self, weight: 1 },
       founders: join === undefined ? this.#list.members() : [],
       seeds: seeds.map((seed) => ({ host: seed.host, port: PEER_PORT })),
       replace: replaces?.id,
@@ -248,8 +259,4 @@ export class Cluster {
       ...(smallElementsMax !== undefined && { smallElementsMax }),
     };
   }
-}
-
-function addressOf(host: string): { host: string; port: number; peerPort: number } {
-  return { host, port: PORT, peerPort: PEER_PORT };
 }

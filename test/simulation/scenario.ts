@@ -44,7 +44,7 @@ export class Scenario {
     nodes = NODES,
     options: Pick<
       SmallClusterOptions,
-      'isElastic' | 'jitterUs' | 'protocolVersionMax' | 'smallElementsMax' | 'tampering' | 'times'
+      'isElastic' | 'jitterUs' | 'protocolVersionMax' | 'smallElementsMax' | 'tampering' | 'times' | 'zones'
     > = {},
   ): Promise<Scenario> {
     const small = new SmallCluster({ nodes, random: new Prng(1), ...options, ...(keyspaces && { keyspaces }) });

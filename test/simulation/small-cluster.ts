@@ -24,6 +24,7 @@ export const STRICT_ROW = { ...ROW, durability: 'log', sloppy: false } as const;
 
 export interface SmallClusterOptions {
   readonly nodes: number;
+  readonly zones?: number;
   readonly random: Prng;
   /** The message delay. Defaults to 500. */
   readonly delayUs?: number;
@@ -64,6 +65,7 @@ export class SmallCluster {
       ...GENTLE,
       networkProfile: { ...GENTLE.networkProfile, delayUs, jitterUs },
       nodes,
+      zones: options.zones,
       times: options.times ?? DEFAULT_TIMES,
       isElastic,
       partitionCount,

@@ -21,8 +21,15 @@ export interface NodePorts {
  * each node, the data directory `PORT` and the log `PORT.log`.
  * @param args additional options for every node
  */
-export function localNodes(dir: string, ports: readonly NodePorts[], args: readonly string[]): NodeProcess[] {
-  const peers = ports.map(({ port, peerPort }) => `127.0.0.1:${port}@${peerPort}`).join(',');
+export function localNodes(
+  dir: string,
+  ports: readonly NodePorts[],
+  args: readonly string[],
+  zones?: readonly string[],
+): NodeProcess[] {
+  const peers = ports
+    .map(({ port, peerPort }, at) => `127.0.0.1:${port}@${peerPort}${zones ? `/${zones[at]}` : ''}`)
+    .join(',');
   return ports.map((nodePorts) => localNode(dir, nodePorts, ['--peers', peers, ...args]));
 }
 

@@ -4,6 +4,7 @@ import type { Config } from '../../../../server/config/config.js';
 import { ConfigError } from '../../../../server/config/config-lines.js';
 import { loadConfig, subcommandOf } from '../../../../server/config/load-config.js';
 import { ignoredOptionsMessage } from '../../../../server/config/redis-options.js';
+import { nodeOptionsOf } from '../../../../server/process/node-options.js';
 import { fakeFiles } from './fake-files.js';
 
 const SECRET = 'sixteen letters!';
@@ -436,4 +437,36 @@ test('weight is a positive integer that defaults to 1', (t) => {
   t.is(load({}).weight, 1);
   t.is(load({ argv: ['--weight', '3'] }).weight, 3);
   t.regex(messageOf(t, { argv: ['--weight', '0'] }), /'weight' .*: expected 1 to 1000/);
+});
+
+test('the variables of Kubernetes Services are ignored, while a misspelt option is reported', (t) => {
+  const service = (name: string) => ({
+    [`${name}_SERVICE_HOST`]: '10.0.0.1',
+    [`${name}_SERVICE_PORT`]: '6379',
+    [`${name}_SERVICE_PORT_REDIS_TLS`]: '6379',
+    [`${name}_PORT`]: 'tcp://10.0.0.1:6379',
+    [`${name}_PORT_6379_TCP`]: 'tcp://10.0.0.1:6379',
+    [`${name}_PORT_6379_TCP_PROTO`]: 'tcp',
+    [`${name}_PORT_6379_TCP_PORT`]: '6379',
+    [`${name}_PORT_6379_TCP_ADDR`]: '10.0.0.1',
+  });
+  const injected = { ...service('CARTWHEEL'), ...service('CARTWHEEL_HEADLESS'), ...service('CARTWHEEL_CONSOLE') };
+  t.deepEqual(load({ environment: injected }), load({}));
+  t.is(load({ environment: { ...injected, CARTWHEEL_PORT: '7000' } }).port, 7000);
+  t.regex(messageOf(t, { environment: { ...injected, CARTWHEEL_CONSOL_PORT: '8000' } }), /did you mean 'console-port'/);
+});
+
+test('a keyspace inherits write-zones up to its W, and cannot ask for more', (t) => {
+  const lines = ['a: r=1', 'b: w=1', 'c: write-zones=1', 'd: w=3 write-zones=3'].flatMap((line) => [
+    '--keyspace',
+    line,
+  ]);
+  const { keyspaces } = load({ argv: ['--write-zones', '2', ...lines] });
+  t.deepEqual(
+    keyspaces.map(({ writeZones }) => writeZones),
+    [2, 2, undefined, undefined, 3],
+  );
+  t.regex(messageOf(t, { argv: ['--write-zones', '3'] }), /write-zones = 3 .* must not be more than w = 2/);
+  t.regex(messageOf(t, { argv: ['--keyspace', 'a: w=1 write-zones=2'] }), /must not be more than w = 1/);
+  t.throws(() => nodeOptionsOf(load({ argv: ['--write-zones', '2'] })), { message: /has a 'zone'/ });
 });
