@@ -18,10 +18,12 @@ import {
   UNCERTAIN_READS_MAX,
 } from './limits.js';
 import type { MergedKey, MergedPage } from './merge-pages.js';
+import type { ScanQuery } from './page.js';
 import { FIRST_POSITION, firstPositionFrom, HASH_MAX, type ScanPosition } from './scan-position.js';
 import { type QuorumClass, quorumClasses } from './scan-quorum.js';
 import type { ScanResponder } from './scan-responder.js';
 import { runWave } from './scan-wave.js';
+import { hasSiblings } from './siblings.js';
 import { WalkScheduler } from './walk-scheduler.js';
 
 /** The result of a step. `next` is undefined at the end of the scan. */
@@ -35,6 +37,9 @@ type IsWalked = (partition: Partition) => boolean;
 
 /** Returns the start of the first included partition at or after `partition`. */
 type NextPosition = (partition: number) => ScanPosition | undefined;
+
+/** Which keys a step returns. */
+type Search = Pick<ScanQuery, 'db' | 'findsSiblings'>;
 
 const ALL: IsWalked = () => true;
 const NO_PROGRESS: Failure = { code: 'Overloaded', reason: 'the nodes are still sorting their keys' };
@@ -57,13 +62,19 @@ export class KeyspaceWalk {
    * key that exists throughout the scan is returned by one of its steps. Never rejects.
    */
   step(db: number, from: ScanPosition, count: number, isWalked = ALL): Promise<WalkStep | Failure> {
-    return this.#scheduler.run(count, () => this.#step(db, from, count, isWalked));
+    return this.#scheduler.run(count, () => this.#step({ db }, from, count, isWalked));
   }
 
-  async #step(db: number, from: ScanPosition, count: number, isWalked: IsWalked): Promise<WalkStep | Failure> {
+  /** Like `step`, but returns only keys with siblings. These are rare, so a step usually ends at its work limit. */
+  siblingsStep(db: number, from: ScanPosition, count: number, isWalked = ALL): Promise<WalkStep | Failure> {
+    const search = { db, findsSiblings: true };
+    return this.#scheduler.run(count * EXAMINED_PER_KEY_MAX, () => this.#step(search, from, count, isWalked));
+  }
+
+  async #step(search: Search, from: ScanPosition, count: number, isWalked: IsWalked): Promise<WalkStep | Failure> {
     const keys: string[] = [];
     const examinedMax = Math.max(EXAMINED_MIN, count * EXAMINED_PER_KEY_MAX);
-    const live = this.#keysPerPartition(db);
+    const live = this.#keysPerPartition(search.db);
     const nextPosition: NextPosition = (next) => firstPositionFrom(next, this.node.routes.partitionCount, isWalked);
     let position = isWalked(from.partition) ? from : nextPosition(from.partition + 1);
     let wave = Math.floor(count / live);
@@ -81,7 +92,8 @@ export class KeyspaceWalk {
       const wanted = count - keys.length;
       const partitionsLeft = Math.floor((examinedMax - examined) / Math.max(live, examined / Math.max(1, partitions)));
       const positions = positionsFrom(position, Math.min(wave, partitionsLeft, QUERY_PARTITIONS_MAX), nextPosition);
-      const result = await this.#wave(db, positions, Math.min(PAGE_ROWS_MAX, rows), wanted, nextPosition);
+      const query = { ...search, positions, rows: Math.min(PAGE_ROWS_MAX, rows) };
+      const result = await this.#wave(query, wanted, nextPosition);
       if ('code' in result) return result;
       stalls = result.isStalled ? stalls + 1 : 0;
       if (stalls > STALLS_MAX) return NO_PROGRESS;
@@ -114,29 +126,24 @@ export class KeyspaceWalk {
     return [...keys];
   }
 
-  async #wave(
-    db: number,
-    positions: readonly ScanPosition[],
-    rows: number,
-    wanted: number,
-    nextPosition: NextPosition,
-  ): Promise<WaveResult | Failure> {
-    const outcomes = await runWave(this.node, this.responder, this.#classes, { db, rows, positions });
+  async #wave(query: ScanQuery, wanted: number, nextPosition: NextPosition): Promise<WaveResult | Failure> {
+    const { positions } = query;
+    const outcomes = await runWave(this.node, this.responder, this.#classes, query);
     const result = new WaveResult(nextPosition, positions);
     for (const [at, outcome] of outcomes.entries()) {
       // Return the keys found so far. If the failure persists, the next step reports it.
       if ('code' in outcome) return result.partitions > 0 ? result : outcome;
-      const confirmed = await this.#confirmKeys(positions[at].partition, db, outcome);
+      const confirmed = await this.#confirmKeys(positions[at].partition, query, outcome);
       if ('code' in confirmed) return confirmed;
       if (!result.take(outcome, confirmed, wanted)) break;
     }
     return result;
   }
 
-  /** Returns the page's keys that exist. A key that the replicas disagree on is resolved by a read. */
+  /** Returns the page's keys that match the search. An uncertain key is resolved by a read. */
   async #confirmKeys(
     partition: Partition,
-    db: number,
+    search: Search,
     { keys }: MergedPage,
   ): Promise<{ readonly keys: readonly MergedKey[] } | Failure> {
     const uncertain = keys.filter(({ isCertain }) => !isCertain);
@@ -144,21 +151,23 @@ export class KeyspaceWalk {
     const absent = new Set<string>();
     for (let at = 0; at < uncertain.length; at += UNCERTAIN_READS_MAX) {
       const reads = uncertain.slice(at, at + UNCERTAIN_READS_MAX).map(async ({ key }) => {
-        const exists = await this.#exists(new Address(partition, db, key));
-        if (exists === false) absent.add(key);
-        return exists;
+        const matches = await this.#matches(new Address(partition, search.db, key), search);
+        if (matches === false) absent.add(key);
+        return matches;
       });
-      for (const exists of await Promise.all(reads)) if (typeof exists !== 'boolean') return exists;
+      for (const matches of await Promise.all(reads)) if (typeof matches !== 'boolean') return matches;
     }
     return { keys: keys.filter(({ key }) => !absent.has(key)) };
   }
 
-  #exists(address: Address): Promise<boolean | Failure> {
+  #matches(address: Address, { findsSiblings }: Search): Promise<boolean | Failure> {
     const { keyspaces, world } = this.node;
     return new Promise((resolve) => {
       this.session.get(address, undefined, (_state, failure, object) => {
+        const nowMs = world.clock.nowMs();
         if (failure !== undefined) resolve(failure);
-        else resolve(object !== undefined && isVisible(keyspaces, address.key, object, world.clock.nowMs()));
+        else if (object === undefined || !isVisible(keyspaces, address.key, object, nowMs)) resolve(false);
+        else resolve(!findsSiblings || hasSiblings(object, nowMs));
       });
     });
   }

@@ -64,6 +64,21 @@ export function mergePages(received: readonly ReceivedPage[]): MergedPage {
   return { keys, examined: tallies.size, upTo };
 }
 
+/**
+ * Like `mergePages`, but keeps only keys that may have siblings, for a read to decide. That includes keys whose replicas
+ * hold different writes, because no replica has both values until the first read or repair.
+ */
+export function siblingCandidates(received: readonly ReceivedPage[]): MergedPage {
+  const agreed = new Map<string, string>();
+  for (const { page } of received) {
+    for (const { key, version = '' } of page.rows)
+      agreed.set(key, (agreed.get(key) ?? version) === version ? version : '');
+  }
+  const merged = mergePages(received);
+  const candidates = merged.keys.filter(({ key }) => agreed.get(key) === '');
+  return { ...merged, keys: candidates.map((key) => ({ ...key, isCertain: false })) };
+}
+
 function primariesFor(key: string, received: readonly ReceivedPage[]): number {
   return received.filter(({ role }) => role(key) === 'primary').length;
 }

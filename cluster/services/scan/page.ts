@@ -13,10 +13,26 @@
  *
  * A page lists, in hash order, every key that has a value and a hash in (`after`, `up to`]. An empty range means that
  * the node needs more time and the query must be retried.
+ *
+ * A search for siblings sets the top bit of `rows per partition`. Each key is then followed by its version, encoded
+ * like a key. Nodes before 1.0.0 treat that query as malformed.
  */
 
 import { readFields, tryDecode } from '../../bytes/byte-fields.js';
-import { decode, encode, FLAG, fieldsOf, listOf, maybe, restOf, TEXT, U8, U16, U64 } from '../../bytes/codecs.js';
+import {
+  type Codec,
+  decode,
+  encode,
+  FLAG,
+  fieldsOf,
+  listOf,
+  maybe,
+  restOf,
+  TEXT,
+  U8,
+  U16,
+  U64,
+} from '../../bytes/codecs.js';
 import { DB_COUNT } from '../../ring/address.js';
 import { PARTITION } from '../../wire/row-fields.js';
 import { PAGE_ROWS_MAX, QUERY_PARTITIONS_MAX } from './limits.js';
@@ -27,6 +43,8 @@ export interface ScanQuery {
   /** From 1 to PAGE_ROWS_MAX. */
   readonly rows: number;
   readonly positions: readonly ScanPosition[];
+  /** Whether the scan looks only for keys with siblings. */
+  readonly findsSiblings?: boolean;
 }
 
 /** One replica's view of a key. */
@@ -36,6 +54,8 @@ export interface ScanRow {
   readonly key: string;
   /** Whether a read of this replica alone would return a value. */
   readonly isLive: boolean;
+  /** Identifies the replica's writes, or is empty if they are siblings. Present only in a search for siblings. */
+  readonly version?: string;
 }
 
 export interface ScanPage {
@@ -45,28 +65,33 @@ export interface ScanPage {
   readonly upTo: number;
 }
 
+const FINDS_SIBLINGS = 0x8000;
 const POSITION = fieldsOf<ScanPosition>({ partition: PARTITION, after: U64 });
-const QUERY = fieldsOf<ScanQuery>({ db: U8, rows: U16, positions: listOf(POSITION, U16) });
-const ROW = fieldsOf<ScanRow>({ hash: U64, isLive: FLAG, key: TEXT });
+const QUERY = fieldsOf<Omit<ScanQuery, 'findsSiblings'>>({ db: U8, rows: U16, positions: listOf(POSITION, U16) });
+const ROW = fieldsOf<Omit<ScanRow, 'version'>>({ hash: U64, isLive: FLAG, key: TEXT });
 const RESPONSE = restOf(maybe(fieldsOf<ScanPage>({ upTo: U64, rows: listOf(ROW) })));
+const VERSION: Codec<string | undefined> = { read: TEXT.read, write: (out, version = '') => TEXT.write(out, version) };
+const VERSIONED_ROW = fieldsOf<ScanRow>({ hash: U64, isLive: FLAG, key: TEXT, version: VERSION });
+const VERSIONED_RESPONSE = restOf(maybe(fieldsOf<ScanPage>({ upTo: U64, rows: listOf(VERSIONED_ROW) })));
 
 /** Encodes the query body, without the kind byte. */
 export function encodeScanQuery(query: ScanQuery): Buffer {
-  return encode(QUERY, query);
+  return encode(QUERY, query.findsSiblings ? { ...query, rows: query.rows | FINDS_SIBLINGS } : query);
 }
 
 /** Returns undefined if the query is malformed. */
 export function decodeScanQuery(body: Buffer, partitionCount: number): ScanQuery | undefined {
-  const query = tryDecode(() => decode(QUERY, body));
-  if (query === undefined) return undefined;
+  const sent = tryDecode(() => decode(QUERY, body));
+  if (sent === undefined) return undefined;
+  const query = sent.rows < FINDS_SIBLINGS ? sent : { ...sent, rows: sent.rows - FINDS_SIBLINGS, findsSiblings: true };
   const { db, rows, positions } = query;
   if (db >= DB_COUNT || rows < 1 || rows > PAGE_ROWS_MAX || positions.length > QUERY_PARTITIONS_MAX) return undefined;
   return positions.every(({ partition }) => partition < partitionCount) ? query : undefined;
 }
 
 /** `pages` has one entry per requested position, undefined where this node cannot serve the partition. */
-export function encodeScanResponse(pages: readonly (ScanPage | undefined)[]): Buffer {
-  return encode(RESPONSE, pages);
+export function encodeScanResponse(pages: readonly (ScanPage | undefined)[], findsSiblings = false): Buffer {
+  return encode(findsSiblings ? VERSIONED_RESPONSE : RESPONSE, pages);
 }
 
 /**
@@ -76,8 +101,9 @@ export function encodeScanResponse(pages: readonly (ScanPage | undefined)[]): Bu
 export function decodeScanResponse(
   response: Buffer,
   positions: readonly ScanPosition[],
+  findsSiblings = false,
 ): readonly (ScanPage | undefined)[] | undefined {
-  const pages = readFields(response, RESPONSE.read);
+  const pages = readFields(response, (findsSiblings ? VERSIONED_RESPONSE : RESPONSE).read);
   if (pages?.length !== positions.length) return undefined;
   return pages.every((page, at) => page === undefined || isOrdered(page, positions[at])) ? pages : undefined;
 }

@@ -11,6 +11,7 @@ import type { HashedKey, KeyWindow } from './key-window.js';
 import { RESPONSE_BYTES, RESPONSE_WAIT_MS, SKIPS_PER_PAGE, STORE_READS_MAX } from './limits.js';
 import { decodeScanQuery, encodeScanResponse, type ScanPage, type ScanQuery, type ScanRow } from './page.js';
 import { HASH_MAX, type ScanPosition } from './scan-position.js';
+import { versionOf } from './siblings.js';
 import type { KeyWindows } from './windows.js';
 
 /** Encoded size of a row, excluding its key. */
@@ -30,14 +31,15 @@ export class ScanResponder {
   readonly answer: QueryResponder = (_from, body, respond) => {
     const query = decodeScanQuery(body, this.partitionCount);
     if (query === undefined) respond(NOTHING);
-    else void this.pages(query).then((pages) => respond(encodeScanResponse(pages)));
+    else void this.pages(query).then((pages) => respond(encodeScanResponse(pages, query.findsSiblings)));
   };
 
   /**
    * Returns one page per position, undefined where the local replica is unreadable or does not serve the partition.
    * Never rejects.
    */
-  async pages({ db, rows, positions }: ScanQuery): Promise<(ScanPage | undefined)[]> {
+  async pages(query: ScanQuery): Promise<(ScanPage | undefined)[]> {
+    const { db, positions } = query;
     const pages: (ScanPage | undefined)[] = [];
     let deadline: Deadline | undefined;
     let bytesLeft = RESPONSE_BYTES;
@@ -61,8 +63,8 @@ export class ScanResponder {
         pages.push(window && { rows: [], upTo: position.after });
         continue;
       }
-      const page = await this.#page(db, position, window, rows);
-      for (const { key } of page?.rows ?? []) bytesLeft -= ROW_BYTES + key.length;
+      const page = await this.#page(query, position, window);
+      for (const { key, version = '' } of page?.rows ?? []) bytesLeft -= ROW_BYTES + key.length + version.length;
       pages.push(page);
     }
     deadline?.stop();
@@ -70,12 +72,8 @@ export class ScanResponder {
   }
 
   /** Builds a page. The window may list deleted keys, which yield no rows, so more than `count` keys may be checked. */
-  async #page(
-    db: number,
-    { partition, after }: ScanPosition,
-    window: KeyWindow,
-    count: number,
-  ): Promise<ScanPage | undefined> {
+  async #page(query: ScanQuery, { partition, after }: ScanPosition, window: KeyWindow): Promise<ScanPage | undefined> {
+    const count = query.rows;
     const rows: ScanRow[] = [];
     let upTo = after;
     let left = Math.max(count, SKIPS_PER_PAGE);
@@ -83,7 +81,7 @@ export class ScanResponder {
       const wanted = Math.min(count - rows.length, left);
       const next = window.next(upTo, wanted);
       for (let at = 0; at < next.length; at += STORE_READS_MAX) {
-        const batch = await this.#rowsOf(db, partition, next.slice(at, at + STORE_READS_MAX), window);
+        const batch = await this.#rowsOf(query, partition, next.slice(at, at + STORE_READS_MAX), window);
         if (batch === undefined) return undefined;
         for (const row of batch) if (row !== undefined) rows.push(row);
       }
@@ -95,7 +93,7 @@ export class ScanResponder {
 
   /** Returns a row for each key that has a value, or undefined if a store read fails. */
   #rowsOf(
-    db: number,
+    { db, findsSiblings }: ScanQuery,
     partition: ScanPosition['partition'],
     keys: readonly HashedKey[],
     window: KeyWindow,
@@ -111,7 +109,10 @@ export class ScanResponder {
             hasFailed ||= failure !== undefined;
             const isGone = object === undefined || !isLiveRecord(object);
             if (isGone && failure === undefined) window.remove(key);
-            if (!isGone) rows[index] = { hash, key, isLive: isVisible(this.keyspaces, key, object, nowMs) };
+            if (!isGone) {
+              const row = { hash, key, isLive: isVisible(this.keyspaces, key, object, nowMs) };
+              rows[index] = findsSiblings ? { ...row, version: versionOf(object, nowMs) } : row;
+            }
             missing--;
             if (missing === 0) resolve(hasFailed ? undefined : rows);
           },

@@ -10,7 +10,7 @@ import { isReachable, type Target } from '../../placement/target.js';
 import type { ReadDependencies } from '../../quorum/dependencies.js';
 import { queryPeer } from '../../wire/peer-calls.js';
 import { QUERY_KIND } from '../../wire/queries.js';
-import { type HolderRole, type MergedPage, mergePages, type ReceivedPage } from './merge-pages.js';
+import { type HolderRole, type MergedPage, mergePages, type ReceivedPage, siblingCandidates } from './merge-pages.js';
 import { decodeScanResponse, encodeScanQuery, type ScanPage, type ScanQuery } from './page.js';
 import type { ScanPosition } from './scan-position.js';
 import { type QuorumClass, quorumClassOf, type ScanQuorum, scanQuorumOf } from './scan-quorum.js';
@@ -95,10 +95,14 @@ class ScanWave {
     }
   }
 
-  async #pagesOf({ peer }: Target, query: ScanQuery): Promise<readonly (ScanPage | undefined)[] | undefined> {
+  async #pagesOf(target: Target, query: ScanQuery): Promise<readonly (ScanPage | undefined)[] | undefined> {
+    const { peer } = target;
     if (peer === undefined) return this.responder.pages(query);
     const response = await queryPeer(peer, QUERY_KIND.scan, encodeScanQuery(query));
-    return typeof response === 'string' ? undefined : decodeScanResponse(response, query.positions);
+    if (typeof response === 'string') return undefined;
+    // An older node cannot report versions, so all of its keys will be read.
+    if (response.length === 0 && query.findsSiblings) return this.#pagesOf(target, { ...query, findsSiblings: false });
+    return decodeScanResponse(response, query.positions, query.findsSiblings);
   }
 
   #advance(read: PartitionRead): void {
@@ -126,7 +130,7 @@ class ScanWave {
       const roles = quorums.map((quorum) => roleOf(quorum, target));
       return { page, role: (key) => roles[quorumClassOf(this.classes, keyspaces, key)] ?? 'none' };
     });
-    return mergePages(pages);
+    return this.query.findsSiblings ? siblingCandidates(pages) : mergePages(pages);
   }
 
   #finish(read: PartitionRead, outcome: MergedPage | Failure): void {

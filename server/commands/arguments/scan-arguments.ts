@@ -21,6 +21,8 @@ export interface ScanOptions {
   readonly type: string | undefined;
   /** `SCOPE CLUSTER`: scan the entire cluster, regardless of `scan-scope`. */
   readonly isClusterWide: boolean;
+  /** `SIBLINGS`: return only keys that have siblings. */
+  readonly findsSiblings: boolean;
   /** `NOVALUES` or `NOSCORES`: return element names only. */
   readonly namesOnly: boolean;
 }
@@ -56,6 +58,7 @@ export function parseScanOptions(
   let count = defaultCount;
   let type: string | undefined;
   let isClusterWide = false;
+  let findsSiblings = false;
   let namesOnly = false;
   const isKeyScan = variant === 'keys';
   for (let i = first; i < args.length; i += 2) {
@@ -63,6 +66,11 @@ export function parseScanOptions(
     const option = keyword(args[i]);
     if (option === variant) {
       namesOnly = true;
+      i--;
+      continue;
+    }
+    if (option === 'SIBLINGS' && isKeyScan) {
+      findsSiblings = true;
       i--;
       continue;
     }
@@ -83,7 +91,7 @@ export function parseScanOptions(
       return SYNTAX_ERROR;
     }
   }
-  return { matches, count, type, isClusterWide, namesOnly };
+  return { matches, count, type, isClusterWide, findsSiblings, namesOnly };
 }
 
 export function filterOf(pattern: string): (name: string) => boolean {

@@ -66,12 +66,13 @@ function runScan(call: Call, args: readonly Buffer[], scope?: Slot | 'cluster'):
   }
   connection.requests.runExclusive(slot, () => {
     const { walk, leadership } = server.node;
-    const { matches, count, type, isClusterWide } = options;
+    const { matches, count, type, isClusterWide, findsSiblings } = options;
     const isNodeScoped = !isClusterWide && scope === undefined && isNodeScopedFor('scan', server, connection);
     const isLed = isNodeScoped ? leadership.ledRecently.bind(leadership) : undefined;
     const ofSlot = typeof scope === 'number' ? partitionOf(scope, server.node.routes.partitionCount) : undefined;
     const isWalked = ofSlot === undefined ? isLed : (partition: Partition) => partition === ofSlot;
-    void walk.step(connection.db, position, Math.min(count, COUNT_MAX), isWalked).then(async (step) => {
+    const takeStep = (findsSiblings ? walk.siblingsStep : walk.step).bind(walk);
+    void takeStep(connection.db, position, Math.min(count, COUNT_MAX), isWalked).then(async (step) => {
       if (refusesWalk(server, slot, step)) return;
       const isInSlot = (key: string): boolean =>
         typeof scope !== 'number' || slotOf(Buffer.from(key, 'latin1')) === scope;
