@@ -1,5 +1,13 @@
 /** Renders the text output of `cartwheel status`. */
-import { bytesText, countText, durationText, latencyText, progressBar } from '../monitoring/status/format.js';
+
+import {
+  bytesText,
+  countText,
+  durationText,
+  latencyText,
+  progressBar,
+  secondsBetween,
+} from '../monitoring/status/format.js';
 import type {
   ClusterStatus,
   DifferingKeyspace,
@@ -7,6 +15,7 @@ import type {
   NodeStatus,
   TransferStatus,
 } from '../monitoring/status/status-fields.js';
+import { writeWarnings } from '../monitoring/status/write-warnings.js';
 
 const BAR_WIDTH = 20;
 const NONE = '-';
@@ -38,10 +47,11 @@ const COLUMNS: readonly Column[] = [
 /** Returns the output lines, without line terminators. */
 export function screenLines(status: ClusterStatus): string[] {
   return [
-    verdict(status),
+    ...verdictLines(status),
     headline(status),
     '',
     ...nodeLines(status),
+    ...section('down', downLines(status)),
     ...section('transfers', transferLines(status)),
     ...section('waiting for nodes that are down', waitingLines(status)),
     ...section('not served yet', unvalidatedLines(status)),
@@ -57,8 +67,11 @@ export function screenLines(status: ClusterStatus): string[] {
 }
 
 /** Returns the health summary, which shows whether the operator needs to act. */
-function verdict({ faults }: ClusterStatus): string {
-  return faults.length === 0 ? 'all is well' : `NOT WELL: ${faults.join('; ')}`;
+function verdictLines(status: ClusterStatus): string[] {
+  const { stopped, atRisk } = writeWarnings(status);
+  const warnings = [stopped, atRisk].flatMap((text) => (text === undefined ? [] : `WARNING: ${text}`));
+  if (status.faults.length > 0) return [`NOT WELL: ${status.faults.join('; ')}`, ...warnings];
+  return stopped === undefined ? ['all is well', ...warnings] : warnings;
 }
 
 function headline({
@@ -133,6 +146,14 @@ function nodeLines({ nodes, askedId }: ClusterStatus): string[] {
 
 function addressOf({ host, port }: Pick<NodeStatus, 'host' | 'port'>): string {
   return `${host}:${port}`;
+}
+
+function downLines({ nodes, at }: ClusterStatus): string[] {
+  return nodes.flatMap((node) =>
+    node.downSince === null
+      ? []
+      : `${addressOf(node)} since ${node.downSince} (${durationText(secondsBetween(node.downSince, at))})`,
+  );
 }
 
 function transferLines({ nodes, transfers }: ClusterStatus): string[] {

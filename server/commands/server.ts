@@ -15,6 +15,7 @@ import { EventLoopMonitor } from '../monitoring/node/event-loop-monitor.js';
 import type { HotKeys } from '../monitoring/node/hot-keys.js';
 import type { LatencyRegistry } from '../monitoring/node/latency-registry.js';
 import type { LatencySpikes } from '../monitoring/node/latency-spikes.js';
+import { LostPeers } from '../monitoring/node/lost-peers.js';
 import { MemoryMeter } from '../monitoring/node/memory-meter.js';
 import { Monitors } from '../monitoring/node/monitors.js';
 import { SlowLog } from '../monitoring/node/slow-log.js';
@@ -82,6 +83,7 @@ export class Server {
   readonly events: KeyspaceEvents;
   readonly memory: MemoryMeter;
   readonly disk: DiskMeter;
+  readonly lostPeers: LostPeers;
   readonly pause: ClientPause;
   readonly following: Following;
   readonly waitingWrites: WriteBackpressure;
@@ -121,6 +123,7 @@ export class Server {
     this.waitingWrites = new WriteBackpressure(deps, deps.node.writes, () => this.config.requestTimeoutMs);
     this.memory = new MemoryMeter(deps.node, deps.clients);
     this.disk = new DiskMeter(this.config.dir, deps.timers);
+    this.lostPeers = new LostPeers(deps.node, this.config.dir, deps.log);
     this.saves = new Saves(deps.node, deps.clock);
     this.allNodes = new ScatterGather(deps.node, deps.timers, deps.log);
     this.slowLog = new SlowLog(deps.clock, () => this.config.slowlogMaxLen);
@@ -147,6 +150,7 @@ export class Server {
     this.#loopWatch.close();
     this.insight.close();
     this.disk.close();
+    this.lostPeers.close();
     this.pause.end();
     this.waitingWrites.end();
     this.statistics.close();

@@ -29,5 +29,7 @@ export const PAGE_SIZE = 50;
 /** Maximum `COUNT` of one `SCAN`, and maximum `SCAN` calls per request. */
 export const SCAN_COUNT_MAX = 1000;
 export const SCANS_MAX = 24;
+/** Lower, because `SCAN … SIBLINGS` examines up to ten times `COUNT` keys. */
+export const SIBLING_SCANS_MAX = 7;
 /** Maximum streams in one request for consumer groups. */
 export const STREAMS_MAX = 25;

@@ -26,6 +26,8 @@ export function mergeHistory(earlier: HistoryReport, later: HistoryReport): Hist
     ...later,
     timesMs: [...kept.map((step) => earlier.timesMs[step] ?? 0), ...later.timesMs],
     perSecond: join(earlier.perSecond, later.perSecond),
+    availabilityErrorsPerSecond: join(earlier.availabilityErrorsPerSecond, later.availabilityErrorsPerSecond),
+    clientErrorsPerSecond: join(earlier.clientErrorsPerSecond, later.clientErrorsPerSecond),
     p50Us: join(earlier.p50Us, later.p50Us),
     p99Us: join(earlier.p99Us, later.p99Us),
     p999Us: join(earlier.p999Us, later.p999Us),

@@ -57,7 +57,8 @@ try {
   await page.getByText('No transfers').waitFor();
   await founders[2].kill();
   await screenshot(page, 'kept as hints', 'node-down');
-  await page.goto(addressOf('keys&prefix=cart:&key=cart:42'));
+  await page.goto(addressOf('keys&type=siblings&key=cart:42'));
+  await page.locator('.key-list a').first().waitFor();
   await screenshot(page, '2 siblings', 'siblings');
   if (options.all !== undefined) await screenshotAll(options.all);
 } finally {
@@ -92,7 +93,7 @@ async function screenshotAll(outDir: string): Promise<void> {
         await page.goto(addressOf(view));
         await page.locator(`nav [aria-current][href$=${view.split('&')[0]}]`).waitFor();
         await page
-          .getByText(/Asking …|Counting …/)
+          .getByText(/Loading …|Counting …/)
           .first()
           .waitFor({ state: 'detached' });
         await page.screenshot({ path: join(outDir, `${view.split('&')[0]}-${width}-${scheme}.png`), fullPage: true });

@@ -5,7 +5,7 @@ import { readInfo } from '../../client/info-text.js';
 import type { NodeView, RingReport, StatusReport } from '../../monitoring/cluster/status-report.js';
 import { statusOf } from '../../monitoring/status/cluster-status.js';
 import { faultsOf, remediesOf } from '../../monitoring/status/faults.js';
-import { type NodeResponse, SECTIONS } from '../../monitoring/status/node-response.js';
+import { type NodeResponse, SECTIONS, VIEW_SECTIONS } from '../../monitoring/status/node-response.js';
 import type { NodeStatus } from '../../monitoring/status/status-fields.js';
 import { mapOf } from '../cluster/advertised-map.js';
 import { infoText as clusterInfoText } from '../cluster/cluster-map.js';
@@ -47,7 +47,7 @@ async function reportOf(server: Server): Promise<StatusReport> {
   const { responses: reports, unsupported } = await server.allNodes.query<NodeReport>(QUERY);
   const { id, host, port } = server.node.membership.self;
   const answers = new Map<string, NodeResponse>([...reports].map(([node, answer]) => [node, parseReport(answer)]));
-  const ofCluster = readInfo(`${infoText(server, ['members'])}${clusterInfoText(mapOf(server))}`);
+  const ofCluster = readInfo(`${infoText(server, VIEW_SECTIONS)}${clusterInfoText(mapOf(server))}`);
   const view = { info: new Map([...(answers.get(id)?.info ?? []), ...ofCluster]), transfers: [], users: undefined };
   const known = statusOf(`${host}:${port}`, view, answers, new Date(server.clock.nowMs()));
   // Older nodes send an empty response, which still proves they are up.

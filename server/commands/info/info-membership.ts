@@ -1,9 +1,9 @@
 /** The `INFO` sections on membership and rebalancing, from this node's view. */
 import { createHash } from 'node:crypto';
 import type { Ring } from '../../../cluster/ring/ring.js';
-import { mapOf } from '../cluster/advertised-map.js';
 import { elasticOf } from '../cluster/membership-changes.js';
 import type { Server } from '../server.js';
+import { quorumFields } from './info-quorum.js';
 import type { InfoField, InfoSection } from './info-section.js';
 import { type OwnershipCounts, ownershipCounts } from './ownership-counts.js';
 
@@ -35,6 +35,7 @@ function membershipFields(server: Server): InfoField[] {
     ['partitions_to_receive', own.toReceive],
     ['partitions_to_hand_over', own.toHandOver],
     ...keyspaceFields(server),
+    ...server.lostPeers.all().map(([id, ms]): InfoField => [`last_heard_ms_${id}`, ms]),
   ];
 }
 
@@ -81,11 +82,6 @@ function memberFields(server: Server): InfoField[] {
     ];
     return [`member${index}`, values.join(',')];
   });
-}
-
-/** What `CLUSTER INFO` calls `cluster_slots_pfail`, for users who may only run `INFO`. */
-function quorumFields(server: Server): InfoField[] {
-  return [['slots_without_quorum', mapOf(server).slotsWithoutQuorum]];
 }
 
 export const memberSections: readonly InfoSection[] = [

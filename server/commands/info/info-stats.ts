@@ -85,6 +85,10 @@ function fieldNameOf(prefix: string): string {
   );
 }
 
+export function keyspaceFieldName(prefix: string): string {
+  return prefix === '' ? 'keyspace_default' : `keyspace_${fieldNameOf(prefix)}`;
+}
+
 function dynamoFields(server: Server): InfoField[] {
   const { node, waitingWrites } = server;
   const { membership, counters, keyspaces } = node;
@@ -98,7 +102,7 @@ function dynamoFields(server: Server): InfoField[] {
     ['nodes_reachable', members.filter((member) => node.isReachable(member.id)).length],
   ];
   for (const { prefix, n, r, w, sloppy, reconcile, durability, strict, writeZones } of keyspaces.rows()) {
-    const name = prefix === '' ? 'keyspace_default' : `keyspace_${fieldNameOf(prefix)}`;
+    const name = keyspaceFieldName(prefix);
     const quorum = `n=${n},r=${r},w=${w},sloppy=${sloppy ? 'yes' : 'no'}`;
     fields.push([
       name,

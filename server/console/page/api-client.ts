@@ -56,12 +56,12 @@ export interface QueryState<Data> {
 
 /**
  * Runs `request` on mount and whenever `inputs` change. With `intervalMs`, also polls while the tab is visible.
- * `request` receives the previous response for the same inputs.
+ * `request` receives the previous response for the same inputs. Polling ends when `intervalMs` returns undefined.
  */
 export function useQuery<Data>(
   request: (previous: Data | undefined) => Promise<Data>,
   inputs: readonly unknown[],
-  intervalMs?: number | ((data: Data | undefined) => number),
+  intervalMs?: number | ((data: Data | undefined) => number | undefined),
 ): QueryState<Data> {
   const subject = JSON.stringify(inputs);
   const [state, setState] = useState<QueryState<Data> & { readonly subject?: string }>({});
@@ -80,8 +80,8 @@ export function useQuery<Data>(
       // On a permission error, clear the data and stop polling, which would flood `ACL LOG`.
       const isRefused = failure?.status === 403;
       setState({ subject, data: isRefused ? undefined : data, failure });
-      if (intervalMs === undefined || isRefused) return;
-      timer = setTimeout(whenVisible, typeof intervalMs === 'number' ? intervalMs : intervalMs(data));
+      const delayMs = typeof intervalMs === 'function' ? intervalMs(data) : intervalMs;
+      if (delayMs !== undefined && !isRefused) timer = setTimeout(whenVisible, delayMs);
     };
     const whenVisible = (): void => {
       if (document.hidden)

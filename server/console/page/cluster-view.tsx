@@ -2,7 +2,8 @@ import type { StatusReport } from '../../monitoring/cluster/status-report.js';
 import { countText, latencyText } from '../../monitoring/status/format.js';
 import type { NodeStatus } from '../../monitoring/status/status-fields.js';
 import { Activity } from './activity.js';
-import { Card, type Column, NodeName, QueryResult, Table } from './components.js';
+import { Card, type Column, NodeName, QueryResult, sinceText, Table } from './components.js';
+import { Keyspaces } from './keyspaces.js';
 import { Reachability } from './reachability.js';
 import { Ring } from './ring.js';
 import { linkTo } from './route.js';
@@ -13,6 +14,9 @@ export function ClusterView({ status }: ViewProps) {
   const { data } = status;
   // List nodes that need attention first.
   const nodes = data.nodes.toSorted((a, b) => Number(isHealthy(a)) - Number(isHealthy(b)));
+  const versions = [...new Set(nodes.flatMap(({ program }) => program ?? []))].sort((a, b) =>
+    a.localeCompare(b, 'en', { numeric: true }),
+  );
   return (
     <>
       <div class="beside">
@@ -25,8 +29,10 @@ export function ClusterView({ status }: ViewProps) {
         </div>
       </div>
       <Card title="Nodes" note="Each key is counted once, on its first replica. p99.9 covers the last minute">
-        <Table rows={nodes} columns={columnsOf(data)} />
+        {versions.length > 1 && <p class="warn">Mixed versions: {versions.join(', ')}.</p>}
+        <Table rows={nodes} columns={columnsOf(data, versions)} />
       </Card>
+      <Keyspaces status={data} />
     </>
   );
 }
@@ -45,7 +51,8 @@ function stateOf(node: NodeStatus): readonly [kind: string, text: string] {
   return node.catchesUp ? ['busy', 'catching up'] : ['good', 'up'];
 }
 
-function columnsOf({ nodes, views }: StatusReport): Column<NodeStatus>[] {
+/** `versions` are those in use, oldest first. */
+function columnsOf({ nodes, views, at }: StatusReport, versions: readonly string[]): Column<NodeStatus>[] {
   const number = (title: string, of: (node: NodeStatus) => number | null | undefined, text = countText) => ({
     title,
     kind: 'number' as const,
@@ -55,7 +62,6 @@ function columnsOf({ nodes, views }: StatusReport): Column<NodeStatus>[] {
     },
   });
   const hasZones = nodes.some(({ zone }) => zone !== '');
-  const hasVersions = new Set(nodes.flatMap(({ program }) => program ?? [])).size > 1;
   return [
     {
       title: 'node',
@@ -65,7 +71,15 @@ function columnsOf({ nodes, views }: StatusReport): Column<NodeStatus>[] {
         </a>
       ),
     },
-    { title: 'state', cell: (node) => <span class={`tag ${stateOf(node)[0]}`}>{stateOf(node)[1]}</span> },
+    {
+      title: 'state',
+      cell: (node) => (
+        <>
+          <span class={`tag ${stateOf(node)[0]}`}>{stateOf(node)[1]}</span>
+          {!node.reachable && <div class="note held">{sinceText(node.downSince, at)}</div>}
+        </>
+      ),
+    },
     ...(hasZones ? [{ title: 'zone', cell: ({ zone }: NodeStatus) => zone }] : []),
     number(
       'share',
@@ -79,6 +93,14 @@ function columnsOf({ nodes, views }: StatusReport): Column<NodeStatus>[] {
     number('hints kept', ({ hints }) => hints),
     number('read p99.9', ({ getP999Us }) => getP999Us, latencyText),
     number('write p99.9', ({ putP999Us }) => putP999Us, latencyText),
-    ...(hasVersions ? [{ title: 'version', cell: ({ program }: NodeStatus) => program ?? '–' }] : []),
+    {
+      title: 'version',
+      cell: ({ program }) =>
+        program === null || program === versions.at(-1) ? (
+          (program ?? '–')
+        ) : (
+          <span class="tag poor">{program}, older</span>
+        ),
+    },
   ];
 }

@@ -1,7 +1,7 @@
 /** UI components shared by all views. */
 import type { ComponentChildren } from 'preact';
 import type { NamedKey, Report } from '../../monitoring/cluster/report-fields.js';
-import { bytesText, countText, durationText } from '../../monitoring/status/format.js';
+import { bytesText, countText, durationText, secondsBetween } from '../../monitoring/status/format.js';
 import type { NodeStatus } from '../../monitoring/status/status-fields.js';
 import type { Excerpt } from '../api-types.js';
 import { escaped } from '../escaping.js';
@@ -140,4 +140,11 @@ export function timeText(at: number | string): string {
 export function spanText(seconds: number): string {
   const days = Math.round(seconds / S_PER_DAY);
   return days < 2 ? durationText(seconds) : countOf(days, 'day');
+}
+
+/** `since 14:02:11 (3 min 5 s)`. `now` is the time of the report, because the browser's clock may be wrong. */
+export function sinceText(since: string | null, now: string): string {
+  return since === null
+    ? 'since an unknown time'
+    : `since ${timeText(since)} (${spanText(secondsBetween(since, now))})`;
 }

@@ -1,9 +1,12 @@
 /** The cluster health banner, listing each problem with its remedy. */
+
 import type { ComponentChildren } from 'preact';
 import type { StatusReport } from '../../monitoring/cluster/status-report.js';
+import { downFault } from '../../monitoring/status/faults.js';
 import { countText } from '../../monitoring/status/format.js';
+import { writeWarnings } from '../../monitoring/status/write-warnings.js';
 import type { QueryState } from './api-client.js';
-import { Advice, countOf, timeText } from './components.js';
+import { Advice, countOf, sinceText, timeText } from './components.js';
 import { addressOf } from './nodes.js';
 
 const FAULTS_SHOWN = 3;
@@ -15,19 +18,37 @@ export function HealthBanner({ status: { data, failure } }: { status: QueryState
   if (failure !== undefined)
     return <Banner kind="bad" title={failure.message} more={data && <OtherConsoles status={data} />} />;
   if (data === undefined) return <Banner kind="unknown" title="Loading …" />;
-  if (data.faults.length === 0) return <Banner kind="good" title="All is well" more={summaryOf(data)} />;
-  const lines = data.faults.map((what, at) => (
-    <li>
-      <b>{what}.</b> <Advice text={data.remedies[at] ?? ''} />
-    </li>
-  ));
-  const isWritable = data.state === 'ok';
+  return <Verdict status={data} />;
+}
+
+function Verdict({ status }: { status: StatusReport }) {
+  const { stopped, atRisk } = writeWarnings(status);
+  const warning = atRisk && <p class="writes warn">{atRisk}.</p>;
+  const isWritable = stopped === undefined;
+  if (isWritable && status.faults.length === 0) {
+    return (
+      <Banner kind="good" title="All is well" more={summaryOf(status)}>
+        {warning}
+      </Banner>
+    );
+  }
+  const lines = status.faults.map((what, at) => {
+    const down = status.nodes.find((node) => !node.reachable && downFault(node) === what);
+    const fault = down?.downSince ? `${addressOf(down)} has been down ${sinceText(down.downSince, status.at)}` : what;
+    return (
+      <li>
+        <b>{fault}.</b> <Advice text={status.remedies[at] ?? ''} />
+      </li>
+    );
+  });
   return (
     <Banner
       kind={isWritable ? 'poor' : 'bad'}
       title="Not well"
       more={isWritable ? 'The cluster takes writes.' : 'Clients get errors.'}
     >
+      {stopped && <p class="writes fault">{stopped}.</p>}
+      {warning}
       <ul>{lines.slice(0, FAULTS_SHOWN)}</ul>
       {lines.length > FAULTS_SHOWN && (
         <details>

@@ -11,6 +11,8 @@ import type { ViewProps } from './view-props.js';
 
 const TYPES = ['string', 'hash', 'list', 'set', 'zset', 'stream', 'array'];
 const PREFIXES_MAX = 12;
+/** Pause between the requests of a search for siblings, which leaves the nodes time for clients. */
+const SEARCH_PAUSE_MS = 500;
 
 export function KeysView({ route, databases }: ViewProps) {
   const db = Number(route.db ?? 0);
@@ -66,7 +68,12 @@ function Search({ route, databases, searched }: { route: Route; databases: numbe
           <option value={number}>db {number}</option>
         ))}
       </select>
-      <select aria-label="type" value={type} onChange={({ currentTarget }) => go({ type: currentTarget.value })}>
+      <select
+        aria-label="type"
+        disabled={type === 'siblings'}
+        value={type === 'siblings' ? 'string' : type}
+        onChange={({ currentTarget }) => go({ type: currentTarget.value })}
+      >
         {['', ...TYPES].map((name) => (
           <option value={name}>{name || 'All types'}</option>
         ))}
@@ -74,6 +81,14 @@ function Search({ route, databases, searched }: { route: Route; databases: numbe
       <button type="submit" class="main">
         Search
       </button>
+      <label class="check">
+        <input
+          type="checkbox"
+          checked={type === 'siblings'}
+          onChange={({ currentTarget }) => go({ type: currentTarget.checked ? 'siblings' : '' })}
+        />
+        Only keys with siblings
+      </label>
     </form>
   );
 }
@@ -81,10 +96,15 @@ function Search({ route, databases, searched }: { route: Route; databases: numbe
 function KeyList({ route, db }: { route: Route; db: number }) {
   const pages = usePages();
   const prefix = unescaped(route.prefix ?? '');
-  const page = useQuery(
-    () => callApi('keys', { db, prefix, type: route.type ?? '', cursor: pages.cursor }),
+  const findsSiblings = route.type === 'siblings';
+  const page = useQuery<KeyPage>(
+    (empty) => callApi('keys', { db, prefix, type: route.type ?? '', cursor: empty?.cursor ?? pages.cursor }),
     [pages.cursor],
+    // Siblings are rare, so the search continues past empty pages.
+    (last) => (findsSiblings && last?.keys.length === 0 && last.cursor !== '' ? SEARCH_PAUSE_MS : undefined),
   );
+  const none = findsSiblings ? `No ${pages.number > 1 ? 'more ' : ''}keys with siblings.` : 'No keys.';
+  const noneYet = findsSiblings ? 'None yet. Still searching …' : 'No matches yet. Click Next to continue scanning.';
   // In a large keyspace, a scan may take long to reach the exact key that the user typed, so offer a direct link.
   const mayBeUnlisted = page.data?.cursor !== '' && !page.data?.keys.some(({ key }) => key === prefix);
   return (
@@ -99,9 +119,7 @@ function KeyList({ route, db }: { route: Route; db: number }) {
                 </a>
               ))}
             </div>
-            {keys.length === 0 && (
-              <Quiet>{cursor === '' ? 'No keys.' : 'No matches yet. Click Next to continue scanning.'}</Quiet>
-            )}
+            {keys.length === 0 && <Quiet>{cursor === '' ? none : noneYet}</Quiet>}
             <ul class="key-list">
               {keys.map(({ key, type }) => (
                 <li>

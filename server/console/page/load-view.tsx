@@ -1,5 +1,5 @@
-/** The Load view: throughput, latency, node events, memory, disk usage and slow requests over the last hour. */
-import type { HistoryReport, SlowRequest, TimelineEvent } from '../../monitoring/cluster/report-fields.js';
+/** The Load view: throughput, latency, errors, node events, memory, disk usage and slow requests over the last hour. */
+import type { HistoryReport, Series, SlowRequest, TimelineEvent } from '../../monitoring/cluster/report-fields.js';
 import { countText, latencyText } from '../../monitoring/status/format.js';
 import type { NodeStatus } from '../../monitoring/status/status-fields.js';
 import { escaped } from '../escaping.js';
@@ -89,7 +89,6 @@ function History({ report, route, nodes }: { report: HistoryReport; route: Route
     { name: 'p99.9', colour: '#d873b8', values: report.p999Us },
   ];
   const rate = [{ name: 'per second', colour: '#4a86e8', values: report.perSecond }];
-  const rateText = (value: number): string => countText(value < 10 ? Number(value.toFixed(1)) : Math.round(value));
   const commandColumns: Column<(typeof commands)[number]>[] = [
     { title: 'command', cell: ({ name }) => <a href={linkTo({ ...route, command: name })}>{commandText(name)}</a> },
     { title: 'calls', kind: 'number', cell: ({ calls }) => countText(calls) },
@@ -121,6 +120,19 @@ function History({ report, route, nodes }: { report: HistoryReport; route: Route
           <Chart timesMs={timesMs} marks={marks} lines={latencies} text={latencyText} isLogarithmic />
         </Card>
       </div>
+      <div class="beside">
+        <Errors
+          title="Availability errors"
+          report={report}
+          values={report.availabilityErrorsPerSecond}
+          colour="#d23c43"
+        >
+          No quorum, overload, or full or failed storage
+        </Errors>
+        <Errors title="Client errors" report={report} values={report.clientErrorsPerSecond} colour="#9b72e0">
+          Wrong syntax, type, password or permissions
+        </Errors>
+      </div>
       <div class="beside short">
         <Card title="Commands" note="in the last hour">
           <Table rows={commands} columns={commandColumns} empty="None." />
@@ -132,6 +144,27 @@ function History({ report, route, nodes }: { report: HistoryReport; route: Route
       <Capacity report={report} nodes={nodes} />
     </>
   );
+}
+
+/** Each cause has its own chart, so that a noisy client cannot hide a few failed writes. */
+function Errors(props: { title: string; report: HistoryReport; values: Series; colour: string; children: string }) {
+  const { title, report, values, colour } = props;
+  const total = values.reduce<number>((sum, rate) => sum + ((rate ?? 0) * report.stepMs) / 1000, 0);
+  return (
+    <Card title={title} note={`${countText(Math.round(total))} in the last hour, for all commands`}>
+      <div class="note">{props.children}</div>
+      <Chart
+        timesMs={report.timesMs}
+        marks={report.marks}
+        lines={[{ name: 'per second', colour, values }]}
+        text={rateText}
+      />
+    </Card>
+  );
+}
+
+function rateText(value: number): string {
+  return countText(value < 10 ? Number(value.toFixed(3)) : Math.round(value));
 }
 
 function commandText(name: string): string {

@@ -1,7 +1,9 @@
 /** Entry point of the console page: the health banner, with the selected view below it. */
+
 import { type FunctionComponent, render } from 'preact';
 import { useEffect } from 'preact/hooks';
 import type { StatusReport } from '../../monitoring/cluster/status-report.js';
+import { writeWarnings } from '../../monitoring/status/write-warnings.js';
 import type { LoginInfo } from '../api-types.js';
 import { callApi, useQuery } from './api-client.js';
 import { ClusterView } from './cluster-view.js';
@@ -30,14 +32,17 @@ function statusPollMs(status: StatusReport | undefined): number {
   return Math.max(3000, 100 * (status?.nodes.length ?? 0));
 }
 
+function needsAttention(status: StatusReport | undefined): boolean {
+  return status !== undefined && (status.faults.length > 0 || writeWarnings(status).stopped !== undefined);
+}
+
 function Console({ welcome, logOut }: { welcome: LoginInfo; logOut: () => void }) {
   const route = useRoute();
   const status = useQuery(() => callApi('status', {}, STATUS_TIMEOUT_MS), [], statusPollMs);
   const nodes = status.data?.nodes ?? [];
   for (const { id } of nodes) colourOf(id);
   const [shown, , View] = VIEWS.find(([name]) => name === route.view) ?? VIEWS[0];
-  const isUnhealthy =
-    status.failure === undefined ? Boolean(status.data?.faults.length) : status.failure.status !== 403;
+  const isUnhealthy = status.failure === undefined ? needsAttention(status.data) : status.failure.status !== 403;
   useEffect(() => {
     document.title = `${isUnhealthy ? '⚠ ' : ''}${welcome.clusterName} · console`;
   }, [isUnhealthy, welcome]);

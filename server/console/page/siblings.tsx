@@ -16,7 +16,9 @@ export function Siblings({ named, view, written }: { named: NamedKey; view: KeyD
   // Escape either all siblings or none, so that the user can combine text from any of them.
   const hasEscapes = siblings.some(({ bytes }) => plainText(bytes) === undefined);
   const textOf = ({ bytes }: Sibling): string => (hasEscapes ? escaped(bytes) : (plainText(bytes) ?? ''));
-  const [merged, setMerged] = useState(siblings[0] === undefined ? '' : textOf(siblings[0]));
+  const [merged, setMerged] = useState('');
+  const [allowsBlank, setAllowsBlank] = useState(false);
+  const isBlank = merged.trim() === '';
   const [state, setState] = useState<{ readonly isWriting?: boolean; readonly error?: string }>({});
   const value = (sibling: Sibling) => (
     <>
@@ -64,13 +66,29 @@ export function Siblings({ named, view, written }: { named: NamedKey; view: KeyD
             Merged value{hasEscapes && ', with escapes such as \\x00, \\n and \\\\'}
             <textarea
               rows={5}
+              placeholder="Type the merged value, or begin with a sibling."
               spellcheck={false}
               value={merged}
               onInput={({ currentTarget }) => setMerged(currentTarget.value)}
             />
           </label>
+          {isBlank && (
+            <label class="check">
+              <input
+                type="checkbox"
+                checked={allowsBlank}
+                onChange={({ currentTarget }) => setAllowsBlank(currentTarget.checked)}
+              />
+              Save a blank value
+            </label>
+          )}
           {state.error && <p class="fault">{state.error}</p>}
-          <button type="button" class="main" disabled={state.isWriting} onClick={() => write(token)}>
+          <button
+            type="button"
+            class="main"
+            disabled={state.isWriting || (isBlank && !allowsBlank)}
+            onClick={() => write(token)}
+          >
             Replace these {siblings.length}
           </button>
           <span class="quiet">Values written since you loaded these siblings are kept.</span>

@@ -8,6 +8,7 @@ import type { Command, CommandTable } from '../../protocol/catalog/command-table
 import type { DiskMeter } from '../node/disk-meter.js';
 import type { LatencyRegistry } from '../node/latency-registry.js';
 import { usageNow } from '../node/memory-meter.js';
+import type { Statistics } from '../node/statistics.js';
 import { Distribution } from './latency-distribution.js';
 import type { ReportedHistory, ReportedStep } from './merge-history.js';
 import { type CommandStep, TimeSeries, type Usage } from './time-series.js';
@@ -19,6 +20,7 @@ export interface HistoryParts {
   readonly commands: CommandTable;
   readonly latency: LatencyRegistry;
   readonly disk: DiskMeter;
+  readonly statistics: Statistics;
 }
 
 /** Selects a time range, and optionally the command and node whose load is reported. */
@@ -55,9 +57,10 @@ export class LocalHistory {
     const isSelected = node === undefined || node === this.#parts.node.membership.self.id;
     const steps = all
       .filter(({ endMs }) => endMs > sinceMs && endMs <= untilMs)
-      .map(({ endMs, usage, all: ofAll, commands }): ReportedStep => {
+      .map(({ endMs, usage, all: ofAll, commands, errors }): ReportedStep => {
         const { calls = 0, durations = '' } = (command === undefined ? ofAll : commands.get(command)) ?? {};
-        return [endMs, usage[measure], usage.diskUsedBytes, isSelected ? calls : null, isSelected ? durations : ''];
+        const resources = [endMs, usage[measure], usage.diskUsedBytes] as const;
+        return isSelected ? [...resources, calls, durations, errors] : [...resources, null, ''];
       });
     const memory = all.map(({ usage }) => usage[measure]);
     // The cache has its own limit, far below the machine's memory, so growth caused by the cache will level off.
@@ -79,7 +82,7 @@ export class LocalHistory {
   }
 
   #endStep(endMs: number): void {
-    const { node, commands, disk } = this.#parts;
+    const { node, commands, disk, statistics } = this.#parts;
     const usage: Usage = {
       residentBytes: usageNow().rss,
       cachedBytes: node.replica.stats().bytes,
@@ -90,6 +93,7 @@ export class LocalHistory {
       endMs,
       usage,
       [...commands.withSubcommands()].flatMap((command) => this.#stepOf(command) ?? []),
+      statistics.takeErrors(),
     );
   }
 

@@ -1,8 +1,10 @@
 /** Merges the nodes' time series into one. */
+
 import { setImmediate } from 'node:timers/promises';
+import type { ErrorCounts } from '../node/statistics.js';
 import { Distribution } from './latency-distribution.js';
 import { MS_PER_S, STEP_MS } from './limits.js';
-import type { HistoryReport, NodeHistory } from './report-fields.js';
+import type { HistoryReport, NodeHistory, Series } from './report-fields.js';
 
 const STEPS_PER_TICK = 6;
 
@@ -13,6 +15,8 @@ export type ReportedStep = readonly [
   diskUsedBytes: number | null,
   calls: number | null,
   durations: string,
+  // Absent if `calls` is null, and from nodes before 1.0.0.
+  errors?: ErrorCounts,
 ];
 
 export interface ReportedHistory {
@@ -35,6 +39,8 @@ export async function mergeHistory(
   const fromMs = Math.max(knownMs, (Math.floor(sinceMs / STEP_MS) + 1) * STEP_MS);
   for (let endMs = fromMs; endMs <= untilMs; endMs += STEP_MS) timesMs.push(endMs);
   const calls = timesMs.map((): number | null => null);
+  const availabilityErrors = [...calls];
+  const clientErrors = [...calls];
   const durations = timesMs.map(() => new Distribution());
   const nodes: NodeHistory[] = [];
   for (const [id, { steps, room }] of reported) {
@@ -42,12 +48,14 @@ export async function mergeHistory(
     if (steps.length > STEPS_PER_TICK) await setImmediate();
     const memoryBytes = timesMs.map((): number | null => null);
     const diskUsedBytes = [...memoryBytes];
-    for (const [endMs, memory, disk, stepCalls, packed] of steps) {
+    for (const [endMs, memory, disk, stepCalls, packed, errors] of steps) {
       const at = (endMs - fromMs) / STEP_MS;
       if (timesMs[at] !== endMs) continue;
       memoryBytes[at] = memory;
       diskUsedBytes[at] = disk;
-      if (stepCalls !== null) calls[at] = (calls[at] ?? 0) + stepCalls;
+      addCount(calls, at, stepCalls);
+      addCount(availabilityErrors, at, errors?.[0]);
+      addCount(clientErrors, at, errors?.[1]);
       durations[at].addPacked(packed);
     }
     nodes.push({ id, memoryBytes, diskUsedBytes, ...room });
@@ -57,12 +65,22 @@ export async function mergeHistory(
     stepMs: STEP_MS,
     timesMs,
     commands: commandsOf(reported.values()),
-    perSecond: calls.map((count) => count && (count * MS_PER_S) / STEP_MS),
+    perSecond: ratesOf(calls),
+    availabilityErrorsPerSecond: ratesOf(availabilityErrors),
+    clientErrorsPerSecond: ratesOf(clientErrors),
     p50Us: percentiles(50),
     p99Us: percentiles(99),
     p999Us: percentiles(99.9),
     nodes: nodes.sort((a, b) => (a.id < b.id ? -1 : 1)),
   };
+}
+
+function addCount(sums: (number | null)[], at: number, count: number | null = null): void {
+  if (count !== null) sums[at] = (sums[at] ?? 0) + count;
+}
+
+function ratesOf(counts: Series): Series {
+  return counts.map((count) => count && (count * MS_PER_S) / STEP_MS);
 }
 
 function commandsOf(reported: Iterable<ReportedHistory>): HistoryReport['commands'] {

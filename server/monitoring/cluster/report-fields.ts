@@ -32,6 +32,12 @@ export interface HistoryReport extends Report {
   readonly p50Us: Series;
   readonly p99Us: Series;
   readonly p999Us: Series;
+  /**
+   * Error replies of the selected node, for all commands. Availability errors are `NOREPLICAS`, `CLUSTERDOWN`, `INDOUBT`,
+   * `TRYAGAIN`, `IOERR` and `OOM`. All others are client errors.
+   */
+  readonly availabilityErrorsPerSecond: Series;
+  readonly clientErrorsPerSecond: Series;
   readonly nodes: readonly NodeHistory[];
   /** Events of the full hour, even with `SINCE`, oldest first. */
   readonly marks: readonly TimelineEvent[];

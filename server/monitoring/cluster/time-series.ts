@@ -1,4 +1,5 @@
 /** One node's time series for the last hour, in ten-second steps. Pure. */
+import type { ErrorCounts } from '../node/statistics.js';
 import { Distribution } from './latency-distribution.js';
 import { HISTORY_MS, STEP_BYTES_MAX } from './limits.js';
 
@@ -26,6 +27,7 @@ export interface Step {
   readonly endMs: number;
   readonly usage: Usage;
   readonly all: Load;
+  readonly errors: ErrorCounts;
   readonly commands: ReadonlyMap<string, Load>;
 }
 
@@ -42,7 +44,7 @@ export class TimeSeries {
     return this.#steps;
   }
 
-  add(endMs: number, usage: Usage, commands: readonly CommandStep[]): void {
+  add(endMs: number, usage: Usage, commands: readonly CommandStep[], errors: ErrorCounts): void {
     const combined = new Distribution();
     const loads = new Map<string, Load>();
     let allCalls = 0;
@@ -55,7 +57,7 @@ export class TimeSeries {
     }
     // Also drops steps in the future, which exist if the clock was set back.
     this.#steps = this.#steps.filter((step) => step.endMs > endMs - HISTORY_MS && step.endMs < endMs);
-    this.#steps.push({ endMs, usage, all: { calls: allCalls, durations: combined.packed() }, commands: loads });
+    this.#steps.push({ endMs, usage, errors, all: { calls: allCalls, durations: combined.packed() }, commands: loads });
   }
 
   /** Returns the calls per command, summed over all steps. */

@@ -7,6 +7,18 @@ import { EventLoopUsage } from './event-loop-usage.js';
 const ERROR_CODES_MAX = 128;
 const ERROR_CODE_LENGTH_MAX = 30;
 const SAMPLE_PERIOD_MS = 1000;
+/** The errors of valid requests that the cluster could not serve. */
+const AVAILABILITY_CODES: ReadonlySet<string> = new Set([
+  'NOREPLICAS',
+  'CLUSTERDOWN',
+  'INDOUBT',
+  'TRYAGAIN',
+  'IOERR',
+  'OOM',
+]);
+
+/** Numbers of error replies, by cause. */
+export type ErrorCounts = readonly [availability: number, client: number];
 
 /** Counts for `INFO stats` and `INFO errorstats`, besides those that commands and connections keep themselves. */
 export class Statistics {
@@ -22,6 +34,8 @@ export class Statistics {
   readonly errorCounts = new Map<string, number>();
   readonly eventLoop = new EventLoopUsage();
   readonly #sampling: Timer;
+  #availabilityErrors = 0;
+  #clientErrors = 0;
   #sampledCommands = 0;
   #sampledBytesIn = 0;
   #sampledBytesOut = 0;
@@ -52,9 +66,19 @@ export class Statistics {
     // Scripts can return arbitrary errors. As in Redis, the code is limited in length and sanitized for use in an
     // `INFO` field name.
     const code = end < 0 || end > ERROR_CODE_LENGTH_MAX ? 'ERR' : text.slice(0, end).replaceAll(/[#:\r\n]/g, '_');
+    if (AVAILABILITY_CODES.has(code)) this.#availabilityErrors++;
+    else this.#clientErrors++;
     const count = this.errorCounts.get(code);
     if (count === undefined && this.errorCounts.size >= ERROR_CODES_MAX) return;
     this.errorCounts.set(code, (count ?? 0) + 1);
+  }
+
+  /** Returns the errors since the last call. `reset` does not affect them. */
+  takeErrors(): ErrorCounts {
+    const counts = [this.#availabilityErrors, this.#clientErrors] as const;
+    this.#availabilityErrors = 0;
+    this.#clientErrors = 0;
+    return counts;
   }
 
   /** Resets these counts and those of the commands (`CONFIG RESETSTAT`). */

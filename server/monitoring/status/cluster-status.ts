@@ -1,10 +1,10 @@
 /** Builds the result of `cartwheel status` from the nodes' replies. */
 
 import { type InfoFields, numberOf, readPairs } from '../../client/info-text.js';
-import { differingKeyspaces, differingUsers } from './differences.js';
+import { differingKeyspaces, differingUsers, prefixOf } from './differences.js';
 import { DISK_FULL, EXPIRED, faultsOf, NO_MAJORITY, STRICT_TRANSITION } from './faults.js';
 import type { NodeResponse } from './node-response.js';
-import type { ClusterStatus, NodeStatus, TransferStatus } from './status-fields.js';
+import type { ClusterStatus, KeyspaceStatus, NodeStatus, TransferStatus } from './status-fields.js';
 
 /** Lists the members known to the queried node. Fields that each member reports about itself are left empty. */
 export function nodesIn({ info }: NodeResponse): NodeStatus[] {
@@ -24,6 +24,7 @@ export function nodesIn({ info }: NodeResponse): NodeStatus[] {
         weight: count('weight'),
         state: pairs.get('state') ?? '',
         reachable: pairs.get('reachable') === '1',
+        downSince: null,
         answered: false,
         share: partitions === 0 ? 0 : count('tokens') / partitions,
         held: count('held'),
@@ -54,6 +55,7 @@ export function statusOf(
   const { info } = view;
   const nodes = nodesIn(view)
     .map((node) => withResponse(node, responses.get(node.id)))
+    .map((node) => (node.reachable ? node : { ...node, downSince: downSince(node.id, responses) }))
     .sort((a, b) => (a.host === b.host ? a.port - b.port : a.host < b.host ? -1 : 1));
   const histories = new Set([...responses.values()].map((response) => response.info.get('history_digest')));
   const status = {
@@ -69,10 +71,38 @@ export function statusOf(
     agreed: histories.size <= 1,
     nodes,
     transfers: transfersIn(responses),
+    keyspaces: keyspacesIn(info),
     differingKeyspaces: differingKeyspaces(responses),
     differingUsers: differingUsers(responses),
   };
   return { ...status, faults: faultsOf(status) };
+}
+
+/** The latest time counts, because a node that was down itself may remember an earlier outage. */
+function downSince(id: string, responses: ReadonlyMap<string, NodeResponse>): string | null {
+  const timesMs = [...responses.values()].flatMap(({ info }) => numberOf(info.get(`last_heard_ms_${id}`)) ?? []);
+  return timesMs.length === 0 ? null : new Date(Math.max(...timesMs)).toISOString();
+}
+
+function keyspacesIn(info: InfoFields): KeyspaceStatus[] {
+  // `INFO` lists the default keyspace last.
+  return [...info].reverse().flatMap(([field, value]) => {
+    const name = /^quorum_keyspace_(.+)$/.exec(field)?.[1];
+    if (name === undefined) return [];
+    const pairs = readPairs(value);
+    const count = (pair: string): number => numberOf(pairs.get(pair)) ?? 0;
+    return {
+      name: prefixOf(name),
+      configuredN: count('configured_n'),
+      n: count('n'),
+      r: count('r'),
+      w: count('w'),
+      quorum: pairs.get('quorum') ?? '',
+      writeZones: count('write_zones'),
+      failuresTolerated: count('failures_tolerated'),
+      partitionsStopped: count('partitions_stopped'),
+    };
+  });
 }
 
 function problemsIn(info: InfoFields): string[] {

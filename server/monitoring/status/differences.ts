@@ -51,7 +51,7 @@ function differing(
 }
 
 /** Decodes a keyspace prefix from its `INFO` field name. Keeps the encoded form if the prefix is not printable. */
-function prefixOf(fieldName: string): string {
+export function prefixOf(fieldName: string): string {
   const bytes = fieldName.replaceAll(/%([0-9A-F]{2})/g, (_, hex: string) =>
     String.fromCharCode(Number.parseInt(hex, 16)),
   );

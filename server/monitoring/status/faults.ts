@@ -50,11 +50,16 @@ function findingsOf({ asked, askedState, state, nodes, differingKeyspaces, diffe
   return findings;
 }
 
+/** The fault that reports this node as down. */
+export function downFault({ host, port }: Pick<NodeStatus, 'host' | 'port'>): string {
+  return `${host}:${port} is down`;
+}
+
 function findingsOfNode({ id, host, port, reachable, answered, clock, troubles }: NodeStatus): Finding[] {
   const address = `${host}:${port}`;
   if (!reachable) {
     const remedy = `Restart the node, and it will catch up. If it is permanently lost: \`CLUSTER FORGET ${id}\``;
-    return [[`${address} is down`, remedy]];
+    return [[downFault({ host, port }), remedy]];
   }
   if (!answered) return [[`${address} does not answer`, 'The node may be short of CPU or memory. Check its log.']];
   const findings = troubles.map((what): Finding => [`${address}: ${what}`, REMEDIES[what] ?? '']);

@@ -31,6 +31,11 @@ export function durationText(seconds: number): string {
   return `${Math.floor(totalS / 3600)} h ${Math.floor((totalS % 3600) / 60)} min`;
 }
 
+/** The seconds between two ISO 8601 times. Never negative, although the times may come from different clocks. */
+export function secondsBetween(from: string, to: string): number {
+  return Math.max(0, Date.parse(to) - Date.parse(from)) / 1000;
+}
+
 /** Draws a bar of `width` characters, filled to the fraction `done` (0 to 1). */
 export function progressBar(done: number, width: number): string {
   const full = Math.floor(Math.min(1, Math.max(0, done)) * width);

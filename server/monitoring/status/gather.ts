@@ -2,7 +2,7 @@ import type { ConnectionOptions } from 'node:tls';
 import type { Credentials } from '../../client/connection-options.js';
 import { queryNode } from '../../client/query-node.js';
 import { nodesIn, statusOf } from './cluster-status.js';
-import { type NodeResponse, parseResponse, statusCommands } from './node-response.js';
+import { type NodeResponse, parseResponse, statusCommands, VIEW_SECTIONS } from './node-response.js';
 import type { ClusterStatus } from './status-fields.js';
 
 /**
@@ -16,7 +16,7 @@ export async function gatherStatus(
   tls?: ConnectionOptions,
 ): Promise<ClusterStatus> {
   const address = `${host}:${port}`;
-  const view = parseResponse(await queryNode(host, port, statusCommands('members'), credentials, tls));
+  const view = parseResponse(await queryNode(host, port, statusCommands(...VIEW_SECTIONS), credentials, tls));
   if (typeof view === 'string') throw new Error(`${address}: ${view}`);
   const self = view.info.get('node_id') ?? '';
   const responses = new Map([[self, view]]);

@@ -22,6 +22,8 @@ export interface ClusterStatus {
   readonly nodes: readonly NodeStatus[];
   /** Partition transfers in progress, or completed since the last membership change. */
   readonly transfers: readonly TransferStatus[];
+  /** The queried node's keyspaces. Empty if that node is older than 1.0.0. */
+  readonly keyspaces: readonly KeyspaceStatus[];
   /** Keyspaces whose settings differ between nodes that answered. */
   readonly differingKeyspaces: readonly DifferingKeyspace[];
   /** ACL users that differ among the nodes that reported their users. */
@@ -43,6 +45,8 @@ export interface NodeStatus {
   readonly state: string;
   /** Whether the queried node can reach this node. */
   readonly reachable: boolean;
+  /** When a node that lost this one last heard from it (ISO 8601). Null if it is reachable or no responding node knows. */
+  readonly downSince: string | null;
   /** Whether the node responded to the status request. If not, its self-reported fields are null. */
   readonly answered: boolean;
   /** Fraction of the ring that the node owns, 0 to 1. */
@@ -75,6 +79,23 @@ export interface NodeStatus {
   readonly awaits: readonly string[];
   /** Other problems of the node, such as a full disk. */
   readonly troubles: readonly string[];
+}
+
+export interface KeyspaceStatus {
+  /** The key prefix, or `default` for the keyspace of all other keys. */
+  readonly name: string;
+  readonly configuredN: number;
+  /** The values in effect: at most the number of members, and majorities in a strict keyspace. */
+  readonly n: number;
+  readonly r: number;
+  readonly w: number;
+  /** `sloppy`, `primaries` (no fallbacks) or `strict`. */
+  readonly quorum: string;
+  readonly writeZones: number;
+  /** How many more nodes may fail, whichever they are, with every partition still writable. */
+  readonly failuresTolerated: number;
+  /** The number of partitions that reject writes now. */
+  readonly partitionsStopped: number;
 }
 
 export interface TransferStatus {

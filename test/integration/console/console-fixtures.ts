@@ -52,6 +52,10 @@ export function waitForCard(page: Page, title: string, text: string | RegExp): P
   return card.filter({ hasText: text }).waitFor();
 }
 
+export function waitForVerdict(page: Page, text: string): Promise<void> {
+  return page.locator('.verdict', { hasText: text }).waitFor();
+}
+
 /** Writes the values as siblings of one key. */
 export async function writeSiblings(client: Redis, key: string, values: readonly (string | Buffer)[]): Promise<void> {
   const [token] = (await client.call('GET', key, 'CONTEXT')) as [string];

@@ -8,7 +8,7 @@ import { freePorts } from '../../../scripts/harness/processes/ports.js';
 import { waitUntil } from '../../../scripts/harness/processes/wait.js';
 import type { StatusReport } from '../../../server/monitoring/cluster/status-report.js';
 import { READY_MS } from '../processes.js';
-import { openTab, startConsoleCluster, waitForCard, writeSiblings } from './console-fixtures.js';
+import { openTab, startConsoleCluster, waitForCard, waitForVerdict, writeSiblings } from './console-fixtures.js';
 
 const HTML = '<img src=x onerror=alert(1)><script>alert(2)</script>';
 let browser: Browser;
@@ -17,10 +17,6 @@ test.before(async () => {
   browser = await openBrowser();
 });
 test.after.always(() => browser.close());
-
-function waitForVerdict(page: Page, text: string): Promise<void> {
-  return page.locator('.verdict', { hasText: text }).waitFor();
-}
 
 function open(page: Page, view: string): Promise<void> {
   return page.getByRole('navigation').getByRole('link', { name: view }).click();
@@ -50,7 +46,7 @@ test.serial('the console shows a node going down, its restart, and a fourth node
   const dead = `127.0.0.1:${cluster.node(2).port}`;
 
   await cluster.node(2).kill();
-  await waitForVerdict(page, `${dead} is down. Restart the node`);
+  await waitForVerdict(page, `${dead} has been down since`);
   await client.mset('a', 1, 'b', 2, 'c', 3);
   await waitForCard(page, 'In progress', new RegExp(`${dead} has missed \\d+ writes`));
   await waitForCard(page, 'Reachability', `No responding node can reach ${dead}`);
@@ -84,7 +80,7 @@ test.serial('the console shows a node going down, its restart, and a fourth node
   await cluster.node(0).kill();
   await waitForVerdict(page, 'This node does not answer');
   await page.getByRole('link', { name: `127.0.0.1:${consolePorts[1]}` }).click();
-  await waitForVerdict(page, `127.0.0.1:${cluster.node(0).port} is down`);
+  await waitForVerdict(page, `127.0.0.1:${cluster.node(0).port} has been down since`);
 });
 
 test.serial('merging two siblings in the console preserves a concurrently written value', async (t) => {
@@ -101,6 +97,11 @@ test.serial('merging two siblings in the console preserves a concurrently writte
   t.deepEqual((await page.locator('.siblings pre').allTextContents()).sort(), ['milk,bread', 'milk,eggs']);
   t.is(await page.getByRole('row', { name: /replica/ }).count(), 3);
 
+  const replace = page.getByRole('button', { name: 'Replace these 2' });
+  t.is(await page.getByLabel('Merged value').inputValue(), '');
+  t.true(await replace.isDisabled());
+  await page.getByLabel('Merged value').fill(' \n');
+  t.true(await replace.isDisabled());
   await page.getByLabel('Merged value').fill('milk,bread,eggs');
   const [seenByOther] = (await client.call('GET', 'cart:42', 'CONTEXT')) as [string];
   await client.call('SET', 'cart:42', 'tea', 'CONTEXT', seenByOther);
@@ -120,6 +121,13 @@ test.serial('merging two siblings in the console preserves a concurrently writte
   await page.getByRole('button', { name: 'Replace these 2' }).click();
   await waitForCard(page, 'raw', 'Your value was saved');
   t.deepEqual(await siblingsOf(client, 'raw'), ['\0\xff\r\n\\']);
+
+  await writeSiblings(client, 'blank', ['one', 'two']);
+  await page.goto(`${address}#view=keys&key=blank`);
+  await page.getByLabel('Save a blank value').check();
+  await replace.click();
+  await waitForCard(page, 'blank', 'Your value was saved');
+  t.deepEqual(await siblingsOf(client, 'blank'), ['']);
 });
 
 test.serial('every view renders HTML in client data as text, and fits a phone screen', async (t) => {
@@ -198,7 +206,7 @@ test.serial('keys and elements are paginated', async (t) => {
 
 test.serial('the console enforces ACLs, and a user without permissions sees no data', async (t) => {
   const { cluster, address, client } = await startConsoleCluster(t, 1);
-  await client.set('secret:plan', 'dominate');
+  await writeSiblings(client, 'secret:plan', ['dominate', 'retreat']);
   await writeSiblings(client, 'cart:1', ['one', 'two']);
   await client.call('ACL', 'SETUSER', 'nobody', 'on', '>pw');
   await client.call('ACL', 'SETUSER', 'reader', 'on', '>pw', '~cart:*', '+@read');
@@ -212,7 +220,7 @@ test.serial('the console enforces ACLs, and a user without permissions sees no d
 
   await logIn(page, 'nobody', 'pw');
   await waitForVerdict(page, 'may not see');
-  for (const view of ['cluster', 'load', 'top', 'queues', 'keys', 'keys&key=cart:1']) {
+  for (const view of ['cluster', 'load', 'top', 'queues', 'keys', 'keys&type=siblings', 'keys&key=cart:1']) {
     await page.goto(`${address}#view=${view}`);
     await page.locator('main', { hasText: 'NOPERM', hasNotText: 'Loading' }).waitFor();
   }
@@ -222,6 +230,8 @@ test.serial('the console enforces ACLs, and a user without permissions sees no d
   await logIn(page, 'reader', 'pw');
   await waitForCard(page, 'cart:1', "They can't be merged here");
   await page.locator('.key-list', { hasText: /^cart:1string$/ }).waitFor();
+  await page.getByLabel('Only keys with siblings').click();
+  await page.locator('.keys:not(.chosen) .key-list', { hasText: /^cart:1siblings$/ }).waitFor();
   await page.goto(`${address}#view=keys&key=secret:plan`);
   await waitForCard(page, 'secret:plan', 'NOPERM');
   t.notRegex((await Promise.all(bodies)).join(), /dominate/);
@@ -262,6 +272,7 @@ test.serial('a hundred nodes in three zones fit a phone screen, with down nodes 
   const down = ['n50', 'n60', 'n70', 'n80', 'n90'];
   const nodes = Array.from({ length: 100 }, (_, at) => ({
     ...one.nodes[0],
+    program: at === 7 ? '1.9.0' : '1.10.0',
     ...{ id: `n${at}`, host: `10.0.0.${at}`, zone: `zone-${at % 3}`, share: 0.01, reachable: !down.includes(`n${at}`) },
   }));
   const view = { ...one.views[one.askedId], unreached: down };
@@ -276,6 +287,8 @@ test.serial('a hundred nodes in three zones fit a phone screen, with down nodes 
   await page.goto(address);
   await waitForCard(page, 'Ring', '95 of 100 up');
   await waitForVerdict(page, '2 more');
+  await waitForCard(page, 'Nodes', 'Mixed versions: 1.9.0, 1.10.0.');
+  t.deepEqual(await page.getByText(', older').allTextContents(), ['1.9.0, older']);
   t.is(await page.locator('.ring .owner').count(), 100);
   t.deepEqual(await page.locator('.zones text').allTextContents(), ['zone-0', 'zone-1', 'zone-2']);
   t.regex((await page.locator('.table tbody tr').first().textContent()) ?? '', /^10\.0\.0\.50:\d+down/);

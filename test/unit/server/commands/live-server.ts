@@ -1,5 +1,7 @@
 /** A complete server on 127.0.0.1 with an in-memory store, and a client that returns raw reply bytes. */
+
 import net from 'node:net';
+import { devNull } from 'node:os';
 import type { Membership } from '../../../../cluster/membership/membership.js';
 import { StaticMembership } from '../../../../cluster/membership/static-membership.js';
 import { ClusterNode } from '../../../../cluster/node.js';
@@ -74,7 +76,8 @@ export class LiveServer {
       const membership = new StaticMembership(self, members, PARTITIONS);
       const { port, peerPort } = self;
       const timeouts = { requestTimeoutMs: REQUEST_TIMEOUT_MS, peerTimeoutMs: PEER_TIMEOUT_MS_MAX };
-      const own = { port, peerPort, partitions: PARTITIONS, ...timeouts, ...given };
+      // These nodes keep their data in memory, and must not write into the developer's `./data`.
+      const own = { port, peerPort, dir: devNull, partitions: PARTITIONS, ...timeouts, ...given };
       return LiveServer.start(own, membership, undefined, sizes);
     });
     const cluster = await Promise.all(starting);

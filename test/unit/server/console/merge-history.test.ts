@@ -18,6 +18,7 @@ function report(steps: readonly number[], value: number, ids: readonly string[],
   return {
     ...{ stepMs: STEP_MS, timesMs: steps.map((step) => step * STEP_MS), commands: [], marks: [], silent },
     ...{ perSecond: series, p50Us: series, p99Us: series, p999Us: series },
+    ...{ availabilityErrorsPerSecond: series, clientErrorsPerSecond: series },
     nodes: ids.map((id) => ({ id, memoryBytes: series, diskUsedBytes: series, ...capacity })),
   };
 }
@@ -26,6 +27,8 @@ test('newer samples are appended and replace overlapping ones', (t) => {
   const joined = mergeHistory(report([1, 2, 3], 1, ['a']), report([3, 4], 2, ['a']));
   t.deepEqual(joined.timesMs, [10_000, 20_000, 30_000, 40_000]);
   t.deepEqual(joined.p999Us, [1, 1, 2, 2]);
+  t.deepEqual(joined.availabilityErrorsPerSecond, [1, 1, 2, 2]);
+  t.deepEqual(joined.clientErrorsPerSecond, [1, 1, 2, 2]);
   t.deepEqual(mergeHistory(joined, report([], 0, ['a'])), joined);
 });
 

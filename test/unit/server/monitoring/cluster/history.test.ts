@@ -94,6 +94,8 @@ test('a slow node with few calls moves the p99.9 of the cluster, and not its p99
     timesMs: [10_000, 20_000, 30_000],
     commands: [{ name: 'get', calls: 10 }],
     perSecond: [1000, null, 0],
+    availabilityErrorsPerSecond: [null, null, null],
+    clientErrorsPerSecond: [null, null, null],
     p50Us: [128, null, null],
     p99Us: [128, null, null],
     p999Us: [65_536, null, null],
@@ -115,22 +117,27 @@ test('a node keeps one hour of samples, each of bounded size', (t) => {
     durations: wide,
     waits: false,
   }));
-  for (let step = 1; step <= 400; step++) steps.add(step * 10_000, USAGE, commands);
+  for (let step = 1; step <= 400; step++) steps.add(step * 10_000, USAGE, commands, [0, 0]);
   t.is(steps.all.length, 360);
   t.deepEqual(steps.calls()[0], ['c19', 19 * 360]);
   const loads = [...steps.all[0].commands.values()];
   t.is(loads[0].durations, wide);
   t.true(loads.map(({ durations }) => durations).join('').length <= STEP_BYTES_MAX);
-  steps.add(500_000, USAGE, []);
+  steps.add(500_000, USAGE, [], [0, 0]);
   t.is(steps.all.at(-2)?.endMs, 490_000, 'setting the clock back discards later samples');
 });
 
 test('a blocking command counts as a call but is excluded from overall latency', (t) => {
   const steps = new TimeSeries();
-  steps.add(10_000, USAGE, [
-    { name: 'get', calls: 1, durations: packed([100, 1]), waits: false },
-    { name: 'wait', calls: 2, durations: packed([5e6, 2]), waits: true },
-  ]);
+  steps.add(
+    10_000,
+    USAGE,
+    [
+      { name: 'get', calls: 1, durations: packed([100, 1]), waits: false },
+      { name: 'wait', calls: 2, durations: packed([5e6, 2]), waits: true },
+    ],
+    [0, 0],
+  );
   t.deepEqual(steps.all[0].all, { calls: 3, durations: packed([100, 1]) });
 });
 
@@ -207,4 +214,13 @@ test('time until full is predicted only for steady growth', (t) => {
     null,
     'full only after years',
   );
+});
+
+test('errors are summed by cause over the nodes that report them', async (t) => {
+  const nodes = new Map([
+    ['a', historyOf([10_000, 1, 1, 90, '', [10, 1]])],
+    ['b', historyOf([10_000, 1, 1, 90, '', [20, 4]])],
+    ['older', historyOf([10_000, 1, 1, 90, ''])],
+  ]);
+  t.like(await mergeHistory(nodes, 0, 10_000), { availabilityErrorsPerSecond: [3], clientErrorsPerSecond: [0.5] });
 });

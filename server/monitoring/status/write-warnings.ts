@@ -1,0 +1,23 @@
+/** What `cartwheel status` and the console say about writes that have stopped or are about to. */
+import type { ClusterStatus, KeyspaceStatus } from './status-fields.js';
+
+export interface WriteWarnings {
+  readonly stopped: string | undefined;
+  readonly atRisk: string | undefined;
+}
+
+/** These are not faults: a cluster that is configured to tolerate no failure is still healthy. */
+export function writeWarnings({ keyspaces, nodes, partitions }: ClusterStatus): WriteWarnings {
+  const stopped = keyspaces.filter(({ partitionsStopped }) => partitionsStopped > 0);
+  const atRisk = keyspaces.filter((keyspace) => keyspace.failuresTolerated === 0 && !stopped.includes(keyspace));
+  const scope = (some: readonly KeyspaceStatus[]): string =>
+    some.length === keyspaces.length
+      ? ''
+      : ` in keyspace${some.length > 1 ? 's' : ''} ${some.map(({ name }) => `"${name}"`).join(', ')}`;
+  const extent = stopped.every(({ partitionsStopped }) => partitionsStopped === partitions) ? '' : ' for some keys';
+  const failure = nodes.every(({ reachable }) => reachable) ? 'a single node failure' : 'one more node failure';
+  return {
+    stopped: stopped.length > 0 ? `writes have stopped${extent}${scope(stopped)}` : undefined,
+    atRisk: atRisk.length > 0 && nodes.length > 1 ? `${failure} can stop writes${scope(atRisk)}` : undefined,
+  };
+}
