@@ -14,21 +14,20 @@ export function quorumFields(server: Server): InfoField[] {
 /** A line for each keyspace, with the quorums in effect: a small cluster caps them, and strict keys use majorities. */
 function marginFields({ node }: Server): InfoField[] {
   const { membership, routes } = node;
-  const reachable = new Map(membership.nodes().flatMap(({ id, zone }) => (node.isReachable(id) ? [[id, zone]] : [])));
   const strictPrefixes = new Set(node.strict.stats().keyspaces.map(({ prefix }) => prefix));
   return node.keyspaces.rows().map((row): InfoField => {
     const strict = row.strict === true || strictPrefixes.has(row.prefix);
     const placements = Array.from({ length: routes.partitionCount }, (_, at) =>
       routes.placement(at as Partition, row.n),
     );
-    const { failuresTolerated, partitionsStopped } = writeMargin({ ...row, strict }, placements, reachable);
+    const { failuresTolerated, partitionsStopped } = writeMargin({ ...row, strict }, placements);
     const n = Math.min(row.n, membership.members().length);
     const [r, w] = [row.r, row.w].map((quorum) => (strict ? majorityOf(n) : Math.min(quorum, n)));
     const ordinary = row.sloppy ? 'sloppy' : 'primaries';
     const values = [
       `configured_n=${row.n},n=${n},r=${r},w=${w}`,
       `quorum=${strict ? 'strict' : ordinary}`,
-      `write_zones=${strict ? 1 : (row.writeZones ?? 1)}`,
+      `write_zones=${row.writeZones ?? 1}`,
       `failures_tolerated=${failuresTolerated}`,
       `partitions_stopped=${partitionsStopped}`,
     ];

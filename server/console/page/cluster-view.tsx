@@ -76,7 +76,7 @@ function columnsOf({ nodes, views, at }: StatusReport, versions: readonly string
       cell: (node) => (
         <>
           <span class={`tag ${stateOf(node)[0]}`}>{stateOf(node)[1]}</span>
-          {!node.reachable && <div class="note held">{sinceText(node.downSince, at)}</div>}
+          {!node.reachable && <div class="note">{sinceText(node.downSince, at)}</div>}
         </>
       ),
     },

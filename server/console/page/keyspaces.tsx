@@ -5,7 +5,11 @@ import { Card, type Column, countOf, Table } from './components.js';
 export function Keyspaces({ status }: { status: ClusterStatus }) {
   const columns: Column<KeyspaceStatus>[] = [
     { title: 'keyspace', cell: ({ name }) => <bdi>{name}</bdi> },
-    { title: 'N', cell: ({ n, configuredN }) => (n === configuredN ? n : `${n} (${configuredN} configured)`) },
+    {
+      title: 'N',
+      cell: ({ n, configuredN }) =>
+        n === configuredN ? n : <span class="held">{`${n} (${configuredN} configured)`}</span>,
+    },
     { title: 'R', cell: ({ r }) => r },
     { title: 'W', cell: ({ w, writeZones }) => (writeZones > 1 ? `${w}, in ${writeZones} zones` : w) },
     { title: 'quorum', cell: ({ quorum }) => (quorum === 'primaries' ? 'primaries only' : quorum) },
@@ -20,9 +24,9 @@ export function Keyspaces({ status }: { status: ClusterStatus }) {
 
 function Margin({ of, status: { nodes, partitions } }: { of: KeyspaceStatus; status: ClusterStatus }) {
   if (of.partitionsStopped > 0)
-    return <span class="tag bad">{`stopped in ${of.partitionsStopped} of ${partitions} partitions`}</span>;
-  if (nodes.length === 1) return <span class="tag">on a single node</span>;
+    return <span class="tag bad held">{`stopped in ${of.partitionsStopped} of ${partitions} partitions`}</span>;
+  if (nodes.length === 1) return <span class="tag held">on a single node</span>;
   const failure = nodes.every(({ reachable }) => reachable) ? 'failure' : 'further failure';
-  if (of.failuresTolerated === 0) return <span class="tag poor">tolerate no {failure}</span>;
-  return <span class="tag good">tolerate {countOf(of.failuresTolerated, failure)}</span>;
+  if (of.failuresTolerated === 0) return <span class="tag poor held">tolerate no {failure}</span>;
+  return <span class="tag good held">tolerate {countOf(of.failuresTolerated, failure)}</span>;
 }

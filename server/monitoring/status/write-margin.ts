@@ -1,6 +1,9 @@
 /** How many more nodes can fail before a keyspace rejects writes. Pure. */
+
 import type { KeyspaceRow } from '../../../cluster/placement/keyspaces/keyspaces.js';
 import type { Placement } from '../../../cluster/placement/placement.js';
+import { isReachable, type Target } from '../../../cluster/placement/target.js';
+import { majoritiesSpan } from '../../../cluster/placement/zones.js';
 
 type WriteRule = Pick<KeyspaceRow, 'w' | 'sloppy' | 'strict' | 'writeZones'>;
 type Replicas = Pick<Placement, 'targets' | 'n'>;
@@ -12,21 +15,17 @@ export interface WriteMargin {
   readonly partitionsStopped: number;
 }
 
-/** `placements` has one entry per partition. `reachable` maps the id of each reachable node to its zone. */
-export function writeMargin(
-  rule: WriteRule,
-  placements: readonly Replicas[],
-  reachable: ReadonlyMap<string, string>,
-): WriteMargin {
-  const isSloppy = rule.sloppy && !rule.strict;
-  // A sloppy quorum can use any node, so partitions differ only in their number of primaries.
-  const sloppyByN = new Map<number, number>();
+/** `placements` has one entry per partition. */
+export function writeMargin(rule: WriteRule, placements: readonly Replicas[]): WriteMargin {
+  // A sloppy quorum can use any node, so partitions differ only in the zones of their primaries.
+  const sloppyByZones = new Map<string, number>();
   const failures = placements.map(({ targets, n }) => {
-    const known = sloppyByN.get(n);
-    if (known !== undefined) return known;
-    const zones = (isSloppy ? targets : targets.slice(0, n)).flatMap(({ id }) => reachable.get(id) ?? []);
-    const count = failuresToStop(rule, n, zones);
-    if (isSloppy) sloppyByN.set(n, count);
+    const primaries = targets.slice(0, n);
+    if (rule.strict) return failuresToStopStrict(rule, primaries);
+    if (!rule.sloppy) return failuresToStop(rule, primaries, primaries);
+    const zones = primaries.map(({ zone }) => zone).join();
+    const count = sloppyByZones.get(zones) ?? failuresToStop(rule, primaries, targets);
+    sloppyByZones.set(zones, count);
     return count;
   });
   return {
@@ -39,15 +38,26 @@ export function majorityOf(n: number): number {
   return Math.floor(n / 2) + 1;
 }
 
-/** The fewest failures that stop a partition with `n` primaries. `zones` has one entry per node that can acknowledge. */
-function failuresToStop({ w, strict, writeZones = 1 }: WriteRule, n: number, zones: readonly string[]): number {
-  if (strict) return zones.length - majorityOf(n) + 1;
-  const sizes = new Map<string, number>();
-  for (const zone of zones) sizes.set(zone, (sizes.get(zone) ?? 0) + 1);
-  // In the worst case the smallest zones fail, until one zone too few is left.
-  const smallest = [...sizes.values()].sort((a, b) => b - a).slice(writeZones - 1);
-  return Math.min(
-    zones.length - Math.min(w, n) + 1,
-    smallest.reduce((sum, size) => sum + size, 0),
-  );
+/** The fewest failures that stop writes to a partition. `candidates` are the nodes that may acknowledge them. */
+function failuresToStop(
+  { w, writeZones }: WriteRule,
+  primaries: readonly Target[],
+  candidates: readonly Target[],
+): number {
+  const reachable = candidates.filter(isReachable);
+  const toLoseW = reachable.length - Math.min(w, primaries.length) + 1;
+  if (writeZones === undefined) return toLoseW;
+  // Only the zones of primaries count. In the worst case the smallest fail, until one zone too few is left.
+  const toLoseZones = [...new Set(primaries.flatMap(({ zone }) => zone ?? []))]
+    .map((zone) => reachable.filter((target) => target.zone === zone).length)
+    .sort((a, b) => b - a)
+    .slice(writeZones - 1)
+    .reduce((sum, size) => sum + size, 0);
+  return Math.min(toLoseW, toLoseZones);
+}
+
+function failuresToStopStrict({ writeZones }: WriteRule, voters: readonly Target[]): number {
+  const zones = voters.map(({ zone }) => zone);
+  if (writeZones !== undefined && !majoritiesSpan(writeZones, voters.length, zones)) return 0;
+  return voters.filter(isReachable).length - majorityOf(voters.length) + 1;
 }

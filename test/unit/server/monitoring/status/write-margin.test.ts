@@ -1,42 +1,54 @@
 import test from 'ava';
 import fc from 'fast-check';
-import type { NodeId } from '../../../../../cluster/ring/ring.js';
+import type { KeyspaceRow } from '../../../../../cluster/placement/keyspaces/keyspaces.js';
+import type { Placement } from '../../../../../cluster/placement/placement.js';
+import { countReachable } from '../../../../../cluster/placement/target.js';
+import { majoritiesSpan } from '../../../../../cluster/placement/zones.js';
+import { missingWriters } from '../../../../../cluster/quorum/key-placement.js';
 import { writeMargin } from '../../../../../server/monitoring/status/write-margin.js';
 
-const IDS = ['a', 'b', 'c', 'd', 'e', 'f'] as NodeId[];
+const NODES = [0, 1, 2, 3, 4, 5];
+const upTo = (max: number) => fc.integer({ min: 1, max });
+const CLUSTERS = fc.record({
+  rule: fc.record({
+    w: upTo(3),
+    writeZones: fc.constantFrom(undefined, 2, 3),
+    sloppy: fc.boolean(),
+    strict: fc.boolean(),
+  }),
+  lists: fc.array(fc.record({ order: fc.shuffledSubarray(NODES, { minLength: NODES.length }), n: upTo(5) }), {
+    minLength: 1,
+    maxLength: 3,
+  }),
+  zones: fc.array(fc.constantFrom(undefined, 'x', 'y', 'z'), { minLength: NODES.length }),
+  up: fc.subarray(NODES, { minLength: 2 }),
+});
 
-test('the write margin equals the result of trying every set of failures', (t) => {
-  const upTo = (max: number) => fc.integer({ min: 1, max });
-  const rules = fc.record({ w: upTo(4), writeZones: upTo(3), sloppy: fc.boolean(), strict: fc.boolean() });
-  const placement = fc.record({ ids: fc.shuffledSubarray(IDS, { minLength: IDS.length }), n: upTo(5) });
-  const zoneLists = fc.array(fc.constantFrom('', 'x', 'y'), { minLength: IDS.length });
-  const property = fc.property(
-    rules,
-    fc.array(placement, { minLength: 1, maxLength: 3 }),
-    zoneLists,
-    fc.subarray(IDS),
-    (rule, lists, zones, up) => {
-      const reachable = new Map(up.map((id, at) => [id, zones[at]]));
-      const stoppedWith = (alive: readonly NodeId[]): number =>
-        lists.filter(({ ids, n }) => {
-          const primaries = ids.slice(0, n).filter((id) => alive.includes(id));
-          if (rule.strict) return 2 * primaries.length <= n;
-          const writers = rule.sloppy ? alive : primaries;
-          return (
-            writers.length < Math.min(rule.w, n) ||
-            new Set(writers.map((id) => reachable.get(id))).size < rule.writeZones
-          );
-        }).length;
-      const subsets = Array.from({ length: 2 ** up.length }, (_, bits) => up.filter((_id, at) => bits & (1 << at)));
-      const fewest = Math.min(
-        ...subsets.filter((alive) => stoppedWith(alive) > 0).map((alive) => up.length - alive.length),
-      );
-      const placements = lists.map(({ ids, n }) => ({ n, targets: ids.map((id) => ({ id, peer: undefined })) }));
-      t.deepEqual(writeMargin(rule, placements, reachable), {
-        failuresTolerated: Math.max(0, fewest - 1),
-        partitionsStopped: stoppedWith(up),
-      });
-    },
+function rejectsWrites(placement: Placement, rule: KeyspaceRow): boolean {
+  if (!rule.strict) return missingWriters(placement, rule) !== undefined;
+  const { targets, n } = placement;
+  const zones = targets.slice(0, n).map(({ zone }) => zone);
+  return (
+    2 * countReachable(targets, 0, n) <= n ||
+    (rule.writeZones !== undefined && !majoritiesSpan(rule.writeZones, n, zones))
   );
-  fc.assert(property, { numRuns: 500 });
+}
+
+test("the write margin agrees with the write path's own check under every set of failures", (t) => {
+  const property = fc.property(CLUSTERS, ({ rule, lists, zones, up }) => {
+    const placementsWith = (alive: readonly number[]) =>
+      lists.map(({ order, n }) => {
+        const targets = order.map((node) => ({ zone: zones[node], peer: { reachable: () => alive.includes(node) } }));
+        return { n, targets } as unknown as Placement;
+      });
+    const stoppedWith = (alive: readonly number[]): number =>
+      placementsWith(alive).filter((placement) => rejectsWrites(placement, rule as KeyspaceRow)).length;
+    const subsets = Array.from({ length: 2 ** up.length }, (_, bits) => up.filter((_node, at) => bits & (1 << at)));
+    const fatalCounts = subsets.filter((alive) => stoppedWith(alive) > 0).map((alive) => up.length - alive.length);
+    t.deepEqual(writeMargin(rule as KeyspaceRow, placementsWith(up)), {
+      failuresTolerated: Math.max(0, Math.min(...fatalCounts) - 1),
+      partitionsStopped: stoppedWith(up),
+    });
+  });
+  fc.assert(property, { numRuns: 1000 });
 });
