@@ -13,19 +13,13 @@ export interface ConsoleCluster {
   readonly client: Redis;
 }
 
-/** A function among `given` returns the arguments for the node with that index. */
 export async function startConsoleCluster(
   t: ExecutionContext,
   nodeCount: number,
-  ...given: (string | ((index: number) => string[]))[]
+  ...args: string[]
 ): Promise<ConsoleCluster> {
   const consolePorts = await freePorts(nodeCount);
-  const argsOf = (index: number): string[] => [
-    '--console-port',
-    String(consolePorts[index]),
-    ...given.flatMap((own) => (typeof own === 'string' ? [] : own(index))),
-  ];
-  const args = given.filter((arg) => typeof arg === 'string');
+  const argsOf = (index: number): string[] => ['--console-port', String(consolePorts[index])];
   const cluster = await TestCluster.start({ nodeCount, args, argsOf });
   const client = new Redis({ port: cluster.node(0).port }).on('error', () => undefined);
   t.teardown(async () => {

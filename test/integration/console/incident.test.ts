@@ -18,17 +18,10 @@ test.after.always(() => browser.close());
 test.serial(
   'the console warns before writes stop, keeps downtimes across a restart, and charts the errors',
   async (t) => {
-    const keyspaces = [
-      'all: n=5 w=5',
-      'one: n=1 r=1 w=1 sloppy=no',
-      'any: r=1 w=1',
-      'lock: w=1 strict=yes',
-      'zoned: write-zones=2',
-    ];
+    const keyspaces = ['all: n=5 w=5', 'one: n=1 r=1 w=1 sloppy=no', 'any: r=1 w=1', 'lock: w=1 strict=yes'];
     const { cluster, address, client } = await startConsoleCluster(
       t,
       3,
-      (index) => ['--zone', index === 2 ? 'b' : 'a'],
       ...keyspaces.flatMap((row) => ['--keyspace', row]),
     );
     const serving = cluster.node(0);
@@ -45,7 +38,6 @@ test.serial(
       'all:3 (5 configured)23sloppytolerate no failure',
       'one:111primaries onlytolerate no failure',
       'any:311sloppytolerate 2 failures',
-      'zoned:322, in 2 zonessloppytolerate no failure',
       'lock:322stricttolerate 1 failure',
     ])
       await waitForCard(page, 'Keyspaces', row);
@@ -55,10 +47,8 @@ test.serial(
     await cluster.node(2).kill();
     const warning = 'one more node failure can stop writes in keyspaces "default", "lock:"';
     await waitForVerdict(page, warning);
-    await waitForCard(page, 'Keyspaces', /primaries onlystopped in \d+ of 256/);
+    await waitForCard(page, 'Keyspaces', /primaries onlystopped in 8[56] of 256/);
     await t.throwsAsync(client.set('all:1', 'v'), { message: /^NOREPLICAS/ });
-    await waitForCard(page, 'Keyspaces', 'in 2 zonessloppystopped in 256 of 256');
-    await t.throwsAsync(client.set('zoned:1', 'v'), { message: /^NOREPLICAS/ });
     t.is(await client.set('k', 'v'), 'OK');
     const sinceMs = await downSince(2);
     // The cluster's clock may differ from the machine's by half a second.
@@ -126,4 +116,17 @@ test.serial("the console lists the whole cluster's unread siblings page by page,
     await page.getByRole('button', { name: 'Next' }).click();
   }
   t.deepEqual(seen.sort(), keys.toSorted());
+});
+
+test.serial('the console says that writes have stopped while too few zones are reachable', async (t) => {
+  const args = ['--peers', '', '--partitions', '16', '--zone', 'a', '--write-zones', '2'];
+  const { cluster, address, client } = await startConsoleCluster(t, 1, ...args);
+  const page = await openTab(t, browser);
+  await page.goto(address);
+  await waitForVerdict(page, 'writes have stopped.');
+  await t.throwsAsync(client.set('k', 'v'), { message: /^NOREPLICAS/ });
+  await cluster.join(['--zone', 'b']);
+  await waitForCard(page, 'Keyspaces', '2, in 2 zonessloppytolerate no failure');
+  await waitForVerdict(page, 'a single node failure can stop writes.');
+  t.is(await client.set('k', 'v'), 'OK');
 });
