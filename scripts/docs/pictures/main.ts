@@ -16,6 +16,8 @@ const PICTURES = fileURLToPath(new URL('../../../../server/docs/pictures', impor
 const READY_MS = 120_000;
 /** How long to run traffic first, so that the charts have several data points. */
 const HISTORY_MS = 60_000;
+/** Long, so that a busy machine does not make the nodes appear to be down. */
+const TIMEOUTS = ['--request-timeout-ms', '10000', '--peer-timeout-ms', '8000'];
 const VIEWS = ['cluster', 'load', 'top', 'keys&key=cart:42', 'queues'];
 const WIDTHS = [375, 820, 1280];
 
@@ -36,8 +38,8 @@ for (const port of ports.flatMap(Object.values)) {
 }
 
 const dir = mkdtempSync(join(tmpdir(), 'cartwheel-pictures-'));
-const founders = localNodes(dir, ports.slice(0, 3), []);
-const fourth = joiningNode(dir, ports[3], ports.slice(0, 1), []);
+const founders = localNodes(dir, ports.slice(0, 3), TIMEOUTS);
+const fourth = joiningNode(dir, ports[3], ports.slice(0, 1), TIMEOUTS);
 const browser = await openBrowser();
 let shop: Shop | undefined;
 try {
