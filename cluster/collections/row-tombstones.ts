@@ -5,7 +5,7 @@ import { type ActorId, actorBytes } from '../versioning/actor.js';
 import { decodeObject, encodeObject, type ObjectBytes } from '../versioning/codec.js';
 import { encodeReplacing, highestCounter, newestDot, siblingCount } from '../versioning/encoded.js';
 import type { HybridClock } from '../versioning/hybrid-clock.js';
-import type { Dot } from '../versioning/object.js';
+import type { Dot, VersionVector } from '../versioning/object.js';
 import { DELETED } from './element-rows.js';
 
 /**
@@ -43,4 +43,9 @@ export function sweepCounters(hybridClock: HybridClock): (seen: number) => numbe
     }
     return counter;
   };
+}
+
+/** The highest counter in the clock of a collection's rows, apart from the sweep's own tombstones. */
+export function newestClientWrite(clock: VersionVector): number {
+  return Math.max(0, ...Array.from(clock, ([actor, counter]) => (actor === SWEEPER ? 0 : counter)));
 }

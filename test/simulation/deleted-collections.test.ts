@@ -2,9 +2,11 @@
  * Scripted scenarios: a deleted collection stays deleted however many actors wrote to it, and a pop removes exactly one
  * element even if the leader dies.
  */
+
 import test from 'ava';
 import { LOADED_ELEMENT_BYTES } from '../../cluster/collections/limits.js';
 import { PAGE_ROWS_MAX } from '../../cluster/storage/replica/limits.js';
+import { versionFingerprint } from '../../cluster/versioning/encoded.js';
 import { longTest } from '../long-test.js';
 import { Scenario } from './scenario.js';
 import { TEST_TIMEOUT_MS } from './test-timeout.js';
@@ -139,4 +141,18 @@ test.serial('a DEL that waits for the leader to count the rows does not make oth
   resume();
   await scenario.until('the answers', () => deleted.answer !== undefined && added.answer !== undefined);
   t.deepEqual([deleted.answer, added.answer], [':1', ':1']);
+});
+
+test.serial('one sweep deletes all rows of a set whose header is gone', async (t) => {
+  const scenario = await Scenario.begin(undefined, 1);
+  const machine = scenario.node(1);
+  await scenario.run(machine, 'sadd', 'set', ...Array.from({ length: 3_000 }, (_, at) => `${at}`));
+  await scenario.advance(DETECTION_MS);
+  const address = scenario.small.cluster.addressOf('set');
+  const replica = machine.node?.replica;
+  const header = replica?.peek(address);
+  // A cache reaps the tombstone of a header within seconds, possibly before the rows are swept.
+  t.true(header && replica?.drop(address, versionFingerprint(header), { stored: () => undefined }));
+  await scenario.advance(2 * LONG_MS);
+  t.is(replica?.elements.owners().length, 0);
 });

@@ -13,7 +13,7 @@ import type { KeyCommand } from '../../collections/key-command.js';
 import type { LargeCollections } from '../../collections/large-collections.js';
 import { GROWTH_ROWS_PER_STEP, STAGED_MS_MAX } from '../../collections/limits.js';
 import { storeFailure } from '../../collections/row-source.js';
-import { sweepCounters, withoutObsolete } from '../../collections/row-tombstones.js';
+import { newestClientWrite, sweepCounters, withoutObsolete } from '../../collections/row-tombstones.js';
 import type { Executor } from '../../executor/executor.js';
 import { CommandsJob } from '../../executor/jobs.js';
 import type { LockDependencies } from '../../executor/lock-set.js';
@@ -308,7 +308,7 @@ export class ElementSweep extends BackgroundLoop {
     if (newest === undefined) {
       // Rows created by splitting a one-row collection keep their old dots, so only the newest row shows how long the
       // header has been missing.
-      const newestRow = Math.max(0, ...replica.elements.clock(owner).values());
+      const newestRow = newestClientWrite(replica.elements.clock(owner));
       return () => ageMs(newestRow) > SWEEP_PERIOD_MS;
     }
     const { kind, tombstone, value, dot, expiryMs } = newest;
