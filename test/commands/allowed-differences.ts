@@ -318,7 +318,8 @@ const DOCUMENTED = ['since', 'group', 'doc_flags', 'deprecated_since', 'replaced
 /** The parts of a command's documentation that must equal Redis's. */
 function documented(reply: string): unknown {
   const [args, ...texts] = valuesOf(documentation(reply), ['arguments', ...DOCUMENTED]);
-  const own = (argument: unknown): boolean => /CONTEXT|MERGE|SIBLING|rdb-version/.test(JSON.stringify(argument));
+  const own = (argument: unknown): boolean =>
+    /CONTEXT|WITHMETA|MERGE|SIBLING|rdb-version/.test(JSON.stringify(argument));
   return [...texts, typeof args === 'string' ? args : args?.filter((argument) => !own(argument)).map(withoutSummaries)];
 }
 
