@@ -14,15 +14,15 @@ function countZones(targets: readonly Target[]): number {
   return zones.size;
 }
 
-/** The number of zones that can acknowledge a write. A fallback counts only for a primary of its own zone. */
-export function writableZones(
-  { targets, n }: Placement,
-  { sloppy }: Pick<KeyspaceRow, 'sloppy'>,
-  isUp: (target: Target) => boolean = isReachable,
-): number {
-  const isCovered = (primary: Target): boolean =>
-    isUp(primary) || (sloppy && targets.some((other) => other.zone === primary.zone && isUp(other)));
-  return countZones(targets.slice(0, n).filter(isCovered));
+/**
+ * The number of zones that can acknowledge a write. A fallback counts only for a primary of its own zone. Receivers and
+ * retiring holders count too, because all primaries of a moving partition can be in one zone.
+ */
+export function writableZones({ targets, n, written }: Placement, { sloppy }: Pick<KeyspaceRow, 'sloppy'>): number {
+  const isCovered = (target: Target, position: number): boolean =>
+    isReachable(target) ||
+    (sloppy && position < n && targets.some((other) => other.zone === target.zone && isReachable(other)));
+  return countZones(targets.slice(0, written).filter(isCovered));
 }
 
 /** Whether the primaries among `holders` span enough zones for a former replica to delete its rows. */

@@ -346,7 +346,6 @@ export class QuorumWrite implements PutHandler, WriteWaiter, LoadWaiter {
 
   /** A fallback deletes its objects once the primary that it `replaces` has them, so it counts only if both share a zone. */
   #countZone(id: NodeId, replaces: NodeId | undefined): void {
-    if (!this.keyspace.sloppy && (replaces !== undefined || this.#isTransitional(id))) return;
     const zone = zoneOf(this.placement, id);
     if (replaces === undefined || zone === zoneOf(this.placement, replaces)) this.#tally.countZone(zone);
   }

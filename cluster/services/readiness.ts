@@ -95,10 +95,11 @@ export class Readiness {
   }
 }
 
-function missingMajority({ targets, n }: Placement, { writeZones }: KeyspaceRow): string | undefined {
+function missingMajority({ targets, n, receivers }: Placement, { writeZones }: KeyspaceRow): string | undefined {
   const reachable = countReachable(targets, 0, n);
   if (2 * reachable <= n) return `strict keys need a majority, and ${reachable} of ${n} replicas can be reached`;
   const zones = targets.slice(0, n).map(({ zone }) => zone);
-  if (writeZones === undefined || majoritiesSpan(writeZones, n, zones)) return undefined;
+  // The voters do not follow the primaries until all receivers have their data.
+  if (writeZones === undefined || receivers > 0 || majoritiesSpan(writeZones, n, zones)) return undefined;
   return `a majority of the replicas of some strict keys is in fewer than ${writeZones} zones`;
 }

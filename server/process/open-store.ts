@@ -8,7 +8,7 @@ import { type FileBudget, fileBudget } from './file-budget.js';
 import { assertWritable, makeDirectory } from './make-directory.js';
 import { openProcessLog, type ProcessLog } from './process-log.js';
 
-const STORE_DIR = 'store';
+export const STORE_DIR = 'store';
 /** RocksDB's lock file. Opening the store requires write access to it. */
 const LOCK_FILE = 'LOCK';
 

@@ -108,6 +108,7 @@ longTest('with write-zones 2, no acknowledged write is lost with one of two zone
   const { lost, survivor } = await lostWithZone(t, ['a', 'a', 'b', 'b'], 2);
   t.deepEqual(lost, []);
   await t.throwsAsync(survivor.set('later', 'x'), { message: /^NOREPLICAS/ });
+  t.regex(await survivor.cluster('INFO'), /cluster_state:fail/);
 });
 
 longTest('without write-zones, the same failure loses acknowledged writes', async (t) => {

@@ -135,3 +135,29 @@ test.serial('a strict write is rejected if a majority of its replicas shares a z
     t.is(scenario.node(1).node?.readiness.check()?.state, state);
   }
 });
+
+for (const [zones, strict] of [
+  [2, false],
+  [3, true],
+] as const) {
+  test.serial(
+    `with ${zones} zones, ${strict ? 'strict' : 'ordinary'} writes go on while several nodes join and leave at once`,
+    async (t) => {
+      const scenario = await Scenario.begin([{ ...ZONED, strict }], 3, { zones, isElastic: true, jitterUs: 5_000 });
+      const [first] = scenario.machines;
+      await scenario.advance(DETECTED_MS);
+      const outcomes = new Set<string | undefined>();
+      const write = async (): Promise<void> => {
+        for (let step = 0; step < 60; step++) {
+          outcomes.add(await scenario.run(first, 'set', `key${step}`, '1')).add(first.node?.readiness.check()?.reason);
+          await scenario.advance(100);
+        }
+      };
+      for (let count = 0; count < 4; count++) scenario.join();
+      await write();
+      for (const machine of scenario.machines.slice(3)) scenario.leave(machine);
+      await write();
+      t.deepEqual(outcomes, new Set(['+OK', undefined]));
+    },
+  );
+}

@@ -57,7 +57,7 @@ ports:
 shutdownDrainMs: 5000
 # How long a node may take to hand over its data when scaling down. A restart does not wait this long.
 terminationGracePeriodSeconds: 3600
-# The pause between the pods of a rolling update, in which a restarted node receives the writes that it missed.
+# The pause between the pods of a rolling update.
 minReadySeconds: 30
 
 resources:

@@ -1,4 +1,5 @@
 /** `cartwheel pod start`: runs a node with the options that differ between the pods of a StatefulSet. */
+
 import { existsSync, renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { hasLeft } from '../../../cluster/membership/open-membership.js';
@@ -8,6 +9,7 @@ import type { Environment } from '../../client/connection-options.js';
 import type { Config } from '../../config/config.js';
 import { filesOnDisk } from '../../config/config-files.js';
 import { loadConfig } from '../../config/load-config.js';
+import { STORE_DIR } from '../../process/open-store.js';
 import { openProcessLog } from '../../process/process-log.js';
 import { serve } from '../../process/serve.js';
 import { readPod } from './pod.js';
@@ -29,7 +31,7 @@ export async function start(options: readonly string[], environment: Environment
 
 /** Scaling up reuses old volumes. A node that has left has handed over all its data, and rejoins with a new store. */
 async function removeStoreIfLeft(config: Config): Promise<void> {
-  const storeDir = join(config.dir, 'store');
+  const storeDir = join(config.dir, STORE_DIR);
   const discardedDir = `${storeDir}.left`;
   if (existsSync(storeDir)) {
     const log = openProcessLog(config);

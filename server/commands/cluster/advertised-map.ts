@@ -1,4 +1,5 @@
 /** The cluster topology that this node advertises to clients. */
+import { writableZones } from '../../../cluster/placement/zones.js';
 import type { ClientConnection } from '../../net/connection/connection.js';
 import type { Server } from '../server.js';
 import { type ClusterMap, clusterMap } from './cluster-map.js';
@@ -21,6 +22,9 @@ export function mapOf(server: Server, connection?: ClientConnection): ClusterMap
     partitionCount: node.routes.partitionCount,
     keyspace,
     placement: (partition) => node.routes.placement(partition, keyspace.n),
+    lacksZones: (partition) =>
+      keyspace.writeZones !== undefined &&
+      writableZones(node.routes.placement(partition, keyspace.n), keyspace) < keyspace.writeZones,
     isReachable: (id) => node.isReachable(id),
     lastSeenMs: (id) => {
       const agoMs = node.peers.get(id)?.silenceMs();

@@ -21,6 +21,8 @@ interface ClusterView {
   readonly keyspace: Pick<KeyspaceRow, 'w' | 'sloppy'>;
   /** Returns the nodes that serve this partition in the default keyspace. */
   placement(partition: Partition): ShownPlacement;
+  /** Whether too few zones are reachable for the default keyspace's `write-zones`. */
+  lacksZones?(partition: Partition): boolean;
   /** Whether node `id` is reachable. True for the local node. */
   isReachable(id: NodeId): boolean;
   /** Unix time in ms of the last message from node `id`. 0 if there was none, and for the local node. */
@@ -92,7 +94,8 @@ export function clusterMap(view: ClusterView): ClusterMap {
     const receivers = list.slice(n, n + receiverCount).filter((node) => node !== master);
     const { first, last } = slotsOf(partition as Partition, view.partitionCount);
     const writers = (sloppy ? list : list.slice(0, n)).filter((node) => node.isReachable);
-    if (writers.length < Math.min(w, n)) slotsWithoutQuorum += last - first + 1;
+    if (writers.length < Math.min(w, n) || view.lacksZones?.(partition as Partition))
+      slotsWithoutQuorum += last - first + 1;
     ranges.push({ first, last, master, replicas, receivers });
   }
   const joined = joinRanges(ranges, (a, b) => haveSameServers(a, b) && haveSameOrder(a.receivers, b.receivers));

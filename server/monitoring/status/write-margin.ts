@@ -6,7 +6,7 @@ import { isReachable, type Target } from '../../../cluster/placement/target.js';
 import { majoritiesSpan } from '../../../cluster/placement/zones.js';
 
 type WriteRule = Pick<KeyspaceRow, 'w' | 'sloppy' | 'strict' | 'writeZones'>;
-type Replicas = Pick<Placement, 'targets' | 'n'>;
+type Replicas = Pick<Placement, 'targets' | 'n' | 'written'>;
 
 export interface WriteMargin {
   /** How many more nodes may fail, whichever they are, with every partition still writable. */
@@ -16,14 +16,17 @@ export interface WriteMargin {
 }
 
 /** `placements` has one entry per partition. */
-export function writeMargin(rule: WriteRule, placements: readonly Replicas[]): WriteMargin {
+export function writeMargin(fullRule: WriteRule, placements: readonly Replicas[]): WriteMargin {
+  const { writeZones: _, ...withoutZones } = fullRule;
   // A sloppy quorum can use any node, so partitions differ only in the zones of their primaries.
   const sloppyByZones = new Map<string, number>();
-  const failures = placements.map(({ targets, n }) => {
+  const failures = placements.map(({ targets, n, written }) => {
     const primaries = targets.slice(0, n);
+    // The zones of a moving partition's primaries are transient, and its other replicas make up for them.
+    const rule = written > n ? withoutZones : fullRule;
     if (rule.strict) return failuresToStopStrict(rule, primaries);
     if (!rule.sloppy) return failuresToStop(rule, primaries, primaries);
-    const zones = primaries.map(({ zone }) => zone).join();
+    const zones = [written > n, ...primaries.map(({ zone }) => zone)].join();
     const count = sloppyByZones.get(zones) ?? failuresToStop(rule, primaries, targets);
     sloppyByZones.set(zones, count);
     return count;
