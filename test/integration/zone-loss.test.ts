@@ -82,7 +82,7 @@ async function lostWithZone(t: ExecutionContext, zones: string[], writeZones: nu
 
   const survivor = clients[zones.indexOf('b')];
   let lost: string[] = [];
-  await waitUntil('the other zones serve all keys', READY_MS, async () => {
+  await waitUntil('the other zones serve all keys', READY_MS, async (): Promise<true> => {
     const found = await Promise.all([
       ...keys.map((key) => survivor.exists(key)),
       survivor.smismember('large', members),

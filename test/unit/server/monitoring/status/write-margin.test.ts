@@ -39,7 +39,7 @@ test("the write margin agrees with the write path's own check under every set of
     const placementsWith = (alive: readonly number[]) =>
       lists.map(({ order, n }) => {
         const targets = order.map((node) => ({ zone: zones[node], peer: { reachable: () => alive.includes(node) } }));
-        return { n, targets } as unknown as Placement;
+        return { n, written: n, targets } as unknown as Placement;
       });
     const stoppedWith = (alive: readonly number[]): number =>
       placementsWith(alive).filter((placement) => rejectsWrites(placement, rule as KeyspaceRow)).length;
