@@ -115,44 +115,47 @@ test.serial('all pods restart at new addresses, and then at swapped ones, while 
   t.is((await set.pod(0).status()).events, events, 'the membership has not changed');
 });
 
-test.serial('scaling from three to five, back and up again under load loses nothing, even if a leave is cut short', async (t) => {
-  const set = await install(t, { zones: ZONES });
-  await set.ready();
-  const load = new Load(t, set);
-  let checked = 0;
-  const check = async (step: string): Promise<void> => {
+test.serial(
+  'scaling from three to five, back and up again under load loses nothing, even if a leave is cut short',
+  async (t) => {
+    const set = await install(t, { zones: ZONES });
     await set.ready();
-    t.true(load.acknowledged.length > checked, `writes succeeded: ${step}`);
-    checked = load.acknowledged.length;
-    t.deepEqual(await lostKeys(set.pod(0), [...load.acknowledged]), [], step);
-    t.log(`${step}: ${checked} keys`);
-  };
+    const load = new Load(t, set);
+    let checked = 0;
+    const check = async (step: string): Promise<void> => {
+      await set.ready();
+      t.true(load.acknowledged.length > checked, `writes succeeded: ${step}`);
+      checked = load.acknowledged.length;
+      t.deepEqual(await lostKeys(set.pod(0), [...load.acknowledged]), [], step);
+      t.log(`${step}: ${checked} keys`);
+    };
 
-  scaleUp(set, ADDED);
-  await check('five nodes');
+    scaleUp(set, ADDED);
+    await check('five nodes');
 
-  t.is(await set.delete(4), 0);
-  set.start(4);
-  await check('a restart');
-  t.notRegex(set.pod(0).output, LEAVES);
+    t.is(await set.delete(4), 0);
+    set.start(4);
+    await check('a restart');
+    t.notRegex(set.pod(0).output, LEAVES);
 
-  set.setReplicas(3);
-  t.deepEqual(await Promise.all(ADDED.map((ordinal) => set.delete(ordinal))), [0, 0]);
-  await check('three nodes');
+    set.setReplicas(3);
+    t.deepEqual(await Promise.all(ADDED.map((ordinal) => set.delete(ordinal))), [0, 0]);
+    await check('three nodes');
 
-  scaleUp(set, ADDED);
-  await check('five nodes on the old volumes');
+    scaleUp(set, ADDED);
+    await check('five nodes on the old volumes');
 
-  set.setReplicas(4);
-  const deleted = set.delete(4);
-  await set.pod(4).logs(LEAVES);
-  await set.pod(4).kill();
-  t.is(await deleted, null);
-  scaleUp(set, [4]);
-  set.publish();
-  // The node finishes its leave and exits. The kubelet then restarts the container.
-  t.is(await set.pod(4).main.exitCode, 0);
-  t.notRegex(set.pod(4).output, /with an empty store/);
-  set.start(4, set.pod(4).ip);
-  await check('a leave that was cut short');
-});
+    set.setReplicas(4);
+    const deleted = set.delete(4);
+    await set.pod(4).logs(LEAVES);
+    await set.pod(4).kill();
+    t.is(await deleted, null);
+    scaleUp(set, [4]);
+    set.publish();
+    // The node finishes its leave and exits. The kubelet then restarts the container.
+    t.is(await set.pod(4).main.exitCode, 0);
+    t.notRegex(set.pod(4).output, /with an empty store/);
+    set.start(4, set.pod(4).ip);
+    await check('a leave that was cut short');
+  },
+);
