@@ -94,4 +94,6 @@ test('the chart rejects bad values by name', async (t) => {
   await t.throwsAsync(renderChart({ replicaCount: 5 }), { message: /replicaCount/ });
   await t.throwsAsync(renderChart({ options: { peers: 'a:1' } }), { message: /options.peers is set by the chart/ });
   await t.throwsAsync(renderChart({ zones: { writeZones: 2 } }), { message: /needs zones.enabled/ });
+  await t.throwsAsync(renderChart({ zones: { enabled: true, writeZones: 3 } }), { message: /more than options.w/ });
+  await t.throwsAsync(renderChart({ ports: { console: 6379 } }), { message: /must differ/ });
 });

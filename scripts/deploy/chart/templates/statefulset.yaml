@@ -1,6 +1,12 @@
 {{- if and (gt (int .Values.zones.writeZones) 1) (not .Values.zones.enabled) }}
 {{- fail "zones.writeZones needs zones.enabled" }}
 {{- end }}
+{{- if gt (int .Values.zones.writeZones) (int (.Values.options.w | default 2)) }}
+{{- fail "zones.writeZones must not be more than options.w, which defaults to 2" }}
+{{- end }}
+{{- if ne (len (values .Values.ports | toStrings | uniq)) (len .Values.ports) }}
+{{- fail "the ports must differ from each other" }}
+{{- end }}
 {{- $secret := include "cartwheel.secret" . | quote }}
 apiVersion: apps/v1
 kind: StatefulSet
