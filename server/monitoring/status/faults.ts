@@ -33,7 +33,10 @@ export function remediesOf(status: BaseStatus): string[] {
 function findingsOf({ asked, askedState, state, nodes, differingKeyspaces, differingUsers }: BaseStatus): Finding[] {
   const findings: Finding[] = [];
   if (state !== 'ok') {
-    findings.push(['too few nodes to write', 'Start the nodes that are down, or repair the network between them.']);
+    findings.push([
+      'too few nodes to write',
+      'Start the nodes that are down, or repair the network between them. With write-zones, they must span that many zones.',
+    ]);
   }
   if (askedState === 'gone' || askedState === 'forgotten') {
     findings.push([`${asked} is ${askedState}`, 'This node is no longer a member. Stop it, and query another node.']);
