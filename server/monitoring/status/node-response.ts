@@ -18,11 +18,13 @@ export const VIEW_SECTIONS = ['members', 'quorum'];
 /** Returns the commands to send to a node. `sections` are `INFO` sections to request in addition to `SECTIONS`. */
 export function statusCommands(...sections: readonly string[]): readonly (readonly string[])[] {
   return [
-    ['INFO', ...SECTIONS, ...sections],
+    ['INFO', ...SECTIONS],
     ['DYNAMO', 'TRANSFERS'],
     ['CLUSTER', 'INFO'],
     ['ACL', 'LIST'],
     ['CONFIG', 'GET', 'cluster-users'],
+    // Sent separately, because a node disconnects an unauthenticated client that sends over ten arguments.
+    ...(sections.length > 0 ? [['INFO', ...sections]] : []),
   ];
 }
 
@@ -30,9 +32,11 @@ export function statusCommands(...sections: readonly string[]): readonly (readon
  * Parses the replies to `statusCommands`. Returns an error message if `INFO` failed or the server is not a Cartwheel
  * node.
  */
-export function parseResponse([info, transfers, cluster, users, option]: readonly unknown[]): NodeResponse | string {
+export function parseResponse([info, transfers, cluster, users, option, extra]: readonly unknown[]):
+  | NodeResponse
+  | string {
   if (typeof info !== 'string') return info instanceof Error ? info.message : 'it does not answer INFO';
-  const fields = readInfo(`${info}\r\n${typeof cluster === 'string' ? cluster : ''}`);
+  const fields = readInfo([info, extra, cluster].filter((text) => typeof text === 'string').join('\r\n'));
   if (!fields.has('node_id')) return 'it is not a cartwheel node';
   const hasLocalUsers = Array.isArray(option) && option[1] === 'no';
   return { info: fields, transfers, users: hasLocalUsers ? undefined : usersIn(users) };
