@@ -123,7 +123,10 @@ test.serial(
     const { packageDir } = project;
     const filesIn = (...path: string[]) => readdirSync(join(...path), { recursive: true, encoding: 'utf8' }).sort();
     for (const folder of ['server/docs', 'scripts/deploy'])
-      t.deepEqual(filesIn(packageDir, folder), filesIn(ROOT, folder));
+      t.deepEqual(
+        filesIn(packageDir, folder),
+        filesIn(ROOT, folder).filter((file) => !file.startsWith('.')),
+      );
     for (const page of filesIn(packageDir).filter((file) => file.endsWith('.md') && !file.includes('node_modules'))) {
       for (const [, target] of readFileSync(join(packageDir, page), 'utf8').matchAll(/\]\((?![a-z]+:)([^)\s#]+)/g)) {
         const path = join(dirname(page), target);

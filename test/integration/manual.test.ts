@@ -14,7 +14,7 @@ const PAGES = [
 ];
 /** Skips blocks that install or start something, need another program or a config file, or never exit. */
 const NOT_RUNNABLE =
-  /\b(?:npm|openssl|prometheus --config|kill|PSUBSCRIBE|REWRITE)\b|cartwheel (?:--port|\/etc)|--watch|--tls|--rdb|cartwheel (?:follow|verify)|REPLICAOF|import dump\.rdb/;
+  /\b(?:npm|docker|helm|kubectl|openssl|prometheus --config|kill|PSUBSCRIBE|REWRITE)\b|cartwheel (?:--port|\/etc)|--watch|--tls|--rdb|cartwheel (?:follow|verify)|REPLICAOF|import dump\.rdb/;
 /** Matches a non-local IP address. Blocks that contain one are never run. */
 const REMOTE_ADDRESS = /\b(?!127\.|0\.0\.0\.0)\d{1,3}(?:\.\d{1,3}){3}\b/;
 
