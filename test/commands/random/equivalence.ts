@@ -34,6 +34,9 @@ export function areEquivalent(
   if (SERVER_SPECIFIC.test(line) && same((reply) => (reply.startsWith('-') ? reply : reply.charAt(0)))) return true;
   if (UNORDERED.test(line) && same((reply) => sorted(reply, 1))) return true;
   if (UNORDERED_PAIRS.test(line) && same((reply) => sorted(reply, 2))) return true;
+  // `SORT` converts a sorted set to a skiplist, whose scores Redis's `ZSCAN` prints with 17 digits.
+  const maySeeSkiplist = line.startsWith('ZSCAN ') && history.some((earlier) => /\bSORT/.test(earlier));
+  if (maySeeSkiplist && same((reply) => sorted(withShortestDecimals(reply), 2))) return true;
   if (
     CLAIMS.test(line) &&
     same((reply) =>
@@ -64,6 +67,13 @@ function sorted(reply: string, width: number): string {
   const inner = items.map((item) => sorted(item, width));
   const runs = inner.flatMap((_, at) => (at % width === 0 ? [inner.slice(at, at + width).join('')] : []));
   return header + runs.sort().join('');
+}
+
+function withShortestDecimals(reply: string): string {
+  return reply.replaceAll(/\$\d+\r\n(-?\d+[.e][\de+-]+)(?=\r\n)/g, (_, text) => {
+    const shortest = `${Number(text)}`;
+    return `$${shortest.length}\r\n${shortest}`;
+  });
 }
 
 function shapeOf(reply: string): string {
