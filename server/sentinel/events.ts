@@ -13,7 +13,7 @@ export function eventsBetween(before: View, after: View): SentinelEvent[] {
       events.push([instance.isReady ? '-sdown' : '+sdown', describe(before, instance)]);
   }
   const [from, to] = [addressOf(before.master), addressOf(after.master)];
-  // A master that is not ready is only a placeholder, so clients are told once it is ready.
+  // Publish a switch only when the new master is ready.
   const isSwitch = after.master.isReady && (from !== to || !before.master.isReady);
   if (isSwitch) events.push(['+switch-master', `${after.name} ${from} ${to}`]);
   for (const replica of replicasOf(after))

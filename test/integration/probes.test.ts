@@ -22,7 +22,7 @@ function waitForState(port: number, expected: string): Promise<void> {
   });
 }
 
-test.serial('a node is healthy all its life, and ready unless it starts, lacks a quorum or drains', async (t) => {
+test.serial('a running node is healthy, and ready unless it starts, lacks a quorum or drains', async (t) => {
   const dir = temporaryDir();
   const probes = await freePorts(3);
   const ports = (await portPairs(3)).map((pair, index) => ({ ...pair, consolePort: probes[index] }));

@@ -81,7 +81,7 @@ test.serial('without write-zones, some acknowledged writes are in one zone', asy
 });
 
 test.serial(
-  'a fallback stands in for the only replica in its zone, and writes stop with the last node there',
+  'a fallback substitutes for the only replica in its zone, and writes stop with the last node there',
   async (t) => {
     const scenario = await Scenario.begin([ZONED], 6, { zones: 2 });
     const [key, ...primaries] = scenario.key();
