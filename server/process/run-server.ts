@@ -49,8 +49,11 @@ export interface RunningServer {
   readonly port: number;
   /** Reloads the TLS files and the ACL file, if any, and logs the result. */
   reload(): void;
-  /** Completes running requests, writes everything to the store and closes it. May be called several times. */
-  stop(): Promise<void>;
+  /**
+   * Goes on serving for `drainMs` (default `shutdown-drain-ms`), completes running requests, writes everything to the
+   * store and closes it. May be called several times.
+   */
+  stop(drainMs?: number): Promise<void>;
 }
 
 /**
@@ -130,11 +133,11 @@ export async function runServer(config: Config, opening: OpeningStore, shutDown:
   const follower = new FollowerProcess(server, (socket) => access.trust(listener.adopt(socket).login));
   const reclaimer = startMemoryReclaimer(timers, () => node.takeHeldBytes());
   let stopping: Promise<void> | undefined;
-  const stop = async (): Promise<void> => {
+  const stop = async (drainMs: number): Promise<void> => {
     log.info({}, 'stopping');
     checkReadiness = () => STOPPING;
     sentinel?.readinessChanged();
-    if (server.config.shutdownDrainMs > 0) await pause(server.config.shutdownDrainMs);
+    if (drainMs > 0) await pause(drainMs);
     follower.stop();
     reclaimer.stop();
     webConsole?.stopServing();
@@ -151,8 +154,8 @@ export async function runServer(config: Config, opening: OpeningStore, shutDown:
   return {
     port,
     reload: () => reloadFiles(server),
-    stop: () => {
-      stopping ??= stop();
+    stop: (drainMs = server.config.shutdownDrainMs) => {
+      stopping ??= stop(drainMs);
       return stopping;
     },
   };

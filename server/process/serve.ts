@@ -32,7 +32,7 @@ export async function serve(argv: readonly string[]): Promise<void> {
   };
   // Restart, because every further write would fail. Acknowledged writes are safe in the journal.
   const storeLost = (): void => {
-    const stopped = server?.stop() ?? Promise.resolve();
+    const stopped = server?.stop(0) ?? Promise.resolve();
     void Promise.race([stopped.catch(() => undefined), pause(RESTART_GRACE_MS)]).then(restartProcess);
   };
   process.on('SIGINT', shutDown);
