@@ -55,6 +55,8 @@ const NO_STRICT_KEYS = { isOn: false, covers: () => false } as unknown as Strict
 export interface ScriptedOptions {
   /** Nodes of the cluster; the node under test is one of them. 3 if absent. */
   readonly nodes?: number;
+  /** The zone of the node under test, then those of its peers. */
+  readonly zones?: readonly string[];
   readonly keyspace?: Partial<KeyspaceRow>;
   readonly clockEntriesMax?: number;
   readonly memoryBytesMax?: number;
@@ -141,7 +143,7 @@ export class ScriptedNode {
     const opened = cold
       ? await OpenedReplica.open(world, openOptions)
       : await OpenedReplica.openWarm(world, openOptions);
-    const members = Array.from({ length: nodes }, (_, position) => memberOf(position));
+    const members = Array.from({ length: nodes }, (_, at) => ({ ...memberOf(at), zone: options.zones?.[at] ?? '' }));
     const peers = members.slice(1).map(({ id }) => new FakePeer(id));
     const membership = membershipOf(members);
     const { replica, identity } = opened;

@@ -57,6 +57,24 @@ test('an orphan stays if fewer than W primaries accept it', async (t) => {
   t.is(bench.counters.orphans_handed_over, 0);
 });
 
+test('with write-zones, an orphan stays until primaries in two zones have it', async (t) => {
+  const bench = await openSweeping({ zones: ['b', 'a', 'a', 'b'], keyspace: { writeZones: 2 } });
+  bench.scripted.hold('cart', bench.objectOf('milk'), SLOT_OF_OTHERS);
+  const acceptAll = async () => {
+    for (let step = 0; step < 200 && bench.held('cart') !== null; step++) {
+      await bench.advance(500);
+      for (const peer of bench.scripted.peers) acknowledge(peer);
+    }
+  };
+  bench.peer(0).up = bench.peer(1).up = true;
+  await acceptAll();
+  t.is(sentTo(bench.peer(1))[0], 'cart milk');
+  t.deepEqual(valuesOf(bench.held('cart')), ['milk']);
+  bench.peer(2).up = true;
+  await acceptAll();
+  t.is(bench.held('cart'), null);
+});
+
 test('an orphan dropped while it awaits handoff is not sent', async (t) => {
   const bench = await openSweeping();
   const copy = bench.objectOf('milk');
