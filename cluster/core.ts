@@ -128,7 +128,9 @@ export class Core<S extends StrictKeys = StrictKeys> {
     // Protocol 11 nodes may ask this node to run a script. The empty response declines, so the script runs on its
     // origin node.
     queries.on(QUERY_KIND.operations, (_from, _body, respond) => respond(Buffer.alloc(0)));
-    return new InboundRequests({ ...this.routing, valueBytesMax }, queries);
+    const requests = new InboundRequests({ ...this.routing, valueBytesMax }, queries);
+    queries.on(QUERY_KIND.relayedUpdate, requests.answerRelayed);
+    return requests;
   }
 
   /** Returns the approximate peak memory of decoded collections since the last call. */

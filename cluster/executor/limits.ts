@@ -30,7 +30,7 @@ export const TRANSACTION_RUNS_MAX = 1_000;
  */
 export const WRONG_ASSUMPTIONS_MAX = 2;
 /** Maximum retries of a job after a leader failure or a concurrent row change, and the delay before each retry. */
-export const RETRIES_MAX = 50;
+export const RETRIES_MAX = 100;
 export const RETRY_MS = 40;
 /** How long a program is retried while another leader reports no quorum although this node can reach one. */
 export const REFUSED_MS_MAX = 4_000;

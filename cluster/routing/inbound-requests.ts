@@ -9,7 +9,7 @@ import { isDiskFull, isRetryable } from '../quorum/outcome.js';
 import { ReplicaRequests } from '../quorum/replica-requests.js';
 import { decodeStamp, STAMP_BYTES } from '../wire/forward-stamp.js';
 import type { Inbound, PeerRequests } from '../wire/inbound-link.js';
-import type { Queries } from '../wire/queries.js';
+import type { Queries, QueryResponder } from '../wire/queries.js';
 import { RateLimitedLog } from '../wire/rate-limited-log.js';
 import type { RoutingDependencies } from './dependencies.js';
 import type { ForwardedReply, ForwardedRequest } from './forward-message.js';
@@ -21,6 +21,8 @@ import { acceptsForwarded, coordinate, runAtLeader } from './serve.js';
 const REPLY_MEMORY = Buffer.allocUnsafeSlow(REPLY_BUFFER_BYTES);
 
 type Decode = (rest: Buffer, partitionCount: number) => ForwardedRequest[];
+
+type Origin = Pick<Inbound, 'peerId' | 'replyForward' | 'decline'>;
 
 export interface InboundDependencies extends RoutingDependencies {
   readonly strict: Pick<StrictKeys, 'covers'>;
@@ -40,9 +42,15 @@ export class InboundRequests extends ReplicaRequests implements PeerRequests {
     this.#quietLog = new RateLimitedLog(node.quorum.world.clock, node.quorum.world.log);
   }
 
-  forward(from: Inbound, requestId: number, body: Buffer): void {
+  forward(from: Origin, requestId: number, body: Buffer): void {
     this.#receive(from, requestId, 1, body, (rest, partitionCount) => [decodeRequest(rest, partitionCount)]);
   }
+
+  /** Serves `QUERY_KIND.relayedUpdate`. The response is 0 if the update is declined, or 1 and the reply. */
+  readonly answerRelayed: QueryResponder = (peerId, body, respond) => {
+    const replyForward = (_requestId: number, reply: Buffer): void => respond(Buffer.concat([Buffer.of(1), reply]));
+    this.forward({ peerId, replyForward, decline: () => respond(Buffer.of(0)) }, 0, body);
+  };
 
   forwardTogether(from: Inbound, firstId: number, count: number, body: Buffer): void {
     this.#receive(from, firstId, count, body, (rest, partitionCount) => decodeRequests(rest, count, partitionCount));
@@ -56,7 +64,7 @@ export class InboundRequests extends ReplicaRequests implements PeerRequests {
    * Starts the `count` requests that follow the deadline stamp in `body`. Each gets its own response, so none waits for
    * another.
    */
-  #receive(from: Inbound, firstId: number, count: number, body: Buffer, decode: Decode): void {
+  #receive(from: Origin, firstId: number, count: number, body: Buffer, decode: Decode): void {
     const { replica, routes, world } = this.#node.quorum;
     const stamp = decodeStamp(body);
     let requests: ForwardedRequest[];
@@ -77,7 +85,7 @@ export class InboundRequests extends ReplicaRequests implements PeerRequests {
     for (let at = 0; at < count; at++) this.#start(from, (firstId + at) >>> 0, requests[at], notAfterUs, leftUs < 0);
   }
 
-  #start(from: Inbound, requestId: number, request: ForwardedRequest, notAfterUs: number, isLate: boolean): void {
+  #start(from: Origin, requestId: number, request: ForwardedRequest, notAfterUs: number, isLate: boolean): void {
     const node = this.#node;
     const { quorum } = node;
     const { address, kind } = request;
@@ -109,7 +117,7 @@ export class InboundRequests extends ReplicaRequests implements PeerRequests {
     }
   }
 
-  #refuse(from: Inbound, requestId: number, reason: string): void {
+  #refuse(from: Origin, requestId: number, reason: string): void {
     this.#quietLog.warn(`${from.peerId} ${reason}`, { peer: from.peerId, reason }, 'a forwarded request was refused');
     from.decline(requestId);
   }

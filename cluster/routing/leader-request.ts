@@ -70,7 +70,7 @@ export abstract class LeaderRequest extends RoutedRequest implements Modificatio
     if (!this.isRetry && !this.onlyReads) this.ticket = this.node.openRequests.open(leader, this.address, sentUs);
   }
 
-  protected closeTicket(): void {
+  closeTicket(): void {
     if (this.ticket !== undefined) this.ticket.isClosed = true;
     this.ticket = undefined;
   }

@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { RETRIES_MAX, RETRY_MS } from '../executor/limits.js';
 import { GROUP_ROWS_MAX } from '../quorum/limits.js';
 
 /** Maximum attempts of a request that fails at its coordinator. Each may take a full request timeout. */
@@ -52,4 +53,6 @@ export const REPLY_CHUNK_BYTES = 4 * 1024 * 1024;
 export const REPLY_KEPT_MS = 30_000;
 export const REPLIES_KEPT_BYTES_MAX = 512 * 1024 * 1024;
 
+// A program waits for a leader as long as a single-key request does.
+assert(RETRIES_MAX * RETRY_MS >= LEADER_WAIT_MS_MAX);
 assert(FRAME_REQUESTS_MAX <= GROUP_ROWS_MAX);

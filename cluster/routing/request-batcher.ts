@@ -5,11 +5,13 @@
 
 import { FieldWriter } from '../bytes/byte-fields.js';
 import { requestBytes } from '../collections/key-command.js';
-import { forwardThrough } from '../quorum/eligibility/relay.js';
+import { forwardThrough, queryOrRelay } from '../quorum/eligibility/relay.js';
 import { isLeader } from '../quorum/key-placement.js';
 import type { Address } from '../ring/address.js';
 import { encodeStamp } from '../wire/forward-stamp.js';
 import type { Peer } from '../wire/peer.js';
+import type { CallError } from '../wire/peer-calls.js';
+import { QUERY_KIND } from '../wire/queries.js';
 import { type ClientCommand, CommandsRequest } from './commands-request.js';
 import type { RoutingDependencies } from './dependencies.js';
 import { appendRequest, changeBytes, encodeRequest } from './forward-message.js';
@@ -87,19 +89,30 @@ export class RequestBatcher implements Transport {
   }
 
   #sendAlone(request: LeaderRequest, leader: Peer, via: Peer | undefined): void {
-    const { routes, world } = this.node.quorum;
-    request.sentUs = world.clock.monotonicUs();
-    // Relayed requests get no ticket, because the leader would mistake the relay for the origin.
-    if (via === undefined) request.track(leader, request.sentUs);
-    const body = encodeRequest(request, routes.partitionCount, this.#stamp(request.sentUs));
-    if (via === undefined) {
-      leader.forward(request, body);
-      return;
+    request.sentUs = this.node.quorum.world.clock.monotonicUs();
+    request.track(leader, request.sentUs);
+    if (via === undefined) leader.forward(request, this.#encode(request));
+    else {
+      void this.#relay(request, leader, via).then((reply) => {
+        if (typeof reply === 'string') request.failed(leader, reply);
+        else request.forwardReplied(leader, reply);
+      });
     }
-    void forwardThrough(via, leader.id, body).then((reply) => {
-      if (typeof reply === 'string') request.failed(leader, reply);
-      else request.forwardReplied(leader, reply);
-    });
+  }
+
+  async #relay(request: LeaderRequest, leader: Peer, via: Peer): Promise<Buffer | CallError> {
+    const { leaders, world } = this.node.quorum;
+    const response = await queryOrRelay(leaders, leader, QUERY_KIND.relayedUpdate, this.#encode(request));
+    if (typeof response === 'string') return response;
+    if (response.length > 0) return response[0] === 0 ? 'refused' : response.subarray(1);
+    // An older leader does not know the query. It gets no ticket, because it would mistake the relay for the origin.
+    request.closeTicket();
+    request.sentUs = world.clock.monotonicUs();
+    return forwardThrough(via, leader.id, this.#encode(request));
+  }
+
+  #encode(request: LeaderRequest): Buffer {
+    return encodeRequest(request, this.node.quorum.routes.partitionCount, this.#stamp(request.sentUs));
   }
 
   #stamp(sentUs: number): Buffer {

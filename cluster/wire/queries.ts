@@ -40,6 +40,7 @@ export const QUERY_KIND = {
   batch: 37,
   outcome: 38,
   programs: 39,
+  relayedUpdate: 40,
 } as const;
 
 /**

@@ -5,6 +5,7 @@
 
 import assert from 'node:assert/strict';
 import test from 'ava';
+import { QUERY_KIND } from '../../cluster/wire/queries.js';
 import { MUTATIONS } from './commit-mutations.js';
 import { COMMIT_MS, CommitStage, call, LARGE, SMALL, X, Y, Z } from './commit-stage.js';
 import { add } from './scenario.js';
@@ -417,3 +418,30 @@ for (const role of ['leader', 'second', 'third'] as const) {
     await s.endsWith({ [X]: String(1 + pending.length) });
   });
 }
+
+history('a leader dies after committing a relayed increment: the client gets its reply', {}, async (s) => {
+  s.scenario.cut(s.leader, s.third);
+  await s.scenario.advance(FAILOVER_MS);
+  const pending = await s.acceptedOnlyBy(s.second, s.third, 'incrby', X, '1');
+  s.leader.crash('power');
+  assert.equal(await s.reply(pending), '2');
+  await s.endsWith({ [X]: '2' });
+});
+
+history('an update is relayed to a leader that does not know relayed tickets', {}, async (s) => {
+  s.leader.node?.queries.on(QUERY_KIND.relayedUpdate, (_from, _body, respond) => respond(Buffer.alloc(0)));
+  s.scenario.cut(s.leader, s.third);
+  await s.scenario.advance(FAILOVER_MS);
+  assert.equal(await s.run(s.third, 'incrby', X, '1'), '2');
+  await s.endsWith({ [X]: '2' });
+});
+
+history('a revoked leader that stays connected but never confirms does not block the next leader', {}, async (s) => {
+  const release = s.hold(s.leader, 'leaders');
+  s.scenario.delay(s.third, s.leader, 10 * FAILOVER_MS);
+  await s.scenario.advance(FAILOVER_MS);
+  const pending = s.scenario.transact(s.third, [X], async (within) => add(within, X, 1));
+  assert.equal(await s.reply(pending), 'done');
+  release();
+  await s.endsWith({ [X]: '2' });
+});

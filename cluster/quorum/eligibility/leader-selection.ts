@@ -89,6 +89,8 @@ export class LeaderSelection implements LeaderView {
   #viewVersion = 1;
   /** The latest view version that each peer has confirmed. */
   readonly #confirmed = new Map<NodeId, number>();
+  /** For an ineligible peer, the view version that it has failed to confirm within the request timeout. */
+  readonly #excused = new Map<NodeId, number>();
   /**
    * Peer ids in discovery order. `#peersKnown` maps each peer to the length of the prefix of this list that it is
    * confirmed to know.
@@ -370,6 +372,7 @@ export class LeaderSelection implements LeaderView {
    * link state is uncertain also counts, because it may be leading this node's keys.
    */
   #mustConfirm(peer: Peer): boolean {
+    if (this.#excused.get(peer.id) === this.#viewVersion) return false;
     const isUnsure = peer.version() === undefined || peer.isOnProbation() || this.#lostLinks.isUnsure(peer.id);
     const isAwaited = isUnsure && this.#eligibility.isEligible(peer.id);
     return peer.reachable() || this.via(peer.id) !== undefined || isAwaited;
@@ -524,6 +527,10 @@ export class LeaderSelection implements LeaderView {
       const isLast = members === undefined || compared >= MEMBERSHIP_SYNCS_MAX;
       const note = encodeNote(this.#eligibility, this.#digest(), isLast, confirmed);
       const reply = await queryOrRelay(this, peer, QUERY_KIND.leaders, note);
+      // A starved node can keep its link alive without ever confirming. It leads nothing, so treat it as unreachable.
+      if (reply === 'timeout' && viewVersion === this.#viewVersion && this.isIneligible(peer.id)) {
+        this.#excused.set(peer.id, viewVersion);
+      }
       if (typeof reply === 'string') return !this.#mustConfirm(peer);
       const answer = tryDecode(() => readEligibilityMessage(reply));
       if (answer?.kind !== 'note' && answer?.kind !== 'claims') {
