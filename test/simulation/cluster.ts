@@ -30,6 +30,8 @@ export interface Times {
 }
 
 export interface ClusterOptions {
+  /** Set if the cluster is one of several on a shared network. */
+  readonly site?: { readonly name: string; readonly network: Network } | undefined;
   readonly times: Times;
   /** Initial number of nodes. */
   readonly nodes: number;
@@ -89,12 +91,12 @@ export class Cluster {
     onError: (reason: string) => void,
   ) {
     this.#options = options;
-    this.network = new Network(scheduler, random.fork(), options.networkProfile, trace);
+    this.network = options.site?.network ?? new Network(scheduler, random.fork(), options.networkProfile, trace);
     this.#random = random;
     const { network } = this;
     const left = (machine: Machine): void => this.setStatus(machine, 'out');
     this.#deps = { scheduler, network, trace, tampering, diskMs: options.diskMs, opened, left, onError };
-    this.#founders = Array.from({ length: options.nodes }, (_, i) => this.#listedNode(`n${i + 1}`));
+    this.#founders = Array.from({ length: options.nodes }, (_, i) => this.#listedNode(this.#hostName(i + 1)));
     const [first] = this.#founders;
     if (first === undefined) throw new Error('a cluster needs a machine');
     this.#list = new StaticMembership(first, this.#founders, options.partitionCount);
@@ -113,7 +115,7 @@ export class Cluster {
 
   /** Adds a joining machine without starting it. */
   add(join: JoinOptions): Machine {
-    const host = `n${this.#count + 1}`;
+    const host = this.#hostName(this.#count + 1);
     const machine = this.#make(host, this.#membershipOf(host, join));
     machine.status = 'joining';
     return machine;
@@ -192,7 +194,12 @@ export class Cluster {
 
   zoneOf({ host }: Pick<Machine, 'host'>): string {
     const { zones } = this.#options;
-    return zones === undefined ? '' : `zone-${Number(host.slice(1)) % zones}`;
+    return zones === undefined ? '' : `zone-${Number.parseInt(host.slice(1), 10) % zones}`;
+  }
+
+  #hostName(number: number): string {
+    const { site } = this.#options;
+    return site === undefined ? `n${number}` : `n${number}.${site.name}`;
   }
 
   #listedNode(host: string) {

@@ -46,6 +46,7 @@ export class Network {
   readonly #listening = new Map<string, Listening>();
   readonly #stalledUntilUs = new Map<string, number>();
   readonly #slowUntilUs = new Map<string, number>();
+  readonly #distancesUs = new Map<string, number>();
   readonly #connections = new Set<Connection>();
 
   constructor(scheduler: Scheduler, random: Prng, profile: NetworkProfile, trace: Trace) {
@@ -83,8 +84,12 @@ export class Network {
     this.#slowUntilUs.set(host, this.scheduler.nowUs + durationUs);
   }
 
+  /** Adds a permanent one-way delay between all hosts of two sites. */
+  setDistance(site: string, other: string, delayUs: number): void {
+    this.#distancesUs.set(`${site}>${other}`, delayUs).set(`${other}>${site}`, delayUs);
+  }
+
   isSlow(host: string): boolean {
-    if (this.#slowUntilUs.size === 0) return false;
     return this.#slowUntilUs.size > 0 && (this.#slowUntilUs.get(host) ?? 0) > this.scheduler.nowUs;
   }
 
@@ -127,7 +132,6 @@ export class Network {
   /** Returns the remaining stall time of traffic from `from` to `to`. */
   stalledForUs(from: string, to: string): number {
     if (this.#stalledUntilUs.size === 0) return 0;
-    if (this.#stalledUntilUs.size === 0) return 0;
     return Math.max(0, (this.#stalledUntilUs.get(`${from}>${to}`) ?? 0) - this.scheduler.nowUs);
   }
 
@@ -136,7 +140,8 @@ export class Network {
     const { delayUs, jitterUs, grainUs, slowChance } = this.profile;
     const slowUs = this.isSlow(from) || this.isSlow(to) ? SLOW_US : 0;
     const delay = delayUs + slowUs + this.random.below(jitterUs + 1);
-    return Math.ceil((this.random.chance(slowChance) ? delay * 10 : delay) / grainUs) * grainUs;
+    const distanceUs = this.#distancesUs.size && (this.#distancesUs.get(`${siteOf(from)}>${siteOf(to)}`) ?? 0);
+    return distanceUs + Math.ceil((this.random.chance(slowChance) ? delay * 10 : delay) / grainUs) * grainUs;
   }
 
   forget(connection: Connection): void {
@@ -188,6 +193,11 @@ export class Network {
   #stopListening(process: Process): void {
     for (const [name, listening] of this.#listening) if (listening.process === process) this.#listening.delete(name);
   }
+}
+
+/** The host `n1.fra` belongs to the site `fra`. */
+function siteOf(host: string): string {
+  return host.slice(host.indexOf('.') + 1);
 }
 
 interface End {

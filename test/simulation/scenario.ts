@@ -42,10 +42,7 @@ export class Scenario {
   static async begin(
     keyspaces?: readonly KeyspaceRow[],
     nodes = NODES,
-    options: Pick<
-      SmallClusterOptions,
-      'isElastic' | 'jitterUs' | 'protocolVersionMax' | 'smallElementsMax' | 'tampering' | 'times' | 'zones'
-    > = {},
+    options: Partial<Omit<SmallClusterOptions, 'nodes' | 'keyspaces'>> = {},
   ): Promise<Scenario> {
     const small = new SmallCluster({ nodes, random: new Prng(1), ...options, ...(keyspaces && { keyspaces }) });
     await small.open();

@@ -5,7 +5,7 @@
 
 import type { KeyspaceRow } from '../../cluster/placement/keyspaces/keyspaces.js';
 import type { Session } from '../../cluster/routing/session.js';
-import { Cluster, type Times } from './cluster.js';
+import { Cluster, type ClusterOptions, type Times } from './cluster.js';
 import type { Machine, Tampering } from './machine.js';
 import type { Prng } from './prng.js';
 import { DEFAULT_TIMES, GENTLE } from './random-config.js';
@@ -25,6 +25,7 @@ export const STRICT_ROW = { ...ROW, durability: 'log', sloppy: false } as const;
 export interface SmallClusterOptions {
   readonly nodes: number;
   readonly zones?: number;
+  readonly site?: ClusterOptions['site'];
   readonly random: Prng;
   /** The message delay. Defaults to 500. */
   readonly delayUs?: number;
@@ -46,7 +47,7 @@ export interface SmallClusterOptions {
 }
 
 export class SmallCluster {
-  readonly scheduler = new Scheduler();
+  readonly scheduler: Scheduler;
   readonly trace: Trace;
   readonly cluster: Cluster;
   /** Descriptions of the invariant violations found so far. */
@@ -60,11 +61,14 @@ export class SmallCluster {
   constructor(options: SmallClusterOptions) {
     const { nodes, random, jitterUs = 0, keyspaces = [ROW], isElastic = false, tampering = {} } = options;
     const { partitionCount = 8, delayUs = GENTLE.networkProfile.delayUs } = options;
-    this.trace = new Trace(() => this.scheduler.nowUs, options.print);
+    const { site } = options;
+    this.scheduler = site?.network.scheduler ?? new Scheduler();
+    this.trace = site?.network.trace ?? new Trace(() => this.scheduler.nowUs, options.print);
     const clusterOptions = {
       ...GENTLE,
       networkProfile: { ...GENTLE.networkProfile, delayUs, jitterUs },
       nodes,
+      site,
       zones: options.zones,
       times: options.times ?? DEFAULT_TIMES,
       isElastic,

@@ -1,0 +1,59 @@
+/** Several clusters, called sites, that share simulated time and a network with long delays between them. */
+import { Network } from './network.js';
+import { Prng } from './prng.js';
+import { GENTLE } from './random-config.js';
+import { Scenario } from './scenario.js';
+import { Scheduler } from './scheduler.js';
+import type { SmallClusterOptions } from './small-cluster.js';
+import { Trace } from './trace.js';
+
+const ROUND_TRIP_MS = { min: 50, max: 200 };
+
+export class WideArea {
+  readonly network: Network;
+  readonly #random: Prng;
+  readonly #sites = new Map<string, Scenario>();
+
+  constructor(seed: number) {
+    const scheduler = new Scheduler();
+    this.#random = new Prng(seed);
+    this.network = new Network(
+      scheduler,
+      this.#random.fork(),
+      GENTLE.networkProfile,
+      new Trace(() => scheduler.nowUs, undefined),
+    );
+  }
+
+  /** Starts a site at a random distance from each of the others. */
+  async add(name: string, { keyspaces, nodes = 3, ...options }: Partial<SmallClusterOptions> = {}): Promise<Scenario> {
+    const { network } = this;
+    for (const other of this.#sites.keys()) {
+      network.setDistance(name, other, (this.#random.between(ROUND_TRIP_MS.min, ROUND_TRIP_MS.max) * 1_000) / 2);
+    }
+    const site = await Scenario.begin(keyspaces, nodes, {
+      ...options,
+      random: this.#random.fork(),
+      site: { name, network },
+    });
+    this.#sites.set(name, site);
+    return site;
+  }
+
+  /** Silently drops all traffic between the current machines of two sites. Open connections never recover. */
+  cut(site: Scenario, other: Scenario, forMs: number): void {
+    for (const { host } of site.machines) {
+      for (const remote of other.machines) {
+        this.network.drop(host, remote.host, forMs * 1_000);
+        this.network.drop(remote.host, host, forMs * 1_000);
+      }
+    }
+  }
+
+  /** Lets a long time pass with all nodes frozen, because simulating the timers of a day would take too long. */
+  skip(ms: number): Promise<void> {
+    const { scheduler } = this.network;
+    for (const { machines } of this.#sites.values()) for (const machine of machines) machine.freeze(ms * 1_000);
+    return scheduler.run(scheduler.nowUs + ms * 1_000);
+  }
+}
