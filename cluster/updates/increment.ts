@@ -20,6 +20,7 @@ import { type Decimal, decimalText, isInt64, parseDecimal, parseInteger, unitsAt
 import { siblingCount, siblingEnd, siblingsOffset, type Written } from '../versioning/encoded.js';
 import { COLLECTION, COUNTER } from '../versioning/kinds.js';
 import { type Dot, isLive } from '../versioning/object.js';
+import { ENCODABLE_TOTALS_MAX } from '../versioning/site-groups.js';
 import { changed, refused, type UpdateEnv, type UpdateKind, type UpdateOutcome, WRONG_TYPE } from './update-kind.js';
 
 const NOT_AN_INTEGER = 'value is not an integer or out of range';
@@ -61,7 +62,7 @@ export const INCREMENT: UpdateKind<Increment> = {
 export function applyIncrement(
   current: FoldedSibling | undefined,
   { by, isFloat }: Omit<Increment, 'kind'>,
-  { nowMs, actor, absentEpoch }: UpdateEnv,
+  { nowMs, actor, absentEpoch, site }: UpdateEnv,
   expiryMs?: number,
 ): UpdateOutcome {
   const exists = current !== undefined && isLive(current, nowMs);
@@ -72,8 +73,11 @@ export function applyIncrement(
     if (number === undefined) return refused(NOT_A_FLOAT);
     if (number === 'infinite') return refused(WOULD_BE_INFINITE);
   }
-  const counter = (current && asCounter(current, nowMs)?.counter) ?? startingAt(absentEpoch);
-  const after = increment(counter, actor, by);
+  const counter = (current && asCounter(current, nowMs)?.counter) ?? {
+    ...startingAt(absentEpoch),
+    reapedBefore: absentEpoch && site?.reapedBefore,
+  };
+  const after = increment(counter, actor, by, site?.id);
   const value = counterValue(after);
   if (!isFloat && !isInt64(toInteger(value))) return refused(WOULD_OVERFLOW);
   if (isFloat && !isWithinBounds(after)) return refused(WOULD_BE_INFINITE);
@@ -108,7 +112,8 @@ function stampExpiry(counter: Counter, nowMs: number): Counter {
  * epoch.
  */
 function asWritten(counter: Counter, expiryMs: number): Written {
-  if (counter.totals.size <= TOTALS_MAX && isWithinBounds(counter)) {
+  const totalsMax = counter.groups === undefined ? TOTALS_MAX : ENCODABLE_TOTALS_MAX;
+  if (counter.totals.size <= totalsMax && isWithinBounds(counter)) {
     return { tombstone: false, kind: COUNTER, expiryMs, value: encodeCounter(counter) };
   }
   return { tombstone: false, expiryMs, value: Buffer.from(decimalText(counterValue(counter)), 'latin1') };

@@ -9,6 +9,7 @@ import { COLLECTION, LARGE } from '../versioning/kinds.js';
 import type { LargeHeader } from '../versioning/large-collection.js';
 import { decodeHeader } from '../versioning/large-collection.js';
 import { type Dot, isLive, joinClocks, type Sibling, type VersionVector } from '../versioning/object.js';
+import type { SiteId } from '../versioning/site-groups.js';
 
 /** The current contents of a key. All lists are ordered newest first. */
 export interface KeyState {
@@ -30,6 +31,8 @@ export interface UpdateEnv {
    * The epoch for a counter created on a missing key. Undefined if this node cannot be sure that the key is missing.
    */
   readonly absentEpoch: Dot | undefined;
+  /** Set if other sites replicate the key. Tombstones older than the hybrid time `reapedBefore` may have been reaped. */
+  readonly site?: { readonly id: SiteId; readonly reapedBefore: number } | undefined;
   /** For a large collection, returns each actor's latest element write. */
   readonly elementsSeen?: () => VersionVector;
 }

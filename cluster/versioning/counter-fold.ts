@@ -42,6 +42,7 @@ export function foldCounters(
     else values[at] = same.counter === undefined ? counted : merged(same, counted);
   }
   values.sort((a, b) => newerDotFirst(a.dot, b.dot));
+  if (values.length > 1) attachToReaped(values, nowMs);
   if (unattached === undefined) return values;
   const [newest, ...older] = values;
   if (newest === undefined) return [unattached];
@@ -75,6 +76,17 @@ export function asCounter(folded: FoldedSibling, nowMs: number): FoldedSibling |
 /** Returns a zero counter. `epoch` is undefined if unknown. */
 export function startingAt(epoch: Dot | undefined): Counter {
   return { epoch, scale: 0, base: 0n, totals: new Map(), expirySetAt: 0 };
+}
+
+/** Adds a counter that began on a missing key to the newest value, if that value's epoch may have been reaped by then. */
+function attachToReaped(values: FoldedSibling[], nowMs: number): void {
+  const at = values.findLastIndex(({ counter }) => counter?.reapedBefore !== undefined);
+  if (at < 1) return;
+  const { counter } = values[at];
+  const onto = asCounter(values[0], nowMs);
+  if (counter?.reapedBefore === undefined || onto === undefined || onto.dot.counter >= counter.reapedBefore) return;
+  const [begun] = values.splice(at, 1);
+  values[0] = merged(onto, { ...begun, counter: { ...counter, epoch: undefined } });
 }
 
 function toFolded(counter: Counter, expiryMs: number): FoldedSibling {

@@ -12,14 +12,18 @@
  *                   scale u8 (0, 17) | has epoch u8 | epoch: actor 8 bytes, counter u64
  *                   expiry set at u64 | base
  *                   E u8 | E × (actor 8 bytes | added | subtracted)      ordered by actor
+ *                   optional: reaped before u64 | groups (`site-groups.ts`), each after a presence flag
  *   base, added, subtracted:  see `units.ts`
  * ```
  */
 
+import { tryDecode } from '../bytes/byte-fields.js';
+import { decode, encode, fieldsOf, maybe, U64 } from '../bytes/codecs.js';
 import { readU64, writeU64 } from '../bytes/words.js';
 import { ACTOR_BYTES, type ActorId, readActor, writeActor } from './actor.js';
 import { type Decimal, decimalText, type Scale, unitsAt } from './decimal.js';
 import type { Dot } from './object.js';
+import { admitActor, currentTotals, joinGroups, SITE_GROUPS, type SiteGroups, type SiteId } from './site-groups.js';
 import {
   isCanonicalUnits,
   isNegative,
@@ -49,7 +53,17 @@ export interface Counter {
   readonly totals: ReadonlyMap<ActorId, Totals>;
   /** Hybrid clock time at which the expiry was last set. The latest expiry wins a merge. */
   readonly expirySetAt: number;
+  /**
+   * Set if a linked site began the counter on a missing key. Another site may still hold a tombstone that was reaped
+   * here, so the totals also apply to any epoch before this time.
+   */
+  readonly reapedBefore?: number | undefined;
+  readonly groups?: SiteGroups | undefined;
 }
+
+type SiteFields = Pick<Counter, 'reapedBefore' | 'groups'>;
+
+const SITE_FIELDS = fieldsOf<SiteFields>({ reapedBefore: maybe(U64), groups: maybe(SITE_GROUPS) });
 
 const NO_ACTOR = '0'.repeat(2 * ACTOR_BYTES) as ActorId;
 /** The epoch of a key that was never written, as far as its replicas know. */
@@ -94,9 +108,10 @@ export function counterValue({ base, totals, scale }: Counter): Decimal {
   return { units, scale };
 }
 
-/** The counter after `actor` has added `by`, which may be negative. */
-export function increment(counter: Counter, actor: ActorId, by: Decimal): Counter {
-  const scaled = rescale(counter, by.scale);
+/** The counter after `actor` has added `by`, which may be negative. `site` is set if the actor's site is linked. */
+export function increment(counter: Counter, actor: ActorId, by: Decimal, site?: SiteId): Counter {
+  const admitted = site === undefined ? counter : { ...counter, ...admitActor(counter, site, actor, addTotals) };
+  const scaled = rescale(admitted, by.scale);
   const units = unitsAt(by, scaled.scale);
   const { added, subtracted } = scaled.totals.get(actor) ?? ZERO_TOTALS;
   const totals = new Map(scaled.totals);
@@ -110,13 +125,19 @@ export function increment(counter: Counter, actor: ActorId, by: Decimal): Counte
 export function mergeCounters(a: Counter, b: Counter): Counter {
   const scale: Scale = a.scale === 0 ? b.scale : a.scale;
   const [x, y] = [rescale(a, scale), rescale(b, scale)];
-  const totals = new Map(x.totals);
-  for (const [actor, theirs] of y.totals) {
+  const groups = joinGroups(x.groups, y.groups);
+  const totals = currentTotals(x, groups);
+  for (const [actor, theirs] of currentTotals(y, groups)) {
     const ours = totals.get(actor) ?? ZERO_TOTALS;
     totals.set(actor, { added: max(ours.added, theirs.added), subtracted: max(ours.subtracted, theirs.subtracted) });
   }
   const known = x.epoch === undefined ? y : x;
-  return { epoch: known.epoch, scale, base: known.base, totals, expirySetAt: Math.max(x.expirySetAt, y.expirySetAt) };
+  const expirySetAt = Math.max(x.expirySetAt, y.expirySetAt);
+  // Take the earlier time, or increments from before a deletion could be added to that deletion's epoch.
+  const other = y.epoch === undefined ? x : y;
+  const reapedBefore = Math.min(known.reapedBefore ?? 0, other.reapedBefore ?? 0);
+  const siteFields = { ...(reapedBefore > 0 && { reapedBefore }), ...(groups && { groups }) };
+  return { epoch: known.epoch, scale, base: known.base, totals, expirySetAt, ...siteFields };
 }
 
 /** Encodes the counter as the value of a sibling. The text of its value must have at most TEXT_BYTES_MAX bytes. */
@@ -141,7 +162,8 @@ export function encodeCounter(counter: Counter): Buffer {
     at = writeActor(scratch, at, actor);
     at = writeUnits(scratch, writeUnits(scratch, at, added), subtracted);
   }
-  return Buffer.from(scratch.subarray(0, at));
+  const fixed = scratch.subarray(0, at);
+  return hasSiteFields(counter) ? Buffer.concat([fixed, encode(SITE_FIELDS, counter)]) : Buffer.from(fixed);
 }
 
 /** Decodes a sibling value validated by `counterError`. */
@@ -163,7 +185,8 @@ export function decodeCounter(value: Buffer): Counter {
     totals.set(actor, { added: readUnits(value, addedAt), subtracted: readUnits(value, subtractedAt) });
     at = unitsEnd(value, subtractedAt);
   }
-  return { epoch: knowsEpoch ? epoch : undefined, scale, base, totals, expirySetAt };
+  const counter = { epoch: knowsEpoch ? epoch : undefined, scale, base, totals, expirySetAt };
+  return at === value.length ? counter : { ...counter, ...decode(SITE_FIELDS, value.subarray(at)) };
 }
 
 /** Returns the epoch's timestamp for the encoded counter at `at`, or Infinity if the epoch is unknown. */
@@ -203,10 +226,23 @@ export function counterError(value: Buffer): string | undefined {
     previousAt = at;
     at = end;
   }
-  if (at !== value.length) return 'trailing bytes after the counter';
+  if (at !== value.length && !areSiteFields(value.subarray(at))) return 'trailing bytes after the counter';
   const isExact = scale === 0 && count <= EXACT_TOTALS_MAX && !Number.isNaN(sum);
   const text = isExact ? `${sum}` : decimalText(counterValue(decodeCounter(value)));
   return isCanonical && isTextAt(value, 1, header, text) ? undefined : 'counter is not in canonical form';
+}
+
+function hasSiteFields({ reapedBefore, groups }: SiteFields): boolean {
+  return reapedBefore !== undefined || groups !== undefined;
+}
+
+function areSiteFields(bytes: Buffer): boolean {
+  const fields = tryDecode(() => decode(SITE_FIELDS, bytes));
+  return fields !== undefined && hasSiteFields(fields) && encode(SITE_FIELDS, fields).equals(bytes);
+}
+
+function addTotals(a: Totals, b: Totals): Totals {
+  return { added: a.added + b.added, subtracted: a.subtracted + b.subtracted };
 }
 
 function isTextAt(value: Buffer, start: number, end: number, text: string): boolean {

@@ -4,14 +4,28 @@
  *
  * ```
  *   bytes:  when it was set: actor 8 bytes, counter u64 | A u8 | A × (actor 8 bytes | counter u64 | length u8, total as text)
+ *           optional: groups (`site-groups.ts`)
  * ```
  */
+
+import { tryDecode } from '../bytes/byte-fields.js';
+import { decode, encode } from '../bytes/codecs.js';
 import { allocBytes, binaryText, writeText } from '../bytes/short-bytes.js';
 import { readU64, writeU64 } from '../bytes/words.js';
 import { ACTOR_BYTES, type ActorId, readActor, writeActor } from './actor.js';
 import { NEVER_WRITTEN } from './counter.js';
 import { decimalText, parseDecimal, unitsAt } from './decimal.js';
 import { type Dot, hasSeen, newerDotFirst, type VersionVector } from './object.js';
+import {
+  actorsSinceCompaction,
+  admitActor,
+  currentTotals,
+  ENCODABLE_TOTALS_MAX,
+  joinGroups,
+  SITE_GROUPS,
+  type SiteGroups,
+  type SiteId,
+} from './site-groups.js';
 
 /** `counter` is the timestamp of the actor's latest increment. */
 interface Total {
@@ -23,6 +37,7 @@ export interface Sums {
   /** The dot of the write that set the base value to which the totals are added. */
   readonly epoch: Dot;
   readonly totals: ReadonlyMap<ActorId, Total>;
+  readonly groups?: SiteGroups | undefined;
 }
 
 export interface Summed {
@@ -82,12 +97,36 @@ function arithmeticOf(type: string): Arithmetic {
  * Returns the sums after `dot.actor` adds `by`. Returns undefined if there are too many actors or digits, in which case
  * the write counts as a plain overwrite.
  */
-export function addToSums(type: string, before: Summed | undefined, by: string, dot: Dot): Sums | undefined {
+export function addToSums(
+  type: string,
+  before: Summed | undefined,
+  by: string,
+  dot: Dot,
+  site?: SiteId,
+): Sums | undefined {
   const epoch = before?.sums?.epoch ?? before?.dot ?? NEVER_WRITTEN;
-  const totals = new Map(before?.sums?.totals);
+  const sums = before?.sums && site !== undefined ? admitted(type, before.sums, site, dot) : before?.sums;
+  const totals = new Map(sums?.totals);
   const amount = arithmeticOf(type).add(totals.get(dot.actor)?.amount ?? '0', by);
   totals.set(dot.actor, { counter: dot.counter, amount });
+  const groups = sums?.groups;
+  if (groups !== undefined) return isEncodable(totals) ? { epoch, totals, groups } : undefined;
   return totals.size > ACTORS_MAX || amount.length > AMOUNT_BYTES_MAX ? undefined : { epoch, totals };
+}
+
+/** Ranks start at the current time, because an element that is removed and recreated can have the same epoch again. */
+function admitted(type: string, sums: Sums, site: SiteId, { actor, counter }: Dot): Omit<Sums, 'epoch'> {
+  const add = (a: Total, b: Total): Total => ({
+    counter: Math.max(a.counter, b.counter),
+    amount: arithmeticOf(type).add(a.amount, b.amount),
+  });
+  return admitActor(sums, site, actor, add, counter);
+}
+
+function isEncodable(totals: Sums['totals']): boolean {
+  return (
+    totals.size <= ENCODABLE_TOTALS_MAX && [...totals.values()].every(({ amount }) => amount.length <= AMOUNT_BYTES_MAX)
+  );
 }
 
 /**
@@ -98,15 +137,17 @@ export function mergeSums<T extends Summed>(type: string, newer: T, older: T): T
   const { sums } = newer;
   if (sums === undefined || older.sums === undefined || newerDotFirst(sums.epoch, older.sums.epoch) !== 0) return newer;
   const { add, negate, read, write } = arithmeticOf(type);
-  const totals = new Map(sums.totals);
+  const groups = joinGroups(sums.groups, older.sums.groups);
+  const totals = currentTotals(sums, groups);
   let amount = read(newer.value);
-  for (const [actor, theirs] of older.sums.totals) {
+  for (const [actor, ours] of sums.totals) if (!totals.has(actor)) amount = add(amount, negate(ours.amount));
+  for (const [actor, theirs] of currentTotals(older.sums, groups)) {
     const ours = totals.get(actor);
     if ((ours?.counter ?? 0) >= theirs.counter) continue;
     amount = add(amount, add(theirs.amount, negate(ours?.amount ?? '0')));
     totals.set(actor, theirs);
   }
-  return { ...newer, value: write(amount), sums: { epoch: sums.epoch, totals } };
+  return { ...newer, value: write(amount), sums: { epoch: sums.epoch, totals, ...(groups && { groups }) } };
 }
 
 /**
@@ -122,12 +163,18 @@ export function withoutRemoved<T extends Summed>(type: string, element: T, other
   const totals = new Map(sums.totals);
   let amount = read(element.value);
   for (const [actor, total] of sums.totals) {
-    if (other.sums.totals.has(actor) || !hasSeen(seen, { actor, counter: total.counter })) continue;
+    // A compacted total has no dot. It was seen if the actor that compacted it was, or any that came later.
+    const isSeen = sums.groups?.has(actor)
+      ? actorsSinceCompaction(sums.groups, actor).some((later) =>
+          hasSeen(seen, { actor: later, counter: sums.totals.get(later)?.counter ?? Number.POSITIVE_INFINITY }),
+        )
+      : hasSeen(seen, { actor, counter: total.counter });
+    if (other.sums.totals.has(actor) || !isSeen) continue;
     amount = add(amount, negate(total.amount));
     totals.delete(actor);
   }
   if (totals.size === sums.totals.size) return element;
-  return { ...element, value: write(amount), sums: { epoch: sums.epoch, totals } };
+  return { ...element, value: write(amount), sums: { ...sums, totals } };
 }
 
 export function encodeSums(sums: Sums): Buffer {
@@ -136,14 +183,14 @@ export function encodeSums(sums: Sums): Buffer {
   return bytes;
 }
 
-export function sumsBytes({ totals }: Sums): number {
-  let size = EPOCH_BYTES + 1;
+export function sumsBytes({ totals, groups }: Sums): number {
+  let size = EPOCH_BYTES + 1 + (groups === undefined ? 0 : encode(SITE_GROUPS, groups).length);
   for (const { amount } of totals.values()) size += EPOCH_BYTES + 1 + amount.length;
   return size;
 }
 
 /** Returns the end offset. */
-export function writeSums({ epoch, totals }: Sums, bytes: Buffer, start: number): number {
+export function writeSums({ epoch, totals, groups }: Sums, bytes: Buffer, start: number): number {
   const inOrder = totals.size === 1 ? totals : [...totals].sort(([a], [b]) => (a < b ? -1 : 1));
   let at = writeDot(bytes, start, epoch.actor, epoch.counter);
   bytes[at++] = totals.size;
@@ -152,7 +199,7 @@ export function writeSums({ epoch, totals }: Sums, bytes: Buffer, start: number)
     bytes[at++] = amount.length;
     at = writeText(amount, bytes, at);
   }
-  return at;
+  return groups === undefined ? at : at + encode(SITE_GROUPS, groups).copy(bytes, at);
 }
 
 /** Returns undefined if the bytes are malformed. */
@@ -168,7 +215,15 @@ export function decodeSums(bytes: Buffer): Sums | undefined {
     if (at > bytes.length) return undefined;
     totals.set(actor, { counter, amount: binaryText(bytes, end, at) });
   }
-  return at === bytes.length ? { epoch: decodeDot(bytes, 0), totals } : undefined;
+  const epoch = decodeDot(bytes, 0);
+  if (at === bytes.length) return { epoch, totals };
+  const groups = decodeGroups(bytes.subarray(at));
+  return groups && { epoch, totals, groups };
+}
+
+function decodeGroups(bytes: Buffer): SiteGroups | undefined {
+  const groups = tryDecode(() => decode(SITE_GROUPS, bytes));
+  return groups?.size === 0 ? undefined : groups;
 }
 
 /** Encodes an element's value and sums for its own row: 0 u8 | length u8, value | sums. */
