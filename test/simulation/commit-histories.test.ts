@@ -436,12 +436,44 @@ history('an update is relayed to a leader that does not know relayed tickets', {
   await s.endsWith({ [X]: '2' });
 });
 
-history('a revoked leader that stays connected but never confirms does not block the next leader', {}, async (s) => {
-  const release = s.hold(s.leader, 'leaders');
+/** Gets the leader revoked while it stays connected. It confirms no view until the returned function is called. */
+function revokeUnconfirmed(s: CommitStage): () => void {
   s.scenario.delay(s.third, s.leader, 10 * FAILOVER_MS);
+  return s.hold(s.leader, 'leaders');
+}
+
+history('a revoked leader that stays connected but never confirms does not block the next leader', {}, async (s) => {
+  const release = revokeUnconfirmed(s);
   await s.scenario.advance(FAILOVER_MS);
   const pending = s.scenario.transact(s.third, [X], async (within) => add(within, X, 1));
   assert.equal(await s.reply(pending), 'done');
   release();
   await s.endsWith({ [X]: '2' });
+});
+
+history(
+  'a revoked leader that never confirms cannot finish its batch after the next leader has begun',
+  { needs: 'the epoch check' },
+  async (s) => {
+    const releases = [s.hold(s.second), s.hold(s.third)];
+    const stale = s.scenario.command(s.leader, 'LPOP', LARGE, '2');
+    await s.scenario.advance(COMMIT_MS);
+    releases.push(revokeUnconfirmed(s));
+    await s.scenario.advance(FAILOVER_MS);
+    assert.equal(await s.run(s.third, 'LLEN', LARGE), ':6');
+    for (const release of releases) release();
+    assert.equal(await s.reply(stale), IN_DOUBT);
+    await s.endsWith({ [LARGE]: 'a b c d e f' });
+  },
+);
+
+history('a batch that one replica accepted survives a revoked leader that never confirms', {}, async (s) => {
+  s.hold(s.second);
+  const release = revokeUnconfirmed(s);
+  const pending = s.scenario.command(s.second, 'LPOP', LARGE);
+  await s.scenario.advance(FAILOVER_MS);
+  assert.equal(await s.run(s.third, 'LPOP', LARGE), 'b');
+  release();
+  assert.equal(await s.reply(pending), 'a');
+  await s.endsWith({ [LARGE]: 'c d e f' });
 });
