@@ -150,8 +150,8 @@ export function* readLarge(
   const response = yield* inspect(keys, address, words.map(bytesOfText));
   if (isErrorReply(response)) throw errorOf(TOO_MANY);
   if (response.length > 0) return { object: header, response };
-  if (isLocked) throw errorOf(TOO_LARGE);
-  // The key is not locked, so it may have been deleted since its header was read.
+  if (keys.openKey(address, []) !== undefined) throw errorOf(TOO_LARGE);
+  // The key or all of its elements have expired, or it is not locked and was deleted after its header was read.
   return {};
 }
 

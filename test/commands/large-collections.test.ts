@@ -1,6 +1,8 @@
 /** Compares whole-collection commands with Redis, on collections too large to process in one step. */
+import { setTimeout } from 'node:timers/promises';
 import test, { type ExecutionContext } from 'ava';
 import { Redis } from 'ioredis';
+import { SMALL_ELEMENTS_MAX } from '../../cluster/collections/limits.js';
 import { ITEMS_PER_STEP } from '../../server/datatypes/work.js';
 import { LiveServer } from '../unit/server/commands/live-server.js';
 import { RedisProcess } from './redis-process.js';
@@ -109,4 +111,19 @@ test.serial('MIGRATE sends a large collection', async (t) => {
   t.is(await ours.migrate('127.0.0.1', process.port, 'sent', 0, TIMEOUT_MS), 'OK');
   t.true((await content(theirs, 'sent')) === (await content(theirs, 'hash')));
   t.is(await ours.exists('sent'), 0);
+});
+
+test.serial('a transaction sees a large hash whose fields have all expired as missing', async (t) => {
+  const fields = Array.from({ length: SMALL_ELEMENTS_MAX + 1 }, (_, at) => `${at}`);
+  const ttlMs = 500;
+  await ours.hset('expired', ...fields.flatMap((field) => [field, field]));
+  await ours.call('HPEXPIRE', 'expired', ttlMs, 'FIELDS', fields.length, ...fields);
+  // Don't poll, because a read deletes the empty hash.
+  await setTimeout(ttlMs + 10);
+  t.deepEqual(await ours.multi().dump('expired').exec(), [[null, null]]);
+});
+
+test.serial('a transaction refuses to dump more than 16 MiB', async (t) => {
+  for (let at = 0; at < 17; at++) await ours.rpush('long', ...Array(64).fill('x'.repeat(16_384)));
+  t.regex(`${await ours.multi().dump('long').del('long').exec()}`, /too long to be read in one step/);
 });
