@@ -37,6 +37,8 @@ export async function followToScenario(t: ExecutionContext, scenario: Scenario):
     copy.copying.abort();
     await writer.write(STEPS);
     copy = new InProcessCopy(t, source.port, target.port, 'replace');
+    // A copy exits instead of reconnecting if it fails before it has emptied the target.
+    await eventually('the copy has begun', () => copy.copying.hasBegun, true);
   };
   const faults = [...proxyFaults(source, writer), ...proxyFaults(target, writer), () => redis.restart(), rerun];
   await injectFaults(t, scenario, writer, faults, () => copy.waitForStatus(/^following/));
