@@ -10,6 +10,7 @@ import { costOfBytes, type ServiceTimes, scaled } from './service-times.js';
 const VALUE = Buffer.alloc(100, 'x');
 const DELAY_US = 100;
 const PARTITIONS = 256;
+const OTHER_REPLICAS = 2;
 const TIMEOUT_US = 60_000_000;
 /**
  * Maximum simulated CPU time per transaction. Above it, with hundreds of clients queued, some transactions would time
@@ -49,13 +50,15 @@ export interface SimulatedOutcome {
  */
 export async function simulateLoad(load: SimulatedLoad): Promise<SimulatedOutcome> {
   const { origin, leader, replica } = load.times;
-  const workUs = origin.transaction + leader.part + replica.part + load.keys * (origin.key + leader.key + replica.key);
+  const perLeaderUs = origin.leader + leader.part + leader.unlock + OTHER_REPLICAS * replica.part;
+  const perKeyUs = origin.key + leader.key + OTHER_REPLICAS * replica.key;
+  const workUs = origin.transaction + load.leaders * perLeaderUs + load.keys * perKeyUs;
   const speed = Math.max(1, workUs / WORK_US_MAX);
-  const outcome = await simulateFast({ ...load, times: scaled(load.times, 1 / speed) });
+  const outcome = await simulateFast({ ...load, times: scaled(load.times, 1 / speed) }, Math.ceil(DELAY_US / speed));
   return { ...outcome, rate: outcome.rate / speed };
 }
 
-async function simulateFast(load: SimulatedLoad): Promise<SimulatedOutcome> {
+async function simulateFast(load: SimulatedLoad, delayUs: number): Promise<SimulatedOutcome> {
   const { nodes, times, clients, measured } = load;
   const random = new Prng(load.seed);
   const processors = new Map<Machine, Processor>();
@@ -63,7 +66,7 @@ async function simulateFast(load: SimulatedLoad): Promise<SimulatedOutcome> {
     nodes,
     random,
     partitionCount: PARTITIONS,
-    delayUs: DELAY_US,
+    delayUs,
     tampering: {
       world: (machine, world) => {
         const processor = new Processor(small.scheduler, machine.incarnation);

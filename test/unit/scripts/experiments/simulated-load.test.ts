@@ -39,3 +39,10 @@ test('timings from a very slow machine lower throughput without failing transact
   t.is(slow.failed, 0);
   t.true(Math.abs(crowded.rate / slow.rate / 300 - 1) < 0.3, `${crowded.rate} and ${slow.rate} a second`);
 });
+
+test('a high cost per leader lowers throughput without failing transactions', async (t) => {
+  const times = { ...LOAD.times, origin: { ...LOAD.times.origin, leader: 200_000 } };
+  const slow = await simulateLoad({ ...CROWDED, leaders: 4, times });
+  t.is(slow.failed, 0);
+  t.true(slow.rate < crowded.rate / 100);
+});
