@@ -5,6 +5,7 @@ import { SMALL_ELEMENTS_MAX } from './collections/limits.js';
 import type { CoreOptions } from './core.js';
 import { Core } from './core.js';
 import { Counters } from './counters.js';
+import { LinkMerges } from './executor/link-merges.js';
 import type { Failure } from './failure.js';
 import { PortRegistry } from './membership/client-ports.js';
 import { clockHandshake } from './membership/clocks/clock-message.js';
@@ -29,6 +30,7 @@ import { queryOrRelay, serveOnBehalf, serveRelay } from './quorum/eligibility/re
 import { HedgeQueue } from './quorum/hedge.js';
 import { placementOf } from './quorum/key-placement.js';
 import { serveSameVersions } from './quorum/same-versions.js';
+import { SiteView } from './quorum/site-view.js';
 import { WritesInFlight } from './quorum/writes-in-flight.js';
 import { AntiEntropy } from './repair/anti-entropy/anti-entropy.js';
 import { CatchUp } from './repair/anti-entropy/catch-up.js';
@@ -76,6 +78,7 @@ import { ScanResponder } from './services/scan/scan-responder.js';
 import { KeyWindows } from './services/scan/windows.js';
 import { Tracking } from './services/tracking/tracking.js';
 import { type WaitOptions, waitForReplicas } from './services/wait-for-replicas.js';
+import { Sites } from './sites/sites.js';
 import { loadStartupState, type StartupState } from './startup.js';
 import type { GatedStore } from './storage/disk/gated-store.js';
 import type { Identity } from './storage/disk/identity.js';
@@ -151,6 +154,8 @@ export class ClusterNode {
   /** The source and progress of replication from an external Redis server. */
   readonly following: ReplicatedConfig;
   readonly strict: Strict;
+  /** Replication to other sites. Undefined unless `NodeOptions.site` is set. */
+  readonly sites: Sites | undefined;
   readonly readiness: Readiness;
   /** The partitions that this node reports as its own when a client queries every node. */
   readonly leadership: Leadership;
@@ -185,6 +190,7 @@ export class ClusterNode {
     await node.validator.prepare();
     await node.rebalancer?.prepare();
     if (options.listen !== undefined) await node.#service.listen(options.listen);
+    if (node.sites !== undefined) await node.sites.listen();
     node.#leaders.start(() => preloader.isRecovering);
     node.#upgrade.watch(node.peers);
     node.peers.start();
@@ -313,7 +319,9 @@ export class ClusterNode {
       throttle: this.#throttle,
     };
     this.hints = new HintedHandoff(handoff, { bytesMax: options.hintBytesMax, windowMs: options.hintWindowMs });
+    const site = new SiteView(options.tombstoneGraceMs, (actor) => this.#isMember(actor));
     const quorum: QuorumDependencies = {
+      site,
       world,
       replica: this.replica,
       identity,
@@ -331,7 +339,8 @@ export class ClusterNode {
       objectBytesMax: wire.frameBytesMax / OBJECTS_PER_FRAME,
       getLatency: this.#throttle.wrapRecorder(world.latencies.recorder('coordinator get')),
       putLatency: this.#throttle.wrapRecorder(world.latencies.recorder('coordinator put')),
-      isMember: (actor) => this.#isMember(actor),
+      // Any unknown actor may belong to another site.
+      isMember: (actor) => site.isLinked || this.#isMember(actor),
     };
     this.#quorum = quorum;
     const forwarding = {
@@ -405,7 +414,7 @@ export class ClusterNode {
       options.evictionPolicy,
     );
     this.reaper = new TombstoneReaper(
-      { world, hybridClock, replica, routes, keyspaces, throttle: this.#throttle, rounds },
+      { world, hybridClock, replica, routes, keyspaces, throttle: this.#throttle, rounds, site },
       tombstoneGraceMs,
       ageMs,
     );
@@ -441,7 +450,28 @@ export class ClusterNode {
     this.leadership = new Leadership(world, routes, keyspaces.of('').n);
     const gossip = membership instanceof GossipMembership ? membership : undefined;
     const clockRounds = new ClockSync(world, this.clock, hybridClock, this.peers);
+    this.sites =
+      options.site &&
+      new Sites(
+        {
+          ...shares,
+          quorum,
+          store,
+          membership,
+          forest,
+          options: options.site,
+          queries: this.queries,
+          throttle: this.#throttle,
+          merges: new LinkMerges(quorum, core.routing.table),
+          reaping: local,
+          valueBytesMax: options.valueBytesMax,
+          obstacle: () => (isEvicting() ? 'evicts keys' : this.strict.isOn ? 'has strict keys' : undefined),
+        },
+        stored.sites,
+      );
+    rounds.otherSites = this.sites?.reaping;
     this.#tasks = [
+      ...(this.sites === undefined ? [] : [this.sites]),
       clockRounds,
       this.hints,
       orphanSweep,

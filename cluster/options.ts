@@ -6,6 +6,7 @@ import type { MembershipPlan } from './membership/plan.js';
 import type { KeyspaceRow } from './placement/keyspaces/keyspaces.js';
 import type { PeerAddress } from './ports/transport.js';
 import type { NodeId } from './ring/ring.js';
+import type { SiteOptions } from './sites/site-node.js';
 import type { EvictionPolicy } from './storage/cache/eviction-policy.js';
 import type { ActorId } from './versioning/actor.js';
 import { frameBytesMax, SILENT_MAX_MS } from './wire/limits.js';
@@ -60,6 +61,8 @@ export interface NodeOptions {
   readonly smallElementsMax?: number;
   /** Maximum elements of large collections loaded in memory. Unlimited by default. */
   readonly loadedElementsMax?: number;
+  /** Set if the cluster can be linked to other sites. */
+  readonly site?: SiteOptions | undefined;
   /** Rate limits for background work. */
   readonly background: RateOptions;
 }

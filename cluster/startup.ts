@@ -17,6 +17,8 @@ import { loadConfigState } from './replicated-config/config-row.js';
 import type { ConfigState } from './replicated-config/config-state.js';
 import type { StoredDatabases } from './replicated-config/databases/database-message.js';
 import { loadDatabases } from './replicated-config/databases/database-row.js';
+import { loadSiteState } from './sites/registry.js';
+import { type SiteState, UNLINKED } from './sites/site-state.js';
 import { loadCounters, startAfter } from './storage/disk/counter-watermark.js';
 import { GatedStore } from './storage/disk/gated-store.js';
 import { Identity } from './storage/disk/identity.js';
@@ -38,9 +40,11 @@ export interface StartupState {
   readonly keyspaces: Keyspaces;
   readonly forest: MerkleForest;
   readonly recovered: RecoveredRows;
-  readonly stored: { readonly databases: StoredDatabases; readonly strict: StrictRows } & Readonly<
-    Record<'libraries' | 'users' | 'configuredUsers' | 'following' | 'strictRules', ConfigState>
-  >;
+  readonly stored: {
+    readonly databases: StoredDatabases;
+    readonly strict: StrictRows;
+    readonly sites: SiteState;
+  } & Readonly<Record<'libraries' | 'users' | 'configuredUsers' | 'following' | 'strictRules', ConfigState>>;
   readonly upgrade: Upgrade;
   /** Used instead of the store if possibly stale rows may have to be quarantined. */
   readonly heldBack: GatedStore | undefined;
@@ -80,6 +84,7 @@ export async function loadStartupState(machine: World, store: Store, options: No
   const stored = {
     strict,
     strictRules,
+    sites: options.site === undefined ? UNLINKED : await loadSiteState(store),
     databases: await loadDatabases(store, world.log),
     libraries: await loadConfigState(store, 'libraries'),
     users: await loadConfigState(store, 'users'),

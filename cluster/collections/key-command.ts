@@ -46,8 +46,8 @@ export function runToCompletion<T>(work: Work<T>): T {
 export interface KeyContext extends DotSource {
   readonly nowMs: number;
   /**
-   * The position of the key's leader in the preference list. Leaders on different sides of a network partition have
-   * different positions.
+   * The position of the key's leader in the preference list, offset by its site's number. Leaders at different sites,
+   * or on different sides of a network partition, have different positions.
    */
   readonly position: number;
   /** Whether the key holds a many-row collection. */

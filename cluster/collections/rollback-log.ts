@@ -7,9 +7,12 @@
 import { copyOf } from '../bytes/short-bytes.js';
 import type { Element } from '../versioning/collection.js';
 import type { Dot } from '../versioning/object.js';
+import type { SiteId } from '../versioning/site-groups.js';
 import type { Sums } from '../versioning/sums.js';
 
 export interface DotSource {
+  /** Set if the site has links. */
+  readonly siteId?: SiteId | undefined;
   nextDot(): Dot;
 }
 

@@ -252,7 +252,7 @@ export class Batch {
     // Never backdate on a fallback, where an object's age decides whether it is handed off, or for a strict key, where
     // it decides whether the key is reread.
     const isBackdated =
-      datedBackUs !== undefined && this.strict === undefined && slot.position < placementOf(quorum, address).n;
+      datedBackUs !== undefined && this.strict === undefined && slot.leaderPosition < placementOf(quorum, address).n;
     const object = slot.successor(
       before,
       context,

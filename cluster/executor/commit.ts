@@ -11,7 +11,6 @@
  * The write starts synchronously if all rows are in memory and no other node takes part. Converting a collection to
  * many rows, loading rows, or a very large change makes it asynchronous.
  */
-
 import assert from 'node:assert/strict';
 import { chunksOf } from '../bytes/chunks.js';
 import { clockAfter } from '../collections/data-type.js';
@@ -391,7 +390,8 @@ export class Commit implements BatchListener {
     const { object, held } = slot;
     assert(object !== null && held.newest !== undefined, 'rows are written without a header');
     const sinceCounter = slot.nextDot().counter - clockCounter(object, slot.key.actor);
-    if (sinceCounter > HEADER_REFRESH_MS * COUNTERS_PER_MS) {
+    // With links, every commit does so, because any deletion at another site may be concurrent.
+    if (slot.siteId !== undefined || sinceCounter > HEADER_REFRESH_MS * COUNTERS_PER_MS) {
       const { expiryMs, value } = held.newest;
       const failure = this.batch.replace(slot, { tombstone: false, kind: LARGE, expiryMs, value });
       if (failure !== undefined) return failure;

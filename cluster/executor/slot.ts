@@ -22,13 +22,19 @@ import type { UpdateEnv } from '../updates/update-kind.js';
 import type { ActorId } from '../versioning/actor.js';
 import { readActor } from '../versioning/actor.js';
 import type { ObjectBytes } from '../versioning/codec.js';
+import { clockIn } from '../versioning/codec.js';
 import type { Written } from '../versioning/encoded.js';
 import { newestKind, siblingCount } from '../versioning/encoded.js';
+import { COUNTERS_PER_MS } from '../versioning/hybrid-clock.js';
 import { LARGE } from '../versioning/kinds.js';
 import type { Dot, VersionVector } from '../versioning/object.js';
+import { joinClocks } from '../versioning/object.js';
+import type { SiteId } from '../versioning/site-groups.js';
 import type { Peer } from '../wire/peer.js';
 import { SYNC_ENCODE_MAX } from './limits.js';
 import type { LockedKey } from './locked-key.js';
+
+const POSITIONS_PER_SITE = 4096;
 
 export class Slot implements KeyContext, LargeKey {
   readonly address: Address;
@@ -77,7 +83,15 @@ export class Slot implements KeyContext, LargeKey {
     return this.#actorId;
   }
 
+  get siteId(): SiteId | undefined {
+    return this.quorum.site.id;
+  }
+
   get position(): number {
+    return this.quorum.site.number * POSITIONS_PER_SITE + this.leaderPosition;
+  }
+
+  get leaderPosition(): number {
     if (this.#position < 0) {
       const { targets } = placementOf(this.quorum, this.address);
       this.#position = Math.max(
@@ -121,6 +135,12 @@ export class Slot implements KeyContext, LargeKey {
     return manyRows !== undefined && manyRows.log.length > SYNC_ENCODE_MAX && this.isManyRows;
   }
 
+  /** Whether the header or the rows show recent writes by another site, of which some may not have arrived. */
+  awaitsRemoteRows(): boolean {
+    const { site } = this.quorum;
+    return site.isLinked && this.object !== null && site.mayLackRows(joinClocks(clockIn(this.object), this.rowClock));
+  }
+
   nextDot(): Dot {
     return { actor: this.actorId, counter: this.quorum.hybridClock.next() };
   }
@@ -154,12 +174,16 @@ export class Slot implements KeyContext, LargeKey {
   }
 
   updateContext(): UpdateEnv {
-    const { keyspaces } = this.quorum;
+    const { hybridClock, keyspaces, site } = this.quorum;
     return {
       nowMs: this.nowMs,
       newestDecides: keyspaces.ofRow(this.address).reconcile === 'newest',
       actor: this.actorId,
       absentEpoch: this.key.absentEpoch,
+      site: site.id && {
+        id: site.id,
+        reapedBefore: Math.max(1, hybridClock.nowUs() - site.tombstoneGraceMs * COUNTERS_PER_MS),
+      },
       elementsSeen: () => this.rowClock,
     };
   }

@@ -180,7 +180,7 @@ export class Tx implements Keys {
     const { object } = slot;
     let outcome: UpdateOutcome | undefined;
     if (ranSince !== undefined) outcome = applyRetry(object, change, slot.updateContext(), ranSince);
-    else if (change.kind === 'increment')
+    else if (change.kind === 'increment' && (object !== null || slot.siteId === undefined))
       outcome = tryFastIncrement(object, change, slot.key.actor, this.#nowMs, slot.key.absentEpoch);
     if (ranSince === undefined) outcome ??= applyUpdate(object, change, slot.updateContext());
     if (outcome === undefined) return PREVIOUS_UNKNOWN;
@@ -290,6 +290,7 @@ export class Tx implements Keys {
       else if (live.isChanged) failure = batch.replace(slot, live.encode(), live.lastDot.counter);
     } else if (!staysLive && live instanceof ManyRows) {
       if (batch.strict === undefined && batch.deps.large.sync.mayLackRows(slot.address)) return reply;
+      if (slot.awaitsRemoteRows()) return reply;
       // Delete the empty collection. This can also follow a read, if all elements have expired or a concurrent deletion
       // has hidden them.
       failure = batch.replace(slot, {

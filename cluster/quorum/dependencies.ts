@@ -15,6 +15,7 @@ import type { ActorId } from '../versioning/actor.js';
 import type { HybridClock } from '../versioning/hybrid-clock.js';
 import type { LeaderView } from './eligibility/leader-view.js';
 import type { HedgeQueue } from './hedge.js';
+import type { SiteView } from './site-view.js';
 import type { WritesInFlight } from './writes-in-flight.js';
 
 /** Records which nodes have missed writes of which keys, for hinted handoff. */
@@ -69,6 +70,7 @@ export interface WriteDependencies extends PlacementDependencies, VersioningDepe
   readonly world: World;
   readonly hints: HintKeeper;
   readonly writes: WritesInFlight;
+  readonly site: SiteView;
   readonly leaders: LeaderView;
   readonly putLatency: LatencyRecorder;
 }

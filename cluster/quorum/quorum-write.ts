@@ -254,6 +254,7 @@ export class QuorumWrite implements PutHandler, WriteWaiter, LoadWaiter {
    * request, for example under load; a fallback is then used only if W cannot be reached without it.
    */
   #missed(id: NodeId, failed: boolean): void {
+    this.node.site.onMissed(id);
     const primary = this.#fallbacks?.primaryOf.get(id) ?? id;
     const { targets } = this.placement;
     const position = targets.findIndex((target) => target.id === primary);

@@ -35,6 +35,8 @@ export interface Policy {
    * it.
    */
   readonly merges?: boolean;
+  /** Only with `merges`: see `RowGroup`. */
+  readonly isFromLink?: boolean;
   /** The `final` objects may be stored one by one, so a crash can leave only some of them. */
   readonly isSeparable?: boolean;
   /** Called when the local replica has accepted `count` rows, before the write is acknowledged. */

@@ -73,13 +73,14 @@ export class WrittenObjects {
     const { replica } = this.node;
     const rows = this.rows;
     const merges = this.policy.merges === true;
-    if (rows.length === 1) {
+    const { isFromLink } = this.policy;
+    if (rows.length === 1 && isFromLink !== true) {
       const { address } = rows[0];
       if (merges) return replica.merge(address, this.all[0], durability, waiter);
       return replica.store(address, this.all[0], durability, waiter);
     }
     const isAtomic = !merges && this.policy.isSeparable !== true && rows.some(({ final }) => final !== undefined);
-    this.#group = { addresses: rows.map(({ address }) => address), objects: this.all, isAtomic };
+    this.#group = { addresses: rows.map(({ address }) => address), objects: this.all, isAtomic, isFromLink };
     replica.prefetcher.rewind();
     if (merges) return mergeTogether(replica, this.#group, durability, waiter);
     return replica.writeTogether(this.#group, false, durability, waiter);

@@ -6,6 +6,8 @@ export interface RowGroup {
   readonly objects: readonly Buffer[];
   /** Whether the write must be atomic in the store too. It is always atomic in memory. */
   readonly isAtomic: boolean;
+  /** Whether the rows come from another site, and so must not be sent on to other sites. */
+  readonly isFromLink?: boolean | undefined;
 }
 
 export function rowGroupOf(

@@ -177,6 +177,11 @@ export class Peer implements ConnectionOwner, MonitoredLink {
     return Math.max(this.gets.recentUs(), nowUs - this.table.oldestStartUs());
   }
 
+  /** Returns the age of the oldest in-flight request, or 0 if there is none. */
+  unansweredUs(nowUs: number): number {
+    return Math.max(0, nowUs - this.table.oldestStartUs());
+  }
+
   /** Returns the round-trip time of the latest reply of any kind, or 0 before the first. */
   roundTripUs(): number {
     return this.lastRoundTripUs;

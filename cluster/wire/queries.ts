@@ -41,6 +41,8 @@ export const QUERY_KIND = {
   outcome: 38,
   programs: 39,
   relayedUpdate: 40,
+  siteState: 41,
+  siteCall: 42,
 } as const;
 
 /**

@@ -29,6 +29,8 @@ import type { OutBuffer } from './out-buffer.js';
 const HEADER_BYTES = TARGET_BYTES + 1;
 const ROW_FIELDS_BYTES = 11;
 const NOT_ATOMIC = 0x80;
+/** See `RowGroup.isFromLink`. */
+const FROM_LINK = 0x20;
 
 /** Returns the length of a PUT_TOGETHER body. */
 export function rowGroupBytes({ addresses, objects }: RowGroup): number {
@@ -43,7 +45,7 @@ export function appendPutTogether(
   out: OutBuffer,
   requestId: number,
   target: NodeId | undefined,
-  { addresses, objects, isAtomic }: RowGroup,
+  { addresses, objects, isAtomic, isFromLink }: RowGroup,
   bodyBytes: number,
   durability: number,
 ): void {
@@ -51,7 +53,7 @@ export function appendPutTogether(
   const { bytes } = out;
   if (target === undefined) bytes.fill(0, at, at + TARGET_BYTES);
   else bytes.write(target, at, TARGET_BYTES, 'hex');
-  bytes[at + TARGET_BYTES] = isAtomic ? durability : durability | NOT_ATOMIC;
+  bytes[at + TARGET_BYTES] = durability | (isAtomic ? 0 : NOT_ATOMIC) | (isFromLink ? FROM_LINK : 0);
   at += HEADER_BYTES;
   for (let i = 0; i < addresses.length; i++) {
     const { partition, db, key } = addresses[i];
@@ -84,6 +86,7 @@ export class RowGroupFields implements RowGroup {
   target: NodeId | undefined;
   durability = 0;
   isFromLeader = false;
+  isFromLink = false;
   addresses: Address[] = [];
   objects: Buffer[] = [];
   isAtomic = true;
@@ -97,7 +100,8 @@ export class RowGroupFields implements RowGroup {
     for (let at = start; at < start + TARGET_BYTES; at++) hasNoTarget &&= bytes[at] === 0;
     this.target = hasNoTarget ? undefined : (bytes.toString('hex', start, start + TARGET_BYTES) as NodeId);
     this.isAtomic = (bytes[start + TARGET_BYTES] & NOT_ATOMIC) === 0;
-    this.durability = bytes[start + TARGET_BYTES] & ~NOT_ATOMIC & ~AS_LEADER;
+    this.durability = bytes[start + TARGET_BYTES] & ~NOT_ATOMIC & ~AS_LEADER & ~FROM_LINK;
+    this.isFromLink = (bytes[start + TARGET_BYTES] & FROM_LINK) !== 0;
     this.isFromLeader = (bytes[start + TARGET_BYTES] & AS_LEADER) !== 0;
     if (this.durability > DURABILITY_MAX) return `unknown durability ${this.durability}`;
     for (let at = start + HEADER_BYTES; at < end; ) {

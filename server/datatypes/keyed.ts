@@ -52,7 +52,7 @@ export class Keyed implements LoadedCollection {
   /** Stores `value`, the result of incrementing the field by `by`. Keeps the field's expiry. */
   increase(name: string, value: Buffer, by: string): void {
     const existing = this.byName.get(name);
-    const sums = addToSums('hash', existing, by, this.#log.dot);
+    const sums = addToSums('hash', existing, by, this.#log.dot, this.#log.source.siteId);
     this.byName.put(this.#log.element(name, value, existing?.expiryMs, sums, existing));
   }
 

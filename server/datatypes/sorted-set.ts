@@ -59,7 +59,7 @@ export class SortedSet implements LoadedCollection {
   /** Stores `score`, the result of incrementing the member by `by`. */
   increase(name: string, score: number, by: number): void {
     const existing = this.byName.get(name);
-    this.#set(name, score, existing, addToSums('zset', existing, String(by), this.#log.dot));
+    this.#set(name, score, existing, addToSums('zset', existing, String(by), this.#log.dot, this.#log.source.siteId));
   }
 
   /** Returns whether the member existed. */

@@ -9,6 +9,7 @@ import type { KeyspaceRow } from '../../cluster/placement/keyspaces/keyspaces.js
 import type { Address } from '../../cluster/ring/address.js';
 import type { NodeId } from '../../cluster/ring/ring.js';
 import type { Partition } from '../../cluster/ring/slots.js';
+import type { SiteOptions } from '../../cluster/sites/site-node.js';
 import { VERSION_MAX } from '../../cluster/wire/versions.js';
 import { keyFunctions } from '../../server/commands/table.js';
 import { commandSetOf } from '../../server/datatypes/key-function.js';
@@ -20,6 +21,7 @@ import type { Scheduler } from './scheduler.js';
 import type { Trace } from './trace.js';
 
 const PORT = 6379;
+export const LINK_PORT = 7400;
 
 /** Retention periods and clock error bounds. */
 export interface Times {
@@ -31,7 +33,9 @@ export interface Times {
 
 export interface ClusterOptions {
   /** Set if the cluster is one of several on a shared network. */
-  readonly site?: { readonly name: string; readonly network: Network } | undefined;
+  readonly site?:
+    | { readonly name: string; readonly network: Network; readonly link?: Partial<SiteOptions> | undefined }
+    | undefined;
   readonly times: Times;
   /** Initial number of nodes. */
   readonly nodes: number;
@@ -239,6 +243,7 @@ export class Cluster {
       evicts,
       flushPeriodMs,
       retireAfterMs,
+      site,
       smallElementsMax,
       protocolVersionMax = VERSION_MAX,
     } = this.#options;
@@ -261,6 +266,13 @@ export class Cluster {
       exchangePeriodMs,
       tombstoneGraceMs: times.tombstoneGraceMs,
       retireAfterMs,
+      site: site && {
+        name: site.name,
+        address: { host, port: LINK_PORT },
+        secrets: ['link secret'],
+        logBytesMax: 2 ** 20,
+        ...site.link,
+      },
       background: { targetMs: 0, rateMin: 500, rateMax: 50_000 },
       ...(this.#options.hasCollections === true && { commands: commandSetOf(keyFunctions) }),
       ...(smallElementsMax !== undefined && { smallElementsMax }),

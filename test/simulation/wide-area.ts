@@ -1,4 +1,5 @@
 /** Several clusters, called sites, that share simulated time and a network with long delays between them. */
+import type { SiteOptions } from '../../cluster/sites/site-node.js';
 import { Network } from './network.js';
 import { Prng } from './prng.js';
 import { GENTLE } from './random-config.js';
@@ -8,6 +9,8 @@ import type { SmallClusterOptions } from './small-cluster.js';
 import { Trace } from './trace.js';
 
 const ROUND_TRIP_MS = { min: 50, max: 200 };
+
+export type SiteSetup = Partial<SmallClusterOptions> & { readonly link?: Partial<SiteOptions> };
 
 export class WideArea {
   readonly network: Network;
@@ -26,7 +29,7 @@ export class WideArea {
   }
 
   /** Starts a site at a random distance from each of the others. */
-  async add(name: string, { keyspaces, nodes = 3, ...options }: Partial<SmallClusterOptions> = {}): Promise<Scenario> {
+  async add(name: string, { keyspaces, nodes = 3, link, ...options }: SiteSetup = {}): Promise<Scenario> {
     const { network } = this;
     for (const other of this.#sites.keys()) {
       network.setDistance(name, other, (this.#random.between(ROUND_TRIP_MS.min, ROUND_TRIP_MS.max) * 1_000) / 2);
@@ -34,7 +37,7 @@ export class WideArea {
     const site = await Scenario.begin(keyspaces, nodes, {
       ...options,
       random: this.#random.fork(),
-      site: { name, network },
+      site: { name, network, link },
     });
     this.#sites.set(name, site);
     return site;

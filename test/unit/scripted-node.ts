@@ -9,6 +9,7 @@ import { Routes } from '../../cluster/placement/routes.js';
 import type { World } from '../../cluster/ports/world.js';
 import type { HintKeeper, QuorumDependencies } from '../../cluster/quorum/dependencies.js';
 import { HedgeQueue } from '../../cluster/quorum/hedge.js';
+import { SiteView } from '../../cluster/quorum/site-view.js';
 import { WritesInFlight } from '../../cluster/quorum/writes-in-flight.js';
 import type { Address } from '../../cluster/ring/address.js';
 import type { NodeId } from '../../cluster/ring/ring.js';
@@ -167,6 +168,7 @@ export class ScriptedNode {
       getLatency: world.latencies.recorder('coordinator get'),
       putLatency: world.latencies.recorder('coordinator put'),
       isMember: () => true,
+      site: new SiteView(0, () => true),
     };
     const coreOptions: CoreOptions = {
       self: membership.self.id,

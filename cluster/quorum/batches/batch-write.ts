@@ -169,6 +169,7 @@ export class BatchWrite implements QueryHandler, WriteWaiter {
   }
 
   #repair(peer: Peer): void {
+    this.#node.site.onMissed(peer.id);
     const { rows, storage } = this.content;
     if (peer.reachable())
       peer.putTogether(IGNORE_RESULT, undefined, rowGroupOf(rows, storage === 'whole'), this.#plan.remote);

@@ -31,6 +31,7 @@ import { clockIn, decodeObject, type ObjectBytes } from '../../versioning/codec.
 import { decodeCollection, decodeSeen } from '../../versioning/collection.js';
 import { newestKind, newestLiveSibling } from '../../versioning/encoded.js';
 import { foldSiblings } from '../../versioning/folded.js';
+import { COUNTERS_PER_MS } from '../../versioning/hybrid-clock.js';
 import { COLLECTION, LARGE } from '../../versioning/kinds.js';
 import { decodeHeader } from '../../versioning/large-collection.js';
 import { type Dot, hasSeen, isLive, type VersionVector } from '../../versioning/object.js';
@@ -43,6 +44,7 @@ import {
   SWEEP_PAUSE_MS,
   SWEEP_PERIOD_MS,
 } from './limits.js';
+import { SettledKeys } from './settled-keys.js';
 
 const NOTHING: VersionVector = new Map();
 
@@ -73,6 +75,9 @@ interface SweepLocks extends Pick<LockDependencies, 'strict' | 'table'> {
 export class ElementSweep extends BackgroundLoop {
   /** The header with which each large collection was last swept. An unchanged header needs no new sweep. */
   #sweptHeaders = new Map<string, Buffer>();
+  readonly #settled: SettledKeys;
+  /** Empty collections whose headers stay until the earlier writes of other sites have arrived. */
+  readonly #emptied = new Map<string, { readonly owner: Address; readonly at: number }>();
 
   constructor(
     private readonly node: QuorumDependencies,
@@ -81,6 +86,7 @@ export class ElementSweep extends BackgroundLoop {
     private readonly throttle: Throttle,
   ) {
     super(node.world.timers);
+    this.#settled = new SettledKeys(node);
   }
 
   protected async run(): Promise<void> {
@@ -148,14 +154,26 @@ export class ElementSweep extends BackgroundLoop {
       const owners = elements.owners();
       const names = new Set(owners.map(({ name }) => name));
       this.#sweptHeaders = new Map([...this.#sweptHeaders].filter(([name]) => names.has(name)));
+      this.#settled.retain(names);
       for (const owner of owners) {
         if (this.#isLeader(owner) && !(await this.#isCleanLocally(owner))) await this.#sweep(owner);
         if (this.pause.isStopped) return;
       }
       if (!isDue) continue;
       waitedMs = 0;
-      // A large collection whose elements have all expired still has a header to delete.
-      for (const owner of elements.takeEmptied()) if (this.#isLeader(owner)) await this.#deleteIfEmpty(owner);
+      await this.#sweepEmptied();
+    }
+  }
+
+  /** A large collection whose elements have all expired, or were removed at several sites, still has a header. */
+  async #sweepEmptied(): Promise<void> {
+    const { hybridClock, replica, site } = this.node;
+    for (const owner of replica.elements.takeEmptied())
+      this.#emptied.set(owner.name, { owner, at: hybridClock.nowUs() });
+    for (const [name, { owner, at }] of this.#emptied) {
+      if (at >= site.horizon) continue;
+      this.#emptied.delete(name);
+      if (this.#isLeader(owner)) await this.#deleteIfEmpty(owner);
     }
   }
 
@@ -299,12 +317,17 @@ export class ElementSweep extends BackgroundLoop {
     hidden: VersionVector,
     isFirst: boolean,
   ): ((dot: Dot, name: string) => boolean) | undefined {
-    const { hybridClock, replica, world } = this.node;
+    const { hybridClock, replica, site, world } = this.node;
     const nowMs = world.clock.nowMs();
     // Counters may differ widely from wall-clock time, so get their age from the hybrid clock.
     const ageMs = (counter: number): number => hybridClock.ageMs(counter);
-    const isLate = (dot: Dot): boolean => awaitsHeader(hidden, dot) && ageMs(dot.counter) > STAGED_MS_MAX;
+    const isLate = (dot: Dot): boolean =>
+      awaitsHeader(hidden, dot) &&
+      ageMs(dot.counter) > STAGED_MS_MAX &&
+      dot.counter + STAGED_MS_MAX * COUNTERS_PER_MS < site.horizon;
     const [newest] = header === null ? [] : foldSiblings(decodeObject(header).siblings, nowMs);
+    const hidesByClock = newest?.tombstone ? newest.value.length > 0 : newest?.kind === LARGE && isLive(newest, nowMs);
+    if (!hidesByClock && !this.#settled.isSettled(owner, header, !isFirst)) return undefined;
     if (newest === undefined) {
       // Rows created by splitting a one-row collection keep their old dots, so only the newest row shows how long the
       // header has been missing.

@@ -22,6 +22,9 @@ import {
 } from './reap-request.js';
 
 export class ReapingRounds {
+  /** Set if this node can be linked to other sites. */
+  otherSites: { agreed(round: number, candidates: readonly Candidate[]): Promise<readonly Candidate[]> } | undefined;
+
   constructor(
     private readonly routes: Routes,
     private readonly keyspaces: Keyspaces,
@@ -58,7 +61,9 @@ export class ReapingRounds {
     const [hold, drop] = isEarly ? [ROUND_HELD_YOUNG, ROUND_DROP_YOUNG] : [ROUND_HELD, ROUND_DROP];
     const own = await this.local.runRound(hold, partition, candidates);
     const ownHeld = candidates.filter((_, at) => own[at]);
-    const held = await agreed(hold, partition, primaries, ownHeld);
+    let held = await agreed(hold, partition, primaries, ownHeld);
+    const { otherSites } = this;
+    if (otherSites !== undefined) held = await otherSites.agreed(ROUND_DROP, await otherSites.agreed(ROUND_HELD, held));
     // Check the other nodes after the primaries: once those hold the tombstone, they can no longer spread an older
     // value.
     const others = isEarly ? peersOf(targets.slice(primaryCount)) : [];

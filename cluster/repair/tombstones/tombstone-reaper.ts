@@ -9,10 +9,11 @@ import type { Keyspaces } from '../../placement/keyspaces/keyspaces.js';
 import type { Routes } from '../../placement/routes.js';
 import { StoreError } from '../../ports/store.js';
 import type { World } from '../../ports/world.js';
+import type { SiteView } from '../../quorum/site-view.js';
 import type { Partition } from '../../ring/slots.js';
 import type { ScannedRow } from '../../storage/replica/partition-scan.js';
 import type { Replica } from '../../storage/replica/replica.js';
-import { versionFingerprint } from '../../versioning/encoded.js';
+import { highestCounter, versionFingerprint } from '../../versioning/encoded.js';
 import type { HybridClock } from '../../versioning/hybrid-clock.js';
 import { partOfGrace, SCAN_PERIOD_MAX_MS, SCAN_PERIOD_MIN_MS, SCANS_PER_GRACE } from './limits.js';
 import { type Candidate, splitIntoRequests } from './reap-request.js';
@@ -27,6 +28,7 @@ export interface ReaperDependencies {
   readonly keyspaces: Keyspaces;
   readonly throttle: Throttle;
   readonly rounds: ReapingRounds;
+  readonly site: Pick<SiteView, 'reapableBefore'>;
 }
 
 /** The reaping backlog, for `INFO`. */
@@ -101,7 +103,7 @@ export class TombstoneReaper extends BackgroundLoop {
   }
 
   async #reapPage(partition: Partition, rows: readonly ScannedRow[]): Promise<boolean> {
-    const { throttle, hybridClock, keyspaces, rounds, world } = this.#deps;
+    const { throttle, hybridClock, keyspaces, rounds, site, world } = this.#deps;
     if (!(await throttle.admit('reaping', rows.length)) || this.pause.isStopped) return false;
     const nowMs = world.clock.nowMs();
     const dead: Dead[] = [];
@@ -109,6 +111,7 @@ export class TombstoneReaper extends BackgroundLoop {
       const liveness = livenessOf(record, nowMs);
       if (liveness === 'expired') this.#expired++;
       if (liveness === 'live' || !isReapable(record, nowMs, hybridClock, this.#ageMs)) continue;
+      if (highestCounter(record) >= site.reapableBefore) continue;
       dead.push({ address, fingerprint: versionFingerprint(record), n: keyspaces.ofRow(address).n });
     }
     for (const n of new Set(dead.map((each) => each.n))) {

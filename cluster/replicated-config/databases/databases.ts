@@ -1,5 +1,4 @@
 /** Implements FLUSHDB, FLUSHALL and SWAPDB, and replicates their state to all nodes (../README.md). */
-
 import type { Counters } from '../../counters.js';
 import type { Failure } from '../../failure.js';
 import { DB_COUNT } from '../../ring/address.js';
@@ -75,6 +74,16 @@ export class Databases {
       },
     });
     this.#apply(loaded.state);
+  }
+
+  get current(): DatabaseState {
+    return this.#state.current;
+  }
+
+  /** Merges another site's state. Resolves once all reachable nodes have it on disk. */
+  async adopt(state: DatabaseState): Promise<Failure | undefined> {
+    const joined = joinStates(this.current, state);
+    return joined === this.#state.stored ? undefined : this.#commit(joined);
   }
 
   /** Equals `stamp` once the current state is on disk; undefined until then. */

@@ -161,6 +161,8 @@ export class Replica {
   readonly bulk: BulkWrites;
   /** Prefetches the keys of a batch of upcoming requests. */
   readonly prefetcher: KeyPrefetcher;
+  /** Tells write listeners that the row comes from another site. */
+  isMergingFromLink = false;
   /** A value with a later expiry cannot have expired yet, so reading it needs no clock check. */
   #soonMs = Number.POSITIVE_INFINITY;
   #refusedWrites = 0;
@@ -447,8 +449,12 @@ export class Replica {
   ): StoreResult | undefined {
     const refused = this.#refusal();
     if (refused !== undefined) return this.#refuse(refused, waiter);
-    if (this.bulk.isBulk(rows)) return this.bulk.write(rows, merges, durability, waiter, stored);
-    return this.#writeCached(rows, merges, durability, waiter);
+    this.isMergingFromLink = rows.isFromLink === true;
+    const result = this.bulk.isBulk(rows)
+      ? this.bulk.write(rows, merges, durability, waiter, stored)
+      : this.#writeCached(rows, merges, durability, waiter);
+    this.isMergingFromLink = false;
+    return result;
   }
 
   /** Like a merging `writeTogether`, but never uses a bulk write, so the rows stay cached. Requires `canBuffer`. */
@@ -574,7 +580,7 @@ export class Replica {
   }
 
   /** Sets the listener for `purpose`, called synchronously for each written row. Undefined removes it. */
-  onKeyWritten(purpose: 'waiting' | 'tracking' | 'sizes', written: KeyWritten | undefined): void {
+  onKeyWritten(purpose: 'waiting' | 'tracking' | 'sizes' | 'sites', written: KeyWritten | undefined): void {
     this.#writer.setListener(purpose, written);
   }
 

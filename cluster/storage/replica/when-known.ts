@@ -46,8 +46,8 @@ export function mergeTogether(
 ): StoreResult {
   const result = replica.writeTogether(rows, true, durability, waiter);
   if (result !== undefined) return result;
-  const { addresses, objects, isAtomic } = rows;
-  const copies = { addresses, objects: objects.map((object) => Buffer.from(object)), isAtomic };
+  const { addresses, objects, isAtomic, isFromLink } = rows;
+  const copies = { addresses, objects: objects.map((object) => Buffer.from(object)), isAtomic, isFromLink };
   const merge = (stored?: StoredRows): boolean => {
     const later = replica.writeTogether(copies, true, durability, waiter, stored);
     if (later === STORED) waiter.stored(undefined);

@@ -171,7 +171,7 @@ export class ReapingNode {
       throttle: this.throttle,
       rounds: new ReapingRounds(routes, this.keyspaces, local),
     };
-    return new TombstoneReaper(parts, GRACE_MS, AGE_MS);
+    return new TombstoneReaper({ ...parts, site: { reapableBefore: Number.POSITIVE_INFINITY } }, GRACE_MS, AGE_MS);
   }
 
   /** Restarts the node from its disk. */

@@ -1,0 +1,39 @@
+/**
+ * A header and its rows cross a link in any order, so rows that look obsolete may only be waiting for their header. A
+ * key is *settled* if it has not changed while all earlier writes of other sites arrived.
+ */
+
+import type { QuorumDependencies } from '../../quorum/dependencies.js';
+import type { Address } from '../../ring/address.js';
+import type { ObjectBytes } from '../../versioning/codec.js';
+import { newestLiveSibling, versionFingerprint } from '../../versioning/encoded.js';
+
+interface Observation {
+  readonly header: string;
+  readonly checksum: number | undefined;
+  readonly at: number;
+}
+
+export class SettledKeys {
+  readonly #observed = new Map<string, Observation>();
+
+  constructor(private readonly node: Pick<QuorumDependencies, 'hybridClock' | 'replica' | 'site' | 'world'>) {}
+
+  /** With `isSweeping`, changes to the rows are ignored, because the sweep itself causes them. */
+  isSettled(owner: Address, object: ObjectBytes | null, isSweeping: boolean): boolean {
+    const { hybridClock, replica, site, world } = this.node;
+    if (!site.isLinked) return true;
+    const header =
+      object === null ? '' : `${versionFingerprint(object)} ${newestLiveSibling(object, world.clock.nowMs())}`;
+    const checksum = replica.elements.knownSummary(owner)?.sum;
+    const before = this.#observed.get(owner.name);
+    if (before?.header === header && (isSweeping || before.checksum === checksum)) return before.at < site.horizon;
+    this.#observed.set(owner.name, { header, checksum, at: hybridClock.nowUs() });
+    return false;
+  }
+
+  /** Forgets all keys except those with these address names. */
+  retain(names: ReadonlySet<string>): void {
+    for (const name of this.#observed.keys()) if (!names.has(name)) this.#observed.delete(name);
+  }
+}

@@ -1,0 +1,173 @@
+/** The calls of the link protocol. Codes are never reused. Rows carry no partition, because the rings of sites differ. */
+import { MalformedFields } from '../bytes/byte-fields.js';
+import {
+  BYTES,
+  type Codec,
+  enumOf,
+  FLAG,
+  fieldsOf,
+  listOf,
+  mapOf,
+  maybe,
+  NO_FIELDS,
+  TEXT,
+  U8,
+  U16,
+  U32,
+  U64,
+  UTF8,
+  where,
+} from '../bytes/codecs.js';
+import type { PeerAddress } from '../ports/transport.js';
+import type { FinalRow } from '../quorum/write-all.js';
+import { type Candidate, ROUND_DROP, ROUND_HELD } from '../repair/tombstones/reap-request.js';
+import {
+  decodeDatabaseRequest,
+  encodeDatabaseRequest,
+  IMMEDIATELY,
+} from '../replicated-config/databases/database-message.js';
+import type { DatabaseState } from '../replicated-config/databases/database-state.js';
+import { Address, isElement, nameAt, ownerKey } from '../ring/address.js';
+import type { NodeId } from '../ring/ring.js';
+import { partitionOf, SLOT_COUNT, type Slot, slotOf } from '../ring/slots.js';
+import { highestCounter } from '../versioning/encoded.js';
+import { COUNTER_MAX } from '../versioning/hybrid-clock.js';
+import type { SiteId } from '../versioning/site-groups.js';
+import { keyError } from '../wire/limits.js';
+import { OBJECT, PARTITION } from '../wire/row-fields.js';
+import type { Call } from './rpc.js';
+import {
+  LINK_ADDRESSES,
+  LINK_TOKEN,
+  type LinkToken,
+  PARTITION_COUNT,
+  SITE_ID,
+  SITE_TABLE,
+  type SiteTable,
+} from './site-state.js';
+
+/** What admission must know about a node or a whole site. */
+export interface Survey {
+  readonly name: string;
+  readonly partitionCount: number;
+  readonly addresses: readonly PeerAddress[];
+  readonly settings: string;
+  readonly hasRows: boolean;
+  readonly databases: DatabaseState;
+}
+
+/** The first message on a connection in each direction. It is repeated whenever its content changes. */
+export interface Greeting {
+  readonly from: SiteId;
+  readonly to: SiteId;
+  readonly token: LinkToken;
+  readonly table: SiteTable;
+  readonly settings: string;
+  readonly databases: DatabaseState;
+  readonly time: Buffer;
+}
+
+/** Hybrid times before which all acknowledged writes have crossed a link. 0 if unknown. */
+export interface LinkProgress {
+  sent: number;
+  received: number;
+  /** The other site's writes have reached all sites. */
+  spread: number;
+}
+
+export interface LinkReport extends LinkProgress {
+  /** The reporting node has sent its share of the writes before this time. */
+  readonly done: number;
+  readonly isConnected: boolean;
+}
+
+export interface NodeReport {
+  readonly process: number;
+  /** Each write that the node began before this hybrid time has reached its replicas, or they are among `suspects`. */
+  readonly stamp: number;
+  readonly suspects: readonly NodeId[];
+  /** A digest of the view from which the node has derived its share. */
+  readonly view: string;
+  readonly links: ReadonlyMap<SiteId, LinkReport>;
+}
+
+const DATABASES: Codec<DatabaseState> = {
+  write: (to, state) => to.bytes(encodeDatabaseRequest({ when: IMMEDIATELY, state })),
+  read(from) {
+    const request = decodeDatabaseRequest(from.bytes());
+    if (request === undefined) throw new MalformedFields('invalid database state');
+    return request.state;
+  },
+};
+const SURVEY = fieldsOf<Survey>({
+  name: UTF8,
+  partitionCount: PARTITION_COUNT,
+  addresses: LINK_ADDRESSES,
+  settings: UTF8,
+  hasRows: FLAG,
+  databases: DATABASES,
+});
+const GREETING = fieldsOf<Greeting>({
+  from: SITE_ID,
+  to: SITE_ID,
+  token: LINK_TOKEN,
+  table: SITE_TABLE,
+  settings: UTF8,
+  databases: DATABASES,
+  time: BYTES,
+});
+const REPORT = fieldsOf<NodeReport>({
+  process: U32,
+  stamp: U64,
+  suspects: listOf(TEXT as Codec<NodeId>),
+  view: TEXT,
+  links: mapOf(SITE_ID, fieldsOf<LinkReport>({ sent: U64, received: U64, spread: U64, done: U64, isConnected: FLAG })),
+});
+const SLOT = where(U16 as Codec<Slot>, (slot) => slot < SLOT_COUNT, 'invalid slot');
+const VERSIONED = where(OBJECT, (object) => highestCounter(object) <= COUNTER_MAX, 'impossible timestamp');
+
+function addressByKey(partitionCount: number): Codec<Address> {
+  return {
+    write: (to, { db, key }) => to.u8(db).text(key),
+    read(from) {
+      const row = { db: from.u8(), key: from.text() };
+      const error =
+        isElement(row) && nameAt(row.key) > row.key.length ? 'truncated element key' : keyError(row.db, row.key.length);
+      if (error !== undefined) throw new MalformedFields(error);
+      return new Address(partitionOf(slotOf(Buffer.from(ownerKey(row), 'latin1')), partitionCount), row.db, row.key);
+    },
+  };
+}
+
+function call<Q, R>(code: number, request: Codec<Q>, response: Codec<R>): Call<Q, R> {
+  return { code, request, response };
+}
+
+export type SiteCalls = ReturnType<typeof siteCalls>;
+
+/** A node that receives a call over a link answers for its site, often by repeating the call at other nodes. */
+export function siteCalls(partitionCount: number) {
+  const address = addressByKey(partitionCount);
+  const versions = listOf(fieldsOf<Candidate>({ address, fingerprint: U32 }));
+  return {
+    /** An empty response means that the caller's site was removed. */
+    greet: call(1, GREETING, maybe(GREETING)),
+    join: call(2, fieldsOf({ survey: SURVEY, merges: FLAG }), GREETING),
+    survey: call(3, NO_FIELDS, SURVEY),
+    /** Responds with a digest of the greeting. */
+    marker: call(4, fieldsOf({ sent: U64, spread: U64, time: BYTES }), TEXT),
+    /** Responds with the refused rows. */
+    merge: call(5, listOf(fieldsOf<FinalRow>({ address, object: VERSIONED })), listOf(address)),
+    /** Responds with the root or the leaves of the Merkle tree of a slot range. */
+    tree: call(6, fieldsOf({ first: SLOT, last: SLOT, withLeaves: FLAG }), BYTES),
+    /** Responds with the rows whose versions differ. */
+    offer: call(7, versions, listOf(address)),
+    /** Responds with the candidates that were not confirmed. */
+    reap: call(8, fieldsOf({ round: enumOf<number>([ROUND_HELD, ROUND_DROP]), candidates: versions }), listOf(address)),
+    now: call(9, NO_FIELDS, U64),
+    // The remaining calls are used only within a site.
+    report: call(10, REPORT, NO_FIELDS),
+    relay: call(11, fieldsOf({ site: SITE_ID, bytes: BYTES }), BYTES),
+    localTree: call(12, fieldsOf({ partition: PARTITION, n: U8, withLeaves: FLAG }), BYTES),
+  };
+}

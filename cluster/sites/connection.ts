@@ -1,0 +1,169 @@
+/**
+ * One connection between two sites. Both ends send a nonce. The dialler then proves that it knows a secret, and the
+ * listener does so in return. After that, calls flow both ways.
+ */
+
+import { createHmac, timingSafeEqual } from 'node:crypto';
+import { FieldWriter, tryDecode } from '../bytes/byte-fields.js';
+import { decode, encode, listOf, rawOf, U8 } from '../bytes/codecs.js';
+import type { Link, LinkEvents } from '../ports/transport.js';
+import type { World } from '../ports/world.js';
+import type { SiteId } from '../versioning/site-groups.js';
+import { FRAME_HEADER_BYTES, FrameDecoder, type FrameHandler } from '../wire/frames.js';
+import { NONCE_BYTES } from '../wire/handshake.js';
+import { CLOSING_TEXT_BYTES_MAX, HANDSHAKE_FRAME_BYTES_MAX } from '../wire/limits.js';
+import { CALL_TIMEOUT_MS, SILENCE_MS } from './limits.js';
+import { LinkError } from './rpc.js';
+
+const FRAME = { hello: 1, proof: 2, request: 3, response: 4, ping: 5, closing: 6 } as const;
+/** Includes the version of the link protocol. */
+const MAGIC = Buffer.from('CTWLINK1');
+const PROOFS = listOf(rawOf(32), U8);
+const EMPTY = Buffer.alloc(0);
+
+export interface LinkEndpoint {
+  readonly world: Pick<World, 'clock' | 'random'>;
+  readonly secrets: readonly string[];
+  readonly frameBytesMax: number;
+  handle(request: Buffer, from: SiteConnection): Promise<Buffer>;
+}
+
+interface PendingCall {
+  readonly startedUs: number;
+  resolve(response: Buffer): void;
+  reject(error: LinkError): void;
+}
+
+export class SiteConnection implements LinkEvents, FrameHandler {
+  /** Set once the other site's greeting is accepted. */
+  site: SiteId | undefined;
+  /** Set while the dialler's greeting is in flight. The listener's calls can arrive before it ends, and must wait. */
+  greeted: Promise<unknown> | undefined;
+  isAuthenticated = false;
+  /** Why the connection is closed. */
+  error: LinkError | undefined;
+  /** Resolves when the handshake has succeeded or failed. */
+  readonly ready: Promise<void>;
+  readonly #link: Link;
+  readonly #decoder = new FrameDecoder(this, HANDSHAKE_FRAME_BYTES_MAX);
+  readonly #pending = new Map<number, PendingCall>();
+  readonly #hello: Buffer;
+  #theirHello: Buffer | undefined;
+  #onReady: () => void = () => undefined;
+  #lastId = 0;
+  #receivedUs: number;
+
+  constructor(
+    private readonly endpoint: LinkEndpoint,
+    private readonly isDialler: boolean,
+    open: (events: LinkEvents) => Link,
+  ) {
+    this.ready = new Promise((resolve) => {
+      this.#onReady = resolve;
+    });
+    this.#hello = Buffer.concat([MAGIC, endpoint.world.random.bytes(NONCE_BYTES)]);
+    this.#receivedUs = this.#nowUs;
+    this.#link = open(this);
+  }
+
+  /** Call only once `ready`. Rejects with `LinkError`. */
+  readonly send = (request: Buffer): Promise<Buffer> =>
+    new Promise((resolve, reject) => {
+      if (this.error !== undefined) return reject(this.error);
+      this.#lastId = (this.#lastId + 1) >>> 0;
+      this.#pending.set(this.#lastId, { startedUs: this.#nowUs, resolve, reject });
+      this.#write(FRAME.request, this.#lastId, request);
+    });
+
+  /** Call every `PING_MS`. */
+  check(): void {
+    const [oldest] = this.#pending.values();
+    if (oldest !== undefined && this.#nowUs - oldest.startedUs > CALL_TIMEOUT_MS * 1000) this.close('a call timed out');
+    this.#closeIfSilent();
+    if (this.isAuthenticated) this.#write(FRAME.ping, 0, EMPTY);
+  }
+
+  close(reason: string): void {
+    if (this.error !== undefined) return;
+    if (this.#theirHello !== undefined) this.#write(FRAME.closing, 0, Buffer.from(reason));
+    this.closed(reason);
+    this.#link.close(reason);
+  }
+
+  opened(): void {
+    this.#write(FRAME.hello, 0, this.#hello);
+  }
+
+  received(chunk: Buffer): void {
+    // Rows that have waited in a socket through a long stall could resurrect deleted keys.
+    this.#closeIfSilent();
+    if (this.isAuthenticated) this.#receivedUs = this.#nowUs;
+    const error = this.error === undefined ? this.#decoder.feed(chunk) : undefined;
+    if (error !== undefined) this.close(error);
+  }
+
+  closed(reason: string): void {
+    this.error ??= new LinkError(reason);
+    for (const { reject } of this.#pending.values()) reject(this.error);
+    this.#pending.clear();
+    this.#onReady();
+  }
+
+  frame(kind: number, id: number, bytes: Buffer, start: number, end: number): string | undefined {
+    const body = Buffer.from(bytes.subarray(start, end));
+    if (kind === FRAME.closing) return body.toString('utf8', 0, CLOSING_TEXT_BYTES_MAX);
+    if (!this.isAuthenticated) return this.#handshake(kind, body);
+    if (kind === FRAME.request) {
+      const handle = (): Promise<Buffer> => this.endpoint.handle(body, this);
+      void (this.greeted?.then(handle, handle) ?? handle()).then((response) =>
+        this.#write(FRAME.response, id, response),
+      );
+    } else if (kind === FRAME.response) {
+      this.#pending.get(id)?.resolve(body);
+      this.#pending.delete(id);
+    } else if (kind !== FRAME.ping) return `unexpected frame ${kind}`;
+    return undefined;
+  }
+
+  #handshake(kind: number, body: Buffer): string | undefined {
+    const prove = (theirs: Buffer): void =>
+      this.#write(FRAME.proof, 0, encode(PROOFS, this.#proofs(this.isDialler, this.#hello, theirs)));
+    if (this.#theirHello === undefined) {
+      const isHello = kind === FRAME.hello && body.length === this.#hello.length && body.indexOf(MAGIC) === 0;
+      if (!isHello) return 'the other end is not a link port';
+      this.#theirHello = body;
+      if (this.isDialler) prove(body);
+      return undefined;
+    }
+    const expected = this.#proofs(!this.isDialler, this.#theirHello, this.#hello);
+    const given = kind === FRAME.proof ? tryDecode(() => decode(PROOFS, body)) : undefined;
+    if (!given?.some((proof) => expected.some((each) => timingSafeEqual(each, proof))))
+      return 'the sites have different link secrets';
+    if (!this.isDialler) prove(this.#theirHello);
+    this.isAuthenticated = true;
+    this.#decoder.frameBytesMax = this.endpoint.frameBytesMax;
+    this.#onReady();
+    return undefined;
+  }
+
+  /** The role is part of the proof, so that a proof cannot be reflected to its author. */
+  #proofs(isDialler: boolean, prover: Buffer, verifier: Buffer): Buffer[] {
+    const text = Buffer.concat([Buffer.of(Number(isDialler)), prover, verifier]);
+    return this.endpoint.secrets.map((secret) => createHmac('sha256', secret).update(text).digest());
+  }
+
+  #closeIfSilent(): void {
+    if (this.#nowUs - this.#receivedUs > SILENCE_MS * 1000) this.close(`no response for ${SILENCE_MS} ms`);
+  }
+
+  #write(kind: number, id: number, body: Buffer): void {
+    if (this.error !== undefined) return;
+    const frame = new FieldWriter(FRAME_HEADER_BYTES + body.length).u32(0).u8(kind).u32(id).raw(body);
+    frame.patchLength(4);
+    this.#link.write(frame.finish());
+  }
+
+  get #nowUs(): number {
+    return this.endpoint.world.clock.monotonicUs();
+  }
+}

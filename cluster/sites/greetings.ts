@@ -1,0 +1,67 @@
+/** Checks the identity and settings of another site, and merges its site table, token, flushes and clock. */
+
+import { createHash } from 'node:crypto';
+import { decodeTime, encodeTime } from '../membership/clocks/clock-message.js';
+import type { Databases } from '../replicated-config/databases/databases.js';
+import type { SiteId } from '../versioning/site-groups.js';
+import type { Greeting } from './calls.js';
+import { LinkError } from './rpc.js';
+import type { SiteNode } from './site-node.js';
+
+export class Greetings {
+  constructor(
+    private readonly node: Pick<SiteNode, 'hybridClock' | 'registry'>,
+    private readonly databases: Pick<Databases, 'adopt' | 'current' | 'stamp'>,
+    /** The settings that must be equal at all sites. */
+    readonly settings: string,
+  ) {}
+
+  greetingFor(to: SiteId): Greeting {
+    const { hybridClock, registry } = this.node;
+    const { id: from, table } = registry.state;
+    return {
+      from,
+      to,
+      table,
+      token: registry.tokenFor(to),
+      settings: this.settings,
+      databases: this.databases.current,
+      time: encodeTime(hybridClock),
+    };
+  }
+
+  /** Equal at both ends of a link if greeting each other would change nothing. */
+  digestFor(site: SiteId): string {
+    const { registry } = this.node;
+    const entries = Array.from(registry.state.table, ([id, { version, isRemoved }]) => `${id} ${version} ${isRemoved}`);
+    return createHash('sha256')
+      .update(`${entries.sort()} ${registry.tokenFor(site).current} ${this.databases.stamp}`)
+      .digest('base64');
+  }
+
+  refusal({ from, to, token, settings }: Greeting): string | undefined {
+    const { registry } = this.node;
+    if (to !== registry.state.id || !registry.links.has(from)) return 'the sites are not linked with each other';
+    const own = registry.tokenFor(from);
+    if (token.current !== own.current && token.current !== own.previous && token.previous !== own.current)
+      return 'the link tokens differ: one of the sites is a copy, or was restored from a backup';
+    return settings === this.settings ? undefined : `the settings differ: ${settings}, and ${this.settings}`;
+  }
+
+  /** Takes effect at once, and resolves when the changes are stored. Rejects with `LinkError`. */
+  async accept({ from, token, table, databases, time }: Greeting): Promise<void> {
+    this.followClock(time);
+    const [failure] = await Promise.all([
+      this.databases.adopt(databases),
+      this.node.registry.update({ table, tokens: new Map([[from, token]]) }),
+    ]);
+    if (failure !== undefined) throw new LinkError('a node could not store a flush or swap');
+  }
+
+  /** A time that is behind may merely have been delayed, so it must not be recorded as a leap. */
+  followClock(bytes: Buffer): void {
+    const { hybridClock } = this.node;
+    const time = decodeTime(bytes);
+    if (time !== undefined && time.us > hybridClock.nowUs()) hybridClock.follow(time.us, time.leaps);
+  }
+}

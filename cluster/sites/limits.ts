@@ -1,0 +1,44 @@
+import assert from 'node:assert/strict';
+
+export const SITES_MAX = 8;
+export const TOKEN_BYTES = 16;
+export const TOKEN_PERIOD_MS = 60_000;
+
+/** The interval of pings and redials, and the silence after which a connection is closed. */
+export const PING_MS = 1_000;
+export const SILENCE_MS = 5_000;
+export const CALL_TIMEOUT_MS = 30_000;
+/** A node that needs longer for a call says so, and is polled. Peer requests would otherwise time out. */
+export const LONG_POLL_MS = 200;
+
+/** How long changes are collected before they are sent. */
+export const SEND_DELAY_MS = 20;
+/** Maximum unacknowledged rows and bytes per node and link. */
+export const WINDOW_ROWS = 4_096;
+export const WINDOW_BYTES = 16 * 2 ** 20;
+/** Estimated memory of a change log entry, without its key. */
+export const LOG_ENTRY_BYTES = 128;
+export const STANDBY_BYTES_MAX = 16 * 2 ** 20;
+/** The receiving site retries rows for about five seconds before it refuses them. */
+export const MERGE_TRIES_MAX = 25;
+export const MERGE_RETRY_MS = 200;
+
+/** The interval of reports and markers. It grows with the site, because each node reports to all others. */
+export function reportPeriodMs(nodeCount: number): number {
+  return Math.max(100, 20 * nodeCount);
+}
+/** A report, or a missed write, counts for this many report periods. */
+export const REPORT_LIFETIME = 20;
+/** Allowance for the difference between hybrid clocks within a site. */
+export const STANDBY_MARGIN_US = 1_000_000;
+/** Allowance for clock differences between sites, and for the time from a write's dot to its acknowledgement. */
+export const HORIZON_MARGIN_US = 5_000_000;
+
+export const EXCHANGE_PERIOD_MS = 600_000;
+export const EXCHANGE_RETRY_MS = 500;
+export const EXCHANGED_PARTITIONS_MAX = 8;
+export const PROGRESS_POLL_MS = 10;
+/** How long the removal of a site waits for the backlog of its link. */
+export const DRAIN_TIMEOUT_MS = 30_000;
+
+assert(2 * PING_MS < SILENCE_MS && MERGE_TRIES_MAX * MERGE_RETRY_MS < CALL_TIMEOUT_MS);

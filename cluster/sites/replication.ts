@@ -1,0 +1,129 @@
+/** Runs a sender and an exchange for each link, sends markers, and keeps the node's `SiteView` up to date. */
+import { encodeTime } from '../membership/clocks/clock-message.js';
+import type { SiteId } from '../versioning/site-groups.js';
+import type { LinkProgress } from './calls.js';
+import { type ChangeLog, heldPartitions } from './change-log.js';
+import type { Greetings } from './greetings.js';
+import { HORIZON_MARGIN_US, reportPeriodMs } from './limits.js';
+import type { Mesh } from './mesh.js';
+import type { Reports } from './reports.js';
+import { asLinkError } from './rpc.js';
+import { Sender } from './sender.js';
+import type { SiteExchange } from './site-exchange.js';
+import type { SiteNode } from './site-node.js';
+
+export class Replication {
+  readonly #exchanges = new Set<Promise<unknown>>();
+  /** The sites with a greeting in flight. */
+  readonly #greeting = new Set<SiteId>();
+  /** This node's position among the primaries of each partition, by N and partition. */
+  #positions = new Map<string, number>();
+
+  constructor(
+    private readonly node: SiteNode,
+    private readonly mesh: Mesh,
+    private readonly greetings: Greetings,
+    private readonly log: ChangeLog,
+    private readonly exchangeFor: (sender: Sender) => SiteExchange,
+  ) {
+    this.#placementsChanged();
+    node.membership.onChange(() => this.#placementsChanged());
+    mesh.on(node.calls.marker, ({ sent, spread, time }, from) => {
+      const progress = log.senders.get(from)?.progress;
+      if (progress !== undefined) {
+        progress.received = Math.max(progress.received, sent);
+        progress.spread = Math.max(progress.spread, spread);
+      }
+      greetings.followClock(time);
+      return greetings.digestFor(from);
+    });
+  }
+
+  async run(reports: Reports): Promise<void> {
+    const { membership, pause, site } = this.node;
+    while (await pause.sleep(reportPeriodMs(membership.nodes().length))) {
+      if (!site.isLinked) continue;
+      reports.runRound();
+      this.log.trim(this.#lowest('sent'));
+      this.#updateView();
+      for (const sender of this.log.senders.values()) {
+        if (!this.mesh.reaches(sender.site)) continue;
+        sender.schedule();
+        void this.#sendMarker(sender).catch(asLinkError);
+      }
+    }
+    await Promise.all(this.#exchanges);
+  }
+
+  /** Call before the replica's first write, and after each change of the site's state. */
+  stateChanged(): void {
+    const { registry, replica } = this.node;
+    const { senders } = this.log;
+    const removed = [...senders.keys()].filter((site) => !registry.links.has(site));
+    for (const site of removed) senders.delete(site);
+    for (const site of registry.links.keys()) {
+      // A removed site may have sent rows here that it had not sent to the others.
+      if (senders.has(site) && removed.length === 0) continue;
+      const sender = senders.get(site) ?? this.#startLink(site);
+      for (const partition of heldPartitions(this.node)) sender.markDirty(partition, 0);
+    }
+    replica.onKeyWritten('sites', senders.size > 0 ? this.log.written : undefined);
+    this.#updateView();
+  }
+
+  #startLink(site: SiteId): Sender {
+    const sender = new Sender(this.node, this.mesh, site);
+    this.log.senders.set(site, sender);
+    const running: Promise<unknown> = this.exchangeFor(sender)
+      .run()
+      .then(() => this.#exchanges.delete(running));
+    this.#exchanges.add(running);
+    return sender;
+  }
+
+  /** A node that moves up among a partition's primaries may inherit rows that its predecessor has not sent. */
+  #placementsChanged(): void {
+    const { keyspaces, routes } = this.node;
+    const before = this.#positions;
+    this.#positions = new Map();
+    for (const n of keyspaces.ns) {
+      for (const partition of routes.own(n)) {
+        const { isPrimary, ownPosition } = routes.placement(partition, n);
+        if (!isPrimary) continue;
+        const name = `${n} ${partition}`;
+        this.#positions.set(name, ownPosition);
+        if (ownPosition < (before.get(name) ?? n))
+          for (const sender of this.log.senders.values()) sender.markDirty(partition, 0);
+      }
+    }
+  }
+
+  #updateView(): void {
+    const { registry, site } = this.node;
+    const { id, checkpoint } = registry.state;
+    site.id = registry.links.size > 0 ? id : undefined;
+    site.number = site.isLinked ? registry.number : 0;
+    site.horizon = Math.min(this.#lowest('sent'), this.#lowest('spread')) - HORIZON_MARGIN_US;
+    if (site.isLinked) site.reapableBefore = registry.lowestSite === id ? checkpoint.reapableBefore : 0;
+    else site.reapableBefore = Number.POSITIVE_INFINITY;
+  }
+
+  #lowest(field: keyof LinkProgress): number {
+    return Math.min(...Array.from(this.log.senders.values(), ({ progress }) => progress[field]));
+  }
+
+  async #sendMarker(sender: Sender): Promise<void> {
+    const { calls, hybridClock } = this.node;
+    const { progress, site } = sender;
+    const at = hybridClock.nowUs();
+    const digest = await this.mesh.call(site, calls.marker, {
+      sent: progress.sent,
+      spread: this.#lowest('sent'),
+      time: encodeTime(hybridClock),
+    });
+    sender.markedUpTo = Math.max(sender.markedUpTo, at);
+    if (digest === this.greetings.digestFor(site) || this.#greeting.has(site)) return;
+    this.#greeting.add(site);
+    await this.mesh.greet(site).finally(() => this.#greeting.delete(site));
+  }
+}

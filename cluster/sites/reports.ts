@@ -1,0 +1,118 @@
+/**
+ * The nodes of a site report to each other which nodes they suspect and how much they have sent. From the reports, each
+ * node derives its share of the rows and the progress of every link (README.md).
+ */
+
+import { createHash } from 'node:crypto';
+import type { NodeId } from '../ring/ring.js';
+import type { SiteId } from '../versioning/site-groups.js';
+import type { LinkReport, NodeReport } from './calls.js';
+import type { ChangeLog } from './change-log.js';
+import { REPORT_LIFETIME } from './limits.js';
+import { asLinkError } from './rpc.js';
+import type { Sender } from './sender.js';
+import type { SiteNode } from './site-node.js';
+
+export class Reports {
+  /** The nodes without a recent report. Writes that only they hold are not counted. */
+  silentNodes: readonly NodeId[] = [];
+  readonly #process: number;
+  readonly #reports = new Map<NodeId, NodeReport & { readonly round: number }>();
+  /** The round in which each node last missed a write. */
+  readonly #missed = new Map<NodeId, number>();
+  readonly #inFlight = new Set<NodeId>();
+  #round = 0;
+  #view = '';
+
+  constructor(
+    private readonly node: SiteNode,
+    private readonly log: ChangeLog,
+    private readonly isConnected: (site: SiteId) => boolean,
+  ) {
+    this.#process = node.world.random.bytes(4).readUInt32LE(0);
+    node.site.onMissed = (id) => this.noteMissed(id);
+    node.rpc.on(node.calls.report, (report, from) => {
+      this.#reports.set(from, { ...report, round: this.#round });
+      return null;
+    });
+  }
+
+  noteMissed(id: NodeId): void {
+    this.#missed.set(id, this.#round);
+  }
+
+  /** Returns another node that has a connection to the site. */
+  relayFor(site: SiteId): NodeId | undefined {
+    for (const [id, { links }] of this.#reports)
+      if (links.get(site)?.isConnected && this.node.peers.get(id)?.reachable()) return id;
+    return undefined;
+  }
+
+  /** Call once per report period. */
+  runRound(): void {
+    const { calls, hybridClock, membership, peers, rpc, world } = this.node;
+    const oldest = ++this.#round - REPORT_LIFETIME;
+    for (const [id, { round }] of this.#reports) if (round < oldest) this.#reports.delete(id);
+    for (const [id, round] of this.#missed) if (round < oldest) this.#missed.delete(id);
+    const nowUs = world.clock.monotonicUs();
+    const unansweredUs = Math.max(0, ...Array.from(peers.values(), (peer) => peer.unansweredUs(nowUs)));
+    const links = new Map<SiteId, LinkReport>();
+    const stamp = Math.floor(hybridClock.nowUs() - unansweredUs);
+    const own = {
+      process: this.#process,
+      stamp,
+      suspects: [...this.#missed.keys()],
+      view: '',
+      links,
+      round: this.#round,
+    };
+    this.#reports.set(membership.self.id, own);
+    own.view = this.#updateView();
+    for (const [site, sender] of this.log.senders) {
+      links.set(site, {
+        ...sender.progress,
+        done: Math.min(this.log.barrier, sender.doneUpTo()),
+        isConnected: this.isConnected(site),
+      });
+      this.#updateProgress(sender);
+    }
+    for (const { id } of peers.values()) {
+      if (this.#inFlight.has(id)) continue;
+      this.#inFlight.add(id);
+      void rpc
+        .call(id, calls.report, own)
+        .catch(asLinkError)
+        .then(() => this.#inFlight.delete(id));
+    }
+  }
+
+  #updateView(): string {
+    const ids = this.node.membership
+      .nodes()
+      .map(({ id }) => id)
+      .sort();
+    const reports = [...this.#reports.values()];
+    this.silentNodes = ids.filter((id) => !this.#reports.has(id));
+    const suspects = new Set([...this.silentNodes, ...reports.flatMap((report) => report.suspects)]);
+    const states = ids.map((id) => `${id} ${this.#reports.get(id)?.process} ${suspects.has(id)}`);
+    const view = createHash('sha256').update(`${states}`).digest('base64');
+    this.log.suspects = suspects;
+    this.log.barrier = Math.min(...reports.map(({ stamp }) => stamp));
+    if (view !== this.#view) this.log.replay();
+    this.#view = view;
+    return view;
+  }
+
+  #updateProgress({ progress, site }: Sender): void {
+    // W silent nodes could hold an acknowledged write that no other node has.
+    const isComplete = this.node.keyspaces.rows().every(({ w }) => this.silentNodes.length < w);
+    let done = isComplete ? Number.POSITIVE_INFINITY : 0;
+    for (const { links, view } of this.#reports.values()) {
+      const link = links.get(site);
+      done = Math.min(done, view === this.#view ? (link?.done ?? 0) : 0);
+      for (const field of ['sent', 'received', 'spread'] as const)
+        progress[field] = Math.max(progress[field], link?.[field] ?? 0);
+    }
+    progress.sent = Math.max(progress.sent, done);
+  }
+}

@@ -1,0 +1,65 @@
+/**
+ * Typed calls, used both between sites and between the nodes of a site.
+ *
+ * ```
+ *   request   code u8 | fields
+ *   response  0 u8 | fields      or      1 u8 | error message
+ * ```
+ */
+import { MalformedFields } from '../bytes/byte-fields.js';
+import { type Codec, decode, encode, prefixed } from '../bytes/codecs.js';
+import { StoreError } from '../ports/store.js';
+
+/** An expected failure of a link. The message is meant for an operator. */
+export class LinkError extends Error {
+  override readonly name = 'LinkError';
+}
+
+export interface Call<Request, Response> {
+  readonly code: number;
+  readonly request: Codec<Request>;
+  readonly response: Codec<Response>;
+}
+
+type Handler<Request, Response, From> = (request: Request, from: From) => Response | Promise<Response>;
+
+const [OK, FAILED] = [0, 1];
+
+/** For `catch`: returns an expected failure, and rethrows a bug. */
+export function asLinkError(error: unknown): LinkError {
+  if (error instanceof LinkError) return error;
+  if (error instanceof StoreError || error instanceof MalformedFields) return new LinkError(error.message);
+  throw error;
+}
+
+/** Calls `send` synchronously, so calls keep their order. Rejects with `LinkError`. */
+export async function invoke<Q, R>(send: (bytes: Buffer) => Promise<Buffer>, call: Call<Q, R>, request: Q): Promise<R> {
+  const bytes = await send(encode(prefixed(call.code, call.request), request));
+  if (bytes[0] === FAILED) throw new LinkError(bytes.toString('utf8', 1));
+  try {
+    return decode(prefixed(OK, call.response), bytes);
+  } catch (error) {
+    throw asLinkError(error);
+  }
+}
+
+export class CallHandlers<From> {
+  readonly #byCode = new Map<number, (body: Buffer, from: From) => Promise<Buffer>>();
+
+  on<Q, R>({ code, request, response }: Call<Q, R>, handler: Handler<Q, R, From>): void {
+    this.#byCode.set(code, async (body, from) =>
+      encode(prefixed(OK, response), await handler(decode(request, body), from)),
+    );
+  }
+
+  /** The handler may keep slices of `bytes`. An expected failure becomes an error response. */
+  async handle(bytes: Buffer, from: From): Promise<Buffer> {
+    try {
+      const handler = this.#byCode.get(bytes[0]);
+      if (handler === undefined) throw new LinkError(`unknown call ${bytes[0]}`);
+      return await handler(bytes.subarray(1), from);
+    } catch (error) {
+      return Buffer.concat([Buffer.of(FAILED), Buffer.from(asLinkError(error).message)]);
+    }
+  }
+}

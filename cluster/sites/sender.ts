@@ -1,0 +1,194 @@
+/**
+ * HOT PATH (`add`). Sends this node's share of the changed rows to one site. Unfinished work has a time `since`: it
+ * concerns no write that was acknowledged earlier.
+ */
+
+import { chunksOf } from '../bytes/chunks.js';
+import { copyOf } from '../bytes/short-bytes.js';
+import { GROUP_BYTES_MAX, GROUP_ROWS_MAX } from '../quorum/limits.js';
+import type { FinalRow } from '../quorum/write-all.js';
+import type { Address } from '../ring/address.js';
+import type { Partition } from '../ring/slots.js';
+import { whenKnown } from '../storage/replica/when-known.js';
+import { objectLength } from '../versioning/encoded.js';
+import type { SiteId } from '../versioning/site-groups.js';
+import type { LinkProgress } from './calls.js';
+import { LOG_ENTRY_BYTES, SEND_DELAY_MS, WINDOW_BYTES, WINDOW_ROWS } from './limits.js';
+import type { Mesh } from './mesh.js';
+import { asLinkError, LinkError } from './rpc.js';
+import type { SiteNode } from './site-node.js';
+
+interface Backlog {
+  since: number;
+  /** By address name, so that a hot key is sent once per batch. */
+  readonly rows: Map<string, Address>;
+}
+
+interface OutgoingBatch {
+  since: number;
+  bytes: number;
+  readonly rows: FinalRow[];
+}
+
+export interface SenderStats {
+  logBytes: number;
+  rowsSent: number;
+  bytesSent: number;
+  rowsRefused: number;
+}
+
+export function rowBytes({ address, object }: FinalRow): number {
+  return address.key.length + object.length;
+}
+
+export class Sender {
+  readonly progress: LinkProgress = { sent: 0, received: 0, spread: 0 };
+  readonly stats: SenderStats = { logBytes: 0, rowsSent: 0, bytesSent: 0, rowsRefused: 0 };
+  /** Partitions with changes that the log does not hold. An entry is replaced whenever it is marked again. */
+  readonly dirty = new Map<Partition, { readonly since: number }>();
+  /** The time of the last acknowledged marker. An empty log proves nothing about a silent link. */
+  markedUpTo = 0;
+  readonly #backlogs = new Map<Partition, Backlog>();
+  readonly #inFlight = new Set<OutgoingBatch>();
+  #isLoading = false;
+  #isScheduled = false;
+
+  constructor(
+    private readonly node: SiteNode,
+    private readonly mesh: Mesh,
+    readonly site: SiteId,
+  ) {}
+
+  get isStopped(): boolean {
+    return this.node.pause.isStopped || !this.node.registry.links.has(this.site);
+  }
+
+  /** This node has sent its share of the writes before the returned hybrid time. */
+  doneUpTo(): number {
+    let done = this.markedUpTo;
+    for (const work of [this.#backlogs.values(), this.#inFlight, this.dirty.values()]) {
+      for (const { since } of work) done = Math.min(done, since);
+    }
+    return done;
+  }
+
+  add(address: Address, since: number): void {
+    const { key, name, partition } = address;
+    const backlog = this.#backlogs.get(partition) ?? { since, rows: new Map() };
+    backlog.since = Math.min(backlog.since, since);
+    if (backlog.rows.has(name)) return;
+    const bytes = LOG_ENTRY_BYTES + key.length;
+    if (this.stats.logBytes + bytes > this.node.options.logBytesMax) {
+      this.markDirty(partition, since);
+      return;
+    }
+    if (backlog.rows.size === 0) this.#backlogs.set(partition, backlog);
+    backlog.rows.set(name, address);
+    this.stats.logBytes += bytes;
+    this.schedule();
+  }
+
+  markDirty(partition: Partition, since: number): void {
+    this.dirty.set(partition, { since: Math.min(since, this.dirty.get(partition)?.since ?? since) });
+  }
+
+  schedule(): void {
+    if (this.#isScheduled || this.#backlogs.size === 0) return;
+    this.#isScheduled = true;
+    this.node.world.timers.after(SEND_DELAY_MS, () => {
+      this.#isScheduled = false;
+      this.#flush();
+    });
+  }
+
+  /** Encodes the rows during the call, and resolves to those that were refused. Rejects with `LinkError`. */
+  async send(rows: readonly FinalRow[]): Promise<readonly Address[]> {
+    const refused = await this.mesh.call(this.site, this.node.calls.merge, rows);
+    this.stats.rowsSent += rows.length;
+    this.stats.rowsRefused += refused.length;
+    for (const row of rows) this.stats.bytesSent += rowBytes(row);
+    return refused;
+  }
+
+  #flush(): void {
+    if (this.isStopped || !this.mesh.reaches(this.site)) return;
+    let batch: OutgoingBatch | undefined;
+    for (const [partition, backlog] of [...this.#backlogs]) {
+      if (this.#isWindowFull()) break;
+      const part = this.#take(partition, backlog);
+      if (part === undefined) continue;
+      if (
+        batch !== undefined &&
+        batch.rows.length + part.rows.length <= GROUP_ROWS_MAX &&
+        batch.bytes + part.bytes <= GROUP_BYTES_MAX
+      ) {
+        batch.rows.push(...part.rows);
+        batch.bytes += part.bytes;
+        batch.since = Math.min(batch.since, part.since);
+      } else {
+        if (batch !== undefined) void this.#transmit(batch);
+        batch = part;
+      }
+    }
+    if (batch !== undefined) void this.#transmit(batch);
+    this.schedule();
+  }
+
+  #isWindowFull(): boolean {
+    let [rows, bytes] = [0, 0];
+    for (const batch of this.#inFlight) [rows, bytes] = [rows + batch.rows.length, bytes + batch.bytes];
+    return rows >= WINDOW_ROWS || bytes >= WINDOW_BYTES;
+  }
+
+  /** Reads a partition's changed rows in one step, so that commits stay together. Returns undefined if some must be loaded. */
+  #take(partition: Partition, backlog: Backlog): OutgoingBatch | undefined {
+    const [addresses] = chunksOf(backlog.rows.values(), GROUP_ROWS_MAX);
+    const part: OutgoingBatch = { since: backlog.since, bytes: 0, rows: [] };
+    let count = 0;
+    for (const address of addresses) {
+      const record = this.node.replica.peek(address);
+      if (record === undefined) return this.#load(partition, backlog, addresses);
+      // The cache may reuse the record's memory while later rows are read.
+      const row = record && { address, object: copyOf(record, 0, objectLength(record)) };
+      if (row !== null) {
+        if (part.bytes > 0 && part.bytes + rowBytes(row) > GROUP_BYTES_MAX) break;
+        part.rows.push(row);
+        part.bytes += rowBytes(row);
+      }
+      count++;
+    }
+    this.#remove(partition, backlog, addresses.slice(0, count));
+    return part;
+  }
+
+  #load(partition: Partition, backlog: Backlog, addresses: readonly Address[]): undefined {
+    if (this.#isLoading) return;
+    this.#isLoading = true;
+    whenKnown(this.node.replica, addresses, (failure) => {
+      this.#isLoading = false;
+      if (failure !== undefined && this.#backlogs.get(partition) === backlog) {
+        this.markDirty(partition, backlog.since);
+        this.#remove(partition, backlog, [...backlog.rows.values()]);
+      }
+      this.#flush();
+    });
+  }
+
+  /** A partition that still has rows moves to the end, so that it cannot starve the others. */
+  #remove(partition: Partition, backlog: Backlog, addresses: readonly Address[]): void {
+    for (const { key, name } of addresses) {
+      backlog.rows.delete(name);
+      this.stats.logBytes -= LOG_ENTRY_BYTES + key.length;
+    }
+    this.#backlogs.delete(partition);
+    if (backlog.rows.size > 0) this.#backlogs.set(partition, backlog);
+  }
+
+  async #transmit(batch: OutgoingBatch): Promise<void> {
+    this.#inFlight.add(batch);
+    const refused = await this.send(batch.rows).catch(asLinkError);
+    this.#inFlight.delete(batch);
+    if (refused instanceof LinkError) for (const { address } of batch.rows) this.add(address, batch.since);
+    else for (const { partition } of refused) this.markDirty(partition, batch.since);
+  }
+}

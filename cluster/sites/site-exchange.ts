@@ -1,0 +1,137 @@
+/**
+ * Finds the rows that another site lacks by comparing Merkle trees, and sends them. It only pushes, because the other
+ * site does the same. Dirty partitions are compared at once, and all others periodically.
+ */
+
+import type { BackgroundWork, Throttle } from '../background/throttle.js';
+import { chunksByBytes } from '../bytes/chunks.js';
+import { GROUP_BYTES_MAX, GROUP_ROWS_MAX } from '../quorum/limits.js';
+import type { FinalRow } from '../quorum/write-all.js';
+import { HASH_BYTES, keyHash, leafOf } from '../repair/anti-entropy/merkle-tree.js';
+import { type Partition, partitionOf, slotsOf } from '../ring/slots.js';
+import { newestKind, versionFingerprint } from '../versioning/encoded.js';
+import { LARGE } from '../versioning/kinds.js';
+import { heldPartitions } from './change-log.js';
+import { EXCHANGE_PERIOD_MS, EXCHANGE_RETRY_MS, EXCHANGED_PARTITIONS_MAX } from './limits.js';
+import type { Mesh } from './mesh.js';
+import { asLinkError, LinkError } from './rpc.js';
+import { rowBytes, type Sender } from './sender.js';
+import type { SiteNode } from './site-node.js';
+import type { SiteTrees } from './site-trees.js';
+
+const EMPTY_LEAF = Buffer.alloc(HASH_BYTES);
+
+type Deliver = (rows: readonly FinalRow[]) => Promise<void> | void;
+
+export class SiteExchange {
+  constructor(
+    private readonly node: SiteNode,
+    private readonly mesh: Mesh,
+    private readonly trees: SiteTrees,
+    private readonly throttle: Throttle,
+    private readonly sender: Sender,
+  ) {}
+
+  /** Runs until the link is removed or the node stops. */
+  async run(): Promise<void> {
+    const { pause, world } = this.node;
+    const { sender } = this;
+    const due = new Set<Partition>();
+    let startedUs = world.clock.monotonicUs();
+    while ((await pause.sleep(EXCHANGE_RETRY_MS)) && !sender.isStopped) {
+      if (world.clock.monotonicUs() - startedUs >= EXCHANGE_PERIOD_MS * 1000) {
+        startedUs = world.clock.monotonicUs();
+        for (const partition of heldPartitions(this.node)) due.add(partition);
+      }
+      await this.#forEach([...sender.dirty.keys()], (partition) => this.#repair(partition));
+      await this.#forEach([...due], async (partition) => {
+        if (sender.dirty.size > 0) return;
+        await this.verify(partition);
+        due.delete(partition);
+      });
+    }
+  }
+
+  /** Differences go through the log, because sending them directly could split a commit that is still in it. */
+  verify(partition: Partition): Promise<void> {
+    const { sender } = this;
+    return this.#compare(partition, 'exchange', (rows) => {
+      for (const { address } of rows) sender.add(address, sender.progress.sent);
+    });
+  }
+
+  async #repair(partition: Partition): Promise<void> {
+    const { dirty } = this.sender;
+    const mark = dirty.get(partition);
+    // Send headers last, so that a large collection does not appear without its elements.
+    const headers: FinalRow[] = [];
+    const isHeader = ({ object }: FinalRow): boolean => newestKind(object) === LARGE;
+    await this.#compare(partition, 'copies', (rows) => {
+      headers.push(...rows.filter(isHeader));
+      return this.#send(rows.filter((row) => !isHeader(row)));
+    });
+    await this.#send(headers);
+    if (dirty.get(partition) === mark) dirty.delete(partition);
+  }
+
+  /** A refused row makes its partition dirty again, and does not hold up later rows. */
+  async #send(rows: readonly FinalRow[]): Promise<void> {
+    const { sender } = this;
+    for (const chunk of chunksByBytes(rows, rowBytes, GROUP_BYTES_MAX, GROUP_ROWS_MAX)) {
+      for (const { partition } of await sender.send(chunk)) sender.markDirty(partition, sender.progress.sent);
+    }
+  }
+
+  async #forEach(partitions: Partition[], work: (partition: Partition) => Promise<void>): Promise<void> {
+    const queue = partitions.values();
+    const worker = async (): Promise<void> => {
+      for (const partition of queue) {
+        if (this.sender.isStopped || !this.mesh.reaches(this.sender.site)) return;
+        await work(partition).catch(asLinkError);
+      }
+    };
+    await Promise.all(Array.from({ length: Math.min(partitions.length, EXCHANGED_PARTITIONS_MAX) }, worker));
+  }
+
+  async #compare(partition: Partition, work: BackgroundWork, deliver: Deliver): Promise<void> {
+    const [ourRoot, theirRoot] = await this.#hashes(partition, false);
+    if (ourRoot.equals(theirRoot)) return;
+    const [ours, theirs] = await this.#hashes(partition, true);
+    await this.node.replica.scans.scanPartition(partition, async (scanned) => {
+      if (!(await this.throttle.admit(work, scanned.length)) || this.sender.isStopped)
+        throw new LinkError('the link has stopped');
+      const missing: FinalRow[] = [];
+      const unsure: FinalRow[] = [];
+      for (const { address, record: object } of scanned) {
+        const at = leafOf(keyHash(address)) * HASH_BYTES;
+        const leaf = theirs.subarray(at, at + HASH_BYTES);
+        if (leaf.compare(ours, at, at + HASH_BYTES) !== 0)
+          (leaf.equals(EMPTY_LEAF) ? missing : unsure).push({ address, object });
+      }
+      await deliver([...missing, ...(await this.#offer(unsure))]);
+      return true;
+    });
+  }
+
+  /** Returns both sites' hashes of the smallest slot range that contains the partition and is whole at both. */
+  #hashes(partition: Partition, withLeaves: boolean): Promise<[Buffer, Buffer]> {
+    const { calls, registry, routes } = this.node;
+    const { site } = this.sender;
+    const count = Math.min(routes.partitionCount, registry.state.table.get(site)?.partitionCount ?? 1);
+    const request = {
+      ...slotsOf(partitionOf(slotsOf(partition, routes.partitionCount).first, count), count),
+      withLeaves,
+    };
+    return Promise.all([this.trees.hashes(request), this.mesh.call(site, calls.tree, request)]);
+  }
+
+  /** Returns the rows of which the other site has no version or a different one. */
+  async #offer(rows: readonly FinalRow[]): Promise<FinalRow[]> {
+    const wanted = new Set<string>();
+    for (const chunk of chunksByBytes(rows, ({ address }) => address.key.length, GROUP_BYTES_MAX)) {
+      const versions = chunk.map(({ address, object }) => ({ address, fingerprint: versionFingerprint(object) }));
+      for (const { name } of await this.mesh.call(this.sender.site, this.node.calls.offer, versions)) wanted.add(name);
+    }
+    return rows.filter(({ address }) => wanted.has(address.name));
+  }
+}

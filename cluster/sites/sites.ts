@@ -1,0 +1,215 @@
+/** Entry point for replication between sites (README.md). Wires the components together. */
+
+import { Pause } from '../background/pause.js';
+import type { BackgroundTask } from '../background/task.js';
+import type { Throttle } from '../background/throttle.js';
+import type { LinkMerges } from '../executor/link-merges.js';
+import type { Failure } from '../failure.js';
+import type { Keyspaces } from '../placement/keyspaces/keyspaces.js';
+import type { Store } from '../ports/store.js';
+import type { PeerAddress } from '../ports/transport.js';
+import type { QuorumDependencies } from '../quorum/dependencies.js';
+import type { MerkleForest } from '../repair/anti-entropy/merkle-forest.js';
+import type { LocalReaping } from '../repair/tombstones/local-reaping.js';
+import type { Databases } from '../replicated-config/databases/databases.js';
+import type { SiteId } from '../versioning/site-groups.js';
+import { frameBytesMax } from '../wire/limits.js';
+import { QUERY_KIND, type Queries } from '../wire/queries.js';
+import { Admission } from './admission.js';
+import { siteCalls } from './calls.js';
+import { ChangeLog } from './change-log.js';
+import { Greetings } from './greetings.js';
+import { DRAIN_TIMEOUT_MS, PROGRESS_POLL_MS, SILENCE_MS } from './limits.js';
+import { Mesh } from './mesh.js';
+import { NodeRpc } from './node-rpc.js';
+import { Receiver } from './receiver.js';
+import { SiteRegistry } from './registry.js';
+import { Replication } from './replication.js';
+import { Reports } from './reports.js';
+import { asLinkError, LinkError } from './rpc.js';
+import type { SenderStats } from './sender.js';
+import { SiteExchange } from './site-exchange.js';
+import type { SiteNode } from './site-node.js';
+import { SiteReaping } from './site-reaping.js';
+import type { SiteState } from './site-state.js';
+import { SiteTrees } from './site-trees.js';
+import { Upkeep } from './upkeep.js';
+
+export interface SitesDependencies extends Pick<SiteNode, 'membership' | 'options' | 'peers'> {
+  readonly quorum: QuorumDependencies;
+  readonly store: Store;
+  readonly queries: Queries;
+  readonly databases: Databases;
+  readonly forest: MerkleForest;
+  readonly throttle: Throttle;
+  readonly merges: Pick<LinkMerges, 'merge'>;
+  readonly reaping: LocalReaping;
+  readonly valueBytesMax: number;
+  /** Returns the reason why this node's configuration rules out a link, if any. */
+  obstacle(): string | undefined;
+}
+
+/** The lags are those of the whole site, and undefined until they are known. The rest describes this node. */
+export interface LinkStatus extends Readonly<SenderStats> {
+  readonly name: string;
+  readonly state: 'live' | 'catching-up' | 'down' | 'refused';
+  readonly reason?: string;
+  readonly lagOutMs: number | undefined;
+  readonly lagInMs: number | undefined;
+  readonly dirtyPartitions: number;
+}
+
+export class Sites implements BackgroundTask {
+  readonly reaping: SiteReaping;
+  readonly #node: SiteNode;
+  readonly #log: ChangeLog;
+  readonly #mesh: Mesh;
+  readonly #reports: Reports;
+  readonly #admission: Admission;
+  readonly #replication: Replication;
+  #running: Promise<unknown> = Promise.resolve();
+
+  constructor(deps: SitesDependencies, loaded: SiteState) {
+    const { databases, membership, options, peers, queries, quorum, store, valueBytesMax } = deps;
+    const { hybridClock, keyspaces, routes, world } = quorum;
+    const registry = new SiteRegistry({ world, store, peers }, loaded, () => this.#replication.stateChanged());
+    const rpc = new NodeRpc(quorum, membership.self.id, peers);
+    const calls = siteCalls(routes.partitionCount);
+    const node = { ...quorum, membership, options, peers, registry, rpc, calls, pause: new Pause(world.timers) };
+    const greetings = new Greetings(node, databases, settingsText(keyspaces, valueBytesMax));
+    const mesh = new Mesh(node, greetings, frameBytesMax(valueBytesMax), (site) => this.#reports.relayFor(site));
+    const trees = new SiteTrees(node, mesh, deps.forest);
+    this.#node = node;
+    this.#mesh = mesh;
+    this.#log = new ChangeLog(node);
+    this.#reports = new Reports(node, this.#log, (site) => mesh.isConnected(site));
+    this.#admission = new Admission(node, mesh, greetings, databases, deps.obstacle);
+    this.#replication = new Replication(
+      node,
+      mesh,
+      greetings,
+      this.#log,
+      (sender) => new SiteExchange(node, mesh, trees, deps.throttle, sender),
+    );
+    this.reaping = new SiteReaping(node, mesh, deps.reaping);
+    new Receiver(node, mesh, deps.merges);
+    rpc.on(calls.now, () => hybridClock.highWatermark);
+    mesh.on(calls.now, () => this.#siteTime());
+    queries.on(QUERY_KIND.siteState, registry.answer);
+    queries.on(QUERY_KIND.siteCall, rpc.answer);
+    peers.onAdded((peer) => peer.onReachableChange((reachable) => reachable && void registry.syncWith(peer)));
+    this.#replication.stateChanged();
+  }
+
+  listen(): Promise<void> {
+    return this.#mesh.listen();
+  }
+
+  start(): void {
+    this.#running = Promise.all([
+      this.#replication.run(this.#reports),
+      new Upkeep(this.#node, this.#mesh, this.#admission).run(),
+    ]);
+  }
+
+  async stop(): Promise<void> {
+    this.#node.pause.stop();
+    this.#mesh.stop();
+    await Promise.all([this.#running, this.#node.registry.stop()]);
+  }
+
+  /** Links this site to the one at `address`, and to all that it is linked to. Resolves to the reason for a refusal. */
+  add(address: PeerAddress, merges: boolean): Promise<string | undefined> {
+    return errorTextOf(this.#admission.join(address, merges));
+  }
+
+  /** Removes a site from the mesh. Unless it `isLost`, its link is drained first. Resolves to the reason for a refusal. */
+  async remove(name: string, isLost: boolean): Promise<string | undefined> {
+    const { registry } = this.#node;
+    const [site, entry] = [...registry.links].find(([, each]) => each.name === name) ?? [];
+    if (site === undefined || entry === undefined) return `no site named ${name} is linked`;
+    const undrained = isLost ? undefined : await errorTextOf(this.drain(site));
+    return undrained ?? errorTextOf(registry.update({ table: new Map([[site, { ...entry, isRemoved: true }]]) }));
+  }
+
+  /** Waits until all earlier writes have crossed the link in both directions. Rejects with `LinkError`. */
+  async drain(site: SiteId): Promise<void> {
+    const [ours, theirs] = await Promise.all([this.#siteTime(), this.#mesh.call(site, this.#node.calls.now, null)]);
+    const progress = this.#log.senders.get(site)?.progress;
+    const isDrained = (): boolean => progress !== undefined && progress.sent > ours && progress.received > theirs;
+    await this.#waitUntil(isDrained, DRAIN_TIMEOUT_MS);
+    if (!isDrained()) throw new LinkError('the link is still catching up');
+  }
+
+  /** Waits until `count` other sites have all writes that this site has acknowledged. Resolves to how many have them. */
+  async waitForSites(count: number, timeoutMs: number): Promise<number> {
+    let upTo = Number.POSITIVE_INFINITY;
+    void this.#siteTime().then((time) => {
+      upTo = time;
+    });
+    const reached = (): number => [...this.#log.senders.values()].filter(({ progress }) => progress.sent > upTo).length;
+    await this.#waitUntil(() => reached() >= count, timeoutMs);
+    return reached();
+  }
+
+  /** Runs a flush or swap at all sites. It is refused while one is unreachable, whose unsent writes it would destroy. */
+  async atAllSites(change: () => Promise<Failure | undefined>): Promise<Failure | undefined> {
+    const greetAll = (): Promise<string | undefined> =>
+      errorTextOf(Promise.all(Array.from(this.#node.registry.links.keys(), (site) => this.#mesh.greet(site))));
+    const unreachable = await greetAll();
+    if (unreachable !== undefined) return { code: 'Unavailable', reason: unreachable };
+    const failure = await change();
+    const unconfirmed = await greetAll();
+    return unconfirmed === undefined ? failure : { code: 'OutcomeUnknown', reason: unconfirmed };
+  }
+
+  status(): LinkStatus[] {
+    const { hybridClock, registry } = this.#node;
+    const lagMs = (time: number): number | undefined =>
+      time === 0 ? undefined : Math.max(0, Math.round(hybridClock.ageMs(time)));
+    return Array.from(this.#log.senders, ([site, { dirty, progress, stats }]): LinkStatus => {
+      const [lagOutMs, lagInMs] = [lagMs(progress.sent), lagMs(progress.received)];
+      const isLive = dirty.size === 0 && [lagOutMs, lagInMs].every((ms) => ms !== undefined && ms < SILENCE_MS);
+      const common = {
+        ...stats,
+        name: registry.links.get(site)?.name ?? site,
+        lagOutMs,
+        lagInMs,
+        dirtyPartitions: dirty.size,
+      };
+      if (this.#mesh.reaches(site)) return { ...common, state: isLive ? 'live' : 'catching-up' };
+      return { ...common, state: 'down', ...this.#mesh.failures.get(site) };
+    });
+  }
+
+  /** The latest hybrid time among the site's reachable nodes. */
+  async #siteTime(): Promise<number> {
+    const { calls, membership, rpc } = this.#node;
+    const times = await Promise.all(
+      membership.nodes().map(({ id }) => rpc.call(id, calls.now, null).catch(asLinkError)),
+    );
+    return Math.max(...times.filter((time) => typeof time === 'number'));
+  }
+
+  async #waitUntil(isDone: () => boolean, timeoutMs: number): Promise<void> {
+    const { pause, world } = this.#node;
+    const untilUs = world.clock.monotonicUs() + timeoutMs * 1000;
+    while (!isDone() && !pause.isStopped && world.clock.monotonicUs() < untilUs) await pause.sleep(PROGRESS_POLL_MS);
+  }
+}
+
+function errorTextOf(work: Promise<unknown>): Promise<string | undefined> {
+  return work.then(
+    () => undefined,
+    (error: unknown) => asLinkError(error).message,
+  );
+}
+
+/** Lists only the prefixes at which `reconcile` changes, because sites may have different keyspaces otherwise. */
+function settingsText(keyspaces: Keyspaces, valueBytesMax: number): string {
+  const changes = keyspaces
+    .rows()
+    .filter(({ prefix, reconcile }) => prefix === '' || keyspaces.of(prefix.slice(0, -1)).reconcile !== reconcile);
+  const texts = changes.map(({ prefix, reconcile }) => `${JSON.stringify(prefix)} reconcile=${reconcile}`);
+  return [`value-max-len ${valueBytesMax}`, ...texts.sort()].join(', ');
+}

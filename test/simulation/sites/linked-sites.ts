@@ -1,0 +1,155 @@
+/** Builds and inspects linked sites in the simulator. Checks throw, so that a mutation test can expect them to fail. */
+
+import assert from 'node:assert/strict';
+import test, { type ExecutionContext } from 'ava';
+import type { Failure } from '../../../cluster/failure.js';
+import type { ClusterNode } from '../../../cluster/node.js';
+import type { Address } from '../../../cluster/ring/address.js';
+import type { Partition } from '../../../cluster/ring/slots.js';
+import { Sender } from '../../../cluster/sites/sender.js';
+import type { Sites } from '../../../cluster/sites/sites.js';
+import { joinBytes, versionFingerprint, withoutTrailer } from '../../../cluster/versioning/encoded.js';
+import { byMode } from '../../run-mode.js';
+import { LINK_PORT } from '../cluster.js';
+import type { Machine } from '../machine.js';
+import { DB } from '../row-name.js';
+import type { Scenario } from '../scenario.js';
+import { ROW } from '../small-cluster.js';
+import { type SiteSetup, WideArea } from '../wide-area.js';
+
+export const HOUR_MS = 3_600_000;
+export const DAY_MS = 24 * HOUR_MS;
+export const FOREVER_MS = 30 * DAY_MS;
+export const SINGLE = { nodes: 1 };
+export const LOGGED = { keyspaces: [{ ...ROW, durability: 'log' }] } as const;
+
+export interface History {
+  run(): Promise<void>;
+  /** Bugs that the history must detect, by description. */
+  readonly mutations?: Record<string, (t: ExecutionContext) => void>;
+}
+
+export function nodeOf(site: Scenario): ClusterNode {
+  const node = site.machines.find((machine) => machine.node)?.node;
+  assert(node !== undefined, 'the site is down');
+  return node;
+}
+
+export function sitesOf(site: Scenario): Sites {
+  const { sites } = nodeOf(site);
+  assert(sites !== undefined);
+  return sites;
+}
+
+/** Runs a command, given as one line, at the first running node. */
+export function send(site: Scenario, line: string): Promise<string> {
+  return site.run(site.machines.find(({ node }) => node) ?? site.node(1), ...line.split(' '));
+}
+
+export async function expectAt(sites: readonly Scenario[], line: string, reply: string): Promise<void> {
+  for (const site of sites) assert.equal(await send(site, line), reply, `${line} at ${site.node(1).host}`);
+}
+
+/** Resolves to the reason for a refusal. */
+export async function tryLink(joiner: Scenario, to: Scenario, merges = false): Promise<string | undefined> {
+  await joiner.advance(500);
+  return joiner.waitFor(sitesOf(joiner).add({ host: to.node(1).host, port: LINK_PORT }, merges));
+}
+
+/** Starts the sites a, b, c, … and links each to the previous one. */
+export async function linkedSites(setups: readonly SiteSetup[], seed = 1): Promise<[WideArea, ...Scenario[]]> {
+  const area = new WideArea(seed);
+  const sites: Scenario[] = [];
+  for (const [at, setup] of setups.entries()) {
+    sites.push(await area.add('abcdefgh'[at], setup));
+    if (at > 0) assert.equal(await tryLink(sites[at], sites[at - 1]), undefined);
+    await caughtUp(...sites);
+  }
+  return [area, ...sites];
+}
+
+/** Waits until each site reports that the others have its writes. */
+export async function caughtUp(...sites: readonly Scenario[]): Promise<void> {
+  const others = sites.length - 1;
+  const counts = await sites[0].waitFor(Promise.all(sites.map((site) => sitesOf(site).waitForSites(others, 50_000))));
+  assert(
+    counts.every((count) => count >= others),
+    `not caught up: ${JSON.stringify(sites.map((site) => sitesOf(site).status()))}`,
+  );
+}
+
+/** The site's rows, each merged over its running replicas. */
+export async function rowsAt(site: Scenario): Promise<Map<string, Buffer>> {
+  const rows = new Map<string, Buffer>();
+  const scans = site.machines.flatMap(({ node }) =>
+    Array.from({ length: node?.routes.partitionCount ?? 0 }, (_, partition) =>
+      node?.replica.scans.scanPartition(partition as Partition, (scanned) => {
+        for (const { address, record } of scanned) {
+          const object = withoutTrailer(record);
+          rows.set(address.name, joinBytes(rows.get(address.name) ?? object, object));
+        }
+        return true;
+      }),
+    ),
+  );
+  await site.waitFor(Promise.all(scans));
+  return rows;
+}
+
+/** Once the sites report that they have caught up, their rows must be equal without any further wait. */
+export async function converge(...sites: readonly Scenario[]): Promise<void> {
+  await caughtUp(...sites);
+  const versions = async (site: Scenario) =>
+    new Map(Array.from(await rowsAt(site), ([name, row]) => [name, versionFingerprint(row)]));
+  const expected = await versions(sites[0]);
+  for (const site of sites.slice(1)) assert.deepEqual(await versions(site), expected);
+}
+
+export async function restartAll(
+  site: Scenario,
+  whileDown: (machine: Machine, at: number) => void = () => undefined,
+): Promise<void> {
+  for (const machine of site.machines) machine.crash('process');
+  site.machines.forEach(whileDown);
+  await site.small.open();
+}
+
+export function flushAll(site: Scenario): Promise<Failure | undefined> {
+  return sitesOf(site).atAllSites(async () => {
+    const outcome = await nodeOf(site).databases.flush([DB]);
+    return typeof outcome === 'number' ? undefined : outcome;
+  });
+}
+
+export function rowsSent(...sites: readonly Scenario[]): number {
+  const links = sites.flatMap(({ machines }) => machines.flatMap(({ node }) => node?.sites?.status() ?? []));
+  return links.reduce((sum, link) => sum + link.rowsSent, 0);
+}
+
+/** Until the returned function is called, links refuse the matching rows and deliver the others. */
+export function holdBack(matches: (address: Address) => boolean): () => void {
+  const original = Sender.prototype.send;
+  Sender.prototype.send = async function (rows) {
+    const refused = await original.call(
+      this,
+      rows.filter(({ address }) => !matches(address)),
+    );
+    return [...refused, ...rows.map(({ address }) => address).filter(matches)];
+  };
+  return () => {
+    Sender.prototype.send = original;
+  };
+}
+
+/** Declares a test for each history and, in the long run, for each of its mutations. */
+export function testHistories(histories: Record<string, History>): void {
+  for (const [name, { run, mutations = {} }] of Object.entries(histories)) {
+    test.serial(`sites: ${name}`, (t) => t.notThrowsAsync(run));
+    for (const [bug, inject] of byMode([], Object.entries(mutations))) {
+      test.serial(`sites: a history fails if ${bug}`, async (t) => {
+        inject(t);
+        t.log((await t.throwsAsync(run, { instanceOf: assert.AssertionError })).message.slice(0, 80));
+      });
+    }
+  }
+}

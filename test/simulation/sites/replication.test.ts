@@ -1,0 +1,208 @@
+/** Histories of the change log, the exchange and the reported lag. */
+
+import assert from 'node:assert/strict';
+import { ChangeLog } from '../../../cluster/sites/change-log.js';
+import { EXCHANGE_PERIOD_MS } from '../../../cluster/sites/limits.js';
+import { Reports } from '../../../cluster/sites/reports.js';
+import { Sender } from '../../../cluster/sites/sender.js';
+import { byMode } from '../../run-mode.js';
+import { runCommand } from '../command.js';
+import { add, type Scenario } from '../scenario.js';
+import { ROW } from '../small-cluster.js';
+import { stubMethod } from '../stub-method.js';
+import {
+  converge,
+  expectAt,
+  FOREVER_MS,
+  holdBack,
+  LOGGED,
+  linkedSites,
+  restartAll,
+  rowsAt,
+  rowsSent,
+  SINGLE,
+  send,
+  sitesOf,
+  testHistories,
+  tryLink,
+} from './linked-sites.js';
+
+async function fill(site: Scenario, prefix: string, count: number): Promise<void> {
+  for (let at = 0; at < count; at++) assert.equal(await send(site, `set ${prefix}${at} value`), '+OK');
+}
+
+const ignore = () => undefined;
+
+testHistories({
+  'a write crosses the link once, and concurrent SETs become siblings': {
+    async run() {
+      const [, a, b] = await linkedSites([{}, {}]);
+      await fill(a, 'key', 20);
+      await converge(a, b);
+      assert.deepEqual([rowsSent(a), rowsSent(b)], [20, 0]);
+      await send(a, 'set key0 a');
+      await send(b, 'set key0 b');
+      await converge(a, b);
+      for (const site of [a, b]) assert.deepEqual(await site.read(site.node(2), 'key0'), ['b', 'a']);
+      assert.equal(sitesOf(a).status()[0].state, 'live');
+    },
+  },
+
+  'a site with another ring and N is seeded, and an idle exchange moves no row': {
+    async run() {
+      const [area, a] = await linkedSites([
+        { partitionCount: byMode(16, 256), keyspaces: [ROW, { ...ROW, prefix: 'key1', n: 2 }] },
+      ]);
+      await fill(a, 'key', 200);
+      const b = await area.add('b', {
+        nodes: 5,
+        partitionCount: byMode(64, 1_024),
+        keyspaces: [{ ...ROW, n: 5, r: 3, w: 3 }],
+      });
+      await b.until('the warm-up', () => b.machines.every(({ node }) => node?.replica.warm));
+      assert.equal(await tryLink(b, a), undefined);
+      await fill(b, 'other', 50);
+      await converge(a, b);
+      assert.equal((await rowsAt(b)).size, 250);
+      await a.advance(3_000);
+      const before = rowsSent(a, b);
+      await area.skip(EXCHANGE_PERIOD_MS);
+      await a.advance(byMode(6_000, 30_000));
+      assert.equal(rowsSent(a, b), before);
+    },
+  },
+
+  'a write is sent although the sender dies and its successor has missed it': {
+    async run() {
+      const [, a, b] = await linkedSites([{}, SINGLE]);
+      const [key, first, second] = a.key();
+      a.cut(first, second);
+      assert.equal(await a.run(first, 'set', key, 'value'), '+OK');
+      first.crash('power');
+      await a.advance(3_000);
+      await expectAt([b], `get ${key}`, 'value');
+      await converge(a, b);
+    },
+    mutations: { 'standby logs are not replayed': (t) => stubMethod(t, ChangeLog.prototype, 'replay', ignore) },
+  },
+
+  'a write that a running sender has missed is not counted as sent': {
+    async run() {
+      const [, a, b] = await linkedSites([{}, SINGLE]);
+      const [key, first, second] = a.key();
+      a.fillDisk(first, true);
+      assert.equal(await a.run(second, 'set', key, 'value'), '+OK');
+      await converge(a, b);
+    },
+    mutations: { 'missed writes are not reported': (t) => stubMethod(t, Reports.prototype, 'noteMissed', ignore) },
+  },
+
+  'nothing is lost when the log overflows and the whole site restarts': {
+    async run() {
+      const [area, a, b] = await linkedSites([{ ...LOGGED, link: { logBytesMax: 2_000 } }, {}]);
+      for (const restarts of [false, true]) {
+        area.cut(a, b, FOREVER_MS);
+        await fill(a, `${restarts}`, 200);
+        await a.advance(7_000);
+        assert(sitesOf(a).status()[0].logBytes <= 2_000);
+        if (restarts) await restartAll(a);
+        a.heal();
+        await converge(a, b);
+      }
+    },
+    mutations: { 'partitions never become dirty': (t) => stubMethod(t, Sender.prototype, 'markDirty', ignore) },
+  },
+
+  'the lag of an idle link grows while it drops packets': {
+    async run() {
+      const [area, a, b] = await linkedSites([{}, {}]);
+      const lags = () =>
+        sitesOf(a)
+          .status()
+          .flatMap(({ lagInMs, lagOutMs }) => [Number(lagInMs), Number(lagOutMs)]);
+      await a.advance(3_000);
+      assert(Math.max(...lags()) < 1_000);
+      area.cut(a, b, FOREVER_MS);
+      assert.equal(await a.waitFor(sitesOf(a).waitForSites(1, 3_000)), 0);
+      assert(Math.min(...lags()) >= 3_000);
+      await a.advance(5_000);
+      assert.equal(sitesOf(a).status()[0].state, 'down');
+    },
+    mutations: {
+      'an empty log counts as progress': (t) =>
+        stubMethod(t, Sender.prototype, 'doneUpTo', () => Number.MAX_SAFE_INTEGER),
+    },
+  },
+
+  'one reachable pair of nodes carries the whole link': {
+    async run() {
+      const [area, a, b] = await linkedSites([{}, {}]);
+      area.cut(a, b, FOREVER_MS);
+      for (const [from, to] of [
+        [a, b],
+        [b, a],
+      ]) {
+        area.network.stall(from.node(2).host, to.node(2).host, 0);
+        await fill(from, from.node(1).host, 30);
+      }
+      await converge(a, b);
+    },
+    mutations: { 'nodes do not relay': (t) => stubMethod(t, Reports.prototype, 'relayFor', ignore) },
+  },
+
+  'a backlog survives a node joining and another leaving': {
+    async run() {
+      const [area, a, b] = await linkedSites([{ isElastic: true }, SINGLE]);
+      const release = holdBack(() => true);
+      try {
+        await fill(a, 'before', 50);
+        a.join();
+        await fill(a, 'during', 50);
+        await a.advance(10_000);
+        area.cut(a, b, FOREVER_MS);
+        a.leave(a.node(1));
+        await a.until('the node to leave', () => a.machines.length === 3);
+      } finally {
+        release();
+      }
+      a.heal();
+      await converge(a, b);
+      assert.equal((await rowsAt(b)).size, 100);
+    },
+  },
+
+  'transfers within one hash tag arrive whole, also when the link breaks': {
+    async run() {
+      const [area, a, b] = await linkedSites([{}, { partitionCount: 32 }]);
+      const keys = ['{bank}x', '{bank}y', '{bank}z'];
+      const seen = new Set<string>();
+      for (let at = 0; at < 100; at++) {
+        if (at === 50) area.cut(a, b, 1_000);
+        a.transact(a.node(1 + (at % 3)), keys, async (within) => {
+          add(within, keys[at % 3], at);
+          add(within, keys[(at + 1) % 3], -at);
+        });
+        const balances: number[] = [];
+        const audit = b.transact(b.node(1), keys, async (within) => {
+          for (const [index, key] of keys.entries())
+            runCommand(within, ['get', key], (_failure, reply) => balances.splice(index, 1, Number(reply)));
+        });
+        await b.until('the audit', () => audit.answer !== undefined);
+        assert.equal(balances[0] + balances[1] + balances[2], 0);
+        seen.add(`${balances}`);
+        await a.advance(at < 50 ? 7 : 200);
+      }
+      assert(seen.size > 10);
+      await converge(a, b);
+    },
+    mutations: {
+      'the rows of a batch are sent one by one': (t) => {
+        const original = Sender.prototype.send;
+        stubMethod(t, Sender.prototype, 'send', async function (this: Sender, rows) {
+          for (const row of rows) await original.call(this, [row]);
+          return [];
+        });
+      },
+    },
+  },
+});
