@@ -464,6 +464,7 @@ export class ClusterNode {
           throttle: this.#throttle,
           merges: new LinkMerges(quorum, core.routing.table),
           reaping: local,
+          whenUnlocked: (done) => core.leading.whenUnlocked(() => true, done),
           valueBytesMax: options.valueBytesMax,
           obstacle: () => (isEvicting() ? 'evicts keys' : this.strict.isOn ? 'has strict keys' : undefined),
         },

@@ -151,7 +151,7 @@ export class Tx implements Keys {
 
   put<T>(address: Address, context: VersionVector | undefined, written: Written, state: T, done: WriteDone<T>): void {
     const slot = this.#slot(address, 'overwrites');
-    const failure = slot === undefined ? STUCK : this.#batch.write(slot, context, [written]);
+    const failure = slot === undefined || !this.#mayWrite(slot) ? STUCK : this.#batch.write(slot, context, [written]);
     done(state, failure, failure === undefined ? (slot?.object ?? undefined) : undefined);
   }
 
@@ -186,6 +186,7 @@ export class Tx implements Keys {
     if (outcome === undefined) return PREVIOUS_UNKNOWN;
     const { refusal, written, context, backdateUs } = outcome;
     if (refusal !== undefined) return { code: 'NotApplicable', reason: refusal };
+    if (written !== undefined && !this.#mayWrite(slot)) return STUCK;
     return (written && this.#batch.write(slot, context, written, backdateUs)) ?? outcome;
   }
 
@@ -217,7 +218,7 @@ export class Tx implements Keys {
       assert(live instanceof OneRow, 'elements are copied into a many-row collection');
       this.#batch.logWrite(slot, live, live.log.length);
       live.log.beginCommand();
-      write(live);
+      if (this.#mayWrite(slot)) write(live);
     };
     return {
       live,
@@ -283,14 +284,17 @@ export class Tx implements Keys {
     if (live === undefined) return reply;
     const batch = this.#batch;
     const staysLive = live.type.name !== undefined && !live.isMissing;
-    if (live.log.length > length) batch.logWrite(slot, live, length);
+    if (live.log.length > length) {
+      batch.logWrite(slot, live, length);
+      if (!this.#mayWrite(slot)) return undefined;
+    }
     let failure: Failure | undefined;
     if (live instanceof OneRow) {
       if (staysLive) slot.oneRow = live;
       else if (live.isChanged) failure = batch.replace(slot, live.encode(), live.lastDot.counter);
     } else if (!staysLive && live instanceof ManyRows) {
       if (batch.strict === undefined && batch.deps.large.sync.mayLackRows(slot.address)) return reply;
-      if (slot.awaitsRemoteRows()) return reply;
+      if (slot.awaitsRemoteRows() || batch.deps.quorum.site.writeRefusal(slot.address) !== undefined) return reply;
       // Delete the empty collection. This can also follow a read, if all elements have expired or a concurrent deletion
       // has hidden them.
       failure = batch.replace(slot, {
@@ -392,6 +396,13 @@ export class Tx implements Keys {
     slot.nowMs = this.#nowMs;
     this.lastSlot = slot;
     return slot;
+  }
+
+  /** Fails the whole job if the key's home is another site. */
+  #mayWrite({ address }: Slot): boolean {
+    const refusal = this.#batch.deps.quorum.site.writeRefusal(address);
+    if (refusal !== undefined) this.#fail(refusal);
+    return refusal === undefined;
   }
 
   #isDeclared({ name }: Address): boolean {

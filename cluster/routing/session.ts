@@ -202,6 +202,11 @@ export class Session implements Keys, JobClient {
    * is undefined. `written.value` is not always copied, so it must not change until `done`.
    */
   put<T>(address: Address, context: VersionVector | undefined, written: Written, state: T, done: WriteDone<T>): void {
+    const refusal = this.#node.site.writeRefusal(address);
+    if (refusal !== undefined) {
+      done(state, refusal, undefined);
+      return;
+    }
     this.#lastWrites.note(address);
     if (this.#isStrict(address)) {
       this.#strict.put(address, context, written, state, done);
@@ -257,6 +262,11 @@ export class Session implements Keys, JobClient {
     const { prefetcher } = this.#node.replica;
     const localRows: RowPut[] = [];
     for (const { address, context, written } of rows) {
+      const refusal = this.#node.site.writeRefusal(address);
+      if (refusal !== undefined) {
+        done(refusal);
+        return;
+      }
       this.#lastWrites.note(address);
       if (!isPrimary(this.#node, address) || this.#isStrict(address)) continue;
       localRows.push({ address, context, written: [written] });

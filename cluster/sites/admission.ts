@@ -55,7 +55,13 @@ export class Admission {
         connection.close('done'),
       );
       hybridClock.observe(registry.state.since);
-      await registry.update({ ...UNLINKED, since: hybridClock.next(), id: greeting.to, table: greeting.table });
+      await registry.update({
+        ...UNLINKED,
+        since: hybridClock.next(),
+        id: greeting.to,
+        table: greeting.table,
+        homes: greeting.homes,
+      });
       await this.greetings.accept(greeting);
     });
   }

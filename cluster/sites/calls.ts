@@ -1,4 +1,5 @@
 /** The calls of the link protocol. Codes are never reused. Rows carry no partition, because the rings of sites differ. */
+
 import { MalformedFields } from '../bytes/byte-fields.js';
 import {
   BYTES,
@@ -37,6 +38,8 @@ import { keyError } from '../wire/limits.js';
 import { OBJECT, PARTITION } from '../wire/row-fields.js';
 import type { Call } from './rpc.js';
 import {
+  HOME_TABLE,
+  type HomeTable,
   LINK_ADDRESSES,
   LINK_TOKEN,
   type LinkToken,
@@ -62,6 +65,7 @@ export interface Greeting {
   readonly to: SiteId;
   readonly token: LinkToken;
   readonly table: SiteTable;
+  readonly homes: HomeTable;
   readonly settings: string;
   readonly databases: DatabaseState;
   readonly time: Buffer;
@@ -112,6 +116,7 @@ const GREETING = fieldsOf<Greeting>({
   to: SITE_ID,
   token: LINK_TOKEN,
   table: SITE_TABLE,
+  homes: HOME_TABLE,
   settings: UTF8,
   databases: DATABASES,
   time: BYTES,
@@ -165,6 +170,8 @@ export function siteCalls(partitionCount: number) {
     /** Responds with the candidates that were not confirmed. */
     reap: call(8, fieldsOf({ round: enumOf<number>([ROUND_HELD, ROUND_DROP]), candidates: versions }), listOf(address)),
     now: call(9, NO_FIELDS, U64),
+    /** Applies the homes, and responds once all earlier writes have ended. */
+    quiesce: call(13, HOME_TABLE, NO_FIELDS),
     // The remaining calls are used only within a site.
     report: call(10, REPORT, NO_FIELDS),
     relay: call(11, fieldsOf({ site: SITE_ID, bytes: BYTES }), BYTES),

@@ -18,11 +18,12 @@ export class Greetings {
 
   greetingFor(to: SiteId): Greeting {
     const { hybridClock, registry } = this.node;
-    const { id: from, table } = registry.state;
+    const { id: from, table, homes } = registry.state;
     return {
       from,
       to,
       table,
+      homes,
       token: registry.tokenFor(to),
       settings: this.settings,
       databases: this.databases.current,
@@ -34,6 +35,8 @@ export class Greetings {
   digestFor(site: SiteId): string {
     const { registry } = this.node;
     const entries = Array.from(registry.state.table, ([id, { version, isRemoved }]) => `${id} ${version} ${isRemoved}`);
+    for (const [prefix, home] of registry.state.homes)
+      entries.push(`${prefix} ${home.term} ${home.site} ${home.isActive}`);
     return createHash('sha256')
       .update(`${entries.sort()} ${registry.tokenFor(site).current} ${this.databases.stamp}`)
       .digest('base64');
@@ -49,11 +52,11 @@ export class Greetings {
   }
 
   /** Takes effect at once, and resolves when the changes are stored. Rejects with `LinkError`. */
-  async accept({ from, token, table, databases, time }: Greeting): Promise<void> {
+  async accept({ from, token, table, homes, databases, time }: Greeting): Promise<void> {
     this.followClock(time);
     const [failure] = await Promise.all([
       this.databases.adopt(databases),
-      this.node.registry.update({ table, tokens: new Map([[from, token]]) }),
+      this.node.registry.update({ table, homes, tokens: new Map([[from, token]]) }),
     ]);
     if (failure !== undefined) throw new LinkError('a node could not store a flush or swap');
   }

@@ -38,7 +38,7 @@ export const EXCHANGE_PERIOD_MS = 600_000;
 export const EXCHANGE_RETRY_MS = 500;
 export const EXCHANGED_PARTITIONS_MAX = 8;
 export const PROGRESS_POLL_MS = 10;
-/** How long the removal of a site waits for the backlog of its link. */
-export const DRAIN_TIMEOUT_MS = 30_000;
+/** How long a removal or the move of a home waits for the backlog of a link. */
+export const DRAIN_TIMEOUT_MS = 20_000;
 
 assert(2 * PING_MS < SILENCE_MS && MERGE_TRIES_MAX * MERGE_RETRY_MS < CALL_TIMEOUT_MS);

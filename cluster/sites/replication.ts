@@ -1,9 +1,11 @@
 /** Runs a sender and an exchange for each link, sends markers, and keeps the node's `SiteView` up to date. */
+
 import { encodeTime } from '../membership/clocks/clock-message.js';
 import type { SiteId } from '../versioning/site-groups.js';
 import type { LinkProgress } from './calls.js';
 import { type ChangeLog, heldPartitions } from './change-log.js';
 import type { Greetings } from './greetings.js';
+import { homeRules } from './homes.js';
 import { HORIZON_MARGIN_US, reportPeriodMs } from './limits.js';
 import type { Mesh } from './mesh.js';
 import type { Reports } from './reports.js';
@@ -67,6 +69,7 @@ export class Replication {
       const sender = senders.get(site) ?? this.#startLink(site);
       for (const partition of heldPartitions(this.node)) sender.markDirty(partition, 0);
     }
+    this.node.site.homes = homeRules(registry.state);
     replica.onKeyWritten('sites', senders.size > 0 ? this.log.written : undefined);
     this.#updateView();
   }

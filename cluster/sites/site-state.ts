@@ -34,6 +34,16 @@ export interface SiteEntry {
 
 export type SiteTable = ReadonlyMap<SiteId, SiteEntry>;
 
+export interface Home {
+  readonly term: number;
+  readonly site: SiteId;
+  /** False while earlier writes are on their way to `site`. No site writes the keys in that time. */
+  readonly isActive: boolean;
+}
+
+/** By key prefix. */
+export type HomeTable = ReadonlyMap<string, Home>;
+
 /** A random value that two sites replace every minute. A restored copy of either has an outdated one. */
 export interface LinkToken {
   readonly generation: number;
@@ -45,8 +55,9 @@ export interface SiteState {
   /** Hybrid time at which the site got its id. A later id replaces the whole state. */
   readonly since: number;
   readonly id: SiteId;
-  /** The only part that all sites share. */
+  /** All sites share `table` and `homes`. */
   readonly table: SiteTable;
+  readonly homes: HomeTable;
   readonly tokens: ReadonlyMap<SiteId, LinkToken>;
   /** The sites that have removed this one. */
   readonly removedBy: readonly SiteId[];
@@ -59,6 +70,7 @@ export const UNLINKED: SiteState = {
   since: 0,
   id: '00'.repeat(ACTOR_BYTES) as SiteId,
   table: new Map(),
+  homes: new Map(),
   tokens: new Map(),
   removedBy: [],
   checkpoint: { at: 0, horizon: 0, reapableBefore: 0 },
@@ -81,11 +93,15 @@ const ENTRY = fieldsOf<SiteEntry>({
   isRemoved: FLAG,
 });
 const CHECKPOINT = fieldsOf<SiteState['checkpoint']>({ at: U64, horizon: U64, reapableBefore: U64 });
+/** Within a term, the encoding orders homes by site, and an active home after its inactive form. */
+const HOME = fieldsOf<Home>({ term: U64, site: SITE_ID, isActive: FLAG });
+export const HOME_TABLE = mapOf(TEXT, HOME);
 export const SITE_TABLE = mapOf(SITE_ID, ENTRY);
 export const SITE_STATE = fieldsOf<SiteState>({
   since: U64,
   id: SITE_ID,
   table: SITE_TABLE,
+  homes: HOME_TABLE,
   tokens: mapOf(SITE_ID, LINK_TOKEN),
   removedBy: listOf(SITE_ID),
   checkpoint: CHECKPOINT,
@@ -100,6 +116,7 @@ export function joinSiteStates(a: SiteState, b: SiteState): SiteState {
     table: joinMaps(a.table, b.table, (x, y) =>
       later(ENTRY, x, y, Number(x.isRemoved) - Number(y.isRemoved) || x.version - y.version),
     ),
+    homes: joinMaps(a.homes, b.homes, (x, y) => later(HOME, x, y, x.term - y.term)),
     tokens: joinMaps(a.tokens, b.tokens, (x, y) => later(LINK_TOKEN, x, y, x.generation - y.generation)),
     removedBy: [...new Set([...a.removedBy, ...b.removedBy])].sort(),
     checkpoint: later(CHECKPOINT, a.checkpoint, b.checkpoint, a.checkpoint.at - b.checkpoint.at),
@@ -119,7 +136,7 @@ function later<T>(codec: Codec<T>, a: T, b: T, order: number): T {
   return (order || encode(codec, a).compare(encode(codec, b))) >= 0 ? a : b;
 }
 
-function joinMaps<V>(a: ReadonlyMap<SiteId, V>, b: ReadonlyMap<SiteId, V>, pick: (x: V, y: V) => V): Map<SiteId, V> {
+function joinMaps<K, V>(a: ReadonlyMap<K, V>, b: ReadonlyMap<K, V>, pick: (x: V, y: V) => V): Map<K, V> {
   const joined = new Map(a);
   for (const [id, value] of b) joined.set(id, pick(a.get(id) ?? value, value));
   return new Map([...joined].sort(([x], [y]) => (x < y ? -1 : 1)));

@@ -19,6 +19,7 @@ import { Admission } from './admission.js';
 import { siteCalls } from './calls.js';
 import { ChangeLog } from './change-log.js';
 import { Greetings } from './greetings.js';
+import { Homes } from './homes.js';
 import { DRAIN_TIMEOUT_MS, PROGRESS_POLL_MS, SILENCE_MS } from './limits.js';
 import { Mesh } from './mesh.js';
 import { NodeRpc } from './node-rpc.js';
@@ -47,6 +48,8 @@ export interface SitesDependencies extends Pick<SiteNode, 'membership' | 'option
   readonly valueBytesMax: number;
   /** Returns the reason why this node's configuration rules out a link, if any. */
   obstacle(): string | undefined;
+  /** Calls `done` once the batches that now hold locks at this node have released them. */
+  whenUnlocked(done: () => void): void;
 }
 
 /** The lags are those of the whole site, and undefined until they are known. The rest describes this node. */
@@ -66,6 +69,7 @@ export class Sites implements BackgroundTask {
   readonly #mesh: Mesh;
   readonly #reports: Reports;
   readonly #admission: Admission;
+  readonly #homes: Homes;
   readonly #replication: Replication;
   #running: Promise<unknown> = Promise.resolve();
 
@@ -91,6 +95,7 @@ export class Sites implements BackgroundTask {
       this.#log,
       (sender) => new SiteExchange(node, mesh, trees, deps.throttle, sender),
     );
+    this.#homes = new Homes(node, mesh, deps.whenUnlocked, (site) => this.drain(site));
     this.reaping = new SiteReaping(node, mesh, deps.reaping);
     new Receiver(node, mesh, deps.merges);
     rpc.on(calls.now, () => hybridClock.highWatermark);
@@ -130,6 +135,11 @@ export class Sites implements BackgroundTask {
     if (site === undefined || entry === undefined) return `no site named ${name} is linked`;
     const undrained = isLost ? undefined : await errorTextOf(this.drain(site));
     return undrained ?? errorTextOf(registry.update({ table: new Map([[site, { ...entry, isRemoved: true }]]) }));
+  }
+
+  /** Makes the named site the only one that writes keys with this prefix. Resolves to the reason for a failure. */
+  moveHome(prefix: string, name: string, isForced: boolean): Promise<string | undefined> {
+    return errorTextOf(this.#homes.move(prefix, name, isForced));
   }
 
   /** Waits until all earlier writes have crossed the link in both directions. Rejects with `LinkError`. */

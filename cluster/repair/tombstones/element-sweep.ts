@@ -225,7 +225,7 @@ export class ElementSweep extends BackgroundLoop {
   }
 
   #isLeader(owner: Address): boolean {
-    return isLeader(this.node, owner);
+    return isLeader(this.node, owner) && this.node.site.writeRefusal(owner) === undefined;
   }
 
   /**
