@@ -26,7 +26,7 @@ export function failureText(failure: Failure): string {
     case 'Refused':
       return `ERR ${failure.reason}; nothing was written`;
     case 'NotApplicable':
-      return failure.reason.startsWith('WRONGTYPE') ? failure.reason : `ERR ${failure.reason}`;
+      return /^(?:WRONGTYPE|READONLY)/.test(failure.reason) ? failure.reason : `ERR ${failure.reason}`;
     case 'Unavailable':
       return `CLUSTERDOWN ${failure.reason}; nothing was written`;
     case 'Overloaded':

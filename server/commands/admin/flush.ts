@@ -42,9 +42,9 @@ function changeDatabases(call: Call, change: () => Promise<Failure | number | un
   const { server, connection, slot } = call;
   connection.requests.runExclusive(slot, () => {
     const failureOf = (outcome: Failure | number | undefined) => (typeof outcome === 'object' ? outcome : undefined);
-    void server.node.strict
-      .atVoters(() => change().then(failureOf))
-      .then((failure) => respondWith(call, failure, () => OK));
+    const { sites, strict } = server.node;
+    const atThisSite = () => strict.atVoters(() => change().then(failureOf));
+    void (sites?.atAllSites(atThisSite) ?? atThisSite()).then((failure) => respondWith(call, failure, () => OK));
   });
 }
 

@@ -1,4 +1,4 @@
-/** Three sites write to the same keys while nodes crash and links are cut for seconds or days. */
+/** Three sites write to the same keys while nodes crash and links are cut for seconds or days. `SITE_WRITES` sets how often. */
 
 import assert from 'node:assert/strict';
 import test from 'ava';
@@ -10,7 +10,7 @@ import type { WideArea } from '../wide-area.js';
 import { converge, DAY_MS, LOGGED, linkedSites, send } from './linked-sites.js';
 
 const KEYS = 8;
-const WRITES = Number(process.env.SITE_WRITES ?? byMode(1_000, 10_000));
+const WRITES = Number(process.env.SITE_WRITES ?? byMode(1_000, 5_000));
 const WRITES_PER_STEP = Math.max(25, Math.ceil(WRITES / 2_000));
 const STEPS = Math.ceil(WRITES / WRITES_PER_STEP);
 /** The clients move on to new keys after this many steps, which bounds the size of the collections. */

@@ -48,7 +48,7 @@ const CRLF = '\r\n';
 const quiet = (): void => undefined;
 const log: Log = { debug: quiet, info: quiet, warn: quiet, error: quiet };
 
-type Sizes = Pick<NodeOptions, 'loadedElementsMax' | 'smallElementsMax'>;
+type NodeOverrides = Pick<NodeOptions, 'loadedElementsMax' | 'smallElementsMax' | 'site'>;
 
 export class LiveServer {
   shutdownRequests = 0;
@@ -64,7 +64,7 @@ export class LiveServer {
   static async startCluster(
     count: number,
     given: Readonly<Record<string, unknown>> = {},
-    sizes: Sizes = {},
+    overrides: NodeOverrides = {},
   ): Promise<LiveServer[]> {
     const ports = await freePorts(2 * count);
     const members = Array.from({ length: count }, (_, k) => ({
@@ -78,7 +78,7 @@ export class LiveServer {
       const timeouts = { requestTimeoutMs: REQUEST_TIMEOUT_MS, peerTimeoutMs: PEER_TIMEOUT_MS_MAX };
       // These nodes keep their data in memory, and must not write into the developer's `./data`.
       const own = { port, peerPort, dir: devNull, partitions: PARTITIONS, ...timeouts, ...given };
-      return LiveServer.start(own, membership, undefined, sizes);
+      return LiveServer.start(own, membership, undefined, overrides);
     });
     const cluster = await Promise.all(starting);
     for (const { server } of cluster) {
@@ -89,14 +89,14 @@ export class LiveServer {
   }
 
   /**
-   * Starts one server. `members` defaults to a single-node cluster and `stored` to an empty store. `sizes` overrides
-   * the node's collection size limits.
+   * Starts one server. `members` defaults to a single-node cluster and `stored` to an empty store. `overrides` sets
+   * node options that the server does not offer.
    */
   static async start(
     given: Readonly<Record<string, unknown>> = {},
     members?: Membership,
     stored?: Store,
-    sizes: Sizes = {},
+    overrides: NodeOverrides = {},
   ): Promise<LiveServer> {
     const timers = new NodeTimers();
     const latencies = new LatencyRegistry(timers);
@@ -112,7 +112,7 @@ export class LiveServer {
       membership,
       ...settingsOfNode(config),
       commands: commandSetOf(keyFunctions),
-      ...sizes,
+      ...overrides,
       secret: 'a secret of this test',
       listen: given.peerPort === undefined ? undefined : { host: '127.0.0.1', port: config.peerPort },
       background: { targetMs: 0, rateMin: config.backgroundRateMin, rateMax: config.backgroundRateMax },
