@@ -150,9 +150,9 @@ test('a row group round-trips, and its keys are announced for prefetching', (t) 
     .tuple(fc.nat(255), fc.nat(127), binary)
     .map(([partition, db, key]) => addressAt(partition, db, key));
   fc.assert(
-    fc.property(fc.array(address, { minLength: 1, maxLength: 8 }), fc.nat(2), fc.nat(3), (addresses, d, flags) => {
+    fc.property(fc.array(address, { minLength: 1, maxLength: 8 }), fc.nat(2), fc.nat(7), (addresses, d, flags) => {
       const [isAtomic, isFromLeader] = [(flags & 1) === 1, (flags & 2) === 2];
-      const rows = { addresses, objects: addresses.map(() => OBJECT), isAtomic };
+      const rows = { addresses, objects: addresses.map(() => OBJECT), isAtomic, isFromLink: (flags & 4) === 4 };
       const target = addresses.length % 2 === 0 ? TARGET : undefined;
       const bytes = appended((out) =>
         appendPutTogether(out, 1, target, rows, rowGroupBytes(rows), isFromLeader ? d | AS_LEADER : d),
