@@ -390,7 +390,7 @@ export class Commit implements BatchListener {
     const { object, held } = slot;
     assert(object !== null && held.newest !== undefined, 'rows are written without a header');
     const sinceCounter = slot.nextDot().counter - clockCounter(object, slot.key.actor);
-    // With links, every commit does so, because any deletion at another site may be concurrent.
+    // With links, every commit rewrites the header, because any deletion at another site may be concurrent.
     if (slot.siteId !== undefined || sinceCounter > HEADER_REFRESH_MS * COUNTERS_PER_MS) {
       const { expiryMs, value } = held.newest;
       const failure = this.batch.replace(slot, { tombstone: false, kind: LARGE, expiryMs, value });

@@ -11,6 +11,7 @@ import { HASH_BYTES, keyHash, leafOf } from '../repair/anti-entropy/merkle-tree.
 import { type Partition, partitionOf, slotsOf } from '../ring/slots.js';
 import { newestKind, versionFingerprint } from '../versioning/encoded.js';
 import { LARGE } from '../versioning/kinds.js';
+import { RateLimitedLog } from '../wire/rate-limited-log.js';
 import { heldPartitions } from './change-log.js';
 import { EXCHANGE_PERIOD_MS, EXCHANGE_RETRY_MS, EXCHANGED_PARTITIONS_MAX } from './limits.js';
 import type { Mesh } from './mesh.js';
@@ -24,13 +25,17 @@ const EMPTY_LEAF = Buffer.alloc(HASH_BYTES);
 type Deliver = (rows: readonly FinalRow[]) => Promise<void> | void;
 
 export class SiteExchange {
+  readonly #log: RateLimitedLog;
+
   constructor(
     private readonly node: SiteNode,
     private readonly mesh: Mesh,
     private readonly trees: SiteTrees,
     private readonly throttle: Throttle,
     private readonly sender: Sender,
-  ) {}
+  ) {
+    this.#log = new RateLimitedLog(node.world.clock, node.world.log);
+  }
 
   /** Runs until the link is removed or the node stops. */
   async run(): Promise<void> {
@@ -87,7 +92,10 @@ export class SiteExchange {
     const worker = async (): Promise<void> => {
       for (const partition of queue) {
         if (this.sender.isStopped || !this.mesh.reaches(this.sender.site)) return;
-        await work(partition).catch(asLinkError);
+        await work(partition).catch((error: unknown) => {
+          const reason = asLinkError(error).message;
+          this.#log.warn(reason, { site: this.sender.site, partition, reason }, 'an exchange with another site failed');
+        });
       }
     };
     await Promise.all(Array.from({ length: Math.min(partitions.length, EXCHANGED_PARTITIONS_MAX) }, worker));

@@ -17,15 +17,15 @@ export class Upkeep {
   ) {}
 
   async run(): Promise<void> {
-    const { pause, registry } = this.node;
+    const { pause, registry, world } = this.node;
+    const warn = (error: unknown): void =>
+      world.log.warn({ reason: asLinkError(error).message }, 'could not update the state of the links');
     while (await pause.sleep(TOKEN_PERIOD_MS)) {
       if (registry.links.size === 0 || !this.#isResponsible()) continue;
       const rotations = [...registry.links].flatMap(([site, { number }]) =>
         number > registry.number ? this.rotateToken(site) : [],
       );
-      await Promise.all(
-        [...rotations, this.#checkpoint(), this.#publishAddresses()].map((work) => work.catch(asLinkError)),
-      );
+      await Promise.all([...rotations, this.#checkpoint(), this.#publishAddresses()].map((work) => work.catch(warn)));
     }
   }
 

@@ -1,4 +1,4 @@
-/** Three sites write to the same keys while nodes crash and links are cut for seconds or days. `SITE_WRITES` sets how often. */
+/** Three sites write to the same keys while nodes crash and links are cut for seconds or days. `SITE_WRITES` sets the number of writes. */
 
 import assert from 'node:assert/strict';
 import test from 'ava';
