@@ -13,22 +13,32 @@ import type { Log } from '../ports/log.js';
 import { type Store, StoreError } from '../ports/store.js';
 import { DISK_FORMAT, DISK_FORMAT_MIN, STORAGE_KIND, storageKey } from '../storage/disk/layout.js';
 import { readRow, writeRows } from '../storage/disk/store-calls.js';
-import { VERSION_MAX, VERSION_MIN } from '../wire/versions.js';
+import { VERSION_BATCHES, VERSION_MAX, VERSION_MIN } from '../wire/versions.js';
 
 const FORMAT_KEY = storageKey(STORAGE_KIND.meta, 0, 0, 'format');
 const FINALIZED_VERSION_KEY = storageKey(STORAGE_KIND.meta, 0, 0, 'spoken');
+/** The protocol versions at which an upgrade can be finalized, with the disk format that each enables. */
+const FORMAT_BY_VERSION: ReadonlyMap<number, number> = new Map([
+  [VERSION_BATCHES, 9],
+  [VERSION_MAX, DISK_FORMAT],
+]);
 
 export class Upgrade {
   readonly #store: Store;
   readonly #log: Log;
   readonly #versionMax: number;
-  /** Value of the `spoken` row, or 0 if it is missing. May be below `VERSION_MIN`. */
+  readonly #formatAtStart: number;
+  /** The version of the last finalized upgrade, or 0 if there was none. May be below `VERSION_MIN`. */
   #finalizedVersion: number;
+  /** Value of the `spoken` row, which follows `#finalizedVersion`. */
+  #storedVersion: number;
 
-  private constructor(store: Store, log: Log, spoken: number, versionMax: number) {
+  private constructor(store: Store, log: Log, format: number, spoken: number, versionMax: number) {
     this.#store = store;
     this.#log = log;
     this.#finalizedVersion = spoken;
+    this.#storedVersion = spoken;
+    this.#formatAtStart = format;
     this.#versionMax = Math.max(versionMax, this.versionMin);
   }
 
@@ -43,12 +53,13 @@ export class Upgrade {
     if (error !== undefined) throw new StoreError(error);
     // Write the format before any other row, so that an older release cannot misread the data.
     if (format === undefined) await writeRows(store, [{ key: FORMAT_KEY, value: u16(DISK_FORMAT) }], false);
-    const upgrade = new Upgrade(store, log, spoken, versionMax);
+    const upgrade = new Upgrade(store, log, format ?? DISK_FORMAT, spoken, versionMax);
     const fields = { asked: versionMax, spoken: upgrade.#versionMax };
     if (versionMax < upgrade.versionMin) {
-      const effect = upgrade.isFinalized
-        ? 'has no effect: that version is no longer spoken, and the option does not keep a downgrade to it possible'
-        : 'is too low: this node speaks the lowest supported version, and its upgrade does not end until the option is removed';
+      const effect =
+        spoken === VERSION_MAX
+          ? 'has no effect: that version is no longer spoken, and the option does not keep a downgrade to it possible'
+          : 'is too low: this node speaks the lowest supported version, and its upgrade does not end until the option is removed';
       log.warn(fields, `protocol-version-max ${effect}`);
     } else if (versionMax < VERSION_MAX) {
       log.warn(
@@ -64,32 +75,47 @@ export class Upgrade {
     return Math.max(this.#finalizedVersion, VERSION_MIN);
   }
 
+  /** Whether every node speaks at least protocol 13. */
   get isFinalized(): boolean {
-    return this.#finalizedVersion === VERSION_MAX;
+    return this.#finalizedVersion >= VERSION_BATCHES;
   }
 
-  /** Finalizes the upgrade once all other nodes are reachable and use the latest protocol version. */
+  /** Whether releases that know nothing of sites can neither connect to this node nor open its directory. */
+  get supportsSites(): boolean {
+    return this.#storedVersion === VERSION_MAX;
+  }
+
+  /** Finalizes the highest version that all other nodes use, once they are reachable or one has finalized it. */
   watch(peers: PeerSet): void {
     const check = (): void => {
-      if (this.isFinalized || this.#versionMax < VERSION_MAX) return;
-      for (const peer of peers.values()) if (!peer.reachable() || peer.version() !== VERSION_MAX) return;
-      this.#finalize();
+      if (this.#finalizedVersion === this.#versionMax) return;
+      let [common, finalizedByPeer] = [this.#versionMax, 0];
+      for (const peer of peers.values()) {
+        common = Math.min(common, peer.reachable() ? (peer.version() ?? 0) : 0);
+        // A new or restored node receives rows of the new format even while another node is down.
+        finalizedByPeer = Math.max(finalizedByPeer, peer.versionMin() ?? 0);
+      }
+      this.#finalize(Math.max(common, finalizedByPeer));
     };
     peers.onAdded((peer) => peer.onReachableChange(check));
     peers.onRemoved(check);
     check();
   }
 
-  #finalize(): void {
-    this.#finalizedVersion = VERSION_MAX;
+  #finalize(version: number): void {
+    const format = FORMAT_BY_VERSION.get(version);
+    if (format === undefined || version <= this.#finalizedVersion) return;
+    this.#finalizedVersion = version;
     const rows = [
-      { key: FORMAT_KEY, value: u16(DISK_FORMAT) },
-      { key: FINALIZED_VERSION_KEY, value: u16(VERSION_MAX) },
+      { key: FORMAT_KEY, value: u16(Math.max(format, this.#formatAtStart)) },
+      { key: FINALIZED_VERSION_KEY, value: u16(version) },
     ];
     this.#store.write(rows, true, (error) => {
-      if (error !== undefined) this.#log.warn({ reason: error.message }, 'could not persist the finalized upgrade');
+      if (error === undefined) this.#storedVersion = version;
+      else this.#log.warn({ reason: error.message }, 'could not persist the finalized upgrade');
     });
-    this.#log.info({ version: VERSION_MAX }, 'all nodes speak the latest version: older ones are refused from now on');
+    const name = version === VERSION_MAX ? 'the latest version' : `version ${version}`;
+    this.#log.info({ version }, `all nodes speak ${name}: older ones are refused from now on`);
   }
 }
 

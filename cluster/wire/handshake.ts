@@ -66,6 +66,8 @@ export interface PeerIdentity {
   readonly actor: ActorId;
   /** The highest version that both sides speak. */
   readonly version: number;
+  /** The lowest version in the peer's greeting. Only a listener names its real one. */
+  readonly versionMin: number;
 }
 
 /** What to do after a frame of the handshake. */
@@ -219,7 +221,7 @@ function readGreeting(party: Party, body: Buffer): Greeting | (HandshakeStep & {
   }
   const nodeId = bytes.toString('hex', NODE_ID_AT, NODE_ID_AT + NODE_ID_BYTES) as NodeId;
   if (nodeId === party.nodeId) return refuse('self', `both sides are node ${nodeId}`);
-  return { bytes, identity: { nodeId, actor: readActor(bytes, ACTOR_AT), version } };
+  return { bytes, identity: { nodeId, actor: readActor(bytes, ACTOR_AT), version, versionMin } };
 }
 
 /** Caches the hash of the cluster name, which is the same for every link of a process. */

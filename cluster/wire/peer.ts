@@ -152,6 +152,11 @@ export class Peer implements ConnectionOwner, MonitoredLink {
     return this.identity?.version;
   }
 
+  /** The lowest version that the peer accepted at the latest handshake, or undefined before the first. */
+  versionMin(): number | undefined {
+    return this.identity?.versionMin;
+  }
+
   /** Returns the number of in-flight requests. */
   outstanding(): number {
     return this.table.count;

@@ -6,7 +6,9 @@ export const VERSION_MIN = 11;
 /** Version 12 has the same messages as 11, and enables disk format 9. */
 export const VERSION_FORMAT_9 = 12;
 /** Version 13 adds checked batches, receipts, forwarded scripts and prefix claims. */
-export const VERSION_MAX = 13;
+export const VERSION_BATCHES = 13;
+/** Version 14 adds the queries and rows of linked sites, and enables disk format 10. */
+export const VERSION_MAX = 14;
 
 /** The reason for refusing a peer whose highest version is below `VERSION_MIN`. */
 export function unsupportedVersion(version: number): string {

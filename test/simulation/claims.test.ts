@@ -3,7 +3,7 @@ import test, { type ExecutionContext } from 'ava';
 import { ReplicaSync } from '../../cluster/collections/replica-sync.js';
 import { LeaderSelection } from '../../cluster/quorum/eligibility/leader-selection.js';
 import { CLAIM } from '../../cluster/quorum/eligibility/limits.js';
-import { VERSION_MAX } from '../../cluster/wire/versions.js';
+import { VERSION_BATCHES, VERSION_MAX } from '../../cluster/wire/versions.js';
 import { runCommand } from './command.js';
 import type { Machine } from './machine.js';
 import { DB } from './row-name.js';
@@ -139,7 +139,7 @@ test.serial('transactions from all nodes on one prefix give it a single leader u
 });
 
 test.serial('a cluster with an older node makes no claims', async (t) => {
-  const { scenario, leadersOf } = await begin(t, 3, { protocolVersionMax: VERSION_MAX - 1 });
+  const { scenario, leadersOf } = await begin(t, 3, { protocolVersionMax: VERSION_BATCHES - 1 });
   const keys = keysOf(scenario, 'q:');
   for (const machine of scenario.machines) {
     machine.crash('process');

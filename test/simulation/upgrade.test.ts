@@ -1,18 +1,18 @@
-/** A cluster is upgraded from the previous protocol and disk format. Until all nodes speak the latest version, any node can go back. */
+/** A cluster is upgraded from protocol 11 and disk format 8. Until all nodes speak the latest version, any node can go back. */
 import test from 'ava';
 import { DISK_FORMAT, STORAGE_KIND, storageKey } from '../../cluster/storage/disk/layout.js';
 import { decodeObject } from '../../cluster/versioning/codec.js';
 import { LARGE } from '../../cluster/versioning/kinds.js';
 import { decodeHeader } from '../../cluster/versioning/large-collection.js';
-import { VERSION_MAX } from '../../cluster/wire/versions.js';
+import { VERSION_BATCHES, VERSION_MAX, VERSION_MIN } from '../../cluster/wire/versions.js';
 import type { Machine } from './machine.js';
 import { add, type PendingRequest, Scenario } from './scenario.js';
 import { TEST_TIMEOUT_MS } from './test-timeout.js';
 
 const NODES = 3;
 const ONE_ROW_ELEMENTS_MAX = 4;
-const PREVIOUS_VERSION = VERSION_MAX - 1;
-const PREVIOUS_FORMAT = DISK_FORMAT - 1;
+const PREVIOUS_VERSION = VERSION_MIN;
+const PREVIOUS_FORMAT = 8;
 /** Longer than it takes to detect that a node is down, or back. */
 const DETECTION_MS = 3_000;
 const FORMAT_ROW = storageKey(STORAGE_KIND.meta, 0, 0, 'format').toString('latin1');
@@ -133,6 +133,26 @@ test.serial('once all nodes are upgraded, the format is the latest and the previ
   last.start();
   await scenario.advance(DETECTION_MS);
   t.true(first.node?.isReachable(last.id));
+});
+
+test.serial('nodes finalize protocol 13 while one of them speaks no later version', async (t) => {
+  const { scenario } = await previousCluster();
+  const [old, ...upgraded] = scenario.machines;
+  for (const machine of upgraded) await restart(scenario, machine, VERSION_MAX);
+  await restart(scenario, old, VERSION_BATCHES);
+  t.deepEqual(scenario.machines.map(formatOf), [9, 9, 9]);
+  t.deepEqual(haveSecondClock(scenario, await growHash(scenario, upgraded[0])), [true, true, true]);
+  await restart(scenario, old, VERSION_MAX);
+  t.deepEqual(scenario.machines.map(formatOf), Array(NODES).fill(DISK_FORMAT));
+});
+
+test.serial('a directory from before the upgrade gets the latest format even while a node is down', async (t) => {
+  const scenario = await Scenario.begin(undefined, NODES);
+  const [restored, down] = scenario.machines;
+  for (const machine of [restored, down]) machine.crash('process');
+  usePreviousFormat(restored);
+  await restart(scenario, restored, VERSION_MAX);
+  t.is(formatOf(restored), DISK_FORMAT);
 });
 
 test.serial('a collection that grows gets the second clock in its header only after the upgrade', async (t) => {

@@ -35,9 +35,10 @@ import type { Partition } from '../../ring/slots.js';
  * The disk format version that this code writes, recorded in the store (see `upgrade.ts`). A directory created before
  * version 7 may lack checksums and may have journal rows in RocksDB. Version 8 only locks out commit 89bfc78, which
  * accepts any version 7 directory and drops its collections. In version 9, a collection header may have a second clock
- * (`cluster/versioning/large-collection.ts`).
+ * (`cluster/versioning/large-collection.ts`). Version 10 adds the site table, and counters and sums that are grouped by
+ * site (`cluster/versioning/site-groups.ts`).
  */
-export const DISK_FORMAT = 9;
+export const DISK_FORMAT = 10;
 /** The oldest disk format that this code can read. */
 export const DISK_FORMAT_MIN = 7;
 

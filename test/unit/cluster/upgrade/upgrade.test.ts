@@ -3,7 +3,7 @@ import { StoreError } from '../../../../cluster/ports/store.js';
 import { DISK_FORMAT, STORAGE_KIND, storageKey } from '../../../../cluster/storage/disk/layout.js';
 import { MemoryStore } from '../../../../cluster/storage/disk/memory-store.js';
 import { Upgrade } from '../../../../cluster/upgrade/upgrade.js';
-import { VERSION_MAX, VERSION_MIN } from '../../../../cluster/wire/versions.js';
+import { VERSION_BATCHES, VERSION_MAX, VERSION_MIN } from '../../../../cluster/wire/versions.js';
 import { ManualWorld } from '../storage/disk/manual-world.js';
 import { write } from '../storage/disk/store-contract.js';
 
@@ -40,7 +40,7 @@ test('a new data directory starts with the latest format', async (t) => {
 
 for (const [name, rows] of [
   ['of format 7', [row('format', 7)]],
-  ['of the previous release', [row('format', 8), row('spoken', 11)]],
+  ['of release adab4175', [row('format', 8), row('spoken', 11)]],
   ['whose last upgrade ended at an unsupported version', [row('format', 8), row('spoken', VERSION_MIN - 1)]],
 ] as const) {
   test(`a single node finishes the upgrade of a data directory ${name}`, async (t) => {
@@ -59,7 +59,7 @@ for (const [name, rows] of [
 }
 
 for (const [versionMax, warning] of [
-  [VERSION_MAX - 1, /^protocol-version-max prevents the cluster upgrade from being finalized/],
+  [VERSION_BATCHES - 1, /^protocol-version-max prevents the cluster upgrade from being finalized/],
   [VERSION_MIN - 1, /^protocol-version-max is too low: .* lowest supported version, and its upgrade does not end/],
 ] as const) {
   test(`protocol-version-max ${versionMax} keeps a single node from finishing its upgrade, and the log says so`, async (t) => {
@@ -88,3 +88,26 @@ test('protocol-version-max has no effect once the upgrade has ended, and the log
   t.is(upgrade.versionMin, VERSION_MAX);
   t.true(upgrade.isFinalized);
 });
+
+for (const [name, rows, format] of [
+  ['a directory of 1.0.0', [row('format', 9), row('spoken', 13)], 9],
+  ['a directory of adab4175', [row('format', 8), row('spoken', 11)], 9],
+  ['a new directory', [], DISK_FORMAT],
+] as const) {
+  test(`${name} uses all of protocol 13 while held at it, and supports sites once 14 is on disk`, async (t) => {
+    const world = new ManualWorld();
+    const store = new MemoryStore(world.timers);
+    await world.timers.until(write(store, rows));
+    const stateAfterStart = async (versionMax: number) => {
+      const upgrade = await world.timers.until(Upgrade.open(store, world.log, versionMax));
+      upgrade.watch(NO_PEERS);
+      await world.timers.advance(1_000);
+      return [upgrade.isFinalized, upgrade.supportsSites, formatIn(store)];
+    };
+    t.deepEqual(await stateAfterStart(VERSION_BATCHES), [true, false, format]);
+    store.failWrites = 'the disk is broken';
+    t.deepEqual(await stateAfterStart(VERSION_MAX), [true, false, format]);
+    store.failWrites = undefined;
+    t.deepEqual(await stateAfterStart(VERSION_MAX), [true, true, DISK_FORMAT]);
+  });
+}

@@ -34,7 +34,7 @@ test('a handshake matches the golden bytes', (t) => {
   const { nodeId, actor } = DIALLER;
   t.deepEqual(l.receive(PROOF, body(GOLDEN.proof)), {
     step: 'ready',
-    identity: { nodeId, actor, version: 5 },
+    identity: { nodeId, actor, version: 5, versionMin: 5 },
     kind: READY,
     body: body(GOLDEN.ready),
     extension: Buffer.alloc(0),
