@@ -8,13 +8,13 @@ import { once } from 'node:events';
 import { copyFileSync, existsSync } from 'node:fs';
 import { join } from 'node:path';
 import anyTest, { type ExecutionContext, type TestFn } from 'ava';
+import { FaultyProxy } from '../../../scripts/harness/faulty-proxy.js';
 import { NODE_PROGRAM, nodeFlags } from '../../../scripts/harness/processes/node-start.js';
 import { sendCommand } from '../../../scripts/harness/processes/send-command.js';
 import { RedisProcess } from '../../commands/redis-process.js';
 import { byMode, SEED } from '../../run-mode.js';
 import { Prng } from '../../simulation/prng.js';
 import { runProgram, TestCluster } from '../processes.js';
-import { FaultyProxy } from './faulty-proxy.js';
 import { RandomWriter } from './random-writer.js';
 
 const SEEDS = Array.from({ length: byMode(1, 4) }, (_, at) => SEED + at);

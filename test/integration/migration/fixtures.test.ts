@@ -1,9 +1,9 @@
 /** The other migration tests prove little unless the writer covers every type and the proxy loses no byte. */
 import test from 'ava';
 import { Redis } from 'ioredis';
+import { FaultyProxy } from '../../../scripts/harness/faulty-proxy.js';
 import { RedisProcess } from '../../commands/redis-process.js';
 import { SEED } from '../../run-mode.js';
-import { FaultyProxy } from './faulty-proxy.js';
 import { RandomWriter } from './random-writer.js';
 
 test(`RandomWriter creates every type through a stalled proxy, and fails when disconnected (seed ${SEED})`, async (t) => {

@@ -5,11 +5,11 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import type { ExecutionContext } from 'ava';
 import { Redis } from 'ioredis';
+import { FaultyProxy } from '../../../scripts/harness/faulty-proxy.js';
 import { NODE_PROGRAM, nodeFlags } from '../../../scripts/harness/processes/node-start.js';
 import { waitUntil } from '../../../scripts/harness/processes/wait.js';
 import { RedisProcess } from '../../commands/redis-process.js';
 import { READY_MS, runProgram } from '../processes.js';
-import { FaultyProxy } from './faulty-proxy.js';
 
 const SOURCE_OPTIONS = ['--repl-diskless-sync-delay', '0', '--repl-backlog-size', '16mb'];
 

@@ -5,11 +5,11 @@
 import { randomBytes } from 'node:crypto';
 import test, { type ExecutionContext } from 'ava';
 import type { Redis } from 'ioredis';
+import { FaultyProxy } from '../../../scripts/harness/faulty-proxy.js';
 import { freePorts } from '../../../scripts/harness/processes/ports.js';
 import { RedisProcess } from '../../commands/redis-process.js';
 import { TestAuthority } from '../certificates.js';
 import { TestCluster } from '../processes.js';
-import { FaultyProxy } from './faulty-proxy.js';
 import { connect, eventually, FollowTo, InProcessCopy, library } from './follow-to-run.js';
 
 const IN_SYNC = /nothing behind/;

@@ -1,8 +1,8 @@
 /** Writes randomly to Cartwheel while replication to a real Redis is stalled, disconnected and restarted. */
 import type { ExecutionContext } from 'ava';
+import { FaultyProxy } from '../../../scripts/harness/faulty-proxy.js';
 import { RedisProcess } from '../../commands/redis-process.js';
 import { Prng } from '../../simulation/prng.js';
-import { FaultyProxy } from './faulty-proxy.js';
 import { connect, eventually, InProcessCopy, library, untilVerified, verify } from './follow-to-run.js';
 import { RandomWriter } from './random-writer.js';
 

@@ -1,5 +1,6 @@
 /** `cartwheel verify` with sources that change, fail, refuse, or need TLS. */
 import test, { type ExecutionContext } from 'ava';
+import { FaultyProxy } from '../../../scripts/harness/faulty-proxy.js';
 import { NODE_PROGRAM } from '../../../scripts/harness/processes/node-start.js';
 import { freePorts } from '../../../scripts/harness/processes/ports.js';
 import { waitUntil } from '../../../scripts/harness/processes/wait.js';
@@ -7,7 +8,6 @@ import { RedisProcess } from '../../commands/redis-process.js';
 import { LiveServer } from '../../unit/server/commands/live-server.js';
 import { TestAuthority } from '../certificates.js';
 import { READY_MS, runProgram } from '../processes.js';
-import { FaultyProxy } from './faulty-proxy.js';
 import { runVerify, send } from './verify-run.js';
 
 const PASSWORD = 'p@ss:w/o#r%d';

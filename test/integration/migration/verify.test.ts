@@ -1,9 +1,9 @@
 /** Tests that `cartwheel verify` finds every kind of difference and reports no false ones. */
 import test from 'ava';
+import { FaultyProxy } from '../../../scripts/harness/faulty-proxy.js';
 import { RedisProcess } from '../../commands/redis-process.js';
 import { byMode, SEED } from '../../run-mode.js';
 import { LiveServer } from '../../unit/server/commands/live-server.js';
-import { FaultyProxy } from './faulty-proxy.js';
 import { RandomWriter } from './random-writer.js';
 import { assertFindsEach, REDIS_7_CASES, REDIS_8_CASES } from './verify-cases.js';
 import { copyKeys, runVerify, send } from './verify-run.js';

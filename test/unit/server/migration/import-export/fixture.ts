@@ -3,10 +3,10 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { ExecutionContext } from 'ava';
+import { FaultyProxy } from '../../../../../scripts/harness/faulty-proxy.js';
 import { runBackup, runExport } from '../../../../../server/cli/export.js';
 import { runImport } from '../../../../../server/cli/import.js';
 import { NodeClient, type NodeReply } from '../../../../../server/client/node-client.js';
-import { FaultyProxy } from '../../../../integration/migration/faulty-proxy.js';
 import { LiveServer } from '../../commands/live-server.js';
 
 type Word = string | number | Buffer;
