@@ -1,4 +1,5 @@
 import { AdaptiveThrottle, type ThrottleStats } from './background/adaptive-throttle.js';
+import { withTimeout } from './background/deadline.js';
 import type { BackgroundTask } from './background/task.js';
 import type { Throttle } from './background/throttle.js';
 import { SMALL_ELEMENTS_MAX } from './collections/limits.js';
@@ -56,7 +57,14 @@ import { TombstoneReaper } from './repair/tombstones/tombstone-reaper.js';
 import { Databases } from './replicated-config/databases/databases.js';
 import { FlushSweep } from './replicated-config/databases/flush-sweep.js';
 import { LocalConfig } from './replicated-config/local-config.js';
-import { FOLLOWING, LIBRARIES, ReplicatedConfig, STRICT_RULES, USERS } from './replicated-config/replicated-config.js';
+import {
+  FOLLOWING,
+  LIBRARIES,
+  ReplicatedConfig,
+  SOURCE_ENTRY,
+  STRICT_RULES,
+  USERS,
+} from './replicated-config/replicated-config.js';
 import { ScriptRegistry } from './replicated-config/script-registry.js';
 import type { Address } from './ring/address.js';
 import type { NodeId } from './ring/ring.js';
@@ -319,7 +327,7 @@ export class ClusterNode {
       throttle: this.#throttle,
     };
     this.hints = new HintedHandoff(handoff, { bytesMax: options.hintBytesMax, windowMs: options.hintWindowMs });
-    const site = new SiteView(options.tombstoneGraceMs, (actor) => this.#isMember(actor));
+    const site = new SiteView(options.tombstoneGraceMs, keyspaces, (actor) => this.#isMember(actor));
     const quorum: QuorumDependencies = {
       site,
       world,
@@ -339,8 +347,7 @@ export class ClusterNode {
       objectBytesMax: wire.frameBytesMax / OBJECTS_PER_FRAME,
       getLatency: this.#throttle.wrapRecorder(world.latencies.recorder('coordinator get')),
       putLatency: this.#throttle.wrapRecorder(world.latencies.recorder('coordinator put')),
-      // Any unknown actor may belong to another site.
-      isMember: (actor) => site.isLinked || this.#isMember(actor),
+      isMember: (actor) => this.#isMember(actor),
     };
     this.#quorum = quorum;
     const forwarding = {
@@ -450,6 +457,7 @@ export class ClusterNode {
     this.leadership = new Leadership(world, routes, keyspaces.of('').n);
     const gossip = membership instanceof GossipMembership ? membership : undefined;
     const clockRounds = new ClockSync(world, this.clock, hybridClock, this.peers);
+    this.pubSub = new ClusterPubSub(world.timers, this.peers, forwarding.process);
     this.sites =
       options.site &&
       new Sites(
@@ -464,9 +472,13 @@ export class ClusterNode {
           throttle: this.#throttle,
           merges: new LinkMerges(quorum, core.routing.table),
           reaping: local,
+          strict: this.strict,
+          libraries: this.libraries,
+          pubSub: this.pubSub,
           whenUnlocked: (done) => core.leading.whenUnlocked(() => true, done),
           valueBytesMax: options.valueBytesMax,
-          obstacle: () => (isEvicting() ? 'evicts keys' : this.strict.isOn ? 'has strict keys' : undefined),
+          obstacle: () => this.#linkObstacle(),
+          onLinked: () => this.#stopEvicting(),
         },
         stored.sites,
       );
@@ -544,7 +556,6 @@ export class ClusterNode {
     queries.on(QUERY_KIND.clock, clockRounds.respond);
     this.blockedClients = new BlockedClients(quorum, this.peers, membership.self.id, () => upgrade.isFinalized);
     queries.on(QUERY_KIND.waiting, this.blockedClients.answer);
-    this.pubSub = new ClusterPubSub(world.timers, this.peers, forwarding.process);
     queries.on(QUERY_KIND.messages, this.pubSub.answer);
     queries.on(QUERY_KIND.written, this.tracking.answer);
     queries.on(QUERY_KIND.scripts, this.scripts.answer);
@@ -566,11 +577,13 @@ export class ClusterNode {
   }
 
   /**
-   * Resolves once a peer has sent the ACL changes made while this node was down. Does not wait if no peer was reachable
+   * Resolves once a peer has sent the changes to ACL users and homes made while this node was down. Does not wait if no peer was reachable
    * at startup.
    */
   async whenUsersSynced(): Promise<void> {
-    if (this.#hasReachedPeers) await this.users.whenSynced(STARTUP_TIMEOUT_MS);
+    if (!this.#hasReachedPeers) return;
+    await this.users.whenSynced(STARTUP_TIMEOUT_MS);
+    if (this.sites !== undefined) await withTimeout(this.#world.timers, STARTUP_TIMEOUT_MS, this.sites.syncWithPeers());
   }
 
   /** Opens the session for one client connection. */
@@ -698,6 +711,19 @@ export class ClusterNode {
     await this.replica.close();
     await this.#identity.close(this.hybridClock.highWatermark, this.replica.countsToSave());
     await saveLoaded();
+  }
+
+  #linkObstacle(): string | undefined {
+    if (!this.#upgrade.supportsSites) return 'has not finished its upgrade';
+    if (this.following.state.versions.get(SOURCE_ENTRY)?.text) return 'replicates from a Redis server';
+    return this.evictor.policy === 'noeviction' ? undefined : 'evicts keys: maxmemory-policy must be noeviction';
+  }
+
+  /** A node that joins a linked site learns of the links only after its start. */
+  #stopEvicting(): void {
+    if (this.evictor.policy === 'noeviction') return;
+    this.#world.log.error({ policy: this.evictor.policy }, 'maxmemory-policy is ignored, because this site has links');
+    this.evictor.policy = 'noeviction';
   }
 
   #isMember(actor: ActorId): boolean {

@@ -138,7 +138,11 @@ export class Slot implements KeyContext, LargeKey {
   /** Whether the header or the rows show recent writes by another site, of which some may not have arrived. */
   awaitsRemoteRows(): boolean {
     const { site } = this.quorum;
-    return site.isLinked && this.object !== null && site.mayLackRows(joinClocks(clockIn(this.object), this.rowClock));
+    return (
+      site.isShared(this.address) &&
+      this.object !== null &&
+      site.mayLackRows(joinClocks(clockIn(this.object), this.rowClock))
+    );
   }
 
   nextDot(): Dot {

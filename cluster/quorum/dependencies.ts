@@ -47,6 +47,7 @@ export interface VersioningDependencies {
   readonly identity: Identity;
   readonly hybridClock: HybridClock;
   readonly counters: Counters;
+  readonly site: SiteView;
   readonly clockEntriesMax: number;
   /** A put is rejected if it would leave several siblings whose total size exceeds this. */
   readonly objectBytesMax: number;
@@ -70,7 +71,6 @@ export interface WriteDependencies extends PlacementDependencies, VersioningDepe
   readonly world: World;
   readonly hints: HintKeeper;
   readonly writes: WritesInFlight;
-  readonly site: SiteView;
   readonly leaders: LeaderView;
   readonly putLatency: LatencyRecorder;
 }

@@ -1,16 +1,26 @@
 /** What the request path and repair must know about linked sites. `cluster/sites/` keeps it up to date. */
 
 import type { Failure } from '../failure.js';
-import type { Address } from '../ring/address.js';
+import type { Keyspaces } from '../placement/keyspaces/keyspaces.js';
+import type { Address, KeyCursor } from '../ring/address.js';
 import type { NodeId } from '../ring/ring.js';
 import type { ActorId } from '../versioning/actor.js';
 import type { VersionVector } from '../versioning/object.js';
 import type { SiteId } from '../versioning/site-groups.js';
 export interface HomeRule {
   readonly prefix: string;
-  /** Undefined if this site is the home. */
+  /** Undefined if this site may write the keys. */
   readonly refusal: Failure | undefined;
+  /** Set if the keys have no home, although a shorter prefix has one. */
+  readonly isExempt?: true;
 }
+
+const NO_HOME: Failure = {
+  code: 'NotApplicable',
+  reason: 'READONLY a strict key needs a home site: set one with cartwheel link home',
+};
+/** The clock entries around the horizon that truncation spares: the last one before it, and the first ones after it. */
+const SPARED_ENTRIES = 4;
 
 export class SiteView {
   /** This site's id. Undefined unless it has links. */
@@ -22,11 +32,14 @@ export class SiteView {
   horizon = Number.POSITIVE_INFINITY;
   /** This site may reap tombstones that were written before this hybrid time. */
   reapableBefore = Number.POSITIVE_INFINITY;
+  /** Estimated bytes that this node would have freed by now if all sites had its writes. */
+  readonly retained = { tombstoneBytes: 0, elementBytes: 0 };
   /** Called when a replica has not stored a write that this node coordinated. */
   onMissed: (id: NodeId) => void = () => undefined;
 
   constructor(
     readonly tombstoneGraceMs: number,
+    private readonly keyspaces: Pick<Keyspaces, 'of' | 'ofRow'>,
     private readonly isLocalActor: (actor: ActorId) => boolean,
   ) {}
 
@@ -34,16 +47,49 @@ export class SiteView {
     return this.id !== undefined;
   }
 
+  /** Whether the row is replicated to other sites. */
+  isShared(row: KeyCursor): boolean {
+    return this.id !== undefined && !this.keyspaces.ofRow(row).isLocal;
+  }
+
+  horizonOf(row: KeyCursor): number {
+    return this.isShared(row) ? this.horizon : Number.POSITIVE_INFINITY;
+  }
+
   /** HOT PATH. Returns a failure if the key has a home, and this site may not write it. */
-  writeRefusal({ key }: Address): Failure | undefined {
-    if (this.homes.length === 0) return undefined;
-    for (const { prefix, refusal } of this.homes) if (key.startsWith(prefix)) return refusal;
-    return undefined;
+  writeRefusal({ key }: Pick<Address, 'key'>): Failure | undefined {
+    return this.homes.length === 0 ? undefined : this.#homeOf(key)?.refusal;
+  }
+
+  /** Only the home of a strict key may read or write it. */
+  strictRefusal(address: Address): Failure | undefined {
+    const home = this.#homeOf(address.key);
+    return home === undefined && this.isShared(address) ? NO_HOME : home?.refusal;
+  }
+
+  /**
+   * The actors that probably wrote the version that a disconnected site has. If their clock entries were dropped, that
+   * version would return as a sibling.
+   */
+  actorsAtHorizon(clock: VersionVector): ActorId[] {
+    const entries = [...clock].sort(([, a], [, b]) => a - b);
+    const first = Math.max(
+      0,
+      entries.findLastIndex(([, counter]) => counter < this.horizon),
+    );
+    return entries.slice(first, first + SPARED_ENTRIES).map(([actor]) => actor);
   }
 
   /** Whether rows that `clock` covers may still be on their way from another site. */
   mayLackRows(clock: VersionVector): boolean {
     for (const [actor, counter] of clock) if (counter >= this.horizon && !this.isLocalActor(actor)) return true;
     return false;
+  }
+
+  #homeOf(key: string): HomeRule | undefined {
+    for (const rule of this.homes) {
+      if (key.startsWith(rule.prefix)) return rule.isExempt || this.keyspaces.of(key).isLocal ? undefined : rule;
+    }
+    return undefined;
   }
 }

@@ -58,7 +58,9 @@ export function successorOf(
     seen = EMPTY_CONTEXT;
   }
   if (object === undefined) throw new Error('a put must write something');
-  const capped = truncateClock(object, clockEntriesMax, node.isMember.bind(node));
+  const { clock } = object;
+  const spared = node.site.isLinked && clock.size > clockEntriesMax ? node.site.actorsAtHorizon(clock) : undefined;
+  const capped = truncateClock(object, clockEntriesMax, (each) => spared?.includes(each) ?? node.isMember(each));
   const entries = capped.clock.size;
   const entriesBefore = current === null ? 0 : clockEntryCount(current);
   if (entries > PUT_CLOCK_ENTRIES_MAX && entries > entriesBefore) return undefined;

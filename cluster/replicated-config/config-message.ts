@@ -29,9 +29,9 @@ const STAMP = where(U64, (stamp) => stamp <= COUNTER_MAX, 'a replicated config e
 const COPIED: Codec<Buffer> = { write: BYTES.write, read: (from) => Buffer.from(from.bytes()) };
 const stamped = { stamp: STAMP, node: NODE_ID };
 const VERSION = fieldsOf<EntryVersion>({ ...stamped, text: maybe(COPIED) });
-const PART = fieldsOf<ConfigState>({ flushedUpTo: STAMP, versions: mapOf(TEXT, VERSION) });
-const SUMMARY = fieldsOf<ConfigSummary>({ flushedUpTo: STAMP, versions: mapOf(TEXT, fieldsOf(stamped)) });
-const REQUEST = oneOf('kind', { 'list others': [1, { summary: SUMMARY }], news: [2, { part: PART }] });
+export const CONFIG_PART = fieldsOf<ConfigState>({ flushedUpTo: STAMP, versions: mapOf(TEXT, VERSION) });
+export const CONFIG_SUMMARY = fieldsOf<ConfigSummary>({ flushedUpTo: STAMP, versions: mapOf(TEXT, fieldsOf(stamped)) });
+const REQUEST = oneOf('kind', { 'list others': [1, { summary: CONFIG_SUMMARY }], news: [2, { part: CONFIG_PART }] });
 
 export type ConfigRequest = ValueOf<typeof REQUEST>;
 
@@ -45,10 +45,10 @@ export function decodeConfigRequest(bytes: Buffer): ConfigRequest | undefined {
 }
 
 export function encodePart(part: ConfigState): Buffer {
-  return encode(PART, part);
+  return encode(CONFIG_PART, part);
 }
 
 /** Returns undefined if the bytes are malformed. */
 export function decodePart(bytes: Buffer): ConfigState | undefined {
-  return readFields(bytes, PART.read);
+  return readFields(bytes, CONFIG_PART.read);
 }

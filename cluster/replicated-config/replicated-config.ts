@@ -37,6 +37,8 @@ export const USERS: ConfigKind = { name: 'users', queryKind: QUERY_KIND.users };
 /** The Redis server from which the cluster replicates, and the progress. */
 export const FOLLOWING: ConfigKind = { name: 'following', queryKind: QUERY_KIND.following, changesOften: true };
 
+/** The entry of `FOLLOWING` that names the server. */
+export const SOURCE_ENTRY = 'source';
 export const STRICT_RULES: ConfigKind = { name: 'strict keyspaces', queryKind: QUERY_KIND.strictRules };
 
 export interface ReplicatedConfigDependencies extends ReplicationDependencies {
@@ -112,6 +114,15 @@ export class ReplicatedConfig {
       };
     }
     this.#state.current = changed;
+    return this.#broadcast(part);
+  }
+
+  /** Merges entries from another site, and passes them on as `change` does. */
+  async adopt(part: ConfigState): Promise<Failure | undefined> {
+    return this.#state.merge(part, this.#deps.self) ? this.#broadcast(part) : undefined;
+  }
+
+  #broadcast(part: ConfigState): Promise<Failure | undefined> {
     return this.#state.broadcast((peer) => this.#query(peer, { kind: 'news', part }, (body) => body[0] === ON_DISK));
   }
 
@@ -139,7 +150,7 @@ export class ReplicatedConfig {
   readonly answer: QueryResponder = (from, body, answer) => {
     const request = decodeConfigRequest(body);
     if (request?.kind === 'list others') {
-      answer(encodePart(this.#deltaFor(request.summary)));
+      answer(encodePart(this.deltaFor(request.summary)));
       if (this.#isBehind(request.summary)) this.#syncFromNode(from);
     } else if (request?.kind === 'news') {
       this.#state.merge(request.part, from);
@@ -159,7 +170,7 @@ export class ReplicatedConfig {
   }
 
   /** Returns the entries that a peer with this summary lacks, up to the response size limit. */
-  #deltaFor({ versions }: ConfigSummary): ConfigState {
+  deltaFor({ versions }: ConfigSummary): ConfigState {
     let bytes = 0;
     const lacking = newerIn(this.state.versions, versions).filter(([name, { text }]) => {
       const isFirst = bytes === 0;

@@ -1,31 +1,43 @@
 /** Links a new site. One node of the lowest-numbered site decides, after it has surveyed every node of every site. */
+
 import type { ValueOf } from '../bytes/codecs.js';
 import type { PeerAddress } from '../ports/transport.js';
+import type { MerkleForest } from '../repair/anti-entropy/merkle-forest.js';
+import { joinConfig } from '../replicated-config/config-state.js';
 import { joinStates } from '../replicated-config/databases/database-state.js';
 import type { Databases } from '../replicated-config/databases/databases.js';
+import type { ReplicatedConfig } from '../replicated-config/replicated-config.js';
 import type { Partition } from '../ring/slots.js';
 import { ACTOR_BYTES, readActor } from '../versioning/actor.js';
 import type { SiteId } from '../versioning/site-groups.js';
-import type { Greeting, SiteCalls, Survey } from './calls.js';
+import type { Greeting, SiteCalls, SiteSummary, Survey } from './calls.js';
 import type { Greetings } from './greetings.js';
+import { lostLibrary, withDigests } from './libraries.js';
 import { SITES_MAX } from './limits.js';
 import type { Mesh } from './mesh.js';
 import { invoke, LinkError } from './rpc.js';
+import { strictPrefixes } from './settings.js';
 import type { SiteNode } from './site-node.js';
-import { type SiteEntry, UNLINKED } from './site-state.js';
+import { type Home, NO_SITE, type SiteEntry, UNLINKED } from './site-state.js';
 
 type JoinRequest = ValueOf<SiteCalls['join']['request']>;
+
+export interface AdmissionDependencies {
+  readonly databases: Databases;
+  readonly forest: MerkleForest;
+  readonly libraries: ReplicatedConfig;
+  /** Returns the reason why this node's configuration rules out a link, if any. */
+  obstacle(): string | undefined;
+}
 
 export class Admission {
   #isAdmitting = false;
 
-  /** `obstacle` returns the reason why this node's configuration rules out a link, if any. */
   constructor(
     private readonly node: SiteNode,
     private readonly mesh: Mesh,
     private readonly greetings: Greetings,
-    private readonly databases: Pick<Databases, 'current' | 'unswept'>,
-    private readonly obstacle: () => string | undefined,
+    private readonly deps: AdmissionDependencies,
   ) {
     const { calls, membership, registry, rpc } = node;
     rpc.on(calls.survey, () => this.#surveyNode());
@@ -45,13 +57,13 @@ export class Admission {
   }
 
   /** Links this site to the one at `address`. Rejects with `LinkError`. */
-  join(address: PeerAddress, merges: boolean): Promise<void> {
+  join(address: PeerAddress, merges: boolean): Promise<SiteSummary[]> {
     const { calls, hybridClock, registry } = this.node;
     return this.#exclusively(async () => {
       if (registry.links.size > 0) throw new LinkError('this site already has links: add the link at the new site');
       const survey = await this.survey();
       const connection = await this.mesh.dial(address);
-      const greeting = await invoke(connection.send, calls.join, { survey, merges }).finally(() =>
+      const { greeting, sites } = await invoke(connection.send, calls.join, { survey, merges }).finally(() =>
         connection.close('done'),
       );
       hybridClock.observe(registry.state.since);
@@ -63,12 +75,15 @@ export class Admission {
         homes: greeting.homes,
       });
       await this.greetings.accept(greeting);
+      return [...sites, survey];
     });
   }
 
   /** Rejects with `LinkError` unless all nodes of this site answer and agree. */
   async survey(): Promise<Survey> {
     const { calls, membership, rpc } = this.node;
+    // Checked first, because a node of an older release would only fail to answer.
+    this.#surveyNode();
     const all = await Promise.all(membership.nodes().map(({ id }) => rpc.call(id, calls.survey, null)));
     const [first] = all;
     if (all.some(({ name, settings }) => name !== first.name || settings !== first.settings))
@@ -77,6 +92,9 @@ export class Admission {
       ...first,
       addresses: all.flatMap(({ addresses }) => addresses),
       hasRows: all.some(({ hasRows }) => hasRows),
+      hasSharedRows: all.some(({ hasSharedRows }) => hasSharedRows),
+      keyCount: all.reduce((sum, { keyCount }) => sum + keyCount, 0),
+      libraries: all.map(({ libraries }) => libraries).reduce(joinConfig),
       databases: all.map(({ databases }) => databases).reduce(joinStates),
     };
   }
@@ -91,8 +109,13 @@ export class Admission {
     ]) {
       if (other.hasRows && joinStates(other.databases, one.databases) !== other.databases)
         return `a past flush or swap at ${one.name} could delete or move the keys of ${other.name}`;
+      const library = lostLibrary(other.libraries, one.libraries);
+      if (library !== undefined)
+        return `${one.name} would delete or replace the function library ${library} of ${other.name}: load it there again, or delete it`;
     }
-    if (joiner.hasRows && site.hasRows && !merges)
+    if (joiner.hasSharedRows && strictPrefixes(this.node.keyspaces).length > 0)
+      return `${joiner.name} has strict keyspaces, which cannot be merged, so it must be empty to join`;
+    if (joiner.hasSharedRows && site.hasSharedRows && !merges)
       return `both ${joiner.name} and ${site.name} have data, and no merge was requested`;
     return undefined;
   }
@@ -100,38 +123,59 @@ export class Admission {
   #surveyNode(): Survey {
     const { options, replica, routes } = this.node;
     const { partitionCount } = routes;
-    const isCounted = replica.warm && this.databases.unswept().length === 0;
-    const obstacle = this.obstacle() ?? (isCounted ? undefined : 'is still counting its keys: try again');
+    const { databases, forest, libraries } = this.deps;
+    if (options.name === '') throw new LinkError('every node needs a site-name');
+    const isCounted = replica.warm && databases.unswept().length === 0;
+    const obstacle = this.deps.obstacle() ?? (isCounted ? undefined : 'is still counting its keys: try again');
     if (obstacle !== undefined) throw new LinkError(`${options.name} ${obstacle}`);
     const partitions = Array.from({ length: partitionCount }, (_, at) => at as Partition);
+    const first = partitions.filter((partition) => routes.isFirst(partition));
+    const keyCounts = Array.from({ length: replica.counts.dbEnd }, (_, db) => replica.counts.live(db, first));
+    const used = partitions.filter((partition) => !replica.counts.isEmpty(partition));
     return {
       name: options.name,
       partitionCount,
-      addresses: [options.address],
+      keyCount: keyCounts.reduce((sum, count) => sum + count, 0),
+      addresses: options.address ? [options.address] : [],
       settings: this.greetings.settings,
-      hasRows: partitions.some((partition) => !replica.counts.isEmpty(partition)),
-      databases: this.databases.current,
+      hasRows: used.length > 0,
+      hasSharedRows: used.some((each) =>
+        forest.ns.some((n) => forest.tree(n, each).keys > forest.localTree(n, each).keys),
+      ),
+      libraries: withDigests(libraries.state),
+      databases: databases.current,
     };
   }
 
-  async #admit(request: JoinRequest): Promise<Greeting> {
-    const { calls, hybridClock, registry } = this.node;
+  async #admit(request: JoinRequest): Promise<{ greeting: Greeting; sites: SiteSummary[] }> {
+    const { calls, registry } = this.node;
     if (registry.links.size + 1 >= SITES_MAX) throw new LinkError(`at most ${SITES_MAX} sites can be linked`);
     const others = Array.from(registry.links.keys(), (site) => this.mesh.call(site, calls.survey, null));
     const surveys = await Promise.all([this.survey(), ...others]);
     const refusal = surveys.map((site) => this.refusal(request, site)).find(Boolean);
     if (refusal !== undefined) throw new LinkError(refusal);
-    if (registry.links.size === 0) {
-      const own = this.#newEntry(surveys[0], 0);
-      hybridClock.observe(registry.state.since);
-      await registry.update({ ...UNLINKED, since: hybridClock.next(), id: own[0], table: new Map([own]) });
-    }
+    if (registry.links.size === 0) await this.#becomeFirstSite(surveys[0]);
     const taken = [...registry.state.table.values()].flatMap(({ number, isRemoved }) => (isRemoved ? [] : number));
     const free = Array.from({ length: SITES_MAX }, (_, at) => at).find((number) => !taken.includes(number));
     if (free === undefined) throw new LinkError('no site number is free');
     const added = this.#newEntry(request.survey, free);
     await registry.update({ table: new Map([added]) });
-    return this.greetings.greetingFor(added[0]);
+    return { greeting: this.greetings.greetingFor(added[0]), sites: surveys };
+  }
+
+  /** Prepares a site without links for one. A site that had links before keeps its id and its homes. */
+  #becomeFirstSite(survey: Survey): Promise<void> {
+    const { hybridClock, keyspaces, registry } = this.node;
+    const { state } = registry;
+    const [newId, entry] = this.#newEntry(survey, registry.number);
+    const [id, since] = state.id === NO_SITE ? [newId, hybridClock.next()] : [state.id, state.since];
+    const table = new Map(Array.from(state.table, ([other, each]) => [other, { ...each, isRemoved: true }]));
+    const homes = new Map<string, Home>();
+    for (const prefix of strictPrefixes(keyspaces)) {
+      const { term = 0, site = NO_SITE } = state.homes.get(prefix) ?? {};
+      if (site === NO_SITE) homes.set(prefix, { term: term + 1, site: id, isActive: true });
+    }
+    return registry.update({ since, id, table: table.set(id, entry), homes });
   }
 
   #newEntry({ name, partitionCount, addresses }: Survey, number: number): [SiteId, SiteEntry] {

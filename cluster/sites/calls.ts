@@ -22,6 +22,8 @@ import {
 import type { PeerAddress } from '../ports/transport.js';
 import type { FinalRow } from '../quorum/write-all.js';
 import { type Candidate, ROUND_DROP, ROUND_HELD } from '../repair/tombstones/reap-request.js';
+import { CONFIG_PART, CONFIG_SUMMARY } from '../replicated-config/config-message.js';
+import type { ConfigState } from '../replicated-config/config-state.js';
 import {
   decodeDatabaseRequest,
   encodeDatabaseRequest,
@@ -42,6 +44,7 @@ import {
   type HomeTable,
   LINK_ADDRESSES,
   LINK_TOKEN,
+  type LinkProgress,
   type LinkToken,
   PARTITION_COUNT,
   SITE_ID,
@@ -49,13 +52,21 @@ import {
   type SiteTable,
 } from './site-state.js';
 
-/** What admission must know about a node or a whole site. */
-export interface Survey {
+export interface SiteSummary {
   readonly name: string;
   readonly partitionCount: number;
+  readonly keyCount: number;
+}
+
+/** What admission must know about a node or a whole site. */
+export interface Survey extends SiteSummary {
   readonly addresses: readonly PeerAddress[];
   readonly settings: string;
   readonly hasRows: boolean;
+  /** Whether any row is outside the local keyspaces. */
+  readonly hasSharedRows: boolean;
+  /** The function libraries, with digests in place of their code. */
+  readonly libraries: ConfigState;
   readonly databases: DatabaseState;
 }
 
@@ -71,18 +82,11 @@ export interface Greeting {
   readonly time: Buffer;
 }
 
-/** Hybrid times before which all acknowledged writes have crossed a link. 0 if unknown. */
-export interface LinkProgress {
-  sent: number;
-  received: number;
-  /** The other site's writes have reached all sites. */
-  spread: number;
-}
-
 export interface LinkReport extends LinkProgress {
   /** The reporting node has sent its share of the writes before this time. */
   readonly done: number;
   readonly isConnected: boolean;
+  readonly verifiedAt: number;
 }
 
 export interface NodeReport {
@@ -92,6 +96,8 @@ export interface NodeReport {
   readonly suspects: readonly NodeId[];
   /** A digest of the view from which the node has derived its share. */
   readonly view: string;
+  readonly retainedBytes: number;
+  readonly retainBytesMax: number;
   readonly links: ReadonlyMap<SiteId, LinkReport>;
 }
 
@@ -103,12 +109,14 @@ const DATABASES: Codec<DatabaseState> = {
     return request.state;
   },
 };
+const SUMMARY_FIELDS = { name: UTF8, partitionCount: PARTITION_COUNT, keyCount: U64 };
 const SURVEY = fieldsOf<Survey>({
-  name: UTF8,
-  partitionCount: PARTITION_COUNT,
+  ...SUMMARY_FIELDS,
   addresses: LINK_ADDRESSES,
   settings: UTF8,
   hasRows: FLAG,
+  hasSharedRows: FLAG,
+  libraries: CONFIG_PART,
   databases: DATABASES,
 });
 const GREETING = fieldsOf<Greeting>({
@@ -126,7 +134,12 @@ const REPORT = fieldsOf<NodeReport>({
   stamp: U64,
   suspects: listOf(TEXT as Codec<NodeId>),
   view: TEXT,
-  links: mapOf(SITE_ID, fieldsOf<LinkReport>({ sent: U64, received: U64, spread: U64, done: U64, isConnected: FLAG })),
+  retainedBytes: U64,
+  retainBytesMax: U64,
+  links: mapOf(
+    SITE_ID,
+    fieldsOf<LinkReport>({ sent: U64, received: U64, spread: U64, done: U64, isConnected: FLAG, verifiedAt: U64 }),
+  ),
 });
 const SLOT = where(U16 as Codec<Slot>, (slot) => slot < SLOT_COUNT, 'invalid slot');
 const VERSIONED = where(OBJECT, (object) => highestCounter(object) <= COUNTER_MAX, 'impossible timestamp');
@@ -157,10 +170,18 @@ export function siteCalls(partitionCount: number) {
   return {
     /** An empty response means that the caller's site was removed. */
     greet: call(1, GREETING, maybe(GREETING)),
-    join: call(2, fieldsOf({ survey: SURVEY, merges: FLAG }), GREETING),
+    join: call(
+      2,
+      fieldsOf({ survey: SURVEY, merges: FLAG }),
+      fieldsOf({ greeting: GREETING, sites: listOf(fieldsOf<SiteSummary>(SUMMARY_FIELDS)) }),
+    ),
     survey: call(3, NO_FIELDS, SURVEY),
-    /** Responds with a digest of the greeting. */
-    marker: call(4, fieldsOf({ sent: U64, spread: U64, time: BYTES }), TEXT),
+    /** Responds with digests of the greeting and of the function libraries. */
+    marker: call(
+      4,
+      fieldsOf({ sent: U64, spread: U64, time: BYTES }),
+      fieldsOf({ greeting: TEXT, libraries: TEXT, wallMs: U64 }),
+    ),
     /** Responds with the refused rows. */
     merge: call(5, listOf(fieldsOf<FinalRow>({ address, object: VERSIONED })), listOf(address)),
     /** Responds with the root or the leaves of the Merkle tree of a slot range. */
@@ -172,7 +193,13 @@ export function siteCalls(partitionCount: number) {
     now: call(9, NO_FIELDS, U64),
     /** Applies the homes, and responds once all earlier writes have ended. */
     quiesce: call(13, HOME_TABLE, NO_FIELDS),
+    /** Responds once all replicas have synced the rows that the site has received. */
+    syncReplicas: call(14, NO_FIELDS, NO_FIELDS),
+    /** Responds with the function libraries that the caller lacks. */
+    libraries: call(15, CONFIG_SUMMARY, CONFIG_PART),
+    publish: call(16, listOf(fieldsOf({ isSharded: FLAG, channel: TEXT, message: BYTES })), NO_FIELDS),
     // The remaining calls are used only within a site.
+    addresses: call(17, NO_FIELDS, LINK_ADDRESSES),
     report: call(10, REPORT, NO_FIELDS),
     relay: call(11, fieldsOf({ site: SITE_ID, bytes: BYTES }), BYTES),
     localTree: call(12, fieldsOf({ partition: PARTITION, n: U8, withLeaves: FLAG }), BYTES),

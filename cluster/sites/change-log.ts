@@ -2,6 +2,7 @@
  * HOT PATH (`written`). Passes the replica's changed rows to the senders if this node is responsible for them. Other
  * rows wait in a *standby log*, in case the responsible node fails or has missed them.
  */
+
 import { type Placement, roleAt } from '../placement/placement.js';
 import { placementOf } from '../quorum/key-placement.js';
 import { Address } from '../ring/address.js';
@@ -36,6 +37,7 @@ export class ChangeLog {
   readonly written: KeyWritten = ({ partition, db, key }, isSameVersion) => {
     if (isSameVersion || this.node.replica.isMergingFromLink) return;
     const address = new Address(partition, db, key);
+    if (!this.node.site.isShared(address)) return;
     const placement = placementOf(this.node, address);
     // A receiver compares the whole partition once it holds it.
     if (roleAt(placement, placement.ownPosition) === 'receiver') return;

@@ -37,6 +37,8 @@ export const HORIZON_MARGIN_US = 5_000_000;
 export const EXCHANGE_PERIOD_MS = 600_000;
 export const EXCHANGE_RETRY_MS = 500;
 export const EXCHANGED_PARTITIONS_MAX = 8;
+/** Token periods between exceeding `link-retain-bytes` and the removal of a site. */
+export const RETENTION_WARNINGS = 5;
 export const PROGRESS_POLL_MS = 10;
 /** How long a removal or the move of a home waits for the backlog of a link. */
 export const DRAIN_TIMEOUT_MS = 20_000;

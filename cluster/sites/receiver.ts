@@ -8,9 +8,11 @@ import type { Candidate } from '../repair/tombstones/reap-request.js';
 import type { Address } from '../ring/address.js';
 import type { NodeId } from '../ring/ring.js';
 import { versionFingerprint } from '../versioning/encoded.js';
+import type { SiteId } from '../versioning/site-groups.js';
 import { MERGE_RETRY_MS, MERGE_TRIES_MAX } from './limits.js';
 import type { Mesh } from './mesh.js';
 import { asLinkError, type Call, LinkError } from './rpc.js';
+import type { Sender } from './sender.js';
 import type { SiteNode } from './site-node.js';
 
 export class Receiver {
@@ -18,9 +20,10 @@ export class Receiver {
     private readonly node: SiteNode,
     mesh: Mesh,
     merges: Pick<LinkMerges, 'merge'>,
+    private readonly senders: ReadonlyMap<SiteId, Sender>,
   ) {
     const { calls, rpc } = node;
-    mesh.on(calls.merge, (rows) => this.#merge(rows));
+    mesh.on(calls.merge, (rows, from) => this.#merge(rows, from));
     mesh.on(calls.offer, (versions) => this.#atLeaders(calls.offer, versions));
     rpc.on(calls.merge, async (rows) => ((await merges.merge(rows)) === undefined ? [] : addressesOf(rows)));
     rpc.on(calls.offer, async (versions) => {
@@ -29,10 +32,13 @@ export class Receiver {
     });
   }
 
-  async #merge(rows: readonly FinalRow[]): Promise<readonly Address[]> {
+  async #merge(rows: readonly FinalRow[], from: SiteId): Promise<readonly Address[]> {
     let left = rows;
     for (let tries = 1; ; tries++) {
+      const link = this.senders.get(from);
+      if (link === undefined) throw new LinkError('the sites are not linked');
       const refused = await this.#atLeaders(this.node.calls.merge, left);
+      link.stats.rowsReceived += left.length - refused.length;
       if (refused.length === 0 || tries === MERGE_TRIES_MAX || !(await this.node.pause.sleep(MERGE_RETRY_MS)))
         return refused;
       const names = new Set(refused.map(({ name }) => name));

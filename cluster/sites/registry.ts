@@ -1,4 +1,5 @@
 /** Stores the site's state, and replicates it to the site's nodes (`QUERY_KIND.siteState`). */
+
 import { tryDecode } from '../bytes/byte-fields.js';
 import { decode, encode } from '../bytes/codecs.js';
 import type { Store } from '../ports/store.js';
@@ -80,6 +81,11 @@ export class SiteRegistry {
     this.#changed();
     const failure = await this.#state.broadcast((peer) => this.syncWith(peer));
     if (failure !== undefined) throw new LinkError('a node could not store the site table');
+  }
+
+  async remove(site: SiteId): Promise<void> {
+    const entry = this.links.get(site);
+    if (entry !== undefined) await this.update({ table: new Map([[site, { ...entry, isRemoved: true }]]) });
   }
 
   /** Exchanges the state with a peer. Resolves to whether the peer has stored it. */

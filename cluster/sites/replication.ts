@@ -2,21 +2,22 @@
 
 import { encodeTime } from '../membership/clocks/clock-message.js';
 import type { SiteId } from '../versioning/site-groups.js';
-import type { LinkProgress } from './calls.js';
 import { type ChangeLog, heldPartitions } from './change-log.js';
 import type { Greetings } from './greetings.js';
 import { homeRules } from './homes.js';
-import { HORIZON_MARGIN_US, reportPeriodMs } from './limits.js';
+import type { SiteLibraries } from './libraries.js';
+import { EXCHANGE_RETRY_MS, HORIZON_MARGIN_US, reportPeriodMs } from './limits.js';
 import type { Mesh } from './mesh.js';
 import type { Reports } from './reports.js';
 import { asLinkError } from './rpc.js';
 import { Sender } from './sender.js';
 import type { SiteExchange } from './site-exchange.js';
 import type { SiteNode } from './site-node.js';
+import type { LinkProgress } from './site-state.js';
 
 export class Replication {
   readonly #exchanges = new Set<Promise<unknown>>();
-  /** The sites with a greeting in flight. */
+  /** The sites with a greeting or a request for libraries in flight. */
   readonly #greeting = new Set<SiteId>();
   /** This node's position among the primaries of each partition, by N and partition. */
   #positions = new Map<string, number>();
@@ -25,6 +26,7 @@ export class Replication {
     private readonly node: SiteNode,
     private readonly mesh: Mesh,
     private readonly greetings: Greetings,
+    private readonly libraries: SiteLibraries,
     private readonly log: ChangeLog,
     private readonly exchangeFor: (sender: Sender) => SiteExchange,
   ) {
@@ -37,13 +39,17 @@ export class Replication {
         progress.spread = Math.max(progress.spread, spread);
       }
       greetings.followClock(time);
-      return greetings.digestFor(from);
+      return {
+        greeting: greetings.digestFor(from),
+        libraries: libraries.digest,
+        wallMs: Math.floor(node.world.clock.nowMs()),
+      };
     });
   }
 
   async run(reports: Reports): Promise<void> {
     const { membership, pause, site } = this.node;
-    while (await pause.sleep(reportPeriodMs(membership.nodes().length))) {
+    while (await pause.sleep(site.isLinked ? reportPeriodMs(membership.nodes().length) : EXCHANGE_RETRY_MS)) {
       if (!site.isLinked) continue;
       reports.runRound();
       this.log.trim(this.#lowest('sent'));
@@ -69,13 +75,14 @@ export class Replication {
       const sender = senders.get(site) ?? this.#startLink(site);
       for (const partition of heldPartitions(this.node)) sender.markDirty(partition, 0);
     }
-    this.node.site.homes = homeRules(registry.state);
+    this.node.site.homes = homeRules(registry.state, this.node.keyspaces);
     replica.onKeyWritten('sites', senders.size > 0 ? this.log.written : undefined);
     this.#updateView();
   }
 
   #startLink(site: SiteId): Sender {
     const sender = new Sender(this.node, this.mesh, site);
+    Object.assign(sender.progress, this.node.registry.state.progress.get(site));
     this.log.senders.set(site, sender);
     const running: Promise<unknown> = this.exchangeFor(sender)
       .run()
@@ -116,17 +123,24 @@ export class Replication {
   }
 
   async #sendMarker(sender: Sender): Promise<void> {
-    const { calls, hybridClock } = this.node;
+    const { calls, hybridClock, world } = this.node;
     const { progress, site } = sender;
-    const at = hybridClock.nowUs();
-    const digest = await this.mesh.call(site, calls.marker, {
+    const [at, sentMs] = [hybridClock.nowUs(), world.clock.nowMs()];
+    const { greeting, libraries, wallMs } = await this.mesh.call(site, calls.marker, {
       sent: progress.sent,
       spread: this.#lowest('sent'),
       time: encodeTime(hybridClock),
     });
     sender.markedUpTo = Math.max(sender.markedUpTo, at);
-    if (digest === this.greetings.digestFor(site) || this.#greeting.has(site)) return;
+    // The other clock was read at some time during the round trip.
+    sender.skewMs = Math.round(wallMs - Math.min(Math.max(wallMs, sentMs), world.clock.nowMs()));
+    if (this.#greeting.has(site)) return;
     this.#greeting.add(site);
-    await this.mesh.greet(site).finally(() => this.#greeting.delete(site));
+    try {
+      if (greeting !== this.greetings.digestFor(site)) await this.mesh.greet(site);
+      if (libraries !== this.libraries.digest) await this.libraries.pullFrom(site);
+    } finally {
+      this.#greeting.delete(site);
+    }
   }
 }

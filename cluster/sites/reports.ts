@@ -5,6 +5,7 @@
 
 import { createHash } from 'node:crypto';
 import type { NodeId } from '../ring/ring.js';
+import type { Strict } from '../strict/strict.js';
 import type { SiteId } from '../versioning/site-groups.js';
 import type { LinkReport, NodeReport } from './calls.js';
 import type { ChangeLog } from './change-log.js';
@@ -12,6 +13,7 @@ import { REPORT_LIFETIME } from './limits.js';
 import { asLinkError } from './rpc.js';
 import type { Sender } from './sender.js';
 import type { SiteNode } from './site-node.js';
+import { joinProgress } from './site-state.js';
 
 export class Reports {
   /** The nodes without a recent report. Writes that only they hold are not counted. */
@@ -28,6 +30,7 @@ export class Reports {
     private readonly node: SiteNode,
     private readonly log: ChangeLog,
     private readonly isConnected: (site: SiteId) => boolean,
+    private readonly strict: Pick<Strict, 'unappliedUs'>,
   ) {
     this.#process = node.world.random.bytes(4).readUInt32LE(0);
     node.site.onMissed = (id) => this.noteMissed(id);
@@ -48,14 +51,34 @@ export class Reports {
     return undefined;
   }
 
+  /** The start of the last exchange that all reporting nodes have completed, or 0. */
+  verifiedAt(site: SiteId): number {
+    const times = Array.from(this.#reports.values(), ({ links }) => links.get(site)?.verifiedAt ?? 0);
+    return times.length === 0 ? 0 : Math.min(...times);
+  }
+
+  /** The retained data of the node that is closest to its limit. */
+  retention(): Pick<NodeReport, 'retainedBytes' | 'retainBytesMax'> {
+    let worst = { retainedBytes: 0, retainBytesMax: this.node.options.retainBytesMax };
+    for (const { retainedBytes, retainBytesMax } of this.node.site.isLinked ? this.#reports.values() : []) {
+      if (retainedBytes * worst.retainBytesMax > worst.retainedBytes * retainBytesMax)
+        worst = { retainedBytes, retainBytesMax };
+    }
+    return worst;
+  }
+
   /** Call once per report period. */
   runRound(): void {
     const { calls, hybridClock, membership, peers, rpc, world } = this.node;
+    const { retained } = this.node.site;
     const oldest = ++this.#round - REPORT_LIFETIME;
     for (const [id, { round }] of this.#reports) if (round < oldest) this.#reports.delete(id);
     for (const [id, round] of this.#missed) if (round < oldest) this.#missed.delete(id);
     const nowUs = world.clock.monotonicUs();
-    const unansweredUs = Math.max(0, ...Array.from(peers.values(), (peer) => peer.unansweredUs(nowUs)));
+    const unansweredUs = Math.max(
+      this.strict.unappliedUs(),
+      ...Array.from(peers.values(), (peer) => peer.unansweredUs(nowUs)),
+    );
     const links = new Map<SiteId, LinkReport>();
     const stamp = Math.floor(hybridClock.nowUs() - unansweredUs);
     const own = {
@@ -64,6 +87,8 @@ export class Reports {
       suspects: [...this.#missed.keys()],
       view: '',
       links,
+      retainedBytes: retained.tombstoneBytes + retained.elementBytes,
+      retainBytesMax: this.node.options.retainBytesMax,
       round: this.#round,
     };
     this.#reports.set(membership.self.id, own);
@@ -73,6 +98,7 @@ export class Reports {
         ...sender.progress,
         done: Math.min(this.log.barrier, sender.doneUpTo()),
         isConnected: this.isConnected(site),
+        verifiedAt: sender.verifiedAt,
       });
       this.#updateProgress(sender);
     }
@@ -110,8 +136,7 @@ export class Reports {
     for (const { links, view } of this.#reports.values()) {
       const link = links.get(site);
       done = Math.min(done, view === this.#view ? (link?.done ?? 0) : 0);
-      for (const field of ['sent', 'received', 'spread'] as const)
-        progress[field] = Math.max(progress[field], link?.[field] ?? 0);
+      Object.assign(progress, joinProgress(progress, link));
     }
     progress.sent = Math.max(progress.sent, done);
   }

@@ -12,11 +12,11 @@ import type { Partition } from '../ring/slots.js';
 import { whenKnown } from '../storage/replica/when-known.js';
 import { objectLength } from '../versioning/encoded.js';
 import type { SiteId } from '../versioning/site-groups.js';
-import type { LinkProgress } from './calls.js';
 import { LOG_ENTRY_BYTES, SEND_DELAY_MS, WINDOW_BYTES, WINDOW_ROWS } from './limits.js';
 import type { Mesh } from './mesh.js';
 import { asLinkError, LinkError } from './rpc.js';
 import type { SiteNode } from './site-node.js';
+import type { LinkProgress } from './site-state.js';
 
 interface Backlog {
   since: number;
@@ -35,6 +35,7 @@ export interface SenderStats {
   rowsSent: number;
   bytesSent: number;
   rowsRefused: number;
+  rowsReceived: number;
 }
 
 export function rowBytes({ address, object }: FinalRow): number {
@@ -43,11 +44,15 @@ export function rowBytes({ address, object }: FinalRow): number {
 
 export class Sender {
   readonly progress: LinkProgress = { sent: 0, received: 0, spread: 0 };
-  readonly stats: SenderStats = { logBytes: 0, rowsSent: 0, bytesSent: 0, rowsRefused: 0 };
+  readonly stats: SenderStats = { logBytes: 0, rowsSent: 0, bytesSent: 0, rowsRefused: 0, rowsReceived: 0 };
   /** Partitions with changes that the log does not hold. An entry is replaced whenever it is marked again. */
   readonly dirty = new Map<Partition, { readonly since: number }>();
   /** The time of the last acknowledged marker. An empty log proves nothing about a silent link. */
   markedUpTo = 0;
+  /** The start of the last exchange that has covered all of this node's partitions, or 0. */
+  verifiedAt = 0;
+  /** How far the other site's wall clock is ahead, at least. */
+  skewMs: number | undefined;
   readonly #backlogs = new Map<Partition, Backlog>();
   readonly #inFlight = new Set<OutgoingBatch>();
   #isLoading = false;

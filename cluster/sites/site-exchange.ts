@@ -26,6 +26,8 @@ type Deliver = (rows: readonly FinalRow[]) => Promise<void> | void;
 
 export class SiteExchange {
   readonly #log: RateLimitedLog;
+  /** The hybrid time at which the last complete comparison of each partition began. */
+  readonly #comparedAt = new Map<Partition, number>();
 
   constructor(
     private readonly node: SiteNode,
@@ -39,7 +41,7 @@ export class SiteExchange {
 
   /** Runs until the link is removed or the node stops. */
   async run(): Promise<void> {
-    const { pause, world } = this.node;
+    const { hybridClock, pause, world } = this.node;
     const { sender } = this;
     const due = new Set<Partition>();
     let startedUs = world.clock.monotonicUs();
@@ -48,12 +50,18 @@ export class SiteExchange {
         startedUs = world.clock.monotonicUs();
         for (const partition of heldPartitions(this.node)) due.add(partition);
       }
+      if (sender.dirty.size + due.size === 0 && sender.verifiedAt > 0) continue;
       await this.#forEach([...sender.dirty.keys()], (partition) => this.#repair(partition));
       await this.#forEach([...due], async (partition) => {
         if (sender.dirty.size > 0) return;
+        const at = hybridClock.nowUs();
         await this.verify(partition);
+        this.#comparedAt.set(partition, at);
         due.delete(partition);
       });
+      // A partition that has just moved here was last compared by its previous holder.
+      const times = heldPartitions(this.node).map((each) => this.#comparedAt.get(each) ?? sender.verifiedAt);
+      sender.verifiedAt = Math.min(Number.MAX_SAFE_INTEGER, ...times);
     }
   }
 
@@ -67,7 +75,7 @@ export class SiteExchange {
 
   async #repair(partition: Partition): Promise<void> {
     const { dirty } = this.sender;
-    const mark = dirty.get(partition);
+    const [mark, at] = [dirty.get(partition), this.node.hybridClock.nowUs()];
     // Send headers last, so that a large collection does not appear without its elements.
     const headers: FinalRow[] = [];
     const isHeader = ({ object }: FinalRow): boolean => newestKind(object) === LARGE;
@@ -76,7 +84,9 @@ export class SiteExchange {
       return this.#send(rows.filter((row) => !isHeader(row)));
     });
     await this.#send(headers);
-    if (dirty.get(partition) === mark) dirty.delete(partition);
+    if (dirty.get(partition) !== mark) return;
+    dirty.delete(partition);
+    this.#comparedAt.set(partition, at);
   }
 
   /** A refused row makes its partition dirty again, and does not hold up later rows. */
@@ -111,6 +121,7 @@ export class SiteExchange {
       const missing: FinalRow[] = [];
       const unsure: FinalRow[] = [];
       for (const { address, record: object } of scanned) {
+        if (!this.node.site.isShared(address)) continue;
         const at = leafOf(keyHash(address)) * HASH_BYTES;
         const leaf = theirs.subarray(at, at + HASH_BYTES);
         if (leaf.compare(ours, at, at + HASH_BYTES) !== 0)

@@ -39,14 +39,15 @@ export class SiteReaping {
   }
 
   /** Runs one round, and returns the candidates that all other sites confirm. */
-  async agreed(round: number, candidates: readonly Candidate[]): Promise<readonly Candidate[]> {
+  async agreed(round: number, all: readonly Candidate[]): Promise<readonly Candidate[]> {
     const { calls, registry } = this.node;
-    if (candidates.length === 0) return candidates;
+    const candidates = all.filter(({ address }) => this.node.site.isShared(address));
+    if (candidates.length === 0) return all;
     const responses = await Promise.all(
       Array.from(registry.links.keys(), (site) => this.mesh.call(site, calls.reap, { round, candidates })),
     ).catch(asLinkError);
-    if (responses instanceof LinkError) return [];
-    const unconfirmed = new Set(responses.flat().map(({ name }) => name));
-    return candidates.filter(({ address }) => !unconfirmed.has(address.name));
+    const refused = responses instanceof LinkError ? candidates.map(({ address }) => address) : responses.flat();
+    const unconfirmed = new Set(refused.map(({ name }) => name));
+    return all.filter(({ address }) => !unconfirmed.has(address.name));
   }
 }

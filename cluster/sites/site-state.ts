@@ -36,6 +36,7 @@ export type SiteTable = ReadonlyMap<SiteId, SiteEntry>;
 
 export interface Home {
   readonly term: number;
+  /** `NO_SITE` if the home was cleared. */
   readonly site: SiteId;
   /** False while earlier writes are on their way to `site`. No site writes the keys in that time. */
   readonly isActive: boolean;
@@ -51,6 +52,14 @@ export interface LinkToken {
   readonly previous: string;
 }
 
+/** Hybrid times before which all acknowledged writes have crossed a link. 0 if unknown. */
+export interface LinkProgress {
+  sent: number;
+  received: number;
+  /** The other site's writes have reached all sites. */
+  spread: number;
+}
+
 export interface SiteState {
   /** Hybrid time at which the site got its id. A later id replaces the whole state. */
   readonly since: number;
@@ -59,19 +68,23 @@ export interface SiteState {
   readonly table: SiteTable;
   readonly homes: HomeTable;
   readonly tokens: ReadonlyMap<SiteId, LinkToken>;
+  /** Saved every minute, so that the lag of a link that is down is still known after a restart. */
+  readonly progress: ReadonlyMap<SiteId, Readonly<LinkProgress>>;
   /** The sites that have removed this one. */
   readonly removedBy: readonly SiteId[];
   /** The horizon at the hybrid time `at`, and an earlier horizon that has outlasted a grace period. */
   readonly checkpoint: { readonly at: number; readonly horizon: number; readonly reapableBefore: number };
 }
 
+export const NO_SITE = '00'.repeat(ACTOR_BYTES) as SiteId;
 export const FIRST_TOKEN: LinkToken = { generation: 0, current: '', previous: '' };
 export const UNLINKED: SiteState = {
   since: 0,
-  id: '00'.repeat(ACTOR_BYTES) as SiteId,
+  id: NO_SITE,
   table: new Map(),
   homes: new Map(),
   tokens: new Map(),
+  progress: new Map(),
   removedBy: [],
   checkpoint: { at: 0, horizon: 0, reapableBefore: 0 },
 };
@@ -103,6 +116,7 @@ export const SITE_STATE = fieldsOf<SiteState>({
   table: SITE_TABLE,
   homes: HOME_TABLE,
   tokens: mapOf(SITE_ID, LINK_TOKEN),
+  progress: mapOf(SITE_ID, fieldsOf<LinkProgress>({ sent: U64, received: U64, spread: U64 })),
   removedBy: listOf(SITE_ID),
   checkpoint: CHECKPOINT,
 });
@@ -118,10 +132,19 @@ export function joinSiteStates(a: SiteState, b: SiteState): SiteState {
     ),
     homes: joinMaps(a.homes, b.homes, (x, y) => later(HOME, x, y, x.term - y.term)),
     tokens: joinMaps(a.tokens, b.tokens, (x, y) => later(LINK_TOKEN, x, y, x.generation - y.generation)),
+    progress: joinMaps(a.progress, b.progress, joinProgress),
     removedBy: [...new Set([...a.removedBy, ...b.removedBy])].sort(),
     checkpoint: later(CHECKPOINT, a.checkpoint, b.checkpoint, a.checkpoint.at - b.checkpoint.at),
   };
   return encode(SITE_STATE, joined).equals(encode(SITE_STATE, a)) ? a : joined;
+}
+
+export function joinProgress(a: LinkProgress, b: LinkProgress = a): LinkProgress {
+  return {
+    sent: Math.max(a.sent, b.sent),
+    received: Math.max(a.received, b.received),
+    spread: Math.max(a.spread, b.spread),
+  };
 }
 
 /** The other sites with which this one replicates. */

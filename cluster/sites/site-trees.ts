@@ -1,9 +1,9 @@
-/** The Merkle tree of a slot range: the XOR of its partitions' trees, for all N. Sites with different rings can compare it. */
+/** The Merkle tree of a slot range: the XOR of its partitions' trees, for all N, without local keys. Sites with different rings can compare it. */
 
 import type { ValueOf } from '../bytes/codecs.js';
 import { firstReachable } from '../placement/target.js';
 import type { MerkleForest } from '../repair/anti-entropy/merkle-forest.js';
-import { HASH_BYTES, LEAF_COUNT } from '../repair/anti-entropy/merkle-tree.js';
+import { HASH_BYTES, LEAF_COUNT, type MerkleTree } from '../repair/anti-entropy/merkle-tree.js';
 import { partitionOf } from '../ring/slots.js';
 import type { SiteCalls } from './calls.js';
 import type { Mesh } from './mesh.js';
@@ -23,10 +23,10 @@ export class SiteTrees {
     rpc.on(calls.localTree, ({ partition, n, withLeaves }) => {
       if (!forest.isBuilt(partition) || !replica.serves(partition))
         throw new LinkError(`partition ${partition} is not ready`);
-      const [tree, hashes] = [forest.tree(n, partition), emptyHashes(withLeaves)];
-      if (!withLeaves) tree.writeRoot(hashes, 0);
-      else for (let leaf = 0; leaf < LEAF_COUNT; leaf++) tree.writeLeaf(leaf, hashes, leaf * HASH_BYTES);
-      return hashes;
+      return xorInto(
+        hashesOf(forest.tree(n, partition), withLeaves),
+        hashesOf(forest.localTree(n, partition), withLeaves),
+      );
     });
   }
 
@@ -44,7 +44,7 @@ export class SiteTrees {
         const placement = routes.placement(partition, n);
         const holder = placement.isPrimary ? membership.self : firstReachable(placement.targets, placement.n);
         const hashes = await rpc.call(holder?.id, calls.localTree, { partition, n, withLeaves });
-        for (let at = 0; at < sum.length; at++) sum[at] ^= hashes[at];
+        xorInto(sum, hashes);
       }
     }
     return sum;
@@ -53,4 +53,16 @@ export class SiteTrees {
 
 function emptyHashes(withLeaves: boolean): Buffer {
   return Buffer.alloc(withLeaves ? LEAF_COUNT * HASH_BYTES : HASH_BYTES);
+}
+
+function hashesOf(tree: MerkleTree, withLeaves: boolean): Buffer {
+  const hashes = emptyHashes(withLeaves);
+  if (!withLeaves) tree.writeRoot(hashes, 0);
+  else for (let leaf = 0; leaf < LEAF_COUNT; leaf++) tree.writeLeaf(leaf, hashes, leaf * HASH_BYTES);
+  return hashes;
+}
+
+function xorInto(sum: Buffer, hashes: Buffer): Buffer {
+  for (let at = 0; at < sum.length; at++) sum[at] ^= hashes[at];
+  return sum;
 }

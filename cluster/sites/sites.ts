@@ -5,22 +5,22 @@ import type { BackgroundTask } from '../background/task.js';
 import type { Throttle } from '../background/throttle.js';
 import type { LinkMerges } from '../executor/link-merges.js';
 import type { Failure } from '../failure.js';
-import type { Keyspaces } from '../placement/keyspaces/keyspaces.js';
 import type { Store } from '../ports/store.js';
 import type { PeerAddress } from '../ports/transport.js';
 import type { QuorumDependencies } from '../quorum/dependencies.js';
-import type { MerkleForest } from '../repair/anti-entropy/merkle-forest.js';
 import type { LocalReaping } from '../repair/tombstones/local-reaping.js';
-import type { Databases } from '../replicated-config/databases/databases.js';
+import type { ClusterPubSub } from '../services/pubsub/cluster-pubsub.js';
 import type { SiteId } from '../versioning/site-groups.js';
 import { frameBytesMax } from '../wire/limits.js';
 import { QUERY_KIND, type Queries } from '../wire/queries.js';
-import { Admission } from './admission.js';
-import { siteCalls } from './calls.js';
+import { Admission, type AdmissionDependencies } from './admission.js';
+import { type SiteSummary, siteCalls } from './calls.js';
 import { ChangeLog } from './change-log.js';
+import { SiteChannels } from './channels.js';
 import { Greetings } from './greetings.js';
-import { Homes } from './homes.js';
-import { DRAIN_TIMEOUT_MS, PROGRESS_POLL_MS, SILENCE_MS } from './limits.js';
+import { Homes, type HomesDependencies } from './homes.js';
+import { SiteLibraries } from './libraries.js';
+import { DRAIN_TIMEOUT_MS, PROGRESS_POLL_MS } from './limits.js';
 import { Mesh } from './mesh.js';
 import { NodeRpc } from './node-rpc.js';
 import { Receiver } from './receiver.js';
@@ -28,38 +28,29 @@ import { SiteRegistry } from './registry.js';
 import { Replication } from './replication.js';
 import { Reports } from './reports.js';
 import { asLinkError, LinkError } from './rpc.js';
-import type { SenderStats } from './sender.js';
+import { settingsText } from './settings.js';
 import { SiteExchange } from './site-exchange.js';
 import type { SiteNode } from './site-node.js';
 import { SiteReaping } from './site-reaping.js';
 import type { SiteState } from './site-state.js';
 import { SiteTrees } from './site-trees.js';
+import { type LinkStatus, linkStatus, type SiteOverview, siteOverview } from './status.js';
 import { Upkeep } from './upkeep.js';
 
-export interface SitesDependencies extends Pick<SiteNode, 'membership' | 'options' | 'peers'> {
+export interface SitesDependencies
+  extends Pick<SiteNode, 'membership' | 'options' | 'peers'>,
+    AdmissionDependencies,
+    HomesDependencies {
   readonly quorum: QuorumDependencies;
   readonly store: Store;
   readonly queries: Queries;
-  readonly databases: Databases;
-  readonly forest: MerkleForest;
+
   readonly throttle: Throttle;
   readonly merges: Pick<LinkMerges, 'merge'>;
   readonly reaping: LocalReaping;
   readonly valueBytesMax: number;
-  /** Returns the reason why this node's configuration rules out a link, if any. */
-  obstacle(): string | undefined;
-  /** Calls `done` once the batches that now hold locks at this node have released them. */
-  whenUnlocked(done: () => void): void;
-}
-
-/** The lags are those of the whole site, and undefined until they are known. The rest describes this node. */
-export interface LinkStatus extends Readonly<SenderStats> {
-  readonly name: string;
-  readonly state: 'live' | 'catching-up' | 'down' | 'refused';
-  readonly reason?: string;
-  readonly lagOutMs: number | undefined;
-  readonly lagInMs: number | undefined;
-  readonly dirtyPartitions: number;
+  readonly pubSub: ClusterPubSub;
+  onLinked(): void;
 }
 
 export class Sites implements BackgroundTask {
@@ -70,40 +61,68 @@ export class Sites implements BackgroundTask {
   readonly #reports: Reports;
   readonly #admission: Admission;
   readonly #homes: Homes;
+  readonly #upkeep: Upkeep;
   readonly #replication: Replication;
   #running: Promise<unknown> = Promise.resolve();
 
   constructor(deps: SitesDependencies, loaded: SiteState) {
     const { databases, membership, options, peers, queries, quorum, store, valueBytesMax } = deps;
     const { hybridClock, keyspaces, routes, world } = quorum;
-    const registry = new SiteRegistry({ world, store, peers }, loaded, () => this.#replication.stateChanged());
+    const stateChanged = (): void => {
+      this.#replication.stateChanged();
+      if (this.isLinked) deps.onLinked();
+      deps.pubSub.toOtherSites = this.isLinked ? channels.published : undefined;
+    };
+    const registry = new SiteRegistry({ world, store, peers }, loaded, stateChanged);
     const rpc = new NodeRpc(quorum, membership.self.id, peers);
     const calls = siteCalls(routes.partitionCount);
     const node = { ...quorum, membership, options, peers, registry, rpc, calls, pause: new Pause(world.timers) };
-    const greetings = new Greetings(node, databases, settingsText(keyspaces, valueBytesMax));
+    const greetings = new Greetings(node, databases, settingsText(keyspaces, valueBytesMax, options.databaseCount));
     const mesh = new Mesh(node, greetings, frameBytesMax(valueBytesMax), (site) => this.#reports.relayFor(site));
     const trees = new SiteTrees(node, mesh, deps.forest);
+    const channels = new SiteChannels(node, mesh, deps.pubSub);
     this.#node = node;
     this.#mesh = mesh;
     this.#log = new ChangeLog(node);
-    this.#reports = new Reports(node, this.#log, (site) => mesh.isConnected(site));
-    this.#admission = new Admission(node, mesh, greetings, databases, deps.obstacle);
+    this.#reports = new Reports(node, this.#log, (site) => mesh.isConnected(site), deps.strict);
+    this.#upkeep = new Upkeep(node, mesh, this.#reports, this.#log.senders);
+    this.#admission = new Admission(node, mesh, greetings, deps);
     this.#replication = new Replication(
       node,
       mesh,
       greetings,
+      new SiteLibraries(node, mesh, deps.libraries),
       this.#log,
       (sender) => new SiteExchange(node, mesh, trees, deps.throttle, sender),
     );
-    this.#homes = new Homes(node, mesh, deps.whenUnlocked, (site) => this.drain(site));
+    this.#homes = new Homes(node, mesh, deps, (site) => this.drain(site));
     this.reaping = new SiteReaping(node, mesh, deps.reaping);
-    new Receiver(node, mesh, deps.merges);
+    new Receiver(node, mesh, deps.merges, this.#log.senders);
     rpc.on(calls.now, () => hybridClock.highWatermark);
     mesh.on(calls.now, () => this.#siteTime());
     queries.on(QUERY_KIND.siteState, registry.answer);
     queries.on(QUERY_KIND.siteCall, rpc.answer);
     peers.onAdded((peer) => peer.onReachableChange((reachable) => reachable && void registry.syncWith(peer)));
-    this.#replication.stateChanged();
+    stateChanged();
+  }
+
+  get isLinked(): boolean {
+    return this.#node.site.isLinked;
+  }
+
+  get hasHomes(): boolean {
+    return this.#node.site.homes.length > 0;
+  }
+
+  /** Returns a failure if the key (a binary string) has its home at another site. */
+  writeRefusal(key: string): Failure | undefined {
+    return this.#node.site.writeRefusal({ key });
+  }
+
+  /** Fetches the site table from the reachable peers. A node that is new, or was down, must know the homes before it serves. */
+  async syncWithPeers(): Promise<void> {
+    const { peers, registry } = this.#node;
+    await Promise.all(Array.from(peers.values(), (peer) => peer.reachable() && registry.syncWith(peer)));
   }
 
   listen(): Promise<void> {
@@ -111,10 +130,7 @@ export class Sites implements BackgroundTask {
   }
 
   start(): void {
-    this.#running = Promise.all([
-      this.#replication.run(this.#reports),
-      new Upkeep(this.#node, this.#mesh, this.#admission).run(),
-    ]);
+    this.#running = Promise.all([this.#replication.run(this.#reports), this.#upkeep.run()]);
   }
 
   async stop(): Promise<void> {
@@ -123,22 +139,22 @@ export class Sites implements BackgroundTask {
     await Promise.all([this.#running, this.#node.registry.stop()]);
   }
 
-  /** Links this site to the one at `address`, and to all that it is linked to. Resolves to the reason for a refusal. */
-  add(address: PeerAddress, merges: boolean): Promise<string | undefined> {
-    return errorTextOf(this.#admission.join(address, merges));
+  /** Links this site to the one at `address`, and to all that it is linked to. Resolves to all these sites as they were before, or to the reason for a refusal. */
+  add(address: PeerAddress, merges: boolean): Promise<SiteSummary[] | string> {
+    return this.#admission.join(address, merges).catch((error: unknown) => asLinkError(error).message);
   }
 
   /** Removes a site from the mesh. Unless it `isLost`, its link is drained first. Resolves to the reason for a refusal. */
   async remove(name: string, isLost: boolean): Promise<string | undefined> {
     const { registry } = this.#node;
-    const [site, entry] = [...registry.links].find(([, each]) => each.name === name) ?? [];
-    if (site === undefined || entry === undefined) return `no site named ${name} is linked`;
+    const [site] = [...registry.links].find(([, each]) => each.name === name) ?? [];
+    if (site === undefined) return `no site named ${name} is linked`;
     const undrained = isLost ? undefined : await errorTextOf(this.drain(site));
-    return undrained ?? errorTextOf(registry.update({ table: new Map([[site, { ...entry, isRemoved: true }]]) }));
+    return undrained ?? errorTextOf(registry.remove(site));
   }
 
-  /** Makes the named site the only one that writes keys with this prefix. Resolves to the reason for a failure. */
-  moveHome(prefix: string, name: string, isForced: boolean): Promise<string | undefined> {
+  /** Makes the named site the only one that writes keys with this prefix, or clears its home. Resolves to the reason for a failure. */
+  moveHome(prefix: string, name: string | undefined, isForced: boolean): Promise<string | undefined> {
     return errorTextOf(this.#homes.move(prefix, name, isForced));
   }
 
@@ -152,13 +168,13 @@ export class Sites implements BackgroundTask {
   }
 
   /** Waits until `count` other sites have all writes that this site has acknowledged. Resolves to how many have them. */
-  async waitForSites(count: number, timeoutMs: number): Promise<number> {
+  async waitForSites(count: number, timeoutMs: number, isCancelled: () => boolean = () => false): Promise<number> {
     let upTo = Number.POSITIVE_INFINITY;
     void this.#siteTime().then((time) => {
       upTo = time;
     });
     const reached = (): number => [...this.#log.senders.values()].filter(({ progress }) => progress.sent > upTo).length;
-    await this.#waitUntil(() => reached() >= count, timeoutMs);
+    await this.#waitUntil(() => reached() >= count || isCancelled(), timeoutMs);
     return reached();
   }
 
@@ -174,22 +190,13 @@ export class Sites implements BackgroundTask {
   }
 
   status(): LinkStatus[] {
-    const { hybridClock, registry } = this.#node;
-    const lagMs = (time: number): number | undefined =>
-      time === 0 ? undefined : Math.max(0, Math.round(hybridClock.ageMs(time)));
-    return Array.from(this.#log.senders, ([site, { dirty, progress, stats }]): LinkStatus => {
-      const [lagOutMs, lagInMs] = [lagMs(progress.sent), lagMs(progress.received)];
-      const isLive = dirty.size === 0 && [lagOutMs, lagInMs].every((ms) => ms !== undefined && ms < SILENCE_MS);
-      const common = {
-        ...stats,
-        name: registry.links.get(site)?.name ?? site,
-        lagOutMs,
-        lagInMs,
-        dirtyPartitions: dirty.size,
-      };
-      if (this.#mesh.reaches(site)) return { ...common, state: isLive ? 'live' : 'catching-up' };
-      return { ...common, state: 'down', ...this.#mesh.failures.get(site) };
-    });
+    return Array.from(this.#log.senders.values(), (sender) =>
+      linkStatus(this.#node, this.#mesh, this.#reports, sender),
+    );
+  }
+
+  overview(): SiteOverview {
+    return siteOverview(this.#node, this.#reports);
   }
 
   /** The latest hybrid time among the site's reachable nodes. */
@@ -213,13 +220,4 @@ function errorTextOf(work: Promise<unknown>): Promise<string | undefined> {
     () => undefined,
     (error: unknown) => asLinkError(error).message,
   );
-}
-
-/** Lists only the prefixes at which `reconcile` changes, because sites may have different keyspaces otherwise. */
-function settingsText(keyspaces: Keyspaces, valueBytesMax: number): string {
-  const changes = keyspaces
-    .rows()
-    .filter(({ prefix, reconcile }) => prefix === '' || keyspaces.of(prefix.slice(0, -1)).reconcile !== reconcile);
-  const texts = changes.map(({ prefix, reconcile }) => `${JSON.stringify(prefix)} reconcile=${reconcile}`);
-  return [`value-max-len ${valueBytesMax}`, ...texts.sort()].join(', ');
 }

@@ -1,20 +1,28 @@
-/** Periodic changes to the site's state: link tokens, the reaping checkpoint and the site's addresses. */
+/** Periodic changes to the site's state: link tokens, progress, the site's addresses, and removals that bound its disk use. */
 
 import { encode } from '../bytes/codecs.js';
 import type { SiteId } from '../versioning/site-groups.js';
-import type { Admission } from './admission.js';
-import { TOKEN_BYTES, TOKEN_PERIOD_MS } from './limits.js';
+import { RETENTION_WARNINGS, TOKEN_BYTES, TOKEN_PERIOD_MS } from './limits.js';
 import type { Mesh } from './mesh.js';
+import type { Reports } from './reports.js';
 import { asLinkError } from './rpc.js';
+import type { Sender } from './sender.js';
 import type { SiteNode } from './site-node.js';
 import { LINK_ADDRESSES } from './site-state.js';
 
 export class Upkeep {
+  /** For how many rounds each site has kept the retained data above the limit. */
+  readonly #blockedRounds = new Map<SiteId, number>();
+
   constructor(
     private readonly node: SiteNode,
     private readonly mesh: Mesh,
-    private readonly admission: Admission,
-  ) {}
+    private readonly reports: Reports,
+    private readonly senders: ReadonlyMap<SiteId, Sender>,
+  ) {
+    const { calls, options, rpc } = node;
+    rpc.on(calls.addresses, () => (options.address ? [options.address] : []));
+  }
 
   async run(): Promise<void> {
     const { pause, registry, world } = this.node;
@@ -23,9 +31,13 @@ export class Upkeep {
     while (await pause.sleep(TOKEN_PERIOD_MS)) {
       if (registry.links.size === 0 || !this.#isResponsible()) continue;
       const rotations = [...registry.links].flatMap(([site, { number }]) =>
-        number > registry.number ? this.rotateToken(site) : [],
+        number > registry.number && this.mesh.reaches(site) ? this.rotateToken(site) : [],
       );
-      await Promise.all([...rotations, this.#checkpoint(), this.#publishAddresses()].map((work) => work.catch(warn)));
+      await Promise.all(
+        [...rotations, this.#saveProgress(), this.limitRetention(), this.#checkpoint(), this.#publishAddresses()].map(
+          (work) => work.catch(warn),
+        ),
+      );
     }
   }
 
@@ -36,6 +48,33 @@ export class Upkeep {
     await this.mesh.greet(site);
     const token = { generation: generation + 1, current: world.random.bytes(TOKEN_BYTES).toString('hex'), previous };
     await registry.update({ tokens: new Map([[site, token]]) });
+  }
+
+  /** Removes the sites for which too much deleted data is kept. The alternative would be to refuse writes on a full disk. */
+  async limitRetention(): Promise<void> {
+    const { hybridClock, registry, site: view, world } = this.node;
+    const retention = this.reports.retention();
+    for (const { site, progress } of [...this.senders.values()]) {
+      const isBehind = hybridClock.ageMs(Math.min(progress.sent, progress.received)) > view.tombstoneGraceMs;
+      // Silent nodes of this site stop the progress of a healthy link too.
+      const isCause = isBehind && (!this.mesh.reaches(site) || this.reports.silentNodes.length === 0);
+      const blocks = isCause && retention.retainedBytes > retention.retainBytesMax;
+      const rounds = blocks ? (this.#blockedRounds.get(site) ?? 0) + 1 : 0;
+      this.#blockedRounds.set(site, rounds);
+      if (!blocks) continue;
+      const minutesLeft = RETENTION_WARNINGS + 1 - rounds;
+      world.log.error(
+        { site: registry.links.get(site)?.name ?? site, ...retention, minutesLeft },
+        `link-retain-bytes is exceeded: the site ${minutesLeft > 0 ? 'will be' : 'is'} removed`,
+      );
+      if (minutesLeft <= 0) await registry.remove(site);
+    }
+  }
+
+  #saveProgress(): Promise<void> {
+    return this.node.registry.update({
+      progress: new Map(Array.from(this.senders, ([site, { progress }]) => [site, { ...progress }])),
+    });
   }
 
   /** True for the first node of a majority. Both sides of a network partition could otherwise rotate a token. */
@@ -56,8 +95,11 @@ export class Upkeep {
   }
 
   async #publishAddresses(): Promise<void> {
-    const { hybridClock, registry } = this.node;
-    const { addresses } = await this.admission.survey();
+    const { calls, hybridClock, membership, registry, rpc } = this.node;
+    if (this.reports.silentNodes.length > 0) return;
+    const addresses = (
+      await Promise.all(membership.nodes().map((each) => rpc.call(each.id, calls.addresses, null)))
+    ).flat();
     const { id, table } = registry.state;
     const entry = table.get(id);
     if (entry === undefined || encode(LINK_ADDRESSES, addresses).equals(encode(LINK_ADDRESSES, entry.addresses)))

@@ -41,6 +41,7 @@ export async function applyRows(
       if (reply !== undefined) for (const group of groups) synced.add(group, reply.from);
       else {
         onMissed?.(id);
+        node.site.onMissed(id);
         const held = id === node.self ? [] : groups.filter((group) => placementOf(node, group).isPrimary);
         for (const { address } of rowsOf(held)) node.hints.note(id, address);
       }

@@ -1,5 +1,4 @@
 /** Entry point for strict keyspaces (see README.md). Wires the components together. */
-
 import { Pause } from '../background/pause.js';
 import type { BackgroundTask } from '../background/task.js';
 import type { FastReadDone, StrictGrant, StrictKeys, StrictTransaction } from '../executor/strict-keys.js';
@@ -130,6 +129,8 @@ export class Strict implements StrictKeys, BackgroundTask {
 
   blocker(address: Address): Failure | undefined {
     const node = this.#node;
+    const refusal = node.site.strictRefusal(address);
+    if (refusal !== undefined) return refusal;
     const group = groupOf(node, address);
     if (this.#transition.serves(address.key))
       return hasPrimaryMajority(node, group, node.rpc.isReachable) ? undefined : noMajority(group);
@@ -139,7 +140,8 @@ export class Strict implements StrictKeys, BackgroundTask {
   }
 
   async waits(address: Address, sinceUs: number): Promise<boolean> {
-    const { pause, world } = this.#node;
+    const { pause, site, world } = this.#node;
+    if (site.strictRefusal(address) !== undefined) return false;
     const untilUs = this.#transition.serves(address.key)
       ? Math.min(this.#linkChangedUs, sinceUs + MAJORITY_WAIT_MS * 1000) + MAJORITY_WAIT_MS * 1000
       : sinceUs + TRANSITION_WAIT_MS * 1000;
@@ -147,7 +149,8 @@ export class Strict implements StrictKeys, BackgroundTask {
   }
 
   read(address: Address, done: FastReadDone): ReturnType<StrictKeys['read']> {
-    return this.#transition.serves(address.key) ? this.#reads.read(address, done) : undefined;
+    const isServed = this.#transition.serves(address.key) && this.#node.site.strictRefusal(address) === undefined;
+    return isServed ? this.#reads.read(address, done) : undefined;
   }
 
   begin(id: number, unlock: (leader: Target, isUnsure: boolean) => void): StrictTransaction {
@@ -200,6 +203,18 @@ export class Strict implements StrictKeys, BackgroundTask {
     );
     await this.#transition.resetVoters();
     return undefined;
+  }
+
+  /** The age of the oldest prepared write that this node has not applied. Its client may already have the reply. */
+  unappliedUs(): number {
+    for (const { isApplied, sinceUs } of this.#voting.prepares())
+      if (!isApplied) return this.#node.world.clock.monotonicUs() - sinceUs;
+    return 0;
+  }
+
+  /** See `Transition.syncReplicas`. */
+  syncReplicas(): Promise<string> {
+    return this.#transition.syncReplicas();
   }
 
   stats(): StrictStats {

@@ -3,7 +3,6 @@
  * serves those keys with eventual consistency. All nodes then run the three `STEPS` in lockstep, and the keys are
  * served again as strict.
  */
-
 import { tryDecode } from '../bytes/byte-fields.js';
 import { decode, encode, U64 } from '../bytes/codecs.js';
 import type { ConfigState } from '../replicated-config/config-state.js';
@@ -114,6 +113,11 @@ export class Transition implements Bootstrap {
   /** Restarts the transition, so that every group is assigned initial voters again. */
   async resetVoters(): Promise<void> {
     await this.#publish(changedRules(NO_RULES, true, this.#rules.wanted, this.node.hybridClock.next()));
+  }
+
+  /** Gives the voters the rows that were written without a vote, such as those from another site. Returns what blocks that, or ''. */
+  async syncReplicas(): Promise<string> {
+    return this.#hintsLeft() || this.#compare();
   }
 
   async run(): Promise<void> {

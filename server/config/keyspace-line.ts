@@ -5,7 +5,7 @@ import type { OptionRow, OptionValues } from './options.js';
 import { OPTION_ROWS } from './options.js';
 import { decodeUtf8 } from './text-lines.js';
 
-const SETTINGS = ['n', 'r', 'w', 'sloppy', 'reconcile', 'durability', 'strict', 'write-zones'] as const;
+const SETTINGS = ['n', 'r', 'w', 'sloppy', 'reconcile', 'durability', 'strict', 'write-zones', 'link'] as const;
 type Setting = (typeof SETTINGS)[number];
 
 const SYNTAX_HINT = `expected a prefix, then some of ${SETTINGS.join('=, ')}=, as in 'cart: n=3 r=2 w=2'`;
@@ -51,8 +51,12 @@ function parseKeyspace(line: string, defaults: KeyspaceRow): KeyspaceRow {
     given[setting] = parseSetting(setting, value, source);
   }
   // Safe cast: each setting was parsed with the type of the option of the same name.
-  const { 'write-zones': writeZones, ...others } = given as Partial<KeyspaceRow & { 'write-zones': number }>;
-  const row = { ...defaults, ...others, prefix };
+  const {
+    'write-zones': writeZones,
+    link,
+    ...others
+  } = given as Partial<KeyspaceRow & { 'write-zones': number; link: boolean }>;
+  const row = { ...defaults, ...others, prefix, ...(link === false && { isLocal: true }) };
   // Cap inherited quorums at n, so that a line can lower n without also setting r and w.
   if (given.r === undefined) Object.assign(row, { r: Math.min(row.r, row.n) });
   if (given.w === undefined) Object.assign(row, { w: Math.min(row.w, row.n) });
@@ -66,7 +70,10 @@ function withZones({ writeZones: _, ...row }: KeyspaceRow, writeZones: number): 
 }
 
 function parseSetting(setting: Setting, value: string, source: string): unknown {
-  const row = OPTION_ROWS.find((known) => known.name === setting) as OptionRow | undefined;
+  // `link` has no option of its own, and takes yes or no as `sloppy` does.
+  const row = OPTION_ROWS.find((known) => known.name === (setting === 'link' ? 'sloppy' : setting)) as
+    | OptionRow
+    | undefined;
   const type: OptionType<unknown> | undefined = row?.type;
   if (type === undefined) throw new Error(`no option is named ${setting}`);
   const parsed = type.parse(value);

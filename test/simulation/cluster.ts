@@ -269,6 +269,10 @@ export class Cluster {
       site: site && {
         name: site.name,
         address: { host, port: LINK_PORT },
+        listen: { host, port: LINK_PORT },
+        retainBytesMax: 2 ** 30,
+        databaseCount: 16,
+        isLinkedChannel: () => false,
         secrets: ['link secret'],
         logBytesMax: 2 ** 20,
         ...site.link,

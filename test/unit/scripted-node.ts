@@ -168,7 +168,7 @@ export class ScriptedNode {
       getLatency: world.latencies.recorder('coordinator get'),
       putLatency: world.latencies.recorder('coordinator put'),
       isMember: () => true,
-      site: new SiteView(0, () => true),
+      site: new SiteView(0, new Keyspaces([DEFAULT_KEYSPACE]), () => true),
     };
     const coreOptions: CoreOptions = {
       self: membership.self.id,

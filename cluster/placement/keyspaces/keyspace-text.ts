@@ -8,12 +8,14 @@
  *
  * A later version may append settings to a line. To a node that does not know them, the lines differ, which is correct.
  */
+
 import type { KeyspaceRow } from './keyspaces.js';
 
 /** The settings that the text omits, so that earlier releases produce the same text. */
 const OMITTED_DEFAULTS = [
   ['strict=', 'no'],
   ['write-zones=', '1'],
+  ['link=', 'yes'],
 ];
 const LINE = /^("(?:[^"\\]|\\.)*") (.*)$/;
 
@@ -21,8 +23,8 @@ const LINE = /^("(?:[^"\\]|\\.)*") (.*)$/;
 export function keyspaceText(rows: readonly KeyspaceRow[]): string {
   return rows
     .map(
-      ({ prefix, n, r, w, sloppy, reconcile, durability, strict, writeZones }) =>
-        `${JSON.stringify(prefix)} n=${n} r=${r} w=${w} sloppy=${sloppy ? 'yes' : 'no'} reconcile=${reconcile} durability=${durability}${strict ? ' strict=yes' : ''}${writeZones ? ` write-zones=${writeZones}` : ''}`,
+      ({ prefix, n, r, w, sloppy, reconcile, durability, strict, writeZones, isLocal }) =>
+        `${JSON.stringify(prefix)} n=${n} r=${r} w=${w} sloppy=${sloppy ? 'yes' : 'no'} reconcile=${reconcile} durability=${durability}${strict ? ' strict=yes' : ''}${writeZones ? ` write-zones=${writeZones}` : ''}${isLocal ? ' link=no' : ''}`,
     )
     .sort()
     .join('\n');

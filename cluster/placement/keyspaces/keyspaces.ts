@@ -22,6 +22,8 @@ export interface KeyspaceRow {
    * [cluster-wide](../../strict/README.md).
    */
   readonly strict?: boolean;
+  /** Whether the keys stay at this site instead of crossing its links. */
+  readonly isLocal?: boolean;
 }
 
 /** The configured keyspaces. A small cluster may have fewer replicas than N; the `Placement` says how many. */

@@ -13,6 +13,7 @@
  *      +------------------+
  * ```
  */
+
 import type { Keyspaces } from '../../placement/keyspaces/keyspaces.js';
 import type { Address, KeyCursor } from '../../ring/address.js';
 import type { Partition } from '../../ring/slots.js';
@@ -33,8 +34,9 @@ export class MerkleForest implements RecordObserver {
 
   /** Whether all keys have the same N, so that no key needs to be checked. */
   readonly #hasSingleN: boolean;
+  readonly #hasLocalKeys: boolean;
   readonly #states: Uint8Array;
-  /** Indexed by the position of N in `ns`, then by partition. Trees are created lazily. */
+  /** Indexed by the position of N in `ns`, then by partition. The trees of local keys follow. Trees are created lazily. */
   readonly #trees: (MerkleTree | undefined)[];
 
   constructor(
@@ -44,7 +46,8 @@ export class MerkleForest implements RecordObserver {
     this.ns = keyspaces.ns;
     this.#hasSingleN = keyspaces.ns.length === 1;
     this.#states = new Uint8Array(partitionCount);
-    this.#trees = new Array(this.ns.length * partitionCount).fill(undefined);
+    this.#hasLocalKeys = keyspaces.rows().some(({ isLocal }) => isLocal);
+    this.#trees = new Array(2 * this.ns.length * partitionCount).fill(undefined);
   }
 
   isBuilt(partition: Partition): boolean {
@@ -54,6 +57,11 @@ export class MerkleForest implements RecordObserver {
   /** The tree of the keys with N = `n`. It changes with every write, and is valid only while `isBuilt`. */
   tree(n: number, partition: Partition): MerkleTree {
     return this.#trees[this.#index(this.ns.indexOf(n), partition)] ?? EMPTY;
+  }
+
+  /** The part of `tree` that other sites do not have. */
+  localTree(n: number, partition: Partition): MerkleTree {
+    return this.#trees[this.#index(this.ns.length + this.ns.indexOf(n), partition)] ?? EMPTY;
   }
 
   /** The number of keys of the partition, for all N. */
@@ -72,7 +80,10 @@ export class MerkleForest implements RecordObserver {
   found(address: Address, record: Buffer): void {
     const { partition } = address;
     if (this.isBuilt(partition)) return;
-    this.#treeOf(partition, this.#nIndexOf(address)).add(keyHash(address), versionFingerprint(record) | 0);
+    const hash = keyHash(address);
+    const fingerprint = versionFingerprint(record) | 0;
+    this.#treeOf(partition, this.#nIndexOf(address)).add(hash, fingerprint);
+    this.#localTreeOf(partition, address)?.add(hash, fingerprint);
   }
 
   complete(partition: Partition): void {
@@ -89,9 +100,9 @@ export class MerkleForest implements RecordObserver {
     if (this.#states[key.partition] === NOTHING) return;
     if (key.keyHash === 0) key.keyHash = keyHash(key);
     const tree = this.#treeOf(key.partition, this.#hasSingleN ? 0 : this.#nIndexOf(key));
-    if (before !== 0 && after !== 0) tree.replace(key.keyHash, before, after);
-    else if (after !== 0) tree.add(key.keyHash, after);
-    else if (before !== 0) tree.remove(key.keyHash, before);
+    applyChange(tree, key.keyHash, before, after);
+    const local = this.#localTreeOf(key.partition, key);
+    if (local !== undefined) applyChange(local, key.keyHash, before, after);
   }
 
   near(key: ObservedKey): number {
@@ -109,6 +120,11 @@ export class MerkleForest implements RecordObserver {
     return this.ns.indexOf(this.nOf(row));
   }
 
+  #localTreeOf(partition: Partition, row: KeyCursor): MerkleTree | undefined {
+    if (!this.#hasLocalKeys || !this.keyspaces.ofRow(row).isLocal) return undefined;
+    return this.#treeOf(partition, this.ns.length + this.#nIndexOf(row));
+  }
+
   #treeOf(partition: Partition, nIndex: number): MerkleTree {
     const index = this.#index(nIndex, partition);
     let tree = this.#trees[index];
@@ -120,10 +136,17 @@ export class MerkleForest implements RecordObserver {
   }
 
   #clear(partition: Partition): void {
-    for (let nIndex = 0; nIndex < this.ns.length; nIndex++) this.#trees[this.#index(nIndex, partition)] = undefined;
+    for (let nIndex = 0; nIndex < 2 * this.ns.length; nIndex++) this.#trees[this.#index(nIndex, partition)] = undefined;
   }
 
   #index(nIndex: number, partition: Partition): number {
     return nIndex * this.partitionCount + partition;
   }
+}
+
+/** A fingerprint of 0 means that the key is absent. */
+function applyChange(tree: MerkleTree, hash: number, before: number, after: number): void {
+  if (before !== 0 && after !== 0) tree.replace(hash, before, after);
+  else if (after !== 0) tree.add(hash, after);
+  else if (before !== 0) tree.remove(hash, before);
 }

@@ -171,7 +171,7 @@ export class ElementSweep extends BackgroundLoop {
     for (const owner of replica.elements.takeEmptied())
       this.#emptied.set(owner.name, { owner, at: hybridClock.nowUs() });
     for (const [name, { owner, at }] of this.#emptied) {
-      if (at >= site.horizon) continue;
+      if (at >= site.horizonOf(owner)) continue;
       this.#emptied.delete(name);
       if (this.#isLeader(owner)) await this.#deleteIfEmpty(owner);
     }
@@ -324,7 +324,7 @@ export class ElementSweep extends BackgroundLoop {
     const isLate = (dot: Dot): boolean =>
       awaitsHeader(hidden, dot) &&
       ageMs(dot.counter) > STAGED_MS_MAX &&
-      dot.counter + STAGED_MS_MAX * COUNTERS_PER_MS < site.horizon;
+      dot.counter + STAGED_MS_MAX * COUNTERS_PER_MS < site.horizonOf(owner);
     const [newest] = header === null ? [] : foldSiblings(decodeObject(header).siblings, nowMs);
     const hidesByClock = newest?.tombstone ? newest.value.length > 0 : newest?.kind === LARGE && isLive(newest, nowMs);
     if (!hidesByClock && !this.#settled.isSettled(owner, header, !isFirst)) return undefined;

@@ -12,7 +12,11 @@ interface Observation {
   readonly header: string;
   readonly checksum: number | undefined;
   readonly at: number;
+  readonly owner: Address;
 }
+
+/** Element rows are counted but not measured. */
+const ESTIMATED_ROW_BYTES = 128;
 
 export class SettledKeys {
   readonly #observed = new Map<string, Observation>();
@@ -22,18 +26,23 @@ export class SettledKeys {
   /** With `isSweeping`, changes to the rows are ignored, because the sweep itself causes them. */
   isSettled(owner: Address, object: ObjectBytes | null, isSweeping: boolean): boolean {
     const { hybridClock, replica, site, world } = this.node;
-    if (!site.isLinked) return true;
+    if (!site.isShared(owner)) return true;
     const header =
       object === null ? '' : `${versionFingerprint(object)} ${newestLiveSibling(object, world.clock.nowMs())}`;
     const checksum = replica.elements.knownSummary(owner)?.sum;
     const before = this.#observed.get(owner.name);
     if (before?.header === header && (isSweeping || before.checksum === checksum)) return before.at < site.horizon;
-    this.#observed.set(owner.name, { header, checksum, at: hybridClock.nowUs() });
+    this.#observed.set(owner.name, { owner, header, checksum, at: hybridClock.nowUs() });
     return false;
   }
 
-  /** Forgets all keys except those with these address names. */
+  /** Forgets all keys except those with these address names, and reports the size of those that still wait. */
   retain(names: ReadonlySet<string>): void {
     for (const name of this.#observed.keys()) if (!names.has(name)) this.#observed.delete(name);
+    const { replica, site } = this.node;
+    let rows = 0;
+    for (const { at, owner } of this.#observed.values())
+      if (at >= site.horizon) rows += replica.elements.knownSummary(owner)?.count ?? 0;
+    site.retained.elementBytes = rows * ESTIMATED_ROW_BYTES;
   }
 }

@@ -28,7 +28,7 @@ export interface ReaperDependencies {
   readonly keyspaces: Keyspaces;
   readonly throttle: Throttle;
   readonly rounds: ReapingRounds;
-  readonly site: Pick<SiteView, 'reapableBefore'>;
+  readonly site: SiteView;
 }
 
 /** The reaping backlog, for `INFO`. */
@@ -52,6 +52,7 @@ export class TombstoneReaper extends BackgroundLoop {
   readonly #periodMs: number;
   #expired = 0;
   #expiredPending = 0;
+  #retainedBytes = 0;
   #lastScanMs = 0;
 
   /** `ageMs`: see `reapingAgeMs`. */
@@ -77,6 +78,7 @@ export class TombstoneReaper extends BackgroundLoop {
     const { keyspaces, replica, rounds, routes, world } = this.#deps;
     const [minN = 1] = keyspaces.ns;
     this.#expired = 0;
+    this.#retainedBytes = 0;
     for (const partition of routes.own(minN)) {
       if (this.pause.isStopped) return;
       if (!replica.serves(partition) || !rounds.isFirstPrimary(partition)) continue;
@@ -84,6 +86,7 @@ export class TombstoneReaper extends BackgroundLoop {
     }
     if (this.pause.isStopped) return;
     this.#expiredPending = this.#expired;
+    this.#deps.site.retained.tombstoneBytes = this.#retainedBytes;
     this.#lastScanMs = world.clock.nowMs();
   }
 
@@ -103,7 +106,7 @@ export class TombstoneReaper extends BackgroundLoop {
   }
 
   async #reapPage(partition: Partition, rows: readonly ScannedRow[]): Promise<boolean> {
-    const { throttle, hybridClock, keyspaces, rounds, site, world } = this.#deps;
+    const { throttle, hybridClock, keyspaces, rounds, routes, site, world } = this.#deps;
     if (!(await throttle.admit('reaping', rows.length)) || this.pause.isStopped) return false;
     const nowMs = world.clock.nowMs();
     const dead: Dead[] = [];
@@ -111,8 +114,14 @@ export class TombstoneReaper extends BackgroundLoop {
       const liveness = livenessOf(record, nowMs);
       if (liveness === 'expired') this.#expired++;
       if (liveness === 'live' || !isReapable(record, nowMs, hybridClock, this.#ageMs)) continue;
-      if (highestCounter(record) >= site.reapableBefore) continue;
-      dead.push({ address, fingerprint: versionFingerprint(record), n: keyspaces.ofRow(address).n });
+      const { n } = keyspaces.ofRow(address);
+      if (site.isShared(address)) {
+        // The node holds about N times as many rows as it scans.
+        if (highestCounter(record) >= site.horizon)
+          this.#retainedBytes += routes.placement(partition, n).n * (address.key.length + record.length);
+        if (highestCounter(record) >= site.reapableBefore) continue;
+      }
+      dead.push({ address, fingerprint: versionFingerprint(record), n });
     }
     for (const n of new Set(dead.map((each) => each.n))) {
       for (const candidates of splitIntoRequests(dead.filter((each) => each.n === n))) {

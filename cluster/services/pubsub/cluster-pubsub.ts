@@ -39,6 +39,8 @@ const NO_SUBSCRIBERS: LocalSubscribers = {
 };
 
 export class ClusterPubSub {
+  /** Set while this site has links. `message` is valid only during the call. */
+  toOtherSites: ((kind: ChannelKind, channel: string, message: Buffer) => void) | undefined;
   readonly #timers: Timers;
   readonly #process: number;
   readonly #announcer: SubscriptionAnnouncer;
@@ -91,6 +93,11 @@ export class ClusterPubSub {
 
   /** HOT PATH. Sends a message to its subscribers on all nodes. Returns the number of deliveries. */
   publish(kind: ChannelKind, channel: string, message: Buffer): number {
+    this.toOtherSites?.(kind, channel, message);
+    return this.publishInSite(kind, channel, message);
+  }
+
+  publishInSite(kind: ChannelKind, channel: string, message: Buffer): number {
     let receivers = this.#subscribers.deliver(kind, channel, message);
     for (const neighbour of this.#neighbours.values()) receivers += neighbour.publish(kind, channel, message);
     return receivers;

@@ -1,13 +1,14 @@
 /** Cluster-wide state of replication from a Redis source. While it is active, the cluster is read-only for clients. */
+
 import { randomBytes } from 'node:crypto';
 import type { Failure } from '../../../cluster/failure.js';
 import type { ReplicatedConfig } from '../../../cluster/replicated-config/replicated-config.js';
+import { SOURCE_ENTRY } from '../../../cluster/replicated-config/replicated-config.js';
 import type { Block } from '../../net/connection/client-state.js';
 
 export const READ_ONLY = "READONLY You can't write against a read only replica.";
 
 const ID_BYTES = 10;
-const SOURCE = 'source';
 const NOTE = 'note';
 
 /** The source server, and the process that replicates from it. */
@@ -92,7 +93,7 @@ export class Following {
     const isSame = this.source?.host === host && this.source.port === port;
     const note = last && (isSame ? { ...last, atMs: 0 } : { atMs: 0, links: [], ownKeys: last.ownKeys });
     const id = randomBytes(ID_BYTES).toString('hex');
-    return this.#change({ [SOURCE]: { ...source, id }, [NOTE]: note });
+    return this.#change({ [SOURCE_ENTRY]: { ...source, id }, [NOTE]: note });
   }
 
   saveProgress(note: FollowProgress): Promise<Failure | undefined> {
@@ -101,7 +102,7 @@ export class Following {
 
   /** Stops replicating and makes the cluster writable again. */
   end(): Promise<Failure | undefined> {
-    return this.#change({ [SOURCE]: undefined, [NOTE]: undefined });
+    return this.#change({ [SOURCE_ENTRY]: undefined, [NOTE]: undefined });
   }
 
   #change(texts: Readonly<Record<string, unknown>>): Promise<Failure | undefined> {
@@ -120,7 +121,7 @@ export class Following {
       const text = versions.get(name)?.text;
       return text && JSON.parse(text.toString());
     };
-    this.source = read(SOURCE) as FollowedSource | undefined;
+    this.source = read(SOURCE_ENTRY) as FollowedSource | undefined;
     this.note = read(NOTE) as FollowProgress | undefined;
     if (this.source?.id === this.id) return;
     const wasWritable = this.id === undefined;

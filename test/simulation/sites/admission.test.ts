@@ -96,7 +96,9 @@ testHistories({
         [{ link: { secrets: ['other'] } }, /different link secrets/],
         [{ link: { name: 'a' } }, /already named a/],
         [{ keyspaces: [ROW, { ...ROW, prefix: 'cart:', reconcile: 'siblings' }] }, /"cart:" reconcile=siblings/],
-        [{ keyspaces: [{ ...STRICT_ROW, strict: true }] }, /has strict keys/],
+        [{ keyspaces: [{ ...STRICT_ROW, strict: true }] }, /"" strict=yes/],
+        [{ keyspaces: [ROW, { ...ROW, prefix: 'tmp:', isLocal: true }] }, /"tmp:" link=no/],
+        [{ link: { databaseCount: 4 } }, /databases 4/],
       ];
       for (const [at, [setup, reason]] of cases.entries())
         assert.match(`${await tryLink(await area.add(`x${at}`, { ...SINGLE, ...setup }), a)}`, reason);

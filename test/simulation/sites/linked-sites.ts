@@ -53,7 +53,8 @@ export async function expectAt(sites: readonly Scenario[], line: string, reply: 
 /** Resolves to the reason for a refusal. */
 export async function tryLink(joiner: Scenario, to: Scenario, merges = false): Promise<string | undefined> {
   await joiner.advance(500);
-  return joiner.waitFor(sitesOf(joiner).add({ host: to.node(1).host, port: LINK_PORT }, merges));
+  const result = await joiner.waitFor(sitesOf(joiner).add({ host: to.node(1).host, port: LINK_PORT }, merges));
+  return typeof result === 'string' ? result : undefined;
 }
 
 /** Starts the sites a, b, c, … and links each to the previous one. */

@@ -25,6 +25,7 @@ function mintingFor(actor: ActorId, clockEntriesMax: number, members: ReadonlySe
     hybridClock: { next: () => counter++ },
     clockEntriesMax,
     isMember: (id: ActorId) => members.has(id),
+    site: { isLinked: false },
   };
 }
 

@@ -26,6 +26,7 @@ const state = fc
     ),
     homes: mapWith(text, fc.record({ term: small, site: id, isActive: fc.boolean() })),
     tokens: mapWith(id, fc.record({ generation: small, current: text, previous: text })),
+    progress: mapWith(id, fc.record({ sent: small, received: small, spread: small })),
     removedBy: fc.array(id),
     checkpoint: fc.record({ at: small, horizon: small, reapableBefore: small }),
   })

@@ -13,7 +13,17 @@ const DEADLINE_MS = 120_000;
 
 async function startSite(t: ExecutionContext, name: string) {
   const [port] = await freePorts(1);
-  const site = { name, address: { host: '127.0.0.1', port }, secrets: ['secret'], logBytesMax: 2 ** 20 };
+  const address = { host: '127.0.0.1', port };
+  const site = {
+    name,
+    address,
+    listen: address,
+    retainBytesMax: 2 ** 30,
+    databaseCount: 16,
+    isLinkedChannel: (channel: Buffer) => !channel.includes('local'),
+    secrets: ['secret'],
+    logBytesMax: 2 ** 20,
+  };
   const live = await LiveServer.start({}, undefined, undefined, { site });
   t.teardown(() => live.stop());
   const { replica, sites } = live.server.node;
@@ -30,7 +40,7 @@ async function startSite(t: ExecutionContext, name: string) {
 
 async function startLinked(t: ExecutionContext) {
   const [a, b] = [await startSite(t, 'a'), await startSite(t, 'b')];
-  t.is(await b.sites.add(a.address, false), undefined);
+  t.like(await b.sites.add(a.address, false), [{ name: 'a' }, { name: 'b' }]);
   await Promise.all([a.sent(), b.sent()]);
   return [a, b];
 }

@@ -5,6 +5,7 @@ import type { Member, Membership } from '../../../../../cluster/membership/membe
 import { isPresumedToHold } from '../../../../../cluster/membership/presumed.js';
 import { type KeyspaceRow, Keyspaces } from '../../../../../cluster/placement/keyspaces/keyspaces.js';
 import { Routes } from '../../../../../cluster/placement/routes.js';
+import { SiteView } from '../../../../../cluster/quorum/site-view.js';
 import { servePull } from '../../../../../cluster/repair/pull.js';
 import { LocalReaping } from '../../../../../cluster/repair/tombstones/local-reaping.js';
 import { serveNodeState } from '../../../../../cluster/repair/tombstones/node-state.js';
@@ -171,7 +172,11 @@ export class ReapingNode {
       throttle: this.throttle,
       rounds: new ReapingRounds(routes, this.keyspaces, local),
     };
-    return new TombstoneReaper({ ...parts, site: { reapableBefore: Number.POSITIVE_INFINITY } }, GRACE_MS, AGE_MS);
+    return new TombstoneReaper(
+      { ...parts, site: new SiteView(GRACE_MS, this.keyspaces, () => true) },
+      GRACE_MS,
+      AGE_MS,
+    );
   }
 
   /** Restarts the node from its disk. */

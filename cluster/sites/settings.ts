@@ -1,0 +1,26 @@
+/** The settings that must be equal at all sites. Pure. */
+
+import type { KeyspaceRow, Keyspaces } from '../placement/keyspaces/keyspaces.js';
+
+const STRICT = 'strict=yes';
+
+function modeOf({ isLocal, strict, reconcile }: KeyspaceRow): string {
+  return isLocal ? 'link=no' : strict ? STRICT : `reconcile=${reconcile}`;
+}
+
+/** The keyspaces whose mode differs from that of the enclosing one. Sites may differ in all others. */
+export function boundaries(keyspaces: Keyspaces): KeyspaceRow[] {
+  return keyspaces
+    .rows()
+    .filter((row) => row.prefix === '' || modeOf(keyspaces.of(row.prefix.slice(0, -1))) !== modeOf(row));
+}
+
+/** The prefixes that need a home. */
+export function strictPrefixes(keyspaces: Keyspaces): string[] {
+  return boundaries(keyspaces).flatMap((row) => (modeOf(row) === STRICT ? row.prefix : []));
+}
+
+export function settingsText(keyspaces: Keyspaces, valueBytesMax: number, databaseCount: number): string {
+  const texts = boundaries(keyspaces).map((row) => `${JSON.stringify(row.prefix)} ${modeOf(row)}`);
+  return [`databases ${databaseCount}`, `value-max-len ${valueBytesMax}`, ...texts.sort()].join(', ');
+}
