@@ -4,6 +4,7 @@ import {
   bytesText,
   countText,
   durationText,
+  lagText,
   latencyText,
   progressBar,
   secondsBetween,
@@ -52,6 +53,7 @@ export function screenLines(status: ClusterStatus): string[] {
     '',
     ...nodeLines(status),
     ...section('down', downLines(status)),
+    ...section('linked sites', siteLines(status)),
     ...section('transfers', transferLines(status)),
     ...section('waiting for nodes that are down', waitingLines(status)),
     ...section('not served yet', unvalidatedLines(status)),
@@ -153,6 +155,12 @@ function downLines({ nodes, at }: ClusterStatus): string[] {
     node.downSince === null
       ? []
       : `${addressOf(node)} since ${node.downSince} (${durationText(secondsBetween(node.downSince, at))})`,
+  );
+}
+
+function siteLines({ site }: ClusterStatus): string[] {
+  return (site?.links ?? []).map(
+    ({ name, state, lagOutMs, lagInMs }) => `${name}: ${state}, lag out ${lagText(lagOutMs)}, in ${lagText(lagInMs)}`,
   );
 }
 

@@ -189,3 +189,70 @@ groups:
         annotations:
           summary: "The certificate of {{ $labels.instance }} for {{ $labels.link }} expires within 14 days"
           description: Replace the files; the node reloads them automatically.
+
+  # A cluster without links has none of these metrics.
+  - name: cartwheel-sites
+    rules:
+      - alert: CartwheelSiteLinkDown
+        expr: max by (job, remote_site) (cartwheel_site_link_up) == 0
+        for: 10m
+        labels: { severity: critical }
+        annotations:
+          summary: "The link from {{ $labels.job }} to site {{ $labels.remote_site }} is down"
+          description: Writes are not replicated. Restore the site or the network. cartwheel link status gives the reason.
+
+      - alert: CartwheelSiteLinkRefused
+        expr: |
+          max by (job, remote_site) (cartwheel_site_link_state{state="refused"}) == 1
+          unless max by (job, remote_site) (cartwheel_site_link_up) == 1
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "The link from {{ $labels.job }} to site {{ $labels.remote_site }} is refused"
+          description: The link will not recover by itself. cartwheel link status gives the reason.
+
+      # Each node reports an upper bound for the whole site, or +Inf, so the lowest is the most accurate.
+      # Not suppressed while the link is down, because a flapping link would then trigger neither alert.
+      - alert: CartwheelSiteLagHigh
+        expr: min by (job, remote_site, direction) (cartwheel_site_lag_seconds) > 60
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "The link from {{ $labels.job }} to site {{ $labels.remote_site }} lags ({{ $labels.direction }})"
+          description: The lag is over a minute, or unknown. Unless the site is being seeded, check the bandwidth, and INFO sites for refused rows and silent nodes.
+
+      - alert: CartwheelSiteNotVerified
+        expr: min by (job, remote_site) (cartwheel_site_verified_age_seconds) > 3600
+        for: 1h
+        labels: { severity: warning }
+        annotations:
+          summary: "The link from {{ $labels.job }} to site {{ $labels.remote_site }} is not verified"
+          description: No recent exchange has compared all partitions. Look for failed exchanges in the logs of both sites.
+
+      - alert: CartwheelSiteRetentionHigh
+        expr: max by (job) (cartwheel_site_retained_bytes / cartwheel_site_retained_max_bytes) > 0.5
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.job }} uses {{ $value | humanizePercentage }} of link-retain-bytes"
+          description: Deleted data is kept for a site that is behind. Restore that site, remove it, or raise the limit.
+
+      - alert: CartwheelSiteRetentionNearlyFull
+        expr: max by (job) (cartwheel_site_retained_bytes / cartwheel_site_retained_max_bytes) > 0.8
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.job }} uses {{ $value | humanizePercentage }} of link-retain-bytes"
+          description: At the limit, the sites that are behind are removed and must be seeded again. Restore them, or raise the limit.
+
+      # A removal resolves the alerts above, which would otherwise look like a recovery.
+      - alert: CartwheelSiteLinkRemoved
+        expr: |
+          group by (job, remote_site) (max_over_time(cartwheel_site_link_up[1h]))
+          unless on (job, remote_site) cartwheel_site_link_up
+          and on (job) cartwheel_nodes
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "The link from {{ $labels.job }} to site {{ $labels.remote_site }} was removed"
+          description: Unless an operator removed it, one of the sites has reached link-retain-bytes. See the logs.

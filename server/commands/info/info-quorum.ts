@@ -30,6 +30,7 @@ function marginFields({ node }: Server): InfoField[] {
       `write_zones=${row.writeZones ?? 1}`,
       `failures_tolerated=${failuresTolerated}`,
       `partitions_stopped=${partitionsStopped}`,
+      ...(row.isLocal ? ['link=no'] : []),
     ];
     return [`quorum_${keyspaceFieldName(row.prefix)}`, values.join(',')];
   });

@@ -9,6 +9,8 @@ export interface InfoSection {
   readonly name: string;
   /** Whether plain `INFO` and `INFO default` include the section. */
   readonly isDefault: boolean;
+  /** If this returns false, the section is shown only when it is requested by name. */
+  isRelevant?(server: Server): boolean;
   fields(server: Server): readonly InfoField[];
 }
 

@@ -77,7 +77,7 @@ function clusterFields(): InfoField[] {
  * Percent-encodes a keyspace prefix for use in a field name (`cart%3A`). Also encodes the first byte if the name would
  * collide with a built-in field.
  */
-function fieldNameOf(prefix: string): string {
+export function fieldNameOf(prefix: string): string {
   if (/^(?:default|hits|misses)$/.test(prefix)) return `%${prefix.charCodeAt(0).toString(16)}${prefix.slice(1)}`;
   return prefix.replaceAll(
     /[^!-$&-9;-~]/g,
@@ -101,12 +101,12 @@ function dynamoFields(server: Server): InfoField[] {
     ['nodes', members.length],
     ['nodes_reachable', members.filter((member) => node.isReachable(member.id)).length],
   ];
-  for (const { prefix, n, r, w, sloppy, reconcile, durability, strict, writeZones } of keyspaces.rows()) {
+  for (const { prefix, n, r, w, sloppy, reconcile, durability, strict, writeZones, isLocal } of keyspaces.rows()) {
     const name = keyspaceFieldName(prefix);
     const quorum = `n=${n},r=${r},w=${w},sloppy=${sloppy ? 'yes' : 'no'}`;
     fields.push([
       name,
-      `${quorum},reconcile=${reconcile},durability=${durability}${strict ? ',strict=yes' : ''}${writeZones ? `,write-zones=${writeZones}` : ''}`,
+      `${quorum},reconcile=${reconcile},durability=${durability}${strict ? ',strict=yes' : ''}${writeZones ? `,write-zones=${writeZones}` : ''}${isLocal ? ',link=no' : ''}`,
     ]);
   }
   fields.push(...strictFields(server).map(([name, value]): InfoField => [`strict_${name}`, value]));

@@ -6,6 +6,7 @@ import { memberSections } from './info-membership.js';
 import { peersSection } from './info-peers.js';
 import { keyspaceSection, processSections } from './info-process.js';
 import type { InfoSection } from './info-section.js';
+import { sitesSection } from './info-sites.js';
 import { measuredSections } from './info-stats.js';
 import { tlsSection } from './info-tls.js';
 
@@ -15,6 +16,7 @@ const SECTIONS: readonly InfoSection[] = [
   healingSection,
   ...memberSections,
   peersSection,
+  sitesSection,
   tlsSection,
   keyspaceSection,
 ];
@@ -24,9 +26,9 @@ const EVERYTHING: ReadonlySet<string> = new Set(['all', 'everything']);
 export function infoText(server: Server, requested: readonly string[]): string {
   const names = new Set(requested.length === 0 ? ['default'] : requested.map((name) => name.toLowerCase()));
   const wantsAll = [...names].some((name) => EVERYTHING.has(name));
-  return SECTIONS.filter(
-    (section) => wantsAll || names.has(section.name) || (section.isDefault && names.has('default')),
-  )
+  const isImplied = (section: InfoSection): boolean =>
+    (wantsAll || (section.isDefault && names.has('default'))) && section.isRelevant?.(server) !== false;
+  return SECTIONS.filter((section) => names.has(section.name) || isImplied(section))
     .map((section) => sectionText(server, section))
     .join('\r\n');
 }

@@ -70,7 +70,7 @@ function Banner(props: { kind: string; title: string; more?: ComponentChildren; 
   );
 }
 
-function summaryOf({ nodes, keys, views }: StatusReport): string {
+function summaryOf({ nodes, keys, views, site }: StatusReport): string {
   const sum = (field: 'commandsPerSecond' | 'clients'): number =>
     Object.values(views).reduce((total, view) => total + view[field], 0);
   const moves = nodes.some(({ toReceive, state }) => toReceive > 0 || state === 'leaving');
@@ -79,6 +79,9 @@ function summaryOf({ nodes, keys, views }: StatusReport): string {
     countOf(keys, 'key'),
     `${countText(sum('commandsPerSecond'))} commands a second`,
     ...(moves ? ['partitions are moving'] : []),
+    ...(site?.links ?? []).flatMap(({ name, state }) =>
+      state === 'catching-up' ? `the link to ${name} is catching up` : [],
+    ),
   ].join(' · ');
 }
 

@@ -4,7 +4,19 @@ import { Card, type Column, countOf, Table } from './components.js';
 
 export function Keyspaces({ status }: { status: ClusterStatus }) {
   const columns: Column<KeyspaceStatus>[] = [
-    { title: 'keyspace', cell: ({ name }) => <bdi>{name}</bdi> },
+    {
+      title: 'keyspace',
+      cell: ({ name, isLocal }) => (
+        <>
+          <bdi>{name}</bdi>
+          {isLocal && (
+            <span class="tag local" title="Not sent to other sites">
+              link=no
+            </span>
+          )}
+        </>
+      ),
+    },
     {
       title: 'N',
       cell: ({ n, configuredN }) =>

@@ -15,11 +15,13 @@ import { LoggedIn } from './login.js';
 import { colourOf } from './nodes.js';
 import { QueuesView } from './queues-view.js';
 import { linkTo, useRoute } from './route.js';
+import { SitesView } from './sites-view.js';
 import { TopKeysView } from './top-keys-view.js';
 import type { ViewProps } from './view-props.js';
 
 const VIEWS: readonly (readonly [name: string, title: string, view: FunctionComponent<ViewProps>])[] = [
   ['cluster', 'Cluster', ClusterView],
+  ['sites', 'Sites', SitesView],
   ['load', 'Load', LoadView],
   ['top', 'Hot & big', TopKeysView],
   ['keys', 'Keys', KeysView],
@@ -41,7 +43,8 @@ function Console({ welcome, logOut }: { welcome: LoginInfo; logOut: () => void }
   const status = useQuery(() => callApi('status', {}, STATUS_TIMEOUT_MS), [], statusPollMs);
   const nodes = status.data?.nodes ?? [];
   for (const { id } of nodes) colourOf(id);
-  const [shown, , View] = VIEWS.find(([name]) => name === route.view) ?? VIEWS[0];
+  const views = VIEWS.filter(([name]) => name !== 'sites' || status.data?.site !== undefined);
+  const [shown, , View] = views.find(([name]) => name === route.view) ?? VIEWS[0];
   const isUnhealthy = status.failure === undefined ? needsAttention(status.data) : status.failure.status !== 403;
   useEffect(() => {
     document.title = `${isUnhealthy ? '⚠ ' : ''}${welcome.clusterName} · console`;
@@ -54,7 +57,7 @@ function Console({ welcome, logOut }: { welcome: LoginInfo; logOut: () => void }
           {welcome.clusterName}
         </span>
         <nav>
-          {VIEWS.map(([name, title]) => (
+          {views.map(([name, title]) => (
             <a href={linkTo({ view: name })} aria-current={name === shown ? 'page' : undefined}>
               {title}
             </a>

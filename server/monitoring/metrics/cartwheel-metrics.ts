@@ -174,3 +174,57 @@ export const CARTWHEEL_ROWS: readonly MetricRow[] = [
   ...STORE,
   ...TLS,
 ];
+
+/** An unknown age is infinite, so that it exceeds every alert threshold. A missing sample would exceed none. */
+const ageFromMs: ValueParser = (text) => fromMs(text) ?? Number.POSITIVE_INFINITY;
+
+/** Exported only while the cluster is linked to other sites. */
+export const SITE_ROWS: readonly MetricRow[] = [
+  {
+    name: 'cartwheel_site_info',
+    type: 'gauge',
+    help: 'Name and number of this site.',
+    facts: { site_name: 'site_name', number: 'site_number' },
+  },
+  metric('site_links', 'site_links', 'Other sites that this site is linked to.'),
+  metric('site_log_max_bytes', 'site_log_bytes_max', 'Memory limit for the change log.'),
+  metric('site_retained_bytes', 'site_retained_bytes', 'Deleted data kept for other sites, on the fullest node.'),
+  metric('site_retained_max_bytes', 'site_retain_bytes_max', 'Retained bytes at which lagging sites are removed.'),
+  metric(
+    'site_silent_nodes',
+    'site_silent_nodes',
+    'Nodes of this site that report no progress.',
+    (text) => text.split(',').filter(Boolean).length,
+  ),
+  {
+    fields: /^site_link\d+$/,
+    // Not `site`, which is a common target label. Prometheus would then rename this one.
+    labels: (_, pairs) => ({ remote_site: pairs.get('name') ?? '' }),
+    values: [
+      metric('site_link_up', 'state', '1 if the link is live or catching up.', (state) =>
+        Number(state === 'live' || state === 'catching-up'),
+      ),
+      ...['live', 'catching-up', 'down', 'refused'].map((state) => ({
+        ...metric('site_link_state', 'state', '1 for the current state of the link.', isWord(state)),
+        labels: { state },
+      })),
+      ...metricBy('direction', 'site_lag_seconds', 'Writes older than this have crossed the link. +Inf if unknown.', {
+        out: 'lag_out_ms',
+        in: 'lag_in_ms',
+      }).map((row) => ({ ...row, read: ageFromMs })),
+      metric(
+        'site_verified_age_seconds',
+        'verified_ms_ago',
+        'Age of the last full exchange. +Inf if unknown.',
+        ageFromMs,
+      ),
+      metric('site_clock_skew_seconds', 'skew_ms', "How far the other site's clock is ahead, at least.", fromMs),
+      metric('site_dirty_partitions', 'dirty_partitions', 'Partitions that this node must compare with the site.'),
+      metric('site_log_bytes', 'log_bytes', 'Memory used by changes that this node has yet to send.'),
+      metric('site_sent_rows_total', 'rows_sent', 'Rows that this node sent to the site.'),
+      metric('site_sent_bytes_total', 'bytes_sent', 'Size of the rows that this node sent to the site.'),
+      metric('site_refused_rows_total', 'rows_refused', 'Rows from this node that the site refused.'),
+      metric('site_received_rows_total', 'rows_received', 'Rows that this node received from the site.'),
+    ],
+  },
+];

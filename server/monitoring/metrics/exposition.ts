@@ -22,13 +22,13 @@ export class Exposition {
 
   /** Adds a sample, unless its value is unknown. `suffix` names a histogram or summary series, such as `_sum`. */
   add({ name, type, help }: Metric, labels: Labels, value: number | undefined, suffix = ''): void {
-    if (value === undefined || !Number.isFinite(value)) return;
+    if (value === undefined || Number.isNaN(value)) return;
     let lines = this.#lines.get(name);
     if (lines === undefined) {
       lines = [`# HELP ${name} ${help}\n# TYPE ${name} ${type}\n`];
       this.#lines.set(name, lines);
     }
-    lines.push(`${name}${suffix}${labelText(labels)} ${value}\n`);
+    lines.push(`${name}${suffix}${labelText(labels)} ${value === Number.POSITIVE_INFINITY ? '+Inf' : value}\n`);
   }
 
   text(): string {

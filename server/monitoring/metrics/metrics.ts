@@ -1,6 +1,6 @@
 /** Builds the `/metrics` response from the replies to a few commands, none of which contacts another node. */
 import { type InfoFields, readInfo } from '../../client/info-text.js';
-import { CARTWHEEL_ROWS } from './cartwheel-metrics.js';
+import { CARTWHEEL_ROWS, SITE_ROWS } from './cartwheel-metrics.js';
 import { Exposition, type Metric } from './exposition.js';
 import { addHistograms, addPercentiles, addSlowLog, addSpikes } from './latency-metrics.js';
 import { addRows } from './metric-row.js';
@@ -40,6 +40,7 @@ export async function metricsText(run: (...args: string[]) => Promise<unknown>):
   addSpikes(out, spikes);
   addSlowLog(out, slowLength, slowNewest);
   addRows(out, CARTWHEEL_ROWS, info);
+  addRows(out, SITE_ROWS, info);
   return out.text();
 }
 

@@ -4,6 +4,7 @@ import { type InfoFields, numberOf, readPairs } from '../../client/info-text.js'
 import { differingKeyspaces, differingUsers, prefixOf } from './differences.js';
 import { DISK_FULL, EXPIRED, faultsOf, NO_MAJORITY, STRICT_TRANSITION } from './faults.js';
 import type { NodeResponse } from './node-response.js';
+import { siteIn } from './site-status.js';
 import type { ClusterStatus, KeyspaceStatus, NodeStatus, TransferStatus } from './status-fields.js';
 
 /** Lists the members known to the queried node. Fields that each member reports about itself are left empty. */
@@ -58,6 +59,7 @@ export function statusOf(
     .map((node) => (node.reachable ? node : { ...node, downSince: downSince(node.id, responses) }))
     .sort((a, b) => (a.host === b.host ? a.port - b.port : a.host < b.host ? -1 : 1));
   const histories = new Set([...responses.values()].map((response) => response.info.get('history_digest')));
+  const site = siteIn(info);
   const status = {
     version: 1 as const,
     asked,
@@ -74,6 +76,7 @@ export function statusOf(
     keyspaces: keyspacesIn(info),
     differingKeyspaces: differingKeyspaces(responses),
     differingUsers: differingUsers(responses),
+    ...(site && { site }),
   };
   return { ...status, faults: faultsOf(status) };
 }
@@ -101,6 +104,7 @@ function keyspacesIn(info: InfoFields): KeyspaceStatus[] {
       writeZones: count('write_zones'),
       failuresTolerated: count('failures_tolerated'),
       partitionsStopped: count('partitions_stopped'),
+      ...(pairs.get('link') === 'no' && { isLocal: true }),
     };
   });
 }

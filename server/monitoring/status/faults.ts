@@ -2,7 +2,7 @@
  * The problems that need an operator's attention, shown in the first line of `cartwheel status`. Transitions that
  * complete on their own are not faults.
  */
-import type { ClusterStatus, NodeStatus } from './status-fields.js';
+import type { ClusterStatus, NodeStatus, SiteStatus } from './status-fields.js';
 
 export const DISK_FULL = 'its disk is nearly full';
 export const EXPIRED = 'its TLS certificate has expired';
@@ -30,7 +30,15 @@ export function remediesOf(status: BaseStatus): string[] {
   return findingsOf(status).map(([, remedy]) => remedy);
 }
 
-function findingsOf({ asked, askedState, state, nodes, differingKeyspaces, differingUsers }: BaseStatus): Finding[] {
+function findingsOf({
+  asked,
+  askedState,
+  state,
+  nodes,
+  differingKeyspaces,
+  differingUsers,
+  site,
+}: BaseStatus): Finding[] {
   const findings: Finding[] = [];
   if (state !== 'ok') {
     findings.push([
@@ -50,7 +58,23 @@ function findingsOf({ asked, askedState, state, nodes, differingKeyspaces, diffe
     const remedy = 'Run `ACL SETUSER` or `ACL LOAD` on one node to update all nodes.';
     findings.push([`user ${name} is not the same on all nodes`, remedy]);
   }
-  return findings;
+  return site === undefined ? findings : [...findings, ...findingsOfSite(site)];
+}
+
+export function isRetentionHigh({ retainedBytes, retainBytesMax }: SiteStatus): boolean {
+  return retainedBytes > retainBytesMax / 2;
+}
+
+function findingsOfSite(site: SiteStatus): Finding[] {
+  const findings = site.links.flatMap(({ name, state }): Finding[] => {
+    const fault = `the link to site ${name} is ${state}`;
+    if (state === 'refused') return [[fault, 'Correct the cause that `cartwheel link status` shows.']];
+    const remedy = `Restore the site or the network. If the site is permanently lost: \`cartwheel link remove ${name} --lost\``;
+    return state === 'down' ? [[fault, remedy]] : [];
+  });
+  if (!isRetentionHigh(site)) return findings;
+  const remedy = 'Restore the sites that are behind, or raise the limit. At the limit, they are removed.';
+  return [...findings, ['over half of link-retain-bytes is in use', remedy]];
 }
 
 /** The fault that reports this node as down. */

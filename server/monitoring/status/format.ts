@@ -31,6 +31,12 @@ export function durationText(seconds: number): string {
   return `${Math.floor(totalS / 3600)} h ${Math.floor((totalS % 3600) / 60)} min`;
 }
 
+/** `130 ms`, `3 min 5 s`, or `unknown` for null. */
+export function lagText(ms: number | null): string {
+  if (ms === null) return 'unknown';
+  return ms < 1000 ? `${Math.round(ms)} ms` : durationText(ms / 1000);
+}
+
 /** The seconds between two ISO 8601 times. Never negative, although the times may come from different clocks. */
 export function secondsBetween(from: string, to: string): number {
   return Math.max(0, Date.parse(to) - Date.parse(from)) / 1000;

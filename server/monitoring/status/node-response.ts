@@ -13,7 +13,7 @@ export interface NodeResponse {
 export const SECTIONS = ['server', 'membership', 'dynamo', 'healing', 'latency', 'keyspace', 'persistence', 'tls'];
 
 /** The further sections requested from the node whose view of the cluster is reported. */
-export const VIEW_SECTIONS = ['members', 'quorum'];
+export const VIEW_SECTIONS = ['members', 'quorum', 'sites'];
 
 /** Returns the commands to send to a node. `sections` are `INFO` sections to request in addition to `SECTIONS`. */
 export function statusCommands(...sections: readonly string[]): readonly (readonly string[])[] {

@@ -28,6 +28,8 @@ export interface ClusterStatus {
   readonly differingKeyspaces: readonly DifferingKeyspace[];
   /** ACL users that differ among the nodes that reported their users. */
   readonly differingUsers: readonly DifferingUser[];
+  /** Present only if the cluster is linked to other sites. */
+  readonly site?: SiteStatus;
   /** Problems that need an operator's attention. Empty if the cluster is healthy. */
   readonly faults: readonly string[];
 }
@@ -96,6 +98,39 @@ export interface KeyspaceStatus {
   readonly failuresTolerated: number;
   /** The number of partitions that reject writes now. */
   readonly partitionsStopped: number;
+  /** Present only with `link=no`. */
+  readonly isLocal?: boolean;
+}
+
+export interface SiteStatus {
+  readonly name: string;
+  readonly links: readonly SiteLinkStatus[];
+  readonly homes: readonly HomeStatus[];
+  /** Deleted data that the fullest node keeps for other sites, and that node's limit. */
+  readonly retainedBytes: number;
+  readonly retainBytesMax: number;
+  /** Nodes of this site that report no progress. */
+  readonly silentNodes: readonly string[];
+  /** Sites that have removed this one. */
+  readonly removedBy: readonly string[];
+}
+
+/** Times are null while they are unknown. */
+export interface SiteLinkStatus {
+  readonly name: string;
+  /** `live`, `catching-up`, `down` or `refused`. */
+  readonly state: string;
+  readonly reason: string | null;
+  readonly lagOutMs: number | null;
+  readonly lagInMs: number | null;
+  readonly verifiedAgoMs: number | null;
+  readonly skewMs: number | null;
+}
+
+export interface HomeStatus {
+  readonly prefix: string;
+  readonly site: string;
+  readonly isMoving: boolean;
 }
 
 export interface TransferStatus {

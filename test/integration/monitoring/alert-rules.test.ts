@@ -23,7 +23,12 @@ interface ClusterState {
   readonly unscraped?: readonly number[];
   /** Metrics of node 0 that differ from `HEALTHY`. */
   readonly metrics?: Readonly<Record<string, number>>;
+  /** How each node's view of the link to another site differs from `LIVE`. If omitted, there is no link. */
+  readonly link?: (node: number) => Partial<typeof LIVE>;
 }
+
+const LIVE = { state: 'live', lagS: 59, verifiedS: HOUR_S - 1, retainedPercent: 49 };
+const UNKNOWN = Number.POSITIVE_INFINITY;
 
 /** Returns the cluster state `s` seconds after the fault began. */
 type Scenario = (s: number) => ClusterState;
@@ -52,6 +57,9 @@ const HEALTHY: Readonly<Record<string, number>> = {
 const reporting =
   (name: string, value: number): Scenario =>
   () => ({ metrics: { [name]: value } });
+const linked =
+  (link: Partial<typeof LIVE>): Scenario =>
+  () => ({ link: () => link });
 /** A counter that rises by one a second. */
 const rising =
   (name: string): Scenario =>
@@ -92,11 +100,35 @@ const SCENARIOS: readonly (readonly [string, Scenario, Readonly<Record<string, n
   ['a node is starved of CPU', reporting('cartwheel_loop_delay_seconds', 0.11), { LoopSlow: 5 * MINUTE_S }],
   ['a connection is rejected', reporting('redis_rejected_connections_total', 1), { ConnectionsRejected: 0 }],
   ['logins fail', (s) => ({ metrics: { redis_acl_access_denied_auth_total: s + 100 } }), { LoginsFail: 5 * MINUTE_S }],
+  ['a site is down', linked({ state: 'down', lagS: 61 }), { SiteLinkDown: 600, SiteLagHigh: 600 }],
+  ['a link is refused', linked({ state: 'refused' }), { SiteLinkRefused: MINUTE_S, SiteLinkDown: 600 }],
+  [
+    'a link flaps without progress',
+    (s) => ({ link: () => (s % 120 < 60 ? { state: 'down', lagS: 61 + s } : { lagS: UNKNOWN }) }),
+    { SiteLagHigh: 600 },
+  ],
+  [
+    'lag and verification stay unknown',
+    linked({ lagS: UNKNOWN, verifiedS: UNKNOWN }),
+    { SiteLagHigh: 600, SiteNotVerified: HOUR_S },
+  ],
+  ['exchanges between sites stop', linked({ verifiedS: HOUR_S + 1 }), { SiteNotVerified: HOUR_S }],
+  [
+    'retained data grows',
+    (s) => ({ link: () => ({ retainedPercent: s < 900 ? 51 : 81 }) }),
+    { SiteRetentionHigh: 600, SiteRetentionNearlyFull: 960 },
+  ],
+  ['a link is removed', (s) => (s < MINUTE_S ? { link: () => LIVE } : {}), { SiteLinkRemoved: 2 * MINUTE_S }],
+  [
+    'a linked site stops',
+    (s) => (s < MINUTE_S ? { link: () => LIVE } : { down: NODES }),
+    { NoNodeAnswers: 2 * MINUTE_S },
+  ],
 ];
 
 /** Returns the samples from one scrape of every node, keyed by series. */
 function samplesOf(
-  { down = [], cutOff = [], unscraped = [], metrics }: ClusterState,
+  { down = [], cutOff = [], unscraped = [], metrics, link }: ClusterState,
   job: string,
 ): Map<string, number> {
   const samples = new Map<string, number>();
@@ -114,8 +146,20 @@ function samplesOf(
     for (const [name, value] of Object.entries({ ...HEALTHY, ...(node === 0 && metrics) })) {
       set(name, value, name === 'cartwheel_hints_dropped_total' ? ',reason="full"' : '');
     }
+    if (link !== undefined) setLink(set, { ...LIVE, ...link(node) });
   }
   return samples;
+}
+
+function setLink(set: (name: string, value: number, labels?: string) => void, link: typeof LIVE): void {
+  const remote = ',remote_site="fra"';
+  set('cartwheel_site_link_up', Number(link.state === 'live'), remote);
+  set('cartwheel_site_link_state', Number(link.state === 'refused'), `${remote},state="refused"`);
+  set('cartwheel_site_lag_seconds', link.lagS, `${remote},direction="out"`);
+  set('cartwheel_site_lag_seconds', LIVE.lagS, `${remote},direction="in"`);
+  set('cartwheel_site_verified_age_seconds', link.verifiedS, remote);
+  set('cartwheel_site_retained_bytes', link.retainedPercent);
+  set('cartwheel_site_retained_max_bytes', 100);
 }
 
 interface AlertCase {
@@ -136,9 +180,12 @@ async function assertAlerts(
   const scrapes = Array.from({ length: (beginS + durationS) / stepS + 1 }, (_, at) => at * stepS - beginS).map((s) =>
     samplesOf(s < 0 ? {} : scenario(s), job),
   );
-  const series = [...(scrapes[0]?.keys() ?? [])].map((name) => ({
+  const series = [...new Set(scrapes.flatMap((samples) => [...samples.keys()]))].map((name) => ({
     series: name,
-    values: scrapes.map((samples) => samples.get(name) ?? 'stale').join(' '),
+    values: scrapes
+      .map((samples) => samples.get(name) ?? 'stale')
+      .join(' ')
+      .replaceAll('Infinity', '+Inf'),
   }));
   const times = [...Object.values(alerts).flatMap((s) => [s - stepS, s]), durationS];
   const checks = times.map((s) => ({
@@ -185,6 +232,13 @@ test.serial('a rolling restart with nine minutes of downtime per node fires no a
     return { down: sinceStopS < 9 * MINUTE_S ? [restarting] : [], metrics };
   };
   return assertAlerts(t, { scenario, durationS: 2 * HOUR_S, alerts: {} });
+});
+
+test.serial('a link that works for all nodes but one fires no alert', (t) => {
+  const scenario: Scenario = () => ({
+    link: (node) => (node === 0 ? { state: 'refused', lagS: UNKNOWN, verifiedS: UNKNOWN } : LIVE),
+  });
+  return assertAlerts(t, { scenario, durationS: 3 * HOUR_S, alerts: {} });
 });
 
 test.serial('other Prometheus jobs, including redis_exporter, fire no alert', (t) => {

@@ -8,7 +8,7 @@ import { infoFields, sendCommand } from '../../../scripts/harness/processes/send
 import { pause, waitUntil } from '../../../scripts/harness/processes/wait.js';
 import { longTest } from '../../long-test.js';
 import { READY_MS, TestCluster } from '../processes.js';
-import { monitoringFile, Prometheus } from './prometheus.js';
+import { dashboardQuery, monitoringFile, Prometheus } from './prometheus.js';
 
 const POLL_MS = 250;
 const WRITE_PAUSE_MS = 20;
@@ -54,10 +54,10 @@ test.serial('the rules and the dashboard name only metrics that exist', async (t
   const texts = ['alerts.yml', 'grafana-dashboard.json', '../../../server/docs/monitoring.md'].map(read);
   const named = new Set(texts.join().match(/\b(?:cartwheel|redis)_\w+(?![\w*])/g));
   t.true(named.size > 40);
-  // Expected exceptions: these nodes have no certificates, and the manual also mentions redis_exporter, a histogram's
+  // Expected exceptions: these nodes have no certificates or links, and the manual also mentions redis_exporter, a histogram's
   // base name and an omitted metric.
   const absent =
-    /^redis_(?:exporter|commands_latencies_usec|config_io_threads)$|_certificate_expiry_timestamp_seconds$/;
+    /^redis_(?:exporter|commands_latencies_usec|config_io_threads)$|^cartwheel_site_|_certificate_expiry_timestamp_seconds$/;
   t.deepEqual(
     [...named].filter((name) => !scraped.has(name) && !absent.test(name)),
     [],
@@ -66,11 +66,9 @@ test.serial('the rules and the dashboard name only metrics that exist', async (t
 
 test.serial('every dashboard query is valid and returns data', async (t) => {
   const { panels, annotations } = JSON.parse(read('grafana-dashboard.json')) as Dashboard;
-  const filled = (expr: string) =>
-    expr.replaceAll('$job', 'cartwheel').replaceAll('$instance', '.*').replaceAll('$__rate_interval', '1m');
-  for (const { expr } of annotations.list) await prometheus.query(filled(expr));
+  for (const { expr } of annotations.list) await prometheus.query(dashboardQuery(expr));
   for (const { title, targets = [] } of panels) {
-    for (const query of targets.map(({ expr }) => filled(expr))) {
+    for (const query of targets.map(({ expr }) => dashboardQuery(expr))) {
       await prometheus.query(query);
       if (title !== 'Certificates') await until(query);
     }

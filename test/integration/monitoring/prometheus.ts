@@ -16,6 +16,11 @@ export function monitoringFile(name: string): string {
   return fileURLToPath(new URL(`../../../../scripts/deploy/monitoring/${name}`, import.meta.url));
 }
 
+/** Fills in Grafana's variables. */
+export function dashboardQuery(expr: string): string {
+  return expr.replaceAll('$job', 'cartwheel').replaceAll('$instance', '.*').replaceAll('$__rate_interval', '1m');
+}
+
 export interface Sample {
   readonly metric: Readonly<Record<string, string>>;
   readonly value: readonly [atS: number, value: string];

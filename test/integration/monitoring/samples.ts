@@ -20,7 +20,7 @@ export function readSamples(text: string): Scraped {
     const pairs = [...labels.matchAll(/\w+="(?:[^"\\]|\\.)*"/g)].map(([pair]) => pair).sort();
     const series = pairs.length === 0 ? name : `${name}{${pairs.join(',')}}`;
     assert(!values.has(series), `duplicate series: ${series}`);
-    values.set(series, Number(value));
+    values.set(series, Number(value?.replace('Inf', 'Infinity')));
   }
   return { values, types };
 }
