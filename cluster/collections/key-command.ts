@@ -52,6 +52,8 @@ export interface KeyContext extends DotSource {
   readonly position: number;
   /** Whether the key holds a many-row collection. */
   readonly isManyRows: boolean;
+  /** The checksum of its rows before this batch, if they have been counted. */
+  readonly rowChecksum?: number | undefined;
 }
 
 export interface KeyCommand {

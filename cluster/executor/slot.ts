@@ -127,6 +127,10 @@ export class Slot implements KeyContext, LargeKey {
     return this.leaderRows?.clock() ?? this.quorum.replica.elements.clock(this.address);
   }
 
+  get rowChecksum(): number | undefined {
+    return (this.summary ?? this.quorum.replica.elements.knownSummary(this.address))?.sum;
+  }
+
   /** Whether the collection must be converted to many rows, or has too many changes to encode synchronously. */
   commitsSlowly(oneRowElementsMax: number): boolean {
     const { manyRows, oneRow } = this;

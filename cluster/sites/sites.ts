@@ -20,7 +20,7 @@ import { SiteChannels } from './channels.js';
 import { Greetings } from './greetings.js';
 import { Homes, type HomesDependencies } from './homes.js';
 import { SiteLibraries } from './libraries.js';
-import { DRAIN_TIMEOUT_MS, PROGRESS_POLL_MS } from './limits.js';
+import { DRAIN_TIMEOUT_MS, EXCHANGE_RETRY_MS, PROGRESS_POLL_MS, reportPeriodMs, SILENCE_MS } from './limits.js';
 import { Mesh } from './mesh.js';
 import { NodeRpc } from './node-rpc.js';
 import { Receiver } from './receiver.js';
@@ -140,8 +140,14 @@ export class Sites implements BackgroundTask {
   }
 
   /** Links this site to the one at `address`, and to all that it is linked to. Resolves to all these sites as they were before, or to the reason for a refusal. */
-  add(address: PeerAddress, merges: boolean): Promise<SiteSummary[] | string> {
-    return this.#admission.join(address, merges).catch((error: unknown) => asLinkError(error).message);
+  async add(address: PeerAddress, merges: boolean): Promise<SiteSummary[] | string> {
+    const { membership, pause, registry } = this.#node;
+    const joined = await this.#admission.join(address, merges).catch(asLinkError);
+    if (joined instanceof LinkError) return joined.message;
+    // The operator's next command must not find the new link down.
+    await this.#waitUntil(() => [...registry.links.keys()].every((site) => this.#mesh.reaches(site)), SILENCE_MS);
+    await pause.sleep(EXCHANGE_RETRY_MS + reportPeriodMs(membership.nodes().length));
+    return joined;
   }
 
   /** Removes a site from the mesh. Unless it `isLost`, its link is drained first. Resolves to the reason for a refusal. */

@@ -5,7 +5,7 @@ import { decodeObject, encodeClock, type ObjectBytes } from '../../cluster/versi
 import { decodeCollection } from '../../cluster/versioning/collection.js';
 import { newestKind } from '../../cluster/versioning/encoded.js';
 import { COLLECTION, LARGE } from '../../cluster/versioning/kinds.js';
-import { MOMENT } from '../datatypes/sample.js';
+import { CHECKSUM, MOMENT } from '../datatypes/sample.js';
 import { inspect, readRow } from './key-access.js';
 import type { Steps } from './program.js';
 import type { Server } from './server.js';
@@ -34,6 +34,8 @@ export interface KeySnapshot {
    * affecting `state`.
    */
   readonly timestamp?: number;
+  /** Also set at a linked site, where a row that is older than `timestamp` can still arrive. */
+  readonly checksum?: string;
 }
 
 export function* snapshotKey(server: Server, keys: Keys, address: Address): Steps<KeySnapshot> {
@@ -41,7 +43,19 @@ export function* snapshotKey(server: Server, keys: Keys, address: Address): Step
   const state = stateOf(server, address, object);
   if (object === undefined || newestKind(object) !== LARGE) return { state };
   const [, counter] = /^:(\d+)/.exec((yield* inspect(keys, address, [MOMENT], false)).toString('latin1')) ?? [];
-  return { state, timestamp: counter === undefined ? server.node.hybridClock.next() : Number(counter) };
+  const timestamp = counter === undefined ? server.node.hybridClock.next() : Number(counter);
+  return server.node.sites?.isLinked
+    ? { state, timestamp, checksum: yield* checksumOf(keys, address) }
+    : { state, timestamp };
+}
+
+function* checksumOf(keys: Keys, address: Address): Steps<string> {
+  return (yield* inspect(keys, address, [CHECKSUM], false)).toString('latin1').split('\r')[0];
+}
+
+/** Whether another site has changed the elements of a large collection since the snapshot. */
+export function* hasRemoteChanges(keys: Keys, address: Address, { checksum }: KeySnapshot): Steps<boolean> {
+  return checksum !== undefined && checksum !== (yield* checksumOf(keys, address));
 }
 
 /**

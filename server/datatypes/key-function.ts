@@ -26,7 +26,7 @@ import {
 } from './key-facts.js';
 import type { KeyFunction } from './key-type.js';
 import { accessesByName, elementsNeeded, onlyAdds } from './needed-elements.js';
-import { encodeSample, MOMENT, SAMPLE } from './sample.js';
+import { CHECKSUM, encodeSample, MOMENT, SAMPLE } from './sample.js';
 import { eachOf, joined } from './work.js';
 
 /**
@@ -200,7 +200,7 @@ export function commandSetOf(functions: ReadonlyMap<string, NamedFunction>): Com
   };
 }
 
-/** Builds a pseudo-command that inspects a collection of any type: `ALL_ELEMENTS`, `SAMPLE` or `MOMENT`. */
+/** Builds a pseudo-command that inspects a collection of any type: `ALL_ELEMENTS`, `SAMPLE`, `MOMENT` or `CHECKSUM`. */
 function inspection(name: string, args: readonly Buffer[], bytes: Buffer, includesFacts: boolean): KeyCommand {
   const common = { bytes, argumentCount: args.length, type: undefined, merges: false, visitsAll: false };
   // These responses can end in any byte, so a requested facts byte must always be appended to avoid ambiguity.
@@ -210,12 +210,13 @@ function inspection(name: string, args: readonly Buffer[], bytes: Buffer, includ
   }
   const respond = (live: LiveValue | undefined, key: KeyContext): Buffer => {
     if (!key.isManyRows) return EMPTY;
+    if (args[0].equals(CHECKSUM)) return Buffer.from(`:${key.rowChecksum ?? -1}\r\n`);
     if (args[0].equals(MOMENT)) return Buffer.from(`:${key.nextDot().counter}\r\n`);
     return live?.type.name === undefined || live.isMissing
       ? EMPTY
       : encodeSample(live.type.name, live.size, live.each());
   };
-  const isKnown = args[0].equals(SAMPLE) || args[0].equals(MOMENT);
+  const isKnown = [SAMPLE, MOMENT, CHECKSUM].some((known) => args[0].equals(known));
   return {
     ...common,
     need: () => ({ kind: args[0].equals(SAMPLE) ? 'sample' : 'clock' }),

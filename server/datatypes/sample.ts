@@ -17,6 +17,9 @@ export const SAMPLE = Buffer.from(' sample');
  */
 export const MOMENT = Buffer.from(' moment');
 
+/** Pseudo-command that returns the checksum of the element rows, or -1 if it is not known yet. */
+export const CHECKSUM = Buffer.from(' checksum');
+
 /** Collections up to this size are returned in full, subject to `BYTES_MAX`. */
 const FULL_SAMPLE_MAX = 1024;
 const SAMPLE_SIZE = 64;

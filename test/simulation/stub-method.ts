@@ -13,3 +13,9 @@ export function stubMethod<K extends PropertyKey, T extends Record<K, unknown>>(
     prototype[name] = original;
   });
 }
+
+export function stubGetter(t: ExecutionContext, prototype: object, name: string, value: unknown): void {
+  const original = Object.getOwnPropertyDescriptor(prototype, name) ?? {};
+  Object.defineProperty(prototype, name, { get: () => value });
+  t.teardown(() => void Object.defineProperty(prototype, name, original));
+}

@@ -15,9 +15,6 @@ interface Observation {
   readonly owner: Address;
 }
 
-/** Element rows are counted but not measured. */
-const ESTIMATED_ROW_BYTES = 128;
-
 export class SettledKeys {
   readonly #observed = new Map<string, Observation>();
 
@@ -40,9 +37,9 @@ export class SettledKeys {
   retain(names: ReadonlySet<string>): void {
     for (const name of this.#observed.keys()) if (!names.has(name)) this.#observed.delete(name);
     const { replica, site } = this.node;
-    let rows = 0;
+    let bytes = 0;
     for (const { at, owner } of this.#observed.values())
-      if (at >= site.horizon) rows += replica.elements.knownSummary(owner)?.count ?? 0;
-    site.retained.elementBytes = rows * ESTIMATED_ROW_BYTES;
+      if (at >= site.horizon) bytes += replica.elements.bytesOf(owner);
+    site.retained.elementBytes = Math.round(bytes);
   }
 }

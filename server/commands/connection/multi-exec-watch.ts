@@ -22,7 +22,15 @@ import { CommandError, fail } from '../command-error.js';
 import { errorOf } from '../errors.js';
 import { Gather } from '../gather.js';
 import { readRow } from '../key-access.js';
-import { ABSENT_STATE, hasNewElements, isVisible, type KeySnapshot, snapshotKey, stateOf } from '../key-state.js';
+import {
+  ABSENT_STATE,
+  hasNewElements,
+  hasRemoteChanges,
+  isVisible,
+  type KeySnapshot,
+  snapshotKey,
+  stateOf,
+} from '../key-state.js';
 import { type Program, runProgram, type Steps } from '../program.js';
 import { outboxSender } from '../pubsub/publish.js';
 import { OK, respond } from '../reply.js';
@@ -233,15 +241,17 @@ const unwatch: Handler = ({ connection, slot }) => {
 };
 
 /** Returns 'changed' if any watched key has changed, otherwise 'done'. */
-function* firstChange(server: Server, keys: Keys, watched: readonly WatchedKey[]): Steps<Outcome> {
-  for (const { number, address, state, timestamp } of watched) {
+export function* firstChange(server: Server, keys: Keys, watched: readonly WatchedKey[]): Steps<Outcome> {
+  for (const key of watched) {
+    const { number, address, state } = key;
     const dbNow = keys.storedDatabase(number);
     const object = yield* readRow(keys, address.in(dbNow));
     const now = stateOf(server, address, object);
     // A key that was and still is missing is unchanged, even if `SWAPDB` or a reaped tombstone altered its state.
     const isStillMissing = (dbNow !== address.db || now === ABSENT_STATE) && !isVisible(now) && !isVisible(state);
     if (now !== state && !isStillMissing) return 'changed';
-    if (hasNewElements(keys, address.in(dbNow), object, { state, timestamp })) return 'changed';
+    if (hasNewElements(keys, address.in(dbNow), object, key)) return 'changed';
+    if (yield* hasRemoteChanges(keys, address.in(dbNow), key)) return 'changed';
   }
   return 'done';
 }

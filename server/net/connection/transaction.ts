@@ -24,8 +24,9 @@ export interface WatchedKey {
   readonly address: Address;
   /** A fingerprint of the versions that the replicas held. */
   readonly state: string;
-  /** See `KeyMark`. */
+  /** See `KeySnapshot`. */
   readonly timestamp?: number;
+  readonly checksum?: string;
 }
 
 /** The keys that a client watches until its next `EXEC`. */

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { Databases } from '../../../cluster/replicated-config/databases/databases.js';
 import { Admission } from '../../../cluster/sites/admission.js';
-import { TOKEN_PERIOD_MS } from '../../../cluster/sites/limits.js';
+import { RETENTION_WARNINGS, TOKEN_PERIOD_MS } from '../../../cluster/sites/limits.js';
 import { Sites } from '../../../cluster/sites/sites.js';
 import { Upkeep } from '../../../cluster/sites/upkeep.js';
 import { DB } from '../row-name.js';
@@ -19,6 +19,8 @@ import {
   flushAll,
   linkedSites,
   nodeOf,
+  passDays,
+  reap,
   restartAll,
   rowsAt,
   SINGLE,
@@ -87,6 +89,33 @@ testHistories({
       assert.match(`${refusal}`, /flush or swap at b could delete or move the keys of a/);
     },
     mutations: { 'every site is admitted': (t) => stubMethod(t, Admission.prototype, 'refusal', () => undefined) },
+  },
+
+  'a site is removed once too many tombstones wait for it': {
+    async run() {
+      const [area, a, b, c] = await linkedSites([{ ...SINGLE, link: { retainBytesMax: 1_000 } }, SINGLE, SINGLE]);
+      c.node(1).crash('power');
+      for (const [count, links] of [
+        [2, ['b', 'c']],
+        [50, ['b']],
+      ] as const) {
+        for (let at = 0; at < count; at++) for (const line of [`set key${at} v`, `del key${at}`]) await send(a, line);
+        await passDays(area, a, 2);
+        await reap(a);
+        for (let round = 0; round <= RETENTION_WARNINGS + 1; round++) {
+          await area.skip(TOKEN_PERIOD_MS);
+          await a.advance(3_000);
+        }
+        assert(sitesOf(a).overview().retainedBytes > 0);
+        assert.deepEqual(linkNames(a), links);
+      }
+      await passDays(area, a, 3);
+      await reap(a);
+      for (const site of [a, b]) assert.equal((await rowsAt(site)).size, 0);
+    },
+    mutations: {
+      'retention has no bound': (t) => stubMethod(t, Upkeep.prototype, 'limitRetention', async () => undefined),
+    },
   },
 
   'a link is refused with the reason, and one common secret is enough': {

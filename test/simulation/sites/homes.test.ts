@@ -3,7 +3,8 @@
 import assert from 'node:assert/strict';
 import { SiteView } from '../../../cluster/quorum/site-view.js';
 import { Homes } from '../../../cluster/sites/homes.js';
-import { type PendingRequest, put, type Scenario } from '../scenario.js';
+import { type PendingRequest, put } from '../scenario.js';
+import { ROW, STRICT_ROW } from '../small-cluster.js';
 import { stubMethod } from '../stub-method.js';
 import {
   caughtUp,
@@ -11,18 +12,22 @@ import {
   expectAt,
   FOREVER_MS,
   linkedSites,
+  moveHome,
   restartAll,
   SINGLE,
   send,
   sitesOf,
   testHistories,
+  tryLink,
 } from './linked-sites.js';
 
 const READ_ONLY = 'NotApplicable';
-
-function moveHome(at: Scenario, prefix: string, name: string, isForced = false): Promise<string | undefined> {
-  return at.waitFor(sitesOf(at).moveHome(prefix, name, isForced));
-}
+const STRICT = {
+  keyspaces: [
+    { ...STRICT_ROW, strict: true },
+    { ...ROW, prefix: 'free:' },
+  ],
+};
 
 testHistories({
   'only the home writes its keys, also while it is cut off': {
@@ -54,8 +59,74 @@ testHistories({
       await converge(a, b);
       await restartAll(a);
       await expectAt([a], 'set jobs:key v', READ_ONLY);
+      await caughtUp(a, b);
+      assert.equal(await moveHome(a, 'jobs:', undefined), undefined);
+      await expectAt([a, b], 'set jobs:key v', '+OK');
     },
     mutations: { 'homes are not checked': (t) => stubMethod(t, SiteView.prototype, 'writeRefusal', () => undefined) },
+  },
+
+  'a strict home is removed, replaced, and refused when it returns': {
+    async run() {
+      const [area, a, b, c] = await linkedSites([{ ...STRICT, ...SINGLE }, STRICT, { ...STRICT, ...SINGLE }]);
+      await expectAt([a], 'incrby count 1', '1');
+      for (const line of ['get count', 'incrby count 1']) await expectAt([b, c], line, READ_ONLY);
+      await expectAt([a, b, c], 'set free:key v', '+OK');
+      await caughtUp(a, b, c);
+      // Only c gets the second increment, and no other site gets the third.
+      area.cut(a, b, FOREVER_MS);
+      await expectAt([a], 'incrby count 1', '2');
+      await a.advance(1_000);
+      area.cut(a, c, FOREVER_MS);
+      await expectAt([a], 'incrby count 100', '102');
+      assert.match(`${await moveHome(b, '', 'b', true)}`, /every site answers or was removed/);
+      assert.equal(await b.waitFor(sitesOf(b).remove('a', true)), undefined);
+      await expectAt([b], 'get count', READ_ONLY);
+      assert.equal(await moveHome(b, '', 'b', true), undefined);
+      await expectAt([b], 'incrby count 1', '3');
+      a.heal();
+      await a.until('a to learn of its removal', () => !sitesOf(a).isLinked);
+      assert.match(`${await tryLink(a, b, true)}`, /must be empty/);
+      assert.equal(await moveHome(b, '', 'c'), undefined);
+      await expectAt([c], 'incrby count 1', '4');
+      await converge(b, c);
+    },
+    mutations: {
+      'strict keys are read anywhere': (t) => stubMethod(t, SiteView.prototype, 'strictRefusal', () => undefined),
+    },
+  },
+
+  'a strict counter skips and repeats no value while its home moves and then loses power': {
+    isLong: true,
+    async run() {
+      const [, a, b] = await linkedSites([STRICT, STRICT]);
+      const moved = sitesOf(a).moveHome('', 'b', false);
+      const replies: PendingRequest<string>[] = [];
+      while (sitesOf(b).writeRefusal('count') !== undefined) {
+        assert(replies.length < 5_000);
+        replies.push(a.command(a.node(1 + (replies.length % 3)), 'incrby', 'count', '1'));
+        await a.advance(10);
+      }
+      assert.equal(await a.waitFor(moved), undefined);
+      for (const machine of [...a.machines, ...b.machines]) machine.crash('power');
+      await b.small.open();
+      await expectAt([b], 'get count', `${replies.filter(({ answer }) => answer !== READ_ONLY).length}`);
+    },
+  },
+
+  'a home outlasts the removal of the last link, and applies to the next one': {
+    async run() {
+      const [, a, b] = await linkedSites([SINGLE, SINGLE]);
+      assert.equal(await moveHome(a, 'jobs', 'a'), undefined);
+      assert.equal(await b.waitFor(sitesOf(b).remove('a', true)), undefined);
+      await expectAt([b], 'rpush jobs x', READ_ONLY);
+      assert.equal(await moveHome(b, 'jobs', 'b'), undefined);
+      await a.until('a to learn of its removal', () => !sitesOf(a).isLinked);
+      assert.equal(await tryLink(a, b), undefined);
+      await expectAt([a], 'rpush jobs x', READ_ONLY);
+      await expectAt([b], 'rpush jobs x', ':1');
+      await converge(a, b);
+    },
   },
 
   'each job is popped once while the home of its queue moves under load': {

@@ -25,6 +25,8 @@ export const LOGGED = { keyspaces: [{ ...ROW, durability: 'log' }] } as const;
 
 export interface History {
   run(): Promise<void>;
+  /** Set if the history is too slow for the short run. */
+  readonly isLong?: true;
   /** Bugs that the history must detect, by description. */
   readonly mutations?: Record<string, (t: ExecutionContext) => void>;
 }
@@ -144,7 +146,8 @@ export function holdBack(matches: (address: Address) => boolean): () => void {
 
 /** Declares a test for each history and, in the long run, for each of its mutations. */
 export function testHistories(histories: Record<string, History>): void {
-  for (const [name, { run, mutations = {} }] of Object.entries(histories)) {
+  for (const [name, { run, isLong, mutations = {} }] of Object.entries(histories)) {
+    if (byMode(isLong, false)) continue;
     test.serial(`sites: ${name}`, (t) => t.notThrowsAsync(run));
     for (const [bug, inject] of byMode([], Object.entries(mutations))) {
       test.serial(`sites: a history fails if ${bug}`, async (t) => {
@@ -153,4 +156,22 @@ export function testHistories(histories: Record<string, History>): void {
       });
     }
   }
+}
+
+export async function passDays(area: WideArea, site: Scenario, days: number): Promise<void> {
+  for (let day = 0; day < days; day++) {
+    await area.skip(DAY_MS + HOUR_MS);
+    await site.advance(10_000);
+  }
+}
+
+export const reap = (site: Scenario) => site.waitFor(nodeOf(site).reaper.scan());
+
+export function moveHome(
+  at: Scenario,
+  prefix: string,
+  name: string | undefined,
+  isForced = false,
+): Promise<string | undefined> {
+  return at.waitFor(sitesOf(at).moveHome(prefix, name, isForced));
 }

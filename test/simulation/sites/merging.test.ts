@@ -1,21 +1,19 @@
 /** Histories of deletions, counters, large collections and streams across sites. */
 
 import assert from 'node:assert/strict';
-import type { ExecutionContext } from 'ava';
 import { Slot } from '../../../cluster/executor/slot.js';
 import { SiteView } from '../../../cluster/quorum/site-view.js';
 import { SettledKeys } from '../../../cluster/repair/tombstones/settled-keys.js';
 import { type Address, isElement } from '../../../cluster/ring/address.js';
+import { TOKEN_PERIOD_MS } from '../../../cluster/sites/limits.js';
 import { SiteExchange } from '../../../cluster/sites/site-exchange.js';
 import { SiteReaping } from '../../../cluster/sites/site-reaping.js';
 import { isLiveRecord } from '../../../cluster/storage/cache/record.js';
 import type { Scenario } from '../scenario.js';
-import { stubMethod } from '../stub-method.js';
-import type { WideArea } from '../wide-area.js';
+import { stubGetter, stubMethod } from '../stub-method.js';
 import {
   caughtUp,
   converge,
-  DAY_MS,
   expectAt,
   FOREVER_MS,
   HOUR_MS,
@@ -23,6 +21,8 @@ import {
   LOGGED,
   linkedSites,
   nodeOf,
+  passDays,
+  reap,
   restartAll,
   rowsAt,
   SINGLE,
@@ -33,21 +33,8 @@ import {
 const LARGE_SITE = { ...SINGLE, smallElementsMax: 2 };
 /** Long enough for two sweeps and the margin of the horizon. */
 const SWEEPS_MS = 35_000;
-
-function stubGetter(t: ExecutionContext, prototype: object, name: string, value: unknown): void {
-  const original = Object.getOwnPropertyDescriptor(prototype, name) ?? {};
-  Object.defineProperty(prototype, name, { get: () => value });
-  t.teardown(() => void Object.defineProperty(prototype, name, original));
-}
-
-async function passDays(area: WideArea, site: Scenario, days: number): Promise<void> {
-  for (let day = 0; day < days; day++) {
-    await area.skip(DAY_MS + HOUR_MS);
-    await site.advance(10_000);
-  }
-}
-
-const reap = (site: Scenario) => site.waitFor(nodeOf(site).reaper.scan());
+/** The form that a key's leader receives, with two empty options at the end. */
+const READ_GROUP = 'xreadgroup stream group consumer > 10  ';
 
 async function hasRow(sites: readonly Scenario[]): Promise<boolean[]> {
   const found = [];
@@ -145,6 +132,27 @@ testHistories({
     mutations: { 'totals are not grouped by site': (t) => stubGetter(t, Slot.prototype, 'siteId', undefined) },
   },
 
+  'a deleted value stays deleted although many actors wrote its key during a cut': {
+    async run() {
+      const [area, a, b] = await linkedSites([{ ...SINGLE, ...LOGGED }, SINGLE]);
+      a.node(1).options = { ...a.node(1).options, clockEntriesMax: 10 };
+      await send(b, 'set key old');
+      await a.advance(TOKEN_PERIOD_MS);
+      area.cut(a, b, FOREVER_MS);
+      for (let at = 0; at < 20; at++) {
+        await restartAll(a);
+        await send(a, `set key ${at}`);
+      }
+      await send(a, 'del key');
+      a.heal();
+      await converge(a, b);
+      assert(!b.holds(b.node(1), 'key'));
+    },
+    mutations: {
+      'clocks drop their oldest entries': (t) => stubMethod(t, SiteView.prototype, 'actorsAtHorizon', () => []),
+    },
+  },
+
   'rows that arrive an hour before their header are kept': {
     run: () => partialList((address) => !isElement(address), 'llen list', 'p q r s'),
     mutations: {
@@ -202,11 +210,17 @@ testHistories({
     },
   },
 
-  'entries that two sites add in one millisecond get different ids': {
+  'entries that two sites add in one millisecond get different ids, and a group reads both': {
     async run() {
       const [, a, b] = await linkedSites([SINGLE, SINGLE]);
+      await send(b, 'xgroup stream create group 0 mkstream');
+      await caughtUp(a, b);
+      await expectAt([a, b], 'xlen stream', ':0');
+      await a.advance(1.25 - (a.nowMs % 1));
       for (const site of [a, b]) site.command(site.node(1), 'xadd', 'stream', '*', 'host', site.node(1).host);
+      assert.match(await send(b, READ_GROUP), /host n1.b$/);
       await converge(a, b);
+      assert.match(await send(b, READ_GROUP), /host n1.a$/);
       assert.match(await send(b, 'xrange stream - +'), /^(\d+)-0 host n1.a \1-\d+ host n1.b$/);
     },
     mutations: { 'stream ids ignore the site': (t) => stubGetter(t, Slot.prototype, 'position', 0) },

@@ -1,6 +1,6 @@
 /** Histories of the change log, the exchange and the reported lag. */
-
 import assert from 'node:assert/strict';
+import { SiteView } from '../../../cluster/quorum/site-view.js';
 import { ChangeLog } from '../../../cluster/sites/change-log.js';
 import { EXCHANGE_PERIOD_MS } from '../../../cluster/sites/limits.js';
 import { Reports } from '../../../cluster/sites/reports.js';
@@ -11,12 +11,18 @@ import { add, type Scenario } from '../scenario.js';
 import { ROW } from '../small-cluster.js';
 import { stubMethod } from '../stub-method.js';
 import {
+  caughtUp,
   converge,
   expectAt,
   FOREVER_MS,
+  HOUR_MS,
   holdBack,
   LOGGED,
   linkedSites,
+  moveHome,
+  nodeOf,
+  passDays,
+  reap,
   restartAll,
   rowsAt,
   rowsSent,
@@ -68,6 +74,8 @@ testHistories({
       const before = rowsSent(a, b);
       await area.skip(EXCHANGE_PERIOD_MS);
       await a.advance(byMode(6_000, 30_000));
+      for (const site of [a, b])
+        await site.until('an exchange', () => Number(sitesOf(site).status()[0].verifiedAgoMs) < EXCHANGE_PERIOD_MS);
       assert.equal(rowsSent(a, b), before);
     },
   },
@@ -132,6 +140,45 @@ testHistories({
       'an empty log counts as progress': (t) =>
         stubMethod(t, Sender.prototype, 'doneUpTo', () => Number.MAX_SAFE_INTEGER),
     },
+  },
+
+  'the lag of a link that is down is still known after a restart': {
+    async run() {
+      const [area, a, b] = await linkedSites([SINGLE, SINGLE]);
+      area.cut(a, b, FOREVER_MS);
+      await area.skip(HOUR_MS);
+      await a.advance(1_000);
+      await restartAll(a);
+      assert.equal(Math.round(Number(sitesOf(a).status()[0].lagOutMs) / HOUR_MS), 1);
+    },
+  },
+
+  'local keys neither cross a link nor wait for it': {
+    async run() {
+      const setup = { ...SINGLE, smallElementsMax: 2, keyspaces: [ROW, { ...ROW, prefix: 'tmp:', isLocal: true }] };
+      const [area, a] = await linkedSites([setup]);
+      const b = await area.add('b', setup);
+      for (const site of [a, b]) await send(site, 'incrby tmp:count 1');
+      await send(a, 'set key value');
+      assert.equal(await tryLink(b, a), undefined);
+      assert.equal(await moveHome(a, 't', 'a'), undefined);
+      await expectAt([a, b], 'sadd tmp:set p q r', ':3');
+      await caughtUp(a, b);
+      await expectAt([a, b], 'get tmp:count', '1');
+      assert.equal(rowsSent(a, b), 1);
+      // Equal trees need no scan.
+      nodeOf(a).replica.scans.scanPartition = () => assert.fail('the trees differ');
+      nodeOf(a).reaper.scan = async () => undefined;
+      await area.skip(EXCHANGE_PERIOD_MS);
+      await a.until('an exchange', () => Number(sitesOf(a).status()[0].verifiedAgoMs) < EXCHANGE_PERIOD_MS);
+      a.node(1).crash('process');
+      for (const key of ['tmp:count', 'tmp:set', 'key']) await send(b, `del ${key}`);
+      await b.advance(1_000);
+      await passDays(area, b, 2);
+      await reap(b);
+      assert.equal((await rowsAt(b)).size, 1);
+    },
+    mutations: { 'all rows are shared': (t) => stubMethod(t, SiteView.prototype, 'isShared', () => true) },
   },
 
   'one reachable pair of nodes carries the whole link': {
