@@ -1,11 +1,11 @@
 /**
  * One connection between two sites. Both ends send a nonce. The dialler then proves that it knows a secret, and the
- * listener does so in return. After that, calls flow both ways.
+ * listener does so in return and introduces itself. After that, calls flow both ways.
  */
 
 import { createHmac, timingSafeEqual } from 'node:crypto';
 import { FieldWriter, tryDecode } from '../bytes/byte-fields.js';
-import { decode, encode, listOf, rawOf, U8 } from '../bytes/codecs.js';
+import { decode, encode, fieldsOf, listOf, maybe, rawOf, U8, UTF8, type ValueOf } from '../bytes/codecs.js';
 import type { Link, LinkEvents } from '../ports/transport.js';
 import type { World } from '../ports/world.js';
 import type { SiteId } from '../versioning/site-groups.js';
@@ -14,16 +14,26 @@ import { NONCE_BYTES } from '../wire/handshake.js';
 import { CLOSING_TEXT_BYTES_MAX, HANDSHAKE_FRAME_BYTES_MAX } from '../wire/limits.js';
 import { CALL_TIMEOUT_MS, SILENCE_MS } from './limits.js';
 import { LinkError } from './rpc.js';
+import type { SiteOptions } from './site-node.js';
+import { LINK_ADDRESSES } from './site-state.js';
 
 const FRAME = { hello: 1, proof: 2, request: 3, response: 4, ping: 5, closing: 6 } as const;
 /** Includes the version of the link protocol. */
 const MAGIC = Buffer.from('CTWLINK1');
-const PROOFS = listOf(rawOf(32), U8);
+/** The listener's site name, and the addresses that it advertises. */
+const INTRODUCTION = fieldsOf({ name: UTF8, addresses: LINK_ADDRESSES });
+const PROOF = fieldsOf({ hmacs: listOf(rawOf(32), U8), introduction: maybe(INTRODUCTION) });
+const NOT_A_LINK_PORT = 'the other end is not a link port';
+const WRONG_SECRET = 'the sites have different link secrets';
+const NEEDS_TLS = 'TLS: the other end requires it; set the tls-link- options';
+/** Transports start the reason for a TLS failure this way. A reset can also be a load balancer that has no backend. */
+const TLS_REFUSAL = /^TLS: (?!.*ECONNRESET)/;
+const TLS_ALERT = 21;
 const EMPTY = Buffer.alloc(0);
 
 export interface LinkEndpoint {
   readonly world: Pick<World, 'clock' | 'random'>;
-  readonly secrets: readonly string[];
+  readonly options: Pick<SiteOptions, 'address' | 'name' | 'secrets'>;
   readonly frameBytesMax: number;
   handle(request: Buffer, from: SiteConnection): Promise<Buffer>;
 }
@@ -40,6 +50,8 @@ export class SiteConnection implements LinkEvents, FrameHandler {
   /** Set while the dialler's greeting is in flight. The listener's calls can arrive before it ends, and must wait. */
   greeted: Promise<unknown> | undefined;
   isAuthenticated = false;
+  /** Set at the dialler by the handshake. */
+  listener: ValueOf<typeof INTRODUCTION> | undefined;
   /** Why the connection is closed. */
   error: LinkError | undefined;
   /** Resolves when the handshake has succeeded or failed. */
@@ -50,6 +62,7 @@ export class SiteConnection implements LinkEvents, FrameHandler {
   readonly #hello: Buffer;
   #theirHello: Buffer | undefined;
   #onReady: () => void = () => undefined;
+  #isOpen = false;
   #lastId = 0;
   #receivedUs: number;
 
@@ -64,6 +77,17 @@ export class SiteConnection implements LinkEvents, FrameHandler {
     this.#hello = Buffer.concat([MAGIC, endpoint.world.random.bytes(NONCE_BYTES)]);
     this.#receivedUs = this.#nowUs;
     this.#link = open(this);
+  }
+
+  /** Whether the handshake has failed because of a setting, rather than an outage. */
+  get isMisconfigured(): boolean {
+    const reason = this.isAuthenticated ? '' : (this.error?.message ?? '');
+    return reason === NOT_A_LINK_PORT || reason === WRONG_SECRET || TLS_REFUSAL.test(reason);
+  }
+
+  /** Whether the other end has accepted the connection, but has not sent its nonce. */
+  get awaitsHello(): boolean {
+    return this.#isOpen && this.#theirHello === undefined;
   }
 
   /** Call only once `ready`. Rejects with `LinkError`. */
@@ -91,6 +115,7 @@ export class SiteConnection implements LinkEvents, FrameHandler {
   }
 
   opened(): void {
+    this.#isOpen = true;
     this.#write(FRAME.hello, 0, this.#hello);
   }
 
@@ -99,7 +124,9 @@ export class SiteConnection implements LinkEvents, FrameHandler {
     this.#closeIfSilent();
     if (this.isAuthenticated) this.#receivedUs = this.#nowUs;
     const error = this.error === undefined ? this.#decoder.feed(chunk) : undefined;
-    if (error !== undefined) this.close(error);
+    if (error === undefined) return;
+    if (this.#theirHello !== undefined) this.close(error);
+    else this.close(chunk[0] === TLS_ALERT ? NEEDS_TLS : NOT_A_LINK_PORT);
   }
 
   closed(reason: string): void {
@@ -111,7 +138,7 @@ export class SiteConnection implements LinkEvents, FrameHandler {
 
   frame(kind: number, id: number, bytes: Buffer, start: number, end: number): string | undefined {
     const body = Buffer.from(bytes.subarray(start, end));
-    if (kind === FRAME.closing) return body.toString('utf8', 0, CLOSING_TEXT_BYTES_MAX);
+    if (kind === FRAME.closing) return body.toString('utf8', 0, CLOSING_TEXT_BYTES_MAX).replace(/\p{Cc}/gu, ' ');
     if (!this.isAuthenticated) return this.#handshake(kind, body);
     if (kind === FRAME.request) {
       const handle = (): Promise<Buffer> => this.endpoint.handle(body, this);
@@ -126,30 +153,35 @@ export class SiteConnection implements LinkEvents, FrameHandler {
   }
 
   #handshake(kind: number, body: Buffer): string | undefined {
-    const prove = (theirs: Buffer): void =>
-      this.#write(FRAME.proof, 0, encode(PROOFS, this.#proofs(this.isDialler, this.#hello, theirs)));
     if (this.#theirHello === undefined) {
       const isHello = kind === FRAME.hello && body.length === this.#hello.length && body.indexOf(MAGIC) === 0;
-      if (!isHello) return 'the other end is not a link port';
+      if (!isHello) return NOT_A_LINK_PORT;
       this.#theirHello = body;
-      if (this.isDialler) prove(body);
+      if (this.isDialler) this.#prove(body);
       return undefined;
     }
     const expected = this.#proofs(!this.isDialler, this.#theirHello, this.#hello);
-    const given = kind === FRAME.proof ? tryDecode(() => decode(PROOFS, body)) : undefined;
-    if (!given?.some((proof) => expected.some((each) => timingSafeEqual(each, proof))))
-      return 'the sites have different link secrets';
-    if (!this.isDialler) prove(this.#theirHello);
+    const given = kind === FRAME.proof ? tryDecode(() => decode(PROOF, body)) : undefined;
+    if (!given?.hmacs.some((proof) => expected.some((each) => timingSafeEqual(each, proof)))) return WRONG_SECRET;
+    if (!this.isDialler) this.#prove(this.#theirHello);
+    this.listener = given.introduction;
     this.isAuthenticated = true;
     this.#decoder.frameBytesMax = this.endpoint.frameBytesMax;
     this.#onReady();
     return undefined;
   }
 
+  #prove(theirHello: Buffer): void {
+    const { address, name } = this.endpoint.options;
+    const hmacs = this.#proofs(this.isDialler, this.#hello, theirHello);
+    const introduction = this.isDialler ? undefined : { name, addresses: address === undefined ? [] : [address] };
+    this.#write(FRAME.proof, 0, encode(PROOF, { hmacs, introduction }));
+  }
+
   /** The role is part of the proof, so that a proof cannot be reflected to its author. */
   #proofs(isDialler: boolean, prover: Buffer, verifier: Buffer): Buffer[] {
     const text = Buffer.concat([Buffer.of(Number(isDialler)), prover, verifier]);
-    return this.endpoint.secrets.map((secret) => createHmac('sha256', secret).update(text).digest());
+    return this.endpoint.options.secrets.map((secret) => createHmac('sha256', secret).update(text).digest());
   }
 
   #closeIfSilent(): void {

@@ -1,16 +1,20 @@
 /** This node's connections to other sites. A node without a connection to a site relays through one that has. */
 
+import { audit } from '../ports/log.js';
 import type { Timer } from '../ports/timers.js';
-import type { Link, LinkEvents, Listener, PeerAddress } from '../ports/transport.js';
+import type { Link, LinkEvents, Listener, PeerAddress, Transport } from '../ports/transport.js';
 import type { NodeId } from '../ring/ring.js';
 import type { SiteId } from '../versioning/site-groups.js';
 import { UNAUTHENTICATED_LINKS_MAX } from '../wire/limits.js';
+import { LINK_REFUSED, RateLimitedLog } from '../wire/rate-limited-log.js';
 import type { Greeting } from './calls.js';
 import { type LinkEndpoint, SiteConnection } from './connection.js';
 import type { Greetings } from './greetings.js';
 import { PING_MS } from './limits.js';
 import { asLinkError, type Call, CallHandlers, invoke, LinkError } from './rpc.js';
 import type { SiteNode } from './site-node.js';
+
+const NO_SECRET = 'no other node is connected, and this node has no link-secret-file';
 
 export class Mesh {
   /** Handlers registered here directly also serve sites that have not greeted. */
@@ -20,6 +24,8 @@ export class Mesh {
   readonly #connections = new Set<SiteConnection>();
   readonly #dialling = new Set<SiteId>();
   readonly #endpoint: LinkEndpoint;
+  readonly #transport: Transport;
+  readonly #quietLog: RateLimitedLog;
   #listener: Listener | undefined;
   #timer: Timer | undefined;
 
@@ -30,12 +36,9 @@ export class Mesh {
     private readonly relayFor: (site: SiteId) => NodeId | undefined,
   ) {
     const { calls, options, registry, rpc, world } = node;
-    this.#endpoint = {
-      world,
-      secrets: options.secrets,
-      frameBytesMax,
-      handle: (bytes, from) => this.handlers.handle(bytes, from),
-    };
+    this.#endpoint = { world, options, frameBytesMax, handle: (bytes, from) => this.handlers.handle(bytes, from) };
+    this.#transport = options.transport ?? world.transport;
+    this.#quietLog = new RateLimitedLog(world.clock, world.log);
     rpc.on(calls.relay, ({ site, bytes }) => this.#sendDirectly(site, bytes));
     this.handlers.on(calls.greet, async (greeting, connection) => {
       if (greeting.to === registry.state.id && registry.state.table.get(greeting.from)?.isRemoved) return undefined;
@@ -44,15 +47,10 @@ export class Mesh {
     });
   }
 
+  /** Also starts dialling the linked sites. */
   async listen(): Promise<void> {
     const { options, world } = this.node;
-    this.#listener = await world.transport.listen(options.address, (link) => {
-      const unauthenticated = [...this.#connections].filter(
-        (each) => !each.isAuthenticated && each.error === undefined,
-      );
-      if (unauthenticated.length >= UNAUTHENTICATED_LINKS_MAX) unauthenticated[0].close('too many handshakes');
-      return this.#add(false, () => link);
-    });
+    this.#listener = options.listen && (await this.#transport.listen(options.listen, (link) => this.#admit(link)));
     this.#timer = world.timers.every(PING_MS, () => this.#maintain());
   }
 
@@ -99,10 +97,43 @@ export class Mesh {
     throw new LinkError('this site was removed');
   }
 
+  /** Connects to a site that is not linked yet. Fails unless its advertised address works, which the link would use. */
   async dial(address: PeerAddress): Promise<SiteConnection> {
-    const connection = this.#add(true, (events) => this.node.world.transport.dial(address, events));
+    const connection = await this.#open(address);
+    if (connection.error !== undefined) throw new LinkError(dialErrorText(connection, address));
+    const { name, addresses = [] } = connection.listener ?? {};
+    const advertised = addresses.find((each) => addressText(each) !== addressText(address));
+    if (advertised === undefined) return connection;
+    const probe = await this.#open(advertised);
+    const reason = probe.error?.message ?? `it leads to site ${probe.listener?.name}`;
+    probe.close('done');
+    if (probe.listener?.name === name) return connection;
+    connection.close('done');
+    throw new LinkError(
+      `${name} advertises ${addressText(advertised)}, which does not work from here (${reason}): set link-address at its nodes, for example to ${addressText(address)}`,
+    );
+  }
+
+  /** Resolves when the handshake has succeeded or failed. */
+  async #open(address: PeerAddress): Promise<SiteConnection> {
+    const connection = this.#add(true, (events) => this.#transport.dial(address, events));
     await connection.ready;
-    if (connection.error !== undefined) throw connection.error;
+    return connection;
+  }
+
+  #admit(link: Link): SiteConnection {
+    const unauthenticated = [...this.#connections].filter((each) => !each.isAuthenticated && each.error === undefined);
+    if (unauthenticated.length >= UNAUTHENTICATED_LINKS_MAX) unauthenticated[0].close('too many handshakes');
+    const connection = this.#add(false, () => link);
+    void connection.ready.then(() => {
+      if (!connection.isMisconfigured) return;
+      const reason = `${connection.error?.message}`;
+      this.#quietLog.warn(
+        reason,
+        { ...audit(undefined, link.remoteAddress, LINK_REFUSED), reason },
+        'a link was refused',
+      );
+    });
     return connection;
   }
 
@@ -116,7 +147,10 @@ export class Mesh {
     const refusal = this.greetings.refusal(greeting);
     if (refusal !== undefined) throw new LinkError(refusal);
     await this.greetings.accept(greeting);
-    if (connection !== undefined) connection.site = greeting.from;
+    if (connection === undefined) return;
+    const site = this.node.registry.links.get(greeting.from)?.name;
+    if (!this.isConnected(greeting.from)) this.node.world.log.info({ site }, 'the link to a site is up');
+    connection.site = greeting.from;
     this.failures.delete(greeting.from);
   }
 
@@ -132,33 +166,55 @@ export class Mesh {
   }
 
   #maintain(): void {
-    const { registry, world } = this.node;
+    const { options, registry, world } = this.node;
     for (const connection of this.#connections) {
-      if (connection.site !== undefined && !registry.links.has(connection.site))
-        connection.close('the link was removed');
+      const { site } = connection;
+      if (site !== undefined && !registry.links.has(site)) connection.close('the link was removed');
       connection.check();
-      if (connection.error !== undefined) this.#connections.delete(connection);
+      if (connection.error === undefined) continue;
+      this.#connections.delete(connection);
+      if (site !== undefined) this.#fail(site, 'down', connection.error.message);
     }
+    const hasSecret = options.secrets.length > 0;
     for (const [site, { addresses }] of registry.links) {
-      if (this.isConnected(site) || this.#dialling.has(site) || addresses.length === 0) continue;
-      void this.#connect(site, addresses[world.random.below(addresses.length)]);
+      if (this.isConnected(site) || this.#dialling.has(site)) continue;
+      if (!hasSecret) this.failures.set(site, { state: 'down', reason: NO_SECRET });
+      else if (addresses.length > 0) void this.#connect(site, addresses[world.random.below(addresses.length)]);
     }
   }
 
   async #connect(site: SiteId, address: PeerAddress): Promise<void> {
-    let connection: SiteConnection | undefined;
     this.#dialling.add(site);
+    const connection = await this.#open(address);
     try {
-      connection = await this.dial(address);
+      if (connection.error !== undefined) throw new LinkError(dialErrorText(connection, address));
       connection.greeted = this.greet(site, connection);
       await connection.greeted;
       connection.greeted = undefined;
     } catch (error) {
       const reason = asLinkError(error).message;
-      const isRefused = connection !== undefined && connection.error === undefined;
-      this.failures.set(site, { state: isRefused ? 'refused' : 'down', reason });
-      connection?.close(reason);
+      this.#fail(site, connection.error === undefined || connection.isMisconfigured ? 'refused' : 'down', reason);
+      connection.close(reason);
     }
     this.#dialling.delete(site);
   }
+
+  /** Logs the start of an outage once, and refusals periodically, because they need an operator. */
+  #fail(site: SiteId, state: 'down' | 'refused', reason: string): void {
+    const { pause, registry, world } = this.node;
+    if (this.isConnected(site) || pause.isStopped) return;
+    const fields = { site: registry.state.table.get(site)?.name, reason };
+    if (state === 'refused') this.#quietLog.warn(site, fields, 'the link to a site is refused');
+    else if (!this.failures.has(site)) world.log.warn(fields, 'the link to a site is down');
+    this.failures.set(site, { state, reason });
+  }
+}
+
+function addressText({ host, port }: PeerAddress): string {
+  return host.includes(':') ? `[${host}]:${port}` : `${host}:${port}`;
+}
+
+function dialErrorText({ awaitsHello, error, isMisconfigured }: SiteConnection, address: PeerAddress): string {
+  const hint = awaitsHello && !isMisconfigured ? '; it may not be a link port' : '';
+  return `cannot connect to ${addressText(address)}: ${error?.message}${hint}`;
 }
