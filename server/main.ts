@@ -30,13 +30,16 @@ else if (action === 'pod') await (await import('./cli/pod/run-pod.js')).runPod(a
 else await runClient(action);
 
 /** Runs a CLI subcommand. Imports only its own modules, not the storage engine or the server. */
-async function runClient(name: 'status' | 'import' | 'export' | 'backup' | 'follow' | 'verify'): Promise<void> {
+async function runClient(
+  name: 'status' | 'import' | 'export' | 'backup' | 'follow' | 'verify' | 'link',
+): Promise<void> {
   const programs = {
     status: async () => (await import('./cli/status.js')).runStatus,
     import: async () => (await import('./cli/import.js')).runImport,
     export: async () => (await import('./cli/export.js')).runExport,
     backup: async () => (await import('./cli/export.js')).runBackup,
     verify: async () => (await import('./cli/verify.js')).runVerify,
+    link: async () => (await import('./cli/link.js')).runLink,
     follow: async () => {
       const isOutbound = argv.some((arg) => /^--to(?:=|$)/.test(arg));
       return isOutbound

@@ -15,6 +15,7 @@ import { checkedTimeout } from './arguments/words.js';
 import { type Attempt, type AttemptResult, attemptInTransaction, attemptOnce, replyOf } from './attempt.js';
 import { type Call, finish } from './command.js';
 import { CommandError, fail, UNBLOCKED } from './command-error.js';
+import { homeErrorOfRequest } from './home-check.js';
 import { NULL_ARRAY, type Reply } from './reply.js';
 import type { Server } from './server.js';
 import { hasVisibleValue } from './visible-sibling.js';
@@ -180,6 +181,12 @@ class BlockingCommand {
     const connection = this.#connection;
     // An attempt is a write, so it must respect `CLIENT PAUSE`.
     if (this.#isEnding || (isWaiting && pause.appliesTo(connection, true))) return 'gone';
+    const elsewhere = homeErrorOfRequest(this.#server, this.#call.args);
+    if (elsewhere !== undefined) {
+      this.#call.slot.startedUs = clock.monotonicUs();
+      this.#finish(new CommandError(elsewhere, 'latin1'));
+      return 'gone';
+    }
     const beganUs = clock.monotonicUs();
     const attempt = this.#spec.attempt(only);
     // A blocked client may disconnect during the attempt, so it needs a transaction, which can be rolled back.

@@ -17,6 +17,7 @@ import type { Command, CommandTable } from '../protocol/catalog/command-table.js
 import type { Call, Handler } from './command.js';
 import { wrongArity } from './command-error.js';
 import { failureText } from './errors.js';
+import { homeError } from './home-check.js';
 import type { Server } from './server.js';
 import { tryAsTransaction } from './strict-transaction.js';
 
@@ -125,6 +126,11 @@ export class Dispatcher implements RequestHandler {
     // While the cluster replicates from another server, only the replication connections may write.
     if (connection.follows !== this.#server.following.id && isWrite(command)) {
       this.#reject(connection, slot, READ_ONLY, command);
+      return;
+    }
+    const elsewhere = homeError(this.#server, command.row, args);
+    if (elsewhere !== undefined) {
+      this.#reject(connection, slot, elsewhere, command);
       return;
     }
     const { pause } = this.#server;

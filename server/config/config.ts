@@ -60,6 +60,7 @@ export function completeConfig(given: GivenValues): Config {
   checkGrace(options);
   checkPeerTimeout(options);
   checkTlsPort(options);
+  checkLinks(options);
   if (options.sentinelPort !== 0 && clientPortOf(options) === 0)
     throw new ConfigError("option 'sentinel-port' needs a fixed 'port' or 'tls-port' to send clients to");
   return Object.freeze({
@@ -83,6 +84,17 @@ function clientPortOf({ port, tlsPort }: OptionValues): number {
 
 function checkTlsPort({ port, tlsPort }: OptionValues): void {
   if (tlsPort !== 0 && port === tlsPort) throw new ConfigError("options 'port' and 'tls-port' are the same");
+}
+
+function checkLinks(options: OptionValues): void {
+  const { linkAddress, linkPort, linkSecretFile, siteName } = options;
+  if (linkAddress !== '' && linkPort === 0) throw new ConfigError("option 'link-address' needs 'link-port'");
+  if (linkSecretFile !== '' && siteName === '') throw new ConfigError("option 'link-secret-file' needs 'site-name'");
+  if (linkPort === 0) return;
+  if (linkSecretFile === '') throw new ConfigError("option 'link-port' needs 'site-name' and 'link-secret-file'");
+  const peerPort = isStandalone(options) ? 0 : derivePeerPort(options);
+  if ([options.port, options.tlsPort, options.consolePort, options.sentinelPort, peerPort].includes(linkPort))
+    throw new ConfigError(`option 'link-port' needs a port of its own, but this node already uses ${linkPort}`);
 }
 
 function derivePeerPort(options: OptionValues): number {

@@ -35,6 +35,7 @@ const SUBCOMMANDS = {
   verify: 'verify',
   restore: 'import',
   backup: 'backup',
+  link: 'link',
   pod: 'pod',
 } as const;
 

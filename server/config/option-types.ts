@@ -169,6 +169,12 @@ export function text(
   };
 }
 
+export const host: OptionType<string> = text(253, { form: /^[\w.:%-]*$/, description: 'a host name or an IP address' });
+export const word: OptionType<string> = text(64, {
+  form: /^[\w.-]*$/,
+  description: 'up to 64 letters, digits and any of ._-',
+});
+
 /** A file or directory path. Relative paths are resolved against `dir`. */
 export const file: OptionType<string> = { ...text(PATH_CHARS_MAX), namesFile: true };
 

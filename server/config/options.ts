@@ -5,8 +5,22 @@ import { PEER_TIMEOUT_MS_MAX, SILENT_MAX_MS } from '../../cluster/wire/limits.js
 import { VERSION_MAX } from '../../cluster/wire/versions.js';
 import { REDIS_VERSION } from '../protocol/redis-version.js';
 import { eventClasses } from './event-classes.js';
+import { LINK_OPTION_ROWS } from './link-options.js';
 import { type OptionRow, row } from './option-row.js';
-import { bytes, file, integer, listOf, milliseconds, oneOf, powerOfTwo, size, text, yesNo } from './option-types.js';
+import {
+  bytes,
+  file,
+  host,
+  integer,
+  listOf,
+  milliseconds,
+  oneOf,
+  powerOfTwo,
+  size,
+  text,
+  word,
+  yesNo,
+} from './option-types.js';
 import { outputLimits } from './output-limits.js';
 import { TLS_OPTION_ROWS } from './tls-options.js';
 
@@ -22,8 +36,6 @@ const WEIGHT_MAX = 1000;
 const MB = 1024 ** 2;
 const GB = 1024 ** 3;
 const DEFAULT_OUTPUT_LIMITS = { normal: 256 * MB, pubsub: { hardBytes: 32 * MB, softBytes: 8 * MB, softS: 60 } };
-const host = text(253, { form: /^[\w.:%-]*$/, description: 'a host name or an IP address' });
-const word = text(64, { form: /^[\w.-]*$/, description: 'up to 64 letters, digits and any of ._-' });
 const version = text(32, { form: /^\d+\.\d+\.\d+$/, description: 'a version as major.minor.patch' });
 const addresses = listOf('addresses', 16, (item) =>
   /^-?[\w.:%*-]+$/.test(item) ? undefined : 'expected a host name, an IP address, * or ::*',
@@ -114,7 +126,7 @@ export const OPTION_ROWS = [
     'dir',
     text(4096),
     './data',
-    'Data directory; each node needs its own. Relative paths in `aclfile`, `logfile` and the `tls-` options are resolved against it.',
+    'Data directory; each node needs its own. Relative paths in `aclfile`, `logfile`, `link-secret-file` and the `tls-` options are resolved against it.',
   ),
   row('logfile', file, '', 'File to log to.', { defaultDoc: 'standard output' }),
   row('loglevel', oneOf('debug', 'verbose', 'notice', 'warning', 'nothing'), 'notice', 'Minimum severity to log.', {
@@ -205,6 +217,7 @@ export const OPTION_ROWS = [
     'Settings for keys with a given prefix: `keyspace cart: n=3 r=2 w=2 sloppy=yes reconcile=siblings durability=log`. Omitted settings use the global options.',
     { repeatable: true, defaultDoc: 'none' },
   ),
+  ...LINK_OPTION_ROWS,
   row('databases', integer(1, DB_COUNT), 16, 'Number of databases for `SELECT`.'),
   row(
     'maxmemory',

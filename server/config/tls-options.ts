@@ -76,4 +76,24 @@ export const TLS_OPTION_ROWS = [
     mutable: true,
     defaultDoc: 'the CAs used for clients',
   }),
+  row(
+    'tls-link',
+    oneOf('auto', 'yes', 'no'),
+    'auto',
+    'Mutual TLS between [sites](sites.md#security). `auto` means `yes` if a `tls-link-` file is set, and otherwise allows only loopback connections. `no` uses plaintext on any network.',
+    { mutable: true },
+  ),
+  row('tls-link-cert-file', file, '', 'Certificate that this node presents to other sites, in PEM.', {
+    mutable: true,
+    defaultDoc: '`tls-cluster-cert-file`',
+  }),
+  row('tls-link-key-file', file, '', 'Private key of `tls-link-cert-file`, in PEM.', {
+    mutable: true,
+    defaultDoc: '`tls-cluster-key-file`',
+  }),
+  row('tls-link-key-file-pass', text(1024), '', 'Passphrase of `tls-link-key-file`.', { ...none, secret: true }),
+  row('tls-link-ca-cert-file', file, '', 'CA certificates for verifying other sites, in PEM.', {
+    mutable: true,
+    defaultDoc: 'the CAs used for peers',
+  }),
 ] as const;

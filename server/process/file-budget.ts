@@ -25,7 +25,7 @@ export interface FileBudget {
 /** `openMax` is the open-file limit. Throws `ConfigError` if it leaves nothing for clients. */
 export function fileBudget(config: Config, openMax = openFilesMax()): FileBudget {
   const storeFiles = Math.min(STORE_MAX, Math.floor(openMax / 4));
-  const links = isStandalone(config) ? 0 : Math.min(LINKS_MAX, Math.floor(openMax / 8));
+  const links = isStandalone(config) && config.siteName === '' ? 0 : Math.min(LINKS_MAX, Math.floor(openMax / 8));
   const browsers = config.consolePort === 0 ? 0 : SOCKETS_MAX;
   const left = openMax - RESERVED - storeFiles - links - browsers;
   // The Sentinel port accepts `maxclients` connections of its own.

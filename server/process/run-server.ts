@@ -30,15 +30,18 @@ import { ClientListener } from '../net/connection/listener.js';
 import type { LocalSocket } from '../net/connection/open-ports.js';
 import { FaultInjection } from '../net/fault-injection/fault-injection.js';
 import { PeerTransport } from '../net/tls/peer-transport.js';
+import { SiteTransport } from '../net/tls/site-transport.js';
 import { TransportSecurity } from '../net/tls/transport-security.js';
 import { CommandTable } from '../protocol/catalog/command-table.js';
 import type { SentinelServer } from '../sentinel/sentinel-server.js';
 import { clientLimitsOf } from './client-limits.js';
+import { checkEvictionAtStart, evictionGuard } from './eviction-guards.js';
 import type { FileBudget } from './file-budget.js';
 import { nodeOptionsOf } from './node-options.js';
 import type { OpeningStore } from './open-store.js';
 import { startMemoryReclaimer } from './reclaim-memory.js';
 import { reloadFiles } from './reload-files.js';
+import { siteOptionsOf } from './site-options.js';
 
 const CLIENT_GRACE_MS = 2_000;
 const STARTING: Unready = { state: 'starting', reason: 'this node is loading its data or waiting for its seeds' };
@@ -68,8 +71,10 @@ export async function runServer(config: Config, opening: OpeningStore, shutDown:
   let checkReadiness: ReadinessCheck = () => STARTING;
   // Open the console port first, so that the probes answer during a long start.
   const webConsole = await openConsole({ clock: nodeClock, config, log, security }, () => checkReadiness());
+  const site = await siteOptionsOf(settings, new SiteTransport({ clock: nodeClock, log }, security), log);
   const diskStore = await opening.store;
-  const options = { ...nodeOptionsOf(config), commands: commandSetOf(keyFunctions) };
+  await checkEvictionAtStart(config, diskStore);
+  const options = { ...nodeOptionsOf(config), site, commands: commandSetOf(keyFunctions) };
   const isDebugEnabled = config.enableDebugCommand !== 'no';
   let opened: ClusterNode | undefined;
   const faults = isDebugEnabled ? new FaultInjection(timers, () => opened?.membership.nodes() ?? []) : undefined;
@@ -88,11 +93,7 @@ export async function runServer(config: Config, opening: OpeningStore, shutDown:
   node.rebalancer?.onGone(shutDown);
   if (isElastic(node.membership)) node.membership.onDuplicate(shutDown);
   opened = node;
-  settings.addGuard(({ maxmemoryPolicy }, names) =>
-    names.includes('maxmemory-policy') && maxmemoryPolicy !== 'noeviction' && node.strict.isOn
-      ? 'strict keyspaces must not lose data, so it must be noeviction'
-      : undefined,
-  );
+  settings.addGuard(evictionGuard(node));
   settings.onChange((changed) => {
     log.setLogLevel(changed.loglevel);
     node.replica.setMemoryLimit(cacheBytes(changed.maxmemory));

@@ -21,6 +21,8 @@ const HAS_KEYS =
 /** The variant of `HAS_KEYS` for `cartwheel follow`. */
 const HAS_KEYS_FOR_CLI =
   'ERR this cluster has keys: --replace deletes them, --merge keeps those that the source does not have';
+/** Other sites would keep writing, and a full copy would delete their keys. */
+const LINKED = 'ERR a site with links cannot replicate from Redis. Migrate first, and link the sites afterwards';
 const OWN_ADDRESS =
   'ERR this address belongs to this cluster, which cannot replicate from itself. Specify the source server';
 
@@ -88,6 +90,7 @@ async function startError(
   { host, port, by }: Omit<FollowedSource, 'id'>,
   mayReplace: boolean,
 ): Promise<string | undefined> {
+  if (server.node.sites?.isLinked) return LINKED;
   if (await isClusterAddress(server, host, port)) return OWN_ADDRESS;
   if (mayReplace || (await countKeys(server)) === 0) return undefined;
   return by === undefined ? HAS_KEYS_FOR_CLI : HAS_KEYS;

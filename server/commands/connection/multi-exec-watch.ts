@@ -21,6 +21,7 @@ import { type CommandRow, type Handler, refuse } from '../command.js';
 import { CommandError, fail } from '../command-error.js';
 import { errorOf } from '../errors.js';
 import { Gather } from '../gather.js';
+import { homeErrorOfRequest } from '../home-check.js';
 import { readRow } from '../key-access.js';
 import {
   ABSENT_STATE,
@@ -69,6 +70,10 @@ const exec: Handler = ({ server, connection, args, slot }) => {
     return refuse(server, slot, transaction === undefined ? WITHOUT_MULTI : EXEC_ABORT);
   }
   const { requests } = transaction;
+  for (const request of requests) {
+    const elsewhere = homeErrorOfRequest(server, request);
+    if (elsewhere !== undefined) fail(`EXECABORT Transaction discarded because of: ${elsewhere}`, 'latin1');
+  }
   const { keys } = watched;
   const execReplies = connection.replies.newBuffer();
   execReplies.resp = slot.resp;

@@ -12,12 +12,15 @@ const FIRST_KEY = 3;
 const STEP = 3;
 const NOT_COUNTED = 'TRYAGAIN not all nodes have reported whether they have keys';
 const EVENTS_ENABLED = 'ERR keyspace events are on: use RESTORE';
+/** Links rely on the time of a write, and `FILL` backdates it. */
+const LINKED = 'ERR this site has links: use RESTORE';
 
 /** Replies with a timestamp token for `FILL`, or null if the database has keys. */
 export const empty: Handler = ({ server, slot, connection }) => {
   const counter = server.node.hybridClock.next();
   server.node.countKeys(connection.db, (count, missing) => {
     if (count === 0 && missing > 0) refuse(server, slot, NOT_COUNTED);
+    else if (count === 0 && server.node.sites?.isLinked) refuse(server, slot, LINKED);
     else respond(slot, count > 0 ? undefined : `${counter}`);
   });
 };
@@ -36,6 +39,7 @@ export const fill: Handler = (call) => {
   const { clusterSession, session } = connection;
   // A bulk load emits no keyspace events, so subscribers would miss these keys.
   if (session !== clusterSession) fail(EVENTS_ENABLED);
+  if (server.node.sites?.isLinked) fail(LINKED);
   const rows: BackfillRow[] = [];
   for (let at = FIRST_KEY; at < args.length; at += STEP) {
     const expiryMs = Number(parseInt64(args[at + 2]));

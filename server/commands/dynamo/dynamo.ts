@@ -17,6 +17,7 @@ import { HELP_ROW } from '../subcommand-help.js';
 import { empty, fill } from './dynamo-fill.js';
 import { writeHints } from './dynamo-hints.js';
 import { insightSubcommands } from './dynamo-insight.js';
+import { LINK_ARGUMENTS, link, waitSites } from './dynamo-link.js';
 import { type KeyLocation, writeOwners, writeVersions } from './dynamo-replies.js';
 import { status } from './dynamo-status.js';
 import { fence, strict } from './dynamo-strict.js';
@@ -254,6 +255,19 @@ const subcommands: readonly CommandRow[] = [
   },
   {
     ...COMMON,
+    ...ADMIN,
+    name: 'link',
+    arity: -3,
+    flags: ['admin', 'noscript', 'skip_slowlog', 'no_multi', 'stale'],
+    complexity: 'O(N) where N is the number of nodes of all sites',
+    summary:
+      'Links and removes sites, assigns homes, or returns the status of the links as JSON, as `cartwheel link` does',
+    tips: ['nondeterministic_output'],
+    arguments: LINK_ARGUMENTS,
+    run: link,
+  },
+  {
+    ...COMMON,
     ...KEY,
     name: 'owners',
     arity: 3,
@@ -319,6 +333,21 @@ const subcommands: readonly CommandRow[] = [
     summary: 'Returns the versions of a key on each node, and their differences',
     tips: ['nondeterministic_output'],
     run: versions,
+  },
+  {
+    ...COMMON,
+    name: 'waitsites',
+    categories: ['@slow', '@connection'],
+    arity: 4,
+    flags: ['skip_slowlog'],
+    complexity: 'O(N) where N is the number of nodes',
+    summary: 'Waits until a given number of other sites have all earlier writes, and returns how many do',
+    tips: ['nondeterministic_output'],
+    arguments: [
+      { name: 'numsites', type: 'integer' },
+      { name: 'timeout', type: 'integer' },
+    ],
+    run: waitSites,
   },
   ...insightSubcommands,
   { ...COMMON, ...HELP_ROW, arity: 2, flags: ['loading', 'stale'] },

@@ -1,4 +1,5 @@
 /** Implements `redis.call`: runs the normal command handlers inside the script's transaction. */
+
 import type { Keys } from '../../../cluster/executor/keys.js';
 import { denialOf, denialReason } from '../../acl/permission.js';
 import { READ_ONLY } from '../../migration/from-redis/following.js';
@@ -11,6 +12,7 @@ import type { ReplyBuffer } from '../../protocol/resp/reply-buffer.js';
 import type { InterruptPoint, ScriptHost, Stop } from '../../scripting/script-host.js';
 import type { TimeBudget } from '../../scripting/time-budget.js';
 import type { Handler } from '../command.js';
+import { homeError } from '../home-check.js';
 import type { Server } from '../server.js';
 import type { ScriptRecord } from './script-record.js';
 
@@ -151,7 +153,7 @@ export class ScriptCalls implements ScriptHost {
 
   #reject(command: Command | undefined, error: string): Buffer {
     this.rights.record.rejected(command, error);
-    return Buffer.from(`-${error}\r\n`, 'latin1');
+    return Buffer.from(`-${error.replace(/[\r\n]/g, ' ')}\r\n`, 'latin1');
   }
 
   #traits(command: Command, args: readonly Buffer[]): Traits {
@@ -183,7 +185,7 @@ export class ScriptCalls implements ScriptHost {
     const denial = this.connection.login.isUnrestricted
       ? undefined
       : this.server.access.denial(this.connection, command, args, 'lua');
-    if (denial === undefined) return undefined;
+    if (denial === undefined) return homeError(this.server, command.row, args);
     return `ERR ACL failure in script: ${denialReason(this.connection.login.user, command, denial)}`;
   }
 }

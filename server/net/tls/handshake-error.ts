@@ -6,6 +6,7 @@ const REASONS: Readonly<Record<string, string>> = {
   ERR_SSL_UNSUPPORTED_PROTOCOL: 'there is no common TLS version',
   ERR_SSL_NO_SHARED_CIPHER: 'there is no common cipher',
   ERR_SSL_WRONG_VERSION_NUMBER: 'it does not use TLS',
+  ERR_SSL_TLSV1_ALERT_PROTOCOL_VERSION: 'it does not use TLS, or there is no common TLS version',
   ERR_SSL_TLSV1_ALERT_UNKNOWN_CA: 'it does not trust the CA of our certificate',
   ERR_SSL_TLSV13_ALERT_CERTIFICATE_REQUIRED: 'the other end requires a certificate',
   CERT_HAS_EXPIRED: 'its certificate has expired',

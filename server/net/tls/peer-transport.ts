@@ -7,17 +7,23 @@
  * - `prefer`: dials TLS, accepts both.
  * - `yes`: dials and accepts TLS.
  */
+
 import type { Socket } from 'node:net';
-import { connect } from 'node:tls';
 import type { Clock } from '../../../cluster/ports/clock.js';
-import { audit, type Log } from '../../../cluster/ports/log.js';
+import type { Log } from '../../../cluster/ports/log.js';
 import type { Timer, Timers } from '../../../cluster/ports/timers.js';
 import type { Link, LinkEvents, Listener, PeerAddress, Transport } from '../../../cluster/ports/transport.js';
-import { acceptPlain, acceptSocket, dialPlain, listenOn, SocketLink } from '../../../cluster/wire/node-transport.js';
-import { LINK_REFUSED, RateLimitedLog } from '../../../cluster/wire/rate-limited-log.js';
+import {
+  acceptPlain,
+  acceptSocket,
+  dialPlain,
+  listenOn,
+  type SocketLink,
+} from '../../../cluster/wire/node-transport.js';
+import { RateLimitedLog } from '../../../cluster/wire/rate-limited-log.js';
 import { ListenError } from '../listen-error.js';
-import { describeDialError } from './handshake-error.js';
 import { LINK_UPGRADE_PERIOD_MS } from './limits.js';
+import { dialSecure, logRejection } from './mutual-tls.js';
 import type { TransportSecurity } from './transport-security.js';
 
 const UPGRADING_TO_TLS = 'upgrading the link to TLS';
@@ -42,7 +48,7 @@ export class PeerTransport implements Transport {
 
   dial(address: PeerAddress, events: LinkEvents): Link {
     const { mode } = this.#security;
-    if (mode === 'prefer' || mode === 'yes') return this.#dialSecure(address, events);
+    if (mode === 'prefer' || mode === 'yes') return dialSecure(this.#security.dial, address, events);
     return this.#trackPlain(dialPlain(address, events), true);
   }
 
@@ -52,7 +58,7 @@ export class PeerTransport implements Transport {
       admit: (socket) => void acceptSocket(socket, accept),
       acceptsPlain: () => this.#security.mode !== 'yes',
       admitPlain: (socket) => void this.#trackPlain(acceptSocket(socket, accept), false),
-      onRejected: (remoteAddress, reason) => this.#logRejection(remoteAddress, reason),
+      onRejected: (remoteAddress, reason) => logRejection(this.#quietLog, remoteAddress, reason),
     });
     const onConnection = (socket: Socket): void => {
       if (this.#security.mode === 'no') this.#trackPlain(acceptPlain(socket, accept), false);
@@ -95,36 +101,5 @@ export class PeerTransport implements Transport {
     if (mode !== 'prefer' && mode !== 'yes') return undefined;
     for (const [link, isDialled] of this.#plain) if (isDialled || mode === 'yes') return link;
     return undefined;
-  }
-
-  #dialSecure({ host, port }: PeerAddress, events: LinkEvents): Link {
-    const socket = connect({
-      ...this.#security.dial,
-      host,
-      port,
-      // Peers authenticate with the cluster secret, not by host name.
-      checkServerIdentity: () => undefined,
-    });
-    socket.setNoDelay(true);
-    const link = new SocketLink(socket, `${host}:${port}`, describeDialError);
-    const { endText } = link;
-    link.endText = `TLS: ${endText}; it may not accept the certificate of this node`;
-    link.watch(events);
-    socket.once('secureConnect', () => events.opened());
-    socket.once('data', () => {
-      link.endText = endText;
-    });
-    socket.on('data', (chunk: Buffer) => events.received(chunk));
-    return link;
-  }
-
-  #logRejection(remoteAddress: string, reason: string): void {
-    // Rate-limit by host, because each attempt comes from a different port.
-    const host = remoteAddress.slice(0, remoteAddress.lastIndexOf(':'));
-    this.#quietLog.warn(
-      `${host} ${reason}`,
-      { ...audit(undefined, remoteAddress, LINK_REFUSED), reason: `TLS: ${reason}` },
-      'a link was refused',
-    );
   }
 }

@@ -21,8 +21,8 @@ import type { TlsSide } from './tls-setup.js';
 export interface AcceptorHandler {
   /** Receives a connection after its handshake. No application data has been read. */
   admit(socket: TLSSocket): void;
-  /** Whether connections without TLS are accepted too. */
-  acceptsPlain(): boolean;
+  /** Whether this connection is accepted without TLS. */
+  acceptsPlain(socket: Socket): boolean;
   /** Receives a plaintext connection, with its first bytes still unread. */
   admitPlain(socket: Socket): void;
   /** The connection was refused or lost. */
@@ -136,7 +136,7 @@ export class TlsAcceptor {
     if (isTls && server !== undefined) {
       handshake.hasStarted = true;
       server.emit('connection', socket);
-    } else if (!isTls && this.#handler?.acceptsPlain() === true) {
+    } else if (!isTls && this.#handler?.acceptsPlain(socket) === true) {
       this.#remove(key, handshake);
       this.#handler.admitPlain(socket);
       socket.resume();

@@ -6,7 +6,7 @@ import type { Config } from '../../config/config.js';
 import { type CertificateInfo, type CredentialFiles, loadCredentials } from './credentials.js';
 import { type NamedPath, TlsError } from './tls-files.js';
 
-/** The TLS settings for either client or peer connections. */
+/** The TLS settings for clients, peers or other sites. */
 export interface TlsSide {
   /** For incoming connections. */
   readonly server: TlsOptions;
@@ -20,6 +20,8 @@ export interface TlsSetup {
   readonly clients: TlsSide | undefined;
   /** Undefined if TLS is off for peers. */
   readonly peers: TlsSide | undefined;
+  /** Undefined if TLS is off for other sites. */
+  readonly links: TlsSide | undefined;
   /** All files and directories that the settings were loaded from. */
   readonly paths: readonly string[];
 }
@@ -36,17 +38,20 @@ const DISABLE_FLAGS: Readonly<Record<SecureVersion, number>> = {
 /** Separate session id contexts, so that a TLS session can only be resumed on the port that created it. */
 const CLIENT_SESSIONS = 'cartwheel clients';
 const PEER_SESSIONS = 'cartwheel peers';
+const LINK_SESSIONS = 'cartwheel links';
 
 /** Loads all configured files. Throws `TlsError` with a user-facing message. */
 export function readSetup(config: TlsConfig): TlsSetup {
   const clientFiles = config.tlsPort === 0 ? undefined : filesForClients(config);
   const peerFiles = config.tlsCluster === 'no' ? undefined : filesForPeers(config);
-  const paths = [clientFiles, peerFiles].flatMap((files) =>
+  const linkFiles = usesLinkTls(config) ? filesForLinks(config) : undefined;
+  const paths = [clientFiles, peerFiles, linkFiles].flatMap((files) =>
     files === undefined ? [] : [files.cert.path, files.key.path, files.caFile.path, files.caFolder.path],
   );
   return {
     clients: clientFiles && clientSide(config, clientFiles),
-    peers: peerFiles && peerSide(config, peerFiles),
+    peers: peerFiles && mutualSide(config, peerFiles, PEER_SESSIONS),
+    links: linkFiles && mutualSide(config, linkFiles, LINK_SESSIONS),
     paths: [...new Set(paths)].filter((path) => path !== ''),
   };
 }
@@ -82,6 +87,26 @@ function filesForPeers(config: TlsConfig): CredentialFiles {
   };
 }
 
+function usesLinkTls({ tlsLink, tlsLinkCertFile, tlsLinkKeyFile, tlsLinkCaCertFile }: TlsConfig): boolean {
+  const hasFile = [tlsLinkCertFile, tlsLinkKeyFile, tlsLinkCaCertFile].some((path) => path !== '');
+  return tlsLink === 'auto' ? hasFile : tlsLink === 'yes';
+}
+
+/** Link settings default to the peer settings. If both are missing, the error names the link option. */
+function filesForLinks(config: TlsConfig): CredentialFiles {
+  const base = filesForPeers(config);
+  const inheritsCert = config.tlsLinkCertFile === '' && config.tlsLinkKeyFile === '' && base.cert.path !== '';
+  const inheritsCa = config.tlsLinkCaCertFile === '' && (base.caFile.path !== '' || base.caFolder.path !== '');
+  return {
+    cert: inheritsCert ? base.cert : named(config, 'tls-link-cert-file', config.tlsLinkCertFile),
+    key: inheritsCert ? base.key : named(config, 'tls-link-key-file', config.tlsLinkKeyFile),
+    passphrase: inheritsCert ? base.passphrase : { option: 'tls-link-key-file-pass', text: config.tlsLinkKeyFilePass },
+    caFile: inheritsCa ? base.caFile : named(config, 'tls-link-ca-cert-file', config.tlsLinkCaCertFile),
+    caFolder: inheritsCa ? base.caFolder : { ...base.caFolder, path: '' },
+    caNeededBy: 'it is needed to verify the certificates of other sites',
+  };
+}
+
 /** As in Redis, relative paths are resolved against `dir`. */
 function named({ dir }: TlsConfig, option: string, path: string): NamedPath {
   return { option, path: path === '' ? '' : resolve(dir, path) };
@@ -103,12 +128,12 @@ function clientSide(config: TlsConfig, files: CredentialFiles): TlsSide {
 }
 
 /**
- * Mutual TLS. As in Redis, the certificate need not match the host name. The peer handshake authenticates the nodes.
+ * Mutual TLS. As in Redis, the certificate need not match the host name. The shared secret authenticates the nodes.
  */
-function peerSide(config: TlsConfig, files: CredentialFiles): TlsSide {
+function mutualSide(config: TlsConfig, files: CredentialFiles, sessionIdContext: string): TlsSide {
   const { secure, certificate } = loadCredentials(files);
   const common = { ...secure, ...protocolOptions(config) };
-  const server = { ...common, requestCert: true, rejectUnauthorized: true, sessionIdContext: PEER_SESSIONS };
+  const server = { ...common, requestCert: true, rejectUnauthorized: true, sessionIdContext };
   return { server, dial: common, certificate };
 }
 

@@ -34,6 +34,8 @@ export class TransportSecurity {
   readonly sentinel: TlsAcceptor;
   /** Accepts TLS connections from peers. */
   readonly peers: TlsAcceptor;
+  /** Accepts connections from other sites. */
+  readonly links: TlsAcceptor;
   reloads = 0;
   failedReloads = 0;
   /** Current number of unencrypted peer links. Maintained by the transport. */
@@ -57,6 +59,7 @@ export class TransportSecurity {
     this.console = new TlsAcceptor(world.timers, CLIENT_ACCEPTOR_LIMITS);
     this.sentinel = new TlsAcceptor(world.timers, CLIENT_ACCEPTOR_LIMITS);
     this.peers = new TlsAcceptor(world.timers, PEER_ACCEPTOR_LIMITS);
+    this.links = new TlsAcceptor(world.timers, PEER_ACCEPTOR_LIMITS);
     this.#expiry = new ExpiryMonitor(world.clock, world.log);
     this.#setup = readSetup(settings.config);
     this.#stamps = this.#currentStamps();
@@ -71,9 +74,9 @@ export class TransportSecurity {
     ];
   }
 
-  /** Whether TLS is on for clients or for nodes. */
+  /** Whether TLS is on for clients, peers or other sites. */
   get isUsed(): boolean {
-    return this.#setup.clients !== undefined || this.#setup.peers !== undefined;
+    return this.#certificates().length > 0;
   }
 
   /** The current value of `tls-cluster`. */
@@ -91,12 +94,24 @@ export class TransportSecurity {
     return this.#setup.peers?.dial;
   }
 
-  /** The certificates presented to clients and to peers. */
+  /** The current value of `tls-link`. */
+  get linkMode(): Config['tlsLink'] {
+    return this.#settings.config.tlsLink;
+  }
+
+  /** The credentials for dialling other sites, or undefined if TLS is off for them. */
+  get linkDial(): TlsSide['dial'] | undefined {
+    return this.#setup.links?.dial;
+  }
+
+  /** The certificates presented to clients, peers and other sites. */
   get certificates(): {
     readonly clients: CertificateInfo | undefined;
     readonly peers: CertificateInfo | undefined;
+    readonly links: CertificateInfo | undefined;
   } {
-    return { clients: this.#setup.clients?.certificate, peers: this.#setup.peers?.certificate };
+    const { clients, peers, links } = this.#setup;
+    return { clients: clients?.certificate, peers: peers?.certificate, links: links?.certificate };
   }
 
   /** Reloads all files for new connections. If they are invalid, keeps the current settings and returns false. */
@@ -111,6 +126,7 @@ export class TransportSecurity {
   resetCounts(): void {
     this.clients.reset();
     this.peers.reset();
+    this.links.reset();
     this.reloads = 0;
     this.failedReloads = 0;
   }
@@ -121,6 +137,7 @@ export class TransportSecurity {
     this.console.close();
     this.sentinel.close();
     this.peers.close();
+    this.links.close();
   }
 
   #onConfigSet(next: Config, names: readonly string[]): string | undefined {
@@ -165,7 +182,7 @@ export class TransportSecurity {
     this.#configureAcceptors(setup);
     const shown = (side: TlsSide | undefined) => side && `${side.certificate.subject} ${side.certificate.fingerprint}`;
     this.#world.log.info(
-      { cause, clients: shown(setup.clients), peers: shown(setup.peers) },
+      { cause, clients: shown(setup.clients), peers: shown(setup.peers), links: shown(setup.links) },
       'TLS configuration reloaded: it applies to new connections',
     );
   }
@@ -175,6 +192,7 @@ export class TransportSecurity {
     this.console.configure(setup.clients);
     this.sentinel.configure(setup.clients);
     this.peers.configure(setup.peers);
+    this.links.configure(setup.links);
     this.#expiry.check(this.#certificates());
   }
 
@@ -198,6 +216,6 @@ export class TransportSecurity {
   }
 }
 
-function certificatesOf({ clients, peers }: TlsSetup): CertificateInfo[] {
-  return [clients, peers].flatMap((side) => (side === undefined ? [] : [side.certificate]));
+function certificatesOf({ clients, peers, links }: TlsSetup): CertificateInfo[] {
+  return [clients, peers, links].flatMap((side) => (side === undefined ? [] : [side.certificate]));
 }

@@ -116,7 +116,7 @@ export interface DescribedCommand<Run = unknown> {
 /** Commands that contact an external server. */
 const REMOTE_COMMANDS: readonly string[] = ['migrate'];
 /** Keyless commands that reply synchronously. The others may need other nodes, or suspend the client's requests. */
-const KEYLESS: readonly string[] = ['ping', 'echo', 'select', 'time', 'command', 'help'];
+const KEYLESS: readonly string[] = ['ping', 'echo', 'select', 'time', 'command', 'help', 'waitsites'];
 
 /** Whether a command replies synchronously inside a transaction, whose keys are already loaded. */
 export function repliesSynchronously({ name, flags, keys }: DescribedCommand): boolean {

@@ -1,0 +1,64 @@
+/** The options for links between sites, except those for TLS. */
+import { parseSeed } from '../../cluster/membership/parse-peer.js';
+import type { PeerAddress } from '../../cluster/ports/transport.js';
+import { row } from './option-row.js';
+import { file, host, integer, listOf, type OptionType, size, word } from './option-types.js';
+
+const PORT_MAX = 65535;
+const MB = 1024 ** 2;
+const GB = 1024 ** 3;
+
+/** Parses `host:port`. Returns undefined if it is invalid, or a wildcard address. */
+export function parseLinkAddress(text: string): PeerAddress | undefined {
+  const parsed = parseSeed(text);
+  if (typeof parsed === 'string' || text.includes('@')) return undefined;
+  return host.parse(parsed.host).ok && !['0.0.0.0', '::'].includes(parsed.host) ? parsed : undefined;
+}
+
+const address: OptionType<string> = {
+  bounds: 'host:port',
+  parse: (value) =>
+    value === '' || parseLinkAddress(value) !== undefined
+      ? { ok: true, value }
+      : { ok: false, reason: 'argument must be a host and port that other sites can dial', repeatsBounds: false },
+  print: String,
+};
+
+export const LINK_OPTION_ROWS = [
+  row('site-name', word, '', 'Name of this cluster among linked [sites](sites.md). Must be the same on all nodes.', {
+    defaultDoc: 'none',
+  }),
+  row('link-port', integer(0, PORT_MAX), 0, 'Port for other sites. With 0, this node only makes outgoing connections.'),
+  row('link-bind', host, '', 'Address to listen on for other sites.', { defaultDoc: '`peer-bind`' }),
+  row('link-address', address, '', 'Address that other sites dial, if NAT, a load balancer or a proxy is in between.', {
+    mutable: true,
+    defaultDoc: '`link-bind` or `announce-host`, and `link-port`',
+  }),
+  row(
+    'link-secret-file',
+    file,
+    '',
+    'File with the secret that all sites share; at least 16 characters. A second line may hold another, for rotation. Reloaded when it changes.',
+    { defaultDoc: 'none' },
+  ),
+  row(
+    'link-log-bytes',
+    size(64 * 1024, 2 * GB),
+    64 * MB,
+    'Memory limit per link for the keys of unsent writes. Beyond it, the sites find the changes by comparing their data.',
+  ),
+  row(
+    'link-retain-bytes',
+    size(0, 512 * 1024 * GB),
+    0,
+    'Disk limit for deleted data that is kept for unreachable sites. Beyond it, those sites are removed. 0 means a tenth of the disk of `dir`.',
+    { mutable: true },
+  ),
+  row(
+    'link-channels',
+    listOf('glob patterns', 64, () => undefined),
+    [],
+    'Channels whose messages, if published at this node, also go to other sites.',
+    { mutable: true, defaultDoc: 'none' },
+  ),
+] as const;
