@@ -12,6 +12,7 @@ import {
 } from '../harness/processes/local-nodes.js';
 import { type ExitStatus, exitText, type NodeProcess } from '../harness/processes/node-process.js';
 import { freePorts, listenError } from '../harness/processes/ports.js';
+import { type ClusterPlan, linkSites, SITE_NAMES, SITE_PORT_STEP, sitePlans, sitesWelcome } from './local-sites.js';
 
 const READY_MS = 120_000;
 const STOP_MS = 30_000;
@@ -19,31 +20,30 @@ const NODES_MAX = 16;
 const PORT_MAX = 65_535;
 const STOP_SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
 
-const USAGE = `Usage: npm start -- [--nodes N] [--base-port P] [--dir D] [--durability buffer|log|fsync-one|fsync] [--strict yes|no]
+const USAGE = `Usage: npm start -- [--nodes N] [--sites S] [--base-port P] [--dir D] [--durability buffer|log|fsync-one|fsync] [--strict yes|no]
   --nodes N        number of nodes (3)
+  --sites S        runs S linked clusters of N nodes each. Each site's ports add 100, and link ports add 2000 (1)
   --base-port P    client port of the first node; the others count up. Console ports add 1000, peer ports 10000 (7001)
   --dir D          directory for data, logs and the cluster secret (./data)
   --durability X   the durability option of every node (log)
   --strict yes     all keys behave as on a single Redis that loses nothing, and are unavailable without a majority (no)`;
 
-interface Options {
-  readonly ports: readonly NodePorts[];
-  readonly dir: string;
-  readonly nodeArgs: readonly string[];
-}
-
 /** Parses the command line. Returns an error message if it is invalid. */
-function readOptions(argv: readonly string[]): Options | string {
+function readOptions(argv: readonly string[]): readonly ClusterPlan[] | string {
   const parsed = parse(argv);
   if (typeof parsed === 'string') return parsed;
   const count = Number(parsed.nodes);
   const basePort = Number(parsed['base-port']);
-  const basePortMax = PORT_MAX - PEER_PORT_OFFSET - NODES_MAX;
+  const sites = Number(parsed.sites);
+  if (!Number.isInteger(sites) || sites < 1 || sites > SITE_NAMES.length)
+    return `--sites: expected 1 to ${SITE_NAMES.length}`;
+  const basePortMax = PORT_MAX - PEER_PORT_OFFSET - NODES_MAX - (sites - 1) * SITE_PORT_STEP;
   if (!Number.isInteger(count) || count < 1 || count > NODES_MAX) return `--nodes: expected 1 to ${NODES_MAX}`;
   if (!Number.isInteger(basePort) || basePort < 1 || basePort > basePortMax)
     return `--base-port: expected 1 to ${basePortMax}`;
   const ports = Array.from({ length: count }, (_, index) => portsFrom(basePort + index));
-  return { ports, dir: parsed.dir, nodeArgs: ['--durability', parsed.durability, '--strict', parsed.strict] };
+  const plan = { ports, dir: parsed.dir, nodeArgs: ['--durability', parsed.durability, '--strict', parsed.strict] };
+  return sites === 1 ? [plan] : sitePlans(plan, sites);
 }
 
 function portsFrom(port: number): NodePorts {
@@ -64,6 +64,7 @@ function parse(argv: readonly string[]) {
       args: [...argv],
       options: {
         nodes: { type: 'string', default: '3' },
+        sites: { type: 'string', default: '1' },
         'base-port': { type: 'string', default: '7001' },
         dir: { type: 'string', default: './data' },
         durability: { type: 'string', default: 'log' },
@@ -85,7 +86,7 @@ class Supervisor {
     this.#nodes = nodes;
   }
 
-  async start(): Promise<void> {
+  async start(peerCount: number): Promise<void> {
     for (const node of this.#nodes) {
       void node.launch().then((end) => {
         if (!this.#started || this.#stopping !== undefined) return;
@@ -94,7 +95,7 @@ class Supervisor {
         this.#reportIfAllExited();
       });
     }
-    await Promise.all(this.#nodes.map((node) => node.ready(this.#nodes.length - 1, READY_MS)));
+    await Promise.all(this.#nodes.map((node) => node.ready(peerCount, READY_MS)));
     this.#started = true;
   }
 
@@ -183,7 +184,7 @@ Data is stored in ${shown}. Ctrl-C stops the cluster.`;
 }
 
 /** Returns the shell command that adds a node on the next port. */
-async function joiningCommand({ dir, ports, nodeArgs }: Options): Promise<string> {
+async function joiningCommand({ dir, ports, nodeArgs }: ClusterPlan): Promise<string> {
   const last = Math.max(...ports.map(({ port }) => port));
   return joiningNode(dir, await withConsole(portsFrom(last + 1)), ports, nodeArgs).commandLine(process.cwd());
 }
@@ -192,10 +193,10 @@ async function joiningCommand({ dir, ports, nodeArgs }: Options): Promise<string
 const EPHEMERAL_PORT_MIN = 32768;
 
 async function main(): Promise<void> {
-  const options = orUsage(readOptions(process.argv.slice(2)), USAGE);
-  if (options === undefined) return;
-  for (const ports of options.ports) {
-    for (const port of [ports.port, ports.peerPort]) {
+  const plans = orUsage(readOptions(process.argv.slice(2)), USAGE);
+  if (plans === undefined) return;
+  for (const ports of plans.flatMap((plan) => plan.ports)) {
+    for (const port of [ports.port, ports.peerPort, ports.linkPort ?? []].flat()) {
       const errorCode = await listenError(port);
       if (errorCode === undefined) continue;
       const reason =
@@ -207,14 +208,21 @@ async function main(): Promise<void> {
       return;
     }
   }
-  const ports = await Promise.all(options.ports.map(withConsole));
-  const nodes = localNodes(options.dir, ports, options.nodeArgs);
+  const clusters = await Promise.all(
+    plans.map(async (plan) => {
+      const ports = await Promise.all(plan.ports.map(withConsole));
+      return { ...plan, ports, nodes: localNodes(plan.dir, ports, plan.nodeArgs) };
+    }),
+  );
+  const [first] = clusters;
+  const nodes = clusters.flatMap((cluster) => cluster.nodes);
   const supervisor = new Supervisor(nodes);
   for (const signal of STOP_SIGNALS) process.on(signal, () => void supervisor.stop());
   console.log(`Starting ${nodes.length === 1 ? 'a node' : `${nodes.length} nodes`} …`);
   try {
-    await supervisor.start();
-    console.log(welcome(nodes, options.dir, ports[0]?.consolePort, await joiningCommand(options)));
+    await supervisor.start(first.nodes.length - 1);
+    if (clusters.length > 1) console.log(sitesWelcome(clusters, await linkSites(clusters)));
+    else console.log(welcome(nodes, first.dir, first.ports[0]?.consolePort, await joiningCommand(first)));
   } catch (error) {
     if (supervisor.isStopping) return;
     console.error(error instanceof Error ? error.message : error);

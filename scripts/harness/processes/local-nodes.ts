@@ -14,6 +14,7 @@ export interface NodePorts {
   readonly peerPort: number;
   /** If omitted, the console is disabled. */
   readonly consolePort?: number;
+  readonly linkPort?: number;
 }
 
 /**
@@ -50,23 +51,24 @@ export function joiningNode(
 
 /** Creates, without starting it, a node that has the cluster secret. Peers or seeds must be given in `args`. */
 export function localNode(dir: string, ports: NodePorts, args: readonly string[]): NodeProcess {
-  const { port, peerPort, consolePort } = ports;
+  const { port, peerPort, consolePort, linkPort } = ports;
   return new NodeProcess({
     port,
     args: [
       ...['--peer-port', `${peerPort}`, '--dir', join(dir, `${port}`)],
       ...(consolePort === undefined ? [] : ['--console-port', `${consolePort}`]),
+      ...(linkPort === undefined ? [] : ['--link-port', `${linkPort}`]),
       // Pass the secret in a file, because any user of the machine can read a command line.
-      ...['--cluster-secret-file', clusterSecretFile(dir), ...args],
+      ...['--cluster-secret-file', secretFile(dir, 'cluster-secret'), ...args],
     ],
     environment: {},
     logPath: join(dir, `${port}.log`),
   });
 }
 
-/** Returns the path of the cluster's secret file, generating it on first use with owner-only permissions. */
-function clusterSecretFile(dir: string): string {
-  const path = join(dir, 'cluster-secret');
+/** Returns the path of a secret file, generating it on first use with owner-only permissions. */
+export function secretFile(dir: string, name: string): string {
+  const path = join(dir, name);
   if (!existsSync(path)) {
     mkdirSync(dir, { recursive: true });
     writeFileSync(path, `${randomBytes(SECRET_BYTES).toString('base64url')}\n`, { mode: 0o600 });
