@@ -1,36 +1,11 @@
 /** Runs the tutorial's `console` blocks against the cluster program of `npm start`, and compares their output. */
+
 import { readFileSync, rmSync } from 'node:fs';
 import test from 'ava';
 import { waitUntil } from '../../scripts/harness/processes/wait.js';
 import { basePort, type Launched, launchLine, launchLocalCluster } from './launch.js';
-import { READY_MS, runProgram, temporaryDir } from './processes.js';
-
-const PLACEHOLDER = /<(\w+)>/g;
-
-function parseSteps(page: string): { command: string; expected: string }[] {
-  return [...page.matchAll(/^```console\n(.*?)^```$/gms)]
-    .flatMap(([, block = '']) => block.split(/^\$ /m).slice(1))
-    .map((step) => {
-      const [command = '', ...output] = step.split('\n');
-      return { command, expected: output.join('\n') };
-    });
-}
-
-/** Output must match exactly, except that `<name>` captures a value and a line with only `…` skips lines. */
-function outputPattern(expected: string): RegExp {
-  const source = expected
-    .replace(/[\\^$.*+?()[\]{}|]/g, '\\$&')
-    .replace(PLACEHOLDER, '(?<$1>[\\w-]+)')
-    .replace(/^…\n/gm, '(?:.*\\n)*');
-  return new RegExp(`^${source}$`);
-}
-
-/** Returns what a terminal would show: redis-cli formats its replies unless they go into a pipe. */
-async function terminalOutput(command: string): Promise<string> {
-  const line = command.includes('|') ? command : command.replace(/^redis-cli/, '$& --no-raw');
-  const { output, errorOutput } = await runProgram('sh', ['-c', line]);
-  return (output + errorOutput).replaceAll('\r', '');
-}
+import { READY_MS, temporaryDir } from './processes.js';
+import { outputPattern, PLACEHOLDER, parseSteps, terminalOutput } from './transcript.js';
 
 test('every command in the tutorial prints the output that the page shows', async (t) => {
   const port = await basePort();
