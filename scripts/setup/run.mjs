@@ -11,6 +11,7 @@ const NEED_REDIS_TOOLS = [
   'bench/import-speed',
   'bench/load/main',
   'bench/profile/main',
+  'bench/sites/main',
 ];
 
 const NEED_REDIS_8 = ['verify/compare/main', 'verify/record/main'];

@@ -40,3 +40,13 @@ export function parseStat(text: string, fieldOffset = 0): number | undefined {
   const us = (Number(fields[USER_FIELD + fieldOffset]) + Number(fields[SYSTEM_FIELD + fieldOffset])) * US_PER_TICK;
   return Number.isFinite(us) ? us : undefined;
 }
+
+/** Returns a function that gives the machine's mean number of idle cores since this call. Needs /proc. */
+export function idleCoresMeter(): () => number {
+  const idleUs = (): number => {
+    const [, , , , idle, ioWait] = readFileSync('/proc/stat', 'utf8').split(/\s+/, 6);
+    return (Number(idle) + Number(ioWait)) * US_PER_TICK;
+  };
+  const [startMs, startUs] = [performance.now(), idleUs()];
+  return () => (idleUs() - startUs) / 1000 / (performance.now() - startMs);
+}

@@ -1,0 +1,65 @@
+/** `npm run bench:sites`: measures two linked sites against their targets (server/docs/benchmarks.md). */
+import { mkdtempSync } from 'node:fs';
+import { cpus, tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { orUsage } from '../../harness/processes/command-line.js';
+import { onExit } from '../../harness/processes/on-exit.js';
+import { ROUND_TRIP_MS } from '../../harness/processes/remote-site.js';
+import { removeDir } from '../../harness/processes/remove-dir.js';
+import { calibrate } from './calibration.js';
+import { measureCpu } from './cpu.js';
+import { measureCatchUp, measureLag } from './outage.js';
+import { type MeasurementName, parseOptions, USAGE } from './plan.js';
+import { measureSeeding } from './seeding.js';
+import type { Load } from './set-load.js';
+import { progress, Testbed } from './testbed.js';
+import type { Verdict } from './verdicts.js';
+import { measureVisibility } from './visibility.js';
+
+const PIPELINE_DEPTH = 16;
+
+function measurementsOf(testbed: Testbed): Record<MeasurementName, () => Promise<Verdict>> {
+  const { options } = testbed;
+  const rates = new Map([
+    [1, options.rate],
+    [PIPELINE_DEPTH, options.pipelinedRate],
+  ]);
+  const loaded = async (depth: number, measure: (on: Testbed, load: Load) => Promise<Verdict>): Promise<Verdict> => {
+    const rate = rates.get(depth) ?? (await calibrate(testbed, depth));
+    rates.set(depth, rate);
+    const { outcome, text } = await measure(testbed, { rate, depth, keys: options.keys });
+    return { outcome, text: `at ${rate} SETs/s, ${text}` };
+  };
+  return {
+    cpu: () => loaded(1, measureCpu),
+    'cpu-pipelined': () => loaded(PIPELINE_DEPTH, measureCpu),
+    visibility: () => loaded(1, measureVisibility),
+    'catch-up': () => loaded(1, measureCatchUp),
+    seeding: () => measureSeeding(testbed),
+    lag: () => measureLag(testbed),
+  };
+}
+
+async function main(): Promise<void> {
+  const options = orUsage(parseOptions(process.argv.slice(2)), USAGE);
+  if (options === undefined) return;
+  const testbed = new Testbed(options, mkdtempSync(join(tmpdir(), 'cartwheel-sites-')));
+  onExit(() => {
+    testbed.kill();
+    removeDir(testbed.dir);
+  });
+  console.log(`nodes per site: ${options.launch.nodeCount}, round trip: ${ROUND_TRIP_MS} ms, cores: ${cpus().length}`);
+  const measurements = measurementsOf(testbed);
+  for (const name of options.only) {
+    progress(name);
+    const { outcome, text } = await measurements[name]().catch((error: unknown) => ({
+      outcome: 'FAILED',
+      text: String(error),
+    }));
+    const label = `${outcome.padEnd(9)}${name.padEnd(15)}`;
+    console.log(label + text.replaceAll('\n', `\n${' '.repeat(label.length)}`));
+    if (outcome !== 'met') process.exitCode = 1;
+  }
+}
+
+await main();

@@ -1,0 +1,55 @@
+/** Imports keys into one site, and then seeds the other with them. */
+import { execFile } from 'node:child_process';
+import { join } from 'node:path';
+import { promisify } from 'node:util';
+import { NODE_PROGRAM, nodeFlags } from '../../harness/processes/node-start.js';
+import { freePorts } from '../../harness/processes/ports.js';
+import { RedisServer } from '../../harness/processes/redis-server.js';
+import { sendCommand } from '../../harness/processes/send-command.js';
+import { fillKeys } from '../background/fill.js';
+import { waitForIdle } from '../growth/wait-for-idle.js';
+import { VALUE } from './set-load.js';
+import { progress, type Testbed, waitForKeys } from './testbed.js';
+import { seedingVerdict, type Verdict } from './verdicts.js';
+
+const READY_MS = 60_000;
+const SEEDING_MS = 900_000;
+
+export function measureSeeding(testbed: Testbed): Promise<Verdict> {
+  const { keys } = testbed.options;
+  return testbed.withSites(async (writer, reader, dir) => {
+    const args = [...nodeFlags(), NODE_PROGRAM, 'import', await writeDump(dir, keys), '--port', `${writer.ports[0]}`];
+    const importSeconds = await secondsOf(() => promisify(execFile)(process.execPath, args));
+    progress(`imported in ${importSeconds.toFixed(1)} s`);
+    await waitForKeys(writer, keys);
+    await waitForIdle(writer.nodes);
+    const seedSeconds = await secondsOf(async () => {
+      await reader.linkTo(writer, SEEDING_MS);
+      await waitForKeys(reader, keys);
+    });
+    return seedingVerdict(keys, seedSeconds, importSeconds);
+  });
+}
+
+/** Returns the path of an RDB file that Redis has written. */
+async function writeDump(dir: string, keys: number): Promise<string> {
+  const [port] = await freePorts(1);
+  const redis = RedisServer.launch(port, dir, []);
+  const kill = (): void => redis.kill();
+  process.once('exit', kill);
+  try {
+    await redis.ready(READY_MS);
+    await fillKeys([port], { from: 0, to: keys, keyOf: (index) => `key:${index}`, value: VALUE, inFlight: 256 });
+    await sendCommand(port, 'SAVE');
+    return join(dir, 'dump.rdb');
+  } finally {
+    process.off('exit', kill);
+    kill();
+  }
+}
+
+async function secondsOf(work: () => Promise<unknown>): Promise<number> {
+  const startMs = performance.now();
+  await work();
+  return (performance.now() - startMs) / 1000;
+}
