@@ -63,10 +63,10 @@ export class FieldWriter {
     return this.u32(value.length).raw(value);
   }
 
-  /** Writes the bytes without a length prefix. */
-  raw(value: Uint8Array): this {
-    this.#reserve(value.length);
-    this.#length = copyBytes(value, 0, value.length, this.#bytes, this.#length);
+  /** Writes the first `length` bytes without a length prefix. */
+  raw(value: Uint8Array, length = value.length): this {
+    this.#reserve(length);
+    this.#length = copyBytes(value, 0, length, this.#bytes, this.#length);
     return this;
   }
 

@@ -3,6 +3,7 @@
 import { addTo } from '../bytes/add-to.js';
 import type { Failure } from '../failure.js';
 import type { WriteDependencies } from '../quorum/dependencies.js';
+import { GROUP_ROWS_MAX } from '../quorum/limits.js';
 import { replicate } from '../quorum/replicate.js';
 import { finalRow, type Policy } from '../quorum/row-put.js';
 import type { FinalRow } from '../quorum/write-all.js';
@@ -33,7 +34,11 @@ export class LinkMerges {
     const writes: Written[] = [];
     for (const [partition, part] of byPartition) {
       if (this.#queues.has(partition) || !part.every(isReady)) writes.push(this.#enqueue(partition, part));
-      else for (const row of part) ready.push(row);
+      else {
+        // A longer write would be split at an arbitrary row.
+        if (ready.length + part.length > GROUP_ROWS_MAX) writes.push(this.#write(ready.splice(0)));
+        for (const row of part) ready.push(row);
+      }
     }
     return (await Promise.all([this.#write(ready), ...writes])).find(Boolean);
   }

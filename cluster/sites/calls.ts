@@ -11,6 +11,7 @@ import {
   mapOf,
   maybe,
   NO_FIELDS,
+  restOf,
   TEXT,
   U8,
   U16,
@@ -141,6 +142,7 @@ const REPORT = fieldsOf<NodeReport>({
     fieldsOf<LinkReport>({ sent: U64, received: U64, spread: U64, done: U64, isConnected: FLAG, verifiedAt: U64 }),
   ),
 });
+const REMAINDER: Codec<Buffer> = { write: (to, bytes) => to.raw(bytes), read: (from) => from.upTo(0) };
 const SLOT = where(U16 as Codec<Slot>, (slot) => slot < SLOT_COUNT, 'invalid slot');
 const VERSIONED = where(OBJECT, (object) => highestCounter(object) <= COUNTER_MAX, 'impossible timestamp');
 
@@ -183,7 +185,9 @@ export function siteCalls(partitionCount: number) {
       fieldsOf({ greeting: TEXT, libraries: TEXT, wallMs: U64 }),
     ),
     /** Responds with the refused rows. */
-    merge: call(5, listOf(fieldsOf<FinalRow>({ address, object: VERSIONED })), listOf(address)),
+    merge: call(5, restOf(fieldsOf<FinalRow>({ address, object: VERSIONED })), listOf(address)),
+    /** `merge`, for rows that a `RowBatch` has encoded. */
+    mergeEncoded: call(5, REMAINDER, listOf(address)),
     /** Responds with the root or the leaves of the Merkle tree of a slot range. */
     tree: call(6, fieldsOf({ first: SLOT, last: SLOT, withLeaves: FLAG }), BYTES),
     /** Responds with the rows whose versions differ. */

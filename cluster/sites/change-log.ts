@@ -3,6 +3,7 @@
  * rows wait in a *standby log*, in case the responsible node fails or has missed them.
  */
 
+import { FieldReader, FieldWriter } from '../bytes/byte-fields.js';
 import { type Placement, roleAt } from '../placement/placement.js';
 import { placementOf } from '../quorum/key-placement.js';
 import { Address } from '../ring/address.js';
@@ -10,15 +11,15 @@ import type { NodeId } from '../ring/ring.js';
 import type { Partition } from '../ring/slots.js';
 import type { KeyWritten } from '../storage/replica/record-writer.js';
 import type { SiteId } from '../versioning/site-groups.js';
-import { LOG_ENTRY_BYTES, STANDBY_BYTES_MAX, STANDBY_MARGIN_US } from './limits.js';
+import { STANDBY_BYTES_MAX, STANDBY_MARGIN_US } from './limits.js';
 import type { Sender } from './sender.js';
 import type { SiteNode } from './site-node.js';
 
 interface Segment {
   /** The hybrid time at which the segment was closed. */
-  endedAt: number;
-  bytes: number;
-  readonly rows: Address[];
+  readonly endedAt: number;
+  /** Encoded addresses, which the garbage collector need not trace. */
+  readonly bytes: Buffer;
 }
 
 export class ChangeLog {
@@ -27,63 +28,66 @@ export class ChangeLog {
   suspects: ReadonlySet<NodeId> = new Set();
   /** The writes that were acknowledged before this hybrid time have already been logged. */
   barrier = 0;
-  #open = newSegment();
+  readonly #open = new FieldWriter();
   #closed: Segment[] = [];
   /** Standby entries up to this hybrid time were dropped for lack of memory. */
   #lostUpTo = 0;
 
   constructor(private readonly node: SiteNode) {}
 
-  readonly written: KeyWritten = ({ partition, db, key }, isSameVersion) => {
-    if (isSameVersion || this.node.replica.isMergingFromLink) return;
-    const address = new Address(partition, db, key);
-    if (!this.node.site.isShared(address)) return;
+  readonly written: KeyWritten = (row, isSameVersion) => {
+    const { replica, site } = this.node;
+    if (isSameVersion || replica.isMergingFromLink) return;
+    const { address } = row;
+    if (!site.isShared(address)) return;
     const placement = placementOf(this.node, address);
     // A receiver compares the whole partition once it holds it.
     if (roleAt(placement, placement.ownPosition) === 'receiver') return;
-    if (this.#sends(placement)) for (const sender of this.senders.values()) sender.add(address, this.barrier);
-    else {
-      this.#open.rows.push(address);
-      this.#open.bytes += LOG_ENTRY_BYTES + key.length;
-    }
+    if (this.#sends(placement)) for (const sender of this.senders.values()) sender.written(address, this.barrier);
+    else this.#open.u16(address.partition).u8(address.db).text(address.key);
   };
 
   /** Drops the standby entries from before `sentUpTo`, and the oldest ones beyond the memory limit. */
   trim(sentUpTo: number): void {
-    if (this.#open.rows.length > 0) {
-      this.#open.endedAt = this.node.hybridClock.nowUs();
-      this.#closed.push(this.#open);
-      this.#open = newSegment();
-    }
+    this.#closeSegment();
     this.#closed = this.#closed.filter(({ endedAt }) => endedAt + STANDBY_MARGIN_US >= sentUpTo);
     let excess = this.#closed.reduce(
-      (sum, { bytes }) => sum + bytes,
+      (sum, { bytes }) => sum + bytes.length,
       -Math.min(STANDBY_BYTES_MAX, this.node.options.logBytesMax),
     );
     while (excess > 0) {
       const [{ bytes, endedAt }] = this.#closed.splice(0, 1);
-      excess -= bytes;
+      excess -= bytes.length;
       this.#lostUpTo = endedAt;
     }
   }
 
   /** Sends the standby entries that may not have been sent. Duplicates merge harmlessly. */
   replay(): void {
+    this.#closeSegment();
     for (const sender of this.senders.values()) {
       const { sent } = sender.progress;
       if (this.#lostUpTo > 0 && this.#lostUpTo + STANDBY_MARGIN_US >= sent) {
         for (const partition of heldPartitions(this.node)) sender.markDirty(partition, sent);
       }
-      for (const { endedAt, rows } of [...this.#closed, this.#open]) {
-        if (endedAt + STANDBY_MARGIN_US >= sent) for (const address of rows) sender.add(address, sent);
+      for (const segment of this.#closed) {
+        if (segment.endedAt + STANDBY_MARGIN_US >= sent)
+          for (const address of addressesIn(segment)) sender.add(address, sent);
       }
     }
-    [this.#open, this.#closed, this.#lostUpTo] = [newSegment(), [], 0];
+    [this.#closed, this.#lostUpTo] = [[], 0];
+  }
+
+  #closeSegment(): void {
+    if (this.#open.length === 0) return;
+    this.#closed.push({ endedAt: this.node.hybridClock.nowUs(), bytes: Buffer.from(this.#open.finish()) });
+    this.#open.truncate(0);
   }
 
   /** While a partition moves, nodes may disagree on its primaries, so all of them send. */
   #sends({ isMoving, n, ownPosition, targets }: Placement): boolean {
     if (isMoving) return true;
+    if (this.suspects.size === 0) return ownPosition === 0;
     for (let at = 0; at < ownPosition && at < n; at++) if (!this.suspects.has(targets[at].id)) return false;
     return true;
   }
@@ -95,6 +99,7 @@ export function heldPartitions({ keyspaces, routes }: Pick<SiteNode, 'keyspaces'
   return [...held].sort((a, b) => Number(routes.isFirst(b)) - Number(routes.isFirst(a)));
 }
 
-function newSegment(): Segment {
-  return { endedAt: Number.POSITIVE_INFINITY, bytes: 0, rows: [] };
+function* addressesIn({ bytes }: Segment): Generator<Address, void> {
+  const reader = new FieldReader(bytes);
+  while (!reader.isAtEnd()) yield new Address(reader.u16() as Partition, reader.u8(), reader.text());
 }

@@ -14,7 +14,7 @@ export const LONG_POLL_MS = 200;
 /** How long changes are collected before they are sent. */
 export const SEND_DELAY_MS = 20;
 /** Maximum unacknowledged rows and bytes per node and link. */
-export const WINDOW_ROWS = 4_096;
+export const WINDOW_ROWS = 16_384;
 export const WINDOW_BYTES = 16 * 2 ** 20;
 /** Estimated memory of a change log entry, without its key. */
 export const LOG_ENTRY_BYTES = 128;

@@ -23,7 +23,7 @@ export class Receiver {
     private readonly senders: ReadonlyMap<SiteId, Sender>,
   ) {
     const { calls, rpc } = node;
-    mesh.on(calls.merge, (rows, from) => this.#merge(rows, from));
+    mesh.on(calls.merge, (rows, from) => this.merge(rows, from));
     mesh.on(calls.offer, (versions) => this.#atLeaders(calls.offer, versions));
     rpc.on(calls.merge, async (rows) => ((await merges.merge(rows)) === undefined ? [] : addressesOf(rows)));
     rpc.on(calls.offer, async (versions) => {
@@ -32,7 +32,8 @@ export class Receiver {
     });
   }
 
-  async #merge(rows: readonly FinalRow[], from: SiteId): Promise<readonly Address[]> {
+  /** Resolves to the refused rows. */
+  async merge(rows: readonly FinalRow[], from: SiteId): Promise<readonly Address[]> {
     let left = rows;
     for (let tries = 1; ; tries++) {
       const link = this.senders.get(from);

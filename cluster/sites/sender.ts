@@ -1,20 +1,19 @@
 /**
- * HOT PATH (`add`). Sends this node's share of the changed rows to one site. Unfinished work has a time `since`: it
+ * HOT PATH (`written`). Sends this node's share of the changed rows to one site. Unfinished work has a time `since`: it
  * concerns no write that was acknowledged earlier.
  */
 
 import { chunksOf } from '../bytes/chunks.js';
-import { copyOf } from '../bytes/short-bytes.js';
-import { GROUP_BYTES_MAX, GROUP_ROWS_MAX } from '../quorum/limits.js';
-import type { FinalRow } from '../quorum/write-all.js';
+import { decode } from '../bytes/codecs.js';
+import { GROUP_ROWS_MAX } from '../quorum/limits.js';
 import type { Address } from '../ring/address.js';
 import type { Partition } from '../ring/slots.js';
 import { whenKnown } from '../storage/replica/when-known.js';
-import { objectLength } from '../versioning/encoded.js';
 import type { SiteId } from '../versioning/site-groups.js';
 import { LOG_ENTRY_BYTES, SEND_DELAY_MS, WINDOW_BYTES, WINDOW_ROWS } from './limits.js';
 import type { Mesh } from './mesh.js';
-import { asLinkError, LinkError } from './rpc.js';
+import { RowBatch } from './row-batch.js';
+import { asLinkError } from './rpc.js';
 import type { SiteNode } from './site-node.js';
 import type { LinkProgress } from './site-state.js';
 
@@ -24,22 +23,12 @@ interface Backlog {
   readonly rows: Map<string, Address>;
 }
 
-interface OutgoingBatch {
-  since: number;
-  bytes: number;
-  readonly rows: FinalRow[];
-}
-
 export interface SenderStats {
   logBytes: number;
   rowsSent: number;
   bytesSent: number;
   rowsRefused: number;
   rowsReceived: number;
-}
-
-export function rowBytes({ address, object }: FinalRow): number {
-  return address.key.length + object.length;
 }
 
 export class Sender {
@@ -54,7 +43,10 @@ export class Sender {
   /** How far the other site's wall clock is ahead, at least. */
   skewMs: number | undefined;
   readonly #backlogs = new Map<Partition, Backlog>();
-  readonly #inFlight = new Set<OutgoingBatch>();
+  readonly #inFlight = new Set<RowBatch>();
+  /** The rows written since the last flush. While the link keeps up, they never enter a backlog. */
+  #recent: Address[] = [];
+  #recentSince = Number.POSITIVE_INFINITY;
   #isLoading = false;
   #isScheduled = false;
 
@@ -70,13 +62,19 @@ export class Sender {
 
   /** This node has sent its share of the writes before the returned hybrid time. */
   doneUpTo(): number {
-    let done = this.markedUpTo;
+    let done = Math.min(this.markedUpTo, this.#recentSince);
     for (const work of [this.#backlogs.values(), this.#inFlight, this.dirty.values()]) {
       for (const { since } of work) done = Math.min(done, since);
     }
     return done;
   }
 
+  written(address: Address, since: number): void {
+    if (since < this.#recentSince) this.#recentSince = since;
+    if (this.#recent.push(address) === 1) this.schedule();
+  }
+
+  /** Adds a row to the backlog of its partition. */
   add(address: Address, since: number): void {
     const { key, name, partition } = address;
     const backlog = this.#backlogs.get(partition) ?? { since, rows: new Map() };
@@ -98,7 +96,7 @@ export class Sender {
   }
 
   schedule(): void {
-    if (this.#isScheduled || this.#backlogs.size === 0) return;
+    if (this.#isScheduled || this.#backlogs.size + this.#recent.length === 0) return;
     this.#isScheduled = true;
     this.node.world.timers.after(SEND_DELAY_MS, () => {
       this.#isScheduled = false;
@@ -106,34 +104,47 @@ export class Sender {
     });
   }
 
-  /** Encodes the rows during the call, and resolves to those that were refused. Rejects with `LinkError`. */
-  async send(rows: readonly FinalRow[]): Promise<readonly Address[]> {
-    const refused = await this.mesh.call(this.site, this.node.calls.merge, rows);
-    this.stats.rowsSent += rows.length;
+  /** A refused row makes its partition dirty, and does not hold up later rows. Rejects with `LinkError`. */
+  async send({ bytes, count, since }: RowBatch): Promise<void> {
+    const refused = await this.mesh.call(this.site, this.node.calls.mergeEncoded, bytes);
+    this.stats.rowsSent += count;
     this.stats.rowsRefused += refused.length;
-    for (const row of rows) this.stats.bytesSent += rowBytes(row);
-    return refused;
+    this.stats.bytesSent += bytes.length;
+    for (const { partition } of refused) this.markDirty(partition, since);
   }
 
   #flush(): void {
-    if (this.isStopped || !this.mesh.reaches(this.site)) return;
-    let batch: OutgoingBatch | undefined;
+    if (this.isStopped) return;
+    const isUp = this.mesh.reaches(this.site);
+    const [recent, since] = [this.#recent, this.#recentSince];
+    [this.#recent, this.#recentSince] = [[], Number.POSITIVE_INFINITY];
+    if (isUp && this.#backlogs.size === 0 && this.#sendAtOnce(recent, since)) return;
+    for (const address of recent) this.add(address, since);
+    if (isUp) this.#sendBacklogs();
+  }
+
+  /** Returns false, and sends nothing, unless all rows are in memory and fit one batch. */
+  #sendAtOnce(addresses: readonly Address[], since: number): boolean {
+    if (addresses.length > WINDOW_ROWS || this.#isWindowFull()) return false;
+    const batch = new RowBatch(since, addresses.length);
+    const names = new Set<string>();
+    for (const address of addresses) {
+      if (names.size === names.add(address.name).size) continue;
+      const record = this.node.replica.peek(address);
+      if (record === undefined || (record !== null && !batch.add(address, record))) return false;
+    }
+    if (batch.count > 0) void this.#transmit(batch);
+    return true;
+  }
+
+  #sendBacklogs(): void {
+    let batch: RowBatch | undefined;
     for (const [partition, backlog] of [...this.#backlogs]) {
       if (this.#isWindowFull()) break;
       const part = this.#take(partition, backlog);
-      if (part === undefined) continue;
-      if (
-        batch !== undefined &&
-        batch.rows.length + part.rows.length <= GROUP_ROWS_MAX &&
-        batch.bytes + part.bytes <= GROUP_BYTES_MAX
-      ) {
-        batch.rows.push(...part.rows);
-        batch.bytes += part.bytes;
-        batch.since = Math.min(batch.since, part.since);
-      } else {
-        if (batch !== undefined) void this.#transmit(batch);
-        batch = part;
-      }
+      if (part === undefined || batch?.append(part)) continue;
+      if (batch !== undefined) void this.#transmit(batch);
+      batch = part;
     }
     if (batch !== undefined) void this.#transmit(batch);
     this.schedule();
@@ -141,25 +152,19 @@ export class Sender {
 
   #isWindowFull(): boolean {
     let [rows, bytes] = [0, 0];
-    for (const batch of this.#inFlight) [rows, bytes] = [rows + batch.rows.length, bytes + batch.bytes];
+    for (const batch of this.#inFlight) [rows, bytes] = [rows + batch.count, bytes + batch.byteLength];
     return rows >= WINDOW_ROWS || bytes >= WINDOW_BYTES;
   }
 
   /** Reads a partition's changed rows in one step, so that commits stay together. Returns undefined if some must be loaded. */
-  #take(partition: Partition, backlog: Backlog): OutgoingBatch | undefined {
+  #take(partition: Partition, backlog: Backlog): RowBatch | undefined {
     const [addresses] = chunksOf(backlog.rows.values(), GROUP_ROWS_MAX);
-    const part: OutgoingBatch = { since: backlog.since, bytes: 0, rows: [] };
+    const part = new RowBatch(backlog.since, addresses.length);
     let count = 0;
     for (const address of addresses) {
       const record = this.node.replica.peek(address);
       if (record === undefined) return this.#load(partition, backlog, addresses);
-      // The cache may reuse the record's memory while later rows are read.
-      const row = record && { address, object: copyOf(record, 0, objectLength(record)) };
-      if (row !== null) {
-        if (part.bytes > 0 && part.bytes + rowBytes(row) > GROUP_BYTES_MAX) break;
-        part.rows.push(row);
-        part.bytes += rowBytes(row);
-      }
+      if (record !== null && !part.add(address, record)) break;
       count++;
     }
     this.#remove(partition, backlog, addresses.slice(0, count));
@@ -189,11 +194,11 @@ export class Sender {
     if (backlog.rows.size > 0) this.#backlogs.set(partition, backlog);
   }
 
-  async #transmit(batch: OutgoingBatch): Promise<void> {
+  async #transmit(batch: RowBatch): Promise<void> {
     this.#inFlight.add(batch);
-    const refused = await this.send(batch.rows).catch(asLinkError);
+    const error = await this.send(batch).catch(asLinkError);
     this.#inFlight.delete(batch);
-    if (refused instanceof LinkError) for (const { address } of batch.rows) this.add(address, batch.since);
-    else for (const { partition } of refused) this.markDirty(partition, batch.since);
+    if (error === undefined) return;
+    for (const { address } of decode(this.node.calls.merge.request, batch.bytes)) this.add(address, batch.since);
   }
 }

@@ -15,8 +15,9 @@ import { RateLimitedLog } from '../wire/rate-limited-log.js';
 import { heldPartitions } from './change-log.js';
 import { EXCHANGE_PERIOD_MS, EXCHANGE_RETRY_MS, EXCHANGED_PARTITIONS_MAX } from './limits.js';
 import type { Mesh } from './mesh.js';
+import { RowBatch } from './row-batch.js';
 import { asLinkError, LinkError } from './rpc.js';
-import { rowBytes, type Sender } from './sender.js';
+import type { Sender } from './sender.js';
 import type { SiteNode } from './site-node.js';
 import type { SiteTrees } from './site-trees.js';
 
@@ -89,11 +90,13 @@ export class SiteExchange {
     this.#comparedAt.set(partition, at);
   }
 
-  /** A refused row makes its partition dirty again, and does not hold up later rows. */
   async #send(rows: readonly FinalRow[]): Promise<void> {
     const { sender } = this;
-    for (const chunk of chunksByBytes(rows, rowBytes, GROUP_BYTES_MAX, GROUP_ROWS_MAX)) {
-      for (const { partition } of await sender.send(chunk)) sender.markDirty(partition, sender.progress.sent);
+    for (let at = 0; at < rows.length; ) {
+      const end = Math.min(rows.length, at + GROUP_ROWS_MAX);
+      const batch = new RowBatch(sender.progress.sent, end - at);
+      while (at < end && batch.add(rows[at].address, rows[at].object)) at++;
+      await sender.send(batch);
     }
   }
 

@@ -62,7 +62,11 @@ export type WrittenRow = KeyCursor & { readonly fingerprint: number };
  * `isSameVersion` is true if there was no new write, only the removal of an expired value. `record` is valid only
  * during the call.
  */
-export type KeyWritten = (row: WrittenRow & RowCursor, isSameVersion: boolean, record: Buffer) => void;
+export type KeyWritten = (
+  row: WrittenRow & RowCursor & { readonly address: Address },
+  isSameVersion: boolean,
+  record: Buffer,
+) => void;
 
 export interface WriterDependencies {
   readonly clock: Clock;
@@ -200,7 +204,7 @@ export class RecordWriter {
     if (object === undefined || object === replaced || this.#watermarks.isFlushed(db, object)) return undefined;
     const record = Buffer.allocUnsafe(objectLength(object) + RECORD_TRAILER_BYTES);
     this.#fill(record, replaced, object);
-    const row = { partition, db, key, keyHash: 0, fingerprint: versionFingerprint(record) | 0 };
+    const row = { address, partition, db, key, keyHash: 0, fingerprint: versionFingerprint(record) | 0 };
     const fingerprint = replaced === undefined ? 0 : versionFingerprint(replaced) | 0;
     const bytes = ENTRY_OVERHEAD_BYTES + key.length + record.length;
     this.#observer.changed(row, fingerprint, row.fingerprint);

@@ -6,7 +6,7 @@ import type { Failure } from '../../../cluster/failure.js';
 import type { ClusterNode } from '../../../cluster/node.js';
 import type { Address } from '../../../cluster/ring/address.js';
 import type { Partition } from '../../../cluster/ring/slots.js';
-import { Sender } from '../../../cluster/sites/sender.js';
+import { Receiver } from '../../../cluster/sites/receiver.js';
 import type { Sites } from '../../../cluster/sites/sites.js';
 import { joinBytes, versionFingerprint, withoutTrailer } from '../../../cluster/versioning/encoded.js';
 import { byMode } from '../../run-mode.js';
@@ -131,16 +131,17 @@ export function rowsSent(...sites: readonly Scenario[]): number {
 
 /** Until the returned function is called, links refuse the matching rows and deliver the others. */
 export function holdBack(matches: (address: Address) => boolean): () => void {
-  const original = Sender.prototype.send;
-  Sender.prototype.send = async function (rows) {
+  const original = Receiver.prototype.merge;
+  Receiver.prototype.merge = async function (rows, from) {
     const refused = await original.call(
       this,
       rows.filter(({ address }) => !matches(address)),
+      from,
     );
     return [...refused, ...rows.map(({ address }) => address).filter(matches)];
   };
   return () => {
-    Sender.prototype.send = original;
+    Receiver.prototype.merge = original;
   };
 }
 

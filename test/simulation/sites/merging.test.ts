@@ -216,7 +216,10 @@ testHistories({
       await send(b, 'xgroup stream create group 0 mkstream');
       await caughtUp(a, b);
       await expectAt([a, b], 'xlen stream', ':0');
-      await a.advance(1.25 - (a.nowMs % 1));
+      await a.until(
+        'both clocks to show the same millisecond',
+        () => nodeOf(a).clock.nowMs() === nodeOf(b).clock.nowMs(),
+      );
       for (const site of [a, b]) site.command(site.node(1), 'xadd', 'stream', '*', 'host', site.node(1).host);
       assert.match(await send(b, READ_GROUP), /host n1.b$/);
       await converge(a, b);

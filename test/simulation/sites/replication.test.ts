@@ -1,8 +1,10 @@
 /** Histories of the change log, the exchange and the reported lag. */
+
 import assert from 'node:assert/strict';
 import { SiteView } from '../../../cluster/quorum/site-view.js';
 import { ChangeLog } from '../../../cluster/sites/change-log.js';
 import { EXCHANGE_PERIOD_MS } from '../../../cluster/sites/limits.js';
+import { Receiver } from '../../../cluster/sites/receiver.js';
 import { Reports } from '../../../cluster/sites/reports.js';
 import { Sender } from '../../../cluster/sites/sender.js';
 import { byMode } from '../../run-mode.js';
@@ -243,10 +245,10 @@ testHistories({
       await converge(a, b);
     },
     mutations: {
-      'the rows of a batch are sent one by one': (t) => {
-        const original = Sender.prototype.send;
-        stubMethod(t, Sender.prototype, 'send', async function (this: Sender, rows) {
-          for (const row of rows) await original.call(this, [row]);
+      'the rows of a batch are merged one by one': (t) => {
+        const original = Receiver.prototype.merge;
+        stubMethod(t, Receiver.prototype, 'merge', async function (this: Receiver, rows, from) {
+          for (const row of rows) await original.call(this, [row], from);
           return [];
         });
       },

@@ -1,0 +1,48 @@
+/** HOT PATH. The request of a `merge` call. Rows are encoded straight from the cache, which may reuse their memory afterwards. */
+
+import { FieldWriter } from '../bytes/byte-fields.js';
+import { GROUP_BYTES_MAX, GROUP_ROWS_MAX } from '../quorum/limits.js';
+import type { KeyCursor } from '../ring/address.js';
+import type { ObjectBytes } from '../versioning/codec.js';
+import { objectLength } from '../versioning/encoded.js';
+
+const USUAL_ROW_BYTES = 192;
+
+export class RowBatch {
+  count = 0;
+  readonly #writer: FieldWriter;
+
+  /** The batch concerns no write that was acknowledged before the hybrid time `since`. */
+  constructor(
+    public since: number,
+    expectedRows: number,
+  ) {
+    this.#writer = new FieldWriter(expectedRows * USUAL_ROW_BYTES);
+  }
+
+  get byteLength(): number {
+    return this.#writer.length;
+  }
+
+  get bytes(): Buffer {
+    return this.#writer.finish();
+  }
+
+  /** Returns false if the row does not fit. The first row always does. */
+  add({ db, key }: KeyCursor, record: ObjectBytes): boolean {
+    const length = objectLength(record);
+    if (this.count > 0 && this.byteLength + key.length + length > GROUP_BYTES_MAX) return false;
+    this.#writer.u8(db).text(key).u32(length).raw(record, length);
+    this.count++;
+    return true;
+  }
+
+  /** Returns false if the other batch does not fit. */
+  append(other: RowBatch): boolean {
+    if (this.count + other.count > GROUP_ROWS_MAX || this.byteLength + other.byteLength > GROUP_BYTES_MAX) return false;
+    this.#writer.raw(other.bytes);
+    this.count += other.count;
+    this.since = Math.min(this.since, other.since);
+    return true;
+  }
+}
