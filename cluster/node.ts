@@ -15,7 +15,7 @@ import { STARTUP_TIMEOUT_MS } from './membership/clocks/limits.js';
 import type { WallClock } from './membership/clocks/wall-clock.js';
 import { GossipMembership } from './membership/gossip-membership.js';
 import { gossipLinks } from './membership/links.js';
-import { isElastic, type Membership } from './membership/membership.js';
+import type { Membership } from './membership/membership.js';
 import { loadQueryHandler, PeerLoads } from './membership/peer-loads.js';
 import { Peers } from './membership/peers.js';
 import { type NodeOptions, wireOf } from './options.js';
@@ -30,30 +30,22 @@ import { CLAIM } from './quorum/eligibility/limits.js';
 import { queryOrRelay, serveOnBehalf, serveRelay } from './quorum/eligibility/relay.js';
 import { HedgeQueue } from './quorum/hedge.js';
 import { placementOf } from './quorum/key-placement.js';
-import { serveSameVersions } from './quorum/same-versions.js';
 import { SiteView } from './quorum/site-view.js';
 import { WritesInFlight } from './quorum/writes-in-flight.js';
-import { AntiEntropy } from './repair/anti-entropy/anti-entropy.js';
+import type { AntiEntropy } from './repair/anti-entropy/anti-entropy.js';
 import { CatchUp } from './repair/anti-entropy/catch-up.js';
 import type { HandoffNode } from './repair/handoff/handoff-node.js';
 import { HintedHandoff } from './repair/handoff/hinted-handoff.js';
-import { OrphanSweep } from './repair/handoff/orphan-sweep.js';
-import { servePull } from './repair/pull.js';
 import type { TransferProgress } from './repair/rebalance/progress.js';
-import { Rebalancer } from './repair/rebalance/rebalancer.js';
+import type { Rebalancer } from './repair/rebalance/rebalancer.js';
 import { DiskHeartbeat } from './repair/tombstones/disk-heartbeat.js';
 import { EarlyReaper } from './repair/tombstones/early-reaper.js';
 import { ElementSweep } from './repair/tombstones/element-sweep.js';
 import { ExpiryNotifier } from './repair/tombstones/expiry-notifier.js';
 import { ExpirySweep } from './repair/tombstones/expiry-sweep.js';
-import { LocalReaping } from './repair/tombstones/local-reaping.js';
-import { serveNodeState } from './repair/tombstones/node-state.js';
-import { PartitionValidator } from './repair/tombstones/partition-validator.js';
-import { ReapTimes } from './repair/tombstones/reap-times.js';
-import { reapingAgeMs } from './repair/tombstones/reapable.js';
-import { ReapingRounds } from './repair/tombstones/reaping-rounds.js';
-import { areLinksStable } from './repair/tombstones/stable-links.js';
-import { TombstoneReaper } from './repair/tombstones/tombstone-reaper.js';
+import type { PartitionValidator } from './repair/tombstones/partition-validator.js';
+import type { TombstoneReaper } from './repair/tombstones/tombstone-reaper.js';
+import { RepairServices } from './repair-services.js';
 import { Databases } from './replicated-config/databases/databases.js';
 import { FlushSweep } from './replicated-config/databases/flush-sweep.js';
 import { LocalConfig } from './replicated-config/local-config.js';
@@ -394,64 +386,25 @@ export class ClusterNode {
       strictness,
     });
     this.gaps = new Backfill(core.routing, this.#throttle, world.latencies.recorder('coordinator copy'));
-    const { tombstoneGraceMs, clockDriftMaxMs } = options;
-    const ageMs = reapingAgeMs(tombstoneGraceMs, clockDriftMaxMs);
-    const reapTimes = new ReapTimes(store, hybridClock, tombstoneGraceMs);
-    const sync = sharedSync(store, () => world.clock.nowMs());
-    this.#replicaFsync = new ReplicaFsync(this.replica, sync);
-    const local = new LocalReaping(
-      world.clock.confirmed,
-      hybridClock,
-      this.replica,
-      routes,
-      keyspaces,
-      this.counters,
-      reapTimes,
-      ageMs,
-      {
-        areLinksStable: () => areLinksStable(this.peers.values()),
-        isHandingOff: (address) => orphanSweep.isHandingOff(address),
-        sync,
-      },
-    );
     const { replica } = this;
-    const rounds = new ReapingRounds(routes, keyspaces, local);
+    const sync = sharedSync(store, () => world.clock.nowMs());
+    this.#replicaFsync = new ReplicaFsync(replica, sync);
     this.evictor = new Evictor(
       { ...quorum, databases, strict: this.strict, openSession: () => core.openSession() },
       options.evictionPolicy,
     );
-    this.reaper = new TombstoneReaper(
-      { world, hybridClock, replica, routes, keyspaces, throttle: this.#throttle, rounds, site },
-      tombstoneGraceMs,
-      ageMs,
-    );
-    this.antiEntropy = new AntiEntropy({ ...handoff, world, forest }, options.exchangePeriodMs);
-    this.validator = new PartitionValidator(
-      {
-        world,
-        hybridClock,
-        store,
-        heldBack,
-        identity,
-        replica,
-        routes,
-        keyspaces,
-        throttle: this.#throttle,
-        reapTimes,
-      },
-      tombstoneGraceMs,
-    );
-    const { retireAfterMs } = options;
-    const { votesOn } = this.strict;
-    const isReadyFor = (partition: Partition): boolean => core.large.preloader.isReadyFor(partition);
-    this.rebalancer = isElastic(membership)
-      ? new Rebalancer({ ...handoff, world, forest, membership, votesOn, isReadyFor }, this.hints, {
-          retireAfterMs,
-          graceMs: tombstoneGraceMs,
-          beforeTakeover: (partition) => reapTimes.record(partition),
-        })
-      : undefined;
-    const orphanSweep = new OrphanSweep(handoff, this.hints, tombstoneGraceMs, this.rebalancer?.isCleaningUp);
+    const repair = new RepairServices(startup, options, handoff, {
+      hints: this.hints,
+      site,
+      sync,
+      votesOn: this.strict.votesOn,
+      isReadyFor: (partition) => core.large.preloader.isReadyFor(partition),
+    });
+    const { orphanSweep, rounds } = repair;
+    this.reaper = repair.reaper;
+    this.antiEntropy = repair.antiEntropy;
+    this.validator = repair.validator;
+    this.rebalancer = repair.rebalancer;
     const sweepParts = { world, replica, throttle: this.#throttle, counters: this.counters, partitionCount };
     this.flushSweep = new FlushSweep(sweepParts, databases);
     this.leadership = new Leadership(world, routes, keyspaces.of('').n);
@@ -471,7 +424,7 @@ export class ClusterNode {
           queries: this.queries,
           throttle: this.#throttle,
           merges: new LinkMerges(quorum, core.routing.table),
-          reaping: local,
+          reaping: repair.localReaping,
           strict: this.strict,
           libraries: this.libraries,
           pubSub: this.pubSub,
@@ -507,7 +460,7 @@ export class ClusterNode {
         writersMin: Math.min(...keyspaces.rows().flatMap(({ w }) => (w > 1 ? w : []))),
         compare: (peer) => this.antiEntropy.compareAll(peer),
       }),
-      new DiskHeartbeat(world.timers, identity, tombstoneGraceMs),
+      new DiskHeartbeat(world.timers, identity, options.tombstoneGraceMs),
       new StampRounds(world, this.peers, forwarding),
       ...(this.rebalancer === undefined ? [] : [this.rebalancer]),
       ...(gossip
@@ -524,11 +477,7 @@ export class ClusterNode {
     const { queries } = this;
     queries.on(QUERY_KIND.scan, scanResponder.answer);
     if (gossip) queries.on(QUERY_KIND.gossip, gossip.respond);
-    queries.on(QUERY_KIND.reap, local.answer);
     queries.on(QUERY_KIND.makeSafe, this.#replicaFsync.answer);
-    queries.on(QUERY_KIND.nodeState, serveNodeState(partitionCount, this.validator.stateOf));
-    queries.on(QUERY_KIND.pull, servePull(replica, keyspaces, partitionCount, this.rebalancer?.pageSent));
-    queries.on(QUERY_KIND.sameVersions, serveSameVersions(replica, partitionCount));
     this.#expiredKeys = new ExpiryNotifier(world, this.peers, routes, keyspaces, membership.self.id);
     queries.on(QUERY_KIND.expired, this.#expiredKeys.answer);
     queries.on(QUERY_KIND.leaders, this.#leaders.answer);
@@ -571,7 +520,7 @@ export class ClusterNode {
       QUERY_KIND.load,
       loadQueryHandler(() => this.#throttle.load()),
     );
-    this.antiEntropy.registerQueries(queries);
+    repair.registerQueries(queries);
     const requests = core.serve(queries);
     this.#service = new PeerService(world, wire, requests, (id) => this.peers.get(id)?.dialSoon());
   }

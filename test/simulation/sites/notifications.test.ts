@@ -65,7 +65,7 @@ testHistories({
         await send(a, 'rpush list job');
         await a.advance(1_000);
         const snapshot = (await b.waitFor(
-          new Promise((resolve) => runProgram(session, (keys) => snapshotKey(server, keys, address), resolve)),
+          new Promise<unknown>((resolve) => runProgram(session, (keys) => snapshotKey(server, keys, address), resolve)),
         )) as KeySnapshot;
         await b.waitFor(
           node.tracking.begin({ written: (key) => events.add(`invalidated ${key}`), allWritten: () => undefined }),
