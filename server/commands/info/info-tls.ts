@@ -9,9 +9,14 @@ const MS_PER_S = 1000;
 
 function tlsFields(server: Server): InfoField[] {
   const { security, config, clock } = server;
-  const { clients, peers } = security.certificates;
+  const { clients, peers, links } = security.certificates;
   const nowMs = clock.nowMs();
   const secureClients = [...server.clients].filter((client) => client.isSecure).length;
+  const linkFields: InfoField[] = [
+    ['tls_link_handshakes', security.links.admitted],
+    ['tls_link_handshakes_failed', security.links.refused],
+    ['tls_link_handshakes_pending', security.links.pending],
+  ];
   return [
     ['tls_port', config.tlsPort],
     ['tls_cluster', config.tlsCluster],
@@ -28,6 +33,8 @@ function tlsFields(server: Server): InfoField[] {
     ['tls_reloads_failed', security.failedReloads],
     ...certificateFields('tls_certificate', clients, nowMs),
     ...certificateFields('tls_cluster_certificate', peers, nowMs),
+    ...certificateFields('tls_link_certificate', links, nowMs),
+    ...(links === undefined ? [] : linkFields),
   ];
 }
 

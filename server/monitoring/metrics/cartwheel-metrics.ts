@@ -158,10 +158,12 @@ const TLS: readonly MetricRow[] = [
   ...metricBy('link', 'tls_certificate_expiry_timestamp_seconds', 'When the certificate expires, in UNIX time.', {
     clients: 'tls_certificate_not_after',
     cluster: 'tls_cluster_certificate_not_after',
+    sites: 'tls_link_certificate_not_after',
   }),
   ...metricBy('link', 'tls_handshakes_failed_total', 'Handshakes that failed.', {
     clients: 'tls_handshakes_failed',
     cluster: 'tls_cluster_handshakes_failed',
+    sites: 'tls_link_handshakes_failed',
   }),
   metric('tls_reloads_failed_total', 'tls_reloads_failed', 'Failed reloads of changed TLS files.'),
 ];

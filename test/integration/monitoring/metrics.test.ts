@@ -107,7 +107,9 @@ test.serial('every Cartwheel metric maps to an existing INFO field', async (t) =
   await until('cartwheel_disk_free_bytes', (bytes) => bytes > 0);
   const { values } = await scrape();
   const names = [...values.keys()].map(nameOf);
-  const rows = CARTWHEEL_ROWS.flatMap((row): readonly { name: string }[] => ('values' in row ? row.values : [row]));
+  const rows = CARTWHEEL_ROWS.flatMap((row): readonly { name: string; field?: string }[] =>
+    'values' in row ? row.values : [row],
+  ).filter(({ field }) => !field?.startsWith('tls_link_'));
   for (const { name } of rows.filter((row) => !row.name.includes('certificate'))) {
     const count = (all: readonly string[]) => all.filter((other) => other === name).length;
     t.true(count(names) >= count(rows.map((row) => row.name)), name);
@@ -154,6 +156,11 @@ test.serial('the INFO permission is enough for all Cartwheel metrics, and a user
   await t.throwsAsync(scrape({ user: 'stranger', password: 'secret' }), { message: /^NOPERM/ });
 });
 
+test.serial('a cluster without links exports no site metrics', async (t) => {
+  t.is(await infoField(port, 'sites', 'site_links'), '0');
+  t.notRegex(await scrapeText(), /cartwheel_site|link="sites"/);
+});
+
 test.serial('a read of siblings is counted', async (t) => {
   await sendCommand(port, 'SET', 'cart:1', 'milk');
   await sendCommand(port, 'SET', 'cart:1', 'eggs');
@@ -181,9 +188,12 @@ test.serial('a node exports the expiry time of its certificate', async (t) => {
   const authority = await TestAuthority.make();
   t.teardown(() => authority.close());
   const files = await authority.issue('node', { days: 10 });
-  await cluster.restart(0, tlsArgs(Number(await freePorts(1)), authority, files));
+  await cluster.restart(0, [...tlsArgs(Number(await freePorts(1)), authority, files), '--tls-link', 'yes']);
   const endS = Date.parse(new X509Certificate(readFileSync(files.cert)).validTo) / 1000;
-  t.is((await scrape()).values.get('cartwheel_tls_certificate_expiry_timestamp_seconds{link="clients"}'), endS);
+  const { values } = await scrape();
+  for (const link of ['clients', 'sites'])
+    t.is(values.get(`cartwheel_tls_certificate_expiry_timestamp_seconds{link="${link}"}`), endS);
+  t.is(values.get('cartwheel_tls_handshakes_failed_total{link="sites"}'), 0);
 });
 
 test.serial('a cluster that follows a Redis has the metrics of a replica', async (t) => {
