@@ -37,7 +37,7 @@ const HOME_COLUMNS: readonly Column<HomeStatus>[] = [
     title: 'home',
     cell: ({ site, isMoving }) => (
       <>
-        {site} {isMoving && <span class="tag poor held">moving: writes are refused</span>}
+        {site} {isMoving && <div class="warn held">moving: writes are refused</div>}
       </>
     ),
   },
