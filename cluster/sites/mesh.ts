@@ -102,6 +102,10 @@ export class Mesh {
     const connection = await this.#open(address);
     if (connection.error !== undefined) throw new LinkError(dialErrorText(connection, address));
     const { name, addresses = [] } = connection.listener ?? {};
+    if (name === this.node.options.name) {
+      connection.close('done');
+      throw new LinkError(`a site is already named ${name}: give another site's address, or change site-name`);
+    }
     const advertised = addresses.find((each) => addressText(each) !== addressText(address));
     if (advertised === undefined) return connection;
     const probe = await this.#open(advertised);

@@ -20,6 +20,7 @@ test('a wrong address or secret is explained, and a secret is rotated without a 
   const proxy = await FaultyProxy.start(fra.linkPort);
   t.teardown(() => proxy.close());
   await t.throwsAsync(addLink(nyc, closed), { message: /cannot connect to .*ECONNREFUSED/ });
+  await t.throwsAsync(addLink(fra, fra.linkPort), { message: /give another site's address/ });
   for (const port of [fra.port, peerPort])
     await t.throwsAsync(addLink(nyc, port), { message: /not (be )?a link port/ });
   writeFileSync(nyc.secretFile, NEXT_SECRET);
