@@ -12,10 +12,14 @@ export function evictionPolicy({ maxmemory, maxmemoryPolicy }: Config): Config['
  *
  * Like a Redis replica, a cluster that replicates from another server evicts nothing: a later `INCR` or `APPEND` from
  * the source would recreate an evicted key with a wrong value. Data that does not fit in memory stays on disk until
- * replication ends.
+ * replication ends. A linked site evicts nothing either, even at a node that has joined it with an evicting policy.
  */
-export function configureEviction({ evictor, replica }: ClusterNode, config: Config, isFollowing: boolean): void {
-  evictor.policy = isFollowing ? 'noeviction' : evictionPolicy(config);
+export function configureEviction(
+  { evictor, replica, sites }: ClusterNode,
+  config: Config,
+  isFollowing: boolean,
+): void {
+  evictor.policy = isFollowing || sites?.isLinked ? 'noeviction' : evictionPolicy(config);
   replica.space.isLfu = isLfuPolicy(config);
 }
 

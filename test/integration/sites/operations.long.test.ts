@@ -16,30 +16,38 @@ import { addLink, cartwheel, launchNode, startSite, untilLink } from './site-fix
 const KEYS = Array.from({ length: 100 }, (_, at) => `key:${at}`);
 const WAIT = ['DYNAMO', 'WAITSITES', '1', '0'] as const;
 
-test.serial('a node without link options joins a linked site, relays its writes and respects homes', async (t) => {
-  const fra = await startSite(t, 'fra');
-  const cluster = await TestCluster.start({
-    nodeCount: 2,
-    args: ['--partitions', '32', '--transfer-settle-ms', '1s'],
-    argsOf: () => ['--site-name', 'nyc', '--link-secret-file', fra.secretFile],
-  });
-  t.teardown(() => cluster.close());
-  await addLink(cluster.node(0), fra.linkPort);
-  await untilLink(fra, /^live/);
-  await sendCommand(fra.port, 'DYNAMO', 'LINK', 'HOME', 'jobs:', 'fra');
-  const joined = await cluster.join();
-  await untilLink(joined, /^live/);
-  await waitUntil('the node has its partitions', READY_MS, async () => {
-    const { code, output } = await cartwheel(joined, 'status');
-    return code === 0 || output;
-  });
-  const clients = [connect(t, joined.port), connect(t, fra.port)];
-  await t.throwsAsync(clients[0].lpop('jobs:mail'), { message: /^READONLY/ });
-  await Promise.all(clients.flatMap((client) => [...KEYS.map((key) => client.incr(key)), client.call(...WAIT)]));
-  for (const client of clients) t.deepEqual(new Set(await client.mget(KEYS)), new Set(['2']));
-  t.regex((await cartwheel(joined, 'link', 'home', 'jobs:', 'nyc')).output, /written at site nyc/);
-  t.is(await clients[0].lpush('jobs:mail', 'x'), 1);
-});
+test.serial(
+  'a node without link options joins a linked site, relays its writes, respects homes and evicts nothing',
+  async (t) => {
+    const fra = await startSite(t, 'fra');
+    const cluster = await TestCluster.start({
+      nodeCount: 2,
+      args: ['--partitions', '32', '--transfer-settle-ms', '1s'],
+      argsOf: () => ['--site-name', 'nyc', '--link-secret-file', fra.secretFile],
+    });
+    t.teardown(() => cluster.close());
+    await addLink(cluster.node(0), fra.linkPort);
+    await untilLink(fra, /^live/);
+    await sendCommand(fra.port, 'DYNAMO', 'LINK', 'HOME', 'jobs:', 'fra');
+    const joined = await cluster.join(['--maxmemory', '8mb', '--maxmemory-policy', 'allkeys-lru']);
+    await untilLink(joined, /^live/);
+    await waitUntil('the node has its partitions', READY_MS, async () => {
+      const { code, output } = await cartwheel(joined, 'status');
+      return code === 0 || output;
+    });
+    const clients = [connect(t, joined.port), connect(t, fra.port)];
+    await t.throwsAsync(clients[0].lpop('jobs:mail'), { message: /^READONLY/ });
+    await Promise.all(clients.flatMap((client) => [...KEYS.map((key) => client.incr(key)), client.call(...WAIT)]));
+    for (const client of clients) t.deepEqual(new Set(await client.mget(KEYS)), new Set(['2']));
+    t.regex((await cartwheel(joined, 'link', 'home', 'jobs:', 'nyc')).output, /written at site nyc/);
+    t.is(await clients[0].lpush('jobs:mail', 'x'), 1);
+    // Any CONFIG SET applies the eviction options again.
+    await clients[0].config('SET', 'timeout', 0);
+    for (const key of KEYS) await clients[0].set(key, Buffer.alloc(200_000));
+    await clients[0].call(...WAIT);
+    t.is(await clients[1].exists(KEYS), KEYS.length);
+  },
+);
 
 test.serial(
   'a killed site cannot return with eviction, catches up without it, and learns of its removal',
