@@ -33,6 +33,8 @@ const NOT_SENT = new Set([
     'acl|save',
     'dynamo|leave',
     'dynamo|follow',
+    'dynamo|link',
+    'dynamo|waitsites',
     'dynamo|forget',
     'dynamo|pull',
   ],
