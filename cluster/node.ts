@@ -423,7 +423,11 @@ export class ClusterNode {
           options: options.site,
           queries: this.queries,
           throttle: this.#throttle,
-          merges: new LinkMerges(quorum, core.routing.table),
+          // Merges must not count as client writes, whose latency throttles background work.
+          merges: new LinkMerges(
+            { ...quorum, putLatency: world.latencies.recorder('coordinator copy') },
+            core.routing.table,
+          ),
           reaping: repair.localReaping,
           strict: this.strict,
           libraries: this.libraries,

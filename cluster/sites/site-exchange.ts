@@ -5,6 +5,7 @@
 
 import type { BackgroundWork, Throttle } from '../background/throttle.js';
 import { chunksByBytes } from '../bytes/chunks.js';
+import { readU32 } from '../bytes/words.js';
 import { GROUP_BYTES_MAX, GROUP_ROWS_MAX } from '../quorum/limits.js';
 import type { FinalRow } from '../quorum/write-all.js';
 import { HASH_BYTES, keyHash, leafOf } from '../repair/anti-entropy/merkle-tree.js';
@@ -13,7 +14,7 @@ import { newestKind, versionFingerprint } from '../versioning/encoded.js';
 import { LARGE } from '../versioning/kinds.js';
 import { RateLimitedLog } from '../wire/rate-limited-log.js';
 import { heldPartitions } from './change-log.js';
-import { EXCHANGE_PERIOD_MS, EXCHANGE_RETRY_MS, EXCHANGED_PARTITIONS_MAX } from './limits.js';
+import { EXCHANGE_PERIOD_MS, EXCHANGE_RETRY_MS, EXCHANGED_PARTITIONS_MAX, WINDOW_BYTES } from './limits.js';
 import type { Mesh } from './mesh.js';
 import { RowBatch } from './row-batch.js';
 import { asLinkError, LinkError } from './rpc.js';
@@ -21,7 +22,9 @@ import type { Sender } from './sender.js';
 import type { SiteNode } from './site-node.js';
 import type { SiteTrees } from './site-trees.js';
 
-const EMPTY_LEAF = Buffer.alloc(HASH_BYTES);
+/** Rows that count as one unit of the throttle. They are scanned and sent in bulk. */
+const ROWS_PER_UNIT = 8;
+const EMPTY_HASH = Buffer.alloc(HASH_BYTES);
 
 type Deliver = (rows: readonly FinalRow[]) => Promise<void> | void;
 
@@ -116,23 +119,30 @@ export class SiteExchange {
 
   async #compare(partition: Partition, work: BackgroundWork, deliver: Deliver): Promise<void> {
     const [ourRoot, theirRoot] = await this.#hashes(partition, false);
-    if (ourRoot.equals(theirRoot)) return;
+    if (ourRoot.equals(theirRoot) || ourRoot.equals(EMPTY_HASH)) return;
     const [ours, theirs] = await this.#hashes(partition, true);
+    const missing: FinalRow[] = [];
+    const unsure: FinalRow[] = [];
+    let bytes = 0;
+    const flush = async (): Promise<void> => {
+      bytes = 0;
+      await deliver([...missing.splice(0), ...(await this.#offer(unsure.splice(0)))]);
+    };
     await this.node.replica.scans.scanPartition(partition, async (scanned) => {
-      if (!(await this.throttle.admit(work, scanned.length)) || this.sender.isStopped)
+      if (!(await this.throttle.admit(work, Math.ceil(scanned.length / ROWS_PER_UNIT))) || this.sender.isStopped)
         throw new LinkError('the link has stopped');
-      const missing: FinalRow[] = [];
-      const unsure: FinalRow[] = [];
       for (const { address, record: object } of scanned) {
-        if (!this.node.site.isShared(address)) continue;
         const at = leafOf(keyHash(address)) * HASH_BYTES;
-        const leaf = theirs.subarray(at, at + HASH_BYTES);
-        if (leaf.compare(ours, at, at + HASH_BYTES) !== 0)
-          (leaf.equals(EMPTY_LEAF) ? missing : unsure).push({ address, object });
+        if (isSameHash(theirs, at, ours, at) || !this.node.site.isShared(address)) continue;
+        (isSameHash(theirs, at, EMPTY_HASH, 0) ? missing : unsure).push({ address, object });
+        bytes += address.key.length + object.length;
+        // Each delivery takes a round trip, so it carries the rows of several pages.
+        if (missing.length + unsure.length === GROUP_ROWS_MAX || bytes >= WINDOW_BYTES / EXCHANGED_PARTITIONS_MAX)
+          await flush();
       }
-      await deliver([...missing, ...(await this.#offer(unsure))]);
       return true;
     });
+    await flush();
   }
 
   /** Returns both sites' hashes of the smallest slot range that contains the partition and is whole at both. */
@@ -156,4 +166,8 @@ export class SiteExchange {
     }
     return rows.filter(({ address }) => wanted.has(address.name));
   }
+}
+
+function isSameHash(a: Buffer, atA: number, b: Buffer, atB: number): boolean {
+  return readU32(a, atA) === readU32(b, atB) && readU32(a, atA + 4) === readU32(b, atB + 4);
 }
