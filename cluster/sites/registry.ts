@@ -84,7 +84,7 @@ export class SiteRegistry {
   }
 
   async remove(site: SiteId): Promise<void> {
-    const entry = this.links.get(site);
+    const entry = this.state.table.get(site);
     if (entry !== undefined) await this.update({ table: new Map([[site, { ...entry, isRemoved: true }]]) });
   }
 

@@ -153,9 +153,11 @@ export class Sites implements BackgroundTask {
   /** Removes a site from the mesh. Unless it `isLost`, its link is drained first. Resolves to the reason for a refusal. */
   async remove(name: string, isLost: boolean): Promise<string | undefined> {
     const { registry } = this.#node;
-    const [site] = [...registry.links].find(([, each]) => each.name === name) ?? [];
+    const { removedBy, table } = registry.state;
+    // A site that has removed this one stays in the status until it is removed in turn.
+    const site = [...registry.links.keys(), ...removedBy].find((id) => table.get(id)?.name === name);
     if (site === undefined) return `no site named ${name} is linked`;
-    const undrained = isLost ? undefined : await errorTextOf(this.drain(site));
+    const undrained = isLost || !registry.links.has(site) ? undefined : await errorTextOf(this.drain(site));
     return undrained ?? errorTextOf(registry.remove(site));
   }
 

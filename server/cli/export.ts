@@ -69,6 +69,7 @@ async function exportFile(options: FileOptions, client: NodeClient, warn: (text:
     await refuseOtherServer(client, options.address);
     warn(`a flush or swap during this run would go unnoticed: ${watch.refusal}`);
   }
+  const unseeded = await unseededFrom(client);
   const { keys, change } = await writeNewFile(file, async (write, overwriteStart) => {
     const keys = new KeyExport(client, write, version, onLoss, fitsVersion ? overwriteStart : undefined);
     await keys.run((done) => progress.show(done, `${countText(keys.written)} keys`));
@@ -83,7 +84,15 @@ async function exportFile(options: FileOptions, client: NodeClient, warn: (text:
   print('keys written', keys.written);
   if (change !== undefined)
     warn(`${change} during this run, so ${file} may lack keys or have them in another database`);
-  return report.count === 0 && change === undefined ? 0 : 1;
+  for (const site of unseeded)
+    warn(`this site may not have received all keys of site ${site} yet, so ${file} may lack some`);
+  return report.count === 0 && change === undefined && unseeded.length === 0 ? 0 : 1;
+}
+
+/** The linked sites whose first copy to this site is not known to be complete. */
+async function unseededFrom(client: NodeClient): Promise<string[]> {
+  const info = String(await client.call('INFO', 'sites'));
+  return Array.from(info.matchAll(/^site_link\d+:name=([^,]+),.*lag_in_ms=unknown/gm), ([, name]) => name);
 }
 
 function oldestRedis(version: number): string {

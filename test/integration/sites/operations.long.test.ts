@@ -138,3 +138,18 @@ test.serial('npm start links two sites, and they are still linked at the next st
     t.is(await ended, 0, printed());
   }
 });
+
+test.serial('a backup of a site that is still being filled exits with 1', async (t) => {
+  const [fra, nyc] = await Promise.all([
+    startSite(t, 'fra', ['--background-rate-min', '1', '--background-rate-max', '1']),
+    startSite(t, 'nyc'),
+  ]);
+  const client = connect(t, fra.port);
+  await client.mset(Array.from({ length: 40_000 }, (_, at) => at));
+  // Seeding is throttled only while there are clients.
+  const load = setInterval(() => void client.set('key', 1).catch(() => undefined), 5);
+  t.teardown(() => clearInterval(load));
+  await addLink(nyc, fra.linkPort);
+  const { code, errorOutput } = await cartwheel(nyc, 'backup', join(nyc.dir, 'backup.rdb'));
+  t.regex(`${code} ${errorOutput}`, /^1 .*may not have received all keys of site fra/);
+});

@@ -122,6 +122,9 @@ testHistories({
       await expectAt([b], 'rpush jobs x', READ_ONLY);
       assert.equal(await moveHome(b, 'jobs', 'b'), undefined);
       await a.until('a to learn of its removal', () => !sitesOf(a).isLinked);
+      assert.deepEqual(sitesOf(a).overview().removedBy, ['b']);
+      assert.equal(await a.waitFor(sitesOf(a).remove('b', false)), undefined);
+      assert.deepEqual(sitesOf(a).overview().removedBy, []);
       assert.equal(await tryLink(a, b), undefined);
       await expectAt([a], 'rpush jobs x', READ_ONLY);
       await expectAt([b], 'rpush jobs x', ':1');
