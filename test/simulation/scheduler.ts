@@ -42,7 +42,8 @@ interface Deferred {
   readonly events: QueuedEvent[];
 }
 
-const IMMEDIATES_BATCH_SIZE = 512;
+/** Batches grow, because most runs are polls with few events. */
+const IMMEDIATES_PER_BATCH = { min: 4, max: 512 };
 /** More events than this in one instant are treated as an infinite loop. */
 const EVENTS_PER_INSTANT_MAX = 200_000;
 
@@ -102,13 +103,13 @@ export class Scheduler {
           reject(error);
         }
       };
-      const runBatch = (): void => {
-        for (let i = 0; i < IMMEDIATES_BATCH_SIZE; i++) setImmediate(step);
+      const runBatch = (size: number): void => {
+        for (let i = 0; i < size; i++) setImmediate(step);
         setImmediate(() => {
-          if (!ended) runBatch();
+          if (!ended) runBatch(Math.min(2 * size, IMMEDIATES_PER_BATCH.max));
         });
       };
-      runBatch();
+      runBatch(IMMEDIATES_PER_BATCH.min);
     });
   }
 

@@ -1,6 +1,12 @@
 import { type Store, StoreError, type StoreRow, type StoreScan, type StoreWrite } from '../../ports/store.js';
 import type { Timers } from '../../ports/timers.js';
 import { isJournalRowKey } from './layout.js';
+import { SortedKeys } from './sorted-keys.js';
+
+interface RowChange {
+  readonly name: string;
+  readonly value: Buffer | undefined;
+}
 
 /**
  * The simulated state that outlives a process: `rows` models the OS page cache, `synced` the disk. Keys are binary
@@ -9,7 +15,7 @@ import { isJournalRowKey } from './layout.js';
 export interface MemoryDisk {
   readonly rows: Map<string, Buffer>;
   /** Writes since the last synced batch, in order. They are in `rows`, but a power failure loses them. */
-  readonly unsynced: StoreWrite[];
+  readonly unsynced: RowChange[];
   readonly synced: Map<string, Buffer>;
 }
 
@@ -21,7 +27,7 @@ export interface MemoryStoreOptions {
 }
 
 interface QueuedWrite {
-  readonly writes: readonly StoreWrite[];
+  readonly writes: readonly RowChange[];
   readonly sync: boolean;
   readonly done: (error: StoreError | undefined) => void;
 }
@@ -42,7 +48,7 @@ export class MemoryStore implements Store {
   readonly #latencyMs: () => number;
   readonly #queue: QueuedWrite[] = [];
   readonly #closing: (() => void)[] = [];
-  #sortedKeys: string[] | undefined;
+  #sortedKeys: SortedKeys | undefined;
   #state: 'open' | 'closed' | 'crashed' = 'open';
 
   constructor(timers: Timers, options: MemoryStoreOptions = {}) {
@@ -61,7 +67,10 @@ export class MemoryStore implements Store {
   }
 
   write(writes: readonly StoreWrite[], sync: boolean, done: (error: StoreError | undefined) => void): void {
-    const copies = writes.map(({ key, value }) => ({ key: Buffer.from(key), value: value && Buffer.from(value) }));
+    const copies = writes.map(({ key, value }) => ({
+      name: key.toString('latin1'),
+      value: value && Buffer.from(value),
+    }));
     this.#queue.push({ writes: copies, sync, done });
     // One at a time, because batches must take effect in the order of the calls.
     if (this.#queue.length === 1) this.#later(() => this.#finishWrite());
@@ -107,7 +116,9 @@ export class MemoryStore implements Store {
     this.#state = 'crashed';
     const [inFlight] = this.#queue;
     if (begun !== undefined && inFlight !== undefined) {
-      const writes = inFlight.writes.filter(({ key }) => isJournalRowKey(key) === (begun === 'journal'));
+      const writes = inFlight.writes.filter(
+        ({ name }) => isJournalRowKey(Buffer.from(name, 'latin1')) === (begun === 'journal'),
+      );
       this.#apply({ ...inFlight, writes, sync: false });
     }
     this.#queue.length = 0;
@@ -134,11 +145,11 @@ export class MemoryStore implements Store {
 
   #apply({ writes, sync }: QueuedWrite): void {
     const { rows, unsynced, synced } = this.#disk;
-    for (const { key, value } of writes) {
-      const write = { key, value };
-      const name = key.toString('latin1');
-      if (write.value === undefined || !rows.has(name)) this.#sortedKeys = undefined;
+    for (const write of writes) {
+      const { size } = rows;
       change(rows, write);
+      if (rows.size > size) this.#sortedKeys?.add(write.name);
+      else if (rows.size < size) this.#sortedKeys?.delete(write.name);
       unsynced.push(write);
     }
     if (!sync) return;
@@ -147,9 +158,8 @@ export class MemoryStore implements Store {
   }
 
   #keysBetween(from: string, to: string): string[] {
-    this.#sortedKeys ??= [...this.#disk.rows.keys()].sort();
-    const keys = this.#sortedKeys;
-    return keys.slice(firstNotBelow(keys, from), firstNotBelow(keys, to));
+    this.#sortedKeys ??= new SortedKeys(this.#disk.rows.keys());
+    return this.#sortedKeys.between(from, to);
   }
 
   #readError(): StoreError | undefined {
@@ -168,19 +178,7 @@ export class MemoryStore implements Store {
   }
 }
 
-function change(rows: Map<string, Buffer>, { key, value }: StoreWrite): void {
-  const name = key.toString('latin1');
+function change(rows: Map<string, Buffer>, { name, value }: RowChange): void {
   if (value === undefined) rows.delete(name);
   else rows.set(name, value);
-}
-
-function firstNotBelow(sorted: readonly string[], bound: string): number {
-  let low = 0;
-  let high = sorted.length;
-  while (low < high) {
-    const middle = (low + high) >>> 1;
-    if ((sorted[middle] ?? '') < bound) low = middle + 1;
-    else high = middle;
-  }
-  return low;
 }
