@@ -125,8 +125,8 @@ export class TestCluster {
   }
 
   /** Starts this build on the data directory of a node that was killed or stopped, and waits until all nodes are connected. */
-  async upgrade(index: number): Promise<void> {
-    this.#nodes[index] = withProgram(this.node(index), NODE_PROGRAM);
+  async upgrade(index: number, args: readonly string[] = []): Promise<void> {
+    this.#nodes[index] = withProgram(withArgs(this.node(index), args), NODE_PROGRAM);
     await this.revive(index);
   }
 

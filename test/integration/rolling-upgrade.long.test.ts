@@ -1,15 +1,20 @@
-/** A cluster of the previous release is upgraded to this build under load, one node at a time, as the manual describes. */
+/** A cluster of an earlier release is upgraded to this build under load, one node at a time, as the manual describes. */
 import { join } from 'node:path';
 import test, { type ExecutionContext } from 'ava';
 import { Redis } from 'ioredis';
+import { VERSION_MAX } from '../../cluster/wire/versions.js';
 import { buildRevision } from '../../scripts/bench/throughput/revision.js';
-import type { NodeProcess } from '../../scripts/harness/processes/node-process.js';
+import { NodeProcess } from '../../scripts/harness/processes/node-process.js';
+import { freePorts } from '../../scripts/harness/processes/ports.js';
 import { removeDir } from '../../scripts/harness/processes/remove-dir.js';
-import { infoFields, sendCommand } from '../../scripts/harness/processes/send-command.js';
+import { sendCommand } from '../../scripts/harness/processes/send-command.js';
+import { waitUntil } from '../../scripts/harness/processes/wait.js';
 import { waitForConvergence } from '../../scripts/verify/chaos/convergence.js';
 import { SEED } from '../run-mode.js';
 import { Prng } from '../simulation/prng.js';
-import { CATCH_UP_MS, STOP_MS, TestCluster, temporaryDir, waitUntilCaughtUp } from './processes.js';
+import { logLines } from './log-lines.js';
+import { CATCH_UP_MS, READY_MS, STOP_MS, TestCluster, temporaryDir, waitUntilCaughtUp } from './processes.js';
+import { addLink, startSite } from './sites/site-fixtures.js';
 import { UpgradeLoad } from './upgrade-load.js';
 import {
   Counters,
@@ -22,8 +27,9 @@ import {
   type Workload,
 } from './upgrade-workloads.js';
 
-const RELEASE = 'adab41750786b35eef004fbda695a292804f3375';
-const RELEASE_VERSION = '0.1.0';
+const ADAB4175 = { name: 'adab4175', commit: 'adab41750786b35eef004fbda695a292804f3375', protocol: 11 };
+const VERSION_1 = { name: '1.0.0', commit: '3aa24c2e59ef2fdd057defe1e920bf1fefcf4eed', protocol: 13 };
+type Release = typeof VERSION_1;
 const NODE_COUNT = 3;
 /** The minimum of acknowledged requests per operation and node, while all nodes are up and while one is down. */
 const REQUESTS_ALL_UP = 80;
@@ -34,78 +40,162 @@ const PROBLEMS_SHOWN = 30;
 const TEST_MS = 1_800_000;
 
 const buildDir = temporaryDir();
-let releaseProgram: string;
+const programs = new Map<Release, string>();
 
-test.before(async (t) => {
-  t.timeout(TEST_MS);
-  const built = await buildRevision(RELEASE, join(buildDir, 'release')).catch((error: Error) => {
+async function programOf(release: Release): Promise<string> {
+  const built = programs.get(release);
+  if (built !== undefined) return built;
+  const { program } = await buildRevision(release.commit, join(buildDir, release.name)).catch((error: Error) => {
     throw new Error(
-      `Could not build release ${RELEASE}, which must be in the git history (in a shallow clone, run "git fetch --unshallow"): ${error.message}`,
+      `Could not build commit ${release.commit}, which must be in the git history (in a shallow clone, run "git fetch --unshallow"): ${error.message}`,
     );
   });
-  releaseProgram = built.program;
-});
+  programs.set(release, program);
+  return program;
+}
 
 test.after.always(() => removeDir(buildDir));
 
-for (const shutdown of ['stopped', 'killed'] as const) {
-  test.serial(`a rolling upgrade loses and repeats no write when the old nodes are ${shutdown}`, async (t) => {
-    t.timeout(TEST_MS);
-    const args = ['--enable-debug-command', 'local'];
-    const cluster = await TestCluster.start({ nodeCount: NODE_COUNT, program: releaseProgram, args });
-    t.teardown(() => cluster.close());
-    const { ports } = cluster;
+for (const [release, shutdown] of [
+  [ADAB4175, 'stopped'],
+  [ADAB4175, 'killed'],
+  [VERSION_1, 'killed'],
+] as const) {
+  test.serial(
+    `a rolling upgrade from ${release.name} loses and repeats no write when the old nodes are ${shutdown}`,
+    async (t) => {
+      t.timeout(TEST_MS);
+      const args = ['--enable-debug-command', 'local'];
+      const cluster = await TestCluster.start({ nodeCount: NODE_COUNT, program: await programOf(release), args });
+      t.teardown(() => cluster.close());
+      const { ports } = cluster;
 
-    const prng = new Prng(SEED);
-    const lists = new Lists(prng.fork(), STATE_COUNT);
-    const maps = [new LargeMap(HASH), new LargeMap(SORTED_SET)];
-    const workloads = [new Transfers(prng.fork()), new Counters(prng.fork()), lists, ...maps];
-    for (const workload of [lists, ...maps]) await withClient(cluster.node(0).port, (client) => workload.fill(client));
-    const load = new UpgradeLoad(ports, workloads, prng);
-    t.teardown(() => load.close());
+      const prng = new Prng(SEED);
+      const lists = new Lists(prng.fork(), STATE_COUNT);
+      const maps = [new LargeMap(HASH), new LargeMap(SORTED_SET)];
+      const workloads = [new Transfers(prng.fork()), new Counters(prng.fork()), lists, ...maps];
+      for (const workload of [lists, ...maps])
+        await withClient(cluster.node(0).port, (client) => workload.fill(client));
+      const load = new UpgradeLoad(ports, workloads, prng);
+      t.teardown(() => load.close());
 
-    /** Keeps the cluster in its state until these nodes have served every operation, and a small list has become large. */
-    async function serve(through: readonly number[], count: number): Promise<void> {
-      const key = lists.growNext();
-      await load.serve(through, count);
-      for (const port of through) t.true(Number(await sendCommand(port, 'LLEN', key)) > SMALL_COLLECTION_MAX, key);
-    }
+      /** Keeps the cluster in its state until these nodes have served every operation, and a small list has become large. */
+      async function serve(through: readonly number[], count: number): Promise<void> {
+        const key = lists.growNext();
+        await load.serve(through, count);
+        for (const port of through) t.true(Number(await sendCommand(port, 'LLEN', key)) > SMALL_COLLECTION_MAX, key);
+      }
 
-    await assertBuilds(t, cluster, 0);
-    await serve(ports, REQUESTS_ALL_UP);
-    for (const [index, port] of ports.entries()) {
-      await waitUntilCaughtUp(ports);
-      const old = cluster.node(index);
-      if (shutdown === 'killed') await old.kill();
-      else t.is((await old.stop(STOP_MS, () => undefined))?.code, 0, old.logTail());
-      const others = ports.filter((other) => other !== port);
-      await serve(others, REQUESTS_ONE_DOWN);
-      await cluster.upgrade(index);
-      // Requests count for the mixed state only once the upgraded node has caught up and does its full share of the work.
-      await waitUntilCaughtUp(ports);
+      await assertBuilds(t, cluster, release, 0);
       await serve(ports, REQUESTS_ALL_UP);
-      await assertBuilds(t, cluster, index + 1);
-    }
-    await load.drain();
-    t.log('failed requests:', Object.fromEntries(load.failures));
-    assertNone(t, load.unexpectedErrors, 'unexpected errors');
+      for (const [index, port] of ports.entries()) {
+        await waitUntilCaughtUp(ports);
+        const old = cluster.node(index);
+        if (shutdown === 'killed') await old.kill();
+        else t.is((await old.stop(STOP_MS, () => undefined))?.code, 0, old.logTail());
+        const others = ports.filter((other) => other !== port);
+        await serve(others, REQUESTS_ONE_DOWN);
+        await cluster.upgrade(index);
+        // Requests count for the mixed state only once the upgraded node has caught up and does its full share of the work.
+        await waitUntilCaughtUp(ports);
+        await serve(ports, REQUESTS_ALL_UP);
+        await assertBuilds(t, cluster, release, index + 1);
+      }
+      await waitUntilFinalized(cluster);
+      await load.drain();
+      t.log('failed requests:', Object.fromEntries(load.failures));
+      assertNone(t, load.unexpectedErrors, 'unexpected errors');
 
-    for (const port of ports) assertNone(t, await violations(workloads, port), `through port ${port}`);
-    const keys = workloads.flatMap((workload) => workload.keys);
-    await waitForConvergence(() => cluster.nodes, keys, CATCH_UP_MS, t.log);
-    for (const port of ports) assertNone(t, await violations(workloads, port), `through port ${port}, after repair`);
-    await assertPlantedFaultsAreFound(t, workloads, cluster.node(0).port);
-  });
+      for (const port of ports) assertNone(t, await violations(workloads, port), `through port ${port}`);
+      const keys = workloads.flatMap((workload) => workload.keys);
+      await waitForConvergence(() => cluster.nodes, keys, CATCH_UP_MS, t.log);
+      for (const port of ports) assertNone(t, await violations(workloads, port), `through port ${port}, after repair`);
+      await assertPlantedFaultsAreFound(t, workloads, cluster.node(0).port);
+    },
+  );
+}
+
+test.serial('1.0.0 can return until the upgrade is finalized, and only then can the cluster be linked', async (t) => {
+  t.timeout(TEST_MS);
+  const program = await programOf(VERSION_1);
+  const cluster = await TestCluster.start({ nodeCount: 2, program });
+  t.teardown(() => cluster.close());
+  const old = cluster.node(0);
+  t.teardown(() => old.kill());
+  const stop = async (node: NodeProcess) => t.is((await node.stop(STOP_MS, () => undefined))?.code, 0, node.logTail());
+  const increment = async (expected: number): Promise<void> => {
+    await waitUntilCaughtUp(cluster.ports);
+    t.is(await sendCommand(old.port, 'INCR', 'count'), expected);
+  };
+  const other = await startSite(t, 'other');
+  const linkPorts = await freePorts(2);
+  const linkArgs = linkPorts.map((port) => [
+    '--site-name',
+    'upgraded',
+    '--link-port',
+    `${port}`,
+    '--link-secret-file',
+    other.secretFile,
+  ]);
+  await increment(1);
+  await stop(old);
+  await cluster.upgrade(0, linkArgs[0]);
+  await increment(2);
+  await t.throwsAsync(addLink(old, other.linkPort), { message: /upgrade/ });
+  await t.throwsAsync(addLink(other, linkPorts[0]), { message: /upgrade|does not answer/ });
+  await stop(cluster.node(0));
+  void old.launch();
+  await old.ready(1, READY_MS);
+  await increment(3);
+  await stop(old);
+  await cluster.upgrade(0);
+  await stop(cluster.node(1));
+  await cluster.upgrade(1, linkArgs[1]);
+  await waitUntilFinalized(cluster);
+  await waitUntil('the link is added', READY_MS, () => addLink(other, linkPorts[0]).then((): true => true));
+
+  await stop(cluster.node(0));
+  t.not((await old.launch()).code, 0);
+  t.regex(old.logTail(), /has format 10, and this version reads 7 to 9/);
+  const empty = new NodeProcess({ ...old.start, args: [...old.start.args, '--dir', join(cluster.dir, 'empty')] });
+  t.teardown(() => empty.kill());
+  void empty.launch();
+  await waitUntil(
+    '1.0.0 is refused',
+    READY_MS,
+    () => empty.logTail().includes('no common protocol version') || empty.logTail(),
+  );
+  await empty.kill();
+  await cluster.revive(0);
+  await increment(4);
+  await waitUntil(
+    'the other site has the count',
+    READY_MS,
+    async () => (await sendCommand(other.port, 'GET', 'count')) === '4' || 'it differs',
+  );
+});
+
+async function waitUntilFinalized({ nodes }: TestCluster): Promise<void> {
+  const isFinalized = ({ start }: NodeProcess): boolean =>
+    logLines(start.logPath).some(
+      ({ msg, version }) => version === VERSION_MAX && `${msg}`.startsWith('all nodes speak the latest'),
+    );
+  await waitUntil('the upgrade is finalized', READY_MS, () => nodes.every(isFinalized) || 'a node has not logged it');
 }
 
 /** Asserts that the first `upgradedCount` nodes run this build, and the others the release. */
-async function assertBuilds(t: ExecutionContext, cluster: TestCluster, upgradedCount: number): Promise<void> {
-  const expected = cluster.nodes.map((_, index) => (index < upgradedCount ? 'current' : 'release'));
-  t.deepEqual(await Promise.all(cluster.nodes.map(buildOf)), expected);
+async function assertBuilds(
+  t: ExecutionContext,
+  cluster: TestCluster,
+  release: Release,
+  upgradedCount: number,
+): Promise<void> {
+  const expected = cluster.nodes.map((_, index) => (index < upgradedCount ? VERSION_MAX : release.protocol));
+  t.deepEqual(await Promise.all(cluster.nodes.map(protocolOf)), expected);
 }
 
-async function buildOf({ port }: NodeProcess): Promise<string> {
-  return (await infoFields(port, 'server')).get('cartwheel_version') === RELEASE_VERSION ? 'release' : 'current';
+async function protocolOf({ port }: NodeProcess): Promise<number> {
+  return Number(String(await sendCommand(port, 'CONFIG', 'GET', 'protocol-version-max')).split(',')[1]);
 }
 
 function assertNone(t: ExecutionContext, problems: readonly string[], context: string): void {
