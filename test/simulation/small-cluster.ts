@@ -38,6 +38,7 @@ export interface SmallClusterOptions {
   /** Defaults to 8. */
   readonly partitionCount?: number;
   readonly smallElementsMax?: number | undefined;
+  readonly clockEntriesMax?: number;
   readonly protocolVersionMax?: number | undefined;
   readonly tampering?: Tampering;
   /** Called with every line of the trace. */
@@ -75,6 +76,7 @@ export class SmallCluster {
       partitionCount,
       hasCollections: true,
       smallElementsMax: options.smallElementsMax,
+      clockEntriesMax: options.clockEntriesMax ?? GENTLE.clockEntriesMax,
       protocolVersionMax: options.protocolVersionMax,
       keyspaces,
       exchangePeriodMs: 0,

@@ -8,7 +8,7 @@ import { Scheduler } from './scheduler.js';
 import type { SmallClusterOptions } from './small-cluster.js';
 import { Trace } from './trace.js';
 
-const ROUND_TRIP_MS = { min: 50, max: 200 };
+export const ROUND_TRIP_MS = { min: 50, max: 200 };
 
 export type SiteSetup = Partial<SmallClusterOptions> & { readonly link?: Partial<SiteOptions> };
 

@@ -1,138 +1,82 @@
-/** Three sites write to the same keys while nodes crash and links are cut for seconds or days. `SITE_WRITES` sets the number of writes. */
-
-import assert from 'node:assert/strict';
+/** Random writes of all types at three sites. `SITE_WRITES` selects a bulk run with that many writes in total. */
 import test from 'ava';
-import { addTo } from '../../../cluster/bytes/add-to.js';
-import { byMode, SEED } from '../../run-mode.js';
+import { byMode, IS_LONG_RUN, SEED } from '../../run-mode.js';
 import { Prng } from '../prng.js';
-import type { PendingRequest, Scenario } from '../scenario.js';
-import type { WideArea } from '../wide-area.js';
-import { converge, DAY_MS, LOGGED, linkedSites, send } from './linked-sites.js';
+import { Scenario } from '../scenario.js';
+import { DAY_MS, LOGGED, restartAll } from './linked-sites.js';
+import { Clients } from './random-clients.js';
+import { KINDS, SHORT_TTL_MS } from './random-models.js';
+import { type RunOptions, runRandomWrites } from './random-run.js';
 
-const KEYS = 8;
-const WRITES = Number(process.env.SITE_WRITES ?? byMode(1_000, 5_000));
-const WRITES_PER_STEP = Math.max(25, Math.ceil(WRITES / 2_000));
-const STEPS = Math.ceil(WRITES / WRITES_PER_STEP);
-/** The clients move on to new keys after this many steps, which bounds the size of the collections. */
-const STEPS_PER_GENERATION = 5_000 / WRITES_PER_STEP;
+type Size = Pick<RunOptions, 'writes' | 'rounds' | 'nodes' | 'pipelineMax'>;
 
-/** Commands in which K stands for the key and E for a unique element. */
-const COLLECTIONS = [
-  { insert: 'sadd K E', remove: 'srem K E', list: 'smembers K' },
-  { insert: 'hset K E 1', remove: 'hdel K E', list: 'hkeys K' },
-  { insert: 'zadd K 1 E', remove: 'zrem K E', list: 'zrange K 0 -1' },
-  { insert: 'rpush K E', remove: 'lrem K 1 E', list: 'lrange K 0 -1' },
-  { insert: 'xadd K * field E', remove: undefined, list: 'xrange K - +' },
-  { insert: 'set E E', remove: 'del E', list: 'get E' },
-];
-const SUMS = [
-  { insert: 'incrby K 1', list: 'get K' },
-  { insert: 'hincrby K field 1', list: 'hget K field' },
-  { insert: 'zincrby K 1 member', list: 'zscore K member' },
+const { SITE_WRITES } = process.env;
+const IS_BULK = SITE_WRITES !== undefined;
+const SIZE: Size = IS_BULK
+  ? { writes: Number(SITE_WRITES), rounds: 4, nodes: [3, 3, 1], pipelineMax: 20 }
+  : byMode<Size>(
+      { writes: 4_000, rounds: 1, nodes: [3, 1, 1], pipelineMax: 3 },
+      { writes: 12_000, rounds: 2, nodes: [3, 3, 3], pipelineMax: 3 },
+    );
+if (!(SIZE.writes >= 1_000)) throw new RangeError('SITE_WRITES must be a number of at least 1000');
+
+const FORMS = [
+  { name: 'have one row', percent: 70, smallElementsMax: 512 },
+  { name: 'have a row per element', percent: 20, smallElementsMax: 0 },
+  { name: 'outgrow one row', percent: 10, smallElementsMax: 8, converts: true },
 ];
 
-interface Write {
-  readonly element: string;
-  readonly list: string;
-  readonly remove: string | undefined;
-  readonly inserted: PendingRequest<string>;
-  removed?: PendingRequest<string>;
-}
-
-const isAcknowledged = ({ answer }: PendingRequest<string>) => /^[:+\d]/.test(answer ?? '');
-
-class Clients {
-  readonly #elements: Write[] = [];
-  readonly #increments = new Map<string, PendingRequest<string>[]>();
-
-  constructor(
-    private readonly random: Prng,
-    private readonly sites: readonly Scenario[],
-  ) {}
-
-  write(generation: number): void {
-    const { random } = this;
-    const old = this.#elements.at(-1 - random.below(20 * WRITES_PER_STEP));
-    if (random.chance(0.3) && old?.remove !== undefined && old.removed === undefined) {
-      old.removed = this.#start(old.remove);
-      return;
-    }
-    const kind = random.pick<{ insert: string; list: string; remove?: string | undefined }>([...COLLECTIONS, ...SUMS]);
-    const [key, element] = [
-      `${kind.insert.split(' ')[0]}:${generation}:${random.below(KEYS)}`,
-      `e${this.#elements.length}`,
-    ];
-    const fill = (line: string) => line.replace('K', key).replaceAll('E', element);
-    const [inserted, list] = [this.#start(fill(kind.insert)), fill(kind.list)];
-    if ('remove' in kind) this.#elements.push({ element, list, inserted, remove: kind.remove && fill(kind.remove) });
-    else addTo(this.#increments, list, inserted);
-  }
-
-  async violationsAt(site: Scenario): Promise<string[]> {
-    const found: string[] = [];
-    const contents = new Map<string, string[]>();
-    for (const { element, list, inserted, removed } of this.#elements) {
-      if (!contents.has(list)) contents.set(list, (await send(site, list)).split(' '));
-      const count = contents.get(list)?.filter((word) => word === element).length ?? 0;
-      if (count > 1) found.push(`${list}: ${element} is doubled`);
-      if (count > 0 && removed?.answer === ':1') found.push(`${list}: ${element} is resurrected`);
-      if (count === 0 && isAcknowledged(inserted) && (removed === undefined || removed.answer === ':0'))
-        found.push(`${list}: ${element} is lost`);
-    }
-    for (const [line, all] of this.#increments) {
-      const [sum, min] = [Number(await send(site, line)) || 0, all.filter(isAcknowledged).length];
-      if (sum < min || sum > all.length) found.push(`${line}: ${sum} instead of ${min} to ${all.length}`);
-    }
-    assert(this.#elements.filter(({ inserted }) => isAcknowledged(inserted)).length > 0.8 * this.#elements.length);
-    return found;
-  }
-
-  #start(line: string): PendingRequest<string> {
-    const site = this.random.pick(this.sites);
-    return site.command(this.random.pick(site.machines.filter(({ node }) => node)), ...line.split(' '));
-  }
-}
-
-async function injectFault(random: Prng, area: WideArea, sites: readonly Scenario[]): Promise<void> {
-  const site = random.pick(sites);
-  const other = random.pick(sites.filter((each) => each !== site));
-  const roll = random.below(100);
-  if (roll < 3) area.cut(site, other, random.between(1_000, 15_000));
-  else if (roll < 9 && site.small.cluster.isFullyConnected()) {
-    const machine = random.pick(site.machines);
-    machine.crash('process');
-    void site.sleep(random.below(4_000)).then(() => machine.start());
-  } else if (roll === 9) {
-    area.cut(site, other, 2 * DAY_MS + 10_000);
-    await site.advance(6_000);
-    await area.skip(2 * DAY_MS);
-    await site.advance(3_000);
-  }
-}
-
-for (const [form, smallElementsMax] of [
-  ['one row', 512],
-  ['a row per element', 0],
-] as const) {
+for (const [at, { name, percent, ...form }] of FORMS.entries()) {
+  if (form.converts && !IS_BULK && !IS_LONG_RUN) continue;
   test.serial(
-    `sites: random writes and faults lose and resurrect nothing, with collections of ${form} (seed ${SEED})`,
+    `sites: random writes survive crashes and cuts, with collections that ${name} (seed ${SEED})`,
     async (t) => {
-      const random = new Prng(SEED);
-      const setup = { ...LOGGED, smallElementsMax };
-      const [area, ...sites] = await linkedSites(
-        [setup, { ...setup, partitionCount: 16 }, { ...setup, link: { logBytesMax: 10_000 } }],
-        SEED,
-      );
-      const clients = new Clients(random, sites);
-      for (let step = 0; step < STEPS; step++) {
-        for (let at = 0; at < WRITES_PER_STEP; at++) clients.write(Math.floor(step / STEPS_PER_GENERATION));
-        await sites[0].advance(random.below(30));
-        await injectFault(random, area, sites);
-        await sites[0].advance(random.below(300));
-      }
-      for (const site of sites) await site.small.recover(3_000_000);
-      await converge(...sites);
-      for (const site of sites) t.deepEqual((await clients.violationsAt(site)).slice(0, 10), []);
+      if (IS_BULK) t.timeout(DAY_MS);
+      const writes = Math.ceil((SIZE.writes * percent) / 100);
+      const { violations, ...counts } = await runRandomWrites({
+        ...SIZE,
+        ...form,
+        seed: SEED + at,
+        writes,
+        onProgress,
+      });
+      t.log(JSON.stringify(counts));
+      t.deepEqual(violations.slice(0, 20), []);
+      t.true(counts.acknowledged > 0.9 * writes);
+      t.true(counts.crashes >= SIZE.rounds && counts.shortCuts >= SIZE.rounds);
+      t.is(counts.longCuts, SIZE.rounds);
+      t.true((IS_BULK ? counts.reapedUnderLoad : counts.reaped).every((rows) => rows > 0));
     },
   );
 }
+
+function onProgress(text: string): void {
+  const { user, system } = process.cpuUsage();
+  const [seconds, mebibytes] = [(user + system) / 1e6, process.memoryUsage.rss() / 2 ** 20].map(Math.round);
+  if (IS_BULK) process.stderr.write(`${text} (${seconds} CPU seconds, ${mebibytes} MiB)\n`);
+}
+
+test.serial('sites: every model of the random run notices that a node has gone back to an older disk', async (t) => {
+  const site = await Scenario.begin(LOGGED.keyspaces, 1);
+  const clients = new Clients(new Prng(1), [site]);
+  const models = KINDS.map(({ name, create }) => create(clients, name));
+  const write = async (): Promise<void> => {
+    for (let count = 0; count < 24; count++) {
+      for (const model of models) model.write(clients.connect());
+      await site.advance(20);
+    }
+    await site.advance(SHORT_TTL_MS);
+  };
+  const check = () => site.waitFor(Promise.all(models.map((model) => model.violationsAt(clients.connect()))));
+  await write();
+  const older = site.node(1).snapshotDisk();
+  await write();
+  t.deepEqual((await check()).flat(), []);
+  await restartAll(site, (machine) => machine.replaceDisk(older));
+  const found = await check();
+  t.deepEqual(
+    models.flatMap(({ key }, at) => (found[at].length === 0 ? key : [])),
+    [],
+  );
+  for (const kind of [/lost/, /resurrected/, /stale/]) t.regex(found.join(), kind);
+});
