@@ -1,27 +1,39 @@
 /** `npm run check`: runs the static checks for types, lint and format, and dead code. */
+import { execFile } from 'node:child_process';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
-import { PAGE, ROOT, runHere } from './setup.mjs';
+import { PAGE, ROOT } from './setup.mjs';
 
-const CHECKS = [
-  { name: 'types', tool: 'typescript/bin/tsc', args: ['--noEmit', '--incremental', 'false'] },
+const TYPES = { name: 'types', tool: 'typescript/bin/tsc', args: ['--noEmit', '--incremental', 'false'] };
+
+/** The checks that a build does not make. */
+export const CHECKS_AFTER_BUILD = [
   { name: 'types of the console', tool: 'typescript/bin/tsc', args: ['--project', PAGE] },
   { name: 'lint and format', tool: '@biomejs/biome/bin/biome', args: ['check', '--error-on-warnings'] },
   { name: 'dead code', tool: 'knip/bin/knip.js', args: [] },
 ];
 
-/** Runs every check, even if one fails. Returns the names of the failed checks. */
-export function runChecks() {
-  const failed = [];
-  for (const { name, tool, args } of CHECKS) {
-    console.log(`Checking ${name} …`);
-    if (runHere(process.execPath, [join(ROOT, 'node_modules', tool), ...args]) !== 0) failed.push(name);
-  }
-  return failed;
+/** Runs the checks concurrently, because some use only one core. Returns the names of the failed checks. */
+export async function runChecks(checks) {
+  console.log(`Checking ${checks.map(({ name }) => name).join(', ')} …`);
+  const results = await Promise.all(checks.map(passes));
+  return checks.filter((_, index) => !results[index]).map(({ name }) => name);
+}
+
+/** Runs one check, and prints its output in one piece. */
+function passes({ tool, args }) {
+  const options = { cwd: ROOT, maxBuffer: Number.POSITIVE_INFINITY };
+  return new Promise((resolve) => {
+    execFile(process.execPath, [join(ROOT, 'node_modules', tool), ...args], options, (error, output, errorOutput) => {
+      process.stdout.write(output);
+      process.stderr.write(errorOutput);
+      resolve(error === null);
+    });
+  });
 }
 
 if (import.meta.url === pathToFileURL(process.argv[1] ?? '').href) {
-  const failed = runChecks();
+  const failed = await runChecks([TYPES, ...CHECKS_AFTER_BUILD]);
   if (failed.length > 0) console.error(`Failed: ${failed.join(', ')}.`);
   process.exitCode = failed.length === 0 ? 0 : 1;
 }

@@ -1,5 +1,5 @@
 /**
- * Decides which files ava runs. Ava starts a process for each file, and starting one and loading the product takes about a second:
+ * Decides which files ava runs. Ava starts a process for each file, and starting one and loading the product takes seconds:
  * far longer than most unit tests. So the files of a folder are imported by one generated file and share its process.
  * Integration tests that use the shared cluster are grouped in the same way.
  */
@@ -8,10 +8,10 @@ import { dirname, join, relative } from 'node:path';
 import { ROOT } from './setup.mjs';
 
 const TESTS = join(ROOT, 'dist', 'test');
-/** A unit test belongs to the group of its layer, such as `unit/cluster/quorum`. All simulations form one group. */
-const GROUP_OF_FILE = /^(unit\/[^/]+\/[^/]+|unit|simulation)\//;
+/** A unit test belongs to the group of its top folder, such as `unit/cluster`. All simulations form one group. */
+const GROUP_OF_FILE = /^(unit\/[^/]+|unit|simulation)\//;
 /** Larger groups are split, so that two cores stay busy. */
-const GROUP_FILES_MAX = 24;
+const GROUP_FILES_MAX = 40;
 const NEEDS_OWN_PROCESS = [
   // Hooks apply to every test of a process.
   /\btest\.(serial\.)?(before|after)/,

@@ -6,7 +6,7 @@ import { spawn } from 'node:child_process';
 import { randomInt } from 'node:crypto';
 import { join } from 'node:path';
 import { stripVTControlCharacters } from 'node:util';
-import { runChecks } from './checks.mjs';
+import { CHECKS_AFTER_BUILD, runChecks } from './checks.mjs';
 import { build, ensureInstalled, ROOT, SetupError } from './setup.mjs';
 import { testEntryPoints } from './test-groups.mjs';
 import { ensureDeployTools, ensureRedis8, ensureTestTools } from './test-tools.mjs';
@@ -41,13 +41,10 @@ try {
     process.env.REDIS_8_SERVER = ensureRedis8();
     Object.assign(process.env, ensureDeployTools());
   }
-  try {
-    build();
-  } catch (error) {
-    // The type check below reports and counts compile errors. The emitted code is tested anyway.
-    if (!(error instanceof SetupError)) throw error;
-  }
-  const failedChecks = runChecks();
+  // Node parses these certificates at every start. Only long tests need them, to reach the npm registry.
+  if (!isLong && avaArgs.length === 0) delete process.env.NODE_EXTRA_CA_CERTS;
+  const failedChecks = compiles() ? [] : ['types'];
+  failedChecks.push(...(await runChecks(CHECKS_AFTER_BUILD)));
   showSeed();
   const files = avaArgs.length > 0 ? [] : testEntryPoints(isLong);
   const tests = await runTests([...avaArgs, ...files.filter((file) => !RUNS_ALONE.test(file))]);
@@ -68,6 +65,18 @@ try {
 }
 console.log(`${passed} passed, ${failed} failed`);
 process.exitCode = failed === 0 && passed > 0 ? 0 : 1;
+
+/** Builds, which also checks the types. The compiler emits code despite errors, and that code is tested anyway. */
+function compiles() {
+  try {
+    build();
+    return true;
+  } catch (error) {
+    if (!(error instanceof SetupError)) throw error;
+    console.error(error.message);
+    return false;
+  }
+}
 
 function showSeed() {
   if (!isLong) return;

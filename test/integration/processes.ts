@@ -18,6 +18,7 @@ import { freePorts } from '../../scripts/harness/processes/ports.js';
 import { removeDir } from '../../scripts/harness/processes/remove-dir.js';
 import { infoField, sendCommand } from '../../scripts/harness/processes/send-command.js';
 import { waitUntil, within } from '../../scripts/harness/processes/wait.js';
+import { byMode } from '../run-mode.js';
 
 /** Timeout for a node to start serving and connect to its peers. */
 export const READY_MS = 120_000;
@@ -36,6 +37,9 @@ export const LONG_TIMEOUTS_ENV = Object.fromEntries(
 );
 /** Restores the default one-second failure detection. For tests that freeze a node, or assert that no node stalls. */
 export const DEFAULT_PEER_TIMEOUT = ['--peer-timeout-ms', `${SILENT_MAX_MS}`];
+
+/** The nodes of the short run end before the optimising compiler pays off. The long run uses only the product's flags. */
+const RUNTIME_FLAGS = byMode(['--no-opt'], []);
 
 export interface ClusterOptions {
   /** Defaults to 3. */
@@ -230,7 +234,7 @@ function withArgs({ start }: NodeProcess, args: readonly string[]): NodeProcess 
 }
 
 function withProgram({ start }: NodeProcess, program: string): NodeProcess {
-  return new NodeProcess({ ...start, program });
+  return new NodeProcess({ ...start, program, runtimeFlags: RUNTIME_FLAGS });
 }
 
 /** Creates a temporary directory. The caller must remove it. */
